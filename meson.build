@@ -50,7 +50,7 @@ martlet_server = executable('martlet-server', 'src/main.cpp',
   dependencies: [server_dep, mimalloc_dep],
   install: true)
 if get_option('companion')
-  martlet_cli = executable('martlet', 'src/cli/main.cpp',
+  martlet_cli = executable('martlet', 'src/companion/cli/main.cpp',
     dependencies: [cli_dep, mimalloc_dep],
     install: true)
 endif

@@ -22,14 +22,5 @@ subdir('jetstream')
 subdir('shard')
 subdir('control')
 subdir('server')
-
-# The companion command, martlet: its client, its load generator, their reports.
-subdir('measure')
-subdir('client')
-subdir('load')
 subdir('sim')
-if get_option('companion')
-  subdir('report')
-  subdir('compare')
-  subdir('cli')
-endif
+subdir('companion')

@@ -14,6 +14,7 @@ import sys
 HERE = os.path.dirname(os.path.abspath(__file__))
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)[>"]')
 PUBLIC = "martlet"
+GROUP = "companion"  # holds folders of the ladder and is not one itself
 
 
 class Ladder:
@@ -71,7 +72,7 @@ def sources(top):
 
 def folder_of(root, path):
     """The folder of the ladder that a file belongs to, or None."""
-    parts = os.path.relpath(path, root).split(os.sep)
+    parts = [part for part in os.path.relpath(path, root).split(os.sep) if part != GROUP]
     if parts[:2] == ["include", "martlet"]:
         return PUBLIC
     if parts[0] == "src":
@@ -83,7 +84,7 @@ def folder_of(root, path):
 
 def target_of(ladder, root, path, quote, name):
     """The folder of the ladder that an include names, or None for one that is not ours."""
-    first = name.split("/", 1)[0]
+    first = name.removeprefix(GROUP + "/").split("/", 1)[0]
     if quote == "<":
         return PUBLIC if first == PUBLIC else None
     if "/" in name:
@@ -113,6 +114,8 @@ def check(root, ladder):
                     target = target_of(ladder, root, path, quote, name)
                     objection = ladder.objection(folder, target) if target else ""
                     objection = objection or ladder.header_objection(folder, name)
+                    if name.startswith(GROUP + "/") and GROUP not in shown.split(os.sep):
+                        objection = objection or "the server includes nothing of the companion"
                     if objection:
                         found.append("%s:%d: includes %s, but %s" % (shown, number, name, objection))
     return found

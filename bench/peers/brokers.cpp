@@ -7,7 +7,7 @@
 #include <fstream>
 #include <unistd.h>
 
-#include "compare/command.h"
+#include "companion/compare/command.h"
 
 namespace martlet::peers {
 namespace {

@@ -9,7 +9,7 @@
 #include <absl/status/statusor.h>
 
 #include "base/unique_fd.h"
-#include "client/out_buffer.h"
+#include "companion/client/out_buffer.h"
 
 namespace martlet::peers {
 

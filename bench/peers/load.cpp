@@ -8,11 +8,11 @@
 
 #include "base/clock.h"
 #include "base/unique_fd.h"
+#include "companion/load/contents.h"
+#include "companion/load/ledger.h"
+#include "companion/load/sampler.h"
+#include "companion/measure/process.h"
 #include "link.h"
-#include "load/contents.h"
-#include "load/ledger.h"
-#include "load/sampler.h"
-#include "measure/process.h"
 
 namespace martlet::peers {
 namespace {

@@ -7,8 +7,8 @@
 
 #include <absl/status/statusor.h>
 
-#include "load/result.h"
-#include "measure/histogram.h"
+#include "companion/load/result.h"
+#include "companion/measure/histogram.h"
 #include "wire.h"
 
 namespace martlet::peers {

@@ -16,13 +16,13 @@
 
 #include "base/cpus.h"
 #include "brokers.h"
-#include "compare/command.h"
-#include "compare/disturbance.h"
-#include "compare/placement.h"
-#include "compare/schedule.h"
-#include "compare/server_process.h"
+#include "companion/compare/command.h"
+#include "companion/compare/disturbance.h"
+#include "companion/compare/placement.h"
+#include "companion/compare/schedule.h"
+#include "companion/compare/server_process.h"
+#include "companion/measure/machine.h"
 #include "load.h"
-#include "measure/machine.h"
 #include "table.h"
 
 namespace martlet::peers {

@@ -5,7 +5,7 @@
 #include <cstdio>
 #include <functional>
 
-#include "measure/statistics.h"
+#include "companion/measure/statistics.h"
 
 namespace martlet::peers {
 namespace {

@@ -5,8 +5,8 @@
 #include <memory>
 #include <vector>
 
+#include "companion/load/contents.h"
 #include "guest.h"
-#include "load/contents.h"
 #include "part.h"
 
 namespace martlet::soak {

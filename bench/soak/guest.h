@@ -6,9 +6,9 @@
 
 #include <absl/status/status.h>
 
-#include "client/connection.h"
-#include "client/runtime.h"
-#include "load/ledger.h"
+#include "companion/client/connection.h"
+#include "companion/client/runtime.h"
+#include "companion/load/ledger.h"
 
 namespace martlet::soak {
 

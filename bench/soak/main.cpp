@@ -13,9 +13,9 @@
 
 #include "base/clock.h"
 #include "base/cpus.h"
-#include "compare/placement.h"
-#include "compare/server_process.h"
-#include "measure/process.h"
+#include "companion/compare/placement.h"
+#include "companion/compare/server_process.h"
+#include "companion/measure/process.h"
 #include "round.h"
 #include "watch.h"
 

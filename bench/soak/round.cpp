@@ -6,10 +6,10 @@
 
 #include "base/clock.h"
 #include "churn.h"
-#include "client/runtime.h"
+#include "companion/client/runtime.h"
+#include "companion/load/ledger.h"
 #include "flow.h"
 #include "guest.h"
-#include "load/ledger.h"
 #include "part.h"
 
 namespace martlet::soak {

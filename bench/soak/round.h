@@ -7,8 +7,8 @@
 
 #include <absl/status/statusor.h>
 
-#include "client/connection.h"
-#include "load/result.h"
+#include "companion/client/connection.h"
+#include "companion/load/result.h"
 
 namespace martlet::soak {
 

@@ -6,8 +6,8 @@
 #include <map>
 #include <utility>
 
-#include "measure/process.h"
-#include "measure/text_file.h"
+#include "companion/measure/process.h"
+#include "companion/measure/text_file.h"
 
 namespace martlet::soak {
 

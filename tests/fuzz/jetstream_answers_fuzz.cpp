@@ -8,9 +8,9 @@
 #include <string_view>
 
 #include "base/check.h"
-#include "cli/indented_json.h"
-#include "cli/jetstream_text.h"
-#include "client/jetstream_answers.h"
+#include "companion/cli/indented_json.h"
+#include "companion/cli/jetstream_text.h"
+#include "companion/client/jetstream_answers.h"
 #include "input.h"
 
 namespace {

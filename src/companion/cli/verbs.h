@@ -1,0 +1,21 @@
+// The everyday verbs, with the arguments and the output of the `nats` command.
+#pragma once
+
+#include "companion/cli/cli11.h"
+#include "companion/cli/program.h"
+
+namespace martlet::cli {
+
+/// Each function adds one subcommand. `program` must outlive the parsing.
+void AddPubCommand(CLI::App& app, Program& program);
+void AddSubCommand(CLI::App& app, Program& program);
+void AddReqCommand(CLI::App& app, Program& program);
+void AddReplyCommand(CLI::App& app, Program& program);
+void AddStreamCommands(CLI::App& app, Program& program);
+void AddConsumerCommands(CLI::App& app, Program& program);
+void AddRttCommand(CLI::App& app, Program& program);
+void AddConfigCommand(CLI::App& app, Program& program);
+void AddJetStreamCommand(CLI::App& app, Program& program);
+void AddSimCommand(CLI::App& app, Program& program);
+
+}  // namespace martlet::cli

@@ -1,0 +1,9 @@
+# The companion command, martlet: its client, its load generator, their reports.
+subdir('measure')
+subdir('client')
+subdir('load')
+if get_option('companion')
+  subdir('report')
+  subdir('compare')
+  subdir('cli')
+endif
