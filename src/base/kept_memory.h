@@ -17,7 +17,7 @@ struct KeptMemory {
   void (*unused)(KeptMemory& self) = nullptr;  // called when the last user lets go
 
   void Keep() { ++keepers; }
-  void LetGo() {
+  void Release() {
     if (--keepers == 0) unused(*this);
   }
 
@@ -26,23 +26,23 @@ struct KeptMemory {
     Keep();
     if (waits++ == 0) total += bytes;
   }
-  void LetGoWaiting(uint64_t& total) {
+  void ReleaseWaiting(uint64_t& total) {
     if (--waits == 0) total -= bytes;
-    LetGo();
+    Release();
   }
 };
 
 /// Keeps memory, or nothing, as long as it lives itself.
-class Keeper {
+class BufferRef {
  public:
-  explicit Keeper(KeptMemory* memory) : memory_(memory) {
+  explicit BufferRef(KeptMemory* memory) : memory_(memory) {
     if (memory_ != nullptr) memory_->Keep();
   }
-  ~Keeper() {
-    if (memory_ != nullptr) memory_->LetGo();
+  ~BufferRef() {
+    if (memory_ != nullptr) memory_->Release();
   }
-  Keeper(Keeper&& other) noexcept : memory_(std::exchange(other.memory_, nullptr)) {}
-  Keeper& operator=(Keeper&& other) noexcept {
+  BufferRef(BufferRef&& other) noexcept : memory_(std::exchange(other.memory_, nullptr)) {}
+  BufferRef& operator=(BufferRef&& other) noexcept {
     std::swap(memory_, other.memory_);
     return *this;
   }

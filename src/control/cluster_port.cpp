@@ -76,13 +76,13 @@ class ClusterPort::Dial {
 };
 
 ClusterPort::ClusterPort(shard::Shared& shared, io::Loop& loop, base::TimerWheel& timers,
-                         session::Mailroom& mailroom, base::UniqueFd listen_fd,
+                         session::ShardOutbox& outbox, base::UniqueFd listen_fd,
                          cluster::Settings settings, TellClients tell_clients, Rename rename,
                          MeshStands mesh_stands)
     : shared_(shared),
       loop_(loop),
       timers_(timers),
-      mailroom_(mailroom),
+      outbox_(outbox),
       listen_fd_(std::move(listen_fd)),
       settings_(settings),
       tell_clients_(std::move(tell_clients)),
@@ -172,7 +172,7 @@ cluster::LinkId ClusterPort::Adopt(base::UniqueFd fd, const cluster::Endpoint& r
   const cluster::LinkId link = shared_.placement.NextClientId();
   links_.emplace(link, Link{remote, shard});
   auto* const dialed = dialed_host == nullptr ? nullptr : new std::string(NameFor(*dialed_host));
-  mailroom_.SendPlain(
+  outbox_.SendPlain(
       shard, shard::AdoptRouteRecord{.fd = fd.Release(), .link = link, .dialed_host = dialed});
   return link;
 }
@@ -316,15 +316,15 @@ void ClusterPort::PerformAll() {
 void ClusterPort::Forward(cluster::LinkId link, cluster::Action action) {
   const auto found = links_.find(link);
   if (found == links_.end()) return;
-  mailroom_.SendPlain(found->second.shard,
-                      shard::RouteActionRecord{session::RecordKind::kRouteAction, link,
-                                               new cluster::Action(std::move(action))});
+  outbox_.SendPlain(found->second.shard,
+                    shard::RouteActionRecord{session::RecordKind::kRouteAction, link,
+                                             new cluster::Action(std::move(action))});
 }
 
 // What belongs to no link.
 void ClusterPort::TellShard(unsigned shard, cluster::Action action) {
-  mailroom_.SendPlain(shard,
-                      shard::RouteActionRecord{.action = new cluster::Action(std::move(action))});
+  outbox_.SendPlain(shard,
+                    shard::RouteActionRecord{.action = new cluster::Action(std::move(action))});
 }
 
 void ClusterPort::Write(const cluster::LogLine& line) {

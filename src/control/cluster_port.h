@@ -14,8 +14,8 @@
 #include "cluster/mesh.h"
 #include "control/worker.h"
 #include "io/loop.h"
-#include "session/mailroom.h"
-#include "shard/records.h"
+#include "session/shard_outbox.h"
+#include "shard/control_messages.h"
 #include "shard/shard.h"
 
 namespace martlet::control {
@@ -24,7 +24,7 @@ namespace martlet::control {
 /// between the shards and the mesh.
 ///
 /// Ownership:  owns the listening socket, the pending connection attempts and the mesh; borrows the
-///             control shard's loop, timers and mailroom.
+///             control shard's loop, timers and outbox.
 /// Thread:     the control shard's.
 /// Lifetime:   after Stop() until closed().
 /// Bound:      kLinksMax connections; more are closed on arrival.
@@ -37,7 +37,7 @@ class ClusterPort {
   static constexpr size_t kLinksMax = 4096;
 
   ClusterPort(shard::Shared& shared, io::Loop& loop, base::TimerWheel& timers,
-              session::Mailroom& mailroom, base::UniqueFd listen_fd, cluster::Settings settings,
+              session::ShardOutbox& outbox, base::UniqueFd listen_fd, cluster::Settings settings,
               TellClients tell_clients, Rename rename, MeshStands mesh_stands);
   ~ClusterPort();
 
@@ -94,7 +94,7 @@ class ClusterPort {
   shard::Shared& shared_;
   io::Loop& loop_;
   base::TimerWheel& timers_;
-  session::Mailroom& mailroom_;
+  session::ShardOutbox& outbox_;
   base::UniqueFd listen_fd_;
   cluster::Settings settings_;
   const TellClients tell_clients_;
@@ -120,7 +120,7 @@ class ClusterPort {
 
 /// Derives the settings of the mesh from the options. `name` is the name of the cluster, either
 /// generated (`dynamic`) or configured, and `port` is the bound one.
-cluster::Settings SettingsOf(const session::ServerFacts& facts, const std::string& name,
+cluster::Settings SettingsOf(const session::ServerSettings& facts, const std::string& name,
                              bool dynamic, uint16_t port);
 
 }  // namespace martlet::control

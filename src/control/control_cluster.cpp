@@ -27,7 +27,7 @@ void SplitAdvertised(const std::string& text, uint16_t port, cluster::Settings& 
 
 }  // namespace
 
-cluster::Settings SettingsOf(const session::ServerFacts& facts, const std::string& name,
+cluster::Settings SettingsOf(const session::ServerSettings& facts, const std::string& name,
                              bool dynamic, uint16_t port) {
   const Options& options = facts.options;
   const ClusterOptions& from = options.cluster;
@@ -115,7 +115,7 @@ void ControlShard::OpenCluster() {
       SettingsOf(*facts_, cluster_name_, cluster_start_.dynamic, cluster_start_.port);
   settings.streams = cluster_start_.streams;
   cluster_ = std::make_unique<ClusterPort>(
-      shared_, *loop_, timers_, mailroom_, std::move(cluster_start_.fd), std::move(settings),
+      shared_, *loop_, timers_, outbox_, std::move(cluster_start_.fd), std::move(settings),
       [this](const cluster::TellClients& told) { OnClientUrls(told); },
       [this](const std::string& name) { OnRename(name); }, [this] { LetClientsIn(); });
   inquiries_->ShowCluster(*cluster_);

@@ -134,12 +134,12 @@ void ControlShard::SendFacts(const Options& options, session::Listeners listener
   const std::vector<std::string> own = session::ClientUrls(options, facts_->listeners.port);
   info.connect_urls = client_urls_;
   old_facts_ = std::exchange(
-      owned_facts_, std::make_unique<const session::ServerFacts>(options, info, listeners, own));
+      owned_facts_, std::make_unique<const session::ServerSettings>(options, info, listeners, own));
   facts_ = owned_facts_.get();
   facts_stale_ = false;
   facts_missing_ = shared_.interconnect.shards();
   for (unsigned shard = 0; shard < shared_.interconnect.shards(); ++shard) {
-    mailroom_.SendPlain(shard, shard::FactsRecord{RecordKind::kFacts, facts_, tell_clients});
+    outbox_.SendPlain(shard, shard::FactsRecord{RecordKind::kFacts, facts_, tell_clients});
   }
 }
 
@@ -179,7 +179,7 @@ void ControlShard::CloseSurplus(int64_t connections_max) {
     const int64_t share =
         last ? surplus : std::min(surplus, (closed * own + connections - 1) / connections);
     surplus -= share;
-    mailroom_.SendPlain(shard, shard::CloseSurplusRecord{RecordKind::kCloseSurplus, share});
+    outbox_.SendPlain(shard, shard::CloseSurplusRecord{RecordKind::kCloseSurplus, share});
   }
   LOG_INFO(shared_.log, "Closed %lld connections to fall within max_connections",
            static_cast<long long>(closed));

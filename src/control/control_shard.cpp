@@ -35,7 +35,7 @@ ControlShard::ControlShard(shard::Shared& shared, Reloader reloader, base::Uniqu
       reloader_(std::move(reloader)),
       notifier_(manager.notify_socket),
       move_ports_file_(std::move(move_ports_file)),
-      mailroom_(shared.interconnect, shared.interconnect.control()),
+      outbox_(shared.interconnect, shared.interconnect.control()),
       running_(shared.start_ns),
       timers_(running_.now_ms()),
       random_(shared.start_ns + shared.interconnect.control()),
@@ -64,11 +64,11 @@ absl::Status ControlShard::Open(io::LoopOptions options, std::string* fallback_r
 
 void ControlShard::Open(std::unique_ptr<io::Loop> loop) {
   loop_ = std::move(loop);
-  passwords_ = std::make_unique<PasswordChecker>(*loop_, timers_, mailroom_);
-  layer_tasks_ = std::make_unique<LayerTasks>(*loop_, mailroom_);
-  inquiries_ = std::make_unique<Inquiries>(shared_, *loop_, timers_, mailroom_);
+  passwords_ = std::make_unique<PasswordChecker>(*loop_, timers_, outbox_);
+  layer_tasks_ = std::make_unique<LayerTasks>(*loop_, outbox_);
+  inquiries_ = std::make_unique<Inquiries>(shared_, *loop_, timers_, outbox_);
   inquiries_->ShowConfig(*facts_, reloader_.digest());
-  system_desk_ = std::make_unique<SystemDesk>(*inquiries_, mailroom_, [this] { Reload(); });
+  system_desk_ = std::make_unique<SystemDesk>(*inquiries_, outbox_, [this] { Reload(); });
   stapler_ = std::make_unique<Stapler>(*loop_, timers_, shared_.log, [this] { BeginStop(); });
   if (sockets_.monitor) {
     monitor_ = std::make_unique<MonitorPort>(*inquiries_, shared_.log, *loop_, timers_,
@@ -148,8 +148,8 @@ void ControlShard::LetClientsIn() {
   }
   LOG_INFO(shared_.log, "Server is ready");
   for (unsigned shard = 0; shard < shared_.placement.open_shards(); ++shard) {
-    mailroom_.SendPlain(shard, shard::ListenRecord{RecordKind::kListen, sockets_.clients.get(),
-                                                   sockets_.websocket.get()});
+    outbox_.SendPlain(shard, shard::ListenRecord{RecordKind::kListen, sockets_.clients.get(),
+                                                 sockets_.websocket.get()});
   }
   inquiries_->SetAccepting(true);
   notifier_.Send("READY=1\nSTATUS=Serving clients");
@@ -163,10 +163,10 @@ bool ControlShard::ended() const {
 
 void ControlShard::Turn() {
   timers_.SetNow(running_.now_ms());
-  mailroom_.Drain(SIZE_MAX, [this](std::span<const char> record) { OnRecord(record); });
+  outbox_.Drain(SIZE_MAX, [this](std::span<const char> record) { OnRecord(record); });
   loop_->RunCompletions();
   timers_.Advance(running_.now_ms());
-  mailroom_.FlushWaiting();
+  outbox_.FlushWaiting();
   PublishAndWake();
   if (monitor_ != nullptr) monitor_->BuryGone();
   if (cluster_ != nullptr) cluster_->BuryGone();
@@ -181,7 +181,7 @@ void ControlShard::Wait() {
     const uint64_t next = timers_.NextTick() * 1'000'000;
     timeout_ns = next > now ? static_cast<int64_t>(next - now) : 0;
   }
-  if (mailroom_.blocked()) timeout_ns = 1'000'000;
+  if (outbox_.blocked()) timeout_ns = 1'000'000;
   shared_.interconnect.MarkSleeping(self);
   if (shared_.interconnect.HasWork(self)) timeout_ns = 0;
   loop_->SubmitAndWait(timeout_ns);
@@ -249,8 +249,8 @@ void ControlShard::OnNextClose() {
     const auto fullest = std::max_element(to_close_.begin(), to_close_.end());
     if (*fullest <= 0) return BeginStop();
     --*fullest;
-    mailroom_.SendPlain(static_cast<unsigned>(fullest - to_close_.begin()),
-                        shard::NoticeRecord{RecordKind::kCloseOne, 0});
+    outbox_.SendPlain(static_cast<unsigned>(fullest - to_close_.begin()),
+                      shard::NoticeRecord{RecordKind::kCloseOne, 0});
   }
   if (*std::max_element(to_close_.begin(), to_close_.end()) <= 0) return BeginStop();
   const auto half = static_cast<uint32_t>(std::max<uint64_t>(1, close_pause_ms_ / 2));
@@ -267,7 +267,7 @@ void ControlShard::BeginStop() {
   notifier_.Send("STOPPING=1\nSTATUS=Shutting down");
   // Whoever waits for messages of a stream hears of it before his connection closes.
   if (shared_.placement.open_shards() < shared_.interconnect.shards()) {
-    mailroom_.SendPlain(shared_.placement.open_shards(), shard::NoticeRecord{RecordKind::kStop, 0});
+    outbox_.SendPlain(shared_.placement.open_shards(), shard::NoticeRecord{RecordKind::kStop, 0});
   } else {
     TellAll(RecordKind::kStop);
   }
@@ -283,7 +283,7 @@ void ControlShard::OnClientsGone() {
   const unsigned open = shared_.placement.open_shards();
   if (++shards_without_clients_ == 1 && open < shared_.interconnect.shards()) {
     for (unsigned shard = 0; shard < open; ++shard) {
-      mailroom_.SendPlain(shard, shard::NoticeRecord{RecordKind::kStop, 0});
+      outbox_.SendPlain(shard, shard::NoticeRecord{RecordKind::kStop, 0});
     }
   }
   if (shards_without_clients_ < shared_.interconnect.shards()) return;
@@ -325,12 +325,12 @@ void ControlShard::OnRecord(std::span<const char> record) {
 }
 
 void ControlShard::PublishAndWake() {
-  mailroom_.Publish([this](unsigned member) { loop_->Wake(shared_.wakers[member]); });
+  outbox_.Publish([this](unsigned member) { loop_->Wake(shared_.wakers[member]); });
 }
 
 void ControlShard::TellAll(RecordKind kind) {
   for (unsigned shard = 0; shard < shared_.interconnect.shards(); ++shard) {
-    mailroom_.SendPlain(shard, shard::NoticeRecord{kind, 0});
+    outbox_.SendPlain(shard, shard::NoticeRecord{kind, 0});
   }
 }
 

@@ -26,8 +26,8 @@
 #include "ops/pid_file.h"
 #include "ops/published_state.h"
 #include "proto/server_info.h"
-#include "session/mailroom.h"
-#include "shard/records.h"
+#include "session/shard_outbox.h"
+#include "shard/control_messages.h"
 #include "shard/shard.h"
 
 namespace martlet::control {
@@ -137,7 +137,7 @@ class ControlShard {
   const ops::Notifier notifier_;
   const std::function<void(const std::string&)> move_ports_file_;
   const ops::PublishedState published_;
-  session::Mailroom mailroom_;
+  session::ShardOutbox outbox_;
   base::RunningTime running_;
   base::TimerWheel timers_;
   base::Random random_;
@@ -165,9 +165,9 @@ class ControlShard {
 
   // The present facts of the shards, and older ones that some shards may still use. The facts with
   // which the server started belong to the caller.
-  const session::ServerFacts* facts_;
-  std::unique_ptr<const session::ServerFacts> owned_facts_;
-  std::unique_ptr<const session::ServerFacts> old_facts_;
+  const session::ServerSettings* facts_;
+  std::unique_ptr<const session::ServerSettings> owned_facts_;
+  std::unique_ptr<const session::ServerSettings> old_facts_;
   unsigned facts_missing_ = 0;               // answers of shards
   std::optional<Reloader::Next> reloading_;  // until all shards have the new facts
   bool reload_again_ = false;

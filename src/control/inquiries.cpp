@@ -8,7 +8,7 @@
 #include "base/check.h"
 #include "base/cpus.h"
 #include "session/work.h"
-#include "shard/records.h"
+#include "shard/control_messages.h"
 
 namespace martlet::control {
 namespace {
@@ -29,7 +29,7 @@ int64_t NotAfter(const session::TlsPointer& tls) {
 }  // namespace
 
 Inquiries::Inquiries(shard::Shared& shared, io::Loop& loop, base::TimerWheel& timers,
-                     session::Mailroom& mailroom)
+                     session::ShardOutbox& outbox)
     : shared_(shared),
       facts_(&shared.facts),
       jetstream_(shared.facts.options.jetstream.enabled
@@ -39,7 +39,7 @@ Inquiries::Inquiries(shard::Shared& shared, io::Loop& loop, base::TimerWheel& ti
       config_loaded_ns_(shared.start_ns),
       loop_(loop),
       timers_(timers),
-      mailroom_(mailroom),
+      outbox_(outbox),
       endpoints_(shared.facts.options.http_base_path) {}
 
 void Inquiries::Close() {
@@ -48,7 +48,7 @@ void Inquiries::Close() {
   work_.clear();
 }
 
-void Inquiries::ShowConfig(const session::ServerFacts& facts, std::string digest) {
+void Inquiries::ShowConfig(const session::ServerSettings& facts, std::string digest) {
   facts_ = &facts;
   config_digest_ = std::move(digest);
   config_loaded_ns_ = loop_.Now();
@@ -163,7 +163,7 @@ void Inquiries::AskNext() {
 }
 
 void Inquiries::SendPiece() {
-  mailroom_.SendPlain(asked_shard_, shard::SnapshotRecord{.piece = &piece_});
+  outbox_.SendPlain(asked_shard_, shard::SnapshotRecord{.piece = &piece_});
 }
 
 void Inquiries::OnPiece() {

@@ -19,7 +19,7 @@
 #include "monitor/inquiry.h"
 #include "monitor/jsz.h"
 #include "monitor/snapshot.h"
-#include "session/mailroom.h"
+#include "session/shard_outbox.h"
 #include "shard/shard.h"
 
 namespace martlet::control {
@@ -38,7 +38,7 @@ class Asker {
 /// one piece is active at a time, so questions take at most a part of one turn of one shard. The
 /// pieces of an inquiry are a millisecond apart, so that a shard has more time for its clients.
 ///
-/// Ownership:  borrows the control shard's loop, timers and mailroom.
+/// Ownership:  borrows the control shard's loop, timers and outbox.
 /// Thread:     the control shard's.
 /// Lifetime:   after Close() until the shards have ended, or will not use the piece any more. The
 ///             cluster port, if there is one, exists until Close().
@@ -49,7 +49,7 @@ class Inquiries {
   static constexpr size_t kAnswerBytesMax = size_t{64} << 20;
 
   Inquiries(shard::Shared& shared, io::Loop& loop, base::TimerWheel& timers,
-            session::Mailroom& mailroom);
+            session::ShardOutbox& outbox);
 
   void Ask(Asker& asker, const http::Request& request);
   /// The same for the path and query of an endpoint, which nobody counts.
@@ -64,10 +64,10 @@ class Inquiries {
   monitor::ServerSnapshot Look();
 
   /// Uses these facts from now on.
-  void ShowFacts(const session::ServerFacts& facts) { facts_ = &facts; }
+  void ShowFacts(const session::ServerSettings& facts) { facts_ = &facts; }
   /// The same after the configuration was read. `digest` identifies the file; empty: no file.
-  void ShowConfig(const session::ServerFacts& facts, std::string digest);
-  const session::ServerFacts& facts() const { return *facts_; }
+  void ShowConfig(const session::ServerSettings& facts, std::string digest);
+  const session::ServerSettings& facts() const { return *facts_; }
   /// Call this if the server is in a cluster.
   void ShowCluster(const ClusterPort& cluster) { cluster_ = &cluster; }
   /// Sets whether clients are accepted.
@@ -96,7 +96,7 @@ class Inquiries {
   void LookAtAccounts(monitor::ServerSnapshot& server) const;
 
   shard::Shared& shared_;
-  const session::ServerFacts* facts_;
+  const session::ServerSettings* facts_;
   const JetStreamOptions jetstream_;  // with its limits; a reload does not change them
   const ClusterPort* cluster_ = nullptr;
   std::string config_digest_;
@@ -104,7 +104,7 @@ class Inquiries {
   uint64_t config_loaded_ns_;  // on the monotonic clock
   io::Loop& loop_;
   base::TimerWheel& timers_;
-  session::Mailroom& mailroom_;
+  session::ShardOutbox& outbox_;
   const monitor::Endpoints endpoints_;
   base::CpuShare cpu_{base::MonotonicNanoseconds(), base::ProcessCpuNanoseconds()};
   monitor::RequestCounts requests_;

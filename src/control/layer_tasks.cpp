@@ -18,9 +18,9 @@ void LetShardsGoFirst() {
 
 }  // namespace
 
-LayerTasks::LayerTasks(io::Loop& loop, session::Mailroom& mailroom)
+LayerTasks::LayerTasks(io::Loop& loop, session::ShardOutbox& outbox)
     : loop_(loop),
-      mailroom_(mailroom),
+      outbox_(outbox),
       worker_("handshakes", &LayerTasks::Work,
               std::clamp<size_t>(base::AllowedCpus().size() / 2, 1, 8)) {}
 
@@ -42,7 +42,7 @@ void LayerTasks::OnReady(const io::Completion& done) {
     if (closing_) continue;
     shard::LayerTaskRecord record = job.record;
     record.task = new std::shared_ptr<transport::Layer::Task>(job.task);
-    mailroom_.SendPlain(record.shard, record);
+    outbox_.SendPlain(record.shard, record);
   }
   if (!done.more && !closing_) loop_.PollReadable(ready_, worker_.ready_fd());
 }

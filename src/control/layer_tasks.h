@@ -5,8 +5,8 @@
 
 #include "control/worker.h"
 #include "io/loop.h"
-#include "session/mailroom.h"
-#include "shard/records.h"
+#include "session/shard_outbox.h"
+#include "shard/control_messages.h"
 
 namespace martlet::control {
 
@@ -14,12 +14,12 @@ namespace martlet::control {
 /// shard that it came from. A signature takes up to milliseconds, and thousands of clients may come
 /// back at once.
 ///
-/// Ownership:  borrows the control shard's loop and mailroom.
+/// Ownership:  borrows the control shard's loop and outbox.
 /// Thread:     the control shard's.
 /// Lifetime:   after Close() until closed().
 class LayerTasks {
  public:
-  LayerTasks(io::Loop& loop, session::Mailroom& mailroom);
+  LayerTasks(io::Loop& loop, session::ShardOutbox& outbox);
 
   /// Takes ownership of the task in the record.
   void Run(const shard::LayerTaskRecord& record);
@@ -37,7 +37,7 @@ class LayerTasks {
   void OnReady(const io::Completion& done);
 
   io::Loop& loop_;
-  session::Mailroom& mailroom_;
+  session::ShardOutbox& outbox_;
   Worker<Job, Job> worker_;
   bool closing_ = false;
   io::Operation ready_ = io::Operation::Bind<&LayerTasks::OnReady>(this);

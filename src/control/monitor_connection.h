@@ -13,7 +13,7 @@
 #include "http/request.h"
 #include "http/response.h"
 #include "io/loop.h"
-#include "session/server_facts.h"
+#include "session/server_settings.h"
 #include "transport/tls_layer.h"
 
 namespace martlet::control {

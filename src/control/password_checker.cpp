@@ -24,10 +24,10 @@ void GiveWayToOthers() {
 }  // namespace
 
 PasswordChecker::PasswordChecker(io::Loop& loop, const base::TimerWheel& timers,
-                                 session::Mailroom& mailroom)
+                                 session::ShardOutbox& outbox)
     : loop_(loop),
       timers_(timers),
-      mailroom_(mailroom),
+      outbox_(outbox),
       threads_max_(ThreadsMax()),
       worker_("logins", &PasswordChecker::Compare, threads_max_) {}
 
@@ -66,9 +66,8 @@ void PasswordChecker::OnReady(const io::Completion& done) {
 }
 
 void PasswordChecker::Answer(const auth::PasswordQueue::Asker& asker, bool right) {
-  mailroom_.SendPlain(
-      asker.shard,
-      session::PasswordCheckedRecord{.right = right, .client = asker.client, .check = asker.check});
+  outbox_.SendPlain(asker.shard, session::PasswordCheckedRecord{
+                                     .right = right, .client = asker.client, .check = asker.check});
 }
 
 void PasswordChecker::Close() {

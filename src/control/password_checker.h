@@ -8,19 +8,19 @@
 #include "control/worker.h"
 #include "io/loop.h"
 #include "session/client_login.h"
-#include "session/mailroom.h"
+#include "session/shard_outbox.h"
 
 namespace martlet::control {
 
 /// Compares passwords on threads of its own, in the order that PasswordQueue wants, and tells the
 /// shards what it has found out.
 ///
-/// Ownership:  borrows the control shard's loop, timers and mailroom.
+/// Ownership:  borrows the control shard's loop, timers and outbox.
 /// Thread:     the control shard's.
 /// Lifetime:   after Close() until closed().
 class PasswordChecker {
  public:
-  PasswordChecker(io::Loop& loop, const base::TimerWheel& timers, session::Mailroom& mailroom);
+  PasswordChecker(io::Loop& loop, const base::TimerWheel& timers, session::ShardOutbox& outbox);
 
   /// Takes ownership of the question in the record.
   void Ask(const session::CheckPasswordRecord& record);
@@ -41,7 +41,7 @@ class PasswordChecker {
 
   io::Loop& loop_;
   const base::TimerWheel& timers_;
-  session::Mailroom& mailroom_;
+  session::ShardOutbox& outbox_;
   const size_t threads_max_;
   auth::PasswordQueue queue_;
   Worker<auth::PasswordQueue::Comparison, Result> worker_;

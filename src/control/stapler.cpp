@@ -37,7 +37,7 @@ Stapler::Result Stapler::Fetch(const Certificate& certificate) {
   return {certificate, transport::Stapling::Fetch(*certificate.context, certificate.options)};
 }
 
-void Stapler::Watch(const session::ServerFacts& facts) {
+void Stapler::Watch(const session::ServerSettings& facts) {
   certificates_.clear();
   timer_.Disarm();
   const StaplingOptions& options = facts.options.stapling;

@@ -10,7 +10,7 @@
 #include "base/timer_wheel.h"
 #include "control/worker.h"
 #include "io/loop.h"
-#include "session/server_facts.h"
+#include "session/server_settings.h"
 #include "transport/stapling.h"
 
 namespace martlet::control {
@@ -28,7 +28,7 @@ class Stapler {
   Stapler(io::Loop& loop, base::TimerWheel& timers, base::Log& log, std::function<void()> stop);
 
   /// The certificates that are in use now.
-  void Watch(const session::ServerFacts& facts);
+  void Watch(const session::ServerSettings& facts);
   void Close();
   bool closed() const { return closing_ && !ready_.in_flight(); }
 

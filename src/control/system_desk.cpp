@@ -23,9 +23,9 @@ class SystemDesk::Question final : public Asker {
   std::unique_ptr<session::SystemRequest> request_;
 };
 
-SystemDesk::SystemDesk(Inquiries& inquiries, session::Mailroom& mailroom,
+SystemDesk::SystemDesk(Inquiries& inquiries, session::ShardOutbox& outbox,
                        std::function<void()> reload)
-    : inquiries_(inquiries), mailroom_(mailroom), reload_(std::move(reload)) {}
+    : inquiries_(inquiries), outbox_(outbox), reload_(std::move(reload)) {}
 
 SystemDesk::~SystemDesk() {
   for (const auto& [question, owned] : questions_) inquiries_.Forget(*question);
@@ -61,9 +61,8 @@ void SystemDesk::OnRequest(const session::SystemRequestRecord& record) {
 void SystemDesk::Answer(std::unique_ptr<session::SystemRequest> request, std::string answer) {
   request->answer = std::move(answer);
   constexpr unsigned kPublishingShard = 0;
-  mailroom_.SendPlain(
-      kPublishingShard,
-      session::SystemRequestRecord{session::RecordKind::kSystemRequest, request.release()});
+  outbox_.SendPlain(kPublishingShard, session::SystemRequestRecord{
+                                          session::RecordKind::kSystemRequest, request.release()});
 }
 
 }  // namespace martlet::control

@@ -12,7 +12,7 @@ namespace martlet::io {
 /// The ring through which the kernel takes buffers.
 ///
 ///        last keeper                Publish()                 data arrives
-///   us ---- LetGo() ----> spare -------- tail ----> free ----> in a completion ----> us
+///   us ---- Release() ----> spare -------- tail ----> free ----> in a completion ----> us
 ///
 /// The kernel uses buffers in rotation. The fewer it has, the sooner each is used again and the
 /// more likely it is still in the processor's cache (this saves a fifth of the CPU time with 1,000

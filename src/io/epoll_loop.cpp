@@ -307,7 +307,7 @@ size_t EpollLoop::ReceiveOnce(Operation& op, int fd) {
                  .memory = buffers_.spare() > 0 ? &memory : nullptr});
   }
   const int error = errno;
-  memory.LetGo();
+  memory.Release();
   if (received > 0) return 1;
   if (received < 0 && MustWait(error)) return 0;
   return FinishReader(fd, received == 0 ? 0 : -error);

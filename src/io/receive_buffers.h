@@ -13,7 +13,7 @@ namespace martlet::io {
 /// A slab of buffers of equal size. A filled buffer goes to the handler of the receive, which may
 /// keep it after the call. When the last user lets go, the buffer is spare again.
 ///
-///   spare --Take()--> filled by the kernel --> handler, keepers --LetGo()--> spare
+///   spare --Take()--> filled by the kernel --> handler, keepers --Release()--> spare
 ///
 /// Ownership:  owns the slab, and outlives all users of its buffers.
 /// Thread:     its loop's.

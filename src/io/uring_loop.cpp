@@ -318,7 +318,7 @@ void UringLoop::FinishAccept(Operation& op, const io_uring_cqe& cqe) {
 void UringLoop::FinishReceive(Operation& op, const io_uring_cqe& cqe) {
   if (cqe.res > 0) return DeliverData(op, cqe);
   if ((cqe.flags & IORING_CQE_F_BUFFER) != 0) {
-    buffers_.TakeBack(static_cast<uint16_t>(cqe.flags >> IORING_CQE_BUFFER_SHIFT)).LetGo();
+    buffers_.TakeBack(static_cast<uint16_t>(cqe.flags >> IORING_CQE_BUFFER_SHIFT)).Release();
   }
   if (cqe.res == -ENOBUFS && !buffers_.Widen()) stats_.buffers_exhausted.Add();
   const bool again = cqe.res == -ENOBUFS || cqe.res == -EINTR || cqe.res == -EAGAIN;
@@ -342,7 +342,7 @@ void UringLoop::DeliverData(Operation& op, const io_uring_cqe& cqe) {
                .more = true,
                .data = {buffers_.buffers().data(id), static_cast<size_t>(cqe.res)},
                .memory = may_be_kept ? &memory : nullptr});
-  memory.LetGo();
+  memory.Release();
   if (!armed && cancelling) op.Complete({.result = -ECANCELED});
 }
 

@@ -75,13 +75,13 @@ absl::Status StartThread(std::vector<std::thread>& threads, std::function<void()
 // Everything that lives as long as the shards run, in the order in which it must die.
 struct Server::Running {
   /// Of the shards, the first `open` take connections.
-  Running(unsigned shards, unsigned open, const session::ServerFacts& server_facts,
+  Running(unsigned shards, unsigned open, const session::ServerSettings& server_settings,
           shard::Tuning tuning, base::Log& log)
       : index(shards),
-        interconnect(shards, RingBytes(shards, server_facts.options)),
+        interconnect(shards, RingBytes(shards, server_settings.options)),
         placement(shards, open),
-        facts(server_facts.options, server_facts.info, server_facts.listeners,
-              session::ClientUrls(server_facts.options, server_facts.listeners.port)),
+        facts(server_settings.options, server_settings.info, server_settings.listeners,
+              session::ClientUrls(server_settings.options, server_settings.listeners.port)),
         shared{index,
                interconnect,
                placement,
@@ -98,14 +98,14 @@ struct Server::Running {
         ended(shards + 1) {
     shared.wakers.resize(interconnect.members());
     shared.stats.resize(shards);
-    shared.output_bytes_max = OutputBytesMax(server_facts.options);
+    shared.output_bytes_max = OutputBytesMax(server_settings.options);
     interconnect.memory().SetLimit(base::MemoryLimit());
   }
 
   subject::SubjectIndex index;
   session::Interconnect interconnect;
   shard::Placement placement;
-  const session::ServerFacts facts;
+  const session::ServerSettings facts;
   shard::Shared shared;
   std::unique_ptr<control::ControlShard> control;
 
@@ -234,7 +234,7 @@ int Server::Run() {
   const unsigned shards = ShardCount(options_, cpus);
   const unsigned own = options_.jetstream.enabled ? 1 : 0;  // a shard for JetStream alone
   Running running(
-      shards + own, shards, session::ServerFacts(options_, info_, listeners),
+      shards + own, shards, session::ServerSettings(options_, info_, listeners),
       shard::TuningOf(options_.profile, shards + own, {.cpus = cpus, .quota = base::CpuQuota()}),
       *log_);
   if (disk != nullptr && options_.cluster.port != 0) {

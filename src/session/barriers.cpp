@@ -17,7 +17,7 @@ void Barriers::Begin(const Message& message, const ClientSession&) {
                      .routes = 0};
   if (requests_.size() >= kWaitingMax) return Answer(request, false);
   const subject::ShardSet shards =
-      context_.mailroom.interconnect().interest_listeners().load(std::memory_order_relaxed);
+      context_.outbox.interconnect().interest_listeners().load(std::memory_order_relaxed);
   request.shards_missing = static_cast<uint32_t>(__builtin_popcountll(shards));
   if (request.shards_missing == 0) return Answer(request, true);
   const uint64_t id = ++last_id_;
@@ -30,7 +30,7 @@ void Barriers::Begin(const Message& message, const ClientSession&) {
     if (shard == context_.shard) {
       Ask(shard, id, account);
     } else {
-      context_.mailroom.SendPlain(
+      context_.outbox.SendPlain(
           shard,
           BarrierRecord{RecordKind::kBarrier, static_cast<uint8_t>(context_.shard), account, id});
     }
@@ -70,8 +70,8 @@ void Barriers::OnPong(uint64_t id, bool came) {
 
 void Barriers::PartDone(unsigned origin, uint64_t request, uint32_t routes) {
   if (origin != context_.shard) {
-    return context_.mailroom.SendPlain(
-        origin, BarrierDoneRecord{RecordKind::kBarrierDone, routes, request});
+    return context_.outbox.SendPlain(origin,
+                                     BarrierDoneRecord{RecordKind::kBarrierDone, routes, request});
   }
   const auto found = requests_.find(request);
   if (found == requests_.end()) return;  // its time was up

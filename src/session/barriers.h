@@ -10,7 +10,7 @@
 
 #include "base/timer_wheel.h"
 #include "session/message.h"
-#include "session/record.h"
+#include "session/shard_messages.h"
 
 namespace martlet::session {
 

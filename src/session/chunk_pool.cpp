@@ -8,14 +8,14 @@
 namespace martlet::session {
 
 ChunkPool::~ChunkPool() {
-  if (filling_ != nullptr) filling_->LetGo();
+  if (filling_ != nullptr) filling_->Release();
   FreeKept();
 }
 
 void ChunkPool::Trim() {
-  copy_ = base::Keeper(nullptr);
+  copy_ = base::BufferRef(nullptr);
   // Somebody else who keeps the block will want what is written into it next to lie there, too.
-  if (filling_ != nullptr && filling_->keepers == 1) std::exchange(filling_, nullptr)->LetGo();
+  if (filling_ != nullptr && filling_->keepers == 1) std::exchange(filling_, nullptr)->Release();
   FreeKept();
 }
 
@@ -62,7 +62,7 @@ Chunk* ChunkPool::GetOfSize(size_t bytes) {
 }
 
 void ChunkPool::Put(Chunk* chunk) {
-  if (chunk->shown != nullptr) chunk->shown->LetGoWaiting(taken_bytes_);
+  if (chunk->shown != nullptr) chunk->shown->ReleaseWaiting(taken_bytes_);
   const size_t bytes = sizeof(Chunk) + chunk->capacity;
   for (size_t i = 0; i < kSizes.size(); ++i) {
     if (kSizes[i] != bytes || kept_bytes_ + bytes > kKeptBytesMax) continue;
@@ -78,7 +78,7 @@ void ChunkPool::Put(Chunk* chunk) {
 SharedBlock& ChunkPool::BlockFor(size_t bytes) {
   if (filling_ != nullptr) {
     if (filling_->room() >= bytes) return *filling_;
-    filling_->LetGo();
+    filling_->Release();
   }
   filling_ = &MakeBlock(bytes);
   return *filling_;
@@ -90,7 +90,7 @@ base::KeptText& ChunkPool::CopyOf(std::string_view bytes) {
   auto* last = static_cast<base::KeptText*>(copy_.get());
   if (last != nullptr && last->text == bytes) return *last;
   auto* copy = new base::KeptText(std::string(bytes));
-  copy_ = base::Keeper(copy);
+  copy_ = base::BufferRef(copy);
   return *copy;
 }
 

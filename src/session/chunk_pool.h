@@ -91,7 +91,7 @@ class ChunkPool {
   SharedBlock* filling_ = nullptr;
   SharedBlock* free_blocks_ = nullptr;
   size_t kept_blocks_ = 0;
-  base::Keeper copy_{nullptr};  // the last that CopyOf has made
+  base::BufferRef copy_{nullptr};  // the last that CopyOf has made
 };
 
 }  // namespace martlet::session

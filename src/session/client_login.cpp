@@ -129,8 +129,8 @@ void ClientLogin::AskForCheck(std::string_view password) {
       .address = client_.identity().address().ip,
       .patience_ms = patience,
       .asker = {.client = client_.id(), .check = check_, .shard = context.shard}};
-  context.mailroom.SendPlain(context.mailroom.interconnect().control(),
-                             CheckPasswordRecord{RecordKind::kCheckPassword, question});
+  context.outbox.SendPlain(context.outbox.interconnect().control(),
+                           CheckPasswordRecord{RecordKind::kCheckPassword, question});
 }
 
 std::optional<ClientLogin::Answer> ClientLogin::OnPasswordChecked(

@@ -15,7 +15,7 @@
 #include "proto/close_reason.h"
 #include "proto/connect_info.h"
 #include "session/accounts.h"
-#include "session/record.h"
+#include "session/shard_messages.h"
 
 namespace martlet::session {
 

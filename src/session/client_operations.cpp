@@ -96,7 +96,7 @@ void ClientSession::Execute(const proto::Op& op) {
     case proto::OpKind::kHpub:
       last_input_ns_ = context_.now_ns;
       ClientPublisher(*this, input_).Publish(op);
-      if (context_.mailroom.blocked()) [[unlikely]]
+      if (context_.outbox.blocked()) [[unlikely]]
         PauseForRings();
       return;
     case proto::OpKind::kSub:
@@ -145,7 +145,7 @@ void ClientSession::OnSubscribe(const proto::Op& op) {
   // What was published on other shards before this SUB must not reach it.
   context_.drain_inbound();
   subscriptions_.Add(*this, op.subject, op.queue, op.sid);
-  if (context_.mailroom.blocked()) [[unlikely]]
+  if (context_.outbox.blocked()) [[unlikely]]
     PauseForRings();
 }
 
@@ -175,7 +175,7 @@ bool ClientSession::MaySubscribe(const proto::Op& op) {
     limit = Lower(limit, limits->max_subscriptions);
   }
   const bool full = limit >= 0 && static_cast<int64_t>(subscriptions_.size()) >= limit;
-  if (full || context_.mailroom.interconnect().memory().is_short()) {
+  if (full || context_.outbox.interconnect().memory().is_short()) {
     Log(LogLevel::kError, "maximum subscriptions exceeded");
     SendError("maximum subscriptions exceeded");
     return false;

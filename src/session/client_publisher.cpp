@@ -44,7 +44,7 @@ void ClientPublisher::Publish(const proto::Op& op) {
   if (wishes.pedantic && !subject::IsValidLiteral(op.subject))
     client_.SendError("Invalid Publish Subject");
 
-  const base::Keeper memory(input_.OperationMemory());
+  const base::BufferRef memory(input_.OperationMemory());
   const Message message = {
       .account = client_.account(),
       .subject = op.subject,
@@ -71,7 +71,7 @@ void ClientPublisher::Publish(const proto::Op& op) {
 }
 
 bool ClientPublisher::MayGoOn() const {
-  return !client_.paused() && !client_.closing() && !context_.mailroom.blocked() &&
+  return !client_.paused() && !client_.closing() && !context_.outbox.blocked() &&
          context_.cache.stats().steps <= match_steps_max_;
 }
 

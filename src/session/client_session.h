@@ -111,7 +111,7 @@ class ClientSession final : public Session, public base::ListNode {
   void OnPasswordChecked(const PasswordCheckedRecord& record);
   /// Of the port that it came to.
   const ListenerFacts& listener() const {
-    const ServerFacts& facts = *context_.facts;
+    const ServerSettings& facts = *context_.facts;
     return identity_.websocket() != nullptr && facts.websocket ? *facts.websocket : facts;
   }
   /// The time in which it must authenticate, in milliseconds.

@@ -5,7 +5,7 @@
 
 #include "base/check.h"
 #include "session/client_session.h"
-#include "session/interest_board.h"
+#include "session/local_interest.h"
 
 namespace martlet::session {
 
@@ -27,7 +27,7 @@ void ClientSubscriptions::Add(ClientSession& client, std::string_view subject,
   }
   context.index.Add(context.shard, client.account(), subject, queue, *subscription);
   if (subscription->filter->members(context.shard) >= Interconnect::kCrowd) {
-    context.mailroom.interconnect().MarkCrowded(context.shard);
+    context.outbox.interconnect().MarkCrowded(context.shard);
   }
   context.interest->OnAdded(*subscription->filter);
   context.stats.subscriptions.Add();

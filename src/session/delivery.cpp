@@ -30,7 +30,7 @@ class Delivery::Shared {
     bytes_.block->Keep();
   }
   ~Shared() {
-    if (bytes_.block != nullptr) bytes_.block->LetGo();
+    if (bytes_.block != nullptr) bytes_.block->Release();
   }
   Shared(const Shared&) = delete;
   Shared& operator=(const Shared&) = delete;
@@ -210,7 +210,7 @@ bool Delivery::MayReachLimit(const Subscription& subscription, const Message& ru
 // Of a run, in one record: a small part of a ring.
 uint32_t Delivery::RunBytesMax() const {
   constexpr size_t kUsualBytes = 32768;
-  return static_cast<uint32_t>(std::min(kUsualBytes, context_.mailroom.record_bytes_max() / 2));
+  return static_cast<uint32_t>(std::min(kUsualBytes, context_.outbox.record_bytes_max() / 2));
 }
 
 void Delivery::ForwardPlain(ShardSet shards, const Message& message, const Source& source,
@@ -237,7 +237,7 @@ void Delivery::ForwardPlain(ShardSet shards, const Message& message, const Sourc
 // Copies of a message that the other shard will make, roughly. Without this its ring could hold
 // work for minutes.
 uint32_t Delivery::CopiesOn(unsigned shard, const MatchResult& match) const {
-  if (!context_.mailroom.interconnect().IsCrowded(shard)) {
+  if (!context_.outbox.interconnect().IsCrowded(shard)) {
     return static_cast<uint32_t>(match.plain.size());
   }
   uint32_t copies = 0;
@@ -260,13 +260,13 @@ void Delivery::Forward(unsigned shard, MessageRecord& record, SharedPayload*& sh
   if (message.picks == nullptr && message.span().size() > MessageRecord::kInlineBytesMax &&
       (message.count == 1 || message.memory != nullptr)) {
     if (shared == nullptr) {
-      shared = message.memory == nullptr ? context_.mailroom.Copy(message.span())
-                                         : context_.mailroom.Lend(message.span(), *message.memory);
+      shared = message.memory == nullptr ? context_.outbox.Copy(message.span())
+                                         : context_.outbox.Lend(message.span(), *message.memory);
     }
     shared->Acquire();
     record.shared = shared;
   }
-  context_.mailroom.Send(shard, record);
+  context_.outbox.Send(shard, record);
 }
 
 void Delivery::AnswerNoResponders(const Message& message, ClientSession& publisher) {
@@ -295,8 +295,8 @@ void Delivery::OnRecord(std::span<const char> bytes) {
       break;
   }
   MessageRecord record = MessageRecord::Decode(bytes);
-  const base::Keeper memory(record.shared == nullptr ? nullptr
-                                                     : context_.mailroom.Keep(*record.shared));
+  const base::BufferRef memory(record.shared == nullptr ? nullptr
+                                                        : context_.outbox.Keep(*record.shared));
   record.message.memory = memory.get();
   switch (record.kind) {
     case RecordKind::kMessage:
@@ -356,8 +356,8 @@ void Delivery::StallSource(const Source& source, uint32_t milliseconds, bool for
   if (stalled_publisher_ == source.id && stalled_at_ms_ == now) return;
   stalled_publisher_ = source.id;
   stalled_at_ms_ = now;
-  context_.mailroom.SendPlain(
-      source.shard, StallRecord{RecordKind::kStall, milliseconds, source.id, for_each_mib});
+  context_.outbox.SendPlain(source.shard,
+                            StallRecord{RecordKind::kStall, milliseconds, source.id, for_each_mib});
 }
 
 void Delivery::ExpireSubscriptions() {

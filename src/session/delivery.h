@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "session/message.h"
-#include "session/record.h"
 #include "session/shard_context.h"
+#include "session/shard_messages.h"
 #include "session/subscription.h"
 
 namespace martlet::session {

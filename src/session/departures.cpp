@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "session/client_session.h"
-#include "session/interest_board.h"
+#include "session/local_interest.h"
 
 namespace martlet::session {
 
@@ -51,7 +51,7 @@ bool Departures::Withdraw(Departure& departure, uint64_t steps_max) {
   while (departure.next != departure.subscriptions.end() && context_.Steps() < steps_max) {
     ClientSubscriptions::Withdraw(context_, **departure.next++);
   }
-  context_.interest->LetGo();
+  context_.interest->Release();
   return departure.next == departure.subscriptions.end();
 }
 

@@ -1,6 +1,6 @@
 #include "session/interconnect.h"
 
-#include "session/record.h"
+#include "session/shard_messages.h"
 
 namespace martlet::session {
 

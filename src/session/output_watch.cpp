@@ -11,14 +11,14 @@ namespace martlet::session {
 
 void OutputWatch::Look() {
   base::Counter& own = context_.backlog().bytes;
-  const uint64_t held = context_.pool.used_bytes() + context_.mailroom.shared_bytes_held();
+  const uint64_t held = context_.pool.used_bytes() + context_.outbox.shared_bytes_held();
   if (own.Get() != held) own.Set(held);
   if (context_.sends_in_flight != 0 && !timer_.armed()) context_.timers.Arm(timer_, kLookMs);
   const uint64_t now = context_.timers.now();
   if (looked_ms_ == now) return;
   looked_ms_ = now;
 
-  context_.output_budget.Look(context_.mailroom.interconnect().waiting_bytes());
+  context_.output_budget.Look(context_.outbox.interconnect().waiting_bytes());
   if (context_.output_budget.tight()) [[unlikely]] {
     CloseFurthest();
   } else if (tight_since_ms_ != 0) {
@@ -34,7 +34,7 @@ void OutputWatch::CloseFurthest() {
   // Shards that had no reason to look have one by then, and have told.
   if (!context_.output_budget.spent() || looked_ms_ - tight_since_ms_ < 2 * kLookMs) return;
 
-  Interconnect& interconnect = context_.mailroom.interconnect();
+  Interconnect& interconnect = context_.outbox.interconnect();
   std::array<uint64_t, subject::kShardsMax> behind_bytes;
   const unsigned shards = interconnect.shards();
   for (unsigned i = 0; i < shards; ++i) behind_bytes[i] = interconnect.backlog(i).furthest.Get();

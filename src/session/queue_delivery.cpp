@@ -264,7 +264,7 @@ void Delivery::Bounce(const MessageRecord& record, const Message& message) {
   bounced.tried |= Only(context_.shard);
   bounced.message = message;
   if (bounced.shared != nullptr) bounced.shared->Acquire();
-  context_.mailroom.Send(record.origin, bounced);
+  context_.outbox.Send(record.origin, bounced);
 }
 
 // A member we chose on another shard was gone: choose among the rest. When nobody is left, the

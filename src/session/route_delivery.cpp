@@ -99,7 +99,7 @@ void Delivery::ReleasePublisher(uint64_t publisher, unsigned shard) {
 
 void Delivery::OnOrTo(unsigned shard, const HoldRecord& record) {
   if (shard == context_.shard) return OnHold(record);
-  context_.mailroom.SendPlain(shard, record);
+  context_.outbox.SendPlain(shard, record);
 }
 
 // Source: docs/spec/route-protocol.md sections 5.3, 5.4; reference processInboundRoutedMsg.

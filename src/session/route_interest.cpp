@@ -8,7 +8,7 @@
 #include "base/go_text.h"
 #include "proto/route_lines.h"
 #include "session/departures.h"
-#include "session/interest_board.h"
+#include "session/local_interest.h"
 #include "session/protocol_trace.h"
 #include "session/route_session.h"
 #include "subject/subject.h"

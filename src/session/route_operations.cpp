@@ -79,7 +79,7 @@ void RouteSession::Execute(const RouteOp& op) {
     case RouteOpKind::kHmsg:
     case RouteOpKind::kLmsg:
       OnMessage(op);
-      if (context_.mailroom.blocked()) [[unlikely]]
+      if (context_.outbox.blocked()) [[unlikely]]
         PauseForRings();
       return;
     case RouteOpKind::kRoutedSub:
@@ -162,7 +162,7 @@ void RouteSession::OnMessage(const RouteOp& op) {
   CountIn(1, op.payload.size());
   const auto account = accounts_.Find(op.account);
   if (!account || !registered_) return;  // nobody here has it
-  const base::Keeper memory(input_.OperationMemory());
+  const base::BufferRef memory(input_.OperationMemory());
   Message message = {
       .account = *account,
       .subject = op.subject,
@@ -180,7 +180,7 @@ void RouteSession::OnMessage(const RouteOp& op) {
   });
   // One message for thousands of groups is as much work as a run.
   if (Logs(LogLevel::kTrace) || op.queues.size() > kQueuesOfRunBytesMax) return;
-  while (!paused() && !closing() && !context_.mailroom.blocked()) {
+  while (!paused() && !closing() && !context_.outbox.blocked()) {
     const proto::PubRun run = input_.parser().TakeRun(kRoutedRunBytesMax);
     if (run.count == 0) return;
     message.payload = {run.payload, message.payload.size()};

@@ -7,7 +7,7 @@
 #include "base/check.h"
 #include "session/client_session.h"
 #include "session/delivery.h"
-#include "session/interest_board.h"
+#include "session/local_interest.h"
 
 namespace martlet::session {
 

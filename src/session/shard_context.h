@@ -16,9 +16,9 @@
 #include "base/timer_wheel.h"
 #include "s2/writer.h"
 #include "session/chunk_pool.h"
-#include "session/mailroom.h"
 #include "session/output_budget.h"
-#include "session/server_facts.h"
+#include "session/server_settings.h"
+#include "session/shard_outbox.h"
 #include "session/work.h"
 #include "subject/match_cache.h"
 #include "subject/subject_index.h"
@@ -29,7 +29,7 @@ class ClientSession;
 class Barriers;
 class Delivery;
 class Departures;
-class InterestBoard;
+class LocalInterest;
 class RouteSession;
 class Service;
 class Session;
@@ -92,16 +92,16 @@ struct ShardStats {
 };
 
 /// What one shard's sessions share. Plain data of one thread, but for the index, the rings behind
-/// the mailroom and the log, each of which says itself how it is shared.
+/// the outbox and the log, each of which says itself how it is shared.
 struct ShardContext {
   ShardContext(unsigned shard_id, subject::SubjectIndex& shared_index, Interconnect& interconnect,
-               base::Log& shared_log, const ServerFacts& shared_facts, uint64_t now_ms,
+               base::Log& shared_log, const ServerSettings& shared_facts, uint64_t now_ms,
                uint64_t seed)
       : shard(shard_id),
         accounts(interconnect.accounts()),
         index(shared_index),
         cache(shared_index, shard_id),
-        mailroom(interconnect, shard_id),
+        outbox(interconnect, shard_id),
         log(shared_log),
         facts(&shared_facts),
         timers(now_ms),
@@ -112,9 +112,9 @@ struct ShardContext {
   Accounts& accounts;
   subject::SubjectIndex& index;
   subject::MatchCache cache;
-  Mailroom mailroom;
+  ShardOutbox outbox;
   base::Log& log;
-  const ServerFacts* facts;
+  const ServerSettings* facts;
   /// Ticks are milliseconds of running time: what is silence, and what is late, is measured by it.
   base::TimerWheel timers;
   base::Random random;
@@ -127,7 +127,7 @@ struct ShardContext {
   OutputBudget output_budget;    // what is left for the outputs of all shards; see OutputWatch
   uint32_t sends_in_flight = 0;  // that wait for their sockets
   uint32_t slow_outputs = 0;     // of clients that were closed as slow, and are still there
-  Interconnect::Backlog& backlog() { return mailroom.interconnect().backlog(shard); }
+  Interconnect::Backlog& backlog() { return outbox.interconnect().backlog(shard); }
   uint64_t next_event_sequence = 1;  // of the server's own messages
   uint64_t next_stall_warning_ms = 0;
 
@@ -153,12 +153,12 @@ struct ShardContext {
   Shares shares;
 
   Delivery* delivery = nullptr;       // set by the shard before the first session
-  InterestBoard* interest = nullptr;  // the same
+  LocalInterest* interest = nullptr;  // the same
   Barriers* barriers = nullptr;
   Departures* departures = nullptr;
-  std::vector<Session*> touched;            // to be looked at when the turn ends
-  std::vector<Service*> services_at_work;   // that want Work() in this turn
-  std::vector<Session*> waiting_for_rings;  // paused until the mailroom is not blocked
+  std::vector<Session*> touched;                          // to be looked at when the turn ends
+  std::vector<Service*> services_at_work;                 // that want Work() in this turn
+  std::vector<Session*> waiting_for_rings;                // paused until the outbox is not blocked
   absl::flat_hash_map<uint64_t, ClientSession*> clients;  // by client id
   /// Registered routes, by their keys; and how many keys have been given.
   absl::flat_hash_map<subject::RouteKey, RouteSession*> routes;

@@ -51,7 +51,7 @@ void WriteTraffic(std::string_view name, uint64_t messages, uint64_t bytes, json
 // `reason`: it has ended. Empty: it has begun.
 void Tell(ClientSession& client, const std::string& subject, std::string_view reason) {
   ShardContext& context = client.context();
-  const ServerFacts& facts = *context.facts;
+  const ServerSettings& facts = *context.facts;
   if (facts.options.system_account.empty()) return;
   const auto account = context.accounts.Find(facts.options.system_account);
   if (!account || context.cache.Match(*account, subject).empty()) return;

@@ -27,8 +27,8 @@ void SystemRequests::OnMessage(const Subscription&, const Message& message) {
                                             .reply = std::string(message.reply),
                                             .body = std::string(body),
                                             .answer = {}};
-    context_.mailroom.SendPlain(context_.mailroom.interconnect().control(),
-                                SystemRequestRecord{RecordKind::kSystemRequest, request});
+    context_.outbox.SendPlain(context_.outbox.interconnect().control(),
+                              SystemRequestRecord{RecordKind::kSystemRequest, request});
   }
 }
 

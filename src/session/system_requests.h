@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "session/record.h"
 #include "session/service.h"
+#include "session/shard_messages.h"
 
 namespace martlet::session {
 

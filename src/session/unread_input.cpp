@@ -16,7 +16,7 @@ void UnreadInput::Add(std::string_view bytes, base::KeptMemory* memory) {
     memory = copy;
     bytes = copy->text;
   }
-  pieces_.push_back({base::Keeper(memory), bytes});
+  pieces_.push_back({base::BufferRef(memory), bytes});
 }
 
 }  // namespace martlet::session

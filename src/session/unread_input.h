@@ -38,7 +38,7 @@ class UnreadInput {
 
  private:
   struct Piece {
-    base::Keeper memory;
+    base::BufferRef memory;
     std::string_view bytes;
   };
   std::vector<Piece> pieces_;

@@ -17,10 +17,10 @@ Affinity::Change Affinity::Judge(uint64_t now_ns, uint64_t waited_ns) {
   }
   const bool crowded = waited * 100 >= elapsed_ns * kCrowdedPercent;
   crowded_windows_ = crowded ? crowded_windows_ + 1 : 0;
-  return crowded_windows_ < kCrowdedWindows ? Change::kNone : LetGo(now_ns);
+  return crowded_windows_ < kCrowdedWindows ? Change::kNone : Release(now_ns);
 }
 
-Affinity::Change Affinity::LetGo(uint64_t now_ns) {
+Affinity::Change Affinity::Release(uint64_t now_ns) {
   // Trouble that comes again soon lasts; else it begins anew.
   const bool again = pinned_since_ns_ != 0 && now_ns - pinned_since_ns_ < away_ns_;
   away_ns_ = again ? std::min(away_ns_ * 2, kAwayMaxNs) : kAwayMinNs;

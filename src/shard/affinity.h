@@ -39,7 +39,7 @@ class Affinity {
   static constexpr uint64_t kAwayMinNs = 10'000'000'000;
   static constexpr uint64_t kAwayMaxNs = 64 * kAwayMinNs;
 
-  Change LetGo(uint64_t now_ns);
+  Change Release(uint64_t now_ns);
 
   bool pinned_ = true;
   int crowded_windows_ = 0;

@@ -42,7 +42,7 @@ class ClientConnection::Opening final : public transport::TlsHost,
   Opening& operator=(const Opening&) = delete;
 
   /// Of the ordinary port, which has TLS or the PROXY protocol.
-  void Begin(const session::ServerFacts& facts, bool over_limit) {
+  void Begin(const session::ServerSettings& facts, bool over_limit) {
     const bool is_proxied = facts.options.proxy_protocol;
     const bool must = facts.tls != nullptr && facts.info.tls_required;
     const bool first = facts.tls != nullptr && facts.tls->options().handshake_first;
@@ -225,7 +225,7 @@ ClientConnection::ClientConnection(Shard& shard, base::UniqueFd fd, uint64_t cli
 ClientConnection::~ClientConnection() = default;
 
 void ClientConnection::Start(bool over_limit) {
-  const session::ServerFacts& facts = *session_.context().facts;
+  const session::ServerSettings& facts = *session_.context().facts;
   if (facts.tls == nullptr && !facts.options.proxy_protocol) {
     session_.Start(over_limit);
   } else {

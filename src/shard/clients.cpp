@@ -7,7 +7,7 @@
 
 namespace martlet::shard {
 
-void Clients::OnFacts(const session::ServerFacts& before, bool tell_clients) {
+void Clients::OnFacts(const session::ServerSettings& before, bool tell_clients) {
   const Options& options = context_.facts->options;
   if (!(before.options.access == options.access)) {
     for (const auto& [id, client] : context_.clients) client->OnAccessChanged();

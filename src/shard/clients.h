@@ -5,7 +5,7 @@
 
 #include "session/client_login.h"
 #include "session/shard_context.h"
-#include "shard/records.h"
+#include "shard/control_messages.h"
 
 namespace martlet::shard {
 
@@ -18,7 +18,7 @@ class Clients {
 
   bool none() const { return context_.clients.empty(); }
   /// The settings have changed from `before` to those of the context.
-  void OnFacts(const session::ServerFacts& before, bool tell_clients);
+  void OnFacts(const session::ServerSettings& before, bool tell_clients);
   void OnPasswordChecked(const session::PasswordCheckedRecord& record);
   void SendLameDuckInfo();
   /// Any one, while the server empties itself slowly.

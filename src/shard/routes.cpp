@@ -119,8 +119,8 @@ void Routes::Perform(const RouteActionRecord& record) {
 }
 
 void Routes::Tell(cluster::Event event) {
-  shard_.context().mailroom.SendPlain(
-      shard_.context().mailroom.interconnect().control(),
+  shard_.context().outbox.SendPlain(
+      shard_.context().outbox.interconnect().control(),
       RouteEventRecord{session::RecordKind::kRouteEvent, new cluster::Event(std::move(event))});
 }
 

@@ -4,7 +4,7 @@
 #include <absl/container/flat_hash_map.h>
 
 #include "cluster/events.h"
-#include "shard/records.h"
+#include "shard/control_messages.h"
 
 namespace martlet::shard {
 

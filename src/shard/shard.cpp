@@ -74,7 +74,7 @@ Shard::Shard(unsigned id, Seat seat, Shared& shared)
       system_requests_(context_),
       api_relay_(context_),
       trimmer_(*this),
-      patience_(shared.tuning.spin) {
+      spin_policy_(shared.tuning.spin) {
   context_.output_budget = session::OutputBudget(shared.output_bytes_max);
   context_.delivery = &delivery_;
   context_.interest = &interest_;
@@ -157,7 +157,7 @@ void Shard::Turn() {
 // The control shard has the threads.
 void Shard::Offload(Connection& connection, std::shared_ptr<transport::Layer::Task> task) {
   offloaded_.emplace(++last_task_, &connection);
-  context_.mailroom.SendPlain(
+  context_.outbox.SendPlain(
       shared_.interconnect.control(),
       LayerTaskRecord{.shard = id_,
                       .number = last_task_,
@@ -233,7 +233,7 @@ void Shard::Wait() {
   const uint64_t idle_since = now_ns_;
   const uint64_t due = timeout_ns < 0 ? UINT64_MAX : idle_since + static_cast<uint64_t>(timeout_ns);
   // Without connections there is nobody who would notice.
-  const int64_t patience = connections_.empty() ? 0 : patience_.Budget();
+  const int64_t patience = connections_.empty() ? 0 : spin_policy_.Budget();
   if (patience == 0) {
     Sleep(timeout_ns);
   } else if (!Spin(idle_since, patience, due) && now_ns_ < due) {
@@ -241,8 +241,8 @@ void Shard::Wait() {
   }
   reclaimer.Online(id_);
   running_.Advance(now_ns_, timeout_ns < 0 ? UINT64_MAX : static_cast<uint64_t>(timeout_ns));
-  patience_.OnWork(now_ns_ - idle_since);
-  if (patience_.WindowEnds(now_ns_)) JudgeSpinning();
+  spin_policy_.OnWork(now_ns_ - idle_since);
+  if (spin_policy_.WindowEnds(now_ns_)) JudgeSpinning();
   if (affinity_.WindowEnds(now_ns_)) JudgeAffinity();
   MeasureBusy(now_ns_ - idle_since);
 }
@@ -260,7 +260,7 @@ int64_t Shard::TimeUntilDue() const {
     if (next_ns <= running_.now_ns()) return 0;
     timeout_ns = static_cast<int64_t>(next_ns - running_.now_ns());
   }
-  if (!context_.mailroom.blocked()) return timeout_ns;
+  if (!context_.outbox.blocked()) return timeout_ns;
   return timeout_ns < 0 ? kFullRingWaitNs : std::min(timeout_ns, kFullRingWaitNs);
 }
 
@@ -268,7 +268,7 @@ int64_t Shard::TimeUntilDue() const {
 /// who has something for it puts that into the ring and leaves it at that.
 bool Shard::Spin(uint64_t idle_since_ns, int64_t patience_ns, uint64_t due_ns) {
   uint64_t until_ns = due_ns;
-  if (patience_ns != Patience::kForever) {
+  if (patience_ns != SpinPolicy::kForever) {
     until_ns = std::min(due_ns, idle_since_ns + static_cast<uint64_t>(patience_ns));
   }
   loop_->SubmitAndWait(0);
@@ -330,10 +330,11 @@ void Shard::WatchMemory() {
 
 void Shard::JudgeSpinning() {
   const session::ShardStats& stats = context_.stats;
-  const bool newly_shared = patience_.Judge({.now_ns = now_ns_,
-                                             .cpu_ns = base::ThreadCpuNanoseconds(),
-                                             .messages = stats.all_messages(),
-                                             .involuntary_switches = base::InvoluntarySwitches()});
+  const bool newly_shared =
+      spin_policy_.Judge({.now_ns = now_ns_,
+                          .cpu_ns = base::ThreadCpuNanoseconds(),
+                          .messages = stats.all_messages(),
+                          .involuntary_switches = base::InvoluntarySwitches()});
   if (!newly_shared) return;
   LOG_INFO(context_.log, "Shard %u sleeps without spinning for now: others want its CPU", id_);
 }
@@ -369,7 +370,7 @@ void Shard::ReportScarcity() {
 void Shard::DrainInbound() {
   // A record's handler may close a session, which drains, too: its caller is already at it.
   if (std::exchange(draining_, true)) return;
-  context_.mailroom.Drain(kDrainAll, [this](std::span<const char> record) { OnRecord(record); });
+  context_.outbox.Drain(kDrainAll, [this](std::span<const char> record) { OnRecord(record); });
   draining_ = false;
 }
 
@@ -473,7 +474,7 @@ void Shard::OnAccepted(base::UniqueFd fd, bool websocket) {
                               .fd = fd.Release(),
                               .client_id = shared_.placement.NextClientId()};
   if (target == id_) return Adopt(record);
-  context_.mailroom.SendPlain(target, record);
+  context_.outbox.SendPlain(target, record);
 }
 
 void Shard::Adopt(const AdoptRecord& record) {
@@ -515,13 +516,13 @@ void Shard::AdoptRoute(const AdoptRouteRecord& record) {
 }
 
 void Shard::PublishAndWake() {
-  context_.mailroom.Publish([this](unsigned member) { loop_->Wake(shared_.wakers[member]); });
+  context_.outbox.Publish([this](unsigned member) { loop_->Wake(shared_.wakers[member]); });
 }
 
 void Shard::ResumePaused() {
-  if (context_.mailroom.blocked()) {
-    context_.mailroom.FlushWaiting();
-    if (!context_.mailroom.blocked()) {
+  if (context_.outbox.blocked()) {
+    context_.outbox.FlushWaiting();
+    if (!context_.outbox.blocked()) {
       const auto waiting = std::exchange(context_.waiting_for_rings, {});
       for (session::Session* client : waiting) client->OnRingsFree();
     }
@@ -573,7 +574,7 @@ void Shard::OnListenerClosed() {
 // handles a record may be in the midst of an operation that looks at the old ones: they are let go
 // of when the turn ends.
 void Shard::TakeFacts(const FactsRecord& record) {
-  const session::ServerFacts& before = *std::exchange(context_.facts, record.facts);
+  const session::ServerSettings& before = *std::exchange(context_.facts, record.facts);
   facts_taken_ = true;
   for (const auto& [key, route] : context_.routes)
     route->interest().OnPermissions(before.options.cluster);
@@ -587,7 +588,7 @@ void Shard::TellFactsTaken() {
 void Shard::AnswerSnapshot(const SnapshotRecord& record) {
   record.piece->kind == monitor::Piece::Kind::kStreams ? streams_->Answer(*record.piece)
                                                        : snapshots_.Answer(*record.piece);
-  context_.mailroom.SendPlain(shared_.interconnect.control(), record);
+  context_.outbox.SendPlain(shared_.interconnect.control(), record);
 }
 
 void Shard::BeginStop() {
@@ -615,7 +616,7 @@ void Shard::OnStopPatience() {
 }
 
 void Shard::Tell(RecordKind kind) {
-  context_.mailroom.SendPlain(shared_.interconnect.control(), NoticeRecord{kind, id_});
+  context_.outbox.SendPlain(shared_.interconnect.control(), NoticeRecord{kind, id_});
 }
 
 }  // namespace martlet::shard

@@ -21,7 +21,7 @@
 #include "session/barriers.h"
 #include "session/delivery.h"
 #include "session/departures.h"
-#include "session/interest_board.h"
+#include "session/local_interest.h"
 #include "session/output_watch.h"
 #include "session/shard_context.h"
 #include "session/system_requests.h"
@@ -29,9 +29,9 @@
 #include "shard/api_relay.h"
 #include "shard/clients.h"
 #include "shard/connection.h"
+#include "shard/control_messages.h"
 #include "shard/listener.h"
 #include "shard/placement.h"
-#include "shard/records.h"
 #include "shard/routes.h"
 #include "shard/snapshots.h"
 #include "shard/stream_port.h"
@@ -48,7 +48,7 @@ struct Shared {
   session::Interconnect& interconnect;
   Placement& placement;
   base::Log& log;
-  const session::ServerFacts& facts;
+  const session::ServerSettings& facts;
   const Tuning tuning;
   /// When the server was started, by the monotonic clock: timers and random numbers begin there.
   const uint64_t start_ns;
@@ -172,7 +172,7 @@ class Shard {
   std::unique_ptr<io::Loop> loop_;  // outlives what may keep its receive buffers
   session::ShardContext context_;
   session::Delivery delivery_;
-  session::InterestBoard interest_;
+  session::LocalInterest interest_;
   session::Barriers barriers_;
   session::Departures departures_;
   session::OutputWatch output_watch_;
@@ -203,7 +203,7 @@ class Shard {
   bool draining_ = false;       // guards against draining from within
 
   TurnWatch turn_watch_;
-  Patience patience_;
+  SpinPolicy spin_policy_;
   Affinity affinity_;
   base::CpuWait cpu_wait_;
   uint64_t now_ns_ = 0;  // at the beginning of the turn

@@ -10,13 +10,13 @@
 #include "jetstream/stream_files.h"
 #include "session/accounts.h"
 #include "shard/api_relay.h"
-#include "shard/records.h"
+#include "shard/control_messages.h"
 #include "store/checkpoint.h"
 
 namespace martlet::shard {
 namespace {
 
-jetstream::Settings SettingsOf(const session::ServerFacts& facts) {
+jetstream::Settings SettingsOf(const session::ServerSettings& facts) {
   return {.options = Complete(facts.options.jetstream),
           .server_name = facts.info.server_name,
           .max_payload_bytes = facts.options.max_payload_bytes,
@@ -68,7 +68,7 @@ void StreamPort::Open() {
   jetstream::Host& host = *this;
   engine_ = std::make_unique<jetstream::Engine>(
       host, context_.timers, &disk_, context_.random.Next(), SettingsOf(*context_.facts));
-  context_.mailroom.interconnect().interest_listeners().fetch_or(
+  context_.outbox.interconnect().interest_listeners().fetch_or(
       subject::ShardSet{1} << context_.shard, std::memory_order_relaxed);
   for (const StreamAccount& account : StreamAccounts(context_.facts->options)) {
     engine_->AddAccount(context_.accounts.NumberOf(account.name), account.name, account.limits);
@@ -99,8 +99,8 @@ void StreamPort::Place(const cluster::PlaceStreams& place) {
 void StreamPort::TellCluster() {
   if (context_.facts->options.cluster.port == 0) return;
   if (std::exchange(told_streams_, engine_->has_streams()) == told_streams_) return;
-  context_.mailroom.SendPlain(
-      context_.mailroom.interconnect().control(),
+  context_.outbox.SendPlain(
+      context_.outbox.interconnect().control(),
       RouteEventRecord{.event = new cluster::Event(cluster::OwnStreams{told_streams_})});
 }
 

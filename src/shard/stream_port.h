@@ -58,7 +58,7 @@ class StreamPort final : public session::Service, private jetstream::Host {
   bool Publish(const jetstream::Outgoing& message) override;
   bool IsWanted(subject::AccountId account, std::string_view subject, jetstream::Audience audience,
                 std::string_view group) override;
-  bool IsCongested() override { return context_.mailroom.blocked(); }
+  bool IsCongested() override { return context_.outbox.blocked(); }
   void WantWork() override { Service::WantWork(); }
   void Report(base::LogLevel level, const std::string& line) override;
   int64_t Now() override;

@@ -8,11 +8,11 @@
 namespace martlet::shard {
 
 void Trimmer::Watch() {
-  if (look_timer_.armed() || !quiet_.WantsLooks(Work())) return;
-  shard_.context().timers.Arm(look_timer_, Quiet::kLookMs);
+  if (look_timer_.armed() || !idle_detector_.WantsLooks(Work())) return;
+  shard_.context().timers.Arm(look_timer_, IdleDetector::kLookMs);
 }
 
-Quiet::Totals Trimmer::Work() const {
+IdleDetector::Totals Trimmer::Work() const {
   const session::ShardStats& stats = shard_.context().stats;
   return {.bytes = shard_.loop().stats().received_bytes.Get() + stats.all_out_bytes(),
           .connects = stats.total_connections.Get(),
@@ -21,8 +21,8 @@ Quiet::Totals Trimmer::Work() const {
 }
 
 void Trimmer::OnLook() {
-  if (quiet_.Look(Work())) return OnRetiredFreed();
-  shard_.context().timers.Arm(look_timer_, Quiet::kLookMs);
+  if (idle_detector_.Look(Work())) return OnRetiredFreed();
+  shard_.context().timers.Arm(look_timer_, IdleDetector::kLookMs);
 }
 
 // What the shard retired from the index is freed in portions, one with each sleep: a million

@@ -5,7 +5,7 @@
 #include <cstdint>
 
 #include "base/timer_wheel.h"
-#include "shard/quiet.h"
+#include "shard/idle_detector.h"
 
 namespace martlet::shard {
 
@@ -32,12 +32,12 @@ class Trimmer {
   void Stop();
 
  private:
-  Quiet::Totals Work() const;
+  IdleDetector::Totals Work() const;
   void OnLook();
   void OnRetiredFreed();
 
   Shard& shard_;
-  Quiet quiet_;
+  IdleDetector idle_detector_;
   size_t retired_waiting_ = SIZE_MAX;  // in the index, when last looked at
   bool due_ = false;
   base::Timer look_timer_ = base::Timer::Bind<&Trimmer::OnLook>(this);

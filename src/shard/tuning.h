@@ -8,7 +8,7 @@
 #include <martlet/options.h>
 
 #include "io/loop.h"
-#include "shard/patience.h"
+#include "shard/spin_policy.h"
 
 namespace martlet::shard {
 

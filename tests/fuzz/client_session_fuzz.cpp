@@ -205,7 +205,7 @@ class World {
       session::ShardContext& context = shard->context();
       CHECK(context.clients.empty() && context.waiting_for_rings.empty());
       CHECK(context.stats.connections.Get() == 0 && context.stats.subscriptions.Get() == 0);
-      CHECK(!context.mailroom.blocked());
+      CHECK(!context.outbox.blocked());
       CHECK(!interconnect_.HasWork(context.shard));
     }
     subject::MatchResult match;
@@ -298,7 +298,7 @@ class World {
   }
 
   const unsigned shards_count_;
-  const session::ServerFacts facts_;
+  const session::ServerSettings facts_;
   subject::SubjectIndex index_;
   session::Interconnect interconnect_;
   std::vector<std::unique_ptr<FakeShard>> shards_;

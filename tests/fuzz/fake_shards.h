@@ -16,8 +16,8 @@
 #include "session/delivery.h"
 #include "session/departures.h"
 #include "session/interconnect.h"
-#include "session/interest_board.h"
-#include "session/server_facts.h"
+#include "session/local_interest.h"
+#include "session/server_settings.h"
 #include "session/shard_context.h"
 #include "subject/subject_index.h"
 
@@ -39,7 +39,7 @@ class FakeConnection : public session::Transport {
   void Feed(std::string_view bytes) {
     if (!open_) return;
     auto* input = new base::KeptText(std::string(bytes));  // gone as soon as nobody keeps it
-    const base::Keeper keeper(input);
+    const base::BufferRef keeper(input);
     session_.OnBytes(input->text, input);
   }
   void Settle();
@@ -65,7 +65,7 @@ class FakeConnection : public session::Transport {
 class FakeShard {
  public:
   FakeShard(unsigned id, subject::SubjectIndex& index, session::Interconnect& interconnect,
-            base::Log& log, const session::ServerFacts& facts)
+            base::Log& log, const session::ServerSettings& facts)
       : context_(id, index, interconnect, log, facts, kStartMs, id),
         delivery_(context_),
         interest_(context_),
@@ -114,7 +114,7 @@ class FakeShard {
  private:
   size_t Drain() {
     if (std::exchange(draining_, true)) return 0;
-    const size_t drained = context_.mailroom.Drain(1 << 16, [this](std::span<const char> record) {
+    const size_t drained = context_.outbox.Drain(1 << 16, [this](std::span<const char> record) {
       switch (session::KindOf(record)) {
         case session::RecordKind::kInterest:
           return interest_.OnRecord(session::DecodePlain<session::InterestRecord>(record));
@@ -130,9 +130,9 @@ class FakeShard {
     return drained;
   }
   bool ResumePaused() {
-    if (context_.mailroom.blocked()) {
-      context_.mailroom.FlushWaiting();
-      if (!context_.mailroom.blocked()) {
+    if (context_.outbox.blocked()) {
+      context_.outbox.FlushWaiting();
+      if (!context_.outbox.blocked()) {
         const auto waiting = std::exchange(context_.waiting_for_rings, {});
         for (session::Session* client : waiting) client->OnRingsFree();
       }
@@ -142,12 +142,12 @@ class FakeShard {
     return !resumed.empty();
   }
   void Publish() {
-    context_.mailroom.Publish([](unsigned) {});
+    context_.outbox.Publish([](unsigned) {});
   }
 
   session::ShardContext context_;
   session::Delivery delivery_;
-  session::InterestBoard interest_;
+  session::LocalInterest interest_;
   session::Barriers barriers_;
   session::Departures departures_;
   std::vector<FakeConnection*> resume_;

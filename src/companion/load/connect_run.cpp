@@ -44,7 +44,7 @@ class Asker final : public client::Connection::Handler {
   void OnClosed(client::Connection&, const absl::Status& status) override { why = status; }
 
   bool ready = false;
-  ServerFacts facts;
+  ServerSettings facts;
   absl::Status why;
 };
 
@@ -204,7 +204,7 @@ void ConnectRun::AddMemory(Result& result) {
 
 }  // namespace
 
-absl::StatusOr<ServerFacts> AskServer(IoBackend backend, const client::Peer& peer) {
+absl::StatusOr<ServerSettings> AskServer(IoBackend backend, const client::Peer& peer) {
   auto runtime = client::Runtime::Create(backend);
   if (!runtime.ok()) return runtime.status();
   Asker asker;

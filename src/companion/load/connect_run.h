@@ -7,7 +7,7 @@
 namespace martlet::load {
 
 /// Connects once and returns the facts in the server's INFO.
-absl::StatusOr<ServerFacts> AskServer(IoBackend backend, const client::Peer& peer);
+absl::StatusOr<ServerSettings> AskServer(IoBackend backend, const client::Peer& peer);
 
 ///   kIdle     connects and subscribes, then measures the cost during the plan's duration
 ///   kConnect  connects, CONNECT, PING, SUB; measures the rate, and the time until the PONG

@@ -50,7 +50,7 @@ struct Faults {
   bool any() const { return lost + duplicated + reordered + corrupted > 0; }
 };
 
-struct ServerFacts {
+struct ServerSettings {
   std::string name;
   std::string version;
   std::string language;  // "go1.24.3", "c++20"
@@ -60,7 +60,7 @@ struct ServerFacts {
 
 struct Result {
   Plan plan;
-  ServerFacts server;
+  ServerSettings server;
   std::string backend;  // of the client: "io_uring (...)"
   double seconds = 0;   // duration of the measurement
   uint64_t sent = 0;    // during the measurement

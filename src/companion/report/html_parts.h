@@ -31,6 +31,6 @@ std::string LadderHtml(const std::vector<LatencyLine>& lines,
                        const std::vector<std::string>& heads);
 
 /// Returns name, version and language of a server in one line, or its address if it has no name.
-std::string ServerName(const load::ServerFacts& server);
+std::string ServerName(const load::ServerSettings& server);
 
 }  // namespace martlet::report

@@ -143,7 +143,7 @@ std::string FaultNotes(const load::Faults& faults) {
 
 }  // namespace
 
-std::string ServerName(const load::ServerFacts& server) {
+std::string ServerName(const load::ServerSettings& server) {
   std::string out = server.name.empty() ? server.url : server.name;
   if (out.empty()) out = "server";
   if (!server.version.empty()) out += " " + server.version;

@@ -18,7 +18,7 @@ void AppendFact(std::string_view name, std::string_view value, const Style& styl
   out += "  " + style.Dim(PadRight(Printable(name), kLabelWidth)) + " " + Printable(value) + "\n";
 }
 
-std::string ServerText(const load::ServerFacts& server) {
+std::string ServerText(const load::ServerSettings& server) {
   std::string out = server.name.empty() ? "server" : server.name;
   if (!server.version.empty()) out += " " + server.version;
   if (!server.language.empty()) out += " (" + server.language + ")";

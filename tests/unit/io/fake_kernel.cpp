@@ -180,7 +180,7 @@ struct FakeLoop::Buffer : base::KeptMemory {
 
 FakeLoop::~FakeLoop() {
   for (const Answer& answer : answers_) {
-    if (answer.buffer != nullptr) answer.buffer->LetGo();
+    if (answer.buffer != nullptr) answer.buffer->Release();
   }
   EXPECT_EQ(kept_, 0u) << "receive buffers are kept for longer than there is a loop";
   EXPECT_TRUE(std::all_of(requests_.begin(), requests_.end(), [](const Request& request) {
@@ -338,7 +338,7 @@ size_t FakeLoop::RunCompletions(const TurnBudget& budget) {
     if (answer.buffer != nullptr) {
       answer.buffer->is_kept = answer.buffer->keepers > 1;
       if (answer.buffer->is_kept) ++kept_;
-      answer.buffer->LetGo();
+      answer.buffer->Release();
     }
     ++answered;
   }

@@ -96,7 +96,7 @@ TEST_P(TrimTest, WhatIsKeptStays) {
   ASSERT_NE(kept, nullptr);
   loop->Trim();
   EXPECT_EQ(data, std::string_view(bytes).substr(0, data.size()));
-  kept->LetGo();
+  kept->Release();
   End(receiver);
 }
 

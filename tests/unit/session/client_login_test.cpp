@@ -12,7 +12,7 @@
 
 #include "auth/bcrypt.h"
 #include "auth/nkey.h"
-#include "session/mailroom.h"
+#include "session/shard_outbox.h"
 #include "world.h"
 
 namespace martlet::session {
@@ -48,7 +48,7 @@ class ClientLoginTest : public testing::Test {
  protected:
   void Begin(const Options& options, unsigned shards = 1) {
     world_ = std::make_unique<World>(shards, options);
-    control_ = std::make_unique<Mailroom>(interconnect(), interconnect().control());
+    control_ = std::make_unique<ShardOutbox>(interconnect(), interconnect().control());
   }
   /// A client that has sent this first.
   Client& With(std::string_view bytes, unsigned shard = 0) {
@@ -73,14 +73,14 @@ class ClientLoginTest : public testing::Test {
   }
   void Reload(const Options& options) {
     const proto::ServerInfo info = world_->context(0).facts->info;
-    facts_ = std::make_unique<const ServerFacts>(options, info);
+    facts_ = std::make_unique<const ServerSettings>(options, info);
     world_->context(0).facts = facts_.get();
   }
-  Interconnect& interconnect() { return world_->context(0).mailroom.interconnect(); }
+  Interconnect& interconnect() { return world_->context(0).outbox.interconnect(); }
 
-  std::unique_ptr<const ServerFacts> facts_;
+  std::unique_ptr<const ServerSettings> facts_;
   std::unique_ptr<World> world_;
-  std::unique_ptr<Mailroom> control_;
+  std::unique_ptr<ShardOutbox> control_;
 };
 
 TEST_F(ClientLoginTest, ASingleUserIsLetInWithItsPassword) {

@@ -288,7 +288,7 @@ TEST(Outbound, ConnectionsThatShareAgreeWithStrings) {
       what == 1 ? outs[i]->Append(text) : outs[i]->AppendShared(written);
       models[i] += text;
     }
-    written.block->LetGo();
+    written.block->Release();
     const size_t i = random() % kCount;
     const std::string sent = TakeSome(*outs[i], random() % 3000);
     ASSERT_TRUE(models[i].compare(at[i], sent.size(), sent) == 0);

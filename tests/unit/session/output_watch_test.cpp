@@ -60,7 +60,7 @@ class OutputWatchTest : public testing::Test {
       Advance(1);
     }
   }
-  uint64_t used() { return world_.context(0).mailroom.interconnect().waiting_bytes(); }
+  uint64_t used() { return world_.context(0).outbox.interconnect().waiting_bytes(); }
 
   World world_;
   std::vector<std::unique_ptr<OutputWatch>> watches_;

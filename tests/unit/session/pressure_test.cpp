@@ -93,7 +93,7 @@ TEST(ManySubscriptions, AreDeafWhileTheyWaitToGo) {
 }
 
 // Otherwise the ring would hold messages for half a minute, and every PING would wait behind them.
-TEST(Mailroom, HoldsFewMessagesForThousandsOnAnotherShard) {
+TEST(ShardOutbox, HoldsFewMessagesForThousandsOnAnotherShard) {
   World world(2);
   Client& crowd = world.Connect(1);
   std::string lines;
@@ -326,14 +326,14 @@ TEST(FullRing, PausesThePublisherLosesNothingAndKeepsTheOrder) {
   }
   publisher.Feed(input + "PING\r\n");
   EXPECT_TRUE(publisher.session.paused());
-  EXPECT_TRUE(world.context(0).mailroom.blocked());
+  EXPECT_TRUE(world.context(0).outbox.blocked());
   world.Turn(0);
   world.Turn(0);
   EXPECT_TRUE(publisher.session.paused());  // nobody has made room yet
   EXPECT_EQ(publisher.Take(), "");
   world.Settle();
   EXPECT_FALSE(publisher.session.paused());
-  EXPECT_FALSE(world.context(0).mailroom.blocked());
+  EXPECT_FALSE(world.context(0).outbox.blocked());
   EXPECT_TRUE(subscriber.Take() == expected);
   EXPECT_EQ(publisher.Take(), "PONG\r\n");
 }

@@ -7,7 +7,7 @@
 
 #include "base/random.h"
 #include "route.h"
-#include "session/interest_board.h"
+#include "session/local_interest.h"
 #include "world.h"
 
 namespace martlet::session {

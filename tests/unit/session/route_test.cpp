@@ -9,7 +9,7 @@
 
 #include <gtest/gtest.h>
 
-#include "session/interest_board.h"
+#include "session/local_interest.h"
 #include "session/route_session.h"
 #include "world.h"
 

@@ -18,7 +18,7 @@
 #include "session/delivery.h"
 #include "session/departures.h"
 #include "session/interconnect.h"
-#include "session/interest_board.h"
+#include "session/local_interest.h"
 #include "session/shard_context.h"
 
 namespace martlet::session {
@@ -59,7 +59,7 @@ class Client final : public FakeConnection {
 
   void Feed(std::string_view bytes) {
     auto* input = new Input(bytes);
-    const base::Keeper keeper(input);
+    const base::BufferRef keeper(input);
     session.OnBytes({input->bytes.data(), input->bytes.size()}, input);
   }
 
@@ -136,7 +136,7 @@ class World {
 
   /// Makes visible to the others what the shard has sent.
   void Publish(unsigned shard) {
-    context(shard).mailroom.Publish([](unsigned) {});
+    context(shard).outbox.Publish([](unsigned) {});
   }
   void Drain(unsigned shard) { shards_[shard]->Drain(); }
 
@@ -211,7 +211,7 @@ class World {
 
     size_t Drain() {
       if (std::exchange(draining, true)) return 0;
-      const size_t drained = context.mailroom.Drain(SIZE_MAX, [this](std::span<const char> record) {
+      const size_t drained = context.outbox.Drain(SIZE_MAX, [this](std::span<const char> record) {
         switch (KindOf(record)) {
           case RecordKind::kInterest:
             return interest.OnRecord(DecodePlain<InterestRecord>(record));
@@ -227,9 +227,9 @@ class World {
       return drained;
     }
     void ResumePaused() {
-      if (context.mailroom.blocked()) {
-        context.mailroom.FlushWaiting();
-        if (!context.mailroom.blocked()) {
+      if (context.outbox.blocked()) {
+        context.outbox.FlushWaiting();
+        if (!context.outbox.blocked()) {
           for (Session* client : std::exchange(context.waiting_for_rings, {})) {
             client->OnRingsFree();
           }
@@ -249,7 +249,7 @@ class World {
 
     ShardContext context;
     Delivery delivery;
-    InterestBoard interest;
+    LocalInterest interest;
     Barriers barriers;
     Departures departures;
     std::vector<Session*> resume;
@@ -277,7 +277,7 @@ class World {
   std::string directory_;
   subject::SubjectIndex index_;
   Interconnect interconnect_;
-  const ServerFacts facts_;
+  const ServerSettings facts_;
   std::unique_ptr<base::Log> log_;
   std::vector<std::unique_ptr<FakeShard>> shards_;
   std::vector<std::unique_ptr<Client>> clients_;

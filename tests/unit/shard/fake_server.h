@@ -15,7 +15,7 @@
 #include "log_directory.h"
 #include "protocol_text.h"
 #include "session/interconnect.h"
-#include "session/mailroom.h"
+#include "session/shard_outbox.h"
 #include "shard/shard.h"
 
 namespace martlet::shard {
@@ -131,7 +131,7 @@ class FakeServer {
   subject::SubjectIndex index;
   session::Interconnect interconnect;
   Placement placement;
-  const session::ServerFacts facts;
+  const session::ServerSettings facts;
   io::FakeKernel kernel;  // before what takes its time
   Shared shared;
   std::vector<Shard*> shards;  // null: has not begun, or has ended
@@ -143,7 +143,7 @@ class FakeServer {
 class Shards : public FakeServer {
  public:
   explicit Shards(unsigned count, const Options& options = {})
-      : FakeServer(count, options), mailroom_(interconnect, interconnect.control()) {
+      : FakeServer(count, options), outbox_(interconnect, interconnect.control()) {
     TellAll(ListenRecord{session::RecordKind::kListen, listen_fd});
     kernel.Settle();
   }
@@ -155,8 +155,8 @@ class Shards : public FakeServer {
 
   template <class Record>
   void Tell(unsigned id, const Record& record) {
-    mailroom_.SendPlain(id, record);
-    mailroom_.Publish([this](unsigned member) { kernel.Wake(member); });
+    outbox_.SendPlain(id, record);
+    outbox_.Publish([this](unsigned member) { kernel.Wake(member); });
   }
   template <class Record>
   void TellAll(const Record& record) {
@@ -167,8 +167,8 @@ class Shards : public FakeServer {
   /// What the shards have told since the last time.
   std::vector<session::RecordKind> Told() {
     std::vector<session::RecordKind> kinds;
-    mailroom_.Drain(
-        SIZE_MAX, [&](std::span<const char> record) { kinds.push_back(session::KindOf(record)); });
+    outbox_.Drain(SIZE_MAX,
+                  [&](std::span<const char> record) { kinds.push_back(session::KindOf(record)); });
     return kinds;
   }
   void Stop() {
@@ -183,7 +183,7 @@ class Shards : public FakeServer {
   }
 
  private:
-  session::Mailroom mailroom_;
+  session::ShardOutbox outbox_;
 };
 
 }  // namespace martlet::shard

@@ -6,7 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "fake_server.h"
-#include "shard/quiet.h"
+#include "shard/idle_detector.h"
 
 namespace martlet::shard {
 namespace {
@@ -74,7 +74,7 @@ TEST(ShardQuiet, LooksTwiceGivesBackAndSleepsForGood) {
   client.SendEnd();
   server.kernel.Settle();
   EXPECT_NE(server.kernel.SleepsFor(0), UINT64_MAX);
-  server.kernel.Advance(3 * Quiet::kLookMs + 10);
+  server.kernel.Advance(3 * IdleDetector::kLookMs + 10);
   EXPECT_EQ(server.kernel.SleepsFor(0), UINT64_MAX);
 }
 
@@ -172,7 +172,7 @@ TEST(ShardFacts, AreTakenAtOnceAndTheOldOnesLetGoOfWhenTheTurnEnds) {
   client.Take();
   Options options;
   options.max_payload_bytes = 10;
-  const session::ServerFacts next(options, server.facts.info);
+  const session::ServerSettings next(options, server.facts.info);
   server.Told();
   server.kernel.Hold(1, true);
   server.TellAll(FactsRecord{.facts = &next, .tell_clients = false});

@@ -1,4 +1,4 @@
-#include "session/record.h"
+#include "session/shard_messages.h"
 
 #include <algorithm>
 #include <new>

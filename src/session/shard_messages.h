@@ -25,7 +25,7 @@ enum class RecordKind : uint8_t {
   kInterest,   // what clients of the sending shard want has changed
   kBarrier,    // a client asks whether all of that is known to other servers
   kBarrierDone,
-  // The rest is between the shards and the control shard (shard/records.h).
+  // The rest is between the shards and the control shard (shard/control_messages.h).
   kAdopt,
   kListen,
   kStopListening,
@@ -51,7 +51,7 @@ enum class RecordKind : uint8_t {
 };
 
 /// Payloads too large for a ring, shared by the records that carry them: a copy of their own, or a
-/// view of memory that the sending shard keeps meanwhile (Mailroom::Lend).
+/// view of memory that the sending shard keeps meanwhile (ShardOutbox::Lend).
 ///
 /// Who writes: whoever made it, before it was sent.
 /// Lifetime:   the last one to let go frees it, on whichever shard that is.

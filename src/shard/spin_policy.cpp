@@ -1,11 +1,11 @@
-#include "shard/patience.h"
+#include "shard/spin_policy.h"
 
 #include <algorithm>
 #include <utility>
 
 namespace martlet::shard {
 
-bool Patience::Judge(const Totals& totals) {
+bool SpinPolicy::Judge(const Totals& totals) {
   const Totals begin = std::exchange(begin_, totals);
   const Window window = {.elapsed_ns = totals.now_ns - begin.now_ns,
                          .cpu_ns = totals.cpu_ns - begin.cpu_ns,
@@ -29,7 +29,7 @@ bool Patience::Judge(const Totals& totals) {
   return newly_shared;
 }
 
-void Patience::JudgeRest(const Window& window) {
+void SpinPolicy::JudgeRest(const Window& window) {
   rest_cost_ns_ = window.cpu_ns / window.messages;
   if (until_trial_ > 1) {
     --until_trial_;
@@ -38,7 +38,7 @@ void Patience::JudgeRest(const Window& window) {
   }
 }
 
-void Patience::JudgeTrial(const Window& window) {
+void SpinPolicy::JudgeTrial(const Window& window) {
   const uint64_t cost_ns = window.cpu_ns / window.messages;
   if (in_vain() || cost_ns * 100 > rest_cost_ns_ * kSlackPercent) {
     phase_ = Phase::kResting;
@@ -51,13 +51,13 @@ void Patience::JudgeTrial(const Window& window) {
   trial_pause_ = kTrialPauseMin;
 }
 
-void Patience::JudgeSpinning() {
+void SpinPolicy::JudgeSpinning() {
   if (!in_vain() && --until_check_ > 0) return;
   phase_ = Phase::kResting;
   until_trial_ = 1;
 }
 
-bool Patience::CallTruce(uint64_t now_ns, const Window& window) {
+bool SpinPolicy::CallTruce(uint64_t now_ns, const Window& window) {
   if (window.switches * 1'000'000'000 <= window.elapsed_ns * kSwitchesPerSecondMax) return false;
   // Trouble that comes soon after the last time lasts; else it begins anew.
   const bool again = now_ns - truce_ends_ns_ < truce_ns_;

@@ -10,7 +10,7 @@
 
 #include "session/accounts.h"
 #include "session/interest_sum.h"
-#include "session/record.h"
+#include "session/shard_messages.h"
 #include "subject/subject_index.h"
 
 namespace martlet::session {
@@ -36,12 +36,12 @@ inline constexpr std::string_view kPrivateGroup = " ";
 /// Thread: its shard's, always.
 /// Memory: 12 to 30 bytes for each filter of an account that some route of the shard carries; the
 ///         filters stay pinned in the index while they stand here.
-class InterestBoard {
+class LocalInterest {
  public:
-  explicit InterestBoard(ShardContext& context) : context_(context) {}
-  ~InterestBoard();
-  InterestBoard(const InterestBoard&) = delete;
-  InterestBoard& operator=(const InterestBoard&) = delete;
+  explicit LocalInterest(ShardContext& context) : context_(context) {}
+  ~LocalInterest();
+  LocalInterest(const LocalInterest&) = delete;
+  LocalInterest& operator=(const LocalInterest&) = delete;
 
   // Changes that clients of this shard make.
 
@@ -57,7 +57,7 @@ class InterestBoard {
   }
   /// While held, this shard's own routes are told nothing: many changes of one client become one.
   void Hold() { held_ = true; }
-  void LetGo();
+  void Release();
 
   /// A change on another shard.
   void OnRecord(const InterestRecord& record) { Look(*record.filter); }

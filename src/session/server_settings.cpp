@@ -1,4 +1,4 @@
-#include "session/server_facts.h"
+#include "session/server_settings.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -153,8 +153,9 @@ ListenerFacts::ListenerFacts(const AccessOptions& access, std::string_view conne
       connect_info(WithAccount(info)),
       lame_duck_info(WithLameDuck(info, own_urls)) {}
 
-ServerFacts::ServerFacts(const Options& options_in, const proto::ServerInfo& info_in,
-                         const Listeners& listeners_in, const std::vector<std::string>& own_urls)
+ServerSettings::ServerSettings(const Options& options_in, const proto::ServerInfo& info_in,
+                               const Listeners& listeners_in,
+                               const std::vector<std::string>& own_urls)
     : ListenerFacts(options_in.access, kOrdinary, WithTls(options_in, info_in), own_urls,
                     listeners_in.tls),
       options(options_in),

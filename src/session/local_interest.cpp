@@ -1,4 +1,4 @@
-#include "session/interest_board.h"
+#include "session/local_interest.h"
 
 #include <algorithm>
 #include <utility>
@@ -22,9 +22,9 @@ uint32_t WeightOf(const Filter& filter) {
 
 }  // namespace
 
-unsigned InterestBoard::shard_id() const { return context_.shard; }
+unsigned LocalInterest::shard_id() const { return context_.shard; }
 
-InterestBoard::~InterestBoard() {
+LocalInterest::~LocalInterest() {
   for (const auto& [account, table] : tables_) {
     for (const Entry& entry : table.entries) Unpin(*entry.filter);
   }
@@ -32,17 +32,17 @@ InterestBoard::~InterestBoard() {
   for (Filter* filter : held_back_) Unpin(*filter);
 }
 
-void InterestBoard::Unpin(Filter& filter) { context_.index.Unpin(context_.shard, filter); }
+void LocalInterest::Unpin(Filter& filter) { context_.index.Unpin(context_.shard, filter); }
 
-void InterestBoard::Announce(Filter& filter) {
+void LocalInterest::Announce(Filter& filter) {
   base::FullFence();
   const ShardSet listeners =
-      context_.mailroom.interconnect().interest_listeners().load(std::memory_order_relaxed);
+      context_.outbox.interconnect().interest_listeners().load(std::memory_order_relaxed);
   for (ShardSet left = listeners; left != 0; left &= left - 1) {
     const auto to = static_cast<unsigned>(__builtin_ctzll(left));
     subject::SubjectIndex::Pin(filter);
     if (to != context_.shard) {
-      context_.mailroom.SendPlain(to, InterestRecord{RecordKind::kInterest, &filter});
+      context_.outbox.SendPlain(to, InterestRecord{RecordKind::kInterest, &filter});
     } else if (held_) {
       held_back_.push_back(&filter);
     } else {
@@ -51,25 +51,25 @@ void InterestBoard::Announce(Filter& filter) {
   }
 }
 
-void InterestBoard::LetGo() {
+void LocalInterest::Release() {
   held_ = false;
   for (Filter* filter : std::exchange(held_back_, {})) Look(*filter);
 }
 
-bool InterestBoard::IsCarried(AccountId account) const {
+bool LocalInterest::IsCarried(AccountId account) const {
   return std::any_of(routes_.begin(), routes_.end(),
                      [&](const RouteInterest* route) { return route->Carries(account); });
 }
 
 // Null: no route of this shard carries the account.
-InterestBoard::Table* InterestBoard::TableOf(AccountId account) {
+LocalInterest::Table* LocalInterest::TableOf(AccountId account) {
   const auto found = tables_.find(account);
   if (found != tables_.end()) return &found->second;
   return IsCarried(account) ? &tables_[account] : nullptr;
 }
 
 // Compares what is true now with what was told last. Takes over the pin.
-void InterestBoard::Look(Filter& pinned) {
+void LocalInterest::Look(Filter& pinned) {
   Table* const its_table = TableOf(pinned.account());
   if (its_table == nullptr) return Unpin(pinned);
   Table& table = *its_table;
@@ -99,13 +99,13 @@ void InterestBoard::Look(Filter& pinned) {
   Unpin(pinned);
 }
 
-void InterestBoard::Tell(const Filter& filter, uint32_t weight) {
+void LocalInterest::Tell(const Filter& filter, uint32_t weight) {
   for (RouteInterest* route : routes_) {
     if (route->Carries(filter.account())) route->Tell(filter, weight);
   }
 }
 
-void InterestBoard::Erase(Table& table, uint32_t place) {
+void LocalInterest::Erase(Table& table, uint32_t place) {
   Filter& gone = *table.entries[place].filter;
   table.places.erase(&gone);
   const Entry last = table.entries.back();
@@ -122,7 +122,7 @@ void InterestBoard::Erase(Table& table, uint32_t place) {
   Unpin(gone);
 }
 
-void InterestBoard::Join(RouteInterest& route) {
+void LocalInterest::Join(RouteInterest& route) {
   const auto carries_the_same = [&](const RouteInterest* other) {
     return other == &route || other->accounts().SameAs(route.accounts());
   };
@@ -140,17 +140,17 @@ void InterestBoard::Join(RouteInterest& route) {
   if (!known) BeginWalk();
 }
 
-void InterestBoard::Leave(RouteInterest& route) {
+void LocalInterest::Leave(RouteInterest& route) {
   std::erase(routes_, &route);
   std::erase_if(newcomers_, [&](const Newcomer& known) { return known.route == &route; });
   DropTablesOfNobody();
   if (!routes_.empty()) return;
   const ShardSet self = ShardSet{1} << context_.shard;
-  context_.mailroom.interconnect().interest_listeners().fetch_and(~self, std::memory_order_relaxed);
+  context_.outbox.interconnect().interest_listeners().fetch_and(~self, std::memory_order_relaxed);
   walking_ = false;
 }
 
-void InterestBoard::DropTablesOfNobody() {
+void LocalInterest::DropTablesOfNobody() {
   for (auto it = tables_.begin(); it != tables_.end();) {
     if (IsCarried(it->first)) {
       ++it;
@@ -163,22 +163,22 @@ void InterestBoard::DropTablesOfNobody() {
   }
 }
 
-void InterestBoard::BeginWalk() {
+void LocalInterest::BeginWalk() {
   const ShardSet self = ShardSet{1} << context_.shard;
-  context_.mailroom.interconnect().interest_listeners().fetch_or(self, std::memory_order_relaxed);
+  context_.outbox.interconnect().interest_listeners().fetch_or(self, std::memory_order_relaxed);
   base::FullFence();  // the walk sees whatever was changed by those who did not see the bit
   walking_ = true;
   walk_from_ = 0;
 }
 
-bool InterestBoard::Continue() {
+bool LocalInterest::Continue() {
   if (!busy()) return false;
   const bool drops = ContinueDropping();
   const bool walks = ContinueWalk();
   return ContinueNewcomers() || walks || drops;
 }
 
-bool InterestBoard::ContinueDropping() {
+bool LocalInterest::ContinueDropping() {
   for (size_t i = 0; i < kPieceFilters && !dropped_.empty(); ++i) {
     Unpin(*dropped_.back().filter);
     dropped_.pop_back();
@@ -186,7 +186,7 @@ bool InterestBoard::ContinueDropping() {
   return !dropped_.empty();
 }
 
-bool InterestBoard::ContinueWalk() {
+bool LocalInterest::ContinueWalk() {
   if (!walking_) return false;
   walk_from_ = context_.index.Walk(walk_from_, kPieceFilters, [&](Filter& filter) {
     if (filter.remote() || WeightOf(filter) == 0 || !IsCarried(filter.account())) return;
@@ -196,7 +196,7 @@ bool InterestBoard::ContinueWalk() {
   return walking_;
 }
 
-bool InterestBoard::ContinueNewcomers() {
+bool LocalInterest::ContinueNewcomers() {
   std::erase_if(newcomers_, [&](Newcomer& newcomer) {
     size_t left = kPieceFilters;
     bool done = true;

@@ -8,8 +8,8 @@
 #include "base/net_address.h"
 #include "cluster/events.h"
 #include "monitor/snapshot.h"
-#include "session/record.h"
-#include "session/server_facts.h"
+#include "session/server_settings.h"
+#include "session/shard_messages.h"
 #include "transport/layer.h"
 
 namespace martlet::shard {
@@ -34,7 +34,7 @@ struct ListenRecord {
 /// answered with kFactsTaken that it holds the old ones no more.
 struct FactsRecord {
   session::RecordKind kind = session::RecordKind::kFacts;
-  const session::ServerFacts* facts = nullptr;
+  const session::ServerSettings* facts = nullptr;
   /// Clients that can take it get an INFO of the new ones.
   bool tell_clients = false;
 };

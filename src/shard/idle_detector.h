@@ -23,7 +23,7 @@ namespace martlet::shard {
 /// as a trim takes.
 ///
 /// Thread: its shard's.
-class Quiet {
+class IdleDetector {
  public:
   static constexpr uint64_t kLookMs = 2500;
   /// Less than this between two looks: a quiet time.

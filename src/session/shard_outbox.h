@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "session/interconnect.h"
-#include "session/record.h"
+#include "session/shard_messages.h"
 
 namespace martlet::session {
 
@@ -19,16 +19,16 @@ namespace martlet::session {
 /// shard, and what other shards send back meanwhile.
 ///
 /// Thread: its member's, always.
-class Mailroom {
+class ShardOutbox {
  public:
   /// The burden (see BurdenOf) on its way to one receiver, at most, give or take one message: bytes
   /// of shared payload, or copies for 2 ms.
   static constexpr uint64_t kBurdenMax = uint64_t{4} << 20;
 
-  Mailroom(Interconnect& interconnect, unsigned self);
-  ~Mailroom();
-  Mailroom(const Mailroom&) = delete;
-  Mailroom& operator=(const Mailroom&) = delete;
+  ShardOutbox(Interconnect& interconnect, unsigned self);
+  ~ShardOutbox();
+  ShardOutbox(const ShardOutbox&) = delete;
+  ShardOutbox& operator=(const ShardOutbox&) = delete;
 
   void Send(unsigned to, const MessageRecord& record);
   template <class Record>

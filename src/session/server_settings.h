@@ -53,10 +53,10 @@ absl::Status ReadCertificates(const Options& options, Listeners& listeners);
 
 /// A snapshot of the server's settings and of the texts made from them. Never changes once built,
 /// so all shards read the same one; a reload builds another.
-struct ServerFacts : ListenerFacts {
+struct ServerSettings : ListenerFacts {
   /// `own_urls`: see ListenerFacts.
-  ServerFacts(const Options& options, const proto::ServerInfo& info,
-              const Listeners& listeners = {}, const std::vector<std::string>& own_urls = {});
+  ServerSettings(const Options& options, const proto::ServerInfo& info,
+                 const Listeners& listeners = {}, const std::vector<std::string>& own_urls = {});
 
   const Options options;
   const Listeners listeners;

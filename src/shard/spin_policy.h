@@ -27,7 +27,7 @@ enum class SpinMode : uint8_t {
 /// switches tells; then there is no spinning for a while, longer each time.
 ///
 /// Thread: its shard's.
-class Patience {
+class SpinPolicy {
  public:
   /// A single spin ends after so long; the means of more gain little (prototypes: 20 us of 100).
   static constexpr int64_t kSpinNs = 20'000;
@@ -45,7 +45,7 @@ class Patience {
     uint64_t involuntary_switches = 0;
   };
 
-  explicit Patience(SpinMode mode) : mode_(mode) {}
+  explicit SpinPolicy(SpinMode mode) : mode_(mode) {}
 
   /// The shard is idle: look for work for so many nanoseconds (0: not at all), then sleep.
   int64_t Budget() const {

@@ -1,4 +1,4 @@
-#include "shard/patience.h"
+#include "shard/spin_policy.h"
 
 #include <gtest/gtest.h>
 
@@ -32,22 +32,22 @@ constexpr Traffic kSparse = {.gap_ns = 1'000'000,
                              .rest_cost_ns = 16'000,
                              .spinning_cost_ns = 36'000};
 
-class PatienceTest : public testing::Test {
+class SpinPolicyTest : public testing::Test {
  protected:
-  PatienceTest() { patience_.Judge(totals_); }  // only says where the totals begin
+  SpinPolicyTest() { spin_policy_.Judge(totals_); }  // only says where the totals begin
 
   /// Plays a window; whether it was one of spinning. `told`: a line for the log was due.
   bool Play(const Traffic& traffic, bool* told = nullptr) {
-    const bool spins = patience_.Budget() > 0;
+    const bool spins = spin_policy_.Budget() > 0;
     for (uint64_t i = 0; i < traffic.messages; ++i) {
-      patience_.OnWork(spins ? traffic.gap_ns : traffic.gap_ns + traffic.wake_ns);
+      spin_policy_.OnWork(spins ? traffic.gap_ns : traffic.gap_ns + traffic.wake_ns);
     }
-    totals_.now_ns += Patience::kWindowNs;
+    totals_.now_ns += SpinPolicy::kWindowNs;
     totals_.messages += traffic.messages;
     totals_.cpu_ns += traffic.messages * (spins ? traffic.spinning_cost_ns : traffic.rest_cost_ns);
     if (spins) totals_.involuntary_switches += traffic.switches;
-    EXPECT_TRUE(patience_.WindowEnds(totals_.now_ns));
-    const bool say = patience_.Judge(totals_);
+    EXPECT_TRUE(spin_policy_.WindowEnds(totals_.now_ns));
+    const bool say = spin_policy_.Judge(totals_);
     if (told != nullptr) *told = say;
     return spins;
   }
@@ -58,33 +58,33 @@ class PatienceTest : public testing::Test {
     return spun * 100 / windows;
   }
 
-  Patience patience_{SpinMode::kAdaptive};
-  Patience::Totals totals_ = {.now_ns = 1'000'000'000};
+  SpinPolicy spin_policy_{SpinMode::kAdaptive};
+  SpinPolicy::Totals totals_ = {.now_ns = 1'000'000'000};
 };
 
-TEST_F(PatienceTest, BeginsWithoutSpinning) { EXPECT_EQ(patience_.Budget(), 0); }
+TEST_F(SpinPolicyTest, BeginsWithoutSpinning) { EXPECT_EQ(spin_policy_.Budget(), 0); }
 
-TEST_F(PatienceTest, SpinsWhereThatIsFree) {
+TEST_F(SpinPolicyTest, SpinsWhereThatIsFree) {
   Play(kRequests);
   Play(kRequests);  // the trial
-  EXPECT_EQ(patience_.Budget(), Patience::kSpinNs);
+  EXPECT_EQ(spin_policy_.Budget(), SpinPolicy::kSpinNs);
   EXPECT_GE(Share(kRequests), 98);
 }
 
-TEST_F(PatienceTest, LeavesItWhereSleepIsCheaper) { EXPECT_LE(Share(kSteady), 2); }
+TEST_F(SpinPolicyTest, LeavesItWhereSleepIsCheaper) { EXPECT_LE(Share(kSteady), 2); }
 
-TEST_F(PatienceTest, TriesAgainNowAndThen) {
+TEST_F(SpinPolicyTest, TriesAgainNowAndThen) {
   Share(kSteady, 5000);
   // The traffic changes for the better; it is found out within seconds.
   Share(kRequests, 600);
   EXPECT_GE(Share(kRequests), 98);
 }
 
-TEST_F(PatienceTest, StopsWhenTheTrafficChanges) {
+TEST_F(SpinPolicyTest, StopsWhenTheTrafficChanges) {
   Share(kRequests, 50);
-  EXPECT_GT(patience_.Budget(), 0);
+  EXPECT_GT(spin_policy_.Budget(), 0);
   Play(kSparse);
-  EXPECT_EQ(patience_.Budget(), 0);
+  EXPECT_EQ(spin_policy_.Budget(), 0);
   EXPECT_EQ(Share(kSparse), 0);
   // Dearer than sleep by now: found out when the cost at rest is looked at anew.
   Share(kRequests, 50);
@@ -92,15 +92,15 @@ TEST_F(PatienceTest, StopsWhenTheTrafficChanges) {
   EXPECT_LE(Share(kSteady), 2);
 }
 
-TEST_F(PatienceTest, StopsWhenSpinningIsInVain) {
+TEST_F(SpinPolicyTest, StopsWhenSpinningIsInVain) {
   Share(kRequests, 50);
   Traffic slow = kRequests;
   slow.gap_ns = 60'000;
   Play(slow);
-  EXPECT_EQ(patience_.Budget(), 0);
+  EXPECT_EQ(spin_policy_.Budget(), 0);
 }
 
-TEST_F(PatienceTest, MakesRoomForOthersOnItsCpu) {
+TEST_F(SpinPolicyTest, MakesRoomForOthersOnItsCpu) {
   Traffic shared = kRequests;
   shared.switches = 5;  // in 10 ms
   bool told = false;
@@ -119,17 +119,17 @@ TEST_F(PatienceTest, MakesRoomForOthersOnItsCpu) {
   EXPECT_GT(Share(kRequests, 10000), 30);
 }
 
-TEST_F(PatienceTest, AFewSwitchesAreNobody) {
+TEST_F(SpinPolicyTest, AFewSwitchesAreNobody) {
   Traffic quiet = kRequests;
   quiet.switches = 1;
   EXPECT_GE(Share(quiet), 98);
 }
 
-TEST(Patience, TheOtherModesDoNotChange) {
-  Patience never(SpinMode::kNever);
-  Patience always(SpinMode::kAlways);
+TEST(SpinPolicy, TheOtherModesDoNotChange) {
+  SpinPolicy never(SpinMode::kNever);
+  SpinPolicy always(SpinMode::kAlways);
   EXPECT_EQ(never.Budget(), 0);
-  EXPECT_EQ(always.Budget(), Patience::kForever);
+  EXPECT_EQ(always.Budget(), SpinPolicy::kForever);
   EXPECT_FALSE(never.WindowEnds(1 << 30));
   EXPECT_FALSE(always.WindowEnds(1 << 30));
 }

@@ -1,16 +1,16 @@
-#include "shard/quiet.h"
+#include "shard/idle_detector.h"
 
 #include <gtest/gtest.h>
 
 namespace martlet::shard {
 namespace {
 
-class QuietTest : public testing::Test {
+class IdleDetectorTest : public testing::Test {
  protected:
   /// Looks until it is time to trim; how many looks that took, `max` when it never was.
   int LooksUntilTrim(int max = 10) {
     for (int looks = 1; looks < max; ++looks) {
-      if (quiet_.Look(totals_)) return looks;
+      if (idle_detector_.Look(totals_)) return looks;
     }
     return max;
   }
@@ -18,38 +18,40 @@ class QuietTest : public testing::Test {
   static constexpr uint64_t kPings = 1200;
   void Work() { totals_.bytes += 10 << 20; }
 
-  Quiet quiet_;
-  Quiet::Totals totals_;
+  IdleDetector idle_detector_;
+  IdleDetector::Totals totals_;
 };
 
-TEST_F(QuietTest, NothingHappenedNothingToLookFor) { EXPECT_FALSE(quiet_.WantsLooks(totals_)); }
-
-TEST_F(QuietTest, TrimsOnceAfterWork) {
-  Work();
-  EXPECT_TRUE(quiet_.WantsLooks(totals_));
-  EXPECT_EQ(LooksUntilTrim(), 3);  // the first still sees the work
-  EXPECT_FALSE(quiet_.WantsLooks(totals_));
+TEST_F(IdleDetectorTest, NothingHappenedNothingToLookFor) {
+  EXPECT_FALSE(idle_detector_.WantsLooks(totals_));
 }
 
-TEST_F(QuietTest, WaitsWhileThereIsWork) {
+TEST_F(IdleDetectorTest, TrimsOnceAfterWork) {
+  Work();
+  EXPECT_TRUE(idle_detector_.WantsLooks(totals_));
+  EXPECT_EQ(LooksUntilTrim(), 3);  // the first still sees the work
+  EXPECT_FALSE(idle_detector_.WantsLooks(totals_));
+}
+
+TEST_F(IdleDetectorTest, WaitsWhileThereIsWork) {
   for (int look = 0; look < 100; ++look) {
     Work();
-    EXPECT_FALSE(quiet_.Look(totals_));
+    EXPECT_FALSE(idle_detector_.Look(totals_));
   }
   EXPECT_EQ(LooksUntilTrim(), 2);
 }
 
-TEST_F(QuietTest, APauseIsNotQuiet) {
+TEST_F(IdleDetectorTest, APauseIsNotQuiet) {
   for (int look = 0; look < 100; ++look) {
     if (look % 2 == 0) Work();
-    EXPECT_FALSE(quiet_.Look(totals_)) << look;
+    EXPECT_FALSE(idle_detector_.Look(totals_)) << look;
   }
 }
 
-TEST_F(QuietTest, LittleWorkAfterAFloodIsQuietOnce) {
+TEST_F(IdleDetectorTest, LittleWorkAfterAFloodIsQuietOnce) {
   const auto look = [this] {
     totals_.bytes += 300 << 10;  // a thousand small messages a second
-    return quiet_.Look(totals_);
+    return idle_detector_.Look(totals_);
   };
   for (int i = 0; i < 100; ++i) EXPECT_FALSE(look()) << i;
   totals_.bytes += 400 << 20;
@@ -59,44 +61,44 @@ TEST_F(QuietTest, LittleWorkAfterAFloodIsQuietOnce) {
   for (int i = 0; i < 100; ++i) EXPECT_FALSE(look()) << i;
 }
 
-TEST_F(QuietTest, PingsOfIdleClientsAreQuiet) {
+TEST_F(IdleDetectorTest, PingsOfIdleClientsAreQuiet) {
   Work();
   int looks = 1;
   for (;; ++looks) {
     totals_.bytes += kPings;
-    if (quiet_.Look(totals_)) break;
+    if (idle_detector_.Look(totals_)) break;
   }
   EXPECT_EQ(looks, 3);
   // ... and it takes minutes of them until it is worth to look again.
   for (int i = 0; i < 200; ++i) {
     totals_.bytes += kPings;
-    EXPECT_FALSE(quiet_.WantsLooks(totals_));
+    EXPECT_FALSE(idle_detector_.WantsLooks(totals_));
   }
 }
 
-TEST_F(QuietTest, ClientsThatComeAndGoAreWork) {
+TEST_F(IdleDetectorTest, ClientsThatComeAndGoAreWork) {
   totals_.connects = 1000;  // and none is open any more
-  EXPECT_TRUE(quiet_.WantsLooks(totals_));
+  EXPECT_TRUE(idle_detector_.WantsLooks(totals_));
   EXPECT_EQ(LooksUntilTrim(), 3);
   totals_.connects += 1;
-  EXPECT_FALSE(quiet_.WantsLooks(totals_));
+  EXPECT_FALSE(idle_detector_.WantsLooks(totals_));
 }
 
-TEST_F(QuietTest, ClientsThatOnlyGoAreWork) {
+TEST_F(IdleDetectorTest, ClientsThatOnlyGoAreWork) {
   totals_ = {.connects = 1000, .connections = 1000};
   EXPECT_EQ(LooksUntilTrim(), 3);
-  EXPECT_FALSE(quiet_.WantsLooks(totals_));
+  EXPECT_FALSE(idle_detector_.WantsLooks(totals_));
   totals_.connections = 0;
-  EXPECT_TRUE(quiet_.WantsLooks(totals_));
+  EXPECT_TRUE(idle_detector_.WantsLooks(totals_));
 }
 
-TEST_F(QuietTest, SubscriptionsThatGoAreWork) {
+TEST_F(IdleDetectorTest, SubscriptionsThatGoAreWork) {
   totals_.subscriptions = 1'000'000;
   EXPECT_EQ(LooksUntilTrim(), 3);
   totals_.subscriptions = 0;
-  EXPECT_TRUE(quiet_.WantsLooks(totals_));
+  EXPECT_TRUE(idle_detector_.WantsLooks(totals_));
   EXPECT_EQ(LooksUntilTrim(), 3);
-  EXPECT_FALSE(quiet_.WantsLooks(totals_));
+  EXPECT_FALSE(idle_detector_.WantsLooks(totals_));
 }
 
 }  // namespace

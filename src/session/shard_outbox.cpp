@@ -1,19 +1,19 @@
-#include "session/mailroom.h"
+#include "session/shard_outbox.h"
 
 #include "base/check.h"
 
 namespace martlet::session {
 
-Mailroom::Mailroom(Interconnect& interconnect, unsigned self)
+ShardOutbox::ShardOutbox(Interconnect& interconnect, unsigned self)
     : interconnect_(interconnect),
       self_(self),
       waiting_(interconnect.members()),
       burden_sent_(interconnect.members()) {}
 
-Mailroom::~Mailroom() {
+ShardOutbox::~ShardOutbox() {
   // Nobody reads any more; records that were not read still refer to them.
   for (const Lent& lent : lent_) {
-    lent.memory->LetGoWaiting(shared_bytes_held_);
+    lent.memory->ReleaseWaiting(shared_bytes_held_);
     lent.payload->Release();
   }
   for (const std::deque<std::string>& queue : waiting_) {
@@ -21,7 +21,7 @@ Mailroom::~Mailroom() {
   }
 }
 
-SharedPayload* Mailroom::Lend(std::string_view bytes, base::KeptMemory& memory) {
+SharedPayload* ShardOutbox::Lend(std::string_view bytes, base::KeptMemory& memory) {
   memory.KeepWaiting(shared_bytes_held_);
   SharedPayload* const payload = SharedPayload::View(bytes);
   payload->Acquire();
@@ -29,22 +29,22 @@ SharedPayload* Mailroom::Lend(std::string_view bytes, base::KeptMemory& memory) 
   return payload;
 }
 
-SharedPayload* Mailroom::Copy(std::string_view bytes) {
+SharedPayload* ShardOutbox::Copy(std::string_view bytes) {
   shared_bytes_held_ += bytes.size();
   return SharedPayload::Copy(bytes);
 }
 
-void Mailroom::TakeBackLent() {
+void ShardOutbox::TakeBackLent() {
   std::erase_if(lent_, [this](const Lent& lent) {
     if (!lent.payload->is_last()) return false;
-    lent.memory->LetGoWaiting(shared_bytes_held_);
+    lent.memory->ReleaseWaiting(shared_bytes_held_);
     lent.payload->Release();
     return true;
   });
 }
 
 // Room in the ring, or null when the record has to wait. With room it counts as sent.
-char* Mailroom::Prepare(unsigned to, size_t record_bytes, size_t burden) {
+char* ShardOutbox::Prepare(unsigned to, size_t record_bytes, size_t burden) {
   if (burden != 0) {
     const uint64_t on_the_way = burden_sent_[to] - interconnect_.burden_done(self_, to);
     if (on_the_way >= kBurdenMax) return nullptr;
@@ -54,7 +54,7 @@ char* Mailroom::Prepare(unsigned to, size_t record_bytes, size_t burden) {
   return room;
 }
 
-void Mailroom::Send(unsigned to, const MessageRecord& record) {
+void ShardOutbox::Send(unsigned to, const MessageRecord& record) {
   const size_t bytes = record.EncodedBytes();
   const size_t burden = record.Burden();
   if (waiting_[to].empty()) {
@@ -69,7 +69,7 @@ void Mailroom::Send(unsigned to, const MessageRecord& record) {
   ++waiting_records_;
 }
 
-void Mailroom::SendBytes(unsigned to, std::span<const char> record) {
+void ShardOutbox::SendBytes(unsigned to, std::span<const char> record) {
   if (waiting_[to].empty()) {
     if (char* room = Prepare(to, record.size(), 0)) {
       std::memcpy(room, record.data(), record.size());
@@ -81,7 +81,7 @@ void Mailroom::SendBytes(unsigned to, std::span<const char> record) {
   ++waiting_records_;
 }
 
-void Mailroom::FlushWaiting() {
+void ShardOutbox::FlushWaiting() {
   if (waiting_records_ == 0) return;
   for (unsigned to = 0; to < waiting_.size(); ++to) {
     std::deque<std::string>& queue = waiting_[to];

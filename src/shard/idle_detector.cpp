@@ -1,4 +1,4 @@
-#include "shard/quiet.h"
+#include "shard/idle_detector.h"
 
 #include <algorithm>
 
@@ -14,7 +14,7 @@ uint64_t Difference(uint64_t a, uint64_t b) { return a > b ? a - b : b - a; }
 
 }  // namespace
 
-bool Quiet::Look(const Totals& now) {
+bool IdleDetector::Look(const Totals& now) {
   const uint64_t work = WorkSince(looked_, now);
   busiest_ = std::max(busiest_, work);
   quiet_looks_ = work < std::max(kTrickle, busiest_ / kMuchLess) ? quiet_looks_ + 1 : 0;
@@ -26,7 +26,7 @@ bool Quiet::Look(const Totals& now) {
   return true;
 }
 
-uint64_t Quiet::WorkSince(const Totals& before, const Totals& now) {
+uint64_t IdleDetector::WorkSince(const Totals& before, const Totals& now) {
   // Who came is in `connects`; what `connections` lacks then, has gone.
   const uint64_t came = now.connects - before.connects;
   const uint64_t gone = before.connections + came - now.connections;
