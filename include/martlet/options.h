@@ -198,6 +198,24 @@ struct WebsocketOptions {
   friend bool operator==(const WebsocketOptions&, const WebsocketOptions&) = default;
 };
 
+enum class NumaMemory : uint8_t { kLocal, kAny };
+enum class SteerConnections : uint8_t { kAuto, kOff };
+enum class HugePages : uint8_t { kOff, kTry, kReserved };
+
+/// How the server uses a host that is tuned for it. Each member is named as its top-level key.
+struct TuningOptions {
+  std::vector<int> shard_cpus;    // shard i stays on the i-th; empty: the server chooses
+  std::vector<int> control_cpus;  // of all other threads; empty: those without a shard, else all
+  NumaMemory numa_memory = NumaMemory::kLocal;
+  std::chrono::nanoseconds busy_poll{0};  // how long a wait polls the network card; at most 1 ms
+  SteerConnections steer_connections = SteerConnections::kAuto;
+  int realtime_priority = 0;  // of shards, under SCHED_FIFO; 0: none; at most 49
+  HugePages huge_pages = HugePages::kOff;
+  bool lock_memory = false;      // affects the whole process
+  bool tuning_required = false;  // the server does not start if the host refuses any of these
+  friend bool operator==(const TuningOptions&, const TuningOptions&) = default;
+};
+
 /// The settings with which a server starts. The comment of each member names its configuration key.
 /// The defaults are those of the reference (docs/spec/client-protocol.md section 12).
 struct Options {
@@ -279,6 +297,7 @@ struct Options {
   IoBackend io_backend = IoBackend::kAuto;  // io_backend
   Profile profile = Profile::kBalanced;     // profile
   int64_t max_pending_total_bytes = 0;      // max_pending_total; 0: a quarter of the memory
+  TuningOptions tuning;
 };
 
 }  // namespace martlet

@@ -2,6 +2,7 @@
 test('base', executable('base_test',
   ['advertised_address_test.cpp',
    'byte_ring_test.cpp',
+   'cpu_list_test.cpp',
    'cpu_quota_test.cpp',
    'cpu_wait_test.cpp',
    'file_sink_test.cpp',
