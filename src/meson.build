@@ -22,5 +22,8 @@ subdir('jetstream')
 subdir('shard')
 subdir('control')
 subdir('server')
+if not get_option('fuzzers')  # clang links its sanitizers into programs only
+  subdir('embed')
+endif
 subdir('sim')
 subdir('companion')

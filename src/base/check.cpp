@@ -3,10 +3,15 @@
 #include <cstdio>
 #include <cstdlib>
 
+#include "base/guest.h"
+
 namespace martlet::base {
 
 void CheckFailed(const char* file, int line, const char* condition) {
-  std::fprintf(stderr, "%s:%d: CHECK failed: %s\n", file, line, condition);
+  char text[1024];
+  std::snprintf(text, sizeof text, "%s:%d: CHECK failed: %s", file, line, condition);
+  HaltIfGuest(text);
+  std::fprintf(stderr, "%s\n", text);
   std::abort();
 }
 

@@ -8,6 +8,7 @@
 #include <malloc.h>
 #endif
 
+#include "base/guest.h"
 #include "base/out_of_memory.h"
 
 // Of mimalloc, which a program is linked with or not; nobody who includes base has to know. Weak:
@@ -48,6 +49,7 @@ void FlushSegments() {
 }  // namespace
 
 void TrimHeap() {
+  if (HostOfThisThread() != nullptr) return;  // the heap belongs to that program
   if (mi_collect != nullptr) {
     mi_collect(true);
     if (mi_option_get != nullptr && mi_option_set != nullptr) FlushSegments();

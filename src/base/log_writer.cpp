@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/guest.h"
 #include "base/log.h"
 
 namespace martlet::base {
@@ -20,7 +21,7 @@ LogWriter::LogWriter(const LogOptions& options, std::unique_ptr<LogSink> sink)
   sigset_t before;
   ::sigfillset(&all);
   ::pthread_sigmask(SIG_SETMASK, &all, &before);
-  thread_ = std::thread([this] { Run(); });
+  thread_ = std::thread(AsGuest([this] { Run(); }));
   ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
 }
 

@@ -7,6 +7,8 @@
 #include <unistd.h>
 #include <utility>
 
+#include "base/guest.h"
+
 // Of mimalloc, as in heap_trim.cpp: null in a program without it.
 // NOLINTBEGIN(readability-identifier-naming): it is not ours
 extern "C" {
@@ -18,6 +20,7 @@ extern "C" {
 namespace martlet::base {
 
 void EndWithoutMemory() {
+  HaltIfGuest("out of memory");
   constexpr std::string_view kWhy =
       "martlet-server: out of memory: see ulimit -v, and the memory limit of the container\n";
   (void)!::write(STDERR_FILENO, kWhy.data(), kWhy.size());

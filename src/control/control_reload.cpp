@@ -34,7 +34,9 @@ void ControlShard::Reload() {
     return;
   }
   notifier_.Send(ReloadingState(loop_->Now()));
-  absl::StatusOr<Reloader::Next> next = reloader_.Read(options());
+  const auto given = embedder_ != nullptr ? embedder_->OnReloadBegins() : std::nullopt;
+  absl::StatusOr<Reloader::Next> next =
+      given ? Reloader::Accept(options(), *given) : reloader_.Read(options());
   // The only parts that can still fail; with them nothing else has happened yet.
   session::Listeners listeners = facts_->listeners;
   absl::Status ready =
@@ -46,6 +48,7 @@ void ControlShard::Reload() {
     LOG_ERROR(shared_.log, "Failed to reload server configuration: %s",
               std::string(ready.message()).c_str());
     notifier_.Send(kServing);
+    if (embedder_ != nullptr) embedder_->OnReloadEnds(ready);
     return;
   }
   reloading_ = *std::move(next);
@@ -65,6 +68,7 @@ void ControlShard::FinishReload() {
   reloading_.reset();
   PublishState();
   notifier_.Send(kServing);
+  if (embedder_ != nullptr) embedder_->OnReloadEnds(absl::OkStatus());
 }
 
 void ControlShard::Perform(const Reloader::Next& next) {

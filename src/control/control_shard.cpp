@@ -132,7 +132,7 @@ void ControlShard::LetClientsIn() {
   }
   const std::string& host = options().host;
   // Another server may have taken the port since it was bound.
-  if (::listen(sockets_.clients.get(), base::kListenBacklog) != 0) {
+  if (sockets_.clients && ::listen(sockets_.clients.get(), base::kListenBacklog) != 0) {
     failed_ = true;
     const std::string why = ListenText(host, facts_->listeners.port) + ": listen: ";
     shared_.log.Write(base::LogLevel::kFatal,
@@ -140,8 +140,10 @@ void ControlShard::LetClientsIn() {
     return BeginStop();
   }
   move_ports_file_(options().ports_file_dir);  // there, when the log says so
-  LOG_INFO(shared_.log, "Listening for client connections on %s",
-           base::JoinHostPort(host, facts_->listeners.port).c_str());
+  if (sockets_.clients) {
+    LOG_INFO(shared_.log, "Listening for client connections on %s",
+             base::JoinHostPort(host, facts_->listeners.port).c_str());
+  }
   LogTls();
   if (options().proxy_protocol) {
     LOG_INFO(shared_.log, "PROXY protocol enabled for client connections");
@@ -152,6 +154,7 @@ void ControlShard::LetClientsIn() {
                                                  sockets_.websocket.get()});
   }
   inquiries_->SetAccepting(true);
+  if (embedder_ != nullptr) embedder_->OnReady();
   notifier_.Send("READY=1\nSTATUS=Serving clients");
 }
 
@@ -190,8 +193,25 @@ void ControlShard::Wait() {
 }
 
 void ControlShard::OnSignals(const io::Completion& done) {
-  while (const int signal = ops::NextSignal(signal_fd_.get())) OnSignal(signal);
+  if (embedder_ != nullptr) {
+    OnRequests(embedder_->TakeRequests());
+  } else {
+    while (const int signal = ops::NextSignal(signal_fd_.get())) OnSignal(signal);
+  }
   if (!done.more) loop_->PollReadable(signals_, signal_fd_.get());
+}
+
+void ControlShard::OnRequests(Embedder::Requests requests) {
+  if (stopping_) return;
+  for (base::UniqueFd& client : requests.clients) {
+    shard::AdoptRecord record = {.fd = client.Release(),
+                                 .client_id = shared_.placement.NextClientId()};
+    const unsigned target = shared_.placement.Admit(options().max_connections, &record.over_limit);
+    record.over_limit |= shared_.interconnect.memory().is_short();
+    outbox_.SendPlain(target, record);
+  }
+  if (requests.reload) Reload();
+  if (requests.stop) BeginStop();
 }
 
 void ControlShard::OnSignal(int signal) {
@@ -265,6 +285,7 @@ void ControlShard::BeginStop() {
   mesh_timer_.Disarm();
   LOG_INFO(shared_.log, "Initiating Shutdown...");
   notifier_.Send("STOPPING=1\nSTATUS=Shutting down");
+  if (embedder_ != nullptr) embedder_->OnStopping();
   // Whoever waits for messages of a stream hears of it before his connection closes.
   if (shared_.placement.open_shards() < shared_.interconnect.shards()) {
     outbox_.SendPlain(shared_.placement.open_shards(), shard::NoticeRecord{RecordKind::kStop, 0});

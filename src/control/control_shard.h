@@ -15,6 +15,7 @@
 #include "base/timer_wheel.h"
 #include "base/unique_fd.h"
 #include "control/cluster_port.h"
+#include "control/embedder.h"
 #include "control/layer_tasks.h"
 #include "control/monitor_port.h"
 #include "control/password_checker.h"
@@ -51,8 +52,8 @@ struct ClusterStart {
 
 /// The bound sockets. Those for clients do not listen yet.
 struct Sockets {
-  base::UniqueFd clients;
-  base::UniqueFd websocket;  // -1: there is no such port
+  base::UniqueFd clients;    // -1: there is no such port
+  base::UniqueFd websocket;  // the same
   base::UniqueFd monitor;    // the same
 };
 
@@ -85,6 +86,9 @@ class ControlShard {
                const ServiceManager& manager,
                std::function<void(const std::string& directory)> move_ports_file);
 
+  /// Before Run(): `signal_fd` announces the requests of `embedder` instead of signals. Null: none.
+  void SetEmbedder(Embedder* embedder) { embedder_ = embedder; }
+
   /// Sets those members of `options` that depend on the use of the loop.
   absl::Status Open(io::LoopOptions options, std::string* fallback_reason);
   /// The same with an existing loop.
@@ -101,6 +105,7 @@ class ControlShard {
   void Wait();
   void OnSignals(const io::Completion& done);
   void OnSignal(int signal);
+  void OnRequests(Embedder::Requests requests);
   void OnRecord(std::span<const char> record);
   void PublishAndWake();
   void TellAll(session::RecordKind kind);
@@ -142,6 +147,7 @@ class ControlShard {
   base::TimerWheel timers_;
   base::Random random_;
   base::UniqueFd signal_fd_;
+  Embedder* embedder_ = nullptr;
   ops::PidFile pid_file_;
   Sockets sockets_;
   std::unique_ptr<io::Loop> loop_;

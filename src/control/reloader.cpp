@@ -28,10 +28,15 @@ absl::StatusOr<Reloader::Next> Reloader::Read(const Options& running) const {
   }
   config.options = invocation_.Over(std::move(config.options));
   if (const std::string wrong = config::Validate(config); !wrong.empty()) return Refused(wrong);
-  Next next{.options = std::move(config.options),
-            .plan = {},
-            .digest = std::move(config.digest),
-            .warnings = read->problems.lines()};
+  absl::StatusOr<Next> next = Accept(running, std::move(config.options));
+  if (!next.ok()) return next;
+  next->digest = std::move(config.digest);
+  next->warnings = read->problems.lines();
+  return next;
+}
+
+absl::StatusOr<Reloader::Next> Reloader::Accept(const Options& running, Options wanted) {
+  Next next{.options = std::move(wanted)};
   next.plan = config::Compare(running, next.options);
   if (const std::string refusal = next.plan.Refusal(); !refusal.empty()) return Refused(refusal);
   return next;

@@ -43,6 +43,8 @@ class Reloader {
   /// in the reference's words. Source: docs/spec/config-and-cli.md section 6; reference
   /// Server.Reload.
   absl::StatusOr<Next> Read(const Options& running) const;
+  /// The same for valid options that come from no file.
+  static absl::StatusOr<Next> Accept(const Options& running, Options wanted);
 
  private:
   const ops::Invocation invocation_;

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "base/cpus.h"
+#include "base/guest.h"
 #include "base/unique_fd.h"
 
 namespace martlet::control {
@@ -56,7 +57,7 @@ class Worker {
       open = desk_->questions.size() + desk_->busy;
     }
     if (threads_.size() < std::min(open, threads_max_)) {
-      threads_.emplace_back([desk = desk_] { desk->Work(); });
+      threads_.emplace_back(base::AsGuest([desk = desk_] { desk->Work(); }));
     }
     desk_->asked.notify_one();
   }

@@ -19,6 +19,7 @@
 #include "base/cpu_quota.h"
 #include "base/cpus.h"
 #include "base/go_text.h"
+#include "base/guest.h"
 #include "base/memory_limit.h"
 #include "base/net_address.h"
 #include "config/validate.h"
@@ -61,7 +62,7 @@ control::ServiceManager ServiceManagerOf(config::Environment& environment) {
 
 absl::Status StartThread(std::vector<std::thread>& threads, std::function<void()> run) {
   try {
-    threads.emplace_back(std::move(run));
+    threads.emplace_back(base::AsGuest(std::move(run)));
   } catch (const std::system_error& error) {
     return absl::ResourceExhaustedError(
         "cannot start a thread: " + base::GoErrno(error.code().value()) +
@@ -122,28 +123,37 @@ struct Server::Running {
   std::vector<std::thread> threads;
 };
 
-Server::Server(Start start, std::string argv0)
-    : start_(std::move(start)), options_(start_.options), argv0_(std::move(argv0)) {}
+Server::Server(Start start, std::string argv0, control::Embedder* embedder)
+    : start_(std::move(start)),
+      options_(start_.options),
+      argv0_(std::move(argv0)),
+      embedder_(embedder) {}
 
 Server::~Server() = default;
 
 int Server::Fail(std::string_view text) {
-  log_->Write(base::LogLevel::kFatal, text);
-  log_->Flush();
+  if (embedder_ != nullptr) embedder_->OnFailure(text);
+  if (log_ != nullptr) {
+    log_->Write(base::LogLevel::kFatal, text);
+    log_->Flush();
+  } else if (embedder_ == nullptr) {
+    std::fprintf(stderr, "nats-server: %s\n", std::string(text).c_str());
+  }
   return 1;
 }
 
 int Server::Run() {
-  absl::StatusOr<base::UniqueFd> signals = ops::BlockAndWatchSignals();
+  const bool embedded = embedder_ != nullptr;
+  absl::StatusOr<base::UniqueFd> signals =
+      embedded ? embedder_->WatchRequests() : ops::BlockAndWatchSignals();
   absl::StatusOr<std::unique_ptr<base::Log>> log =
       base::Log::Open(ops::LogOptionsOf(options_, argv0_));
   for (const absl::Status& status : {signals.status(), log.status()}) {
-    if (status.ok()) continue;
-    std::fprintf(stderr, "nats-server: %s\n", std::string(status.message()).c_str());
-    return 1;
+    if (!status.ok()) return Fail(std::string(status.message()));
   }
   log_ = *std::move(log);
-  base::RaiseFileLimit();
+  if (!embedded) base::RaiseFileLimit();
+  if (embedded && !start_.warnings.empty()) log_->Write(base::LogLevel::kWarning, start_.warnings);
 
   const auth::ServerIdentity identity = auth::NewServerIdentity();
   info_.server_id = identity.id;
@@ -197,7 +207,8 @@ int Server::Run() {
     monitor_port_ = monitoring.port;
   }
   // It listens when there is somebody to accept.
-  absl::StatusOr<Bound> clients = Bind(options_.host, options_.port);
+  absl::StatusOr<Bound> clients = Bound();
+  if (!embedded || embedder_->listens()) clients = Bind(options_.host, options_.port);
   if (!clients.ok()) {
     return Fail(control::ListenError(options_.host, options_.port,
                                      std::string(clients.status().message())));
@@ -246,12 +257,16 @@ int Server::Run() {
       running.shared, control::Reloader(start_.invocation, argv0_, start_.digest, environment_),
       *std::move(signals), std::move(pid_file),
       control::Sockets{std::move(clients->fd), std::move(websocket.fd), std::move(monitoring.fd)},
-      std::move(cluster), ServiceManagerOf(environment_),
+      std::move(cluster), embedded ? control::ServiceManager() : ServiceManagerOf(environment_),
       [this](const std::string& directory) { MovePortsFile(directory); });
-  const absl::Status started = StartShards(running);
+  running.control->SetEmbedder(embedder_);
+  absl::Status started;
+  base::ContainFaults([&] { started = StartShards(running); });
   if (!started.ok()) return Fail(std::string(started.message()));
 
-  const bool served = running.control->Run();
+  if (embedded) embedder_->OnStarted({bound_port_, websocket_port_, cluster_port_, monitor_port_});
+  bool served = false;
+  base::ContainFaults([&] { served = running.control->Run(); });
   running.ended.count_down();
   for (std::thread& thread : running.threads) thread.join();
   if (!ports_file_.empty()) (void)ops::RemovePortsFile(ports_file_);
@@ -376,9 +391,9 @@ void Server::RunShard(Running& running, unsigned id, shard::Seat seat) {
   if (!running.run) return;
   if (open) {
     running.streams_loaded.wait();
-    shard.Run();
+    base::ContainFaults([&] { shard.Run(); });
   } else {
-    shard.Run([&] { running.streams_loaded.count_down(); });
+    base::ContainFaults([&] { shard.Run([&] { running.streams_loaded.count_down(); }); });
   }
   running.ended.arrive_and_wait();
 }
@@ -387,7 +402,9 @@ bool Server::WritePortsFile(const std::string& directory) {
   if (directory.empty()) return true;
   ports_file_ = ops::PortsFilePath(directory, argv0_, ::getpid());
   ops::Ports ports;
-  ports.nats = ops::ListenerUrls("nats", options_.host, bound_port_, base::InterfaceAddresses());
+  if (bound_port_ != 0) {
+    ports.nats = ops::ListenerUrls("nats", options_.host, bound_port_, base::InterfaceAddresses());
+  }
   if (monitor_port_ != 0) {
     ports.monitoring = ops::ListenerUrls(options_.https_port != 0 ? "https" : "http",
                                          monitor_host(), monitor_port_, base::InterfaceAddresses());

@@ -28,14 +28,16 @@ namespace martlet::server {
 /// Thread:     the one that calls Run() becomes the control shard.
 class Server {
  public:
-  /// `argv0` determines the name of the ports file.
-  Server(Start start, std::string argv0);
+  /// `argv0` determines the name of the ports file. With an `embedder`, the server leaves signals,
+  /// limits, standard error and the service manager to the program around it.
+  Server(Start start, std::string argv0, control::Embedder* embedder = nullptr);
   ~Server();
   Server(const Server&) = delete;
   Server& operator=(const Server&) = delete;
 
-  /// Runs until a signal ends the server, and returns the exit code of the process. If the server
-  /// cannot start, the reason is on standard error or in the log, as in the reference.
+  /// Runs until a signal or the embedder ends the server, and returns the exit code of the process.
+  /// If the server cannot start, the reason is on standard error or in the log, as in the
+  /// reference.
   int Run();
 
  private:
@@ -57,6 +59,7 @@ class Server {
   // For reloads, which must not delay the control shard.
   config::SystemEnvironment environment_{std::chrono::milliseconds(100)};
   const std::string argv0_;
+  control::Embedder* const embedder_;
   std::string ports_file_;
   proto::ServerInfo info_;
   int bound_port_ = 0;

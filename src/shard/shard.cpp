@@ -452,7 +452,7 @@ void Shard::Perform(const RouteActionRecord& record) {
 }
 
 void Shard::Listen(const ListenRecord& record) {
-  listener_.Open(record.fd);
+  if (record.fd >= 0) listener_.Open(record.fd);
   if (record.websocket_fd >= 0) websocket_listener_.Open(record.websocket_fd);
 }
 

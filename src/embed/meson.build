@@ -1,0 +1,24 @@
+# The same objects as in martlet-server, without mimalloc. The linker hides their symbols.
+martlet_lib = shared_library('martlet',
+  'exchange.cpp',
+  'given_options.cpp',
+  'public_server.cpp',
+  dependencies: [precompiled_dep, server_dep],
+  # nodelete: a thread that waits for a name server can outlive its server, and needs its code.
+  link_args: ['-Wl,--version-script=' + meson.current_source_dir() / 'exports.map', '-Wl,-z,nodelete'],
+  link_depends: 'exports.map',
+  # Options is plain data, so any release can change the binary interface.
+  soversion: meson.project_version(),
+  install: true)
+
+install_headers(
+  '../../include/martlet/options.h',
+  '../../include/martlet/server.h',
+  '../../include/martlet/version.h',
+  subdir: 'martlet')
+
+# Given the target, Meson would list its dependencies, and programs would need their headers' packages.
+import('pkgconfig').generate(
+  name: 'martlet',
+  description: 'An embeddable NATS server (C++20)',
+  libraries: ['-L${libdir}', '-lmartlet'])

@@ -1,0 +1,22 @@
+# These tests see only the public headers and the shared library.
+test('embedding', executable('embedding_test',
+  ['failing_allocator.cpp',
+   'host_test.cpp',
+   'server_test.cpp'],
+  include_directories: public_inc,
+  link_with: martlet_lib,
+  dependencies: [tests_precompiled_dep, gtest_dep, gmock_dep, threads_dep],
+  override_options: test_options),
+  suite: 'integration', protocol: 'gtest', timeout: 300)
+
+# For clang-tidy and editors; the test below builds it as a user would.
+executable('embedding-example', 'example.cpp',
+  include_directories: public_inc, link_with: martlet_lib, build_by_default: false)
+
+# A library with a sanitizer loads only into programs that have it, too.
+if get_option('b_sanitize') == 'none'
+  test('embedding-installed', python3,
+    args: ['-m', 'pytest', '-q', '--server', martlet_server, files('test_installed.py')],
+    depends: [martlet_lib] + (get_option('companion') ? [martlet_cli] : []),
+    suite: 'integration', timeout: 300)
+endif

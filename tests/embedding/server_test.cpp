@@ -1,0 +1,200 @@
+// What an embedded server offers.
+#include <filesystem>
+#include <fstream>
+#include <future>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "embedded.h"
+
+namespace martlet {
+namespace {
+
+using testing::HasSubstr;
+using testing::Not;
+using Code = Error::Code;
+
+struct ScratchPath {
+  ~ScratchPath() { std::filesystem::remove_all(path); }
+  const std::string path = testing::TempDir() + "martlet-embedded-" + std::to_string(::getpid());
+};
+
+TEST(EmbeddedServer, ClientWithoutAPortMayFallBehindOnBothBackends) {
+  for (const IoBackend backend : {IoBackend::kAuto, IoBackend::kEpoll}) {
+    Options options = OnLoopback();
+    options.io_backend = backend;
+    options.shards = 1;
+    Server server;
+    ASSERT_EQ(StartAndWait(server, options), "");
+    const Talker inside(server);
+    const Talker outside(server.ports().client);
+    inside.Say("SUB a 1\r\n");
+    const std::string message = "1000000\r\n" + std::string(1'000'000, 'x') + "\r\n";
+    EXPECT_THAT(outside.Say("PUB a " + message), HasSubstr("PONG"));
+    EXPECT_THAT(outside.Say(), HasSubstr("PONG"));
+    EXPECT_NE(inside.Say().find("MSG a 1 " + message), std::string::npos);
+  }
+}
+
+TEST(EmbeddedServer, TwoServersAreIndependent) {
+  Server first;
+  Server second({.listen = false});
+  ASSERT_EQ(StartAndWait(first), "");
+  ASSERT_EQ(StartAndWait(second), "");
+  EXPECT_EQ(second.ports().client, 0);
+  const Talker one(first);
+  const Talker two(second);
+  two.Say("SUB a 1\r\n");
+  one.Say("PUB a 0\r\n\r\n");
+  EXPECT_THAT(two.Say(), Not(HasSubstr("MSG")));
+  EXPECT_FALSE(first.Stop(kWait));
+  EXPECT_THAT(one.Say(), HasSubstr("(closed)"));
+  EXPECT_THAT(two.Say("PUB a 0\r\n\r\n"), HasSubstr("MSG a 1 0"));
+}
+
+TEST(EmbeddedServer, TwoServersFormACluster) {
+  Options options = OnLoopback();
+  options.cluster.name = "C";
+  options.cluster.port = -1;
+  Server first;
+  ASSERT_EQ(StartAndWait(first, options), "");
+  options.cluster.routes = {"nats://127.0.0.1:" + std::to_string(first.ports().cluster)};
+  Server second;
+  ASSERT_EQ(StartAndWait(second, options), "");
+  const Talker one(first);
+  const Talker two(second);
+  one.Say("SUB a 1\r\n");
+  EXPECT_TRUE(Eventually([&] {
+    two.Say("PUB a 0\r\n\r\n");
+    return one.Say().find("MSG a 1 0") != std::string::npos;
+  }));
+}
+
+TEST(EmbeddedServer, IsNotReadyWhileItWaitsForRoutes) {
+  Options options = OnLoopback();
+  options.cluster.port = -1;
+  options.cluster.routes = {"nats://127.0.0.1:1"};
+  options.cluster.accept_after_mesh = std::chrono::hours(1);
+  Server server;
+  ASSERT_EQ(server.Start(options).message, "");
+  EXPECT_EQ(server.WaitUntilReady(std::chrono::milliseconds(20)).code, Code::kTimeout);
+  int fd = 0;
+  EXPECT_EQ(server.Connect(fd).code, Code::kState);
+  EXPECT_EQ(fd, -1);
+}
+
+TEST(EmbeddedServer, StreamsSurviveARestartInTheSameProcess) {
+  const ScratchPath store;
+  Options options = OnLoopback();
+  options.jetstream = {.enabled = true, .store_dir = store.path};
+  for (const char* request : {"CREATE.S r 12\r\n{\"name\":\"S\"}\r\n", "INFO.S r 0\r\n\r\n"}) {
+    Server server;
+    ASSERT_EQ(StartAndWait(server, options), "");
+    const Talker reader(server);
+    reader.Say("SUB r 1\r\n");
+    const Talker writer(server);
+    writer.Say(std::string("PUB $JS.API.STREAM.") + request);
+    EXPECT_THAT(reader.ReadUntil("}\r\n"), HasSubstr("\"name\":\"S\""));
+  }
+}
+
+TEST(EmbeddedServer, ReturnsWhyItCannotStart) {
+  Server first;
+  ASSERT_EQ(StartAndWait(first), "");
+  EXPECT_EQ(first.Start(OnLoopback()).code, Code::kState);
+  Options options = OnLoopback();
+  options.port = first.ports().client;
+  Server second;
+  EXPECT_THAT(second.Start(options).message, HasSubstr("address already in use"));
+  EXPECT_EQ(second.state(), Server::State::kFailed);
+  EXPECT_EQ(second.WaitUntilReady(kWait).code, Code::kSystem);
+  options.log_file = "/nonexistent/log";
+  EXPECT_THAT(Server().Start(options).message, HasSubstr("error opening file"));
+  EXPECT_EQ(Server().StartFromFile("/nonexistent/conf").code, Code::kConfiguration);
+}
+
+TEST(EmbeddedServer, RefusesMistakesInOptions) {
+  const std::pair<const char*, void (*)(Options&)> mistakes[] = {
+      {"ping_interval", [](Options& o) { o.ping_interval = {}; }},
+      {"max_pending", [](Options& o) { o.max_pending_bytes = 1; }},
+      {"needs access.user", [](Options& o) { o.access.password = "p"; }},
+      {"only one", [](Options& o) { o.access.user = o.access.token = "t"; }},
+      {"access.accounts", [](Options& o) { o.access.users = {{.name = "u", .account = "A"}}; }},
+      {"no_auth_user", [](Options& o) { o.access.no_auth_user = "u"; }},
+      {"cluster.port", [](Options& o) { o.cluster.routes = {"nats://127.0.0.1:1"}; }},
+      {"compression", [](Options& o) { o.cluster.compression = "zip"; }},
+  };
+  for (const auto& [text, make] : mistakes) {
+    Options options = OnLoopback();
+    make(options);
+    EXPECT_THAT(Server().Start(options).message, HasSubstr(text));
+  }
+}
+
+TEST(EmbeddedServer, ReloadsItsFileOrKeepsItsSettings) {
+  const ScratchPath file;
+  const auto write = [&](const char* text) {
+    std::ofstream(file.path) << "host: 127.0.0.1\nport: -1\nshards: 2\n" << text << "\n";
+  };
+  write("max_payload: 100");
+  Server server;
+  ASSERT_EQ(server.StartFromFile(file.path).message, "");
+  write("max_payload: 222");
+  EXPECT_EQ(server.Reload().message, "");
+  write("max_payload: 333\nnonsense: 1");
+  EXPECT_THAT(server.Reload().message, HasSubstr("nonsense"));
+  EXPECT_THAT(Talker(server).Say(), HasSubstr("\"max_payload\":222"));
+}
+
+TEST(EmbeddedServer, ReloadedCredentialsApplyToClientsWithoutAPort) {
+  Options options = OnLoopback();
+  options.auth_timeout = kWait;
+  Server server;
+  ASSERT_EQ(StartAndWait(server, options), "");
+  options.access.token = "secret";
+  EXPECT_EQ(server.Reload(options).message, "");
+  EXPECT_THAT(Talker(server).Say("CONNECT {}\r\n"), HasSubstr("Authorization Violation"));
+  EXPECT_THAT(Talker(server).Say("CONNECT {\"auth_token\":\"secret\"}\r\n"), HasSubstr("PONG"));
+  options.shards = 1;
+  EXPECT_EQ(server.Reload(options).code, Code::kConfiguration);
+}
+
+TEST(EmbeddedServer, CallsThatRaceWithAStopReturn) {
+  Server server;
+  ASSERT_EQ(StartAndWait(server), "");
+  auto reloads = std::async(std::launch::async, [&] {
+    for (Options options = OnLoopback(); !server.Reload(options);) ++options.max_connections;
+  });
+  auto connects = std::async(std::launch::async, [&] {
+    for (int fd = -1, left = 200; left > 0 && !server.Connect(fd); --left) ::close(fd);
+  });
+  EXPECT_FALSE(server.Reload(OnLoopback()));
+  EXPECT_FALSE(server.Stop(kWait));
+  EXPECT_EQ(server.Reload().code, Code::kState);
+}
+
+TEST(EmbeddedServer, BlockedLogCallbackDelaysOnlyTheEndOfAStop) {
+  std::promise<void> release;
+  const std::future<void> released = release.get_future();
+  std::vector<std::pair<LogSeverity, std::string>> lines;
+  Server server({.log = [&](LogSeverity severity, std::string_view text) {
+    released.wait();
+    lines.emplace_back(severity, text);
+  }});
+  EXPECT_EQ(StartAndWait(server), "");
+  EXPECT_THAT(Talker(server).Say(), HasSubstr("PONG"));
+  EXPECT_EQ(server.Stop(std::chrono::milliseconds(20)).code, Code::kTimeout);
+  EXPECT_EQ(server.state(), Server::State::kStopping);
+  release.set_value();
+  EXPECT_FALSE(server.Stop(kWait));
+  EXPECT_EQ(server.state(), Server::State::kStopped);
+  EXPECT_THAT(lines, testing::Contains(testing::Pair(LogSeverity::kInfo, "Server is ready")));
+}
+
+}  // namespace
+}  // namespace martlet
