@@ -102,7 +102,8 @@ class CompareCommand {
   std::vector<std::string> patterns_;
   std::vector<std::string> runs_;
   std::string server_cpus_, load_cpus_, seed_;
-  size_t rounds_ = 5;
+  size_t rounds_ = 6;
+  size_t extra_rounds_ = kind_ == Kind::kSuite ? 6 : 0;
   int tries_ = 4;
   bool quick_ = false;
   bool list_ = false;
@@ -141,6 +142,11 @@ void CompareCommand::AddFlagsTo(CLI::App& app) {
   what.add_flag("--list", list_, "List the scenarios without running them");
   CLI::Option_group& method = *app.add_option_group("Method");
   method.add_option("--rounds", rounds_, "Runs of each scenario on each server")
+      ->capture_default_str()
+      ->type_name("N");
+  method
+      .add_option("--extra-rounds", extra_rounds_,
+                  "Further rounds for scenarios whose figures scatter")
       ->capture_default_str()
       ->type_name("N");
   method.add_option("--tries", tries_, "Attempts at a run that other load disturbs")
@@ -213,6 +219,7 @@ absl::StatusOr<compare::Options> CompareCommand::MakeOptions() const {
     entry.plan.backend = program_.connection.backend();
   }
   options.rounds = rounds_;
+  options.extra_rounds = extra_rounds_;
   options.tries_max = tries_;
   if (!seed_.empty()) {
     const auto seed = ParseCount(seed_);

@@ -164,6 +164,19 @@ std::vector<size_t> Collector::CompleteRounds() const {
   return rounds;
 }
 
+bool Collector::Scatters() const {
+  const std::vector<size_t> rounds = CompleteRounds();
+  if (rounds.empty()) return false;
+  report::ComparedScenario so_far;
+  AddFigures(rounds, so_far);
+  for (report::ComparedFigure& figure : so_far.figures) {
+    report::FillFigure(figure);
+    if (std::any_of(figure.own_ratios.begin(), figure.own_ratios.end(), measure::IsWide))
+      return true;
+  }
+  return false;
+}
+
 report::ComparedScenario Collector::Finish(const load::Plan& plan) const {
   report::ComparedScenario out;
   out.name = load::DescribePlan(plan);

@@ -23,7 +23,7 @@ struct Measured {
 /// Collects the results of one scenario.
 class Collector {
  public:
-  /// `labels` are those of the servers, in order, and `rounds` is the planned number.
+  /// `labels` are those of the servers, in order, and `rounds` is the largest number.
   Collector(std::string id, std::vector<std::string> labels, size_t rounds);
 
   /// Drops the histograms and intervals of each run, because they would need too much memory in a
@@ -34,6 +34,10 @@ class Collector {
   /// lost".
   void Fail(size_t server, size_t round, std::string_view what);
   bool failed() const { return !faults_.empty(); }
+
+  /// Whether a judged figure has a wide interval so far. The verdict plays no part: measuring until
+  /// a difference appears would find differences that do not exist.
+  bool Scatters() const;
 
   /// Returns figures and warnings from the rounds that all servers completed, and the latencies of
   /// all runs. `plan` provides the name and the parameters. Figures that a run lacks are omitted

@@ -70,6 +70,8 @@ class Comparing {
   };
 
   void MeasureLimit();
+  absl::Status RunRounds();
+  absl::Status RunSlots(const std::vector<Slot>& slots);
   absl::Status RunSlot(const Slot& slot);
   absl::StatusOr<Measured> QuietestOf(const Slot& slot, Progress progress);
   absl::StatusOr<Measured> RunOnce(const Slot& slot, const Progress& progress);
@@ -117,7 +119,7 @@ Comparing::Comparing(const Options& options, const Runner& runner, const OnProgr
     }
   }
   for (const SuiteEntry& scenario : options.scenarios) {
-    collectors_.emplace_back(scenario.id, labels, options.rounds);
+    collectors_.emplace_back(scenario.id, labels, options.rounds + options.extra_rounds);
   }
 }
 
@@ -126,15 +128,7 @@ absl::StatusOr<Outcome> Comparing::Run() {
   // Before the pinning: its other side needs a CPU, too.
   if (options_.measure_limit) MeasureLimit();
   const ScopedAffinity affinity(options_.load_cpus);
-  const std::vector<Slot> slots =
-      Schedule(options_.rounds, options_.scenarios.size(), options_.servers.size(), options_.seed);
-  runs_ = slots.size();
-  for (const Slot& slot : slots) {
-    ++run_;
-    if (collectors_[slot.scenario].failed()) continue;
-    const absl::Status status = RunSlot(slot);
-    if (!status.ok()) return status;
-  }
+  if (const absl::Status status = RunRounds(); !status.ok()) return status;
   for (size_t i = 0; i < collectors_.size(); ++i) {
     load::Plan plan = options_.scenarios[i].plan;
     plan.cpus = options_.load_cpus;
@@ -146,6 +140,29 @@ absl::StatusOr<Outcome> Comparing::Run() {
   }
   outcome_.comparison.seconds = SecondsSince(begin_ns);
   return std::move(outcome_);
+}
+
+absl::Status Comparing::RunRounds() {
+  std::vector<Slot> planned;
+  std::vector<Slot> extra;
+  for (const Slot& slot :
+       Schedule(options_.rounds + options_.extra_rounds, options_.scenarios.size(),
+                options_.servers.size(), options_.seed)) {
+    (slot.round < options_.rounds ? planned : extra).push_back(slot);
+  }
+  if (absl::Status status = RunSlots(planned); !status.ok()) return status;
+  std::erase_if(extra, [this](const Slot& slot) { return !collectors_[slot.scenario].Scatters(); });
+  return RunSlots(extra);
+}
+
+absl::Status Comparing::RunSlots(const std::vector<Slot>& slots) {
+  runs_ += slots.size();
+  for (const Slot& slot : slots) {
+    ++run_;
+    if (collectors_[slot.scenario].failed()) continue;
+    if (absl::Status status = RunSlot(slot); !status.ok()) return status;
+  }
+  return absl::OkStatus();
 }
 
 void Comparing::MeasureLimit() {

@@ -41,7 +41,8 @@ using Runner =
 struct Options {
   std::vector<Server> servers;            // at least one; the first is the reference for the others
   std::vector<SuiteEntry> scenarios;      // servers, CPUs and seeds are set here
-  size_t rounds = 5;                      // with fewer than three the intervals are wide
+  size_t rounds = 6;                      // the fewest that give a rank interval
+  size_t extra_rounds = 0;                // for scenarios whose figures scatter after `rounds`
   uint64_t seed = 1;                      // of the order of runs and the contents
   std::vector<int> load_cpus;             // for the load; empty: any
   int tries_max = 4;                      // for a run that others disturb

@@ -84,12 +84,22 @@ Span StudentSpan(const std::vector<double>& values, double confidence) {
 
 bool Measurable(double value) { return std::isfinite(value) && value > 0; }
 
+/// Empty if the rounds do not form pairs of measurable values.
+std::vector<double> LogRatios(const std::vector<double>& a, const std::vector<double>& b) {
+  if (a.size() != b.size()) return {};
+  std::vector<double> logs;
+  for (size_t i = 0; i < a.size(); ++i) {
+    if (!Measurable(a[i]) || !Measurable(b[i])) return {};
+    logs.push_back(std::log(b[i]) - std::log(a[i]));
+  }
+  return logs;
+}
+
 /// Decimals that show a ratio to two or three digits.
 int Decimals(double ratio) { return ratio < 2 ? 2 : ratio < 100 ? 1 : 0; }
 
 std::string RangeText(double low, double high, int decimals) {
   char text[64];
-  if (!std::isfinite(high)) return "one round";
   std::snprintf(text, sizeof text, "%.*f-%.*f", decimals, low, decimals, high);
   return text;
 }
@@ -117,12 +127,8 @@ Spread SpreadOf(const std::vector<double>& values) {
 
 Ratio PairedRatio(const std::vector<double>& a, const std::vector<double>& b, double floor,
                   double confidence) {
-  if (a.empty() || a.size() != b.size()) return {};
-  std::vector<double> logs;
-  for (size_t i = 0; i < a.size(); ++i) {
-    if (!Measurable(a[i]) || !Measurable(b[i])) return {};
-    logs.push_back(std::log(b[i]) - std::log(a[i]));
-  }
+  const std::vector<double> logs = LogRatios(a, b);
+  if (logs.empty()) return {};
   const std::vector<double> averages = WalshAverages(logs);
   const double estimate = Median(averages);
   if (logs.size() == 1) {
@@ -140,6 +146,23 @@ Ratio PairedRatio(const std::vector<double>& a, const std::vector<double>& b, do
   return {std::exp(estimate), std::exp(span.low), std::exp(span.high), logs.size()};
 }
 
+Ratio OwnRatio(const std::vector<double>& a, const std::vector<double>& b) {
+  Ratio ratio = PairedRatio(a, b, kRatioFloor, kOwnConfidence);
+  const size_t cut = WalshCut(ratio.rounds, kOwnConfidence);
+  if (cut == 0) return ratio;
+  const std::vector<double> averages = WalshAverages(LogRatios(a, b));
+  ratio.low = std::min(std::exp(averages[cut - 1]), ratio.estimate / (1 + kRatioFloor));
+  ratio.high =
+      std::max(std::exp(averages[averages.size() - cut]), ratio.estimate * (1 + kRatioFloor));
+  return ratio;
+}
+
+bool IsWide(const Ratio& ratio) { return ratio.high > 1.5 * ratio.low; }
+
+bool IsInconclusive(const Ratio& ratio) {
+  return IsWide(ratio) && ratio.low <= 1 && ratio.high >= 1;
+}
+
 Verdict Judge(const Ratio& ratio, bool higher_is_better) {
   if (ratio.rounds == 0 || (ratio.low <= 1 && ratio.high >= 1)) return Verdict::kNoDifference;
   const bool higher = ratio.low > 1;
@@ -148,6 +171,9 @@ Verdict Judge(const Ratio& ratio, bool higher_is_better) {
 
 std::string VerdictText(const Ratio& ratio, bool higher_is_better) {
   if (ratio.rounds == 0) return "not comparable";
+  if (IsInconclusive(ratio)) {
+    return ratio.rounds == 1 ? "inconclusive: one round" : "inconclusive: the rounds scatter";
+  }
   if (Judge(ratio, higher_is_better) == Verdict::kNoDifference) {
     return "no difference seen (" + RangeText(ratio.low, ratio.high, 2) + ")";
   }

@@ -30,7 +30,7 @@ struct Ratio {
 
 /// Two runs of the same thing differ by this on the quietest machine.
 inline constexpr double kRatioFloor = 0.02;
-/// Whoever judges several figures at once asks for more of each: see PairedRatio.
+/// Several figures that are judged together need a higher confidence: see PairedRatio.
 inline constexpr double kRatioConfidence = 0.99;
 
 /// The ratio b/a from paired rounds (same index: measured in the same round), all positive and
@@ -46,6 +46,19 @@ inline constexpr double kRatioConfidence = 0.99;
 Ratio PairedRatio(const std::vector<double>& a, const std::vector<double>& b,
                   double floor = kRatioFloor, double confidence = kRatioConfidence);
 
+/// The confidence of an interval that is read by itself.
+inline constexpr double kOwnConfidence = 0.95;
+
+/// The same estimate, with the interval for this figure by itself. From six rounds on, this is the
+/// Wilcoxon signed-rank interval alone: apart from kRatioFloor it stays within the ratios that were
+/// measured, so one extreme round cannot hide a difference that every round shows.
+Ratio OwnRatio(const std::vector<double>& a, const std::vector<double>& b);
+
+/// Whether the ends of the interval are more than a factor of 1.5 apart.
+bool IsWide(const Ratio& ratio);
+/// Whether the interval is wide and contains 1, so that it shows neither difference nor similarity.
+bool IsInconclusive(const Ratio& ratio);
+
 enum class Verdict : uint8_t { kNoDifference, kBBetter, kBWorse };
 
 /// What the ratio of a figure says: no difference seen while 1 is inside the interval.
@@ -53,7 +66,7 @@ Verdict Judge(const Ratio& ratio, bool higher_is_better);
 
 /// "faster by 3.1x (2.9-3.3)", "slower by 1.2x (1.1-1.3)", "no difference seen (0.98-1.03)"; for a
 /// figure where less is better "less by 4.1x (...)" and "more by ...". "not comparable" without a
-/// ratio, "no difference seen (one round)" with nothing to tell noise by.
+/// ratio, and "inconclusive" with the reason if IsInconclusive().
 std::string VerdictText(const Ratio& ratio, bool higher_is_better);
 
 }  // namespace martlet::measure

@@ -18,7 +18,24 @@ size_t Verdicts(const Comparison& comparison) {
   return figures * (std::max<size_t>(comparison.servers.size(), 2) - 1);
 }
 
+std::string TextOfVerdict(const measure::Ratio& own, const measure::Ratio& joint,
+                          bool higher_is_better) {
+  const auto differs = [&](const measure::Ratio& ratio) {
+    return measure::Judge(ratio, higher_is_better) != measure::Verdict::kNoDifference;
+  };
+  if (differs(joint)) return measure::VerdictText(differs(own) ? own : joint, higher_is_better);
+  return (differs(own) ? "probably " : "") + measure::VerdictText(own, higher_is_better);
+}
+
 }  // namespace
+
+std::string VerdictLegend() {
+  return "In brackets: the range of the true ratio, with 95 % confidence for each figure by "
+         "itself.\n"
+         "Differences without \"probably\" also pass a stricter test, by which all of them hold "
+         "together\n"
+         "with 98 % confidence.\n";
+}
 
 Scale FigureScale(const ComparedFigure& figure) {
   double typical = 0;
@@ -35,6 +52,7 @@ void FillFigure(ComparedFigure& figure, double confidence) {
     figure.spreads.push_back(measure::SpreadOf(values));
   }
   figure.ratios.assign(servers, {});
+  figure.own_ratios.assign(servers, {});
   figure.verdicts.assign(servers, measure::Verdict::kNoDifference);
   figure.verdict_texts.assign(servers, "");
   if (!figure.judged) return;
@@ -43,7 +61,8 @@ void FillFigure(ComparedFigure& figure, double confidence) {
         measure::PairedRatio(figure.rounds[0], figure.rounds[i], measure::kRatioFloor, confidence);
     figure.ratios[i] = ratio;
     figure.verdicts[i] = measure::Judge(ratio, figure.higher_is_better);
-    figure.verdict_texts[i] = measure::VerdictText(ratio, figure.higher_is_better);
+    figure.own_ratios[i] = measure::OwnRatio(figure.rounds[0], figure.rounds[i]);
+    figure.verdict_texts[i] = TextOfVerdict(figure.own_ratios[i], ratio, figure.higher_is_better);
   }
 }
 

@@ -36,7 +36,8 @@ struct ComparedFigure {
   std::vector<measure::Spread> spreads;
   std::vector<measure::Ratio> ratios;      // to the first server; [0] is 1, unused
   std::vector<measure::Verdict> verdicts;  // on the ratio; [0] is kNoDifference, unused
-  std::vector<std::string> verdict_texts;  // measure::VerdictText; [0] is empty
+  std::vector<std::string> verdict_texts;  // with the interval of `own_ratios`; [0] is empty
+  std::vector<measure::Ratio> own_ratios;  // like `ratios`, but regardless of other figures
 };
 
 /// One scenario, run in every round against every server.
@@ -58,7 +59,7 @@ struct Comparison {
   std::vector<ComparedScenario> scenarios;
   uint64_t seed = 0;                              // of the order of runs
   double seconds = 0;                             // it took
-  double confidence = measure::kRatioConfidence;  // of each interval
+  double confidence = measure::kRatioConfidence;  // of each interval in `ratios`
   std::vector<std::string> notes;     // on all of it: "the client's own limit: 100,000,000 /s"
   std::vector<std::string> warnings;  // on all of it: "the load shares a CPU with the server"
 
@@ -75,7 +76,7 @@ Scale FigureScale(const ComparedFigure& figure);
 
 /// Fills spreads, ratios, verdicts and verdict_texts of `figure` from its `rounds`. Where a value
 /// is not positive the ratio is the default and the text "not comparable". One that is not judged
-/// gets spreads alone.
+/// gets spreads alone. A difference that only the own interval shows is called "probably".
 void FillFigure(ComparedFigure& figure, double confidence = measure::kRatioConfidence);
 
 /// FillFigure for every figure, each with as much confidence as it takes for all verdicts together
@@ -83,10 +84,14 @@ void FillFigure(ComparedFigure& figure, double confidence = measure::kRatioConfi
 /// of fifty, however many figures it has. Sets `confidence`.
 void FillFigures(Comparison& comparison);
 
+/// Explains the texts of the verdicts to readers, in lines that end with a line feed.
+std::string VerdictLegend();
+
 /// The table for a terminal, ending in a line feed; ANSI colours only when asked.
 std::string ComparisonText(const Comparison& comparison, bool colour);
 
-/// The table for a document: machine, servers, one row for each judged figure of each scenario.
+/// The table for a document: a summary with a chart, machine, servers, a row for each judged
+/// figure, and the figures that are left out, with the reason.
 std::string ComparisonMarkdown(const Comparison& comparison);
 
 /// One JSON document, schema "martlet-compare/1", ending in a line feed.

@@ -32,9 +32,7 @@ void WriteServer(const ComparedServer& server, json::Writer& json) {
   json.EndObject();
 }
 
-void WriteRatio(const ComparedFigure& figure, size_t server, json::Writer& json) {
-  const measure::Ratio& ratio = figure.ratios[server];
-  json.Key("ratio");
+void WriteRatioValue(const measure::Ratio& ratio, json::Writer& json) {
   if (ratio.rounds == 0) {
     json.Null();
   } else {
@@ -45,6 +43,13 @@ void WriteRatio(const ComparedFigure& figure, size_t server, json::Writer& json)
     json.Member("rounds", ratio.rounds);
     json.EndObject();
   }
+}
+
+void WriteRatio(const ComparedFigure& figure, size_t server, json::Writer& json) {
+  json.Key("ratio");
+  WriteRatioValue(figure.ratios[server], json);
+  json.Key("own_ratio");
+  WriteRatioValue(figure.own_ratios[server], json);
   json.Member("verdict", VerdictName(figure.verdicts[server]));
   json.Member("verdict_text", figure.verdict_texts[server]);
 }

@@ -1,8 +1,8 @@
 #include <algorithm>
-#include <cmath>
 
 #include "companion/report/comparison.h"
 #include "companion/report/number.h"
+#include "companion/report/summary.h"
 
 namespace martlet::report {
 namespace {
@@ -24,12 +24,9 @@ std::string Row(const std::vector<std::string>& cells) {
 }
 
 std::string FigureRow(const ComparedScenario& scenario, const ComparedFigure& figure) {
-  double typical = 0;
-  for (const measure::Spread& spread : figure.spreads) {
-    typical = std::max(typical, std::abs(spread.median));
-  }
-  const Scale scale = ScaleFor(typical, figure.unit);
-  std::vector<std::string> cells = {Cell(scenario.name), Cell(figure.label)};
+  const Scale scale = FigureScale(figure);
+  std::vector<std::string> cells = {Cell(scenario.name), Cell(figure.label),
+                                    std::to_string(scenario.rounds)};
   for (size_t i = 0; i < figure.spreads.size(); ++i) {
     std::string cell = scale.Text(figure.spreads[i].median);
     if (i < figure.verdict_texts.size() && !figure.verdict_texts[i].empty()) {
@@ -54,36 +51,101 @@ std::string Circumstances(const Comparison& comparison) {
   return out + "\n";
 }
 
+std::string TableHead(const std::vector<std::string>& cells) {
+  return Row(cells) + Row(std::vector<std::string>(cells.size(), "---"));
+}
+
+std::string MarkdownSection(const std::string& title, const std::string& body) {
+  return body.empty() ? "" : "\n## " + title + "\n\n" + body;
+}
+
+/// Empty if the figure says something about at least one server.
+std::string WhyLeftOut(const ComparedFigure& figure) {
+  if (figure.own_ratios.size() < 2) return {};
+  bool scatters = false;
+  for (size_t i = 1; i < figure.own_ratios.size(); ++i) {
+    const measure::Ratio& ratio = figure.own_ratios[i];
+    if (ratio.rounds == 0) continue;
+    if (ratio.rounds == 1 || !measure::IsInconclusive(ratio)) return {};
+    scatters = true;
+  }
+  if (!scatters) return "at least one round gave no value above zero";
+  const Scale scale = FigureScale(figure);
+  std::string ranges;
+  for (const measure::Spread& spread : figure.spreads) {
+    ranges += (ranges.empty() ? "" : " against ") + scale.Number(spread.min) + " to " +
+              scale.Text(spread.max);
+  }
+  return "the rounds scatter too much (" + ranges + ")";
+}
+
+/// Counts all figures, so that a summary cannot hide a bad result.
+std::string VerdictCounts(const Comparison& comparison) {
+  std::vector<measure::Verdict> all;
+  for (const ComparedScenario& scenario : comparison.scenarios) {
+    for (const ComparedFigure& figure : scenario.figures) {
+      if (figure.judged)
+        all.push_back(measure::Judge(figure.own_ratios[1], figure.higher_is_better));
+    }
+  }
+  const auto count = [&all](measure::Verdict verdict) {
+    return std::to_string(std::count(all.begin(), all.end(), verdict));
+  };
+  return "All figures, each judged by itself: " + count(measure::Verdict::kBBetter) + " better, " +
+         count(measure::Verdict::kBWorse) + " worse, " + count(measure::Verdict::kNoDifference) +
+         " undecided.\n";
+}
+
+std::string MarkdownSummary(const Comparison& comparison) {
+  const std::vector<Headline> headlines = Headlines(comparison);
+  if (headlines.empty()) return {};
+  const std::string first = Cell(comparison.servers[0].label);
+  const std::string second = Cell(comparison.servers[1].label);
+  std::string out = second + " relative to " + first + "; a longer bar is better:\n\n" +
+                    HeadlineChart(headlines, comparison.servers[0].label) + "\n" +
+                    TableHead({"Scenario", "Figure", first, second, "Verdict"});
+  for (const auto& [scenario, figure] : headlines) {
+    const Scale scale = FigureScale(*figure);
+    out += Row({Cell(scenario->name), Cell(figure->label), scale.Text(figure->spreads[0].median),
+                scale.Text(figure->spreads[1].median), Cell(figure->verdict_texts[1])});
+  }
+  return out + "\n" + VerdictCounts(comparison);
+}
+
 }  // namespace
 
 std::string ComparisonMarkdown(const Comparison& comparison) {
-  std::string out = "# Servers compared\n\n" + Circumstances(comparison);
-  std::vector<std::string> head = {"Scenario", "Figure"};
-  std::vector<std::string> rule = {"---", "---"};
-  for (const ComparedServer& server : comparison.servers) {
-    head.push_back(Cell(server.label));
-    rule.emplace_back("---");
-  }
-  out += Row(head) + Row(rule);
+  std::vector<std::string> head = {"Scenario", "Figure", "Rounds"};
+  for (const ComparedServer& server : comparison.servers) head.push_back(Cell(server.label));
+  std::string table = TableHead(head);
+  std::string faults;
+  std::string left_out;
   std::string remarks;
   for (const ComparedScenario& scenario : comparison.scenarios) {
     for (const ComparedFigure& figure : scenario.figures) {
-      if (figure.judged) out += FigureRow(scenario, figure);
+      if (!figure.judged) continue;
+      if (const std::string why = WhyLeftOut(figure); why.empty()) {
+        table += FigureRow(scenario, figure);
+      } else {
+        left_out +=
+            "- " + Cell(scenario.name) + ", " + Cell(figure.label) + ": " + Cell(why) + "\n";
+      }
     }
     for (const std::string& fault : scenario.faults) {
-      remarks += "- FAILED, " + Cell(scenario.name) + ": " + Cell(fault) + "\n";
+      faults += "- FAILED, " + Cell(scenario.name) + ": " + Cell(fault) + "\n";
     }
     for (const std::string& warning : scenario.warnings) {
       remarks += "- " + Cell(scenario.name) + ": " + Cell(warning) + "\n";
     }
   }
-  out +=
-      "\nMedians of the rounds; in brackets the range of the true ratio to the first server, "
-      "with " +
-      Decimal(comparison.confidence * 100, 2) + " % confidence.\n";
   for (const std::string& note : comparison.notes) remarks += "- " + Cell(note) + "\n";
   for (const std::string& warning : comparison.warnings) remarks += "- " + Cell(warning) + "\n";
-  return remarks.empty() ? out : out + "\n" + remarks;
+  return "# Servers compared\n" + MarkdownSection("Failures", faults) +
+         MarkdownSection("Summary", MarkdownSummary(comparison)) +
+         MarkdownSection("All figures", Circumstances(comparison) + table +
+                                            "\nValues are medians of the rounds.\n" +
+                                            VerdictLegend()) +
+         MarkdownSection("Left out", left_out) + MarkdownSection("Remarks", remarks);
 }
 
 }  // namespace martlet::report

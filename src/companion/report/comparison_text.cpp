@@ -112,11 +112,7 @@ std::string ComparisonText(const Comparison& comparison, bool colour) {
   for (const ComparedScenario& scenario : comparison.scenarios) {
     AppendScenario(comparison, scenario, style, out);
   }
-  out +=
-      "\nMedians ± median deviation of the rounds; in brackets the range of the true ratio, each "
-      "with\n" +
-      Decimal(comparison.confidence * 100, 2) +
-      " % confidence; with so much, all verdicts together are right in 98 of 100 comparisons.\n";
+  out += "\nMedians ± median deviation of the rounds.\n" + VerdictLegend();
   for (const std::string& note : comparison.notes) out += Printable(note) + "\n";
   for (const std::string& warning : comparison.warnings) {
     out += style.Warning("warning: " + Printable(warning)) + "\n";

@@ -173,14 +173,15 @@ std::string ComparisonHtml(const Comparison& comparison) {
   out += Notes(faults, "fault") + ServersTable(comparison.servers);
   const RatioScale scale(comparison);
   for (size_t i = 1; i < comparison.servers.size(); ++i) out += VerdictTable(comparison, i, scale);
-  out += Element(
-      "p",
-      "Runs were made in rounds, the servers in random order within each. A large dot is "
-      "the estimate of the ratio, the bar the range that holds the true one with " +
-          Decimal(comparison.confidence * 100, 2) +
-          " % confidence, small dots below it the rounds. No difference is seen while the bar "
-          "holds 1. Right is better, also where less is better.",
-      "soft");
+  out +=
+      Element("p",
+              "Runs were made in rounds, the servers in random order within each. A large dot is "
+              "the estimate of the ratio, the bar the range that holds the true one with " +
+                  Decimal(comparison.confidence * 100, 2) +
+                  " % confidence, small dots below it the rounds. Right is better, also where less "
+                  "is better. " +
+                  VerdictLegend(),
+              "soft");
   for (size_t i = 0; i < comparison.scenarios.size(); ++i) {
     out += ScenarioHtml(comparison, comparison.scenarios[i], "scenario-" + std::to_string(i + 1));
   }

@@ -17,6 +17,7 @@ report_lib = static_library('report',
   'markup.cpp',
   'number.cpp',
   'ratio_plot.cpp',
+  'summary.cpp',
   'text.cpp',
   dependencies: [precompiled_dep, load_dep, json_dep])
 report_dep = declare_dependency(link_with: report_lib, dependencies: [load_dep, json_dep])

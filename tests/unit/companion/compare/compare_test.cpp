@@ -86,6 +86,22 @@ TEST(RunComparison, RunsEverythingAndJudges) {
   EXPECT_EQ(ExitStatus(*outcome, {}), kExitOk);
 }
 
+TEST(RunComparison, AddsRoundsOnlyWhereFiguresScatter) {
+  FakeRun run;
+  run.change = [factor = 1.0](size_t /*number*/, load::Result& result) mutable {
+    if (result.plan.scenario == load::Scenario::kPublish && result.plan.server.port == kPortB) {
+      result.figures[0].value *= ++factor;
+    }
+    return absl::OkStatus();
+  };
+  Options options = TwoOfEach();
+  options.extra_rounds = 4;
+  const absl::StatusOr<Outcome> outcome = RunWith(options, run);
+  ASSERT_TRUE(outcome.ok());
+  EXPECT_EQ(outcome->comparison.scenarios[0].rounds, 7u);
+  EXPECT_EQ(outcome->comparison.scenarios[1].rounds, 3u);
+}
+
 TEST(RunComparison, AsksEveryServerTheSame) {
   FakeRun run;
   ASSERT_TRUE(RunWith(TwoOfEach(), run).ok());

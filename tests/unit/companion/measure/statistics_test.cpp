@@ -131,7 +131,7 @@ TEST(PairedRatio, OneRoundSaysNothingOfNoise) {
   EXPECT_EQ(ratio.low, 0);
   EXPECT_EQ(ratio.high, std::numeric_limits<double>::infinity());
   EXPECT_EQ(Judge(ratio, true), Verdict::kNoDifference);
-  EXPECT_EQ(VerdictText(ratio, true), "no difference seen (one round)");
+  EXPECT_EQ(VerdictText(ratio, true), "inconclusive: one round");
 }
 
 TEST(PairedRatio, MakesNothingOfWhatHasNoRatio) {

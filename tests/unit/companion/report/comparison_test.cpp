@@ -5,6 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "companion/report/summary.h"
 #include "samples.h"
 
 namespace martlet::report {
@@ -38,6 +39,13 @@ TEST(FillFigure, SaysWhatCannotBeCompared) {
   ComparedFigure figure{.rounds = {{0, 2}, {10, 20}}};
   FillFigure(figure);
   EXPECT_EQ(figure.verdict_texts[1], "not comparable");
+}
+
+TEST(FillFigure, OneExtremeRoundDoesNotHideWhatAllRoundsShow) {
+  ComparedFigure figure{.rounds = {{1, 1, 1, 1, 1, 1}, {3, 3, 3, 3, 3, 90}}};
+  FillFigure(figure, 0.9999);
+  EXPECT_EQ(figure.verdicts[1], measure::Verdict::kNoDifference);
+  EXPECT_EQ(figure.verdict_texts[1], "probably faster by 3.0x (2.9-90.0)");
 }
 
 TEST(FillFigures, AsksForMoreTheMoreVerdictsThereAre) {
@@ -130,12 +138,39 @@ TEST(ComparisonJson, AnOpenEndedRatioHasANullBound) {
 
 TEST(ComparisonMarkdown, HasARowForEachJudgedFigure) {
   const std::string text = ComparisonMarkdown(SampleComparison());
-  EXPECT_THAT(text, HasSubstr("| Scenario | Figure | a | b |\n|"));
-  EXPECT_THAT(text, HasSubstr("| 1:1, 128 B | deliveries per second | 1,"));
+  EXPECT_THAT(text, HasSubstr("| Scenario | Figure | Rounds | a | b |\n|"));
+  EXPECT_THAT(text, HasSubstr("| 1:1, 128 B | deliveries per second | 7 | 1,"));
   EXPECT_THAT(text, HasSubstr(" /s<br>faster by 3."));
   EXPECT_THAT(text, Not(HasSubstr("messages sent"))) << "nobody is judged by it";
   EXPECT_THAT(text, HasSubstr("| a | 2.11.4 (go1.24.3) | `nats-server -p 4222` |\n"));
   EXPECT_THAT(text, HasSubstr("- request and reply, 16 B: a, round 3: the client is"));
+}
+
+TEST(ComparisonMarkdown, LeavesOutWhatCouldNotBeMeasuredAndSaysWhy) {
+  Comparison comparison{.servers = {{.label = "a"}, {.label = "b"}}, .scenarios = {{.name = "s"}}};
+  comparison.scenarios[0].figures = {
+      {.label = "zero", .rounds = {{0, 1}, {1, 1}}},
+      {.label = "good", .higher_is_better = false, .rounds = {{22, 22}, {1, 1}}},
+      {.label = "wild", .rounds = {{9, 9}, {1, 99}}}};
+  FillFigures(comparison);
+  const std::string text = ComparisonMarkdown(comparison);
+  EXPECT_THAT(text, HasSubstr("- s, zero: at least one round gave no value above zero\n"));
+  EXPECT_THAT(text, HasSubstr("- s, wild: the rounds scatter too much (9"));
+  EXPECT_THAT(text, Not(HasSubstr("| zero |")));
+  EXPECT_THAT(text, Not(HasSubstr("| wild |")));
+  EXPECT_THAT(text, HasSubstr("1 better, 0 worse, 2 undecided"));
+  EXPECT_THAT(text, HasSubstr("    a  ██ 1.00x\n    s  ███"));
+  EXPECT_THAT(text, HasSubstr("█ 22.0x\n"));
+}
+
+TEST(Headlines, AreTenFromFirstToLastWithoutFailedScenarios) {
+  Comparison comparison = SampleComparison();
+  comparison.scenarios.assign(30, SampleComparison().scenarios[0]);
+  comparison.scenarios[0].faults = {"lost"};
+  const auto headlines = Headlines(comparison);
+  ASSERT_EQ(headlines.size(), 10u);
+  EXPECT_EQ(headlines.front().scenario, &comparison.scenarios[1]);
+  EXPECT_EQ(headlines.back().scenario, &comparison.scenarios.back());
 }
 
 TEST(ComparisonMarkdown, NoTextEndsItsCell) {
@@ -143,7 +178,7 @@ TEST(ComparisonMarkdown, NoTextEndsItsCell) {
   comparison.servers[0].label = "a|<b>\nc";
   comparison.scenarios[0].faults = {"b, round 1: 2 messages lost"};
   const std::string text = ComparisonMarkdown(comparison);
-  EXPECT_THAT(text, HasSubstr("| Figure | a\\|\\<b>, c | b |\n"));
+  EXPECT_THAT(text, HasSubstr("| Rounds | a\\|\\<b>, c | b |\n"));
   EXPECT_THAT(text, HasSubstr("- FAILED, 1:1, 128 B: b, round 1: 2 messages lost\n"));
 }
 
