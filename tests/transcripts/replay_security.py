@@ -3,20 +3,7 @@
 
   replay_security.py --server build/martlet-server [--backends io_uring,epoll] [NAME...]
 
-The format is that of replay.py, and:
-
-  # conn2: ws        where connection 2 goes: client (default), ws, http, route
-  {ws_port} {http_port} {cluster_port} {pki}/NAME.pem .key {pin_NAME} {noise}     as security_peer.py makes them
-  SKIP: text         drops whole lines until this comes
-  TLS: [cert=NAME] [sni=HOST] [max=1.1|1.2] [ciphers=..] [cn=CN] [version=..] [cipher=..] [fail=TEXT]
-  ALERT: text        the server ends the connection with this TLS alert      PKI: a b    a's files become b's
-  WS: [unmasked]     from here on the connection has WebSocket frames: a C line is one
-  F: op[,flag...] text    one frame: op is text, bin, cont, close, ping, pong or opN; flags are more, unmasked, rsv1,
-                          rsv2, zip, len16, len64, size=N, split (byte by byte), half (the rest with `F: rest`)
-  W: [?] text        the next control frame; ?: may be missing at the end    E: text     may come before the end
-  V: k=v ...; ...    the shape of the next data frames: fin rsv1 op len, with < or >
-  LOG: text          stands in the log     HTTP: /path {...}    the monitoring port answers so
-  CHECK: confN text  `-t` says this        REFUSE: confN text   the server does not start, and says this
+security/README.md describes the format.
 """
 import argparse
 import glob
