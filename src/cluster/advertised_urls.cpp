@@ -37,8 +37,8 @@ std::vector<std::string> AdvertisedUrls::UsableOf(const Link& link,
       continue;
     }
     core_.Say(base::LogLevel::kWarning, link,
-              "Clients are not told of " + base::GoQuote(url) +
-                  ", which is no address: see client_advertise on " + link.peer_name);
+              "Not advertising " + base::GoQuote(url) +
+                  " to clients, invalid address: see client_advertise on " + link.peer_name);
   }
   return urls;
 }

@@ -70,8 +70,9 @@ void MembershipAudit::OnSum(const Link& link, const proto::RouteInfo& info) {
   ++differences_;
   core_.Say(base::LogLevel::kWarning,
             link.peer_name + " knows " + std::to_string(info.martlet_members) +
-                " servers of the cluster, here are " + std::to_string(core_.peers().known() + 1) +
-                ", not the same; it is told of all again" + missing_.Description());
+                " servers of the cluster, this server knows " +
+                std::to_string(core_.peers().known() + 1) +
+                "; the lists differ, announcing all servers again" + missing_.Description());
   gossip_.Repeat(*peer);
 }
 

@@ -84,7 +84,7 @@ bool AwaitsMesh(const Options& options) {
 
 void ControlShard::AwaitMesh() {
   const auto patience = options().cluster.accept_after_mesh;
-  LOG_INFO(shared_.log, "Waiting for the configured routes before clients are let in, at most %s",
+  LOG_INFO(shared_.log, "Waiting for the configured routes before accepting clients, at most %s",
            base::GoDuration(patience).c_str());
   notifier_.Send("STATUS=Waiting for the cluster");
   inquiries_->SetAccepting(false);
@@ -93,8 +93,7 @@ void ControlShard::AwaitMesh() {
 }
 
 void ControlShard::OnMeshTimer() {
-  LOG_WARN(shared_.log,
-           "Not all configured routes are up after %s, clients are let in all the same",
+  LOG_WARN(shared_.log, "Not all configured routes are up after %s, accepting clients anyway",
            base::GoDuration(options().cluster.accept_after_mesh).c_str());
   LetClientsIn();
 }

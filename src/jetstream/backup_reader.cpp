@@ -81,7 +81,7 @@ std::string ReadState(std::string_view text, archive::ConsumerState& state) {
     if (!pending && !json::NameMatches(name, "redelivered")) return;
     (void)json::ReadObject(value.text, [&](std::string_view key, const json::Value& element) {
       uint64_t sequence = 0;
-      if (!ReadSequence(key, sequence)) return note("a sequence is no number");
+      if (!ReadSequence(key, sequence)) return note("a sequence is not a number");
       if (pending) {
         BackupPending one;
         note(ReadFields(element.text, {.strict = false}, one));

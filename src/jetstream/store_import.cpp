@@ -91,7 +91,7 @@ void StoreImport::ImportStream(const Source& source) {
   const int64_t created = ParseTime(read->created).value_or(0);
   StreamConfig& config = *read;
   if (!known_.emplace(source.account, config.name).second) {
-    return Warn(source, "is there already, and stays as it is there");
+    return Warn(source, "already exists and was not changed");
   }
   CheckConfig(source, config);
   const std::string id = auth::NewNuid();
@@ -169,7 +169,7 @@ void StoreImport::ImportMessages(const Source& source, StreamDraft& draft) {
   if (!state) return;
   draft.RemoveBelow(state->first_sequence);
   if (state->last_sequence > draft.state().last_sequence) {
-    Warn(source, "lacks the messages behind " + std::to_string(draft.state().last_sequence) +
+    Warn(source, "lacks the messages after " + std::to_string(draft.state().last_sequence) +
                      ", up to " + std::to_string(state->last_sequence));
     draft.Reach(state->last_sequence, state->last_time_ns);
   }

@@ -82,7 +82,7 @@ absl::StatusOr<PublishedState::Values> PublishedState::Of(pid_t pid) {
                            std::istreambuf_iterator<char>());
     return ParseStateText(text);
   }
-  return absl::NotFoundError("process " + std::to_string(pid) + " is no martlet-server");
+  return absl::NotFoundError("process " + std::to_string(pid) + " is not a martlet-server");
 }
 
 }  // namespace martlet::ops

@@ -29,7 +29,7 @@ ExitNow CheckFile(const ops::Invocation& invocation,
   ExitNow exit{.err = "nats-server: configuration file " + invocation.config_file + " is valid (" +
                       read->config.digest + ")"};
   if (!missing.empty()) {
-    exit.err += ", but asks for what this release of martlet-server lacks:";
+    exit.err += ", but needs features that this release of martlet-server lacks:";
     exit.code = 1;
   }
   exit.err += "\n" + missing + read->problems.notes();

@@ -212,10 +212,10 @@ void RouteInterest::Compare(const proto::InterestCheck& check, subject::AccountI
   const InterestSum sum = wanted_->sum(account);
   if (!audit_.IsWrong(account, check, sum)) return;
   route_.Log(LogLevel::kError, "Interest differs for account " + context_.accounts[account].name +
-                                   ": " + route_.peer_name() + " has told " +
-                                   std::to_string(check.filters) + " filters, here are " +
+                                   ": " + route_.peer_name() + " announced " +
+                                   std::to_string(check.filters) + " filters, this server has " +
                                    std::to_string(sum.filters()) +
-                                   "; all of it is asked for again");
+                                   "; requesting all of them again");
   context_.stats.interest_differences.Add();
   wanted_->Doubt();
   std::string line;

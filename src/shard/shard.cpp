@@ -322,9 +322,10 @@ void Shard::WatchMemory() {
                mib(used_bytes), mib(memory.limit_bytes()), mib(memory.enough_below()));
       return;
     case base::MemoryGuard::Change::kEnough:
-      LOG_INFO(context_.log,
-               "Memory suffices again: %llu MiB in use; accepting connections and subscriptions",
-               mib(used_bytes));
+      LOG_INFO(
+          context_.log,
+          "Memory is available again: %llu MiB in use; accepting connections and subscriptions",
+          mib(used_bytes));
   }
 }
 
@@ -336,7 +337,8 @@ void Shard::JudgeSpinning() {
                           .messages = stats.all_messages(),
                           .involuntary_switches = base::InvoluntarySwitches()});
   if (!newly_shared) return;
-  LOG_INFO(context_.log, "Shard %u sleeps without spinning for now: others want its CPU", id_);
+  LOG_INFO(context_.log, "Shard %u sleeps without spinning for now: other threads need its CPU",
+           id_);
 }
 
 // A shard that always spins has been given its CPU for itself.
@@ -353,7 +355,7 @@ void Shard::JudgeAffinity() {
       base::PinThisThread(seat_.allowed);
   }
   if (std::exchange(said_crowded_, true)) return;
-  LOG_INFO(context_.log, "Shard %u leaves CPU %d for now: others want it", id_, seat_.cpu);
+  LOG_INFO(context_.log, "Shard %u leaves CPU %d for now: other threads need it", id_, seat_.cpu);
 }
 
 // The loop survives both; an operator should know that it had to. Each is said once.

@@ -96,7 +96,7 @@ def without_ours(answer):
     lines = [line for line in answer["lines"]
              if not line.startswith("    ") and not line.endswith(": not supported yet")]
     code = answer["exit"]
-    lacks = ", but asks for what this release of martlet-server lacks:"
+    lacks = ", but needs features that this release of martlet-server lacks:"
     if len(lines) == 1 and lines[0].endswith(lacks):
         code, lines = 0 if code == 1 else code, [lines[0].removesuffix(lacks)]
     return {"exit": code, "lines": lines}

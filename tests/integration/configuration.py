@@ -398,7 +398,7 @@ def diff_with_running(args):
         code, out = martlet("check", running.path)
         expect(code == 1 and "did you mean" in out, out)
     code, out = martlet("diff", "--running", str(os.getpid()))
-    expect(code == 1 and "is no martlet-server" in out, out)
+    expect(code == 1 and "is not a martlet-server" in out, out)
 
 
 # --------------------------------------------------------------------------- hostile files

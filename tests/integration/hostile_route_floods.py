@@ -100,7 +100,7 @@ def false_sums(victim, _):
             answer, closed = peer.rest(6)  # those that come sooner do not count
             count = answer.count(b'"server_name":"FRIEND"')
             expect(not closed and (not ours or count == told), f"told {count} times")
-    line = f"{peer.id} knows 7 servers of the cluster, here are 3, not the same"
+    line = f"{peer.id} knows 7 servers of the cluster, this server knows 3; the lists differ"
     if ours:
         wait_for(lambda: victim.log().count(line) == 1, "the warning")
 

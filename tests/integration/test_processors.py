@@ -111,7 +111,7 @@ def test_crowded(server, profile, leaves):
     try:
         if leaves:
             wait_for(lambda: shard_cpus(one)["shard-0"] == allowed, "it stays")
-            wait_for(lambda: "Shard 0 leaves CPU %d for now: others want it" % next(iter(home))
+            wait_for(lambda: "Shard 0 leaves CPU %d for now: other threads need it" % next(iter(home))
                      in one.log(), one.log)
         else:
             time.sleep(1)

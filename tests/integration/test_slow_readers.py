@@ -169,7 +169,7 @@ def test_new_work_is_refused_before_memory_runs_out(server_command, memory_group
                 witness.until(b"MSG witness 1 2\r\nhi\r\n")
                 assert not is_let_in(one.port)
             wait_for(lambda: is_let_in(one.port), lambda: one.log()[-2000:])
-            wait_for(lambda: "Memory suffices again: " in one.log(), lambda: one.log()[-2000:])
+            wait_for(lambda: "Memory is available again: " in one.log(), lambda: one.log()[-2000:])
     finally:
         one.stop()
 

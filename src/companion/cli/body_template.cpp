@@ -67,7 +67,7 @@ absl::StatusOr<std::string> Random(const std::vector<std::string>& words) {
     const std::string& word = words[i + 1];
     const auto [end, error] = std::from_chars(word.data(), word.data() + word.size(), bounds[i]);
     if (error != std::errc() || end != word.data() + word.size() || bounds[i] > kBytesMax) {
-      return absl::InvalidArgumentError("Random: " + base::GoQuote(word) + " is no length");
+      return absl::InvalidArgumentError("Random: " + base::GoQuote(word) + " is not a length");
     }
   }
   return RandomText(bounds[0], bounds[1]);

@@ -153,7 +153,7 @@ absl::StatusOr<int> DiffWithRunning(const ConfigFlags& flags) {
   if (!state.ok()) return state.status();
   const auto words = state->find("flags");
   if (words == state->end())
-    return absl::InvalidArgumentError("the server does not tell its flags");
+    return absl::InvalidArgumentError("the server does not publish its flags");
   absl::StatusOr<ops::Invocation> invocation = InvocationOf(*pid, words->second);
   if (!invocation.ok()) return invocation.status();
   const std::string file = flags.file.empty() ? invocation->config_file : flags.file;

@@ -163,7 +163,8 @@ absl::Status TlsChannel::State::Prepare() {
   if (::SSL_set_tlsext_host_name(ssl.get(), context.host.c_str()) != 1 ||
       ::SSL_set1_host(ssl.get(), context.host.c_str()) != 1) {
     ::ERR_clear_error();
-    return absl::InvalidArgumentError("TLS: " + base::GoQuote(context.host) + " is no host name");
+    return absl::InvalidArgumentError("TLS: " + base::GoQuote(context.host) +
+                                      " is not a host name");
   }
   return absl::OkStatus();
 }

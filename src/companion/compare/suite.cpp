@@ -83,14 +83,14 @@ void AddPublish(Builder& builder) {
     Plan plan = PubSub(1, 0, size);
     plan.scenario = Scenario::kPublish;
     builder.Add(size <= 128 ? Part::kHeadline : Part::kFull, Id("pub", size),
-                "one publisher, nobody listens", plan);
+                "one publisher, no subscribers", plan);
   }
   for (const int publishers : {4, 16}) {
     Plan plan = PubSub(publishers, 0, 128);
     plan.scenario = Scenario::kPublish;
     plan.name = "publish only, " + std::to_string(publishers) + " publishers, 128 B";
     builder.Add(Part::kFull, "pub-" + std::to_string(publishers) + "x128",
-                "several publishers, nobody listens", plan);
+                "several publishers, no subscribers", plan);
   }
 }
 
@@ -229,7 +229,7 @@ void AddStuck(Builder& builder) {
     plan.stuck_for = std::chrono::seconds(1);
     plan.name = "fan-out 1:10, 128 B," + beside + ", back each second";
     builder.Add(Part::kFull, Id("stuck-rate", static_cast<uint64_t>(stuck)),
-                "what a publisher can do beside stuck subscribers", plan);
+                "rate of a publisher beside stuck subscribers", plan);
   }
 }
 

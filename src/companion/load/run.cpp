@@ -23,12 +23,12 @@ absl::Status CheckMessages(const Plan& plan) {
   const bool timed = plan.rate > 0 || plan.scenario == Scenario::kRequest;
   if (timed && plan.size_bytes < Contents::kTimedBytes) {
     return Refuse("latency needs payloads of at least " + std::to_string(Contents::kTimedBytes) +
-                  " bytes, which tell when they were due");
+                  " bytes for the timestamp");
   }
   if (plan.size_bytes < Contents::kHeadBytes && plan.scenario == Scenario::kPubSub &&
       plan.publishers > 1) {
     return Refuse("with several publishers payloads need at least " +
-                  std::to_string(Contents::kHeadBytes) + " bytes, which tell whose they are");
+                  std::to_string(Contents::kHeadBytes) + " bytes to identify their sender");
   }
   if (plan.scenario == Scenario::kRequest && !plan.queue.empty()) {
     return Refuse("responders have a queue group of their own");
@@ -38,7 +38,7 @@ absl::Status CheckMessages(const Plan& plan) {
   }
   if (plan.flood_per_second > 0 && plan.flood_bytes < Contents::kHeadBytes) {
     return Refuse("a flood's messages need at least " + std::to_string(Contents::kHeadBytes) +
-                  " bytes, which tell which they are");
+                  " bytes for the sequence number");
   }
   if (plan.depth < 1 || plan.depth > 1'000'000) return Refuse("the depth must be 1 to 1,000,000");
   return absl::OkStatus();
@@ -50,7 +50,7 @@ absl::Status CheckStream(const Plan& plan) {
   if (plan.depth < 1 || plan.depth > 1'000'000) return Refuse("the depth must be 1 to 1,000,000");
   if (plan.size_bytes < Contents::kHeadBytes) {
     return Refuse("in streams, payloads need at least " + std::to_string(Contents::kHeadBytes) +
-                  " bytes, which tell which they are");
+                  " bytes for the sequence number");
   }
   const uint64_t away = uint64_t{plan.size_bytes} * static_cast<uint64_t>(plan.depth) *
                         static_cast<uint64_t>(plan.publishers);

@@ -4,6 +4,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <memory>
+#include <string_view>
 #include <sys/resource.h>
 #include <unistd.h>
 #include <vector>
@@ -11,6 +12,7 @@
 #include <gtest/gtest.h>
 
 #include "base/fence.h"  // tells of the thread sanitizer
+#include "base/guest.h"
 #include "base/out_of_memory.h"
 
 namespace martlet::base {
@@ -25,7 +27,12 @@ size_t ResidentBytes() {
   return resident * static_cast<size_t>(sysconf(_SC_PAGESIZE));
 }
 
-TEST(HeapTrim, WhatWasFreedGoesBackToTheSystem) {
+struct SilentHost : HostProgram {
+  void OnLog(const LogLine& /*line*/) override {}
+  void OnFault(std::string_view /*reason*/) override {}
+};
+
+TEST(HeapTrim, WhatWasFreedGoesBackToTheSystemUnlessAGuestAsks) {
 #if defined(__SANITIZE_ADDRESS__) || defined(MARTLET_THREAD_SANITIZER)
   GTEST_SKIP() << "a sanitizer's allocator keeps what it likes";
 #endif
@@ -40,6 +47,9 @@ TEST(HeapTrim, WhatWasFreedGoesBackToTheSystem) {
   }
   const size_t full = ResidentBytes();
   blocks.clear();
+  const size_t freed = ResidentBytes();
+  AsGuest(TrimHeap, std::make_shared<SilentHost>())();
+  EXPECT_GT(ResidentBytes() + kBytes / 4, freed);
   TrimHeap();
   EXPECT_LT(ResidentBytes() + kBytes * 3 / 4, full);
 }

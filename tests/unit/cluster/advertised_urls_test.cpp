@@ -69,7 +69,7 @@ TEST(AdvertisedUrls, WhatIsNoAddressIsNotTold) {
   const Lines lines = a.Take();
   EXPECT_EQ(lines.back(), "clients 127.0.0.1:21001 10.1.1.1:4222");
   EXPECT_EQ(std::count(lines.begin(), lines.end(),
-                       "[WRN] #1 - Clients are not told of \"[nats://10.1.1.1]:4222\", which is no "
+                       "[WRN] #1 - Not advertising \"[nats://10.1.1.1]:4222\" to clients, invalid "
                        "address: see client_advertise on B"),
             1);
 }

@@ -11,7 +11,8 @@ namespace {
 constexpr char kChecks[] = R"("martlet_checks":1)";
 constexpr char kOther[] = R"(INFO {"martlet_members":2,"martlet_sum":"0123456789abcdef"})";
 constexpr char kWarning[] =
-    "[WRN] B knows 2 servers of the cluster, here are 3, not the same; it is told of all again";
+    "[WRN] B knows 2 servers of the cluster, this server knows 3; the lists differ, announcing all "
+    "servers again";
 
 struct WithBAndC : Script {
   WithBAndC() : Script(Plain()) {

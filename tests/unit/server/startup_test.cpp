@@ -67,8 +67,8 @@ TEST(Prepare, NamesAllThatIsMissingAtOnce) {
   const ops::ExitNow valid = ExitOf(file, test);
   EXPECT_EQ(valid.code, 1);
   EXPECT_TRUE(valid.err.starts_with("nats-server: configuration file main.conf is valid (sha256:"));
-  EXPECT_TRUE(
-      valid.err.ends_with("), but asks for what this release of martlet-server lacks:\n" + missing))
+  EXPECT_TRUE(valid.err.ends_with(
+      "), but needs features that this release of martlet-server lacks:\n" + missing))
       << valid.err;
 
   for (const Arguments& arguments : {flags, test}) {

@@ -110,8 +110,8 @@ TEST_F(RouteChecks, WhatDiffersIsFoundAndMended) {
   sent[0].clear();
   NextCheck();
   EXPECT_EQ(differences(1), 1u);
-  EXPECT_NE(worlds[1]->LogText().find("Interest differs for account $G: peer has told 3 filters, "
-                                      "here are 3; all of it is asked for again"),
+  EXPECT_NE(worlds[1]->LogText().find("Interest differs for account $G: peer announced 3 filters, "
+                                      "this server has 3; requesting all of them again"),
             std::string::npos);
   EXPECT_NE(sent[0].find("RS+ $G foo\r\n"), std::string::npos) << sent[0];
   EXPECT_NE(sent[0].find("RS+ $G baz q 2\r\n"), std::string::npos) << sent[0];

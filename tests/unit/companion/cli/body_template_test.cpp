@@ -61,7 +61,7 @@ TEST(ExpandTemplate, ErrorsReadLikeGos) {
   EXPECT_EQ(ErrorOf("{{}}"), "template: body:1: missing value for command");
   EXPECT_EQ(ErrorOf("{{Random 1}}"),
             "template: body:1: wrong number of args for Random: want 2 got 1");
-  EXPECT_EQ(ErrorOf("{{Random 1 x}}"), "template: body:1: Random: \"x\" is no length");
+  EXPECT_EQ(ErrorOf("{{Random 1 x}}"), "template: body:1: Random: \"x\" is not a length");
   EXPECT_EQ(ErrorOf("{{Count 1}}"),
             "template: body:1: wrong number of args for Count: want 0 got 1");
 }

@@ -57,12 +57,12 @@ TEST(Run, RefusesPlansThatCannotBe) {
               p.flood_per_second = 1;
               p.flood_bytes = 15;
             }),
-            "a flood's messages need at least 16 bytes, which tell which they are");
+            "a flood's messages need at least 16 bytes for the sequence number");
   EXPECT_EQ(refusal([](Plan& p) {
               p.rate = 100;
               p.size_bytes = 8;
             }),
-            "latency needs payloads of at least 24 bytes, which tell when they were due");
+            "latency needs payloads of at least 24 bytes for the timestamp");
 }
 
 TEST(Run, SaysWhereNobodyAnswers) {
