@@ -21,6 +21,7 @@ subdir('archive')
 subdir('jetstream')
 subdir('shard')
 subdir('control')
+subdir('tuning')
 subdir('server')
 if not get_option('fuzzers')  # clang links its sanitizers into programs only
   subdir('embed')

@@ -26,7 +26,11 @@ class ByteRing {
  public:
   /// `capacity` is a power of two.
   explicit ByteRing(size_t capacity)
-      : capacity_(capacity), memory_(std::make_unique_for_overwrite<char[]>(capacity)) {}
+      : capacity_(capacity),
+        owned_(std::make_unique_for_overwrite<char[]>(capacity)),
+        memory_(owned_.get()) {}
+  /// The same in borrowed memory, which is aligned to 8 bytes.
+  explicit ByteRing(std::span<char> memory) : capacity_(memory.size()), memory_(memory.data()) {}
   ByteRing(const ByteRing&) = delete;
   ByteRing& operator=(const ByteRing&) = delete;
 
@@ -48,7 +52,7 @@ class ByteRing {
     }
     SizeAt(write_ & (capacity_ - 1)) = bytes;
     prepared_ = need;
-    return memory_.get() + (write_ & (capacity_ - 1)) + kHeader;
+    return memory_ + (write_ & (capacity_ - 1)) + kHeader;
   }
   void Commit() { write_ += prepared_; }
 
@@ -75,7 +79,7 @@ class ByteRing {
       }
       const size_t offset = read_ & (capacity_ - 1);
       const uint64_t size = SizeAt(offset);
-      if (size != kSkip) return {memory_.get() + offset + kHeader, size};
+      if (size != kSkip) return {memory_ + offset + kHeader, size};
       read_ += capacity_ - offset;
     }
   }
@@ -90,7 +94,7 @@ class ByteRing {
   static constexpr uint64_t kSkip = UINT64_MAX;
 
   static size_t Padded(size_t bytes) { return (bytes + 7) & ~size_t{7}; }
-  uint64_t& SizeAt(size_t offset) { return *reinterpret_cast<uint64_t*>(memory_.get() + offset); }
+  uint64_t& SizeAt(size_t offset) { return *reinterpret_cast<uint64_t*>(memory_ + offset); }
   bool HasRoom(size_t bytes) {
     if (write_ + bytes - known_head_ <= capacity_) return true;
     known_head_ = head_.load(std::memory_order_acquire);
@@ -98,7 +102,8 @@ class ByteRing {
   }
 
   const size_t capacity_;
-  const std::unique_ptr<char[]> memory_;
+  const std::unique_ptr<char[]> owned_;  // null: the memory is borrowed
+  char* const memory_;
 
   alignas(128) std::atomic<uint64_t> tail_{0};
   // Producer's own.

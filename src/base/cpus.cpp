@@ -1,5 +1,6 @@
 #include "base/cpus.h"
 
+#include <numeric>
 #include <pthread.h>
 #include <sched.h>
 #include <sys/resource.h>
@@ -19,13 +20,25 @@ std::vector<int> AllowedCpus() {
   return cpus;
 }
 
-void PinThisThread(int cpu) { PinThisThread(std::vector<int>{cpu}); }
+// The kernel reduces a mask to what is possible. Unlike trying each CPU, this does not send the
+// thread to CPUs on which shards run.
+std::vector<int> UsableCpus() {
+  const std::vector<int> before = AllowedCpus();
+  std::vector<int> all(CPU_SETSIZE);
+  std::iota(all.begin(), all.end(), 0);
+  if (PinThisThread(all) != 0) return {};
+  std::vector<int> usable = AllowedCpus();
+  PinThisThread(before);
+  return usable;
+}
 
-void PinThisThread(const std::vector<int>& cpus) {
+int PinThisThread(int cpu) { return PinThisThread(std::vector<int>{cpu}); }
+
+int PinThisThread(const std::vector<int>& cpus) {
   cpu_set_t set;
   CPU_ZERO(&set);
   for (const int cpu : cpus) CPU_SET(static_cast<unsigned>(cpu), &set);
-  ::pthread_setaffinity_np(::pthread_self(), sizeof set, &set);
+  return ::pthread_setaffinity_np(::pthread_self(), sizeof set, &set);
 }
 
 void NameThisThread(const char* name) { ::pthread_setname_np(::pthread_self(), name); }

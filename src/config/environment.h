@@ -3,6 +3,7 @@
 
 #include <optional>
 #include <string>
+#include <vector>
 
 #include <absl/status/status.h>
 #include <absl/status/statusor.h>
@@ -27,6 +28,8 @@ class Environment {
   virtual absl::Status CheckCertificates(const std::string& ca_file) = 0;
   /// Whether the path is a writable directory. Also true if nothing exists there.
   virtual bool IsWritableDirectory(const std::string& path) = 0;
+  /// The CPUs that the server could run on. Empty if they are unknown; then any CPU is accepted.
+  virtual std::vector<int> UsableCpus() { return {}; }
 };
 
 }  // namespace martlet::config

@@ -5,6 +5,7 @@
 #include "base/go_text.h"
 #include "base/url.h"
 #include "config/keys.h"
+#include "config/tuning_keys.h"
 
 namespace martlet::config {
 namespace {
@@ -296,6 +297,17 @@ constexpr Row kRows[] = {
     {"io_backend", "IoBackend", kRestart, &Of<&Options::io_backend>},
     {"profile", "Profile", kRestart, &Of<&Options::profile>},
     {"max_pending_total", "MaxPendingTotal", kRestart, &Of<&Options::max_pending_total_bytes>},
+    {"shard_cpus", "ShardCpus", kRestart, &ShowTuning<base::TuningKey::kShardCpus>},
+    {"control_cpus", "ControlCpus", kRestart, &ShowTuning<base::TuningKey::kControlCpus>},
+    {"numa_memory", "NumaMemory", kRestart, &ShowTuning<base::TuningKey::kNumaMemory>},
+    {"busy_poll", "BusyPoll", kRestart, &ShowTuning<base::TuningKey::kBusyPoll>},
+    {"steer_connections", "SteerConnections", kRestart,
+     &ShowTuning<base::TuningKey::kSteerConnections>},
+    {"realtime_priority", "RealtimePriority", kRestart,
+     &ShowTuning<base::TuningKey::kRealtimePriority>},
+    {"huge_pages", "HugePages", kRestart, &ShowTuning<base::TuningKey::kHugePages>},
+    {"lock_memory", "LockMemory", kRestart, &ShowTuning<base::TuningKey::kLockMemory>},
+    {"tuning_required", "TuningRequired", kRestart, &ShowTuning<base::TuningKey::kTuningRequired>},
 };
 
 std::string LineOf(const Row& row, const std::string& after) {

@@ -6,6 +6,7 @@
 #include "config/config.h"
 #include "config/keys.h"
 #include "config/reading.h"
+#include "config/tuning_keys.h"
 
 namespace martlet::config {
 namespace {
@@ -450,6 +451,33 @@ constexpr Key<Config> kServerKeys[] = {
     {{"max_pending_total"}, "size", "a quarter of the memory", kRestart,
      &Option<&Options::max_pending_total_bytes>,
      "Memory for the unsent bytes of all connections (Martlet only)"},
+    {{"shard_cpus"}, "list of CPUs", "", kRestart,
+     &ReadTuning<base::TuningKey::kShardCpus>,
+     "One CPU for each shard, such as 2-5,8 (Martlet only)"},
+    {{"control_cpus"}, "list of CPUs", "those without a shard", kRestart,
+     &ReadTuning<base::TuningKey::kControlCpus>,
+     "CPUs of all other threads (Martlet only)"},
+    {{"numa_memory"}, "local or any", "local", kRestart,
+     &ReadTuning<base::TuningKey::kNumaMemory>,
+     "NUMA node of a shard's memory (Martlet only)"},
+    {{"busy_poll"}, "duration, up to 1ms", "0", kRestart,
+     &ReadTuning<base::TuningKey::kBusyPoll>,
+     "How long a wait polls the network card (Martlet only)"},
+    {{"steer_connections"}, "auto or off", "auto", kRestart,
+     &ReadTuning<base::TuningKey::kSteerConnections>,
+     "Serve clients where their packets arrive (Martlet only)"},
+    {{"realtime_priority"}, "integer, 0 to 49", "0", kRestart,
+     &ReadTuning<base::TuningKey::kRealtimePriority>,
+     "SCHED_FIFO priority of shards (Martlet only)"},
+    {{"huge_pages"}, "off, try or reserved", "off", kRestart,
+     &ReadTuning<base::TuningKey::kHugePages>,
+     "Huge pages for buffers and index (Martlet only)"},
+    {{"lock_memory"}, "boolean", "false", kRestart,
+     &ReadTuning<base::TuningKey::kLockMemory>,
+     "Keep all memory from being swapped or reclaimed (Martlet only)"},
+    {{"tuning_required"}, "boolean", "false", kRestart,
+     &ReadTuning<base::TuningKey::kTuningRequired>,
+     "Do not start if the host refuses a tuning option (Martlet only)"},
 };
 // clang-format on
 
@@ -499,6 +527,7 @@ absl::StatusOr<ReadResult> ReadConfig(const std::string& path, Environment& envi
   FindSystemAccount(result.values, reading);
   ReadBlock<Config>(kServerKeys, result.values, result.config, reading);
   CheckCallout(reading);
+  CheckTuning(result.values, reading);
   FinishAccounts(reading);
   Config& config = result.config;
   if (!config.system_account.empty()) config.options.system_account = config.system_account;

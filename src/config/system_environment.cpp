@@ -12,6 +12,7 @@
 #include <openssl/pem.h>
 #include <openssl/x509.h>
 
+#include "base/cpus.h"
 #include "base/go_text.h"
 #include "base/unique_fd.h"
 
@@ -136,5 +137,7 @@ bool SystemEnvironment::IsWritableDirectory(const std::string& path) {
   if (::stat(path.c_str(), &info) != 0) return true;
   return S_ISDIR(info.st_mode) && (info.st_mode & S_IWUSR) != 0;
 }
+
+std::vector<int> SystemEnvironment::UsableCpus() { return base::UsableCpus(); }
 
 }  // namespace martlet::config

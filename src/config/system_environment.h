@@ -21,6 +21,7 @@ class SystemEnvironment : public Environment {
   absl::Status CheckKeyPair(const std::string& cert_file, const std::string& key_file) override;
   absl::Status CheckCertificates(const std::string& ca_file) override;
   bool IsWritableDirectory(const std::string& path) override;
+  std::vector<int> UsableCpus() override;
 
  private:
   const std::chrono::milliseconds pipe_patience_;

@@ -10,6 +10,7 @@
 #include "base/advertised_address.h"
 #include "base/ascii.h"
 #include "base/go_text.h"
+#include "config/tuning_keys.h"
 #include "transport/websocket_upgrade.h"
 
 namespace martlet::config {
@@ -128,6 +129,7 @@ std::string Validate(const Config& config) {
     return "max_pending (" + std::to_string(options.max_pending_bytes) +
            ") cannot be higher than max_pending_total (" + std::to_string(total) + ")";
   }
+  if (const auto faults = TuningFaults(options, {}); !faults.empty()) return faults.front().text;
   if (options.server_name.find(' ') != std::string::npos) {
     return "server name cannot contain spaces";
   }

@@ -26,6 +26,16 @@ int64_t NotAfter(const session::TlsPointer& tls) {
   return tls == nullptr ? 0 : tls->not_after() * 1'000'000'000;
 }
 
+monitor::TuningSnapshot LookAtTuning(const shard::Shared& shared) {
+  if (shared.tuning_outcomes.empty()) return {};
+  monitor::TuningSnapshot tuning = {.outcomes = shared.tuning_outcomes};
+  for (unsigned id = 0; id < shared.placement.open_shards(); ++id) {
+    tuning.shard_connections.push_back(shared.placement.connections(id));
+  }
+  if (shared.steering != nullptr) tuning.connections_elsewhere = shared.steering->elsewhere();
+  return tuning;
+}
+
 }  // namespace
 
 Inquiries::Inquiries(shard::Shared& shared, io::Loop& loop, base::TimerWheel& timers,
@@ -278,7 +288,7 @@ monitor::ServerSnapshot Inquiries::Look() {
       .now_ns = unix_times_.Of(loop_.Now()),
       .resident_bytes = base::ResidentBytes(),
       .cpu_percent = cpu_.Percent(base::MonotonicNanoseconds(), base::ProcessCpuNanoseconds()),
-      .cores = static_cast<unsigned>(base::AllowedCpus().size()),
+      .cores = static_cast<unsigned>(shared_.cpus != 0 ? shared_.cpus : base::AllowedCpus().size()),
       .shards = shared_.placement.open_shards(),
       .websocket_port = facts_->listeners.websocket_port,
       .tls_not_after_ns = NotAfter(facts_->listeners.tls),
@@ -289,7 +299,8 @@ monitor::ServerSnapshot Inquiries::Look() {
       .accepts = accepts_,
       .config_loaded_ns = unix_times_.Of(config_loaded_ns_),
       .config_digest = config_digest_,
-      .streams = Streams()};
+      .streams = Streams(),
+      .tuning = LookAtTuning(shared_)};
   LookAtAccounts(server);
   return server;
 }

@@ -11,6 +11,7 @@
 #include "cluster/compression.h"
 #include "config/validate.h"
 #include "ops/command_line.h"
+#include "tuning/tuner.h"
 
 namespace martlet::embed {
 namespace {
@@ -74,6 +75,7 @@ absl::StatusOr<Options> AcceptOptions(const Options& given) {
         config::Validate(config), config::CheckMonitor(options)}) {
     if (!wrong.empty()) return absl::InvalidArgumentError(wrong);
   }
+  if (absl::Status fits = tuning::CheckOnThisHost(options); !fits.ok()) return fits;
   return std::move(options);
 }
 

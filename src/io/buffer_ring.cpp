@@ -13,13 +13,13 @@ BufferRing::~BufferRing() {
   if (entries_ != nullptr) munmap(entries_, count_ * sizeof(io_uring_buf));
 }
 
-int BufferRing::Open(io_uring* ring, unsigned count, size_t bytes) {
+int BufferRing::Open(io_uring* ring, unsigned count, size_t bytes, HugePages huge) {
   CHECK(entries_ == nullptr);
   CHECK(std::has_single_bit(count));
   CHECK(count <= 8192);
   count_ = count;
   wanted_ = std::min(count, kFirst);
-  int result = buffers_.Open(count_ * kSpareFactor, bytes);
+  int result = buffers_.Open(count_ * kSpareFactor, bytes, huge);
   if (result < 0) return result;
   void* entries = mmap(nullptr, count_ * sizeof(io_uring_buf), PROT_READ | PROT_WRITE,
                        MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);

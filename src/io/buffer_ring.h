@@ -41,7 +41,7 @@ class BufferRing {
 
   /// Maps buffers of `bytes` each, registers a ring for `count` (a power of two, at most 8192) and
   /// gives them to the kernel. Returns 0 or -errno. Called once.
-  int Open(io_uring* ring, unsigned count, size_t bytes);
+  int Open(io_uring* ring, unsigned count, size_t bytes, HugePages huge = HugePages::kOff);
 
   ReceiveBuffers& buffers() { return buffers_; }
   size_t bytes() const { return buffers_.bytes(); }

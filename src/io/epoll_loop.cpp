@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "io/napi.h"
 #include "io/refusal.h"
 #include "io/send_now.h"
 #include "io/wake.h"
@@ -79,8 +80,12 @@ absl::Status EpollLoop::Open(const LoopOptions& options) {
   if (options.receives) {
     size_t bytes = options.receive_buffer_bytes;
     if (options.receive_cap_bytes > 0) bytes = std::min(bytes, options.receive_cap_bytes);
-    const int result = buffers_.Open(1 + kKeptBuffersMax, bytes);
+    const int result = buffers_.Open(1 + kKeptBuffersMax, bytes, options.huge_pages);
     if (result < 0) return SystemRefused("mmap", -result);
+    grants_.pool = buffers_.pool();
+  }
+  if (options.busy_poll_usec != 0) {
+    grants_.busy_poll_error = EnableEpollBusyPoll(epoll_fd_.get(), options.busy_poll_usec);
   }
   return absl::OkStatus();
 }

@@ -53,6 +53,7 @@ class EpollLoop final : public Loop {
   const LoopStats& stats() const override { return stats_; }
   std::string Describe() const override { return "epoll"; }
   bool is_uring() const override { return false; }
+  LoopGrants grants() const override { return grants_; }
 
  private:
   /// A send for which the socket had no room.
@@ -98,6 +99,7 @@ class EpollLoop final : public Loop {
   size_t FinishWriter(int fd, int32_t result);
 
   LoopStats stats_;
+  LoopGrants grants_;
   base::UniqueFd epoll_fd_;
   base::UniqueFd wake_fd_;
   ReceiveBuffers buffers_;

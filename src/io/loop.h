@@ -16,6 +16,7 @@
 
 #include "base/clock.h"
 #include "base/counter.h"
+#include "base/pages.h"
 #include "io/operation.h"
 #include "io/send_now.h"
 
@@ -68,6 +69,14 @@ struct LoopOptions {
   // decides, and may fill all receive buffers. Works with io_uring from Linux 6.17 on, and with
   // single-shot receives.
   size_t receive_cap_bytes = 0;
+  uint32_t busy_poll_usec = 0;  // how long a wait polls the network card before it sleeps
+  HugePages huge_pages = HugePages::kOff;  // for the receive buffers
+};
+
+/// What the kernel answered to the options that a loop can work without.
+struct LoopGrants {
+  int busy_poll_error = 0;  // errno
+  base::PoolPages pool;
 };
 
 /// Sends requests to the kernel and passes the results to their operations.
@@ -166,6 +175,7 @@ class Loop {
   /// receive, ring-message wake-ups, deferred task work)`.
   virtual std::string Describe() const = 0;
   virtual bool is_uring() const = 0;
+  virtual LoopGrants grants() const { return {}; }
 
  protected:
   Loop() = default;

@@ -14,6 +14,7 @@ struct FeatureLimits {
   bool ring_messages = true;
   bool receive_cap = true;
   bool min_wait = true;
+  bool busy_poll = true;
 };
 
 /// The modes in which a ring runs.

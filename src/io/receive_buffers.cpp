@@ -8,22 +8,15 @@
 
 namespace martlet::io {
 
-ReceiveBuffers::~ReceiveBuffers() {
-  if (slab_ != nullptr) munmap(slab_, count_ * bytes_);
-}
-
-int ReceiveBuffers::Open(unsigned count, size_t bytes) {
-  CHECK(slab_ == nullptr);
+int ReceiveBuffers::Open(unsigned count, size_t bytes, HugePages huge) {
+  CHECK(slab_.data() == nullptr);
   CHECK(count > 0 && count <= 32768);
   CHECK(bytes > 0);
-  void* slab =
-      mmap(nullptr, count * bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-  if (slab == MAP_FAILED) return -ENOMEM;
-  slab_ = static_cast<char*>(slab);
+  slab_ = base::Pages(count * bytes, huge);
+  if (slab_.data() == nullptr) return -ENOMEM;
+  trims_ = huge == HugePages::kOff;
   count_ = count;
   bytes_ = bytes;
-  // With huge pages the first small message in each buffer would make 2 MiB resident.
-  madvise(slab_, count_ * bytes_, MADV_NOHUGEPAGE);
 
   buffers_ = std::make_unique<Buffer[]>(count_);
   spare_.reserve(count_);
@@ -67,7 +60,7 @@ void ReceiveBuffers::GiveBack(size_t first, size_t count) {
   const size_t begin = (first * bytes_ + kPage - 1) / kPage * kPage;
   const size_t end = (first + count) * bytes_ / kPage * kPage;
   // Refused where memory is locked: then the operator wants it to stay.
-  if (begin < end) (void)madvise(slab_ + begin, end - begin, MADV_DONTNEED);
+  if (trims_ && begin < end) (void)madvise(slab_.data() + begin, end - begin, MADV_DONTNEED);
 }
 
 }  // namespace martlet::io

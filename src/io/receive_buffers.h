@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/kept_memory.h"
+#include "base/pages.h"
 
 namespace martlet::io {
 
@@ -22,14 +23,15 @@ namespace martlet::io {
 class ReceiveBuffers {
  public:
   ReceiveBuffers() = default;
-  ~ReceiveBuffers();
   ReceiveBuffers(const ReceiveBuffers&) = delete;
   ReceiveBuffers& operator=(const ReceiveBuffers&) = delete;
 
-  /// Returns 0 or -errno. Called once; at most 32768 buffers.
-  int Open(unsigned count, size_t bytes);
+  /// Returns 0 or -errno. Called once; at most 32768 buffers. With huge pages a small message
+  /// makes 2 MiB resident, and trimming returns nothing, because it would split them.
+  int Open(unsigned count, size_t bytes, HugePages huge = HugePages::kOff);
+  const base::PoolPages& pool() const { return slab_.pool(); }
 
-  char* data(uint16_t id) const { return slab_ + size_t{id} * bytes_; }
+  char* data(uint16_t id) const { return slab_.data() + size_t{id} * bytes_; }
   size_t bytes() const { return bytes_; }
   unsigned count() const { return count_; }
   unsigned spare() const { return static_cast<unsigned>(spare_.size()); }
@@ -50,7 +52,8 @@ class ReceiveBuffers {
   };
   void GiveBack(size_t first, size_t count);
 
-  char* slab_ = nullptr;
+  base::Pages slab_;
+  bool trims_ = true;
   unsigned count_ = 0;
   size_t bytes_ = 0;
   std::unique_ptr<Buffer[]> buffers_;

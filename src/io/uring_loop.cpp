@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "io/napi.h"
 #include "io/refusal.h"
 #include "io/wake.h"
 
@@ -73,8 +74,14 @@ absl::Status UringLoop::Open(const LoopOptions& options, const FeatureLimits& li
   batching_ = options.batching;
   receive_cap_bytes_ = options.receive_cap_bytes;
   if (options.receives) {
-    result = buffers_.Open(ring_.get(), options.receive_buffers, options.receive_buffer_bytes);
+    result = buffers_.Open(ring_.get(), options.receive_buffers, options.receive_buffer_bytes,
+                           options.huge_pages);
     if (result < 0) return UringRefused("registering receive buffers with io_uring", -result);
+    grants_.pool = buffers_.buffers().pool();
+  }
+  if (options.busy_poll_usec != 0) {
+    grants_.busy_poll_error =
+        limits.busy_poll ? EnableRingBusyPoll(ring_.fd(), options.busy_poll_usec) : EINVAL;
   }
   wake_fd_.Reset(eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC));
   if (!wake_fd_) return UringRefused("eventfd", errno);

@@ -54,6 +54,7 @@ class UringLoop final : public Loop {
   const LoopStats& stats() const override { return stats_; }
   std::string Describe() const override;
   bool is_uring() const override { return true; }
+  LoopGrants grants() const override { return grants_; }
 
  private:
   /// First in, first out; linked through Operation::Pending::next.
@@ -83,6 +84,7 @@ class UringLoop final : public Loop {
   void DeliverData(Operation& op, const io_uring_cqe& cqe);
 
   LoopStats stats_;
+  LoopGrants grants_;
   Batching batching_;
   bool was_full_ = false;         // the last RunCompletions() had a full batch without waiting
   size_t receive_cap_bytes_ = 0;  // of one receive, before others go first; 0: none

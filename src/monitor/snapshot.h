@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -108,6 +109,20 @@ struct StreamAnswer {
   std::string missing;   // what was asked for and is not there
 };
 
+/// What became of one option of docs/tuning-options.md.
+struct TuningOutcome {
+  std::string_view key;
+  std::string wanted;
+  std::string got;
+  std::string why;  // the host did not allow what was wanted; may be empty
+};
+
+struct TuningSnapshot {
+  std::span<const TuningOutcome> outcomes;  // empty: no tuning option is set
+  std::vector<int64_t> shard_connections;
+  std::optional<int64_t> connections_elsewhere;  // none: connections are not steered
+};
+
 /// The state of the server at the time of the answer. Borrows everything except numbers.
 struct ServerSnapshot {
   const Options& options;
@@ -135,6 +150,7 @@ struct ServerSnapshot {
   size_t active_accounts = 0;                                  // of them, with connections
   StreamTotals streams;
   const StreamAnswer* stream_details = nullptr;  // if they were asked for
+  TuningSnapshot tuning;
 };
 
 struct SubscriptionInfo {

@@ -198,6 +198,27 @@ void WriteOwn(const ServerSnapshot& server, const Totals& totals, Writer& json) 
   json.EndObject();
 }
 
+void WriteTuning(const TuningSnapshot& tuning, Writer& json) {
+  if (tuning.outcomes.empty()) return;
+  json.Key("tuning");
+  json.BeginObject();
+  for (const TuningOutcome& outcome : tuning.outcomes) {
+    json.Key(outcome.key);
+    json.BeginObject();
+    json.Member("wanted", outcome.wanted);
+    json.Member("got", outcome.got);
+    json.OptionalMember("why", outcome.why);
+    json.EndObject();
+  }
+  json.Key("shard_connections");
+  json.BeginArray();
+  for (const int64_t count : tuning.shard_connections) json.Value(count);
+  json.EndArray();
+  if (tuning.connections_elsewhere)
+    json.Member("connections_elsewhere", *tuning.connections_elsewhere);
+  json.EndObject();
+}
+
 }  // namespace
 
 http::Response Varz(const ServerSnapshot& server) {
@@ -228,6 +249,7 @@ http::Response Varz(const ServerSnapshot& server) {
   }
   json.EndObject();
   WriteOwn(server, totals, json);
+  WriteTuning(server.tuning, json);
   json.EndObject();
   return http::JsonResponse(std::move(body));
 }

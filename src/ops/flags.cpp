@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <limits>
 
+#include "base/tuning_text.h"
+
 namespace martlet::ops {
 namespace {
 
@@ -59,6 +61,11 @@ Complaint SetLogSizeLimit(Parsed& parsed, int64_t value) {
 Complaint SetMaxPendingTotal(Parsed& parsed, int64_t value) {
   parsed.options.max_pending_total_bytes = value;
   return nullptr;
+}
+
+template <base::TuningKey kKey>
+Complaint SetTuningFlag(Parsed& parsed, std::string_view value) {
+  return base::SetTuning(kKey, value, parsed.options.tuning);
 }
 
 Complaint SetLogFormat(Parsed& parsed, std::string_view value) {
@@ -254,6 +261,33 @@ constexpr Flag kFlags[] = {
      "Format of log lines: text or json (default: text)", &SetLogFormat},
     {{"max_pending_total"}, Group::kEngine, "    --max_pending_total <bytes>",
      "Memory for unsent bytes of all connections (default: a quarter)", &SetMaxPendingTotal},
+    {{"shard_cpus"}, Group::kEngine, "    --shard_cpus <list>",
+     "One CPU for each shard, such as 2-5,8",
+     &SetTuningFlag<base::TuningKey::kShardCpus>},
+    {{"control_cpus"}, Group::kEngine, "    --control_cpus <list>",
+     "CPUs of all other threads (default: those without a shard)",
+     &SetTuningFlag<base::TuningKey::kControlCpus>},
+    {{"numa_memory"}, Group::kEngine, "    --numa_memory <name>",
+     "NUMA node of a shard's memory: local or any (default: local)",
+     &SetTuningFlag<base::TuningKey::kNumaMemory>},
+    {{"busy_poll"}, Group::kEngine, "    --busy_poll <duration>",
+     "How long a wait polls the network card, up to 1ms (default: 0)",
+     &SetTuningFlag<base::TuningKey::kBusyPoll>},
+    {{"steer_connections"}, Group::kEngine, "    --steer_connections <name>",
+     "Serve clients where their packets arrive: auto or off (default: auto)",
+     &SetTuningFlag<base::TuningKey::kSteerConnections>},
+    {{"realtime_priority"}, Group::kEngine, "    --realtime_priority <number>",
+     "SCHED_FIFO priority of shards, 0 to 49 (default: 0)",
+     &SetTuningFlag<base::TuningKey::kRealtimePriority>},
+    {{"huge_pages"}, Group::kEngine, "    --huge_pages <name>",
+     "Huge pages for buffers and index: off, try or reserved (default: off)",
+     &SetTuningFlag<base::TuningKey::kHugePages>},
+    {{"lock_memory"}, Group::kEngine, "    --lock_memory",
+     "Keep all memory from being swapped or reclaimed",
+     [](Parsed& parsed, bool value) { parsed.options.tuning.lock_memory = value; }},
+    {{"tuning_required"}, Group::kEngine, "    --tuning_required",
+     "Do not start if the host refuses a tuning option",
+     [](Parsed& parsed, bool value) { parsed.options.tuning.tuning_required = value; }},
 
     {{"h", "help"}, Group::kCommon, "-h, --help",
      "Show this message", [](Parsed& parsed, bool value) { parsed.help = value; }},

@@ -16,7 +16,6 @@
 
 #include "auth/nkey.h"
 #include "base/clock.h"
-#include "base/cpu_quota.h"
 #include "base/cpus.h"
 #include "base/go_text.h"
 #include "base/guest.h"
@@ -48,12 +47,6 @@ uint64_t OutputBytesMax(const Options& options) {
   return std::max(base::MemoryLimit() / 4, static_cast<uint64_t>(options.max_pending_bytes));
 }
 
-unsigned ShardCount(const Options& options, size_t cpus) {
-  const size_t wanted = options.shards > 0 ? static_cast<size_t>(options.shards) : cpus;
-  const size_t most = subject::kShardsMax - (options.jetstream.enabled ? 1 : 0);
-  return static_cast<unsigned>(std::clamp<size_t>(wanted, 1, most));
-}
-
 control::ServiceManager ServiceManagerOf(config::Environment& environment) {
   return {.notify_socket = environment.Variable("NOTIFY_SOCKET").value_or(""),
           .watchdog_period = environment.Variable("WATCHDOG_USEC").value_or(""),
@@ -79,7 +72,8 @@ struct Server::Running {
   Running(unsigned shards, unsigned open, const session::ServerSettings& server_settings,
           shard::Tuning tuning, base::Log& log)
       : index(shards),
-        interconnect(shards, RingBytes(shards, server_settings.options)),
+        interconnect(shards, RingBytes(shards, server_settings.options),
+                     server_settings.options.tuning.huge_pages),
         placement(shards, open),
         facts(server_settings.options, server_settings.info, server_settings.listeners,
               session::ClientUrls(server_settings.options, server_settings.listeners.port)),
@@ -126,6 +120,7 @@ struct Server::Running {
 Server::Server(Start start, std::string argv0, control::Embedder* embedder)
     : start_(std::move(start)),
       options_(start_.options),
+      tuner_(options_),
       argv0_(std::move(argv0)),
       embedder_(embedder) {}
 
@@ -143,6 +138,7 @@ int Server::Fail(std::string_view text) {
 }
 
 int Server::Run() {
+  const tuning::Tuner::OnControlCpus on_control_cpus(tuner_);  // before any thread is started
   const bool embedded = embedder_ != nullptr;
   absl::StatusOr<base::UniqueFd> signals =
       embedded ? embedder_->WatchRequests() : ops::BlockAndWatchSignals();
@@ -241,13 +237,9 @@ int Server::Run() {
   if (const absl::Status read = session::ReadCertificates(options_, listeners); !read.ok()) {
     return Fail(std::string(read.message()));
   }
-  const size_t cpus = base::AllowedCpus().size();
-  const unsigned shards = ShardCount(options_, cpus);
-  const unsigned own = options_.jetstream.enabled ? 1 : 0;  // a shard for JetStream alone
-  Running running(
-      shards + own, shards, session::ServerSettings(options_, info_, listeners),
-      shard::TuningOf(options_.profile, shards + own, {.cpus = cpus, .quota = base::CpuQuota()}),
-      *log_);
+  const tuning::Plan& plan = tuner_.plan();
+  Running running(static_cast<unsigned>(plan.seats.size()), plan.shards,
+                  session::ServerSettings(options_, info_, listeners), plan.profile, *log_);
   if (disk != nullptr && options_.cluster.port != 0) {
     cluster.streams = shard::LookForStreams(*disk, shard::Complete(options_.jetstream).store_dir);
     running.shared.streams_wait = !cluster.streams.some;
@@ -339,11 +331,9 @@ absl::StatusOr<Bound> Server::Listen(const std::string& host, int port, std::str
 
 absl::Status Server::StartShards(Running& running) {
   const unsigned count = running.interconnect.shards();
-  const std::vector<int> cpus = base::AllowedCpus();
   for (unsigned id = 0; id < count; ++id) {
-    const absl::Status started = StartThread(running.threads, [this, &running, id, cpus] {
-      RunShard(running, id, {cpus[id % cpus.size()], cpus});
-    });
+    const absl::Status started =
+        StartThread(running.threads, [this, &running, id] { RunShard(running, id); });
     if (started.ok()) continue;
     running.opened[id] = started;
     running.all_opened.count_down();
@@ -354,36 +344,39 @@ absl::Status Server::StartShards(Running& running) {
   running.all_opened.wait();
   const auto failed = std::find_if_not(running.opened.begin(), running.opened.end(),
                                        [](const absl::Status& status) { return status.ok(); });
-  running.run = failed == running.opened.end();
-  if (running.run) {
+  absl::Status status = failed == running.opened.end() ? absl::OkStatus() : *failed;
+  if (status.ok()) {
     running.shared.wakers[count] = running.control->loop().waker();
     for (const std::string& reason : running.fallback) {
       if (reason.empty()) continue;
       LOG_WARN(*log_, "io_uring is not available, serving with epoll: %s", reason.c_str());
       break;
     }
-    LOG_INFO(*log_, "Shards: %u on %zu CPUs; I/O: %s", running.placement.open_shards(), cpus.size(),
-             running.description.c_str());
+    LOG_INFO(*log_, "Shards: %u on %zu CPUs; I/O: %s", running.placement.open_shards(),
+             tuner_.plan().cpus, running.description.c_str());
     LOG_INFO(*log_, "Profile: %s", running.shared.tuning.Describe(options_.profile).c_str());
+    status = tuner_.Finish(running.shared);
   }
+  running.run = status.ok();
   running.decided.count_down();
   if (running.run) {
     running.streams_loaded.wait();
     return absl::OkStatus();
   }
   for (std::thread& thread : running.threads) thread.join();
-  return *failed;
+  return status;
 }
 
-void Server::RunShard(Running& running, unsigned id, shard::Seat seat) {
+void Server::RunShard(Running& running, unsigned id) {
   const bool open = id < running.placement.open_shards();
   base::NameThisThread(open ? ("shard-" + std::to_string(id)).c_str() : "jetstream");
-  if (open) base::PinThisThread(seat.cpu);
-  shard::Shard shard(id, std::move(seat), running.shared);
-  running.opened[id] = shard.Open({.backend = options_.io_backend}, &running.fallback[id]);
+  const io::LoopOptions loop_options = tuner_.EnterShard(id);
+  shard::Shard shard(id, tuner_.plan().seats[id], running.shared);
+  running.opened[id] = shard.Open(loop_options, &running.fallback[id]);
   if (running.opened[id].ok()) {
     running.shared.wakers[id] = shard.loop().waker();
     running.shared.stats[id] = &shard.context().stats;
+    tuner_.OnLoopOpened(id, shard.loop());
     if (id == 0) running.description = shard.loop().Describe();
   }
   running.all_opened.count_down();

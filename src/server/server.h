@@ -20,6 +20,7 @@
 #include "server/bind.h"
 #include "server/startup.h"
 #include "shard/shard.h"
+#include "tuning/tuner.h"
 
 namespace martlet::server {
 
@@ -48,7 +49,7 @@ class Server {
   absl::Status StartShards(Running& running);
   void LogBanner() const;
   void LogJetStream(const JetStreamOptions& options) const;
-  void RunShard(Running& running, unsigned id, shard::Seat seat);
+  void RunShard(Running& running, unsigned id);
   const std::string& monitor_host() const;
   bool WritePortsFile(const std::string& directory);
   void MovePortsFile(const std::string& directory);
@@ -56,6 +57,7 @@ class Server {
 
   const Start start_;
   const Options& options_;
+  tuning::Tuner tuner_;
   // For reloads, which must not delay the control shard.
   config::SystemEnvironment environment_{std::chrono::milliseconds(100)};
   const std::string argv0_;

@@ -4,6 +4,7 @@
 
 #include "config/validate.h"
 #include "ops/process_signal.h"
+#include "tuning/tuner.h"
 
 namespace martlet::server {
 namespace {
@@ -74,6 +75,9 @@ std::variant<Start, ExitNow> Prepare(std::span<const std::string_view> arguments
   }
   config.options = invocation.Over(std::move(config.options));
   if (const std::string wrong = config::Validate(config); !wrong.empty()) return Refuse(wrong);
+  if (const absl::Status fits = tuning::CheckOnThisHost(config.options); !fits.ok()) {
+    return Refuse(std::string(fits.message()));
+  }
   start.options = std::move(config.options);
   return start;
 }

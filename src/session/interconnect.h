@@ -10,6 +10,7 @@
 #include "base/byte_ring.h"
 #include "base/counter.h"
 #include "base/memory_guard.h"
+#include "base/pages.h"
 #include "session/accounts.h"
 
 namespace martlet::session {
@@ -29,12 +30,14 @@ namespace martlet::session {
 ///   both loads seeing the old value would need a cycle in the one order of all four.
 class Interconnect {
  public:
-  Interconnect(unsigned shards, size_t ring_bytes);
+  Interconnect(unsigned shards, size_t ring_bytes, HugePages huge_pages = HugePages::kOff);
   ~Interconnect();  // when all members have ended: lets go of what they left in the rings
 
   unsigned shards() const { return members_ - 1; }
   unsigned members() const { return members_; }
   unsigned control() const { return members_ - 1; }
+  /// The reserved huge pages of the rings.
+  base::PoolPages pool() const;
   /// The largest record that is sure to fit into any empty ring.
   size_t record_bytes_max() const { return rings_[1]->record_bytes_max(); }
   base::ByteRing& ring(unsigned from, unsigned to) { return *rings_[from * members_ + to]; }
@@ -108,6 +111,7 @@ class Interconnect {
   Accounts accounts_;
   base::MemoryGuard memory_;
   std::unique_ptr<Done[]> done_;
+  std::vector<base::Pages> pages_;  // of the rings between shards, if they have huge pages
   std::vector<std::unique_ptr<base::ByteRing>> rings_;
   std::unique_ptr<Flag[]> flags_;
   std::unique_ptr<Backlog[]> backlogs_;

@@ -10,6 +10,7 @@ namespace martlet::shard {
 struct Seat {
   int cpu = 0;
   std::vector<int> allowed;
+  bool fixed = false;  // the operator chose the CPU, so the shard stays even if others crowd it
 };
 
 /// Decides from how long the shard was ready to run and did not. Pure: it reads no clock.

@@ -15,6 +15,7 @@ namespace martlet::shard {
 using session::CloseReason;
 
 void Connection::Open() {
+  arrival_ = shard_.arrivals().NewWatch(fd_.get());
   if (layered_ != nullptr) {
     layered_->layer->Open();
     Offload();
@@ -25,6 +26,7 @@ void Connection::Open() {
 void Connection::OnReceive(const io::Completion& done) {
   if (done.result > 0) {
     if (state_ != State::kOpen) return;
+    if (arrival_ != nullptr) arrival_->OnInput(done.data.size());
     if (layered_ != nullptr) return Decode(done.data);
     return session_.OnBytes(done.data, done.memory);
   }
@@ -252,6 +254,7 @@ void Connection::Abort() {
 // From here on only the answers of the two operations are awaited.
 void Connection::Shut() {
   DCHECK(state_ != State::kShut);
+  arrival_.reset();
   state_ = State::kShut;
   timer_.Disarm();
   ::shutdown(fd_.get(), SHUT_RDWR);

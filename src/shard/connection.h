@@ -12,6 +12,7 @@
 #include "base/unique_fd.h"
 #include "io/loop.h"
 #include "session/session.h"
+#include "shard/arrivals.h"
 #include "transport/layer.h"
 
 namespace martlet::shard {
@@ -113,7 +114,8 @@ class Connection : public session::Transport {
 
   base::UniqueFd fd_;
   session::Session& session_;
-  std::unique_ptr<Layered> layered_;  // null: the session's protocol is that of the socket
+  std::unique_ptr<Layered> layered_;          // null: the session's protocol is that of the socket
+  std::unique_ptr<Arrivals::Watch> arrival_;  // null: nobody asks where its packets arrive
   State state_ = State::kOpen;
   bool gone_ = false;
   bool awaits_turn_ = false;                       // Resume() will come

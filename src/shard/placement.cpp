@@ -7,23 +7,30 @@ namespace martlet::shard {
 Placement::Placement(unsigned shards, unsigned open)
     : shards_(open), loads_(std::make_unique<Load[]>(shards)) {}
 
-unsigned Placement::Admit(int64_t connections_max, bool* over_limit) {
+unsigned Placement::Admit(int64_t connections_max, bool* over_limit,
+                          std::optional<unsigned> preferred) {
   const int64_t before = total_.fetch_add(1, std::memory_order_relaxed);
   *over_limit = before >= connections_max;
 
   // A shard at work all the time counts as if it had twice the mean and some more, so that a few
   // busy connections weigh as much as many idle ones.
   const int64_t busy_weight = before / shards_ + 16;
+  constexpr int64_t kConnectionScore = 1000;
+  int64_t preferred_score = 0;
   unsigned best = 0;
   int64_t best_score = std::numeric_limits<int64_t>::max();
   for (unsigned shard = 0; shard < shards_; ++shard) {
-    const int64_t score = loads_[shard].connections.load(std::memory_order_relaxed) * 1000 +
-                          busy_weight * loads_[shard].busy_permille.load(std::memory_order_relaxed);
+    const int64_t score =
+        loads_[shard].connections.load(std::memory_order_relaxed) * kConnectionScore +
+        busy_weight * loads_[shard].busy_permille.load(std::memory_order_relaxed);
+    if (shard == preferred) preferred_score = score;
     if (score < best_score) {
       best_score = score;
       best = shard;
     }
   }
+  // A card spreads few connections unevenly: four reach four different queues once in eleven times.
+  if (preferred && preferred_score <= best_score * 3 / 2 + kConnectionScore) best = *preferred;
   loads_[best].connections.fetch_add(1, std::memory_order_relaxed);
   return best;
 }

@@ -4,6 +4,7 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
+#include <optional>
 
 namespace martlet::shard {
 
@@ -20,8 +21,11 @@ class Placement {
   /// The number of shards that take connections.
   unsigned open_shards() const { return shards_; }
 
-  /// Counts a connection in; `*over_limit` says whether it is one too many. Returns its shard.
-  unsigned Admit(int64_t connections_max, bool* over_limit);
+  /// Counts a connection in; `*over_limit` says whether it is one too many. Returns its shard:
+  /// the least loaded one, or `preferred` unless that has over 1.5 times its load and a connection
+  /// more.
+  unsigned Admit(int64_t connections_max, bool* over_limit,
+                 std::optional<unsigned> preferred = std::nullopt);
   void Leave(unsigned shard);
 
   /// The share of time that the shard was at work lately, in permille.

@@ -74,6 +74,7 @@ Shard::Shard(unsigned id, Seat seat, Shared& shared)
       system_requests_(context_),
       api_relay_(context_),
       trimmer_(*this),
+      arrivals_(id, context_),
       spin_policy_(shared.tuning.spin) {
   context_.output_budget = session::OutputBudget(shared.output_bytes_max);
   context_.delivery = &delivery_;
@@ -93,6 +94,7 @@ absl::Status Shard::Open(io::LoopOptions options, std::string* fallback_reason) 
   absl::StatusOr<std::unique_ptr<io::Loop>> loop = io::Loop::Create(options, fallback_reason);
   if (!loop.ok()) return loop.status();
   Open(*std::move(loop));
+  if (loop_->grants().busy_poll_error == 0) busy_poll_ns_ = uint64_t{options.busy_poll_usec} * 1000;
   return absl::OkStatus();
 }
 
@@ -100,6 +102,7 @@ void Shard::Run(const std::function<void()>& begun) {
   measured_since_ns_ = now_ns_ = loop_->Now();
   running_ = base::RunningTime(now_ns_);
   context_.index.reclaimer().Online(id_);
+  arrivals_.Open(shared_.steering.get(), busy_poll_ns_ != 0);
   if (id_ == 0) system_requests_.Open();
   if (streams_ != nullptr && !shared_.streams_wait) streams_->Open();
   if (begun) begun();
@@ -236,6 +239,8 @@ void Shard::Wait() {
   const int64_t patience = connections_.empty() ? 0 : spin_policy_.Budget();
   if (patience == 0) {
     Sleep(timeout_ns);
+  } else if (busy_poll_ns_ != 0 && PollsCard()) {
+    patience == SpinPolicy::kForever ? PollCard(due) : Sleep(timeout_ns);
   } else if (!Spin(idle_since, patience, due) && now_ns_ < due) {
     Sleep(timeout_ns < 0 ? timeout_ns : static_cast<int64_t>(due - now_ns_));
   }
@@ -295,6 +300,23 @@ void Shard::Sleep(int64_t timeout_ns) {
   now_ns_ = loop_->Now();
 }
 
+bool Shard::PollsCard() {
+  PollPolicy& policy = arrivals_.poll_policy();
+  if (policy.WindowEnds(now_ns_)) policy.Judge(now_ns_, loop_->stats().received_bytes.Get());
+  return policy.polls();
+}
+
+/// Takes the place of an endless spin. The kernel polls only at the beginning of a wait, so each
+/// wait ends when its polling does.
+void Shard::PollCard(uint64_t due_ns) {
+  do {
+    Sleep(static_cast<int64_t>(std::min(busy_poll_ns_, due_ns - now_ns_)));
+    if (now_ns_ >= due_ns || shared_.interconnect.HasWork(id_) || loop_->Poll()) return;
+  } while (loop_->is_uring());
+  // After a poll in vain, epoll forgets the queue until its next packet arrives.
+  Spin(now_ns_, SpinPolicy::kForever, due_ns);
+}
+
 void Shard::MeasureBusy(uint64_t waited_ns) {
   waited_ns_ += waited_ns;
   const uint64_t elapsed = now_ns_ - measured_since_ns_;
@@ -343,6 +365,7 @@ void Shard::JudgeSpinning() {
 
 // A shard that always spins has been given its CPU for itself.
 void Shard::JudgeAffinity() {
+  if (seat_.fixed) return ReportCrowding();
   if (seat_.allowed.size() < 2 || tuning().spin == SpinMode::kAlways) return;
   const std::optional<uint64_t> waited_ns = cpu_wait_.Nanoseconds();
   if (!waited_ns) return;
@@ -350,12 +373,23 @@ void Shard::JudgeAffinity() {
     case Affinity::Change::kNone:
       return;
     case Affinity::Change::kPin:
-      return base::PinThisThread(seat_.cpu);
+      base::PinThisThread(seat_.cpu);
+      return;
     case Affinity::Change::kLetGo:
       base::PinThisThread(seat_.allowed);
   }
   if (std::exchange(said_crowded_, true)) return;
   LOG_INFO(context_.log, "Shard %u leaves CPU %d for now: other threads need it", id_, seat_.cpu);
+}
+
+void Shard::ReportCrowding() {
+  if (said_crowded_) return;
+  const uint64_t waited_ns = cpu_wait_.Nanoseconds().value_or(0);
+  said_crowded_ = affinity_.Judge(now_ns_, waited_ns) == Affinity::Change::kLetGo;
+  if (!said_crowded_) return;
+  LOG_WARN(context_.log,
+           "Shard %u stays on CPU %d although others want it: keep them off shard_cpus", id_,
+           seat_.cpu);
 }
 
 // The loop survives both; an operator should know that it had to. Each is said once.
@@ -467,8 +501,8 @@ void Shard::StopListening() {
 
 void Shard::OnAccepted(base::UniqueFd fd, bool websocket) {
   bool over_limit = false;
-  const unsigned target =
-      shared_.placement.Admit(context_.facts->options.max_connections, &over_limit);
+  const unsigned target = shared_.placement.Admit(context_.facts->options.max_connections,
+                                                  &over_limit, arrivals_.PreferredShard(fd.get()));
   WatchMemory();  // an idle server has not looked for a while
   over_limit |= shared_.interconnect.memory().is_short();
   const AdoptRecord record = {.over_limit = over_limit,

@@ -18,6 +18,7 @@
 #include "base/running_time.h"
 #include "base/unique_fd.h"
 #include "io/loop.h"
+#include "monitor/snapshot.h"
 #include "session/barriers.h"
 #include "session/delivery.h"
 #include "session/departures.h"
@@ -27,6 +28,7 @@
 #include "session/system_requests.h"
 #include "shard/affinity.h"
 #include "shard/api_relay.h"
+#include "shard/arrivals.h"
 #include "shard/clients.h"
 #include "shard/connection.h"
 #include "shard/control_messages.h"
@@ -34,6 +36,7 @@
 #include "shard/placement.h"
 #include "shard/routes.h"
 #include "shard/snapshots.h"
+#include "shard/steering.h"
 #include "shard/stream_port.h"
 #include "shard/trimmer.h"
 #include "shard/tuning.h"
@@ -61,6 +64,11 @@ struct Shared {
   std::unique_ptr<store::Disk> disk;
   /// JetStream begins when the cluster has decided that it is to run here.
   bool streams_wait = false;
+
+  // Set before the first shard runs, and only if there are tuning options.
+  std::unique_ptr<Steering> steering;  // null: connections are placed by load
+  std::vector<monitor::TuningOutcome> tuning_outcomes;
+  size_t cpus = 0;  // of all threads together, which no single thread's mask shows then
 };
 
 /// Runs one shard. Everything in it belongs to the thread that calls Open() and Run().
@@ -114,6 +122,7 @@ class Shard {
   void Left() { shared_.placement.Leave(id_); }
   void Gone(Connection& connection) { gone_.push_back(&connection); }
   Routes& routes() { return routes_; }
+  Arrivals& arrivals() { return arrivals_; }
 
   /// Does something and measures it. Only for what happens so seldom that two looks at the clock
   /// cost nothing: see TurnWatch.
@@ -138,6 +147,8 @@ class Shard {
   int64_t TimeUntilDue() const;
   bool Spin(uint64_t idle_since_ns, int64_t patience_ns, uint64_t due_ns);
   void Sleep(int64_t timeout_ns);
+  bool PollsCard();
+  void PollCard(uint64_t due_ns);
   void OnTaskDone(const LayerTaskRecord& record);
   void DrainInbound();
   void OnRecord(std::span<const char> record);
@@ -162,6 +173,7 @@ class Shard {
   void MeasureBusy(uint64_t waited_ns);
   void JudgeSpinning();
   void JudgeAffinity();
+  void ReportCrowding();
   void ReportScarcity();
   void WatchMemory();
   void Tell(session::RecordKind kind);
@@ -185,6 +197,7 @@ class Shard {
   ApiRelay api_relay_;
   std::unique_ptr<StreamPort> streams_;  // on the shard of JetStream alone
   Trimmer trimmer_;
+  Arrivals arrivals_;
   absl::flat_hash_set<Connection*> connections_;  // owned
   std::vector<Connection*> resume_;
   std::vector<Connection*> settle_;
@@ -204,6 +217,7 @@ class Shard {
 
   TurnWatch turn_watch_;
   SpinPolicy spin_policy_;
+  uint64_t busy_poll_ns_ = 0;  // 0: the loop does not poll the card
   Affinity affinity_;
   base::CpuWait cpu_wait_;
   uint64_t now_ns_ = 0;  // at the beginning of the turn

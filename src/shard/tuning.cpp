@@ -5,21 +5,6 @@
 namespace martlet::shard {
 namespace {
 
-// Why the shards have no CPU each, or nothing when they have.
-std::string SharedCpus(unsigned shards, const CpuShare& share) {
-  if (share.cpus < shards) {
-    return std::to_string(shards) + " shards share " + std::to_string(share.cpus) +
-           (share.cpus == 1 ? " CPU" : " CPUs");
-  }
-  if (share.quota > 0 && share.quota < shards) {
-    char quota[32];
-    std::snprintf(quota, sizeof quota, "%.3g", share.quota);
-    return "the control group grants " + std::to_string(shards) + " shards the time of " + quota +
-           " CPUs";
-  }
-  return "";
-}
-
 const char* Name(Profile profile) {
   switch (profile) {
     case Profile::kLatency:
@@ -33,6 +18,20 @@ const char* Name(Profile profile) {
 }
 
 }  // namespace
+
+std::string SharedCpus(unsigned shards, const CpuShare& share) {
+  if (share.cpus < shards) {
+    return std::to_string(shards) + " shards share " + std::to_string(share.cpus) +
+           (share.cpus == 1 ? " CPU" : " CPUs");
+  }
+  if (share.quota > 0 && share.quota < shards) {
+    char quota[32];
+    std::snprintf(quota, sizeof quota, "%.3g", share.quota);
+    return "the control group grants " + std::to_string(shards) + " shards the time of " + quota +
+           " CPUs";
+  }
+  return "";
+}
 
 Tuning TuningOf(Profile profile, unsigned shards, const CpuShare& share) {
   // What stays in the second-level cache. Half of it for a receive would cost 20 % of CPU at 128 B

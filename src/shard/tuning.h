@@ -42,6 +42,9 @@ struct Tuning {
   std::string Describe(Profile profile) const;
 };
 
+/// Why the shards do not have a CPU each, in words for the log; empty if they do.
+std::string SharedCpus(unsigned shards, const CpuShare& share);
+
 /// Pure.
 Tuning TuningOf(Profile profile, unsigned shards, const CpuShare& share);
 

@@ -2,7 +2,7 @@
 
 #include <cstdint>
 #include <new>
-#include <sys/mman.h>
+#include <utility>
 
 #include "base/check.h"
 #include "base/fence.h"  // tells of the thread sanitizer
@@ -24,35 +24,16 @@ constexpr bool kPooled = false;
 constexpr bool kPooled = true;
 #endif
 
-constexpr size_t kHugePage = size_t{2} << 20U;
 constexpr size_t kSmallChunk = size_t{32} << 10U;
 // From here on chunks are huge pages; before, a few nodes more are not to cost two megabytes.
 constexpr size_t kManyBytes = size_t{4} << 20U;
 
-// A huge page's worth of address space at its boundary; null when there is none.
-void* MapHugePage() {
-  void* const mapped =
-      ::mmap(nullptr, 2 * kHugePage, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-  if (mapped == MAP_FAILED) return nullptr;
-  char* const begin = static_cast<char*>(mapped);
-  const uintptr_t address = reinterpret_cast<uintptr_t>(begin);
-  const size_t before = (kHugePage - address % kHugePage) % kHugePage;
-  if (before != 0) ::munmap(begin, before);
-  ::munmap(begin + before + kHugePage, kHugePage - before);
-  ::madvise(begin + before, kHugePage, MADV_HUGEPAGE);  // a refusal costs time, nothing else
-  return begin + before;
-}
-
 }  // namespace
 
-NodePool::~NodePool() {
-  for (const Chunk& chunk : chunks_) {
-    if (chunk.bytes == kHugePage) {
-      ::munmap(chunk.memory, chunk.bytes);
-    } else {
-      ::operator delete(chunk.memory);
-    }
-  }
+base::PoolPages NodePool::UsePages(HugePages huge, bool spread) {
+  huge_ = huge;
+  spread_ = spread;
+  return TakeLargeChunk() ? large_chunks_.back().pool() : base::PoolPages{};
 }
 
 void* NodePool::Allocate(size_t bytes) {
@@ -102,13 +83,24 @@ void* NodePool::Cut(size_t bytes) {
 
 // What is left of the chunk before is given up: less than a block.
 void NodePool::TakeChunk() {
-  Chunk chunk = {nullptr, kHugePage};
-  if (reserved_bytes_ >= kManyBytes) chunk.memory = MapHugePage();
-  if (chunk.memory == nullptr) chunk = {::operator new(kSmallChunk), kSmallChunk};
-  chunks_.push_back(chunk);
-  cursor_ = static_cast<char*>(chunk.memory);
-  left_ = chunk.bytes;
-  reserved_bytes_ += chunk.bytes;
+  if (TakeLargeChunk()) return;
+  cursor_ = small_chunks_.emplace_back(std::make_unique_for_overwrite<char[]>(kSmallChunk)).get();
+  left_ = kSmallChunk;
+  reserved_bytes_ += left_;
+}
+
+// False if a small one will do, or if there is no address space.
+bool NodePool::TakeLargeChunk() {
+  const bool many = reserved_bytes_ >= kManyBytes;
+  const HugePages huge = many && huge_ == HugePages::kOff ? HugePages::kTry : huge_;
+  if (huge == HugePages::kOff && !spread_) return false;
+  base::Pages pages(base::kHugePageBytes, huge);
+  if (pages.data() == nullptr) return false;
+  if (spread_) pages.SpreadOverNodes();
+  cursor_ = large_chunks_.emplace_back(std::move(pages)).data();
+  left_ = base::kHugePageBytes;
+  reserved_bytes_ += left_;
+  return true;
 }
 
 }  // namespace martlet::subject

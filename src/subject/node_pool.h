@@ -5,7 +5,10 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <vector>
+
+#include "base/pages.h"
 
 namespace martlet::subject {
 
@@ -19,9 +22,12 @@ namespace martlet::subject {
 class NodePool {
  public:
   NodePool() = default;
-  ~NodePool();
   NodePool(const NodePool&) = delete;
   NodePool& operator=(const NodePool&) = delete;
+
+  /// Takes huge pages from now on, not only when there are many nodes, and with `spread` takes its
+  /// memory from all NUMA nodes. Maps the first chunk at once, and returns what that got.
+  base::PoolPages UsePages(HugePages huge, bool spread);
 
   /// Aligned to 8 bytes.
   void* Allocate(size_t bytes);
@@ -45,19 +51,19 @@ class NodePool {
     Returned* next;
     size_t bytes;
   };
-  struct Chunk {
-    void* memory;
-    size_t bytes;
-  };
   bool TakeReturned();
   void* Cut(size_t bytes);
   void TakeChunk();
+  bool TakeLargeChunk();
 
   std::array<FreeBlock*, kPooledMax / kGrain + 1> free_{};
   char* cursor_ = nullptr;
   size_t left_ = 0;
   size_t reserved_bytes_ = 0;
-  std::vector<Chunk> chunks_;
+  HugePages huge_ = HugePages::kOff;
+  bool spread_ = false;
+  std::vector<std::unique_ptr<char[]>> small_chunks_;
+  std::vector<base::Pages> large_chunks_;
   // Who writes: others push (release); the owner takes all (acquire). Nobody takes one, so an
   // address that comes again does no harm.
   alignas(64) std::atomic<Returned*> returned_{nullptr};

@@ -38,6 +38,12 @@ SubjectIndex::SubjectIndex(unsigned shards)
   CHECK(shards >= 1 && shards <= kShardsMax);
 }
 
+base::PoolPages SubjectIndex::UsePages(HugePages huge, bool spread) {
+  base::PoolPages sum;
+  for (unsigned shard = 0; shard < shards_; ++shard) sum += own_[shard].pool.UsePages(huge, spread);
+  return sum;
+}
+
 SubjectIndex::~SubjectIndex() {
   filters_.nodes().ForEachNode(
       [&](Filter& filter) { Filter::Destroy(own_[filter.owner()].pool, &filter); });

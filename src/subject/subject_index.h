@@ -72,6 +72,9 @@ class SubjectIndex {
   SubjectIndex(const SubjectIndex&) = delete;
   SubjectIndex& operator=(const SubjectIndex&) = delete;
 
+  /// NodePool::UsePages() for the filters of all shards. REQUIRES: no shard runs yet.
+  base::PoolPages UsePages(HugePages huge, bool spread);
+
   /// Puts the subscriber into the index. `filter` is valid; REQUIRES: subscriber.filter == null.
   void Add(unsigned shard, AccountId account, std::string_view filter, std::string_view queue,
            Subscriber& subscriber);

@@ -8,6 +8,7 @@ fuzz_targets = [
   ['command_line', ops_dep],
   ['config', config_dep],
   ['connect_info', proto_dep],
+  ['cpu_list', base_dep],
   ['http_request', monitor_dep],
   ['jetstream', jetstream_dep],
   ['mesh', cluster_dep],

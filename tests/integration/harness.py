@@ -25,8 +25,8 @@ MOMENT_SECONDS = 0.02
 class Client:
     """A raw connection: bytes out, bytes in, with a deadline on every read."""
 
-    def __init__(self, port, greet=True, timeout=PATIENCE_SECONDS):
-        self.sock = socket.create_connection(("127.0.0.1", port), timeout=timeout)
+    def __init__(self, port, greet=True, timeout=PATIENCE_SECONDS, host="127.0.0.1"):
+        self.sock = socket.create_connection((host, port), timeout=timeout)
         self.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.timeout = timeout
         self.buffer = b""

@@ -82,7 +82,9 @@ if is_variable('martlet_server')
     'process',
     'processors',
     'stapling',
+    'steering',
     'system_account',
+    'tuning',
   ] + (sanitizer == 'thread' ? [] : ['slow_readers'])  # that one's memory cannot be judged
     test(name, python3,
       args: pytest + ['-m', 'not timing', files('test_' + name + '.py')],
@@ -106,6 +108,13 @@ if is_variable('martlet_server')
         args: [program[0], '--server', martlet_server, program[1]],
         suite: 'long', is_parallel: false, timeout: 14400)
     endforeach
+    if get_option('companion')
+      foreach name : ['busy_poll_gain', 'no_migration']
+        test('long-' + name.replace('_', '-'), python3,
+          args: [files(name + '.py'), '--server', martlet_server, '--martlet', martlet_cli],
+          suite: 'long', is_parallel: false, timeout: 1200)
+      endforeach
+    endif
     if fuse_dep.found()
       test('long-power-cuts', python3,
         args: [files('stream_crashes.py'), '--server', martlet_server, '--forget', forgetful_disk, '--seconds', '3600'],

@@ -7,6 +7,7 @@
 #include <sys/syscall.h>
 #include <sys/wait.h>
 
+#include "io/uring_loop.h"
 #include "loop_fixture.h"
 
 namespace martlet::io {
@@ -101,6 +102,13 @@ TEST(LoopCreate, DescribesWhatAnOlderKernelLacks) {
   EXPECT_EQ((*loop)->Describe(),
             "io_uring (single-shot receive: kernel before 6.8, eventfd wake-ups: kernel before "
             "6.11, eager task work: kernel before 6.1)");
+}
+
+TEST(BusyPoll, AnOldKernelRefusesItButOpensTheRing) {
+  if (!UringLoop::Create({}).ok()) GTEST_SKIP() << "no io_uring here";
+  const auto loop = UringLoop::Create({.busy_poll_usec = 50}, {.busy_poll = false});
+  ASSERT_TRUE(loop.ok()) << loop.status();
+  EXPECT_EQ((*loop)->grants().busy_poll_error, EINVAL);
 }
 
 }  // namespace

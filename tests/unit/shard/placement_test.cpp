@@ -139,5 +139,13 @@ TEST(Placement, SoManyHandshakesBeginInASecond) {
   for (int i = 0; i < 100; ++i) EXPECT_TRUE(placement.AdmitHandshake(6002, 0));
 }
 
+TEST(Placement, TakesThePreferredShardUntilItHasHalfAsMuchAgain) {
+  Placement placement(2);
+  bool over_limit = false;
+  for (int i = 0; i < 20; ++i) placement.Admit(100, &over_limit);
+  for (int held = 10; held <= 16; ++held) EXPECT_EQ(placement.Admit(100, &over_limit, 1), 1U);
+  EXPECT_EQ(placement.Admit(100, &over_limit, 1), 0U);
+}
+
 }  // namespace
 }  // namespace martlet::shard

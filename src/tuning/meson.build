@@ -1,0 +1,7 @@
+tuning_lib = static_library('tuning',
+  'machine.cpp',
+  'plan.cpp',
+  'report.cpp',
+  'tuner.cpp',
+  dependencies: [precompiled_dep, shard_dep, config_dep])
+tuning_dep = declare_dependency(link_with: tuning_lib, dependencies: [shard_dep, config_dep])

@@ -1,0 +1,112 @@
+#include "tuning/plan.h"
+
+#include <algorithm>
+
+#include "subject/filter.h"
+
+namespace martlet::tuning {
+namespace {
+
+using Cpus = std::vector<int>;
+
+Cpus Without(Cpus cpus, const Cpus& taken) {
+  for (const int cpu : taken) std::erase(cpus, cpu);
+  return cpus;
+}
+
+// A list that is not given is what the other one leaves, or else all.
+Cpus GivenOrRest(const Cpus& given, const Cpus& other, const Cpus& all) {
+  if (!given.empty()) return given;
+  const Cpus rest = Without(all, other);
+  return rest.empty() ? all : rest;
+}
+
+unsigned ShardCount(const Options& options, size_t cpus) {
+  const size_t wanted = options.shards > 0 ? static_cast<size_t>(options.shards) : cpus;
+  const size_t most = subject::kShardsMax - (options.jetstream.enabled ? 1 : 0);
+  return static_cast<unsigned>(std::clamp<size_t>(wanted, 1, most));
+}
+
+void PlanBusyPoll(const TuningOptions& wanted, const Machine& machine, const std::string& crowded,
+                  Plan& plan) {
+  if (wanted.busy_poll.count() == 0) return;
+  if (!crowded.empty()) {
+    plan.busy_poll_refusal = {crowded, "give each shard a whole CPU"};
+  } else if (machine.loopback_only) {
+    plan.busy_poll_refusal = {"the server listens on loopback only",
+                              "listen on the address of a network card"};
+  } else {
+    plan.busy_poll_usec = static_cast<uint32_t>(wanted.busy_poll / std::chrono::microseconds(1));
+  }
+}
+
+SteeringChoice SteeringOn(const Card& card, unsigned shards, bool polls) {
+  if (card.rfs) return {.why = "RFS makes the packets of " + card.name + " follow their shard"};
+  if (card.rps) return {.by = shard::SteerBy::kCpu};
+  if (card.queues >= shards) return {.by = polls ? shard::SteerBy::kQueue : shard::SteerBy::kCpu};
+  return {.why = card.name + " has " + std::to_string(card.queues) +
+                 (card.queues == 1 ? " queue" : " queues") + " for " + std::to_string(shards) +
+                 " shards and no RPS: ethtool -L " + card.name + " combined " +
+                 std::to_string(shards)};
+}
+
+}  // namespace
+
+std::vector<int> Plan::ShardCpus() const {
+  Cpus list(shards);
+  for (unsigned id = 0; id < shards; ++id) list[id] = seats[id].cpu;
+  return list;
+}
+
+Plan MakePlan(const Options& options, const Machine& machine) {
+  const TuningOptions& wanted = options.tuning;
+  const bool fixed = !wanted.shard_cpus.empty();
+  const Cpus for_shards = GivenOrRest(wanted.shard_cpus, wanted.control_cpus, machine.cpus);
+  const Cpus for_control = GivenOrRest(wanted.control_cpus, wanted.shard_cpus, machine.cpus);
+  const size_t control_only = Without(for_control, for_shards).size();
+
+  Plan plan = {.shards = ShardCount(options, for_shards.size()),
+               .cpus = for_shards.size() + control_only};
+  if (fixed || !wanted.control_cpus.empty()) plan.control_cpus = for_control;
+  plan.local_memory = wanted.numa_memory == NumaMemory::kLocal && machine.nodes.size() > 1;
+  for (unsigned id = 0; id < plan.shards; ++id) {
+    const int cpu = for_shards[id % for_shards.size()];
+    Cpus allowed = fixed ? Cpus{cpu} : for_shards;
+    if (plan.local_memory) {
+      std::erase_if(allowed,
+                    [&](int other) { return machine.NodeOf(other) != machine.NodeOf(cpu); });
+    }
+    plan.seats.push_back({.cpu = cpu, .allowed = std::move(allowed), .fixed = fixed});
+  }
+  if (options.jetstream.enabled) {
+    plan.seats.push_back(
+        {.cpu = for_control[plan.shards % for_control.size()], .allowed = for_control});
+  }
+
+  // JetStream's shard competes with the others unless it has CPUs apart from theirs.
+  const auto rivals = control_only > 0 ? plan.shards : static_cast<unsigned>(plan.seats.size());
+  const shard::CpuShare share = {.cpus = for_shards.size(), .quota = machine.cpu_quota};
+  plan.profile = shard::TuningOf(options.profile, rivals, share);
+  if (wanted.realtime_priority != 0 && plan.profile.spin != shard::SpinMode::kNever) {
+    plan.profile.spin = shard::SpinMode::kNever;
+    plan.profile.why = "realtime_priority is set";
+  }
+  PlanBusyPoll(wanted, machine, shard::SharedCpus(rivals, share), plan);
+  return plan;
+}
+
+SteeringChoice ChooseSteering(const TuningOptions& wanted, const Machine& machine, unsigned shards,
+                              bool polls) {
+  if (wanted.steer_connections == SteerConnections::kOff) return {};
+  if (wanted.shard_cpus.empty() && !polls) return {};
+  if (machine.loopback_only) return {.why = "the server listens on loopback only"};
+  // One suitable card is enough: the load limits the imbalance that the others can cause.
+  SteeringChoice choice = {.why = "no network card is up"};
+  for (const Card& card : machine.cards) {
+    choice = SteeringOn(card, shards, polls);
+    if (choice.by != shard::SteerBy::kLoad) break;
+  }
+  return choice;
+}
+
+}  // namespace martlet::tuning
