@@ -9,7 +9,6 @@
 #include <variant>
 
 #include "auth/bcrypt.h"
-#include "base/check.h"
 #include "base/go_text.h"
 #include "base/net_address.h"
 #include "control/resolver.h"
@@ -91,7 +90,12 @@ ClusterPort::ClusterPort(shard::Shared& shared, io::Loop& loop, base::TimerWheel
       mesh_(std::move(settings), loop.Now()),
       resolver_("resolver", LookUp),
       passwords_("passwords", Check),
-      links_of_shard_(shared.placement.open_shards()) {}
+      links_(shared.placement.open_shards()),
+      acceptor_(
+          kFirstPauseMs,
+          {.accepted = [this](base::UniqueFd fd) { Admit(std::move(fd)); },
+           .failed = [this](int error, uint64_t pause_ms) { LogAcceptError(error, pause_ms); },
+           .stopped = [] {}}) {}
 
 ClusterPort::~ClusterPort() {
   retry_.Disarm();
@@ -99,7 +103,7 @@ ClusterPort::~ClusterPort() {
 }
 
 void ClusterPort::Open() {
-  loop_.Accept(accept_, listen_fd_.get());
+  acceptor_.Start(loop_, timers_, listen_fd_.get());
   loop_.PollReadable(answers_, resolver_.ready_fd());
   loop_.PollReadable(verdicts_, passwords_.ready_fd());
   mesh_.Start(timers_.now(), actions_);
@@ -108,36 +112,30 @@ void ClusterPort::Open() {
 
 // Links ------------------------------------------------------------------------------------------
 
-void ClusterPort::OnAccept(const io::Completion& done) {
-  if (done.result >= 0) {
-    pause_ms_ = kFirstPauseMs;
-    base::UniqueFd fd(done.result);
-    base::SocketAddress address;
-    if (!stopping_ && links_.size() < kLinksMax &&
-        ::getpeername(fd.get(), address.get(), &address.length) == 0) {
-      const cluster::Endpoint remote{address.host(), address.port()};
-      const cluster::LinkId link = Adopt(std::move(fd), remote);
-      Handle(cluster::Accepted{link, remote});
-    }
-  }
-  if (done.more || stopping_ || refusing_) return;
-  if (done.result >= 0 || done.result == -ECONNABORTED) return OnRetry();
-  LOG_ERROR(shared_.log, "Temporary Route Accept Error(accept tcp: %s), sleeping %dms",
-            base::GoErrno(-done.result).c_str(), static_cast<int>(pause_ms_));
-  timers_.Arm(retry_, pause_ms_);
-  pause_ms_ = std::min(pause_ms_ * 2, kPauseMaxMs);
+void ClusterPort::Admit(base::UniqueFd fd) {
+  if (stopping_ || links_.size() >= kLinksMax) return;
+  base::SocketAddress address;
+  if (::getpeername(fd.get(), address.get(), &address.length) != 0) return;
+  const cluster::Endpoint remote{address.host(), address.port()};
+  const cluster::LinkId link = Adopt(std::move(fd), remote);
+  Handle(cluster::Accepted{link, remote});
 }
 
-void ClusterPort::OnRetry() {
+void ClusterPort::LogAcceptError(int error, uint64_t pause_ms) const {
+  LOG_ERROR(shared_.log, "Temporary Route Accept Error(accept tcp: %s), sleeping %dms",
+            base::GoErrno(error).c_str(), static_cast<int>(pause_ms));
+}
+
+void ClusterPort::ListenAgain() {
   if (stopping_) return;
-  if (refusing_ && ::listen(listen_fd_.get(), base::kListenBacklog) != 0) {
+  if (::listen(listen_fd_.get(), base::kListenBacklog) != 0) {
     LOG_ERROR(shared_.log, "Error listening on router port: %u - listen: %s", settings_.port,
               base::GoErrno(errno).c_str());
-    timers_.Arm(retry_, kPauseMaxMs);
+    timers_.Arm(retry_, shard::Acceptor::kPauseMaxMs);
     return;
   }
   refusing_ = false;
-  if (!accept_.in_flight()) loop_.Accept(accept_, listen_fd_.get());
+  acceptor_.Start(loop_, timers_, listen_fd_.get());
 }
 
 // The socket stays bound, and takes no connections until it listens again. Another process may
@@ -146,9 +144,10 @@ void ClusterPort::RefuseFor(uint64_t ms) {
   if (ms == 0) {
     if (!refusing_) return;
     retry_.Disarm();
-    return OnRetry();
+    return ListenAgain();
   }
   refusing_ = true;
+  acceptor_.Suspend();
   ::shutdown(listen_fd_.get(), SHUT_RD);
   timers_.Arm(retry_, ms);
 }
@@ -163,14 +162,10 @@ std::string ClusterPort::NameFor(const std::string& host) const {
   return host;
 }
 
-// The shard with the fewest routes has it, so that routes are parsed side by side.
 cluster::LinkId ClusterPort::Adopt(base::UniqueFd fd, const cluster::Endpoint& remote,
                                    const std::string* dialed_host) {
-  const auto least = std::min_element(links_of_shard_.begin(), links_of_shard_.end());
-  const auto shard = static_cast<unsigned>(least - links_of_shard_.begin());
-  ++*least;
   const cluster::LinkId link = shared_.placement.NextClientId();
-  links_.emplace(link, Link{remote, shard});
+  const unsigned shard = links_.Add(link, remote);
   auto* const dialed = dialed_host == nullptr ? nullptr : new std::string(NameFor(*dialed_host));
   outbox_.SendPlain(
       shard, shard::AdoptRouteRecord{.fd = fd.Release(), .link = link, .dialed_host = dialed});
@@ -182,10 +177,7 @@ void ClusterPort::OnEvent(const shard::RouteEventRecord& record) {
   Handle(*event);
   const auto* closed = std::get_if<cluster::LinkClosed>(event.get());
   if (closed == nullptr) return;
-  const auto found = links_.find(closed->link);
-  CHECK(found != links_.end());
-  --links_of_shard_[found->second.shard];
-  links_.erase(found);
+  links_.Remove(closed->link);
 }
 
 // Dials ------------------------------------------------------------------------------------------
@@ -264,7 +256,7 @@ void ClusterPort::Stop() {
   stopping_ = true;
   retry_.Disarm();
   timer_.Disarm();
-  if (accept_.in_flight()) loop_.Cancel(accept_);
+  acceptor_.Stop();
   if (answers_.in_flight()) loop_.Cancel(answers_);
   if (verdicts_.in_flight()) loop_.Cancel(verdicts_);
   listen_fd_.Reset();
@@ -314,11 +306,10 @@ void ClusterPort::PerformAll() {
 }
 
 void ClusterPort::Forward(cluster::LinkId link, cluster::Action action) {
-  const auto found = links_.find(link);
-  if (found == links_.end()) return;
-  outbox_.SendPlain(found->second.shard,
-                    shard::RouteActionRecord{session::RecordKind::kRouteAction, link,
-                                             new cluster::Action(std::move(action))});
+  const Links::Link* const found = links_.Find(link);
+  if (found == nullptr) return;
+  outbox_.SendPlain(found->shard, shard::RouteActionRecord{session::RecordKind::kRouteAction, link,
+                                                           new cluster::Action(std::move(action))});
 }
 
 // What belongs to no link.
@@ -329,9 +320,9 @@ void ClusterPort::TellShard(unsigned shard, cluster::Action action) {
 
 void ClusterPort::Write(const cluster::LogLine& line) {
   if (!shared_.log.enabled(line.level)) return;
-  const auto found = links_.find(line.link);
-  if (found == links_.end()) return shared_.log.Write(line.level, line.text);
-  const cluster::Endpoint& remote = found->second.remote;
+  const Links::Link* const found = links_.Find(line.link);
+  if (found == nullptr) return shared_.log.Write(line.level, line.text);
+  const cluster::Endpoint& remote = found->remote;
   shared_.log.Write(line.level, base::JoinHostPort(remote.ip, remote.port) +
                                     " - rid:" + std::to_string(line.link) + " - " + line.text);
 }

@@ -12,9 +12,11 @@
 #include "base/timer_wheel.h"
 #include "base/unique_fd.h"
 #include "cluster/mesh.h"
+#include "control/links.h"
 #include "control/worker.h"
 #include "io/loop.h"
 #include "session/shard_outbox.h"
+#include "shard/acceptor.h"
 #include "shard/control_messages.h"
 #include "shard/shard.h"
 
@@ -49,7 +51,7 @@ class ClusterPort {
   /// Stops accepting and connecting. The shards close the links.
   void Stop();
   bool closed() const {
-    return stopping_ && !accept_.in_flight() && !answers_.in_flight() && !verdicts_.in_flight() &&
+    return stopping_ && !acceptor_.active() && !answers_.in_flight() && !verdicts_.in_flight() &&
            dials_.empty();
   }
   /// Frees closed links. Call it at the end of a turn.
@@ -62,14 +64,11 @@ class ClusterPort {
  private:
   // One attempt to connect.
   class Dial;
-  struct Link {
-    cluster::Endpoint remote;
-    unsigned shard;
-  };
   struct Performer;
 
-  void OnAccept(const io::Completion& done);
-  void OnRetry();
+  void Admit(base::UniqueFd fd);
+  void LogAcceptError(int error, uint64_t pause_ms) const;
+  void ListenAgain();
   void OnAnswers(const io::Completion& done);
   void OnVerdicts(const io::Completion& done);
   void OnTimer();
@@ -88,7 +87,6 @@ class ClusterPort {
   void Write(const cluster::LogLine& line);
 
   static constexpr uint64_t kFirstPauseMs = 10;
-  static constexpr uint64_t kPauseMaxMs = 1000;
   static constexpr uint64_t kDialTimeoutMs = 1000;
 
   shard::Shared& shared_;
@@ -104,23 +102,16 @@ class ClusterPort {
   Worker<cluster::Resolve, cluster::Resolved> resolver_;
   Worker<cluster::CheckPassword, cluster::PasswordChecked> passwords_;
   cluster::Mesh::Actions actions_;
-  absl::flat_hash_map<cluster::LinkId, Link> links_;
-  std::vector<unsigned> links_of_shard_;
+  Links links_;
   absl::flat_hash_map<cluster::DialId, std::unique_ptr<Dial>> dials_;
   std::vector<cluster::DialId> gone_;
   bool stopping_ = false;
   bool refusing_ = false;  // for a short time: see cluster::RefuseRoutes
-  uint64_t pause_ms_ = kFirstPauseMs;
-  io::Operation accept_ = io::Operation::Bind<&ClusterPort::OnAccept>(this);
+  shard::Acceptor acceptor_;
   io::Operation answers_ = io::Operation::Bind<&ClusterPort::OnAnswers>(this);
   io::Operation verdicts_ = io::Operation::Bind<&ClusterPort::OnVerdicts>(this);
-  base::Timer retry_ = base::Timer::Bind<&ClusterPort::OnRetry>(this);
+  base::Timer retry_ = base::Timer::Bind<&ClusterPort::ListenAgain>(this);
   base::Timer timer_ = base::Timer::Bind<&ClusterPort::OnTimer>(this);
 };
-
-/// Derives the settings of the mesh from the options. `name` is the name of the cluster, either
-/// generated (`dynamic`) or configured, and `port` is the bound one.
-cluster::Settings SettingsOf(const session::ServerSettings& facts, const std::string& name,
-                             bool dynamic, uint16_t port);
 
 }  // namespace martlet::control

@@ -12,11 +12,23 @@
 #include "base/go_text.h"
 #include "base/net_address.h"
 #include "ops/lame_duck.h"
+#include "ops/log_options.h"
 #include "ops/signals.h"
 
 namespace martlet::control {
 
 using session::RecordKind;
+
+namespace {
+
+constexpr char kServing[] = "READY=1\nSTATUS=Serving clients";
+
+std::string ReloadingState(uint64_t now_ns) {
+  return "RELOADING=1\nMONOTONIC_USEC=" + std::to_string(now_ns / 1000) +
+         "\nSTATUS=Reloading the configuration";
+}
+
+}  // namespace
 
 std::string ListenText(const std::string& host, int port) {
   return "listen tcp " + base::JoinHostPort(host, std::max(port, 0));
@@ -38,14 +50,23 @@ ControlShard::ControlShard(shard::Shared& shared, Reloader reloader, base::Uniqu
       outbox_(shared.interconnect, shared.interconnect.control()),
       running_(shared.start_ns),
       timers_(running_.now_ms()),
-      random_(shared.start_ns + shared.interconnect.control()),
       signal_fd_(std::move(signal_fd)),
-      pid_file_(std::move(pid_file)),
+      reload_effects_(shared, outbox_, std::move(pid_file), move_ports_file_),
       sockets_(std::move(sockets)),
       cluster_start_(std::move(cluster)),
-      cluster_name_(cluster_start_.name),
       awaits_mesh_(AwaitsMesh(shared.facts.options)),
-      facts_(&shared.facts) {
+      rollout_(shared.facts, cluster_start_.name, shared.interconnect.shards(),
+               [this](const session::ServerSettings& next, bool tell_clients) {
+                 SendToAll(shard::FactsRecord{RecordKind::kFacts, &next, tell_clients});
+               }),
+      watchdog_(timers_, shared.interconnect.shards(), [this] { TellAll(RecordKind::kPulse); }),
+      lame_duck_(timers_, shared.start_ns + shared.interconnect.control(),
+                 {.grace_over = [this] { return OnGraceOver(); },
+                  .close_one =
+                      [this](unsigned shard) {
+                        outbox_.SendPlain(shard, shard::NoticeRecord{RecordKind::kCloseOne, 0});
+                      },
+                  .finished = [this] { BeginStop(); }}) {
   const auto period =
       ops::WatchdogPeriod(manager.watchdog_period, manager.watchdog_pid, ::getpid());
   if (notifier_.active()) watchdog_ms_ = static_cast<uint64_t>(period.count());
@@ -67,7 +88,7 @@ void ControlShard::Open(std::unique_ptr<io::Loop> loop) {
   passwords_ = std::make_unique<PasswordChecker>(*loop_, timers_, outbox_);
   layer_tasks_ = std::make_unique<LayerTasks>(*loop_, outbox_);
   inquiries_ = std::make_unique<Inquiries>(shared_, *loop_, timers_, outbox_);
-  inquiries_->ShowConfig(*facts_, reloader_.digest());
+  inquiries_->ShowConfig(settings(), reloader_.digest());
   system_desk_ = std::make_unique<SystemDesk>(*inquiries_, outbox_, [this] { Reload(); });
   stapler_ = std::make_unique<Stapler>(*loop_, timers_, shared_.log, [this] { BeginStop(); });
   if (sockets_.monitor) {
@@ -82,13 +103,13 @@ bool ControlShard::Run() {
   } else {
     LetClientsIn();
   }
-  stapler_->Watch(*facts_);
+  stapler_->Watch(settings());
   PublishAndWake();
   loop_->PollReadable(signals_, signal_fd_.get());
   if (monitor_ != nullptr) monitor_->Open();
   if (cluster_start_.fd) OpenCluster();
   PublishState();
-  if (watchdog_ms_ > 0) timers_.Arm(watchdog_timer_, watchdog_ms_);
+  watchdog_.Start(watchdog_ms_);
   for (;;) {
     Turn();
     if (ended()) return !failed_;
@@ -100,13 +121,13 @@ bool ControlShard::Run() {
 bool ControlShard::ListenForWebsockets() {
   if (!sockets_.websocket) return true;
   const std::string address =
-      base::JoinHostPort(options().websocket.host, facts_->listeners.websocket_port);
+      base::JoinHostPort(options().websocket.host, settings().listeners.websocket_port);
   if (::listen(sockets_.websocket.get(), base::kListenBacklog) != 0) {
     LOG_FATAL(shared_.log, "Unable to listen for websocket connections: listen tcp %s: %s",
               address.c_str(), base::GoErrno(errno).c_str());
     return false;
   }
-  const bool tls = facts_->listeners.websocket_tls != nullptr;
+  const bool tls = settings().listeners.websocket_tls != nullptr;
   LOG_INFO(shared_.log, "Listening for websocket clients on %s://%s", tls ? "wss" : "ws",
            address.c_str());
   if (!tls) LOG_WARN(shared_.log, "Websocket not configured with TLS. DO NOT USE IN PRODUCTION!");
@@ -117,7 +138,7 @@ void ControlShard::LogTls() const {
   const TlsOptions& tls = options().tls;
   if (!tls.enabled) return;
   LOG_INFO(shared_.log, "TLS %s for client connections",
-           facts_->info.tls_required ? "required" : "available");
+           settings().info.tls_required ? "required" : "available");
   if (!tls.handshake_first || tls.first_fallback.count() > 0) return;
   LOG_WARN(shared_.log,
            "Clients that are not using \"TLS Handshake First\" option will fail to connect");
@@ -125,7 +146,7 @@ void ControlShard::LogTls() const {
 
 void ControlShard::LetClientsIn() {
   mesh_timer_.Disarm();
-  if (stopping_ || lame_duck_ || std::exchange(clients_let_in_, true)) return;
+  if (stopping_ || lame_duck_.begun() || std::exchange(clients_let_in_, true)) return;
   if (!ListenForWebsockets()) {
     failed_ = true;
     return BeginStop();
@@ -134,15 +155,15 @@ void ControlShard::LetClientsIn() {
   // Another server may have taken the port since it was bound.
   if (sockets_.clients && ::listen(sockets_.clients.get(), base::kListenBacklog) != 0) {
     failed_ = true;
-    const std::string why = ListenText(host, facts_->listeners.port) + ": listen: ";
+    const std::string why = ListenText(host, settings().listeners.port) + ": listen: ";
     shared_.log.Write(base::LogLevel::kFatal,
-                      ListenError(host, facts_->listeners.port, why + base::GoErrno(errno)));
+                      ListenError(host, settings().listeners.port, why + base::GoErrno(errno)));
     return BeginStop();
   }
   move_ports_file_(options().ports_file_dir);  // there, when the log says so
   if (sockets_.clients) {
     LOG_INFO(shared_.log, "Listening for client connections on %s",
-             base::JoinHostPort(host, facts_->listeners.port).c_str());
+             base::JoinHostPort(host, settings().listeners.port).c_str());
   }
   LogTls();
   if (options().proxy_protocol) {
@@ -155,7 +176,7 @@ void ControlShard::LetClientsIn() {
   }
   inquiries_->SetAccepting(true);
   if (embedder_ != nullptr) embedder_->OnReady();
-  notifier_.Send("READY=1\nSTATUS=Serving clients");
+  notifier_.Send(kServing);
 }
 
 bool ControlShard::ended() const {
@@ -222,7 +243,7 @@ void ControlShard::OnSignal(int signal) {
       return BeginStop();
     case SIGTERM:
       // Lame duck mode is a graceful shutdown already.
-      if (!lame_duck_) BeginStop();
+      if (!lame_duck_.begun()) BeginStop();
       return;
     case SIGUSR1:
       return shared_.log.Reopen();
@@ -236,8 +257,8 @@ void ControlShard::OnSignal(int signal) {
 }
 
 void ControlShard::BeginLameDuck() {
-  if (lame_duck_ || stopping_) return;
-  lame_duck_ = true;
+  if (lame_duck_.begun() || stopping_) return;
+  lame_duck_.Begin(options().lame_duck_grace_period);
   LOG_INFO(shared_.log, "Entering lame duck mode, stop accepting new clients");
   TellAll(RecordKind::kStopListening);
   inquiries_->SetAccepting(false);
@@ -245,43 +266,23 @@ void ControlShard::BeginLameDuck() {
   if (cluster_ != nullptr) cluster_->EnterLameDuck();
   TellAll(RecordKind::kLameDuck);
   notifier_.Send("STOPPING=1\nSTATUS=Lame duck mode: clients are being moved away");
-  const auto grace = options().lame_duck_grace_period;
-  timers_.Arm(lame_duck_timer_, static_cast<uint64_t>(grace / std::chrono::milliseconds(1)));
 }
 
-void ControlShard::OnGraceOver() {
+LameDuck::Schedule ControlShard::OnGraceOver() {
   LOG_INFO(shared_.log, "Closing existing clients");
-  int64_t clients = 0;
+  std::vector<int64_t> clients;
+  int64_t total = 0;
   for (unsigned shard = 0; shard < shared_.interconnect.shards(); ++shard) {
-    to_close_.push_back(shared_.placement.connections(shard));
-    clients += to_close_.back();
+    total += clients.emplace_back(shared_.placement.connections(shard));
   }
-  const ops::LameDuckPace pace =
-      ops::PaceOfLameDuck(options().lame_duck_duration, options().lame_duck_grace_period, clients);
-  close_batch_ = pace.batch;
-  close_pause_ms_ = static_cast<uint64_t>(pace.pause / std::chrono::milliseconds(1));
-  OnNextClose();
-}
-
-// Takes from the fullest shard each time, so that all of them empty alike.
-void ControlShard::OnNextClose() {
-  for (int64_t i = 0; i < close_batch_; ++i) {
-    const auto fullest = std::max_element(to_close_.begin(), to_close_.end());
-    if (*fullest <= 0) return BeginStop();
-    --*fullest;
-    outbox_.SendPlain(static_cast<unsigned>(fullest - to_close_.begin()),
-                      shard::NoticeRecord{RecordKind::kCloseOne, 0});
-  }
-  if (*std::max_element(to_close_.begin(), to_close_.end()) <= 0) return BeginStop();
-  const auto half = static_cast<uint32_t>(std::max<uint64_t>(1, close_pause_ms_ / 2));
-  timers_.Arm(close_timer_, half + random_.Below(half));
+  return {std::move(clients), ops::PaceOfLameDuck(options().lame_duck_duration,
+                                                  options().lame_duck_grace_period, total)};
 }
 
 void ControlShard::BeginStop() {
   if (std::exchange(stopping_, true)) return;
-  lame_duck_timer_.Disarm();
-  close_timer_.Disarm();
-  watchdog_timer_.Disarm();
+  lame_duck_.Cancel();
+  watchdog_.Stop();
   mesh_timer_.Disarm();
   LOG_INFO(shared_.log, "Initiating Shutdown...");
   notifier_.Send("STOPPING=1\nSTATUS=Shutting down");
@@ -312,6 +313,128 @@ void ControlShard::OnClientsGone() {
   TellAll(RecordKind::kStopRoutes);
 }
 
+void ControlShard::AwaitMesh() {
+  const auto patience = options().cluster.accept_after_mesh;
+  LOG_INFO(shared_.log, "Waiting for the configured routes before accepting clients, at most %s",
+           base::GoDuration(patience).c_str());
+  notifier_.Send("STATUS=Waiting for the cluster");
+  inquiries_->SetAccepting(false);
+  timers_.Arm(mesh_timer_,
+              static_cast<uint64_t>(std::max<int64_t>(1, patience / std::chrono::milliseconds(1))));
+}
+
+void ControlShard::OnMeshTimer() {
+  LOG_WARN(shared_.log, "Not all configured routes are up after %s, accepting clients anyway",
+           base::GoDuration(options().cluster.accept_after_mesh).c_str());
+  LetClientsIn();
+}
+
+void ControlShard::OpenCluster() {
+  LOG_INFO(shared_.log, "Cluster name is %s", cluster_start_.name.c_str());
+  if (cluster_start_.dynamic) {
+    LOG_WARN(shared_.log, "Cluster name was dynamically generated, consider setting one");
+  }
+  LOG_INFO(shared_.log, "Listening for route connections on %s",
+           base::JoinHostPort(options().cluster.host, cluster_start_.port).c_str());
+  if (options().cluster.tls.insecure) {
+    LOG_WARN(shared_.log,
+             "TLS certificate chain and hostname of solicited routes will not be verified. DO NOT "
+             "USE IN PRODUCTION!");
+  }
+  cluster::Settings of_mesh =
+      SettingsOf(settings(), cluster_start_.name, cluster_start_.dynamic, cluster_start_.port);
+  of_mesh.streams = cluster_start_.streams;
+  cluster_ = std::make_unique<ClusterPort>(
+      shared_, *loop_, timers_, outbox_, std::move(cluster_start_.fd), std::move(of_mesh),
+      [this](const cluster::TellClients& told) { OnClientUrls(told); },
+      [this](const std::string& name) { OnRename(name); }, [this] { LetClientsIn(); });
+  inquiries_->ShowCluster(*cluster_);
+  cluster_->Open();
+}
+
+void ControlShard::OnClientUrls(const cluster::TellClients& told) {
+  rollout_.SetClientUrls(told.urls, told.websocket_urls);
+  if (!stopping_) rollout_.CatchUp();
+}
+
+void ControlShard::OnRename(const std::string& name) {
+  rollout_.SetClusterName(name);
+  if (!stopping_) rollout_.CatchUp();
+}
+
+// What the mesh has to do with it; the shards have the new settings already.
+void ControlShard::ReloadCluster(const Reloader::Next& next) {
+  const auto concerns_cluster = [](const config::Change& change) {
+    return change.key.starts_with("cluster") || change.key == "client_advertise";
+  };
+  if (std::none_of(next.plan.changes.begin(), next.plan.changes.end(), concerns_cluster)) return;
+  const std::string& configured = next.options.cluster.name;
+  const bool keeps = configured.empty();
+  cluster_->Reload(SettingsOf(settings(), keeps ? cluster_->mesh().cluster_name() : configured,
+                              keeps && cluster_->settings().name_dynamic, cluster_start_.port));
+}
+
+void ControlShard::Reload() {
+  if (stopping_) return;
+  if (rollout_.busy()) {
+    reload_again_ = true;
+    return;
+  }
+  notifier_.Send(ReloadingState(loop_->Now()));
+  const auto given = embedder_ != nullptr ? embedder_->OnReloadBegins() : std::nullopt;
+  absl::StatusOr<Reloader::Next> next =
+      given ? Reloader::Accept(options(), *given) : reloader_.Read(options());
+  // The only parts that can still fail; with them nothing else has happened yet.
+  session::Listeners listeners = settings().listeners;
+  absl::Status ready =
+      next.ok() ? session::ReadCertificates(next->options, listeners) : next.status();
+  if (ready.ok()) {
+    ready = shared_.log.Reconfigure(ops::LogOptionsOf(next->options, reloader_.argv0()));
+  }
+  if (!ready.ok()) {
+    LOG_ERROR(shared_.log, "Failed to reload server configuration: %s",
+              std::string(ready.message()).c_str());
+    notifier_.Send(kServing);
+    if (embedder_ != nullptr) embedder_->OnReloadEnds(ready);
+    return;
+  }
+  reloading_ = *std::move(next);
+  const bool new_certificates = listeners.tls != nullptr || listeners.websocket_tls != nullptr;
+  if (reloading_->plan.changes.empty() && !new_certificates) return FinishReload();
+  // Client libraries refuse by themselves what is longer than the last INFO allows.
+  const bool tell_clients = reloading_->options.max_payload_bytes != options().max_payload_bytes;
+  rollout_.Begin(reloading_->options, listeners, tell_clients);
+}
+
+// The shards work by the new settings: the rest, and what there is to say.
+void ControlShard::FinishReload() {
+  inquiries_->ShowConfig(settings(), reloading_->digest);
+  stapler_->Watch(settings());
+  if (cluster_ != nullptr) ReloadCluster(*reloading_);
+  reload_effects_.Perform(*reloading_);
+  reloading_.reset();
+  PublishState();
+  notifier_.Send(kServing);
+  if (embedder_ != nullptr) embedder_->OnReloadEnds(absl::OkStatus());
+}
+
+// For `martlet config diff --running`.
+void ControlShard::PublishState() const {
+  ops::PublishedState::Values values;
+  for (const auto& [key, text] : config::Describe(options())) values.emplace("config." + key, text);
+  // The command line shows no secrets any more, and without them all flags would seem to differ.
+  values.emplace("flags", reloader_.invocation().Words());
+  published_.Publish(values);
+}
+
+void ControlShard::OnFactsTaken() {
+  if (!rollout_.OnTaken()) return;
+  inquiries_->ShowFacts(settings());
+  if (reloading_) FinishReload();
+  if (std::exchange(reload_again_, false)) Reload();
+  if (!stopping_) rollout_.CatchUp();
+}
+
 void ControlShard::OnRecord(std::span<const char> record) {
   switch (session::KindOf(record)) {
     case RecordKind::kListenerClosed:
@@ -328,7 +451,7 @@ void ControlShard::OnRecord(std::span<const char> record) {
     case RecordKind::kFactsTaken:
       return OnFactsTaken();
     case RecordKind::kPulse:
-      if (--pulses_missing_ == 0) notifier_.Send("WATCHDOG=1");
+      if (watchdog_.OnPulse()) notifier_.Send("WATCHDOG=1");
       return;
     case RecordKind::kSnapshot:
       return inquiries_->OnPiece();
@@ -347,12 +470,6 @@ void ControlShard::OnRecord(std::span<const char> record) {
 
 void ControlShard::PublishAndWake() {
   outbox_.Publish([this](unsigned member) { loop_->Wake(shared_.wakers[member]); });
-}
-
-void ControlShard::TellAll(RecordKind kind) {
-  for (unsigned shard = 0; shard < shared_.interconnect.shards(); ++shard) {
-    outbox_.SendPlain(shard, shard::NoticeRecord{kind, 0});
-  }
 }
 
 }  // namespace martlet::control

@@ -10,18 +10,22 @@
 
 #include <absl/status/status.h>
 
-#include "base/random.h"
 #include "base/running_time.h"
 #include "base/timer_wheel.h"
 #include "base/unique_fd.h"
 #include "control/cluster_port.h"
 #include "control/embedder.h"
+#include "control/lame_duck.h"
 #include "control/layer_tasks.h"
+#include "control/mesh_settings.h"
 #include "control/monitor_port.h"
 #include "control/password_checker.h"
+#include "control/reload_effects.h"
 #include "control/reloader.h"
+#include "control/settings_rollout.h"
 #include "control/stapler.h"
 #include "control/system_desk.h"
+#include "control/watchdog.h"
 #include "io/loop.h"
 #include "ops/notify.h"
 #include "ops/pid_file.h"
@@ -61,10 +65,6 @@ struct Sockets {
 std::string ListenText(const std::string& host, int port);
 /// Returns the last log line if the server cannot listen for clients. `why` is in Go's words.
 std::string ListenError(const std::string& host, int port, const std::string& why);
-
-/// Whether clients must wait until the configured mesh is complete, or for a maximum time. Until
-/// then their socket is bound but does not listen.
-bool AwaitsMesh(const Options& options);
 
 /// Runs the server from "ready" to its end, on its own loop. It serves no clients and never blocks
 /// a data shard: it sends its requests through the rings.
@@ -108,14 +108,14 @@ class ControlShard {
   void OnRequests(Embedder::Requests requests);
   void OnRecord(std::span<const char> record);
   void PublishAndWake();
-  void TellAll(session::RecordKind kind);
+  void TellAll(session::RecordKind kind) { SendToAll(shard::NoticeRecord{kind, 0}); }
+  template <class Record>
+  void SendToAll(const Record& record) {
+    for (unsigned id = 0; id < shared_.interconnect.shards(); ++id) outbox_.SendPlain(id, record);
+  }
 
   void Reload();
-  void Perform(const Reloader::Next& next);
-  void LogProxies(const config::Change& change) const;
-  void MovePidFile(const std::string& path);
   void FinishReload();
-  void SendFacts(const Options& options, session::Listeners listeners, bool tell_clients);
   void OpenCluster();
   void AwaitMesh();
   void OnMeshTimer();
@@ -124,16 +124,13 @@ class ControlShard {
   void LogTls() const;
   void OnClientUrls(const cluster::TellClients& told);
   void OnRename(const std::string& name);
-  void UpdateFacts();
   void ReloadCluster(const Reloader::Next& next);
   void OnFactsTaken();
   void PublishState() const;
-  void CloseSurplus(int64_t connections_max);
-  void OnWatchdog();
-  const Options& options() const { return facts_->options; }
+  const session::ServerSettings& settings() const { return rollout_.current(); }
+  const Options& options() const { return settings().options; }
   void BeginLameDuck();
-  void OnGraceOver();
-  void OnNextClose();
+  LameDuck::Schedule OnGraceOver();
   void BeginStop();
   void OnClientsGone();
 
@@ -145,10 +142,9 @@ class ControlShard {
   session::ShardOutbox outbox_;
   base::RunningTime running_;
   base::TimerWheel timers_;
-  base::Random random_;
   base::UniqueFd signal_fd_;
   Embedder* embedder_ = nullptr;
-  ops::PidFile pid_file_;
+  ReloadEffects reload_effects_;
   Sockets sockets_;
   std::unique_ptr<io::Loop> loop_;
   std::unique_ptr<PasswordChecker> passwords_;
@@ -159,22 +155,10 @@ class ControlShard {
   std::unique_ptr<MonitorPort> monitor_;  // null: no monitoring port
   ClusterStart cluster_start_;            // its socket until the port takes it
   std::unique_ptr<ClusterPort> cluster_;  // null: the server is in no cluster
-  std::string cluster_name_;
   const bool awaits_mesh_;
-  // The addresses of all servers, as announced to clients, own ones first, and whether the
-  // announcement is complete.
-  std::vector<std::string> client_urls_;
-  std::vector<std::string> websocket_urls_;  // the same for WebSocket clients
-  bool client_urls_new_ = false;
-  bool facts_stale_ = false;  // the name or the addresses in the facts are outdated
   io::Operation signals_ = io::Operation::Bind<&ControlShard::OnSignals>(this);
 
-  // The present facts of the shards, and older ones that some shards may still use. The facts with
-  // which the server started belong to the caller.
-  const session::ServerSettings* facts_;
-  std::unique_ptr<const session::ServerSettings> owned_facts_;
-  std::unique_ptr<const session::ServerSettings> old_facts_;
-  unsigned facts_missing_ = 0;               // answers of shards
+  SettingsRollout rollout_;
   std::optional<Reloader::Next> reloading_;  // until all shards have the new facts
   bool reload_again_ = false;
 
@@ -183,20 +167,13 @@ class ControlShard {
   base::Timer mesh_timer_ = base::Timer::Bind<&ControlShard::OnMeshTimer>(this);
 
   uint64_t watchdog_ms_ = 0;
-  unsigned pulses_missing_ = 0;
-  base::Timer watchdog_timer_ = base::Timer::Bind<&ControlShard::OnWatchdog>(this);
+  Watchdog watchdog_;
+  LameDuck lame_duck_;
 
-  bool lame_duck_ = false;
   bool stopping_ = false;
   unsigned listeners_closed_ = 0;
   unsigned shards_without_clients_ = 0;
   unsigned shards_stopped_ = 0;
-
-  std::vector<int64_t> to_close_;  // by shard: clients that lame duck mode must still close
-  int64_t close_batch_ = 1;
-  uint64_t close_pause_ms_ = 0;
-  base::Timer lame_duck_timer_ = base::Timer::Bind<&ControlShard::OnGraceOver>(this);
-  base::Timer close_timer_ = base::Timer::Bind<&ControlShard::OnNextClose>(this);
 };
 
 }  // namespace martlet::control

@@ -16,28 +16,19 @@ MonitorPort::MonitorPort(Inquiries& inquiries, base::Log& log, io::Loop& loop,
       log_(log),
       loop_(loop),
       timers_(timers),
-      listen_fd_(std::move(listen_fd)) {}
+      listen_fd_(std::move(listen_fd)),
+      acceptor_(
+          kFirstPauseMs,
+          {.accepted = [this](base::UniqueFd fd) { Admit(std::move(fd)); },
+           .failed = [this](int error, uint64_t pause_ms) { LogAcceptError(error, pause_ms); },
+           .stopped = [this] { listen_fd_.Reset(); }}) {}
 
-void MonitorPort::Open() { loop_.Accept(accept_, listen_fd_.get()); }
+void MonitorPort::Open() { acceptor_.Start(loop_, timers_, listen_fd_.get()); }
 
-void MonitorPort::OnAccept(const io::Completion& done) {
-  if (done.result >= 0) {
-    pause_ms_ = kFirstPauseMs;
-    Admit(base::UniqueFd(done.result));
-  }
-  if (done.more) return;
-  if (closing_) return listen_fd_.Reset();
-  if (done.result >= 0 || done.result == -ECONNABORTED) {
-    loop_.Accept(accept_, listen_fd_.get());
-    return;
-  }
+void MonitorPort::LogAcceptError(int error, uint64_t pause_ms) const {
   LOG_ERROR(log_, "monitoring: Accept error: accept tcp: %s; retrying in %dms",
-            base::GoErrno(-done.result).c_str(), static_cast<int>(pause_ms_));
-  timers_.Arm(retry_, pause_ms_);
-  pause_ms_ = std::min(pause_ms_ * 2, kPauseMaxMs);
+            base::GoErrno(error).c_str(), static_cast<int>(pause_ms));
 }
-
-void MonitorPort::OnRetry() { loop_.Accept(accept_, listen_fd_.get()); }
 
 void MonitorPort::Admit(base::UniqueFd fd) {
   // Some may be on their way out; there are never more of those than of the others.
@@ -75,12 +66,7 @@ bool MonitorPort::MakeRoom() {
 
 void MonitorPort::Close() {
   closing_ = true;
-  retry_.Disarm();
-  if (accept_.in_flight()) {
-    loop_.Cancel(accept_);
-  } else {
-    listen_fd_.Reset();
-  }
+  acceptor_.Stop();
   for (const auto& connection : connections_) connection->Shut();
 }
 

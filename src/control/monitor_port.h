@@ -13,6 +13,7 @@
 #include "control/inquiries.h"
 #include "control/monitor_connection.h"
 #include "io/loop.h"
+#include "shard/acceptor.h"
 
 namespace martlet::control {
 
@@ -33,7 +34,7 @@ class MonitorPort {
   void Open();
   /// Closes all connections and the listener.
   void Close();
-  bool closed() const { return closing_ && !accept_.in_flight() && connections_.empty(); }
+  bool closed() const { return closing_ && !acceptor_.active() && connections_.empty(); }
   /// Frees closed connections. Call it at the end of a turn.
   void BuryGone();
 
@@ -46,10 +47,8 @@ class MonitorPort {
 
  private:
   static constexpr uint64_t kFirstPauseMs = 5;
-  static constexpr uint64_t kPauseMaxMs = 1000;
 
-  void OnAccept(const io::Completion& done);
-  void OnRetry();
+  void LogAcceptError(int error, uint64_t pause_ms) const;
   void Admit(base::UniqueFd fd);
   bool MakeRoom();
 
@@ -59,13 +58,11 @@ class MonitorPort {
   base::TimerWheel& timers_;
   base::UniqueFd listen_fd_;
   bool closing_ = false;
-  uint64_t pause_ms_ = kFirstPauseMs;
 
   std::vector<std::unique_ptr<MonitorConnection>> connections_;
   std::vector<MonitorConnection*> gone_;
 
-  io::Operation accept_ = io::Operation::Bind<&MonitorPort::OnAccept>(this);
-  base::Timer retry_ = base::Timer::Bind<&MonitorPort::OnRetry>(this);
+  shard::Acceptor acceptor_;
 };
 
 }  // namespace martlet::control

@@ -1,4 +1,5 @@
 shard_lib = static_library('shard',
+  'acceptor.cpp',
   'affinity.cpp',
   'api_relay.cpp',
   'arrivals.cpp',

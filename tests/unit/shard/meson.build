@@ -1,6 +1,7 @@
 # Tests of src/shard; sources by hand, in alphabetical order.
 test('shard', executable('shard_test',
-  ['affinity_test.cpp',
+  ['acceptor_test.cpp',
+   'affinity_test.cpp',
    'connection_close_test.cpp',
    'connection_input_test.cpp',
    'connection_output_test.cpp',

@@ -1,13 +1,12 @@
-// The control shard's part in the cluster.
+#include "control/mesh_settings.h"
+
 #include <algorithm>
 #include <utility>
 
 #include "auth/bcrypt.h"
 #include "base/advertised_address.h"
-#include "base/go_text.h"
 #include "base/net_address.h"
 #include "base/url.h"
-#include "control/control_shard.h"
 #include "session/accounts.h"
 
 namespace martlet::control {
@@ -80,70 +79,6 @@ cluster::Settings SettingsOf(const session::ServerSettings& facts, const std::st
 bool AwaitsMesh(const Options& options) {
   const ClusterOptions& cluster = options.cluster;
   return cluster.port != 0 && !cluster.routes.empty() && cluster.accept_after_mesh.count() > 0;
-}
-
-void ControlShard::AwaitMesh() {
-  const auto patience = options().cluster.accept_after_mesh;
-  LOG_INFO(shared_.log, "Waiting for the configured routes before accepting clients, at most %s",
-           base::GoDuration(patience).c_str());
-  notifier_.Send("STATUS=Waiting for the cluster");
-  inquiries_->SetAccepting(false);
-  timers_.Arm(mesh_timer_,
-              static_cast<uint64_t>(std::max<int64_t>(1, patience / std::chrono::milliseconds(1))));
-}
-
-void ControlShard::OnMeshTimer() {
-  LOG_WARN(shared_.log, "Not all configured routes are up after %s, accepting clients anyway",
-           base::GoDuration(options().cluster.accept_after_mesh).c_str());
-  LetClientsIn();
-}
-
-void ControlShard::OpenCluster() {
-  LOG_INFO(shared_.log, "Cluster name is %s", cluster_name_.c_str());
-  if (cluster_start_.dynamic) {
-    LOG_WARN(shared_.log, "Cluster name was dynamically generated, consider setting one");
-  }
-  LOG_INFO(shared_.log, "Listening for route connections on %s",
-           base::JoinHostPort(options().cluster.host, cluster_start_.port).c_str());
-  if (options().cluster.tls.insecure) {
-    LOG_WARN(shared_.log,
-             "TLS certificate chain and hostname of solicited routes will not be verified. DO NOT "
-             "USE IN PRODUCTION!");
-  }
-  cluster::Settings settings =
-      SettingsOf(*facts_, cluster_name_, cluster_start_.dynamic, cluster_start_.port);
-  settings.streams = cluster_start_.streams;
-  cluster_ = std::make_unique<ClusterPort>(
-      shared_, *loop_, timers_, outbox_, std::move(cluster_start_.fd), std::move(settings),
-      [this](const cluster::TellClients& told) { OnClientUrls(told); },
-      [this](const std::string& name) { OnRename(name); }, [this] { LetClientsIn(); });
-  inquiries_->ShowCluster(*cluster_);
-  cluster_->Open();
-}
-
-void ControlShard::OnClientUrls(const cluster::TellClients& told) {
-  client_urls_ = told.urls;
-  websocket_urls_ = told.websocket_urls;
-  client_urls_new_ = facts_stale_ = true;
-  UpdateFacts();
-}
-
-void ControlShard::OnRename(const std::string& name) {
-  cluster_name_ = name;
-  facts_stale_ = true;
-  UpdateFacts();
-}
-
-// What the mesh has to do with it; the shards have the new settings already.
-void ControlShard::ReloadCluster(const Reloader::Next& next) {
-  const auto concerns_cluster = [](const config::Change& change) {
-    return change.key.starts_with("cluster") || change.key == "client_advertise";
-  };
-  if (std::none_of(next.plan.changes.begin(), next.plan.changes.end(), concerns_cluster)) return;
-  const std::string& configured = next.options.cluster.name;
-  const bool keeps = configured.empty();
-  cluster_->Reload(SettingsOf(*facts_, keeps ? cluster_->mesh().cluster_name() : configured,
-                              keeps && cluster_->settings().name_dynamic, cluster_start_.port));
 }
 
 }  // namespace martlet::control

@@ -1,0 +1,38 @@
+// The connections to other servers, and the shard of each. Pure.
+#pragma once
+
+#include <cstddef>
+#include <vector>
+
+#include <absl/container/flat_hash_map.h>
+
+#include "cluster/events.h"
+
+namespace martlet::control {
+
+/// Spreads links over the shards, so that their input is parsed in parallel.
+///
+/// Thread:     the control shard's.
+class Links {
+ public:
+  struct Link {
+    cluster::Endpoint remote;
+    unsigned shard;
+  };
+
+  explicit Links(unsigned shards) : links_of_shard_(shards) {}
+
+  /// Gives a new link to the shard that has the fewest, and returns that shard.
+  unsigned Add(cluster::LinkId link, const cluster::Endpoint& remote);
+  /// REQUIRES: the link was added.
+  void Remove(cluster::LinkId link);
+  /// Returns null for a link that has closed. Valid until the next change.
+  const Link* Find(cluster::LinkId link) const;
+  size_t size() const { return links_.size(); }
+
+ private:
+  absl::flat_hash_map<cluster::LinkId, Link> links_;
+  std::vector<unsigned> links_of_shard_;
+};
+
+}  // namespace martlet::control

@@ -1,0 +1,23 @@
+// The mesh's part of the server's settings.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include <martlet/options.h>
+
+#include "cluster/events.h"
+#include "session/server_settings.h"
+
+namespace martlet::control {
+
+/// Derives the settings of the mesh from the options. `name` is the name of the cluster, either
+/// generated (`dynamic`) or configured, and `port` is the bound one.
+cluster::Settings SettingsOf(const session::ServerSettings& facts, const std::string& name,
+                             bool dynamic, uint16_t port);
+
+/// Whether clients must wait until the configured mesh is complete, or for a maximum time. Until
+/// then their socket is bound but does not listen.
+bool AwaitsMesh(const Options& options);
+
+}  // namespace martlet::control

@@ -1,0 +1,45 @@
+#include "control/settings_rollout.h"
+
+namespace martlet::control {
+
+void SettingsRollout::Begin(const Options& options, session::Listeners listeners,
+                            bool tell_clients) {
+  listeners.websocket_urls = websocket_urls_;
+  proto::ServerInfo info = current_->info;
+  info.max_payload = options.max_payload_bytes;
+  info.cluster = cluster_name_;
+  session::SetAddress(options, current_->listeners.port, info);
+  const std::vector<std::string> own = session::ClientUrls(options, current_->listeners.port);
+  info.connect_urls = client_urls_;
+  old_ = std::exchange(
+      owned_, std::make_unique<const session::ServerSettings>(options, info, listeners, own));
+  current_ = owned_.get();
+  stale_ = false;
+  answers_missing_ = shards_;
+  broadcast_(*current_, tell_clients);
+}
+
+bool SettingsRollout::OnTaken() {
+  if (--answers_missing_ > 0) return false;
+  old_.reset();
+  return true;
+}
+
+void SettingsRollout::SetClientUrls(std::vector<std::string> urls,
+                                    std::vector<std::string> websocket_urls) {
+  client_urls_ = std::move(urls);
+  websocket_urls_ = std::move(websocket_urls);
+  urls_new_ = stale_ = true;
+}
+
+void SettingsRollout::SetClusterName(std::string name) {
+  cluster_name_ = std::move(name);
+  stale_ = true;
+}
+
+void SettingsRollout::CatchUp() {
+  if (!stale_ || busy()) return;
+  Begin(current_->options, current_->listeners, std::exchange(urls_new_, false));
+}
+
+}  // namespace martlet::control
