@@ -36,7 +36,7 @@ realtime_priority: 0, huge_pages: reserved, lock_memory: true, tuning_required: 
 TEST(TuningKeys, EachMistakeHasItsPlace) {
   const std::pair<std::string, std::string> cases[] = {
       {"shard_cpus: '1,1'", "shard_cpus must be a list of CPUs"},
-      {"shard_cpus: [1, 2]", "shard_cpus must be a list of CPUs"},
+      {"shard_cpus: ['1', '2']", "shard_cpus must be a list of CPUs"},
       {"Shard_Cpus: '6-9'",
        "shard_cpus names CPUs 8-9 (absent, offline or outside the cpuset): choose from 0-7"},
       {"shard_cpus: '1-2'\nshards: 3", "shard_cpus names 2 CPUs, but shards is 3"},
