@@ -8,6 +8,7 @@
 #include "config/config.h"
 #include "config/keys.h"
 #include "config/reading.h"
+#include "config/show.h"
 
 namespace martlet::config {
 namespace {
@@ -303,21 +304,42 @@ void ReadDefaultPermissions(const Entry& entry, Authorization& out) {
 }
 
 constexpr Key<Authorization> kAuthorizationKeys[] = {
-    {{"user", "username"}, "string", "", kHot, &Read<&Authorization::user>, "The only user"},
+    {{"user", "username"},
+     "string",
+     "",
+     kHot,
+     &Read<&Authorization::user>,
+     "The only user",
+     {200, "Username", &show::AccessUser, "authorization username"}},
     {{"password", "pass"},
      "string",
      "",
      kHot,
      &Read<&Authorization::password>,
-     "Password, plain or hashed with bcrypt"},
-    {{"token"}, "string", "", kHot, &Read<&Authorization::token>, "Token, instead of a user"},
+     "Password, plain or hashed with bcrypt",
+     {210, "Password", &show::AccessPassword, "authorization password"}},
+    {{"token"},
+     "string",
+     "",
+     kHot,
+     &Read<&Authorization::token>,
+     "Token, instead of a user",
+     {220, "Authorization", &show::AccessToken, "authorization token"}},
     {{"timeout"},
      "seconds or duration",
      "2",
      kHot,
      &ReadTimeout,
-     "Time within which a client must send CONNECT"},
-    {{"users"}, "array of maps", "", kHot, &ReadUserList, "Several users"},
+     "Time within which a client must send CONNECT",
+     {340, "AuthTimeout", &show::AuthTimeout, "authorization timeout = %"}},
+    {{"users"},
+     "array of maps",
+     "",
+     kHot,
+     &ReadUserList,
+     "Several users",
+     {160, "Users", &show::PasswordUsers, ""},
+     {150, "Nkeys", &show::NkeyUsers, "authorization nkey users", "nkeys"}},
     {{"default_permissions", "default_permission", "permissions"},
      "map",
      "",

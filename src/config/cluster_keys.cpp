@@ -2,6 +2,7 @@
 #include "config/config.h"
 #include "config/keys.h"
 #include "config/reading.h"
+#include "config/show.h"
 
 namespace martlet::config {
 namespace {
@@ -88,9 +89,11 @@ constexpr Key<Cluster> kClusterKeys[] = {
     {{"listen"}, "host:port or port", "", kRestart, &ReadListen<&Cluster::listen>,
      "Address for routes; sets host and port"},
     {{"host", "net"}, "string", "0.0.0.0", kRestart, &ReadHost<&Cluster::listen>,
-     "Address for routes"},
+     "Address for routes",
+     {250, "cluster host", &show::ClusterHost}},
     {{"port"}, "integer", "0", kRestart, &ReadPort<&Cluster::listen>,
-     "Port for routes; -1: any free one"},
+     "Port for routes; -1: any free one",
+     {260, "cluster port", &show::ClusterPort}},
     {{"authorization"}, "map", "", kHot, &ReadClusterAuthorization,
      "User, password and timeout for routes"},
     {{"permissions"}, "map", "", kHot, &ReadClusterPermissions,
@@ -99,7 +102,8 @@ constexpr Key<Cluster> kClusterKeys[] = {
      [](const Entry& entry, Cluster& cluster) {
        if (auto routes = ReadUrls(entry, "route")) cluster.routes = *std::move(routes);
      },
-     "Servers to connect to"},
+     "Servers to connect to",
+     {290, "Routes", &show::ClusterRoutes, "cluster routes"}},
     {{"tls"}, "map", "", kHot, &ReadClusterTls, "TLS for routes"},
     {{"advertise", "cluster_advertise"}, "host:port", "", kHot, &Read<&Cluster::advertise>,
      "Address announced to other servers"},
@@ -130,7 +134,8 @@ constexpr Key<Cluster> kClusterKeys[] = {
     {{"write_timeout"}, "default, close or retry", "retry", kHot,
      &ReadWriteTimeoutOf<&Cluster::write_timeout>, "Action at the write deadline"},
     {{"accept_after_mesh"}, "duration", "", kRestart, &ReadDuration<&Cluster::accept_after_mesh>,
-     "Accept clients only when all configured routes are up, or after this time (Martlet only)"},
+     "Accept clients only when all configured routes are up, or after this time (Martlet only)",
+     {270, "AcceptAfterMesh", &show::ClusterAwaitsMesh}},
 };
 // clang-format on
 

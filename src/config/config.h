@@ -74,7 +74,7 @@ struct KeyInfo {
   std::string block;  // "", "cluster", "cluster.authorization"
   std::vector<std::string> names;
   std::string type;
-  std::string standard;
+  std::string default_value;
   bool hot = false;
   std::string help;
 };

@@ -13,7 +13,7 @@ void Append(const std::string& block, std::span<const Key<Block>> keys, std::vec
     KeyInfo info{.block = block,
                  .names = {},
                  .type = std::string(key.type),
-                 .standard = std::string(key.standard),
+                 .default_value = std::string(key.default_value),
                  .hot = key.reload == Reload::kHot,
                  .help = std::string(key.help)};
     for (const std::string_view name : key.names) {

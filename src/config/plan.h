@@ -16,7 +16,7 @@ namespace martlet::config {
 
 /// One setting with a new value.
 struct Change {
-  std::string_view key;     // in the file
+  std::string key;          // in the file
   std::string_view option;  // its name in the reference: "MaxPayload"
   Reload reload;
   std::string before;

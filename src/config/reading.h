@@ -12,6 +12,8 @@
 #include <utility>
 #include <vector>
 
+#include <martlet/options.h>
+
 #include "config/blocks.h"
 #include "config/environment.h"
 #include "config/problems.h"
@@ -88,17 +90,35 @@ inline std::string TypeOf(const Entry& entry) { return std::string(entry.value.t
 enum class Reload : uint8_t { kHot, kRestart };
 using enum Reload;
 
-/// A row in the table of a block: the names of a key, its purpose, and the function that reads it.
-/// The reader, `martlet config explain` and the configuration reference under docs/ use these
+/// How a reload finds and reports a change of a key.
+struct Setting {
+  /// Changes are logged, and refused, in ascending order: that of the members of the reference's
+  /// Options.
+  int order = 0;
+  std::string_view option;  // its name there: "MaxPayload"
+  /// The value in effect. Null: the key has no effect, or the text of another key covers it.
+  std::string (*text)(const Options&) = nullptr;
+  /// The log line after "Reloaded: ", with "%" for the new value. Null: "key = value". Empty: none,
+  /// because the control shard writes it.
+  const char* line = nullptr;
+  std::string_view name = {};  // empty: that of the key
+};
+/// The order of the keys that only Martlet has: after all others, as they stand in the table.
+inline constexpr int kLast = 10'000;
+
+/// A row in the table of a block: all there is to say about one key. The reader, `-t`, the plan of
+/// a reload, `martlet config explain`, the man page and docs/configuration.md come from these
 /// tables.
 template <class Block>
 struct Key {
   std::array<std::string_view, 6> names;  // the first is the preferred one
   std::string_view type;
-  std::string_view standard;  // the default value
+  std::string_view default_value;
   Reload reload;
   void (*read)(const Entry&, Block&);
   std::string_view help;
+  Setting setting = {};
+  Setting second_setting = {};  // where the reference has two options for the key
 };
 
 std::string LowerCase(std::string_view text);

@@ -6,6 +6,7 @@
 #include "base/nearest_word.h"
 #include "config/keys.h"
 #include "config/reading.h"
+#include "config/show.h"
 
 namespace martlet::config {
 namespace {
@@ -290,13 +291,18 @@ constexpr Key<Tls> kTlsKeys[] = {
      "Do not verify the server's certificate when connecting"},
     {{"verify"}, "boolean", "false", kHot, &ReadSwitch<&Tls::verify>,
      "Require a valid certificate from the other side"},
-    {{"verify_and_map"}, "boolean", "false", kHot, &ReadVerifyAndMap,
-     "Also take the user name from it"},
+    {{"verify_and_map"}, "boolean", "false", kRestart, &ReadVerifyAndMap,
+     "Also take the user name from it",
+     {610, "TLSMap", &show::TlsMap}},
     {{"verify_cert_and_check_known_urls"}, "boolean", "false", kHot, &ReadCheckKnownUrls,
      "Also check its names against the known URLs (routes and gateways)"},
-    {{"timeout"}, "seconds or duration", "2", kHot, &ReadTimeout, "Time for the handshake"},
+    {{"timeout"}, "seconds or duration", "2", kHot, &ReadTimeout, "Time for the handshake",
+     {570, "TLSTimeout", &show::TlsTimeout, "tls timeout = %"}},
     {{"handshake_first", "first", "immediate"}, "boolean, auto or duration", "false", kHot,
-     &ReadHandshakeFirst, "Start the TLS handshake before INFO is sent"},
+     &ReadHandshakeFirst, "Start the TLS handshake before INFO is sent",
+     {580, "TLSHandshakeFirst", &show::TlsFirst, "Client TLS handshake first: %"},
+     {590, "TLSHandshakeFirstFallback", &show::TlsFallback,
+      "Client TLS handshake first fallback delay: %", "first_fallback"}},
     {{"min_version"}, "string", "1.2", kHot, &ReadMinVersion, "Minimum version of TLS: 1.2 or 1.3"},
     {{"cipher_suites"}, "array of strings", "", kHot, &ReadCipherSuites,
      "TLS 1.2 cipher suites, by their Go names"},
@@ -305,9 +311,11 @@ constexpr Key<Tls> kTlsKeys[] = {
     {{"curve_preferences"}, "array of strings", "", kHot, &ReadCurves,
      "Curves, by their Go names"},
     {{"pinned_certs"}, "array of strings", "", kHot, &ReadPinnedCerts,
-     "SHA-256 hashes of the accepted public keys, in hex"},
-    {{"connection_rate_limit"}, "integer", "0", kHot, &ReadRateLimit,
-     "Maximum handshakes per second"},
+     "SHA-256 hashes of the accepted public keys, in hex",
+     {600, "TLSPinnedCerts", &show::PinnedCerts, "% pinned_certs"}},
+    {{"connection_rate_limit"}, "integer", "0", kRestart, &ReadRateLimit,
+     "Maximum handshakes per second",
+     {630, "TLSRateLimit", &show::TlsRateLimit}},
     {{"ocsp_peer"}, "boolean or map", "false", kHot, &ReadOcspPeer,
      "Check the other side's certificate with OCSP"},
     {{"cert_store"}, "string", "", kHot, &ReadCertStore, "Windows only"},

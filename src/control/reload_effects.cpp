@@ -18,8 +18,8 @@ using session::RecordKind;
 void ReloadEffects::Perform(const Reloader::Next& next) {
   if (!next.warnings.empty()) LOG_WARN(shared_.log, "%s", next.warnings.c_str());
   for (const config::Change& change : next.plan.changes) {
-    LOG_DEBUG(shared_.log, "Configuration: %s: %s -> %s", std::string(change.key).c_str(),
-              change.before.c_str(), change.after.c_str());
+    LOG_DEBUG(shared_.log, "Configuration: %s: %s -> %s", change.key.c_str(), change.before.c_str(),
+              change.after.c_str());
     if (change.key == "max_connections") CloseSurplus(next.options.max_connections);
     if (change.key == "max_payload" && config::IsPayloadDiscouraged(next.options)) {
       shared_.log.Write(base::LogLevel::kWarning, config::kDiscouragedPayload);

@@ -120,7 +120,7 @@ std::string ConfigManual() {
     for (const std::string& name : key.names) names += (names.empty() ? "" : ", ") + name;
     out += ".TP\n.B " + Roff(names) + (key.hot ? " *" : "") + "\n" + Roff(key.help) + ". " +
            Roff("Type: " + key.type);
-    if (!key.standard.empty()) out += Roff("; default: " + key.standard);
+    if (!key.default_value.empty()) out += Roff("; default: " + key.default_value);
     out += ".\n";
   }
   return out + ".SH SEE ALSO\n.BR martlet\\-server (1)\n";

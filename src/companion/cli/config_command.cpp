@@ -108,7 +108,7 @@ void PrintPlan(const config::Plan& plan) {
   if (plan.changes.empty()) return Print("no change\n");
   for (const config::Change& change : plan.changes) {
     const bool hot = change.reload == config::Reload::kHot;
-    Print(std::string(hot ? "now      " : "restart  ") + std::string(change.key) + ": " +
+    Print(std::string(hot ? "now      " : "restart  ") + change.key + ": " +
           base::GoQuote(change.before) + " -> " + base::GoQuote(change.after) + "\n");
   }
   const std::string refusal = plan.Refusal();
@@ -225,7 +225,7 @@ absl::StatusOr<int> PrintKeys() {
     }
     std::string also;
     for (size_t i = 1; i < key.names.size(); ++i) also += (i > 1 ? ", " : "") + key.names[i];
-    Print("| " + key.names.front() + " | " + also + " | " + key.type + " | " + key.standard +
+    Print("| " + key.names.front() + " | " + also + " | " + key.type + " | " + key.default_value +
           " | " + (key.hot ? "yes" : "no") + " | " + key.help + " |\n");
   }
   return 0;

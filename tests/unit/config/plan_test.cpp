@@ -84,5 +84,20 @@ TEST(Plan, ComparesWithWhatIsShownOfAServer) {
   EXPECT_TRUE(Compare(running, wanted).changes.empty());
 }
 
+TEST(Plan, AgreesWithTheDocumentedKeys) {
+  Described running = Describe(Options());
+  for (auto& [key, text] : running) text += " before";
+  const Plan plan = Compare(running, Options());
+  ASSERT_EQ(plan.changes.size(), running.size());
+  EXPECT_EQ(plan.changes.front().key, "server_name");
+  for (const KeyInfo& key : AllKeys()) {
+    const std::string name = (key.block.empty() ? "" : key.block + ".") + key.names.front();
+    for (const Change& change : plan.changes) {
+      if (change.key != name) continue;
+      EXPECT_EQ(key.hot, change.reload == kHot) << name;
+    }
+  }
+}
+
 }  // namespace
 }  // namespace martlet::config

@@ -1,0 +1,209 @@
+#include "config/show.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "base/go_text.h"
+#include "base/url.h"
+#include "config/keys.h"
+
+namespace martlet::config::show {
+
+namespace {
+
+std::string DigestOfText(const std::string& secret) {
+  Map one;
+  one.Set("", Value(secret, {}));
+  return Digest(one).substr(0, 15);
+}
+
+std::string RulesText(const SubjectRules& rules) {
+  return rules.given ? "allow " + Text(rules.allow) + " deny " + Text(rules.deny) : "all";
+}
+
+std::string RulesText(const PermissionRules& rules) {
+  std::string text =
+      "publish " + RulesText(rules.publish) + " subscribe " + RulesText(rules.subscribe);
+  if (rules.replies) {
+    text += " replies " + Text(rules.replies->messages_max) + " " + Text(rules.replies->expires);
+  }
+  return text;
+}
+
+std::string TlsText(const TlsOptions& tls) {
+  if (!tls.enabled) return "disabled";
+  std::string text = "enabled";
+  for (const TlsOptions::Pair& pair : tls.certificates) {
+    text += " " + pair.cert_file + "," + pair.key_file;
+  }
+  return text + " ca_file=" + tls.ca_file + " verify=" + Text(tls.verify) +
+         " min_version=" + tls.min_version + " cipher_suites=" + Text(tls.cipher_suites) +
+         " curve_preferences=" + Text(tls.curve_preferences) +
+         " pinned_certs=" + Text(tls.pinned_certs);
+}
+
+std::string Users(const Options& options, bool nkeys) {
+  std::string names;
+  std::string all;
+  for (const UserOptions& user : options.access.users) {
+    if (user.nkey.empty() == nkeys) continue;
+    const std::string& name = nkeys ? user.nkey : user.name;
+    names += name + " ";
+    all += base::GoQuote(name) + base::GoQuote(user.password) + Text(user.connection_types) +
+           RulesText(user.permissions) + base::GoQuote(user.account) + Text(user.proxy_required);
+  }
+  return all.empty() ? all : names + DigestOfText(all);
+}
+
+bool HasCertificateUsers(const Options& options, std::string_view type) {
+  const std::vector<std::string>& types = options.access.certificate_types;
+  return std::find(types.begin(), types.end(), type) != types.end();
+}
+
+}  // namespace
+
+std::string Text(const std::string& value) { return value; }
+std::string Text(bool value) { return value ? "true" : "false"; }
+std::string Text(int64_t value) { return std::to_string(value); }
+std::string Text(int32_t value) { return std::to_string(value); }
+std::string Text(uint32_t value) { return std::to_string(value); }
+std::string Text(nanoseconds value) { return base::GoDuration(value); }
+std::string Text(IoBackend value) {
+  return value == IoBackend::kUring ? "io_uring" : value == IoBackend::kEpoll ? "epoll" : "auto";
+}
+std::string Text(Profile value) {
+  return value == Profile::kLatency      ? "latency"
+         : value == Profile::kThroughput ? "throughput"
+                                         : "balanced";
+}
+std::string Text(LogFormat value) { return value == LogFormat::kJson ? "json" : "text"; }
+std::string Text(const std::vector<std::string>& values) {
+  std::string out = "[";
+  for (const std::string& value : values) out += (out.size() > 1 ? " " : "") + value;
+  return out + "]";
+}
+std::string Text(const std::map<std::string, std::string>& values) {
+  std::string out = "map[";
+  for (const auto& [name, value] : values) {
+    out.append(out.size() > 4 ? " " : "").append(name).append(":").append(value);
+  }
+  return out + "]";
+}
+
+std::string NkeyUsers(const Options& options) { return Users(options, true); }
+std::string PasswordUsers(const Options& options) { return Users(options, false); }
+std::string AuthTimeout(const Options& options) {
+  return Value(std::chrono::duration<double>(options.auth_timeout).count(), {}).text();
+}
+std::string ClusterHost(const Options& options) { return Text(options.cluster.host); }
+std::string ClusterPort(const Options& options) { return Text(options.cluster.port); }
+std::string ClusterAwaitsMesh(const Options& options) {
+  return Text(options.cluster.accept_after_mesh);
+}
+std::string ClusterRoutes(const Options& options) {
+  std::vector<std::string> routes;
+  for (const std::string& route : options.cluster.routes) {
+    const std::optional<base::Url> url = base::ParseUrl(route);
+    routes.push_back(url ? url->Redacted() : route);
+  }
+  return Text(routes);
+}
+// All the rest of it. Of the password it says only whether it is another one.
+std::string ClusterRest(const Options& options) {
+  const ClusterOptions& cluster = options.cluster;
+  std::string thresholds;
+  for (const nanoseconds threshold : cluster.rtt_thresholds) thresholds += " " + Text(threshold);
+  return "name=" + cluster.name + " advertise=" + cluster.advertise +
+         " no_advertise=" + Text(cluster.no_advertise) +
+         " connect_retries=" + Text(cluster.connect_retries) +
+         " connect_backoff=" + Text(cluster.connect_backoff) + " user=" + cluster.user +
+         " password=" + (cluster.password.empty() ? "" : DigestOfText(cluster.password)) +
+         " auth_timeout=" + Text(cluster.auth_timeout) + " import=" + RulesText(cluster.import) +
+         " export=" + RulesText(cluster.exports) + " pool_size=" + Text(cluster.pool_size) +
+         " accounts=" + Text(cluster.pinned_accounts) + " compression=" + cluster.compression +
+         thresholds + " ping_interval=" + Text(cluster.ping_interval) +
+         " ping_max=" + Text(cluster.ping_max) + " write_deadline=" + Text(cluster.write_deadline) +
+         " write_timeout=" + (cluster.close_at_write_deadline ? "close" : "retry") +
+         " tls=" + TlsText(cluster.tls) + " " + Text(cluster.tls.timeout) +
+         Text(cluster.tls.insecure);
+}
+
+std::string AccessUser(const Options& options) { return options.access.user; }
+std::string NoAuthUser(const Options& options) { return options.access.no_auth_user; }
+// Of secrets it says only whether they are others.
+std::string AccessPassword(const Options& options) {
+  const std::string& password = options.access.password;
+  return password.empty() ? password : DigestOfText(password);
+}
+std::string AccessToken(const Options& options) {
+  const std::string& token = options.access.token;
+  return token.empty() ? token : DigestOfText(token);
+}
+std::string JetStreamText(const Options& options) {
+  const JetStreamOptions& own = options.jetstream;
+  if (!own.enabled) return "off";
+  return own.store_dir + " max_mem=" + Text(own.max_memory_bytes) +
+         " max_file=" + Text(own.max_store_bytes) + " domain=" + own.domain +
+         " strict=" + Text(own.strict) + " sync_interval=" + Text(own.sync_interval) +
+         " limits=" + Text(own.max_duplicate_window) + "," + Text(own.max_ack_pending) + "," +
+         Text(own.max_request_batch) + "," + Text(own.max_consumers);
+}
+std::string Accounts(const Options& options) {
+  std::string text;
+  for (const AccountOptions& account : options.access.accounts) {
+    text += (text.empty() ? "" : " ") + account.name;
+    const int64_t limits[] = {account.max_connections, account.max_subscriptions,
+                              account.max_payload_bytes};
+    for (const int64_t limit : limits) text += ":" + Text(limit);
+    if (account.jetstream) text += ":jetstream";
+  }
+  return text;
+}
+
+// It says what has changed only for what tells no secret.
+std::string WebsocketText(const Options& options) {
+  const WebsocketOptions& websocket = options.websocket;
+  if (websocket.port == 0) return {};
+  std::string headers;
+  for (const auto& [name, value] : websocket.headers) {
+    headers.append(name).append(":").append(value).append(" ");
+  }
+  const std::string secrets = websocket.password + "\n" + websocket.token;
+  return websocket.host + ":" + Text(websocket.port) + " advertise=" + websocket.advertise +
+         " same_origin=" + Text(websocket.same_origin) +
+         " allowed_origins=" + Text(websocket.allowed_origins) +
+         " compression=" + Text(websocket.compression) + " headers=" + headers +
+         " handshake_timeout=" + Text(websocket.handshake_timeout) +
+         " ping_interval=" + Text(websocket.ping_interval) + " user=" + websocket.user +
+         " secrets=" + (secrets.size() > 1 ? DigestOfText(secrets) : "") +
+         " auth_timeout=" + Text(websocket.auth_timeout) +
+         " no_auth_user=" + websocket.no_auth_user + " cookies=" + websocket.user_cookie + "," +
+         websocket.password_cookie + "," + websocket.token_cookie +
+         " tls=" + Text(websocket.tls.enabled) + Text(websocket.tls.pinned_certs) +
+         " verify_and_map=" + Text(HasCertificateUsers(options, "WEBSOCKET"));
+}
+
+std::string PinnedCerts(const Options& options) {
+  const std::vector<std::string>& pins = options.tls.pinned_certs;
+  return std::to_string(pins.size()) + " " + Text(pins);
+}
+std::string TlsMap(const Options& options) {
+  return Text(HasCertificateUsers(options, "STANDARD"));
+}
+std::string ClientTls(const Options& options) { return TlsText(options.tls); }
+std::string TlsRateLimit(const Options& options) {
+  return Text(options.tls.connections_per_second);
+}
+std::string OcspText(const Options& options) {
+  constexpr const char* kModes[] = {"auto", "always", "must", "never"};
+  return kModes[static_cast<size_t>(options.stapling.mode)] +
+         (options.stapling.responder.empty() ? "" : " " + options.stapling.responder);
+}
+std::string TrustedProxies(const Options& options) { return Text(options.access.trusted_proxies); }
+std::string TlsTimeout(const Options& options) {
+  return Value(std::chrono::duration<double>(options.tls.timeout).count(), {}).text();
+}
+std::string TlsFirst(const Options& options) { return Text(options.tls.handshake_first); }
+std::string TlsFallback(const Options& options) { return Text(options.tls.first_fallback); }
+
+}  // namespace martlet::config::show
