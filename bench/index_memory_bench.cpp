@@ -14,14 +14,14 @@
 #include <absl/container/flat_hash_set.h>
 #include <benchmark/benchmark.h>
 
+#include "delivery/subscription.h"
 #include "index_bench.h"
-#include "session/subscription.h"
 #include "subject/subject_index.h"
 
 namespace martlet::subject {
 namespace {
 
-using session::Subscription;
+using delivery::Subscription;
 
 constexpr size_t kSubscriptions = 1'000'000;
 
@@ -35,12 +35,12 @@ void Measure(benchmark::State& state, double must, double aim, FilterOf filter_o
   const auto shards = static_cast<unsigned>(state.range(0));
   // Never looked at; subscriptions only know where it is.
   alignas(std::max_align_t) char client[1] = {};
-  auto& session = reinterpret_cast<session::ClientSession&>(client);
+  auto& session = reinterpret_cast<delivery::Recipient&>(client);
   for ([[maybe_unused]] auto _ : state) {
     SubjectIndex index(shards);
     for (unsigned shard = 0; shard < shards; ++shard) index.reclaimer().Online(shard);
     const size_t heap_before = AllocatedBytes();
-    absl::flat_hash_set<Subscription*, session::SidHash, session::SidEqual> subscriptions;
+    absl::flat_hash_set<Subscription*, delivery::SidHash, delivery::SidEqual> subscriptions;
     for (size_t i = 0; i < kSubscriptions; ++i) {
       subscriptions.insert(Subscription::Create(session, std::to_string(i)));
     }

@@ -5,8 +5,8 @@ benchmark_dep = dependency('benchmark', include_type: 'system')
 foreach bench : [
   # file, suite, what it links
   ['index_bench', 'index', subject_dep],
-  ['index_memory_bench', 'index', session_dep],
-  ['message_writer_bench', 'serializer', session_dep],
+  ['index_memory_bench', 'index', delivery_dep],
+  ['message_writer_bench', 'serializer', delivery_dep],
   ['client_parser_bench', 'parser', proto_dep],
   ['route_parser_bench', 'parser', proto_dep],
   ['byte_ring_bench', 'rings', base_dep],

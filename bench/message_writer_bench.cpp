@@ -10,11 +10,11 @@
 
 #include <benchmark/benchmark.h>
 
-#include "session/chunk_pool.h"
-#include "session/message_writer.h"
-#include "session/outbound.h"
+#include "delivery/chunk_pool.h"
+#include "delivery/message_writer.h"
+#include "delivery/outbound.h"
 
-namespace martlet::session {
+namespace martlet::delivery {
 namespace {
 
 constexpr int kMessagesPerSend = 64;
@@ -52,6 +52,6 @@ BENCHMARK_CAPTURE(Write, Hmsg, true, true)->Arg(16)->Arg(128)->Arg(1024);
 BENCHMARK_CAPTURE(Write, HeadersCut, true, false)->Arg(128);
 
 }  // namespace
-}  // namespace martlet::session
+}  // namespace martlet::delivery
 
 BENCHMARK_MAIN();

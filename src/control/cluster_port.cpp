@@ -75,7 +75,7 @@ class ClusterPort::Dial {
 };
 
 ClusterPort::ClusterPort(shard::Shared& shared, io::Loop& loop, base::TimerWheel& timers,
-                         session::ShardOutbox& outbox, base::UniqueFd listen_fd,
+                         delivery::ShardOutbox& outbox, base::UniqueFd listen_fd,
                          cluster::Settings settings, TellClients tell_clients, Rename rename,
                          MeshStands mesh_stands)
     : shared_(shared),
@@ -308,7 +308,7 @@ void ClusterPort::PerformAll() {
 void ClusterPort::Forward(cluster::LinkId link, cluster::Action action) {
   const Links::Link* const found = links_.Find(link);
   if (found == nullptr) return;
-  outbox_.SendPlain(found->shard, shard::RouteActionRecord{session::RecordKind::kRouteAction, link,
+  outbox_.SendPlain(found->shard, shard::RouteActionRecord{delivery::RecordKind::kRouteAction, link,
                                                            new cluster::Action(std::move(action))});
 }
 

@@ -14,8 +14,8 @@
 #include "cluster/mesh.h"
 #include "control/links.h"
 #include "control/worker.h"
+#include "delivery/shard_outbox.h"
 #include "io/loop.h"
-#include "session/shard_outbox.h"
 #include "shard/acceptor.h"
 #include "shard/control_messages.h"
 #include "shard/shard.h"
@@ -39,7 +39,7 @@ class ClusterPort {
   static constexpr size_t kLinksMax = 4096;
 
   ClusterPort(shard::Shared& shared, io::Loop& loop, base::TimerWheel& timers,
-              session::ShardOutbox& outbox, base::UniqueFd listen_fd, cluster::Settings settings,
+              delivery::ShardOutbox& outbox, base::UniqueFd listen_fd, cluster::Settings settings,
               TellClients tell_clients, Rename rename, MeshStands mesh_stands);
   ~ClusterPort();
 
@@ -92,7 +92,7 @@ class ClusterPort {
   shard::Shared& shared_;
   io::Loop& loop_;
   base::TimerWheel& timers_;
-  session::ShardOutbox& outbox_;
+  delivery::ShardOutbox& outbox_;
   base::UniqueFd listen_fd_;
   cluster::Settings settings_;
   const TellClients tell_clients_;

@@ -17,7 +17,7 @@
 
 namespace martlet::control {
 
-using session::RecordKind;
+using delivery::RecordKind;
 
 namespace {
 
@@ -436,7 +436,7 @@ void ControlShard::OnFactsTaken() {
 }
 
 void ControlShard::OnRecord(std::span<const char> record) {
-  switch (session::KindOf(record)) {
+  switch (delivery::KindOf(record)) {
     case RecordKind::kListenerClosed:
       if (++listeners_closed_ < shared_.placement.open_shards()) return;
       sockets_.clients.Reset();  // nobody accepts on it any more: the port is free
@@ -456,13 +456,13 @@ void ControlShard::OnRecord(std::span<const char> record) {
     case RecordKind::kSnapshot:
       return inquiries_->OnPiece();
     case RecordKind::kCheckPassword:
-      return passwords_->Ask(session::DecodePlain<session::CheckPasswordRecord>(record));
+      return passwords_->Ask(delivery::DecodePlain<session::CheckPasswordRecord>(record));
     case RecordKind::kLayerTask:
-      return layer_tasks_->Run(session::DecodePlain<shard::LayerTaskRecord>(record));
+      return layer_tasks_->Run(delivery::DecodePlain<shard::LayerTaskRecord>(record));
     case RecordKind::kSystemRequest:
-      return system_desk_->OnRequest(session::DecodePlain<session::SystemRequestRecord>(record));
+      return system_desk_->OnRequest(delivery::DecodePlain<session::SystemRequestRecord>(record));
     case RecordKind::kRouteEvent:
-      return cluster_->OnEvent(session::DecodePlain<shard::RouteEventRecord>(record));
+      return cluster_->OnEvent(delivery::DecodePlain<shard::RouteEventRecord>(record));
     default:
       CHECK(false);
   }

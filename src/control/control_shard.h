@@ -26,12 +26,12 @@
 #include "control/stapler.h"
 #include "control/system_desk.h"
 #include "control/watchdog.h"
+#include "delivery/shard_outbox.h"
 #include "io/loop.h"
 #include "ops/notify.h"
 #include "ops/pid_file.h"
 #include "ops/published_state.h"
 #include "proto/server_info.h"
-#include "session/shard_outbox.h"
 #include "shard/control_messages.h"
 #include "shard/shard.h"
 
@@ -108,7 +108,7 @@ class ControlShard {
   void OnRequests(Embedder::Requests requests);
   void OnRecord(std::span<const char> record);
   void PublishAndWake();
-  void TellAll(session::RecordKind kind) { SendToAll(shard::NoticeRecord{kind, 0}); }
+  void TellAll(delivery::RecordKind kind) { SendToAll(shard::NoticeRecord{kind, 0}); }
   template <class Record>
   void SendToAll(const Record& record) {
     for (unsigned id = 0; id < shared_.interconnect.shards(); ++id) outbox_.SendPlain(id, record);
@@ -139,7 +139,7 @@ class ControlShard {
   const ops::Notifier notifier_;
   const std::function<void(const std::string&)> move_ports_file_;
   const ops::PublishedState published_;
-  session::ShardOutbox outbox_;
+  delivery::ShardOutbox outbox_;
   base::RunningTime running_;
   base::TimerWheel timers_;
   base::UniqueFd signal_fd_;

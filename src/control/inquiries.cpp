@@ -7,7 +7,7 @@
 
 #include "base/check.h"
 #include "base/cpus.h"
-#include "session/work.h"
+#include "delivery/work.h"
 #include "shard/control_messages.h"
 
 namespace martlet::control {
@@ -39,7 +39,7 @@ monitor::TuningSnapshot LookAtTuning(const shard::Shared& shared) {
 }  // namespace
 
 Inquiries::Inquiries(shard::Shared& shared, io::Loop& loop, base::TimerWheel& timers,
-                     session::ShardOutbox& outbox)
+                     delivery::ShardOutbox& outbox)
     : shared_(shared),
       facts_(&shared.facts),
       jetstream_(shared.facts.options.jetstream.enabled
@@ -128,7 +128,7 @@ void Inquiries::AnswerWithStreams(Asker& asker, const monitor::StreamQuestion& q
 
 monitor::StreamTotals Inquiries::Streams() const {
   if (!jetstream_.enabled) return {};
-  const session::StreamStats& stats = shared_.stats[shared_.placement.open_shards()]->streams;
+  const delivery::StreamStats& stats = shared_.stats[shared_.placement.open_shards()]->streams;
   return {.memory_bytes = stats.memory_bytes.Get(),
           .store_bytes = stats.store_bytes.Get(),
           .reserved_memory_bytes = stats.reserved_memory_bytes.Get(),
@@ -195,7 +195,7 @@ void Inquiries::Forget(const Asker& asker) {
 
 monitor::Totals Inquiries::Sums() const {
   monitor::Totals sums;
-  for (const session::ShardStats* stats : shared_.stats) {
+  for (const delivery::ShardStats* stats : shared_.stats) {
     sums.connections += stats->connections.Get();
     sums.total_connections += stats->total_connections.Get();
     sums.in_msgs += stats->in_messages.Get();
@@ -220,10 +220,11 @@ monitor::Totals Inquiries::Sums() const {
     sums.lost_routes += stats->lost_routes.Get();
     sums.longest_turn_ns = std::max(sums.longest_turn_ns, stats->longest_turn_ns.Get());
   }
-  for (size_t labour = 0; labour < session::kLabourNames.size(); ++labour) {
+  for (size_t labour = 0; labour < delivery::kLabourNames.size(); ++labour) {
     uint64_t turns = 0;
-    for (const session::ShardStats* stats : shared_.stats) turns += stats->long_turns[labour].Get();
-    sums.long_turns.emplace_back(session::kLabourNames[labour], turns);
+    for (const delivery::ShardStats* stats : shared_.stats)
+      turns += stats->long_turns[labour].Get();
+    sums.long_turns.emplace_back(delivery::kLabourNames[labour], turns);
   }
   return sums;
 }
@@ -247,12 +248,12 @@ std::vector<monitor::RouteLink> Inquiries::Links() const {
 
 // Accounts that other servers mention are not ours.
 void Inquiries::LookAtAccounts(monitor::ServerSnapshot& server) const {
-  const session::Accounts& accounts = shared_.interconnect.accounts();
+  const delivery::Accounts& accounts = shared_.interconnect.accounts();
   const auto add = [&](const std::string& name) {
     monitor::AccountTotals& totals = server.accounts[name];
     const auto found = accounts.Find(name);
     if (!found) return;
-    const session::Account& account = accounts[*found];
+    const delivery::Account& account = accounts[*found];
     totals = {.in_msgs = account.in_msgs.load(std::memory_order_relaxed),
               .in_bytes = account.in_bytes.load(std::memory_order_relaxed),
               .out_msgs = account.out_msgs.load(std::memory_order_relaxed),
@@ -260,7 +261,7 @@ void Inquiries::LookAtAccounts(monitor::ServerSnapshot& server) const {
               .slow_consumers = account.slow_consumers.load(std::memory_order_relaxed)};
     if (account.clients.load(std::memory_order_relaxed) > 0) ++server.active_accounts;
   };
-  add(std::string(session::kGlobalAccountName));
+  add(std::string(delivery::kGlobalAccountName));
   if (!facts_->options.system_account.empty()) add(facts_->options.system_account);
   for (const AccountOptions& account : facts_->options.access.accounts) add(account.name);
 }

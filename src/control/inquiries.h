@@ -14,12 +14,12 @@
 #include "base/timer_wheel.h"
 #include "base/unix_times.h"
 #include "control/cluster_port.h"
+#include "delivery/shard_outbox.h"
 #include "io/loop.h"
 #include "monitor/endpoints.h"
 #include "monitor/inquiry.h"
 #include "monitor/jsz.h"
 #include "monitor/snapshot.h"
-#include "session/shard_outbox.h"
 #include "shard/shard.h"
 
 namespace martlet::control {
@@ -49,7 +49,7 @@ class Inquiries {
   static constexpr size_t kAnswerBytesMax = size_t{64} << 20;
 
   Inquiries(shard::Shared& shared, io::Loop& loop, base::TimerWheel& timers,
-            session::ShardOutbox& outbox);
+            delivery::ShardOutbox& outbox);
 
   void Ask(Asker& asker, const http::Request& request);
   /// The same for the path and query of an endpoint, which nobody counts.
@@ -104,7 +104,7 @@ class Inquiries {
   uint64_t config_loaded_ns_;  // on the monotonic clock
   io::Loop& loop_;
   base::TimerWheel& timers_;
-  session::ShardOutbox& outbox_;
+  delivery::ShardOutbox& outbox_;
   const monitor::Endpoints endpoints_;
   base::CpuShare cpu_{base::MonotonicNanoseconds(), base::ProcessCpuNanoseconds()};
   monitor::RequestCounts requests_;

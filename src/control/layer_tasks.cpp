@@ -18,7 +18,7 @@ void LetShardsGoFirst() {
 
 }  // namespace
 
-LayerTasks::LayerTasks(io::Loop& loop, session::ShardOutbox& outbox)
+LayerTasks::LayerTasks(io::Loop& loop, delivery::ShardOutbox& outbox)
     : loop_(loop),
       outbox_(outbox),
       worker_("handshakes", &LayerTasks::Work,

@@ -4,8 +4,8 @@
 #include <memory>
 
 #include "control/worker.h"
+#include "delivery/shard_outbox.h"
 #include "io/loop.h"
-#include "session/shard_outbox.h"
 #include "shard/control_messages.h"
 
 namespace martlet::control {
@@ -19,7 +19,7 @@ namespace martlet::control {
 /// Lifetime:   after Close() until closed().
 class LayerTasks {
  public:
-  LayerTasks(io::Loop& loop, session::ShardOutbox& outbox);
+  LayerTasks(io::Loop& loop, delivery::ShardOutbox& outbox);
 
   /// Takes ownership of the task in the record.
   void Run(const shard::LayerTaskRecord& record);
@@ -37,7 +37,7 @@ class LayerTasks {
   void OnReady(const io::Completion& done);
 
   io::Loop& loop_;
-  session::ShardOutbox& outbox_;
+  delivery::ShardOutbox& outbox_;
   Worker<Job, Job> worker_;
   bool closing_ = false;
   io::Operation ready_ = io::Operation::Bind<&LayerTasks::OnReady>(this);

@@ -7,7 +7,7 @@
 #include "base/advertised_address.h"
 #include "base/net_address.h"
 #include "base/url.h"
-#include "session/accounts.h"
+#include "delivery/accounts.h"
 
 namespace martlet::control {
 namespace {
@@ -67,7 +67,7 @@ cluster::Settings SettingsOf(const session::ServerSettings& facts, const std::st
   settings.compression.mode =
       cluster::ParseCompression(from.compression).value_or(cluster::CompressionMode::kAccept);
   settings.compression.rtt_thresholds = from.rtt_thresholds;
-  settings.accounts = {std::string(session::kGlobalAccountName)};
+  settings.accounts = {std::string(delivery::kGlobalAccountName)};
   if (!options.system_account.empty()) settings.accounts.push_back(options.system_account);
   for (const AccountOptions& account : options.access.accounts) {
     settings.accounts.push_back(account.name);

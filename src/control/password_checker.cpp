@@ -24,7 +24,7 @@ void GiveWayToOthers() {
 }  // namespace
 
 PasswordChecker::PasswordChecker(io::Loop& loop, const base::TimerWheel& timers,
-                                 session::ShardOutbox& outbox)
+                                 delivery::ShardOutbox& outbox)
     : loop_(loop),
       timers_(timers),
       outbox_(outbox),

@@ -6,9 +6,9 @@
 #include "auth/password_queue.h"
 #include "base/timer_wheel.h"
 #include "control/worker.h"
+#include "delivery/shard_outbox.h"
 #include "io/loop.h"
 #include "session/client_login.h"
-#include "session/shard_outbox.h"
 
 namespace martlet::control {
 
@@ -20,7 +20,7 @@ namespace martlet::control {
 /// Lifetime:   after Close() until closed().
 class PasswordChecker {
  public:
-  PasswordChecker(io::Loop& loop, const base::TimerWheel& timers, session::ShardOutbox& outbox);
+  PasswordChecker(io::Loop& loop, const base::TimerWheel& timers, delivery::ShardOutbox& outbox);
 
   /// Takes ownership of the question in the record.
   void Ask(const session::CheckPasswordRecord& record);
@@ -41,7 +41,7 @@ class PasswordChecker {
 
   io::Loop& loop_;
   const base::TimerWheel& timers_;
-  session::ShardOutbox& outbox_;
+  delivery::ShardOutbox& outbox_;
   const size_t threads_max_;
   auth::PasswordQueue queue_;
   Worker<auth::PasswordQueue::Comparison, Result> worker_;

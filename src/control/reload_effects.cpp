@@ -13,7 +13,7 @@
 
 namespace martlet::control {
 
-using session::RecordKind;
+using delivery::RecordKind;
 
 void ReloadEffects::Perform(const Reloader::Next& next) {
   if (!next.warnings.empty()) LOG_WARN(shared_.log, "%s", next.warnings.c_str());

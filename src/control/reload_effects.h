@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "control/reloader.h"
+#include "delivery/shard_outbox.h"
 #include "ops/pid_file.h"
-#include "session/shard_outbox.h"
 #include "shard/shard.h"
 
 namespace martlet::control {
@@ -19,7 +19,7 @@ namespace martlet::control {
 /// Thread:     the control shard's.
 class ReloadEffects {
  public:
-  ReloadEffects(shard::Shared& shared, session::ShardOutbox& outbox, ops::PidFile pid_file,
+  ReloadEffects(shard::Shared& shared, delivery::ShardOutbox& outbox, ops::PidFile pid_file,
                 std::function<void(const std::string& directory)> move_ports_file)
       : shared_(shared),
         outbox_(outbox),
@@ -35,7 +35,7 @@ class ReloadEffects {
   void CloseSurplus(int64_t connections_max);
 
   shard::Shared& shared_;
-  session::ShardOutbox& outbox_;
+  delivery::ShardOutbox& outbox_;
   ops::PidFile pid_file_;
   const std::function<void(const std::string&)> move_ports_file_;
 };

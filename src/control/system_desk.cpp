@@ -23,7 +23,7 @@ class SystemDesk::Question final : public Asker {
   std::unique_ptr<session::SystemRequest> request_;
 };
 
-SystemDesk::SystemDesk(Inquiries& inquiries, session::ShardOutbox& outbox,
+SystemDesk::SystemDesk(Inquiries& inquiries, delivery::ShardOutbox& outbox,
                        std::function<void()> reload)
     : inquiries_(inquiries), outbox_(outbox), reload_(std::move(reload)) {}
 
@@ -62,7 +62,7 @@ void SystemDesk::Answer(std::unique_ptr<session::SystemRequest> request, std::st
   request->answer = std::move(answer);
   constexpr unsigned kPublishingShard = 0;
   outbox_.SendPlain(kPublishingShard, session::SystemRequestRecord{
-                                          session::RecordKind::kSystemRequest, request.release()});
+                                          delivery::RecordKind::kSystemRequest, request.release()});
 }
 
 }  // namespace martlet::control

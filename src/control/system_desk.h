@@ -20,7 +20,7 @@ namespace martlet::control {
 class SystemDesk {
  public:
   /// `reload` is called for a request to reload the configuration.
-  SystemDesk(Inquiries& inquiries, session::ShardOutbox& outbox, std::function<void()> reload);
+  SystemDesk(Inquiries& inquiries, delivery::ShardOutbox& outbox, std::function<void()> reload);
   ~SystemDesk();
 
   /// Takes ownership of the request.
@@ -32,7 +32,7 @@ class SystemDesk {
   void Answer(std::unique_ptr<session::SystemRequest> request, std::string answer);
 
   Inquiries& inquiries_;
-  session::ShardOutbox& outbox_;
+  delivery::ShardOutbox& outbox_;
   const std::function<void()> reload_;
   uint64_t sequence_ = 0;
   absl::flat_hash_map<const Question*, std::unique_ptr<Question>> questions_;

@@ -36,7 +36,7 @@ namespace {
 size_t RingBytes(unsigned shards, const Options& options) {
   const size_t usual = size_t{shards <= 8 ? 1024U : 256U} << 10;
   const auto line = static_cast<size_t>(options.max_control_line_bytes);
-  return std::bit_ceil(std::max(usual, 4 * (line + session::MessageRecord::kInlineBytesMax)));
+  return std::bit_ceil(std::max(usual, 4 * (line + delivery::MessageRecord::kInlineBytesMax)));
 }
 
 // What all connections may have waiting. One alone may have max_pending.
@@ -98,7 +98,7 @@ struct Server::Running {
   }
 
   subject::SubjectIndex index;
-  session::Interconnect interconnect;
+  delivery::Interconnect interconnect;
   shard::Placement placement;
   const session::ServerSettings facts;
   shard::Shared shared;

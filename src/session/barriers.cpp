@@ -2,8 +2,8 @@
 
 #include <utility>
 
+#include "delivery/delivery.h"
 #include "json/writer.h"
-#include "session/delivery.h"
 #include "session/route_session.h"
 #include "session/shard_context.h"
 
@@ -50,7 +50,7 @@ void Barriers::Ask(unsigned origin, uint64_t request, subject::AccountId account
   Part part = {.origin = origin, .request = request, .missing = 0, .routes = 0};
   for (const auto& [key, route] : context_.routes) {
     if (!route->accounts().has(account) || route->closing()) continue;
-    route->AskPong(id);
+    AsRoute(*route).AskPong(id);
     ++part.missing;
   }
   if (part.missing == 0) return PartDone(origin, request, 0);

@@ -9,8 +9,9 @@
 #include <absl/container/flat_hash_map.h>
 
 #include "base/timer_wheel.h"
-#include "session/message.h"
-#include "session/shard_messages.h"
+#include "delivery/message.h"
+#include "delivery/shard_messages.h"
+#include "session/vocabulary.h"
 
 namespace martlet::session {
 

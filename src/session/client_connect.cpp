@@ -5,10 +5,10 @@
 #include <utility>
 
 #include "base/go_text.h"
+#include "delivery/protocol_trace.h"
 #include "json/reader.h"
 #include "session/client_session.h"
 #include "session/departures.h"
-#include "session/protocol_trace.h"
 #include "session/system_events.h"
 
 namespace martlet::session {
@@ -74,62 +74,62 @@ void ClientSession::OnConnect(std::string_view text) {
     if (info.auth_token.empty()) info.auth_token = web->token;
   }
   if (connected_) {
-    context_.drain_inbound();
-    context_.departures->Add(*this, subscriptions_.TakeAll());
+    context().drain_inbound();
+    context().departures->Add(*this, subscriptions_.TakeAll());
   }
   wishes_ = {.verbose = info.verbose,
              .pedantic = info.pedantic,
              .echo = info.echo,
-             .headers = info.headers && context_.facts->options.headers,
+             .headers = info.headers && context().facts->options.headers,
              .no_responders = info.no_responders,
              .protocol = wishes_.protocol};
-  if (!connected_) heartbeat_.Measure(start_ns_, context_.now_ns);
-  if (login_ == nullptr) {
+  if (!connected_) heartbeat_.Measure(start_ns_, context().now_ns);
+  if (login() == nullptr) {
     if (!HasCredentials(info)) return FinishConnect(info, ClientLogin::Answer::kYes);
-    login_ = std::make_unique<ClientLogin>(*this, false);
+    access_ = std::make_unique<ClientLogin>(*this, false);
   }
   // Client libraries expect the answer to their CONNECT before anything else.
   ping_timer_.Disarm();
-  OnLogin(login_->OnConnect(std::move(info)));
+  OnLogin(login()->OnConnect(std::move(info)));
 }
 
 void ClientSession::OnPasswordChecked(const PasswordCheckedRecord& record) {
-  if (closing() || login_ == nullptr) return;
-  if (const auto answer = login_->OnPasswordChecked(record)) OnLogin(*answer);
+  if (closing() || login() == nullptr) return;
+  if (const auto answer = login()->OnPasswordChecked(record)) OnLogin(*answer);
 }
 
 void ClientSession::OnAccessChanged() {
   if (closing()) return;
-  if (login_ == nullptr) {
+  if (login() == nullptr) {
     if (!listener().directory.required()) return;
-    login_ = std::make_unique<ClientLogin>(*this, false);
+    access_ = std::make_unique<ClientLogin>(*this, false);
   }
-  if (!login_->awaited()) OnLogin(login_->Judge());
+  if (!login()->awaited()) OnLogin(login()->Judge());
 }
 
 // To a CONNECT, or after a reload.
 void ClientSession::OnLogin(ClientLogin::Answer answer) {
   if (answer == ClientLogin::Answer::kLater) return Pause(Wait::kControl);
   GoOn(Wait::kControl);
-  if (const auto info = login_->TakeConnect()) return FinishConnect(*info, answer);
+  if (const auto info = login()->TakeConnect()) return FinishConnect(*info, answer);
   if (answer == ClientLogin::Answer::kYes) return DropForbiddenSubscriptions();
   if (answer == ClientLogin::Answer::kFull) return CloseForFullAccount();
-  const bool comes_back = answer == ClientLogin::Answer::kMoved || login_->user_is_gone();
+  const bool comes_back = answer == ClientLogin::Answer::kMoved || login()->user_is_gone();
   if (comes_back) return Close(CloseReason::kClientClosed);
-  CloseAsUnauthorized(login_->refusal());
+  CloseAsUnauthorized(login()->refusal());
 }
 
 void ClientSession::FinishConnect(const proto::ConnectInfo& info, ClientLogin::Answer answer) {
   ArmFirstPing();
   const bool accepted = AcceptConnect(info, answer);
   if (accepted) wishes_.protocol = static_cast<uint8_t>(info.protocol);
-  if (!std::exchange(connected_, true)) identity_.Learn(info, context_.accounts[account()].name);
+  if (!std::exchange(connected_, true)) identity_.Learn(info, context().accounts[account()].name);
   if (accepted && wishes_.verbose) SendOk();
   if (accepted) TellConnect(*this);
 }
 
 void ClientSession::CloseAsUnauthorized(CloseReason reason) {
-  const std::string user = login_ == nullptr ? std::string() : login_->UserText();
+  const std::string user = login() == nullptr ? std::string() : login()->UserText();
   Log(LogLevel::kError, "authentication error" + (user.empty() ? user : " - " + user));
   SendError("Authorization Violation");
   TellRefusal(*this, Name(reason));
@@ -146,7 +146,7 @@ bool ClientSession::AcceptConnect(const proto::ConnectInfo& info, ClientLogin::A
   if (!info.cluster.empty() && info.lang.empty()) {
     // A server. The reference takes it for a client; its operator then sees a route that carries
     // nothing.
-    const int port = context_.facts->options.cluster.port;
+    const int port = context().facts->options.cluster.port;
     SendError("attempted to connect to client port" +
               (port > 0 ? ", cluster port is " + std::to_string(port) : ""));
     Log(LogLevel::kDebug, "attempted to connect to client port");
@@ -158,8 +158,8 @@ bool ClientSession::AcceptConnect(const proto::ConnectInfo& info, ClientLogin::A
     return false;
   }
   if (answer != ClientLogin::Answer::kYes || info.new_account || !info.account.empty()) {
-    CloseAsUnauthorized(login_ == nullptr ? CloseReason::kAuthenticationFailure
-                                          : login_->refusal());
+    CloseAsUnauthorized(login() == nullptr ? CloseReason::kAuthenticationFailure
+                                           : login()->refusal());
     return false;
   }
   if (info.protocol < 0 || info.protocol > 1) {
@@ -179,7 +179,7 @@ bool ClientSession::AcceptConnect(const proto::ConnectInfo& info, ClientLogin::A
 
 void ClientSession::OnPing() {
   // PONG promises that what others published before it came has been put on its way to this client.
-  context_.drain_inbound();
+  context().drain_inbound();
   if (Logs(LogLevel::kTrace)) Log(LogLevel::kTrace, TraceOut("PONG"));
   SendLine("PONG\r\n");
 
@@ -192,8 +192,8 @@ void ClientSession::SendConnectInfo() {
   if (account() == subject::kGlobalAccount) return SendInfo(listener().connect_info);
   proto::ServerInfo info = listener().info;
   info.connect_info = true;
-  info.remote_account = context_.accounts[account()].name;
-  info.acc_is_sys = info.remote_account == context_.facts->options.system_account;
+  info.remote_account = context().accounts[account()].name;
+  info.acc_is_sys = info.remote_account == context().facts->options.system_account;
   info.max_payload = parser_limits().payload_bytes_max;
   SendInfo(proto::InfoTemplate(info));
 }
@@ -248,19 +248,19 @@ void ClientSession::OnParseError() {
 
 void ClientSession::ArmFirstPing() {
   uint64_t delay = std::min(ping_interval_ms(), kFirstPingMaxMs);
-  delay += context_.random.Below(static_cast<uint32_t>(std::max<uint64_t>(1, delay / 5)));
-  context_.timers.Arm(ping_timer_, delay);
+  delay += context().random.Below(static_cast<uint32_t>(std::max<uint64_t>(1, delay / 5)));
+  context().timers.Arm(ping_timer_, delay);
 }
 
 // Source: reference processPingTimer.
 void ClientSession::OnPingTimer() {
-  const Options& options = context_.facts->options;
+  const Options& options = context().facts->options;
   const uint64_t interval = ping_interval_ms();
   if (Logs(LogLevel::kDebug)) Log(LogLevel::kDebug, "Client Ping Timer");
 
-  const uint64_t silent_ms = (context_.now_ns - last_input_ns_) / 1'000'000;
+  const uint64_t silent_ms = (context().now_ns - last_input_ns_) / 1'000'000;
   const bool measure = heartbeat_.last_ping_ns() == 0 ||
-                       context_.now_ns - heartbeat_.last_ping_ns() > kMeasureRoundTripNs;
+                       context().now_ns - heartbeat_.last_ping_ns() > kMeasureRoundTripNs;
   if (!measure && silent_ms < interval) {
     if (Logs(LogLevel::kDebug)) {
       const auto seconds = std::chrono::seconds((silent_ms + 500) / 1000);
@@ -270,14 +270,14 @@ void ClientSession::OnPingTimer() {
   } else if (heartbeat_.IsStale(options.ping_max)) {
     if (Logs(LogLevel::kDebug)) Log(LogLevel::kDebug, "Stale Client Connection - Closing");
     SendLine("-ERR 'Stale Connection'\r\n");
-    context_.stats.stale_connections.Add();
+    context().stats.stale_connections.Add();
     return Close(CloseReason::kStaleConnection);
   } else {
-    heartbeat_.OnPingSent(context_.now_ns);
+    heartbeat_.OnPingSent(context().now_ns);
     if (Logs(LogLevel::kTrace)) Log(LogLevel::kTrace, TraceOut("PING"));
     SendLine("PING\r\n");
   }
-  context_.timers.Arm(ping_timer_, interval);
+  context().timers.Arm(ping_timer_, interval);
 }
 
 }  // namespace martlet::session

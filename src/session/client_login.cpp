@@ -155,13 +155,6 @@ bool ClientLogin::MayPublish(std::string_view subject) {
          (replies_ && replies_->Use(subject, context.now_ns));
 }
 
-void ClientLogin::OnRequest(std::string_view reply) {
-  if (!replies_) return;
-  ShardContext& context = client_.context();
-  if (context.publish_cache.MayPublish(user_->permissions, reply)) return;
-  replies_->Grant(reply, context.now_ns);
-}
-
 std::string ClientLogin::UserText() const {
   using base::GoQuote;
   if (!credentials_.nkey.empty()) return "Nkey " + GoQuote(credentials_.nkey);

@@ -10,12 +10,13 @@
 
 #include "auth/directory.h"
 #include "auth/password_queue.h"
-#include "auth/reply_permits.h"
 #include "base/timer_wheel.h"
+#include "delivery/accounts.h"
+#include "delivery/recipient.h"
+#include "delivery/shard_messages.h"
 #include "proto/close_reason.h"
 #include "proto/connect_info.h"
-#include "session/accounts.h"
-#include "session/shard_messages.h"
+#include "session/vocabulary.h"
 
 namespace martlet::session {
 
@@ -43,7 +44,7 @@ struct PasswordCheckedRecord {
 /// Ownership: the session's, which it tells nothing by itself except that the time is up.
 /// Thread:    its shard's.
 /// Source:    docs/spec/client-protocol.md sections 8 and 9; reference processConnect.
-class ClientLogin {
+class ClientLogin final : public delivery::Access {
  public:
   enum class Answer : uint8_t {
     kNo,
@@ -55,7 +56,7 @@ class ClientLogin {
 
   /// `awaited`: the client is new. If it has to authenticate, it may do nothing before its CONNECT.
   ClientLogin(ClientSession& client, bool awaited);
-  ~ClientLogin() { timer_.Disarm(); }
+  ~ClientLogin() override { timer_.Disarm(); }
   ClientLogin(const ClientLogin&) = delete;
   ClientLogin& operator=(const ClientLogin&) = delete;
 
@@ -82,12 +83,8 @@ class ClientLogin {
   /// The key of the trusted proxy between. Empty: there is none.
   const std::string& proxy() const { return proxy_; }
 
-  /// Null: the client did not have to authenticate, and may do everything.
-  const auth::User* user() const { return user_.get(); }
   AccountId account() const { return account_; }
   bool MayPublish(std::string_view subject);
-  /// The client gets a message with this reply subject.
-  void OnRequest(std::string_view reply);
 
   /// For log lines: `User "alice"`. Empty if the client has not named one.
   std::string UserText() const;
@@ -106,12 +103,10 @@ class ClientLogin {
   std::string proxy_;
   auth::Credentials credentials_;
   std::optional<proto::ConnectInfo> connect_;
-  auth::UserPointer user_;  // accepted
   AccountId account_ = subject::kGlobalAccount;
   AccountSeat seat_;
   auth::UserPointer candidate_;  // whose password is being checked
   uint64_t check_ = 0;           // the number of the last check
-  std::optional<auth::ReplyPermits> replies_;
   base::Timer timer_ = base::Timer::Bind<&ClientLogin::OnTimeout>(this);
 };
 

@@ -5,9 +5,9 @@
 #include <vector>
 
 #include "base/go_text.h"
+#include "delivery/protocol_trace.h"
 #include "session/client_publisher.h"
 #include "session/client_session.h"
-#include "session/protocol_trace.h"
 #include "subject/subject.h"
 
 namespace martlet::session {
@@ -59,7 +59,7 @@ std::string_view VerbOf(proto::OpKind kind) {
 }  // namespace
 
 proto::ParserLimits ClientSession::parser_limits() const {
-  const Options& options = context_.facts->options;
+  const Options& options = context().facts->options;
   const AccountOptions* const limits = account_limits();
   return {
       .control_line_bytes_max = static_cast<size_t>(options.max_control_line_bytes),
@@ -88,30 +88,30 @@ void ClientSession::Process() {
 }
 
 void ClientSession::Execute(const proto::Op& op) {
-  ++context_.operation_steps;
+  ++context().operation_steps;
   if (Logs(LogLevel::kTrace)) [[unlikely]]
     Trace(op);
   switch (op.kind) {
     case proto::OpKind::kPub:
     case proto::OpKind::kHpub:
-      last_input_ns_ = context_.now_ns;
+      last_input_ns_ = context().now_ns;
       ClientPublisher(*this, input_).Publish(op);
-      if (context_.outbox.blocked()) [[unlikely]]
+      if (context().outbox.blocked()) [[unlikely]]
         PauseForRings();
       return;
     case proto::OpKind::kSub:
-      last_input_ns_ = context_.now_ns;
+      last_input_ns_ = context().now_ns;
       return OnSubscribe(op);
     case proto::OpKind::kUnsub:
-      last_input_ns_ = context_.now_ns;
+      last_input_ns_ = context().now_ns;
       return OnUnsubscribe(op);
     case proto::OpKind::kPing:
-      last_input_ns_ = context_.now_ns;
+      last_input_ns_ = context().now_ns;
       return OnPing();
     case proto::OpKind::kConnect:
       return OnConnect(op.argument);
     case proto::OpKind::kPong:
-      heartbeat_.OnPong(context_.now_ns);
+      heartbeat_.OnPong(context().now_ns);
       return;
     case proto::OpKind::kInfo:
       return OnInfo(op.argument);
@@ -129,7 +129,7 @@ void ClientSession::Trace(const proto::Op& op) const {
   const bool secret = op.kind == proto::OpKind::kConnect;
   Log(LogLevel::kTrace, TraceIn(verb, secret ? proto::RedactConnect(op.argument) : op.argument));
   const std::string payload =
-      TracePayload(Way::kIn, op.payload, op.header_bytes, context_.facts->options);
+      TracePayload(Way::kIn, op.payload, op.header_bytes, context().facts->options);
   if (!payload.empty()) Log(LogLevel::kTrace, payload);
 }
 
@@ -143,14 +143,14 @@ void ClientSession::OnSubscribe(const proto::Op& op) {
   if (known) return;
 
   // What was published on other shards before this SUB must not reach it.
-  context_.drain_inbound();
+  context().drain_inbound();
   subscriptions_.Add(*this, op.subject, op.queue, op.sid);
-  if (context_.outbox.blocked()) [[unlikely]]
+  if (context().outbox.blocked()) [[unlikely]]
     PauseForRings();
 }
 
 bool ClientSession::MaySubscribe(const proto::Op& op) {
-  const Options& options = context_.facts->options;
+  const Options& options = context().facts->options;
   const auth::Permissions* allowed = permissions();
   if (op.queue == "_sys_" || (allowed != nullptr && !allowed->MaySubscribe(op.subject, op.queue))) {
     const std::string subject = GoQuote(op.subject);
@@ -175,7 +175,7 @@ bool ClientSession::MaySubscribe(const proto::Op& op) {
     limit = Lower(limit, limits->max_subscriptions);
   }
   const bool full = limit >= 0 && static_cast<int64_t>(subscriptions_.size()) >= limit;
-  if (full || context_.outbox.interconnect().memory().is_short()) {
+  if (full || context().outbox.interconnect().memory().is_short()) {
     Log(LogLevel::kError, "maximum subscriptions exceeded");
     SendError("maximum subscriptions exceeded");
     return false;
@@ -184,7 +184,7 @@ bool ClientSession::MaySubscribe(const proto::Op& op) {
 }
 
 void ClientSession::OnUnsubscribe(const proto::Op& op) {
-  context_.drain_inbound();  // what was published before still counts and arrives
+  context().drain_inbound();  // what was published before still counts and arrives
 
   Subscription* const subscription = subscriptions_.Find(op.sid);
   if (wishes_.verbose) SendOk();
@@ -218,8 +218,8 @@ void ClientSession::DropForbiddenSubscriptions() {
     if (!filter.queue().empty()) text += " using queue " + GoQuote(filter.queue());
     text += " (sid " + GoQuote(subscription->sid()) + ")";
     SendError("Permissions Violation for Subscription to " + text);
-    context_.log.Write(LogLevel::kInfo,
-                       "Removed sub " + text + " for " + login_->UserText() + " - not authorized");
+    context().log.Write(LogLevel::kInfo, "Removed sub " + text + " for " + login()->UserText() +
+                                             " - not authorized");
     subscriptions_.Remove(*subscription);
   }
 }

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "base/go_text.h"
+#include "delivery/delivery.h"
 #include "session/barriers.h"
-#include "session/delivery.h"
 #include "session/probes.h"
 #include "session/user_info.h"
 #include "subject/subject.h"

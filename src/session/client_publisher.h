@@ -4,10 +4,11 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "delivery/message.h"
 #include "proto/client_parser.h"
 #include "session/client_session.h"
 #include "session/intake.h"
-#include "session/message.h"
+#include "session/vocabulary.h"
 #include "subject/match_cache.h"
 
 namespace martlet::session {

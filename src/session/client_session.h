@@ -10,6 +10,9 @@
 
 #include "base/linked_list.h"
 #include "base/timer_wheel.h"
+#include "delivery/message.h"
+#include "delivery/producer_stall.h"
+#include "delivery/recipient.h"
 #include "proto/client_parser.h"
 #include "proto/connect_info.h"
 #include "session/client_identity.h"
@@ -17,31 +20,19 @@
 #include "session/client_subscriptions.h"
 #include "session/heartbeat.h"
 #include "session/intake.h"
-#include "session/message.h"
-#include "session/producer_stall.h"
-#include "session/session.h"
+#include "session/shard_context.h"
 
 namespace martlet::session {
 
 /// One client connection.
 ///
-/// It answers operations and writes what goes to the client. Its messages are a ClientPublisher's,
-/// its subscriptions stand in ClientSubscriptions, and ClientLogin knows who it is and what it may
-/// do.
+/// It answers operations; its base class writes the messages for it. Its messages are a
+/// ClientPublisher's, its subscriptions stand in ClientSubscriptions, and ClientLogin knows who it
+/// is and what it may do.
 ///
 /// Source: docs/spec/client-protocol.md sections 1 to 8 and 11; reference client.go.
-class ClientSession final : public Session, public base::ListNode {
+class ClientSession final : public delivery::Recipient, public base::ListNode {
  public:
-  /// What the client wants, with the defaults that hold until its CONNECT.
-  struct Wishes {
-    bool verbose = true;
-    bool pedantic = true;
-    bool echo = true;
-    bool headers = false;
-    bool no_responders = false;
-    uint8_t protocol = 0;
-  };
-
   ClientSession(ShardContext& context, Transport& transport, uint64_t id, Peer peer);
 
   /// It is a WebSocket client. Before Start().
@@ -71,31 +62,12 @@ class ClientSession final : public Session, public base::ListNode {
   WriteLimit write_limit() const override;
   void Log(base::LogLevel level, std::string_view text) const override;
 
-  /// A message or a run for one of its subscriptions, counted against its maximum by the caller.
-  void Deliver(const Subscription& subscription, const Message& message);
-  /// The same, where the message is written already as this subscription gets it.
-  void DeliverShared(const Subscription& subscription, const Message& message,
-                     const SharedBytes& written);
-  /// The answer of the server itself on a subscription: `block` is a header block, body empty.
-  void DeliverStatus(const Subscription& subscription, std::string_view reply,
-                     std::string_view block);
-  /// A subscription has had all the messages it wanted.
-  void Expire(Subscription& subscription);
+  void Expire(Subscription& subscription) override;
+  void Stall(uint32_t milliseconds, bool for_each_mib) override;
+  void Hold() override;
+  void Release() override;
 
-  /// A subscriber of this publisher's messages is slow: take no input for so long, as far as
-  /// ProducerStall grants it. `for_each_mib`: that it has sent since it was last held like that.
-  void Stall(uint32_t milliseconds, bool for_each_mib);
-
-  /// Another server cannot take its messages now: it gives no input until each route that holds it
-  /// has let go.
-  void Hold();
-  void Release();
-
-  /// Reads nothing, or too slowly for a stall of its publishers to be of any help: a stalled
-  /// publisher still sends a chunk of input each ProducerStall::kMaxMs, and who keeps up with that
-  /// empties a third of the largest send buffer (then the socket takes more) well within this time.
-  bool stuck() const { return send_waits_ms() >= kStuckMs; }
-  static constexpr uint64_t kStuckMs = 250;
+  ShardContext& context() const { return static_cast<ShardContext&>(core_); }
 
   /// The server's outputs take all the memory that they may, and this one is furthest behind.
   void CloseForBudget();
@@ -111,35 +83,25 @@ class ClientSession final : public Session, public base::ListNode {
   void OnPasswordChecked(const PasswordCheckedRecord& record);
   /// Of the port that it came to.
   const ListenerFacts& listener() const {
-    const ServerSettings& facts = *context_.facts;
+    const ServerSettings& facts = *context().facts;
     return identity_.websocket() != nullptr && facts.websocket ? *facts.websocket : facts;
   }
   /// The time in which it must authenticate, in milliseconds.
   uint64_t auth_timeout_ms() const;
-  /// The user that it has authenticated as. Null: it did not have to.
-  const auth::User* user() const { return login_ == nullptr ? nullptr : login_->user(); }
-  /// Null: it is a client. Else its subscriptions belong to this part of the server.
-  Service* service() const { return service_; }
-  void set_service(Service& service) { service_ = &service; }
   /// The key of the trusted proxy between. Empty: there is none.
-  std::string proxy() const { return login_ == nullptr ? std::string() : login_->proxy(); }
+  std::string proxy() const { return login() == nullptr ? std::string() : login()->proxy(); }
   /// That of its user: its messages and subscriptions meet only those of the same one.
   AccountId account() const {
-    return login_ == nullptr ? subject::kGlobalAccount : login_->account();
+    return login() == nullptr ? subject::kGlobalAccount : login()->account();
   }
   /// Limits of its account; null: there are none but the server's.
   const AccountOptions* account_limits() const {
     const auth::User* const who = user();
     return who == nullptr ? nullptr : &who->account;
   }
-  /// The permissions of its user. Null: it may do everything.
-  const auth::Permissions* permissions() const {
-    const auth::User* const who = user();
-    return who == nullptr ? nullptr : &who->permissions;
-  }
   /// Whether its user may publish to the subject. If only as a reply, that counts as one.
   bool MayPublish(std::string_view subject) {
-    return login_ == nullptr || login_->MayPublish(subject);
+    return login() == nullptr || login()->MayPublish(subject);
   }
 
   /// Tells the client which servers there are now (INFO), if it can take that.
@@ -149,9 +111,7 @@ class ClientSession final : public Session, public base::ListNode {
   void SendOk();
   void SendError(std::string_view text);
 
-  uint64_t id() const { return identity_.id(); }
   const ClientIdentity& identity() const { return identity_; }
-  const Wishes& wishes() const { return wishes_; }
   const ClientSubscriptions& subscriptions() const { return subscriptions_; }
   /// What its next operation has to keep to.
   proto::ParserLimits parser_limits() const;
@@ -165,11 +125,8 @@ class ClientSession final : public Session, public base::ListNode {
   uint64_t round_trip_ns() const { return heartbeat_.round_trip_ns(); }
   uint32_t stalls() const { return stall_.count(); }
 
-  /// False when it has been given this mark already: tells a delivery that it comes by again.
-  bool TakeMark(uint64_t mark) { return std::exchange(mark_, mark) != mark; }
-
  private:
-  base::Counter& slow_count() const override { return context_.stats.slow_consumers; }
+  ClientLogin* login() const { return static_cast<ClientLogin*>(access_.get()); }
 
   void LeaveTraffic(Account& account) const;
   void Process();
@@ -194,8 +151,6 @@ class ClientSession final : public Session, public base::ListNode {
   void SendInfo(const proto::InfoTemplate& info, std::string_view nonce = {});
   void SendConnectInfo();
   bool TakesInfos() const { return !closing() && first_pong_sent_ && wishes_.protocol >= 1; }
-  void AfterMessage(const Subscription& subscription, const Message& message);
-  void AfterAppend();
 
   uint64_t ping_interval_ms() const;
   void ArmFirstPing();
@@ -207,20 +162,21 @@ class ClientSession final : public Session, public base::ListNode {
   ClientSubscriptions subscriptions_;
   Heartbeat heartbeat_;
   ProducerStall stall_;
-  Wishes wishes_;
-  Service* service_ = nullptr;
-  std::unique_ptr<ClientLogin> login_;
   bool connected_ = false;  // CONNECT came
   bool shows_address_ = true;
   bool first_pong_sent_ = false;
   uint32_t holds_ = 0;  // routes
   uint64_t held_since_ms_ = 0;
-  uint64_t mark_ = 0;
   uint64_t last_input_ns_;  // last message, SUB, UNSUB or PING
   const uint64_t start_ns_;
 
   base::Timer ping_timer_ = base::Timer::Bind<&ClientSession::OnPingTimer>(this);
   base::Timer stall_timer_ = base::Timer::Bind<&ClientSession::OnStallTimer>(this);
 };
+
+/// For the members of ShardCore::clients, and the owners of their subscriptions.
+inline ClientSession& AsClient(delivery::Recipient& client) {
+  return static_cast<ClientSession&>(client);
+}
 
 }  // namespace martlet::session

@@ -37,7 +37,7 @@ void ClientSubscriptions::Add(ClientSession& client, std::string_view subject,
 void ClientSubscriptions::Remove(Subscription& subscription) {
   set_.erase(set_.find(&subscription));
   ++changes_;
-  Withdraw(subscription.client().context(), subscription);
+  Withdraw(AsClient(subscription.client()).context(), subscription);
 }
 
 ClientSubscriptions::Set ClientSubscriptions::TakeAll() {
@@ -46,7 +46,7 @@ ClientSubscriptions::Set ClientSubscriptions::TakeAll() {
 }
 
 void ClientSubscriptions::Withdraw(ShardContext& context, Subscription& subscription) {
-  const ClientSession& client = subscription.client();
+  const delivery::Recipient& client = subscription.client();
   if (client.Logs(base::LogLevel::kTrace)) {
     client.Log(base::LogLevel::kTrace, "<-> [DELSUB " + std::string(subscription.sid()) + "]");
   }

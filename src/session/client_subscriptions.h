@@ -6,8 +6,8 @@
 #include <string_view>
 
 #include "base/spread_set.h"
+#include "delivery/subscription.h"
 #include "session/shard_context.h"
-#include "session/subscription.h"
 
 namespace martlet::session {
 

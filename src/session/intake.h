@@ -6,8 +6,9 @@
 #include <utility>
 
 #include "base/kept_memory.h"
-#include "session/session.h"
+#include "delivery/session.h"
 #include "session/unread_input.h"
+#include "session/vocabulary.h"
 
 namespace martlet::session {
 

@@ -7,9 +7,10 @@
 #include <absl/container/flat_hash_set.h>
 
 #include "base/hash.h"
+#include "delivery/accounts.h"
 #include "proto/route_info.h"
-#include "session/accounts.h"
 #include "session/interest_sum.h"
+#include "session/vocabulary.h"
 
 namespace martlet::session {
 

@@ -8,9 +8,10 @@
 
 #include <absl/container/flat_hash_map.h>
 
-#include "session/accounts.h"
+#include "delivery/accounts.h"
+#include "delivery/shard_messages.h"
 #include "session/interest_sum.h"
-#include "session/shard_messages.h"
+#include "session/vocabulary.h"
 #include "subject/subject_index.h"
 
 namespace martlet::session {

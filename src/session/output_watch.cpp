@@ -52,7 +52,7 @@ ClientSession* OutputWatch::Furthest() {
     const auto found = context_.clients.find(behind_.back().client);
     if (found != context_.clients.end() && found->second->is_behind() &&
         !found->second->closing()) {
-      return found->second;
+      return &AsClient(*found->second);
     }
   }
   return nullptr;

@@ -3,8 +3,9 @@
 
 #include <cstdint>
 
+#include "delivery/message.h"
 #include "proto/trace_headers.h"
-#include "session/message.h"
+#include "session/vocabulary.h"
 
 namespace martlet::session {
 

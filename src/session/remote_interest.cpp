@@ -1,7 +1,7 @@
 #include "session/remote_interest.h"
 
 #include "base/check.h"
-#include "session/accounts.h"
+#include "delivery/accounts.h"
 
 namespace martlet::session {
 

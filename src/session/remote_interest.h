@@ -9,8 +9,9 @@
 
 #include "base/hash.h"
 #include "base/spread_set.h"
-#include "session/accounts.h"
+#include "delivery/accounts.h"
 #include "session/interest_sum.h"
+#include "session/vocabulary.h"
 #include "subject/subject_index.h"
 
 namespace martlet::session {

@@ -6,10 +6,10 @@
 #include <vector>
 
 #include "base/go_text.h"
+#include "delivery/protocol_trace.h"
 #include "proto/route_lines.h"
 #include "session/departures.h"
 #include "session/local_interest.h"
-#include "session/protocol_trace.h"
 #include "session/route_session.h"
 #include "subject/subject.h"
 

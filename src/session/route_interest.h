@@ -9,9 +9,9 @@
 #include <martlet/options.h>
 
 #include "base/timer_wheel.h"
+#include "delivery/carried_accounts.h"
 #include "proto/route_info.h"
 #include "proto/route_parser.h"
-#include "session/carried_accounts.h"
 #include "session/interest_audit.h"
 #include "session/remote_interest.h"
 #include "session/shard_context.h"

@@ -2,11 +2,11 @@
 #include <utility>
 
 #include "base/go_text.h"
+#include "delivery/delivery.h"
+#include "delivery/protocol_trace.h"
 #include "proto/connect_info.h"
 #include "session/barriers.h"
-#include "session/delivery.h"
 #include "session/probes.h"
-#include "session/protocol_trace.h"
 #include "session/route_session.h"
 #include "subject/subject.h"
 
@@ -42,7 +42,7 @@ bool SplitStreamReply(std::string_view reply, Message& message) {
 
 proto::RouteParserLimits RouteSession::parser_limits() const {
   constexpr size_t kTimesThatOfClients = 16;
-  const auto line = static_cast<size_t>(context_.facts->options.max_control_line_bytes);
+  const auto line = static_cast<size_t>(context().facts->options.max_control_line_bytes);
   return {.control_line_bytes_max = kTimesThatOfClients * line,
           .account_omitted = registered_ && !accounts_.dedicated().empty()};
 }
@@ -65,7 +65,7 @@ void RouteSession::Process() {
 }
 
 void RouteSession::Execute(const RouteOp& op) {
-  ++context_.operation_steps;
+  ++context().operation_steps;
   if (Logs(LogLevel::kTrace)) [[unlikely]] {
     const bool secret = op.kind == RouteOpKind::kConnect;
     Log(LogLevel::kTrace,
@@ -79,14 +79,14 @@ void RouteSession::Execute(const RouteOp& op) {
     case RouteOpKind::kHmsg:
     case RouteOpKind::kLmsg:
       OnMessage(op);
-      if (context_.outbox.blocked()) [[unlikely]]
+      if (context().outbox.blocked()) [[unlikely]]
         PauseForRings();
       return;
     case RouteOpKind::kRoutedSub:
     case RouteOpKind::kRoutedUnsub:
     case RouteOpKind::kLeafSub:
     case RouteOpKind::kLeafUnsub:
-      last_active_ns_ = context_.now_ns;
+      last_active_ns_ = context().now_ns;
       return interest_.OnOperation(op);
     case RouteOpKind::kConnect:
       return OnConnect(op.argument);
@@ -111,7 +111,7 @@ void RouteSession::AnswerPing() {
     ++pongs_owed_;
     return;
   }
-  context_.drain_inbound();
+  context().drain_inbound();
   if (Logs(LogLevel::kTrace)) Log(LogLevel::kTrace, TraceOut("PONG"));
   SendLine("PONG\r\n");
 }
@@ -131,7 +131,7 @@ bool RouteSession::MayCome() {
 
 void RouteSession::OnConnect(std::string_view text) {
   connect_came_ = true;
-  last_active_ns_ = context_.now_ns;
+  last_active_ns_ = context().now_ns;
   absl::StatusOr<proto::RouteConnect> connect = proto::ReadRouteConnect(text);
   if (!connect.ok()) {
     Log(LogLevel::kError, std::string(connect.status().message()));
@@ -156,9 +156,9 @@ void RouteSession::OnInfo(std::string_view text) {
 }
 
 void RouteSession::OnMessage(const RouteOp& op) {
-  last_active_ns_ = context_.now_ns;
-  context_.stats.route_in_messages.Add();
-  context_.stats.route_in_bytes.Add(op.payload.size());
+  last_active_ns_ = context().now_ns;
+  context().stats.route_in_messages.Add();
+  context().stats.route_in_bytes.Add(op.payload.size());
   CountIn(1, op.payload.size());
   const auto account = accounts_.Find(op.account);
   if (!account || !registered_) return;  // nobody here has it
@@ -174,25 +174,25 @@ void RouteSession::OnMessage(const RouteOp& op) {
       .memory = memory.get()};
   SplitStreamReply(op.reply, message);
   subject::MatchCache::Memo memo;
-  const subject::MatchResult& match = context_.cache.Match(message.account, message.subject, memo);
+  const subject::MatchResult& match = context().cache.Match(message.account, message.subject, memo);
   WithoutProbes(message, [&](const Message& whole) {
-    context_.delivery->PublishRouted(whole, op.queues, *this, match);
+    context().delivery->PublishRouted(whole, op.queues, id_, match);
   });
   // One message for thousands of groups is as much work as a run.
   if (Logs(LogLevel::kTrace) || op.queues.size() > kQueuesOfRunBytesMax) return;
-  while (!paused() && !closing() && !context_.outbox.blocked()) {
+  while (!paused() && !closing() && !context().outbox.blocked()) {
     const proto::PubRun run = input_.parser().TakeRun(kRoutedRunBytesMax);
     if (run.count == 0) return;
     message.payload = {run.payload, message.payload.size()};
     message.stride = run.stride;
     message.count = run.count;
     const uint64_t bytes = run.count * message.payload.size();
-    context_.stats.route_in_messages.Add(run.count);
-    context_.stats.route_in_bytes.Add(bytes);
+    context().stats.route_in_messages.Add(run.count);
+    context().stats.route_in_bytes.Add(bytes);
     CountIn(run.count, bytes);
     WithoutProbes(message, [&](const Message& part) {
-      context_.delivery->PublishRouted(part, op.queues, *this,
-                                       context_.cache.MatchAgain(part.account, part.subject, memo));
+      context().delivery->PublishRouted(
+          part, op.queues, id_, context().cache.MatchAgain(part.account, part.subject, memo));
     });
   }
 }
@@ -218,22 +218,22 @@ void RouteSession::OnParseError() {
 
 // Source: docs/spec/route-protocol.md section 9; reference processPingTimer, for routes.
 void RouteSession::OnPingTimer() {
-  const Options& options = context_.facts->options;
+  const Options& options = context().facts->options;
   const ClusterOptions& cluster = options.cluster;
   if (Logs(LogLevel::kDebug)) Log(LogLevel::kDebug, "Router Ping Timer");
   const int max = cluster.ping_max > 0 ? cluster.ping_max : options.ping_max;
   if (heartbeat_.IsStale(max)) {
     if (Logs(LogLevel::kDebug)) Log(LogLevel::kDebug, "Stale Client Connection - Closing");
-    context_.stats.stale_routes.Add();
+    context().stats.stale_routes.Add();
     SendError("Stale Connection");
     return Close(CloseReason::kStaleConnection);
   }
-  heartbeat_.OnPingSent(context_.now_ns);
+  heartbeat_.OnPingSent(context().now_ns);
   awaited_pongs_.OnPingSent();
   SendPing();
   const auto interval =
       cluster.ping_interval.count() > 0 ? cluster.ping_interval : options.ping_interval;
-  context_.timers.Arm(ping_timer_, std::min(ToMs(interval), kPingIntervalMaxMs));
+  context().timers.Arm(ping_timer_, std::min(ToMs(interval), kPingIntervalMaxMs));
 }
 
 void RouteSession::SendPing() {
@@ -257,10 +257,10 @@ void RouteSession::OnPong() {
     if (barrier == 0) {
       host_.OnRoutePong();
     } else {
-      context_.barriers->OnPong(barrier, true);
+      context().barriers->OnPong(barrier, true);
     }
   });
-  if (heartbeat_.OnPong(context_.now_ns) && reports_round_trip_) {
+  if (heartbeat_.OnPong(context().now_ns) && reports_round_trip_) {
     host_.OnRouteRoundTrip(heartbeat_.round_trip_ns());
   }
 }

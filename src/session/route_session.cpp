@@ -5,10 +5,9 @@
 
 #include "base/check.h"
 #include "base/net_address.h"
+#include "delivery/delivery.h"
+#include "delivery/protocol_trace.h"
 #include "session/barriers.h"
-#include "session/delivery.h"
-#include "session/message_writer.h"
-#include "session/protocol_trace.h"
 
 namespace martlet::session {
 
@@ -34,14 +33,13 @@ subject::RouteKey NextKey(ShardContext& context) {
 
 RouteSession::RouteSession(ShardContext& context, Transport& transport, RouteHost& host,
                            uint64_t id, Peer peer, bool solicited)
-    : Session(context, transport),
+    : RouteRecipient(context, transport),
       host_(host),
       id_(id),
       key_(NextKey(context)),
       peer_(std::move(peer)),
       solicited_(solicited),
       interest_(*this, context, key_),
-      compressed_output_(context.pool),
       last_active_ns_(context.now_ns),
       start_ns_(context.now_ns) {}
 
@@ -49,18 +47,18 @@ RouteSession::~RouteSession() { DCHECK(!started_); }
 
 void RouteSession::Start() {
   started_ = true;
-  context_.stats.routes.Add();
-  context_.timers.Arm(ping_timer_, kFirstPingMs + context_.random.Below(kFirstPingSpreadMs));
+  context().stats.routes.Add();
+  context().timers.Arm(ping_timer_, kFirstPingMs + context().random.Below(kFirstPingSpreadMs));
 }
 
 void RouteSession::Detach() {
   if (!std::exchange(started_, false)) return;
   // Messages that were published before the end go out, or are counted as lost on every shard.
-  context_.drain_inbound();
+  context().drain_inbound();
   interest_.Leave();
-  if (registered_) context_.routes.erase(key_);
+  if (registered_) context().routes.erase(key_);
   const auto drop = [this](uint64_t barrier) {
-    if (barrier != 0) context_.barriers->OnPong(barrier, false);
+    if (barrier != 0) context().barriers->OnPong(barrier, false);
   };
   awaited_pongs_.Clear(drop);
   for (const uint64_t barrier : std::exchange(barriers_to_ask_, {})) drop(barrier);
@@ -70,7 +68,7 @@ void RouteSession::Detach() {
   ping_timer_.Disarm();
   others_timer_.Disarm();
   ForgetRings();
-  context_.stats.routes.Subtract();
+  context().stats.routes.Subtract();
 }
 
 // Input ------------------------------------------------------------------------------------------
@@ -84,14 +82,14 @@ void RouteSession::OnBytes(std::string_view bytes, base::KeptMemory* memory) {
     input_.Take(*this, bytes, memory, [this] { Process(); });
   }
   EndShare();
-  if (context_.output_budget.spent()) [[unlikely]]
+  if (context().output_budget.spent()) [[unlikely]]
     RestWhileSpent();
 }
 
 // Its publishers are out of reach, but the other server notices when nobody reads here.
 void RouteSession::RestWhileSpent() {
   constexpr uint64_t kRestMs = 10;
-  if (!others_timer_.armed()) context_.timers.Arm(others_timer_, kRestMs);
+  if (!others_timer_.armed()) context().timers.Arm(others_timer_, kRestMs);
   Pause(Wait::kOthers);
 }
 
@@ -114,7 +112,7 @@ void RouteSession::OnResume() {
 std::string_view RouteSession::ReadCompressed(std::string_view bytes) {
   while (!bytes.empty() && !paused() && !closing()) {
     const absl::Status status =
-        compressed_input_.ReadSome(bytes, context_.now_ns, [this](std::string_view decoded) {
+        compressed_input_.ReadSome(bytes, context().now_ns, [this](std::string_view decoded) {
           input_.Take(*this, decoded, nullptr, [this] { Process(); });
         });
     if (!status.ok()) {
@@ -122,7 +120,7 @@ std::string_view RouteSession::ReadCompressed(std::string_view bytes) {
       Close(CloseReason::kReadError);
     }
     if (!compressed_input_.had_share()) continue;
-    context_.timers.Arm(others_timer_, kOthersTurnMs);
+    context().timers.Arm(others_timer_, kOthersTurnMs);
     Pause(Wait::kOthers);
   }
   return bytes;
@@ -136,16 +134,16 @@ void RouteSession::OnOthersHadTurn() {
 // Output -----------------------------------------------------------------------------------------
 
 void RouteSession::PrepareOutput() {
-  pace_.Look(sent_bytes(), context_.timers.now());
+  pace_.Look(sent_bytes(), context().timers.now());
   awaits_room_ = !held_.empty() && !has_room();
   if (!awaits_room_ && !held_.empty()) [[unlikely]]
     ReleaseHeld();
-  compressed_output_.Flush(context_.s2, outbound());
+  compressed_output_.Flush(context().s2, outbound());
 }
 
 void RouteSession::ReleaseHeld() {
   for (const auto& [publisher, shard] : std::exchange(held_, {})) {
-    context_.delivery->ReleasePublisher(publisher, shard);
+    context().delivery->ReleasePublisher(publisher, shard);
   }
 }
 
@@ -155,27 +153,13 @@ void RouteSession::SendLine(std::string_view line) {
 }
 
 void RouteSession::SendError(std::string_view text) {
-  context_.operation_steps += ShardContext::kErrorSteps;
+  context().operation_steps += ShardContext::kErrorSteps;
   if (Logs(LogLevel::kTrace)) Log(LogLevel::kTrace, TraceOut("-ERR " + std::string(text)));
   SendLine("-ERR '" + std::string(text) + "'\r\n");
 }
 
-void RouteSession::Deliver(const Message& message, std::string_view queues) {
-  const std::string_view account = accounts_.NameInLine(message.account);
-  AppendRouteMessage(message, account, queues, takes_headers_, out());
-  const uint64_t bytes = message.count * message.payload.size();
-  context_.stats.route_out_messages.Add(message.count);
-  context_.stats.route_out_bytes.Add(bytes);
-  CountOut(message.count, bytes);
-  if (Logs(LogLevel::kTrace)) [[unlikely]] {
-    Log(LogLevel::kTrace,
-        TraceOut("RMSG " + std::string(account) + " " + std::string(message.subject)));
-  }
-  Touch();
-}
-
 WriteLimit RouteSession::write_limit() const {
-  const Options& options = context_.facts->options;
+  const Options& options = context().facts->options;
   const ClusterOptions& cluster = options.cluster;
   return {.deadline =
               cluster.write_deadline.count() > 0 ? cluster.write_deadline : options.write_deadline,
@@ -200,7 +184,7 @@ void RouteSession::Register(RouteRole role) {
   peer_name_ = std::move(role.peer_name);
   takes_headers_ = role.headers;
   accounts_.Assign(std::move(role.account), role.slot, role.pool_size, role.without);
-  if (!std::exchange(registered_, true)) context_.routes.emplace(key_, this);
+  if (!std::exchange(registered_, true)) context().routes.emplace(key_, this);
   interest_.Join(std::move(role.exports), role.checks);
 }
 
@@ -208,7 +192,7 @@ void RouteSession::Reassign(std::string account, int64_t slot, int64_t pool_size
                             const std::vector<std::string>& without) {
   if (!registered_) return;
   for (const std::string& name : without) {
-    if (const auto gone = context_.accounts.Find(name)) interest_.Forget(*gone);
+    if (const auto gone = context().accounts.Find(name)) interest_.Forget(*gone);
   }
   if (accounts_.Assign(std::move(account), slot, pool_size, without)) interest_.JoinAgain();
 }
@@ -217,8 +201,8 @@ void RouteSession::Log(LogLevel level, std::string_view text) const {
   std::string line = base::JoinHostPort(peer_.ip, peer_.port);
   line += " - rid:" + std::to_string(id_) + " - ";
   line += text;
-  context_.operation_steps += ShardContext::kLogSteps;
-  context_.log.Write(level, line);
+  context().operation_steps += ShardContext::kLogSteps;
+  context().log.Write(level, line);
 }
 
 }  // namespace martlet::session

@@ -7,21 +7,18 @@
 #include <string_view>
 #include <vector>
 
-#include <absl/container/flat_hash_map.h>
-
 #include "base/timer_wheel.h"
+#include "delivery/message.h"
+#include "delivery/route_recipient.h"
 #include "proto/route_info.h"
 #include "proto/route_parser.h"
 #include "session/awaited_pongs.h"
-#include "session/carried_accounts.h"
 #include "session/heartbeat.h"
 #include "session/intake.h"
-#include "session/message.h"
-#include "session/output_pace.h"
 #include "session/peer.h"
 #include "session/route_interest.h"
 #include "session/s2_layer.h"
-#include "session/session.h"
+#include "session/vocabulary.h"
 
 namespace martlet::session {
 
@@ -60,7 +57,7 @@ struct RouteRole {
 /// PONG.
 ///
 /// Source: docs/spec/route-protocol.md; reference route.go.
-class RouteSession final : public Session {
+class RouteSession final : public delivery::RouteRecipient {
  public:
   RouteSession(ShardContext& context, Transport& transport, RouteHost& host, uint64_t id, Peer peer,
                bool solicited);
@@ -92,8 +89,6 @@ class RouteSession final : public Session {
   /// From its interest: whoever has waited for that gets an answer.
   void OnPeerKnowsAll();
 
-  /// A message or a run for the server behind it; `queues` are the groups that are to get it there.
-  void Deliver(const Message& message, std::string_view queues);
   void SendLine(std::string_view line);
   void SendError(std::string_view text);
 
@@ -101,8 +96,7 @@ class RouteSession final : public Session {
   subject::RouteKey key() const { return key_; }
   const Peer& peer() const { return peer_; }
   const std::string& peer_name() const { return peer_name_; }
-  CarriedAccounts& accounts() { return accounts_; }
-  const CarriedAccounts& accounts() const { return accounts_; }
+  ShardContext& context() const { return static_cast<ShardContext&>(core_); }
   RouteInterest& interest() { return interest_; }
   const RouteInterest& interest() const { return interest_; }
 
@@ -110,29 +104,12 @@ class RouteSession final : public Session {
   /// When the last message went or came, or a change of interest.
   uint64_t last_activity_ns() const { return std::max(last_active_ns_, traffic().last_out_ns); }
   uint64_t round_trip_ns() const { return heartbeat_.round_trip_ns(); }
-  /// What waits to be sent, compressed or not.
-  size_t pending_bytes() const {
-    return compressed_output_.pending_bytes() + outbound().pending_bytes();
-  }
-  /// Whether more may come to wait: as much as the peer takes in some seconds, up to three quarters
-  /// of max_pending, or what keeps the socket busy where memory is tight.
-  bool has_room() const {
-    constexpr size_t kTightBytes = 1 << 20;
-    const auto usual = static_cast<size_t>(context_.facts->options.max_pending_bytes / 4 * 3);
-    const size_t room = std::min(usual, pace_.room_bytes());
-    return pending_bytes() <= (context_.output_budget.tight() ? std::min(room, kTightBytes) : room);
-  }
-  /// A publisher of that shard, who is to wait until there is room. False: it is held already.
-  bool Hold(uint64_t publisher, unsigned shard) { return held_.emplace(publisher, shard).second; }
   /// Input that a pause has left.
   size_t unread_bytes() const {
     return input_.unread().bytes() + compressed_input_.unread().bytes();
   }
 
  private:
-  base::Counter& slow_count() const override { return context_.stats.slow_routes; }
-  Outbound& out() { return compressed_output_.in_front_of(outbound()); }
-
   void TakeCompressed(std::string_view bytes, base::KeptMemory* memory);
   std::string_view ReadCompressed(std::string_view bytes);
   void Process();
@@ -157,14 +134,11 @@ class RouteSession final : public Session {
   const subject::RouteKey key_;
   const Peer peer_;
   const bool solicited_;
-  std::string peer_name_;       // once it is registered
-  bool takes_headers_ = false;  // the peer
-  CarriedAccounts accounts_{context_.accounts};
+  std::string peer_name_;  // once it is registered
   RouteInterest interest_;
 
   Intake<proto::RouteParser> input_;
   S2Input compressed_input_;
-  S2Output compressed_output_;
 
   bool started_ = false;
   bool registered_ = false;
@@ -177,13 +151,15 @@ class RouteSession final : public Session {
   uint32_t pongs_owed_ = 0;
   std::vector<uint64_t> barriers_to_ask_;
 
-  OutputPace pace_;
-  absl::flat_hash_map<uint64_t, unsigned> held_;  // publishers that wait, and their shards
-
   uint64_t last_active_ns_;
   const uint64_t start_ns_;
   base::Timer ping_timer_ = base::Timer::Bind<&RouteSession::OnPingTimer>(this);
   base::Timer others_timer_ = base::Timer::Bind<&RouteSession::OnOthersHadTurn>(this);
 };
+
+/// For the members of ShardCore::routes.
+inline RouteSession& AsRoute(delivery::RouteRecipient& route) {
+  return static_cast<RouteSession&>(route);
+}
 
 }  // namespace martlet::session

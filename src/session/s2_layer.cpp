@@ -1,7 +1,5 @@
 #include "session/s2_layer.h"
 
-#include <array>
-#include <span>
 #include <utility>
 
 namespace martlet::session {
@@ -18,19 +16,6 @@ absl::Status S2Input::ReadSome(std::string_view& bytes, uint64_t now_ns, s2::Rea
     decoded_bytes_ += decoded.size();
     sink(decoded);
   });
-}
-
-void S2Output::Flush(s2::Writer& writer, Outbound& socket) {
-  constexpr size_t kPartsMax = 64;
-  while (!plain_.empty()) {
-    std::array<iovec, kPartsMax> parts;
-    const size_t count = plain_.Gather(parts, SIZE_MAX);
-    size_t bytes = 0;
-    for (size_t i = 0; i < count; ++i) bytes += parts[i].iov_len;
-    writer.Flush(*level_, std::span(parts).first(count),
-                 [&socket](std::string_view piece) { socket.Append(piece); });
-    plain_.Consume(bytes);
-  }
 }
 
 }  // namespace martlet::session

@@ -1,22 +1,19 @@
-// S2 between a route's socket and the protocol on it.
+// S2 between a route's socket and the protocol on it. The output half is delivery/s2_output.h.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <memory>
-#include <optional>
 #include <string_view>
 
 #include <absl/status/status.h>
 
 #include "s2/reader.h"
-#include "s2/writer.h"
-#include "session/outbound.h"
 #include "session/unread_input.h"
 
 namespace martlet::session {
 
-/// The input half: passes bytes on as they are, until a point in the stream from which on they are
+/// Passes bytes on as they are, until a point in the stream from which on they are
 /// compressed.
 ///
 /// Thread: the session's shard.
@@ -45,27 +42,6 @@ class S2Input {
   UnreadInput unread_;
   size_t decoded_bytes_ = 0;  // in the turn that began at
   uint64_t turn_ns_ = 0;
-};
-
-/// The output half: collects what a turn has to say, and compresses it in one go.
-///
-/// Thread: the session's shard.
-class S2Output {
- public:
-  explicit S2Output(ChunkPool& pool) : plain_(pool) {}
-
-  /// From here on, or from now on with another level.
-  void Begin(s2::Level level) { level_ = level; }
-
-  /// Where to write: the socket's own output, or in front of the compression.
-  Outbound& in_front_of(Outbound& socket) { return level_ ? plain_ : socket; }
-  /// The turn has ended.
-  void Flush(s2::Writer& writer, Outbound& socket);
-  size_t pending_bytes() const { return plain_.pending_bytes(); }
-
- private:
-  std::optional<s2::Level> level_;  // none: output is not compressed
-  Outbound plain_;
 };
 
 }  // namespace martlet::session

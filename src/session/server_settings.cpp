@@ -7,7 +7,8 @@
 
 #include "base/advertised_address.h"
 #include "base/net_address.h"
-#include "session/accounts.h"
+#include "delivery/accounts.h"
+#include "session/vocabulary.h"
 #include "transport/stapling.h"
 
 namespace martlet::session {

@@ -5,23 +5,12 @@
 #include <utility>
 
 #include "base/check.h"
-#include "session/client_session.h"
-#include "session/delivery.h"
+#include "delivery/delivery.h"
 #include "session/local_interest.h"
 
 namespace martlet::session {
 
-// The index knows subscriptions of clients, so a service has one, which never starts.
-class Service::Port final : public Transport {
- public:
-  Port(ShardContext& context, Service& service) : client(context, *this, 0, {}) {
-    client.set_service(service);
-  }
-  ClientSession client;
-};
-
-Service::Service(ShardContext& context)
-    : context_(context), port_(std::make_unique<Port>(context, *this)) {}
+Service::Service(ShardContext& context) : context_(context), recipient_(context, *this) {}
 
 Service::~Service() {
   DCHECK(subscriptions_.empty());
@@ -39,7 +28,7 @@ Subscription& Service::SubscribePrivately(AccountId account, std::string_view su
 
 Subscription& Service::Add(AccountId account, std::string_view subject, std::string_view queue,
                            std::string_view sid) {
-  Subscription* const subscription = Subscription::Create(port_->client, sid);
+  Subscription* const subscription = Subscription::Create(recipient_, sid);
   subscriptions_.push_back(subscription);
   context_.index.Add(context_.shard, account, subject, queue, *subscription);
   context_.interest->OnAdded(*subscription->filter);

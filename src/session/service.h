@@ -1,14 +1,14 @@
 // A part of the server that takes messages as a subscriber does.
 #pragma once
 
-#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "session/message.h"
+#include "delivery/message.h"
+#include "delivery/service_recipient.h"
+#include "delivery/subscription.h"
 #include "session/shard_context.h"
-#include "session/subscription.h"
 
 namespace martlet::session {
 
@@ -20,15 +20,13 @@ namespace martlet::session {
 ///
 /// Ownership:  owns its subscriptions. It lives as long as its shard runs.
 /// Thread:     its shard's.
-class Service {
+class Service : public delivery::MessageHandler {
  public:
   explicit Service(ShardContext& context);
   virtual ~Service();
   Service(const Service&) = delete;
   Service& operator=(const Service&) = delete;
 
-  /// A message or a run for `subscription`. The views are borrowed until it returns.
-  virtual void OnMessage(const Subscription& subscription, const Message& message) = 0;
   /// Comes once after WantWork().
   virtual void Work() = 0;
 
@@ -50,12 +48,11 @@ class Service {
 
  private:
   friend void DoServiceWork(ShardContext& context);
-  class Port;
 
   Subscription& Add(AccountId account, std::string_view subject, std::string_view queue,
                     std::string_view sid);
 
-  const std::unique_ptr<Port> port_;
+  delivery::ServiceRecipient recipient_;
   std::vector<Subscription*> subscriptions_;
   bool wants_work_ = false;
   std::string payload_;

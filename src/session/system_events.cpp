@@ -5,9 +5,9 @@
 #include "auth/nkey.h"
 #include "base/clock.h"
 #include "base/go_text.h"
+#include "delivery/delivery.h"
 #include "proto/event_source.h"
 #include "session/client_session.h"
-#include "session/delivery.h"
 
 namespace martlet::session {
 namespace {

@@ -4,8 +4,9 @@
 #include <string>
 #include <vector>
 
+#include "delivery/shard_messages.h"
 #include "session/service.h"
-#include "session/shard_messages.h"
+#include "session/vocabulary.h"
 
 namespace martlet::session {
 

@@ -6,7 +6,8 @@
 #include <vector>
 
 #include "base/kept_memory.h"
-#include "session/session.h"
+#include "delivery/session.h"
+#include "session/vocabulary.h"
 
 namespace martlet::session {
 

@@ -3,10 +3,10 @@
 #include <string>
 
 #include "base/clock.h"
+#include "delivery/delivery.h"
 #include "json/writer.h"
 #include "proto/event_source.h"
 #include "session/client_session.h"
-#include "session/delivery.h"
 
 namespace martlet::session {
 namespace {

@@ -3,7 +3,8 @@
 
 #include <string_view>
 
-#include "session/message.h"
+#include "delivery/message.h"
+#include "session/vocabulary.h"
 
 namespace martlet::session {
 

@@ -5,10 +5,10 @@
 #include <utility>
 
 #include "auth/nkey.h"
+#include "delivery/accounts.h"
 #include "jetstream/api.h"
 #include "jetstream/headers.h"
 #include "json/writer.h"
-#include "session/accounts.h"
 
 namespace martlet::shard {
 
@@ -20,12 +20,12 @@ std::vector<StreamAccount> StreamAccounts(const Options& options) {
   for (const AccountOptions& account : options.access.accounts) {
     if (account.name == options.system_account) continue;
     only_system = false;
-    has_global |= account.name == session::kGlobalAccountName;
+    has_global |= account.name == delivery::kGlobalAccountName;
     accounts.push_back({account.name, account.jetstream ? &*account.jetstream : nullptr});
   }
   if (!has_global) {
     accounts.push_back(
-        {std::string(session::kGlobalAccountName), only_system ? &kUnlimited : nullptr});
+        {std::string(delivery::kGlobalAccountName), only_system ? &kUnlimited : nullptr});
   }
   return accounts;
 }
@@ -50,7 +50,7 @@ void ApiRelay::Set(bool on) {
   }
 }
 
-void ApiRelay::OnMessage(const session::Subscription&, const session::Message& message) {
+void ApiRelay::OnMessage(const delivery::Subscription&, const delivery::Message& message) {
   for (uint32_t i = 0; i < message.count; ++i) {
     std::string_view payload = message.payload_line(i);
     payload.remove_suffix(2);
@@ -62,7 +62,7 @@ void ApiRelay::OnMessage(const session::Subscription&, const session::Message& m
   if (!items_.empty()) WantWork();
 }
 
-void ApiRelay::TakeRequest(const session::Message& message, std::string_view headers,
+void ApiRelay::TakeRequest(const delivery::Message& message, std::string_view headers,
                            std::string_view body) {
   constexpr std::string_view kInfo = "Nats-Request-Info";
   std::string info;
@@ -84,7 +84,7 @@ void ApiRelay::TakeRequest(const session::Message& message, std::string_view hea
   items_.push_back(std::move(item));
 }
 
-void ApiRelay::TakeAnswer(const session::Message& message, std::string_view headers,
+void ApiRelay::TakeAnswer(const delivery::Message& message, std::string_view headers,
                           std::string_view body) {
   const std::string_view where = message.subject.substr(inbox_.size());
   subject::AccountId account = subject::kGlobalAccount;

@@ -34,8 +34,8 @@ class ApiRelay final : public session::Service {
   void Set(bool on);
   void Close() { UnsubscribeAll(); }
 
-  void OnMessage(const session::Subscription& subscription,
-                 const session::Message& message) override;
+  void OnMessage(const delivery::Subscription& subscription,
+                 const delivery::Message& message) override;
   void Work() override;
 
  private:
@@ -47,9 +47,10 @@ class ApiRelay final : public session::Service {
     std::string body;
   };
 
-  void TakeRequest(const session::Message& message, std::string_view headers,
+  void TakeRequest(const delivery::Message& message, std::string_view headers,
                    std::string_view body);
-  void TakeAnswer(const session::Message& message, std::string_view headers, std::string_view body);
+  void TakeAnswer(const delivery::Message& message, std::string_view headers,
+                  std::string_view body);
 
   const std::string inbox_;  // with its dot
   bool on_ = false;

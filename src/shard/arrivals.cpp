@@ -5,8 +5,8 @@
 
 #include "base/log.h"
 #include "base/net_address.h"
+#include "delivery/session.h"
 #include "io/napi.h"
-#include "session/session.h"
 
 namespace martlet::shard {
 namespace {
@@ -50,7 +50,7 @@ void Arrivals::Watch::Look() {
   }
   session::ShardContext& context = arrivals_.context_;
   const std::chrono::nanoseconds interval = context.facts->options.ping_interval;
-  if (interval.count() > 0) context.timers.Arm(timer_, session::ToMs(interval));
+  if (interval.count() > 0) context.timers.Arm(timer_, delivery::ToMs(interval));
 }
 
 void Arrivals::Watch::SetElsewhere(bool elsewhere) {

@@ -14,7 +14,7 @@
 namespace martlet::shard {
 namespace {
 
-using session::CloseReason;
+using delivery::CloseReason;
 using session::TlsPointer;
 
 transport::WebsocketRules RulesOf(const WebsocketOptions& options) {
@@ -61,7 +61,7 @@ class ClientConnection::Opening final : public transport::TlsHost,
                                  .shows_address = !is_proxied});
     if (session().closing()) return;
     if (falls_back_) {
-      Arm(session::ToMs(facts.tls->options().first_fallback));
+      Arm(delivery::ToMs(facts.tls->options().first_fallback));
     } else if (is_proxied) {
       Arm(kProxyMs);
     } else {
@@ -77,7 +77,7 @@ class ClientConnection::Opening final : public transport::TlsHost,
     over_limit_ = over_limit;
     rules_ = RulesOf(options.websocket);
     const auto timeout = options.websocket.handshake_timeout;
-    if (timeout.count() > 0) Arm(session::ToMs(timeout));
+    if (timeout.count() > 0) Arm(delivery::ToMs(timeout));
     auto websocket = std::make_unique<transport::WebsocketLayer>(
         *this, static_cast<size_t>(payload_max < 0 ? kUnlimitedBytes : payload_max));
     if (tls == nullptr) return websocket;
@@ -155,7 +155,7 @@ class ClientConnection::Opening final : public transport::TlsHost,
 
   std::unique_ptr<transport::Layer> MakeTls(TlsPointer context, bool allows_plain) {
     const TlsOptions& options = context->options();
-    tls_ms_ = session::ToMs(options.timeout);
+    tls_ms_ = delivery::ToMs(options.timeout);
     falls_back_ = options.handshake_first && options.first_fallback.count() > 0;
     allows_plain_ = allows_plain;
     const transport::TlsLayer::Terms terms = {.first = options.handshake_first,

@@ -7,14 +7,16 @@
 
 namespace martlet::shard {
 
+using session::AsClient;
+
 void Clients::OnFacts(const session::ServerSettings& before, bool tell_clients) {
   const Options& options = context_.facts->options;
   if (!(before.options.access == options.access)) {
-    for (const auto& [id, client] : context_.clients) client->OnAccessChanged();
+    for (const auto& [id, client] : context_.clients) AsClient(*client).OnAccessChanged();
   }
   if (before.options.tls.pinned_certs != options.tls.pinned_certs) CloseUnpinned();
   if (!tell_clients) return;
-  for (const auto& [id, client] : context_.clients) client->SendInfo();
+  for (const auto& [id, client] : context_.clients) AsClient(*client).SendInfo();
 }
 
 // A reload has changed the list of certificates that are accepted. The port for browsers keeps its
@@ -23,10 +25,10 @@ void Clients::CloseUnpinned() {
   const std::vector<std::string>& pins = context_.facts->options.tls.pinned_certs;
   size_t closed = 0;
   for (const auto& [id, client] : context_.clients) {
-    const proto::TlsFacts* const tls = client->identity().tls();
-    if (client->closing() || client->identity().websocket() != nullptr) continue;
+    const proto::TlsFacts* const tls = AsClient(*client).identity().tls();
+    if (client->closing() || AsClient(*client).identity().websocket() != nullptr) continue;
     if (tls == nullptr ? pins.empty() : tls->IsPinned(pins)) continue;
-    client->Close(session::CloseReason::kTlsHandshakeFailure);
+    client->Close(delivery::CloseReason::kTlsHandshakeFailure);
     ++closed;
   }
   if (closed == 0) return;
@@ -35,17 +37,17 @@ void Clients::CloseUnpinned() {
 
 void Clients::OnPasswordChecked(const session::PasswordCheckedRecord& record) {
   const auto client = context_.clients.find(record.client);
-  if (client != context_.clients.end()) client->second->OnPasswordChecked(record);
+  if (client != context_.clients.end()) AsClient(*client->second).OnPasswordChecked(record);
 }
 
 void Clients::SendLameDuckInfo() {
-  for (const auto& [id, client] : context_.clients) client->SendLameDuckInfo();
+  for (const auto& [id, client] : context_.clients) AsClient(*client).SendLameDuckInfo();
 }
 
 void Clients::CloseOne() {
   for (const auto& [id, client] : context_.clients) {
     if (client->closing()) continue;  // for a request of the same turn
-    return client->Close(session::CloseReason::kServerShutdown);
+    return client->Close(delivery::CloseReason::kServerShutdown);
   }
 }
 
@@ -53,14 +55,14 @@ void Clients::CloseSurplus(int64_t count) {
   for (const auto& [id, client] : context_.clients) {
     if (count <= 0) return;
     if (client->closing()) continue;
-    client->CloseForMaximumConnections();
+    AsClient(*client).CloseForMaximumConnections();
     --count;
   }
 }
 
 void Clients::CloseAll() {
   for (const auto& [id, client] : context_.clients) {
-    client->Close(session::CloseReason::kServerShutdown);
+    client->Close(delivery::CloseReason::kServerShutdown);
   }
 }
 

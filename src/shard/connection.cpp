@@ -12,7 +12,7 @@
 
 namespace martlet::shard {
 
-using session::CloseReason;
+using delivery::CloseReason;
 
 void Connection::Open() {
   arrival_ = shard_.arrivals().NewWatch(fd_.get());
@@ -59,7 +59,7 @@ void Connection::Offload() {
 
 template <class Decoding>
 void Connection::Decoded(Decoding decode) {
-  session::Outbound& wire = layered_->wire;
+  delivery::Outbound& wire = layered_->wire;
   const std::optional<transport::Layer::End> end =
       decode([this](std::string_view plain) { session_.OnBytes(plain, nullptr); },
              [&wire](std::string_view encoded) { wire.Append(encoded); });
@@ -82,8 +82,8 @@ void Connection::LogEnd(const transport::Layer::End& end) {
 // Once the session has ended and all of it is encoded, the layer ends, too.
 void Connection::Encode() {
   if (layered_->closed) return;
-  session::Outbound& plain = session_.outbound();
-  session::Outbound& wire = layered_->wire;
+  delivery::Outbound& plain = session_.outbound();
+  delivery::Outbound& wire = layered_->wire;
   const auto append = [&wire](std::string_view encoded) { wire.Append(encoded); };
   const bool is_open = layered_->layer->is_open();
   while (is_open && !plain.empty() && wire.pending_bytes() < kEncodedBytes) {
@@ -165,7 +165,7 @@ void Connection::SettleOutput() {
 
 // Nearly always the socket takes all of it at once; an answer would only cost another turn.
 void Connection::SendSome() {
-  session::Outbound& outbound = wire();
+  delivery::Outbound& outbound = wire();
   std::array<iovec, io::Loop::kSendPartsMax> parts;
   const size_t count = outbound.Gather(parts, shard_.tuning().send_bytes_max);
   const std::span<const iovec> gathered = std::span(parts).first(count);
@@ -200,7 +200,7 @@ void Connection::OnTimer() {
   if (state_ == State::kLingering) return Shut();
   if (!send_.in_flight()) return;
   const uint64_t waited = session_.write_owed_ms();
-  const session::WriteLimit limit = session_.write_limit();
+  const delivery::WriteLimit limit = session_.write_limit();
   const uint64_t deadline = limit.deadline_ms();
   if (waited < deadline) {
     shard_.context().timers.Arm(timer_, deadline - waited);
@@ -221,7 +221,7 @@ bool Connection::PeerWentOn() {
 }
 
 void Connection::BeginClose() {
-  shard_.Measured(session::Labour::kClosing, [this] { LeaveBooks(); });
+  shard_.Measured(delivery::Labour::kClosing, [this] { LeaveBooks(); });
   const CloseReason reason = session_.close_reason();
   const bool has_output = !session_.outbound().empty() || !wire().empty();
   // The layer may have an answer to what it could not read.

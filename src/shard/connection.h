@@ -10,8 +10,8 @@
 
 #include "base/timer_wheel.h"
 #include "base/unique_fd.h"
+#include "delivery/session.h"
 #include "io/loop.h"
-#include "session/session.h"
 #include "shard/arrivals.h"
 #include "transport/layer.h"
 
@@ -36,7 +36,7 @@ class Shard;
 ///             the end of the turn.
 /// Invariants: at most one receive and one send in flight. While open and not paused, a receive is
 ///             armed. Bytes leave in the order of the session's output.
-class Connection : public session::Transport {
+class Connection : public delivery::Transport {
  public:
   virtual ~Connection() = default;
   Connection(const Connection&) = delete;
@@ -51,16 +51,16 @@ class Connection : public session::Transport {
   /// Ends it without any more patience.
   void Abort();
 
-  session::Session& session() { return session_; }
+  delivery::Session& session() { return session_; }
 
  protected:
   /// `session` is a member of the derived class: nothing is asked of it before Open().
-  Connection(Shard& shard, base::UniqueFd fd, session::Session& session)
+  Connection(Shard& shard, base::UniqueFd fd, delivery::Session& session)
       : shard_(shard), fd_(std::move(fd)), session_(session) {}
 
   /// Before Open().
   void SetLayer(std::unique_ptr<transport::Layer> layer) {
-    layered_ = std::make_unique<Layered>(std::move(layer), session_.context().pool);
+    layered_ = std::make_unique<Layered>(std::move(layer), session_.core().pool);
   }
   /// Begins to receive.
   void Open();
@@ -75,11 +75,11 @@ class Connection : public session::Transport {
   enum class State : uint8_t { kOpen, kFlushing, kLingering, kShut };
 
   struct Layered {
-    Layered(std::unique_ptr<transport::Layer> its_layer, session::ChunkPool& pool)
+    Layered(std::unique_ptr<transport::Layer> its_layer, delivery::ChunkPool& pool)
         : layer(std::move(its_layer)), wire(pool) {}
     const std::unique_ptr<transport::Layer> layer;
-    session::Outbound wire;  // encoded output
-    bool closed = false;     // nothing is encoded any more
+    delivery::Outbound wire;  // encoded output
+    bool closed = false;      // nothing is encoded any more
   };
   // So much encoded output waits for the socket, and one message more. The rest waits in the
   // session, where it counts.
@@ -96,7 +96,7 @@ class Connection : public session::Transport {
   void Offload();
   void Encode();
   /// What the socket gets.
-  session::Outbound& wire() { return layered_ == nullptr ? session_.outbound() : layered_->wire; }
+  delivery::Outbound& wire() { return layered_ == nullptr ? session_.outbound() : layered_->wire; }
   bool HasOutput() { return !wire().empty() || (layered_ != nullptr && !layered_->closed); }
   void OnSend(const io::Completion& done);
   void OnTimer();
@@ -113,13 +113,13 @@ class Connection : public session::Transport {
   void FinishIfAnswered();
 
   base::UniqueFd fd_;
-  session::Session& session_;
+  delivery::Session& session_;
   std::unique_ptr<Layered> layered_;          // null: the session's protocol is that of the socket
   std::unique_ptr<Arrivals::Watch> arrival_;  // null: nobody asks where its packets arrive
   State state_ = State::kOpen;
   bool gone_ = false;
-  bool awaits_turn_ = false;                       // Resume() will come
-  std::optional<session::CloseReason> input_end_;  // the peer's end came; closes when worked off
+  bool awaits_turn_ = false;                        // Resume() will come
+  std::optional<delivery::CloseReason> input_end_;  // the peer's end came; closes when worked off
   size_t sending_parts_ = 0;
   uint64_t acknowledged_bytes_ = 0;  // when the write deadline was last armed in full
   io::Operation receive_ = io::Operation::Bind<&Connection::OnReceive>(this);

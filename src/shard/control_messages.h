@@ -7,16 +7,16 @@
 
 #include "base/net_address.h"
 #include "cluster/events.h"
+#include "delivery/shard_messages.h"
 #include "monitor/snapshot.h"
 #include "session/server_settings.h"
-#include "session/shard_messages.h"
 #include "transport/layer.h"
 
 namespace martlet::shard {
 
 /// An accepted socket for the shard that shall serve it. The receiver owns the descriptor.
 struct AdoptRecord {
-  session::RecordKind kind = session::RecordKind::kAdopt;
+  delivery::RecordKind kind = delivery::RecordKind::kAdopt;
   bool over_limit = false;
   bool websocket = false;
   int fd = -1;
@@ -25,7 +25,7 @@ struct AdoptRecord {
 
 /// Begin to accept on these sockets, which stay the control shard's.
 struct ListenRecord {
-  session::RecordKind kind = session::RecordKind::kListen;
+  delivery::RecordKind kind = delivery::RecordKind::kListen;
   int fd = -1;
   int websocket_fd = -1;  // -1: there is none
 };
@@ -33,7 +33,7 @@ struct ListenRecord {
 /// New settings, for sessions that are there and those that come. They live until every shard has
 /// answered with kFactsTaken that it holds the old ones no more.
 struct FactsRecord {
-  session::RecordKind kind = session::RecordKind::kFacts;
+  delivery::RecordKind kind = delivery::RecordKind::kFacts;
   const session::ServerSettings* facts = nullptr;
   /// Clients that can take it get an INFO of the new ones.
   bool tell_clients = false;
@@ -41,7 +41,7 @@ struct FactsRecord {
 
 /// Close so many connections: there are more of them than max_connections allows now.
 struct CloseSurplusRecord {
-  session::RecordKind kind = session::RecordKind::kCloseSurplus;
+  delivery::RecordKind kind = delivery::RecordKind::kCloseSurplus;
   int64_t count = 0;
 };
 
@@ -49,14 +49,14 @@ struct CloseSurplusRecord {
 /// kStopRoutes from control; kListenerClosed, kClientsGone, kStopped, kFactsTaken from a shard;
 /// kPulse and its answer, which tells that the shard still turns.
 struct NoticeRecord {
-  session::RecordKind kind = session::RecordKind::kStop;
+  delivery::RecordKind kind = delivery::RecordKind::kStop;
   uint32_t shard = 0;  // of the sender, in answers
 };
 
 /// A socket to another server, for the shard that shall serve it. The receiver owns the descriptor
 /// and the name.
 struct AdoptRouteRecord {
-  session::RecordKind kind = session::RecordKind::kAdoptRoute;
+  delivery::RecordKind kind = delivery::RecordKind::kAdoptRoute;
   int fd = -1;
   cluster::LinkId link = 0;
   std::string* dialed_host = nullptr;  // null: the other server has connected
@@ -64,14 +64,14 @@ struct AdoptRouteRecord {
 
 /// What the control shard wants done with a route. The receiver owns the action.
 struct RouteActionRecord {
-  session::RecordKind kind = session::RecordKind::kRouteAction;
+  delivery::RecordKind kind = delivery::RecordKind::kRouteAction;
   cluster::LinkId link = 0;
   cluster::Action* action = nullptr;
 };
 
 /// What a layer leaves to another thread, for the control shard; and back, when it has been run.
 struct LayerTaskRecord {
-  session::RecordKind kind = session::RecordKind::kLayerTask;
+  delivery::RecordKind kind = delivery::RecordKind::kLayerTask;
   uint32_t shard = 0;
   uint64_t number = 0;  // by which the shard finds the connection
   std::shared_ptr<transport::Layer::Task>* task = nullptr;  // the receiver owns the pointer
@@ -79,14 +79,14 @@ struct LayerTaskRecord {
 
 /// What came of a route. The receiver, the control shard, owns the event.
 struct RouteEventRecord {
-  session::RecordKind kind = session::RecordKind::kRouteEvent;
+  delivery::RecordKind kind = delivery::RecordKind::kRouteEvent;
   cluster::Event* event = nullptr;
 };
 
 /// The monitor asks, and the shard answers with the same record. The piece is the asker's, lent
 /// until the answer has come; nobody looks at it meanwhile but the shard.
 struct SnapshotRecord {
-  session::RecordKind kind = session::RecordKind::kSnapshot;
+  delivery::RecordKind kind = delivery::RecordKind::kSnapshot;
   monitor::Piece* piece = nullptr;
 };
 

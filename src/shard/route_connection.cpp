@@ -15,7 +15,7 @@ RouteConnection::RouteConnection(Shard& shard, base::UniqueFd fd, cluster::LinkI
       dialed_(dialed_host != nullptr) {
   session::TlsPointer tls = shard.context().facts->listeners.route_tls;
   if (tls == nullptr) return;
-  shard.context().timers.Arm(handshake_timer_, session::ToMs(tls->options().timeout));
+  shard.context().timers.Arm(handshake_timer_, delivery::ToMs(tls->options().timeout));
   SetLayer(dialed_ ? std::make_unique<transport::TlsLayer>(std::move(tls), *dialed_host, *this)
                    : std::make_unique<transport::TlsLayer>(
                          std::move(tls), transport::TlsLayer::Terms{.first = true}, *this));

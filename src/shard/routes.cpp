@@ -121,7 +121,7 @@ void Routes::Perform(const RouteActionRecord& record) {
 void Routes::Tell(cluster::Event event) {
   shard_.context().outbox.SendPlain(
       shard_.context().outbox.interconnect().control(),
-      RouteEventRecord{session::RecordKind::kRouteEvent, new cluster::Event(std::move(event))});
+      RouteEventRecord{delivery::RecordKind::kRouteEvent, new cluster::Event(std::move(event))});
 }
 
 void Routes::Left(RouteConnection& connection) { links_.erase(connection.link()); }

@@ -20,8 +20,8 @@
 namespace martlet::shard {
 namespace {
 
-using session::Labour;
-using session::RecordKind;
+using delivery::Labour;
+using delivery::RecordKind;
 
 // More records than fit into a ring: draining takes everything that was there when it began.
 constexpr size_t kDrainAll = size_t{1} << 16;
@@ -76,7 +76,7 @@ Shard::Shard(unsigned id, Seat seat, Shared& shared)
       trimmer_(*this),
       arrivals_(id, context_),
       spin_policy_(shared.tuning.spin) {
-  context_.output_budget = session::OutputBudget(shared.output_bytes_max);
+  context_.output_budget = delivery::OutputBudget(shared.output_bytes_max);
   context_.delivery = &delivery_;
   context_.interest = &interest_;
   context_.barriers = &barriers_;
@@ -127,7 +127,7 @@ void Shard::Run(const std::function<void()>& begun) {
 
 void Shard::Turn() {
   context_.now_ns = now_ns_;
-  const session::Work work = context_.work();
+  const delivery::Work work = context_.work();
   turn_watch_.Begin(work);
   context_.shares.BeginTurn(work.steps());
   context_.timers.SetNow(running_.now_ms());
@@ -204,12 +204,12 @@ void Shard::ReportTurn(const TurnWatch::LongTurn& turn) {
   base::Counter& longest_ns = context_.stats.longest_turn_ns;
   longest_ns.Add(std::max(turn.ns, longest_ns.Get()) - longest_ns.Get());
   if (!shared_.placement.MayReportLongTurn(now_ms())) return;
-  const session::Work work = context_.work();
-  const session::Session* greediest =
+  const delivery::Work work = context_.work();
+  const delivery::Session* greediest =
       context_.shares.Greediest(work.steps(), turn_watch_.Steps(work));
   const std::string text = "Shard " + std::to_string(id_) + " kept its connections waiting for " +
                            base::GoDuration(std::chrono::nanoseconds(turn.ns)) + ", busy with " +
-                           std::string(session::kLabourNames[labour]);
+                           std::string(delivery::kLabourNames[labour]);
   if (greediest == nullptr) return context_.log.Write(base::LogLevel::kWarning, text);
   greediest->Log(base::LogLevel::kWarning, text);
 }
@@ -293,7 +293,7 @@ bool Shard::Spin(uint64_t idle_since_ns, int64_t patience_ns, uint64_t due_ns) {
 }
 
 void Shard::Sleep(int64_t timeout_ns) {
-  session::Interconnect& interconnect = shared_.interconnect;
+  delivery::Interconnect& interconnect = shared_.interconnect;
   interconnect.MarkSleeping(id_);
   loop_->SubmitAndWait(interconnect.HasWork(id_) ? 0 : timeout_ns);
   interconnect.MarkAwake(id_);
@@ -352,7 +352,7 @@ void Shard::WatchMemory() {
 }
 
 void Shard::JudgeSpinning() {
-  const session::ShardStats& stats = context_.stats;
+  const delivery::ShardStats& stats = context_.stats;
   const bool newly_shared =
       spin_policy_.Judge({.now_ns = now_ns_,
                           .cpu_ns = base::ThreadCpuNanoseconds(),
@@ -411,7 +411,7 @@ void Shard::DrainInbound() {
 }
 
 void Shard::OnRecord(std::span<const char> record) {
-  switch (session::KindOf(record)) {
+  switch (delivery::KindOf(record)) {
     case RecordKind::kMessage:
     case RecordKind::kQueuePick:
     case RecordKind::kBounce:
@@ -421,25 +421,25 @@ void Shard::OnRecord(std::span<const char> record) {
     case RecordKind::kRouted:
       return delivery_.OnRecord(record);
     case RecordKind::kInterest:
-      interest_.OnRecord(session::DecodePlain<session::InterestRecord>(record));
+      interest_.OnRecord(delivery::DecodePlain<delivery::InterestRecord>(record));
       if (streams_ != nullptr) streams_->OnInterestChanged();
       return;
     case RecordKind::kBarrier:
-      return barriers_.OnRecord(session::DecodePlain<session::BarrierRecord>(record));
+      return barriers_.OnRecord(delivery::DecodePlain<delivery::BarrierRecord>(record));
     case RecordKind::kBarrierDone:
-      return barriers_.OnRecord(session::DecodePlain<session::BarrierDoneRecord>(record));
+      return barriers_.OnRecord(delivery::DecodePlain<delivery::BarrierDoneRecord>(record));
     case RecordKind::kAdoptRoute:
-      return AdoptRoute(session::DecodePlain<AdoptRouteRecord>(record));
+      return AdoptRoute(delivery::DecodePlain<AdoptRouteRecord>(record));
     case RecordKind::kRouteAction:
-      if (session::DecodePlain<RouteActionRecord>(record).link == 0) {
-        return Perform(session::DecodePlain<RouteActionRecord>(record));
+      if (delivery::DecodePlain<RouteActionRecord>(record).link == 0) {
+        return Perform(delivery::DecodePlain<RouteActionRecord>(record));
       }
       return Measured(Labour::kRoutes,
-                      [&] { routes_.Perform(session::DecodePlain<RouteActionRecord>(record)); });
+                      [&] { routes_.Perform(delivery::DecodePlain<RouteActionRecord>(record)); });
     case RecordKind::kAdopt:
-      return Adopt(session::DecodePlain<AdoptRecord>(record));
+      return Adopt(delivery::DecodePlain<AdoptRecord>(record));
     case RecordKind::kListen:
-      return Listen(session::DecodePlain<ListenRecord>(record));
+      return Listen(delivery::DecodePlain<ListenRecord>(record));
     case RecordKind::kStopListening:
       return StopListening();
     case RecordKind::kLameDuck:
@@ -451,21 +451,21 @@ void Shard::OnRecord(std::span<const char> record) {
     case RecordKind::kStopRoutes:
       return StopRoutes();
     case RecordKind::kFacts:
-      return TakeFacts(session::DecodePlain<FactsRecord>(record));
+      return TakeFacts(delivery::DecodePlain<FactsRecord>(record));
     case RecordKind::kCloseSurplus:
-      return clients_.CloseSurplus(session::DecodePlain<CloseSurplusRecord>(record).count);
+      return clients_.CloseSurplus(delivery::DecodePlain<CloseSurplusRecord>(record).count);
     case RecordKind::kPasswordChecked:
       return clients_.OnPasswordChecked(
-          session::DecodePlain<session::PasswordCheckedRecord>(record));
+          delivery::DecodePlain<session::PasswordCheckedRecord>(record));
     case RecordKind::kSystemRequest:
-      return system_requests_.OnAnswer(session::DecodePlain<session::SystemRequestRecord>(record));
+      return system_requests_.OnAnswer(delivery::DecodePlain<session::SystemRequestRecord>(record));
     case RecordKind::kLayerTask:
-      return OnTaskDone(session::DecodePlain<LayerTaskRecord>(record));
+      return OnTaskDone(delivery::DecodePlain<LayerTaskRecord>(record));
     case RecordKind::kPulse:
       return Tell(RecordKind::kPulse);
     case RecordKind::kSnapshot:
       return Measured(Labour::kMonitor,
-                      [&] { AnswerSnapshot(session::DecodePlain<SnapshotRecord>(record)); });
+                      [&] { AnswerSnapshot(delivery::DecodePlain<SnapshotRecord>(record)); });
     case RecordKind::kListenerClosed:
     case RecordKind::kClientsGone:
     case RecordKind::kStopped:
@@ -524,7 +524,7 @@ void Shard::Adopt(const AdoptRecord& record) {
   session::Peer peer = {address.host(), address.port()};
   if (base::IsOnThisHost(fd.get(), peer.ip)) KeepSendBufferSmall(fd.get());
   auto* connection = new ClientConnection(*this, std::move(fd), record.client_id, std::move(peer));
-  connections_.insert(connection);
+  Own(connection);
   record.websocket ? connection->StartWebsocket(record.over_limit)
                    : connection->Start(record.over_limit);
 }
@@ -547,8 +547,8 @@ void Shard::ReportRefusedHandshakes() {
 void Shard::AdoptRoute(const AdoptRouteRecord& record) {
   Connection* connection = routes_.Adopt(record);
   if (connection == nullptr) return;
-  connections_.insert(connection);
-  if (stopping_) connection->session().Close(session::CloseReason::kServerShutdown);
+  Own(connection);
+  if (stopping_) connection->session().Close(delivery::CloseReason::kServerShutdown);
 }
 
 void Shard::PublishAndWake() {
@@ -560,7 +560,7 @@ void Shard::ResumePaused() {
     context_.outbox.FlushWaiting();
     if (!context_.outbox.blocked()) {
       const auto waiting = std::exchange(context_.waiting_for_rings, {});
-      for (session::Session* client : waiting) client->OnRingsFree();
+      for (delivery::Session* client : waiting) client->OnRingsFree();
     }
   }
   if (resume_.empty()) return;
@@ -579,7 +579,7 @@ void Shard::SettleTouched() {
   while (!context_.touched.empty()) {
     const auto touched = std::exchange(context_.touched, {});
     sends_itself_ = touched.size() <= kOwnSendsMax || !loop_->is_uring();
-    for (session::Session* session : touched) {
+    for (delivery::Session* session : touched) {
       session->ClearTouched();
       static_cast<Connection&>(session->transport()).Settle();
     }
@@ -610,10 +610,10 @@ void Shard::OnListenerClosed() {
 // handles a record may be in the midst of an operation that looks at the old ones: they are let go
 // of when the turn ends.
 void Shard::TakeFacts(const FactsRecord& record) {
-  const session::ServerSettings& before = *std::exchange(context_.facts, record.facts);
+  const session::ServerSettings& before = context_.ExchangeSettings(*record.facts);
   facts_taken_ = true;
   for (const auto& [key, route] : context_.routes)
-    route->interest().OnPermissions(before.options.cluster);
+    session::AsRoute(*route).interest().OnPermissions(before.options.cluster);
   clients_.OnFacts(before, record.tell_clients);
 }
 

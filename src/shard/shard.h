@@ -17,10 +17,10 @@
 #include "base/log.h"
 #include "base/running_time.h"
 #include "base/unique_fd.h"
+#include "delivery/delivery.h"
 #include "io/loop.h"
 #include "monitor/snapshot.h"
 #include "session/barriers.h"
-#include "session/delivery.h"
 #include "session/departures.h"
 #include "session/local_interest.h"
 #include "session/output_watch.h"
@@ -48,7 +48,7 @@ namespace martlet::shard {
 /// What all shards of a server share; the server owns it and outlives them.
 struct Shared {
   subject::SubjectIndex& index;
-  session::Interconnect& interconnect;
+  delivery::Interconnect& interconnect;
   Placement& placement;
   base::Log& log;
   const session::ServerSettings& facts;
@@ -57,7 +57,7 @@ struct Shared {
   const uint64_t start_ns;
   std::vector<io::Waker> wakers;  // by member; complete before the first shard runs
   /// By shard; complete before the first one runs, and there until all have ended.
-  std::vector<const session::ShardStats*> stats;
+  std::vector<const delivery::ShardStats*> stats;
   /// What all outputs may take together: max_pending_total.
   uint64_t output_bytes_max = UINT64_MAX;
   /// Where JetStream keeps its files. Its shard alone uses it.
@@ -121,13 +121,15 @@ class Shard {
   void Leaves(const session::ClientSession& client) { snapshots_.Remember(client); }
   void Left() { shared_.placement.Leave(id_); }
   void Gone(Connection& connection) { gone_.push_back(&connection); }
+  /// Takes ownership of a new connection of any kind.
+  void Own(Connection* connection) { connections_.insert(connection); }
   Routes& routes() { return routes_; }
   Arrivals& arrivals() { return arrivals_; }
 
   /// Does something and measures it. Only for what happens so seldom that two looks at the clock
   /// cost nothing: see TurnWatch.
   template <class Act>
-  void Measured(session::Labour labour, Act&& act) {
+  void Measured(delivery::Labour labour, Act&& act) {
     const uint64_t began_ns = loop_->Now();
     act();
     turn_watch_.Add(labour, loop_->Now() - began_ns);
@@ -176,14 +178,14 @@ class Shard {
   void ReportCrowding();
   void ReportScarcity();
   void WatchMemory();
-  void Tell(session::RecordKind kind);
+  void Tell(delivery::RecordKind kind);
 
   const unsigned id_;
   const Seat seat_;
   Shared& shared_;
   std::unique_ptr<io::Loop> loop_;  // outlives what may keep its receive buffers
   session::ShardContext context_;
-  session::Delivery delivery_;
+  delivery::Delivery delivery_;
   session::LocalInterest interest_;
   session::Barriers barriers_;
   session::Departures departures_;

@@ -3,14 +3,14 @@
 #include <algorithm>
 #include <utility>
 
-#include "session/subscription.h"
+#include "delivery/subscription.h"
 #include "subject/subject.h"
 
 namespace martlet::shard {
 
+using delivery::Subscription;
 using monitor::Piece;
 using session::ClientSession;
-using session::Subscription;
 
 void Snapshots::Answer(Piece& piece) {
   piece.ClearAnswer();
@@ -55,7 +55,7 @@ const ClientSession* Snapshots::Next() {
 
 const ClientSession* Snapshots::Find(uint64_t cid) const {
   const auto found = context_.clients.find(cid);
-  return found == context_.clients.end() ? nullptr : found->second;
+  return found == context_.clients.end() ? nullptr : &session::AsClient(*found->second);
 }
 
 void Snapshots::TellConnections(Piece& piece) {
@@ -78,7 +78,7 @@ void Snapshots::TellConnections(Piece& piece) {
 }
 
 monitor::ConnectionInfo Snapshots::Describe(const ClientSession& client) {
-  const session::Traffic& traffic = client.traffic();
+  const delivery::Traffic& traffic = client.traffic();
   monitor::ConnectionInfo info = {
       .cid = client.id(),
       .ip = client.identity().address().ip,
@@ -229,13 +229,14 @@ void Snapshots::TellRoutes(Piece& piece) {
   const size_t end = std::min(next_route_ + kConnectionsMax, route_keys_.size());
   for (; next_route_ < end; ++next_route_) {
     const auto found = context_.routes.find(route_keys_[next_route_]);
-    if (found != context_.routes.end()) piece.routes.push_back(Describe(*found->second));
+    if (found != context_.routes.end())
+      piece.routes.push_back(Describe(session::AsRoute(*found->second)));
   }
   piece.last = next_route_ == route_keys_.size();
 }
 
 monitor::RouteInfo Snapshots::Describe(const session::RouteSession& route) {
-  const session::Traffic& traffic = route.traffic();
+  const delivery::Traffic& traffic = route.traffic();
   return {
       .rid = route.id(),
       .key = route.key(),

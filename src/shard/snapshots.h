@@ -52,7 +52,7 @@ class Snapshots {
   void TellSubscriptions(monitor::Piece& piece);
   bool TellSubscriptionsOf(const session::ClientSession& client, size_t& budget,
                            monitor::Piece& piece);
-  void TellSubscription(const session::Subscription& subscription, monitor::Piece& piece) const;
+  void TellSubscription(const delivery::Subscription& subscription, monitor::Piece& piece) const;
   SubscriptionPlace Place(const session::ClientSession& client);
   uint64_t NextSubscriber(const monitor::Piece& piece);
   const session::ClientSession* Next();

@@ -7,8 +7,8 @@
 
 #include "base/clock.h"
 #include "base/memory_limit.h"
+#include "delivery/accounts.h"
 #include "jetstream/stream_files.h"
-#include "session/accounts.h"
 #include "shard/api_relay.h"
 #include "shard/control_messages.h"
 #include "store/checkpoint.h"
@@ -114,7 +114,7 @@ void StreamPort::Work() {
 
 void StreamPort::OnStatsTimer() {
   const jetstream::Statistics now = engine_ == nullptr ? jetstream::Statistics() : engine_->Count();
-  session::StreamStats& told = context_.stats.streams;
+  delivery::StreamStats& told = context_.stats.streams;
   told.memory_bytes.Set(static_cast<uint64_t>(now.usage.memory));
   told.store_bytes.Set(static_cast<uint64_t>(now.usage.store));
   told.reserved_memory_bytes.Set(static_cast<uint64_t>(now.usage.reserved_memory));
@@ -153,8 +153,8 @@ void StreamPort::OnInterestChanged() {
   Service::WantWork();
 }
 
-void StreamPort::OnMessage(const session::Subscription& subscription,
-                           const session::Message& message) {
+void StreamPort::OnMessage(const delivery::Subscription& subscription,
+                           const delivery::Message& message) {
   const auto number = numbers_.find(&subscription);
   if (number == numbers_.end()) return;
   for (uint32_t i = 0; i < message.count; ++i) {
@@ -170,7 +170,7 @@ void StreamPort::OnMessage(const session::Subscription& subscription,
 }
 
 uint64_t StreamPort::Subscribe(subject::AccountId account, std::string_view subject) {
-  session::Subscription& subscription = Service::Subscribe(account, subject);
+  delivery::Subscription& subscription = Service::Subscribe(account, subject);
   subscriptions_.emplace(++subscriptions_made_, &subscription);
   numbers_.emplace(&subscription, subscriptions_made_);
   return subscriptions_made_;

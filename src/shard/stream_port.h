@@ -48,8 +48,8 @@ class StreamPort final : public session::Service, private jetstream::Host {
   /// Answers a piece of the kind kStreams.
   void Answer(monitor::Piece& piece) const;
 
-  void OnMessage(const session::Subscription& subscription,
-                 const session::Message& message) override;
+  void OnMessage(const delivery::Subscription& subscription,
+                 const delivery::Message& message) override;
   void Work() override;
 
  private:
@@ -67,8 +67,8 @@ class StreamPort final : public session::Service, private jetstream::Host {
   void TellCluster();
 
   uint64_t subscriptions_made_ = 0;
-  absl::flat_hash_map<uint64_t, session::Subscription*> subscriptions_;
-  absl::flat_hash_map<const session::Subscription*, uint64_t> numbers_;
+  absl::flat_hash_map<uint64_t, delivery::Subscription*> subscriptions_;
+  absl::flat_hash_map<const delivery::Subscription*, uint64_t> numbers_;
   base::Timer stats_timer_ = base::Timer::Bind<&StreamPort::OnStatsTimer>(this);
   store::Disk& disk_;
   bool told_streams_ = false;                  // the cluster knows that there are some

@@ -13,7 +13,7 @@ void Trimmer::Watch() {
 }
 
 IdleDetector::Totals Trimmer::Work() const {
-  const session::ShardStats& stats = shard_.context().stats;
+  const delivery::ShardStats& stats = shard_.context().stats;
   return {.bytes = shard_.loop().stats().received_bytes.Get() + stats.all_out_bytes(),
           .connects = stats.total_connections.Get(),
           .connections = stats.connections.Get(),

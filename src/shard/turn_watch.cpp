@@ -6,8 +6,8 @@
 
 namespace martlet::shard {
 
-using session::Labour;
-using session::Work;
+using delivery::Labour;
+using delivery::Work;
 
 std::optional<TurnWatch::LongTurn> TurnWatch::Judge(uint64_t turn_ns, const Clocks& clocks,
                                                     const Work& work) const {

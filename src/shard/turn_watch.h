@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <optional>
 
-#include "session/work.h"
+#include "delivery/work.h"
 
 namespace martlet::shard {
 
@@ -31,22 +31,22 @@ class TurnWatch {
     uint64_t waited_ns = 0;  // that it could have run, while others did
   };
   struct LongTurn {
-    session::Labour labour;
+    delivery::Labour labour;
     uint64_t ns;
   };
 
-  void Begin(const session::Work& work) {
+  void Begin(const delivery::Work& work) {
     began_ = work;
     if (measured_) measured_ns_ = {};
     measured_ = false;
   }
   /// A part of the turn that was measured.
-  void Add(session::Labour labour, uint64_t ns) {
+  void Add(delivery::Labour labour, uint64_t ns) {
     measured_ns_[static_cast<size_t>(labour)] += ns;
     measured_ = true;
   }
   /// Steps since the turn began.
-  uint64_t Steps(const session::Work& work) const { return work.steps() - began_.steps(); }
+  uint64_t Steps(const delivery::Work& work) const { return work.steps() - began_.steps(); }
 
   bool WantsLook(uint64_t now_ns) const { return now_ns - looked_ns_ >= kLookNs; }
   void Look(uint64_t now_ns, const Clocks& clocks) {
@@ -57,13 +57,13 @@ class TurnWatch {
   /// A turn ends that lasted `turn_ns`. Returns nothing if the thread ran for less than kLongNs of
   /// that.
   std::optional<LongTurn> Judge(uint64_t turn_ns, const Clocks& clocks,
-                                const session::Work& work) const;
+                                const delivery::Work& work) const;
 
  private:
-  session::Labour Counted(const session::Work& work) const;
+  delivery::Labour Counted(const delivery::Work& work) const;
 
-  session::Work began_;
-  std::array<uint64_t, session::kLabourNames.size()> measured_ns_{};
+  delivery::Work began_;
+  std::array<uint64_t, delivery::kLabourNames.size()> measured_ns_{};
   bool measured_ = false;
   uint64_t looked_ns_ = 0;
   Clocks clocks_;  // at that time

@@ -196,7 +196,7 @@ class World {
   void End() {
     for (const auto& client : clients_) {
       client->connection.set_reads(true);
-      client->connection.session().Close(session::CloseReason::kClientClosed);
+      client->connection.session().Close(delivery::CloseReason::kClientClosed);
     }
     size_t turns = 0;
     while (Turn()) CHECK(++turns < 100);
@@ -265,14 +265,16 @@ class World {
         client.connection.session().Touch();
         return;
       case 0xfe:
-        client.connection.session().Close(session::CloseReason::kClientClosed);
+        client.connection.session().Close(delivery::CloseReason::kClientClosed);
         Turn();
         Leave(now_);
         Arrive(now_);
         return;
       default:
         for (const auto& shard : shards_) {
-          for (const auto& [id, session] : shard->context().clients) session->SendLameDuckInfo();
+          for (const auto& [id, recipient] : shard->context().clients) {
+            session::AsClient(*recipient).SendLameDuckInfo();
+          }
         }
     }
   }
@@ -290,7 +292,7 @@ class World {
       subscriptions[place % shards_count_] += client.connection.session().subscriptions().size();
     }
     for (unsigned shard = 0; shard < shards_count_; ++shard) {
-      const session::ShardStats& stats = shards_[shard]->context().stats;
+      const delivery::ShardStats& stats = shards_[shard]->context().stats;
       CHECK(stats.connections.Get() == open[shard]);
       CHECK(stats.subscriptions.Get() == subscriptions[shard]);
     }
@@ -300,7 +302,7 @@ class World {
   const unsigned shards_count_;
   const session::ServerSettings facts_;
   subject::SubjectIndex index_;
-  session::Interconnect interconnect_;
+  delivery::Interconnect interconnect_;
   std::vector<std::unique_ptr<FakeShard>> shards_;
   std::array<std::unique_ptr<Client>, 2> clients_;
   std::vector<std::string> subjects_;  // of clients that are gone

@@ -11,11 +11,11 @@
 #include <vector>
 
 #include "base/check.h"
+#include "delivery/delivery.h"
+#include "delivery/interconnect.h"
 #include "session/barriers.h"
 #include "session/client_session.h"
-#include "session/delivery.h"
 #include "session/departures.h"
-#include "session/interconnect.h"
 #include "session/local_interest.h"
 #include "session/server_settings.h"
 #include "session/shard_context.h"
@@ -26,7 +26,7 @@ namespace martlet::fuzz {
 class FakeShard;
 
 /// What a real connection does for its session, without the socket.
-class FakeConnection : public session::Transport {
+class FakeConnection : public delivery::Transport {
  public:
   FakeConnection(FakeShard& shard, uint64_t id);
 
@@ -64,7 +64,7 @@ class FakeConnection : public session::Transport {
 /// One shard; its Turn() follows the order of the real one.
 class FakeShard {
  public:
-  FakeShard(unsigned id, subject::SubjectIndex& index, session::Interconnect& interconnect,
+  FakeShard(unsigned id, subject::SubjectIndex& index, delivery::Interconnect& interconnect,
             base::Log& log, const session::ServerSettings& facts)
       : context_(id, index, interconnect, log, facts, kStartMs, id),
         delivery_(context_),
@@ -99,7 +99,7 @@ class FakeShard {
     Publish();
     while (!context_.touched.empty()) {
       busy = true;
-      for (session::Session* session : std::exchange(context_.touched, {})) {
+      for (delivery::Session* session : std::exchange(context_.touched, {})) {
         session->ClearTouched();
         static_cast<FakeConnection&>(session->transport()).Settle();
       }
@@ -115,13 +115,13 @@ class FakeShard {
   size_t Drain() {
     if (std::exchange(draining_, true)) return 0;
     const size_t drained = context_.outbox.Drain(1 << 16, [this](std::span<const char> record) {
-      switch (session::KindOf(record)) {
-        case session::RecordKind::kInterest:
-          return interest_.OnRecord(session::DecodePlain<session::InterestRecord>(record));
-        case session::RecordKind::kBarrier:
-          return barriers_.OnRecord(session::DecodePlain<session::BarrierRecord>(record));
-        case session::RecordKind::kBarrierDone:
-          return barriers_.OnRecord(session::DecodePlain<session::BarrierDoneRecord>(record));
+      switch (delivery::KindOf(record)) {
+        case delivery::RecordKind::kInterest:
+          return interest_.OnRecord(delivery::DecodePlain<delivery::InterestRecord>(record));
+        case delivery::RecordKind::kBarrier:
+          return barriers_.OnRecord(delivery::DecodePlain<delivery::BarrierRecord>(record));
+        case delivery::RecordKind::kBarrierDone:
+          return barriers_.OnRecord(delivery::DecodePlain<delivery::BarrierDoneRecord>(record));
         default:
           return delivery_.OnRecord(record);
       }
@@ -134,7 +134,7 @@ class FakeShard {
       context_.outbox.FlushWaiting();
       if (!context_.outbox.blocked()) {
         const auto waiting = std::exchange(context_.waiting_for_rings, {});
-        for (session::Session* client : waiting) client->OnRingsFree();
+        for (delivery::Session* client : waiting) client->OnRingsFree();
       }
     }
     const auto resumed = std::exchange(resume_, {});
@@ -146,7 +146,7 @@ class FakeShard {
   }
 
   session::ShardContext context_;
-  session::Delivery delivery_;
+  delivery::Delivery delivery_;
   session::LocalInterest interest_;
   session::Barriers barriers_;
   session::Departures departures_;
@@ -177,7 +177,7 @@ inline void FakeConnection::Settle() {
 }
 
 inline void FakeConnection::Send() {
-  session::Outbound& outbound = session_.outbound();
+  delivery::Outbound& outbound = session_.outbound();
   while (!outbound.empty()) {
     iovec parts[4];
     const size_t count = outbound.Gather(parts, 65536);

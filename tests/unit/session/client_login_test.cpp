@@ -12,7 +12,7 @@
 
 #include "auth/bcrypt.h"
 #include "auth/nkey.h"
-#include "session/shard_outbox.h"
+#include "delivery/shard_outbox.h"
 #include "world.h"
 
 namespace martlet::session {
@@ -74,7 +74,7 @@ class ClientLoginTest : public testing::Test {
   void Reload(const Options& options) {
     const proto::ServerInfo info = world_->context(0).facts->info;
     facts_ = std::make_unique<const ServerSettings>(options, info);
-    world_->context(0).facts = facts_.get();
+    world_->context(0).ExchangeSettings(*facts_);
   }
   Interconnect& interconnect() { return world_->context(0).outbox.interconnect(); }
 

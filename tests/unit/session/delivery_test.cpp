@@ -1,4 +1,4 @@
-#include "session/delivery.h"
+#include "delivery/delivery.h"
 
 #include <string>
 #include <string_view>

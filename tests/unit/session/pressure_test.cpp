@@ -212,7 +212,7 @@ TEST_P(ProducerStall, PausesAndGoesOnWithTheTimer) {
   EXPECT_EQ(publisher.Take(), "");
   EXPECT_GE(world.stats(GetParam()).stalls.Get(), 1u);
   slow.Take();
-  world.Advance(session::ProducerStall::kStepMs + 1);
+  world.Advance(delivery::ProducerStall::kStepMs + 1);
   EXPECT_FALSE(publisher.session.paused());
   EXPECT_EQ(publisher.Take(), "PONG\r\n");
   EXPECT_FALSE(slow.session.closing());
@@ -248,7 +248,7 @@ TEST_P(ProducerStall, NobodyWaitsForAStuckSubscriber) {
   publisher.Feed(message);
   world.Settle();
   EXPECT_TRUE(publisher.session.paused()) << "slow so far";
-  world.Advance(session::ProducerStall::kMaxMs);
+  world.Advance(delivery::ProducerStall::kMaxMs);
   ASSERT_FALSE(publisher.session.paused());
   publisher.Feed(message);
   world.Settle();
@@ -289,10 +289,10 @@ TEST(StalledProducer, MegabytesInOnePieceAreHeldUpForLonger) {
   slow.Feed("SUB a 1\r\n");
   Client& publisher = world.Connect(0);
   for (int i = 0; i < 3; ++i) publisher.Feed(Pub("a", std::string(1'000'000, 'x')));
-  world.Advance(session::ProducerStall::kMaxMs + 5);
+  world.Advance(delivery::ProducerStall::kMaxMs + 5);
   EXPECT_TRUE(publisher.session.paused());
   slow.Take();
-  world.Advance(session::ProducerStall::kSlowPaceMaxMs);
+  world.Advance(delivery::ProducerStall::kSlowPaceMaxMs);
   EXPECT_FALSE(publisher.session.paused());
 }
 

@@ -1,4 +1,4 @@
-#include "session/work.h"
+#include "delivery/work.h"
 
 #include <string>
 

@@ -12,12 +12,12 @@
 
 #include <gtest/gtest.h>
 
+#include "delivery/delivery.h"
+#include "delivery/interconnect.h"
 #include "protocol_text.h"
 #include "session/barriers.h"
 #include "session/client_session.h"
-#include "session/delivery.h"
 #include "session/departures.h"
-#include "session/interconnect.h"
 #include "session/local_interest.h"
 #include "session/shard_context.h"
 

@@ -107,7 +107,7 @@ TEST_F(HighWater, APausedPublisherIsGivenTheTimeToReadItsLastWordsToo) {
   server.kernel.Turn(0);
   writer.Send(Pub("a", "2"));
   EXPECT_FALSE(server.loop().receives(writer));
-  server.Tell(0, NoticeRecord{session::RecordKind::kStop, 0});
+  server.Tell(0, NoticeRecord{delivery::RecordKind::kStop, 0});
   server.kernel.Settle();
   EXPECT_TRUE(writer.sees_end());
   EXPECT_FALSE(writer.sees_close());
@@ -118,7 +118,7 @@ TEST_F(HighWater, APausedPublisherIsGivenTheTimeToReadItsLastWordsToo) {
 
 TEST_F(HighWater, SoIsOneWhosePauseHasJustBegun) {
   writer.Send(Pub("a", "1"));
-  server.Tell(0, NoticeRecord{session::RecordKind::kStop, 0});
+  server.Tell(0, NoticeRecord{delivery::RecordKind::kStop, 0});
   server.kernel.Turn(0);
   server.kernel.Turn(0);
   writer.Send(Pub("a", "2"));

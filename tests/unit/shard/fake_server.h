@@ -11,11 +11,11 @@
 #include <gtest/gtest.h>
 
 #include "base/log.h"
+#include "delivery/interconnect.h"
+#include "delivery/shard_outbox.h"
 #include "fake_kernel.h"
 #include "log_directory.h"
 #include "protocol_text.h"
-#include "session/interconnect.h"
-#include "session/shard_outbox.h"
 #include "shard/shard.h"
 
 namespace martlet::shard {
@@ -90,7 +90,7 @@ class FakeServer {
   }
 
   io::FakeLoop& loop(unsigned id = 0) { return kernel.loop(id); }
-  const session::ShardStats& stats(unsigned id = 0) const { return *shared.stats[id]; }
+  const delivery::ShardStats& stats(unsigned id = 0) const { return *shared.stats[id]; }
   std::string log_file() const { return directory_ / "log"; }
   std::string LogText() {
     log_->Flush();
@@ -129,7 +129,7 @@ class FakeServer {
 
  public:
   subject::SubjectIndex index;
-  session::Interconnect interconnect;
+  delivery::Interconnect interconnect;
   Placement placement;
   const session::ServerSettings facts;
   io::FakeKernel kernel;  // before what takes its time
@@ -144,7 +144,7 @@ class Shards : public FakeServer {
  public:
   explicit Shards(unsigned count, const Options& options = {})
       : FakeServer(count, options), outbox_(interconnect, interconnect.control()) {
-    TellAll(ListenRecord{session::RecordKind::kListen, listen_fd});
+    TellAll(ListenRecord{delivery::RecordKind::kListen, listen_fd});
     kernel.Settle();
   }
   ~Shards() {
@@ -165,15 +165,15 @@ class Shards : public FakeServer {
     }
   }
   /// What the shards have told since the last time.
-  std::vector<session::RecordKind> Told() {
-    std::vector<session::RecordKind> kinds;
+  std::vector<delivery::RecordKind> Told() {
+    std::vector<delivery::RecordKind> kinds;
     outbox_.Drain(SIZE_MAX,
-                  [&](std::span<const char> record) { kinds.push_back(session::KindOf(record)); });
+                  [&](std::span<const char> record) { kinds.push_back(delivery::KindOf(record)); });
     return kinds;
   }
   void Stop() {
-    TellAll(NoticeRecord{session::RecordKind::kStop, 0});
-    TellAll(NoticeRecord{session::RecordKind::kStopRoutes, 0});
+    TellAll(NoticeRecord{delivery::RecordKind::kStop, 0});
+    TellAll(NoticeRecord{delivery::RecordKind::kStopRoutes, 0});
   }
   bool ended() const {
     for (unsigned id = 0; id < interconnect.shards(); ++id) {
@@ -183,7 +183,7 @@ class Shards : public FakeServer {
   }
 
  private:
-  session::ShardOutbox outbox_;
+  delivery::ShardOutbox outbox_;
 };
 
 }  // namespace martlet::shard

@@ -79,9 +79,9 @@ TEST(Listener, TellsWhenItsSocketIsFreeAlsoWhereItWaitsAfterAnError) {
       server.kernel.Settle();
     }
     server.Told();
-    server.Tell(0, NoticeRecord{session::RecordKind::kStopListening, 0});
+    server.Tell(0, NoticeRecord{delivery::RecordKind::kStopListening, 0});
     server.kernel.Settle();
-    EXPECT_EQ(server.Told(), std::vector{session::RecordKind::kListenerClosed});
+    EXPECT_EQ(server.Told(), std::vector{delivery::RecordKind::kListenerClosed});
     FakePeer& late = server.kernel.Connect(server.listen_fd);
     server.kernel.Advance(5000);
     EXPECT_EQ(late.Take(), "");

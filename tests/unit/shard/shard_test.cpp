@@ -11,8 +11,8 @@
 namespace martlet::shard {
 namespace {
 
+using delivery::RecordKind;
 using io::FakePeer;
-using session::RecordKind;
 
 TEST(ShardSleep, IsForGoodWhereNothingIsDue) {
   Shards server(2);

@@ -63,7 +63,7 @@ class SnapshotsTest : public testing::Test {
  protected:
   Client& Connect(const std::string& members = {}) { return world_.Connect(0, members); }
   void Leave(Client& client) {
-    client.session.Close(session::CloseReason::kClientClosed);
+    client.session.Close(delivery::CloseReason::kClientClosed);
     client.Settle();
   }
   /// `count` subscriptions with the sids 0, 1, ...
@@ -222,7 +222,7 @@ TEST_F(SnapshotsTest, RemembersTheLastThatClosed) {
     Subscribe(client, 2, "a");
     cids.push_back(client.session.id());
     world_.Advance(5);
-    client.session.Close(session::CloseReason::kStaleConnection);
+    client.session.Close(delivery::CloseReason::kStaleConnection);
     snapshots_.Remember(client.session);
     client.Settle();
   }

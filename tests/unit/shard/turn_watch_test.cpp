@@ -5,8 +5,8 @@
 namespace martlet::shard {
 namespace {
 
-using session::Labour;
-using session::Work;
+using delivery::Labour;
+using delivery::Work;
 
 constexpr uint64_t kMs = 1'000'000;
 

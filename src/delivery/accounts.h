@@ -1,0 +1,123 @@
+// Accounts by name and by number.
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include <absl/container/flat_hash_map.h>
+
+#include "base/hash.h"
+#include "subject/filter.h"
+
+namespace martlet::delivery {
+
+using subject::AccountId;
+using subject::kGlobalAccountName;
+
+/// Whom a subject belongs to. Never moves.
+struct Account {
+  explicit Account(std::string_view its_name) : name(its_name) {}
+
+  const std::string name;
+  std::atomic<int64_t> clients{0};  // that have authenticated and are connected
+
+  // Of connections that have closed.
+  std::atomic<uint64_t> in_msgs{0};
+  std::atomic<uint64_t> in_bytes{0};
+  std::atomic<uint64_t> out_msgs{0};
+  std::atomic<uint64_t> out_bytes{0};
+  std::atomic<uint64_t> slow_consumers{0};
+};
+
+/// All accounts that this process has heard of. A name gets its number when a configuration or
+/// another server mentions it first, and keeps it: other servers tell their interest only once, and
+/// a reload may add the account later.
+///
+/// Thread: any. Searching by name takes a lock, so busy callers remember the number. Whoever has a
+///         number may read its account without one: the number came later than the account.
+/// Bound:  other servers can mention at most kMentionedMax names.
+class Accounts {
+ public:
+  static constexpr size_t kMentionedMax = 65536;
+
+  Accounts() { NumberOf(kGlobalAccountName); }
+  Accounts(const Accounts&) = delete;
+  Accounts& operator=(const Accounts&) = delete;
+
+  /// For a name of the configuration.
+  AccountId NumberOf(std::string_view name);
+  /// For a name that another server mentions. Returns nothing if it is new and there are too many.
+  std::optional<AccountId> NumberOfMentioned(std::string_view name);
+  /// Returns nothing if nobody has mentioned it.
+  std::optional<AccountId> Find(std::string_view name) const;
+
+  Account& operator[](AccountId account) const {
+    return *(*blocks_[account / kBlock])[account % kBlock];
+  }
+
+ private:
+  static constexpr size_t kBlock = 256;
+  static constexpr size_t kBlocks = 4096;
+  using Block = std::array<std::unique_ptr<Account>, kBlock>;
+
+  AccountId Add(std::string_view name);  // while locked
+
+  mutable std::mutex mutex_;  // of all below, for whoever adds or searches
+  absl::flat_hash_map<std::string_view, AccountId, base::TextHash> numbers_;
+  std::array<std::unique_ptr<Block>, kBlocks> blocks_;
+};
+
+/// A client's place among those of its account, for as long as this lives.
+class AccountSeat {
+ public:
+  AccountSeat() = default;
+  ~AccountSeat() { Leave(); }
+  AccountSeat(AccountSeat&& other) noexcept : account_(std::exchange(other.account_, nullptr)) {}
+  AccountSeat& operator=(AccountSeat&& other) noexcept {
+    std::swap(account_, other.account_);
+    return *this;
+  }
+
+  /// Returns false if the account has `clients_max` already. Less than 0: no limit. A client that
+  /// has a seat there loses it if the account has more than that, which a reload can cause.
+  bool Take(Account& account, int64_t clients_max) {
+    if (account_ == &account) return clients_max < 0 || Keep(clients_max);
+    const int64_t before = account.clients.fetch_add(1, std::memory_order_relaxed);
+    if (clients_max >= 0 && before >= clients_max) {
+      account.clients.fetch_sub(1, std::memory_order_relaxed);
+      return false;
+    }
+    Leave();
+    account_ = &account;
+    return true;
+  }
+  void Leave() {
+    if (account_ != nullptr) account_->clients.fetch_sub(1, std::memory_order_relaxed);
+    account_ = nullptr;
+  }
+
+ private:
+  // Of several that ask at once, on different shards, only as many as are too many lose theirs.
+  bool Keep(int64_t clients_max) {
+    int64_t clients = account_->clients.load(std::memory_order_relaxed);
+    while (clients > clients_max) {
+      if (!account_->clients.compare_exchange_weak(clients, clients - 1, std::memory_order_relaxed))
+        continue;
+      account_ = nullptr;
+      return false;
+    }
+    return true;
+  }
+
+  Account* account_ = nullptr;
+};
+
+}  // namespace martlet::delivery

@@ -1,0 +1,58 @@
+#include "delivery/carried_accounts.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "proto/pool_slot.h"
+
+namespace martlet::delivery {
+
+bool CarriedAccounts::Assign(std::string dedicated, int64_t slot, int64_t pool_size,
+                             std::vector<std::string> without) {
+  Rule rule = {std::move(dedicated), slot, pool_size, std::move(without)};
+  if (std::exchange(assigned_, true) && rule == rule_) return false;
+  rule_ = std::move(rule);
+  known_.clear();
+  return true;
+}
+
+bool CarriedAccounts::Look(AccountId account) const {
+  if (!assigned_) return false;
+  const std::string& name = accounts_[account].name;
+  bool has = false;
+  if (!rule_.dedicated.empty()) {
+    has = rule_.dedicated == name;
+  } else if (rule_.pool_size < 1) {
+    has = true;
+  } else {
+    const std::vector<std::string>& without = rule_.without;
+    has = std::find(without.begin(), without.end(), name) == without.end() &&
+          proto::PoolSlot(name, rule_.pool_size) == rule_.slot;
+  }
+  if (account >= known_.size()) known_.resize(account + size_t{1}, Known::kNotYet);
+  known_[account] = has ? Known::kYes : Known::kNo;
+  return has;
+}
+
+std::optional<AccountId> CarriedAccounts::Find(std::string_view name) {
+  if (!rule_.dedicated.empty()) name = rule_.dedicated;
+  if (name == last_name_ && !name.empty()) [[likely]]
+    return last_;
+  const auto known = numbers_.find(name);
+  return Remember(known == numbers_.end() ? accounts_.Find(name) : known->second);
+}
+
+std::optional<AccountId> CarriedAccounts::FindOrAdd(std::string_view name) {
+  if (const auto known = Find(name)) return known;
+  return Remember(accounts_.NumberOfMentioned(rule_.dedicated.empty() ? name : rule_.dedicated));
+}
+
+std::optional<AccountId> CarriedAccounts::Remember(std::optional<AccountId> account) {
+  if (!account) return account;
+  last_ = *account;
+  last_name_ = accounts_[last_].name;
+  numbers_.emplace(last_name_, last_);
+  return account;
+}
+
+}  // namespace martlet::delivery

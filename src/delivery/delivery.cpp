@@ -1,0 +1,161 @@
+#include "delivery/delivery.h"
+
+#include "base/check.h"
+#include "delivery/recipient.h"
+#include "proto/route_parser.h"
+
+namespace martlet::delivery {
+
+using subject::Filter;
+using subject::MatchResult;
+using subject::ShardSet;
+
+namespace {
+
+// The names of thousands of groups are in no cache.
+constexpr uint64_t kFindGroupSteps = 8;
+
+}  // namespace
+
+bool Delivery::Publish(const Message& message, Recipient* publisher, const MatchResult& match) {
+  if (match.empty()) return false;
+  if (!GoesInOne(message, match)) return PublishOneByOne(message, publisher, match);
+  const Source source = {publisher, publisher == nullptr ? 0 : publisher->id(), core_.shard,
+                         UINT64_MAX, publisher == nullptr ? Origin::kServer : Origin::kClient};
+
+  bool delivered = local_.DeliverPlain(match, message, source);
+  const ShardSet others = match.plain_shards & ~Only(core_.shard);
+  if (others != 0) {
+    shards_.ForwardPlain(others, message, source, match);
+    delivered = true;
+  }
+  for (const Filter* filter : match.remote) peers_.AddTarget(filter->route(), {});
+  for (const MatchResult::Group& group : match.groups) {
+    delivered |= queues_.DeliverToGroup(group, message, source, match.as_of);
+  }
+  if (peers_.has_targets()) {
+    peers_.SendToTargets(message, source);
+    delivered = true;
+  }
+  local_.ExpireSubscriptions();
+  return delivered;
+}
+
+// A delivery may end subscriptions, so each message looks anew.
+bool Delivery::PublishOneByOne(const Message& run, Recipient* publisher, const MatchResult& match) {
+  bool delivered = Publish(run.Part(0, 1), publisher, match);
+  for (uint32_t i = 1; i < run.count; ++i) delivered |= Publish(run.Part(i, 1), publisher);
+  return delivered;
+}
+
+// False for a run when a connection has several of the subscriptions: its messages would change
+// places. Connections of other shards are looked at there.
+bool Delivery::GoesInOne(const Message& message, const MatchResult& match) {
+  if (message.count == 1) return true;
+  if (!match.groups.empty()) {
+    return match.plain.empty() && match.remote.empty() && match.groups.size() == 1;
+  }
+  return local_.RunGoesInOneToPlain(match);
+}
+
+// Source: docs/spec/route-protocol.md sections 5.3, 5.4; reference processInboundRoutedMsg.
+void Delivery::PublishRouted(const Message& message, std::string_view queues, uint64_t route,
+                             const MatchResult& match) {
+  const bool in_one = message.count == 1 || (queues.empty() && local_.RunGoesInOneToPlain(match));
+  if (in_one) return PublishRoutedOne(message, queues, route, match);
+  if (match.plain.empty() && SpreadRouted(message, queues, route, match)) return;
+  for (uint32_t i = 0; i < message.count; ++i) {
+    // A delivery may end subscriptions, so each message looks anew.
+    PublishRoutedOne(message.Part(i, 1), queues, route,
+                     core_.cache.Match(message.account, message.subject));
+  }
+}
+
+// A run for one group and nobody else.
+bool Delivery::SpreadRouted(const Message& run, std::string_view queues, uint64_t route,
+                            const MatchResult& match) {
+  const std::string_view name = proto::TakeQueue(queues);
+  if (!proto::TakeQueue(queues).empty()) return false;
+  const Source source = {
+      .client = nullptr, .id = route, .shard = core_.shard, .origin = Origin::kRoute};
+  const MatchResult::Group* group = match.FindGroup(name);
+  if (group == nullptr) return false;
+  const bool done = queues_.Spread(*group, run, source, match.as_of, false);
+  local_.ExpireSubscriptions();
+  return done;
+}
+
+void Delivery::PublishRoutedOne(const Message& message, std::string_view queues, uint64_t route,
+                                const MatchResult& match) {
+  const Source source = {
+      .client = nullptr, .id = route, .shard = core_.shard, .origin = Origin::kRoute};
+  bool delivered = local_.DeliverPlain(match, message, source);
+  const ShardSet others = match.plain_shards & ~Only(core_.shard);
+  if (others != 0) {
+    shards_.ForwardPlain(others, message, source, match);
+    delivered = true;
+  }
+  for (std::string_view name; !(name = proto::TakeQueue(queues)).empty();) {
+    const MatchResult::Group* group = match.FindGroup(name);
+    core_.delivery_steps += kFindGroupSteps;
+    if (group == nullptr) continue;
+    delivered |= queues_.DeliverOneToGroup(*group, message, source, 0, match.as_of) ||
+                 peers_.PassOn(*group, message, source);
+  }
+  local_.ExpireSubscriptions();
+  // Its interest may have gone while the message was on its way; that is a gap with a cause.
+  if (!delivered) core_.stats.lost_interest.Add(message.count);
+}
+
+void Delivery::OnRecord(std::span<const char> bytes) {
+  switch (KindOf(bytes)) {
+    case RecordKind::kStall:
+      return local_.OnStall(DecodePlain<StallRecord>(bytes));
+    case RecordKind::kHold:
+    case RecordKind::kRelease:
+      return peers_.OnHold(DecodePlain<HoldRecord>(bytes));
+    default:
+      break;
+  }
+  MessageRecord record = MessageRecord::Decode(bytes);
+  const base::BufferRef memory(record.shared == nullptr ? nullptr
+                                                        : core_.outbox.Keep(*record.shared));
+  record.message.memory = memory.get();
+  switch (record.kind) {
+    case RecordKind::kMessage:
+      OnMessage(record);
+      break;
+    case RecordKind::kQueuePick:
+      queues_.OnQueuePick(record);
+      break;
+    case RecordKind::kRouted:
+      peers_.OnRouted(record);
+      break;
+    default:
+      DCHECK(record.kind == RecordKind::kBounce);
+      queues_.OnBounce(record);
+      break;
+  }
+  local_.ExpireSubscriptions();
+}
+
+void Delivery::OnMessage(const MessageRecord& record) {
+  const Message& message = record.message;
+  const Source source = {nullptr, record.publisher, record.publisher_shard, record.as_of,
+                         record.origin};
+  const MatchResult& match = core_.cache.Match(message.account, message.subject);
+  bool delivered = false;
+  if (GoesInOne(message, match)) {
+    delivered = local_.DeliverPlain(match, message, source);
+  } else {
+    for (uint32_t i = 0; i < message.count; ++i) {
+      delivered |= local_.DeliverPlain(core_.cache.Match(message.account, message.subject),
+                                       message.Part(i, 1), source);
+      local_.ExpireSubscriptions();
+    }
+  }
+  // The last subscriber may have gone while the message was on its way; that is a gap with a cause.
+  if (!delivered) core_.stats.lost_interest.Add(message.count);
+}
+
+}  // namespace martlet::delivery

@@ -1,0 +1,122 @@
+// The paths between the threads: one bounded ring for each ordered pair.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <vector>
+
+#include "base/byte_ring.h"
+#include "base/counter.h"
+#include "base/memory_guard.h"
+#include "base/pages.h"
+#include "delivery/accounts.h"
+
+namespace martlet::delivery {
+
+/// Rings among S shards and the control shard, which is member number S.
+///
+/// Payloads that travel by reference take little room in a ring, and a small message may go to
+/// thousands of subscribers. So this burden is counted separately: the receiver adds what it is
+/// done with (release), and the sender compares that with what it has sent.
+///
+/// Sleep handshake: a member that wants to sleep calls MarkSleeping(), then looks at all rings
+/// towards it (HasWork), and only then sleeps. Whoever published something calls TakeSleeper();
+/// true means: it slept, wake it, nobody else will. Flag and ring tail are stored and loaded
+/// sequentially consistent on both sides, so one of the two sees the other.
+///
+///   sleeper:  flag = 1        load tail          publisher:  store tail       load flag
+///   both loads seeing the old value would need a cycle in the one order of all four.
+class Interconnect {
+ public:
+  Interconnect(unsigned shards, size_t ring_bytes, HugePages huge_pages = HugePages::kOff);
+  ~Interconnect();  // when all members have ended: lets go of what they left in the rings
+
+  unsigned shards() const { return members_ - 1; }
+  unsigned members() const { return members_; }
+  unsigned control() const { return members_ - 1; }
+  /// The reserved huge pages of the rings.
+  base::PoolPages pool() const;
+  /// The largest record that is sure to fit into any empty ring.
+  size_t record_bytes_max() const { return rings_[1]->record_bytes_max(); }
+  base::ByteRing& ring(unsigned from, unsigned to) { return *rings_[from * members_ + to]; }
+
+  /// The burden (see BurdenOf) of this path that the receiver is done with; it alone adds.
+  uint64_t burden_done(unsigned from, unsigned to) const {
+    return done_[from * members_ + to].bytes.load(std::memory_order_acquire);
+  }
+  void AddBurdenDone(unsigned from, unsigned to, uint64_t bytes) {
+    std::atomic<uint64_t>& done = done_[from * members_ + to].bytes;
+    done.store(done.load(std::memory_order_relaxed) + bytes, std::memory_order_release);
+  }
+
+  /// Shared by all members.
+  Accounts& accounts() { return accounts_; }
+  /// The same.
+  base::MemoryGuard& memory() { return memory_; }
+
+  /// The shards that have routes, and so want to hear of every change of the index.
+  ///
+  /// Who writes: each shard its own bit.
+  /// Who reads:  every shard, after a change of its own.
+  /// Order:      a shard sets its bit, then walks the index; a shard that changes the index looks
+  /// at
+  ///             the bits after that. With a full fence between the two steps on both sides, one of
+  ///             them sees the other: no change is missed by both.
+  std::atomic<uint64_t>& interest_listeners() { return interest_listeners_; }
+
+  /// Whether any filter ever had kCrowd subscriptions or more on this shard. If not, nobody has to
+  /// count them for each message.
+  bool IsCrowded(unsigned shard) const {
+    return (crowded_.load(std::memory_order_relaxed) >> shard & 1) != 0;
+  }
+  void MarkCrowded(unsigned shard) {
+    if (!IsCrowded(shard)) crowded_.fetch_or(uint64_t{1} << shard, std::memory_order_relaxed);
+  }
+  static constexpr uint32_t kCrowd = 16;
+
+  /// What waits for slow readers, as each shard tells of its own; see OutputWatch.
+  struct alignas(128) Backlog {
+    base::Counter bytes;     // of memory; only the sum over all shards means something
+    base::Counter furthest;  // that the client has waiting that is furthest behind; 0: none is
+  };
+  Backlog& backlog(unsigned shard) { return backlogs_[shard]; }
+  /// Of all shards, as of a moment ago.
+  uint64_t waiting_bytes() const;
+
+  void MarkSleeping(unsigned member) {
+    flags_[member].sleeping.store(1, std::memory_order_seq_cst);
+  }
+  void MarkAwake(unsigned member) { flags_[member].sleeping.store(0, std::memory_order_relaxed); }
+  bool HasWork(unsigned member) const;
+
+  /// True when the member slept; the caller must wake it.
+  bool TakeSleeper(unsigned member) {
+    std::atomic<int>& flag = flags_[member].sleeping;
+    return flag.load(std::memory_order_seq_cst) != 0 &&
+           flag.exchange(0, std::memory_order_seq_cst) != 0;
+  }
+
+ private:
+  struct alignas(128) Flag {
+    std::atomic<int> sleeping{0};
+  };
+
+  struct alignas(128) Done {
+    std::atomic<uint64_t> bytes{0};
+  };
+
+  const unsigned members_;
+  Accounts accounts_;
+  base::MemoryGuard memory_;
+  std::unique_ptr<Done[]> done_;
+  std::vector<base::Pages> pages_;  // of the rings between shards, if they have huge pages
+  std::vector<std::unique_ptr<base::ByteRing>> rings_;
+  std::unique_ptr<Flag[]> flags_;
+  std::unique_ptr<Backlog[]> backlogs_;
+  alignas(128) std::atomic<uint64_t> interest_listeners_{0};
+  std::atomic<uint64_t> crowded_{0};  // a bit for each shard; written once
+};
+
+}  // namespace martlet::delivery

@@ -1,0 +1,205 @@
+#include "delivery/local_fanout.h"
+
+#include <string>
+
+#include "delivery/message_writer.h"
+#include "delivery/producer_stall.h"
+#include "delivery/recipient.h"
+#include "delivery/service_recipient.h"
+
+namespace martlet::delivery {
+
+using subject::Filter;
+using subject::MatchResult;
+
+/// Written when the first and the last subscription of a list want the same bytes, which is a good
+/// guess for those between; each is asked all the same.
+class LocalFanout::Shared {
+ public:
+  /// Writes what `messages` begin with, as much as has room in a block.
+  Shared(std::span<subject::Subscriber* const> local, const Message& messages, ChunkPool& pool)
+      : count_(messages.count) {
+    if (local.size() < 2) return;
+    const Subscription& first = AsSubscription(local.front());
+    sid_ = first.sid();
+    headers_ = first.client().wishes().headers;
+    if (!Fits(AsSubscription(local.back()))) return;
+    bytes_ = WriteShared(messages, sid_, headers_, pool, count_);
+    bytes_.block->Keep();
+  }
+  ~Shared() {
+    if (bytes_.block != nullptr) bytes_.block->Release();
+  }
+  Shared(const Shared&) = delete;
+  Shared& operator=(const Shared&) = delete;
+
+  /// Messages to go on with: those that were written, or all when none is.
+  uint32_t count() const { return count_; }
+  bool Fits(const Subscription& subscription) const {
+    return subscription.client().wishes().headers == headers_ && subscription.sid() == sid_;
+  }
+  /// Null when the subscription gets something else.
+  const SharedBytes* For(const Subscription& subscription) const {
+    return bytes_.block != nullptr && Fits(subscription) ? &bytes_ : nullptr;
+  }
+
+ private:
+  std::string_view sid_;
+  bool headers_ = false;
+  uint32_t count_;
+  SharedBytes bytes_;
+};
+
+bool LocalFanout::DeliverPlain(const MatchResult& match, const Message& message,
+                               const Source& source) {
+  if (match.local_filters == 0) return false;
+  if (match.local_filters == 1) {
+    const subject::LocalList& list = *match.first_local;
+    return list.active_since() <= source.as_of && DeliverToLocal(list.members(), message, source);
+  }
+  bool delivered = false;
+  core_.delivery_steps += match.local_filters;
+  for (const Filter* filter : match.plain) {
+    if (filter->active_since(core_.shard) > source.as_of) continue;
+    delivered |= DeliverToLocal(filter->local(core_.shard), message, source);
+  }
+  return delivered;
+}
+
+bool LocalFanout::DeliverTo(Subscription& subscription, const Message& message,
+                            const Source& source, const Shared* shared) {
+  Recipient& client = subscription.client();
+  if (client.is_service()) [[unlikely]] {
+    static_cast<ServiceRecipient&>(client).handler().OnMessage(subscription, message);
+    return true;
+  }
+  if (!Takes(subscription, message.subject, source)) return false;
+  if (message.count > 1 && MayReachLimit(subscription, message)) [[unlikely]] {
+    return DeliverOneByOne(subscription, message, source);
+  }
+
+  subscription.delivered += message.count;
+  if (const SharedBytes* bytes = shared == nullptr ? nullptr : shared->For(subscription)) {
+    client.DeliverShared(subscription, message, *bytes);
+  } else {
+    client.Deliver(subscription, message);
+  }
+  if (subscription.used_up()) expired_.push_back(&subscription);
+
+  const Options& options = *core_.options;
+  const auto pending = static_cast<int64_t>(client.outbound().pending_bytes());
+  if (pending > options.max_pending_bytes / 2 && options.stall_fast_producers) [[unlikely]] {
+    if (!client.stuck()) StallSource(source, ProducerStall::kStepMs, false);
+  }
+  if (core_.output_budget.tight()) [[unlikely]]
+    KeepToPace(client, source);
+  return true;
+}
+
+void LocalFanout::AnswerNoResponders(const Message& message, Recipient& publisher) {
+  if (message.reply.empty() || !publisher.wishes().no_responders) return;
+  const std::string subject(message.subject);  // the next match may reuse what it points to
+  const MatchResult& match = core_.cache.Match(message.account, message.reply);
+  for (const Filter* filter : match.plain) {
+    for (subject::Subscriber* subscriber : filter->local(core_.shard)) {
+      const Subscription& subscription = AsSubscription(subscriber);
+      if (&subscription.client() != &publisher) continue;
+      publisher.DeliverStatus(subscription, message.reply,
+                              "NATS/1.0 503\r\nNats-Subject: " + subject + "\r\n\r\n");
+      return;
+    }
+  }
+}
+
+void LocalFanout::ExpireSubscriptions() {
+  for (Subscription* subscription : expired_) subscription->client().Expire(*subscription);
+  expired_.clear();
+}
+
+void LocalFanout::OnStall(const StallRecord& record) {
+  const auto client = core_.clients.find(record.publisher);
+  if (client != core_.clients.end())
+    client->second->Stall(record.milliseconds, record.for_each_mib);
+}
+
+bool LocalFanout::RunGoesInOneToPlain(const MatchResult& match) {
+  if (match.plain.empty()) return true;
+  if (match.plain.size() == 1 && match.plain.front()->local(core_.shard).size() < 2) return true;
+  ++marks_;
+  for (const Filter* filter : match.plain) {
+    for (subject::Subscriber* subscriber : filter->local(core_.shard)) {
+      if (!AsSubscription(subscriber).client().TakeMark(marks_)) return false;
+    }
+  }
+  return true;
+}
+
+bool LocalFanout::Takes(const Subscription& subscription, std::string_view subject,
+                        const Source& source) {
+  const Recipient& client = subscription.client();
+  if (client.closing() || subscription.used_up()) return false;
+  if (&client == source.client && !client.wishes().echo) return false;
+  return !subscription.filters() ||
+         client.permissions()->MaySubscribe(subject, subscription.filter->queue());
+}
+
+bool LocalFanout::MayReachLimit(const Subscription& subscription, const Message& run) const {
+  if (subscription.max > 0) return true;
+  const size_t line_bytes = run.subject.size() + subscription.sid().size() + run.reply.size() + 32;
+  const size_t bytes = run.count * (line_bytes + run.payload.size());
+  const auto pending =
+      static_cast<int64_t>(subscription.client().outbound().pending_bytes() + bytes);
+  return pending > core_.options->max_pending_bytes / 2;
+}
+
+bool LocalFanout::DeliverToLocal(std::span<subject::Subscriber* const> local,
+                                 const Message& message, const Source& source) {
+  if (local.size() == 1) return DeliverTo(AsSubscription(local.front()), message, source);
+  bool delivered = false;
+  for (uint32_t next = 0; next < message.count;) {
+    core_.delivery_steps += local.size();
+    const Shared shared(local, message.Part(next, message.count - next), core_.pool);
+    const Message part = message.Part(next, shared.count());
+    for (subject::Subscriber* subscriber : local) {
+      delivered |= DeliverTo(AsSubscription(subscriber), part, source, &shared);
+    }
+    next += part.count;
+  }
+  return delivered;
+}
+
+bool LocalFanout::DeliverOneByOne(Subscription& subscription, const Message& run,
+                                  const Source& source) {
+  bool delivered = false;
+  for (uint32_t i = 0; i < run.count; ++i) {
+    delivered |= DeliverTo(subscription, run.Part(i, 1), source);
+  }
+  return delivered;
+}
+
+// Who reads nothing cannot be waited for. When the budget is spent it has to be all the same, for
+// the moment that it takes to close somebody.
+void LocalFanout::KeepToPace(const Recipient& client, const Source& source) {
+  constexpr size_t kFewBytes = size_t{64} << 10;
+  const OutputBudget& budget = core_.output_budget;
+  const bool holds =
+      budget.spent() ? client.outbound().pending_bytes() > kFewBytes
+                     : client.is_behind() && !client.stuck() && core_.options->stall_fast_producers;
+  if (holds) StallSource(source, budget.pace(), true);
+}
+
+void LocalFanout::StallSource(const Source& source, uint32_t milliseconds, bool for_each_mib) {
+  if (source.shard == core_.shard) {
+    if (source.client != nullptr) source.client->Stall(milliseconds, for_each_mib);
+    return;
+  }
+  // Once per publisher and millisecond is enough: the pause is longer than that.
+  const uint64_t now = core_.timers.now();
+  if (stalled_publisher_ == source.id && stalled_at_ms_ == now) return;
+  stalled_publisher_ = source.id;
+  stalled_at_ms_ = now;
+  core_.outbox.SendPlain(source.shard,
+                         StallRecord{RecordKind::kStall, milliseconds, source.id, for_each_mib});
+}
+
+}  // namespace martlet::delivery

@@ -1,0 +1,62 @@
+// Delivers to the subscriptions of this shard.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "delivery/origin.h"
+#include "delivery/shard_core.h"
+#include "delivery/subscription.h"
+
+namespace martlet::delivery {
+
+/// Writes a message or a run to its recipients, and slows the publisher down if they fall behind.
+///
+/// Ownership:  a part of Delivery.
+/// Thread:     its shard's.
+class LocalFanout {
+ public:
+  explicit LocalFanout(ShardCore& core) : core_(core) {}
+
+  /// One form of a message, written once for all subscriptions that get the same bytes.
+  class Shared;
+
+  /// To the plain subscriptions of this shard. Returns whether any took it.
+  bool DeliverPlain(const subject::MatchResult& match, const Message& message,
+                    const Source& source);
+  /// Returns false if the subscription does not take it.
+  bool DeliverTo(Subscription& subscription, const Message& message, const Source& source,
+                 const Shared* shared = nullptr);
+  /// See Delivery.
+  void AnswerNoResponders(const Message& message, Recipient& publisher);
+  /// Ends the subscriptions that have reached their maximum. This invalidates matches.
+  void ExpireSubscriptions();
+  /// Pauses a publisher of this shard for a subscriber of another one.
+  void OnStall(const StallRecord& record);
+  /// False if a connection has several of the subscriptions, so that a run would reorder its
+  /// messages.
+  bool RunGoesInOneToPlain(const subject::MatchResult& match);
+  /// Checks closing, the maximum, echo and permissions.
+  static bool Takes(const Subscription& subscription, std::string_view subject,
+                    const Source& source);
+  /// Whether something could become due in the midst of the run: the end of the subscription, a
+  /// stall of the publisher, the end of a client that does not read.
+  bool MayReachLimit(const Subscription& subscription, const Message& run) const;
+
+ private:
+  bool DeliverToLocal(std::span<subject::Subscriber* const> local, const Message& message,
+                      const Source& source);
+  bool DeliverOneByOne(Subscription& subscription, const Message& run, const Source& source);
+  void KeepToPace(const Recipient& client, const Source& source);
+  void StallSource(const Source& source, uint32_t milliseconds, bool for_each_mib);
+
+  ShardCore& core_;
+  std::vector<Subscription*> expired_;  // have had all they wanted, in this delivery
+  uint64_t marks_ = 0;                  // the last mark that RunGoesInOneToPlain has given
+  uint64_t stalled_publisher_ = 0;      // who was last told to pause, and when
+  uint64_t stalled_at_ms_ = 0;
+};
+
+}  // namespace martlet::delivery

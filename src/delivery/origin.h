@@ -1,0 +1,39 @@
+// Where a message comes from, and what follows from that.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+
+namespace martlet::delivery {
+
+class Recipient;
+
+enum class Origin : uint8_t { kClient, kRoute, kServer };
+
+/// Clients and services receive messages of every origin. The rest depends on it.
+struct OriginRules {
+  bool reaches_routes;  // members of queue groups on other servers take part in the draw
+  bool can_be_held;     // its publisher waits while a route has no room
+};
+
+/// Source: docs/spec/route-protocol.md section 5.3.
+inline constexpr std::array<OriginRules, 3> kOriginRules = {{
+    {.reaches_routes = true, .can_be_held = true},    // kClient
+    {.reaches_routes = false, .can_be_held = false},  // kRoute
+    {.reaches_routes = true, .can_be_held = false},   // kServer
+}};
+
+/// The publisher of the message that is being delivered.
+struct Source {
+  Recipient* client;  // null: no client, on another shard, or gone
+  uint64_t id;        // of its connection; 0: the server
+  unsigned shard;
+  /// The message goes only to filters that the match on the publisher's shard is sure to have seen.
+  uint64_t as_of = UINT64_MAX;
+  Origin origin = Origin::kClient;
+
+  const OriginRules& rules() const { return kOriginRules[static_cast<size_t>(origin)]; }
+};
+
+}  // namespace martlet::delivery

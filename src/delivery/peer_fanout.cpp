@@ -1,0 +1,123 @@
+#include "delivery/peer_fanout.h"
+
+#include "delivery/recipient.h"
+#include "delivery/route_recipient.h"
+
+namespace martlet::delivery {
+
+using subject::Filter;
+using subject::MatchResult;
+using subject::RouteKey;
+
+void PeerFanout::AddTarget(RouteKey route, std::string_view queue) {
+  size_t i = 0;
+  while (i < targets_used_ && targets_[i].route != route) ++i;
+  if (i == targets_used_) {
+    if (targets_used_++ == targets_.size()) targets_.emplace_back();
+    targets_[i].route = route;
+    targets_[i].queues.clear();
+  }
+  if (queue.empty()) return;
+  std::string& queues = targets_[i].queues;
+  if (!queues.empty()) queues += ' ';
+  queues += queue;
+}
+
+bool PeerFanout::PickRemote(const MatchResult::Group& group, uint32_t pick) {
+  for (const Filter* filter : group.remote) {
+    const uint32_t weight = filter->weight();
+    if (pick < weight) {
+      AddTarget(filter->route(), group.queue);
+      return true;
+    }
+    pick -= weight;
+  }
+  return false;
+}
+
+void PeerFanout::SendToTargets(const Message& message, const Source& source) {
+  SharedPayload* shared = nullptr;
+  for (size_t i = 0; i < targets_used_; ++i) {
+    SendToRoute(targets_[i].route, targets_[i].queues, message, source, shared);
+  }
+  if (shared != nullptr) shared->Release();
+  targets_used_ = 0;
+}
+
+void PeerFanout::SendToRoute(RouteKey route, std::string_view queues, const Message& message,
+                             const Source& source, SharedPayload*& shared) {
+  const unsigned shard = subject::ShardOf(route);
+  if (shard == core_.shard) {
+    const auto found = core_.routes.find(route);
+    if (found == core_.routes.end()) return core_.stats.lost_routes.Add(message.count);
+    return DeliverToRoute(*found->second, queues, message, source);
+  }
+  for (uint32_t next = 0; next < message.count;) {
+    const uint32_t left = message.count - next;
+    const uint32_t count = message.picks == nullptr ? shards_.CountForRecord(message, left)
+                                                    : shards_.CountOfPicks(message, left);
+    MessageRecord record = {.kind = RecordKind::kRouted,
+                            .publisher = source.id,
+                            .publisher_shard = static_cast<uint8_t>(source.shard),
+                            .route = route,
+                            .origin = source.origin,
+                            .queue = queues,
+                            .message = message.Part(next, count)};
+    const bool whole = count == message.count;
+    SharedPayload* of_piece = nullptr;
+    shards_.Forward(shard, record, whole ? shared : of_piece);
+    if (of_piece != nullptr) of_piece->Release();
+    next += count;
+  }
+}
+
+bool PeerFanout::PassOn(const MatchResult::Group& group, const Message& message,
+                        const Source& source) {
+  for (const Filter* filter : group.remote) {
+    if (filter->weight() == 0) continue;
+    SharedPayload* shared = nullptr;
+    SendToRoute(filter->route(), group.queue, message, source, shared);
+    if (shared != nullptr) shared->Release();
+    return true;
+  }
+  return false;
+}
+
+void PeerFanout::OnRouted(const MessageRecord& record) {
+  const auto found = core_.routes.find(record.route);
+  if (found == core_.routes.end()) {
+    return core_.stats.lost_routes.Add(record.message.count);
+  }
+  const Source source = {nullptr, record.publisher, record.publisher_shard, UINT64_MAX,
+                         record.origin};
+  DeliverToRoute(*found->second, record.queue, record.message, source);
+}
+
+void PeerFanout::OnHold(const HoldRecord& record) {
+  const auto client = core_.clients.find(record.publisher);
+  if (client == core_.clients.end()) return;
+  record.kind == RecordKind::kHold ? client->second->Hold() : client->second->Release();
+}
+
+void PeerFanout::ReleasePublisher(uint64_t publisher, unsigned shard) {
+  OnOrTo(shard, {RecordKind::kRelease, publisher});
+}
+
+// A route is never closed for what waits for it. Above the bound its publishers wait until there is
+// room: the reference lets them go on after some milliseconds, and grows until there is no memory.
+// Source: docs/spec/cluster-behaviour.md section 13.
+void PeerFanout::DeliverToRoute(RouteRecipient& route, std::string_view queues,
+                                const Message& message, const Source& source) {
+  route.Deliver(message, queues);
+  if (!route.has_room() && source.rules().can_be_held) [[unlikely]] {
+    if (!route.Hold(source.id, source.shard)) return;  // it does already
+    OnOrTo(source.shard, {RecordKind::kHold, source.id});
+  }
+}
+
+void PeerFanout::OnOrTo(unsigned shard, const HoldRecord& record) {
+  if (shard == core_.shard) return OnHold(record);
+  core_.outbox.SendPlain(shard, record);
+}
+
+}  // namespace martlet::delivery

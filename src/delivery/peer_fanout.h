@@ -1,0 +1,62 @@
+// Sends messages to other servers.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "delivery/origin.h"
+#include "delivery/shard_core.h"
+#include "delivery/shard_fanout.h"
+
+namespace martlet::delivery {
+
+/// Makes one copy for each route, however many of its filters match, and holds publishers while a
+/// route has no room.
+///
+/// Ownership:  a part of Delivery.
+/// Thread:     its shard's.
+class PeerFanout {
+ public:
+  PeerFanout(ShardCore& core, ShardFanout& shards) : core_(core), shards_(shards) {}
+
+  bool has_targets() const { return targets_used_ > 0; }
+  /// Notes a route for the present message. `queue` is empty for plain interest.
+  void AddTarget(subject::RouteKey route, std::string_view queue);
+  /// Notes the route of the remote member with this number. False: there are fewer by now.
+  bool PickRemote(const subject::MatchResult::Group& group, uint32_t pick);
+  /// Sends one copy to each noted route, and forgets them.
+  void SendToTargets(const Message& message, const Source& source);
+  /// Writes to a route of this shard, or sends records to its shard. For `shared` see
+  /// ShardFanout::Forward.
+  void SendToRoute(subject::RouteKey route, std::string_view queues, const Message& message,
+                   const Source& source, SharedPayload*& shared);
+  /// The group has no member here: the first server that has one gets the message, maybe the one
+  /// that it came from.
+  bool PassOn(const subject::MatchResult::Group& group, const Message& message,
+              const Source& source);
+  /// A message of another shard for a route of this one.
+  void OnRouted(const MessageRecord& record);
+  /// Holds or releases a publisher of this shard.
+  void OnHold(const HoldRecord& record);
+  /// See Delivery.
+  void ReleasePublisher(uint64_t publisher, unsigned shard);
+
+ private:
+  void DeliverToRoute(RouteRecipient& route, std::string_view queues, const Message& message,
+                      const Source& source);
+  void OnOrTo(unsigned shard, const HoldRecord& record);
+
+  ShardCore& core_;
+  ShardFanout& shards_;
+  // Routes that are to get the present message, and for which groups.
+  struct Target {
+    subject::RouteKey route;
+    std::string queues;  // a blank between two
+  };
+  std::vector<Target> targets_;
+  size_t targets_used_ = 0;  // of them; the rest are kept for their strings
+};
+
+}  // namespace martlet::delivery

@@ -1,0 +1,65 @@
+#include "delivery/recipient.h"
+
+#include <string>
+
+#include "delivery/message_writer.h"
+#include "delivery/protocol_trace.h"
+
+namespace martlet::delivery {
+
+using base::LogLevel;
+
+void Access::OnRequest(std::string_view reply, ShardCore& core) {
+  if (!replies_) return;
+  if (core.publish_cache.MayPublish(user_->permissions, reply)) return;
+  replies_->Grant(reply, core.now_ns);
+}
+
+void Recipient::Deliver(const Subscription& subscription, const Message& message) {
+  AppendMessage(message, subscription.sid(), wishes_.headers, outbound());
+  AfterMessage(subscription, message);
+}
+
+void Recipient::DeliverShared(const Subscription& subscription, const Message& message,
+                              const SharedBytes& written) {
+  outbound().AppendShared(written);
+  AfterMessage(subscription, message);
+}
+
+void Recipient::AfterMessage(const Subscription& subscription, const Message& message) {
+  const uint64_t bytes = message.count * message.payload.size();
+  core_.stats.out_messages.Add(message.count);
+  core_.stats.out_bytes.Add(bytes);
+  CountOut(message.count, bytes);
+  if (access_ != nullptr && !message.reply.empty()) access_->OnRequest(message.reply, core_);
+  if (Logs(LogLevel::kTrace)) [[unlikely]] {
+    Log(LogLevel::kTrace, TraceOut(MessageLine(message, subscription.sid(), wishes_.headers)));
+    const bool stripped = message.header_bytes > 0 && !wishes_.headers;
+    const std::string payload =
+        TracePayload(Way::kOut, message.payload.substr(stripped ? message.header_bytes : 0),
+                     stripped ? 0 : message.header_bytes, *core_.options);
+    if (!payload.empty()) Log(LogLevel::kTrace, payload);
+  }
+  AfterAppend();
+}
+
+void Recipient::DeliverStatus(const Subscription& subscription, std::string_view reply,
+                              std::string_view block) {
+  AppendStatus(reply, subscription.sid(), block, outbound());
+  if (Logs(LogLevel::kTrace)) {
+    const std::string size = std::to_string(block.size());
+    Log(LogLevel::kTrace, TraceOut("HMSG " + std::string(reply) + " " +
+                                   std::string(subscription.sid()) + " " + size + " " + size));
+  }
+  AfterAppend();
+}
+
+void Recipient::AfterAppend() {
+  Touch();
+  const int64_t limit = core_.options->max_pending_bytes;
+  if (static_cast<int64_t>(outbound().pending_bytes()) <= limit || closing()) [[likely]]
+    return;
+  CloseAsSlow("MaxPending", static_cast<uint64_t>(limit));
+}
+
+}  // namespace martlet::delivery

@@ -1,0 +1,113 @@
+// The owner of a subscription, as the delivery sees it.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+#include "auth/directory.h"
+#include "auth/reply_permits.h"
+#include "delivery/message.h"
+#include "delivery/session.h"
+#include "delivery/subscription.h"
+
+namespace martlet::delivery {
+
+/// The part of a login that deliveries read and change.
+class Access {
+ public:
+  virtual ~Access() = default;
+
+  /// Null: the client did not have to authenticate, and may do everything.
+  const auth::User* user() const { return user_.get(); }
+  /// The client gets a message with this reply subject, and may be allowed to answer it.
+  void OnRequest(std::string_view reply, ShardCore& core);
+
+ protected:
+  auth::UserPointer user_;
+  std::optional<auth::ReplyPermits> replies_;
+};
+
+/// A session that has subscriptions and receives MSG and HMSG.
+///
+/// Everything that a message needs is data of this class. The virtual functions are for the end of
+/// a subscription and for overload.
+///
+/// Thread:     its shard's.
+/// Lifetime:   outlives its subscriptions.
+class Recipient : public Session {
+ public:
+  /// What the client wants, with the defaults that hold until its CONNECT.
+  struct Wishes {
+    bool verbose = true;
+    bool pedantic = true;
+    bool echo = true;
+    bool headers = false;
+    bool no_responders = false;
+    uint8_t protocol = 0;
+  };
+
+  Recipient(ShardCore& core, Transport& transport, uint64_t id)
+      : Session(core, transport), id_(id) {}
+
+  /// A message or a run for one of its subscriptions, counted against its maximum by the caller.
+  void Deliver(const Subscription& subscription, const Message& message);
+  /// The same, where the message is written already as this subscription gets it.
+  void DeliverShared(const Subscription& subscription, const Message& message,
+                     const SharedBytes& written);
+  /// The answer of the server itself on a subscription: `block` is a header block, body empty.
+  void DeliverStatus(const Subscription& subscription, std::string_view reply,
+                     std::string_view block);
+
+  /// A subscription has had all the messages it wanted.
+  virtual void Expire(Subscription& subscription) = 0;
+
+  /// A subscriber of this publisher's messages is slow: take no input for so long, as far as
+  /// ProducerStall grants it. `for_each_mib`: that it has sent since it was last held like that.
+  virtual void Stall(uint32_t milliseconds, bool for_each_mib) = 0;
+
+  /// Another server cannot take its messages now: it gives no input until each route that holds it
+  /// has let go.
+  virtual void Hold() = 0;
+  virtual void Release() = 0;
+
+  /// Reads nothing, or too slowly for a stall of its publishers to be of any help: a stalled
+  /// publisher still sends a chunk of input each ProducerStall::kMaxMs, and who keeps up with that
+  /// empties a third of the largest send buffer (then the socket takes more) well within this time.
+  bool stuck() const { return send_waits_ms() >= kStuckMs; }
+  static constexpr uint64_t kStuckMs = 250;
+
+  uint64_t id() const { return id_; }
+  const Wishes& wishes() const { return wishes_; }
+  /// Whether it is a ServiceRecipient.
+  bool is_service() const { return is_service_; }
+  /// The user that it has authenticated as. Null: it did not have to.
+  const auth::User* user() const { return access_ == nullptr ? nullptr : access_->user(); }
+  /// The permissions of its user. Null: it may do everything.
+  const auth::Permissions* permissions() const {
+    const auth::User* const who = user();
+    return who == nullptr ? nullptr : &who->permissions;
+  }
+
+  /// False when it has been given this mark already: tells a delivery that it comes by again.
+  bool TakeMark(uint64_t mark) { return std::exchange(mark_, mark) != mark; }
+
+ protected:
+  /// Has the output sent, or closes the session if too much of it waits.
+  void AfterAppend();
+
+  Wishes wishes_;
+  bool is_service_ = false;
+  std::unique_ptr<Access> access_;  // null: it has no login
+
+ private:
+  base::Counter& slow_count() const final { return core_.stats.slow_consumers; }
+  void AfterMessage(const Subscription& subscription, const Message& message);
+
+  uint64_t mark_ = 0;
+  const uint64_t id_;
+};
+
+}  // namespace martlet::delivery

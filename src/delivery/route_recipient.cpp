@@ -1,0 +1,26 @@
+#include "delivery/route_recipient.h"
+
+#include <string>
+
+#include "delivery/message_writer.h"
+#include "delivery/protocol_trace.h"
+
+namespace martlet::delivery {
+
+using base::LogLevel;
+
+void RouteRecipient::Deliver(const Message& message, std::string_view queues) {
+  const std::string_view account = accounts_.NameInLine(message.account);
+  AppendRouteMessage(message, account, queues, takes_headers_, out());
+  const uint64_t bytes = message.count * message.payload.size();
+  core_.stats.route_out_messages.Add(message.count);
+  core_.stats.route_out_bytes.Add(bytes);
+  CountOut(message.count, bytes);
+  if (Logs(LogLevel::kTrace)) [[unlikely]] {
+    Log(LogLevel::kTrace,
+        TraceOut("RMSG " + std::string(account) + " " + std::string(message.subject)));
+  }
+  Touch();
+}
+
+}  // namespace martlet::delivery

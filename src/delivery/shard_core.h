@@ -1,0 +1,92 @@
+// The parts of a shard that messages need. No socket, no clock.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include <absl/container/flat_hash_map.h>
+
+#include <martlet/options.h>
+
+#include "auth/publish_cache.h"
+#include "base/log.h"
+#include "base/random.h"
+#include "base/timer_wheel.h"
+#include "delivery/chunk_pool.h"
+#include "delivery/output_budget.h"
+#include "delivery/shard_outbox.h"
+#include "delivery/shard_stats.h"
+#include "delivery/work.h"
+#include "subject/match_cache.h"
+#include "subject/subject_index.h"
+
+namespace martlet::delivery {
+
+class Recipient;
+class RouteRecipient;
+class Session;
+
+/// What one shard's sessions share. Plain data of one thread, but for the index, the rings behind
+/// the outbox and the log, each of which says itself how it is shared.
+struct ShardCore {
+  ShardCore(unsigned shard_id, subject::SubjectIndex& shared_index, Interconnect& interconnect,
+            base::Log& shared_log, const Options& shared_options, uint64_t now_ms, uint64_t seed)
+      : shard(shard_id),
+        accounts(interconnect.accounts()),
+        index(shared_index),
+        cache(shared_index, shard_id),
+        outbox(interconnect, shard_id),
+        log(shared_log),
+        options(&shared_options),
+        timers(now_ms),
+        random(seed),
+        now_ns(now_ms * 1'000'000) {}
+
+  const unsigned shard;
+  Accounts& accounts;
+  subject::SubjectIndex& index;
+  subject::MatchCache cache;
+  ShardOutbox outbox;
+  base::Log& log;
+  const Options* options;
+  /// Ticks are milliseconds of running time: what is silence, and what is late, is measured by it.
+  base::TimerWheel timers;
+  base::Random random;
+  /// When the turn began, by the monotonic clock: for ages and round trips. The shard says so.
+  uint64_t now_ns;
+  ChunkPool pool;
+  auth::PublishCache publish_cache;
+  ShardStats stats;
+  OutputBudget output_budget;    // what is left for the outputs of all shards; see OutputWatch
+  uint32_t sends_in_flight = 0;  // that wait for their sockets
+  uint32_t slow_outputs = 0;     // of clients that were closed as slow, and are still there
+  Interconnect::Backlog& backlog() { return outbox.interconnect().backlog(shard); }
+
+  /// What the shard has done so far. Bytes alone do not tell: a small SUB may pass thousands of
+  /// filters, and a small PUB go to thousands of subscribers.
+  Work work() const {
+    // Copies of one message are written next to each other, and often shared.
+    constexpr uint64_t kCopiesInStep = 16;
+    constexpr uint64_t kBytesInStep = 4096;
+    const uint64_t copies = stats.out_messages.Get() + stats.route_out_messages.Get();
+    return {
+        .operations = operation_steps,
+        .matching = cache.stats().steps,
+        .subscriptions = index.steps(shard),
+        .delivery = delivery_steps + copies / kCopiesInStep + stats.all_out_bytes() / kBytesInStep};
+  }
+  uint64_t Steps() const { return work().steps(); }
+  uint64_t delivery_steps = 0;   // to subscriptions, one after the other, and to members of groups
+  uint64_t operation_steps = 0;  // for operations, and for what mistakes in them cause
+  static constexpr uint64_t kLogSteps = 16;  // of a line in the log
+  static constexpr uint64_t kErrorSteps = 4;
+  static constexpr uint64_t kShareSteps = Shares::kShareSteps;
+  Shares shares;
+
+  std::vector<Session*> touched;                      // to be looked at when the turn ends
+  std::vector<Session*> waiting_for_rings;            // paused until the outbox is not blocked
+  absl::flat_hash_map<uint64_t, Recipient*> clients;  // by client id
+  absl::flat_hash_map<subject::RouteKey, RouteRecipient*> routes;  // the registered ones
+};
+
+}  // namespace martlet::delivery

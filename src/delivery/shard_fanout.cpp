@@ -1,0 +1,92 @@
+#include "delivery/shard_fanout.h"
+
+#include <algorithm>
+
+namespace martlet::delivery {
+
+using subject::Filter;
+using subject::MatchResult;
+using subject::ShardSet;
+
+void ShardFanout::ForwardPlain(ShardSet shards, const Message& message, const Source& source,
+                               const MatchResult& match) {
+  for (uint32_t next = 0; next < message.count;) {
+    const Message piece = message.Part(next, CountForRecord(message, message.count - next));
+    SharedPayload* shared = nullptr;
+    for (ShardSet to = shards; to != 0; to &= to - 1) {
+      const auto shard = static_cast<unsigned>(__builtin_ctzll(to));
+      MessageRecord record = {.kind = RecordKind::kMessage,
+                              .publisher = source.id,
+                              .publisher_shard = static_cast<uint8_t>(core_.shard),
+                              .copies = CopiesOn(shard, match),
+                              .as_of = match.as_of,
+                              .origin = source.origin,
+                              .message = piece};
+      Forward(shard, record, shared);
+    }
+    if (shared != nullptr) shared->Release();
+    next += piece.count;
+  }
+}
+
+void ShardFanout::ForwardPicks(unsigned shard, std::string_view queue, const Message& picks,
+                               const Source& source, uint64_t as_of) {
+  for (uint32_t next = 0; next < picks.count;) {
+    const uint32_t count = CountOfPicks(picks, picks.count - next);
+    MessageRecord record = {.kind = RecordKind::kQueuePick,
+                            .publisher = source.id,
+                            .publisher_shard = static_cast<uint8_t>(source.shard),
+                            .as_of = as_of,
+                            .origin = source.origin,
+                            .queue = queue,
+                            .message = picks.Part(next, count)};
+    SharedPayload* shared = nullptr;  // small ones go without
+    Forward(shard, record, shared);
+    next += count;
+  }
+}
+
+void ShardFanout::Forward(unsigned shard, MessageRecord& record, SharedPayload*& shared) {
+  const Message& message = record.message;
+  if (message.picks == nullptr && message.span().size() > MessageRecord::kInlineBytesMax &&
+      (message.count == 1 || message.memory != nullptr)) {
+    if (shared == nullptr) {
+      shared = message.memory == nullptr ? core_.outbox.Copy(message.span())
+                                         : core_.outbox.Lend(message.span(), *message.memory);
+    }
+    shared->Acquire();
+    record.shared = shared;
+  }
+  core_.outbox.Send(shard, record);
+}
+
+uint32_t ShardFanout::CountForRecord(const Message& message, uint32_t left) const {
+  if (message.count == 1) return 1;
+  if (message.memory != nullptr) return left;
+  if (message.payload.size() > MessageRecord::kInlineBytesMax) return 1;
+  return static_cast<uint32_t>(std::clamp<size_t>(RunBytesMax() / message.stride, 1, left));
+}
+
+uint32_t ShardFanout::CountOfPicks(const Message& picks, uint32_t left) const {
+  const uint32_t fit = RunBytesMax() / static_cast<uint32_t>(picks.payload.size() + 2);
+  return std::min(left, std::max(fit, 1u));
+}
+
+// Of a run, in one record: a small part of a ring.
+uint32_t ShardFanout::RunBytesMax() const {
+  constexpr size_t kUsualBytes = 32768;
+  return static_cast<uint32_t>(std::min(kUsualBytes, core_.outbox.record_bytes_max() / 2));
+}
+
+// Copies of a message that the other shard will make, roughly. Without this its ring could hold
+// work for minutes.
+uint32_t ShardFanout::CopiesOn(unsigned shard, const MatchResult& match) const {
+  if (!core_.outbox.interconnect().IsCrowded(shard)) {
+    return static_cast<uint32_t>(match.plain.size());
+  }
+  uint32_t copies = 0;
+  for (const Filter* filter : match.plain) copies += filter->members(shard);
+  return copies;
+}
+
+}  // namespace martlet::delivery

@@ -1,0 +1,118 @@
+// Sends records to other threads without ever waiting for them.
+#pragma once
+
+#include <cstddef>
+#include <deque>
+#include <string>
+#include <vector>
+
+#include "delivery/interconnect.h"
+#include "delivery/shard_messages.h"
+
+namespace martlet::delivery {
+
+/// One member's side of the interconnect.
+///
+/// A record that finds its ring full, or too much work for the receiver on the way, goes to a queue
+/// of this member, in order, and the publisher that sent it is to be paused until blocked() is
+/// over: so the queue holds at most the records of one operation or run for each connection of the
+/// shard, and what other shards send back meanwhile.
+///
+/// Thread: its member's, always.
+class ShardOutbox {
+ public:
+  /// The burden (see BurdenOf) on its way to one receiver, at most, give or take one message: bytes
+  /// of shared payload, or copies for 2 ms.
+  static constexpr uint64_t kBurdenMax = uint64_t{4} << 20;
+
+  ShardOutbox(Interconnect& interconnect, unsigned self);
+  ~ShardOutbox();
+  ShardOutbox(const ShardOutbox&) = delete;
+  ShardOutbox& operator=(const ShardOutbox&) = delete;
+
+  void Send(unsigned to, const MessageRecord& record);
+  template <class Record>
+  void SendPlain(unsigned to, const Record& record) {
+    SendBytes(to, {reinterpret_cast<const char*>(&record), sizeof record});
+  }
+
+  /// The largest record that is sure to fit some time.
+  size_t record_bytes_max() const { return interconnect_.record_bytes_max(); }
+
+  /// A view for the other shards of bytes in `memory`, which is kept until they have all let go.
+  SharedPayload* Lend(std::string_view bytes, base::KeptMemory& memory);
+  /// A copy for them.
+  SharedPayload* Copy(std::string_view bytes);
+  /// What has come, kept for as long as somebody here wants it: see KeptHere.
+  base::KeptMemory* Keep(SharedPayload& payload) { return KeptHere(payload, shared_bytes_held_); }
+
+  /// Memory of shared payloads that somebody has yet to read. A copy counts where it was made and
+  /// is counted off where it goes, so only the sum over all members means something; modulo 2^64.
+  uint64_t shared_bytes_held() const { return shared_bytes_held_; }
+
+  /// Moves waiting records into their rings as far as they fit.
+  void FlushWaiting();
+  /// True while records wait for room; their publishers must not go on.
+  bool blocked() const { return waiting_records_ != 0; }
+
+  /// Makes everything sent visible; calls `wake(member)` for each receiver that slept.
+  template <class Wake>
+  void Publish(Wake&& wake) {
+    if (!lent_.empty()) TakeBackLent();
+    for (unsigned to = 0; to < interconnect_.members(); ++to) {
+      if (to == self_ || !interconnect_.ring(self_, to).Publish()) continue;
+      if (interconnect_.TakeSleeper(to)) wake(to);
+    }
+  }
+
+  /// Calls `handle(record bytes)` for what has come, at most `records_max` of each sender; returns
+  /// how many. The bytes go when the handler returns.
+  template <class Handle>
+  size_t Drain(size_t records_max, Handle&& handle) {
+    size_t drained = 0;
+    // Room that is made here may be used at once: without an end this could go on for long. That of
+    // the control shard, which comes last, is taken first: what it says of a connection must not
+    // overtake messages that were published before.
+    const unsigned control = interconnect_.control();
+    const uint64_t control_end = self_ == control ? 0 : interconnect_.ring(control, self_).End();
+    for (unsigned from = 0; from < interconnect_.members(); ++from) {
+      if (from == self_) continue;
+      base::ByteRing& ring = interconnect_.ring(from, self_);
+      size_t count = 0;
+      const uint64_t end = from == control ? control_end : ring.End();
+      for (; count < records_max && ring.IsBefore(end); ++count) {
+        const std::span<const char> record = ring.Front();
+        if (record.data() == nullptr) break;
+        const size_t burden = BurdenOf(record);
+        handle(record);
+        if (burden != 0) interconnect_.AddBurdenDone(from, self_, burden);
+        ring.Pop(record);
+      }
+      if (count != 0) ring.Release();
+      drained += count;
+    }
+    return drained;
+  }
+
+  Interconnect& interconnect() { return interconnect_; }
+  unsigned self() const { return self_; }
+
+ private:
+  struct Lent {
+    SharedPayload* payload;
+    base::KeptMemory* memory;
+  };
+  void TakeBackLent();
+  void SendBytes(unsigned to, std::span<const char> record);
+  char* Prepare(unsigned to, size_t record_bytes, size_t burden);
+
+  Interconnect& interconnect_;
+  const unsigned self_;
+  std::vector<std::deque<std::string>> waiting_;  // by receiver
+  size_t waiting_records_ = 0;
+  std::vector<Lent> lent_;
+  uint64_t shared_bytes_held_ = 0;
+  std::vector<uint64_t> burden_sent_;  // by receiver
+};
+
+}  // namespace martlet::delivery

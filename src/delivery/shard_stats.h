@@ -1,0 +1,69 @@
+// The counters of one shard.
+#pragma once
+
+#include <array>
+#include <cstdint>
+
+#include "base/counter.h"
+#include "delivery/work.h"
+
+namespace martlet::delivery {
+
+/// What JetStream has, told by its shard a few times a second.
+struct StreamStats {
+  base::Counter memory_bytes;
+  base::Counter store_bytes;
+  base::Counter reserved_memory_bytes;
+  base::Counter reserved_store_bytes;
+  base::Counter accounts;
+  base::Counter streams;
+  base::Counter consumers;
+  base::Counter messages;
+  base::Counter bytes;
+  base::Counter requests;
+  base::Counter errors;
+};
+
+/// Traffic of one shard. Written by it, read by the monitor.
+struct ShardStats {
+  // Clients.
+  base::Counter in_messages;
+  base::Counter in_bytes;
+  base::Counter out_messages;
+  base::Counter out_bytes;
+  base::Counter connections;  // open now
+  base::Counter total_connections;
+  base::Counter subscriptions;
+  base::Counter subscriptions_made;  // ever
+  base::Counter slow_consumers;
+  base::Counter stale_connections;
+  base::Counter stalls;  // pauses of publishers for the sake of slow subscribers
+
+  // Routes.
+  base::Counter route_in_messages;
+  base::Counter route_in_bytes;
+  base::Counter route_out_messages;
+  base::Counter route_out_bytes;
+  base::Counter routes;                     // open now
+  base::Counter remote_subscriptions;       // what other servers want, now
+  base::Counter remote_subscriptions_made;  // ever
+  base::Counter slow_routes;
+  base::Counter stale_routes;
+
+  base::Counter interest_differences;  // found by checks of routes
+  base::Counter lost_interest;         // messages from elsewhere that found no subscriber any more
+  base::Counter lost_routes;  // messages for a route that was gone when they came to its shard
+
+  std::array<base::Counter, kLabourNames.size()> long_turns;  // by what they were busy with
+  base::Counter longest_turn_ns;                              // of these
+
+  StreamStats streams;
+
+  uint64_t all_messages() const {
+    return in_messages.Get() + out_messages.Get() + route_in_messages.Get() +
+           route_out_messages.Get();
+  }
+  uint64_t all_out_bytes() const { return out_bytes.Get() + route_out_bytes.Get(); }
+};
+
+}  // namespace martlet::delivery

@@ -1,0 +1,78 @@
+// One subscription of one client.
+#pragma once
+
+#include <cstdint>
+#include <new>
+#include <string_view>
+
+#include "base/hash.h"
+#include "subject/filter.h"
+
+namespace martlet::delivery {
+
+class Recipient;
+
+/// Stands in the index as a Subscriber; the filter's text is the index's. The sid lies behind the
+/// object, so that a million subscriptions need one allocation each.
+class Subscription : public subject::Subscriber {
+ public:
+  static Subscription* Create(Recipient& client, std::string_view sid) {
+    return new (::operator new(sizeof(Subscription) + sid.size())) Subscription(client, sid);
+  }
+  static void Destroy(Subscription* subscription) {
+    subscription->~Subscription();
+    ::operator delete(subscription);
+  }
+
+  Recipient& client() const { return client_; }
+  std::string_view sid() const { return {reinterpret_cast<const char*>(this + 1), sid_bytes_}; }
+
+  /// Whether the client may not have all that matches: each message's subject must be checked.
+  bool filters() const { return filters_ != 0; }
+  void set_filters(bool filters) { filters_ = filters ? 1 : 0; }
+
+ private:
+  uint32_t sid_bytes_ : 31;  // first: behind the base's last member is room for it
+  uint32_t filters_ : 1;
+
+ public:
+  /// Ends after this many messages in total; 0: never.
+  int64_t max = 0;
+  int64_t delivered = 0;
+
+  bool used_up() const { return max > 0 && delivered >= max; }
+  void UseUp() { max = delivered = 1; }
+
+ private:
+  Subscription(Recipient& client, std::string_view sid)
+      : sid_bytes_(static_cast<uint32_t>(sid.size()) & INT32_MAX), filters_(0), client_(client) {
+    for (size_t i = 0; i < sid.size(); ++i) reinterpret_cast<char*>(this + 1)[i] = sid[i];
+  }
+  ~Subscription() = default;
+
+  Recipient& client_;
+};
+
+static_assert(sizeof(Subscription) == 40, "a million of them");
+
+inline Subscription& AsSubscription(subject::Subscriber* subscriber) {
+  return *static_cast<Subscription*>(subscriber);
+}
+
+/// Finds subscriptions by sid without a key of their own.
+struct SidHash {
+  using is_transparent = void;
+  size_t operator()(std::string_view sid) const { return base::TableHash(sid, 0); }
+  size_t operator()(const Subscription* s) const { return (*this)(s->sid()); }
+};
+struct SidEqual {
+  using is_transparent = void;
+  static std::string_view Sid(std::string_view sid) { return sid; }
+  static std::string_view Sid(const Subscription* s) { return s->sid(); }
+  template <class A, class B>
+  bool operator()(const A& a, const B& b) const {
+    return Sid(a) == Sid(b);
+  }
+};
+
+}  // namespace martlet::delivery
