@@ -372,10 +372,10 @@ void ReadAccounts(const Entry& entry, Config& config) {
     AccountReading account;
     account.account.name = pair.key;
     account.users_at = pair.value.where;
-    const size_t wishes = config.wishes.size();
+    const size_t needs = config.needs.size();
     ReadBlock<AccountReading>(kAccountKeys, *pair.value.map(), account, entry.reading);
     // Nobody gets into an account without users, so that nothing in it changes anything.
-    if (account.users.empty() && account.nkeys.empty()) one.BlockNeeds({}, false, wishes);
+    if (account.users.empty() && account.nkeys.empty()) one.BlockNeeds({}, false, needs);
     AddUsers(account, entry.reading, names);
     config.accounts.push_back(std::move(account.account));
   }

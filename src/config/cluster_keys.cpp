@@ -315,11 +315,11 @@ void ReadGateway(const Entry& entry, Config& config) {
   if (map == nullptr) {
     return entry.Error("Expected gateway to be a map, got " + std::string(entry.value.type_name()));
   }
-  const size_t wishes = config.wishes.size();
+  const size_t needs = config.needs.size();
   Gateway gateway;
   ReadBlock<Gateway>(kGatewayKeys, *map, gateway, entry.reading);
   // Without either of them the reference has no gateway, whatever else stands there.
-  entry.BlockNeeds("gateways", !gateway.name.empty() || gateway.listen.port != 0, wishes);
+  entry.BlockNeeds("gateways", !gateway.name.empty() || gateway.listen.port != 0, needs);
 }
 
 }  // namespace martlet::config

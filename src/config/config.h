@@ -20,7 +20,7 @@
 namespace martlet::config {
 
 /// A key that requests a feature which this release lacks.
-struct Wish {
+struct Need {
   Location where;
   std::string key;      // as written in the file
   std::string feature;  // "TLS"
@@ -51,7 +51,7 @@ struct Config {
   std::string store_dir;
   std::map<std::string, std::string> default_js_domains;
 
-  std::vector<Wish> wishes;
+  std::vector<Need> needs;
 };
 
 /// The result of reading a file. If there are errors, `config` must not be used. Warnings do not

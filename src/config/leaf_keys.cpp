@@ -410,10 +410,10 @@ void ReadLeafNodes(const Entry& entry, Config& config) {
     return entry.Error("Expected map to define a leafnode, got " +
                        std::string(entry.value.type_name()));
   }
-  const size_t wishes = config.wishes.size();
+  const size_t needs = config.needs.size();
   Leaf leaf;
   ReadBlock<Leaf>(kLeafKeys, *map, leaf, entry.reading);
-  entry.BlockNeeds("leaf nodes", leaf.remotes || leaf.listen.port != 0, wishes);
+  entry.BlockNeeds("leaf nodes", leaf.remotes || leaf.listen.port != 0, needs);
 }
 
 }  // namespace martlet::config

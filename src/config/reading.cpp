@@ -30,16 +30,16 @@ void Entry::WrongType(std::string_view wanted) const {
 }
 
 void Entry::Needs(std::string_view feature) const {
-  reading.config.wishes.push_back({value.where, std::string(key), std::string(feature)});
+  reading.config.needs.push_back({value.where, std::string(key), std::string(feature)});
 }
 
-void Entry::BlockNeeds(std::string_view feature, bool asks, size_t wishes_before) const {
-  std::vector<Wish>& wishes = reading.config.wishes;
-  const auto own = wishes.begin() + static_cast<std::ptrdiff_t>(wishes_before);
+void Entry::BlockNeeds(std::string_view feature, bool asks, size_t needs_before) const {
+  std::vector<Need>& needs = reading.config.needs;
+  const auto own = needs.begin() + static_cast<std::ptrdiff_t>(needs_before);
   if (asks) {
-    wishes.insert(own, {value.where, std::string(key), std::string(feature)});
+    needs.insert(own, {value.where, std::string(key), std::string(feature)});
   } else {
-    wishes.erase(own, wishes.end());
+    needs.erase(own, needs.end());
   }
 }
 

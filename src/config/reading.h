@@ -44,10 +44,10 @@ struct Entry {
   void WrongType(std::string_view wanted) const;
   /// Reports a feature that this release lacks. A server does not start with such a key.
   void Needs(std::string_view feature) const;
-  /// The same for a whole block, after it was read. `wishes_before` is the number of the
-  /// configuration's wishes before the block. If `asks` is false, the block requests nothing (for
+  /// The same for a whole block, after it was read. `needs_before` is the number of the
+  /// configuration's needs before the block. If `asks` is false, the block requests nothing (for
   /// example, it has no port), and its keys are not reported either.
-  void BlockNeeds(std::string_view feature, bool asks, size_t wishes_before) const;
+  void BlockNeeds(std::string_view feature, bool asks, size_t needs_before) const;
 
   /// Returns a text, or a number from the environment in its original spelling. Returns null for
   /// all others.

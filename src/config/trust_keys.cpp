@@ -209,10 +209,10 @@ void ReadResolver(const Entry& entry, Config&) {
 
 // It is for a resolver's URL, and where there is one that asks for operator mode.
 void ReadResolverTls(const Entry& entry, Config& config) {
-  const size_t wishes = config.wishes.size();
+  const size_t needs = config.needs.size();
   Tls tls;
   ReadTls(entry, true, tls);
-  entry.BlockNeeds({}, false, wishes);
+  entry.BlockNeeds({}, false, needs);
 }
 
 void ReadResolverPreload(const Entry& entry, Config&) {

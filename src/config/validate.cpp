@@ -167,8 +167,8 @@ bool HasPlaintextPasswords(const AccessOptions& access) {
 
 std::string MissingFeatures(const Config& config) {
   std::string lines;
-  for (const Wish& wish : config.wishes) {
-    lines += wish.where.text() + ": " + GoQuote(wish.key) + " asks for " + wish.feature +
+  for (const Need& need : config.needs) {
+    lines += need.where.text() + ": " + GoQuote(need.key) + " asks for " + need.feature +
              ": not supported yet\n";
   }
   return lines;

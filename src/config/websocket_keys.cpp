@@ -154,10 +154,10 @@ void ReadWebsocket(const Entry& entry, Config& config) {
                        std::string(entry.value.type_name()));
   }
   config.websocket.given = true;
-  const size_t wishes = config.wishes.size();
+  const size_t needs = config.needs.size();
   ReadBlock<Websocket>(kWebsocketKeys, *map, config.websocket, entry.reading);
   const bool is_on = config.websocket.listen.port != 0;
-  if (!is_on) entry.BlockNeeds({}, false, wishes);
+  if (!is_on) entry.BlockNeeds({}, false, needs);
 }
 
 WebsocketOptions WebsocketOf(const Config& config) {
@@ -189,10 +189,10 @@ void ReadMqtt(const Entry& entry, Config& config) {
   if (map == nullptr) {
     return entry.Error("Expected mqtt to be a map, got " + std::string(entry.value.type_name()));
   }
-  const size_t wishes = config.wishes.size();
+  const size_t needs = config.needs.size();
   Mqtt mqtt;
   ReadBlock<Mqtt>(kMqttKeys, *map, mqtt, entry.reading);
-  entry.BlockNeeds("MQTT", mqtt.listen.port != 0, wishes);
+  entry.BlockNeeds("MQTT", mqtt.listen.port != 0, needs);
 }
 
 }  // namespace martlet::config

@@ -26,14 +26,15 @@ cluster::PasswordChecked Check(const cluster::CheckPassword& question) {
 
 class ClusterPort::Dial {
  public:
-  Dial(ClusterPort& port, const cluster::Connect& wish) : port_(port), wish_(wish) {}
+  Dial(ClusterPort& port, const cluster::Connect& action) : port_(port), action_(action) {}
   ~Dial() { timer_.Disarm(); }
   Dial(const Dial&) = delete;
   Dial& operator=(const Dial&) = delete;
 
   /// The errno of what failed at once; else 0.
   int Start() {
-    absl::StatusOr<base::SocketAddress> address = base::ResolveListen(wish_.to.ip, wish_.to.port);
+    absl::StatusOr<base::SocketAddress> address =
+        base::ResolveListen(action_.to.ip, action_.to.port);
     if (!address.ok()) return EADDRNOTAVAIL;
     fd_ =
         base::UniqueFd(::socket(address->family(), SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
@@ -49,7 +50,7 @@ class ClusterPort::Dial {
     abandoned_ = true;
     if (connect_.in_flight()) port_.loop_.Cancel(connect_);
   }
-  const cluster::Connect& wish() const { return wish_; }
+  const cluster::Connect& action() const { return action_; }
   base::UniqueFd TakeFd() { return std::move(fd_); }
   bool abandoned() const { return abandoned_; }
 
@@ -66,7 +67,7 @@ class ClusterPort::Dial {
   }
 
   ClusterPort& port_;
-  const cluster::Connect wish_;
+  const cluster::Connect action_;
   base::UniqueFd fd_;
   bool abandoned_ = false;
   bool timed_out_ = false;
@@ -182,30 +183,30 @@ void ClusterPort::OnEvent(const shard::RouteEventRecord& record) {
 
 // Dials ------------------------------------------------------------------------------------------
 
-void ClusterPort::StartDial(const cluster::Connect& wish) {
-  auto dial = std::make_unique<Dial>(*this, wish);
+void ClusterPort::StartDial(const cluster::Connect& action) {
+  auto dial = std::make_unique<Dial>(*this, action);
   Dial& started = *dial;
-  dials_[wish.dial] = std::move(dial);
+  dials_[action.dial] = std::move(dial);
   if (const int error = started.Start(); error != 0) {
     OnDialFailed(started, "connect: " + base::GoErrno(error));
   }
 }
 
 void ClusterPort::OnConnected(Dial& dial) {
-  const cluster::Connect& wish = dial.wish();
-  gone_.push_back(wish.dial);
+  const cluster::Connect& action = dial.action();
+  gone_.push_back(action.dial);
   base::UniqueFd fd = dial.TakeFd();
   if (dial.abandoned() || stopping_) return;
-  const cluster::LinkId link = Adopt(std::move(fd), wish.to, &wish.host);
-  Handle(cluster::Dialed{wish.dial, link});
+  const cluster::LinkId link = Adopt(std::move(fd), action.to, &action.host);
+  Handle(cluster::Dialed{action.dial, link});
 }
 
 void ClusterPort::OnDialFailed(Dial& dial, const std::string& error) {
-  const cluster::Connect& wish = dial.wish();
-  gone_.push_back(wish.dial);
+  const cluster::Connect& action = dial.action();
+  gone_.push_back(action.dial);
   if (dial.abandoned() || stopping_) return;
   Handle(cluster::DialFailed{
-      wish.dial, "dial tcp " + base::JoinHostPort(wish.to.ip, wish.to.port) + ": " + error});
+      action.dial, "dial tcp " + base::JoinHostPort(action.to.ip, action.to.port) + ": " + error});
 }
 
 void ClusterPort::Abandon(cluster::DialId dial) {
@@ -213,7 +214,7 @@ void ClusterPort::Abandon(cluster::DialId dial) {
   if (found != dials_.end()) found->second->Abandon();
 }
 
-void ClusterPort::BuryGone() {
+void ClusterPort::Reap() {
   for (const cluster::DialId dial : std::exchange(gone_, {})) dials_.erase(dial);
 }
 
@@ -267,24 +268,24 @@ void ClusterPort::Stop() {
 struct ClusterPort::Performer {
   ClusterPort& port;
 
-  void operator()(cluster::Resolve& wish) const { port.resolver_.Ask(std::move(wish)); }
-  void operator()(cluster::CheckPassword& wish) const { port.passwords_.Ask(std::move(wish)); }
-  void operator()(cluster::Connect& wish) const { port.StartDial(wish); }
-  void operator()(cluster::Abandon& wish) const { port.Abandon(wish.dial); }
-  void operator()(cluster::RefuseRoutes& wish) const { port.RefuseFor(wish.for_ms); }
-  void operator()(cluster::TellClients& wish) const { port.tell_clients_(wish); }
-  void operator()(cluster::Rename& wish) const { port.rename_(wish.name); }
+  void operator()(cluster::Resolve& action) const { port.resolver_.Ask(std::move(action)); }
+  void operator()(cluster::CheckPassword& action) const { port.passwords_.Ask(std::move(action)); }
+  void operator()(cluster::Connect& action) const { port.StartDial(action); }
+  void operator()(cluster::Abandon& action) const { port.Abandon(action.dial); }
+  void operator()(cluster::RefuseRoutes& action) const { port.RefuseFor(action.for_ms); }
+  void operator()(cluster::TellClients& action) const { port.tell_clients_(action); }
+  void operator()(cluster::Rename& action) const { port.rename_(action.name); }
   void operator()(cluster::MeshStands&) const { port.mesh_stands_(); }
   void operator()(cluster::LogLine& line) const { port.Write(line); }
   // JetStream's shard is the one behind those with connections.
-  void operator()(cluster::PlaceStreams& wish) const {
-    port.TellShard(port.shared_.placement.open_shards(), std::move(wish));
+  void operator()(cluster::PlaceStreams& action) const {
+    port.TellShard(port.shared_.placement.open_shards(), std::move(action));
   }
-  void operator()(cluster::RelayStreamRequests& wish) const { port.TellShard(0, wish); }
+  void operator()(cluster::RelayStreamRequests& action) const { port.TellShard(0, action); }
   template <class OfLink>
-  void operator()(OfLink& wish) const {
-    const cluster::LinkId link = wish.link;
-    port.Forward(link, std::move(wish));
+  void operator()(OfLink& action) const {
+    const cluster::LinkId link = action.link;
+    port.Forward(link, std::move(action));
   }
 };
 

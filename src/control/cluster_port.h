@@ -55,7 +55,7 @@ class ClusterPort {
            dials_.empty();
   }
   /// Frees closed links. Call it at the end of a turn.
-  void BuryGone();
+  void Reap();
 
   const cluster::Mesh& mesh() const { return mesh_; }
   uint16_t port() const { return settings_.port; }

@@ -54,10 +54,10 @@ ControlShard::ControlShard(shard::Shared& shared, Reloader reloader, base::Uniqu
       reload_effects_(shared, outbox_, std::move(pid_file), move_ports_file_),
       sockets_(std::move(sockets)),
       cluster_start_(std::move(cluster)),
-      awaits_mesh_(AwaitsMesh(shared.facts.options)),
-      rollout_(shared.facts, cluster_start_.name, shared.interconnect.shards(),
+      awaits_mesh_(AwaitsMesh(shared.settings.options)),
+      rollout_(shared.settings, cluster_start_.name, shared.interconnect.shards(),
                [this](const session::ServerSettings& next, bool tell_clients) {
-                 SendToAll(shard::FactsRecord{RecordKind::kFacts, &next, tell_clients});
+                 SendToAll(shard::SettingsRecord{RecordKind::kSettings, &next, tell_clients});
                }),
       watchdog_(timers_, shared.interconnect.shards(), [this] { TellAll(RecordKind::kPulse); }),
       lame_duck_(timers_, shared.start_ns + shared.interconnect.control(),
@@ -192,8 +192,8 @@ void ControlShard::Turn() {
   timers_.Advance(running_.now_ms());
   outbox_.FlushWaiting();
   PublishAndWake();
-  if (monitor_ != nullptr) monitor_->BuryGone();
-  if (cluster_ != nullptr) cluster_->BuryGone();
+  if (monitor_ != nullptr) monitor_->Reap();
+  if (cluster_ != nullptr) cluster_->Reap();
 }
 
 void ControlShard::Wait() {
@@ -427,9 +427,9 @@ void ControlShard::PublishState() const {
   published_.Publish(values);
 }
 
-void ControlShard::OnFactsTaken() {
+void ControlShard::OnSettingsTaken() {
   if (!rollout_.OnTaken()) return;
-  inquiries_->ShowFacts(settings());
+  inquiries_->ShowSettings(settings());
   if (reloading_) FinishReload();
   if (std::exchange(reload_again_, false)) Reload();
   if (!stopping_) rollout_.CatchUp();
@@ -448,8 +448,8 @@ void ControlShard::OnRecord(std::span<const char> record) {
     case RecordKind::kStopped:
       ++shards_stopped_;
       return;
-    case RecordKind::kFactsTaken:
-      return OnFactsTaken();
+    case RecordKind::kSettingsTaken:
+      return OnSettingsTaken();
     case RecordKind::kPulse:
       if (watchdog_.OnPulse()) notifier_.Send("WATCHDOG=1");
       return;

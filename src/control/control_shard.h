@@ -73,9 +73,9 @@ std::string ListenError(const std::string& host, int port, const std::string& wh
 ///      └──────────────INT, TERM (INT also in lame duck)─────────────────┴──> stopping ──> ended
 ///
 /// A reload reads the file and compares it with the running settings. It applies either all changes
-/// or none. Every shard gets the new facts. After all have answered, the old ones are deleted, and
-/// the log says what has changed. Only one reload runs at a time; a request during a reload starts
-/// another one after it.
+/// or none. Every shard gets the new settings. After all have answered, the old ones are deleted,
+/// and the log says what has changed. Only one reload runs at a time; a request during a reload
+/// starts another one after it.
 ///
 /// Ownership:  owns the loop, the signal descriptor, the listening socket and the monitoring port.
 /// Thread:     the one that calls Open() and Run().
@@ -125,7 +125,7 @@ class ControlShard {
   void OnClientUrls(const cluster::TellClients& told);
   void OnRename(const std::string& name);
   void ReloadCluster(const Reloader::Next& next);
-  void OnFactsTaken();
+  void OnSettingsTaken();
   void PublishState() const;
   const session::ServerSettings& settings() const { return rollout_.current(); }
   const Options& options() const { return settings().options; }
@@ -159,7 +159,7 @@ class ControlShard {
   io::Operation signals_ = io::Operation::Bind<&ControlShard::OnSignals>(this);
 
   SettingsRollout rollout_;
-  std::optional<Reloader::Next> reloading_;  // until all shards have the new facts
+  std::optional<Reloader::Next> reloading_;  // until all shards have the new settings
   bool reload_again_ = false;
 
   bool clients_let_in_ = false;

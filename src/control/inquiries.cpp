@@ -41,16 +41,16 @@ monitor::TuningSnapshot LookAtTuning(const shard::Shared& shared) {
 Inquiries::Inquiries(shard::Shared& shared, io::Loop& loop, base::TimerWheel& timers,
                      delivery::ShardOutbox& outbox)
     : shared_(shared),
-      facts_(&shared.facts),
-      jetstream_(shared.facts.options.jetstream.enabled
-                     ? shard::Complete(shared.facts.options.jetstream)
+      settings_(&shared.settings),
+      jetstream_(shared.settings.options.jetstream.enabled
+                     ? shard::Complete(shared.settings.options.jetstream)
                      : JetStreamOptions()),
       unix_times_(base::UnixNanoseconds(), loop.Now()),
       config_loaded_ns_(shared.start_ns),
       loop_(loop),
       timers_(timers),
       outbox_(outbox),
-      endpoints_(shared.facts.options.http_base_path) {}
+      endpoints_(shared.settings.options.http_base_path) {}
 
 void Inquiries::Close() {
   closed_ = true;
@@ -58,8 +58,8 @@ void Inquiries::Close() {
   work_.clear();
 }
 
-void Inquiries::ShowConfig(const session::ServerSettings& facts, std::string digest) {
-  facts_ = &facts;
+void Inquiries::ShowConfig(const session::ServerSettings& settings, std::string digest) {
+  settings_ = &settings;
   config_digest_ = std::move(digest);
   config_loaded_ns_ = loop_.Now();
 }
@@ -121,7 +121,7 @@ void Inquiries::Answer(Asker& asker, monitor::Wish& wish) {
 // JetStream's disk may hang: only those wait for it who want to know about streams.
 void Inquiries::AnswerWithStreams(Asker& asker, const monitor::StreamQuestion& question,
                                   bool needs_them, monitor::StreamsInquiry::Page page) {
-  if (!needs_them || !facts_->options.jetstream.enabled) return asker.Respond(page(Look()));
+  if (!needs_them || !settings_->options.jetstream.enabled) return asker.Respond(page(Look()));
   Begin(asker, std::make_unique<monitor::StreamsInquiry>(question, shared_.placement.open_shards(),
                                                          std::move(page)));
 }
@@ -262,8 +262,8 @@ void Inquiries::LookAtAccounts(monitor::ServerSnapshot& server) const {
     if (account.clients.load(std::memory_order_relaxed) > 0) ++server.active_accounts;
   };
   add(std::string(delivery::kGlobalAccountName));
-  if (!facts_->options.system_account.empty()) add(facts_->options.system_account);
-  for (const AccountOptions& account : facts_->options.access.accounts) add(account.name);
+  if (!settings_->options.system_account.empty()) add(settings_->options.system_account);
+  for (const AccountOptions& account : settings_->options.access.accounts) add(account.name);
 }
 
 monitor::ServerSnapshot Inquiries::Look() {
@@ -280,8 +280,8 @@ monitor::ServerSnapshot Inquiries::Look() {
                .streams_elsewhere = std::move(streams.elsewhere)};
   }
   monitor::ServerSnapshot server = {
-      .options = facts_->options,
-      .info = facts_->info,
+      .options = settings_->options,
+      .info = settings_->info,
       .requests = requests_,
       .cluster = std::move(cluster),
       .totals = Sums(),
@@ -291,10 +291,10 @@ monitor::ServerSnapshot Inquiries::Look() {
       .cpu_percent = cpu_.Percent(base::MonotonicNanoseconds(), base::ProcessCpuNanoseconds()),
       .cores = static_cast<unsigned>(shared_.cpus != 0 ? shared_.cpus : base::AllowedCpus().size()),
       .shards = shared_.placement.open_shards(),
-      .websocket_port = facts_->listeners.websocket_port,
-      .tls_not_after_ns = NotAfter(facts_->listeners.tls),
-      .websocket_tls_not_after_ns = NotAfter(facts_->listeners.websocket_tls),
-      .route_tls_not_after_ns = NotAfter(facts_->listeners.route_tls),
+      .websocket_port = settings_->listeners.websocket_port,
+      .tls_not_after_ns = NotAfter(settings_->listeners.tls),
+      .websocket_tls_not_after_ns = NotAfter(settings_->listeners.websocket_tls),
+      .route_tls_not_after_ns = NotAfter(settings_->listeners.route_tls),
       .pending_bytes = shared_.interconnect.waiting_bytes(),
       .pending_bytes_max = shared_.output_bytes_max,
       .accepts = accepts_,

@@ -63,11 +63,11 @@ class Inquiries {
   /// The server as it is now.
   monitor::ServerSnapshot Look();
 
-  /// Uses these facts from now on.
-  void ShowFacts(const session::ServerSettings& facts) { facts_ = &facts; }
+  /// Uses these settings from now on.
+  void ShowSettings(const session::ServerSettings& settings) { settings_ = &settings; }
   /// The same after the configuration was read. `digest` identifies the file; empty: no file.
-  void ShowConfig(const session::ServerSettings& facts, std::string digest);
-  const session::ServerSettings& facts() const { return *facts_; }
+  void ShowConfig(const session::ServerSettings& settings, std::string digest);
+  const session::ServerSettings& settings() const { return *settings_; }
   /// Call this if the server is in a cluster.
   void ShowCluster(const ClusterPort& cluster) { cluster_ = &cluster; }
   /// Sets whether clients are accepted.
@@ -96,7 +96,7 @@ class Inquiries {
   void LookAtAccounts(monitor::ServerSnapshot& server) const;
 
   shard::Shared& shared_;
-  const session::ServerSettings* facts_;
+  const session::ServerSettings* settings_;
   const JetStreamOptions jetstream_;  // with its limits; a reload does not change them
   const ClusterPort* cluster_ = nullptr;
   std::string config_digest_;

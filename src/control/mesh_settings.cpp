@@ -26,15 +26,15 @@ void SplitAdvertised(const std::string& text, uint16_t port, cluster::Settings& 
 
 }  // namespace
 
-cluster::Settings SettingsOf(const session::ServerSettings& facts, const std::string& name,
+cluster::Settings SettingsOf(const session::ServerSettings& server, const std::string& name,
                              bool dynamic, uint16_t port) {
-  const Options& options = facts.options;
+  const Options& options = server.options;
   const ClusterOptions& from = options.cluster;
   cluster::Settings settings;
-  settings.server_id = facts.info.server_id;
-  settings.server_name = facts.info.server_name;
-  settings.version = facts.info.version;
-  settings.go = facts.info.go;
+  settings.server_id = server.info.server_id;
+  settings.server_name = server.info.server_name;
+  settings.version = server.info.version;
+  settings.go = server.info.go;
   settings.max_payload = options.max_payload_bytes;
   settings.headers = options.headers;
   settings.name = name;
@@ -48,8 +48,8 @@ cluster::Settings SettingsOf(const session::ServerSettings& facts, const std::st
       settings.routes.push_back(*std::move(url));
     }
   }
-  settings.client_urls = session::ClientUrls(options, facts.listeners.port);
-  settings.websocket_urls = session::WebsocketUrls(options, facts.listeners.websocket_port);
+  settings.client_urls = session::ClientUrls(options, server.listeners.port);
+  settings.websocket_urls = session::WebsocketUrls(options, server.listeners.websocket_port);
   settings.tls = from.tls.enabled;
   settings.no_advertise = from.no_advertise;
   settings.connect_retries = from.connect_retries;

@@ -13,7 +13,7 @@ namespace martlet::control {
 
 /// Derives the settings of the mesh from the options. `name` is the name of the cluster, either
 /// generated (`dynamic`) or configured, and `port` is the bound one.
-cluster::Settings SettingsOf(const session::ServerSettings& facts, const std::string& name,
+cluster::Settings SettingsOf(const session::ServerSettings& server, const std::string& name,
                              bool dynamic, uint16_t port);
 
 /// Whether clients must wait until the configured mesh is complete, or for a maximum time. Until

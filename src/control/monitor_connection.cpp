@@ -190,7 +190,7 @@ void MonitorConnection::Shut() {
 void MonitorConnection::FinishIfAnswered() {
   if (gone_ || receive_.in_flight() || send_.in_flight()) return;
   gone_ = true;
-  port_.Gone(*this);
+  port_.ReapLater(*this);
 }
 
 }  // namespace martlet::control

@@ -29,7 +29,8 @@ class MonitorPort;
 ///
 /// Ownership:  the port owns it; it owns the descriptor.
 /// Thread:     the control shard's.
-/// Lifetime:   until both operations have completed. Then it calls Gone() of the port, which frees
+/// Lifetime:   until both operations have completed. Then it calls ReapLater() of the port, which
+/// frees
 ///             it at the end of the turn.
 /// Bound:      pending input during an answer: kInputBytesMax, plus at most one receive buffer;
 ///             then nothing more is received. The head of a request must arrive within kHeadMs, and

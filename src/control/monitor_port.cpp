@@ -35,7 +35,7 @@ void MonitorPort::Admit(base::UniqueFd fd) {
   if (closing_ || connections_.size() >= 2 * kConnectionsMax) return;
   const bool room = connections_.size() < kConnectionsMax || MakeRoom();
   connections_.push_back(std::make_unique<MonitorConnection>(
-      *this, std::move(fd), inquiries_.facts().listeners.monitor_tls));
+      *this, std::move(fd), inquiries_.settings().listeners.monitor_tls));
   if (room) {
     connections_.back()->Start();
   } else {
@@ -70,7 +70,7 @@ void MonitorPort::Close() {
   for (const auto& connection : connections_) connection->Shut();
 }
 
-void MonitorPort::BuryGone() {
+void MonitorPort::Reap() {
   for (const MonitorConnection* gone : std::exchange(gone_, {})) {
     std::erase_if(connections_,
                   [gone](const auto& connection) { return connection.get() == gone; });

@@ -36,14 +36,14 @@ class MonitorPort {
   void Close();
   bool closed() const { return closing_ && !acceptor_.active() && connections_.empty(); }
   /// Frees closed connections. Call it at the end of a turn.
-  void BuryGone();
+  void Reap();
 
   // For connections.
   io::Loop& loop() { return loop_; }
   base::TimerWheel& timers() { return timers_; }
   Inquiries& inquiries() { return inquiries_; }
   void LogTlsError(int fd, std::string text) const;
-  void Gone(MonitorConnection& connection) { gone_.push_back(&connection); }
+  void ReapLater(MonitorConnection& connection) { gone_.push_back(&connection); }
 
  private:
   static constexpr uint64_t kFirstPauseMs = 5;

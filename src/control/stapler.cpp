@@ -37,11 +37,11 @@ Stapler::Result Stapler::Fetch(const Certificate& certificate) {
   return {certificate, transport::Stapling::Fetch(*certificate.context, certificate.options)};
 }
 
-void Stapler::Watch(const session::ServerSettings& facts) {
+void Stapler::Watch(const session::ServerSettings& settings) {
   certificates_.clear();
   timer_.Disarm();
-  const StaplingOptions& options = facts.options.stapling;
-  const session::Listeners& listeners = facts.listeners;
+  const StaplingOptions& options = settings.options.stapling;
+  const session::Listeners& listeners = settings.listeners;
   for (const session::TlsPointer* context :
        {&listeners.tls, &listeners.websocket_tls, &listeners.monitor_tls}) {
     if (*context == nullptr || !transport::Stapling::IsWanted(**context, options)) continue;

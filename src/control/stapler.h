@@ -28,7 +28,7 @@ class Stapler {
   Stapler(io::Loop& loop, base::TimerWheel& timers, base::Log& log, std::function<void()> stop);
 
   /// The certificates that are in use now.
-  void Watch(const session::ServerSettings& facts);
+  void Watch(const session::ServerSettings& settings);
   void Close();
   bool closed() const { return closing_ && !ready_.in_flight(); }
 

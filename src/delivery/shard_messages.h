@@ -37,8 +37,8 @@ enum class RecordKind : uint8_t {
   kClientsGone,
   kStopRoutes,
   kStopped,
-  kFacts,
-  kFactsTaken,
+  kSettings,
+  kSettingsTaken,
   kCloseSurplus,
   kPulse,
   kSnapshot,  // the monitor's question, and the answer

@@ -75,13 +75,13 @@ struct Server::Running {
         interconnect(shards, RingBytes(shards, server_settings.options),
                      server_settings.options.tuning.huge_pages),
         placement(shards, open),
-        facts(server_settings.options, server_settings.info, server_settings.listeners,
-              session::ClientUrls(server_settings.options, server_settings.listeners.port)),
+        settings(server_settings.options, server_settings.info, server_settings.listeners,
+                 session::ClientUrls(server_settings.options, server_settings.listeners.port)),
         shared{index,
                interconnect,
                placement,
                log,
-               facts,
+               settings,
                std::move(tuning),
                base::MonotonicNanoseconds(),
                {},
@@ -100,7 +100,7 @@ struct Server::Running {
   subject::SubjectIndex index;
   delivery::Interconnect interconnect;
   shard::Placement placement;
-  const session::ServerSettings facts;
+  const session::ServerSettings settings;
   shard::Shared shared;
   std::unique_ptr<control::ControlShard> control;
 

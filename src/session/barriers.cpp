@@ -86,7 +86,7 @@ void Barriers::Answer(const Request& request, bool complete) {
   std::string body;
   json::Writer writer(body);
   writer.BeginObject();
-  writer.Member("server", std::string_view(context_.facts->info.server_name));
+  writer.Member("server", std::string_view(context_.settings->info.server_name));
   writer.Member("complete", complete);
   writer.Member("routes", request.routes);
   writer.EndObject();

@@ -80,7 +80,7 @@ void ClientSession::OnConnect(std::string_view text) {
   wishes_ = {.verbose = info.verbose,
              .pedantic = info.pedantic,
              .echo = info.echo,
-             .headers = info.headers && context().facts->options.headers,
+             .headers = info.headers && context().settings->options.headers,
              .no_responders = info.no_responders,
              .protocol = wishes_.protocol};
   if (!connected_) heartbeat_.Measure(start_ns_, context().now_ns);
@@ -146,7 +146,7 @@ bool ClientSession::AcceptConnect(const proto::ConnectInfo& info, ClientLogin::A
   if (!info.cluster.empty() && info.lang.empty()) {
     // A server. The reference takes it for a client; its operator then sees a route that carries
     // nothing.
-    const int port = context().facts->options.cluster.port;
+    const int port = context().settings->options.cluster.port;
     SendError("attempted to connect to client port" +
               (port > 0 ? ", cluster port is " + std::to_string(port) : ""));
     Log(LogLevel::kDebug, "attempted to connect to client port");
@@ -193,7 +193,7 @@ void ClientSession::SendConnectInfo() {
   proto::ServerInfo info = listener().info;
   info.connect_info = true;
   info.remote_account = context().accounts[account()].name;
-  info.acc_is_sys = info.remote_account == context().facts->options.system_account;
+  info.acc_is_sys = info.remote_account == context().settings->options.system_account;
   info.max_payload = parser_limits().payload_bytes_max;
   SendInfo(proto::InfoTemplate(info));
 }
@@ -254,7 +254,7 @@ void ClientSession::ArmFirstPing() {
 
 // Source: reference processPingTimer.
 void ClientSession::OnPingTimer() {
-  const Options& options = context().facts->options;
+  const Options& options = context().settings->options;
   const uint64_t interval = ping_interval_ms();
   if (Logs(LogLevel::kDebug)) Log(LogLevel::kDebug, "Client Ping Timer");
 

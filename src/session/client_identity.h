@@ -40,8 +40,8 @@ class ClientIdentity {
   /// The client's own address, as far as it is known.
   const Peer& address() const { return proxied_ == nullptr ? peer_ : *proxied_; }
   /// For a client with TLS.
-  void Learn(proto::TlsFacts facts) {
-    tls_ = std::make_unique<const proto::TlsFacts>(std::move(facts));
+  void Learn(proto::TlsFacts tls) {
+    tls_ = std::make_unique<const proto::TlsFacts>(std::move(tls));
   }
   /// Null: it has no TLS.
   const proto::TlsFacts* tls() const { return tls_.get(); }

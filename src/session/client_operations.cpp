@@ -59,7 +59,7 @@ std::string_view VerbOf(proto::OpKind kind) {
 }  // namespace
 
 proto::ParserLimits ClientSession::parser_limits() const {
-  const Options& options = context().facts->options;
+  const Options& options = context().settings->options;
   const AccountOptions* const limits = account_limits();
   return {
       .control_line_bytes_max = static_cast<size_t>(options.max_control_line_bytes),
@@ -129,7 +129,7 @@ void ClientSession::Trace(const proto::Op& op) const {
   const bool secret = op.kind == proto::OpKind::kConnect;
   Log(LogLevel::kTrace, TraceIn(verb, secret ? proto::RedactConnect(op.argument) : op.argument));
   const std::string payload =
-      TracePayload(Way::kIn, op.payload, op.header_bytes, context().facts->options);
+      TracePayload(Way::kIn, op.payload, op.header_bytes, context().settings->options);
   if (!payload.empty()) Log(LogLevel::kTrace, payload);
 }
 
@@ -150,7 +150,7 @@ void ClientSession::OnSubscribe(const proto::Op& op) {
 }
 
 bool ClientSession::MaySubscribe(const proto::Op& op) {
-  const Options& options = context().facts->options;
+  const Options& options = context().settings->options;
   const auth::Permissions* allowed = permissions();
   if (op.queue == "_sys_" || (allowed != nullptr && !allowed->MaySubscribe(op.subject, op.queue))) {
     const std::string subject = GoQuote(op.subject);

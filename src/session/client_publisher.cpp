@@ -128,7 +128,7 @@ bool ClientPublisher::AnswerRequest(const Message& message) {
 bool ClientPublisher::PublishRuns(Message message, uint64_t steps,
                                   subject::MatchCache::Memo& memo) {
   bool any = false;
-  const int64_t max_pending = context_.facts->options.max_pending_bytes;
+  const int64_t max_pending = context_.settings->options.max_pending_bytes;
   const auto piece = static_cast<size_t>(std::clamp<int64_t>(max_pending / 16, 1, kRunBytesMax));
   const size_t message_bytes = message.payload.size() + message.subject.size();
   while (MayGoOn() && !client_.had_share()) {

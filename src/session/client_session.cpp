@@ -18,13 +18,13 @@ ClientSession::ClientSession(ShardContext& context, Transport& transport, uint64
       last_input_ns_(context.now_ns),
       start_ns_(context.now_ns) {}
 
-void ClientSession::SetTls(proto::TlsFacts facts) {
+void ClientSession::SetTls(proto::TlsFacts tls) {
   if (linked() && Logs(LogLevel::kDebug)) {
     Log(LogLevel::kDebug, "TLS handshake complete");
     Log(LogLevel::kDebug,
-        "TLS version " + std::string(facts.version) + ", cipher suite " + facts.cipher_suite);
+        "TLS version " + std::string(tls.version) + ", cipher suite " + tls.cipher_suite);
   }
-  identity_.Learn(std::move(facts));
+  identity_.Learn(std::move(tls));
 }
 
 void ClientSession::SetAddress(std::optional<Peer> address) {
@@ -57,7 +57,7 @@ void ClientSession::Start(bool over_limit, const Beginning& beginning) {
 
 void ClientSession::Greet() {
   const std::string_view nonce = login() == nullptr ? std::string_view() : login()->nonce();
-  const ListenerFacts& port = listener();
+  const ListenerSettings& port = listener();
   if (identity_.tls() == nullptr || identity_.websocket() != nullptr || port.info.tls_required) {
     return SendInfo(port.first_info, nonce);
   }
@@ -69,14 +69,14 @@ void ClientSession::Greet() {
 }
 
 uint64_t ClientSession::ping_interval_ms() const {
-  const Options& options = context().facts->options;
+  const Options& options = context().settings->options;
   const bool has_own =
       identity_.websocket() != nullptr && options.websocket.ping_interval.count() > 0;
   return ToMs(has_own ? options.websocket.ping_interval : options.ping_interval);
 }
 
 uint64_t ClientSession::auth_timeout_ms() const {
-  const Options& options = context().facts->options;
+  const Options& options = context().settings->options;
   const bool has_own =
       identity_.websocket() != nullptr && options.websocket.auth_timeout.count() > 0;
   return ToMs(has_own ? options.websocket.auth_timeout : options.auth_timeout);
@@ -208,7 +208,7 @@ void ClientSession::CloseForBudget() {
 }
 
 WriteLimit ClientSession::write_limit() const {
-  const Options& options = context().facts->options;
+  const Options& options = context().settings->options;
   return {.deadline = options.write_deadline, .whole = !options.retry_writes};
 }
 

@@ -52,7 +52,7 @@ class ClientSession final : public delivery::Recipient, public base::ListNode {
   /// From now on it has the usual time to authenticate.
   void OnReady();
   /// What TLS is between.
-  void SetTls(proto::TlsFacts facts);
+  void SetTls(proto::TlsFacts tls);
   /// What a load balancer tells. None: it is the client.
   void SetAddress(std::optional<Peer> address);
 
@@ -82,9 +82,9 @@ class ClientSession final : public delivery::Recipient, public base::ListNode {
   void OnAccessChanged();
   void OnPasswordChecked(const PasswordCheckedRecord& record);
   /// Of the port that it came to.
-  const ListenerFacts& listener() const {
-    const ServerSettings& facts = *context().facts;
-    return identity_.websocket() != nullptr && facts.websocket ? *facts.websocket : facts;
+  const ListenerSettings& listener() const {
+    const ServerSettings& settings = *context().settings;
+    return identity_.websocket() != nullptr && settings.websocket ? *settings.websocket : settings;
   }
   /// The time in which it must authenticate, in milliseconds.
   uint64_t auth_timeout_ms() const;

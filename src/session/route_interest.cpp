@@ -74,7 +74,7 @@ void RouteInterest::Forget(subject::AccountId account) { CountForgotten(wanted_-
 const CarriedAccounts& RouteInterest::accounts() const { return route_.accounts(); }
 
 void RouteInterest::Tell(const subject::Filter& filter, uint32_t weight) {
-  if (MayPass(context_.facts->options.cluster.import, filter.text())) Write(filter, weight);
+  if (MayPass(context_.settings->options.cluster.import, filter.text())) Write(filter, weight);
 }
 
 void RouteInterest::Write(const subject::Filter& filter, uint32_t weight) {
@@ -114,7 +114,7 @@ void RouteInterest::OnPeerPermissions(proto::SubjectLists exports) {
 }
 
 void RouteInterest::OnPermissions(const ClusterOptions& before) {
-  const ClusterOptions& now = context_.facts->options.cluster;
+  const ClusterOptions& now = context_.settings->options.cluster;
   if (!joined_) return;
   if (!(before.import == now.import)) {
     context_.interest->ForEach([&](const subject::Filter& filter, uint32_t weight) {
@@ -148,7 +148,7 @@ void RouteInterest::OnOperation(const proto::RouteOp& op) {
     route_.Log(LogLevel::kError, "Could not insert subscription: sublist: invalid subject");
     return route_.SendError("Invalid Subscription");  // which makes a real peer close
   }
-  if (!MayPass(context_.facts->options.cluster.exports, op.subject)) {
+  if (!MayPass(context_.settings->options.cluster.exports, op.subject)) {
     if (route_.Logs(LogLevel::kDebug)) {
       route_.Log(LogLevel::kDebug, "Can not export " + GoQuote(op.subject) +
                                        ", ignoring remote subscription request");
@@ -180,7 +180,7 @@ void RouteInterest::SendChecks() {
   if (!checks_ || route_.closing()) return;
   context_.timers.Arm(check_timer_, InterestAudit::kPeriodMs);
   const bool replayed = audit_.EndReplay();
-  if (context_.facts->options.cluster.import.given || peer_exports_.given) return;
+  if (context_.settings->options.cluster.import.given || peer_exports_.given) return;
   context_.interest->ForEachAccount([&](AccountId account, const InterestSum& sum) {
     if (!Carries(account)) return;
     std::string line;
@@ -207,7 +207,7 @@ bool RouteInterest::TakeCheck(std::string_view info) {
 }
 
 void RouteInterest::Compare(const proto::InterestCheck& check, subject::AccountId account) {
-  if (context_.facts->options.cluster.exports.given) return;
+  if (context_.settings->options.cluster.exports.given) return;
   if (check.replayed) CountForgotten(wanted_->RemoveDoubtful(account));
   const InterestSum sum = wanted_->sum(account);
   if (!audit_.IsWrong(account, check, sum)) return;

@@ -54,7 +54,7 @@ class RouteInterest {
   /// Exports that it did not let pass before are told anew: it does not look at them by itself.
   void OnPeerPermissions(proto::SubjectLists exports);
 
-  /// The cluster's permissions are those of the present facts now; they were `before`.
+  /// The cluster's permissions are those of the present settings now; they were `before`.
   void OnPermissions(const ClusterOptions& before);
   /// What the peer has told of an account is forgotten: it is told elsewhere from now on.
   void Forget(subject::AccountId account);

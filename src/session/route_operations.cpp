@@ -42,7 +42,7 @@ bool SplitStreamReply(std::string_view reply, Message& message) {
 
 proto::RouteParserLimits RouteSession::parser_limits() const {
   constexpr size_t kTimesThatOfClients = 16;
-  const auto line = static_cast<size_t>(context().facts->options.max_control_line_bytes);
+  const auto line = static_cast<size_t>(context().settings->options.max_control_line_bytes);
   return {.control_line_bytes_max = kTimesThatOfClients * line,
           .account_omitted = registered_ && !accounts_.dedicated().empty()};
 }
@@ -218,7 +218,7 @@ void RouteSession::OnParseError() {
 
 // Source: docs/spec/route-protocol.md section 9; reference processPingTimer, for routes.
 void RouteSession::OnPingTimer() {
-  const Options& options = context().facts->options;
+  const Options& options = context().settings->options;
   const ClusterOptions& cluster = options.cluster;
   if (Logs(LogLevel::kDebug)) Log(LogLevel::kDebug, "Router Ping Timer");
   const int max = cluster.ping_max > 0 ? cluster.ping_max : options.ping_max;

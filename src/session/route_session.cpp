@@ -159,7 +159,7 @@ void RouteSession::SendError(std::string_view text) {
 }
 
 WriteLimit RouteSession::write_limit() const {
-  const Options& options = context().facts->options;
+  const Options& options = context().settings->options;
   const ClusterOptions& cluster = options.cluster;
   return {.deadline =
               cluster.write_deadline.count() > 0 ? cluster.write_deadline : options.write_deadline,

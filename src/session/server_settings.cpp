@@ -36,8 +36,8 @@ proto::ServerInfo WithLameDuck(proto::ServerInfo info, const std::vector<std::st
 }
 
 // What its block says of users counts instead of what others are asked for.
-std::optional<ListenerFacts> FactsOfWebsocket(const Options& options, proto::ServerInfo info,
-                                              const Listeners& listeners) {
+std::optional<ListenerSettings> SettingsOfWebsocket(const Options& options, proto::ServerInfo info,
+                                                    const Listeners& listeners) {
   if (listeners.websocket_port == 0) return std::nullopt;
   const WebsocketOptions& websocket = options.websocket;
   AccessOptions access = options.access;
@@ -52,9 +52,9 @@ std::optional<ListenerFacts> FactsOfWebsocket(const Options& options, proto::Ser
   info.connect_urls = listeners.websocket_urls;
   info.tls_required = info.tls_available = listeners.websocket_tls != nullptr;
   info.tls_verify = options.tls.enabled && options.tls.verify;  // of the other port, as there
-  return std::optional<ListenerFacts>(std::in_place, access, "WEBSOCKET", info,
-                                      WebsocketUrls(options, listeners.websocket_port),
-                                      listeners.websocket_tls);
+  return std::optional<ListenerSettings>(std::in_place, access, "WEBSOCKET", info,
+                                         WebsocketUrls(options, listeners.websocket_port),
+                                         listeners.websocket_tls);
 }
 
 // Source: docs/spec/tls-and-websocket.md section 1.2.
@@ -142,9 +142,9 @@ absl::Status ReadCertificates(const Options& options, Listeners& listeners) {
   return absl::OkStatus();
 }
 
-ListenerFacts::ListenerFacts(const AccessOptions& access, std::string_view connection_type,
-                             const proto::ServerInfo& info_in,
-                             const std::vector<std::string>& own_urls, TlsPointer tls_in)
+ListenerSettings::ListenerSettings(const AccessOptions& access, std::string_view connection_type,
+                                   const proto::ServerInfo& info_in,
+                                   const std::vector<std::string>& own_urls, TlsPointer tls_in)
     : tls(std::move(tls_in)),
       directory(access, connection_type),
       info(WithAccess(info_in, directory.required())),
@@ -157,11 +157,11 @@ ListenerFacts::ListenerFacts(const AccessOptions& access, std::string_view conne
 ServerSettings::ServerSettings(const Options& options_in, const proto::ServerInfo& info_in,
                                const Listeners& listeners_in,
                                const std::vector<std::string>& own_urls)
-    : ListenerFacts(options_in.access, kOrdinary, WithTls(options_in, info_in), own_urls,
-                    listeners_in.tls),
+    : ListenerSettings(options_in.access, kOrdinary, WithTls(options_in, info_in), own_urls,
+                       listeners_in.tls),
       options(options_in),
       listeners(listeners_in),
-      websocket(FactsOfWebsocket(options_in, info_in, listeners_in)) {}
+      websocket(SettingsOfWebsocket(options_in, info_in, listeners_in)) {}
 
 std::vector<std::string> ClientUrls(const Options& options, int bound_port) {
   return UrlsOf(Announced(options.host, bound_port, options.client_advertise));

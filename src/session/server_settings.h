@@ -21,11 +21,11 @@ namespace martlet::session {
 using TlsPointer = std::shared_ptr<const transport::TlsContext>;
 
 /// Who may connect to one of the ports for clients, and what they are told.
-struct ListenerFacts {
+struct ListenerSettings {
   /// `own_urls` are those of info.connect_urls that lead to this server. `tls` is null without TLS.
-  ListenerFacts(const AccessOptions& access, std::string_view connection_type,
-                const proto::ServerInfo& info, const std::vector<std::string>& own_urls,
-                TlsPointer tls);
+  ListenerSettings(const AccessOptions& access, std::string_view connection_type,
+                   const proto::ServerInfo& info, const std::vector<std::string>& own_urls,
+                   TlsPointer tls);
 
   const TlsPointer tls;
   const auth::Directory directory;
@@ -53,14 +53,14 @@ absl::Status ReadCertificates(const Options& options, Listeners& listeners);
 
 /// A snapshot of the server's settings and of the texts made from them. Never changes once built,
 /// so all shards read the same one; a reload builds another.
-struct ServerSettings : ListenerFacts {
-  /// `own_urls`: see ListenerFacts.
+struct ServerSettings : ListenerSettings {
+  /// `own_urls`: see ListenerSettings.
   ServerSettings(const Options& options, const proto::ServerInfo& info,
                  const Listeners& listeners = {}, const std::vector<std::string>& own_urls = {});
 
   const Options options;
   const Listeners listeners;
-  const std::optional<ListenerFacts> websocket;  // none: there is no such port
+  const std::optional<ListenerSettings> websocket;  // none: there is no such port
 };
 
 /// How clients reach this server: the host:port of its own INFO, or for a wildcard host one for

@@ -25,19 +25,19 @@ class Service;
 /// Adds what the protocols need to the core that delivery works with. Plain data of one thread.
 struct ShardContext : delivery::ShardCore {
   ShardContext(unsigned shard_id, subject::SubjectIndex& shared_index, Interconnect& interconnect,
-               base::Log& shared_log, const ServerSettings& shared_facts, uint64_t now_ms,
+               base::Log& shared_log, const ServerSettings& shared_settings, uint64_t now_ms,
                uint64_t seed)
-      : ShardCore(shard_id, shared_index, interconnect, shared_log, shared_facts.options, now_ms,
+      : ShardCore(shard_id, shared_index, interconnect, shared_log, shared_settings.options, now_ms,
                   seed),
-        facts(&shared_facts) {}
+        settings(&shared_settings) {}
 
   /// Switches to new settings, the core's options included, and returns the old ones.
   const ServerSettings& ExchangeSettings(const ServerSettings& next) {
     options = &next.options;
-    return *std::exchange(facts, &next);
+    return *std::exchange(settings, &next);
   }
 
-  const ServerSettings* facts;       // changed only by ExchangeSettings()
+  const ServerSettings* settings;    // changed only by ExchangeSettings()
   s2::Writer s2;                     // of all routes that compress
   uint64_t next_event_sequence = 1;  // of the server's own messages
   uint64_t next_stall_warning_ms = 0;

@@ -51,9 +51,9 @@ void WriteTraffic(std::string_view name, uint64_t messages, uint64_t bytes, json
 // `reason`: it has ended. Empty: it has begun.
 void Tell(ClientSession& client, const std::string& subject, std::string_view reason) {
   ShardContext& context = client.context();
-  const ServerSettings& facts = *context.facts;
-  if (facts.options.system_account.empty()) return;
-  const auto account = context.accounts.Find(facts.options.system_account);
+  const ServerSettings& settings = *context.settings;
+  if (settings.options.system_account.empty()) return;
+  const auto account = context.accounts.Find(settings.options.system_account);
   if (!account || context.cache.Match(*account, subject).empty()) return;
   std::string body;
   json::Writer json(body);
@@ -63,7 +63,7 @@ void Tell(ClientSession& client, const std::string& subject, std::string_view re
   json.Member("id", std::string_view(auth::NewNuid()));
   json.Member("timestamp", base::GoTime(base::UnixNanoseconds()));
   json.Key("server");
-  proto::WriteEventSource(facts.options, facts.info, context.next_event_sequence++,
+  proto::WriteEventSource(settings.options, settings.info, context.next_event_sequence++,
                           base::UnixNanoseconds(), json);
   json.Key("client");
   WriteClient(client, !reason.empty(), json);
@@ -101,7 +101,7 @@ void TellDisconnect(ClientSession& client, std::string_view reason) {
 }
 
 void TellRefusal(ClientSession& client, std::string_view reason) {
-  const std::string& id = client.context().facts->info.server_id;
+  const std::string& id = client.context().settings->info.server_id;
   Tell(client, "$SYS.SERVER." + id + ".CLIENT.AUTH.ERR", reason);
 }
 

@@ -7,12 +7,12 @@ namespace martlet::session {
 SystemRequests::~SystemRequests() { Close(); }
 
 void SystemRequests::Open() {
-  const std::string& name = context_.facts->options.system_account;
+  const std::string& name = context_.settings->options.system_account;
   if (name.empty()) return;
   const AccountId account = context_.accounts.NumberOf(name);
   Subscribe(account, "$SYS.REQ.SERVER.PING");
   Subscribe(account, "$SYS.REQ.SERVER.PING.*");
-  Subscribe(account, "$SYS.REQ.SERVER." + context_.facts->info.server_id + ".*");
+  Subscribe(account, "$SYS.REQ.SERVER." + context_.settings->info.server_id + ".*");
   Subscribe(account, "$SYS.REQ.ACCOUNT.*.*");
 }
 

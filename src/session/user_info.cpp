@@ -39,12 +39,12 @@ void WritePermissions(const PermissionRules& rules, json::Writer& writer) {
 
 void AnswerUserInfo(const Message& request, ClientSession& client) {
   if (request.reply.empty()) return;
-  const proto::ServerInfo& info = client.context().facts->info;
+  const proto::ServerInfo& info = client.context().settings->info;
   std::string body;
   json::Writer writer(body);
   writer.BeginObject();
   writer.Key("server");
-  proto::WriteEventSource(client.context().facts->options, info,
+  proto::WriteEventSource(client.context().settings->options, info,
                           client.context().next_event_sequence++, base::UnixNanoseconds(), writer);
   writer.Key("data");
   writer.BeginObject();

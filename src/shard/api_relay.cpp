@@ -34,7 +34,7 @@ ApiRelay::ApiRelay(session::ShardContext& context)
     : Service(context), inbox_("$SYS._INBOX." + auth::NewNuid() + ".") {}
 
 void ApiRelay::Set(bool on) {
-  const Options& options = context_.facts->options;
+  const Options& options = context_.settings->options;
   if (options.system_account.empty() || std::exchange(on_, on) == on) return;
   accounts_.clear();
   if (!on) return UnsubscribeAll();
@@ -69,8 +69,9 @@ void ApiRelay::TakeRequest(const delivery::Message& message, std::string_view he
   json::Writer json(info);
   json.BeginObject();
   json.Member("acc", std::string_view(context_.accounts[message.account].name));
-  json.Member("server", std::string_view(context_.facts->info.server_name));
-  json.Member("cluster", std::string_view(context_.facts->info.cluster));  // where streams are put
+  json.Member("server", std::string_view(context_.settings->info.server_name));
+  json.Member("cluster",
+              std::string_view(context_.settings->info.cluster));  // where streams are put
   json.EndObject();
   Item item = {.account = system_account_,
                .subject = std::string(message.subject),

@@ -49,7 +49,7 @@ void Arrivals::Watch::Look() {
     SetElsewhere(arrivals_.steering_->ShardFor(arrival) != arrivals_.shard_);
   }
   session::ShardContext& context = arrivals_.context_;
-  const std::chrono::nanoseconds interval = context.facts->options.ping_interval;
+  const std::chrono::nanoseconds interval = context.settings->options.ping_interval;
   if (interval.count() > 0) context.timers.Arm(timer_, delivery::ToMs(interval));
 }
 

@@ -42,12 +42,12 @@ class ClientConnection::Opening final : public transport::TlsHost,
   Opening& operator=(const Opening&) = delete;
 
   /// Of the ordinary port, which has TLS or the PROXY protocol.
-  void Begin(const session::ServerSettings& facts, bool over_limit) {
-    const bool is_proxied = facts.options.proxy_protocol;
-    const bool must = facts.tls != nullptr && facts.info.tls_required;
-    const bool first = facts.tls != nullptr && facts.tls->options().handshake_first;
+  void Begin(const session::ServerSettings& settings, bool over_limit) {
+    const bool is_proxied = settings.options.proxy_protocol;
+    const bool must = settings.tls != nullptr && settings.info.tls_required;
+    const bool first = settings.tls != nullptr && settings.tls->options().handshake_first;
     std::unique_ptr<transport::Layer> layer;
-    if (facts.tls != nullptr) layer = MakeTls(facts.tls, !must);
+    if (settings.tls != nullptr) layer = MakeTls(settings.tls, !must);
     if (is_proxied) {
       auto proxy = std::make_unique<transport::ProxyLayer>(std::move(layer), *this);
       proxy_ = proxy.get();
@@ -61,7 +61,7 @@ class ClientConnection::Opening final : public transport::TlsHost,
                                  .shows_address = !is_proxied});
     if (session().closing()) return;
     if (falls_back_) {
-      Arm(delivery::ToMs(facts.tls->options().first_fallback));
+      Arm(delivery::ToMs(settings.tls->options().first_fallback));
     } else if (is_proxied) {
       Arm(kProxyMs);
     } else {
@@ -72,7 +72,7 @@ class ClientConnection::Opening final : public transport::TlsHost,
   /// Of the WebSocket port. `tls` is null without TLS.
   std::unique_ptr<transport::Layer> AwaitUpgrade(TlsPointer tls, bool over_limit) {
     constexpr int64_t kUnlimitedBytes = 1 << 20;
-    const Options& options = session().context().facts->options;
+    const Options& options = session().context().settings->options;
     const int64_t payload_max = options.max_payload_bytes;
     over_limit_ = over_limit;
     rules_ = RulesOf(options.websocket);
@@ -117,8 +117,8 @@ class ClientConnection::Opening final : public transport::TlsHost,
     }
     return true;
   }
-  void OnSecured(proto::TlsFacts facts) override {
-    session().SetTls(std::move(facts));
+  void OnSecured(proto::TlsFacts tls) override {
+    session().SetTls(std::move(tls));
     if (tls_ == nullptr) return;  // the session has not begun
     timer_.Disarm();
     Greet();
@@ -225,18 +225,18 @@ ClientConnection::ClientConnection(Shard& shard, base::UniqueFd fd, uint64_t cli
 ClientConnection::~ClientConnection() = default;
 
 void ClientConnection::Start(bool over_limit) {
-  const session::ServerSettings& facts = *session_.context().facts;
-  if (facts.tls == nullptr && !facts.options.proxy_protocol) {
+  const session::ServerSettings& settings = *session_.context().settings;
+  if (settings.tls == nullptr && !settings.options.proxy_protocol) {
     session_.Start(over_limit);
   } else {
     opening_ = std::make_unique<Opening>(*this);
-    opening_->Begin(facts, over_limit);
+    opening_->Begin(settings, over_limit);
   }
   Open();
 }
 
 void ClientConnection::StartWebsocket(bool over_limit) {
-  const auto& websocket = session_.context().facts->websocket;
+  const auto& websocket = session_.context().settings->websocket;
   opening_ = std::make_unique<Opening>(*this);
   SetLayer(opening_->AwaitUpgrade(websocket ? websocket->tls : nullptr, over_limit));
   Open();
@@ -244,9 +244,9 @@ void ClientConnection::StartWebsocket(bool over_limit) {
 
 void ClientConnection::LeaveBooks() {
   opening_.reset();
-  if (session_.linked()) shard_.Leaves(session_);  // else it has not begun
+  if (session_.linked()) shard_.RecordClosed(session_);  // else it has not begun
   session_.Detach();
-  shard_.Left();
+  shard_.ReleaseSlot();
 }
 
 void ClientConnection::LogEnd(const transport::Layer::End& end) {

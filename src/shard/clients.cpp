@@ -9,8 +9,8 @@ namespace martlet::shard {
 
 using session::AsClient;
 
-void Clients::OnFacts(const session::ServerSettings& before, bool tell_clients) {
-  const Options& options = context_.facts->options;
+void Clients::OnSettings(const session::ServerSettings& before, bool tell_clients) {
+  const Options& options = context_.settings->options;
   if (!(before.options.access == options.access)) {
     for (const auto& [id, client] : context_.clients) AsClient(*client).OnAccessChanged();
   }
@@ -22,7 +22,7 @@ void Clients::OnFacts(const session::ServerSettings& before, bool tell_clients) 
 // A reload has changed the list of certificates that are accepted. The port for browsers keeps its
 // own.
 void Clients::CloseUnpinned() {
-  const std::vector<std::string>& pins = context_.facts->options.tls.pinned_certs;
+  const std::vector<std::string>& pins = context_.settings->options.tls.pinned_certs;
   size_t closed = 0;
   for (const auto& [id, client] : context_.clients) {
     const proto::TlsFacts* const tls = AsClient(*client).identity().tls();

@@ -18,7 +18,7 @@ class Clients {
 
   bool none() const { return context_.clients.empty(); }
   /// The settings have changed from `before` to those of the context.
-  void OnFacts(const session::ServerSettings& before, bool tell_clients);
+  void OnSettings(const session::ServerSettings& before, bool tell_clients);
   void OnPasswordChecked(const session::PasswordCheckedRecord& record);
   void SendLameDuckInfo();
   /// Any one, while the server empties itself slowly.

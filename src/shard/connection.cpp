@@ -266,7 +266,7 @@ void Connection::FinishIfAnswered() {
   if (state_ != State::kShut || gone_ || receive_.in_flight() || send_.in_flight()) return;
   gone_ = true;
   session_.DropOutput();
-  shard_.Gone(*this);
+  shard_.ReapLater(*this);
 }
 
 }  // namespace martlet::shard

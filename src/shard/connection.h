@@ -32,7 +32,8 @@ class Shard;
 ///
 /// Ownership:  its shard owns it; it owns the descriptor, its derived part the session.
 /// Thread:     its shard's, always.
-/// Lifetime:   until both operations are answered; then the shard is told (Gone) and frees it at
+/// Lifetime:   until both operations are answered; then the shard is told (ReapLater) and frees it
+/// at
 ///             the end of the turn.
 /// Invariants: at most one receive and one send in flight. While open and not paused, a receive is
 ///             armed. Bytes leave in the order of the session's output.

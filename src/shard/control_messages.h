@@ -31,10 +31,10 @@ struct ListenRecord {
 };
 
 /// New settings, for sessions that are there and those that come. They live until every shard has
-/// answered with kFactsTaken that it holds the old ones no more.
-struct FactsRecord {
-  delivery::RecordKind kind = delivery::RecordKind::kFacts;
-  const session::ServerSettings* facts = nullptr;
+/// answered with kSettingsTaken that it holds the old ones no more.
+struct SettingsRecord {
+  delivery::RecordKind kind = delivery::RecordKind::kSettings;
+  const session::ServerSettings* settings = nullptr;
   /// Clients that can take it get an INFO of the new ones.
   bool tell_clients = false;
 };
@@ -46,7 +46,7 @@ struct CloseSurplusRecord {
 };
 
 /// A request or an answer that says all with its kind: kStopListening, kLameDuck, kCloseOne, kStop,
-/// kStopRoutes from control; kListenerClosed, kClientsGone, kStopped, kFactsTaken from a shard;
+/// kStopRoutes from control; kListenerClosed, kClientsGone, kStopped, kSettingsTaken from a shard;
 /// kPulse and its answer, which tells that the shard still turns.
 struct NoticeRecord {
   delivery::RecordKind kind = delivery::RecordKind::kStop;

@@ -13,7 +13,7 @@ RouteConnection::RouteConnection(Shard& shard, base::UniqueFd fd, cluster::LinkI
     : Connection(shard, std::move(fd), session_),
       session_(shard.context(), *this, *this, link, std::move(peer), dialed_host != nullptr),
       dialed_(dialed_host != nullptr) {
-  session::TlsPointer tls = shard.context().facts->listeners.route_tls;
+  session::TlsPointer tls = shard.context().settings->listeners.route_tls;
   if (tls == nullptr) return;
   shard.context().timers.Arm(handshake_timer_, delivery::ToMs(tls->options().timeout));
   SetLayer(dialed_ ? std::make_unique<transport::TlsLayer>(std::move(tls), *dialed_host, *this)
@@ -35,12 +35,12 @@ bool RouteConnection::OnHandshake() {
   return true;
 }
 
-void RouteConnection::OnSecured(proto::TlsFacts facts) {
+void RouteConnection::OnSecured(proto::TlsFacts tls) {
   handshake_timer_.Disarm();
   if (!session_.Logs(base::LogLevel::kDebug)) return;
   session_.Log(base::LogLevel::kDebug, "TLS handshake complete");
-  session_.Log(base::LogLevel::kDebug, "TLS version " + std::string(facts.version) +
-                                           ", cipher suite " + facts.cipher_suite);
+  session_.Log(base::LogLevel::kDebug,
+               "TLS version " + std::string(tls.version) + ", cipher suite " + tls.cipher_suite);
 }
 
 void RouteConnection::OnHandshakeTimeout() {
@@ -78,7 +78,7 @@ void RouteConnection::OnRouteRoundTrip(uint64_t ns) {
 void RouteConnection::LeaveBooks() {
   handshake_timer_.Disarm();
   session_.Detach();
-  shard_.routes().Left(*this);
+  shard_.routes().Forget(*this);
   Tell(cluster::LinkClosed{link(), session_.close_reason()});
 }
 

@@ -31,7 +31,7 @@ class RouteConnection final : public Connection,
   void OnRouteRoundTrip(uint64_t ns) override;
 
   bool OnHandshake() override;
-  void OnSecured(proto::TlsFacts facts) override;
+  void OnSecured(proto::TlsFacts tls) override;
 
  private:
   void LeaveBooks() override;

@@ -65,7 +65,7 @@ void KeepLittleUnsent(int fd) {
 RouteConnection* Routes::Adopt(const AdoptRouteRecord& record) {
   base::UniqueFd fd(record.fd);
   const std::unique_ptr<const std::string> dialed_host(record.dialed_host);
-  HealSoon(fd.get(), shard_.context().facts->options);
+  HealSoon(fd.get(), shard_.context().settings->options);
   KeepLittleUnsent(fd.get());
   base::SocketAddress address;
   if (::getpeername(fd.get(), address.get(), &address.length) != 0) {
@@ -124,7 +124,7 @@ void Routes::Tell(cluster::Event event) {
       RouteEventRecord{delivery::RecordKind::kRouteEvent, new cluster::Event(std::move(event))});
 }
 
-void Routes::Left(RouteConnection& connection) { links_.erase(connection.link()); }
+void Routes::Forget(RouteConnection& connection) { links_.erase(connection.link()); }
 
 void Routes::CloseAll() {
   for (const auto& [link, connection] : links_) {

@@ -24,7 +24,7 @@ class Routes {
   /// Owns the action.
   void Perform(const RouteActionRecord& record);
   void Tell(cluster::Event event);
-  void Left(RouteConnection& connection);
+  void Forget(RouteConnection& connection);
   /// All of them, for the end of the server.
   void CloseAll();
 

@@ -47,7 +47,7 @@ void KeepSendBufferSmall(int fd) {
 // The closed clients that the monitor wants are shared out: each shard keeps its own. Without a
 // monitor nobody asks for them.
 size_t ClosedMax(const Shared& shared) {
-  const Options& options = shared.facts.options;
+  const Options& options = shared.settings.options;
   const size_t shards = shared.interconnect.shards();
   const bool has_monitor = options.http_port != 0 || options.https_port != 0;
   return !has_monitor ? 0 : (options.max_closed_clients + shards - 1) / shards;
@@ -59,7 +59,7 @@ Shard::Shard(unsigned id, Seat seat, Shared& shared)
     : id_(id),
       seat_(std::move(seat)),
       shared_(shared),
-      context_(id, shared.index, shared.interconnect, shared.log, shared.facts,
+      context_(id, shared.index, shared.interconnect, shared.log, shared.settings,
                shared.start_ns / kNanosecondsPerTick, shared.start_ns + id),
       delivery_(context_),
       interest_(context_),
@@ -116,7 +116,7 @@ void Shard::Run(const std::function<void()>& begun) {
   system_requests_.Close();
   api_relay_.Close();
   streams_.reset();
-  BuryGone();
+  Reap();
   stop_timer_.Disarm();
   refusals_timer_.Disarm();
   trimmer_.Stop();
@@ -148,9 +148,9 @@ void Shard::Turn() {
   PublishAndWake();
   ChooseReceiveCap();
   SettleTouched();
-  TellFactsTaken();
+  TellSettingsTaken();
   PublishAndWake();  // closing sessions may have had something to pass on
-  if (!gone_.empty()) Measured(Labour::kClosing, [this] { BuryGone(); });
+  if (!gone_.empty()) Measured(Labour::kClosing, [this] { Reap(); });
   output_watch_.Look();
   trimmer_.Watch();
   if (trimmer_.is_due()) [[unlikely]]
@@ -450,8 +450,8 @@ void Shard::OnRecord(std::span<const char> record) {
       return BeginStop();
     case RecordKind::kStopRoutes:
       return StopRoutes();
-    case RecordKind::kFacts:
-      return TakeFacts(delivery::DecodePlain<FactsRecord>(record));
+    case RecordKind::kSettings:
+      return TakeSettings(delivery::DecodePlain<SettingsRecord>(record));
     case RecordKind::kCloseSurplus:
       return clients_.CloseSurplus(delivery::DecodePlain<CloseSurplusRecord>(record).count);
     case RecordKind::kPasswordChecked:
@@ -469,7 +469,7 @@ void Shard::OnRecord(std::span<const char> record) {
     case RecordKind::kListenerClosed:
     case RecordKind::kClientsGone:
     case RecordKind::kStopped:
-    case RecordKind::kFactsTaken:
+    case RecordKind::kSettingsTaken:
     case RecordKind::kRouteEvent:
     case RecordKind::kCheckPassword:
       break;
@@ -501,7 +501,7 @@ void Shard::StopListening() {
 
 void Shard::OnAccepted(base::UniqueFd fd, bool websocket) {
   bool over_limit = false;
-  const unsigned target = shared_.placement.Admit(context_.facts->options.max_connections,
+  const unsigned target = shared_.placement.Admit(context_.settings->options.max_connections,
                                                   &over_limit, arrivals_.PreferredShard(fd.get()));
   WatchMemory();  // an idle server has not looked for a while
   over_limit |= shared_.interconnect.memory().is_short();
@@ -531,7 +531,7 @@ void Shard::Adopt(const AdoptRecord& record) {
 
 bool Shard::AdmitHandshake() {
   constexpr uint64_t kReportMs = 1000;
-  const int64_t limit = context_.facts->options.tls.connections_per_second;
+  const int64_t limit = context_.settings->options.tls.connections_per_second;
   if (shared_.placement.AdmitHandshake(now_ms(), limit)) return true;
   if (!refusals_timer_.armed()) context_.timers.Arm(refusals_timer_, kReportMs);
   return false;
@@ -586,7 +586,7 @@ void Shard::SettleTouched() {
   }
 }
 
-void Shard::BuryGone() {
+void Shard::Reap() {
   if (gone_.empty()) return;
   for (Connection* connection : std::exchange(gone_, {})) {
     if (departures_.Has(connection->session())) {
@@ -606,19 +606,19 @@ void Shard::OnListenerClosed() {
   if (!is_listening()) Tell(RecordKind::kListenerClosed);
 }
 
-// Sessions look at the facts whenever they need them, so that nothing has to be told to each. What
-// handles a record may be in the midst of an operation that looks at the old ones: they are let go
-// of when the turn ends.
-void Shard::TakeFacts(const FactsRecord& record) {
-  const session::ServerSettings& before = context_.ExchangeSettings(*record.facts);
-  facts_taken_ = true;
+// Sessions look at the settings whenever they need them, so that nothing has to be told to each.
+// What handles a record may be in the midst of an operation that looks at the old ones: they are
+// let go of when the turn ends.
+void Shard::TakeSettings(const SettingsRecord& record) {
+  const session::ServerSettings& before = context_.ExchangeSettings(*record.settings);
+  settings_taken_ = true;
   for (const auto& [key, route] : context_.routes)
     session::AsRoute(*route).interest().OnPermissions(before.options.cluster);
-  clients_.OnFacts(before, record.tell_clients);
+  clients_.OnSettings(before, record.tell_clients);
 }
 
-void Shard::TellFactsTaken() {
-  if (std::exchange(facts_taken_, false)) Tell(RecordKind::kFactsTaken);
+void Shard::TellSettingsTaken() {
+  if (std::exchange(settings_taken_, false)) Tell(RecordKind::kSettingsTaken);
 }
 
 void Shard::AnswerSnapshot(const SnapshotRecord& record) {

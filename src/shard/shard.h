@@ -51,7 +51,7 @@ struct Shared {
   delivery::Interconnect& interconnect;
   Placement& placement;
   base::Log& log;
-  const session::ServerSettings& facts;
+  const session::ServerSettings& settings;
   const Tuning tuning;
   /// When the server was started, by the monotonic clock: timers and random numbers begin there.
   const uint64_t start_ns;
@@ -118,9 +118,9 @@ class Shard {
   /// loop's: see kOwnSendsMax.
   bool sends_itself() const { return sends_itself_; }
   /// A client closes; it is still in the books.
-  void Leaves(const session::ClientSession& client) { snapshots_.Remember(client); }
-  void Left() { shared_.placement.Leave(id_); }
-  void Gone(Connection& connection) { gone_.push_back(&connection); }
+  void RecordClosed(const session::ClientSession& client) { snapshots_.Remember(client); }
+  void ReleaseSlot() { shared_.placement.Leave(id_); }
+  void ReapLater(Connection& connection) { gone_.push_back(&connection); }
   /// Takes ownership of a new connection of any kind.
   void Own(Connection* connection) { connections_.insert(connection); }
   Routes& routes() { return routes_; }
@@ -164,14 +164,14 @@ class Shard {
   void PublishAndWake();
   void ResumePaused();
   void SettleTouched();
-  void BuryGone();
+  void Reap();
   void BeginStop();
   void TellClientsGone();
   void StopRoutes();
-  void TakeFacts(const FactsRecord& record);
+  void TakeSettings(const SettingsRecord& record);
   void OnStopPatience();
   void ReportRefusedHandshakes();
-  void TellFactsTaken();
+  void TellSettingsTaken();
   void MeasureBusy(uint64_t waited_ns);
   void JudgeSpinning();
   void JudgeAffinity();
@@ -206,7 +206,7 @@ class Shard {
   absl::flat_hash_map<uint64_t, Connection*> offloaded_;  // that wait for a task, by its number
   uint64_t last_task_ = 0;
   std::vector<Connection*> gone_;
-  bool facts_taken_ = false;  // to be told at the end of the turn
+  bool settings_taken_ = false;  // to be told at the end of the turn
   bool stopping_ = false;
   bool clients_gone_told_ = false;
   bool routes_stop_ = false;

@@ -16,11 +16,11 @@
 namespace martlet::shard {
 namespace {
 
-jetstream::Settings SettingsOf(const session::ServerSettings& facts) {
-  return {.options = Complete(facts.options.jetstream),
-          .server_name = facts.info.server_name,
-          .max_payload_bytes = facts.options.max_payload_bytes,
-          .max_pending_bytes = facts.options.max_pending_bytes};
+jetstream::Settings SettingsOf(const session::ServerSettings& settings) {
+  return {.options = Complete(settings.options.jetstream),
+          .server_name = settings.info.server_name,
+          .max_payload_bytes = settings.options.max_payload_bytes,
+          .max_pending_bytes = settings.options.max_pending_bytes};
 }
 
 // The checkpoint with the name of the server that has the streams of the cluster.
@@ -67,10 +67,10 @@ StreamPort::~StreamPort() = default;
 void StreamPort::Open() {
   jetstream::Host& host = *this;
   engine_ = std::make_unique<jetstream::Engine>(
-      host, context_.timers, &disk_, context_.random.Next(), SettingsOf(*context_.facts));
+      host, context_.timers, &disk_, context_.random.Next(), SettingsOf(*context_.settings));
   context_.outbox.interconnect().interest_listeners().fetch_or(
       subject::ShardSet{1} << context_.shard, std::memory_order_relaxed);
-  for (const StreamAccount& account : StreamAccounts(context_.facts->options)) {
+  for (const StreamAccount& account : StreamAccounts(context_.settings->options)) {
     engine_->AddAccount(context_.accounts.NumberOf(account.name), account.name, account.limits);
   }
   engine_->Load();
@@ -97,7 +97,7 @@ void StreamPort::Place(const cluster::PlaceStreams& place) {
 }
 
 void StreamPort::TellCluster() {
-  if (context_.facts->options.cluster.port == 0) return;
+  if (context_.settings->options.cluster.port == 0) return;
   if (std::exchange(told_streams_, engine_->has_streams()) == told_streams_) return;
   context_.outbox.SendPlain(
       context_.outbox.interconnect().control(),

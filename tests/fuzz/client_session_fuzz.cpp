@@ -170,12 +170,12 @@ class World {
  public:
   explicit World(uint8_t settings)
       : shards_count_((settings & 1) != 0 ? 2 : 1),
-        facts_(MakeOptions(settings), proto::ServerInfo{}),
+        settings_(MakeOptions(settings), proto::ServerInfo{}),
         index_(shards_count_),
         interconnect_(shards_count_, (settings & 2) != 0 ? 1 << 15 : 1 << 18) {
     for (unsigned shard = 0; shard < shards_count_; ++shard) {
       shards_.push_back(std::make_unique<FakeShard>(shard, index_, interconnect_,
-                                                    NullLog((settings & 8) != 0), facts_));
+                                                    NullLog((settings & 8) != 0), settings_));
     }
     for (unsigned place = 0; place < clients_.size(); ++place) Arrive(place);
   }
@@ -300,7 +300,7 @@ class World {
   }
 
   const unsigned shards_count_;
-  const session::ServerSettings facts_;
+  const session::ServerSettings settings_;
   subject::SubjectIndex index_;
   delivery::Interconnect interconnect_;
   std::vector<std::unique_ptr<FakeShard>> shards_;

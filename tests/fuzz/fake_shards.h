@@ -65,8 +65,8 @@ class FakeConnection : public delivery::Transport {
 class FakeShard {
  public:
   FakeShard(unsigned id, subject::SubjectIndex& index, delivery::Interconnect& interconnect,
-            base::Log& log, const session::ServerSettings& facts)
-      : context_(id, index, interconnect, log, facts, kStartMs, id),
+            base::Log& log, const session::ServerSettings& settings)
+      : context_(id, index, interconnect, log, settings, kStartMs, id),
         delivery_(context_),
         interest_(context_),
         barriers_(context_),

@@ -93,8 +93,7 @@ TEST(ReadConfig, ShowsNoSecrets) {
 TEST(ReadConfig, NamesWhatIsNotThereYet) {
   const auto features = [](const std::string& text) {
     std::string out;
-    for (const Wish& wish : ReadText(text).config.wishes)
-      out += wish.key + ":" + wish.feature + " ";
+    for (const Need& need : ReadText(text).config.needs) out += need.key + ":" + need.feature + " ";
     return out;
   };
   EXPECT_EQ(features("port: 1\ndebug: true\njetstream: false\nproxy_protocol: false\n"), "");

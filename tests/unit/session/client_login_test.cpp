@@ -72,13 +72,13 @@ class ClientLoginTest : public testing::Test {
     });
   }
   void Reload(const Options& options) {
-    const proto::ServerInfo info = world_->context(0).facts->info;
-    facts_ = std::make_unique<const ServerSettings>(options, info);
-    world_->context(0).ExchangeSettings(*facts_);
+    const proto::ServerInfo info = world_->context(0).settings->info;
+    settings_ = std::make_unique<const ServerSettings>(options, info);
+    world_->context(0).ExchangeSettings(*settings_);
   }
   Interconnect& interconnect() { return world_->context(0).outbox.interconnect(); }
 
-  std::unique_ptr<const ServerSettings> facts_;
+  std::unique_ptr<const ServerSettings> settings_;
   std::unique_ptr<World> world_;
   std::unique_ptr<ShardOutbox> control_;
 };

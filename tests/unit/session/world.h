@@ -103,7 +103,7 @@ class World {
   explicit World(unsigned shards, const Options& options = {}, size_t ring_bytes = 1 << 20)
       : index_(shards),
         interconnect_(shards, ring_bytes),
-        facts_(options, Info()),
+        settings_(options, Info()),
         log_(OpenLog(options)) {
     for (unsigned id = 0; id < shards; ++id) {
       shards_.push_back(std::make_unique<FakeShard>(id, *this));
@@ -196,8 +196,8 @@ class World {
  private:
   struct FakeShard {
     FakeShard(unsigned id, World& world)
-        : context(id, world.index_, world.interconnect_, *world.log_, world.facts_, world.now_ms_,
-                  1000 + id),
+        : context(id, world.index_, world.interconnect_, *world.log_, world.settings_,
+                  world.now_ms_, 1000 + id),
           delivery(context),
           interest(context),
           barriers(context),
@@ -277,7 +277,7 @@ class World {
   std::string directory_;
   subject::SubjectIndex index_;
   Interconnect interconnect_;
-  const ServerSettings facts_;
+  const ServerSettings settings_;
   std::unique_ptr<base::Log> log_;
   std::vector<std::unique_ptr<FakeShard>> shards_;
   std::vector<std::unique_ptr<Client>> clients_;

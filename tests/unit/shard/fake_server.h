@@ -45,12 +45,12 @@ class FakeServer {
         index(count),
         interconnect(count, size_t{1} << 20),
         placement(count),
-        facts(WithLog(options), Info()),
+        settings(WithLog(options), Info()),
         shared{index,
                interconnect,
                placement,
                *log_,
-               facts,
+               settings,
                {.why = {},
                 .batching = {},
                 .budget = {.completions = 64, .received_bytes = size_t{256} << 10},
@@ -131,7 +131,7 @@ class FakeServer {
   subject::SubjectIndex index;
   delivery::Interconnect interconnect;
   Placement placement;
-  const session::ServerSettings facts;
+  const session::ServerSettings settings;
   io::FakeKernel kernel;  // before what takes its time
   Shared shared;
   std::vector<Shard*> shards;  // null: has not begun, or has ended

@@ -166,25 +166,25 @@ TEST(ShardLameDuck, ClosesAnotherClientForEachRequestAlsoWhereTheyComeTogether) 
 // New settings
 // --------------------------------------------------------------------------------------
 
-TEST(ShardFacts, AreTakenAtOnceAndTheOldOnesLetGoOfWhenTheTurnEnds) {
+TEST(ShardSettings, AreTakenAtOnceAndTheOldOnesLetGoOfWhenTheTurnEnds) {
   Shards server(2);
   FakePeer& client = server.Connect();
   client.Take();
   Options options;
   options.max_payload_bytes = 10;
-  const session::ServerSettings next(options, server.facts.info);
+  const session::ServerSettings next(options, server.settings.info);
   server.Told();
   server.kernel.Hold(1, true);
-  server.TellAll(FactsRecord{.facts = &next, .tell_clients = false});
+  server.TellAll(SettingsRecord{.settings = &next, .tell_clients = false});
   server.kernel.Settle();
-  EXPECT_EQ(server.Told(), std::vector{RecordKind::kFactsTaken});
+  EXPECT_EQ(server.Told(), std::vector{RecordKind::kSettingsTaken});
   server.kernel.Hold(1, false);
   server.kernel.Settle();
-  EXPECT_EQ(server.Told(), std::vector{RecordKind::kFactsTaken});
+  EXPECT_EQ(server.Told(), std::vector{RecordKind::kSettingsTaken});
   client.Send("PUB a 11\r\n");
   server.kernel.Settle();
   EXPECT_EQ(client.Take(), "-ERR 'Maximum Payload Violation'\r\n");
-  server.TellAll(FactsRecord{.facts = &server.facts, .tell_clients = false});
+  server.TellAll(SettingsRecord{.settings = &server.settings, .tell_clients = false});
   server.kernel.Settle();
 }
 
