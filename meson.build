@@ -23,6 +23,15 @@ endif
 paths = '-ffile-prefix-map=@0@/../='.format(meson.project_build_root())
 add_project_arguments(cxx.get_supported_arguments(warnings), paths, '-fno-rtti', language: 'cpp')
 
+# -O3 is for the path of a message. Code that runs for a start, a reload or a question compiles in half the
+# time with -O1, and code that waits for a disk in three quarters with -O2.
+cold_options = get_option('optimization') == '3' ? ['optimization=1'] : []
+warm_options = get_option('optimization') == '3' ? ['optimization=2'] : []
+if cxx.get_id() == 'gcc' and get_option('unity') == 'on' and get_option('optimization') != '0'
+  # The same code in 15 % less time: GCC collects its own garbage only above 768 MiB.
+  add_project_arguments('--param=ggc-min-heapsize=786432', language: 'cpp')
+endif
+
 threads_dep = dependency('threads')
 uring_dep = dependency('liburing', version: '>=2.3', include_type: 'system')
 openssl_dep = dependency('openssl', version: '>=3.0', include_type: 'system')

@@ -6,5 +6,6 @@ archive_lib = static_library('archive',
   'highway_hash.cpp',
   'stream_state.cpp',
   'tar_reader.cpp',
+  override_options: warm_options,
   dependencies: [precompiled_dep, base_dep, s2_dep, openssl_dep])
 archive_dep = declare_dependency(link_with: archive_lib, dependencies: [base_dep, s2_dep, openssl_dep])

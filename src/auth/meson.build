@@ -7,5 +7,6 @@ auth_lib = static_library('auth',
   'password_queue.cpp',
   'permissions.cpp',
   'reply_permits.cpp',
+  override_options: warm_options,
   dependencies: [precompiled_dep, base_dep, subject_dep, openssl_dep, crypt_dep])
 auth_dep = declare_dependency(link_with: auth_lib, dependencies: [base_dep, subject_dep, openssl_dep])

@@ -2,5 +2,6 @@ http_lib = static_library('http',
   'escape.cpp',
   'request.cpp',
   'response.cpp',
+  override_options: cold_options,
   dependencies: [precompiled_dep, base_dep])
 http_dep = declare_dependency(link_with: http_lib, dependencies: base_dep)

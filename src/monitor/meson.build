@@ -11,5 +11,6 @@ monitor_lib = static_library('monitor',
   'subsz.cpp',
   'system_requests.cpp',
   'varz.cpp',
+  override_options: cold_options,
   dependencies: [precompiled_dep, http_dep, subject_dep, proto_dep])
 monitor_dep = declare_dependency(link_with: monitor_lib, dependencies: [http_dep, subject_dep, proto_dep])

@@ -14,5 +14,6 @@ ops_lib = static_library('ops',
   'signals.cpp',
   'tls_help.cpp',
   'usage.cpp',
+  override_options: cold_options,
   dependencies: [precompiled_dep, base_dep, json_dep])
 ops_dep = declare_dependency(link_with: ops_lib, dependencies: [base_dep, json_dep])

@@ -10,5 +10,6 @@ sim_lib = static_library('sim',
   'seeds.cpp',
   'simulation.cpp',
   'taken_out.cpp',
+  override_options: cold_options,
   dependencies: [precompiled_dep, cluster_dep])
 sim_dep = declare_dependency(link_with: sim_lib, dependencies: [cluster_dep])

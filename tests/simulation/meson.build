@@ -1,5 +1,5 @@
 # The simulated cluster: some seeds as a test, and as many as anyone likes by hand.
 test('simulation', executable('simulation_test', 'simulation_test.cpp',
-  dependencies: [sim_dep, gtest_dep]),
+  dependencies: [tests_precompiled_dep, sim_dep, gtest_dep], override_options: test_options),
   suite: 'unit', protocol: 'gtest', timeout: 120)
-simulation_run = executable('simulation_run', 'main.cpp', dependencies: [sim_dep])
+simulation_run = executable('simulation_run', 'main.cpp', dependencies: [sim_dep], override_options: cold_options)

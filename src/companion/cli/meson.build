@@ -30,5 +30,5 @@ cli_lib = static_library('cli',
   'units.cpp',
   # Option parsing is read by people; the optimizer would take longer than all the rest.
   override_options: ['optimization=1'],
-  dependencies: [compare_dep, report_dep, config_dep, ops_dep, jetstream_dep, sim_dep, cli11_dep])
+  dependencies: [precompiled_dep, compare_dep, report_dep, config_dep, ops_dep, jetstream_dep, sim_dep, cli11_dep])
 cli_dep = declare_dependency(link_with: cli_lib, dependencies: [compare_dep, report_dep, config_dep, ops_dep, jetstream_dep, sim_dep, cli11_dep])

@@ -7,5 +7,6 @@ compare_lib = static_library('compare',
   'schedule.cpp',
   'server_process.cpp',
   'suite.cpp',
+  override_options: cold_options,
   dependencies: [precompiled_dep, report_dep])
 compare_dep = declare_dependency(link_with: compare_lib, dependencies: [report_dep])
