@@ -140,6 +140,7 @@ monitor::StreamTotals Inquiries::Streams() const {
           .bytes = stats.bytes.Get(),
           .requests = stats.requests.Get(),
           .errors = stats.errors.Get(),
+          .disk_error = static_cast<int>(stats.disk_error.Get()),
           .max_memory_bytes = jetstream_.max_memory_bytes,
           .max_store_bytes = jetstream_.max_store_bytes,
           .store_dir = jetstream_.store_dir + "/martlet"};

@@ -22,6 +22,7 @@ struct StreamStats {
   base::Counter bytes;
   base::Counter requests;
   base::Counter errors;
+  base::Counter disk_error;  // errno, while the disk refuses writes
 };
 
 /// Traffic of one shard. Written by it, read by the monitor.

@@ -1,5 +1,6 @@
 io_lib = static_library('io',
   'buffer_ring.cpp',
+  'durable_writer.cpp',
   'epoll_loop.cpp',
   'loop.cpp',
   'napi.cpp',

@@ -225,6 +225,15 @@ void Consumer::Change(bool urgent) {
 bool Consumer::Save(bool sync) {
   changed_ = urgent_ = false;
   if (!checkpoint_) return true;
+  return sync ? checkpoint_->SaveTwice(StateText()) : checkpoint_->Save(StateText(), false);
+}
+
+bool Consumer::Stage() {
+  changed_ = urgent_ = false;
+  return !checkpoint_ || checkpoint_->Stage(StateText(), *context_.journal);
+}
+
+std::string Consumer::StateText() const {
   ConsumerRecord record = {.name = name_,
                            .created_ns = created_ns_,
                            .config = config_,
@@ -244,7 +253,7 @@ bool Consumer::Save(bool sync) {
   std::string text;
   json::Writer json(text);
   WriteFields(record, json);
-  return checkpoint_->Save(text, sync);
+  return text;
 }
 
 void Consumer::Subscribe() {
@@ -371,6 +380,7 @@ bool Consumer::FindAgain(Candidate& next) {
       next.again = true;
       return true;
     }
+    if (stream_.log().Has(sequence) && !stream_.DropDamaged(sequence)) break;
     state_.Ack(sequence);
   }
   return false;
@@ -384,11 +394,14 @@ Consumer::Found Consumer::FindNext(Candidate& next) {
   }
   next = {};
   const store::MessageLog& log = stream_.log();
-  if (!selected_.empty()) {
-    return log.Read(selected_.back(), next.message) ? Found::kMessage : Found::kNothing;
+  while (!selected_.empty()) {
+    if (stream_.IsHidden(selected_.back())) return Found::kNothing;
+    if (log.Read(selected_.back(), next.message)) return Found::kMessage;
+    if (!stream_.DropDamaged(selected_.back())) return Found::kNothing;
   }
   while (undelivered_ > 0) {
     const uint64_t sequence = log.Next(filter_, next_);
+    if (stream_.IsHidden(sequence)) break;
     if (log.Read(sequence, next.message)) return Found::kMessage;
     if (!stream_.DropDamaged(sequence)) break;
   }

@@ -68,10 +68,14 @@ class Consumer {
 
   /// Writes its state to its checkpoint. False: the disk says why.
   bool Save(bool sync);
+  /// The same through the journal: before its commit, and after it.
+  bool Stage();
+  bool Apply() { return !checkpoint_ || checkpoint_->Apply(); }
   /// Whether somebody waits to hear that the state is written.
   bool urgent() const { return urgent_; }
 
   // From the stream.
+  void WantDelivery();
   void OnStored(uint64_t sequence, const store::Subject& subject);
   void OnRemoved(uint64_t sequence, const store::Subject& subject);
   /// All that it may still want was removed up to `first`, or counted again.
@@ -100,8 +104,8 @@ class Consumer {
   void Restore(const ConsumerRecord& record);
   void Begin();
   void Change(bool urgent = false);
+  std::string StateText() const;
   void Subscribe();
-  void WantDelivery();
   void Touch() { last_active_ns_ = context_.now(); }
 
   Found FindNext(Candidate& next);

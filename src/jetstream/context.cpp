@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdlib>
 
 #include "auth/nkey.h"
 
@@ -12,7 +13,7 @@ void Outbox::Send(const Outgoing& message) {
     host_.Publish(message);
     return;
   }
-  Item item{.account = message.account, .sizes = {}};
+  Item item{.account = message.account, .is_copy = message.is_copy, .sizes = {}};
   size_t part = 0;
   for (const std::string_view text :
        {message.subject, message.shown_subject, message.reply, message.headers, message.body}) {
@@ -35,7 +36,7 @@ void Outbox::Open(std::string_view refusal) {
     }
     if (refusal.empty()) {
       host_.Publish({item.account, parts[0], parts[1], parts[2], parts[3], parts[4]});
-    } else if (!parts[0].starts_with("$JS.EVENT.")) {
+    } else if (!item.is_copy && !parts[0].starts_with("$JS.EVENT.")) {
       host_.Publish({.account = item.account, .subject = parts[0], .body = refusal});
     }
   }
@@ -47,12 +48,15 @@ void Context::ArmAt(base::Timer& timer, int64_t at_ns) {
   timers.Arm(timer, static_cast<uint64_t>(std::max<int64_t>(wait_ms, 1)));
 }
 
-bool Context::HasDiskRoom() {
+bool Context::HasDiskRoom(uint64_t bytes) {
   constexpr uint64_t kReservedBytes = uint64_t{16} << 20U;
   constexpr int64_t kCheckedEveryNs = 100'000'000;
-  if (disk != nullptr && now() - room_checked_ns_ > kCheckedEveryNs) {
+  unchecked_bytes_ += bytes;
+  if (disk != nullptr && (unchecked_bytes_ > kReservedBytes / 16 ||
+                          std::abs(now() - room_checked_ns_) > kCheckedEveryNs)) {
+    unchecked_bytes_ = 0;
     room_checked_ns_ = now();
-    has_room_ = disk->FreeBytes() > kReservedBytes;
+    has_room_ = disk->FreeBytes() > kReservedBytes + bytes;
   }
   return has_room_;
 }

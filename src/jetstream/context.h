@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -16,6 +17,7 @@
 #include "jetstream/host.h"
 #include "jetstream/settings.h"
 #include "store/disk.h"
+#include "store/journal.h"
 
 namespace martlet::jetstream {
 
@@ -74,6 +76,7 @@ class Outbox {
  private:
   struct Item {
     AccountId account;
+    bool is_copy;
     uint32_t sizes[5];  // of subject, shown subject, reply, headers and body
   };
 
@@ -100,7 +103,9 @@ struct Context {
         timers(its_timers),
         random(seed),
         settings(std::move(its_settings)),
-        outbox(its_host) {}
+        outbox(its_host) {
+    if (disk != nullptr) journal.emplace(*disk, random.Next(), settings.journal_file_bytes);
+  }
 
   Host& host;
   store::Disk* const disk;  // null: all streams are in memory
@@ -108,10 +113,13 @@ struct Context {
   base::Random random;
   Settings settings;
   Outbox outbox;
+  std::optional<store::Journal> journal;  // with a disk
+  std::string disk_failure;               // why the disk refuses writes; empty: it takes them
   absl::flat_hash_map<uint64_t, Handler> handlers;  // by subscription
   std::vector<Consumer*> ready;                     // that may have something to deliver
   // With changes that are not in a file yet.
   std::vector<Stream*> changed_streams;
+  std::vector<Stream*> failed_streams;  // the disk has refused them
   std::vector<Consumer*> changed_consumers;
   std::vector<std::unique_ptr<Task>> tasks;
   std::vector<Stream*> copying_streams;  // mirrors, and those with sources
@@ -119,8 +127,9 @@ struct Context {
   size_t streams = 0;                    // of all accounts
 
   int64_t now() { return host.Now(); }
-  /// False when the disk is so full that only deletions are allowed.
-  bool HasDiskRoom();
+  /// False when the disk is so full that only deletions are allowed. `bytes` are about to be
+  /// written.
+  bool HasDiskRoom(uint64_t bytes = 0);
   /// Arms a timer for a time on the clock of now().
   void ArmAt(base::Timer& timer, int64_t at_ns);
   /// 22 characters that no other call returns.
@@ -133,6 +142,7 @@ struct Context {
 
  private:
   int64_t room_checked_ns_ = 0;
+  uint64_t unchecked_bytes_ = 0;
   bool has_room_ = true;
 };
 

@@ -83,7 +83,7 @@ void DirectGet::Answer(const GetRequest& request, std::string_view reply) {
     sequence = log.Last(request.last_by_subject);
   }
   store::StoredMessage message;
-  if (!log.Read(sequence, message)) return Status(reply, "404 Message Not Found");
+  if (!stream_.Read(sequence, message)) return Status(reply, "404 Message Not Found");
   Send(reply, message, request.no_headers, false, 0, 0);
 }
 
@@ -101,7 +101,7 @@ void DirectGet::AnswerBatch(const GetRequest& request, std::string_view reply) {
   store::StoredMessage message;
   for (int64_t sent = 0; sent < request.batch && bytes < bytes_max; ++sent) {
     const uint64_t sequence = log.Next(filter, from);
-    if (!log.Read(sequence, message)) {
+    if (!stream_.Read(sequence, message)) {
       if (sent == 0) return Status(reply, "404 Message Not Found");
       break;
     }
@@ -134,7 +134,7 @@ void DirectGet::AnswerMulti(const GetRequest& request, std::string_view reply) {
   uint64_t pending = found.size();
   store::StoredMessage message;
   for (const uint64_t sequence : found) {
-    if (sequence < request.sequence || !log.Read(sequence, message)) continue;
+    if (sequence < request.sequence || !stream_.Read(sequence, message)) continue;
     Send(reply, message, request.no_headers, true, --pending, last);
     last = sequence;
     bytes += static_cast<int64_t>(message.subject.size() + message.payload().size());

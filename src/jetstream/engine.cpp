@@ -132,36 +132,14 @@ void Engine::Load() {
   OnSyncTimer();
 }
 
-// What has changed goes to the disk. Until then nobody is told of it.
-bool Engine::Commit() {
-  const bool sync = context_.settings.options.sync_interval.count() == 0;
-  bool done = true;
-  for (Stream* const stream : std::exchange(context_.changed_streams, {})) {
-    done &= stream->Commit(sync);
-  }
-  std::erase_if(context_.changed_consumers, [&](Consumer* consumer) {
-    if (!consumer->urgent()) return false;
-    done &= consumer->Save(sync);
-    return true;
-  });
-  return done;
-}
-
-// What whoever waits for an answer gets then.
+// Takes the place of all answers of a turn that could not be stored.
 std::string Engine::StoreFailure() const {
   std::string body;
   json::Writer json(body);
   json.BeginObject();
-  WriteError({10077, context_.disk->error(), 503}, json);
+  WriteError({10077, context_.disk_failure, 503}, json);
   json.EndObject();
   return body;
-}
-
-// Positions that nobody was told of. Who loses them gets some messages again.
-void Engine::OnSaveTimer() {
-  for (Consumer* const consumer : std::exchange(context_.changed_consumers, {})) {
-    consumer->Save(false);
-  }
 }
 
 // For streams that are not synced with each answer.
@@ -203,10 +181,9 @@ void Engine::CopySources() {
 }
 
 void Engine::Work() {
-  constexpr uint64_t kSaveMs = 100;
   HandleMessages();
   CheckInterest();
-  const bool stored = Commit();
+  const bool stored = committer_.Commit();
   context_.outbox.Open(stored ? std::string() : StoreFailure());
   Deliver();
   const bool tasks_go_on = ContinueTasks();
@@ -215,9 +192,7 @@ void Engine::Work() {
   ForEachStream([](Stream& stream) { stream.BuryRetired(); });
   // Deliveries may change streams as well, but nobody waits for that.
   if (!context_.changed_streams.empty()) context_.host.WantWork();
-  if (!context_.changed_consumers.empty() && !save_timer_.armed()) {
-    context_.timers.Arm(save_timer_, kSaveMs);
-  }
+  committer_.SaveLater();
   if (context_.ready.empty() && !tasks_go_on) return;
   // Who cannot take more now is not helped by asking all the time.
   context_.host.IsCongested() ? context_.timers.Arm(retry_timer_, 1) : context_.host.WantWork();
@@ -231,10 +206,7 @@ void Engine::Stop() {
     }
   });
   context_.outbox.Close();
-  Commit();
-  for (Consumer* const consumer : std::exchange(context_.changed_consumers, {})) {
-    consumer->Save(true);
-  }
+  committer_.Close();
   ForEachStream([](Stream& stream) { stream.Sync(); });
 }
 

@@ -11,6 +11,7 @@
 
 #include "base/timer_wheel.h"
 #include "jetstream/account.h"
+#include "jetstream/committer.h"
 #include "jetstream/context.h"
 #include "jetstream/host.h"
 #include "jetstream/settings.h"
@@ -48,7 +49,7 @@ struct Details {
 class Engine {
  public:
   /// `seed` is for random numbers. The host, the timers and the disk outlive it. Without a disk all
-  /// streams are in memory.
+  /// streams are in memory. REQUIRES: store::Journal::Recover() has succeeded on the disk.
   Engine(Host& host, base::TimerWheel& timers, store::Disk* disk, uint64_t seed, Settings settings);
   ~Engine();
   Engine(const Engine&) = delete;
@@ -68,6 +69,7 @@ class Engine {
   void Stop();
 
   bool has_streams() const { return context_.streams > 0; }
+  bool disk_fails() const { return !context_.disk_failure.empty(); }
   Statistics Count() const;
   Account* FindAccount(std::string_view name) const;
   /// An array with what /jsz tells of each account.
@@ -88,9 +90,7 @@ class Engine {
   template <class Each>
   void ForEachStream(Each&& each) const;
   void HandleMessages();
-  bool Commit();
   std::string StoreFailure() const;
-  void OnSaveTimer();
   void OnSyncTimer();
   void CheckInterest();
   void Deliver();
@@ -98,12 +98,12 @@ class Engine {
   void CopySources();
 
   Context context_;
+  Committer committer_{context_};
   std::vector<std::unique_ptr<Desk>> desks_;
   std::vector<Item> items_;
   std::string text_;
   bool interest_changed_ = false;
   base::Timer retry_timer_ = base::Timer::Bind<&Engine::OnRetry>(this);
-  base::Timer save_timer_ = base::Timer::Bind<&Engine::OnSaveTimer>(this);
   base::Timer sync_timer_ = base::Timer::Bind<&Engine::OnSyncTimer>(this);
 
   void OnRetry() { context_.host.WantWork(); }

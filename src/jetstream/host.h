@@ -20,6 +20,7 @@ struct Outgoing {
   std::string_view reply;
   std::string_view headers;  // the whole block, or empty
   std::string_view body;
+  bool is_copy = false;  // of a stored message, and no answer
 };
 
 /// Who is looked for among the subscribers of a subject. kExact: whoever named it without

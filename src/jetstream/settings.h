@@ -7,6 +7,9 @@
 
 #include <martlet/options.h>
 
+#include "store/block_files.h"
+#include "store/journal.h"
+
 namespace martlet::jetstream {
 
 using AccountLimits = AccountJetStreamOptions;
@@ -22,6 +25,8 @@ struct Settings {
   std::string server_name;
   int64_t max_payload_bytes = 1 << 20;
   int64_t max_pending_bytes = int64_t{64} << 20;
+  size_t block_bytes = store::BlockFiles::kBlockBytes;
+  size_t journal_file_bytes = store::Journal::kFileBytes;
 };
 
 }  // namespace martlet::jetstream

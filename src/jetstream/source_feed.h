@@ -60,8 +60,6 @@ class SourceFeed {
   /// Does nothing for two seconds.
   void Wait();
   bool is_waiting() const { return retry_timer_.armed(); }
-  /// Looks anew for the place where it goes on.
-  void Restart() { origin_created_ns_ = 0; }
   /// It is not needed any more, nor is its consumer.
   void Leave();
   /// The members of an object `mirror` or `sources`.

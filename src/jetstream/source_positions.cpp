@@ -109,14 +109,6 @@ void SourcePositions::OnCommitted() {
   }
 }
 
-void SourcePositions::OnLost(const store::MessageLog& log) {
-  if (tracks_.empty()) return;
-  for (auto& [key, track] : tracks_) {
-    std::erase_if(track.places, [&](const Place& place) { return place.copy > log.committed(); });
-  }
-  (void)Save(log, true);
-}
-
 SourceHeader ReadSourceHeader(std::string_view value) {
   std::vector<std::string_view> parts;
   while (!value.empty()) {

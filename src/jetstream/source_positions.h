@@ -54,8 +54,6 @@ class SourcePositions {
   bool Prepare(const store::MessageLog& log, bool sync);
   /// What the log had then is in its files.
   void OnCommitted();
-  /// The copies since the last commit are lost.
-  void OnLost(const store::MessageLog& log);
   /// A new checkpoint needs its directory synced as well.
   bool Save(const store::MessageLog& log, bool sync);
 

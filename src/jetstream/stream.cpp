@@ -58,13 +58,16 @@ Stream::Stream(Account& account, StreamConfig config, std::unique_ptr<StreamFile
       config_(std::move(config)),
       created_ns_(created_ns),
       files_(std::move(files)),
-      own_log_(log != nullptr ? std::move(log)
-                              : std::make_unique<store::MessageLog>(
-                                    files_ == nullptr ? nullptr : files_->Blocks(),
-                                    std::max<uint64_t>(config_.first_sequence, 1))),
+      own_log_(
+          log != nullptr
+              ? std::move(log)
+              : std::make_unique<store::MessageLog>(
+                    files_ == nullptr ? nullptr : files_->Blocks(context_.settings.block_bytes),
+                    std::max<uint64_t>(config_.first_sequence, 1))),
       log_(*own_log_),
       positions_(files_ == nullptr ? std::nullopt : std::optional(files_->Sources())) {
   ++context_.streams;
+  if (files_ != nullptr) log_.UseJournal(*context_.journal);
   Subscribe();
 }
 
@@ -72,6 +75,7 @@ Stream::~Stream() {
   --context_.streams;
   account_.AddUsage(config_.storage, -static_cast<int64_t>(counted_bytes_));
   std::erase(context_.changed_streams, this);
+  std::erase(context_.failed_streams, this);
   std::erase(context_.copying_streams, this);
 }
 
@@ -122,41 +126,57 @@ void Stream::Change() {
   context_.changed_streams.push_back(this);
 }
 
-bool Stream::Commit(bool sync) {
+bool Stream::CommitUnsynced() {
+  return Conclude(positions_.Prepare(log_, false) ? log_.Commit(false) : log_.Apply(false));
+}
+
+void Stream::Sync() {
+  if (files_ == nullptr) return;
+  const bool journaled = context_.settings.options.sync_interval.count() == 0 &&
+                         config_.persist_mode != PersistMode::kAsync;
+  if (journaled || (positions_.Prepare(log_, true) && log_.Commit(true))) {
+    log_.SaveReached();
+  } else {
+    context_.host.Report(base::LogLevel::kError, "JetStream cannot sync '" + account_.name() +
+                                                     " > " + name() +
+                                                     "': " + context_.disk->error());
+  }
+}
+
+bool Stream::Conclude(bool stored) {
   changed_ = false;
-  sync = sync && config_.persist_mode != PersistMode::kAsync;
-  if (positions_.Prepare(log_, sync) && log_.Commit(sync)) {
-    positions_.OnCommitted();
-    return true;
+  if (stored) positions_.OnCommitted();
+  if (std::exchange(failed_, !stored) == !stored) return stored;
+  if (stored) {
+    std::erase(context_.failed_streams, this);
+    for (const auto& [name, consumer] : consumers_) consumer->WantDelivery();
+  } else {
+    context_.failed_streams.push_back(this);
+    context_.host.Report(base::LogLevel::kError, "JetStream cannot store messages of '" +
+                                                     account_.name() + " > " + name() +
+                                                     "': " + context_.disk->error());
   }
-  context_.host.Report(base::LogLevel::kError, "JetStream cannot store messages of '" +
-                                                   account_.name() + " > " + name() +
-                                                   "': " + context_.disk->error());
-  const store::SubjectFilter all;
-  for (uint64_t at = log_.Next(all, log_.committed() + 1); at != 0; at = log_.Next(all, at + 1)) {
-    Remove(at);
-  }
-  if (!is_mirror_) log_.AcceptGap();
-  positions_.OnLost(log_);
-  for (const std::unique_ptr<SourceFeed>& feed : feeds_) {
-    feed->Restart();
-    feed->Wait();
-  }
-  std::erase(context_.changed_streams, this);
-  changed_ = false;
-  return false;
+  return stored;
 }
 
 void Stream::Load() {
   const std::string label = "stream '" + account_.name() + " > " + name() + "'";
   context_.host.Report(base::LogLevel::kInfo, "  Starting restore for " + label);
   const int64_t began = context_.now();
-  const store::LoadReport report = log_.Load();
+  const store::LoadReport& report = damage_ = log_.Load();
   if (report.unreadable || report.damaged_bytes > 0) {
     context_.host.Report(base::LogLevel::kWarning,
                          "  Passed over " + std::to_string(report.damaged_bytes) +
                              " damaged bytes in the files of " + label +
                              (report.unreadable ? ", and whole files that cannot be read" : ""));
+  }
+  if (is_mirror_ && log_.torn_behind()) damage_ = {};  // it copies them again
+  if (!report.lost.empty()) {
+    context_.host.Report(base::LogLevel::kError,
+                         "  Up to " + std::to_string(report.lost.size()) + " messages of " + label +
+                             " are damaged or were being written in a crash, from sequence " +
+                             std::to_string(report.lost.front()) +
+                             " on; the stream's info lists them");
   }
   TakeOver({});
   const std::chrono::nanoseconds took(context_.now() - began);
@@ -343,6 +363,7 @@ ApiError Stream::Store(std::string& headers, std::string_view subject, std::stri
   if (config_.storage == Storage::kFile && log_.SizeOf(subject, headers, body) > kRecordBytesMax) {
     return StoreFailed("message too large");
   }
+  if (failed_) return StoreFailed(context_.disk_failure);
   if (config_.sealed) return {10109, "invalid operation on sealed stream"};
   if (config_.max_message_bytes >= 0 &&
       headers.size() + body.size() > static_cast<size_t>(config_.max_message_bytes)) {
@@ -353,7 +374,9 @@ ApiError Stream::Store(std::string& headers, std::string_view subject, std::stri
   }
   Wanted wanted;
   const bool mirrored = is_mirror_ && original != nullptr;
-  const int64_t now = mirrored ? original->time_ns : context_.now();
+  // The clock may be set back; time in a stream never is.
+  const int64_t now =
+      mirrored ? original->time_ns : std::max(context_.now(), log_.state().last_time_ns);
   if (!headers.empty()) {
     // What is copied was checked in its origin.
     if (original == nullptr) {
@@ -401,7 +424,7 @@ ApiError Stream::Store(std::string& headers, std::string_view subject, std::stri
   const bool memory = config_.storage == Storage::kMemory;
   if ((memory ? context_.usage.memory : context_.usage.store) >
           (memory ? server.max_memory_bytes : server.max_store_bytes) ||
-      (files_ != nullptr && !context_.HasDiskRoom())) {
+      (files_ != nullptr && !context_.HasDiskRoom(log_.SizeOf(subject, headers, body)))) {
     return {10023, "insufficient resources", 503};
   }
 
@@ -659,8 +682,11 @@ void Stream::RepublishMessage(std::string_view subject, std::string_view headers
   AddHeader(all, "Nats-Time-Stamp", base::GoTime(time_ns));
   AddHeader(all, "Nats-Last-Sequence", previous);
   if (config_.republish->headers_only) AddHeader(all, "Nats-Msg-Size", body.size());
-  context_.Send(account_id(), *target, all,
-                config_.republish->headers_only ? std::string_view() : body);
+  context_.outbox.Send({.account = account_id(),
+                        .subject = *target,
+                        .headers = all,
+                        .body = config_.republish->headers_only ? std::string_view() : body,
+                        .is_copy = true});
 }
 
 void Stream::Acknowledge(std::string_view reply, const ApiError& error, uint64_t sequence,
@@ -724,6 +750,7 @@ void Stream::ChooseSources() {
 }
 
 bool Stream::CopySources() {
+  if (failed_) return false;
   if (is_mirror_ && !feeds_.front()->is_waiting() && !log_.CutBack()) feeds_.front()->Wait();
   bool more = false;
   for (const std::unique_ptr<SourceFeed>& feed : feeds_) more |= feed->Step();
@@ -771,8 +798,18 @@ bool Stream::Remove(uint64_t sequence, bool lasting) {
   return true;
 }
 
+bool Stream::Read(uint64_t sequence, store::StoredMessage& message) {
+  if (IsHidden(sequence)) return false;
+  if (log_.Read(sequence, message)) return true;
+  DropDamaged(sequence);
+  return false;
+}
+
 bool Stream::DropDamaged(uint64_t sequence) {
-  if (!Remove(sequence)) return false;
+  const uint64_t bytes = log_.state().bytes;
+  if (log_.read_refused() || !Remove(sequence)) return false;
+  damage_.AddLost(sequence, 1);
+  damage_.damaged_bytes += bytes - log_.state().bytes;
   context_.host.Report(base::LogLevel::kError,
                        "JetStream has lost message " + std::to_string(sequence) + " of '" +
                            account_.name() + " > " + name() + "': its file is damaged");
@@ -891,10 +928,13 @@ void Stream::OnExpiry() {
   const int64_t now = context_.now();
   const store::SubjectFilter all;
   store::StoredMessage message;
-  for (uint64_t at = log_.Next(all, log_.state().first_sequence);
-       config_.max_age_ns > 0 && log_.Read(at, message) &&
-       message.time_ns + config_.max_age_ns <= now;
+  for (uint64_t at = log_.Next(all, log_.state().first_sequence); config_.max_age_ns > 0 && at != 0;
        at = log_.Next(all, at + 1)) {
+    if (!log_.Read(at, message)) {
+      if (DropDamaged(at)) continue;
+      break;
+    }
+    if (message.time_ns + config_.max_age_ns > now) break;
     if (ReadTtl(HeaderOf(message.headers, "Nats-TTL")) != kNeverExpires) Expire(at);
   }
   while (!expiries_.empty() && expiries_.begin()->first <= now) {
@@ -908,7 +948,7 @@ void Stream::OnExpiry() {
 
 void Stream::Expire(uint64_t sequence) {
   store::StoredMessage message;
-  if (!log_.Read(sequence, message)) return;
+  if (!Read(sequence, message)) return;
   const std::string subject(message.subject);
   const bool leaves_marker = config_.marker_ttl_ns > 0 &&
                              log_.subjects().Find(subject)->messages == 1 &&
@@ -921,7 +961,7 @@ void Stream::Expire(uint64_t sequence) {
   AddHeader(headers, "Nats-Marker-Reason", "MaxAge");
   AddHeader(headers, "Nats-TTL", base::GoDuration(std::chrono::seconds(seconds)));
   AddHeader(headers, "Nats-Rollup", "sub");
-  Append(subject, headers, {}, context_.now(), seconds);
+  Append(subject, headers, {}, std::max(context_.now(), log_.state().last_time_ns), seconds);
 }
 
 // Consumers
@@ -1155,6 +1195,16 @@ void Stream::WriteState(json::Writer& json, bool with_removed, std::string_view 
     json.BeginArray();
     for (const uint64_t sequence : log_.RemovedSequences()) json.Value(sequence);
     json.EndArray();
+  }
+  if (!damage_.lost.empty()) {
+    json.Key("lost");
+    json.BeginObject();
+    json.Key("msgs");
+    json.BeginArray();
+    for (const uint64_t sequence : damage_.lost) json.Value(sequence);
+    json.EndArray();
+    json.Member("bytes", damage_.damaged_bytes);
+    json.EndObject();
   }
   json.Member("consumer_count", consumers_.size());
   json.EndObject();

@@ -89,22 +89,30 @@ class Stream {
     return files_ == nullptr ? log_.state().last_sequence : log_.committed();
   }
 
+  /// Whether the message waits for a disk that has refused it.
+  bool IsHidden(uint64_t sequence) const { return failed_ && sequence > settled(); }
+
   /// Puts the configuration where a start finds it. False: the disk says why.
   bool Save(const StreamConfig& config);
   /// Takes messages and consumers from the files. Once, after a start.
   void Load();
   /// The same for a stream that came with its log. Without files `consumers` are its consumers.
   void TakeOver(const std::vector<ConsumerRecord>& consumers);
-  /// Writes what has changed, with `sync` so that it outlives the machine. If that fails the new
-  /// messages go, because nobody was told of them.
-  bool Commit(bool sync);
-  /// The same for all that was written without.
-  void Sync() { (void)log_.Commit(true); }
+  /// The steps of a commit through the journal: see store::MessageLog. If Apply() fails the new
+  /// messages stay hidden, and no others are taken, until a later commit succeeds.
+  bool Stage() { return positions_.Prepare(log_, true) && log_.Stage(); }
+  bool Apply(bool durable) { return Conclude(log_.Apply(durable)); }
+  bool TidyUp() { return log_.TidyUp(); }
+  /// Writes what has changed so that it outlives the process, and after Sync() the machine.
+  bool CommitUnsynced();
+  void Sync();
   /// Its files go as well.
   void RemoveFiles();
 
   /// The configuration is complete, checked, and may take the place of the present one.
   void Update(StreamConfig config);
+  /// As the log's, but a message that turns out to be damaged is reported and removed.
+  bool Read(uint64_t sequence, store::StoredMessage& message);
   /// A message that is there, but cannot be read. False: there is none.
   bool DropDamaged(uint64_t sequence);
   /// Returns the number of messages that have gone.
@@ -160,6 +168,7 @@ class Stream {
   void ChooseSources();
   void MendCopies();
   void Change();
+  bool Conclude(bool stored);
   void LoadConsumer(const std::string& id);
   void Recall();
   void EnforceAllLimits();
@@ -220,6 +229,8 @@ class Stream {
   const std::unique_ptr<store::MessageLog> own_log_;
   store::MessageLog& log_;
   bool changed_ = false;        // since the last Commit()
+  bool failed_ = false;         // the last commit has
+  store::LoadReport damage_;    // found at the start and since
   uint64_t removing_ = 0;       // a message that is on its way out
   uint64_t counted_bytes_ = 0;  // as the account knows them
   Duplicates duplicates_;

@@ -59,7 +59,7 @@ bool StreamFiles::Save(const StreamRecord& record) {
   std::string text;
   json::Writer json(text);
   WriteFields(record, json);
-  return stream_.Save(text, true) && SyncNames() && disk_.SyncDirectory(kStreams) &&
+  return stream_.SaveTwice(text) && SyncNames() && disk_.SyncDirectory(kStreams) &&
          disk_.SyncDirectory(".");
 }
 
@@ -72,8 +72,8 @@ std::optional<StreamRecord> StreamFiles::Load() {
   return record;
 }
 
-std::unique_ptr<store::BlockFiles> StreamFiles::Blocks() const {
-  return std::make_unique<store::BlockFiles>(disk_, Path(), s2::ExtendCrc32c(0, id_));
+std::unique_ptr<store::BlockFiles> StreamFiles::Blocks(size_t block_bytes) const {
+  return std::make_unique<store::BlockFiles>(disk_, Path(), s2::ExtendCrc32c(0, id_), block_bytes);
 }
 
 void StreamFiles::Remove() {

@@ -83,7 +83,8 @@ class StreamFiles {
   std::optional<StreamRecord> Load();
   /// False: it was never complete.
   bool HasAny() const { return !disk_.List(Path()).empty(); }
-  std::unique_ptr<store::BlockFiles> Blocks() const;
+  std::unique_ptr<store::BlockFiles> Blocks(
+      size_t block_bytes = store::BlockFiles::kBlockBytes) const;
   /// All at once, for good.
   void Remove();
 

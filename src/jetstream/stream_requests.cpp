@@ -294,7 +294,7 @@ void GetMessage(const ApiRequest& request, ApiAnswer& answer) {
   if (next) sequence = log.Next(store::SubjectFilter({wanted.next_by_subject}), sequence);
   if (last) sequence = log.Last(wanted.last_by_subject);
   store::StoredMessage message;
-  if (!log.Read(sequence, message)) return answer.Fail({10037, "no message found", 404});
+  if (!stream->Read(sequence, message)) return answer.Fail({10037, "no message found", 404});
   answer.set_silent();
   json::Writer& json = answer.json();
   json.Key("message");

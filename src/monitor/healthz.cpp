@@ -1,3 +1,4 @@
+#include "base/go_text.h"
 #include "json/writer.h"
 #include "monitor/pages.h"
 
@@ -56,6 +57,11 @@ http::Response Healthz(const HealthzQuery& query, const ServerSnapshot& server) 
   if (!server.accepts) {
     return Unhealthy(query.details, 500, "CONNECTION",
                      "failed to be ready for connections after 1ms: server");
+  }
+  if (server.streams.disk_error != 0) {
+    return Unhealthy(
+        query.details, 503, "JETSTREAM",
+        "JetStream cannot write to its disk: " + base::GoErrno(server.streams.disk_error));
   }
   if (server.stream_details != nullptr && !server.stream_details->missing.empty()) {
     return Unhealthy(query.details, 404, "STREAM_NOT_FOUND", server.stream_details->missing);

@@ -89,6 +89,7 @@ struct StreamTotals {
   uint64_t bytes = 0;
   uint64_t requests = 0;  // to its API
   uint64_t errors = 0;    // among the answers
+  int disk_error = 0;     // errno, while the disk refuses writes
   int64_t max_memory_bytes = 0;
   int64_t max_store_bytes = 0;
   std::string store_dir;  // empty: JetStream is off

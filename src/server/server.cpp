@@ -169,7 +169,7 @@ int Server::Run() {
   if (options_.jetstream.enabled) {
     const JetStreamOptions jetstream = shard::Complete(options_.jetstream);
     absl::StatusOr<std::unique_ptr<store::FileDisk>> opened =
-        store::FileDisk::Open(jetstream.store_dir);
+        shard::OpenStore(jetstream.store_dir, *log_);
     if (!opened.ok()) {
       return Fail("Can't start JetStream: " + std::string(opened.status().message()));
     }

@@ -41,7 +41,7 @@
 #include "shard/trimmer.h"
 #include "shard/tuning.h"
 #include "shard/turn_watch.h"
-#include "store/disk.h"
+#include "store/file_disk.h"
 
 namespace martlet::shard {
 
@@ -61,7 +61,7 @@ struct Shared {
   /// What all outputs may take together: max_pending_total.
   uint64_t output_bytes_max = UINT64_MAX;
   /// Where JetStream keeps its files. Its shard alone uses it.
-  std::unique_ptr<store::Disk> disk;
+  std::unique_ptr<store::FileDisk> disk;
   /// JetStream begins when the cluster has decided that it is to run here.
   bool streams_wait = false;
 

@@ -1,7 +1,11 @@
 #include "shard/stream_port.h"
 
 #include <algorithm>
+#include <chrono>
 #include <filesystem>
+#include <functional>
+#include <optional>
+#include <random>
 #include <system_error>
 #include <utility>
 
@@ -48,6 +52,27 @@ JetStreamOptions Complete(JetStreamOptions options) {
   return options;
 }
 
+absl::StatusOr<std::unique_ptr<store::FileDisk>> OpenStore(const std::string& store_dir,
+                                                           base::Log& log) {
+  absl::StatusOr<std::unique_ptr<store::FileDisk>> disk = store::FileDisk::Open(store_dir);
+  if (!disk.ok()) return disk;
+  const std::optional<store::ReplayReport> report = store::Journal::Recover(**disk);
+  if (!report) {
+    return absl::UnavailableError("cannot replay the journal in " + store_dir +
+                                  "/martlet: " + (*disk)->error());
+  }
+  if (report->batches > 0) {
+    log.Write(base::LogLevel::kInfo, "JetStream was not shut down; replayed " +
+                                         std::to_string(report->batches) +
+                                         " batches of its journal");
+  }
+  if (report->damaged_batches > 0) {
+    log.Write(base::LogLevel::kError, "JetStream found " + std::to_string(report->damaged_batches) +
+                                          " damaged batches in its journal: check the disk");
+  }
+  return disk;
+}
+
 cluster::StreamsAtStart LookForStreams(store::Disk& disk, const std::string& store_dir) {
   cluster::StreamsAtStart found = {
       .enabled = true,
@@ -59,15 +84,19 @@ cluster::StreamsAtStart LookForStreams(store::Disk& disk, const std::string& sto
   return found;
 }
 
-StreamPort::StreamPort(session::ShardContext& context, store::Disk& disk)
-    : Service(context), disk_(disk) {}
+StreamPort::StreamPort(session::ShardContext& context, store::FileDisk& disk)
+    : Service(context), disk_(disk) {
+  disk_.set_durable_write(std::bind_front(&StreamPort::WriteJournal, this));
+}
 
 StreamPort::~StreamPort() = default;
 
 void StreamPort::Open() {
   jetstream::Host& host = *this;
-  engine_ = std::make_unique<jetstream::Engine>(
-      host, context_.timers, &disk_, context_.random.Next(), SettingsOf(*context_.settings));
+  std::random_device entropy;
+  const uint64_t seed = std::uniform_int_distribution<uint64_t>()(entropy);
+  engine_ = std::make_unique<jetstream::Engine>(host, context_.timers, &disk_, seed,
+                                                SettingsOf(*context_.settings));
   context_.outbox.interconnect().interest_listeners().fetch_or(
       subject::ShardSet{1} << context_.shard, std::memory_order_relaxed);
   for (const StreamAccount& account : StreamAccounts(context_.settings->options)) {
@@ -76,6 +105,21 @@ void StreamPort::Open() {
   engine_->Load();
   OnStatsTimer();
   TellCluster();
+}
+
+int64_t StreamPort::WriteJournal(int fd, uint64_t offset, std::string_view bytes) {
+  if (writer_ == nullptr) {
+    writer_ =
+        io::DurableWriter::Create(context_.settings->options.io_backend, std::chrono::seconds(1),
+                                  std::bind_front(&StreamPort::OnDiskStall, this));
+  }
+  return writer_->Write(fd, offset, bytes);
+}
+
+void StreamPort::OnDiskStall(bool stalled) {
+  Report(stalled ? base::LogLevel::kWarning : base::LogLevel::kInfo,
+         stalled ? "JetStream has waited 1s for its disk; streams pause until it answers"
+                 : "JetStream's disk answers again");
 }
 
 void StreamPort::Place(const cluster::PlaceStreams& place) {
@@ -108,6 +152,8 @@ void StreamPort::Work() {
   constexpr uint64_t kStatsMs = 100;
   if (engine_ == nullptr) return;
   engine_->Work();
+  context_.stats.streams.disk_error.Set(
+      engine_->disk_fails() ? static_cast<uint64_t>(disk_.error_number()) : 0);
   TellCluster();
   if (!stats_timer_.armed()) context_.timers.Arm(stats_timer_, kStatsMs);
 }

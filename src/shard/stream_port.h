@@ -9,17 +9,22 @@
 
 #include "base/timer_wheel.h"
 #include "cluster/events.h"
+#include "io/durable_writer.h"
 #include "jetstream/engine.h"
 #include "jetstream/host.h"
 #include "monitor/snapshot.h"
 #include "session/service.h"
-#include "store/disk.h"
+#include "store/file_disk.h"
 
 namespace martlet::shard {
 
 /// With the limits and the directory that hold where the configuration names none: three quarters
 /// of what there is, and `nats` among the temporary files.
 JetStreamOptions Complete(JetStreamOptions options);
+
+/// Opens the directory and replays the journal that a crash has left.
+absl::StatusOr<std::unique_ptr<store::FileDisk>> OpenStore(const std::string& store_dir,
+                                                           base::Log& log);
 
 /// What the directory says about streams, here or on another server of the cluster.
 cluster::StreamsAtStart LookForStreams(store::Disk& disk, const std::string& store_dir);
@@ -31,7 +36,7 @@ cluster::StreamsAtStart LookForStreams(store::Disk& disk, const std::string& sto
 /// Thread: its shard's.
 class StreamPort final : public session::Service, private jetstream::Host {
  public:
-  StreamPort(session::ShardContext& context, store::Disk& disk);
+  StreamPort(session::ShardContext& context, store::FileDisk& disk);
   ~StreamPort() override;
 
   /// Returns when all streams of earlier starts are there.
@@ -63,6 +68,8 @@ class StreamPort final : public session::Service, private jetstream::Host {
   void Report(base::LogLevel level, const std::string& line) override;
   int64_t Now() override;
 
+  int64_t WriteJournal(int fd, uint64_t offset, std::string_view bytes);
+  void OnDiskStall(bool stalled);
   void OnStatsTimer();
   void TellCluster();
 
@@ -70,7 +77,8 @@ class StreamPort final : public session::Service, private jetstream::Host {
   absl::flat_hash_map<uint64_t, delivery::Subscription*> subscriptions_;
   absl::flat_hash_map<const delivery::Subscription*, uint64_t> numbers_;
   base::Timer stats_timer_ = base::Timer::Bind<&StreamPort::OnStatsTimer>(this);
-  store::Disk& disk_;
+  store::FileDisk& disk_;
+  std::unique_ptr<io::DurableWriter> writer_;  // from the journal's first write on
   bool told_streams_ = false;                  // the cluster knows that there are some
   std::unique_ptr<jetstream::Engine> engine_;  // null: JetStream does not run here
 };

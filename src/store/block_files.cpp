@@ -4,6 +4,9 @@
 #include <charconv>
 #include <utility>
 
+#include "store/journal.h"
+#include "store/record.h"
+
 namespace martlet::store {
 namespace {
 
@@ -57,51 +60,72 @@ bool BlockFiles::LoadSummary(uint64_t block, std::string& text) {
   return file != nullptr && file->Read(0, UINT32_MAX, text);
 }
 
-// Small logs stay small.
-uint64_t BlockFiles::SizeAhead(uint64_t end) const {
-  constexpr uint64_t kAheadMin = uint64_t{4} << 10;
-  constexpr uint64_t kAheadMax = uint64_t{256} << 10;
-  return std::max(end,
-                  std::min<uint64_t>(end + std::clamp(end, kAheadMin, kAheadMax), block_bytes_));
+uint64_t BlockFiles::LoadReached() {
+  const std::unique_ptr<File> file = disk_.Open(directory_ + "/reached", Disk::Mode::kExisting);
+  std::string mark;
+  const bool whole =
+      file != nullptr && file->Read(0, kPageBytes, mark) && CheckRecord(mark, seed_) > 0;
+  return whole ? ReadRecord(mark).sequence : 0;
 }
 
-bool BlockFiles::Write(uint64_t block, uint64_t offset, std::string_view bytes, bool lasting,
-                       bool grows) {
+void BlockFiles::SaveReached(uint64_t sequence) {
+  std::string mark;
+  AppendMark(Mark::kReached, sequence, 0, seed_, mark);
+  const std::unique_ptr<File> file = disk_.Open(directory_ + "/reached", Disk::Mode::kNew);
+  if (file != nullptr) (void)file->Write(0, mark);
+}
+
+bool BlockFiles::Release(uint64_t block) {
+  return journal_ == nullptr || journal_->Release(PathOf(block));
+}
+
+bool BlockFiles::Create(uint64_t block) {
+  if (!Release(block)) return false;
+  Remove(block);
+  std::unique_ptr<File> file = disk_.Open(PathOf(block), Disk::Mode::kNew);
+  if (file == nullptr) return false;
+  if (!open_.empty()) open_.rbegin()->second.file->StartWriteback();
+  open_[block].file = std::move(file);
+  new_names_ = true;
+  return true;
+}
+
+bool BlockFiles::Stage(uint64_t block, uint64_t offset, std::string_view bytes, bool urgent) {
+  if (new_names_ && !SyncNames()) return false;
+  journal_->Add(PathOf(block), offset, bytes, urgent);
+  return true;
+}
+
+bool BlockFiles::Adopt(uint64_t block) {
+  new_names_ = true;
+  return Write(block, 0, {}, true) && Sync();
+}
+
+bool BlockFiles::Write(uint64_t block, uint64_t offset, std::string_view bytes, bool lasting) {
+  if (block == read_block_ && offset < read_offset_ + read_.size()) read_block_ = 0;
   Open& open = open_[block];
-  if (open.file == nullptr) {
-    const bool is_new = offset == 0;
-    open.file = disk_.Open(PathOf(block), is_new ? Disk::Mode::kNew : Disk::Mode::kExisting);
-    new_names_ |= is_new;
-  }
-  std::string with_zeros;
-  const uint64_t end = offset + bytes.size();
-  if (grows && end > open.size) {
-    open.size = SizeAhead(end);
-    with_zeros.reserve(open.size - offset);
-    with_zeros.append(bytes).resize(open.size - offset);
-    bytes = with_zeros;
-  }
+  if (open.file == nullptr) open.file = disk_.Open(PathOf(block), Disk::Mode::kExisting);
   if (open.file == nullptr || !open.file->Write(offset, bytes)) {
     Close(block);
     return false;
   }
-  if (lasting && !std::exchange(open.lasting, true)) ++unsynced_;
+  open.lasting |= lasting;
   return open_.size() <= kOpenMax || Sync();
 }
 
-bool BlockFiles::SyncNames() { return disk_.SyncDirectory(directory_); }
+bool BlockFiles::SyncNames() {
+  new_names_ = !disk_.SyncDirectory(directory_);
+  return !new_names_;
+}
 
 bool BlockFiles::Sync() {
   bool synced = true;
   for (auto& [block, open] : open_) {
     if (std::exchange(open.lasting, false)) synced &= open.file->Sync();
   }
-  unsynced_ = 0;
   while (open_.size() > 1) open_.erase(open_.begin());
-  if (synced && new_names_) {
-    synced = disk_.SyncDirectory(directory_);
-    new_names_ = !synced;
-  }
+  if (!synced && journal_ != nullptr) journal_->Distrust();
+  if (synced && new_names_) synced = SyncNames();
   // After an error the kernel may call the same pages clean: nobody trusts them again.
   if (!synced) open_.clear();
   return synced;
@@ -112,22 +136,20 @@ bool BlockFiles::Replace(uint64_t block, std::string_view text) {
   const std::string unfinished = path + std::string(kUnfinished);
   disk_.Remove(SummaryPathOf(block));
   const std::unique_ptr<File> file = disk_.Open(unfinished, Disk::Mode::kNew);
-  if (file == nullptr || !file->Write(0, text) || !file->Sync() ||
-      !disk_.Rename(unfinished, path) || !disk_.SyncDirectory(directory_)) {
+  if (file == nullptr || !file->Write(0, text) || !file->Sync() || !Release(block) ||
+      !disk_.Rename(unfinished, path)) {
     disk_.Remove(unfinished);
     return false;
   }
   Close(block);
+  (void)SyncNames();  // or else before the next change counts
   return true;
 }
 
 // Its content is another one from now on, or none.
 void BlockFiles::Close(uint64_t block) {
   if (read_block_ == block) read_block_ = 0;
-  const auto open = open_.find(block);
-  if (open == open_.end()) return;
-  if (open->second.lasting) --unsynced_;
-  open_.erase(open);
+  open_.erase(block);
 }
 
 void BlockFiles::Remove(uint64_t block) {
@@ -144,6 +166,7 @@ std::string_view BlockFiles::Read(uint64_t block, uint64_t offset, size_t bytes)
     const bool goes_on = known ? offset >= read_offset_ && offset <= read_offset_ + read_.size()
                                : block > read_block_ && offset < kAlone;
     if (!known) read_file_ = disk_.Open(PathOf(block), Disk::Mode::kExisting);
+    read_refused_ = read_file_ == nullptr && !disk_.IsMissing(PathOf(block));
     read_block_ = 0;
     if (read_file_ == nullptr ||
         !read_file_->Read(offset, std::max(bytes, goes_on ? kAhead : kAlone), read_)) {

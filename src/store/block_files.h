@@ -14,6 +14,8 @@
 
 namespace martlet::store {
 
+class Journal;
+
 /// One file for each block of a log, named by the block's first sequence. They only grow, or are
 /// replaced as a whole.
 ///
@@ -28,6 +30,8 @@ class BlockFiles {
       : disk_(disk), directory_(std::move(directory)), seed_(seed), block_bytes_(block_bytes) {}
 
   size_t block_bytes() const { return block_bytes_; }
+  /// Before the first Stage(). The journal outlives this.
+  void set_journal(Journal& journal) { journal_ = &journal; }
 
   /// Where all checksums of the log begin.
   uint32_t seed() const { return seed_; }
@@ -40,11 +44,19 @@ class BlockFiles {
   void SaveSummary(uint64_t block, std::string_view text);
   bool LoadSummary(uint64_t block, std::string& text);
 
-  /// An offset of 0 begins the file. With `lasting` the next Sync() is for this write as well. If
-  /// the block `grows`, zeros are written ahead of it: to sync a file that keeps its size takes
-  /// half the time.
-  bool Write(uint64_t block, uint64_t offset, std::string_view bytes, bool lasting, bool grows);
-  bool has_unsynced() const { return unsynced_ > 0; }
+  /// A sequence that was given away for certain, in case the last block is truncated or lost. It is
+  /// written without a sync. 0: none is known.
+  uint64_t LoadReached();
+  void SaveReached(uint64_t sequence);
+
+  /// Begins an empty file, whatever had its name before.
+  bool Create(uint64_t block);
+  /// Adds a coming Write() to the journal.
+  bool Stage(uint64_t block, uint64_t offset, std::string_view bytes, bool urgent);
+  /// With `lasting` the next Sync() is for this write as well.
+  bool Write(uint64_t block, uint64_t offset, std::string_view bytes, bool lasting);
+  /// Syncs a file and its name, which a process that was killed may not have done.
+  bool Adopt(uint64_t block);
   bool Sync();
   /// Puts another content in the place of the old one, all or nothing, and synced.
   bool Replace(uint64_t block, std::string_view text);
@@ -54,26 +66,27 @@ class BlockFiles {
 
   /// The text is valid until the next call. Less than wanted: it is not there.
   std::string_view Read(uint64_t block, uint64_t offset, size_t bytes);
+  /// Whether the last Read() could not open a file that is there, as for lack of descriptors.
+  bool read_refused() const { return read_refused_; }
 
  private:
   struct Open {
     std::unique_ptr<File> file;
-    uint64_t size = 0;  // with the zeros, if they were written
     bool lasting = false;
   };
   static constexpr size_t kOpenMax = 64;
 
   std::string PathOf(uint64_t block) const;
   std::string SummaryPathOf(uint64_t block) const;
-  uint64_t SizeAhead(uint64_t end) const;
+  bool Release(uint64_t block);
   void Close(uint64_t block);
 
   Disk& disk_;
   const std::string directory_;
   const uint32_t seed_;
   const size_t block_bytes_;
+  Journal* journal_ = nullptr;
   std::map<uint64_t, Open> open_;  // written to since the last Sync(), and the last one
-  size_t unsynced_ = 0;
   bool new_names_ = false;
 
   // What was read last.
@@ -81,6 +94,7 @@ class BlockFiles {
   uint64_t read_block_ = 0;  // 0: none
   uint64_t read_offset_ = 0;
   std::string read_;
+  bool read_refused_ = false;
 };
 
 }  // namespace martlet::store

@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "s2/crc32c.h"
+#include "store/journal.h"
 
 namespace martlet::store {
 
@@ -22,14 +23,17 @@ bool Checkpoint::Load(std::string& text) {
     exists_[copy] = file != nullptr;
     std::string all;
     Head head;
-    if (file == nullptr || !file->Read(0, kBytesMax, all) || all.size() < sizeof head) continue;
+    // It may have been written without a sync, and from now on it has to stay.
+    if (file == nullptr || !file->Read(0, kBytesMax, all) || !file->Sync()) {
+      refused_ |= !disk_.IsMissing(PathOf(copy));
+      continue;
+    }
+    if (all.size() < sizeof head) continue;
     std::memcpy(&head, all.data(), sizeof head);
     if (head.bytes > all.size() - sizeof head || (found && head.number < number_)) continue;
     const std::string_view checked = std::string_view(all).substr(
         sizeof head.checksum, sizeof head - sizeof head.checksum + head.bytes);
     if (s2::ExtendCrc32c(0, checked) != head.checksum) continue;
-    // It may have been written without: from now on this is the one that stays.
-    if (!file->Sync()) continue;
     found = true;
     number_ = head.number;
     synced_ = copy;
@@ -38,24 +42,55 @@ bool Checkpoint::Load(std::string& text) {
   return found;
 }
 
-bool Checkpoint::Save(std::string_view text, bool sync) {
+std::string Checkpoint::Encode(std::string_view text) {
   Head head = {.bytes = static_cast<uint32_t>(text.size()), .number = ++number_};
   std::string all(reinterpret_cast<const char*>(&head), sizeof head);
   all += text;
   head.checksum = s2::ExtendCrc32c(0, std::string_view(all).substr(sizeof head.checksum));
   std::memcpy(all.data(), &head.checksum, sizeof head.checksum);
-  const int copy = 1 - synced_;
-  const std::unique_ptr<File> file =
-      disk_.Open(PathOf(copy), exists_[copy] ? Disk::Mode::kExisting : Disk::Mode::kNew);
-  if (file == nullptr || !file->Write(0, all)) return false;
-  exists_[copy] = true;
-  if (!sync) return true;
-  if (!file->Sync()) return false;
+  return all;
+}
+
+std::unique_ptr<File> Checkpoint::OpenSpare() {
+  std::unique_ptr<File> file =
+      disk_.Open(PathOf(spare()), exists_[spare()] ? Disk::Mode::kExisting : Disk::Mode::kNew);
+  exists_[spare()] |= file != nullptr;
+  return file;
+}
+
+bool Checkpoint::NameSpare() {
+  if (named_[spare()]) return true;
   const size_t name = path_.rfind('/');
-  const std::string directory = name == path_.npos ? "." : path_.substr(0, name);
-  if (!named_[copy] && !disk_.SyncDirectory(directory)) return false;
-  named_[copy] = true;
-  synced_ = copy;
+  return named_[spare()] = disk_.SyncDirectory(name == path_.npos ? "." : path_.substr(0, name));
+}
+
+bool Checkpoint::Save(std::string_view text, bool sync) {
+  if (sync && journal_ != nullptr && !journal_->Release(PathOf(spare()))) return false;
+  const std::unique_ptr<File> file = OpenSpare();
+  if (file == nullptr || !file->Write(0, Encode(text))) return false;
+  if (!sync) return true;
+  if (!file->Sync() || !NameSpare()) return false;
+  synced_ = spare();
+  return true;
+}
+
+bool Checkpoint::SaveTwice(std::string_view text) {
+  if (!Save(text, true)) return false;
+  return Save(text, true);
+}
+
+bool Checkpoint::Stage(std::string_view text, Journal& journal) {
+  if ((!exists_[spare()] && OpenSpare() == nullptr) || !NameSpare()) return false;
+  journal_ = &journal;
+  staged_ = Encode(text);
+  journal.Add(PathOf(spare()), 0, staged_, true);
+  return true;
+}
+
+bool Checkpoint::Apply() {
+  const std::unique_ptr<File> file = OpenSpare();
+  if (file == nullptr || !file->Write(0, std::exchange(staged_, {}))) return false;
+  synced_ = spare();
   return true;
 }
 

@@ -3,6 +3,7 @@
 
 #include <array>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -10,6 +11,8 @@
 #include "store/disk.h"
 
 namespace martlet::store {
+
+class Journal;
 
 /// There are two files, each with a number and a checksum. The newest one that was synced is never
 /// written to.
@@ -22,9 +25,16 @@ class Checkpoint {
 
   /// Returns the newest text that is whole. False: there is none.
   bool Load(std::string& text);
+  /// Whether Load() has met a file that the disk did not let it read.
+  bool refused() const { return refused_; }
   /// Without `sync` the text may be lost with the machine, but the one before stays. The directory
   /// itself is known to survive.
   bool Save(std::string_view text, bool sync);
+  /// Syncs it to both files, so that damage to one of them costs nothing.
+  bool SaveTwice(std::string_view text);
+  /// Saves through a journal, which outlives this: Stage(), the journal's commit, then Apply().
+  bool Stage(std::string_view text, Journal& journal);
+  bool Apply();
   void Remove();
 
   /// The path of a checkpoint, if the name in a directory is that of one of its files.
@@ -34,9 +44,16 @@ class Checkpoint {
   struct Head;
 
   std::string PathOf(int copy) const { return path_ + (copy == 0 ? ".a" : ".b"); }
+  int spare() const { return 1 - synced_; }
+  std::string Encode(std::string_view text);
+  std::unique_ptr<File> OpenSpare();
+  bool NameSpare();
 
   Disk& disk_;
   const std::string path_;
+  Journal* journal_ = nullptr;  // may have changes of the files
+  std::string staged_;
+  bool refused_ = false;
   uint64_t number_ = 0;
   int synced_ = 1;  // the copy that stays
   std::array<bool, 2> exists_{};

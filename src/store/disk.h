@@ -10,6 +10,8 @@
 
 namespace martlet::store {
 
+inline constexpr size_t kPageBytes = 4096;
+
 /// An open file. What was written survives the end of the process, and after Sync() that of the
 /// machine.
 class File {
@@ -21,6 +23,10 @@ class File {
   /// Replaces `out` by so many bytes, or by fewer at the end of the file.
   virtual bool Read(uint64_t offset, size_t bytes, std::string& out) = 0;
   virtual bool Sync() = 0;
+  /// Write() and Sync() in one, for whole pages of a file that was opened as kJournal.
+  virtual bool WriteDurably(uint64_t offset, std::string_view bytes) = 0;
+  /// A hint that the file is complete: writing it out can begin.
+  virtual void StartWriteback() {}
 };
 
 /// The files below one directory, which nobody else uses. Calls wait for the disk. Those that
@@ -29,12 +35,14 @@ class File {
 /// Thread: one.
 class Disk {
  public:
-  enum class Mode : uint8_t { kExisting, kNew };
+  enum class Mode : uint8_t { kExisting, kNew, kJournal };
 
   virtual ~Disk() = default;
 
-  /// With kNew the file is empty, whatever there was before.
+  /// With kNew and kJournal the file is empty, whatever there was before.
   virtual std::unique_ptr<File> Open(const std::string& path, Mode mode) = 0;
+  /// True only if it is certain that there is no such file or directory.
+  virtual bool IsMissing(const std::string& path) = 0;
   virtual bool MakeDirectory(const std::string& path) = 0;
   /// Makes the names in a directory outlive the machine.
   virtual bool SyncDirectory(const std::string& path) = 0;
@@ -43,7 +51,12 @@ class Disk {
   virtual bool Remove(const std::string& path) = 0;
   /// The names in a directory; nothing if there is none.
   virtual std::vector<std::string> List(const std::string& path) = 0;
-  /// In which more can be written.
+  /// Begins to sync these files in the background; missing ones are skipped. REQUIRES: FinishSync()
+  /// was called for the last ones.
+  virtual void StartSync(std::vector<std::string> paths) = 0;
+  /// Waits for the last StartSync(), if there is one to wait for.
+  virtual bool FinishSync() = 0;
+  /// The room for more data.
   virtual uint64_t FreeBytes() = 0;
   virtual std::string error() const = 0;
 };

@@ -4,6 +4,7 @@
 #include <cerrno>
 #include <charconv>
 #include <cstdio>
+#include <cstring>
 #include <dirent.h>
 #include <fcntl.h>
 #include <filesystem>
@@ -29,6 +30,8 @@ constexpr mode_t kDirectoryMode = 0750;
 constexpr mode_t kFileMode = 0640;
 
 constexpr const char* kImported = "imported";
+constexpr const char* kFormatFile = "format";
+constexpr std::string_view kFormat = "1\n";
 
 // With those above it, and so that they outlive the machine. Returns 0 or errno.
 int MakeLasting(const fs::path& directory) {
@@ -61,6 +64,34 @@ class FileDisk::OpenFile final : public File {
       bytes.remove_prefix(static_cast<size_t>(written));
       offset += static_cast<uint64_t>(written);
     }
+    return IsLinked();
+  }
+
+  bool WriteDurably(uint64_t offset, std::string_view bytes) override {
+    if (!disk_.durable_write_) return SetDirect(false) && Write(offset, bytes) && Sync();
+    if (direct_) bytes = Aligned(bytes);
+    while (!bytes.empty()) {
+      const int64_t written = disk_.durable_write_(fd_.get(), offset, bytes);
+      // Some file systems accept the flag and refuse the write.
+      if (written == -EINTR || (written == -EINVAL && direct_ && SetDirect(false))) continue;
+      if (written <= 0) {
+        errno = written == 0 ? EIO : static_cast<int>(-written);
+        return disk_.Fail("write", path_);
+      }
+      bytes.remove_prefix(static_cast<size_t>(written));
+      offset += static_cast<uint64_t>(written);
+    }
+    return IsLinked();
+  }
+
+  void StartWriteback() override {
+    (void)::sync_file_range(fd_.get(), 0, 0, SYNC_FILE_RANGE_WRITE);
+  }
+
+  // Where O_DIRECT is refused, RWF_DSYNC is a buffered write with fdatasync.
+  bool SetDirect(bool direct) {
+    if (direct != direct_ && ::fcntl(fd_.get(), F_SETFL, direct ? O_DIRECT : 0) != 0) return false;
+    direct_ = direct;
     return true;
   }
 
@@ -83,9 +114,31 @@ class FileDisk::OpenFile final : public File {
   bool Sync() override { return ::fdatasync(fd_.get()) == 0 || disk_.Fail("sync", path_); }
 
  private:
+  // Writes to a file that somebody has removed succeed, and are lost all the same.
+  bool IsLinked() {
+    struct statx status;
+    if (::statx(fd_.get(), "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_NLINK, &status) != 0 ||
+        (status.stx_mask & STATX_NLINK) == 0 || status.stx_nlink > 0) {
+      return true;
+    }
+    errno = ENOENT;
+    return disk_.Fail("write", path_);
+  }
+
+  std::string_view Aligned(std::string_view bytes) {
+    size_t room = bytes.size() + kPageBytes;
+    if (pages_.size() < room) pages_.resize(room);
+    void* begin = pages_.data();
+    std::align(kPageBytes, bytes.size(), begin, room);
+    std::memcpy(begin, bytes.data(), bytes.size());
+    return {static_cast<const char*>(begin), bytes.size()};
+  }
+
   FileDisk& disk_;
   const base::UniqueFd fd_;
   const std::string path_;
+  bool direct_ = false;
+  std::string pages_;  // for direct writes
 };
 
 absl::StatusOr<std::unique_ptr<FileDisk>> FileDisk::Open(const std::string& store_dir) {
@@ -126,7 +179,25 @@ absl::StatusOr<std::unique_ptr<FileDisk>> FileDisk::OpenForImport(const std::str
     return absl::FailedPreconditionError("another server uses " + root.string() +
                                          ": give each its own store_dir");
   }
-  return std::unique_ptr<FileDisk>(new FileDisk(std::move(directory), std::move(lock)));
+  std::unique_ptr<FileDisk> disk(new FileDisk(std::move(directory), std::move(lock)));
+  if (absl::Status status = disk->CheckFormat(root.string()); !status.ok()) return status;
+  return disk;
+}
+
+absl::Status FileDisk::CheckFormat(const std::string& root) {
+  constexpr size_t kBytesMax = 16;
+  std::string text;
+  if (const auto file = Open(kFormatFile, Mode::kExisting)) (void)file->Read(0, kBytesMax, text);
+  if (text == kFormat) return absl::OkStatus();
+  // The first format is the default, so a crash or a full disk may take the file.
+  if (text.find_first_not_of('\0') == text.npos) {
+    if (const auto file = Open(kFormatFile, Mode::kNew)) (void)file->Write(0, kFormat);
+    return absl::OkStatus();
+  }
+  return absl::FailedPreconditionError(root + " has format " +
+                                       base::GoQuote(text.substr(0, text.find('\n'))) +
+                                       ", which this version cannot read: start the version that "
+                                       "wrote it, or choose another store_dir");
 }
 
 absl::StatusOr<std::unique_ptr<FileDisk>> FileDisk::OpenToRead(const std::string& directory) {
@@ -160,20 +231,51 @@ bool FileDisk::MayWrite(const char* call, const std::string& path) {
 }
 
 bool FileDisk::Fail(const char* call, const std::string& path) {
-  error_ = std::string(call) + " " + path + ": " + base::GoErrno(errno);
+  error_number_ = errno;
+  error_ = std::string(call) + " " + path + ": " + base::GoErrno(error_number_);
   return false;
 }
 
 std::unique_ptr<File> FileDisk::Open(const std::string& path, Mode mode) {
-  if (mode == Mode::kNew && !MayWrite("open", path)) return nullptr;
+  if (mode != Mode::kExisting && !MayWrite("open", path)) return nullptr;
   const int flags =
-      (lock_ ? O_RDWR : O_RDONLY) | O_CLOEXEC | (mode == Mode::kNew ? O_CREAT | O_TRUNC : 0);
+      (lock_ ? O_RDWR : O_RDONLY) | O_CLOEXEC | (mode != Mode::kExisting ? O_CREAT | O_TRUNC : 0);
   base::UniqueFd fd(::openat(directory_.get(), path.c_str(), flags, kFileMode));
   if (!fd) {
     Fail("open", path);
     return nullptr;
   }
-  return std::make_unique<OpenFile>(*this, std::move(fd), path);
+  auto file = std::make_unique<OpenFile>(*this, std::move(fd), path);
+  if (mode == Mode::kJournal) file->SetDirect(true);
+  return file;
+}
+
+bool FileDisk::IsMissing(const std::string& path) {
+  struct stat status;
+  return ::fstatat(directory_.get(), path.c_str(), &status, 0) != 0 && errno == ENOENT;
+}
+
+void FileDisk::StartSync(std::vector<std::string> paths) {
+  syncer_ = std::thread([this, all = std::move(paths)] {
+    // First all writes begin, so that one commit of the file system serves most of the syncs.
+    for (const bool waits : {false, true}) {
+      for (const std::string& path : all) {
+        const base::UniqueFd fd(::openat(directory_.get(), path.c_str(), O_RDWR | O_CLOEXEC));
+        if (!waits) {
+          (void)::sync_file_range(fd.get(), 0, 0, SYNC_FILE_RANGE_WRITE);
+        } else if (fd ? ::fdatasync(fd.get()) != 0 : errno != ENOENT) {
+          sync_error_ = errno;
+          sync_error_path_ = path;
+        }
+      }
+    }
+  });
+}
+
+bool FileDisk::FinishSync() {
+  if (syncer_.joinable()) syncer_.join();
+  errno = std::exchange(sync_error_, 0);
+  return errno == 0 || Fail("sync", sync_error_path_);
 }
 
 bool FileDisk::MakeDirectory(const std::string& path) {
@@ -221,6 +323,7 @@ std::vector<std::string> FileDisk::List(const std::string& path) {
 uint64_t FileDisk::FreeBytes() {
   struct statvfs space;
   if (::fstatvfs(directory_.get(), &space) != 0) return 0;
+  if (space.f_blocks == 0) return UINT64_MAX;  // it tells no size, like ramfs and many of FUSE
   return uint64_t{space.f_bavail} * space.f_frsize;
 }
 

@@ -2,8 +2,12 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
+#include <string_view>
+#include <thread>
+#include <utility>
 #include <vector>
 
 #include <absl/status/statusor.h>
@@ -18,6 +22,11 @@ namespace martlet::store {
 /// Thread: one at a time.
 class FileDisk final : public Disk {
  public:
+  /// Writes as pwritev2(2) does with RWF_DSYNC. Returns the number of bytes or -errno.
+  using DurableWrite = std::function<int64_t(int fd, uint64_t offset, std::string_view bytes)>;
+
+  ~FileDisk() override { (void)FinishSync(); }
+
   /// Makes the directory if it is not there, and keeps other servers out of it. Refuses when
   /// `store_dir` has streams of nats-server that were not taken over, because they would seem to be
   /// lost.
@@ -28,13 +37,20 @@ class FileDisk final : public Disk {
   static absl::StatusOr<std::unique_ptr<FileDisk>> OpenToRead(const std::string& directory);
   /// From now on Open() accepts the streams of nats-server, unless they change after `latest_ns`.
   bool NoteImport(int64_t latest_ns);
+  /// For the journal. Without one its writes are followed by fdatasync(2).
+  void set_durable_write(DurableWrite write) { durable_write_ = std::move(write); }
+  /// The errno that belongs to error().
+  int error_number() const { return error_number_; }
 
   std::unique_ptr<File> Open(const std::string& path, Mode mode) override;
+  bool IsMissing(const std::string& path) override;
   bool MakeDirectory(const std::string& path) override;
   bool SyncDirectory(const std::string& path) override;
   bool Rename(const std::string& from, const std::string& to) override;
   bool Remove(const std::string& path) override;
   std::vector<std::string> List(const std::string& path) override;
+  void StartSync(std::vector<std::string> paths) override;
+  bool FinishSync() override;
   uint64_t FreeBytes() override;
   std::string error() const override { return error_; }
 
@@ -45,6 +61,7 @@ class FileDisk final : public Disk {
   FileDisk(base::UniqueFd directory, base::UniqueFd lock)
       : directory_(std::move(directory)), lock_(std::move(lock)) {}
 
+  absl::Status CheckFormat(const std::string& root);
   /// The same as NoteImport() was told; 0: it was not.
   int64_t ReadImport();
   bool MayWrite(const char* call, const std::string& path);
@@ -55,6 +72,13 @@ class FileDisk final : public Disk {
   const base::UniqueFd directory_;
   const base::UniqueFd lock_;
   std::string error_;
+  int error_number_ = 0;
+  DurableWrite durable_write_;
+
+  // The two results belong to the thread until it is joined.
+  std::thread syncer_;
+  int sync_error_ = 0;
+  std::string sync_error_path_;
 };
 
 }  // namespace martlet::store

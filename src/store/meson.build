@@ -4,9 +4,12 @@ store_lib = static_library('store',
   'checkpoint.cpp',
   'file_disk.cpp',
   'foreign_files.cpp',
+  'journal.cpp',
+  'journal_batch.cpp',
   'message_log.cpp',
   'record.cpp',
   'subject_filter.cpp',
   'subjects.cpp',
+  override_options: warm_options,
   dependencies: [precompiled_dep, subject_dep, base_dep, s2_dep])
 store_dep = declare_dependency(link_with: store_lib, dependencies: [subject_dep, base_dep, s2_dep])

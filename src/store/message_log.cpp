@@ -1,6 +1,7 @@
 #include "store/message_log.h"
 
 #include <algorithm>
+#include <cstring>
 #include <optional>
 #include <utility>
 
@@ -14,7 +15,27 @@ namespace {
 // A single message may have any size; entries have 32 bits for it.
 constexpr uint32_t kHasHeaders = 1;
 
+// Assigning an empty one would keep the memory.
+template <class Container>
+void Free(Container& container) {
+  Container().swap(container);
+}
+
+// How many records damaged bytes can have been. `next` is the sequence that was due there.
+uint64_t RecordsAtMost(std::string_view damaged, uint64_t next) {
+  RecordHead head;
+  if (damaged.size() < sizeof head) return damaged.empty() ? 0 : 1;
+  std::memcpy(&head, damaged.data(), sizeof head);
+  const bool is_one =
+      head.bytes == damaged.size() || (head.bytes > damaged.size() && head.sequence == next);
+  return is_one ? 1 : 1 + damaged.size() / RecordBytes({}, {}, {});
+}
+
 }  // namespace
+
+void LoadReport::AddLost(uint64_t first, uint64_t count) {
+  for (; count > 0 && lost.size() < kLostMax; --count) lost.push_back(first++);
+}
 
 void MessageLog::Restart(uint64_t first) {
   state_.last_sequence = std::max<uint64_t>(first, 1) - 1;
@@ -29,11 +50,15 @@ void MessageLog::StartBlock() {
     doomed_.push_back(blocks_.back()->first);
     blocks_.pop_back();
   }
+  if (!blocks_.empty()) blocks_.back()->entries.shrink_to_fit();
   blocks_.push_back(std::make_unique<Block>());
   Block& block = *blocks_.back();
   block.first = state_.last_sequence + 1;
   needs_block_ = false;
   if (files_ == nullptr) return;
+  // A block that never gave a sequence away has the same name.
+  std::erase(doomed_, block.first);
+  std::erase(changed_, block.first);
   if (blocks_.size() > 1 && !blocks_[blocks_.size() - 2]->changed) {
     Release(*blocks_[blocks_.size() - 2]);
   }
@@ -133,6 +158,7 @@ void MessageLog::BeginBatch(uint64_t messages, size_t bytes) {
              block.records);
   Change(block, true);
   batch_left_ = messages;
+  needs_journal_ = true;
 }
 
 uint64_t MessageLog::Skip(int64_t time_ns, uint64_t count) {
@@ -203,7 +229,9 @@ std::string_view MessageLog::RecordOf(const Block& block, const Entry& entry) co
     return std::string_view(block.records).substr(entry.offset - block.begin, entry.bytes);
   }
   const std::string_view record = files_->Read(block.first, entry.offset, entry.bytes);
-  return CheckRecord(record, files_->seed()) == entry.bytes ? record : std::string_view();
+  const bool whole = CheckRecord(record, files_->seed()) == entry.bytes &&
+                     ReadRecord(record).sequence == block.first + entry.sequence;
+  return whole ? record : std::string_view();
 }
 
 bool MessageLog::HasHeaders(uint64_t sequence) const {
@@ -428,14 +456,15 @@ bool MessageLog::Remove(uint64_t sequence, bool lasting) {
   block.live_bytes -= removed.bytes;
   --state_.messages;
   Forget(subject, sequence);
-  if (block.messages == 0) block.entries = {};
+  if (block.messages == 0) Free(block.entries);
   if (files_ != nullptr) {
     if (!loading_) {
       AppendMark(Mark::kRemoved, sequence, 0, files_->seed(), block.records);
       Change(block, lasting);
+      needs_journal_ = true;
     }
   } else if (block.messages == 0) {
-    block.records = {};
+    Free(block.records);
   } else if (IsSparse(block)) {
     Compact(block);
   }
@@ -483,7 +512,8 @@ void MessageLog::Compact(Block& block) {
   if (files_ != nullptr && !files_->Replace(block.first, records)) return;
   block.entries = std::move(entries);
   if (files_ != nullptr) block.begin = block.written = records.size();
-  block.records = files_ == nullptr ? std::move(records) : std::string();
+  block.records.swap(records);
+  if (files_ != nullptr) Free(block.records);
 }
 
 uint64_t MessageLog::RemoveBelow(uint64_t sequence) {
@@ -505,21 +535,47 @@ LoadReport MessageLog::Load() {
   for (const uint64_t first : files_->List()) {
     if (LoadSummarized(first, text, report)) continue;
     if (files_->Load(first, text)) {
-      LoadRecords(AddLoaded(first), 0, text, report);
+      LoadRecords(AddLoaded(first, report), 0, text, report);
     } else {
-      report.unreadable = true;
+      report.unreadable = needs_block_ = true;
+      // Its name and its sequences must not be used again.
+      state_.last_sequence = std::max(state_.last_sequence, first - 1);
+      doubtful_ = kBlockEntries;
     }
   }
   loading_ = false;
+  SkipLostEnd(report);
+  // Consumers are about to see what the last turn has written, to one file or two.
+  for (size_t at = blocks_.size() - std::min<size_t>(blocks_.size(), 2); at < blocks_.size();
+       ++at) {
+    needs_block_ |= !files_->Adopt(blocks_[at]->first);
+  }
   committed_ = state_.last_sequence;
   if (!keeps_order_) torn_.reset();
-  if (!blocks_.empty()) {
-    end_ = {blocks_.back()->first, blocks_.back()->written, committed_, state_.last_time_ns};
-  }
   return report;
 }
 
-MessageLog::Block& MessageLog::AddLoaded(uint64_t first) {
+// Better a gap than a sequence that stands for two messages.
+void MessageLog::SkipLostEnd(LoadReport& report) {
+  reached_ = files_->LoadReached();
+  const uint64_t last = std::max(state_.last_sequence + doubtful_, reached_);
+  if (last == state_.last_sequence) return;
+  report.AddLost(state_.last_sequence + 1, last - state_.last_sequence);
+  state_.last_sequence = last;
+  if (state_.messages == 0) state_.first_sequence = last + 1;
+}
+
+void MessageLog::SaveReached() {
+  if (files_ == nullptr || torn_ || committed_ == reached_) return;
+  files_->SaveReached(reached_ = committed_);
+}
+
+MessageLog::Block& MessageLog::AddLoaded(uint64_t first, LoadReport& report) {
+  if (first > state_.last_sequence) {
+    report.AddLost(state_.last_sequence + 1, std::min(doubtful_, first - 1 - state_.last_sequence));
+  }
+  doubtful_ = 0;
+  if (!blocks_.empty()) blocks_.back()->entries.shrink_to_fit();
   if (!blocks_.empty() && blocks_.back()->messages == 0) {
     doomed_.push_back(blocks_.back()->first);
     blocks_.pop_back();
@@ -527,6 +583,7 @@ MessageLog::Block& MessageLog::AddLoaded(uint64_t first) {
   blocks_.push_back(std::make_unique<Block>());
   Block& block = *blocks_.back();
   block.first = first;
+  block.has_file = true;
   // No sequence of this block was given before, even if the mark at its beginning is lost.
   state_.last_sequence = std::max(state_.last_sequence, first - 1);
   return block;
@@ -544,7 +601,7 @@ bool MessageLog::LoadSummarized(uint64_t first, std::string& text, LoadReport& r
   }
   const bool has_more = of_file.find_last_not_of('\0') != of_file.npos;
   if (has_more && !files_->Load(first, of_file, summary->covered)) return false;
-  Block& block = AddLoaded(first);
+  Block& block = AddLoaded(first, report);
   block.entries.reserve(summary->entries.size());
   for (const BlockSummary::Entry& entry : summary->entries) {
     Index(block,
@@ -564,7 +621,7 @@ bool MessageLog::LoadSummarized(uint64_t first, std::string& text, LoadReport& r
 // The records of a file from an offset on.
 void MessageLog::LoadRecords(Block& block, uint64_t offset, std::string_view text,
                              LoadReport& report) {
-  text = text.substr(0, text.find_last_not_of('\0') + 1);  // what was written ahead
+  text = text.substr(0, text.find_last_not_of('\0') + 1);  // what a crash has left unwritten
   block.begin = block.written = offset + text.size();
   std::vector<Batch> batches;
   const auto count = [&](uint64_t sequence) {
@@ -574,40 +631,50 @@ void MessageLog::LoadRecords(Block& block, uint64_t offset, std::string_view tex
   };
   uint64_t whole = 0;  // up to here nothing is missing
   const auto check = [&](uint64_t at) {
+    doubtful_ += RecordsAtMost(text.substr(whole, at - whole), state_.last_sequence + 1);
     if (at != whole && !torn_) {
       torn_ = {block.first, offset + whole, state_.last_sequence, state_.last_time_ns};
     }
   };
-  const uint64_t passed =
-      ForEachRecord(text, files_->seed(), [&](uint64_t at, std::string_view record) {
-        check(at);
-        whole = at + record.size();
-        const StoredMessage message = ReadRecord(record);
-        switch (ReadMark(record)) {
-          case Mark::kBatch:
-            batches.push_back({message.sequence, static_cast<uint64_t>(message.time_ns)});
-            break;
-          case Mark::kNone:
-            count(message.sequence);
-            if (message.sequence > state_.last_sequence && message.sequence >= block.first &&
-                message.sequence - block.first < UINT32_MAX) {
-              Index(block, EntryOf(block.first, offset + at, record.size(), message),
-                    message.subject, message.time_ns);
-            }
-            break;
-          case Mark::kRemoved:
-            Remove(message.sequence);
-            break;
-          case Mark::kReached:
-            count(message.sequence);
-            state_.last_sequence = std::max(state_.last_sequence, message.sequence);
-            state_.last_time_ns = std::max(state_.last_time_ns, message.time_ns);
-            break;
-          case Mark::kSynced:
-            torn_.reset();
-            break;
+  uint64_t passed = text.size();
+  const std::vector<std::string_view> records = FindRecords(text, files_->seed());
+  for (const std::string_view record : records) passed -= record.size();
+  for (const std::string_view record : records) {
+    const auto at = static_cast<uint64_t>(record.data() - text.data());
+    check(at);
+    whole = at + record.size();
+    const StoredMessage message = ReadRecord(record);
+    switch (ReadMark(record)) {
+      case Mark::kBatch:
+        if (message.sequence <= state_.last_sequence) break;  // misplaced
+        batches.push_back({message.sequence, static_cast<uint64_t>(message.time_ns)});
+        break;
+      case Mark::kNone:
+        count(message.sequence);
+        if (message.sequence > state_.last_sequence && message.sequence >= block.first &&
+            message.sequence - block.first < UINT32_MAX) {
+          const uint64_t gap = message.sequence - state_.last_sequence - 1;
+          if (std::exchange(doubtful_, 0) > 0) {
+            report.AddLost(state_.last_sequence + 1,
+                           std::min(gap, 1 + passed / RecordBytes({}, {}, {})));
+          }
+          Index(block, EntryOf(block.first, offset + at, record.size(), message), message.subject,
+                message.time_ns);
         }
-      });
+        break;
+      case Mark::kRemoved:
+        Remove(message.sequence);
+        break;
+      case Mark::kReached:
+        count(message.sequence);
+        state_.last_sequence = std::max(state_.last_sequence, message.sequence);
+        state_.last_time_ns = std::max(state_.last_time_ns, message.time_ns);
+        break;
+      case Mark::kSynced:
+        torn_.reset();
+        break;
+    }
+  }
   check(text.size());
   DropBroken(batches);
   if (state_.messages == 0 && state_.last_sequence > 0) {
@@ -667,20 +734,58 @@ void MessageLog::DropBroken(const std::vector<Batch>& batches) {
 }
 
 bool MessageLog::Commit(bool sync) {
+  constexpr size_t kUntidyMax = 16;  // files that wait for a sync
   if (files_ == nullptr) return true;
-  const bool done = WriteChanges() && (!sync || !files_->has_unsynced() || files_->Sync());
-  if (!done) {
-    needs_block_ = blocks_.back()->damaged = true;
-    if (keeps_order_ && !torn_) torn_ = end_;
+  sync |= doomed_.size() + full_.size() + sparse_.size() > kUntidyMax;
+  return Conclude(WriteChanges(), sync) && (!sync || TidyUp());
+}
+
+// Null if it has gone.
+MessageLog::Block* MessageLog::FindBlock(uint64_t first) const {
+  if (blocks_.empty()) return nullptr;
+  Block* const block = blocks_[BlockOf(first)].get();
+  return block->first == first ? block : nullptr;
+}
+
+bool MessageLog::CreateFile(Block& block) {
+  return block.has_file = block.has_file || files_->Create(block.first);
+}
+
+bool MessageLog::Stage() {
+  // So much is cheaper to sync than to write twice, unless it must not be torn.
+  const size_t direct_bytes = needs_journal_ ? SIZE_MAX : BlockBytes() / 16;
+  size_t bytes = 0;
+  for (const uint64_t first : changed_) {
+    Block* const block = FindBlock(first);
+    if (block == nullptr) continue;
+    if (!CreateFile(*block)) return false;
+    bytes += block->unwritten().size();
+  }
+  if (bytes >= direct_bytes) return true;
+  return std::all_of(changed_.begin(), changed_.end(), [&](uint64_t first) {
+    Block* const block = FindBlock(first);
+    return block == nullptr || files_->Stage(first, block->written, block->unwritten(),
+                                             std::exchange(block->lasting, false));
+  });
+}
+
+bool MessageLog::Apply(bool durable) { return Conclude(durable && WriteChanges(), true); }
+
+bool MessageLog::Conclude(bool done, bool sync) {
+  if (!done || (sync && !files_->Sync())) {
+    // The next try writes the same bytes again, so that the kernel has dirty pages to sync.
+    for (const uint64_t first : changed_) {
+      if (Block* const block = FindBlock(first)) block->lasting = true;
+    }
     return false;
   }
-  committed_ = state_.last_sequence;
-  if (!blocks_.empty()) {
-    end_ = {blocks_.back()->first, blocks_.back()->bytes(), committed_, state_.last_time_ns};
+  for (const uint64_t first : changed_) {
+    if (Block* const block = FindBlock(first)) NoteWritten(*block);
   }
+  changed_.clear();
+  needs_journal_ = false;
+  committed_ = state_.last_sequence;
   is_synced_ |= sync;
-  // What is removed or moved now is not needed for anything that could still be lost.
-  if (sync) TidyUp();
   return true;
 }
 
@@ -723,29 +828,30 @@ bool MessageLog::CutBack() {
   state_.last_sequence = committed_ = end.sequence;
   state_.last_time_ns = end.time_ns;
   if (state_.messages == 0) state_.first_sequence = end.sequence == 0 ? 0 : end.sequence + 1;
-  end_ = end;
   is_synced_ = true;
   torn_.reset();
+  if (reached_ > committed_) SaveReached();
   return true;
 }
 
 bool MessageLog::WriteChanges() {
-  bool written = true;
-  for (const uint64_t first : std::exchange(changed_, {})) {
-    Block& block = *blocks_[BlockOf(first)];
-    if (block.first != first) continue;  // it has gone
-    const std::string_view text =
-        std::string_view(block.records).substr(block.written - block.begin);
-    const bool grows = &block == blocks_.back().get();
-    written &= files_->Write(first, block.written, text, block.lasting, grows);
-    // After an error there is a gap in the file, which is passed over when it is read.
-    block.written = block.bytes();
-    block.changed = block.lasting = false;
-    block.damaged |= !written;
-    Release(block);
-    if (&block != blocks_.back().get() && IsSparse(block)) sparse_.push_back(first);
+  // The newest first: if a write fails, no removal is in a file without the message that caused it.
+  if (needs_journal_) std::sort(changed_.rbegin(), changed_.rend());
+  return std::all_of(changed_.begin(), changed_.end(), [&](uint64_t first) {
+    Block* const block = FindBlock(first);
+    return block == nullptr ||
+           (CreateFile(*block) &&
+            files_->Write(first, block->written, block->unwritten(), block->lasting));
+  });
+}
+
+void MessageLog::NoteWritten(Block& block) {
+  block.written = block.bytes();
+  block.changed = block.lasting = false;
+  Release(block);
+  if (&block != blocks_.back().get() && (block.messages == 0 || IsSparse(block))) {
+    sparse_.insert(block.first);
   }
-  return written;
 }
 
 // The memory of what can be read from the file.
@@ -757,28 +863,35 @@ void MessageLog::Release(Block& block) {
   if (last) {
     block.records.erase(0, block.records.size() - kept);
   } else {
-    block.records = {};
+    Free(block.records);
   }
 }
 
-void MessageLog::TidyUp() {
-  for (const uint64_t first : doomed_) files_->Remove(first);
-  if (!doomed_.empty()) files_->SyncNames();
-  doomed_.clear();
+// After a sync: what is removed or moved now is not needed for anything that could still be lost.
+bool MessageLog::TidyUp() {
   // One at a time: others wait.
-  if (!full_.empty()) {
-    const uint64_t full = full_.back();
-    full_.pop_back();
-    const size_t at = BlockOf(full);
-    if (blocks_[at]->first == full && at + 1 < blocks_.size()) {
-      return Summarize(*blocks_[at], blocks_[at + 1]->first - 1);
+  if (!sparse_.empty()) {
+    Block* const block = FindBlock(sparse_.extract(sparse_.begin()).value());
+    if (block != nullptr && block != blocks_.back().get()) {
+      if (block->messages == 0) {
+        doomed_.push_back(block->first);
+        blocks_.erase(blocks_.begin() + static_cast<ptrdiff_t>(BlockOf(block->first)));
+      } else if (IsSparse(*block)) {
+        Compact(*block);
+      }
     }
   }
-  if (sparse_.empty()) return;
-  const uint64_t first = sparse_.back();
-  sparse_.pop_back();
-  Block& block = *blocks_[BlockOf(first)];
-  if (block.first == first && IsSparse(block)) Compact(block);
+  for (const uint64_t full : std::exchange(full_, {})) {
+    const size_t at = BlockOf(full);
+    if (at + 1 < blocks_.size() && blocks_[at]->first == full) {
+      Summarize(*blocks_[at], blocks_[at + 1]->first - 1);
+    }
+  }
+  if (doomed_.empty()) return true;
+  for (const uint64_t first : doomed_) files_->Remove(first);
+  if (!files_->SyncNames()) return false;
+  doomed_.clear();
+  return true;
 }
 
 }  // namespace martlet::store

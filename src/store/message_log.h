@@ -6,6 +6,7 @@
 #include <deque>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -31,6 +32,10 @@ struct LogState {
 struct LoadReport {
   uint64_t damaged_bytes = 0;  // that belong to no whole record
   bool unreadable = false;     // a file as a whole
+  std::vector<uint64_t> lost;  // sequences that were there, or may have been; kLostMax at most
+
+  static constexpr size_t kLostMax = 10000;
+  void AddLost(uint64_t first, uint64_t count);
 };
 
 /// Messages under rising sequence numbers, none of which is given twice. Any of them can be
@@ -61,8 +66,17 @@ class MessageLog {
   LoadReport Load();
   /// Writes all changes. With `sync` they survive the machine, with those of earlier calls. Returns
   /// false if that failed; then the messages behind committed() may be there after a start or not,
-  /// and later ones go to another file.
+  /// and the next call tries them again.
   bool Commit(bool sync);
+  /// Commit(true) through a journal that several logs share: Stage() on each, the journal's commit,
+  /// Apply() on each with whether both went well, and then TidyUp() on each that was applied.
+  void UseJournal(Journal& journal) { files_->set_journal(journal); }
+  bool Stage();
+  bool Apply(bool durable);
+  /// Removes, summarizes and compacts files. False: removed messages may be back after a crash.
+  bool TidyUp();
+  /// Notes the last committed sequence outside of the blocks. For now and then, after a sync.
+  void SaveReached();
   /// The last sequence of the last Commit() that went well.
   uint64_t committed() const { return committed_; }
 
@@ -71,7 +85,7 @@ class MessageLog {
   void KeepOrder() { keeps_order_ = true; }
   /// Whether such a message would go to another file than those since the last commit.
   bool WouldSplit(std::string_view subject, std::string_view headers, std::string_view body) const;
-  /// The last sequence before a gap that a crash or a failed Commit() has left. Nothing: there is
+  /// The last sequence before a gap that a crash has left. Nothing: there is
   /// no gap.
   std::optional<uint64_t> torn_behind() const {
     return torn_ ? std::optional(torn_->sequence) : std::nullopt;
@@ -113,6 +127,8 @@ class MessageLog {
   /// Null if there is no such message.
   const Subject* SubjectOf(uint64_t sequence) const;
   bool Has(uint64_t sequence) const { return Find(sequence) != nullptr; }
+  /// Whether the last Read() has failed for a reason that may pass, and not for damage.
+  bool read_refused() const { return files_ != nullptr && files_->read_refused(); }
   /// Known without reading it.
   bool HasHeaders(uint64_t sequence) const;
 
@@ -152,11 +168,13 @@ class MessageLog {
     uint64_t written = 0;        // what of the file is there
     uint64_t live_bytes = 0;     // of the records
     uint32_t messages = 0;
+    bool has_file = false;
     bool changed = false;  // since the last Commit()
     bool lasting = false;  // and one of the changes has to outlive the machine
     bool damaged = false;  // the file may have something else
 
     uint64_t bytes() const { return begin + records.size(); }
+    std::string_view unwritten() const { return std::string_view(records).substr(written - begin); }
   };
   struct Batch {
     uint64_t first = 0;
@@ -194,13 +212,17 @@ class MessageLog {
   static Entry EntryOf(uint64_t first, uint64_t offset, size_t bytes, const StoredMessage& message);
   void Index(Block& block, Entry entry, std::string_view subject, int64_t time_ns);
   void Change(Block& block, bool lasting);
-  Block& AddLoaded(uint64_t first);
+  Block& AddLoaded(uint64_t first, LoadReport& report);
   bool LoadSummarized(uint64_t first, std::string& text, LoadReport& report);
   void LoadRecords(Block& block, uint64_t offset, std::string_view text, LoadReport& report);
   void Summarize(const Block& block, uint64_t last_sequence);
   void DropBroken(const std::vector<Batch>& batches);
+  Block* FindBlock(uint64_t first) const;
+  bool CreateFile(Block& block);
   bool WriteChanges();
-  void TidyUp();
+  void NoteWritten(Block& block);
+  bool Conclude(bool done, bool sync);
+  void SkipLostEnd(LoadReport& report);
   void Release(Block& block);
   bool IsSparse(const Block& block) const;
   std::string_view RecordOf(const Block& block, const Entry& entry) const;
@@ -223,14 +245,18 @@ class MessageLog {
   uint64_t committed_ = 0;
   std::vector<uint64_t> changed_;  // blocks, by their first sequences
   std::vector<uint64_t> doomed_;   // blocks whose files go with the next sync
-  std::vector<uint64_t> sparse_;   // blocks that may be worth a compaction
+  std::set<uint64_t> sparse_;      // blocks that may be worth a compaction
   std::vector<uint64_t> full_;     // blocks without a summary
   uint64_t batch_left_ = 0;        // of a batch, which stays in one block
   bool needs_block_ = false;       // the last one has an end that nobody trusts
+  uint64_t doubtful_ = 0;          // at a start: messages that damage behind the last one may hide
+  uint64_t reached_ = 0;           // as SaveReached() has noted it
+  // The changes have an atomic batch, or a removal that a crash must not keep without its cause,
+  // such as the new value of a key.
+  bool needs_journal_ = false;
   bool loading_ = false;
   bool keeps_order_ = false;
   bool is_synced_ = true;  // nothing was appended since the last sync
-  End end_;                // of the last Commit() that went well
   std::optional<End> torn_;
   mutable uint64_t timed_ = 0;  // the message that first_time_ns_ belongs to
   mutable int64_t first_time_ns_ = 0;

@@ -1,5 +1,6 @@
 #include "store/record.h"
 
+#include <algorithm>
 #include <array>
 #include <cstring>
 
@@ -17,6 +18,34 @@ void Append(RecordHead head, const std::array<std::string_view, 3>& texts,
   if (!seed) return;
   head.checksum = s2::ExtendCrc32c(*seed, std::string_view(out).substr(at + sizeof head.checksum));
   std::memcpy(out.data() + at, &head.checksum, sizeof head.checksum);
+}
+
+// The sequences of these never fall within a file.
+bool Advances(std::string_view record) {
+  return ReadMark(record) == Mark::kNone || ReadMark(record) == Mark::kReached;
+}
+
+// Keeps the longest subsequence that never falls (patience sorting).
+void DropMisplaced(std::vector<std::string_view>& records) {
+  std::vector<uint64_t> ends;                   // the lowest end of a subsequence of each length
+  std::vector<size_t> lengths(records.size());  // of the longest one that ends with each record
+  for (size_t i = 0; i < records.size(); ++i) {
+    if (!Advances(records[i])) continue;
+    const uint64_t sequence = ReadRecord(records[i]).sequence;
+    lengths[i] = 1 + static_cast<size_t>(std::upper_bound(ends.begin(), ends.end(), sequence) -
+                                         ends.begin());
+    ends.resize(std::max(ends.size(), lengths[i]));
+    ends[lengths[i] - 1] = sequence;
+  }
+  for (size_t i = records.size(), wanted = ends.size(); i-- > 0;) {
+    if (lengths[i] == 0) continue;
+    if (lengths[i] == wanted) {
+      --wanted;
+    } else {
+      records[i] = {};
+    }
+  }
+  std::erase(records, std::string_view());
 }
 
 }  // namespace
@@ -72,6 +101,24 @@ StoredMessage ReadRecord(std::string_view from) {
   at += head.header_bytes;
   message.body = from.substr(at, head.bytes - at - 2);
   return message;
+}
+
+std::vector<std::string_view> FindRecords(std::string_view text, uint32_t seed) {
+  std::vector<std::string_view> records;
+  uint64_t last = 0;
+  bool falls = false;
+  while (!text.empty()) {
+    const std::string_view record = text.substr(0, CheckRecord(text, seed));
+    text.remove_prefix(std::max<size_t>(record.size(), 1));
+    if (record.empty()) continue;
+    records.push_back(record);
+    if (!Advances(record)) continue;
+    const uint64_t sequence = ReadRecord(record).sequence;
+    falls |= sequence < last;
+    last = sequence;
+  }
+  if (falls) DropMisplaced(records);
+  return records;
 }
 
 }  // namespace martlet::store

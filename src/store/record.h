@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace martlet::store {
 
@@ -55,18 +56,8 @@ StoredMessage ReadRecord(std::string_view from);
 /// kNone: it is a message.
 Mark ReadMark(std::string_view from);
 
-/// Calls `each(offset, record)` for all records in a text that are whole, and passes over what lies
-/// between them. Returns how many bytes that were.
-template <class Each>
-uint64_t ForEachRecord(std::string_view text, uint32_t seed, Each&& each) {
-  uint64_t passed = 0;
-  for (size_t at = 0; at < text.size();) {
-    const size_t bytes = CheckRecord(text.substr(at), seed);
-    if (bytes > 0) each(at, text.substr(at, bytes));
-    passed += bytes > 0 ? 0 : 1;
-    at += bytes > 0 ? bytes : 1;
-  }
-  return passed;
-}
+/// Returns the records of a text that are whole and in order, as views into it. What lies between
+/// them is damage, including records that a misdirected write has brought from elsewhere.
+std::vector<std::string_view> FindRecords(std::string_view text, uint32_t seed);
 
 }  // namespace martlet::store

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstring>
 #include <new>
+#include <utility>
 
 #include "subject/subject.h"
 
@@ -16,7 +17,9 @@ Subject* Subjects::Find(std::string_view text) const {
 }
 
 Subject& Subjects::Take(std::string_view text) {
-  if (Subject* known = Find(text)) return *known;
+  if (latest_ != nullptr && latest_->text() == text) return *latest_;
+  const auto place = by_text_.lower_bound(text);
+  if (place != by_text_.end() && (*place)->text() == text) return *(latest_ = *place);
   auto* const subject = new (::operator new(sizeof(Subject) + text.size())) Subject;
   subject->text_bytes = static_cast<uint32_t>(text.size());
   std::memcpy(reinterpret_cast<char*>(subject + 1), text.data(), text.size());
@@ -29,7 +32,7 @@ Subject& Subjects::Take(std::string_view text) {
     free_ids_.pop_back();
     by_id_[subject->id] = subject;
   }
-  by_text_.insert(subject);
+  by_text_.insert(place, subject);
   return *(latest_ = subject);
 }
 
@@ -43,7 +46,14 @@ void Subjects::Erase(Subject& subject) {
 }
 
 void Subjects::Clear() {
-  while (!by_text_.empty()) Erase(**std::prev(by_text_.end()));
+  by_text_.clear();
+  for (Subject* const subject : std::exchange(by_id_, {nullptr})) {
+    if (subject == nullptr) continue;
+    subject->~Subject();
+    ::operator delete(subject);
+  }
+  free_ids_.clear();
+  latest_ = nullptr;
 }
 
 std::string_view Subjects::LiteralPrefix(std::string_view filter) {

@@ -51,6 +51,10 @@ class Subjects {
   template <class Each>
   void ForEachMatching(std::string_view filter, Each&& each) const {
     const std::string_view prefix = LiteralPrefix(filter);
+    if (!filter.empty() && prefix == filter) {
+      if (Subject* const subject = Find(filter)) each(*subject);
+      return;
+    }
     for (auto at = by_text_.lower_bound(prefix); at != by_text_.end(); ++at) {
       Subject& subject = **at;
       if (!subject.text().starts_with(prefix)) return;

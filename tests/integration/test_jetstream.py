@@ -5,6 +5,9 @@ What clients read and write is in tests/transcripts/jetstream.
 import base64
 import json
 import os
+import pathlib
+import shutil
+import subprocess
 import time
 
 import pytest
@@ -96,6 +99,76 @@ def test_a_directory_that_cannot_be_made(server, tmp_path):
     (tmp_path / "file").write_text("x")
     with pytest.raises(RuntimeError, match="Can't start JetStream: cannot create .*not a directory"):
         server("-js", "-sd", tmp_path / "file")
+
+
+def test_a_directory_of_another_version(server, tmp_path):
+    (tmp_path / "martlet").mkdir()
+    (tmp_path / "martlet" / "format").write_text("7\n")
+    with pytest.raises(RuntimeError, match='has format "7", which this version cannot read'):
+        server("-js", "-sd", tmp_path)
+
+
+def test_a_directory_that_vanishes(server, backend):
+    one = server("--io_backend", backend, config=STORE)
+    with Asker(one.port) as client:
+        client.make_stream()
+        client.make_stream("M", storage="memory")
+        assert client.ask("S.x", b"kept")["seq"] == 1
+        wait_for(lambda: shutil.rmtree(one.dir + "/js", ignore_errors=True) or not os.path.exists(one.dir + "/js"),
+                 "the removal")
+        assert client.ask("S.x", b"refused")["error"]["err_code"] == 10077
+        assert client.ask("M.x", b"needs no disk")["seq"] == 1
+    wait_for(lambda: "cannot write to its disk: no such file or directory" in one.get("/healthz").body, one.log)
+    assert one.get("/healthz").status == 503
+
+
+def test_the_journal_brings_back_what_a_file_has_lost(server, backend):
+    one = server("--io_backend", backend, config=STORE)
+    with Asker(one.port) as client:
+        client.make_stream()
+        for _ in range(20):
+            client.ask("S.x", b"hello")
+    one.kill()
+    (block,) = pathlib.Path(one.dir).glob("js/martlet/streams/*/*.log")
+    block.write_bytes(b"")
+    one.start()
+    with Asker(one.port) as client:
+        assert client.ask("$JS.API.STREAM.INFO.S")["state"]["messages"] == 20
+
+
+@pytest.fixture
+def on_mount(server, server_command, tmp_path):
+    """Starts a server on a file system that only it can see; the argument is that of mount(8)."""
+    def start(options, *flags):
+        mounted = ["unshare", "--mount", "sh", "-c", f'mount {options} none "$0" && exec "$@"', str(tmp_path)]
+        if subprocess.run(mounted + ["true"], capture_output=True, check=False).returncode:
+            pytest.skip("mounting needs root")
+        return server("-js", "-sd", tmp_path, *flags, command=mounted + server_command,
+                      config="jetstream { max_file: 1GB }")
+    return start
+
+
+def test_a_file_system_without_direct_writes(on_mount, backend):
+    one = on_mount("-t ramfs", "--io_backend", backend)
+    with Asker(one.port) as client:
+        client.make_stream()
+        assert [client.ask("S.x", b"hello").get("seq") for _ in range(3)] == [1, 2, 3]
+
+
+def test_a_read_only_file_system(on_mount):
+    with pytest.raises(RuntimeError, match="read-only file system"):
+        on_mount("-t tmpfs -o ro")
+
+
+def test_a_full_disk_takes_messages_again_after_a_purge(on_mount):
+    one = on_mount("-t tmpfs -o size=32m")
+    with Asker(one.port) as client:
+        client.make_stream()
+        answers = [client.ask("S.x", b"x" * 500_000) for _ in range(80)]
+        assert answers[-1]["error"]["err_code"] == 10023, answers[-1]
+        stored = sum("error" not in answer for answer in answers)
+        assert client.ask("$JS.API.STREAM.PURGE.S")["purged"] == stored > 0
+        wait_for(lambda: "error" not in client.ask("S.x", b"again"), one.log)
 
 
 def test_accounts(server):

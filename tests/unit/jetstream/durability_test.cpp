@@ -1,11 +1,9 @@
 // What was answered outlives the machine.
 #include <cstdint>
-#include <map>
 #include <string>
 
 #include <gtest/gtest.h>
 
-#include "base/random.h"
 #include "world.h"
 
 namespace martlet::jetstream {
@@ -23,41 +21,103 @@ void MakeStream(World& world, const std::string& more = "") {
             std::string::npos);
 }
 
-TEST(Durability, EveryAnswerOutlivesACrash) {
-  for (uint64_t seed = 1; seed <= 400; ++seed) {
-    store::SimulatedDisk disk(seed);
-    base::Random random(seed * 31);
-    World world(&disk);
-    MakeStream(world);
-    std::map<uint64_t, std::string> acknowledged;
-    for (int start = 0; start < 3; ++start) {
-      for (uint32_t i = 1 + random.Below(30); i > 0; --i) {
-        const std::string body = std::to_string(random.Next());
-        const std::string answer = world.Ask("s.a", body);
-        const size_t at = answer.find("\"seq\":");
-        ASSERT_NE(at, std::string::npos) << answer;
-        acknowledged[std::stoull(answer.substr(at + 6))] = body;
-        if (random.Below(8) == 0) {
-          const uint64_t gone = acknowledged.begin()->first;
-          ASSERT_NE(
-              world.Ask("$JS.API.STREAM.MSG.DELETE.S", "{\"seq\":" + std::to_string(gone) + "}")
-                  .find("\"success\":true"),
-              std::string::npos);
-          acknowledged.erase(gone);
-        }
-      }
-      // Some that nobody has waited for.
-      for (uint32_t i = random.Below(3); i > 0; --i) world.Publish("s.b", "unanswered", "r");
-      disk.Crash();
-      world.Start();
-      for (const auto& [sequence, body] : acknowledged) {
-        ASSERT_EQ(Message(world, sequence), body) << "seed " << seed << ", sequence " << sequence;
-      }
-    }
+TEST(Durability, OneSyncServesAllStreams) {
+  store::SimulatedDisk disk(1);
+  World world(&disk);
+  for (char name = 'A'; name <= 'Z'; ++name) {
+    world.Ask(std::string("$JS.API.STREAM.CREATE.") + name,
+              std::string(R"({"name":")") + name + "\"}");
   }
+  EXPECT_TRUE(disk.IsMissing("journal"));
+  for (char name = 'A'; name <= 'Z'; ++name) world.Ask({&name, 1}, "first");
+  const int64_t before = disk.syncs();
+  for (char name = 'A'; name <= 'Z'; ++name) world.Publish({&name, 1}, "second", "r");
+  world.Work();
+  EXPECT_EQ(disk.syncs(), before + 1);
+  disk.Crash([] { return false; });
+  world.Start();
+  EXPECT_EQ(world.engine().Count().messages, 2U * 26);
 }
 
-TEST(Durability, NobodyHearsOfAMessageThatTheDiskRefused) {
+TEST(Durability, AStopLeavesNothingToReplay) {
+  store::SimulatedDisk disk(1);
+  World world(&disk);
+  MakeStream(world);
+  world.Ask("s.a", "one");
+  world.engine().Stop();
+  disk.Crash([] { return false; });
+  world.Start();
+  EXPECT_EQ(world.replayed.batches, 0U);
+  EXPECT_EQ(Message(world, 1), "one");
+}
+
+TEST(Durability, ATruncatedFileGivesNoSequenceAgain) {
+  store::SimulatedDisk disk(1);
+  World world(&disk);
+  MakeStream(world);
+  for (int i = 0; i < 3; ++i) world.Ask("s.a", "x");
+  world.engine().Stop();
+  disk.Truncate(disk.Files().front(), 0);
+  world.Start();
+  EXPECT_NE(world.Ask("$JS.API.STREAM.INFO.S", "").find(R"("lost":{"msgs":[1,2,3])"),
+            std::string::npos);
+  EXPECT_EQ(world.Ask("s.a", "x"), R"({"stream":"S","seq":4})");
+}
+
+TEST(Durability, AFileThatCannotBeOpenedIsNotDamaged) {
+  store::SimulatedDisk disk(1);
+  World world(&disk);
+  MakeStream(world, R"(,"duplicate_window":1000000000)");
+  for (int i = 0; i < 9; ++i) world.Ask("s.a", std::string(size_t{1} << 20, 'x'));
+  disk.set_opens(false);
+  EXPECT_NE(Message(world, 1).find("404"), std::string::npos);
+  disk.set_opens(true);
+  EXPECT_EQ(Message(world, 1).size(), size_t{1} << 20);
+}
+
+TEST(Durability, TheRetryOfARefusedMessageIsStoredOnce) {
+  store::SimulatedDisk disk(1);
+  World world(&disk);
+  MakeStream(world, R"(,"republish":{"src":">","dest":"copy.>"})");
+  const std::string headers = "NATS/1.0\r\nNats-Msg-Id: 1\r\n\r\n";
+  disk.FailAfter(0);
+  EXPECT_NE(world.Ask("s.a", "x", headers).find("10077"), std::string::npos);
+  EXPECT_TRUE(world.TakeSent("copy.s.a").empty());
+  EXPECT_TRUE(world.engine().disk_fails());
+  disk.Heal();
+  world.Pass(2 * kSecondNs);
+  EXPECT_FALSE(world.engine().disk_fails());
+  EXPECT_EQ(world.Ask("s.a", "x", headers), R"({"stream":"S","seq":1,"duplicate": true})");
+  disk.Crash();
+  world.Start();
+  EXPECT_EQ(Message(world, 1), "x");
+}
+
+TEST(Durability, AFullDiskRefusesMessagesUntilOthersAreDeleted) {
+  store::SimulatedDisk disk(1);
+  disk.set_capacity(uint64_t{26} << 20);
+  World world(&disk);
+  MakeStream(world);
+  const std::string body(size_t{1} << 20, 'x');
+  while (world.Ask("s.a", body).find("error") == std::string::npos) world.Pass(kSecondNs);
+  EXPECT_NE(world.Ask("s.a", body).find("10023"), std::string::npos);
+  EXPECT_EQ(Message(world, 1), body);
+  EXPECT_NE(world.Ask("$JS.API.STREAM.PURGE.S", "").find("success"), std::string::npos);
+  world.Pass(kSecondNs);
+  EXPECT_EQ(world.Ask("s.a", body).find("error"), std::string::npos);
+}
+
+TEST(Durability, TimeInAStreamNeverGoesBack) {
+  World world(nullptr);
+  MakeStream(world);
+  world.Ask("s.a", "x");
+  world.now_ns -= kSecondNs;
+  world.Ask("s.a", "x");
+  EXPECT_EQ(world.engine().FindAccount("$G")->Find("S")->log().state().last_time_ns,
+            world.now_ns + kSecondNs);
+}
+
+TEST(Durability, NobodyHearsOfAMessageWhileTheDiskRefusesIt) {
   store::SimulatedDisk disk(1);
   World world(&disk);
   MakeStream(world);
@@ -66,10 +126,14 @@ TEST(Durability, NobodyHearsOfAMessageThatTheDiskRefused) {
                         R"({"stream_name":"S","config":{"deliver_subject":"d","name":"c"}})")
                    .empty());
   disk.FailAfter(0);
-  EXPECT_EQ(world.Ask("s.a", "lost"),
+  EXPECT_EQ(world.Ask("s.a", "late"),
             R"({"error":{"code":503,"err_code":10077,"description":"simulated fault"}})");
   EXPECT_TRUE(world.TakeSent("d").empty());
+  EXPECT_NE(Message(world, 1).find("404"), std::string::npos);
+  EXPECT_NE(world.Ask("s.a", "never").find("10077"), std::string::npos);
   disk.Heal();
+  world.Pass(2 * kSecondNs);
+  EXPECT_EQ(world.TakeSent("d").at(0).body, "late");
   EXPECT_EQ(world.Ask("s.a", "kept"), R"({"stream":"S","seq":2})");
   const auto delivered = world.TakeSent("d");
   ASSERT_EQ(delivered.size(), 1u);

@@ -25,19 +25,25 @@ class World final : public Host {
     std::string body;
   };
 
-  explicit World(store::Disk* disk) : disk_(disk) { Start(); }
+  /// Of `sizes` those of the files count.
+  explicit World(store::Disk* disk, Settings sizes = {}) : disk_(disk), sizes_(std::move(sizes)) {
+    Start();
+  }
   ~World() override { engine_.reset(); }
 
   /// As after a new start of the server. Without a stop it is killed.
   void Start() {
     engine_.reset();
     subscriptions_.clear();
+    if (disk_ != nullptr) replayed = store::Journal::Recover(*disk_).value();
     timers_ = std::make_unique<base::TimerWheel>(static_cast<uint64_t>(now_ns / kMillisecondNs));
-    engine_ = std::make_unique<Engine>(*this, *timers_, disk_, 1,
+    engine_ = std::make_unique<Engine>(*this, *timers_, disk_, ++numbers_,
                                        Settings{.options = {.enabled = true,
                                                             .max_memory_bytes = int64_t{1} << 40,
                                                             .max_store_bytes = int64_t{1} << 40},
-                                                .server_name = "w"});
+                                                .server_name = "w",
+                                                .block_bytes = sizes_.block_bytes,
+                                                .journal_file_bytes = sizes_.journal_file_bytes});
     const AccountLimits unlimited;
     engine_->AddAccount(subject::kGlobalAccount, "$G", &unlimited);
     engine_->Load();
@@ -85,6 +91,7 @@ class World final : public Host {
 
   Engine& engine() { return *engine_; }
 
+  store::ReplayReport replayed;
   std::vector<Sent> sent;
   std::vector<std::string> log;
   int64_t now_ns = int64_t{1'800'000'000} * kSecondNs;
@@ -110,6 +117,7 @@ class World final : public Host {
   int64_t Now() override { return now_ns; }
 
   store::Disk* const disk_;
+  const Settings sizes_;
   std::unique_ptr<base::TimerWheel> timers_;
   std::map<uint64_t, std::string> subscriptions_;
   std::unique_ptr<Engine> engine_;

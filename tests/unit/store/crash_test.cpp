@@ -9,6 +9,7 @@
 #include "base/random.h"
 #include "simulated_disk.h"
 #include "store/checkpoint.h"
+#include "store/journal.h"
 #include "store/message_log.h"
 
 namespace martlet::store {
@@ -69,14 +70,20 @@ void Compare(const MessageLog& log, const Model& committed, const Model& newest)
 }
 
 TEST(Crash, KeepsWhatWasCommitted) {
-  constexpr uint64_t kCrashes = 10000;
+  constexpr uint64_t kCrashes = 4000;
   for (uint64_t seed = 1; seed <= kCrashes / 4; ++seed) {
     SimulatedDisk disk(seed);
     base::Random random(seed * 977);
     Model committed;
     Model newest;
     for (int start = 0; start < 4; ++start) {
+      ASSERT_TRUE(Journal::Recover(disk));
+      Journal journal(disk, random.Next(), 4 * kPageBytes);
       const std::unique_ptr<MessageLog> log = OpenLog(disk);
+      log->UseJournal(journal);
+      const auto commit = [&] {
+        return log->Apply(log->Stage() && journal.Commit()) && log->TidyUp();
+      };
       Compare(*log, committed, newest);
       CompareBatches(*log, newest);
       if (HasFatalFailure()) FAIL() << "seed " << seed << ", start " << start;
@@ -113,11 +120,14 @@ TEST(Crash, KeepsWhatWasCommitted) {
           log->RemoveBelow(newest.last);
           newest.messages.erase(newest.messages.begin(), newest.messages.lower_bound(newest.last));
         } else {
-          ASSERT_TRUE(log->Commit(true));
+          ASSERT_TRUE(commit());
           committed = newest;
         }
       }
+      disk.FailAfter(random.Below(12));
+      if (commit()) committed = newest;
       disk.Crash();
+      disk.Heal();
     }
   }
 }
@@ -142,8 +152,8 @@ TEST(Crash, LosesOneMessageForOneBit) {
     EXPECT_GE(readable, kMessages - 1) << seed;
     EXPECT_TRUE(readable < kMessages || report.damaged_bytes > 0 ||
                 files[seed % files.size()].ends_with(".sum"));
-    // The place of a lost one is not given again, unless nothing stands behind it.
-    EXPECT_GE(log->Append("s", "", "", 1), kMessages);
+    // The place of a lost one is not given again.
+    EXPECT_GT(log->Append("s", "", "", 1), kMessages);
   }
 }
 

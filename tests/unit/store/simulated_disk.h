@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <cstring>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -22,19 +23,47 @@ class SimulatedDisk final : public Disk {
  public:
   explicit SimulatedDisk(uint64_t seed) : random_(seed) {}
 
-  /// How many of the next writes and syncs go well.
+  /// So many of the next changes and syncs go well, and all others fail: the power is gone.
   void FailAfter(int64_t calls) { calls_left_ = calls; }
-  void Heal() { calls_left_ = -1; }
+  /// The same for one call. If it is a sync, the pages count as clean and never reach the disk.
+  void FailOnceAfter(int64_t calls) { once_at_ = calls_ + calls + 1; }
+  void Heal() { calls_left_ = once_at_ = -1; }
+  /// Files do not grow beyond so many bytes in all.
+  void set_capacity(uint64_t bytes) { capacity_ = bytes; }
+  /// Files cannot be opened, as without free descriptors.
+  void set_opens(bool opens) { opens_ = opens; }
+  bool is_dead() const { return calls_left_ == 0; }
   int64_t calls() const { return calls_; }
+  int64_t syncs() const { return syncs_; }
 
+  /// The process ends, and the machine goes on.
+  void Kill() { background_.clear(); }
   void Crash() {
+    const uint32_t one_in = 1U << random_.Below(5);  // is lost
+    Crash([&] { return random_.Below(one_in) != 0; });
+  }
+  /// `keeps` decides for each name and each written sector that was not synced.
+  void Crash(const std::function<bool()>& keeps) {
+    Kill();
     for (auto& [path, name] : names_) {
-      if (name.now != name.synced && random_.Below(2) == 0) name.now = name.synced;
+      if (name.now != name.synced && !keeps()) name.now = name.synced;
       name.synced = name.now;
     }
     std::erase_if(names_, [](const auto& name) { return name.second.now == nullptr; });
-    for (auto& [path, name] : names_) name.now->Crash(random_);
+    for (auto& [path, name] : names_) name.now->Crash(keeps);
   }
+  /// A sector of a file gets zeros, as after a lost write, or another sector, as after a
+  /// misdirected one.
+  void Spoil(const std::string& path, bool misdirected) {
+    std::string& text = names_.at(path).now->text;
+    const auto sectors = static_cast<uint32_t>(text.size() / kSectorBytes);
+    if (sectors == 0) return;
+    const std::string wrong = misdirected
+                                  ? text.substr(random_.Below(sectors) * kSectorBytes, kSectorBytes)
+                                  : std::string(kSectorBytes, '\0');
+    text.replace(random_.Below(sectors) * kSectorBytes, kSectorBytes, wrong);
+  }
+  void Truncate(const std::string& path, size_t bytes) { names_.at(path).now->text.resize(bytes); }
   /// Changes a bit somewhere in a file.
   void Flip(const std::string& path) {
     std::string& text = names_.at(path).now->text;
@@ -57,16 +86,35 @@ class SimulatedDisk final : public Disk {
 
   std::unique_ptr<File> Open(const std::string& path, Mode mode) override {
     Name& name = names_[path];
-    if (mode == Mode::kNew && !Works()) return nullptr;
+    if (!opens_ || (mode != Mode::kExisting && !Works())) return nullptr;
     if (name.now == nullptr && mode == Mode::kExisting) return nullptr;
-    if (mode == Mode::kNew) name.now = std::make_shared<Content>();
+    if (mode != Mode::kExisting) name.now = std::make_shared<Content>();
     return std::make_unique<OpenFile>(*this, name.now);
+  }
+  bool IsMissing(const std::string& path) override {
+    for (auto at = names_.lower_bound(path); at != names_.end() && at->first.starts_with(path);
+         ++at) {
+      if (at->second.now != nullptr && (at->first == path || at->first[path.size()] == '/'))
+        return false;
+    }
+    return true;
+  }
+  // As late as it may be.
+  void StartSync(std::vector<std::string> paths) override { background_ = std::move(paths); }
+  bool FinishSync() override {
+    bool synced = true;
+    for (const std::string& path : std::exchange(background_, {})) {
+      if (const auto file = Open(path, Mode::kExisting)) synced &= file->Sync();
+    }
+    return synced;
   }
   bool MakeDirectory(const std::string& /*path*/) override { return true; }
   bool SyncDirectory(const std::string& path) override {
     if (!Works()) return false;
+    ++syncs_;
+    const std::string prefix = path + "/";
     for (auto& [file, name] : names_) {
-      if (file.starts_with(path + "/")) name.synced = name.now;
+      if (file.starts_with(prefix)) name.synced = name.now;
     }
     return true;
   }
@@ -84,6 +132,7 @@ class SimulatedDisk final : public Disk {
     return !moved.empty();
   }
   bool Remove(const std::string& path) override {
+    if (calls_left_ == 0) return false;
     const auto found = names_.find(path);
     if (found != names_.end()) found->second.now = nullptr;
     return true;
@@ -98,7 +147,9 @@ class SimulatedDisk final : public Disk {
     }
     return names;
   }
-  uint64_t FreeBytes() override { return UINT64_MAX; }
+  uint64_t FreeBytes() override {
+    return capacity_ == UINT64_MAX ? capacity_ : capacity_ - std::min(capacity_, bytes());
+  }
   std::string error() const override { return "simulated fault"; }
 
  private:
@@ -109,22 +160,22 @@ class SimulatedDisk final : public Disk {
     std::string synced;
     std::vector<std::pair<size_t, std::string>> writes;  // since then
 
-    void Crash(base::Random& random) {
+    void Crash(const std::function<bool()>& keeps) {
       text = std::move(synced);
       for (const auto& [offset, bytes] : writes) {
         for (size_t at = 0; at < bytes.size();) {
           const size_t part =
               std::min(bytes.size() - at, kSectorBytes - (offset + at) % kSectorBytes);
-          if (random.Below(3) != 0) Put(offset + at, std::string_view(bytes).substr(at, part));
+          if (keeps()) Put(text, offset + at, std::string_view(bytes).substr(at, part));
           at += part;
         }
       }
       synced = text;
       writes.clear();
     }
-    void Put(size_t offset, std::string_view bytes) {
-      if (text.size() < offset + bytes.size()) text.resize(offset + bytes.size());
-      std::memcpy(text.data() + offset, bytes.data(), bytes.size());
+    static void Put(std::string& into, size_t offset, std::string_view bytes) {
+      if (into.size() < offset + bytes.size()) into.resize(offset + bytes.size());
+      bytes.copy(into.data() + offset, bytes.size());
     }
   };
   struct Name {
@@ -138,7 +189,9 @@ class SimulatedDisk final : public Disk {
         : disk_(disk), content_(std::move(content)) {}
     bool Write(uint64_t offset, std::string_view bytes) override {
       if (!disk_.Works()) return false;
-      content_->Put(offset, bytes);
+      const uint64_t end = offset + bytes.size();
+      if (end - std::min<uint64_t>(end, content_->text.size()) > disk_.FreeBytes()) return false;
+      Content::Put(content_->text, offset, bytes);
       content_->writes.emplace_back(offset, bytes);
       return true;
     }
@@ -147,10 +200,18 @@ class SimulatedDisk final : public Disk {
       return true;
     }
     bool Sync() override {
-      if (!disk_.Works()) return false;
-      content_->synced = content_->text;
+      if (!disk_.Works()) {
+        if (disk_.calls_ == disk_.once_at_) content_->writes.clear();
+        return false;
+      }
+      ++disk_.syncs_;
+      for (const auto& [offset, bytes] : content_->writes)
+        Content::Put(content_->synced, offset, bytes);
       content_->writes.clear();
       return true;
+    }
+    bool WriteDurably(uint64_t offset, std::string_view bytes) override {
+      return Write(offset, bytes) && Sync();
     }
 
    private:
@@ -159,7 +220,7 @@ class SimulatedDisk final : public Disk {
   };
 
   bool Works() {
-    ++calls_;
+    if (++calls_ == once_at_) return false;
     return calls_left_ < 0 || (calls_left_ > 0 && calls_left_-- > 0);
   }
 
@@ -167,6 +228,11 @@ class SimulatedDisk final : public Disk {
   std::map<std::string, Name> names_;
   int64_t calls_left_ = -1;
   int64_t calls_ = 0;
+  int64_t once_at_ = -1;
+  int64_t syncs_ = 0;
+  uint64_t capacity_ = UINT64_MAX;
+  bool opens_ = true;
+  std::vector<std::string> background_;
 };
 
 }  // namespace martlet::store

@@ -1,0 +1,94 @@
+#include "jetstream/committer.h"
+
+#include <cstdint>
+#include <utility>
+
+#include "jetstream/consumer.h"
+#include "jetstream/stream.h"
+
+namespace martlet::jetstream {
+
+bool Committer::Commit() {
+  constexpr uint64_t kSealMs = 10;
+  if (!context_.journal) return true;
+  const bool saves_due = std::exchange(saves_due_, false);
+  std::vector<Consumer*> synced;
+  std::vector<Consumer*> unsynced;
+  std::erase_if(context_.changed_consumers, [&](Consumer* consumer) {
+    if (!consumer->urgent() && !saves_due) return false;
+    (syncs() && (consumer->urgent() || consumer->is_durable()) ? synced : unsynced)
+        .push_back(consumer);
+    return true;
+  });
+  const bool has_changes = !synced.empty() || !context_.changed_streams.empty();
+  bool done = !has_changes || Store(std::exchange(context_.changed_streams, {}), std::move(synced));
+  for (Consumer* const consumer : unsynced) done &= consumer->Save(false);
+  if (!done) NoteFailure();
+  if (has_changes && context_.disk_failure.empty() && !context_.journal->sealed()) {
+    context_.timers.Arm(seal_timer_, kSealMs);
+  }
+  return done;
+}
+
+bool Committer::Store(std::vector<Stream*> streams, std::vector<Consumer*> consumers) {
+  bool done = true;
+  std::erase_if(streams, [&](Stream* stream) {
+    if (syncs() && stream->config().persist_mode != PersistMode::kAsync) return false;
+    done &= stream->CommitUnsynced();
+    return true;
+  });
+  const auto keep_if = [&](auto& all, auto step) {
+    done &= std::erase_if(all, [&](auto* one) { return !step(*one); }) == 0;
+  };
+  keep_if(streams, [](Stream& stream) { return stream.Stage() || stream.Apply(false); });
+  keep_if(consumers, [](Consumer& consumer) { return consumer.Stage(); });
+  const bool durable = context_.journal->Commit();
+  keep_if(consumers, [&](Consumer& consumer) { return durable && consumer.Apply(); });
+  keep_if(streams, [&](Stream& stream) { return stream.Apply(durable); });
+  keep_if(streams, [](Stream& stream) { return stream.TidyUp(); });
+  return done;
+}
+
+void Committer::NoteFailure() {
+  constexpr uint64_t kRetryMs = 1000;
+  if (context_.disk_failure.empty()) {
+    context_.host.Report(base::LogLevel::kError,
+                         "JetStream cannot write to its disk and tries again every second: " +
+                             context_.disk->error());
+    seal_timer_.Disarm();
+  }
+  context_.disk_failure = context_.disk->error();
+  if (!seal_timer_.armed()) context_.timers.Arm(seal_timer_, kRetryMs);
+  context_.host.WantWork();
+}
+
+void Committer::OnSealTimer() {
+  // So that none stands in that list twice.
+  for (Stream* const stream : context_.failed_streams) std::erase(context_.changed_streams, stream);
+  if (!Store(context_.failed_streams, {}) || !context_.journal->Seal()) return NoteFailure();
+  if (std::exchange(context_.disk_failure, {}).empty()) return;
+  context_.host.Report(base::LogLevel::kInfo, "JetStream can write to its disk again");
+  context_.host.WantWork();
+}
+
+// No client was told of these positions. If a crash loses them, some messages come again.
+void Committer::SaveLater() {
+  constexpr uint64_t kSaveMs = 100;
+  if (context_.changed_consumers.empty() || save_timer_.armed()) return;
+  context_.timers.Arm(save_timer_, kSaveMs);
+}
+
+void Committer::OnSaveTimer() {
+  saves_due_ = true;
+  context_.host.WantWork();
+}
+
+void Committer::Close() {
+  if (!context_.journal) return;
+  const bool stored = Store(std::exchange(context_.changed_streams, {}),
+                            std::exchange(context_.changed_consumers, {}));
+  seal_timer_.Disarm();
+  if (!context_.journal->Close() || !stored) NoteFailure();
+}
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,119 @@
+// The write-ahead journal that all streams and consumers share.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "base/random.h"
+#include "store/checkpoint.h"
+#include "store/disk.h"
+#include "store/journal_batch.h"
+
+namespace martlet::store {
+
+/// What a replay has found.
+struct ReplayReport {
+  uint64_t batches = 0;
+  uint64_t damaged_batches = 0;  // were durable once, and have wrong bytes now or are missing
+};
+
+/// Makes changes of any number of files durable with one write, all of them or none.
+///
+/// A caller adds a change, commits, and then writes the same bytes to the file without a sync.
+/// After a crash Recover() writes them again. Replay never creates a file, so a file's name must be
+/// durable before its first change, and a removed file needs no entry.
+///
+/// Two files take turns. While one fills, the files that the other one names are synced in the
+/// background; then it can be used again, as a new generation:
+///
+///   journal/0      generation 4  [batch][batch][batch][batch]    its files are being synced
+///   journal/1      generation 5  [batch][batch] remains of 3
+///   journal/state  the oldest generation to replay, 4, and the secret for checksums
+///
+/// Batch n + 1 is written only when batch n is durable. So a broken batch with a successor was
+/// damaged later, and what is left of it counts. One without a successor is torn and never counted.
+///
+/// Thread:     one.
+/// Invariants: committed changes are written to their files before the next call that writes.
+/// Bounds:     two files of `file_bytes`, or of one larger batch; none before the first commit. If
+///             the background is not done when a file is full, the commit waits.
+/// Errors:     false means that the disk refused and says why. The changes are dropped, but may be
+///             there after a crash.
+class Journal {
+ public:
+  static constexpr size_t kFileBytes = size_t{32} << 20;
+
+  /// Clients must not be able to guess `seed`. REQUIRES: Recover() has succeeded on this disk.
+  Journal(Disk& disk, uint64_t seed, size_t file_bytes = kFileBytes)
+      : disk_(disk), random_(seed), file_bytes_(file_bytes) {}
+  Journal(const Journal&) = delete;
+  Journal& operator=(const Journal&) = delete;
+
+  /// Replays what an earlier journal has left, syncs the files and removes that journal. It may be
+  /// interrupted and repeated. Nothing: the disk refused.
+  static std::optional<ReplayReport> Recover(Disk& disk) { return RecoverBelow(disk, UINT64_MAX); }
+
+  /// Copies a change. One that is not `urgent` may wait for a later batch.
+  void Add(std::string_view path, uint64_t offset, std::string_view bytes, bool urgent);
+  /// Makes all changes durable if one of them is urgent.
+  bool Commit();
+  /// Writes the waiting changes and then an empty batch, so that damage to the last real one cannot
+  /// be taken for a torn write. For quiet moments.
+  bool Seal();
+  bool sealed() const { return sealed_ && waiting_.empty(); }
+
+  /// Syncs a file and revokes its changes. Call it before the file is replaced, or overwritten
+  /// without the journal.
+  bool Release(const std::string& path);
+  /// A sync of some file has failed. The kernel may call its pages clean now, so the journal writes
+  /// its changes again before it drops them.
+  void Distrust() { needs_replay_ = true; }
+  /// Syncs all files and removes the journal, so that the next start has nothing to replay.
+  bool Close();
+
+ private:
+  struct Half {
+    std::unique_ptr<File> file;
+    uint64_t size = 0;                         // of the file, with the zeros ahead
+    std::set<std::string, std::less<>> paths;  // that it has changes of
+  };
+
+  static std::optional<ReplayReport> RecoverBelow(Disk& disk, uint64_t number);
+
+  Half& current() { return halves_[generation_ % 2]; }
+  Half& other() { return halves_[(generation_ + 1) % 2]; }
+  bool WriteWaiting();
+  bool Write(const JournalBatch& batch);
+  bool TryWrite(const JournalBatch& batch);
+  bool HasRoom(size_t bytes);
+  bool Begin();
+  bool Switch();
+  bool Replay();
+  bool SaveState(uint64_t oldest);
+  void Reset();
+
+  Disk& disk_;
+  base::Random random_;
+  const size_t file_bytes_;
+  std::optional<Checkpoint> state_;  // nothing: the journal has no files
+  uint64_t secret_ = 0;
+  uint64_t generation_ = 0;
+  uint64_t number_ = 0;  // of the next batch
+  uint64_t offset_ = 0;  // of the next batch
+  std::array<Half, 2> halves_;
+  JournalBatch waiting_;
+  std::string encoded_;
+  bool urgent_ = false;
+  bool sealed_ = true;
+  bool needs_switch_ = false;  // a write to the current file has failed
+  bool needs_replay_ = false;
+};
+
+}  // namespace martlet::store
