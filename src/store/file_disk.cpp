@@ -8,9 +8,11 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <filesystem>
+#include <linux/magic.h>
 #include <string_view>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <system_error>
 #include <unistd.h>
@@ -48,6 +50,14 @@ int MakeLasting(const fs::path& directory) {
   return 0;
 }
 
+// FUSE only passes the flag of a direct write on to its program, which may ignore it.
+bool HonoursDsync(int fd) {
+  struct statfs system;
+  return ::fstatfs(fd, &system) == 0 &&
+         (system.f_type == EXT4_SUPER_MAGIC || system.f_type == XFS_SUPER_MAGIC ||
+          system.f_type == BTRFS_SUPER_MAGIC || system.f_type == F2FS_SUPER_MAGIC);
+}
+
 }  // namespace
 
 class FileDisk::OpenFile final : public File {
@@ -68,8 +78,8 @@ class FileDisk::OpenFile final : public File {
   }
 
   bool WriteDurably(uint64_t offset, std::string_view bytes) override {
-    if (!disk_.durable_write_) return SetDirect(false) && Write(offset, bytes) && Sync();
-    if (direct_) bytes = Aligned(bytes);
+    if (!direct_) return Write(offset, bytes) && Sync();
+    bytes = Aligned(bytes);
     while (!bytes.empty()) {
       const int64_t written = disk_.durable_write_(fd_.get(), offset, bytes);
       // Some file systems accept the flag and refuse the write.
@@ -88,7 +98,6 @@ class FileDisk::OpenFile final : public File {
     (void)::sync_file_range(fd_.get(), 0, 0, SYNC_FILE_RANGE_WRITE);
   }
 
-  // Where O_DIRECT is refused, RWF_DSYNC is a buffered write with fdatasync.
   bool SetDirect(bool direct) {
     if (direct != direct_ && ::fcntl(fd_.get(), F_SETFL, direct ? O_DIRECT : 0) != 0) return false;
     direct_ = direct;
@@ -245,8 +254,9 @@ std::unique_ptr<File> FileDisk::Open(const std::string& path, Mode mode) {
     Fail("open", path);
     return nullptr;
   }
+  const bool direct = mode == Mode::kJournal && durable_write_ && HonoursDsync(fd.get());
   auto file = std::make_unique<OpenFile>(*this, std::move(fd), path);
-  if (mode == Mode::kJournal) file->SetDirect(true);
+  if (direct) file->SetDirect(true);
   return file;
 }
 

@@ -3,5 +3,6 @@ tuning_lib = static_library('tuning',
   'plan.cpp',
   'report.cpp',
   'tuner.cpp',
+  override_options: cold_options,
   dependencies: [precompiled_dep, shard_dep, config_dep])
 tuning_dep = declare_dependency(link_with: tuning_lib, dependencies: [shard_dep, config_dep])

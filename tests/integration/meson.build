@@ -16,7 +16,7 @@ faulty_relay = executable('faulty-relay', 'faulty_relay.cpp', dependencies: thre
 
 sanitizer = get_option('b_sanitize')
 
-# For power cuts, by hand: needs libfuse3-dev and /dev/fuse.
+# For power cuts: needs libfuse3-dev and /dev/fuse.
 fuse_dep = dependency('fuse3', required: false)
 if fuse_dep.found() and sanitizer == 'none'
   forgetful_disk = executable('forgetful-disk', 'forgetful_disk.cpp', dependencies: fuse_dep)
@@ -116,6 +116,9 @@ if is_variable('martlet_server')
       endforeach
     endif
     if fuse_dep.found()
+      test('power-cuts', python3,
+        args: [files('stream_crashes.py'), '--server', martlet_server, '--forget', forgetful_disk, '--seconds', '6'],
+        suite: 'integration', is_parallel: false, timeout: 600)
       test('long-power-cuts', python3,
         args: [files('stream_crashes.py'), '--server', martlet_server, '--forget', forgetful_disk, '--seconds', '3600'],
         suite: 'long', is_parallel: false, timeout: 14400)

@@ -15,6 +15,7 @@ import argparse
 import collections
 import os
 import random
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -215,6 +216,9 @@ def main():
     parser.add_argument("--forget", metavar="PROGRAM", help="forgetful-disk: power cuts instead of kills")
     parser.add_argument("--seed", type=int, default=random.randrange(10**6), help="of the moments, as far as they repeat")
     args = parser.parse_args()
+    if args.forget and not (os.access("/dev/fuse", os.W_OK) and shutil.which("fusermount3")):
+        print("power cuts need /dev/fuse and fusermount3")
+        return 77
     random.seed(args.seed)
     with tempfile.TemporaryDirectory(prefix="martlet-crashes-") as directory:
         disk = Forgetful(args.forget, directory) if args.forget else None
