@@ -213,7 +213,8 @@ void Consumer::Restore(const ConsumerRecord& record) {
   };
   state_.Restore(pair(record.delivered), pair(record.floor), std::move(pending),
                  std::move(redelivered));
-  OnPurged(log.first_sequence);
+  ForgetRemoved(0);
+  Recount();
 }
 
 void Consumer::Change(bool urgent) {
@@ -311,17 +312,35 @@ void Consumer::OnRemoved(uint64_t sequence, const store::Subject& subject) {
 }
 
 void Consumer::OnPurged(uint64_t first) {
-  const store::MessageLog& log = stream_.log();
+  const size_t pending = state_.pending().size();
   next_ = std::max(next_, first);
-  std::vector<uint64_t> gone;
-  for (const auto& [sequence, pending] : state_.pending()) {
-    if (sequence >= first && !log.Has(sequence)) gone.push_back(sequence);
-  }
-  for (const uint64_t sequence : gone) state_.Ack(sequence);
+  ForgetRemoved(first);
   state_.ForgetBelow(first);
-  std::erase_if(selected_, [&](uint64_t sequence) { return !log.Has(sequence); });
-  undelivered_ =
-      selected_.size() + log.Count(filter_, selected_.empty() ? std::max(next_, resume_) : resume_);
+  Recount();
+  Change();
+  if (state_.pending().size() < pending) WantDelivery();  // it may have been at max_ack_pending
+}
+
+// Messages that have left the stream need no acknowledgement.
+void Consumer::ForgetRemoved(uint64_t from) {
+  std::vector<uint64_t> gone;
+  const auto check = [&](uint64_t sequence) {
+    if (sequence >= from && !stream_.log().Has(sequence)) gone.push_back(sequence);
+  };
+  for (const auto& [sequence, pending] : state_.pending()) check(sequence);
+  for (const auto& [sequence, times] : state_.redeliveries()) check(sequence);
+  for (const uint64_t sequence : gone) state_.Ack(sequence);
+}
+
+// Finds what is left to deliver after the stream or the filters have changed.
+void Consumer::Recount() {
+  const store::MessageLog& log = stream_.log();
+  std::erase_if(selected_, [&](uint64_t sequence) {
+    const store::Subject* const subject = log.SubjectOf(sequence);
+    return subject == nullptr || !filter_.Matches(*subject);
+  });
+  if (selected_.empty()) next_ = std::max(next_, resume_);
+  undelivered_ = selected_.size() + log.Count(filter_, selected_.empty() ? next_ : resume_);
 }
 
 // Source: reference needAck.
@@ -1043,7 +1062,8 @@ void Consumer::Update(ConsumerConfig config) {
   SetIdleLimit();
   if (new_filters) {
     filter_ = store::SubjectFilter(config_.AllFilters());
-    undelivered_ = stream_.log().Count(filter_, next_);
+    Recount();
+    stream_.OnInterestChanged();
   }
   if (new_subject) {
     for (const auto& [sequence, pending] : state_.pending()) state_.Again(sequence);
@@ -1091,9 +1111,11 @@ std::optional<ApiError> Consumer::Reset(uint64_t sequence, uint64_t& next) {
   Change(true);
   next = next_ = sequence;
   selected_.clear();
+  resume_ = 0;
   state_.Start(sequence - 1);
   delivered_at_ns_ = acked_at_ns_ = 0;
-  undelivered_ = stream_.log().Count(filter_, next_);
+  Recount();
+  stream_.OnInterestChanged();
   WantDelivery();
   return std::nullopt;
 }

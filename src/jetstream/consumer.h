@@ -102,6 +102,8 @@ class Consumer {
 
   void Start();
   void Restore(const ConsumerRecord& record);
+  void ForgetRemoved(uint64_t from);
+  void Recount();
   void Begin();
   void Change(bool urgent = false);
   std::string StateText() const;

@@ -237,8 +237,11 @@ void Stream::Recall() {
     const int64_t ttl =
         config_.allow_message_ttl ? ReadTtl(HeaderOf(message.headers, "Nats-TTL")).value_or(0) : 0;
     if (ttl > 0) expiries_.emplace(message.time_ns + ttl * kSecondNs, at);
+    const std::string id(HeaderOf(message.headers, "Nats-Msg-Id"));
+    if (at >= recent && !id.empty()) duplicates_.Add(id, at, message.time_ns);
+  }
+  if (log_.Read(log_.state().last_sequence, message)) {
     last_id_ = HeaderOf(message.headers, "Nats-Msg-Id");
-    if (at >= recent && !last_id_.empty()) duplicates_.Add(last_id_, at, message.time_ns);
   }
 }
 
@@ -649,6 +652,8 @@ void Stream::EnforceSubjectLimit(const std::string& subject) {
 }
 
 void Stream::EnforceLimits() {
+  // Such a stream refuses messages instead, even if an update has lowered its limits.
+  if (config_.discard == Discard::kNew) return;
   const store::LogState& state = log_.state();
   while (
       state.messages > 0 &&
@@ -1094,7 +1099,7 @@ void Stream::DeleteConsumer(Consumer& consumer, std::string_view status) {
   const std::unique_ptr<Consumer> gone = std::move(node.mapped());
   gone->Finish(status, false);
   Forget(*gone);
-  if (config_.retention == Retention::kInterest) DropUnneeded();
+  OnInterestChanged();
 }
 
 void Stream::Retire(Consumer& consumer) {
@@ -1103,11 +1108,15 @@ void Stream::Retire(Consumer& consumer) {
   consumer.Finish("409 Consumer Deleted", false);
   Forget(consumer);
   retired_.push_back(std::move(node.mapped()));
-  if (config_.retention == Retention::kInterest) DropUnneeded();
+  OnInterestChanged();
   context_.host.WantWork();
 }
 
 void Stream::BuryRetired() { retired_.clear(); }
+
+void Stream::OnInterestChanged() {
+  if (config_.retention == Retention::kInterest) DropUnneeded();
+}
 
 void Stream::OnAcknowledged(uint64_t sequence) {
   if (config_.retention == Retention::kLimits) return;

@@ -158,6 +158,8 @@ class Stream {
   void Retire(Consumer& consumer);
   /// The consumer needs the message no longer.
   void OnAcknowledged(uint64_t sequence);
+  /// A consumer has gone, moved or changed its filters: an interest stream drops what nobody needs.
+  void OnInterestChanged();
   /// Consumers that are not needed any more go.
   void BuryRetired();
 

@@ -317,6 +317,14 @@ void DeleteMessage(const ApiRequest& request, ApiAnswer& answer) {
   if (stream->config().deny_delete) {
     return answer.Fail({10057, "message delete not permitted", 500});
   }
+  if (stream->config().storage ==
+      Storage::kFile) {  // the reference's two stores answer differently
+    const store::LogState& state = stream->log().state();
+    if (wanted.sequence > state.last_sequence) return answer.Fail({10057, "stream store EOF", 500});
+    if (wanted.sequence < state.first_sequence) {
+      return answer.Fail({10057, "no message found", 500});
+    }
+  }
   if (!stream->Remove(wanted.sequence)) {
     return answer.Fail({10043, "sequence " + std::to_string(wanted.sequence) + " not found"});
   }

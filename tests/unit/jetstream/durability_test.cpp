@@ -140,6 +140,22 @@ TEST(Durability, NobodyHearsOfAMessageWhileTheDiskRefusesIt) {
   EXPECT_EQ(delivered[0].body, "kept");
 }
 
+TEST(Durability, TheLastIdIsThatOfTheLastMessageHoweverOld) {
+  store::SimulatedDisk disk(1);
+  World world(&disk);
+  MakeStream(world);
+  const std::string with_id = "NATS/1.0\r\nNats-Msg-Id: a\r\n\r\n";
+  const std::string expecting = "NATS/1.0\r\nNats-Expected-Last-Msg-Id: a\r\n\r\n";
+  world.Ask("s.a", "1", with_id);
+  world.Pass(3600 * kSecondNs);
+  world.Start();
+  EXPECT_EQ(world.Ask("s.a", "2", expecting), R"({"stream":"S","seq":2})");
+  world.Ask("s.a", "3", with_id);
+  world.Ask("s.a", "4");
+  world.Start();
+  EXPECT_NE(world.Ask("s.a", "5", expecting).find("wrong last msg ID"), std::string::npos);
+}
+
 TEST(Durability, AConsumerGoesOnWhereItWas) {
   store::SimulatedDisk disk(1);
   World world(&disk);
