@@ -200,7 +200,7 @@ def run_interop(options, results, cost):
         reason = probe_io_uring.refusal() if backend == "io_uring" else ""
         run_interop_script(options, results, cost, "interop " + backend, "run.py", reason,
                            ["--server", server, *login], ["--", "--io_backend", backend])
-    for script in ("seed_documents", "upgrade_walk", "access"):
+    for script in ("seed_documents", "upgrade_walk", "access", "streams"):
         run_interop_script(options, results, cost, "interop " + script, script + ".py", "",
                            ["--server", server, "--quick"], [])
     results.append(compare_with_reference(options, cost))

@@ -102,6 +102,7 @@ if is_variable('martlet_server')
       'kills': [files('stream_crashes.py'), ['--seconds', '3600']],
       'partitions': [files('partitions.py'), ['--faults', '500', '--seed', '7']],
       'seed-documents': [files('../interop/seed_documents.py'), ['--full', '--strict']],
+      'streams': [files('../interop/streams.py'), ['--full', '--strict']],
       'upgrades': [files('../interop/upgrade_walk.py'), ['--full', '--strict']],
     }
       test('long-' + name, python3,

@@ -154,6 +154,10 @@ class Client:
         """Logs in by the lines of a file that follows. After prepare()."""
         return [*self.argv(), "secure"]
 
+    def streams_argv(self):
+        """Uses JetStream on the server whose URL follows. After prepare()."""
+        return [*self.argv(), "streams"]
+
 
 class GoClient(Client):
     def steps(self, b):
@@ -215,7 +219,8 @@ class JavaClient(Client):
     def steps(self, b):
         javac = b.tool("javac")
         b.run("fetch", b.tool("mvn"), "dependency:copy-dependencies", "-B", "-DoutputDirectory=lib")
-        b.run("compile", javac, "--release", "11", "-cp", "lib/*", "-d", "classes", "Main.java", "Secure.java")
+        b.run("compile", javac, "--release", "11", "-cp", "lib/*", "-d", "classes", "Main.java", "Secure.java",
+              "Streams.java")
 
     def argv(self):
         work = self.builder.work
@@ -224,6 +229,9 @@ class JavaClient(Client):
 
     def secure_argv(self):
         return [*self.argv()[:-1], "Secure"]
+
+    def streams_argv(self):
+        return [*self.argv()[:-1], "Streams"]
 
 
 class CClient(Client):
@@ -236,12 +244,16 @@ class CClient(Client):
         b.run("compile", cc, *flags, "main.c", "-o", b.out / "interop", "-lnats")
         b.run("compile", cc, *flags, "roam.c", "-o", b.out / "roam", "-lnats")
         b.run("compile", cc, *flags, "secure.c", "-o", b.out / "secure", "-lnats")
+        b.run("compile", cc, *flags, "streams.c", "-o", b.out / "streams", "-lnats")
 
     def argv(self):
         return [self.builder.out / "interop"]
 
     def secure_argv(self):
         return [self.builder.out / "secure"]
+
+    def streams_argv(self):
+        return [self.builder.out / "streams"]
 
 
 class CliClient(Client):
@@ -259,6 +271,9 @@ class CliClient(Client):
 
     def secure_argv(self):
         return [sys.executable, self.builder.source / "secure.py", shutil.which("nats") or self.builder.out / "nats"]
+
+    def streams_argv(self):
+        return [sys.executable, self.builder.source / "streams.py", shutil.which("nats") or self.builder.out / "nats"]
 
     def steps(self, b):
         go_build(b, "github.com/nats-io/natscli/nats", b.out / "nats", "go119.mod")

@@ -1,8 +1,10 @@
 """Real clients for tests written with pytest, and what else tests/conftest.py has."""
+import pathlib
 import shlex
 
 import pytest
 
+import clients as libraries
 from roaming import Clients, find_servers  # first: leads to the others
 from harness import interop_cache
 
@@ -15,7 +17,7 @@ def pytest_addoption(parser):
                      help="a client or a server that is not here is a failure (for CI)")
     parser.addoption("--full", action="store_true",
                      help="1,000 switches instead of 40, 200 failures instead of 6, upgrades from every "
-                          "nats-server there is")
+                          "nats-server there is, 300 sequences on streams instead of 10")
 
 
 def pytest_generate_tests(metafunc):
@@ -31,6 +33,24 @@ def pytest_generate_tests(metafunc):
 @pytest.fixture(scope="session")
 def clients(request):
     return Clients(interop_cache(), CLIENTS, not request.config.option.no_build)
+
+
+@pytest.fixture
+def built_client(request):
+    """Returns the client of clients.py with this name, ready to run; skips the test if it cannot be built here."""
+    def build(name):
+        cache = pathlib.Path(interop_cache())
+        client = libraries.CLIENTS[name](name, cache)
+        try:
+            with libraries.locked(cache):
+                client.prepare(not request.config.option.no_build)
+        except libraries.Skip as why:
+            if request.config.option.nothing_missing:
+                raise
+            pytest.skip(str(why))
+        return client
+
+    return build
 
 
 @pytest.fixture

@@ -1,14 +1,12 @@
 """Real clients log in with everything that they can: passwords, tokens, nkeys, certificates, TLS and WebSocket."""
 import os
-import pathlib
 import subprocess
 import sys
 
 import pytest
 
-from clients import CLIENTS, Skip, locked
+from clients import CLIENTS
 from roaming import Program  # noqa: F401  (first: leads to the others)
-from harness import interop_cache  # noqa: E402
 from server_process import Server, free_port
 
 sys.path.append(os.path.join(os.path.dirname(__file__), "..", "transcripts"))
@@ -63,15 +61,8 @@ def logins(pki, request):
 
 
 @pytest.mark.parametrize("name", CLIENTS)
-def test_they_are_let_in(name, logins, pki, request, tmp_path):
-    client = CLIENTS[name](name, pathlib.Path(interop_cache()))
-    try:
-        with locked(pathlib.Path(interop_cache())):
-            client.prepare(not request.config.option.no_build)
-    except Skip as why:
-        if request.config.option.nothing_missing:
-            raise
-        pytest.skip(str(why))
+def test_they_are_let_in(name, logins, pki, built_client, tmp_path):
+    client = built_client(name)
     wanted = {login: fields for login, fields in logins.items() if login not in UNABLE.get(name, ())}
     path = tmp_path / "logins"
     path.write_text("".join("\t".join([f"name={login}", *(f"{k}={v}" for k, v in fields.items())]) + "\n"

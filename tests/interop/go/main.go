@@ -420,6 +420,10 @@ func reconnect() {
 }
 
 func main() {
+	if os.Args[1] == "streams" {
+		streams(os.Args[2])
+		return
+	}
 	if os.Args[1] == "secure" {
 		secure(os.Args[2])
 		if failed {

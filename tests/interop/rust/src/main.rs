@@ -1,6 +1,7 @@
 //! The eight scenarios of tests/interop with async-nats. See ../README.md for the protocol on stdout and stdin.
 
 mod secure;
+mod streams;
 
 use std::collections::BTreeSet;
 use std::future::Future;
@@ -510,6 +511,9 @@ async fn run(scenario: &str, outcome: impl Future<Output = Outcome>) -> bool {
 #[tokio::main]
 async fn main() {
     let words: Vec<String> = std::env::args().collect();
+    if words[1] == "streams" {
+        return streams::run(&words[2]).await.unwrap();
+    }
     if words[1] == "secure" {
         std::process::exit(if secure::run(&words[2]).await { 0 } else { 1 });
     }
