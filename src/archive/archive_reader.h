@@ -23,13 +23,13 @@ struct ArchiveEntry {
   bool is_end() const { return sequence == 0 && time_ns == 0 && headers.empty() && body.empty(); }
 };
 
-/// What an archive begins with.
+/// The first bytes of an archive.
 inline constexpr std::string_view kArchiveMagic = "NATSARC1";
 
 /// Reads an archive that comes in pieces of any size.
 ///
-/// Bound:  keeps one entry and the piece that it came with. Sizes that are above the limits are
-///         refused before their bytes come.
+/// Bound:  keeps one entry and the piece that contained it. Sizes above the limits are refused
+///         before their bytes arrive.
 /// Source: docs/spec/jetstream-cluster-and-store.md section 4.2; reference archive.go.
 class ArchiveReader {
  public:

@@ -7,7 +7,7 @@
 
 namespace martlet::archive {
 
-/// Appends an entry. What is written first stands behind kArchiveMagic.
+/// Appends an entry. The first one follows kArchiveMagic.
 void AppendEntry(const ArchiveEntry& entry, std::string& out);
 
 }  // namespace martlet::archive

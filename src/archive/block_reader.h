@@ -13,7 +13,7 @@
 
 namespace martlet::archive {
 
-/// What one record of a block says. The views are borrowed.
+/// The content of one record in a block. The views are borrowed.
 struct BlockRecord {
   enum class Kind : uint8_t {
     kMessage,
@@ -39,8 +39,8 @@ struct Damage {
 /// message may have as much.
 inline constexpr size_t kBlockBytesMax = size_t{128} << 20U;
 
-/// Reads the blocks of one stream, whatever they have: what is damaged costs the records in it, not
-/// those behind it.
+/// Reads the blocks of one stream, even damaged ones. Only the records in a damaged part are lost,
+/// not those after it.
 ///
 /// Source: docs/spec/jetstream-cluster-and-store.md section 3; reference rebuildStateFromBufLocked.
 class BlockReader {
@@ -50,7 +50,7 @@ class BlockReader {
   /// The names are part of each checksum. `number` is that of the file, as in `7.blk`.
   BlockReader(std::string_view stream, uint64_t number);
 
-  /// Returns what was passed over.
+  /// Returns the parts that were skipped.
   std::vector<Damage> Read(std::string_view plain, Each each);
 
  private:
@@ -64,8 +64,8 @@ class BlockReader {
 
 /// Whether a block is compressed.
 bool IsCompressed(std::string_view block);
-/// Returns the plain block. Without those parts that cannot be read: what is left of the records
-/// beside them is damage for Read(). `lost` counts the parts.
+/// Returns the uncompressed block without its unreadable parts, which `lost` counts. Read() treats
+/// the incomplete records next to them as damage.
 std::string Decompress(std::string_view block, size_t& lost);
 
 }  // namespace martlet::archive

@@ -1,4 +1,4 @@
-// Where a consumer stands, as nats-server keeps it.
+// The position of a consumer, as nats-server stores it.
 #pragma once
 
 #include <cstdint>

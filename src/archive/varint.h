@@ -26,12 +26,12 @@ inline Varint ReadUvarint(std::string_view from, uint64_t& value, size_t& bytes)
   return Varint::kIncomplete;
 }
 
-/// The signed number that such a one stands for: 0, -1, 1, -2...
+/// Decodes a signed number from its zigzag form: 0, -1, 1, -2...
 inline int64_t Unzigzag(uint64_t value) {
   return static_cast<int64_t>(value >> 1U) ^ -static_cast<int64_t>(value & 1U);
 }
 
-/// Takes a number off the text. False: there is none that is whole.
+/// Removes a number from the front of the text. Returns false if it is incomplete.
 inline bool TakeUvarint(std::string_view& from, uint64_t& value) {
   size_t bytes = 0;
   if (ReadUvarint(from, value, bytes) != Varint::kWhole) return false;

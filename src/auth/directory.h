@@ -20,7 +20,7 @@
 
 namespace martlet::auth {
 
-/// What a client has said about itself in its CONNECT. All but user and nkey are secrets.
+/// The credentials in a client's CONNECT. All except user and nkey are secrets.
 struct Credentials {
   std::string user;
   std::string password;
@@ -39,7 +39,7 @@ bool MayUse(const UserOptions& user, std::string_view type);
 /// Whether the user has no password because a certificate is wanted instead.
 bool NeedsCertificate(const AccessOptions& access, const UserOptions& user);
 
-/// A user, or whoever knows the token. Never changes.
+/// A user, or the holder of the token. Immutable.
 struct User {
   User(const UserOptions& user, const AccountOptions& its_account)
       : options(user), account(its_account), permissions(user.permissions) {}

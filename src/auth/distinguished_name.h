@@ -19,7 +19,7 @@ class DistinguishedName {
     std::string value;
     friend auto operator<=>(const Attribute&, const Attribute&) = default;
   };
-  /// What stands between two commas: nearly always one attribute.
+  /// The part between two commas: nearly always one attribute.
   using Part = std::vector<Attribute>;
 
   /// Returns nothing if `text` is no such name, or has a value in binary form.

@@ -55,7 +55,7 @@ class PasswordQueue {
   bool Ask(Question question, uint64_t now_ms);
   /// Takes the next comparison out of the queue. Returns nothing if none is wanted any more.
   std::optional<Comparison> Next(uint64_t now_ms);
-  /// Ends a comparison. Returns everybody who waits for it.
+  /// Ends a comparison. Returns all clients that wait for it.
   std::vector<Asker> Finish(const std::string& key, bool right);
 
  private:

@@ -1,4 +1,4 @@
-// What a user may publish and subscribe to.
+// The subjects that a user may publish and subscribe to.
 #pragma once
 
 #include <cstdint>
@@ -24,8 +24,7 @@ class Permissions {
  public:
   explicit Permissions(const PermissionRules& rules);
 
-  /// Not 0, and never the same for two objects of the process, even if one is gone. Whoever
-  /// remembers an answer keeps it under this number.
+  /// Never 0, and never reused within the process. Caches store their answers under this number.
   uint64_t id() const { return id_; }
   bool limits_publish() const { return limits_publish_; }
   bool limits_subscribe() const { return !subscribe_allow_.empty() || !subscribe_deny_.empty(); }

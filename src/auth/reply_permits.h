@@ -51,7 +51,7 @@ class ReplyPermits {
 
   const ReplyRules rules_;
   Permits permits_;
-  // Keys stand in permits_.
+  // The keys point into permits_.
   absl::flat_hash_map<std::string_view, Permits::iterator, base::TextHash, std::equal_to<>>
       by_subject_;
 };

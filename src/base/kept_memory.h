@@ -7,8 +7,8 @@
 
 namespace martlet::base {
 
-/// Base of memory that lives as long as somebody refers to it. The count is not atomic, because all
-/// users are on one thread.
+/// Base of memory that lives as long as there is a reference to it. The count is not atomic,
+/// because all users are on one thread.
 struct KeptMemory {
   uint32_t keepers = 0;
   uint32_t waits = 0;                          // users that keep it until a client has read it

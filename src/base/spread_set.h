@@ -12,9 +12,9 @@ namespace martlet::base {
 /// A hash set for elements that strangers add by the million.
 ///
 /// A hash table that grows moves all its elements, and has to hash each of them again: a million
-/// subscriptions take 50 ms, during which everybody else waits. This one divides itself into 256
-/// tables when it has more than kOnePartMax elements. Each grows on its own, so a single insertion
-/// moves only a small part.
+/// subscriptions take 50 ms, during which all other connections wait. This one divides itself into
+/// 256 tables when it has more than kOnePartMax elements. Each grows on its own, so a single
+/// insertion moves only a small part.
 ///
 /// Iterators stay valid while nothing is inserted and the set does not move.
 ///

@@ -28,7 +28,7 @@ struct Endpoint {
   friend bool operator==(const Endpoint&, const Endpoint&) = default;
 };
 
-/// What this server's JetStream finds when it starts. Later changes come as OwnStreams.
+/// The state of this server's JetStream at the start. Later changes come as OwnStreams.
 struct StreamsAtStart {
   bool enabled = false;
   bool some = false;      // there are streams

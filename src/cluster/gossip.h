@@ -1,4 +1,4 @@
-// What servers tell each other about other servers, and about their own changes.
+// Announcements between servers, about other servers and about their own changes.
 #pragma once
 
 #include "cluster/link.h"

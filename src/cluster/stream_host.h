@@ -16,10 +16,10 @@ namespace martlet::cluster {
 /// reach it through the routes. Two of them would both answer each request, and a stream could
 /// exist twice.
 ///
-/// - A server that has streams serves them from the start. Any other waits for a moment whether
-///   somebody in the cluster serves JetStream, and stands aside then.
-/// - Whoever stands aside for a server with streams remembers that on its disk. Started alone, it
-///   still waits for that server, so that no client creates its stream for a second time.
+/// - A server that has streams serves them from the start. Any other waits briefly, and stands
+///   aside if another server in the cluster serves JetStream.
+/// - A server that stands aside for one with streams records that on its disk. If it is started
+///   alone, it still waits for that server, so that no client creates a stream a second time.
 /// - If two servers have streams, neither gives way: there is no route between them. Several
 ///   nats-servers count as one, because they replicate.
 ///
@@ -44,7 +44,7 @@ class StreamHost {
 
  private:
   enum class Role : uint8_t { kOff, kUndecided, kHere, kElsewhere };
-  /// What another server says of itself.
+  /// Another server's description of itself.
   struct Claim {
     std::string name;
     bool some = false;  // it has streams
@@ -67,7 +67,7 @@ class StreamHost {
   Role role_ = Role::kOff;
   bool some_ = false;  // of this server's streams
   uint64_t decides_at_ms_ = 0;
-  Claim elsewhere_;  // whom this server stands aside for
+  Claim elsewhere_;  // the server for which this one stands aside
   Claims claims_;
   bool relays_ = false;  // requests to nats-servers
   std::string refused_;  // the last server that was; and when

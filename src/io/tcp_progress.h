@@ -1,4 +1,4 @@
-// What the peer of a TCP connection has taken.
+// The number of bytes that the peer of a TCP connection has acknowledged.
 #pragma once
 
 #include <cstdint>

@@ -40,12 +40,12 @@ class Account {
   ApiError CheckRestore(StreamConfig& config) const;
   /// The draft becomes a stream.
   ApiError Adopt(StreamDraft& draft, int64_t created_ns, Stream*& stream);
-  /// A stream of an earlier start. There is none of its name yet.
+  /// Adds a stream from an earlier run. Its name must not be in use.
   void Restore(StreamRecord record, std::unique_ptr<StreamFiles> files);
 
   /// A stream takes more or less than before.
   void AddUsage(Storage storage, int64_t bytes);
-  /// Whether a message of so many bytes would take the account beyond its limit.
+  /// Whether a message of this size would take the account beyond its limit.
   bool IsFull(Storage storage, int64_t bytes) const;
 
   // Of requests to the API.

@@ -1,4 +1,4 @@
-// What a consumer has delivered, and what of it was acknowledged.
+// The messages that a consumer has delivered, and their acknowledgements.
 #pragma once
 
 #include <cstddef>
@@ -26,7 +26,7 @@ class AckState {
  public:
   struct Pending {
     uint64_t delivery = 0;  // the number of its first one
-    int64_t time_ns = 0;    // of the last one, moved by whoever asks for more time
+    int64_t time_ns = 0;    // of the last one; moved if a client asks for more time
   };
   using PendingMap = absl::btree_map<uint64_t, Pending>;
 
@@ -46,18 +46,17 @@ class AckState {
   /// How often it was delivered again.
   uint64_t Redeliveries(uint64_t sequence) const;
 
-  /// A message goes out. Returns the number of the delivery. Without `awaits_ack` it counts as
-  /// acknowledged.
+  /// Records a delivery and returns its number. Without `awaits_ack` it counts as acknowledged.
   uint64_t Deliver(uint64_t sequence, int64_t now_ns, bool awaits_ack);
 
   /// Returns whether it was pending.
   bool Ack(uint64_t sequence);
-  /// Acknowledges it and everything before it. Returns what was pending but for the message itself;
-  /// `false` in `changed` if the floor is there already.
+  /// Acknowledges the message and all before it. Returns those that were pending, except the
+  /// message itself. Sets `changed` to false if the floor has already reached it.
   std::vector<uint64_t> AckAll(uint64_t sequence, uint64_t delivery, bool& changed);
   /// The message waits for its acknowledgement from `time_ns` on.
   void Postpone(uint64_t sequence, int64_t time_ns);
-  /// It is not delivered any more, although nobody has acknowledged it.
+  /// Stops delivering the message, although it was not acknowledged.
   void GiveUp(uint64_t sequence);
   /// The message has gone from the stream.
   void Forget(uint64_t sequence);
@@ -71,7 +70,7 @@ class AckState {
   bool IsAgain(uint64_t sequence) const { return is_again_.contains(sequence); }
   void Again(uint64_t sequence);
   void NotAgain(uint64_t sequence);
-  /// It goes out again now.
+  /// Counts another delivery of the message.
   void CountAgain(uint64_t sequence) { ++redelivered_[sequence]; }
 
   /// For consumers that are restored.

@@ -1,4 +1,4 @@
-// Events that JetStream tells to whoever listens.
+// The events that JetStream publishes.
 #pragma once
 
 #include <string>
@@ -9,8 +9,8 @@
 
 namespace martlet::jetstream {
 
-/// Publishes an object on `$JS.EVENT.<subject>`, unless nobody listens. `write(json)` adds the
-/// members behind type, id and timestamp. `type` follows `io.nats.jetstream.`.
+/// Publishes an object on `$JS.EVENT.<subject>`, if that has a subscriber. `write(json)` adds the
+/// members after type, id and timestamp. `type` follows `io.nats.jetstream.`.
 template <class Write>
 void Advise(Context& context, AccountId account, std::string_view subject, std::string_view type,
             Write&& write);
@@ -18,7 +18,7 @@ void Advise(Context& context, AccountId account, std::string_view subject, std::
 /// The member `client`: whose account it was.
 void WriteClient(std::string_view account, json::Writer& json);
 
-/// What all events begin with.
+/// The members with which all events begin.
 void BeginAdvisory(Context& context, std::string_view type, json::Writer& json);
 void EndAdvisory(Context& context, json::Writer& json);
 

@@ -14,7 +14,7 @@
 
 namespace martlet::jetstream {
 
-/// Behind `$JS.API.`: what is asked of the server, rather than of one stream or consumer.
+/// The subjects below `$JS.API.` that address the server, rather than one stream or consumer.
 inline constexpr const char* kApiSubjects[] = {"*",
                                                "STREAM.>",
                                                "META.>",
@@ -69,7 +69,7 @@ void PerformRequest(Account& account, const Incoming& message);
 /// The same where JetStream is off for the account.
 void RefuseRequest(Context& context, const Incoming& message);
 
-// What the table of requests in api.cpp names.
+// The handlers in the table of requests in api.cpp.
 using Perform = void (*)(const ApiRequest& request, ApiAnswer& answer);
 void AccountInfo(const ApiRequest& request, ApiAnswer& answer);
 void CreateStream(const ApiRequest& request, ApiAnswer& answer);

@@ -1,4 +1,4 @@
-// Messages that are stored together or not at all, until the last one has come.
+// Holds the messages of a batch until the last one arrives. They are stored all or none.
 #pragma once
 
 #include <cstddef>

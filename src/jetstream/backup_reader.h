@@ -17,7 +17,7 @@
 
 namespace martlet::jetstream {
 
-/// Fills a draft with what somebody sends in pieces of any size: an archive as nats-server writes
+/// Fills a draft with a backup that arrives in pieces of any size: an archive as nats-server writes
 /// it since 2.15, or a tar of the files of older ones. Nothing in it becomes a path.
 ///
 /// Bound:  one entry in memory, see ArchiveReader and TarReader.
@@ -32,12 +32,12 @@ class BackupReader {
   /// Reads until a part is decoded, because few bytes can become many. Removes what it has read
   /// from the front.
   absl::Status ReadSome(std::string_view& bytes);
-  /// Nothing more comes. An error: it was not all.
+  /// Marks the end of the input. Returns an error if the backup is incomplete.
   absl::Status End();
 
-  /// When the stream was made, if the backup tells; else 0.
+  /// The creation time of the stream, or 0 if the backup has none.
   int64_t created_ns() const { return created_ns_; }
-  /// What was left out, for a person.
+  /// Readable descriptions of the parts that were left out.
   const std::vector<std::string>& faults() const { return faults_; }
 
  private:

@@ -1,4 +1,4 @@
-// A consumer: a position in a stream, and what it takes to deliver from there.
+// A consumer: a position in a stream, and the delivery from there.
 #pragma once
 
 #include <cstddef>
@@ -24,8 +24,8 @@ namespace martlet::jetstream {
 
 class Stream;
 
-/// Delivers messages of a stream to the subscribers of a subject (push) or to whoever asks (pull),
-/// and again if they are not acknowledged.
+/// Delivers messages of a stream to the subscribers of a subject (push) or on request (pull), and
+/// again if they are not acknowledged.
 ///
 /// It only notes that there is something to deliver. Engine::Work() lets all consumers deliver in
 /// turns, when the messages are stored.
@@ -57,13 +57,13 @@ class Consumer {
   /// The object that a backup has for it.
   void WriteBackup(json::Writer& json) const;
   std::optional<ApiError> Reset(uint64_t sequence, uint64_t& next);
-  /// Empty: it goes on.
+  /// Empty: it continues.
   void Pause(const std::string& until);
   bool paused() { return pause_until_ns_ > context_.now(); }
   int64_t pause_until_ns() const { return pause_until_ns_; }
   void TellPause();
   void Unpin(std::string_view group);
-  /// Says goodbye to those who wait.
+  /// Sends a final status to the waiting clients.
   void Finish(std::string_view status, bool with_rest);
 
   /// Writes its state to its checkpoint. False: the disk says why.
@@ -71,7 +71,7 @@ class Consumer {
   /// The same through the journal: before its commit, and after it.
   bool Stage();
   bool Apply() { return !checkpoint_ || checkpoint_->Apply(); }
-  /// Whether somebody waits to hear that the state is written.
+  /// Whether a client waits for confirmation that the state is written.
   bool urgent() const { return urgent_; }
 
   // From the stream.
@@ -87,7 +87,7 @@ class Consumer {
   /// Another stream has copies of all messages up to a sequence: they count as acknowledged.
   void Pass(uint64_t up_to);
 
-  /// Delivers what it can, at most so many messages. Returns whether there is more.
+  /// Delivers messages, up to the given number. Returns whether there are more.
   bool Deliver(size_t messages_max);
   bool is_ready() const { return is_ready_; }
   void set_ready(bool ready) { is_ready_ = ready; }
@@ -112,7 +112,7 @@ class Consumer {
 
   Found FindNext(Candidate& next);
   bool FindAgain(Candidate& next);
-  /// False if nobody can have it now.
+  /// Returns false if no client can take the message now.
   bool Send(const Candidate& next);
   int64_t Wait(const Candidate& next, int64_t bytes);
   PullRequest* NextRequest(int64_t bytes);
@@ -162,7 +162,7 @@ class Consumer {
   uint64_t next_ = 1;               // the first message that was not delivered yet
   uint64_t undelivered_ = 0;        // messages from there on that it wants
   std::vector<uint64_t> selected_;  // to be delivered before all others, the last one first
-  uint64_t resume_ = 0;             // where it goes on behind them
+  uint64_t resume_ = 0;             // where it continues after them
   int64_t delivered_at_ns_ = 0;
   int64_t acked_at_ns_ = 0;
   bool is_ready_ = false;
@@ -172,7 +172,7 @@ class Consumer {
 
   // Pull.
   PullRequests requests_;
-  std::string pin_;  // of the client that gets all messages; empty: nobody
+  std::string pin_;  // of the client that gets all messages; empty: none
   int64_t pinned_at_ns_ = 0;
 
   // Push.

@@ -1,4 +1,4 @@
-// What the parts of JetStream share.
+// The state that the parts of JetStream share.
 #pragma once
 
 #include <cstdint>
@@ -30,11 +30,11 @@ class Task {
   enum class Progress : uint8_t { kMore, kWaits, kDone };
 
   virtual ~Task() = default;
-  /// Messages that it sends go out at once. kWaits: it says Host::WantWork() when it can go on.
+  /// Its messages are sent at once. After kWaits it calls Host::WantWork() when it can continue.
   virtual Progress Continue() = 0;
 };
 
-/// A message that somebody has published. The views are valid during the call.
+/// A published message. The views are valid during the call.
 struct Incoming {
   AccountId account = subject::kGlobalAccount;
   std::string_view subject;
@@ -68,8 +68,8 @@ class Outbox {
   explicit Outbox(Host& host) : host_(host) {}
 
   void Send(const Outgoing& message);
-  /// Sends what has collected. Until Close() messages go out at once. With a refusal whoever waits
-  /// for an answer gets that instead.
+  /// Sends the collected messages; until Close(), further ones are sent at once. If there is a
+  /// refusal, waiting clients get it instead of their answers.
   void Open(std::string_view refusal = {});
   void Close() { open_ = false; }
 

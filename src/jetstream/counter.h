@@ -10,15 +10,16 @@
 
 namespace martlet::jetstream {
 
-/// An integer of any size as it is written by everybody: without a plus sign and leading zeros.
-/// Nothing: the text is no integer.
+/// Returns an integer of any size in its canonical form, without a plus sign or leading zeros.
+/// Returns nothing if the text is not an integer.
 std::optional<std::string> ReadInteger(std::string_view text);
 /// Both are as ReadInteger() returns them.
 std::string AddIntegers(std::string_view a, std::string_view b);
 std::string Negated(std::string_view integer);
 
 /// Adds the header `Nats-Incr` of a message to the total of its subject. `last` is the last message
-/// of that subject, or null. `headers` and `body` become what is stored; the body has the total.
+/// of that subject, or null. `headers` and `body` are set to the content to store; the body has the
+/// total.
 ///
 /// A message of another stream has a total already. `Nats-Counter-Sources` remembers the last one
 /// of each origin, so that only the difference counts.

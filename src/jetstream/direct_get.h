@@ -14,7 +14,7 @@ namespace martlet::jetstream {
 
 class Stream;
 
-/// What STREAM.MSG.GET and DIRECT.GET ask for.
+/// The parameters of STREAM.MSG.GET and DIRECT.GET.
 struct GetRequest {
   using IsObject = void;
   uint64_t sequence = 0;

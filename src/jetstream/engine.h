@@ -19,7 +19,7 @@
 
 namespace martlet::jetstream {
 
-/// What the monitor shows. Filled by the engine's thread.
+/// The figures for the monitor. Filled by the engine's thread.
 struct Statistics {
   Usage usage;
   size_t accounts = 0;
@@ -31,7 +31,7 @@ struct Statistics {
   uint64_t errors = 0;
 };
 
-/// How much is told of the accounts. No account: all.
+/// The level of detail for accounts. If no account is named, all are included.
 struct Details {
   std::string_view account;
   bool streams = false;
@@ -39,7 +39,7 @@ struct Details {
   bool config = false;
 };
 
-/// Messages that come are kept until Work(), which handles them in order, sends the answers, and
+/// Incoming messages are kept until Work(), which handles them in order, sends the answers, and
 /// then lets the consumers deliver. So nothing is answered, and no consumer sees a message, before
 /// it is stored.
 ///
@@ -63,23 +63,23 @@ class Engine {
   void Take(uint64_t subscription, const Incoming& message);
   /// Clients have subscribed or unsubscribed.
   void OnInterestChanged() { interest_changed_ = true; }
-  /// Handles what has come. Asks the host for more work if some is left.
+  /// Handles the messages that have arrived. Asks the host for another turn if work remains.
   void Work();
-  /// Says goodbye to whoever waits for messages.
+  /// Sends a final status to the clients that wait for messages.
   void Stop();
 
   bool has_streams() const { return context_.streams > 0; }
   bool disk_fails() const { return !context_.disk_failure.empty(); }
   Statistics Count() const;
   Account* FindAccount(std::string_view name) const;
-  /// An array with what /jsz tells of each account.
+  /// An array with the details of each account for /jsz.
   void Write(const Details& details, json::Writer& json) const;
-  /// In the words of /healthz; empty: all are there. Without a name nothing is looked for.
+  /// Returns the error for /healthz, or an empty text if all exist. Empty names are not checked.
   std::string FindMissing(const std::string& account, const std::string& stream,
                           const std::string& consumer) const;
 
  private:
-  // The API of an account, or what stands in its place.
+  // The API of an account, or its substitute.
   class Desk;
   struct Item {
     uint64_t subscription;

@@ -91,8 +91,8 @@ class FieldWriter {
   json::Writer& json_;
 };
 
-/// Reads an object into `out`. Returns what is wrong, in the words of Go's encoding/json, or an
-/// empty text. Members that are null or missing keep their values.
+/// Reads an object into `out`. Returns the error, in the words of Go's encoding/json, or an empty
+/// text. Members that are null or missing keep their values.
 template <HasFields T>
 std::string ReadFields(std::string_view text, const ReadingRules& rules, T& out);
 

@@ -7,8 +7,8 @@
 
 namespace martlet::jetstream {
 
-/// The value of a header, without blanks in front. Empty: there is none. Names are matched with
-/// their letter case. Source: reference sliceHeader.
+/// Returns the value of a header without leading blanks, or an empty text if it is missing. Names
+/// are case-sensitive. Source: reference sliceHeader.
 std::string_view HeaderOf(std::string_view headers, std::string_view name);
 
 /// Adds a line at the end. `headers` can be empty.

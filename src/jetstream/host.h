@@ -1,4 +1,4 @@
-// What JetStream needs of the server around it.
+// The services that JetStream needs from the server around it.
 #pragma once
 
 #include <cstdint>
@@ -16,15 +16,14 @@ using subject::AccountId;
 struct Outgoing {
   AccountId account = subject::kGlobalAccount;
   std::string_view subject;
-  std::string_view shown_subject;  // what the receiver reads in its place; empty: the subject
+  std::string_view shown_subject;  // shown to the receiver instead; empty: the subject
   std::string_view reply;
   std::string_view headers;  // the whole block, or empty
   std::string_view body;
   bool is_copy = false;  // of a stored message, and no answer
 };
 
-/// Who is looked for among the subscribers of a subject. kExact: whoever named it without
-/// wildcards.
+/// The kind of subscriber to look for. kExact: one that named the subject without wildcards.
 enum class Audience : uint8_t { kAnybody, kPlain, kExact, kGroup };
 
 /// Thread: that of the engine.
@@ -32,10 +31,10 @@ class Host {
  public:
   virtual ~Host() = default;
 
-  /// From now on messages come with the number that is returned, which is never 0.
+  /// From now on, messages arrive with the returned number, which is never 0.
   virtual uint64_t Subscribe(AccountId account, std::string_view subject) = 0;
   virtual void Unsubscribe(uint64_t subscription) = 0;
-  /// Returns false if nobody gets it.
+  /// Returns false if the message has no recipient.
   virtual bool Publish(const Outgoing& message) = 0;
   /// `group` is for Audience::kGroup.
   virtual bool IsWanted(AccountId account, std::string_view subject, Audience audience,

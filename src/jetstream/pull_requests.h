@@ -48,11 +48,11 @@ class PullRequests {
   bool full() const { return requests_.size() >= max_; }
   PullRequest& front() { return requests_.front(); }
   void Add(PullRequest request);
-  /// The first one goes behind the others.
+  /// Moves the first request to the end.
   void Cycle() { requests_.splice(requests_.end(), requests_, requests_.begin()); }
   void Pop() { requests_.pop_front(); }
-  /// The first one was given a message: it goes behind its equals, or leaves if it has all. Returns
-  /// whether it has left.
+  /// Records that the first request got a message. It moves behind its equals, or is removed if it
+  /// is complete. Returns whether it was removed.
   bool Serve();
 
   /// Removes those for which `remove(request)` is true.

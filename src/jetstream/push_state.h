@@ -68,7 +68,7 @@ class RateLimit {
         tokens_(burst_),
         at_ns_(now_ns) {}
 
-  /// Takes so many bytes. Returns how long the message has to wait, in nanoseconds.
+  /// Accounts for the bytes of a message. Returns how long the message has to wait, in nanoseconds.
   int64_t Take(int64_t bytes, int64_t now_ns) {
     if (bytes_per_second_ == 0) return 0;
     constexpr double kSecond = 1e9;

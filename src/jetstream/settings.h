@@ -1,4 +1,4 @@
-// What JetStream is told about the server.
+// The settings of the server that JetStream needs.
 #pragma once
 
 #include <chrono>

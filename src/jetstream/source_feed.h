@@ -24,7 +24,7 @@ namespace martlet::jetstream {
 class Consumer;
 class Stream;
 
-/// What has become of a message that was to be copied.
+/// The outcome of an attempt to copy a message.
 enum class Copied : uint8_t {
   kStored,
   kDuplicate,
@@ -32,11 +32,11 @@ enum class Copied : uint8_t {
   kRefused,  // with an error
 };
 
-/// Reads another stream of the account, the origin, and stores what it wants of it in its own
-/// stream. The origin may come later, go, and be made anew.
+/// Reads another stream of the account, the origin, and stores the selected messages in its own
+/// stream. The origin may be created later, deleted, and created again.
 ///
 /// It copies in steps, one in a turn of the engine, and only messages that the origin has in its
-/// files. What has gone wrong is tried again after two seconds.
+/// files. A failed step is retried after two seconds.
 ///
 /// An origin that keeps messages only until they are acknowledged gets a consumer, which
 /// acknowledges each message when its copy is in the files.
@@ -70,7 +70,7 @@ class SourceFeed {
   /// The first message of the origin that is wanted, if nothing was copied yet.
   uint64_t FirstWanted(const Stream& origin) const;
 
-  /// The last message that was copied, where answers tell it; else 0.
+  /// The last copied message, if answers report it; else 0.
   virtual uint64_t position() const { return 0; }
   /// Returns the sequence of the next message to copy.
   virtual uint64_t Begin(const Stream& origin) = 0;

@@ -1,4 +1,4 @@
-// How far a stream has come with each of its sources.
+// The progress of a stream with each of its sources.
 #pragma once
 
 #include <cstdint>
@@ -14,9 +14,9 @@
 
 namespace martlet::jetstream {
 
-/// Each copy says in its header `Nats-Stream-Source` where it comes from, so after a start the last
-/// one of each source tells where to go on. But it may be removed: then a checkpoint tells it,
-/// which is written before the log.
+/// Each copy names its origin in the header `Nats-Stream-Source`, so after a start the last copy
+/// from each source shows where to continue. If that copy is removed, a checkpoint keeps the
+/// position. The checkpoint is written before the log.
 ///
 ///   turn n      copies 7 and 8 are stored       log: 7 8      checkpoint: -
 ///   turn n + 1  8 is acknowledged and removed   log: 7        checkpoint: "8 was message 42"
@@ -35,7 +35,7 @@ class SourcePositions {
   struct Track {
     std::string identity;       // of the origin; it is another one if the origin is made anew
     std::vector<Place> places;  // the last one in the files, and all since then
-    bool unmarked = false;      // no header tells of the last one: it was a duplicate
+    bool unmarked = false;      // the last one was a duplicate, so no header names it
 
     uint64_t position() const { return places.empty() ? 0 : places.back().original; }
   };
@@ -52,7 +52,7 @@ class SourcePositions {
 
   /// Before the log is committed. False: the disk says why.
   bool Prepare(const store::MessageLog& log, bool sync);
-  /// What the log had then is in its files.
+  /// All messages that the log had at that time are now in its files.
   void OnCommitted();
   /// A new checkpoint needs its directory synced as well.
   bool Save(const store::MessageLog& log, bool sync);

@@ -1,4 +1,4 @@
-// What a mirror may be, and what the sources of a stream.
+// The rules for mirrors and for the sources of a stream.
 #pragma once
 
 #include "jetstream/api_error.h"
@@ -8,7 +8,7 @@
 namespace martlet::jetstream {
 
 /// Returns the first fault in `mirror` and `sources`, and lets a mirror take over what it inherits.
-/// Streams that are not there yet are no fault, but cycles are.
+/// Missing streams are allowed, but cycles are not.
 ///
 /// Source: docs/spec/jetstream-api.md section 3; reference checkStreamCfg.
 ApiError CheckSources(const Settings& settings, const FindConfig& find, bool pedantic,

@@ -18,8 +18,8 @@
 
 namespace martlet::jetstream {
 
-/// Reads what a nats-server has in `store_dir`, and writes the same streams, messages
-/// and consumers as our own. What is damaged is passed over and reported; the rest comes through.
+/// Reads the files of a nats-server in `store_dir`, and writes the same streams, messages and
+/// consumers in our format. Damaged parts are skipped and reported.
 ///
 /// Thread: one.
 /// Bound:  one file of messages in memory, and the index of one stream.
@@ -33,7 +33,7 @@ class StoreImport {
     size_t consumers = 0;
     uint64_t messages = 0;
     size_t problems = 0;  // lines that are no information
-    std::string error;    // of the disk that is written to: not all is there
+    std::string error;    // of the target disk: the import is incomplete
   };
 
   /// `from` is its `store_dir`, which is only read. A stream that `to` has already stays as it is
@@ -41,7 +41,7 @@ class StoreImport {
   StoreImport(store::Disk& from, store::Disk& to, Report report);
 
   Result Run();
-  /// Takes back what Run() has written.
+  /// Removes everything that Run() has written.
   void Undo();
 
  private:

@@ -1,4 +1,4 @@
-// A stream: what is published on some subjects, kept under sequence numbers.
+// A stream: the messages of some subjects, stored under sequence numbers.
 #pragma once
 
 #include <cstddef>
@@ -33,7 +33,7 @@ namespace martlet::jetstream {
 class Account;
 class StreamBackup;
 
-/// What STREAM.PURGE removes.
+/// The messages that STREAM.PURGE removes.
 struct PurgeRequest {
   using IsObject = void;
   std::string filter;
@@ -113,7 +113,7 @@ class Stream {
   void Update(StreamConfig config);
   /// As the log's, but a message that turns out to be damaged is reported and removed.
   bool Read(uint64_t sequence, store::StoredMessage& message);
-  /// A message that is there, but cannot be read. False: there is none.
+  /// Drops a message that exists but cannot be read. Returns false if there is none.
   bool DropDamaged(uint64_t sequence);
   /// Returns the number of messages that have gone.
   uint64_t Purge(const PurgeRequest& request);
@@ -125,7 +125,7 @@ class Stream {
                  std::string_view subjects_filter = {}, size_t offset = 0);
   void WriteState(json::Writer& json, bool with_removed = false,
                   std::string_view subjects_filter = {}, size_t offset = 0) const;
-  /// A backup is told of each message that goes, until it is removed itself.
+  /// A backup is notified of each removed message, until it is removed itself.
   void AddBackup(StreamBackup& backup) { backups_.push_back(&backup); }
   void RemoveBackup(StreamBackup& backup) { std::erase(backups_, &backup); }
 

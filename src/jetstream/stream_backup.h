@@ -1,4 +1,4 @@
-// Sends a stream to whoever keeps it.
+// Sends the backup of a stream to a client.
 #pragma once
 
 #include <cstddef>
@@ -16,7 +16,7 @@
 
 namespace martlet::jetstream {
 
-/// What a backup is asked for.
+/// The parameters of a backup.
 struct BackupRequest {
   using IsObject = void;
   std::string deliver_subject;
@@ -35,9 +35,9 @@ struct BackupRequest {
   }
 };
 
-/// Sends the messages that the stream has now, and its consumers as they stand, as one archive in
-/// chunks. Publishing goes on. A message that goes meanwhile is kept until its turn, because the
-/// one that takes its place, as in a bucket, is not in the backup. Only a purge leaves a gap.
+/// Sends the present messages and consumers of the stream as one archive, in chunks. Publishing
+/// continues. A message that is removed meanwhile is kept until its turn, because its replacement,
+/// as in a bucket, is not in the backup. Only a purge leaves a gap.
 ///
 /// It ends when all is sent, when the receiver has gone or no longer answers, or with the stream.
 ///
@@ -80,7 +80,7 @@ class StreamBackup final : public Task {
   uint64_t sent_ = 0;
   uint64_t answered_ = 0;
   bool began_ = false;
-  bool had_interest_ = false;  // of somebody who named the subject
+  bool had_interest_ = false;  // of a client that named the subject
   bool timed_out_ = false;
 
   uint64_t next_;  // the first message that is not in the archive yet

@@ -100,7 +100,7 @@ struct ExternalStream {
   friend bool operator==(const ExternalStream&, const ExternalStream&) = default;
 };
 
-/// A consumer that somebody has made for a mirror or source.
+/// A consumer that a user has created for a mirror or source.
 struct SourceConsumer {
   using IsObject = void;
   std::string name;
@@ -114,7 +114,7 @@ struct SourceConsumer {
   friend bool operator==(const SourceConsumer&, const SourceConsumer&) = default;
 };
 
-/// Where a mirror or a source comes from. Messages that match no transform stay behind.
+/// The origin of a mirror or source. Messages that match no transform are not copied.
 struct StreamSource {
   using IsObject = void;
   std::string name;
@@ -125,7 +125,7 @@ struct StreamSource {
   std::optional<ExternalStream> external;
   std::optional<SourceConsumer> consumer;
 
-  /// What tells the sources of a stream apart: name, filters and destinations, as they stand in
+  /// The identity of a source: name, filters and destinations, as they appear in
   /// `Nats-Stream-Source`. Source: reference composeIName.
   std::string Key() const;
 

@@ -1,4 +1,4 @@
-// A stream in the making, whose content comes from elsewhere.
+// A stream under construction, whose content is imported or restored.
 #pragma once
 
 #include <cstdint>
@@ -22,9 +22,9 @@
 
 namespace martlet::jetstream {
 
-/// Takes messages with the sequences and times that they have there, and consumers with their
-/// positions. Nobody sees any of it before Finish(): what is left of one that never got there goes,
-/// at the next start if not before.
+/// Takes messages with their original sequences and times, and consumers with their positions.
+/// Nothing is visible before Finish(). An unfinished draft is removed, at the latest at the next
+/// start.
 ///
 /// Thread: one.
 class StreamDraft {
@@ -45,17 +45,17 @@ class StreamDraft {
   const StreamConfig& config() const { return config_; }
   const store::LogState& state() const { return log_->state(); }
 
-  /// Returns why the message cannot be one of the stream; empty: it is. It has to stand behind all
-  /// others. What lies between was removed.
+  /// Adds a message and returns an empty text, or the reason for refusing it. It must follow all
+  /// earlier ones; sequences in between count as removed.
   std::string Add(const store::StoredMessage& message);
-  /// A file of messages of nats-server, `<number>.blk`. Returns what is wrong with it, for a
-  /// person.
+  /// Adds a message file of nats-server, `<number>.blk`. Returns a description of any damage.
   std::vector<std::string> AddBlock(uint64_t number, std::string_view block);
   void RemoveBelow(uint64_t sequence) { log_->RemoveBelow(sequence); }
   /// All up to this sequence were given away.
   void Reach(uint64_t sequence, int64_t time_ns);
 
-  /// Fills in what the configuration lacks. Returns why it cannot be a consumer here; empty: it is.
+  /// Adds a consumer and completes its configuration. Returns an empty text, or the reason for
+  /// refusing it.
   std::string Add(std::string_view name, int64_t created_ns, ConsumerConfig config,
                   const archive::ConsumerState& state);
   /// The same for the files of nats-server: `meta.inf`, and `o.dat` if it is there.
@@ -63,12 +63,12 @@ class StreamDraft {
                           const std::string* position);
   const std::vector<ConsumerRecord>& consumers() const { return consumers_; }
 
-  /// Writes what has come. False: the disk says why.
+  /// Writes the content so far. If it returns false, the disk has the reason.
   bool Commit() { return log_->Commit(false); }
   /// Puts all where a start finds it. False: the disk says why.
   bool Finish(const std::string& account, int64_t created_ns);
 
-  // After Finish(), for whoever goes on with it.
+  // For the new owner of the stream, after Finish().
   std::unique_ptr<StreamFiles> TakeFiles() { return std::move(files_); }
   std::unique_ptr<store::MessageLog> TakeLog() { return std::move(log_); }
 

@@ -1,4 +1,4 @@
-// What of a stream outlives the server.
+// The parts of a stream that survive a restart.
 #pragma once
 
 #include <cstdint>
@@ -61,7 +61,7 @@ struct ConsumerRecord {
 
 /// The directory of a stream: `streams/<id>` with its checkpoint `stream`, the files of its log,
 /// and a checkpoint `consumer-<id>` for each consumer. Names that users choose never become paths.
-/// The file `unfinished` tells of one that is being filled.
+/// The file `unfinished` marks a stream that is being filled.
 ///
 /// Thread: that of the engine.
 class StreamFiles {
@@ -69,8 +69,7 @@ class StreamFiles {
   StreamFiles(store::Disk& disk, std::string id)
       : disk_(disk), id_(std::move(id)), stream_(disk, Path() + "/stream") {}
 
-  /// What is left of streams that were deleted or never finished goes. Returns the ids of the
-  /// others.
+  /// Removes the remains of deleted and unfinished streams. Returns the ids of the others.
   static std::vector<std::string> List(store::Disk& disk);
 
   /// False: the disk says why.
@@ -79,7 +78,7 @@ class StreamFiles {
   bool MakeUnfinished();
   bool Finish();
   bool Save(const StreamRecord& record);
-  /// Nothing: there is none, or none that is whole.
+  /// Returns nothing if it is missing or incomplete.
   std::optional<StreamRecord> Load();
   /// False: it was never complete.
   bool HasAny() const { return !disk_.List(Path()).empty(); }
@@ -93,7 +92,7 @@ class StreamFiles {
   /// How far the sources are copied.
   store::Checkpoint Sources() const { return {disk_, Path() + "/sources"}; }
   static std::string NewConsumerId(const std::string& unique) { return "consumer-" + unique; }
-  /// After consumers have come or gone.
+  /// Call it after consumers were added or removed.
   bool SyncNames() const { return disk_.SyncDirectory(Path()); }
   const std::string& id() const { return id_; }
 

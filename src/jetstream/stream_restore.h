@@ -1,4 +1,4 @@
-// Takes a stream from whoever has kept it.
+// Restores a stream from the backup that a client sends.
 #pragma once
 
 #include <cstddef>
@@ -17,13 +17,12 @@
 
 namespace martlet::jetstream {
 
-/// Takes the chunks of a backup, one request each, and an empty one at the end. Then the stream is
-/// there, with what the backup has; before, nobody sees any of it, and what is left of a restore
-/// that fails or stops goes at once.
+/// Takes the chunks of a backup, one in each request, and an empty one at the end. Only then does
+/// the stream become visible. The remains of a failed or stopped restore are removed at once.
 ///
 /// Thread: that of the engine.
-/// Bound:  kWaitingBytesMax of chunks that are not read yet; whoever sends more without waiting for
-///         answers has failed.
+/// Bound:  kWaitingBytesMax of chunks that are not read yet; the restore fails if a client sends
+///         more without waiting for answers.
 /// Source: docs/spec/jetstream-cluster-and-store.md section 4.4.
 class StreamRestore final : public Task {
  public:

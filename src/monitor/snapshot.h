@@ -52,7 +52,7 @@ struct Totals {
   uint64_t longest_turn_ns = 0;
 };
 
-/// What the closed connections of an account have done.
+/// The totals of an account's closed connections.
 struct AccountTotals {
   uint64_t in_msgs = 0;
   uint64_t in_bytes = 0;
@@ -76,7 +76,7 @@ struct ClusterSnapshot {
   std::string streams_elsewhere;  // the other server that has them
 };
 
-/// What JetStream has in all, lately.
+/// Recent totals of JetStream.
 struct StreamTotals {
   uint64_t memory_bytes = 0;
   uint64_t store_bytes = 0;
@@ -95,7 +95,7 @@ struct StreamTotals {
   std::string store_dir;  // empty: JetStream is off
 };
 
-/// What is asked of JetStream's shard.
+/// The question for JetStream's shard.
 struct StreamQuestion {
   std::string account;    // empty: all
   std::string stream;     // whether it is there; empty: nothing to check

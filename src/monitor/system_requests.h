@@ -10,7 +10,7 @@
 
 namespace martlet::monitor {
 
-/// What a request is for.
+/// The target of a request.
 struct SystemTarget {
   std::string_view what;     // "CONNZ", "STATSZ"
   std::string_view account;  // empty: the server

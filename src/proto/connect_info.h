@@ -9,9 +9,9 @@
 
 namespace martlet::proto {
 
-/// What a client has said about itself. The defaults apply before its CONNECT, and to members that
-/// it omits (docs/spec/client-protocol.md section 4). Members for routes and leaf nodes are
-/// ignored, except for one.
+/// A client's description of itself. The defaults apply before its CONNECT, and to members that it
+/// omits (docs/spec/client-protocol.md section 4). Members for routes and leaf nodes are ignored,
+/// except for one.
 struct ConnectInfo {
   bool verbose = true;
   bool pedantic = true;

@@ -1,4 +1,4 @@
-// What the two ends of a TLS connection have agreed on.
+// The negotiated parameters of a TLS connection.
 #pragma once
 
 #include <algorithm>

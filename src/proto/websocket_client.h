@@ -1,4 +1,4 @@
-// What a WebSocket client says in its HTTP request.
+// The data in the HTTP request of a WebSocket client.
 #pragma once
 
 #include <string>

@@ -15,18 +15,17 @@ struct Seat {
 
 /// Decides from how long the shard was ready to run and did not. Pure: it reads no clock.
 ///
-/// A shard that stays on one CPU finds its caches warm and its neighbours where they were. But it
-/// waits there for whatever else runs on that CPU, another server or what loads it, also while the
-/// next CPU is idle: milliseconds, where the scheduler would have found it another one in
-/// microseconds. So it is let go while others crowd it, and comes back when they have gone; after
-/// coming back in vain it stays away for longer.
+/// A shard that stays on one CPU keeps its caches warm. But it waits for anything else that runs on
+/// that CPU, even while the next CPU is idle. That takes milliseconds, whereas the scheduler would
+/// have moved it in microseconds. So the shard is unpinned while others compete for its CPU, and
+/// pinned again afterwards. After each failed return it stays unpinned for longer.
 ///
 /// Thread: its shard's.
 class Affinity {
  public:
   enum class Change : uint8_t { kNone, kLetGo, kPin };
 
-  /// Windows are at least so long.
+  /// The minimum length of a window.
   static constexpr uint64_t kWindowNs = 20'000'000;
 
   bool WindowEnds(uint64_t now_ns) const { return now_ns - begin_ns_ >= kWindowNs; }

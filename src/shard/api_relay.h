@@ -17,11 +17,11 @@ struct StreamAccount {
 /// Borrows from `options`.
 std::vector<StreamAccount> StreamAccounts(const Options& options);
 
-/// A nats-server takes such requests in the system account, where a header says whose they are, and
+/// A nats-server takes such requests in the system account, where a header names their account, and
 /// announces no interest in them for other accounts. So clients here would not reach it. Everything
-/// else goes the usual way: messages to streams, to consumers and back.
+/// else takes the usual path: messages to streams, to consumers and back.
 ///
-/// Answers need no table: the subject that they come on says where they belong.
+/// Answers need no table, because their subject identifies the recipient.
 ///
 /// Source: reference getRequestInfo, enableAllJetStreamServiceImportsAndMappings.
 /// Thread: its shard's.
@@ -30,7 +30,7 @@ class ApiRelay final : public session::Service {
   explicit ApiRelay(session::ShardContext& context);
   ~ApiRelay() override { Close(); }
 
-  /// There is such a server, or none any more.
+  /// Called when such a server appears or disappears.
   void Set(bool on);
   void Close() { UnsubscribeAll(); }
 

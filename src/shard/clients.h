@@ -9,7 +9,7 @@
 
 namespace martlet::shard {
 
-/// Does what the control shard wants done with clients that are connected.
+/// Performs the control shard's requests for connected clients.
 ///
 /// Thread: its shard's.
 class Clients {
@@ -23,7 +23,7 @@ class Clients {
   void SendLameDuckInfo();
   /// Any one, while the server empties itself slowly.
   void CloseOne();
-  /// So many as are above a new limit of connections.
+  /// Closes the connections that exceed a new limit.
   void CloseSurplus(int64_t count);
   /// All of them, for the end of the server.
   void CloseAll();

@@ -19,16 +19,16 @@ namespace martlet::shard {
 
 class Shard;
 
-/// One connection's socket. What it carries, derived classes say: clients (client_connection.h) and
-/// routes (route_connection.h). A layer can stand between the two.
+/// One connection's socket. Derived classes add the session of a client (client_connection.h) or a
+/// route (route_connection.h). There can be a layer between socket and session.
 ///
 ///   socket ──> Decode ──> session ──> its output ──> Encode ──> wire ──> socket
 ///
 ///   open ──Close()──> flushing ──all sent──> lingering ──end of input, or time──> shut ──> gone
 ///     └──── nothing to send, or sending is what failed ────────────────────────────┘
 ///
-/// Lingering: our side is closed, and what the peer still sends is thrown away for a moment. A
-/// close with unread input would reset the connection and could take the last -ERR with it.
+/// Lingering: our side is closed, and further input is discarded for a moment. A close with unread
+/// input would reset the connection and could take the last -ERR with it.
 ///
 /// Ownership:  its shard owns it; it owns the descriptor, its derived part the session.
 /// Thread:     its shard's, always.
@@ -43,11 +43,11 @@ class Connection : public delivery::Transport {
   Connection(const Connection&) = delete;
   Connection& operator=(const Connection&) = delete;
 
-  /// Brings the socket in line with what the session wishes: called at the end of the turn.
+  /// Sends, pauses or closes as the session requires. Called at the end of the turn.
   void Settle();
   /// A task of the layer has been run, see Shard::Offload.
   void FinishTask(transport::Layer::Task& task);
-  /// Lets the session go on after a pause; at the start of a turn.
+  /// Resumes the session after a pause, at the start of a turn.
   void Resume();
   /// Ends it without any more patience.
   void Abort();
@@ -65,7 +65,7 @@ class Connection : public delivery::Transport {
   }
   /// Begins to receive.
   void Open();
-  /// The session leaves the shard's books, once; what is left to do is the socket's business.
+  /// Unregisters the session from the shard, once. After that, only the socket has work left.
   virtual void LeaveBooks() = 0;
   /// Logs why the layer has ended the connection.
   virtual void LogEnd(const transport::Layer::End& end);
@@ -91,12 +91,12 @@ class Connection : public delivery::Transport {
 
   void OnReceive(const io::Completion& done);
   void Decode(std::string_view bytes);
-  /// Hands the layer's two outputs to `decode`, and does what follows.
+  /// Passes the layer's two outputs to `decode`, and acts on the result.
   template <class Decoding>
   void Decoded(Decoding decode);
   void Offload();
   void Encode();
-  /// What the socket gets.
+  /// The output for the socket.
   delivery::Outbound& wire() { return layered_ == nullptr ? session_.outbound() : layered_->wire; }
   bool HasOutput() { return !wire().empty() || (layered_ != nullptr && !layered_->closed); }
   void OnSend(const io::Completion& done);
@@ -119,7 +119,7 @@ class Connection : public delivery::Transport {
   std::unique_ptr<Arrivals::Watch> arrival_;  // null: nobody asks where its packets arrive
   State state_ = State::kOpen;
   bool gone_ = false;
-  bool awaits_turn_ = false;                        // Resume() will come
+  bool awaits_turn_ = false;                        // Resume() is pending
   std::optional<delivery::CloseReason> input_end_;  // the peer's end came; closes when worked off
   size_t sending_parts_ = 0;
   uint64_t acknowledged_bytes_ = 0;  // when the write deadline was last armed in full

@@ -1,4 +1,4 @@
-// What the control shard and the data shards tell each other, apart from messages.
+// The records between the control shard and the data shards.
 #pragma once
 
 #include <cstdint>
@@ -14,7 +14,7 @@
 
 namespace martlet::shard {
 
-/// An accepted socket for the shard that shall serve it. The receiver owns the descriptor.
+/// An accepted socket for the shard that will serve it. The receiver owns the descriptor.
 struct AdoptRecord {
   delivery::RecordKind kind = delivery::RecordKind::kAdopt;
   bool over_limit = false;
@@ -39,7 +39,7 @@ struct SettingsRecord {
   bool tell_clients = false;
 };
 
-/// Close so many connections: there are more of them than max_connections allows now.
+/// Closes `count` connections, because max_connections was lowered.
 struct CloseSurplusRecord {
   delivery::RecordKind kind = delivery::RecordKind::kCloseSurplus;
   int64_t count = 0;
@@ -53,7 +53,7 @@ struct NoticeRecord {
   uint32_t shard = 0;  // of the sender, in answers
 };
 
-/// A socket to another server, for the shard that shall serve it. The receiver owns the descriptor
+/// A socket to another server, for the shard that will serve it. The receiver owns the descriptor
 /// and the name.
 struct AdoptRouteRecord {
   delivery::RecordKind kind = delivery::RecordKind::kAdoptRoute;
@@ -62,14 +62,14 @@ struct AdoptRouteRecord {
   std::string* dialed_host = nullptr;  // null: the other server has connected
 };
 
-/// What the control shard wants done with a route. The receiver owns the action.
+/// An action of the control shard for a route. The receiver owns the action.
 struct RouteActionRecord {
   delivery::RecordKind kind = delivery::RecordKind::kRouteAction;
   cluster::LinkId link = 0;
   cluster::Action* action = nullptr;
 };
 
-/// What a layer leaves to another thread, for the control shard; and back, when it has been run.
+/// Carries a layer's task to the control shard, and back after another thread has run it.
 struct LayerTaskRecord {
   delivery::RecordKind kind = delivery::RecordKind::kLayerTask;
   uint32_t shard = 0;
@@ -77,14 +77,14 @@ struct LayerTaskRecord {
   std::shared_ptr<transport::Layer::Task>* task = nullptr;  // the receiver owns the pointer
 };
 
-/// What came of a route. The receiver, the control shard, owns the event.
+/// An event of a route. The receiver, the control shard, owns the event.
 struct RouteEventRecord {
   delivery::RecordKind kind = delivery::RecordKind::kRouteEvent;
   cluster::Event* event = nullptr;
 };
 
-/// The monitor asks, and the shard answers with the same record. The piece is the asker's, lent
-/// until the answer has come; nobody looks at it meanwhile but the shard.
+/// The monitor asks, and the shard answers with the same record. The monitor owns the piece and
+/// lends it to the shard, which has exclusive access until it answers.
 struct SnapshotRecord {
   delivery::RecordKind kind = delivery::RecordKind::kSnapshot;
   monitor::Piece* piece = nullptr;

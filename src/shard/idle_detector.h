@@ -7,17 +7,16 @@ namespace martlet::shard {
 
 /// Decides when a shard that was busy gives memory back. Pure: it reads no clock.
 ///
-/// What buffers, caches and the allocator keep grows with work, so work is what is counted, in
-/// bytes moved and of connections and subscriptions made:
+/// The memory in buffers, caches and the allocator grows with work. So this class counts work, as
+/// bytes moved and as connections and subscriptions created:
 ///
 ///             much work                         much less since the last look, twice
 ///   resting ────────────> watching: a look from time to time ───────────────────────> trim
 ///      ^                                                                               │
 ///      └───────────────────────────────────────────────────────────────────────────────┘
 ///
-/// Much less is next to nothing, or a small part of what the busiest time between two looks
-/// brought: a server that always has something to do gives back what a flood has left, too. It
-/// takes another flood until that happens again.
+/// "Much less" means almost nothing, or a small fraction of the busiest interval. So a server that
+/// is never idle also returns the memory that a flood has left. That happens once for each flood.
 ///
 /// A shard that rests has no timer: PINGs of idle clients are work, too, but need weeks for as much
 /// as a trim takes.
@@ -30,14 +29,14 @@ class IdleDetector {
   static constexpr uint64_t kTrickle = uint64_t{8} << 10;
   /// ... or less than this part of the busiest time since the last trim.
   static constexpr uint64_t kMuchLess = 64;
-  /// Less than this since the last trim: there is nothing to be had.
+  /// With less work than this since the last trim, there is no memory to return.
   static constexpr uint64_t kWorthIt = uint64_t{256} << 10;
   static constexpr unsigned kQuietLooks = 2;
 
   /// Totals of the shard, from any origin.
   struct Totals {
     uint64_t bytes = 0;          // received from clients, and sent in messages
-    uint64_t connects = 0;       // connections that came
+    uint64_t connects = 0;       // connections accepted
     uint64_t connections = 0;    // open
     uint64_t subscriptions = 0;  // there
   };

@@ -18,7 +18,7 @@ class Listener {
   Listener(Shard& shard, bool websocket);
 
   void Open(int fd);
-  /// Accepts no more; the shard is told by OnListenerClosed when the socket is free.
+  /// Stops accepting. Calls the shard's OnListenerClosed when the socket is no longer in use.
   void Close() { acceptor_.Stop(); }
   bool open() const { return acceptor_.active(); }
 

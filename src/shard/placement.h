@@ -1,4 +1,4 @@
-// Which shard a new connection goes to.
+// Chooses the shard for a new connection.
 #pragma once
 
 #include <atomic>
@@ -8,7 +8,7 @@
 
 namespace martlet::shard {
 
-/// Shared tally of what each shard carries, for the choice of the least loaded one.
+/// A shared tally of each shard's load, used to choose the least loaded one.
 ///
 /// Who writes: Admit, by the shard that accepts; Leave and SetBusy, by the shard itself.
 /// Who reads:  Admit. All relaxed: a choice made on a slightly old tally is still a good one.
@@ -41,8 +41,8 @@ class Placement {
     return MayReport(next_long_turn_ms_, now_ms, kPauseMs);
   }
 
-  /// Whether another TLS handshake may begin, of so many in a second. A window of a second opens
-  /// with the first one. `limit` 0: as many as come.
+  /// Whether another TLS handshake may begin, with at most `limit` in a second; 0 means no limit.
+  /// The first handshake opens a window of one second.
   bool AdmitHandshake(uint64_t now_ms, int64_t limit);
   /// Those that were refused since the last call.
   int64_t TakeRefusedHandshakes() { return refused_.exchange(0, std::memory_order_relaxed); }

@@ -11,8 +11,8 @@ namespace martlet::shard {
 class RouteConnection;
 class Shard;
 
-/// Takes sockets of routes in, does what the control shard wants done with them, and tells it what
-/// came of it.
+/// Adopts the sockets of routes, performs the control shard's actions on them, and reports their
+/// events.
 ///
 /// Thread: its shard's.
 class Routes {

@@ -45,7 +45,7 @@
 
 namespace martlet::shard {
 
-/// What all shards of a server share; the server owns it and outlives them.
+/// The data that all shards of a server share. The server owns it and outlives them.
 struct Shared {
   subject::SubjectIndex& index;
   delivery::Interconnect& interconnect;
@@ -58,7 +58,7 @@ struct Shared {
   std::vector<io::Waker> wakers;  // by member; complete before the first shard runs
   /// By shard; complete before the first one runs, and there until all have ended.
   std::vector<const delivery::ShardStats*> stats;
-  /// What all outputs may take together: max_pending_total.
+  /// The limit for all outputs together: max_pending_total.
   uint64_t output_bytes_max = UINT64_MAX;
   /// Where JetStream keeps its files. Its shard alone uses it.
   std::unique_ptr<store::FileDisk> disk;
@@ -87,12 +87,12 @@ class Shard {
   Shard(const Shard&) = delete;
   Shard& operator=(const Shard&) = delete;
 
-  /// Makes the loop, on the shard's thread; what of it the tuning decides is filled in here.
+  /// Creates the loop, on the shard's thread. Sets the options that depend on the tuning.
   absl::Status Open(io::LoopOptions options, std::string* fallback_reason);
-  /// The same with a loop that is there already.
+  /// The same with an existing loop.
   void Open(std::unique_ptr<io::Loop> loop) { loop_ = std::move(loop); }
-  /// Turns until kStop has come and all connections are gone. `begun` is called before the first
-  /// turn, when this shard needs no other one to wait for it any more.
+  /// Runs until kStop has arrived and all connections are gone. `begun` is called before the first
+  /// turn, as soon as other shards need not wait for this one.
   void Run(const std::function<void()>& begun = {});
 
   // For connections and the listener.
@@ -105,11 +105,11 @@ class Shard {
     return shared_.placement.MayReportAcceptError(now_ms(), pause_ms);
   }
   void ResumeLater(Connection& connection) { resume_.push_back(&connection); }
-  /// Has the task run by another thread. FinishTask() comes then, unless the connection has gone.
+  /// Runs the task on another thread, then calls FinishTask() if the connection still exists.
   void Offload(Connection& connection, std::shared_ptr<transport::Layer::Task> task);
   /// Whether a client may begin a TLS handshake: see connection_rate_limit.
   bool AdmitHandshake();
-  /// So many that some may have to wait for several turns.
+  /// Whether so many connections wait that some may need several turns.
   bool ManyAwaitTurns() const { return resume_.size() > 4; }
   /// It has more to send than one turn gives it.
   void SettleLater(Connection& connection) { settle_.push_back(&connection); }
@@ -126,8 +126,8 @@ class Shard {
   Routes& routes() { return routes_; }
   Arrivals& arrivals() { return arrivals_; }
 
-  /// Does something and measures it. Only for what happens so seldom that two looks at the clock
-  /// cost nothing: see TurnWatch.
+  /// Runs a function and measures it. Only for rare work, where reading the clock twice does not
+  /// matter: see TurnWatch.
   template <class Act>
   void Measured(delivery::Labour labour, Act&& act) {
     const uint64_t began_ns = loop_->Now();
@@ -136,7 +136,7 @@ class Shard {
   }
 
  private:
-  // At shutdown clients get so long to take their last bytes.
+  // The time that clients get at shutdown to read their last bytes.
   static constexpr uint64_t kStopPatienceMs = 800;
 
   void Turn();
@@ -183,7 +183,7 @@ class Shard {
   const unsigned id_;
   const Seat seat_;
   Shared& shared_;
-  std::unique_ptr<io::Loop> loop_;  // outlives what may keep its receive buffers
+  std::unique_ptr<io::Loop> loop_;  // outlives all holders of its receive buffers
   session::ShardContext context_;
   delivery::Delivery delivery_;
   session::LocalInterest interest_;
@@ -206,7 +206,7 @@ class Shard {
   absl::flat_hash_map<uint64_t, Connection*> offloaded_;  // that wait for a task, by its number
   uint64_t last_task_ = 0;
   std::vector<Connection*> gone_;
-  bool settings_taken_ = false;  // to be told at the end of the turn
+  bool settings_taken_ = false;  // reported at the end of the turn
   bool stopping_ = false;
   bool clients_gone_told_ = false;
   bool routes_stop_ = false;

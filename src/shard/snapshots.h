@@ -1,4 +1,4 @@
-// What one shard tells the monitor.
+// One shard's answers to the monitor.
 #pragma once
 
 #include <cstddef>
@@ -17,16 +17,15 @@ namespace martlet::shard {
 /// Answers pieces, each with bounded work, so that a walk over a hundred thousand connections is
 /// spread over many turns; and remembers clients that were closed.
 ///
-/// A walk stands between two connections of the roster, marked by a node of its own, so it minds
-/// neither who comes nor who goes. Those that came after it began it leaves out: so it ends. In the
-/// midst of a connection's subscriptions it holds an iterator; when they have changed by the next
-/// piece it counts its way back, and one of them may be told twice or not at all. What other
-/// servers want is found by a walk through the index, which any shard can do for all routes.
+/// A walk marks its position in the roster with a node of its own, so connections may come and go.
+/// It skips those that arrived after it began, so it always ends. Within a connection's
+/// subscriptions it holds an iterator. If they change before the next piece, it finds its position
+/// by counting, and may report one of them twice or not at all. The interest of other servers is
+/// found by a walk through the index, which any shard can do for all routes.
 ///
 /// Thread: its shard's.
 /// Bound:  kConnectionsMax connections, kSubscriptionsMax subscriptions or filters of the index
-///         looked at for a piece;
-///         `closed_max` closed clients, of which the oldest goes.
+///         looked at for a piece; `closed_max` closed clients, of which the oldest is dropped.
 class Snapshots {
  public:
   static constexpr size_t kConnectionsMax = 256;
@@ -66,7 +65,7 @@ class Snapshots {
   base::ListNode marker_;  // behind the last connection that is done; off the list: no walk
   uint64_t began_ns_ = 0;
   size_t next_cid_ = 0;   // of those that were asked for by number
-  uint64_t cid_ = 0;      // whose subscriptions are being told; 0: nobody's
+  uint64_t cid_ = 0;      // whose subscriptions are being listed; 0: none
   size_t told_ = 0;       // of them
   uint32_t changes_ = 0;  // of their set, when the last piece ended
   SubscriptionPlace place_;

@@ -12,27 +12,27 @@ enum class SpinMode : uint8_t {
   kAlways,    // until there is work
 };
 
-/// Decides from what has been measured. Pure: it reads no clock.
+/// Decides from measurements. Pure: it reads no clock.
 ///
-/// Spinning costs the time until work comes, sleeping costs the way into sleep and out of it. Which
-/// is more depends on machine, kernel and traffic, and no gap between messages tells: sleep also
-/// lets messages gather. So it tries. Time is cut into windows, and each is spent in one way:
+/// Spinning costs the time until work arrives; sleeping costs the time to fall asleep and wake up.
+/// Which is cheaper depends on machine, kernel and traffic. The gaps between messages do not show
+/// it, because sleep also batches messages. So the policy tries both, each for a window of time:
 ///
 ///            work comes fast                       no dearer than at rest
 ///   resting ────────────────> trial (one window) ────────────────────────> spinning
 ///      ^                        │ dearer: the next trial comes later          │ from time to time,
 ///      └────────────────────────┴─────────────────────────────────────────────┘ and when in vain
 ///
-/// Where somebody else wants the CPU, spinning takes it from him. The kernel's count of involuntary
-/// switches tells; then there is no spinning for a while, longer each time.
+/// Spinning takes the CPU from other threads that want it. The kernel's count of involuntary
+/// switches shows that; spinning then stops for a while, longer each time.
 ///
 /// Thread: its shard's.
 class SpinPolicy {
  public:
-  /// A single spin ends after so long; the means of more gain little (prototypes: 20 us of 100).
+  /// The longest single spin. Longer ones gain little (prototypes: 20 us of 100).
   static constexpr int64_t kSpinNs = 20'000;
   static constexpr int64_t kForever = INT64_MAX;
-  /// Windows are at least so long.
+  /// The minimum length of a window.
   static constexpr uint64_t kWindowNs = 10'000'000;
   /// More involuntary switches than this in a second: the CPU is shared.
   static constexpr uint64_t kSwitchesPerSecondMax = 200;
@@ -47,7 +47,7 @@ class SpinPolicy {
 
   explicit SpinPolicy(SpinMode mode) : mode_(mode) {}
 
-  /// The shard is idle: look for work for so many nanoseconds (0: not at all), then sleep.
+  /// Returns the nanoseconds for which an idle shard looks for work before it sleeps; may be 0.
   int64_t Budget() const {
     if (mode_ == SpinMode::kAlways) return kForever;
     return phase_ == Phase::kResting ? 0 : kSpinNs;

@@ -18,15 +18,15 @@
 
 namespace martlet::shard {
 
-/// With the limits and the directory that hold where the configuration names none: three quarters
-/// of what there is, and `nats` among the temporary files.
+/// Fills in the defaults: three quarters of the available space as limits, and `nats` among the
+/// temporary files as the directory.
 JetStreamOptions Complete(JetStreamOptions options);
 
 /// Opens the directory and replays the journal that a crash has left.
 absl::StatusOr<std::unique_ptr<store::FileDisk>> OpenStore(const std::string& store_dir,
                                                            base::Log& log);
 
-/// What the directory says about streams, here or on another server of the cluster.
+/// Reads from the directory whether this server or another one in the cluster has streams.
 cluster::StreamsAtStart LookForStreams(store::Disk& disk, const std::string& store_dir);
 
 /// Connects the engine to the index, the delivery and the timers of a shard of its own, which has
@@ -39,13 +39,13 @@ class StreamPort final : public session::Service, private jetstream::Host {
   StreamPort(session::ShardContext& context, store::FileDisk& disk);
   ~StreamPort() override;
 
-  /// Returns when all streams of earlier starts are there.
+  /// Returns when all streams of earlier runs are loaded.
   void Open();
   /// The cluster has decided where streams are to be.
   void Place(const cluster::PlaceStreams& place);
   /// Clients of any shard have subscribed or unsubscribed.
   void OnInterestChanged();
-  /// Tells those who wait for messages that the server stops.
+  /// Notifies the clients that wait for messages of the shutdown.
   void Stop() {
     if (engine_ != nullptr) engine_->Stop();
   }

@@ -11,8 +11,8 @@ namespace martlet::shard {
 
 class Shard;
 
-/// Waits until the shard has had little to do for a while, and until what it retired from the index
-/// is free; then the memory can go.
+/// Returns memory after the shard has been nearly idle for a while, and after the nodes that it
+/// retired from the index are freed.
 ///
 /// Thread: the shard's.
 class Trimmer {
@@ -22,8 +22,8 @@ class Trimmer {
   /// At the end of each turn: begins to look for a quiet time if there has been much to do.
   void Watch();
   bool is_due() const { return due_; }
-  /// Gives back everything that comes again by itself. At the end of a turn, as completions not
-  /// handled yet point into receive buffers.
+  /// Returns all memory that is allocated again on demand. Call it at the end of a turn, because
+  /// unhandled completions point into receive buffers.
   ///
   /// Takes 0.7 ms where a million subscriptions are alive, and 2 ms where they have just gone, most
   /// of it inside the kernel.

@@ -1,4 +1,4 @@
-// What a profile sets.
+// The parameters that a profile sets.
 #pragma once
 
 #include <cstddef>
@@ -28,9 +28,10 @@ struct Tuning {
   size_t spread_cap_bytes = 0;   // the same, while that spreads over many connections
   size_t send_bytes_max = 0;     // to one connection, likewise
 
-  /// The cap after a turn that has so much to send to so many connections. Output that spreads is
-  /// sent in many small pieces, each of which costs as much as copying tens of kilobytes; the more
-  /// input they come from, the larger they get (a queue group of 100: half of the CPU).
+  /// Returns the cap after a turn with the given output and number of connections. Output for many
+  /// connections is sent in many small pieces, each of which costs as much as copying tens of
+  /// kilobytes; the more input they come from, the larger they get (a queue group of 100: half of
+  /// the CPU).
   size_t ReceiveCap(size_t connections, uint64_t output_bytes) const {
     constexpr size_t kManyConnections = 16;
     constexpr size_t kSmallBytes = 16384;

@@ -11,12 +11,11 @@ namespace martlet::shard {
 
 /// Finds out whether a turn kept all connections of the shard waiting, and what it was busy with.
 ///
-/// Most of a turn is known by the steps it has counted, not by the clock. Only what happens seldom
-/// is measured, with Add(). So an ordinary turn costs no look at the clock beyond the two that the
-/// shard needs anyway.
+/// Most of a turn is estimated from the steps that it has counted. Only rare work is timed, with
+/// Add(). So an ordinary turn reads the clock only the two times that the shard needs anyway.
 ///
-/// Time during which the thread was not running does not count. The kernel tells it in totals,
-/// which take a system call, so Look() notes them now and then: a turn on a busy CPU may seem
+/// Time during which the thread was not running does not count. The kernel reports it as totals,
+/// which take a system call, so Look() reads them only occasionally: a turn on a busy CPU may seem
 /// shorter than it was, never longer.
 ///
 /// Thread: its shard's. Pure.

@@ -9,7 +9,7 @@ namespace martlet::subject {
 /// Subjects of different accounts are different, whatever their text.
 using AccountId = uint32_t;
 
-/// The account of whoever has none of his own.
+/// The account of clients that belong to no other.
 inline constexpr AccountId kGlobalAccount = 0;
 inline constexpr std::string_view kGlobalAccountName = "$G";
 

@@ -7,12 +7,12 @@
 
 namespace martlet::subject {
 
-/// Zeroed words at addresses that never change. Address space for kBucketsMax is reserved once;
-/// what was not committed costs nothing. Large arrays ask for huge pages: a lookup among a million
-/// would otherwise miss the TLB as often as the cache.
+/// Zeroed words at addresses that never change. Address space for kBucketsMax is reserved once; the
+/// uncommitted part costs nothing. Large arrays ask for huge pages: a lookup among a million would
+/// otherwise miss the TLB as often as the cache.
 ///
-/// Thread: operator[] and IndexOf by any, below what was committed; Commit by any.
-/// Errors: Commit says no when the kernel refuses the memory, or at the bound.
+/// Thread: operator[] and IndexOf by any, below the committed size; Commit by any.
+/// Errors: Commit returns false when the kernel refuses the memory, or at the bound.
 class BucketArray {
  public:
   using Word = std::atomic<uintptr_t>;

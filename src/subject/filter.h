@@ -1,4 +1,4 @@
-// One distinct (account, filter, queue group) and who wants it.
+// One distinct (account, filter, queue group) and its subscribers.
 #pragma once
 
 #include <atomic>
@@ -26,8 +26,7 @@ using ShardSet = uint64_t;
 
 class Filter;
 
-/// What a subscription derives from to stand in the index. Owned by its session; touched by its
-/// shard only.
+/// The base class of a subscription in the index. Owned by its session; used only by its shard.
 struct Subscriber {
   Filter* filter = nullptr;  // null: not in the index
   uint32_t position = 0;     // in its shard's list of the filter
@@ -55,15 +54,15 @@ class LocalList {
   uint64_t active_since() const { return active_since_; }
   void set_active_since(uint64_t count) { active_since_ = count; }
 
-  /// Of a filter that another server wants: no members are here, but which route leads to them
-  /// stands in the place of the time, their weight in that of their number.
+  /// The filter of another server has no local members. It stores the route in place of the time,
+  /// and the weight in place of the number of members.
   void BecomeRemote(RouteKey route, uint32_t weight) {
     active_since_ = route;
     set_weight(weight);
   }
   void set_weight(uint32_t weight) { count_.store(weight, std::memory_order_relaxed); }
 
-  /// The new size is returned. Push notes the position in the subscriber, Erase goes by it.
+  /// Both return the new size. Push records the position in the subscriber, and Erase uses it.
   uint32_t Push(Subscriber& subscriber);
   uint32_t Erase(Subscriber& subscriber);
 
@@ -87,7 +86,7 @@ class LocalList {
   std::atomic<uint32_t> count_{0};
 };
 
-/// What shape a filter has; each is looked for in its own way.
+/// The shape of a filter. Each shape is looked up in its own way.
 enum class FilterKind : uint8_t {
   kLiteral,  // a.b
   kStar,     // a.*      `*` as last token, no other wildcard
@@ -95,16 +94,16 @@ enum class FilterKind : uint8_t {
   kMixed,    // a.*.b    whatever has a wildcard before its last token
 };
 
-/// A filter as the shards share it: what clients of this server want; or what one other server
-/// wants, which is a filter of its own for each route that its interest came by.
+/// A filter that the shards share. It holds either the interest of this server's clients, or the
+/// interest of another server, with one filter for each route.
 ///
-/// Who writes: the list of shard k belongs to shard k alone. The first shard's list stands in the
-///             filter; when another comes, a table of lists is put beside it (CAS, once), and each
-///             shard enters its own (release). The link and the interest belong to
-///             SplitOrderedList. The rest never changes.
-///             Of a remote one, the shard that owns the route writes the weight.
+/// Who writes: the list of shard k belongs to shard k alone. The first shard's list is part of the
+///             filter; when a second shard joins, a table of lists is put beside it (CAS, once),
+///             and each shard enters its own (release). The link and the interest belong to
+///             SplitOrderedList. The rest never changes. Of a remote one, the shard that owns the
+///             route writes the weight.
 /// Who reads:  every shard every size, and every weight. Only shard k looks at its own members.
-/// Lifetime:   from the first member on any shard until the last one went, nobody has it pinned
+/// Lifetime:   from the first member on any shard until the last one has left, no pin remains
 ///             (SubjectIndex::Pin), and all readers moved on.
 /// Size:       54 bytes and the text; nothing for a shard without interest.
 class Filter : public BasicListNode<StdSync> {
@@ -118,7 +117,7 @@ class Filter : public BasicListNode<StdSync> {
     RouteKey route = 0;  // 0: wanted by clients of this server
   };
 
-  /// `owner`: the shard whose members stand inside. Memory comes from its pool.
+  /// `owner` is the shard whose members are stored inline. Memory comes from its pool.
   static Filter* Create(NodePool& pool, const Identity& identity, unsigned owner);
   static void Destroy(NodePool& pool, Filter* filter);
   /// The same on a thread that is not the pool's.
@@ -132,7 +131,7 @@ class Filter : public BasicListNode<StdSync> {
 
   /// Filters of one key are sorted by their queue groups, plain ones first.
   bool SortsBefore(const Filter& other) const { return queue() < other.queue(); }
-  /// Where this one stands, seen from the filter with that identity.
+  /// The position of this filter relative to the one with that identity.
   Place PlaceFrom(const Identity& identity) const {
     const int order = queued_ || !identity.queue.empty() ? queue().compare(identity.queue) : 0;
     if (order != 0) return order < 0 ? Place::kBefore : Place::kBehind;
@@ -202,8 +201,8 @@ class Filter : public BasicListNode<StdSync> {
   }
   Others& OthersOrNew(unsigned shards);
 
-  // The characters begin right behind the last member, in what would be padding: the text; then,
-  // in a queue group, the size of its name and the name.
+  // The characters begin right after the last member, in what would be padding: the text; then, in
+  // a queue group, the size of its name and the name.
   static constexpr size_t kCharsAt = 54;
   static size_t Bytes(std::string_view text, std::string_view queue) {
     const size_t bytes =

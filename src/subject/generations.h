@@ -1,4 +1,4 @@
-// Change counters that tell whether a remembered match is still right.
+// Change counters that show whether a remembered match is still valid.
 #pragma once
 
 #include <array>
@@ -59,7 +59,7 @@ class Generations {
   static size_t TwoTokensAt(AccountId account, std::string_view tokens);
   void Bump(size_t at) { counters_[at].fetch_add(1, std::memory_order_release); }
 
-  // The root's stands in a line of its own.
+  // The root's counter has its own cache line.
   alignas(64) std::array<Counter, kRoot + 8> counters_{};
 };
 

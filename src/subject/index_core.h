@@ -11,17 +11,17 @@
 
 namespace martlet::subject {
 
-/// A set of nodes with interest, and the order of the steps by which interest begins and ends. On
-/// this order rests what subject_index.h promises; it stands here, apart from what filters are, so
-/// that the model checker of the tests runs through these very lines.
+/// A set of nodes with interest, and the order of the steps that begin and end an interest. The
+/// guarantees of subject_index.h depend on this order. It is kept apart from the filters so that
+/// the model checker in the tests can run this exact code.
 ///
 ///   begin   link or take interest, count the member | number | bump
 ///   end     count down | unlink                              | bump | retire
 ///   match               read the number, read the generations | walk
 ///
-/// Number ahead of link would let a match that missed the node carry a number that says it did not.
-/// Bump ahead of link would let a match that missed it look current for ever. Retire ahead of
-/// unlink would let a reader find what is freed.
+/// Numbering before linking would give a match that missed the node a number that claims otherwise.
+/// Bumping before linking would let such a match look current forever. Retiring before unlinking
+/// would let a reader find freed memory.
 template <class Node, class Sync, class Buckets>
 class IndexCore {
  public:
@@ -59,9 +59,9 @@ class IndexCore {
     if (last) reclaimer_.Retire(shard, &node, free);
   }
 
-  /// For nodes of one key that List::Dismiss has said true of: interests that counted for no match,
-  /// so nobody's view changes. `unlinked` and `free` as with End. Returns how many others stand
-  /// under the key.
+  /// For nodes of one key for which List::Dismiss has returned true. Their interests counted for no
+  /// match, so no reader's view changes. `unlinked` and `free` are as for End. Returns the number
+  /// of other nodes with the key.
   template <class Unlinked>
   uint64_t Bury(unsigned shard, std::span<Node* const> dismissed, Unlinked&& unlinked,
                 typename BasicReclaimer<Sync>::Free free) {

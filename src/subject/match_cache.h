@@ -25,13 +25,12 @@ struct MatchCacheStats {
   uint64_t steps = 0;  // that these took: see MatchResult
 };
 
-/// Remembers what subjects matched, and asks the index only for what it does not know or what has
-/// changed since.
+/// Remembers the matches of subjects, and asks the index only for unknown or outdated ones.
 ///
-/// A subject belongs to one of kSets sets of kWays entries. A set's tags stand in one cache line,
-/// the key and its text in a second, stamp and summary in a third, the rest of the answer in a
-/// fourth: a hit looks at no more, and at the four generations. Of a full set, an entry goes that
-/// was not asked for since the others were.
+/// A subject belongs to one of kSets sets of kWays entries. A set's tags are in one cache line, the
+/// key and its text in a second, stamp and summary in a third, the rest of the answer in a fourth:
+/// a hit looks at no more, and at the four generations. A full set evicts an entry that was not
+/// used recently.
 ///
 /// A subject is remembered when it is asked for a second time: reply subjects that are used once
 /// leave no trace but a tag.
@@ -71,8 +70,8 @@ class MatchCache {
   };
 
  public:
-  /// Where an answer stands, for somebody who is about to ask the same again. A value; it may be
-  /// out of date at any time, and Match finds out.
+  /// The location of an answer, for a caller that will soon repeat the question. A value; it may
+  /// become outdated at any time, which Match detects.
   struct Memo {
     const Entry* entry = nullptr;
     uint64_t serial = 0;
@@ -86,11 +85,11 @@ class MatchCache {
     Memo memo;
     return Match(account, subject, memo);
   }
-  /// The same, and notes in `memo` where the answer stands.
+  /// The same, and records the location of the answer in `memo`.
   const MatchResult& Match(AccountId account, std::string_view subject, Memo& memo) {
     return Match(account, subject, SubjectIndex::HashOf(account, subject), memo);
   }
-  /// For a caller who has the hash, see SubjectIndex::HashOf.
+  /// For a caller that has the hash, see SubjectIndex::HashOf.
   const MatchResult& Match(AccountId account, std::string_view subject, uint64_t hash, Memo& memo) {
     Set& set = sets_[hash % kSets];
     const uint16_t tag = TagOf(hash);
@@ -109,7 +108,7 @@ class MatchCache {
     }
     return Miss(account, subject, hash, set, memo);
   }
-  /// For a caller who knows that account and subject are those of the memo.
+  /// For a caller that knows that account and subject are those of the memo.
   const MatchResult& MatchAgain(AccountId account, std::string_view subject, Memo& memo) {
     if (memo.entry != nullptr && memo.entry->serial == memo.serial &&
         memo.entry->result.stamp.IsCurrent()) [[likely]] {
@@ -118,10 +117,10 @@ class MatchCache {
     }
     return Match(account, subject, memo);
   }
-  /// Brings what Match looks at first into the processor's cache; for a caller who has several to
-  /// ask. Then PrefetchAnswers, then Match.
+  /// Prefetches the memory that Match reads first, for a caller with several subjects. Call
+  /// PrefetchAnswers next, then Match.
   void Prefetch(uint64_t hash) const { __builtin_prefetch(&sets_[hash % kSets]); }
-  /// The same for the answers, and for whom they name first; for at most kAheadMax.
+  /// The same for at most kAheadMax answers and their first subscribers.
   void PrefetchAnswers(std::span<const uint64_t> hashes) const;
   static constexpr size_t kAheadMax = 16;
   const MatchCacheStats& stats() const { return stats_; }
@@ -140,7 +139,7 @@ class MatchCache {
   // Pages', so that Clear may give them back: all of them belong to the entries alone.
   static constexpr size_t kEntriesAlignment = 4096;
 
-  /// Eight tags; 0 stands for nothing.
+  /// Eight tags; 0 means empty.
   struct alignas(16) Tags {
     std::array<uint16_t, kWays> at{};
 

@@ -1,4 +1,4 @@
-// The answer to "who wants this subject".
+// The result of matching a subject.
 #pragma once
 
 #include <algorithm>
@@ -14,8 +14,8 @@
 
 namespace martlet::subject {
 
-/// The filters that match a subject, and what follows from them. Laid out so that the first cache
-/// line tells whether it still holds and which shards want it, the second who does.
+/// The filters that match a subject, and a summary of them. The first cache line shows whether the
+/// result is still valid and which shards are interested; the second names the subscribers.
 struct alignas(64) MatchResult {
   using Filters = absl::InlinedVector<const Filter*, 2>;
 
@@ -37,13 +37,13 @@ struct alignas(64) MatchResult {
   /// change, never whether it is empty.
   uint32_t local_filters = 0;
   const LocalList* first_local = nullptr;
-  Filters remote;  // plain ones of other servers; a route may stand there more than once
+  Filters remote;  // plain ones of other servers; a route may appear more than once
   /// That it took to find all this. To look at a filter, or at the shape of some, is a step: it
   /// takes some 50 ns where they are far apart in memory.
   uint32_t steps = 0;
 
   static constexpr size_t kManyGroups = 16;
-  /// Null: nobody wants it for this group.
+  /// Null if this group has no interest in the subject.
   const Group* FindGroup(std::string_view queue) const {
     if (groups.size() < kManyGroups) {
       for (const Group& group : groups) {

@@ -34,7 +34,8 @@ class NodePool {
   /// `bytes` as it was allocated with.
   void Free(void* block, size_t bytes);
   /// The same, for any thread: lock-free. The pool finds the block when it next lacks one. Without
-  /// that, shards of which one makes what another frees would grow for ever. REQUIRES: bytes >= 16.
+  /// that, memory would grow without limit when one shard allocates and another frees. REQUIRES:
+  /// bytes >= 16.
   void GiveBack(void* block, size_t bytes);
 
   /// Of all chunks that this pool ever took.
@@ -64,8 +65,8 @@ class NodePool {
   bool spread_ = false;
   std::vector<std::unique_ptr<char[]>> small_chunks_;
   std::vector<base::Pages> large_chunks_;
-  // Who writes: others push (release); the owner takes all (acquire). Nobody takes one, so an
-  // address that comes again does no harm.
+  // Who writes: others push (release); the owner takes all (acquire). Single blocks are never
+  //             taken, so a reused address does no harm.
   alignas(64) std::atomic<Returned*> returned_{nullptr};
 };
 

@@ -17,15 +17,15 @@ namespace martlet::subject {
 /// Frees retired objects once every reader has been outside of the index since.
 ///
 /// Who writes: a shard announces its quiet point once per turn (Quiesce), and that it sleeps
-///             (Offline, Online), in a cache line of its own. What it retires stands in a list of
+///             (Offline, Online), in a cache line of its own. Its retired objects are in a list of
 ///             its own. One word is shared by writers: the epoch, which goes up once per turn of a
 ///             shard that retired something.
 /// Who reads:  a shard that has something to free looks at all announcements.
 /// Orders:     the epoch goes up *after* the objects were unlinked (release). A reader that
-///             announces an epoch has loaded it (acquire), so everything unlinked before that
-///             epoch is out of its sight; and the announcement (release) comes after its last look
-///             at what it had in sight, and before the free that follows from it (acquire).
-///             Online() stores and fences before the first load of a pointer, so either who frees
+///             announces an epoch has loaded it (acquire), so everything unlinked before that epoch
+///             is out of its sight; and the announcement (release) comes after its last look at
+///             what it had in sight, and before the free that follows from it (acquire). Online()
+///             stores and fences before the first load of a pointer, so either the freeing shard
 ///             sees the reader back, or the reader sees the unlink.
 ///
 ///   reader   look at X       seen = 7                   reader   seen = 7   fence   look
@@ -59,8 +59,8 @@ class BasicReclaimer {
     DCHECK(reader < readers_count_);
     Reader& own = readers_[reader];
     Seal(own);
-    // Acquire pairs with Seal: what was unlinked before this epoch is out of our sight. Release
-    // pairs with Oldest: what we looked at, we have looked at.
+    // Acquire pairs with Seal: objects unlinked before this epoch are no longer visible to us.
+    // Release pairs with Oldest: all our reads are complete.
     own.seen.store(epoch_.load(std::memory_order_acquire), std::memory_order_release);
     if (!own.retired.empty()) FreeSome(reader, kFreedPerTurn);
   }
@@ -89,7 +89,7 @@ class BasicReclaimer {
 
   /// Objects that the reader retired and that are not freed yet.
   size_t waiting(unsigned reader) const { return readers_[reader].retired.size(); }
-  /// Frees what the reader retired and nobody can see; returns how many objects still wait.
+  /// Frees the reader's retired objects that no shard can see. Returns how many still wait.
   size_t Collect(unsigned reader) {
     Seal(readers_[reader]);
     return FreeSome(reader, SIZE_MAX);

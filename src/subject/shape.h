@@ -1,4 +1,4 @@
-// Under which hash a filter stands, and under which hashes a subject finds what matches it.
+// The hash under which a filter is stored, and the hashes under which a subject finds its filters.
 #pragma once
 
 #include <cstddef>
@@ -14,8 +14,8 @@
 
 namespace martlet::subject {
 
-/// Where the wildcards of a mixed filter are: all that a subject must know to work out under which
-/// hash such a filter would stand.
+/// The positions of the wildcards in a mixed filter. They are enough to calculate, from a subject,
+/// the hash of such a filter.
 struct WildcardPlan {
   uint32_t tokens = 0;      // ahead of a final `>`
   uint32_t first_star = 0;  // tokens before it are literal
@@ -60,8 +60,8 @@ inline uint64_t TailHash(AccountId account, std::string_view prefix) {
 }
 
 /// Hashes of mixed filters. One that has `plan` and, where it has no star, the tokens of this text
-/// stands under Of(plan). Each token is hashed once, with its place: a plan then costs an addition
-/// for each star, and a subject may have to ask for thousands of plans.
+/// is stored under Of(plan). Each token is hashed once, with its place: a plan then costs an
+/// addition for each star, and a subject may have to ask for thousands of plans.
 class MixedHashes {
  public:
   MixedHashes(AccountId account, const TokenEnds& tokens);

@@ -16,8 +16,8 @@ namespace martlet::subject {
 /// shard remembers some filters of the chain, and starts later walks at the nearest one.
 ///
 /// A shard remembers only filters in which it has an interest, because those stay in the chain. It
-/// chooses them at random, so that nobody can remove exactly those. A shard that is interested in n
-/// of the N filters of a chain passes about N/n times kFar of them on each walk.
+/// chooses them at random, so that an attacker cannot remove exactly those. A shard that is
+/// interested in n of the N filters of a chain passes about N/n times kFar of them on each walk.
 ///
 /// Thread: its shard's.
 class Signposts {

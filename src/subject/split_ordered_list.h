@@ -13,7 +13,7 @@ namespace martlet::subject {
 struct LinkWord {
   // About the element that contains the word.
   static constexpr uintptr_t kRemoved = 1;                    // a node: its way onward is frozen
-  static constexpr uintptr_t kClaimed = uintptr_t{1} << 62U;  // a bucket: somebody links it
+  static constexpr uintptr_t kClaimed = uintptr_t{1} << 62U;  // a bucket: a writer links it
   static constexpr uintptr_t kReady = uintptr_t{1} << 63U;    // a bucket: it is linked
   // About where it leads.
   static constexpr uintptr_t kToBucket = 2;
@@ -21,7 +21,7 @@ struct LinkWord {
   static constexpr uintptr_t kTarget = kAddress | kToBucket;
 };
 
-/// What an element of the set derives from.
+/// The base class of the set's elements.
 template <class Sync>
 struct BasicListNode {
   /// `interest` at the start is one: that of its maker.
@@ -31,15 +31,14 @@ struct BasicListNode {
   const uint32_t key;  // odd
   typename Sync::template Atomic<uint32_t> interest{1};
 
-  /// Nobody wants the node any more, and nobody will again.
+  /// The node has lost its last interest, and can never get another.
   static constexpr uint32_t kDead = UINT32_MAX;
 
-  /// The order of nodes with equal keys. Without one of its own a node stands behind those that
-  /// were there before it.
+  /// The order of nodes with equal keys. By default a node follows those inserted before it.
   bool SortsBefore(const BasicListNode& /*other*/) const { return false; }
 };
 
-/// Where a node stands, seen from the one that is looked for among nodes of its key.
+/// The position of a node relative to the wanted one, among nodes with the same key.
 enum class Place : uint8_t { kBefore, kThere, kBehind };
 
 /// A set of nodes found by key: the split-ordered list of Shalev and Shavit with the removal of
@@ -57,23 +56,23 @@ enum class Place : uint8_t { kBefore, kThere, kBehind };
 ///   insert    CAS of the last word before a greater key, or before a node of its key that sorts
 ///             behind it; the node is complete (release). All insertions of equals meet at that
 ///             word, so one identity is in only once.
-///   interest  counts those who want the node: from n to n+1 unless dead, from 1 to dead. So a
-///             node that is found either is taken, and stays, or will never be taken again.
-///   remove    the one who made it dead freezes its word (kRemoved), then walks to its key, which
-///             unlinks it. Any writer who meets a dead node does the same for it: none waits.
+///   interest  counts the holders of the node: from n to n+1 unless dead, from 1 to dead. So a node
+///             that is found either is taken, and stays, or will never be taken again.
+///   remove    the writer that made it dead freezes its word (kRemoved), then walks to its key,
+///             which unlinks it. Any writer that meets a dead node does the same for it: none
+///             waits.
 ///   bucket    0 -> claimed by one writer -> its word leads to its successor -> linked by a CAS on
 ///             its predecessor -> ready. Until it is ready all others go through its parent: a
 ///             claimant that is stopped makes one entrance longer to walk to, nothing else.
 /// Who reads:  any shard, wait-free: loads (acquire) alone; the walk is bounded by the elements of
 ///             the bucket, and each step gets to a greater key or to a node that was inserted
-///             later. A reader on a removed node goes on along its frozen word; what is in the set
-///             all the while is never missed, since whatever stood between is passed or was
-///             unlinked.
+///             later. A reader on a removed node continues along its frozen word; a node that stays
+///             in the set is never missed, since whatever stood between is passed or was unlinked.
 /// Lifetime:   a node that Release says is unlinked stays readable for the readers that may stand
 ///             on it: it is to be retired. Words never lead to it again: an unlinked node's
 ///             predecessor is unmarked at that time, and a frozen word is never stored elsewhere
 ///             but by the CAS that unlinks its node.
-/// ABA:        cannot be, since addresses come back only after a grace period of all shards.
+/// ABA:        impossible, since addresses come back only after a grace period of all shards.
 ///
 /// `Buckets` holds the entrances: zeroed words, operator[], IndexOf(word), Commit(count).
 template <class Node, class Sync, class Buckets>
@@ -121,7 +120,7 @@ class SplitOrderedList {
   }
 
   /// Calls `each(node)` for the nodes with keys from `from` on, in the order of keys, as long as it
-  /// says true. What is in the set all the while is not missed.
+  /// returns true. A node that stays in the set is never missed.
   template <class Each>
   void Walk(uint32_t from, Each&& each) const {
     uintptr_t word = Entrance(from);
@@ -138,7 +137,7 @@ class SplitOrderedList {
     }
   }
 
-  /// Brings what ForEach will look at first closer: its bucket, and later the node behind that.
+  /// Prefetches the memory that ForEach reads first: the bucket, and later the node after it.
   void PrefetchBucket(uint32_t key) const {
     __builtin_prefetch(&buckets_[IndexOf(key, mask_.load(std::memory_order_relaxed))]);
   }
@@ -153,9 +152,9 @@ class SplitOrderedList {
 
   // Writers.
 
-  /// Finds the node of which `place(node)` says that it is there, or inserts what `make()` returns,
-  /// with interest 1. When `held(node)` says that the caller's shard is interested already, the
-  /// count stays as it is. `discard(node)` takes back what was made and not needed.
+  /// Finds the node that `place(node)` identifies, or inserts the result of `make()` with interest
+  /// 1. The count does not change if `held(node)` says that the caller's shard is already
+  /// interested. `discard(node)` takes back a node that was made but not needed.
   ///
   /// `before`: a node of this key that sorts before the one wanted. The shard is interested in it,
   /// so it stays while the walk begins there. Null: the walk begins at the bucket.
@@ -173,7 +172,7 @@ class SplitOrderedList {
         Outcome outcome = Outcome::kHeld;
         if (!held(*at.found)) {
           if (!TakeInterest(*at.found)) {
-            Freeze(*at.found);  // somebody is removing it: help, and look again
+            Freeze(*at.found);  // it is being removed: help, and look again
             continue;
           }
           outcome = Outcome::kTaken;
@@ -206,7 +205,7 @@ class SplitOrderedList {
     return true;
   }
   /// The second, once for all `count` nodes of the key that the shard has dismissed: they are out
-  /// of the set, and the caller retires them. Returns how many others stand under the key.
+  /// of the set, and the caller retires them. Returns how many others have the key.
   uint64_t UnlinkDismissed(unsigned shard, uint32_t key, size_t count) {
     uint64_t passed = 0;
     Find(EntranceForWriter(key, nullptr), key, [&](const Node&) {
@@ -254,12 +253,12 @@ class SplitOrderedList {
     });
     return passed;
   }
-  /// Twice as many entrances, if there is room for them.
+  /// Doubles the number of entrances, if there is room.
   void Grow() {
     uint32_t mask = mask_.load(std::memory_order_relaxed);
     const size_t wanted = (size_t{mask} + 1) * 2;
     if (!buckets_.Commit(wanted)) return;
-    // Release: whoever sees the new size may touch the new words.
+    // Release: a thread that sees the new size may touch the new words.
     mask_.compare_exchange_strong(mask, static_cast<uint32_t>(wanted - 1),
                                   std::memory_order_release, std::memory_order_relaxed);
   }
@@ -275,7 +274,7 @@ class SplitOrderedList {
   uint64_t passed(unsigned shard) const { return counts_[shard].passed; }
   size_t buckets() const { return size_t{mask_.load(std::memory_order_relaxed)} + 1; }
 
-  /// All nodes; `each` may destroy its node. Only while nobody else is inside.
+  /// Visits all nodes; `each` may destroy its node. No other thread may use the set meanwhile.
   template <class Each>
   void ForEachNode(Each&& each) {
     uintptr_t word = buckets_[0].load(std::memory_order_acquire);
@@ -292,7 +291,7 @@ class SplitOrderedList {
   }
 
  private:
-  // A place between two elements: the word that leads from one to the other, and what it said.
+  // A place between two elements: the word that links them, and the value read from it.
   struct Position {
     Word* at;
     uintptr_t word;
@@ -386,8 +385,7 @@ class SplitOrderedList {
     own.fetch_or(LinkWord::kReady, std::memory_order_release);
   }
 
-  /// Makes the word of `at` lead to `target`, unless it changed. Release: what stands there is
-  /// complete.
+  /// Makes the word of `at` lead to `target`, unless it changed. Release: the target is complete.
   static bool Swing(Position& at, uintptr_t target) {
     return at.at->compare_exchange_strong(at.word, target | (at.word & kOwn),
                                           std::memory_order_release, std::memory_order_relaxed);
@@ -397,9 +395,8 @@ class SplitOrderedList {
     return Swing(at, reinterpret_cast<uintptr_t>(fresh));
   }
 
-  /// Walks from `entrance` to the node of which `place` says that it is there, or to the place
-  /// ahead of the first element with a greater key or behind the node wanted; unlinks on its way
-  /// what is frozen.
+  /// Walks from `entrance` to the node that `place` identifies, or to the place before the first
+  /// element that sorts after the wanted node. Unlinks frozen nodes on the way.
   template <class PlaceOf>
   Position Find(Word* entrance, uint32_t key, PlaceOf&& place) {
     Position at = {entrance, entrance->load(std::memory_order_acquire), nullptr};
@@ -415,7 +412,7 @@ class SplitOrderedList {
       Node* node = AsNode(address);
       const uintptr_t next = node->next.load(std::memory_order_acquire);
       if ((next & LinkWord::kRemoved) != 0) {
-        // Release: what the next element was published with goes on to whoever reads this word.
+        // Release: passes the publication of the next element on to the readers of this word.
         if (Swing(at, next & LinkWord::kTarget)) {
           at.word = (next & LinkWord::kTarget) | (at.word & kOwn);
         } else {

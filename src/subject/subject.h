@@ -1,4 +1,4 @@
-// Subjects and filters: tokens, validity, the rule what matches what. Pure.
+// Subjects and filters: tokens, validity and matching. Pure.
 #pragma once
 
 #include <cstddef>
@@ -33,7 +33,7 @@ bool IsValidFilter(std::string_view filter);
 /// A published subject without empty tokens; others match nothing.
 bool HasNoEmptyToken(std::string_view subject);
 
-/// What a pedantic publisher is held to: no empty token, none that is exactly `*` or `>`.
+/// The rule for pedantic publishers: no token is empty, or exactly `*` or `>`.
 bool IsValidLiteral(std::string_view subject);
 
 /// True when a token is exactly `*`, or the last one exactly `>`.
@@ -50,7 +50,7 @@ bool Overlap(std::string_view a, std::string_view b);
 
 using base::TableHash;
 
-/// What memcmp(a, b, bytes) == 0 says, without the call: subjects are short.
+/// The same as memcmp(a, b, bytes) == 0, but inline, because subjects are short.
 inline bool EqualBytes(const char* a, const char* b, size_t bytes) {
   const auto differ = [](const char* x, const char* y, auto word) {
     decltype(word) left;

@@ -1,4 +1,4 @@
-// Who wants this subject: the index that all shards share.
+// The index from subjects to subscribers, which all shards share.
 #pragma once
 
 #include <atomic>
@@ -23,22 +23,21 @@ namespace martlet::subject {
 
 /// Filters of all accounts, with the shards that want them.
 ///
-/// All filters stand in one hash set, each under the hash that its kind says (filter.h): a literal
-/// under its text, `prefix.*` and `prefix.>` under the prefix, a mixed one (`a.*.b`) under its
-/// tokens with the wildcards in their places. A subject of d tokens is looked for as a literal; as
-/// `prefix.*` and `prefix.>` under those of its prefixes whose length some such filter has (a bit
-/// for each length, never taken back); and once under each wildcard plan that some mixed filter
+/// All filters are in one hash set, each under the hash that its kind determines (filter.h): a
+/// literal under its text, `prefix.*` and `prefix.>` under the prefix, a mixed one (`a.*.b`) under
+/// its tokens with the wildcards in their places. A subject of d tokens is looked for as a literal;
+/// as `prefix.*` and `prefix.>` under those of its prefixes whose length some such filter has (a
+/// bit for each length, never cleared); and once under each wildcard plan that some mixed filter
 /// with the same first two, one or no literal tokens has.
 ///
 /// Cost:       a match grows with the tokens of the subject and with the number of different
-/// wildcard
-///             plans under its first two tokens, not with the number of filters. Adding and
-///             removing do not grow with the queue groups of a subject (signposts.h). What does
-///             grow can be made large only on purpose, and is counted in steps(). Shards charge
-///             them to the client that caused them, so that the others do not wait.
+///             wildcard plans under its first two tokens, not with the number of filters. Adding
+///             and removing do not grow with the queue groups of a subject (signposts.h). The costs
+///             that do grow can be made large only on purpose, and are counted in steps(). Shards
+///             charge them to the client that caused them, so that the others do not wait.
 ///
 /// Who writes: Add and Remove, by the shard that owns the subscriber, for itself; lock-free. Only
-///             the first member of a shard and its last touch what is shared; further members touch
+///             the first member of a shard and its last touch shared memory; further members touch
 ///             private memory alone.
 /// Who reads:  Match, by any shard; wait-free: loads only.
 /// Orders:     Add links the filter and counts the member, then takes the number of its beginning
@@ -58,8 +57,8 @@ namespace martlet::subject {
 /// Reclaim:    a filter without members is unlinked and retired; shards announce quiet points. A
 ///             MatchResult may be kept across turns, but its filters are looked at only in a turn
 ///             in which stamp.IsCurrent() held. Remove unlinks, then bumps, then retires: a result
-///             that holds the filter was made under an older generation, and whoever is past the
-///             retirement sees the newer one.
+///             that holds the filter was made under an older generation, and a reader that is past
+///             the retirement sees the newer one.
 /// Shapes:     a shape has an interest for each of its filters, from before the filter is linked
 ///             until after it is unlinked; so a filter in sight is never without its shape.
 /// Stalled shard: one that stops in the middle of Add or Remove keeps no other from adding,
@@ -92,21 +91,21 @@ class SubjectIndex {
   static bool TryPin(Filter& filter) { return FilterList::TakeInterest(filter); }
   /// Any shard may do that. At the end of its turn it calls Settle.
   void Unpin(unsigned shard, Filter& filter);
-  /// Takes out what Unpin has left for one walk.
+  /// Removes, in one walk, the filters that Unpin has left.
   void Settle(unsigned shard) {
     if (!own_[shard].dismissed.empty()) [[unlikely]]
       Bury(shard);
   }
 
-  /// What another server wants, over a route that the shard owns. REQUIRES: this is not there yet.
+  /// Adds the interest of another server, over a route that the shard owns. REQUIRES: it is new.
   Filter& AddRemote(unsigned shard, AccountId account, std::string_view filter,
                     std::string_view queue, RouteKey route, uint32_t weight);
   void RemoveRemote(unsigned shard, Filter& filter);
 
-  /// Calls `each` for filters from the place `from` on (0: the first), those on their way out
+  /// Calls `each` for filters from the place `from` on (0: the first), those being removed
   /// included, until it was called `filters_max` times and the next filter has another place.
-  /// Returns that place, to go on in a later turn; 0: that was all. A filter that is wanted all the
-  /// while is not missed, and none is told twice.
+  /// Returns that place, to continue in a later turn; 0: the walk is complete. A filter that stays
+  /// in the index is not missed, and none is visited twice.
   template <class Each>
   uint32_t Walk(uint32_t from, size_t filters_max, Each&& each) {
     uint32_t place = from;
@@ -124,21 +123,21 @@ class SubjectIndex {
     return next;
   }
 
-  /// What Match wants to know of a subject; for a caller who has the bytes at hand.
+  /// Calculates the hash that Match needs, for a caller that has the subject's bytes at hand.
   static uint64_t HashOf(AccountId account, std::string_view subject) {
     return LiteralHash(account, subject);
   }
 
-  /// Finds what matches; `result` is overwritten (its memory is reused). A subject with an empty
-  /// token matches nothing. `shard` asks: result.first_local is its list.
+  /// Finds the matching filters; `result` is overwritten (its memory is reused). A subject with an
+  /// empty token matches nothing. `shard` asks: result.first_local is its list.
   void Match(AccountId account, std::string_view subject, uint64_t hash, unsigned shard,
              MatchResult& result) const;
   void Match(AccountId account, std::string_view subject, MatchResult& result) const {
     Match(account, subject, HashOf(account, subject), 0, result);
   }
 
-  /// What the shard has changed here so far, in steps, as MatchResult::steps has them: for whoever
-  /// shares out time.
+  /// The cost of the shard's changes so far, in the steps of MatchResult::steps. Used to divide
+  /// time among clients.
   uint64_t steps(unsigned shard) const {
     return own_[shard].steps + filters_.nodes().passed(shard) + shapes_.passed(shard);
   }

@@ -7,8 +7,8 @@
 
 namespace martlet::subject {
 
-/// What production uses. The model checker of the tests puts atomics of its own in this place,
-/// which stop at every access and hand out every value that the memory model allows.
+/// The atomics for production. The model checker of the tests substitutes its own, which stop at
+/// every access and hand out every value that the memory model allows.
 struct StdSync {
   template <class T>
   using Atomic = std::atomic<T>;

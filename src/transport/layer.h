@@ -1,4 +1,4 @@
-// What stands between a socket and the protocol on it.
+// A layer between a socket and the protocol on it.
 #pragma once
 
 #include <memory>
@@ -33,8 +33,8 @@ class Layer {
 
   virtual ~Layer() = default;
 
-  /// Takes bytes from the socket. `plain` receives what they contain for the session, and `wire`
-  /// what has to be sent at once.
+  /// Takes bytes from the socket. `plain` receives the decoded bytes for the session, and `wire`
+  /// the bytes to send at once.
   virtual std::optional<End> Decode(std::string_view bytes, Sink plain, Sink wire) = 0;
 
   /// A part of the decoding that takes about a millisecond, or longer.
@@ -44,8 +44,8 @@ class Layer {
     /// On any thread.
     virtual void Run() = 0;
   };
-  /// What has to be run before the layer can go on; null: nothing. To be asked after Open(),
-  /// Decode() and Finish(). Until Finish() comes, input is kept.
+  /// Returns the task that must run before the layer can continue, or null. Call it after Open(),
+  /// Decode() and Finish(). Input is kept until Finish().
   virtual std::shared_ptr<Task> TakeTask() { return nullptr; }
   /// The task has been run. The rest is as for Decode().
   virtual std::optional<End> Finish(Task& task, Sink plain, Sink wire) {
@@ -53,7 +53,7 @@ class Layer {
     return std::nullopt;
   }
 
-  /// Whether it will change nothing any more, so that the connection can go on without it.
+  /// Whether the layer will change no more bytes, so that the connection can drop it.
   virtual bool is_transparent() const { return false; }
 
   /// The connection begins.

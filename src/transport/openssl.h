@@ -1,4 +1,4 @@
-// What the files that use OpenSSL share.
+// Definitions that the users of OpenSSL share.
 #pragma once
 
 #include <cstdint>

@@ -35,9 +35,9 @@ struct ProxyNeedsMore {
 /// Source: docs/spec/tls-and-websocket.md section 4; reference readProxyProtoHeader.
 std::variant<ProxyNeedsMore, ProxyHeader, std::string> ReadProxyHeader(std::string_view in);
 
-/// So many bytes are always enough for another result than ProxyNeedsMore.
+/// With this many bytes, the result is never ProxyNeedsMore.
 inline constexpr size_t kProxyHeaderBytesMax = 107;
-/// So many tell whether there is a header.
+/// This many bytes show whether there is a header.
 inline constexpr size_t kProxyDecisionBytes = 6;
 
 }  // namespace martlet::transport

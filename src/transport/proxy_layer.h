@@ -14,10 +14,10 @@
 
 namespace martlet::transport {
 
-/// What a connection does about the header.
+/// The connection's handlers for the header.
 class ProxyHost {
  public:
-  /// The connection goes on, with a header or without. `source`: see ProxyHeader.
+  /// The connection continues, with or without a header. `source`: see ProxyHeader.
   virtual void OnProxied(std::optional<ProxiedAddress> source) = 0;
   /// It ends.
   virtual void OnProxyError(std::string_view why) = 0;
@@ -26,7 +26,7 @@ class ProxyHost {
   ~ProxyHost() = default;
 };
 
-/// Takes the header away, and gives the rest to the next layer, or to the session if there is none.
+/// Removes the header and passes the rest to the next layer, or to the session if there is none.
 /// Output passes at once: the INFO does not wait for the header.
 ///
 /// Source: docs/spec/tls-and-websocket.md section 4.
@@ -47,7 +47,7 @@ class ProxyLayer final : public Layer {
   void Encode(std::span<const iovec> plain, Sink wire) override;
   void Close(proto::CloseReason reason, Sink wire) override;
 
-  /// The first bytes, until they tell whether there is a header.
+  /// The first bytes, until they show whether there is a header.
   size_t held_bytes() const { return held_.size(); }
 
  private:

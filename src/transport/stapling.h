@@ -12,8 +12,8 @@
 
 namespace martlet::transport {
 
-/// What a responder says about the first certificate of a context. Clients that ask for it get the
-/// answer in the handshake, and need not ask anybody else.
+/// A responder's answer about the first certificate of a context. Clients that request it get it in
+/// the handshake, and need not contact the responder.
 ///
 /// Thread:  any; a connection may begin a handshake meanwhile.
 /// Source:  docs/spec/tls-and-websocket.md section 1.8; reference server/ocsp.go.
@@ -31,9 +31,9 @@ class Stapling {
   static bool IsStrict(const TlsContext& context, const StaplingOptions& options);
   /// Asks the responder, and shows its answer from then on. Blocks for some seconds at most.
   static Answer Fetch(const TlsContext& context, const StaplingOptions& options);
-  /// Takes over what another context with the same certificate shows, if that is still valid.
+  /// Takes over the answer of another context with the same certificate, if it is still valid.
   static bool Inherit(const TlsContext& context, const TlsContext& from);
-  /// Until when what it shows is valid, in seconds since 1970. 0: unknown, or it shows nothing.
+  /// The expiry of the answer, in seconds since 1970. 0: unknown, or there is no answer.
   static int64_t NextUpdate(const TlsContext& context);
 
  private:

@@ -38,7 +38,7 @@ class TlsChannel {
 
   /// Whether the handshake is complete.
   bool is_open() const;
-  /// What was agreed on.
+  /// The negotiated parameters.
   proto::TlsFacts Facts() const;
 
  private:

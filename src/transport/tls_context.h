@@ -24,7 +24,7 @@ class TlsContext {
   TlsContext& operator=(const TlsContext&) = delete;
 
   const TlsOptions& options() const;
-  /// When the first certificate ends, in seconds since 1970. 0: there is none.
+  /// When the first certificate expires, in seconds since 1970. 0: there is none.
   int64_t not_after() const;
 
  private:

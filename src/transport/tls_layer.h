@@ -15,7 +15,7 @@
 
 namespace martlet::transport {
 
-/// What a connection does about its handshake.
+/// The connection's handlers for the handshake.
 class TlsHost {
  public:
   /// The handshake begins. False: it may not, and the session ends in plain text.
@@ -74,13 +74,13 @@ class TlsLayer final : public Layer {
   }
   /// Whether the client has begun.
   bool is_waiting() const { return state_ == State::kWaiting; }
-  /// The time for the handshake is over. Returns whether the client may go on. If it is to do so in
-  /// plain text, `plain` receives what it has sent.
+  /// The time for the handshake is over. Returns whether the client may continue. If it is to do so
+  /// in plain text, `plain` receives its input so far.
   bool OnTimeout(Sink plain);
 
  private:
   enum class State : uint8_t { kDialing, kGreeting, kWaiting, kHandshake, kOpen, kPlain };
-  // So many bytes the reference waits for, before it decides whether they are TLS.
+  // The reference waits for this many bytes before it decides whether they are TLS.
   static constexpr size_t kDecisionBytes = 6;
 
   class Step;
@@ -116,7 +116,7 @@ class LayerStack final : public Layer {
   void Close(proto::CloseReason reason, Sink wire) override;
 
  private:
-  /// Gives the inner layer what the outer one hands out during `decode`.
+  /// Passes the outer layer's output during `decode` to the inner layer.
   template <class Outer>
   std::optional<End> Inward(Outer decode, Sink plain, Sink wire);
   void Pass(Sink wire);

@@ -17,12 +17,12 @@
 
 namespace martlet::transport {
 
-/// What a connection does about the requests that it gets.
+/// The connection's handlers for upgrade requests.
 class WebsocketHost {
  public:
   virtual const WebsocketRules& rules() const = 0;
   virtual int64_t unix_seconds() const = 0;
-  /// A request was accepted: the session begins. `client` is what it said of itself.
+  /// A request was accepted: the session begins. `client` has the data of the request.
   virtual void OnOpen(proto::WebsocketClient client) = 0;
   /// A request was refused, for this reason.
   virtual void OnRefused(std::string_view why) = 0;
@@ -36,7 +36,7 @@ class WebsocketHost {
 /// Source: docs/spec/tls-and-websocket.md section 3; reference websocket.go.
 class WebsocketLayer final : public Layer {
  public:
-  /// `payload_bytes_max` limits what a compressed message contains. `host` lives until OnOpen().
+  /// `payload_bytes_max` limits the content of a compressed message. `host` lives until OnOpen().
   WebsocketLayer(WebsocketHost& host, size_t payload_bytes_max)
       : host_(&host), payload_bytes_max_(payload_bytes_max) {}
 

@@ -29,10 +29,9 @@ enum class WebsocketOpcode : uint8_t {
 /// memory. A compressed message is collected first.
 ///
 /// Bound:      eight times `payload_bytes_max` for a compressed message, and `payload_bytes_max`
-/// for
-///             what it contains.
-/// Invariants: what is passed on does not depend on how the input is divided into chunks. After a
-///             fault, Read() must not be called.
+///             for its content.
+/// Invariants: the output does not depend on how the input is divided into chunks. After a fault,
+///             Read() must not be called.
 /// Source:     RFC 6455; docs/spec/tls-and-websocket.md section 3.4.
 class WebsocketReader {
  public:
@@ -57,7 +56,7 @@ class WebsocketReader {
   struct Frame {
     WebsocketOpcode opcode = WebsocketOpcode::kBinary;
     bool final = false;
-    uint64_t left = 0;  // bytes of the payload that have not come
+    uint64_t left = 0;  // payload bytes still expected
     std::array<char, 4> mask{};
     size_t mask_at = 0;
     bool is_control() const { return opcode >= WebsocketOpcode::kClose; }
@@ -76,7 +75,7 @@ class WebsocketReader {
   size_t header_bytes_ = 0;
   bool in_payload_ = false;
   Frame frame_;
-  bool in_message_ = false;  // a fragment has come, and not the last one
+  bool in_message_ = false;  // more fragments must follow
   bool packed_ = false;      // ... of a compressed message
   std::string collected_;    // of a compressed message
   std::string control_;      // of a control frame

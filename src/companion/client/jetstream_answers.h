@@ -62,7 +62,7 @@ struct PubAck {
 /// Errors: that of the server, and an answer that acknowledges nothing.
 absl::StatusOr<PubAck> ReadPubAck(std::string_view payload);
 
-/// What the reply subject of a consumer's message says about it.
+/// The metadata in the reply subject of a consumer's message.
 struct Delivery {
   uint64_t times = 0;     // how often it was delivered, from 1
   uint64_t sequence = 0;  // in the stream

@@ -19,8 +19,8 @@ using WhetherToStop = std::function<bool()>;
 
 /// Runs `plan` to its end and returns the measurements. Blocks. Lost or changed messages are part
 /// of the result. An error means that there was no valid run: no server, a refused connection, an
-/// impossible plan, a lost connection, or `stop`, which only runs with messages ask. What the run
-/// has made on the server is removed in any case.
+/// impossible plan, a lost connection, or `stop`, which only runs with messages check. The run
+/// always removes everything that it has created on the server.
 absl::StatusOr<Result> Run(const Plan& plan, const OnInterval& on_interval,
                            const WhetherToStop& stop = {});
 

@@ -1,4 +1,4 @@
-// What is known about a stream that a benchmark has filled.
+// The expected content of a stream that a benchmark has filled.
 #pragma once
 
 #include <cstdint>

@@ -9,7 +9,7 @@
 
 namespace martlet::load {
 
-/// What workers need to know of each client of a stream.
+/// The interface between a worker and each client of a stream.
 class StreamRole : public Role {
  public:
   StreamRole(WorkerContext& context, uint32_t index)
@@ -60,7 +60,7 @@ class StreamRequester : public StreamRole {
   std::vector<uint64_t> began_ns_;  // when each unanswered request was sent, by number % depth
 };
 
-/// Publishes to the stream. What the server acknowledges goes into the book.
+/// Publishes to the stream, and records acknowledged messages in the book.
 class StreamPublisher final : public StreamRequester {
  public:
   StreamPublisher(WorkerContext& context, uint32_t index);
@@ -89,7 +89,7 @@ class BucketReader final : public StreamRequester {
   uint64_t places_ = 0;       // see StreamBook
 };
 
-/// What the readers of one stream check together. They are on one thread.
+/// The checks that all readers of one stream share. The readers run on one thread.
 class StreamCheck {
  public:
   StreamCheck(const StreamBook& book, FaultBook& faults);

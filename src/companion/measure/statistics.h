@@ -1,4 +1,4 @@
-// What a handful of runs say about two things that were measured in turn.
+// Statistics for a few rounds in which two things were measured in turn.
 #pragma once
 
 #include <cstddef>
@@ -61,7 +61,7 @@ bool IsInconclusive(const Ratio& ratio);
 
 enum class Verdict : uint8_t { kNoDifference, kBBetter, kBWorse };
 
-/// What the ratio of a figure says: no difference seen while 1 is inside the interval.
+/// Judges the ratio of a figure. No difference is seen if the interval contains 1.
 Verdict Judge(const Ratio& ratio, bool higher_is_better);
 
 /// "faster by 3.1x (2.9-3.3)", "slower by 1.2x (1.1-1.3)", "no difference seen (0.98-1.03)"; for a

@@ -1,4 +1,4 @@
-// What a comparison of servers has found, and its text, Markdown, JSON and CSV. Plain data.
+// The results of a comparison of servers, and their text, Markdown, JSON and CSV. Plain data.
 #pragma once
 
 #include <cstdint>
@@ -71,7 +71,7 @@ struct Comparison {
   }
 };
 
-/// What its medians read best in: the scale of the greatest.
+/// Returns the scale that suits the largest median.
 Scale FigureScale(const ComparedFigure& figure);
 
 /// Fills spreads, ratios, verdicts and verdict_texts of `figure` from its `rounds`. Where a value
@@ -98,7 +98,7 @@ std::string ComparisonMarkdown(const Comparison& comparison);
 std::string ComparisonJson(const Comparison& comparison);
 
 /// One row per scenario, figure, server and round, and one per median; columns
-/// scenario,figure,unit,server,round,value. Rounds count from 1; "median", "min", "max" stand in
+/// scenario,figure,unit,server,round,value. Rounds count from 1; "median", "min", "max" appear in
 /// the same column, as do "ratio", "ratio_low" and "ratio_high" for all servers but the first.
 std::string ComparisonCsv(const Comparison& comparison);
 
