@@ -31,7 +31,6 @@ jetstream_lib = static_library('jetstream',
   'stream_requests.cpp',
   'stream_restore.cpp',
   'subject_transform.cpp',
-  override_options: warm_options,
   dependencies: [precompiled_dep, store_dep, archive_dep, auth_dep, config_dep, json_dep, absl_time_dep])
 jetstream_dep = declare_dependency(link_with: jetstream_lib,
   dependencies: [store_dep, archive_dep, auth_dep, config_dep, json_dep])
