@@ -21,6 +21,7 @@
 #include <absl/status/status.h>
 
 #include "base/go_text.h"
+#include "base/guest.h"
 #include "store/foreign_files.h"
 
 namespace martlet::store {
@@ -266,7 +267,7 @@ bool FileDisk::IsMissing(const std::string& path) {
 }
 
 void FileDisk::StartSync(std::vector<std::string> paths) {
-  syncer_ = std::thread([this, all = std::move(paths)] {
+  syncer_ = std::thread(base::AsGuest([this, all = std::move(paths)] {
     // First all writes begin, so that one commit of the file system serves most of the syncs.
     for (const bool waits : {false, true}) {
       for (const std::string& path : all) {
@@ -279,7 +280,7 @@ void FileDisk::StartSync(std::vector<std::string> paths) {
         }
       }
     }
-  });
+  }));
 }
 
 bool FileDisk::FinishSync() {
