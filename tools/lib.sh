@@ -9,7 +9,7 @@ ROOT=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 # shellcheck disable=SC2034  # used by the scripts that source this file
 BUILD_PACKAGES=(ccache g++ meson ninja-build pkg-config python3 python3-cryptography python3-pytest
   libabsl-dev libbenchmark-dev libcli11-dev libgmock-dev libgtest-dev libmimalloc-dev libsnappy-dev
-  libssl-dev liburing-dev rapidjson-dev zlib1g-dev)
+  libmnl-dev libssl-dev liburing-dev rapidjson-dev zlib1g-dev)
 BUILD_COMMANDS=(c++ meson ninja pkg-config python3)
 
 # python_for_tests: the python3 that has pytest and cryptography. Debian's packages are its own interpreter's

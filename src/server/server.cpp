@@ -22,6 +22,7 @@
 #include "base/memory_limit.h"
 #include "base/net_address.h"
 #include "config/validate.h"
+#include "host/quick_checks.h"
 #include "ops/log_options.h"
 #include "ops/pid_file.h"
 #include "ops/ports_file.h"
@@ -356,6 +357,10 @@ absl::Status Server::StartShards(Running& running) {
              tuner_.plan().cpus, running.description.c_str());
     LOG_INFO(*log_, "Profile: %s", running.shared.tuning.Describe(options_.profile).c_str());
     status = tuner_.Finish(running.shared);
+    host::FileTree files;
+    const std::string findings =
+        host::StartWarning(options_, tuner_.allowed_cpus(), ::getpid(), files);
+    if (!findings.empty()) log_->Write(base::LogLevel::kWarning, findings);
   }
   running.run = status.ok();
   running.decided.count_down();

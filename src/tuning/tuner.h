@@ -42,6 +42,8 @@ class Tuner {
   explicit Tuner(const Options& options);
 
   const Plan& plan() const { return plan_; }
+  /// The CPUs of the process before any thread was pinned.
+  const std::vector<int>& allowed_cpus() const { return machine_.cpus; }
 
   /// Gives the calling thread the CPU, memory policy and priority of shard `id`, before it
   /// allocates anything. Returns the options for its loop.

@@ -28,7 +28,7 @@ fuzz_targets = [
 ]
 
 if get_option('companion')
-  fuzz_targets += [['jetstream_answers', cli_dep]]
+  fuzz_targets += [['host_files', tune_dep], ['jetstream_answers', cli_dep]]
 endif
 
 # Disks and worlds that unit tests have as well.

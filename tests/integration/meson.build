@@ -155,6 +155,9 @@ if is_variable('martlet_server')
       args: [files('martlet_bench.py'), '--martlet', martlet_cli, '--server', martlet_server,
              '--relay', faulty_relay],
       suite: 'integration', is_parallel: false, timeout: 600)
+    test('martlet-doctor', python3,
+      args: pytest + ['--martlet', martlet_cli, files('test_doctor.py')],
+      suite: 'integration', is_parallel: false, timeout: 600)
     test('martlet-streams', python3,
       args: pytest + ['--martlet', martlet_cli, files('test_martlet_streams.py')],
       suite: 'integration', is_parallel: false, timeout: 600)

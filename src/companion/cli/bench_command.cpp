@@ -129,7 +129,9 @@ absl::StatusOr<int> ScenarioCommand::Run() {
   if (!result.ok()) return result.status();
   AddLimit(*result);
   std::fputs(report::ResultText(*result, colour).c_str(), people);
-  absl::Status written = WriteOutputs(output_, MakeProvenance(program_.arguments), {*result});
+  const report::Provenance provenance = MakeProvenance(program_.arguments);
+  std::fprintf(people, "martlet doctor: %s\n", provenance.machine.verdict.c_str());
+  absl::Status written = WriteOutputs(output_, provenance, {*result});
   if (!written.ok()) return written;
   return result->faults.any() ? kExitFaults : 0;
 }

@@ -8,6 +8,7 @@
 #include <unistd.h>
 #include <vector>
 
+#include "base/cpus.h"
 #include "companion/cli/bench_flags.h"
 #include "companion/cli/bench_output.h"
 #include "companion/cli/interrupt.h"
@@ -15,6 +16,7 @@
 #include "companion/compare/compare.h"
 #include "companion/compare/placement.h"
 #include "companion/compare/suite.h"
+#include "companion/doctor/verdict.h"
 #include "companion/load/run.h"
 #include "companion/report/comparison.h"
 
@@ -227,6 +229,12 @@ absl::StatusOr<compare::Options> CompareCommand::MakeOptions() const {
     options.seed = static_cast<uint64_t>(*seed);
   }
   options.provenance = MakeProvenance(program_.arguments);
+  const bool pinned = !options.servers.empty() && !options.servers[0].cpus.empty();
+  const std::vector<int> all = base::AllowedCpus();
+  options.examine_host = [all] { return doctor::HostVerdict(all); };
+  options.measure_cpus = [cpus = pinned ? options.servers[0].cpus : all] {
+    return doctor::LatencyVerdict(cpus);
+  };
   return options;
 }
 

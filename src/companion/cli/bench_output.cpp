@@ -9,7 +9,9 @@
 
 #include <martlet/version.h>
 
+#include "base/cpus.h"
 #include "base/go_text.h"
+#include "companion/doctor/verdict.h"
 #include "companion/report/csv.h"
 #include "companion/report/hdr.h"
 #include "companion/report/html.h"
@@ -106,6 +108,7 @@ report::Provenance MakeProvenance(const std::vector<std::string>& arguments) {
   std::strftime(date, sizeof date, "%Y-%m-%dT%H:%M:%SZ", &utc);
   out.date = date;
   out.machine = measure::ReadMachine();
+  out.machine.verdict = doctor::HostVerdict(base::AllowedCpus());
   return out;
 }
 

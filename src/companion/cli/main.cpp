@@ -35,6 +35,8 @@ void AddVerbs(CLI::App& app, Program& program) {
   AddRttCommand(app, program);
   AddBenchCommands(app, program);
   AddConfigCommand(app, program);
+  AddDoctorCommand(app, program);
+  AddTuneCommand(app, program);
   AddJetStreamCommand(app, program);
   AddSimCommand(app, program);
   // Global flags may stand behind the verb, as with `nats`.

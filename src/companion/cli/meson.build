@@ -7,7 +7,9 @@ cli_lib = static_library('cli',
   'body_template.cpp',
   'config_command.cpp',
   'connection_flags.cpp',
+  'doctor_command.cpp',
   'dump.cpp',
+  'host_flags.cpp',
   'indented_json.cpp',
   'interrupt.cpp',
   'jetstream_command.cpp',
@@ -27,8 +29,9 @@ cli_lib = static_library('cli',
   'subprocess.cpp',
   'text.cpp',
   'translate.cpp',
+  'tune_command.cpp',
   'units.cpp',
   # Option parsing is read by people; the optimizer would take longer than all the rest.
   override_options: ['optimization=1'],
-  dependencies: [precompiled_dep, compare_dep, report_dep, config_dep, ops_dep, jetstream_dep, sim_dep, cli11_dep])
-cli_dep = declare_dependency(link_with: cli_lib, dependencies: [compare_dep, report_dep, config_dep, ops_dep, jetstream_dep, sim_dep, cli11_dep])
+  dependencies: [precompiled_dep, compare_dep, report_dep, config_dep, ops_dep, jetstream_dep, sim_dep, tune_dep, cli11_dep])
+cli_dep = declare_dependency(link_with: cli_lib, dependencies: [compare_dep, report_dep, config_dep, ops_dep, jetstream_dep, sim_dep, tune_dep, cli11_dep])

@@ -70,6 +70,8 @@ class Comparing {
   };
 
   void MeasureLimit();
+  void DescribeHost();
+  void WarnIfHostChanged(size_t round);
   absl::Status RunRounds();
   absl::Status RunSlots(const std::vector<Slot>& slots);
   absl::Status RunSlot(const Slot& slot);
@@ -91,6 +93,7 @@ class Comparing {
   std::vector<Collector> collectors_;  // by scenario
   std::vector<bool> started_;          // by server: it could be started once
   Outcome outcome_;
+  std::string host_verdict_;  // the latest
   size_t run_ = 0;
   size_t runs_ = 0;
 };
@@ -127,6 +130,7 @@ absl::StatusOr<Outcome> Comparing::Run() {
   const uint64_t begin_ns = base::MonotonicNanoseconds();
   // Before the pinning: its other side needs a CPU, too.
   if (options_.measure_limit) MeasureLimit();
+  DescribeHost();
   const ScopedAffinity affinity(options_.load_cpus);
   if (const absl::Status status = RunRounds(); !status.ok()) return status;
   for (size_t i = 0; i < collectors_.size(); ++i) {
@@ -157,12 +161,34 @@ absl::Status Comparing::RunRounds() {
 
 absl::Status Comparing::RunSlots(const std::vector<Slot>& slots) {
   runs_ += slots.size();
-  for (const Slot& slot : slots) {
+  for (size_t i = 0; i < slots.size(); ++i) {
+    const Slot& slot = slots[i];
     ++run_;
-    if (collectors_[slot.scenario].failed()) continue;
-    if (absl::Status status = RunSlot(slot); !status.ok()) return status;
+    if (!collectors_[slot.scenario].failed()) {
+      if (absl::Status status = RunSlot(slot); !status.ok()) return status;
+    }
+    if (i + 1 == slots.size() || slots[i + 1].round != slot.round)
+      WarnIfHostChanged(slot.round + 1);
   }
   return absl::OkStatus();
+}
+
+void Comparing::DescribeHost() {
+  std::vector<std::string>& notes = outcome_.comparison.notes;
+  if (options_.examine_host) {
+    host_verdict_ = options_.examine_host();
+    notes.push_back("martlet doctor: " + host_verdict_);
+  }
+  if (options_.measure_cpus)
+    notes.push_back("martlet doctor --latency: " + options_.measure_cpus());
+}
+
+void Comparing::WarnIfHostChanged(size_t round) {
+  if (!options_.examine_host) return;
+  const std::string before = std::exchange(host_verdict_, options_.examine_host());
+  if (before == host_verdict_) return;
+  outcome_.comparison.warnings.push_back("the host changed during round " + std::to_string(round) +
+                                         "; martlet doctor now says: " + host_verdict_);
 }
 
 void Comparing::MeasureLimit() {

@@ -51,6 +51,9 @@ struct Options {
   std::chrono::milliseconds settle{200};  // between a server's first INFO and the load
   report::Provenance provenance;          // copied into the comparison
   std::vector<std::string> warnings;      // the same, for example those of Placement
+  // Each returns a line for the report, and may be unset.
+  std::function<std::string()> examine_host;  // called before the first round and after each
+  std::function<std::string()> measure_cpus;  // called once
 };
 
 /// An event. All its texts and pointers are borrowed until the callback returns.

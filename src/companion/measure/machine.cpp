@@ -147,6 +147,7 @@ std::vector<std::pair<std::string, std::string>> Machine::Rows() const {
   std::string all;
   for (const std::string& mitigation : mitigations) all += (all.empty() ? "" : "\n") + mitigation;
   add("mitigations", all);
+  add("martlet doctor", verdict);
   return rows;
 }
 

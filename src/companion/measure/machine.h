@@ -19,6 +19,7 @@ struct Machine {
   uint64_t memory_bytes = 0;
   std::vector<std::string> mitigations;  // "spectre_v2: Mitigation: Retpolines", only active ones
   std::string distribution;              // PRETTY_NAME of os-release
+  std::string verdict;  // of `martlet doctor`; ReadMachine() leaves it to the caller
 
   /// Returns name and value of each known fact, for a table.
   std::vector<std::pair<std::string, std::string>> Rows() const;

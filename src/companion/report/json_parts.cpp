@@ -49,6 +49,7 @@ void WriteProvenance(const Provenance& provenance, json::Writer& json) {
   json.Member("cpus", machine.cpus);
   json.Member("cpus_online", machine.cpus_online);
   json.Member("governor", machine.governor);
+  json.OptionalMember("verdict", machine.verdict);
   json.Member("memory_bytes", machine.memory_bytes);
   json.Member("virtualization", machine.virtualization);
   json.Member("kernel", machine.kernel);

@@ -102,6 +102,18 @@ TEST(RunComparison, AddsRoundsOnlyWhereFiguresScatter) {
   EXPECT_EQ(outcome->comparison.scenarios[1].rounds, 3u);
 }
 
+TEST(RunComparison, WarnsOnceWhenTheHostChanges) {
+  FakeRun run;
+  Options options = TwoOfEach();
+  options.examine_host = [&run] { return run.plans.size() < 6 ? "no findings" : "bad: cpu.clock"; };
+  const absl::StatusOr<Outcome> outcome = RunWith(options, run);
+  ASSERT_TRUE(outcome.ok());
+  EXPECT_EQ(outcome->comparison.notes.back(), "martlet doctor: no findings");
+  EXPECT_EQ(outcome->comparison.warnings,
+            std::vector<std::string>{
+                "the host changed during round 2; martlet doctor now says: bad: cpu.clock"});
+}
+
 TEST(RunComparison, AsksEveryServerTheSame) {
   FakeRun run;
   ASSERT_TRUE(RunWith(TwoOfEach(), run).ok());

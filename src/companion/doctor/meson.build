@@ -1,0 +1,20 @@
+mnl_dep = dependency('libmnl', include_type: 'system')
+doctor_lib = static_library('doctor',
+  'capture.cpp',
+  'check_table.cpp',
+  'cpu_checks.cpp',
+  'findings_text.cpp',
+  'fitness.cpp',
+  'latency_probe.cpp',
+  'live_tree.cpp',
+  'netlink.cpp',
+  'network_checks.cpp',
+  'settings.cpp',
+  'setup_file.cpp',
+  'system_checks.cpp',
+  'threads.cpp',
+  'verdict.cpp',
+  # Cold code: one block, lightly optimized, builds fastest.
+  override_options: ['optimization=1', 'unity_size=20'],
+  dependencies: [host_dep, io_dep, json_dep, mnl_dep])
+doctor_dep = declare_dependency(link_with: doctor_lib, dependencies: [host_dep, io_dep, json_dep, mnl_dep])
