@@ -1,5 +1,6 @@
 """Made-up machines for `martlet doctor --root`: a tuned one, and how the others differ from it."""
 import json
+import pathlib
 
 CPU, NODE, NIC = "sys/devices/system/cpu/", "sys/devices/system/node/", "sys/class/net/eth0/"
 DRIVER, THP = "martlet/net/eth0/", "sys/kernel/mm/transparent_hugepage/"
@@ -77,12 +78,21 @@ MACHINES = {
         "sys/devices/virtual/workqueue/cpumask": "ff", "sys/kernel/sched_ext/state": "enabled",
         "sys/kernel/sched_ext/root/ops": "lavd"},
 }
+# Real ones from `martlet doctor --capture`, as one file each: a container, and the KVM guest around it. Null is a folder.
+CAPTURES = {path.stem: path for path in sorted(pathlib.Path(__file__).parent.glob("hosts/*.json"))}
 
 
 def build(root, machine):
-    for path, text in (TUNED | MACHINES[machine]).items():
+    if machine in CAPTURES:
+        files = json.loads(CAPTURES[machine].read_text())
+    else:
+        files = {path: f"{text}\n" for path, text in (TUNED | MACHINES[machine]).items()}
+    for path, text in files.items():
         (root / path).parent.mkdir(parents=True, exist_ok=True)
-        (root / path).write_text(f"{text}\n")
+        if text is None:
+            (root / path).mkdir()
+        else:
+            (root / path).write_text(text)
     return root
 
 

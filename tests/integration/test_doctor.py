@@ -9,7 +9,7 @@ import subprocess
 
 import pytest
 
-from fake_hosts import MACHINES, THP, build, contents
+from fake_hosts import CAPTURES, INIT, MACHINES, THP, build, contents
 
 HERE = pathlib.Path(__file__).resolve().parent
 JOURNAL, IDLE = "var/lib/martlet-tune/journal", "proc/sys/net/ipv4/tcp_slow_start_after_idle"
@@ -35,9 +35,9 @@ def tune(run, tmp_path):
     return lambda *words, **options: run("tune", "--root", tmp_path, *words, **options)
 
 
-@pytest.mark.parametrize("machine", MACHINES)
+@pytest.mark.parametrize("machine", [*MACHINES, *CAPTURES])
 def test_findings_of_a_machine_and_of_its_capture(run, tmp_path, machine):
-    status = [int(machine != "isolated")]
+    status = [1, 2] if machine in CAPTURES else [int(machine != "isolated")]
     text = run("doctor", "--root", build(tmp_path / "a", machine), "--capture", tmp_path / "b", status=status)
     golden = HERE / "hosts" / f"{machine}.txt"
     if os.environ.get("UPDATE_GOLDEN"):
@@ -48,7 +48,7 @@ def test_findings_of_a_machine_and_of_its_capture(run, tmp_path, machine):
 def test_each_check_is_documented_and_finds_a_fault(run):
     table = run("doctor", "--list")
     assert table in (HERE / "../../docs/bare-metal.md").read_text()
-    found = re.findall(r"(?m)^(?:bad|warn|note) +(\S+)", "".join(path.read_text() for path in HERE.glob("hosts/*")))
+    found = re.findall(r"(?m)^(?:bad|warn|note) +(\S+)", "".join(path.read_text() for path in HERE.glob("hosts/*.txt")))
     assert set(found) == set(re.findall("`(.*)`", table)) and len(set(found)) == 37
 
 
@@ -88,6 +88,24 @@ def test_undo_restores_everything(tune, tmp_path, machine):
 def test_a_container_is_refused(tune, tmp_path):
     before = contents(build(tmp_path, "container"))
     assert "--host-is-mine" in tune("--apply", status=[1]) and contents(tmp_path) == before
+
+
+@pytest.mark.parametrize("path, thread, reason", [("martlet/threads", "9 9 0 0 0 kubelet", "kubelet"),
+                                                  ("later/martlet/threads", "9 9 2 0 90 postgres", "CPU 2")])
+def test_a_shared_host_is_refused(tune, tmp_path, untuned, path, thread, reason):
+    (tmp_path / path).write_text(INIT + thread)
+    before = contents(tmp_path)
+    assert reason in tune("--apply", status=[1]) and contents(tmp_path) == before
+
+
+def test_what_tuned_owns_goes_into_a_profile(tune, tmp_path, untuned):
+    for path, text in {"run/tuned/tuned.pid": "5", "etc/tuned/active_profile": "network-latency"}.items():
+        (tmp_path / path).parent.mkdir(parents=True)
+        (tmp_path / path).write_text(text)
+    tune("--apply", "--persist")
+    profile = (tmp_path / "etc/tuned/martlet/tuned.conf").read_text()
+    assert "network-latency" in profile and "tcp_slow_start_after_idle" in profile
+    assert (tmp_path / IDLE).read_bytes() == untuned[IDLE]
 
 
 def test_a_failed_write_undoes_the_run(tune, tmp_path, untuned):
