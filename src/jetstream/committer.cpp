@@ -11,7 +11,7 @@ namespace martlet::jetstream {
 bool Committer::Commit() {
   constexpr uint64_t kSealMs = 10;
   if (!context_.journal) return true;
-  const bool saves_due = std::exchange(saves_due_, false);
+  const bool saves_due = std::exchange(saves_due_, false) && context_.disk_failure.empty();
   std::vector<Consumer*> synced;
   std::vector<Consumer*> unsynced;
   std::erase_if(context_.changed_consumers, [&](Consumer* consumer) {
@@ -43,7 +43,7 @@ bool Committer::Store(std::vector<Stream*> streams, std::vector<Consumer*> consu
   keep_if(streams, [](Stream& stream) { return stream.Stage() || stream.Apply(false); });
   keep_if(consumers, [](Consumer& consumer) { return consumer.Stage(); });
   const bool durable = context_.journal->Commit();
-  keep_if(consumers, [&](Consumer& consumer) { return durable && consumer.Apply(); });
+  keep_if(consumers, [&](Consumer& consumer) { return consumer.Apply(durable); });
   keep_if(streams, [&](Stream& stream) { return stream.Apply(durable); });
   keep_if(streams, [](Stream& stream) { return stream.TidyUp(); });
   return done;
@@ -65,7 +65,10 @@ void Committer::NoteFailure() {
 void Committer::OnSealTimer() {
   // So that none stands in that list twice.
   for (Stream* const stream : context_.failed_streams) std::erase(context_.changed_streams, stream);
-  if (!Store(context_.failed_streams, {}) || !context_.journal->Seal()) return NoteFailure();
+  std::vector<Consumer*> consumers;
+  if (!context_.disk_failure.empty()) consumers.swap(context_.changed_consumers);
+  if (!Store(context_.failed_streams, std::move(consumers)) || !context_.journal->Seal())
+    return NoteFailure();
   if (std::exchange(context_.disk_failure, {}).empty()) return;
   context_.host.Report(base::LogLevel::kInfo, "JetStream can write to its disk again");
   context_.host.WantWork();

@@ -226,12 +226,19 @@ void Consumer::Change(bool urgent) {
 bool Consumer::Save(bool sync) {
   changed_ = urgent_ = false;
   if (!checkpoint_) return true;
-  return sync ? checkpoint_->SaveTwice(StateText()) : checkpoint_->Save(StateText(), false);
+  return Conclude(sync ? checkpoint_->SaveTwice(StateText())
+                       : checkpoint_->Save(StateText(), false));
 }
 
 bool Consumer::Stage() {
   changed_ = urgent_ = false;
-  return !checkpoint_ || checkpoint_->Stage(StateText(), *context_.journal);
+  return !checkpoint_ || Conclude(checkpoint_->Stage(StateText(), *context_.journal));
+}
+
+// A state that is not stored is tried again.
+bool Consumer::Conclude(bool stored) {
+  if (!stored) Change();
+  return stored;
 }
 
 std::string Consumer::StateText() const {
@@ -1079,8 +1086,8 @@ void Consumer::Pause(const std::string& until) {
   const int64_t before = pause_until_ns_;
   pause_until_ns_ = until.empty() ? 0 : ParseTime(until).value_or(0);
   config_.pause_until = paused() ? until : "";
-  if (pause_until_ns_ == before) return;
   Change(true);
+  if (pause_until_ns_ == before) return;
   if (paused()) context_.ArmAt(pace_timer_, pause_until_ns_);
   TellPause();
 }

@@ -70,7 +70,7 @@ class Consumer {
   bool Save(bool sync);
   /// The same through the journal: before its commit, and after it.
   bool Stage();
-  bool Apply() { return !checkpoint_ || checkpoint_->Apply(); }
+  bool Apply(bool durable) { return Conclude(durable && (!checkpoint_ || checkpoint_->Apply())); }
   /// Whether a client waits for confirmation that the state is written.
   bool urgent() const { return urgent_; }
 
@@ -106,6 +106,7 @@ class Consumer {
   void Recount();
   void Begin();
   void Change(bool urgent = false);
+  bool Conclude(bool stored);
   std::string StateText() const;
   void Subscribe();
   void Touch() { last_active_ns_ = context_.now(); }

@@ -206,6 +206,10 @@ void Engine::Stop() {
     }
   });
   context_.outbox.Close();
+  Flush();
+}
+
+void Engine::Flush() {
   committer_.Close();
   ForEachStream([](Stream& stream) { stream.Sync(); });
 }

@@ -67,6 +67,8 @@ class Engine {
   void Work();
   /// Sends a final status to the clients that wait for messages.
   void Stop();
+  /// Syncs everything and removes the journal. Stop() does so too.
+  void Flush();
 
   bool has_streams() const { return context_.streams > 0; }
   bool disk_fails() const { return !context_.disk_failure.empty(); }

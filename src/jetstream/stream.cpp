@@ -323,12 +323,20 @@ ApiError Stream::StoreBatch(std::vector<AtomicBatches::Message>& batch, uint64_t
   const uint64_t bytes = trial_->bytes;
   trial_.reset();
   if (error) return error;
+  const uint64_t before = log_.state().last_sequence;
   log_.BeginBatch(batch.size(), bytes);
+  stores_batch_ = true;
   for (AtomicBatches::Message& message : batch) {
     error = Store(message.headers, message.subject, message.body, sequence, duplicate);
-    if (error) return error;
+    if (error) break;
   }
-  return {};
+  stores_batch_ = false;
+  if (!error) return {};
+  // A start would take later messages with these sequences for parts of a torn batch.
+  while (log_.state().last_sequence < before + batch.size()) log_.Skip(log_.state().last_time_ns);
+  for (uint64_t at = before + 1; at <= before + batch.size(); ++at) Remove(at);
+  Change();
+  return error;
 }
 
 void Stream::OnBatchTimer() {
@@ -425,9 +433,12 @@ ApiError Stream::Store(std::string& headers, std::string_view subject, std::stri
   }
   const JetStreamOptions& server = context_.settings.options;
   const bool memory = config_.storage == Storage::kMemory;
-  if ((memory ? context_.usage.memory : context_.usage.store) >
+  const auto staged = static_cast<int64_t>(trial_ ? trial_->bytes : 0);
+  const bool is_full =
+      (memory ? context_.usage.memory : context_.usage.store) + staged >
           (memory ? server.max_memory_bytes : server.max_store_bytes) ||
-      (files_ != nullptr && !context_.HasDiskRoom(log_.SizeOf(subject, headers, body)))) {
+      (files_ != nullptr && !context_.HasDiskRoom(log_.SizeOf(subject, headers, body)));
+  if (is_full && !stores_batch_) {
     return {10023, "insufficient resources", 503};
   }
 
@@ -445,7 +456,6 @@ ApiError Stream::Store(std::string& headers, std::string_view subject, std::stri
     return {};
   }
   const auto size = static_cast<int64_t>(log_.SizeOf(subject, headers, body));
-  const auto staged = static_cast<int64_t>(trial_ ? trial_->bytes : 0);
   if (account_.IsFull(config_.storage, size + staged)) {
     return {10002, "resource limits exceeded for account"};
   }
@@ -812,7 +822,15 @@ bool Stream::Read(uint64_t sequence, store::StoredMessage& message) {
 
 bool Stream::DropDamaged(uint64_t sequence) {
   const uint64_t bytes = log_.state().bytes;
-  if (log_.read_refused() || !Remove(sequence)) return false;
+  if (log_.Has(sequence) && log_.read_refused()) {
+    context_.host.Report(base::LogLevel::kError,
+                         "JetStream cannot read message " + std::to_string(sequence) + " of '" +
+                             account_.name() + " > " + name() +
+                             "', and consumers wait until it can or the message is deleted: " +
+                             context_.disk->error());
+    return false;
+  }
+  if (!Remove(sequence)) return false;
   damage_.AddLost(sequence, 1);
   damage_.damaged_bytes += bytes - log_.state().bytes;
   context_.host.Report(base::LogLevel::kError,

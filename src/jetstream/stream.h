@@ -238,6 +238,7 @@ class Stream {
   Duplicates duplicates_;
   AtomicBatches batches_;
   std::optional<BatchTrial> trial_;
+  bool stores_batch_ = false;  // that has passed its trial
   std::string last_id_;
   std::set<std::pair<int64_t, uint64_t>> expiries_;  // of messages with a time of their own
   std::optional<SubjectTransform> transform_;

@@ -56,7 +56,8 @@ absl::StatusOr<std::unique_ptr<store::FileDisk>> OpenStore(const std::string& st
                                                            base::Log& log) {
   absl::StatusOr<std::unique_ptr<store::FileDisk>> disk = store::FileDisk::Open(store_dir);
   if (!disk.ok()) return disk;
-  const std::optional<store::ReplayReport> report = store::Journal::Recover(**disk);
+  std::optional<store::ReplayReport> report = store::Journal::Recover(**disk);
+  if (!report) report = store::Journal::Recover(**disk);  // a full disk has the reserve now
   if (!report) {
     return absl::UnavailableError("cannot replay the journal in " + store_dir +
                                   "/martlet: " + (*disk)->error());
@@ -89,7 +90,10 @@ StreamPort::StreamPort(session::ShardContext& context, store::FileDisk& disk)
   disk_.set_durable_write(std::bind_front(&StreamPort::WriteJournal, this));
 }
 
-StreamPort::~StreamPort() = default;
+// Other shards have gone on sending since Stop().
+StreamPort::~StreamPort() {
+  if (engine_ != nullptr) engine_->Flush();
+}
 
 void StreamPort::Open() {
   jetstream::Host& host = *this;

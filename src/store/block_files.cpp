@@ -105,6 +105,11 @@ bool BlockFiles::Write(uint64_t block, uint64_t offset, std::string_view bytes, 
   if (block == read_block_ && offset < read_offset_ + read_.size()) read_block_ = 0;
   Open& open = open_[block];
   if (open.file == nullptr) open.file = disk_.Open(PathOf(block), Disk::Mode::kExisting);
+  if (open.file == nullptr && disk_.IsMissing(PathOf(block))) {
+    // The file was removed from outside. Readers report the hole as damage.
+    open.file = disk_.Open(PathOf(block), Disk::Mode::kNew);
+    new_names_ = true;
+  }
   if (open.file == nullptr || !open.file->Write(offset, bytes)) {
     Close(block);
     return false;
@@ -168,10 +173,11 @@ std::string_view BlockFiles::Read(uint64_t block, uint64_t offset, size_t bytes)
     if (!known) read_file_ = disk_.Open(PathOf(block), Disk::Mode::kExisting);
     read_refused_ = read_file_ == nullptr && !disk_.IsMissing(PathOf(block));
     read_block_ = 0;
-    if (read_file_ == nullptr ||
-        !read_file_->Read(offset, std::max(bytes, goes_on ? kAhead : kAlone), read_)) {
-      return {};
-    }
+    if (read_file_ == nullptr) return {};
+    // A bad sector may lie in what is read ahead.
+    read_refused_ = !read_file_->Read(offset, std::max(bytes, goes_on ? kAhead : kAlone), read_) &&
+                    !read_file_->Read(offset, bytes, read_);
+    if (read_refused_) return {};
     read_block_ = block;
     read_offset_ = offset;
   }

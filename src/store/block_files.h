@@ -66,7 +66,7 @@ class BlockFiles {
 
   /// The text is valid until the next call. Less than wanted: it is not there.
   std::string_view Read(uint64_t block, uint64_t offset, size_t bytes);
-  /// Whether the last Read() could not open a file that is there, as for lack of descriptors.
+  /// Whether the last Read() met an error in a file that is there, such as a lack of descriptors.
   bool read_refused() const { return read_refused_; }
 
  private:

@@ -33,6 +33,7 @@ constexpr mode_t kDirectoryMode = 0750;
 constexpr mode_t kFileMode = 0640;
 
 constexpr const char* kImported = "imported";
+constexpr const char* kReserve = "reserve";
 constexpr const char* kFormatFile = "format";
 constexpr std::string_view kFormat = "1\n";
 
@@ -242,6 +243,7 @@ bool FileDisk::MayWrite(const char* call, const std::string& path) {
 
 bool FileDisk::Fail(const char* call, const std::string& path) {
   error_number_ = errno;
+  if (errno == ENOSPC || errno == EDQUOT) (void)::unlinkat(directory_.get(), kReserve, 0);
   error_ = std::string(call) + " " + path + ": " + base::GoErrno(error_number_);
   return false;
 }
@@ -255,10 +257,20 @@ std::unique_ptr<File> FileDisk::Open(const std::string& path, Mode mode) {
     Fail("open", path);
     return nullptr;
   }
+  if (mode != Mode::kExisting && durable_write_) KeepReserve();
   const bool direct = mode == Mode::kJournal && durable_write_ && HonoursDsync(fd.get());
   auto file = std::make_unique<OpenFile>(*this, std::move(fd), path);
   if (direct) file->SetDirect(true);
   return file;
+}
+
+// Deleting messages takes space before it frees any. This file goes when others fill the disk.
+void FileDisk::KeepReserve() {
+  constexpr off_t kBytes = off_t{4} << 20;
+  if (!IsMissing(kReserve) || FreeBytes() < 6 * kBytes) return;
+  const base::UniqueFd fd(
+      ::openat(directory_.get(), kReserve, O_WRONLY | O_CREAT | O_CLOEXEC, kFileMode));
+  (void)::fallocate(fd.get(), 0, 0, kBytes);
 }
 
 bool FileDisk::IsMissing(const std::string& path) {

@@ -61,6 +61,7 @@ class FileDisk final : public Disk {
   FileDisk(base::UniqueFd directory, base::UniqueFd lock)
       : directory_(std::move(directory)), lock_(std::move(lock)) {}
 
+  void KeepReserve();
   absl::Status CheckFormat(const std::string& root);
   /// The same as NoteImport() was told; 0: it was not.
   int64_t ReadImport();

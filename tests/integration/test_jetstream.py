@@ -171,6 +171,38 @@ def test_a_full_disk_takes_messages_again_after_a_purge(on_mount):
         wait_for(lambda: "error" not in client.ask("S.x", b"again"), one.log)
 
 
+def test_a_disk_that_others_have_filled_can_be_purged(on_mount, tmp_path):
+    one = on_mount("-t tmpfs -o size=48m")
+    with Asker(one.port) as client:
+        client.make_stream()
+        for _ in range(1000):
+            client.ask("S.x", b"x")
+        with pytest.raises(OSError, match="No space"):
+            pathlib.Path(f"/proc/{one.pid}/root{tmp_path}/other").write_bytes(bytes(48 << 20))
+        wait_for(lambda: client.ask("$JS.API.STREAM.PURGE.S").get("success"), one.log)
+
+
+def test_a_stream_goes_on_after_its_file_was_removed(server):
+    one = server(config=STORE)
+    with Asker(one.port) as client:
+        client.make_stream()
+        client.ask("S.x", b"first")
+        next(pathlib.Path(one.dir).glob("js/martlet/streams/*/*.log")).unlink()
+        wait_for(lambda: "error" not in client.ask("S.x", b"later"), one.log)
+
+
+def test_a_batch_beyond_the_limit_of_the_server_leaves_nothing(server):
+    one = server(config='jetstream { store_dir: "{dir}/js", max_file: 10KB }')
+    with Asker(one.port) as client:
+        client.make_stream(allow_atomic=True)
+        for number in range(1, 6):
+            reply, commit = (b"answers ", b"Nats-Batch-Commit: 1\r\n") if number == 5 else (b"", b"")
+            head = b"NATS/1.0\r\nNats-Batch-Id: b\r\nNats-Batch-Sequence: %d\r\n%b\r\n" % (number, commit)
+            client.send(b"HPUB S.x %b%d %d\r\n%b%b\r\n" % (reply, len(head), len(head) + 4000, head, b"x" * 4000))
+        assert client.answer()["error"]["err_code"] == 10023
+        assert client.ask("S.x", b"alone")["seq"] == 1
+
+
 def test_accounts(server):
     one = server(config=STORE + """accounts {
   A { jetstream { max_streams: 1 }, users: [{user: a, password: a}] }

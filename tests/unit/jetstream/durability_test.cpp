@@ -73,6 +73,10 @@ TEST(Durability, AFileThatCannotBeOpenedIsNotDamaged) {
   EXPECT_NE(Message(world, 1).find("404"), std::string::npos);
   disk.set_opens(true);
   EXPECT_EQ(Message(world, 1).size(), size_t{1} << 20);
+  disk.set_opens(false);  // the file is open now, and the read fails
+  EXPECT_NE(Message(world, 2).find("404"), std::string::npos);
+  disk.set_opens(true);
+  EXPECT_EQ(Message(world, 2).size(), size_t{1} << 20);
 }
 
 TEST(Durability, TheRetryOfARefusedMessageIsStoredOnce) {
@@ -105,6 +109,20 @@ TEST(Durability, AFullDiskRefusesMessagesUntilOthersAreDeleted) {
   EXPECT_NE(world.Ask("$JS.API.STREAM.PURGE.S", "").find("success"), std::string::npos);
   world.Pass(kSecondNs);
   EXPECT_EQ(world.Ask("s.a", body).find("error"), std::string::npos);
+}
+
+TEST(Durability, AConsumerIsStoredWhenTheDiskWorksAgain) {
+  store::SimulatedDisk disk(1);
+  World world(&disk);
+  MakeStream(world);
+  world.Ask("$JS.API.CONSUMER.CREATE.S.c", R"({"stream_name":"S","config":{"durable_name":"c"}})");
+  disk.FailAfter(0);
+  world.Ask("$JS.API.CONSUMER.PAUSE.S.c", R"({"pause_until":"2100-01-01T00:00:00Z"})");
+  disk.Heal();
+  world.Pass(2 * kSecondNs);
+  disk.Crash();
+  world.Start();
+  EXPECT_NE(world.Ask("$JS.API.CONSUMER.INFO.S.c", "").find(R"("paused":true)"), std::string::npos);
 }
 
 TEST(Durability, TimeInAStreamNeverGoesBack) {

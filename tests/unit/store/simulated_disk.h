@@ -30,7 +30,7 @@ class SimulatedDisk final : public Disk {
   void Heal() { calls_left_ = once_at_ = -1; }
   /// Files do not grow beyond so many bytes in all.
   void set_capacity(uint64_t bytes) { capacity_ = bytes; }
-  /// Files cannot be opened, as without free descriptors.
+  /// Files cannot be opened or read.
   void set_opens(bool opens) { opens_ = opens; }
   bool is_dead() const { return calls_left_ == 0; }
   int64_t calls() const { return calls_; }
@@ -197,7 +197,7 @@ class SimulatedDisk final : public Disk {
     }
     bool Read(uint64_t offset, size_t bytes, std::string& out) override {
       out = offset < content_->text.size() ? content_->text.substr(offset, bytes) : "";
-      return true;
+      return disk_.opens_;
     }
     bool Sync() override {
       if (!disk_.Works()) {
