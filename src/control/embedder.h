@@ -15,7 +15,7 @@
 
 namespace martlet::control {
 
-/// Takes the place of signals and of the service manager: gives requests and hears of progress.
+/// Replaces signals and the service manager: supplies requests and receives progress reports.
 ///
 /// Thread:     the control shard calls it. No function may wait for the program.
 /// Lifetime:   outlives the server.

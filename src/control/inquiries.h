@@ -24,10 +24,10 @@
 
 namespace martlet::control {
 
-/// Who asks. It lives until it has its answer, or until Forget().
+/// The source of a question. It lives until it has its answer, or until Forget().
 class Asker {
  public:
-  /// Comes once for each question, perhaps before Ask() returns.
+  /// Called once for each question, possibly before Ask() returns.
   virtual void Respond(http::Response response) = 0;
 
  protected:
@@ -52,9 +52,9 @@ class Inquiries {
             delivery::ShardOutbox& outbox);
 
   void Ask(Asker& asker, const http::Request& request);
-  /// The same for the path and query of an endpoint, which nobody counts.
+  /// The same for the path and query of an endpoint; the request is not counted.
   void Ask(Asker& asker, std::string_view path_and_query);
-  /// It no longer waits for an answer.
+  /// The asker no longer waits for an answer.
   void Forget(const Asker& asker);
   /// A shard has returned the piece.
   void OnPiece();

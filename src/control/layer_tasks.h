@@ -1,4 +1,4 @@
-// The parts of TLS handshakes that take long.
+// The slow parts of TLS handshakes.
 #pragma once
 
 #include <memory>
@@ -10,9 +10,9 @@
 
 namespace martlet::control {
 
-/// Runs what layers of connections leave to others, on threads of its own, and hands it back to the
-/// shard that it came from. A signature takes up to milliseconds, and thousands of clients may come
-/// back at once.
+/// Runs tasks offloaded by connection layers on its own threads, and returns each to the shard
+/// that it came from. A signature can take milliseconds, and thousands of clients may reconnect at
+/// once.
 ///
 /// Ownership:  borrows the control shard's loop and outbox.
 /// Thread:     the control shard's.

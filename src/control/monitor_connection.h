@@ -29,9 +29,9 @@ class MonitorPort;
 ///
 /// Ownership:  the port owns it; it owns the descriptor.
 /// Thread:     the control shard's.
-/// Lifetime:   until both operations have completed. Then it calls ReapLater() of the port, which
-/// frees
-///             it at the end of the turn.
+/// Lifetime:   until both operations have completed. Then it calls
+///             ReapLater() of the port, which frees it at the end of the
+///             turn.
 /// Bound:      pending input during an answer: kInputBytesMax, plus at most one receive buffer;
 ///             then nothing more is received. The head of a request must arrive within kHeadMs, and
 ///             the peer must accept each part of an answer within kSendMs. An idle connection is

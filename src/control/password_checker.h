@@ -12,8 +12,8 @@
 
 namespace martlet::control {
 
-/// Compares passwords on threads of its own, in the order that PasswordQueue wants, and tells the
-/// shards what it has found out.
+/// Compares passwords on its own threads, in the order set by PasswordQueue, and sends the results
+/// to the shards.
 ///
 /// Ownership:  borrows the control shard's loop, timers and outbox.
 /// Thread:     the control shard's.
@@ -24,7 +24,7 @@ class PasswordChecker {
 
   /// Takes ownership of the question in the record.
   void Ask(const session::CheckPasswordRecord& record);
-  /// From now on nobody gets an answer.
+  /// No answers are sent after this.
   void Close();
   bool closed() const { return closing_ && !ready_.in_flight(); }
 

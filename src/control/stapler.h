@@ -15,8 +15,8 @@
 
 namespace martlet::control {
 
-/// Asks the responders again when half of the time has passed for which their answers are valid, on
-/// a thread of its own.
+/// Queries the responders again, on its own thread, halfway through the validity period of their
+/// answers.
 ///
 /// Ownership:  borrows the control shard's loop, timers and log.
 /// Thread:     the control shard's.
@@ -24,7 +24,7 @@ namespace martlet::control {
 /// Source:     docs/spec/tls-and-websocket.md section 1.8; reference OCSPMonitor.run.
 class Stapler {
  public:
-  /// `stop` is called when a certificate has been revoked that the server must not run with.
+  /// `stop` is called when a certificate is revoked and the server must not run with it.
   Stapler(io::Loop& loop, base::TimerWheel& timers, base::Log& log, std::function<void()> stop);
 
   /// The certificates that are in use now.

@@ -20,8 +20,8 @@
 
 namespace martlet::control {
 
-/// Answers questions on threads of its own, one by one on each. A thread is started when a question
-/// finds none that has time for it.
+/// Answers questions on its own threads, one at a time on each. A thread is started when a question
+/// arrives and no thread is free.
 ///
 /// Thread:     the owner asks; the worker's threads answer, and make ready_fd() readable.
 /// Bound:      the number of questions that the owner has open.

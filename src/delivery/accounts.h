@@ -22,7 +22,7 @@ namespace martlet::delivery {
 using subject::AccountId;
 using subject::kGlobalAccountName;
 
-/// Whom a subject belongs to. Never moves.
+/// The account that a subject belongs to. Never moves.
 struct Account {
   explicit Account(std::string_view its_name) : name(its_name) {}
 
@@ -41,8 +41,8 @@ struct Account {
 /// another server mentions it first, and keeps it: other servers tell their interest only once, and
 /// a reload may add the account later.
 ///
-/// Thread: any. Searching by name takes a lock, so busy callers remember the number. Whoever has a
-///         number may read its account without one: the number came later than the account.
+/// Thread: any. Lookup by name takes a lock, so busy callers cache the number. Access by number
+///         needs no lock, because an account exists before its number is handed out.
 /// Bound:  other servers can mention at most kMentionedMax names.
 class Accounts {
  public:
@@ -70,7 +70,7 @@ class Accounts {
 
   AccountId Add(std::string_view name);  // while locked
 
-  mutable std::mutex mutex_;  // of all below, for whoever adds or searches
+  mutable std::mutex mutex_;  // guards all members below during insertion and lookup
   absl::flat_hash_map<std::string_view, AccountId, base::TextHash> numbers_;
   std::array<std::unique_ptr<Block>, kBlocks> blocks_;
 };
@@ -105,7 +105,7 @@ class AccountSeat {
   }
 
  private:
-  // Of several that ask at once, on different shards, only as many as are too many lose theirs.
+  // If several clients ask at once on different shards, only the surplus ones lose their seats.
   bool Keep(int64_t clients_max) {
     int64_t clients = account_->clients.load(std::memory_order_relaxed);
     while (clients > clients_max) {

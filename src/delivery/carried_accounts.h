@@ -43,7 +43,7 @@ class CarriedAccounts {
   /// The same for a line that tells interest, which is kept whether or not there is such an account
   /// here. Returns nothing if there are too many.
   std::optional<AccountId> FindOrAdd(std::string_view name);
-  /// What stands for it in a line.
+  /// The account's name as written in a protocol line.
   std::string_view NameInLine(AccountId account) const {
     return rule_.dedicated.empty() ? std::string_view(accounts_[account].name) : std::string_view();
   }

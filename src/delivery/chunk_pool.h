@@ -24,13 +24,13 @@ struct SharedBlock : base::KeptMemory {
   uint32_t room() const { return capacity - size; }
 };
 
-/// A piece of output. The bytes [sent, size) wait; behind them may be appended: up to `capacity` in
-/// memory of its own, or, where it shows a part of other memory, what follows there.
+/// A piece of output. The bytes [sent, size) are pending. A chunk with its own memory can grow up
+/// to `capacity`; a view of other memory can grow over the bytes that follow there.
 struct Chunk {
   Chunk* next;
   char* bytes;
   base::KeptMemory* shown;  // null: memory of its own, behind this header
-  uint32_t capacity;        // of that; what is shown has no room
+  uint32_t capacity;        // of its own memory; a view has no room
   uint32_t size;
   uint32_t sent;
   char* data() { return bytes; }
@@ -65,18 +65,18 @@ class ChunkPool {
   Chunk* Show(std::string_view bytes, base::KeptMemory& memory);
   void Put(Chunk* chunk);
 
-  /// The block being filled, or a new one, with room for `bytes`. Whoever writes into it adds to
-  /// its size.
+  /// Returns the block being filled, or a new one, with room for `bytes`. The caller increases its
+  /// size after writing.
   SharedBlock& BlockFor(size_t bytes);
 
-  /// A copy of `bytes`, made once for all who ask for the same bytes one after the other.
+  /// Returns a copy of `bytes`. Consecutive requests for the same bytes share one copy.
   base::KeptText& CopyOf(std::string_view bytes);
 
-  /// Gives all that waits for use back to the allocator.
+  /// Returns all idle memory to the allocator.
   void Trim();
-  /// Of what waits for use, headers included.
+  /// The size of idle memory, headers included.
   size_t kept_bytes() const { return kept_bytes_ + kept_blocks_ * kBlockBytes; }
-  /// Of what is in use, headers included, and of memory that chunks show: each piece once.
+  /// The size of memory in use, with headers, and of memory that chunks view; each piece once.
   uint64_t used_bytes() const { return taken_bytes_ - kept_bytes(); }
 
  private:

@@ -1,4 +1,4 @@
-// From a published message to everybody who wants it.
+// Delivers a published message to all its recipients.
 #pragma once
 
 #include <cstdint>
@@ -23,15 +23,15 @@ namespace martlet::delivery {
 /// all shards; a member that cannot take it passes to the next. Copies to plain subscriptions come
 /// first.
 ///
-/// Other servers get one copy each, for their plain subscriptions and for the groups of which they
-/// were chosen a member, each with the weight that it told; it goes by the shard that has the
-/// route. What comes from another server goes to clients of this one alone, and of the groups only
-/// to those that it names; a group that has no member here any more is passed on to a server that
+/// Each other server gets one copy, for its plain subscriptions and for the groups in which it
+/// was chosen, according to its announced weight. The copy travels through the shard that owns
+/// the route. A message from another server goes only to local clients, and only to the groups
+/// that it names. If a group has no local member left, the message is forwarded to a server that
 /// has one.
 ///
-/// A run goes to one subscription after the other, each time all its messages: so each connection
-/// is touched, and each output extended, once. It is taken apart where the messages of a connection
-/// would come in another order than one by one.
+/// A run is delivered whole to one subscription after another, so each connection is touched, and
+/// each output extended, once. The run is split if a connection would otherwise see a different
+/// order than with one-by-one delivery.
 ///
 /// Thread: its shard's, always. Not re-entered: sessions only append and note.
 class Delivery {
@@ -53,7 +53,7 @@ class Delivery {
   void PublishRouted(const Message& message, std::string_view queues, uint64_t route,
                      const subject::MatchResult& match);
 
-  /// A route has room again for one whom it has held.
+  /// A route has room again for a publisher that it was holding.
   void ReleasePublisher(uint64_t publisher, unsigned shard) {
     peers_.ReleasePublisher(publisher, shard);
   }

@@ -22,9 +22,9 @@ namespace martlet::delivery {
 /// done with (release), and the sender compares that with what it has sent.
 ///
 /// Sleep handshake: a member that wants to sleep calls MarkSleeping(), then looks at all rings
-/// towards it (HasWork), and only then sleeps. Whoever published something calls TakeSleeper();
-/// true means: it slept, wake it, nobody else will. Flag and ring tail are stored and loaded
-/// sequentially consistent on both sides, so one of the two sees the other.
+/// towards it (HasWork), and only then sleeps. After publishing, a sender calls TakeSleeper(); true
+/// means that the member slept and this sender alone must wake it. Both sides access flag and ring
+/// tail with sequential consistency, so one of the two sees the other.
 ///
 ///   sleeper:  flag = 1        load tail          publisher:  store tail       load flag
 ///   both loads seeing the old value would need a cycle in the one order of all four.
@@ -42,7 +42,7 @@ class Interconnect {
   size_t record_bytes_max() const { return rings_[1]->record_bytes_max(); }
   base::ByteRing& ring(unsigned from, unsigned to) { return *rings_[from * members_ + to]; }
 
-  /// The burden (see BurdenOf) of this path that the receiver is done with; it alone adds.
+  /// The burden (see BurdenOf) that this path's receiver has processed. Only it adds to this.
   uint64_t burden_done(unsigned from, unsigned to) const {
     return done_[from * members_ + to].bytes.load(std::memory_order_acquire);
   }
@@ -60,10 +60,10 @@ class Interconnect {
   ///
   /// Who writes: each shard its own bit.
   /// Who reads:  every shard, after a change of its own.
-  /// Order:      a shard sets its bit, then walks the index; a shard that changes the index looks
-  /// at
-  ///             the bits after that. With a full fence between the two steps on both sides, one of
-  ///             them sees the other: no change is missed by both.
+  /// Order:      a shard sets its bit, then walks the index; a shard that changes the
+  ///             index reads the bits afterwards. With a full fence between the two
+  ///             steps on both sides, one of them sees the other: no change is missed by
+  ///             both.
   std::atomic<uint64_t>& interest_listeners() { return interest_listeners_; }
 
   /// Whether any filter ever had kCrowd subscriptions or more on this shard. If not, nobody has to
@@ -76,10 +76,10 @@ class Interconnect {
   }
   static constexpr uint32_t kCrowd = 16;
 
-  /// What waits for slow readers, as each shard tells of its own; see OutputWatch.
+  /// The output pending for slow readers, as reported by each shard; see OutputWatch.
   struct alignas(128) Backlog {
     base::Counter bytes;     // of memory; only the sum over all shards means something
-    base::Counter furthest;  // that the client has waiting that is furthest behind; 0: none is
+    base::Counter furthest;  // the backlog of the client furthest behind; 0: none is behind
   };
   Backlog& backlog(unsigned shard) { return backlogs_[shard]; }
   /// Of all shards, as of a moment ago.

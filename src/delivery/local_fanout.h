@@ -53,9 +53,9 @@ class LocalFanout {
   void StallSource(const Source& source, uint32_t milliseconds, bool for_each_mib);
 
   ShardCore& core_;
-  std::vector<Subscription*> expired_;  // have had all they wanted, in this delivery
+  std::vector<Subscription*> expired_;  // reached their maximum in this delivery
   uint64_t marks_ = 0;                  // the last mark that RunGoesInOneToPlain has given
-  uint64_t stalled_publisher_ = 0;      // who was last told to pause, and when
+  uint64_t stalled_publisher_ = 0;      // the publisher last paused, and when
   uint64_t stalled_at_ms_ = 0;
 };
 

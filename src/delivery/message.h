@@ -10,9 +10,9 @@
 
 namespace martlet::delivery {
 
-/// Views of one message, or of a run: several in a row from one publisher that differ only in the
-/// bytes of their payloads. Whoever hands it on says how long the views last. Two bytes behind each
-/// payload are CR LF in memory.
+/// Views of one message, or of a run: consecutive messages from one publisher that differ only in
+/// their payload bytes. The caller defines how long the views are valid. In memory, each payload is
+/// followed by CR LF.
 struct Message {
   subject::AccountId account = subject::kGlobalAccount;
   std::string_view subject;
@@ -25,18 +25,18 @@ struct Message {
   size_t stride = 0;                   // from one payload of a run to the next
   const uint32_t* picks = nullptr;     // numbers of the messages that are meant; null: all in order
   std::string_view payload;            // the first one: header block and body
-  base::KeptMemory* memory = nullptr;  // that the payloads are in; null: it cannot be kept
+  base::KeptMemory* memory = nullptr;  // holds the payloads; null: it cannot be kept
 
   /// The payload of one of `count`, with its line end.
   std::string_view payload_line(uint32_t number) const {
     const size_t at = picks == nullptr ? number : picks[number];
     return {payload.data() + at * stride, payload.size() + 2};
   }
-  /// All payloads with their line ends, and what stands between them. Not of picked ones.
+  /// All payloads with their line ends and the bytes between them. Not for picked messages.
   std::string_view span() const {
     return {payload.data(), stride * (count - 1) + payload.size() + 2};
   }
-  /// Some of them.
+  /// A subset of the messages.
   Message Picked(const uint32_t* numbers, uint32_t how_many) const {
     Message picked = *this;
     picked.picks = numbers;

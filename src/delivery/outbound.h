@@ -10,7 +10,7 @@
 
 namespace martlet::delivery {
 
-/// Bytes in a block that several connections send. The block is kept by whoever holds it.
+/// Bytes in a block that several connections send. Each holder keeps the block alive.
 struct SharedBytes {
   SharedBlock* block = nullptr;
   uint32_t begin = 0;
@@ -41,7 +41,7 @@ class Outbound {
   /// What Reserve() gives without taking more memory.
   size_t room() const { return back_ == nullptr ? 0 : back_->room(); }
 
-  /// Contiguous room for `bytes`; what of it was written is added by Commit().
+  /// Returns contiguous room for `bytes`; Commit() appends the part that was written.
   char* Reserve(size_t bytes) {
     if (back_ == nullptr || back_->room() < bytes) [[unlikely]]
       Grow(bytes);
@@ -55,14 +55,14 @@ class Outbound {
   /// Copies; a long text may end up in several chunks.
   void Append(std::string_view bytes);
 
-  /// Shows the block's bytes where that saves work: they follow on what the back shows already,
-  /// or nothing waits, or they are many. Copies them else: small pieces here and there would make
-  /// sends of many parts, and hold many blocks.
+  /// References the block's bytes if that saves work: they continue the last chunk's view, the
+  /// queue is empty, or they are many. Otherwise copies them, because scattered small pieces would
+  /// fragment sends and hold many blocks.
   void AppendShared(const SharedBytes& shared) {
     if (!Extend(shared.view(), *shared.block)) AppendSharedElsewhere(shared);
   }
 
-  /// Shows bytes, and keeps the memory that they are in until they are sent.
+  /// References bytes without copying, and retains their memory until they are sent.
   void AppendShown(std::string_view bytes, base::KeptMemory& memory) {
     if (Extend(bytes, memory)) return;
     Link(pool_.Show(bytes, memory));
@@ -83,7 +83,7 @@ class Outbound {
 
  private:
   void Grow(size_t bytes);
-  // Shows more at the back, where that is what follows there.
+  // Extends the last chunk's view if the bytes directly follow it.
   bool Extend(std::string_view bytes, const base::KeptMemory& memory) {
     if (back_ == nullptr || back_->shown != &memory || back_->bytes + back_->size != bytes.data()) {
       return false;

@@ -1,4 +1,4 @@
-// How much memory may wait for slow readers, and what follows when much of it is used.
+// Limits the memory held for slow readers, and defines what happens near the limit.
 #pragma once
 
 #include <algorithm>
@@ -7,18 +7,18 @@
 
 namespace martlet::delivery {
 
-/// Judges what the outputs of all connections take together (max_pending_total). Pure.
+/// Assesses the total output memory of all connections (max_pending_total). Pure.
 ///
 ///     0 ─────────────────── 3/4 ─────────────────────── all ───>
 ///            free            │          tight            │ spent
-///                            │  who publishes to those   │  and the client that is
-///                            │  that are behind is held  │  furthest behind is closed
-///                            │  to a pace, the slower    │
-///                            │  the less there is left   │
+///                            │  publishers to lagging    │  and the client that is
+///                            │  readers are paced: the   │  furthest behind is closed
+///                            │  less memory is left,     │
+///                            │  the slower the pace      │
 ///
-/// The pace is what makes publishers and readers meet: between the two marks there is one at which
-/// as much comes as is read, unless the readers are slower than any publisher may be held to. Then
-/// the rest is used up, too, and one of them has to go.
+/// Pacing balances publishers and readers: at some point between the two marks, data arrives as
+/// fast as it is read, unless the readers are slower than the slowest permitted pace. Then the rest
+/// of the budget is used up too, and one reader is closed.
 ///
 /// Thread: its shard's. Each shard has one, and all are told the same.
 class OutputBudget {
@@ -45,8 +45,8 @@ class OutputBudget {
   uint32_t pace() const { return static_cast<uint32_t>(pace_); }
   uint64_t bytes_max() const { return bytes_max_; }
 
-  /// Whether shard `self` has the client to close, from how far behind the furthest one of each
-  /// shard is. Of equals it is the first.
+  /// Whether shard `self` has the client to close, given the largest backlog on each shard. In a
+  /// tie, the first shard does.
   static bool HasFurthest(size_t self, std::span<const uint64_t> behind_bytes) {
     const auto furthest = std::max_element(behind_bytes.begin(), behind_bytes.end());
     return *furthest != 0 && furthest - behind_bytes.begin() == static_cast<ptrdiff_t>(self);

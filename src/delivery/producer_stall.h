@@ -22,7 +22,7 @@ class ProducerStall {
   /// Another chunk has come.
   void Refill() { left_ms_ = kMaxMs; }
   void CountInput(size_t bytes) { unpaced_bytes_ += bytes; }
-  /// How much of a wish for a pause is granted; 0: none.
+  /// Returns how much of a requested pause is granted; 0: none.
   uint32_t Grant(uint32_t milliseconds) {
     const uint64_t due_ms = (unpaced_bytes_ * kSlowPaceMs) >> 20U;
     if (due_ms > milliseconds) {
@@ -37,8 +37,8 @@ class ProducerStall {
     Count(granted);
     return granted;
   }
-  /// The pause that makes the input since the last one like that take so long for each MiB; 0: it
-  /// was too little yet.
+  /// Returns the pause that slows the input since the last such pause to the given time per MiB; 0:
+  /// too little input so far.
   uint32_t GrantPace(uint32_t milliseconds) {
     const uint64_t due_ms = (unpaced_bytes_ * milliseconds) >> 20U;
     if (due_ms == 0) return 0;
@@ -47,12 +47,12 @@ class ProducerStall {
     Count(granted);
     return granted;
   }
-  /// A pause that nobody could grant.
+  /// A pause that could not be granted.
   void Count(uint64_t milliseconds) {
     untold_ms_ += static_cast<uint32_t>(milliseconds);
     ++count_;
   }
-  /// Milliseconds since this was asked last.
+  /// Milliseconds since the last call.
   uint32_t TakeUntold() { return std::exchange(untold_ms_, 0); }
   uint32_t count() const { return count_; }
 

@@ -1,4 +1,4 @@
-// What a connection says, as the protocol trace shows it.
+// Formats a connection's traffic for the protocol trace.
 #pragma once
 
 #include <cstddef>
@@ -12,9 +12,9 @@ namespace martlet::delivery {
 
 // Pure. Source: docs/spec/monitoring-and-logs.md section 4.
 
-/// An operation that came.
+/// An incoming operation.
 std::string TraceIn(std::string_view verb, std::string_view argument = {});
-/// A line that goes out, without its end.
+/// An outgoing line, without its line end.
 std::string TraceOut(std::string_view line);
 
 /// Which way a payload goes.

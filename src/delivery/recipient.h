@@ -39,7 +39,7 @@ class Access {
 /// Lifetime:   outlives its subscriptions.
 class Recipient : public Session {
  public:
-  /// What the client wants, with the defaults that hold until its CONNECT.
+  /// The client's options, with the defaults that apply until its CONNECT.
   struct Wishes {
     bool verbose = true;
     bool pedantic = true;
@@ -64,8 +64,8 @@ class Recipient : public Session {
   /// A subscription has had all the messages it wanted.
   virtual void Expire(Subscription& subscription) = 0;
 
-  /// A subscriber of this publisher's messages is slow: take no input for so long, as far as
-  /// ProducerStall grants it. `for_each_mib`: that it has sent since it was last held like that.
+  /// A subscriber is slow: pauses this publisher's input for the given time, as far as
+  /// ProducerStall allows. `for_each_mib`: the time is per MiB sent since the last such pause.
   virtual void Stall(uint32_t milliseconds, bool for_each_mib) = 0;
 
   /// Another server cannot take its messages now: it gives no input until each route that holds it
@@ -73,9 +73,9 @@ class Recipient : public Session {
   virtual void Hold() = 0;
   virtual void Release() = 0;
 
-  /// Reads nothing, or too slowly for a stall of its publishers to be of any help: a stalled
-  /// publisher still sends a chunk of input each ProducerStall::kMaxMs, and who keeps up with that
-  /// empties a third of the largest send buffer (then the socket takes more) well within this time.
+  /// Reads nothing, or too slowly for stalling its publishers to help. A stalled publisher still
+  /// sends a chunk every ProducerStall::kMaxMs; a reader that keeps up with that drains a third of
+  /// the largest send buffer (so the socket accepts more) well within this time.
   bool stuck() const { return send_waits_ms() >= kStuckMs; }
   static constexpr uint64_t kStuckMs = 250;
 
@@ -91,7 +91,7 @@ class Recipient : public Session {
     return who == nullptr ? nullptr : &who->permissions;
   }
 
-  /// False when it has been given this mark already: tells a delivery that it comes by again.
+  /// Returns false if it already has this mark, which lets a delivery detect a second visit.
   bool TakeMark(uint64_t mark) { return std::exchange(mark_, mark) != mark; }
 
  protected:

@@ -33,15 +33,15 @@ class RouteRecipient : public Session {
   size_t pending_bytes() const {
     return compressed_output_.pending_bytes() + outbound().pending_bytes();
   }
-  /// Whether more may come to wait: as much as the peer takes in some seconds, up to three quarters
-  /// of max_pending, or what keeps the socket busy where memory is tight.
+  /// Whether more output may be queued. The limit is what the peer reads in a few seconds, up to
+  /// three quarters of max_pending, or enough to keep the socket busy if memory is tight.
   bool has_room() const {
     constexpr size_t kTightBytes = 1 << 20;
     const auto usual = static_cast<size_t>(core_.options->max_pending_bytes / 4 * 3);
     const size_t room = std::min(usual, pace_.room_bytes());
     return pending_bytes() <= (core_.output_budget.tight() ? std::min(room, kTightBytes) : room);
   }
-  /// A publisher of that shard, who is to wait until there is room. False: it is held already.
+  /// Holds a publisher of that shard until there is room. False: it is already held.
   bool Hold(uint64_t publisher, unsigned shard) { return held_.emplace(publisher, shard).second; }
 
  protected:

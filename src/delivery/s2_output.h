@@ -9,14 +9,14 @@
 
 namespace martlet::delivery {
 
-/// Collects what a turn has to say, and compresses it in one go.
+/// Collects a turn's output and compresses it all at once.
 ///
 /// Thread: the session's shard.
 class S2Output {
  public:
   explicit S2Output(ChunkPool& pool) : plain_(pool) {}
 
-  /// From here on, or from now on with another level.
+  /// Starts compressing, or changes the level.
   void Begin(s2::Level level) { level_ = level; }
 
   /// Where to write: the socket's own output, or in front of the compression.

@@ -15,14 +15,14 @@ namespace martlet::delivery {
 
 using proto::CloseReason;
 
-/// The mover of a session's bytes; the shard's connection derives from it.
+/// Transfers a session's bytes; the shard's connection derives from it.
 class Transport {
  protected:
   ~Transport() = default;
 };
 
-/// Messages of one connection: as many as came from the peer, and went to it. Bytes are payload,
-/// headers included.
+/// Counts the messages that one connection has received and sent. Bytes are payload, headers
+/// included.
 struct Traffic {
   uint64_t in_msgs = 0;
   uint64_t in_bytes = 0;
@@ -36,7 +36,7 @@ inline uint64_t ToMs(std::chrono::nanoseconds limit) {
   return static_cast<uint64_t>(std::max<int64_t>(1, limit / std::chrono::milliseconds(1)));
 }
 
-/// How long the socket may take for what it is given. Once the time is up, OnWriteDeadline() comes.
+/// How long the socket may take to accept output before OnWriteDeadline() is called.
 ///
 /// Source: docs/spec/client-protocol.md section 8, docs/spec/cluster-behaviour.md section 12;
 /// reference flushOutbound, handleWriteTimeout.
@@ -57,8 +57,8 @@ enum class Wait : uint8_t {
   kRoute = 32,   // another server is behind with its messages
 };
 
-/// Protocol of one connection: bytes in, output and wishes out. It touches no socket: what it wants
-/// done (send, pause, close) it notes, and its shard acts at the end of the turn.
+/// The protocol of one connection: bytes in, output and requests out. It touches no socket: it
+/// records requests (send, pause, close), and its shard acts on them at the end of the turn.
 ///
 /// Ownership:  its transport owns it.
 /// Thread:     its shard's, always.
@@ -75,9 +75,9 @@ class Session {
   /// Bytes from the peer, borrowed until it returns, or for as long as their memory is kept (null:
   /// it cannot be). While paused they are copied.
   virtual void OnBytes(std::string_view bytes, base::KeptMemory* memory) = 0;
-  /// Goes on after a pause, with what was kept.
+  /// Resumes after a pause, with the retained input.
   virtual void OnResume() = 0;
-  /// Takes the session out of the shard's books, once, when it closes: subscriptions, timers.
+  /// Removes the session's subscriptions and timers from the shard. Called once, on closing.
   virtual void Detach() = 0;
   /// Output is about to be sent: once for each touched session in a turn.
   virtual void PrepareOutput() {}
@@ -86,14 +86,14 @@ class Session {
 
   /// The rings towards other shards have room again.
   void OnRingsFree() { GoOn(Wait::kRings); }
-  /// The socket has not kept the write deadline; `bytes` were on their way.
+  /// The socket missed the write deadline; `bytes` were in flight.
   void OnWriteDeadline(size_t chunks, size_t bytes);
 
   /// A line in the log that begins with the connection.
   virtual void Log(base::LogLevel level, std::string_view text) const = 0;
   bool Logs(base::LogLevel level) const { return core_.log.enabled(level); }
 
-  /// Wishes the end of the connection; the first reason counts.
+  /// Requests that the connection be closed; the first reason counts.
   void Close(CloseReason reason) {
     if (closing_) return;
     closing_ = true;
@@ -124,7 +124,7 @@ class Session {
     owed_bytes_ = write_limit().whole ? std::min(wire.pending_bytes(), kWriteBytesMax) : 1;
     owed_since_ms_ = send_began_ms_;
   }
-  /// It does no more; `taken` bytes are gone.
+  /// The output no longer waits for the socket; `taken` bytes were sent.
   void SendEnds(size_t taken, Outbound& wire) {
     --core_.sends_in_flight;
     send_began_ms_ = kNoSend;
@@ -135,27 +135,27 @@ class Session {
     sent_bytes_ += taken;
     owed_bytes_ -= std::min(owed_bytes_, taken);
   }
-  /// From the transport: what is owed has another write deadline.
+  /// From the transport: the bytes still due get a new write deadline.
   void ExtendWriteLimit() { owed_since_ms_ = core_.timers.now(); }
-  /// That the socket has taken since the connection began.
+  /// The bytes that the socket has accepted since the connection began.
   uint64_t sent_bytes() const { return sent_bytes_; }
   /// Milliseconds for which the socket has taken nothing; 0 while it does.
   uint64_t send_waits_ms() const {
     const uint64_t now = core_.timers.now();
     return now > send_began_ms_ ? now - send_began_ms_ : 0;
   }
-  /// Milliseconds for which it has owed what the write limit wants of it; 0: nothing.
+  /// Milliseconds for which the bytes required by the write limit have been due; 0: none are.
   uint64_t write_owed_ms() const {
     return owed_bytes_ > 0 ? core_.timers.now() - owed_since_ms_ : 0;
   }
 
-  /// What waited so long ago has not all gone yet.
+  /// Whether some output that was pending that long ago is still unsent.
   bool is_behind() const { return write_owed_ms() >= kBehindMs; }
   static constexpr uint64_t kBehindMs = 20;
   /// From the transport: nothing will be sent any more, nor is a part on its way.
   void DropOutput();
 
-  /// Whether it is the turn of others: see BeginShare.
+  /// Whether the session must yield to others: see BeginShare.
   bool had_share() const { return core_.Steps() >= share_ends_; }
   /// How many steps its present share has in all.
   uint64_t share_steps() const { return share_steps_; }
@@ -180,9 +180,9 @@ class Session {
   void Pause(Wait why) { SetWaits(waits_ | static_cast<uint8_t>(why)); }
   void GoOn(Wait why) { SetWaits(waits_ & ~static_cast<uint8_t>(why)); }
 
-  /// A session takes input from here on, until EndShare(). Whatever it asks for, the others wait no
-  /// longer than its share lasts: what is left over then is for the next turn.
-  /// One that did not get through its input last time waits until a turn has time for it.
+  /// The session takes input from now until EndShare(). Whatever it requests, other sessions wait
+  /// no longer than its share; remaining work moves to the next turn. A session that did not finish
+  /// its input last time waits until a turn has time for it.
   void BeginShare() {
     const uint64_t steps = core_.Steps();
     if (greedy_ && core_.shares.RoundEnds(steps)) return Pause(Wait::kShare);
@@ -211,10 +211,10 @@ class Session {
     traffic_.last_out_ns = core_.now_ns;
   }
 
-  /// Ends a connection that has too much waiting, and says so.
+  /// Closes a connection that has too much pending output, and reports it.
   void CloseAsSlow(std::string_view limit, uint64_t bytes_max);
 
-  /// Where connections like this one are counted that did not keep up.
+  /// The counter of slow consumers for this kind of connection.
   virtual base::Counter& slow_count() const = 0;
 
   ShardCore& core_;

@@ -49,10 +49,10 @@ struct ShardCore {
   ShardOutbox outbox;
   base::Log& log;
   const Options* options;
-  /// Ticks are milliseconds of running time: what is silence, and what is late, is measured by it.
+  /// Ticks are milliseconds of running time, used to measure silence and lateness.
   base::TimerWheel timers;
   base::Random random;
-  /// When the turn began, by the monotonic clock: for ages and round trips. The shard says so.
+  /// When the turn began, by the monotonic clock: for ages and round trips. Set by the shard.
   uint64_t now_ns;
   ChunkPool pool;
   auth::PublishCache publish_cache;

@@ -1,4 +1,4 @@
-// What travels between shards, and its form in a ring.
+// The records that shards exchange, and their encoding in a ring.
 #pragma once
 
 #include <atomic>
@@ -23,7 +23,7 @@ enum class RecordKind : uint8_t {
   kHold,       // ... for another server, behind a route of the sending shard: it has to wait
   kRelease,    // ... and may go on
   kRouted,     // for the servers behind some routes of the receiving shard
-  kInterest,   // what clients of the sending shard want has changed
+  kInterest,   // the interest of the sending shard's clients has changed
   kBarrier,    // a client asks whether all of that is known to other servers
   kBarrierDone,
   // The rest is between the shards and the control shard (shard/control_messages.h).
@@ -54,8 +54,8 @@ enum class RecordKind : uint8_t {
 /// Payloads too large for a ring, shared by the records that carry them: a copy of their own, or a
 /// view of memory that the sending shard keeps meanwhile (ShardOutbox::Lend).
 ///
-/// Who writes: whoever made it, before it was sent.
-/// Lifetime:   the last one to let go frees it, on whichever shard that is.
+/// Who writes: its creator, before sending it.
+/// Lifetime:   the last holder frees it, on any shard.
 class SharedPayload {
  public:
   static SharedPayload* Copy(std::string_view bytes);
@@ -63,9 +63,9 @@ class SharedPayload {
   std::string_view bytes() const { return bytes_; }
   bool is_copy() const { return bytes_.data() == reinterpret_cast<const char*>(this + 1); }
   void Acquire() { references_.fetch_add(1, std::memory_order_relaxed); }
-  /// Returns how many bytes of a copy have gone with it: 0 while others have it.
+  /// Returns the number of copied bytes that were freed: 0 while other references remain.
   size_t Release();
-  /// Nobody else has it any more, nor looks at its bytes.
+  /// Whether all other holders have released it and stopped reading its bytes.
   bool is_last() const { return references_.load(std::memory_order_acquire) == 1; }
 
  private:
@@ -74,9 +74,9 @@ class SharedPayload {
   std::string_view bytes_;  // of a copy: behind this object
 };
 
-/// Keeps a shared payload on one shard, with a plain count: takes over the caller's reference, and
-/// lets go of it when nobody here keeps it any more. The bytes of a copy that goes then are taken
-/// off `total`.
+/// Keeps a shared payload on one shard, with a plain count: takes over the caller's reference and
+/// releases it when no local holder remains. If that frees a copy, its size is subtracted from
+/// `total`.
 base::KeptMemory* KeptHere(SharedPayload& payload, uint64_t& total);
 
 /// A message or a run between shards.
@@ -114,13 +114,13 @@ struct StallRecord {
   bool for_each_mib = false;
 };
 
-/// Of a publisher for which a route has no room, or has again.
+/// Holds a publisher when a route has no room, or releases it when there is room again.
 struct HoldRecord {
   RecordKind kind = RecordKind::kHold;
   uint64_t publisher = 0;
 };
 
-/// A filter that more or fewer want, pinned; the receiver unpins it.
+/// A pinned filter whose interest has grown or shrunk; the receiver unpins it.
 struct InterestRecord {
   RecordKind kind = RecordKind::kInterest;
   subject::Filter* filter = nullptr;
@@ -148,7 +148,7 @@ inline RecordKind KindOf(std::span<const char> record) {
 size_t BurdenOf(std::span<const char> record);
 inline constexpr size_t kBytesOfCopy = 128;
 
-/// Lets go of what an undelivered record holds: at the end, when nobody will read it.
+/// Releases the resources of an undelivered record at shutdown, when it will never be read.
 void DiscardRecord(std::span<const char> record);
 
 /// Plain structs that begin with their kind travel as they are.

@@ -36,18 +36,18 @@ class ShardOutbox {
     SendBytes(to, {reinterpret_cast<const char*>(&record), sizeof record});
   }
 
-  /// The largest record that is sure to fit some time.
+  /// The largest record that is guaranteed to fit eventually.
   size_t record_bytes_max() const { return interconnect_.record_bytes_max(); }
 
   /// A view for the other shards of bytes in `memory`, which is kept until they have all let go.
   SharedPayload* Lend(std::string_view bytes, base::KeptMemory& memory);
   /// A copy for them.
   SharedPayload* Copy(std::string_view bytes);
-  /// What has come, kept for as long as somebody here wants it: see KeptHere.
+  /// Keeps a received payload for as long as this shard needs it: see KeptHere.
   base::KeptMemory* Keep(SharedPayload& payload) { return KeptHere(payload, shared_bytes_held_); }
 
-  /// Memory of shared payloads that somebody has yet to read. A copy counts where it was made and
-  /// is counted off where it goes, so only the sum over all members means something; modulo 2^64.
+  /// Memory of shared payloads not yet read. A copy is added where it is made and subtracted where
+  /// it is freed, so only the sum over all members, modulo 2^64, is meaningful.
   uint64_t shared_bytes_held() const { return shared_bytes_held_; }
 
   /// Moves waiting records into their rings as far as they fit.
@@ -65,8 +65,8 @@ class ShardOutbox {
     }
   }
 
-  /// Calls `handle(record bytes)` for what has come, at most `records_max` of each sender; returns
-  /// how many. The bytes go when the handler returns.
+  /// Calls `handle(record bytes)` for received records, at most `records_max` per sender; returns
+  /// their number. The bytes are valid until the handler returns.
   template <class Handle>
   size_t Drain(size_t records_max, Handle&& handle) {
     size_t drained = 0;

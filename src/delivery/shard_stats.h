@@ -9,7 +9,7 @@
 
 namespace martlet::delivery {
 
-/// What JetStream has, told by its shard a few times a second.
+/// JetStream's totals, published by its shard a few times a second.
 struct StreamStats {
   base::Counter memory_bytes;
   base::Counter store_bytes;

@@ -12,8 +12,8 @@ namespace martlet::delivery {
 
 class Recipient;
 
-/// Stands in the index as a Subscriber; the filter's text is the index's. The sid lies behind the
-/// object, so that a million subscriptions need one allocation each.
+/// Stored in the index as a Subscriber; the index owns the filter's text. The sid follows the
+/// object in memory, so that each subscription needs only one allocation.
 class Subscription : public subject::Subscriber {
  public:
   static Subscription* Create(Recipient& client, std::string_view sid) {
@@ -27,12 +27,12 @@ class Subscription : public subject::Subscriber {
   Recipient& client() const { return client_; }
   std::string_view sid() const { return {reinterpret_cast<const char*>(this + 1), sid_bytes_}; }
 
-  /// Whether the client may not have all that matches: each message's subject must be checked.
+  /// Whether some matches may be denied to the client, so each message's subject must be checked.
   bool filters() const { return filters_ != 0; }
   void set_filters(bool filters) { filters_ = filters ? 1 : 0; }
 
  private:
-  uint32_t sid_bytes_ : 31;  // first: behind the base's last member is room for it
+  uint32_t sid_bytes_ : 31;  // first, because it fits after the base's last member
   uint32_t filters_ : 1;
 
  public:

@@ -14,14 +14,14 @@ class Session;
 /// What a turn of a shard can be busy with.
 enum class Labour : uint8_t {
   kOperations,     // parsing, answers, lines of the log
-  kMatching,       // finding out who wants a subject
+  kMatching,       // finding the subscribers of a subject
   kSubscriptions,  // changes of the index
   kDelivery,       // copies of messages
   kClosing,        // connections that end, and their subscriptions
   kTimers,
-  kRoutes,   // what other servers are told, and who they are
+  kRoutes,   // announcements to other servers, and identifying them
   kMonitor,  // answers for the monitoring port
-  kMemory,   // what is given back
+  kMemory,   // releasing memory
 };
 /// Their names in /varz and in the log.
 inline constexpr std::array<std::string_view, 9> kLabourNames = {
@@ -42,7 +42,7 @@ struct Work {
 ///
 /// A turn has rounds: one for new input, one for connections that have waited. In each, the first
 /// to come may use a full share. When the round is used up, the others still get a small share, so
-/// that whoever asks for little does not wait behind many who ask for much.
+/// that a connection with little work does not wait behind many busy ones.
 ///
 ///   round:  |---- full share of the first ----|-- what is left --|small|small|small| ...
 ///

@@ -7,15 +7,15 @@
 
 namespace martlet::session {
 
-/// PONGs come in the order of the PINGs, and some of those ask for somebody. Pure.
+/// PONGs arrive in the order of the PINGs, some of which are sent for a requester. Pure.
 class AwaitedPongs {
  public:
-  /// A PING that only wants to see a PONG.
+  /// A PING without a requester.
   void OnPingSent() { ++sent_; }
-  /// One that somebody asks with, who is known by `asker`.
+  /// A PING sent for the requester identified by `asker`.
   void OnPingSent(uint64_t asker) { awaited_.push_back({++sent_, asker}); }
 
-  /// Calls `answer(asker)` for each that this one answers.
+  /// Calls `answer(asker)` for each request that this PONG answers.
   template <class Answer>
   void OnPong(Answer&& answer) {
     ++got_;
@@ -25,7 +25,7 @@ class AwaitedPongs {
       answer(asker);
     }
   }
-  /// None will come any more.
+  /// No more PONGs will arrive.
   template <class Drop>
   void Clear(Drop&& drop) {
     for (const Awaited& awaited : std::exchange(awaited_, {})) drop(awaited.asker);

@@ -24,10 +24,10 @@ inline constexpr std::string_view kBarrierSubject = "$SYS.REQ.MARTLET.BARRIER";
 
 /// One shard's part in such answers.
 ///
-/// The client's shard asks each shard with routes, through the ring that the changes of interest
-/// took before; that one sends a PING behind them on each route that carries the account, and
-/// answers when all PONGs are there: by then the other side has read what stood in front of the
-/// PING. A route that goes meanwhile is waited for no more, and not counted.
+/// The client's shard asks each shard with routes, through the ring that carried the earlier
+/// interest changes. That shard sends a PING after them on each route that carries the account, and
+/// answers when all PONGs have arrived: by then each peer has read everything before the PING. A
+/// route that closes meanwhile is neither awaited nor counted.
 ///
 /// Thread: its shard's, always.
 /// Bound:  kWaitingMax requests at a time; more are answered at once, as incomplete. After
@@ -59,7 +59,7 @@ class Barriers {
     uint32_t shards_missing;
     uint32_t routes;
   };
-  // What this shard does for one.
+  // This shard's work on one request.
   struct Part {
     unsigned origin;
     uint64_t request;

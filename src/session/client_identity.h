@@ -1,4 +1,4 @@
-// Who a client is.
+// The identity of a client.
 #pragma once
 
 #include <cstdint>
@@ -14,15 +14,15 @@
 
 namespace martlet::session {
 
-/// A client's number and address, and what its first CONNECT has said of it.
+/// A client's number and address, and the details from its first CONNECT.
 ///
-/// Memory: what it said stands on the heap, and most of the time that is nothing.
+/// Memory: the details are on the heap; usually there are none.
 class ClientIdentity {
  public:
   struct Words {
     std::string version, lang, name;
     std::string label;  // account and user, when credentials came
-    std::string user;   // of those what identifies; [REDACTED] for a token
+    std::string user;   // the identifying credential; [REDACTED] for a token
   };
 
   ClientIdentity(uint64_t id, Peer peer);
@@ -35,7 +35,7 @@ class ClientIdentity {
 
   uint64_t id() const { return id_; }
   const Peer& peer() const { return peer_; }
-  /// Behind a load balancer, the address that it tells for the client.
+  /// Behind a load balancer, the client address that the balancer reports.
   void Learn(Peer address) { proxied_ = std::make_unique<const Peer>(std::move(address)); }
   /// The client's own address, as far as it is known.
   const Peer& address() const { return proxied_ == nullptr ? peer_ : *proxied_; }
@@ -45,7 +45,7 @@ class ClientIdentity {
   }
   /// Null: it has no TLS.
   const proto::TlsFacts* tls() const { return tls_.get(); }
-  /// Null: it is no WebSocket client.
+  /// Null: not a WebSocket client.
   const proto::WebsocketClient* websocket() const { return websocket_.get(); }
   /// Null when the client said nothing.
   const Words* words() const { return words_.get(); }

@@ -1,4 +1,4 @@
-// From a client's first byte to the user that it is.
+// Authenticates a client, from its first byte until its user is known.
 #pragma once
 
 #include <cstdint>
@@ -41,7 +41,7 @@ struct PasswordCheckedRecord {
 /// Only clients that must authenticate have one, and those that have sent credentials all the same:
 /// a reload may ask for these later.
 ///
-/// Ownership: the session's, which it tells nothing by itself except that the time is up.
+/// Ownership: owned by the session, which it notifies only of a timeout.
 /// Thread:    its shard's.
 /// Source:    docs/spec/client-protocol.md sections 8 and 9; reference processConnect.
 class ClientLogin final : public delivery::Access {
@@ -50,7 +50,7 @@ class ClientLogin final : public delivery::Access {
     kNo,
     kYes,
     kLater,  // OnPasswordChecked() brings the answer
-    kFull,   // the account has as many clients as it may
+    kFull,   // the account has reached its client limit
     kMoved,  // after a reload: it is another user, or belongs to another account
   };
 
@@ -66,8 +66,8 @@ class ClientLogin final : public delivery::Access {
   /// The challenge for the first INFO. Empty if nobody signs one.
   const std::string& nonce() const { return nonce_; }
 
-  /// The first byte of a client whose CONNECT is awaited. Returns false if it begins with something
-  /// else, and may not.
+  /// Checks the first byte of a client whose CONNECT is awaited. Returns false if the client starts
+  /// with another operation and is not allowed to.
   bool MayBeginWith(char first);
   /// A CONNECT, which is kept until TakeConnect().
   Answer OnConnect(proto::ConnectInfo info);
@@ -78,9 +78,9 @@ class ClientLogin final : public delivery::Access {
   std::optional<Answer> OnPasswordChecked(const PasswordCheckedRecord& record);
   /// After the answer kNo: whether the user has been deleted by a reload.
   bool user_is_gone() const { return user_is_gone_; }
-  /// The same: why.
+  /// After the answer kNo: the reason.
   proto::CloseReason refusal() const { return refusal_; }
-  /// The key of the trusted proxy between. Empty: there is none.
+  /// The key of the client's trusted proxy. Empty: there is none.
   const std::string& proxy() const { return proxy_; }
 
   AccountId account() const { return account_; }

@@ -42,7 +42,7 @@ class ClientPublisher {
   ClientSession& client_;
   ShardContext& context_;
   Intake<proto::ClientParser>& input_;
-  const uint64_t match_steps_max_;  // then it is the turn of others, whatever the rest has cost
+  const uint64_t match_steps_max_;  // then it yields, regardless of the cost of other work
 };
 
 }  // namespace martlet::session

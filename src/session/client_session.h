@@ -26,9 +26,9 @@ namespace martlet::session {
 
 /// One client connection.
 ///
-/// It answers operations; its base class writes the messages for it. Its messages are a
-/// ClientPublisher's, its subscriptions stand in ClientSubscriptions, and ClientLogin knows who it
-/// is and what it may do.
+/// It answers operations; its base class writes outgoing messages. ClientPublisher publishes its
+/// messages, ClientSubscriptions holds its subscriptions, and ClientLogin knows its identity and
+/// permissions.
 ///
 /// Source: docs/spec/client-protocol.md sections 1 to 8 and 11; reference client.go.
 class ClientSession final : public delivery::Recipient, public base::ListNode {
@@ -37,7 +37,7 @@ class ClientSession final : public delivery::Recipient, public base::ListNode {
 
   /// It is a WebSocket client. Before Start().
   void SetWebsocket(proto::WebsocketClient client) { identity_.Learn(std::move(client)); }
-  /// How a client begins whose connection has layers in between.
+  /// The initial state of a client whose connection has intermediate layers.
   struct Beginning {
     bool can_log_in = true;     // false: not before OnReady()
     bool gets_info = true;      // false: not before Greet()
@@ -51,9 +51,9 @@ class ClientSession final : public delivery::Recipient, public base::ListNode {
   void Greet();
   /// From now on it has the usual time to authenticate.
   void OnReady();
-  /// What TLS is between.
+  /// Sets the TLS details of the connection.
   void SetTls(proto::TlsFacts tls);
-  /// What a load balancer tells. None: it is the client.
+  /// The address reported by a load balancer. None: the balancer itself is the client.
   void SetAddress(std::optional<Peer> address);
 
   void OnBytes(std::string_view bytes, base::KeptMemory* memory) override;
@@ -69,11 +69,11 @@ class ClientSession final : public delivery::Recipient, public base::ListNode {
 
   ShardContext& context() const { return static_cast<ShardContext&>(core_); }
 
-  /// The server's outputs take all the memory that they may, and this one is furthest behind.
+  /// The server's output budget is spent, and this client is furthest behind.
   void CloseForBudget();
-  /// There are more clients than there may be.
+  /// The limit on clients is exceeded.
   void CloseForMaximumConnections();
-  /// ... or more handshakes in a second.
+  /// The limit on handshakes per second is exceeded.
   void CloseForThrottling();
   /// It has not authenticated in time.
   void CloseForAuthenticationTimeout();
@@ -81,16 +81,16 @@ class ClientSession final : public delivery::Recipient, public base::ListNode {
   /// A reload has changed who may connect, or what a user may do.
   void OnAccessChanged();
   void OnPasswordChecked(const PasswordCheckedRecord& record);
-  /// Of the port that it came to.
+  /// The settings of the port that it connected to.
   const ListenerSettings& listener() const {
     const ServerSettings& settings = *context().settings;
     return identity_.websocket() != nullptr && settings.websocket ? *settings.websocket : settings;
   }
   /// The time in which it must authenticate, in milliseconds.
   uint64_t auth_timeout_ms() const;
-  /// The key of the trusted proxy between. Empty: there is none.
+  /// The key of the client's trusted proxy. Empty: there is none.
   std::string proxy() const { return login() == nullptr ? std::string() : login()->proxy(); }
-  /// That of its user: its messages and subscriptions meet only those of the same one.
+  /// Its user's account. Messages and subscriptions match only within one account.
   AccountId account() const {
     return login() == nullptr ? subject::kGlobalAccount : login()->account();
   }
@@ -113,7 +113,7 @@ class ClientSession final : public delivery::Recipient, public base::ListNode {
 
   const ClientIdentity& identity() const { return identity_; }
   const ClientSubscriptions& subscriptions() const { return subscriptions_; }
-  /// What its next operation has to keep to.
+  /// The limits for its next operation.
   proto::ParserLimits parser_limits() const;
 
   /// Times of the monotonic clock: when it came, and when it last sent or got a message, or changed

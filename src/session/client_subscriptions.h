@@ -16,7 +16,7 @@ namespace martlet::session {
 ///
 /// Ownership:  owns the subscriptions. They are taken away before it goes: see Departures.
 /// Thread:     its shard's, always.
-/// Invariants: what stands here stands in the index.
+/// Invariants: every subscription here is also in the index.
 class ClientSubscriptions {
  public:
   using Set = base::SpreadSet<Subscription*, SidHash, SidEqual>;
@@ -26,20 +26,20 @@ class ClientSubscriptions {
   ClientSubscriptions(const ClientSubscriptions&) = delete;
   ClientSubscriptions& operator=(const ClientSubscriptions&) = delete;
 
-  /// Null: there is none of this sid.
+  /// Returns null if no subscription has this sid.
   Subscription* Find(std::string_view sid) const;
   /// `sid` is new, `subject` a valid filter.
   void Add(ClientSession& client, std::string_view subject, std::string_view queue,
            std::string_view sid);
   void Remove(Subscription& subscription);
-  /// All of them, for somebody who calls Withdraw for each.
+  /// Returns all subscriptions. The caller must call Withdraw for each.
   Set TakeAll();
-  /// Takes one that stands in no set any more out of the index, and frees it.
+  /// Removes a subscription that is no longer in any set from the index, and frees it.
   static void Withdraw(ShardContext& context, Subscription& subscription);
 
   size_t size() const { return set_.size(); }
   const Set& set() const { return set_; }
-  /// Differs whenever the set has changed: its iterators are good as long as this stays.
+  /// Changes whenever the set does. Iterators stay valid while it is unchanged.
   uint32_t changes() const { return changes_; }
 
  private:

@@ -27,7 +27,7 @@ class Departures {
   Departures(const Departures&) = delete;
   Departures& operator=(const Departures&) = delete;
 
-  /// Few of them go at once.
+  /// A small number of subscriptions is removed immediately.
   void Add(const ClientSession& client, ClientSubscriptions::Set subscriptions);
   /// The interest of a server whose route has closed.
   void Add(std::unique_ptr<RemoteInterest> interest);

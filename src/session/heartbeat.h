@@ -1,4 +1,4 @@
-// Is the peer still there, and how far away?
+// Tracks a peer's liveness and round-trip time.
 #pragma once
 
 #include <algorithm>
@@ -7,11 +7,11 @@
 
 namespace martlet::session {
 
-/// The PINGs that a peer owes an answer, and how long the last answer took. Pure: nanoseconds of
-/// any clock come with each call.
+/// Tracks unanswered PINGs and how long the last answer took. Pure: each call passes the time in
+/// nanoseconds, from any clock.
 class Heartbeat {
  public:
-  /// Has it left `max` of them without an answer?
+  /// Whether `max` PINGs are unanswered.
   bool IsStale(int max) const { return int64_t{unanswered_} + 1 > max; }
 
   void OnPingSent(uint64_t now_ns) {
@@ -26,7 +26,7 @@ class Heartbeat {
     Measure(sent_ns_, now_ns);
     return true;
   }
-  /// Something else went to the peer and back.
+  /// Records a round trip measured without a PING.
   void Measure(uint64_t from_ns, uint64_t to_ns) {
     round_trip_ns_ = std::max<uint64_t>(1, to_ns - from_ns);  // it has been measured
   }

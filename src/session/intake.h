@@ -14,10 +14,10 @@ namespace martlet::session {
 
 /// A session's parser, and the memory that its input lies in.
 ///
-/// Chunks are read where they lie. What a pause leaves of one waits in `unread`, and is read first
-/// when the session goes on.
+/// Chunks are parsed in place. After a pause, the rest of a chunk waits in `unread` and is read
+/// first when the session resumes.
 ///
-/// Ownership: of the session, which it is handed with each call.
+/// Ownership: owned by the session, which is passed to each call.
 /// Thread:    the session's shard.
 template <class Parser>
 class Intake {
@@ -33,7 +33,7 @@ class Intake {
     if (!session.paused() && unread_.empty()) bytes = Read(session, bytes, memory, work);
     if (!bytes.empty()) unread_.Add(bytes, memory);
   }
-  /// Goes on with what was left.
+  /// Resumes with the unread input.
   template <class Work>
   void Resume(const Session& session, Work&& work) {
     unread_.Resume(session, [&](std::string_view bytes, base::KeptMemory* memory) {
@@ -43,7 +43,7 @@ class Intake {
 
   /// Of the present chunk; null: it cannot be kept.
   base::KeptMemory* memory() const { return memory_; }
-  /// What the last operation lies in, where that can be kept. It is the caller's to keep.
+  /// The memory that holds the last operation, if it can be retained. The caller may keep it.
   base::KeptMemory* OperationMemory() {
     if (!parser_.holds()) return memory_;
     std::string text = parser_.TakeHeld();
@@ -51,7 +51,7 @@ class Intake {
   }
 
  private:
-  // Returns what a pause has left.
+  // Returns the input left unread by a pause.
   template <class Work>
   std::string_view Read(const Session& session, std::string_view bytes, base::KeptMemory* memory,
                         Work& work) {

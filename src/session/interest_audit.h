@@ -14,12 +14,12 @@
 
 namespace martlet::session {
 
-/// Between Martlets each side tells now and then what the sum of all is that it has told, and the
-/// other one compares.
+/// Between Martlets, each side periodically sends the sum of all interest that it has announced,
+/// and the other side compares it with its own.
 ///
-/// Told in the same stream as the interest itself, a check is exact: whatever was told before it
-/// has come, and nothing else. It finds what no rule should let happen; so a difference is an error
-/// in the log, a count, and everything is told anew.
+/// A check travels in the same stream as the interest, so it is exact: all earlier announcements
+/// have arrived, and no later ones. A difference should be impossible, so it is logged as an error
+/// and counted, and all interest is sent again.
 ///
 /// This decides; RouteInterest performs. Pure: milliseconds of any clock come with each call.
 class InterestAudit {
@@ -28,7 +28,7 @@ class InterestAudit {
 
   // The peer compares.
 
-  /// It wants to be told everything again.
+  /// The peer requests a replay of all interest.
   void WantReplay() { wanted_ = true; }
   bool wants_replay() const { return wanted_; }
   /// Not more often than once in a period.
@@ -38,13 +38,13 @@ class InterestAudit {
     replaying_ = true;
     next_ms_ = now_ms + kPeriodMs;
   }
-  /// Everything has been told: was that a replay?
+  /// All interest has been sent. Returns whether that was a replay.
   bool EndReplay() { return std::exchange(replaying_, false); }
 
   // We compare.
 
-  /// Whether the peer is to be asked for a replay: when its sum differs twice in a row. Once may be
-  /// a change of permissions, of which it does not know yet.
+  /// Whether to ask the peer for a replay: true if its sum differs twice in a row. A single
+  /// difference may be due to a permission change that the peer has not seen yet.
   bool IsWrong(subject::AccountId account, const proto::InterestCheck& told,
                const InterestSum& held) {
     const bool same = static_cast<uint64_t>(told.filters) == held.filters() &&

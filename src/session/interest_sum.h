@@ -8,8 +8,8 @@
 
 namespace martlet::session {
 
-/// Sums up filters with their weights. The same filters give the same sum, whatever the order in
-/// which they came and went. What goes into it is told to other servers: when it changes, so does
+/// Sums filters with their weights. The same filters give the same sum, in whatever order they were
+/// added and removed. Other servers depend on the sum's inputs: if those change, so must
 /// proto::kMartletChecks.
 class InterestSum {
  public:

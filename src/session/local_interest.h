@@ -1,4 +1,4 @@
-// What other servers are told about the wishes of this server's clients.
+// Announces the interest of this server's clients to other servers.
 #pragma once
 
 #include <cstdint>
@@ -22,21 +22,21 @@ struct ShardContext;
 /// A queue group that other servers are not told of. No client can have a name like this.
 inline constexpr std::string_view kPrivateGroup = " ";
 
-/// One shard's part in telling the cluster what is wanted here.
+/// One shard's part in announcing local interest to the cluster.
 ///
-/// Every change of the index is announced to the shards with routes as a filter to look at, not as
-/// an event: whoever looks sees what is true by then, on all shards, and tells its routes if that
-/// is not what they were told last. So however changes on many shards overtake each other, the last
-/// look is right; there is one writer for each route, and a filter that a million clients want is
-/// one line. A change is on its way before the message that its client sends next, through the same
-/// ring, so that a request never arrives before the interest in its reply.
+/// Every index change is announced to the shards with routes as a filter to inspect, not as an
+/// event. Each such shard reads the current state across all shards, and updates its routes if that
+/// differs from its last announcement. So the last inspection is correct however changes on
+/// different shards are reordered; each route has one writer, and a filter that a million clients
+/// want is one line. A change enters the same ring ahead of its client's next message, so a request
+/// never arrives before the interest in its reply.
 ///
-/// A route that joins gets all that stands on the board, in pieces between turns, and every change
-/// at once.
+/// A new route receives the whole board in pieces between turns, and receives every change
+/// immediately.
 ///
 /// Thread: its shard's, always.
 /// Memory: 12 to 30 bytes for each filter of an account that some route of the shard carries; the
-///         filters stay pinned in the index while they stand here.
+///         filters stay pinned in the index while they are listed here.
 class LocalInterest {
  public:
   explicit LocalInterest(ShardContext& context) : context_(context) {}
@@ -63,15 +63,15 @@ class LocalInterest {
   /// A change on another shard.
   void OnRecord(const InterestRecord& record) { Look(*record.filter); }
 
-  /// Calls `each(filter, weight)` for all that stands on the board.
+  /// Calls `each(filter, weight)` for every entry on the board.
   template <class Each>
   void ForEach(Each&& each) const {
     for (const auto& [account, table] : tables_) {
       for (const Entry& entry : table.entries) each(*entry.filter, entry.weight);
     }
   }
-  /// Calls `each(account, sum)` for the accounts of which something has stood on the board: the sum
-  /// of what a route that carries the account has been told, once it has been told all.
+  /// Calls `each(account, sum)` for every account that has had an entry on the board. `sum` covers
+  /// the interest sent to a route that carries the account, once that route is up to date.
   template <class Each>
   void ForEachAccount(Each&& each) const {
     for (const auto& [account, table] : tables_) each(account, table.sum);
@@ -79,18 +79,18 @@ class LocalInterest {
 
   // Routes of this shard.
 
-  /// It is registered, or carries other accounts from now on. Tells it all, by and by.
+  /// The route was registered, or its accounts changed. Sends it all interest incrementally.
   void Join(RouteInterest& route);
   void Leave(RouteInterest& route);
-  /// Whether there is more to tell.
+  /// Whether there is more interest to send.
   bool busy() const { return walking_ || !newcomers_.empty() || !dropped_.empty(); }
-  /// Goes on telling; true while there is more to do.
+  /// Continues sending; returns true while there is more to do.
   bool Continue();
 
  private:
   struct Entry {
     subject::Filter* filter;  // pinned
-    uint32_t weight;          // as it was told last
+    uint32_t weight;          // as last announced
   };
   // Of an account that some route of this shard carries.
   struct Table {

@@ -1,4 +1,4 @@
-// Keeps what waits for slow readers within the budget of the server.
+// Keeps the output pending for slow readers within the server's budget.
 #pragma once
 
 #include <cstdint>
@@ -9,22 +9,22 @@
 
 namespace martlet::session {
 
-/// Tells the other shards what the outputs of this one take, adds up what they tell, and closes a
-/// client when the OutputBudget is spent and nobody on any shard is further behind.
+/// Reports this shard's output memory to the other shards, adds up their reports, and closes a
+/// client when the OutputBudget is spent and no client on any shard is further behind.
 ///
-/// One at a time: what the end of a client brings is known when its output is gone, as it may have
-/// shared most of that with others. Until then its shard goes on telling how far behind it was, and
-/// so the other shards wait, too.
+/// Clients are closed one at a time: the memory gained is known only once a client's output is
+/// freed, since most of it may be shared. Until then its shard keeps reporting the client's
+/// backlog, so the other shards wait too.
 ///
 /// Thread: its shard's.
 class OutputWatch {
  public:
   explicit OutputWatch(ShardContext& context) : context_(context) {}
 
-  /// At the end of a turn. All but a comparison happens once in a millisecond.
+  /// Call it at the end of a turn. Apart from one comparison, it runs once per millisecond.
   void Look();
 
-  /// While a socket is full its shard looks so often, even if nothing else happens there.
+  /// While a socket is full, its shard checks at this interval, even if otherwise idle.
   static constexpr uint64_t kLookMs = 10;
 
  private:
@@ -38,11 +38,11 @@ class OutputWatch {
   ClientSession* Furthest();
   void FindThoseBehind();
   void Relax();
-  void OnTimer() {}  // the turn that it makes is what it is for
+  void OnTimer() {}  // exists only to trigger a turn
 
   ShardContext& context_;
   uint64_t looked_ms_ = 0;
-  uint64_t tight_since_ms_ = 0;  // 0: it is not
+  uint64_t tight_since_ms_ = 0;  // 0: memory is not tight
   uint64_t next_walk_ms_ = 0;
   std::vector<Behind> behind_;  // the furthest one last
   base::Timer timer_ = base::Timer::Bind<&OutputWatch::OnTimer>(this);

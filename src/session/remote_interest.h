@@ -1,4 +1,4 @@
-// What the server behind one route wants.
+// The interest of the server behind one route.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +18,7 @@ namespace martlet::session {
 
 /// The interest that came by one route, as filters in the index.
 ///
-/// Ownership:  of the route's session, which clears it before it goes.
+/// Ownership:  owned by the route's session, which clears it before destruction.
 /// Thread:     its shard's, always.
 /// Memory:     for each filter the index's node and 9 to 18 bytes here; as much again while it is
 ///             in doubt.
@@ -26,15 +26,15 @@ namespace martlet::session {
 ///             processRemoteUnsub.
 class RemoteInterest {
  public:
-  /// All of it stands in the index under the number `route`.
+  /// All its filters are indexed under the number `route`.
   RemoteInterest(subject::SubjectIndex& index, unsigned shard, subject::RouteKey route)
       : index_(index), shard_(shard), route_(route) {}
   ~RemoteInterest();
   RemoteInterest(const RemoteInterest&) = delete;
   RemoteInterest& operator=(const RemoteInterest&) = delete;
 
-  /// `subject` is valid. Told again, a plain one stays as it is and a group gets the new weight:
-  /// false then.
+  /// `subject` is valid. Returns false for a repeated announcement, which leaves a plain filter
+  /// unchanged and updates the weight of a group.
   bool Add(subject::AccountId account, std::string_view subject, std::string_view queue,
            uint32_t weight);
   /// False when it is not there.
@@ -58,7 +58,7 @@ class RemoteInterest {
       ++withdrawn_;
     }
   }
-  /// Those for which `gone(filter)` says so; returns how many there were.
+  /// Removes the filters for which `gone(filter)` is true; returns their number.
   template <class Gone>
   size_t RemoveIf(Gone&& gone) {
     size_t count = 0;
@@ -78,21 +78,21 @@ class RemoteInterest {
   }
 
   size_t size() const { return groups_.size() + plain_.size() - withdrawn_; }
-  /// Of one account's.
+  /// The sum of one account's interest.
   InterestSum sum(AccountId account) const {
     const auto found = sums_.find(account);
     return found == sums_.end() ? InterestSum() : found->second;
   }
-  /// Of each account of which there is any.
+  /// Covers every account that has any interest.
   const std::map<AccountId, InterestSum>& sums() const { return sums_; }
 
-  /// All of it is about to be told anew: what then is not was wrong.
+  /// A replay is about to begin. Any filter that it does not repeat was wrong.
   void Doubt() {
     for (const Set* set : {&groups_, &plain_}) {
       for (const subject::Filter* filter : *set) doubtful_.insert(filter);
     }
   }
-  /// Ends that for an account; returns how many were wrong, and are gone.
+  /// Ends the replay for an account; returns the number of wrong filters removed.
   size_t RemoveDoubtful(subject::AccountId account);
 
  private:

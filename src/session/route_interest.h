@@ -1,4 +1,4 @@
-// What two servers want of each other, as one route tells it.
+// The interest that two servers exchange over one route.
 #pragma once
 
 #include <cstddef>
@@ -18,10 +18,10 @@
 
 namespace martlet::session {
 
-/// Tells the peer what is wanted here, as the interest board says it and permissions allow; and
-/// keeps what the peer wants.
+/// Sends local interest from the interest board to the peer, as far as permissions allow, and
+/// stores the peer's interest.
 ///
-/// Ownership: of its route's session, through which it writes.
+/// Ownership: owned by its route's session, through which it writes.
 /// Thread:    its shard's, always.
 /// Source:    docs/spec/route-protocol.md section 4, docs/spec/cluster-behaviour.md section 10;
 ///            reference updateRemoteRoutePerms, processRemoteSub, processRemoteUnsub.
@@ -31,8 +31,8 @@ class RouteInterest {
   RouteInterest(const RouteInterest&) = delete;
   RouteInterest& operator=(const RouteInterest&) = delete;
 
-  /// The route is registered, or carries other accounts from now on: the peer is told everything,
-  /// by and by. `exports` are the peer's.
+  /// The route was registered, or its accounts changed: sends all interest to the peer
+  /// incrementally. `exports` are the peer's.
   void Join(proto::SubjectLists exports, bool checks);
   void JoinAgain();
   /// The route ends.
@@ -51,12 +51,12 @@ class RouteInterest {
   void OnOperation(const proto::RouteOp& op);
   /// False: it is an INFO of another kind.
   bool TakeCheck(std::string_view info);
-  /// Exports that it did not let pass before are told anew: it does not look at them by itself.
+  /// Resends interest that the peer's exports used to block: the peer does not recheck it.
   void OnPeerPermissions(proto::SubjectLists exports);
 
   /// The cluster's permissions are those of the present settings now; they were `before`.
   void OnPermissions(const ClusterOptions& before);
-  /// What the peer has told of an account is forgotten: it is told elsewhere from now on.
+  /// Forgets the peer's interest in an account, which another route carries from now on.
   void Forget(subject::AccountId account);
 
   /// Filters that the peer wants.

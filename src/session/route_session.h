@@ -26,7 +26,7 @@ namespace martlet::session {
 /// on to the control shard.
 class RouteHost {
  public:
-  /// While the route is not registered its input stands still from these two on, until Proceed().
+  /// On an unregistered route, these two calls pause input until Proceed().
   virtual void OnRouteConnect(proto::RouteConnect connect) = 0;
   virtual void OnRouteInfo(proto::RouteInfo info) = 0;
   virtual void OnRouteError(std::string_view text) = 0;
@@ -37,7 +37,7 @@ class RouteHost {
   ~RouteHost() = default;
 };
 
-/// What a registered route is: who is behind it, and which accounts it carries.
+/// Describes a registered route: its peer and the accounts that it carries.
 struct RouteRole {
   std::string peer_name;
   bool headers = false;         // the peer takes HMSG
@@ -52,9 +52,9 @@ struct RouteRole {
 
 /// One connection to another server of the cluster.
 ///
-/// Who is behind it and whether it may stay, the control shard decides (cluster::Mesh); what the
-/// two servers want of each other is a RouteInterest's. Here are operations, messages, PING and
-/// PONG.
+/// The control shard (cluster::Mesh) identifies the peer and decides whether the route may stay.
+/// RouteInterest handles the interest of both servers. This class handles operations, messages,
+/// PING and PONG.
 ///
 /// Source: docs/spec/route-protocol.md; reference route.go.
 class RouteSession final : public delivery::RouteRecipient {
@@ -73,20 +73,20 @@ class RouteSession final : public delivery::RouteRecipient {
   WriteLimit write_limit() const override;
   void Log(base::LogLevel level, std::string_view text) const override;
 
-  // Wishes of the control shard.
+  // Requests from the control shard.
   void Send(std::string_view bytes, bool awaits_pong);
   void Proceed() { GoOn(Wait::kControl); }
   void CompressOutput(s2::Level level, bool automatic);
   void DecompressInput() { compressed_input_.Begin(input_.unread()); }
   void Register(RouteRole role);
-  /// What the peer had told of accounts that are `without` now is forgotten: it is told elsewhere.
+  /// Forgets the peer's interest in accounts that are now `without`: other routes carry it.
   void Reassign(std::string account, int64_t slot, int64_t pool_size,
                 const std::vector<std::string>& without);
 
-  /// For the barriers: sends a PING behind everything that the peer is to know by now, and tells
-  /// them, by the number, when the PONG is there.
+  /// For barriers: sends a PING after everything that the peer should know by now, and notifies
+  /// them, with the given number, when the PONG arrives.
   void AskPong(uint64_t barrier);
-  /// From its interest: whoever has waited for that gets an answer.
+  /// Called by its RouteInterest: answers the requests that were waiting for this.
   void OnPeerKnowsAll();
 
   void SendLine(std::string_view line);

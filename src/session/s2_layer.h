@@ -13,25 +13,25 @@
 
 namespace martlet::session {
 
-/// Passes bytes on as they are, until a point in the stream from which on they are
-/// compressed.
+/// Passes bytes through unchanged, up to the point in the stream where compression
+/// begins.
 ///
 /// Thread: the session's shard.
 class S2Input {
  public:
-  /// From here on; `unread` is what has come already.
+  /// Starts decompressing; `unread` is the input already received.
   void Begin(UnreadInput& unread);
   bool active() const { return reader_ != nullptr; }
 
-  /// Takes one block off the front of `bytes` and hands what it unfolds to `sink`.
+  /// Takes one block off the front of `bytes` and passes it, decompressed, to `sink`.
   absl::Status ReadSome(std::string_view& bytes, uint64_t now_ns, s2::Reader::Sink sink);
 
-  /// A few bytes unfold to megabytes, and a few kilobytes to what takes a second. After so much it
-  /// is the turn of others.
+  /// A few bytes can expand to megabytes, and a few kilobytes to a second of work. After this much,
+  /// the session yields to others.
   bool had_share() const { return decoded_bytes_ >= kShareBytes; }
   void NextShare() { decoded_bytes_ = 0; }
 
-  /// What waits, compressed.
+  /// The pending compressed input.
   UnreadInput& unread() { return unread_; }
   const UnreadInput& unread() const { return unread_; }
 

@@ -12,8 +12,8 @@
 
 namespace martlet::session {
 
-/// Its subscriptions stand in the index like those of clients, so that interest, routes and "no
-/// responders" need nothing of their own. Only a message that meets one pays for that.
+/// Its subscriptions are in the index like those of clients, so interest, routes and "no
+/// responders" need no special cases. Only messages that match one pay for it.
 ///
 /// The delivery hands messages over while it delivers, when nothing may be published. So a service
 /// takes what it needs from them, asks for Work(), and publishes there, in the same turn.
@@ -27,7 +27,7 @@ class Service : public delivery::MessageHandler {
   Service(const Service&) = delete;
   Service& operator=(const Service&) = delete;
 
-  /// Comes once after WantWork().
+  /// Called once after WantWork().
   virtual void Work() = 0;
 
  protected:
@@ -58,7 +58,7 @@ class Service : public delivery::MessageHandler {
   std::string payload_;
 };
 
-/// Lets the services work that want to. Once in a turn, before output is settled.
+/// Runs the services that asked for Work(). Called once per turn, before output is settled.
 void DoServiceWork(ShardContext& context);
 
 }  // namespace martlet::session

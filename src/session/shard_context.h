@@ -48,7 +48,7 @@ struct ShardContext : delivery::ShardCore {
   Departures* departures = nullptr;
   std::vector<Service*> services_at_work;  // that want Work() in this turn
   uint32_t route_keys = 0;                 // the last one that was given
-  base::LinkedList roster;  // clients in the order in which they came; markers stand among them
+  base::LinkedList roster;  // clients in the order of their arrival, interspersed with markers
 
   /// Handles what other shards have sent; set by the shard. Sessions call it where the order of
   /// their own input against that of other shards must hold (docs/engine.md section 2, "PONG is a

@@ -1,4 +1,4 @@
-// What the system account hears of clients.
+// Client events published to the system account.
 #pragma once
 
 #include <string_view>

@@ -1,4 +1,4 @@
-// Takes what the system account asks this server.
+// Receives the system account's requests to this server.
 #pragma once
 
 #include <string>

@@ -11,21 +11,21 @@
 
 namespace martlet::session {
 
-/// What came while a session was paused, in order.
+/// The input received while a session was paused, in order.
 ///
 /// Thread: the session's shard.
-/// Memory: keeps that which the bytes lie in, or copies them where it cannot be kept.
+/// Memory: retains the memory that holds the bytes, or copies them if it cannot be retained.
 class UnreadInput {
  public:
   bool empty() const { return pieces_.empty(); }
   size_t bytes() const;
   void Clear() { pieces_.clear(); }
 
-  /// `memory`: what the bytes lie in; null: it cannot be kept.
+  /// `memory` holds the bytes; null: it cannot be retained.
   void Add(std::string_view bytes, base::KeptMemory* memory);
 
-  /// Hands out piece by piece, for as long as `session` takes input. `read(bytes, memory)` returns
-  /// what it has left of one: that, and all behind it, is for the next time.
+  /// Hands out pieces while `session` accepts input. `read(bytes, memory)` returns the unread rest
+  /// of a piece, which is kept with all later pieces for the next call.
   template <class Read>
   void Resume(const Session& session, Read&& read) {
     size_t done = 0;

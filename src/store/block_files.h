@@ -24,8 +24,8 @@ class BlockFiles {
  public:
   static constexpr size_t kBlockBytes = size_t{4} << 20;
 
-  /// `directory` exists. `seed` belongs to this log alone, so that records of others that stand in
-  /// a message are never taken for its own. A block that has `block_bytes` gets no more messages.
+  /// `directory` exists. `seed` is unique to this log, so that another log's records inside a
+  /// message are never mistaken for its own. A block that reaches `block_bytes` is full.
   BlockFiles(Disk& disk, std::string directory, uint32_t seed, size_t block_bytes = kBlockBytes)
       : disk_(disk), directory_(std::move(directory)), seed_(seed), block_bytes_(block_bytes) {}
 
@@ -33,38 +33,38 @@ class BlockFiles {
   /// Before the first Stage(). The journal outlives this.
   void set_journal(Journal& journal) { journal_ = &journal; }
 
-  /// Where all checksums of the log begin.
+  /// The seed of all checksums in the log.
   uint32_t seed() const { return seed_; }
-  /// The first sequences of all blocks, in order. What a crash has left half done goes.
+  /// Returns the first sequences of all blocks, in order. Removes unfinished files left by a crash.
   std::vector<uint64_t> List();
-  /// All of it from an offset on, or so many bytes.
+  /// Reads from an offset to the end, or the given number of bytes.
   bool Load(uint64_t block, std::string& text, uint64_t offset = 0, size_t bytes = UINT32_MAX);
-  /// What stands beside a block, until that is replaced or removed. It may be lost or be that of an
-  /// older content.
+  /// The summary kept beside a block until the block is replaced or removed. It may be lost, or
+  /// describe older contents.
   void SaveSummary(uint64_t block, std::string_view text);
   bool LoadSummary(uint64_t block, std::string& text);
 
-  /// A sequence that was given away for certain, in case the last block is truncated or lost. It is
+  /// A sequence known to have been assigned, in case the last block is truncated or lost. It is
   /// written without a sync. 0: none is known.
   uint64_t LoadReached();
   void SaveReached(uint64_t sequence);
 
-  /// Begins an empty file, whatever had its name before.
+  /// Creates an empty file, replacing any file of the same name.
   bool Create(uint64_t block);
   /// Adds a coming Write() to the journal.
   bool Stage(uint64_t block, uint64_t offset, std::string_view bytes, bool urgent);
-  /// With `lasting` the next Sync() is for this write as well.
+  /// With `lasting`, the next Sync() also covers this write.
   bool Write(uint64_t block, uint64_t offset, std::string_view bytes, bool lasting);
   /// Syncs a file and its name, which a process that was killed may not have done.
   bool Adopt(uint64_t block);
   bool Sync();
-  /// Puts another content in the place of the old one, all or nothing, and synced.
+  /// Replaces the contents atomically and syncs them.
   bool Replace(uint64_t block, std::string_view text);
   void Remove(uint64_t block);
   /// So that removed blocks do not come back.
   bool SyncNames();
 
-  /// The text is valid until the next call. Less than wanted: it is not there.
+  /// The text is valid until the next call. A short result means that the data is missing.
   std::string_view Read(uint64_t block, uint64_t offset, size_t bytes);
   /// Whether the last Read() met an error in a file that is there, such as a lack of descriptors.
   bool read_refused() const { return read_refused_; }

@@ -25,10 +25,10 @@ class Checkpoint {
 
   /// Returns the newest text that is whole. False: there is none.
   bool Load(std::string& text);
-  /// Whether Load() has met a file that the disk did not let it read.
+  /// Whether Load() found a file that it could not read from the disk.
   bool refused() const { return refused_; }
-  /// Without `sync` the text may be lost with the machine, but the one before stays. The directory
-  /// itself is known to survive.
+  /// Without `sync`, a machine crash may lose this text, but not the previous one. The directory
+  /// itself is known to be durable.
   bool Save(std::string_view text, bool sync);
   /// Syncs it to both files, so that damage to one of them costs nothing.
   bool SaveTwice(std::string_view text);
@@ -57,7 +57,7 @@ class Checkpoint {
   uint64_t number_ = 0;
   int synced_ = 1;  // the copy that stays
   std::array<bool, 2> exists_{};
-  std::array<bool, 2> named_{};  // the directory has the name for good
+  std::array<bool, 2> named_{};  // the directory entry is durable
 };
 
 }  // namespace martlet::store

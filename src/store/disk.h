@@ -12,15 +12,15 @@ namespace martlet::store {
 
 inline constexpr size_t kPageBytes = 4096;
 
-/// An open file. What was written survives the end of the process, and after Sync() that of the
-/// machine.
+/// An open file. Written data survives the end of the process; after Sync() it also survives a
+/// machine crash.
 class File {
  public:
   virtual ~File() = default;
 
   /// Writes all of it, or returns false.
   virtual bool Write(uint64_t offset, std::string_view bytes) = 0;
-  /// Replaces `out` by so many bytes, or by fewer at the end of the file.
+  /// Replaces `out` with the requested number of bytes, or fewer at the end of the file.
   virtual bool Read(uint64_t offset, size_t bytes, std::string& out) = 0;
   virtual bool Sync() = 0;
   /// Write() and Sync() in one, for whole pages of a file that was opened as kJournal.
@@ -44,7 +44,7 @@ class Disk {
   /// True only if it is certain that there is no such file or directory.
   virtual bool IsMissing(const std::string& path) = 0;
   virtual bool MakeDirectory(const std::string& path) = 0;
-  /// Makes the names in a directory outlive the machine.
+  /// Makes the entries of a directory durable.
   virtual bool SyncDirectory(const std::string& path) = 0;
   virtual bool Rename(const std::string& from, const std::string& to) = 0;
   /// A file or an empty directory. It is no error if there is none.

@@ -17,7 +17,7 @@
 
 namespace martlet::store {
 
-/// Plain system calls, which may wait for the disk: for threads on which nobody else waits.
+/// Plain system calls, which may wait for the disk. Use only on threads that may block.
 ///
 /// Thread: one at a time.
 class FileDisk final : public Disk {
@@ -27,11 +27,11 @@ class FileDisk final : public Disk {
 
   ~FileDisk() override { (void)FinishSync(); }
 
-  /// Makes the directory if it is not there, and keeps other servers out of it. Refuses when
-  /// `store_dir` has streams of nats-server that were not taken over, because they would seem to be
-  /// lost.
+  /// Creates the directory if it is missing, and locks other servers out of it. Fails if
+  /// `store_dir` contains nats-server streams that were not imported, because they would appear to
+  /// be lost.
   static absl::StatusOr<std::unique_ptr<FileDisk>> Open(const std::string& store_dir);
-  /// The same for whoever takes them over.
+  /// The same, for the importer.
   static absl::StatusOr<std::unique_ptr<FileDisk>> OpenForImport(const std::string& store_dir);
   /// Any directory, in which nothing is changed.
   static absl::StatusOr<std::unique_ptr<FileDisk>> OpenToRead(const std::string& directory);
@@ -63,7 +63,7 @@ class FileDisk final : public Disk {
 
   void KeepReserve();
   absl::Status CheckFormat(const std::string& root);
-  /// The same as NoteImport() was told; 0: it was not.
+  /// The value passed to NoteImport(); 0: it was never called.
   int64_t ReadImport();
   bool MayWrite(const char* call, const std::string& path);
 

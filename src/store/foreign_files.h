@@ -1,4 +1,4 @@
-// The streams of nats-server that lie in the same directory.
+// The nats-server streams stored in the same directory.
 #pragma once
 
 #include <cstdint>
@@ -10,7 +10,7 @@ namespace martlet::store {
 /// Where nats-server keeps them.
 std::string ForeignDirectory(const std::string& store_dir);
 
-/// When any of their files has changed last, in nanoseconds since 1970. Nothing: there are none.
+/// The latest change to any of their files, in nanoseconds since 1970. Nothing: there are none.
 std::optional<int64_t> LatestForeignChange(const std::string& store_dir);
 
 }  // namespace martlet::store

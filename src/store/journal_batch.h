@@ -29,9 +29,9 @@ struct FoundBatch {
 ///
 ///   head | table of entries | their bytes | zeros | table of entries | head
 ///
-/// Head and table stand twice, so a bad sector costs only the bytes in it. Their checksum begins
-/// with a secret seed and covers the batch's offset: what an earlier use of the file has left, a
-/// misdirected write, and a payload that imitates a batch all fail.
+/// Head and table are stored twice, so a bad sector costs only the bytes in it. Their checksum
+/// starts from a secret seed and covers the batch's offset, so it rejects leftovers from an earlier
+/// use of the file, misdirected writes, and payloads that imitate a batch.
 ///
 /// Thread: one.
 class JournalBatch {
@@ -45,7 +45,7 @@ class JournalBatch {
   /// Valid until the next change.
   std::vector<JournalEntry> Entries() const;
   size_t EncodedBytes() const;
-  /// Replaces `out` by the batch as it will stand at `offset` of a file.
+  /// Replaces `out` with the batch, encoded for `offset` in a file.
   void Encode(uint64_t number, uint64_t offset, uint32_t seed, std::string& out) const;
 
   /// Returns the batches of a file that have a whole head and table, in order. Accepts any text.

@@ -19,7 +19,7 @@
 
 namespace martlet::store {
 
-/// What a log has in all.
+/// The totals of a log.
 struct LogState {
   uint64_t messages = 0;
   uint64_t bytes = 0;  // as the reference counts them, whatever they take here
@@ -38,15 +38,15 @@ struct LoadReport {
   void AddLost(uint64_t first, uint64_t count);
 };
 
-/// Messages under rising sequence numbers, none of which is given twice. Any of them can be
+/// Messages with increasing sequence numbers, which are never reused. Any message can be
 /// removed.
 ///
-/// The messages stand in blocks, one behind the other as records. A block whose records are mostly
-/// removed is written anew, so that a log takes at most twice its size; a block without any goes.
-/// Each block has an index by sequence, each subject the places of its messages.
+/// Messages are stored in blocks as consecutive records. A block whose records are mostly removed
+/// is rewritten, so that a log takes at most twice its size; an empty block is deleted. Each block
+/// has an index by sequence, and each subject has the positions of its messages.
 ///
-/// With files, each block is one. Changes collect until Commit(). Removed messages are marked in
-/// the file of their block, so each file tells all of its messages. Only the newest are in memory.
+/// On disk, each block is one file. Changes accumulate until Commit(). Removals are marked in the
+/// block's file, so each file fully describes its messages. Only the newest are in memory.
 ///
 /// Thread:   one.
 /// Lifetime: views of messages are valid until the next one is read or changed.
@@ -57,16 +57,16 @@ class MessageLog {
 
   /// In memory. `first` is the sequence of the first message.
   explicit MessageLog(uint64_t first = 1) { Restart(first); }
-  /// In files. What they have is read by Load().
+  /// In files. Load() reads their contents.
   MessageLog(std::unique_ptr<BlockFiles> files, uint64_t first) : files_(std::move(files)) {
     Restart(first);
   }
 
-  /// Once, before all else.
+  /// Call it once, before any other function.
   LoadReport Load();
-  /// Writes all changes. With `sync` they survive the machine, with those of earlier calls. Returns
-  /// false if that failed; then the messages behind committed() may be there after a start or not,
-  /// and the next call tries them again.
+  /// Writes all changes. With `sync` they become durable, as do those of earlier calls. Returns
+  /// false on failure; the messages after committed() then may or may not survive a restart, and
+  /// the next call retries them.
   bool Commit(bool sync);
   /// Commit(true) through a journal that several logs share: Stage() on each, the journal's commit,
   /// Apply() on each with whether both went well, and then TidyUp() on each that was applied.
@@ -75,13 +75,13 @@ class MessageLog {
   bool Apply(bool durable);
   /// Removes, summarizes and compacts files. False: removed messages may be back after a crash.
   bool TidyUp();
-  /// Notes the last committed sequence outside of the blocks. For now and then, after a sync.
+  /// Records the last committed sequence outside the blocks. Call it occasionally, after a sync.
   void SaveReached();
-  /// The last sequence of the last Commit() that went well.
+  /// The last sequence of the last successful Commit().
   uint64_t committed() const { return committed_; }
 
-  /// For copies of another log. They go on behind the last one, so nothing must be there behind one
-  /// that is lost. From now on the log notes where each sync has ended, before Load() as well.
+  /// For copies of another log. Copying resumes after the last message, so none may follow a lost
+  /// one. From now on the log records where each sync ended. Also works before Load().
   void KeepOrder() { keeps_order_ = true; }
   /// Whether such a message would go to another file than those since the last commit.
   bool WouldSplit(std::string_view subject, std::string_view headers, std::string_view body) const;
@@ -90,8 +90,8 @@ class MessageLog {
   std::optional<uint64_t> torn_behind() const {
     return torn_ ? std::optional(torn_->sequence) : std::nullopt;
   }
-  /// Makes everything behind the gap undone, so that its sequences are given away again. False: the
-  /// disk refuses, and it has to be tried again before the next message.
+  /// Discards everything after the gap, so that its sequences are assigned again. Returns false on
+  /// a disk error; the call must then be retried before the next message.
   bool CutBack();
   /// The gap stays.
   void AcceptGap() { torn_.reset(); }
@@ -108,26 +108,26 @@ class MessageLog {
   /// Returns the sequence.
   uint64_t Append(std::string_view subject, std::string_view headers, std::string_view body,
                   int64_t time_ns);
-  /// The next so many sequences are there after a crash or none of them is. Nothing but Append()
-  /// and Skip() gives them away. `bytes` is about what they take.
+  /// Makes the given number of upcoming sequences atomic: all or none survive a crash. Only
+  /// Append() and Skip() assign them. `bytes` is their approximate size.
   void BeginBatch(uint64_t messages, size_t bytes);
-  /// Uses up so many sequences without a message. Returns the last one.
+  /// Consumes the given number of sequences without messages. Returns the last one.
   uint64_t Skip(int64_t time_ns, uint64_t count = 1);
   /// The same for all up to this one, which is not before the last.
   void SkipTo(uint64_t sequence, int64_t time_ns);
-  /// False if there is no such message. Without `lasting` it may be there again after the end of
-  /// the machine; for those whose removal is decided anew then.
+  /// Returns false if there is no such message. Without `lasting` it may reappear after a machine
+  /// crash; use that for removals that are decided again after a restart.
   bool Remove(uint64_t sequence, bool lasting = true);
   /// Removes all below a sequence. Returns their number.
   uint64_t RemoveBelow(uint64_t sequence);
 
-  /// Nothing is found under a sequence of 0, of a removed message or of one to come; nor if Has()
-  /// says that there is a message, but the disk has lost it.
+  /// Finds nothing for sequence 0, a removed message or a future one, or if Has() reports a message
+  /// that the disk has lost.
   bool Read(uint64_t sequence, StoredMessage& message) const;
   /// Null if there is no such message.
   const Subject* SubjectOf(uint64_t sequence) const;
   bool Has(uint64_t sequence) const { return Find(sequence) != nullptr; }
-  /// Whether the last Read() has failed for a reason that may pass, and not for damage.
+  /// Whether the last Read() failed for a possibly temporary reason rather than damage.
   bool read_refused() const { return files_ != nullptr && files_->read_refused(); }
   /// Known without reading it.
   bool HasHeaders(uint64_t sequence) const;
@@ -155,9 +155,9 @@ class MessageLog {
 
  private:
   struct Entry {
-    uint32_t sequence;  // from the block's first on
+    uint32_t sequence;  // relative to the block's first
     uint32_t offset;    // of the record
-    uint32_t bytes;     // of the record; the lowest bit of `subject` tells of headers
+    uint32_t bytes;     // of the record; the lowest bit of `subject` indicates headers
     uint32_t subject;   // its id, shifted; 0: removed
   };
   struct Block {
@@ -165,12 +165,12 @@ class MessageLog {
     std::vector<Entry> entries;  // by sequence
     std::string records;         // those at the end
     uint64_t begin = 0;          // where `records` begins in the file
-    uint64_t written = 0;        // what of the file is there
+    uint64_t written = 0;        // how much of the file has been written
     uint64_t live_bytes = 0;     // of the records
     uint32_t messages = 0;
     bool has_file = false;
     bool changed = false;  // since the last Commit()
-    bool lasting = false;  // and one of the changes has to outlive the machine
+    bool lasting = false;  // and one of the changes must be durable
     bool damaged = false;  // the file may have something else
 
     uint64_t bytes() const { return begin + records.size(); }
@@ -188,7 +188,7 @@ class MessageLog {
     uint64_t sequence = 0;
     int64_t time_ns = 0;
   };
-  // Where a search stands.
+  // The position of a search.
   struct Place {
     size_t block = 0;
     size_t entry = 0;
@@ -248,7 +248,7 @@ class MessageLog {
   std::set<uint64_t> sparse_;      // blocks that may be worth a compaction
   std::vector<uint64_t> full_;     // blocks without a summary
   uint64_t batch_left_ = 0;        // of a batch, which stays in one block
-  bool needs_block_ = false;       // the last one has an end that nobody trusts
+  bool needs_block_ = false;       // the end of the last block cannot be trusted
   uint64_t doubtful_ = 0;          // at a start: messages that damage behind the last one may hide
   uint64_t reached_ = 0;           // as SaveReached() has noted it
   // The changes have an atomic batch, or a removal that a crash must not keep without its cause,

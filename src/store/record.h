@@ -16,7 +16,7 @@ struct StoredMessage {
   int64_t time_ns = 0;  // since 1970
   std::string_view subject;
   std::string_view headers;  // the whole block, or empty
-  std::string_view body;     // behind the headers in memory, and CR LF behind it
+  std::string_view body;     // follows the headers in memory and is followed by CR LF
 
   /// Headers and body, as they are sent.
   std::string_view payload() const {
@@ -24,16 +24,16 @@ struct StoredMessage {
   }
 };
 
-/// What a record says that has no subject.
+/// The meaning of a record without a subject.
 enum class Mark : uint32_t {
   kNone = 0,
   kRemoved = 1,  // the message with this sequence has gone
-  kReached = 2,  // this sequence and all before it were given away
-  kBatch = 3,    // from this sequence on, as many as the time says are there, or none of them
-  kSynced = 4,   // a crash could tear only what stands behind this mark
+  kReached = 2,  // this sequence and all before it were assigned
+  kBatch = 3,    // an atomic batch starts at this sequence; the time field holds its length
+  kSynced = 4,   // a crash could tear only the data after this mark
 };
 
-/// Little endian. Behind it: subject, headers, body, CR LF.
+/// Little endian. Followed by subject, headers, body, CR LF.
 struct RecordHead {
   uint32_t checksum = 0;  // CRC-32C of all that follows it
   uint32_t bytes = 0;     // of the whole record
@@ -49,7 +49,7 @@ size_t RecordBytes(std::string_view subject, std::string_view headers, std::stri
 /// memory.
 void AppendRecord(const StoredMessage& message, std::optional<uint32_t> seed, std::string& out);
 void AppendMark(Mark mark, uint64_t sequence, int64_t time_ns, uint32_t seed, std::string& out);
-/// Whether the text begins with a record that is as it was written. Returns its size, or 0.
+/// Returns the size of the intact record at the start of the text, or 0 if there is none.
 size_t CheckRecord(std::string_view from, uint32_t seed);
 /// Reads what AppendRecord wrote. `from` has the whole record.
 StoredMessage ReadRecord(std::string_view from);

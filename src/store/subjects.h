@@ -11,7 +11,7 @@
 
 namespace martlet::store {
 
-/// A subject with at least one message. Its text lies behind the object.
+/// A subject with at least one message. Its text follows the object in memory.
 struct Subject {
   static constexpr size_t kListedMax = 64;
 
@@ -46,8 +46,8 @@ class Subjects {
   void Erase(Subject& subject);
   void Clear();
 
-  /// Calls `each` for those that match the filter, in order. If it returns false, that was the last
-  /// one.
+  /// Calls `each` for the subjects that match the filter, in order. Stops as soon as `each` returns
+  /// false.
   template <class Each>
   void ForEachMatching(std::string_view filter, Each&& each) const {
     const std::string_view prefix = LiteralPrefix(filter);
