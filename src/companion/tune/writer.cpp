@@ -53,9 +53,8 @@ absl::Status Writer::Write(const std::string& path, const std::string& value) {
 
 absl::Status Writer::Remove(const std::string& path) {
   ::unlink((root_ + path + kUnfinished).c_str());
-  return ::remove((root_ + path).c_str()) == 0 || errno == ENOENT
-             ? absl::OkStatus()
-             : host::SystemError(path, errno);
+  return ::remove((root_ + path).c_str()) == 0 || errno == ENOENT ? absl::OkStatus()
+                                                                  : host::SystemError(path, errno);
 }
 
 absl::Status LiveWriter::Write(const std::string& path, const std::string& value) {
