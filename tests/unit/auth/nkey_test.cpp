@@ -80,7 +80,7 @@ TEST(Nkey, SignatureAgreesWithTheNkeysLibrary) {
 }
 
 TEST(Nkey, StandardBase64IsTakenToo) {
-  std::string default_value(kSignature);
+  std::string standard(kSignature);
   for (char& c : standard) c = c == '_' ? '/' : c == '-' ? '+' : c;
   EXPECT_TRUE(VerifyNonce(kVectors[0].public_key, kNonce, standard + "=="));
 }
