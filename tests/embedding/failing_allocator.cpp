@@ -11,7 +11,7 @@ namespace {
 
 std::atomic<bool> shards_fail{false};
 
-bool InShard() {
+[[maybe_unused]] bool InShard() {
   char name[16] = {};
   ::prctl(PR_GET_NAME, name);
   return std::string_view(name).starts_with("shard-");
@@ -21,9 +21,11 @@ bool InShard() {
 
 void martlet::FailAllocationsOfShards(bool fail) { shards_fail = fail; }
 
+#ifndef __SANITIZE_ADDRESS__
 // Calls the usual one, so that the usual operator delete fits, also that of a sanitizer.
 void* operator new(size_t bytes) {  // NOLINT(misc-new-delete-overloads)
   static const auto kUsual = reinterpret_cast<void* (*)(size_t)>(::dlsym(RTLD_NEXT, "_Znwm"));
   if (shards_fail && InShard()) throw std::bad_alloc();
   return kUsual(bytes);
 }
+#endif

@@ -96,6 +96,9 @@ TEST(HostProgram, GetsItsOwnSignalsButNoSigpipeOfTheServer) {
 }
 
 TEST(HostProgram, SurvivesAServerThatRunsOutOfMemory) {
+#ifdef __SANITIZE_ADDRESS__
+  GTEST_SKIP() << "the sanitizer's operator new is linked into this program and cannot be wrapped";
+#endif
   ExpectInNewProcess([] {
     {
       Server server;
