@@ -10,6 +10,7 @@ import subprocess
 import time
 
 FOLDER = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "martlet", "clean")
+ROOT = os.path.dirname(os.path.dirname(os.path.realpath(__file__)))
 KEPT_SECONDS = 30 * 24 * 3600
 
 
@@ -31,7 +32,7 @@ class KnownClean:
         if done.returncode:
             return None
         whole = hashlib.sha256(self.common)
-        whole.update("\0".join(word for word in compiler if not word.startswith("-I")).encode())
+        whole.update("\0".join(word.replace(ROOT, "") for word in compiler if not word.startswith("-I")).encode())
         for name in done.stdout.replace("\\\n", " ").split()[1:]:
             whole.update(digest(os.path.join(folder, name)))
         return whole.hexdigest()
