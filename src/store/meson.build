@@ -6,10 +6,15 @@ store_lib = static_library('store',
   'foreign_files.cpp',
   'journal.cpp',
   'journal_batch.cpp',
+  'log_blocks.cpp',
+  'log_committer.cpp',
+  'log_index.cpp',
+  'log_recovery.cpp',
   'message_log.cpp',
   'record.cpp',
   'subject_filter.cpp',
   'subjects.cpp',
-  override_options: warm_options,
+  # One block, so that calls between the parts of a log can be inlined.
+  override_options: warm_options + ['unity_size=16'],
   dependencies: [precompiled_dep, subject_dep, base_dep, s2_dep])
 store_dep = declare_dependency(link_with: store_lib, dependencies: [subject_dep, base_dep, s2_dep])

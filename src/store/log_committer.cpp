@@ -1,0 +1,179 @@
+#include "store/log_committer.h"
+
+#include <algorithm>
+#include <string>
+#include <string_view>
+
+#include <absl/container/flat_hash_map.h>
+
+#include "store/block_summary.h"
+#include "store/record.h"
+
+namespace martlet::store {
+
+void LogCommitter::OnLoaded(uint64_t reached) {
+  reached_ = reached;
+  committed_ = state().last_sequence;
+}
+
+void LogCommitter::OnBlockStarted() {
+  // A block that never gave a sequence away has the same name.
+  blocks_.Spare(blocks_.back().first);
+  std::erase(changed_, blocks_.back().first);
+  if (blocks_.size() < 2) return;
+  LogBlock& full = blocks_[blocks_.size() - 2];
+  if (!full.changed) blocks_.Release(full);
+  full_.push_back(full.first);
+}
+
+void LogCommitter::ForgetBehind(uint64_t first) {
+  const auto is_behind = [&](uint64_t other) { return other > first; };
+  std::erase_if(changed_, is_behind);
+  std::erase_if(sparse_, is_behind);
+}
+
+void LogCommitter::OnCutBack() {
+  committed_ = state().last_sequence;
+  is_synced_ = true;
+  if (reached_ > committed_) SaveReached();
+}
+
+void LogCommitter::SaveReached() {
+  if (files_ == nullptr || committed_ == reached_) return;
+  files_->SaveReached(reached_ = committed_);
+}
+
+bool LogCommitter::Commit(bool sync) {
+  constexpr size_t kUntidyMax = 16;  // files that wait for a sync
+  if (files_ == nullptr) return true;
+  sync |= blocks_.doomed() + full_.size() + sparse_.size() > kUntidyMax;
+  return Conclude(WriteChanges(), sync) && (!sync || TidyUp());
+}
+
+bool LogCommitter::CreateFile(LogBlock& block) {
+  return block.has_file = block.has_file || files_->Create(block.first);
+}
+
+bool LogCommitter::Stage() {
+  // So much is cheaper to sync than to write twice, unless it must not be torn.
+  const size_t direct_bytes = needs_journal_ ? SIZE_MAX : blocks_.BlockBytes() / 16;
+  size_t bytes = 0;
+  for (const uint64_t first : changed_) {
+    LogBlock* const block = blocks_.Find(first);
+    if (block == nullptr) continue;
+    if (!CreateFile(*block)) return false;
+    bytes += block->unwritten().size();
+  }
+  if (bytes >= direct_bytes) return true;
+  return std::all_of(changed_.begin(), changed_.end(), [&](uint64_t first) {
+    LogBlock* const block = blocks_.Find(first);
+    return block == nullptr || files_->Stage(first, block->written, block->unwritten(),
+                                             std::exchange(block->lasting, false));
+  });
+}
+
+bool LogCommitter::Apply(bool durable) { return Conclude(durable && WriteChanges(), true); }
+
+bool LogCommitter::WriteChanges() {
+  // The newest first: if a write fails, no removal is in a file without the message that caused it.
+  if (needs_journal_) std::sort(changed_.rbegin(), changed_.rend());
+  return std::all_of(changed_.begin(), changed_.end(), [&](uint64_t first) {
+    LogBlock* const block = blocks_.Find(first);
+    return block == nullptr ||
+           (CreateFile(*block) &&
+            files_->Write(first, block->written, block->unwritten(), block->lasting));
+  });
+}
+
+bool LogCommitter::Conclude(bool done, bool sync) {
+  if (!done || (sync && !files_->Sync())) {
+    // The next try writes the same bytes again, so that the kernel has dirty pages to sync.
+    for (const uint64_t first : changed_) {
+      if (LogBlock* const block = blocks_.Find(first)) block->lasting = true;
+    }
+    return false;
+  }
+  for (const uint64_t first : changed_) {
+    if (LogBlock* const block = blocks_.Find(first)) NoteWritten(*block);
+  }
+  changed_.clear();
+  needs_journal_ = false;
+  committed_ = state().last_sequence;
+  is_synced_ |= sync;
+  return true;
+}
+
+void LogCommitter::NoteWritten(LogBlock& block) {
+  block.written = block.bytes();
+  block.changed = block.lasting = false;
+  blocks_.Release(block);
+  if (&block != &blocks_.back() &&
+      (block.messages == 0 || blocks_.IsSparse(block, state().first_sequence))) {
+    sparse_.insert(block.first);
+  }
+}
+
+// After a sync: what is removed or moved now is not needed for anything that could still be lost.
+bool LogCommitter::TidyUp() {
+  // One at a time: others wait.
+  if (!sparse_.empty()) {
+    LogBlock* const block = blocks_.Find(sparse_.extract(sparse_.begin()).value());
+    if (block != nullptr && block != &blocks_.back()) {
+      if (block->messages == 0) {
+        blocks_.Drop(blocks_.BlockOf(block->first));
+      } else if (blocks_.IsSparse(*block, state().first_sequence)) {
+        blocks_.Compact(*block);
+      }
+    }
+  }
+  for (const uint64_t full : std::exchange(full_, {})) {
+    const size_t at = blocks_.BlockOf(full);
+    if (at + 1 < blocks_.size() && blocks_[at].first == full) {
+      Summarize(blocks_[at], blocks_[at + 1].first - 1);
+    }
+  }
+  return blocks_.RemoveDoomed();
+}
+
+// Not worth it where messages are hardly larger than what is told of them; nor for a block that was
+// compacted, which a later one could be taken for.
+void LogCommitter::Summarize(const LogBlock& block, uint64_t last_sequence) {
+  constexpr size_t kWorth = 8;
+  std::string begin;
+  if (block.damaged || !files_->Load(block.first, begin, 0, RecordBytes({}, {}, {})) ||
+      CheckRecord(begin, files_->seed()) == 0 || ReadMark(begin) != Mark::kReached) {
+    return;
+  }
+  BlockSummary summary = {.begin = std::string_view(begin).substr(0, BlockSummary::kBeginBytes),
+                          .covered = block.written,
+                          .last_sequence = last_sequence,
+                          .last_time_ns = 0,
+                          .entries = {},
+                          .subjects = {}};
+  absl::flat_hash_map<uint32_t, uint32_t> places;  // of subjects, by their ids
+  size_t bytes = 0;
+  for (const LogEntry& entry : block.entries) {
+    if (entry.subject == 0) continue;
+    const uint32_t id = entry.subject >> 1U;
+    const auto [place, is_new] = places.emplace(id, static_cast<uint32_t>(summary.subjects.size()));
+    if (is_new) {
+      summary.subjects.push_back(index_.subjects()[id].text());
+      bytes += summary.subjects.back().size();
+    }
+    summary.entries.push_back(
+        {.sequence = entry.sequence,
+         .offset = entry.offset,
+         .bytes = entry.bytes,
+         .subject = place->second << 1U | (entry.subject & LogEntry::kHasHeaders)});
+    bytes += sizeof entry;
+    if (bytes > block.written / kWorth) return;
+  }
+  StoredMessage last;
+  if (!summary.entries.empty() &&
+      index_.Read(block.first + summary.entries.back().sequence, last)) {
+    summary.last_time_ns = last.time_ns;
+  }
+  files_->SaveSummary(block.first, summary.Write(files_->seed()));
+}
+
+}  // namespace martlet::store

@@ -1,0 +1,75 @@
+// Brings the changes of a log into its files.
+#pragma once
+
+#include <cstdint>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "store/block_files.h"
+#include "store/log_blocks.h"
+#include "store/log_index.h"
+
+namespace martlet::store {
+
+/// Remembers which blocks have changed, writes them, and after a sync compacts, summarizes and
+/// removes files.
+///
+/// Thread: one.
+/// Errors: after a failed write or sync all changes remain, and the next commit writes them again.
+class LogCommitter {
+ public:
+  /// `files` is null for a log in memory, which has no changes to note.
+  LogCommitter(BlockFiles* files, LogBlocks& blocks, const LogIndex& index)
+      : files_(files), blocks_(blocks), index_(index), committed_(index.state().last_sequence) {}
+  LogCommitter(const LogCommitter&) = delete;
+  LogCommitter& operator=(const LogCommitter&) = delete;
+
+  /// All that the index has came from the files. `reached` is what SaveReached() had noted there.
+  void OnLoaded(uint64_t reached);
+  /// The last block is new, so the one before it is full.
+  void OnBlockStarted();
+  /// The block has new records. With `lasting` the next sync must cover them.
+  void OnChanged(LogBlock& block, bool lasting) {
+    block.lasting |= lasting;
+    if (!std::exchange(block.changed, true)) changed_.push_back(block.first);
+  }
+  /// The changes have an atomic batch, or a removal that a crash must not keep without its cause,
+  /// such as the new value of a key.
+  void RequireJournal() { needs_journal_ = true; }
+  /// Call it before appending. Returns whether nothing was appended since the last sync.
+  bool TakeSynced() { return std::exchange(is_synced_, false); }
+  /// The blocks after this one were dropped.
+  void ForgetBehind(uint64_t first);
+  /// Files and index were cut back to the same sequence.
+  void OnCutBack();
+
+  // See the functions of MessageLog with the same names.
+  bool Commit(bool sync);
+  bool Stage();
+  bool Apply(bool durable);
+  bool TidyUp();
+  void SaveReached();
+  uint64_t committed() const { return committed_; }
+
+ private:
+  const LogState& state() const { return index_.state(); }
+  bool CreateFile(LogBlock& block);
+  bool WriteChanges();
+  bool Conclude(bool done, bool sync);
+  void NoteWritten(LogBlock& block);
+  void Summarize(const LogBlock& block, uint64_t last_sequence);
+
+  BlockFiles* const files_;
+  LogBlocks& blocks_;
+  const LogIndex& index_;
+  uint64_t committed_;
+  uint64_t reached_ = 0;           // as SaveReached() has noted it
+  std::vector<uint64_t> changed_;  // blocks, by their first sequences
+  std::set<uint64_t> sparse_;      // blocks that may be worth a compaction
+  std::vector<uint64_t> full_;     // blocks without a summary
+  bool needs_journal_ = false;
+  bool is_synced_ = true;
+};
+
+}  // namespace martlet::store

@@ -1,0 +1,111 @@
+// Which messages a log has, by sequence, subject and time.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "store/log_blocks.h"
+#include "store/record.h"
+#include "store/subject_filter.h"
+#include "store/subjects.h"
+
+namespace martlet::store {
+
+/// The totals of a log.
+struct LogState {
+  uint64_t messages = 0;
+  uint64_t bytes = 0;  // as the reference counts them, whatever they take here
+  uint64_t first_sequence = 0;
+  uint64_t last_sequence = 0;
+  int64_t last_time_ns = 0;  // of the last message ever
+};
+
+/// Finds messages, and keeps the totals and the subjects in step with the entries of the blocks.
+/// It writes no record and no file.
+///
+/// Ownership:  owns the totals and the subjects; borrows the blocks.
+/// Thread:     one.
+/// Invariants: each entry that is not removed counts once in its block, its subject and state().
+class LogIndex {
+ public:
+  static constexpr size_t kRemovedMax = 4'000'000;
+
+  /// `first` is the sequence of the first message.
+  LogIndex(LogBlocks& blocks, uint64_t first);
+
+  const LogState& state() const { return state_; }
+  const Subjects& subjects() const { return subjects_; }
+  /// How much a message adds to the bytes of the state.
+  uint64_t CountedBytes(size_t text_bytes, bool headers) const {
+    return text_bytes + (blocks_.in_memory() ? 16 : headers ? 34 : 30);
+  }
+
+  /// Enters the newest message, whose record is in the last block.
+  void Add(LogBlock& block, LogEntry entry, std::string_view subject, int64_t time_ns);
+  /// False if there is no such message. Calls `removed_from` with its block, which may be dropped
+  /// right afterwards.
+  template <class RemovedFrom>
+  bool Remove(uint64_t sequence, RemovedFrom&& removed_from) {
+    LogBlock* const block = Erase(sequence);
+    if (block == nullptr) return false;
+    removed_from(*block);
+    if (sequence == state_.first_sequence) MoveFirst();
+    return true;
+  }
+  bool Remove(uint64_t sequence) {
+    return Remove(sequence, [](const LogBlock&) {});
+  }
+
+  /// Raises the last sequence and the last time to at least these.
+  void Reach(uint64_t sequence, int64_t time_ns = INT64_MIN) {
+    state_.last_sequence = std::max(state_.last_sequence, sequence);
+    state_.last_time_ns = std::max(state_.last_time_ns, time_ns);
+  }
+  /// Lets a log without messages begin after its last sequence.
+  void AlignFirst() {
+    if (state_.messages == 0) state_.first_sequence = state_.last_sequence + 1;
+  }
+  /// Sets the last sequence and time, and aligns the first.
+  void SkipTo(uint64_t sequence, int64_t time_ns);
+  /// The same backwards, after all later messages were removed. At 0 the log is like a new one.
+  void RewindTo(uint64_t sequence, int64_t time_ns);
+
+  // Queries: see the functions of MessageLog with the same names.
+  bool Has(uint64_t sequence) const { return Find(sequence) != nullptr; }
+  bool Read(uint64_t sequence, StoredMessage& message) const;
+  bool HasHeaders(uint64_t sequence) const;
+  const Subject* SubjectOf(uint64_t sequence) const;
+  int64_t FirstTime() const;
+  uint64_t Next(const SubjectFilter& filter, uint64_t from) const;
+  uint64_t Last(std::string_view filter, uint64_t up_to) const;
+  std::vector<uint64_t> LastOfEach(const std::vector<std::string>& filters, uint64_t up_to) const;
+  uint64_t Count(const SubjectFilter& filter, uint64_t from) const;
+  uint64_t FromTime(int64_t time_ns) const;
+  std::vector<uint64_t> RemovedSequences() const;
+
+ private:
+  using Place = LogBlocks::Place;
+
+  uint64_t CountedBytes(const LogEntry& entry) const {
+    return CountedBytes(entry.bytes - sizeof(RecordHead) - 2,
+                        (entry.subject & LogEntry::kHasHeaders) != 0);
+  }
+  LogBlock* Erase(uint64_t sequence);
+  void Forget(Subject& subject, uint64_t sequence);
+  void MoveFirst();
+  const LogEntry* Find(uint64_t sequence, const LogBlock** of = nullptr) const;
+  uint64_t NextOf(const Subject& subject, uint64_t from) const;
+  uint64_t LastOf(const Subject& subject, uint64_t up_to) const;
+
+  LogBlocks& blocks_;
+  LogState state_;
+  Subjects subjects_;
+  mutable uint64_t timed_ = 0;  // the message that first_time_ns_ belongs to
+  mutable int64_t first_time_ns_ = 0;
+};
+
+}  // namespace martlet::store

@@ -1,0 +1,210 @@
+#include "store/log_recovery.h"
+
+#include <algorithm>
+#include <cstring>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "store/block_summary.h"
+#include "store/record.h"
+
+namespace martlet::store {
+namespace {
+
+// How many records damaged bytes can have been. `next` is the sequence that was due there.
+uint64_t RecordsAtMost(std::string_view damaged, uint64_t next) {
+  RecordHead head;
+  if (damaged.size() < sizeof head) return damaged.empty() ? 0 : 1;
+  std::memcpy(&head, damaged.data(), sizeof head);
+  const bool is_one =
+      head.bytes == damaged.size() || (head.bytes > damaged.size() && head.sequence == next);
+  return is_one ? 1 : 1 + damaged.size() / RecordBytes({}, {}, {});
+}
+
+// One pass over the files, oldest first.
+class LogRecovery {
+ public:
+  LogRecovery(BlockFiles& files, LogBlocks& blocks, LogIndex& index)
+      : files_(files), blocks_(blocks), index_(index) {}
+
+  RecoveredLog Run() &&;
+
+ private:
+  struct Batch {
+    uint64_t first = 0;
+    uint64_t messages = 0;
+    uint64_t found = 0;
+  };
+
+  const LogState& state() const { return index_.state(); }
+  void SkipLostEnd();
+  LogBlock& AddLoaded(uint64_t first);
+  bool LoadSummarized(uint64_t first, std::string& text);
+  void LoadRecords(LogBlock& block, uint64_t offset, std::string_view text);
+  void DropBroken(const std::vector<Batch>& batches);
+
+  BlockFiles& files_;
+  LogBlocks& blocks_;
+  LogIndex& index_;
+  RecoveredLog found_;
+  uint64_t doubtful_ = 0;  // messages that damage behind the last one may hide
+};
+
+RecoveredLog LogRecovery::Run() && {
+  std::string text;
+  for (const uint64_t first : files_.List()) {
+    if (LoadSummarized(first, text)) continue;
+    if (files_.Load(first, text)) {
+      LoadRecords(AddLoaded(first), 0, text);
+    } else {
+      found_.report.unreadable = found_.needs_block = true;
+      // Its name and its sequences must not be used again.
+      index_.Reach(first - 1);
+      doubtful_ = LogBlock::kEntriesMax;
+    }
+  }
+  SkipLostEnd();
+  // Consumers are about to see what the last turn has written, to one file or two.
+  for (size_t at = blocks_.size() - std::min<size_t>(blocks_.size(), 2); at < blocks_.size();
+       ++at) {
+    found_.needs_block |= !files_.Adopt(blocks_[at].first);
+  }
+  return std::move(found_);
+}
+
+// Better a gap than a sequence that stands for two messages.
+void LogRecovery::SkipLostEnd() {
+  found_.reached = files_.LoadReached();
+  const uint64_t last = std::max(state().last_sequence + doubtful_, found_.reached);
+  if (last == state().last_sequence) return;
+  found_.report.AddLost(state().last_sequence + 1, last - state().last_sequence);
+  index_.SkipTo(last, state().last_time_ns);
+}
+
+LogBlock& LogRecovery::AddLoaded(uint64_t first) {
+  if (first > state().last_sequence) {
+    found_.report.AddLost(state().last_sequence + 1,
+                          std::min(doubtful_, first - 1 - state().last_sequence));
+  }
+  doubtful_ = 0;
+  if (!blocks_.empty()) blocks_.back().entries.shrink_to_fit();
+  if (!blocks_.empty() && blocks_.back().messages == 0) blocks_.Drop(blocks_.size() - 1);
+  LogBlock& block = blocks_.Add(first);
+  block.has_file = true;
+  // No sequence of this block was given before, even if the mark at its beginning is lost.
+  index_.Reach(first - 1);
+  return block;
+}
+
+// Most of a full block can be known without reading it. What was removed since stands at its end.
+bool LogRecovery::LoadSummarized(uint64_t first, std::string& text) {
+  constexpr size_t kFewBytes = 4096;
+  std::string of_file;
+  if (!files_.LoadSummary(first, text)) return false;
+  const std::optional<BlockSummary> summary = BlockSummary::Read(text, files_.seed());
+  if (!summary || !files_.Load(first, of_file, 0, BlockSummary::kBeginBytes) ||
+      of_file != summary->begin || !files_.Load(first, of_file, summary->covered, kFewBytes)) {
+    return false;
+  }
+  const bool has_more = of_file.find_last_not_of('\0') != of_file.npos;
+  if (has_more && !files_.Load(first, of_file, summary->covered)) return false;
+  LogBlock& block = AddLoaded(first);
+  block.entries.reserve(summary->entries.size());
+  for (const BlockSummary::Entry& entry : summary->entries) {
+    index_.Add(block,
+               {.sequence = entry.sequence,
+                .offset = entry.offset,
+                .bytes = entry.bytes,
+                .subject = entry.subject & LogEntry::kHasHeaders},
+               summary->subjects[entry.subject >> 1U], summary->last_time_ns);
+  }
+  found_.torn.reset();  // it was written after a sync
+  index_.Reach(summary->last_sequence, summary->last_time_ns);
+  LoadRecords(block, summary->covered, of_file);
+  return true;
+}
+
+// The records of a file from an offset on.
+void LogRecovery::LoadRecords(LogBlock& block, uint64_t offset, std::string_view text) {
+  text = text.substr(0, text.find_last_not_of('\0') + 1);  // what a crash has left unwritten
+  block.begin = block.written = offset + text.size();
+  std::vector<Batch> batches;
+  const auto count = [&](uint64_t sequence) {
+    if (batches.empty()) return;
+    Batch& batch = batches.back();
+    if (sequence >= batch.first && sequence - batch.first < batch.messages) ++batch.found;
+  };
+  uint64_t whole = 0;  // up to here nothing is missing
+  const auto check = [&](uint64_t at) {
+    doubtful_ += RecordsAtMost(text.substr(whole, at - whole), state().last_sequence + 1);
+    if (at != whole && !found_.torn) {
+      found_.torn = {block.first, offset + whole, state().last_sequence, state().last_time_ns};
+    }
+  };
+  uint64_t passed = text.size();
+  const std::vector<std::string_view> records = FindRecords(text, files_.seed());
+  for (const std::string_view record : records) passed -= record.size();
+  for (const std::string_view record : records) {
+    const auto at = static_cast<uint64_t>(record.data() - text.data());
+    check(at);
+    whole = at + record.size();
+    const StoredMessage message = ReadRecord(record);
+    switch (ReadMark(record)) {
+      case Mark::kBatch:
+        if (message.sequence <= state().last_sequence) break;  // misplaced
+        batches.push_back({message.sequence, static_cast<uint64_t>(message.time_ns)});
+        break;
+      case Mark::kNone:
+        count(message.sequence);
+        if (message.sequence > state().last_sequence && message.sequence >= block.first &&
+            message.sequence - block.first < UINT32_MAX) {
+          const uint64_t gap = message.sequence - state().last_sequence - 1;
+          if (std::exchange(doubtful_, 0) > 0) {
+            found_.report.AddLost(state().last_sequence + 1,
+                                  std::min(gap, 1 + passed / RecordBytes({}, {}, {})));
+          }
+          index_.Add(block, LogEntry::Of(block.first, offset + at, record.size(), message),
+                     message.subject, message.time_ns);
+        }
+        break;
+      case Mark::kRemoved:
+        index_.Remove(message.sequence);
+        break;
+      case Mark::kReached:
+        count(message.sequence);
+        index_.Reach(message.sequence, message.time_ns);
+        break;
+      case Mark::kSynced:
+        found_.torn.reset();
+        break;
+    }
+  }
+  check(text.size());
+  DropBroken(batches);
+  if (state().last_sequence > 0) index_.AlignFirst();
+  found_.report.damaged_bytes += passed;
+  found_.needs_block = block.damaged = passed > 0;
+}
+
+// Their sequences stay used up, or others could complete them later.
+void LogRecovery::DropBroken(const std::vector<Batch>& batches) {
+  for (const Batch& batch : batches) {
+    if (batch.found == batch.messages) continue;
+    const uint64_t end = batch.first + batch.messages;
+    for (uint64_t sequence = batch.first; sequence < end; ++sequence) index_.Remove(sequence);
+    index_.Reach(end - 1);
+  }
+}
+
+}  // namespace
+
+void LoadReport::AddLost(uint64_t first, uint64_t count) {
+  for (; count > 0 && lost.size() < kLostMax; --count) lost.push_back(first++);
+}
+
+RecoveredLog RecoverLog(BlockFiles& files, LogBlocks& blocks, LogIndex& index) {
+  return LogRecovery(files, blocks, index).Run();
+}
+
+}  // namespace martlet::store
