@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <optional>
 #include <string>
 #include <sys/socket.h>
 #include <utility>
@@ -13,7 +12,6 @@
 #include "base/go_text.h"
 #include "base/net_address.h"
 #include "base/pause.h"
-#include "base/process_usage.h"
 #include "shard/client_connection.h"
 #include "shard/route_connection.h"
 
@@ -57,7 +55,6 @@ size_t ClosedMax(const Shared& shared) {
 
 Shard::Shard(unsigned id, Seat seat, Shared& shared)
     : id_(id),
-      seat_(std::move(seat)),
       shared_(shared),
       context_(id, shared.index, shared.interconnect, shared.log, shared.settings,
                shared.start_ns / kNanosecondsPerTick, shared.start_ns + id),
@@ -75,7 +72,8 @@ Shard::Shard(unsigned id, Seat seat, Shared& shared)
       api_relay_(context_),
       trimmer_(*this),
       arrivals_(id, context_),
-      spin_policy_(shared.tuning.spin) {
+      spin_policy_(shared.tuning.spin),
+      resources_(id, std::move(seat), shared.tuning.spin, context_.log) {
   context_.output_budget = delivery::OutputBudget(shared.output_bytes_max);
   context_.delivery = &delivery_;
   context_.interest = &interest_;
@@ -195,7 +193,7 @@ void Shard::WatchTurn() {
 }
 
 TurnWatch::Clocks Shard::Clocks() const {
-  return {.cpu_ns = base::ThreadCpuNanoseconds(), .waited_ns = cpu_wait_.Nanoseconds().value_or(0)};
+  return {.cpu_ns = base::ThreadCpuNanoseconds(), .waited_ns = resources_.CpuWaitNs()};
 }
 
 void Shard::ReportTurn(const TurnWatch::LongTurn& turn) {
@@ -248,7 +246,7 @@ void Shard::Wait() {
   running_.Advance(now_ns_, timeout_ns < 0 ? UINT64_MAX : static_cast<uint64_t>(timeout_ns));
   spin_policy_.OnWork(now_ns_ - idle_since);
   if (spin_policy_.WindowEnds(now_ns_)) JudgeSpinning();
-  if (affinity_.WindowEnds(now_ns_)) JudgeAffinity();
+  resources_.WatchCpu(now_ns_);
   MeasureBusy(now_ns_ - idle_since);
 }
 
@@ -325,30 +323,8 @@ void Shard::MeasureBusy(uint64_t waited_ns) {
   shared_.placement.SetBusy(id_, static_cast<uint32_t>((elapsed - waited) * 1000 / elapsed));
   measured_since_ns_ = now_ns_;
   waited_ns_ = 0;
-  ReportScarcity();
-  WatchMemory();
-}
-
-void Shard::WatchMemory() {
-  base::MemoryGuard& memory = shared_.interconnect.memory();
-  if (!memory.IsDue(now_ms())) return;
-  const uint64_t used_bytes = base::ResidentBytes();
-  const auto mib = [](uint64_t bytes) { return static_cast<unsigned long long>(bytes >> 20); };
-  switch (memory.Judge(used_bytes)) {
-    case base::MemoryGuard::Change::kNone:
-      return;
-    case base::MemoryGuard::Change::kShort:
-      LOG_WARN(context_.log,
-               "Short of memory: %llu of %llu MiB in use; refusing new connections and "
-               "subscriptions until it is below %llu MiB",
-               mib(used_bytes), mib(memory.limit_bytes()), mib(memory.enough_below()));
-      return;
-    case base::MemoryGuard::Change::kEnough:
-      LOG_INFO(
-          context_.log,
-          "Memory is available again: %llu MiB in use; accepting connections and subscriptions",
-          mib(used_bytes));
-  }
+  resources_.WatchLoop(loop_->stats());
+  resources_.WatchMemory(shared_.interconnect.memory(), now_ms());
 }
 
 void Shard::JudgeSpinning() {
@@ -361,46 +337,6 @@ void Shard::JudgeSpinning() {
   if (!newly_shared) return;
   LOG_INFO(context_.log, "Shard %u sleeps without spinning for now: other threads need its CPU",
            id_);
-}
-
-// A shard that always spins has been given its CPU for itself.
-void Shard::JudgeAffinity() {
-  if (seat_.fixed) return ReportCrowding();
-  if (seat_.allowed.size() < 2 || tuning().spin == SpinMode::kAlways) return;
-  const std::optional<uint64_t> waited_ns = cpu_wait_.Nanoseconds();
-  if (!waited_ns) return;
-  switch (affinity_.Judge(now_ns_, *waited_ns)) {
-    case Affinity::Change::kNone:
-      return;
-    case Affinity::Change::kPin:
-      base::PinThisThread(seat_.cpu);
-      return;
-    case Affinity::Change::kLetGo:
-      base::PinThisThread(seat_.allowed);
-  }
-  if (std::exchange(said_crowded_, true)) return;
-  LOG_INFO(context_.log, "Shard %u leaves CPU %d for now: other threads need it", id_, seat_.cpu);
-}
-
-void Shard::ReportCrowding() {
-  if (said_crowded_) return;
-  const uint64_t waited_ns = cpu_wait_.Nanoseconds().value_or(0);
-  said_crowded_ = affinity_.Judge(now_ns_, waited_ns) == Affinity::Change::kLetGo;
-  if (!said_crowded_) return;
-  LOG_WARN(context_.log,
-           "Shard %u stays on CPU %d although others want it: keep them off shard_cpus", id_,
-           seat_.cpu);
-}
-
-// The loop survives both; an operator should know that it had to. Each is said once.
-void Shard::ReportScarcity() {
-  const io::LoopStats& stats = loop_->stats();
-  if (stats.buffers_exhausted.Get() > 0 && !std::exchange(said_buffers_exhausted_, true)) {
-    LOG_INFO(context_.log, "Shard %u ran out of receive buffers for a moment; input waited", id_);
-  }
-  if (stats.completion_overflows.Get() > 0 && !std::exchange(said_overflow_, true)) {
-    LOG_WARN(context_.log, "Shard %u overflowed its completion queue; nothing was lost", id_);
-  }
 }
 
 void Shard::DrainInbound() {
@@ -503,7 +439,8 @@ void Shard::OnAccepted(base::UniqueFd fd, bool websocket) {
   bool over_limit = false;
   const unsigned target = shared_.placement.Admit(context_.settings->options.max_connections,
                                                   &over_limit, arrivals_.PreferredShard(fd.get()));
-  WatchMemory();  // an idle server has not looked for a while
+  // An idle server has not looked for a while.
+  resources_.WatchMemory(shared_.interconnect.memory(), now_ms());
   over_limit |= shared_.interconnect.memory().is_short();
   const AdoptRecord record = {.over_limit = over_limit,
                               .websocket = websocket,

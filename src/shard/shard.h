@@ -13,7 +13,6 @@
 #include <absl/container/flat_hash_set.h>
 #include <absl/status/status.h>
 
-#include "base/cpu_wait.h"
 #include "base/log.h"
 #include "base/running_time.h"
 #include "base/unique_fd.h"
@@ -34,6 +33,7 @@
 #include "shard/control_messages.h"
 #include "shard/listener.h"
 #include "shard/placement.h"
+#include "shard/resource_watch.h"
 #include "shard/routes.h"
 #include "shard/snapshots.h"
 #include "shard/steering.h"
@@ -174,14 +174,9 @@ class Shard {
   void TellSettingsTaken();
   void MeasureBusy(uint64_t waited_ns);
   void JudgeSpinning();
-  void JudgeAffinity();
-  void ReportCrowding();
-  void ReportScarcity();
-  void WatchMemory();
   void Tell(delivery::RecordKind kind);
 
   const unsigned id_;
-  const Seat seat_;
   Shared& shared_;
   std::unique_ptr<io::Loop> loop_;  // outlives all holders of its receive buffers
   session::ShardContext context_;
@@ -211,17 +206,13 @@ class Shard {
   bool clients_gone_told_ = false;
   bool routes_stop_ = false;
   bool sends_itself_ = true;
-  bool said_buffers_exhausted_ = false;
-  bool said_overflow_ = false;
-  bool said_crowded_ = false;
   uint64_t settled_bytes_ = 0;  // of the output, when the last turn began to send
   bool draining_ = false;       // guards against draining from within
 
   TurnWatch turn_watch_;
   SpinPolicy spin_policy_;
   uint64_t busy_poll_ns_ = 0;  // 0: the loop does not poll the card
-  Affinity affinity_;
-  base::CpuWait cpu_wait_;
+  ResourceWatch resources_;
   uint64_t now_ns_ = 0;  // at the beginning of the turn
   base::RunningTime running_{0};
   uint64_t waited_ns_ = 0;  // since measured_since_ns_
