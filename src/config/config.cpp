@@ -1,0 +1,78 @@
+#include "config/config.h"
+
+#include <algorithm>
+#include <chrono>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "base/go_text.h"
+#include "config/keys.h"
+#include "config/reading.h"
+#include "config/tuning_keys.h"
+
+namespace martlet::config {
+namespace {
+
+// A condition for other keys, so it comes first.
+void FindSystemAccount(const Map& values, Reading& reading) {
+  for (const std::string_view name : {"system_account", "system"}) {
+    const Value* value = values.Find(name);
+    if (value == nullptr) continue;
+    const Entry entry{name, *value, reading};
+    if (const std::string* account = entry.Text()) {
+      reading.config.system_account = *account;
+    } else {
+      entry.Error("system account name must be a string");
+    }
+    return;
+  }
+}
+
+void CheckCallout(Reading& reading) {
+  const std::optional<AuthCallout>& callout = reading.config.authorization.callout;
+  if (!callout) return;
+  for (const std::string& name : callout->allowed_accounts) {
+    const auto& accounts = reading.config.accounts;
+    const bool known = std::any_of(accounts.begin(), accounts.end(),
+                                   [&](const Account& account) { return account.name == name; });
+    if (known) continue;
+    reading.problems.Error("auth_callout allowed account " + base::GoQuote(name) +
+                           " not found in configured accounts");
+  }
+}
+
+}  // namespace
+
+absl::StatusOr<ReadResult> ReadConfig(const std::string& path, Environment& environment,
+                                      const ParseLimits& limits) {
+  ReadResult result;
+  absl::StatusOr<Map> values = ParseFile(path, environment, limits, &result.problems);
+  if (!values.ok()) return values.status();
+  result.values = *std::move(values);
+  result.config.digest = Digest(result.values);
+  Reading reading{result.problems, environment, result.config};
+  if (result.values.empty()) {
+    result.problems.Warn(path + ": config has no values or is empty");
+  }
+  FindSystemAccount(result.values, reading);
+  ReadBlock<Config>(ServerKeys(), result.values, result.config, reading);
+  CheckCallout(reading);
+  CheckTuning(result.values, reading);
+  FinishAccounts(reading);
+  Config& config = result.config;
+  if (!config.system_account.empty()) config.options.system_account = config.system_account;
+  if (config.no_system_account) config.options.system_account.clear();
+  config.options.access = AccessOf(config);
+  config.options.tls = TlsOf(config.tls);
+  config.options.allow_non_tls = config.allow_non_tls;
+  if (config.tls && !config.has_auth_timeout) {
+    config.options.auth_timeout = config.options.tls.timeout + std::chrono::seconds(1);
+  }
+  config.options.websocket = WebsocketOf(config);
+  config.options.jetstream.store_dir = config.store_dir;
+  return result;
+}
+
+}  // namespace martlet::config
