@@ -10,11 +10,15 @@
 #include <vector>
 
 #include "base/timer_wheel.h"
-#include "jetstream/ack_state.h"
+#include "jetstream/api_error.h"
+#include "jetstream/consumer_acks.h"
+#include "jetstream/consumer_checkpoint.h"
 #include "jetstream/consumer_config.h"
+#include "jetstream/consumer_context.h"
+#include "jetstream/consumer_cursor.h"
 #include "jetstream/context.h"
-#include "jetstream/pull_requests.h"
-#include "jetstream/push_state.h"
+#include "jetstream/pull_delivery.h"
+#include "jetstream/push_delivery.h"
 #include "jetstream/stream_files.h"
 #include "json/writer.h"
 #include "store/checkpoint.h"
@@ -29,6 +33,9 @@ class Stream;
 ///
 /// It only notes that there is something to deliver. Engine::Work() lets all consumers deliver in
 /// turns, when the messages are stored.
+///
+/// It connects its parts: ConsumerAcks or ConsumerCursor names the next message, and PullDelivery
+/// or PushDelivery decides where and when it goes.
 ///
 /// Ownership:  its stream's.
 /// Thread:     that of the engine.
@@ -48,7 +55,7 @@ class Consumer {
   const std::string& name() const { return name_; }
   const ConsumerConfig& config() const { return config_; }
   bool is_durable() const { return !config_.durable.empty(); }
-  const store::SubjectFilter& filter() const { return filter_; }
+  const store::SubjectFilter& filter() const { return cursor_.filter(); }
 
   /// The configuration is complete and checked, and may take the place of the present one.
   void Update(ConsumerConfig config);
@@ -62,7 +69,7 @@ class Consumer {
   bool paused() { return pause_until_ns_ > context_.now(); }
   int64_t pause_until_ns() const { return pause_until_ns_; }
   void TellPause();
-  void Unpin(std::string_view group);
+  void Unpin(std::string_view group) { pull_.Unpin(group); }
   /// Sends a final status to the waiting clients.
   void Finish(std::string_view status, bool with_rest);
 
@@ -70,12 +77,12 @@ class Consumer {
   bool Save(bool sync);
   /// The same through the journal: before its commit, and after it.
   bool Stage();
-  bool Apply(bool durable) { return Conclude(durable && (!checkpoint_ || checkpoint_->Apply())); }
+  bool Apply(bool durable) { return checkpoint_.Apply(durable); }
   /// Whether a client waits for confirmation that the state is written.
-  bool urgent() const { return urgent_; }
+  bool urgent() const { return checkpoint_.urgent(); }
 
   // From the stream.
-  void WantDelivery();
+  void WantDelivery() { shared_.WantDelivery(); }
   void OnStored(uint64_t sequence, const store::Subject& subject);
   void OnRemoved(uint64_t sequence, const store::Subject& subject);
   /// All that it may still want was removed up to `first`, or counted again.
@@ -89,113 +96,47 @@ class Consumer {
 
   /// Delivers messages, up to the given number. Returns whether there are more.
   bool Deliver(size_t messages_max);
-  bool is_ready() const { return is_ready_; }
-  void set_ready(bool ready) { is_ready_ = ready; }
+  bool is_ready() const { return shared_.is_ready(); }
+  void set_ready(bool ready) { shared_.set_ready(ready); }
 
  private:
-  struct Candidate {
-    store::StoredMessage message;
-    uint64_t deliveries = 1;  // with this one
-    bool again = false;
-  };
   enum class Found : uint8_t { kMessage, kNothing, kTooManyPending };
 
-  void Start();
-  void Restore(const ConsumerRecord& record);
-  void ForgetRemoved(uint64_t from);
-  void Recount();
   void Begin();
-  void Change(bool urgent = false);
-  bool Conclude(bool stored);
   std::string StateText() const;
   void Subscribe();
-  void Touch() { last_active_ns_ = context_.now(); }
 
-  Found FindNext(Candidate& next);
-  bool FindAgain(Candidate& next);
+  Found FindNext(NextDelivery& next);
   /// Returns false if no client can take the message now.
-  bool Send(const Candidate& next);
-  int64_t Wait(const Candidate& next, int64_t bytes);
-  PullRequest* NextRequest(int64_t bytes);
-  bool ServesPin(PullRequest& request, bool& cycles, bool& assigned);
-  void Pin(PullRequest& request);
-  void ForgetPin();
-  void AfterDelivery(bool at_end);
-  void CheckRequests(bool at_end);
-  void SendStatus(std::string_view subject, std::string_view status);
-  void SendStatusWithRest(const PullRequest& request, std::string_view status);
-  void SendHeartbeat(std::string_view subject);
-  void AskForFlow();
+  bool Send(const NextDelivery& next);
 
   void OnAck(const Incoming& message);
   void OnFlow(const Incoming& message);
-  void OnNext(const Incoming& message);
   void OnReset(const Incoming& message);
-  void AddRequest(std::string_view reply, std::string_view text);
-  bool Refuses(const PullRequest& request, std::string& status);
-  bool Acknowledge(uint64_t sequence, uint64_t delivery, uint64_t deliveries);
-  void Reject(uint64_t sequence, uint64_t delivery, uint64_t deliveries, std::string_view text);
-  void Terminate(uint64_t sequence, uint64_t delivery, uint64_t deliveries,
-                 std::string_view reason);
-  void Sample(uint64_t sequence, uint64_t delivery, uint64_t deliveries);
-  void TellGivenUp(uint64_t sequence, uint64_t deliveries);
-  template <class Write>
-  void Tell(std::string_view event, std::string_view type, Write&& write);
 
-  int64_t AckWaitOf(uint64_t sequence) const;
-  void AwaitAcks(int64_t due_ns);
-  void OnAckTimer();
-  void OnRequestTimer();
-  void OnHeartbeatTimer();
-  void OnIdleTimer();
-  void OnPinTimer();
-  void OnPaceTimer();
   void SetIdleLimit();
   void ArmIdleTimer();
+  void OnIdleTimer();
 
   Stream& stream_;
   Context& context_;
   const std::string name_;
   const int64_t created_ns_;
   ConsumerConfig config_;
-  store::SubjectFilter filter_;
-  AckState state_;
-  uint64_t next_ = 1;               // the first message that was not delivered yet
-  uint64_t undelivered_ = 0;        // messages from there on that it wants
-  std::vector<uint64_t> selected_;  // to be delivered before all others, the last one first
-  uint64_t resume_ = 0;             // where it continues after them
-  int64_t delivered_at_ns_ = 0;
-  int64_t acked_at_ns_ = 0;
-  bool is_ready_ = false;
-  std::optional<store::Checkpoint> checkpoint_;
-  bool changed_ = false;  // since Save()
-  bool urgent_ = false;
 
-  // Pull.
-  PullRequests requests_;
-  std::string pin_;  // of the client that gets all messages; empty: none
-  int64_t pinned_at_ns_ = 0;
-
-  // Push.
-  bool bound_ = false;
-  FlowWindow flow_;
-  RateLimit rate_;
-  uint64_t replay_end_ = 0;  // up to here messages come as far apart as they were stored
-  int64_t replay_last_ns_ = 0;
-  int64_t held_until_ns_ = 0;
-  int64_t paced_ = 0;  // sequence of the message that has paid for its bytes
-  int64_t next_heartbeat_ns_ = 0;
+  // Each part borrows only members above it.
+  ConsumerContext shared_{*this, stream_, name_, config_};
+  ConsumerCheckpoint checkpoint_;
+  ConsumerCursor cursor_;
+  ConsumerAcks acks_{shared_, cursor_, checkpoint_};
+  PullDelivery pull_{shared_, cursor_, acks_.state()};
+  PushDelivery push_{shared_, acks_.state()};
 
   int64_t pause_until_ns_ = 0;
   int64_t idle_limit_ns_ = 0;  // 0: it stays
-  int64_t last_active_ns_ = 0;
-  int64_t ack_due_ns_ = 0;
-  base::Timer ack_timer_ = base::Timer::Bind<&Consumer::OnAckTimer>(this);
-  base::Timer request_timer_ = base::Timer::Bind<&Consumer::OnRequestTimer>(this);
-  base::Timer heartbeat_timer_ = base::Timer::Bind<&Consumer::OnHeartbeatTimer>(this);
   base::Timer idle_timer_ = base::Timer::Bind<&Consumer::OnIdleTimer>(this);
-  base::Timer pin_timer_ = base::Timer::Bind<&Consumer::OnPinTimer>(this);
-  base::Timer pace_timer_ = base::Timer::Bind<&Consumer::OnPaceTimer>(this);
+  // Ends a pause, or the wait of a pushed message.
+  base::Timer pace_timer_ = base::Timer::Bind<&Consumer::WantDelivery>(this);
 
   std::vector<std::unique_ptr<Inlet>> inlets_;
 };
