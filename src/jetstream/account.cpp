@@ -106,7 +106,7 @@ ApiError Account::Create(StreamConfig config, bool pedantic, Stream*& stream) {
     if (!files->Make()) return CannotStore();
   }
   stream = &Add(std::move(config), std::move(files), context_.now());
-  if (!stream->Save(stream->config())) {
+  if (!stream->storage().Save(stream->config())) {
     Remove(*stream);
     stream = nullptr;
     return CannotStore();
@@ -129,7 +129,7 @@ Stream& Account::Add(StreamConfig config, std::unique_ptr<StreamFiles> files, in
 
 void Account::Remove(Stream& stream) {
   Reserve(stream.config(), -1);
-  stream.RemoveFiles();
+  stream.storage().RemoveFiles();
   streams_.erase(stream.name());
 }
 
@@ -182,7 +182,7 @@ ApiError Account::Update(StreamConfig config, bool pedantic, Stream*& stream) {
   }
   if (!violated.empty()) return {10069, "change to limits violates consumers: " + violated, 500};
   if (Overlaps(config)) return {10065, "subjects overlap with an existing stream"};
-  if (!stream->Save(config)) return CannotStore();
+  if (!stream->storage().Save(config)) return CannotStore();
   Reserve(before, -1);
   Reserve(config, 1);
   stream->Update(std::move(config));
@@ -191,8 +191,10 @@ ApiError Account::Update(StreamConfig config, bool pedantic, Stream*& stream) {
 }
 
 void Account::Delete(Stream& stream) {
-  while (!stream.consumers().empty()) stream.DeleteConsumer(*stream.consumers().begin()->second);
-  stream.LeaveSources();
+  while (!stream.consumers().empty()) {
+    stream.consumers().Delete(*stream.consumers().begin()->second);
+  }
+  stream.sources().Leave();
   TellAction(stream, "DELETED", "delete");
   Remove(stream);
 }

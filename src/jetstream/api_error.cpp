@@ -11,6 +11,8 @@ ApiError ConsumerNotFound() { return {10014, "consumer not found", 404}; }
 ApiError InvalidJson(std::string_view why) { return {10025, "invalid JSON: " + std::string(why)}; }
 ApiError InvalidStream(std::string text) { return {10052, std::move(text), 500}; }
 
+ApiError StoreFailed(std::string text) { return {10077, std::move(text), 503}; }
+
 ApiError Pedantic(std::string_view text) { return {10157, "pedantic mode: " + std::string(text)}; }
 
 void WriteError(const ApiError& error, json::Writer& json) {

@@ -27,6 +27,8 @@ ApiError ConsumerNotFound();
 ApiError InvalidJson(std::string_view why);
 /// "stream name can not...": an invalid configuration, with a text of its own.
 ApiError InvalidStream(std::string text);
+/// A stream cannot store a message.
+ApiError StoreFailed(std::string text);
 
 /// A request that is `pedantic` would have been corrected.
 ApiError Pedantic(std::string_view text);

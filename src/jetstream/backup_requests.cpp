@@ -3,6 +3,7 @@
 
 #include "jetstream/api.h"
 #include "jetstream/stream_backup.h"
+#include "jetstream/stream_info.h"
 #include "jetstream/stream_restore.h"
 #include "subject/subject.h"
 
@@ -39,7 +40,7 @@ void BackUpStream(const ApiRequest& request, ApiAnswer& answer) {
       "Starting snapshot for stream '" + request.account.name() + " > " + stream->name() + "'");
   answer.json().Key("config");
   WriteFields(stream->config(), answer.json());
-  stream->WriteState(answer.json());
+  WriteStreamState(*stream, answer.json());
   context.tasks.push_back(std::make_unique<StreamBackup>(*stream, wanted));
 }
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "jetstream/consumer.h"
-#include "jetstream/stream.h"
+#include "jetstream/stream_storage.h"
 
 namespace martlet::jetstream {
 
@@ -12,11 +12,12 @@ bool Committer::Commit() {
   constexpr uint64_t kSealMs = 10;
   if (!context_.journal) return true;
   const bool saves_due = std::exchange(saves_due_, false) && context_.disk_failure.empty();
+  const bool syncs = context_.settings.syncs_always();
   std::vector<Consumer*> synced;
   std::vector<Consumer*> unsynced;
   std::erase_if(context_.changed_consumers, [&](Consumer* consumer) {
     if (!consumer->urgent() && !saves_due) return false;
-    (syncs() && (consumer->urgent() || consumer->is_durable()) ? synced : unsynced)
+    (syncs && (consumer->urgent() || consumer->is_durable()) ? synced : unsynced)
         .push_back(consumer);
     return true;
   });
@@ -30,22 +31,22 @@ bool Committer::Commit() {
   return done;
 }
 
-bool Committer::Store(std::vector<Stream*> streams, std::vector<Consumer*> consumers) {
+bool Committer::Store(std::vector<StreamStorage*> streams, std::vector<Consumer*> consumers) {
   bool done = true;
-  std::erase_if(streams, [&](Stream* stream) {
-    if (syncs() && stream->config().persist_mode != PersistMode::kAsync) return false;
+  std::erase_if(streams, [&](StreamStorage* stream) {
+    if (stream->is_journaled()) return false;
     done &= stream->CommitUnsynced();
     return true;
   });
   const auto keep_if = [&](auto& all, auto step) {
     done &= std::erase_if(all, [&](auto* one) { return !step(*one); }) == 0;
   };
-  keep_if(streams, [](Stream& stream) { return stream.Stage() || stream.Apply(false); });
+  keep_if(streams, [](StreamStorage& stream) { return stream.Stage() || stream.Apply(false); });
   keep_if(consumers, [](Consumer& consumer) { return consumer.Stage(); });
   const bool durable = context_.journal->Commit();
   keep_if(consumers, [&](Consumer& consumer) { return consumer.Apply(durable); });
-  keep_if(streams, [&](Stream& stream) { return stream.Apply(durable); });
-  keep_if(streams, [](Stream& stream) { return stream.TidyUp(); });
+  keep_if(streams, [&](StreamStorage& stream) { return stream.Apply(durable); });
+  keep_if(streams, [](StreamStorage& stream) { return stream.TidyUp(); });
   return done;
 }
 
@@ -64,7 +65,9 @@ void Committer::NoteFailure() {
 
 void Committer::OnSealTimer() {
   // So that none stands in that list twice.
-  for (Stream* const stream : context_.failed_streams) std::erase(context_.changed_streams, stream);
+  for (StreamStorage* const stream : context_.failed_streams) {
+    std::erase(context_.changed_streams, stream);
+  }
   std::vector<Consumer*> consumers;
   if (!context_.disk_failure.empty()) consumers.swap(context_.changed_consumers);
   if (!Store(context_.failed_streams, std::move(consumers)) || !context_.journal->Seal())

@@ -26,8 +26,7 @@ class Committer {
   void Close();
 
  private:
-  bool syncs() const { return context_.settings.options.sync_interval.count() == 0; }
-  bool Store(std::vector<Stream*> streams, std::vector<Consumer*> consumers);
+  bool Store(std::vector<StreamStorage*> streams, std::vector<Consumer*> consumers);
   void NoteFailure();
   void OnSaveTimer();
   void OnSealTimer();

@@ -64,7 +64,7 @@ Stream* StreamOf(const ApiRequest& request, ApiAnswer& answer) {
 Consumer* ConsumerOf(const ApiRequest& request, ApiAnswer& answer) {
   Stream* const stream = StreamOf(request, answer);
   if (stream == nullptr) return nullptr;
-  Consumer* const consumer = stream->FindConsumer(request.names[1]);
+  Consumer* const consumer = stream->consumers().Find(request.names[1]);
   if (consumer == nullptr) answer.Fail(ConsumerNotFound());
   return consumer;
 }
@@ -92,7 +92,7 @@ void Create(const ApiRequest& request, ApiAnswer& answer, CreateRequest& body) {
   if (stream == nullptr) return;
   Consumer* consumer = nullptr;
   if (ApiError error =
-          stream->TakeConsumer(std::move(body.config), body.action, body.pedantic, consumer)) {
+          stream->consumers().Take(std::move(body.config), body.action, body.pedantic, consumer)) {
     return answer.Fail(error);
   }
   consumer->WriteInfo(answer.json());
@@ -209,7 +209,7 @@ void DeleteConsumer(const ApiRequest& request, ApiAnswer& answer) {
   if (!request.IsEmpty()) return answer.Fail({10038, "expected an empty request payload"});
   Consumer* const consumer = ConsumerOf(request, answer);
   if (consumer == nullptr) return;
-  request.account.Find(request.names[0])->DeleteConsumer(*consumer);
+  request.account.Find(request.names[0])->consumers().Delete(*consumer);
   answer.json().Member("success", true);
 }
 

@@ -22,7 +22,8 @@
 namespace martlet::jetstream {
 
 class Consumer;
-class Stream;
+class StreamSources;
+class StreamStorage;
 
 /// Work for many turns, of which it does a piece in each.
 class Task {
@@ -118,13 +119,13 @@ struct Context {
   absl::flat_hash_map<uint64_t, Handler> handlers;  // by subscription
   std::vector<Consumer*> ready;                     // that may have something to deliver
   // With changes that are not in a file yet.
-  std::vector<Stream*> changed_streams;
-  std::vector<Stream*> failed_streams;  // the disk has refused them
+  std::vector<StreamStorage*> changed_streams;
+  std::vector<StreamStorage*> failed_streams;  // the disk has refused them
   std::vector<Consumer*> changed_consumers;
   std::vector<std::unique_ptr<Task>> tasks;
-  std::vector<Stream*> copying_streams;  // mirrors, and those with sources
-  Usage usage;                           // of all accounts
-  size_t streams = 0;                    // of all accounts
+  std::vector<StreamSources*> copying_streams;  // mirrors, and those with sources
+  Usage usage;                                  // of all accounts
+  size_t streams = 0;                           // of all accounts
 
   int64_t now() { return host.Now(); }
   /// False when the disk is so full that only deletions are allowed. `bytes` are about to be

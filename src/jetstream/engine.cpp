@@ -9,6 +9,7 @@
 #include "base/go_text.h"
 #include "jetstream/api.h"
 #include "jetstream/stream_files.h"
+#include "jetstream/stream_info.h"
 #include "json/writer.h"
 
 namespace martlet::jetstream {
@@ -148,7 +149,7 @@ void Engine::OnSyncTimer() {
   const std::chrono::nanoseconds own = context_.settings.options.sync_interval;
   const auto interval = std::chrono::duration_cast<std::chrono::milliseconds>(
       own.count() == 0 ? std::chrono::nanoseconds(kUsual) : own);
-  ForEachStream([](Stream& stream) { stream.Sync(); });
+  ForEachStream([](Stream& stream) { stream.storage().Sync(); });
   context_.timers.Arm(sync_timer_, std::max<uint64_t>(static_cast<uint64_t>(interval.count()), 1));
 }
 
@@ -175,8 +176,8 @@ bool Engine::ContinueTasks() {
 
 // Only what is stored is copied, and the copies are stored in the next turn.
 void Engine::CopySources() {
-  for (Stream* const stream : context_.copying_streams) {
-    if (stream->CopySources()) context_.host.WantWork();
+  for (StreamSources* const sources : context_.copying_streams) {
+    if (sources->Step()) context_.host.WantWork();
   }
 }
 
@@ -189,7 +190,7 @@ void Engine::Work() {
   const bool tasks_go_on = ContinueTasks();
   context_.outbox.Close();
   CopySources();
-  ForEachStream([](Stream& stream) { stream.BuryRetired(); });
+  ForEachStream([](Stream& stream) { stream.consumers().BuryRetired(); });
   // Deliveries may change streams as well, but nobody waits for that.
   if (!context_.changed_streams.empty()) context_.host.WantWork();
   committer_.SaveLater();
@@ -211,7 +212,7 @@ void Engine::Stop() {
 
 void Engine::Flush() {
   committer_.Close();
-  ForEachStream([](Stream& stream) { stream.Sync(); });
+  ForEachStream([](Stream& stream) { stream.storage().Sync(); });
 }
 
 Statistics Engine::Count() const {
@@ -267,8 +268,8 @@ void Engine::Write(const Details& details, json::Writer& json) const {
           json.Key("config");
           WriteFields(stream->config(), json);
         }
-        stream->WriteState(json);
-        stream->WriteSources(json);
+        WriteStreamState(*stream, json);
+        stream->sources().WriteInfo(json);
         if (details.consumers && !stream->consumers().empty()) {
           json.Key("consumer_detail");
           json.BeginArray();
@@ -298,7 +299,7 @@ std::string Engine::FindMissing(const std::string& account, const std::string& s
   if (found == nullptr) {
     return "JetStream stream \"" + stream + "\" not found on account \"" + account + "\"";
   }
-  if (consumer.empty() || found->FindConsumer(consumer) != nullptr) return {};
+  if (consumer.empty() || found->consumers().Find(consumer) != nullptr) return {};
   return "JetStream consumer \"" + consumer + "\" not found for stream \"" + stream +
          "\" on account \"" + account + "\"";
 }

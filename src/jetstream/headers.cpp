@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/ascii.h"
 #include "base/go_parse.h"
 #include "jetstream/settings.h"
 
@@ -74,6 +75,18 @@ bool HasApiLevel(std::string_view headers) {
 
 std::string StatusBlock(std::string_view status) {
   return "NATS/1.0 " + std::string(status) + "\r\n\r\n";
+}
+
+std::optional<int64_t> ReadTtl(std::string_view text) {
+  if (text.empty()) return 0;
+  if (base::EqualNoCase(text, "never")) return kNeverExpires;
+  if (const auto duration = base::ParseGoDuration(text); duration.ok()) {
+    const int64_t seconds = duration->count() / kSecondNs;
+    return seconds < 1 ? std::nullopt : std::optional<int64_t>(seconds);
+  }
+  const auto number = base::ParseGoInt(text);
+  if (!number || *number < 0 || !base::IsDigit(text.front())) return std::nullopt;
+  return number;
 }
 
 }  // namespace martlet::jetstream

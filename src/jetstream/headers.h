@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -23,6 +24,11 @@ std::string WithoutHeaders(std::string_view headers, std::string_view prefix);
 
 /// Whether this server has the level of the API that `Nats-Required-Api-Level` asks for.
 bool HasApiLevel(std::string_view headers);
+
+inline constexpr int64_t kNeverExpires = -1;
+/// The value of `Nats-TTL` in seconds, or kNeverExpires; 0 for an empty text. Returns nothing if it
+/// is invalid. Source: reference parseMessageTTL.
+std::optional<int64_t> ReadTtl(std::string_view text);
 
 /// A block that is only a status: "404 No Messages".
 std::string StatusBlock(std::string_view status);

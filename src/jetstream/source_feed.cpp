@@ -76,7 +76,7 @@ ApiError SourceFeed::Attach(Stream& origin) {
     origin_created_ns_ = origin.created_ns();
   }
   if (origin.config().retention == Retention::kLimits) return {};
-  if (origin.FindConsumer(consumer_) != nullptr) return {};
+  if (origin.consumers().Find(consumer_) != nullptr) return {};
   ConsumerConfig config;
   config.durable = consumer_;
   config.ack_policy = AckPolicy::kExplicit;
@@ -84,21 +84,21 @@ ApiError SourceFeed::Attach(Stream& origin) {
   config.metadata = {{"_nats.src.stream", target_.name()},
                      {"_nats.src.acc", target_.account().name()}};
   Consumer* made = nullptr;
-  return origin.TakeConsumer(std::move(config), {}, false, made);
+  return origin.consumers().Take(std::move(config), {}, false, made);
 }
 
 // What the turn before has stored.
 void SourceFeed::Acknowledge(Stream& origin) {
   if (origin.config().retention == Retention::kLimits) return;
-  Consumer* const consumer = origin.FindConsumer(consumer_);
-  if (consumer != nullptr && target_.settled() >= last_copy_) consumer->Pass(next_ - 1);
+  Consumer* const consumer = origin.consumers().Find(consumer_);
+  if (consumer != nullptr && target_.storage().settled() >= last_copy_) consumer->Pass(next_ - 1);
 }
 
 void SourceFeed::Leave() {
   Stream* const origin = target_.account().Find(source_.name);
   if (origin == nullptr) return;
-  if (Consumer* const consumer = origin->FindConsumer(consumer_)) {
-    origin->DeleteConsumer(*consumer);
+  if (Consumer* const consumer = origin->consumers().Find(consumer_)) {
+    origin->consumers().Delete(*consumer);
   }
 }
 
@@ -134,7 +134,7 @@ ApiError SourceFeed::CopySome(Stream& origin, bool& more) {
   constexpr size_t kMessagesInStep = 1024;
   constexpr size_t kBytesInStep = size_t{4} << 20U;
   const store::MessageLog& log = origin.log();
-  const uint64_t end = origin.settled();
+  const uint64_t end = origin.storage().settled();
   size_t bytes = 0;
   for (size_t count = 0; next_ <= end; ++count) {
     if (count >= kMessagesInStep || bytes >= kBytesInStep) break;
@@ -211,7 +211,7 @@ uint64_t MirrorFeed::Begin(const Stream& origin) {
 
 Copied MirrorFeed::Copy(const store::StoredMessage& message, std::string_view subject,
                         ApiError& error) {
-  return target().Copy(message, subject, WithoutConditions(message.headers), error);
+  return target().sources().Copy(message, subject, WithoutConditions(message.headers), error);
 }
 
 // Sources
@@ -234,7 +234,7 @@ Copied MergeFeed::Copy(const store::StoredMessage& message, std::string_view sub
   std::string headers = WithoutHeader(WithoutConditions(message.headers), "Nats-Stream-Source");
   AddHeader(headers, "Nats-Stream-Source",
             WriteSourceHeader(key_, message.sequence, message.subject, track_.identity));
-  const Copied copied = target().Copy(message, subject, std::move(headers), error);
+  const Copied copied = target().sources().Copy(message, subject, std::move(headers), error);
   if (copied == Copied::kStored || copied == Copied::kDuplicate) {
     track_.unmarked = copied == Copied::kDuplicate;
     track_.places.push_back({target().log().state().last_sequence, message.sequence});

@@ -8,6 +8,7 @@
 #include "archive/archive_writer.h"
 #include "base/go_text.h"
 #include "jetstream/advisory.h"
+#include "jetstream/stream_info.h"
 
 namespace martlet::jetstream {
 namespace {
@@ -54,7 +55,7 @@ StreamBackup::StreamBackup(Stream& stream, const BackupRequest& request)
   Advise(context_, account_.id(), "ADVISORY.STREAM.SNAPSHOT_CREATE." + name_,
          "advisory.v1.snapshot_create", [&](json::Writer& json) {
            json.Member("stream", std::string_view(name_));
-           stream.WriteState(json);
+           WriteStreamState(stream, json);
            WriteClient(account_.name(), json);
          });
   stream.AddBackup(*this);

@@ -5,6 +5,7 @@
 #include "base/go_text.h"
 #include "jetstream/api.h"
 #include "jetstream/rfc3339.h"
+#include "jetstream/stream_info.h"
 #include "subject/subject.h"
 
 namespace martlet::jetstream {
@@ -174,7 +175,7 @@ void CreateStream(const ApiRequest& request, ApiAnswer& answer) {
   if (ApiError error = request.account.Create(config, config.pedantic, stream)) {
     return answer.Fail(error);
   }
-  stream->WriteInfo(answer.json(), true);
+  WriteStreamInfo(*stream, answer.json(), true);
   answer.json().Member("did_create", true);
 }
 
@@ -185,7 +186,7 @@ void UpdateStream(const ApiRequest& request, ApiAnswer& answer) {
   if (ApiError error = request.account.Update(config, config.pedantic, stream)) {
     return answer.Fail(error);
   }
-  stream->WriteInfo(answer.json(), true);
+  WriteStreamInfo(*stream, answer.json(), true);
 }
 
 void ListStreamNames(const ApiRequest& request, ApiAnswer& answer) {
@@ -218,7 +219,7 @@ void ListStreams(const ApiRequest& request, ApiAnswer& answer) {
   json.BeginArray();
   for (size_t i = offset; i < std::min(found.size(), offset + kStreamsMax); ++i) {
     json.BeginObject();
-    found[i]->WriteInfo(json, false);
+    WriteStreamInfo(*found[i], json, false);
     json.EndObject();
   }
   json.EndArray();
@@ -232,14 +233,14 @@ void StreamInfo(const ApiRequest& request, ApiAnswer& answer) {
   Stream* const stream = read ? FindStream(request, answer) : nullptr;
   const size_t subjects = stream == nullptr || wanted.subjects_filter.empty()
                               ? 0
-                              : stream->CountSubjects(wanted.subjects_filter);
+                              : CountSubjects(*stream, wanted.subjects_filter);
   const auto offset = static_cast<size_t>(std::max<int64_t>(wanted.offset, 0));
   json.Member("total", subjects);
   json.Member("offset", subjects == 0 ? 0 : offset);
   json.Member("limit", subjects == 0 ? 0 : kSubjectsMax);
   if (stream == nullptr) return;
-  stream->WriteInfo(json, true, wanted.deleted_details,
-                    subjects == 0 ? std::string_view() : wanted.subjects_filter, offset);
+  WriteStreamInfo(*stream, json, true, wanted.deleted_details,
+                  subjects == 0 ? std::string_view() : wanted.subjects_filter, offset);
   json.Key("cluster");
   json.BeginObject();
   json.Member("leader", std::string_view(request.account.context().settings.server_name));

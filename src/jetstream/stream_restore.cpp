@@ -6,6 +6,7 @@
 #include "base/go_text.h"
 #include "jetstream/advisory.h"
 #include "jetstream/api.h"
+#include "jetstream/stream_info.h"
 
 namespace martlet::jetstream {
 namespace {
@@ -146,7 +147,7 @@ void StreamRestore::Finish(const Chunk& chunk, ApiError error) {
     answer.Fail(error);
   } else {
     context_.host.Report(base::LogLevel::kInfo, "Completed restore for " + label + " in " + took);
-    stream->WriteInfo(answer.json(), true);
+    WriteStreamInfo(*stream, answer.json(), true);
   }
   if (!chunk.reply.empty()) context_.Send(account_.id(), chunk.reply, {}, answer.Finish());
 }

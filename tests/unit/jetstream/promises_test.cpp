@@ -57,7 +57,7 @@ class Witnesses {
       ASSERT_TRUE(stream.log().Read(sequence, message)) << "J1, J3: " << sequence;
       ASSERT_EQ(message.body, body) << "J1, J3: " << sequence;
       if (acknowledged_.contains(sequence) && !confirmed_.contains(sequence)) continue;
-      ASSERT_NE(stream.FindConsumer("c")->Needs(sequence, "L"), confirmed_.contains(sequence))
+      ASSERT_NE(stream.consumers().Find("c")->Needs(sequence, "L"), confirmed_.contains(sequence))
           << "J4: " << sequence;
     }
     const store::MessageLog& bucket = Find("K").log();
@@ -219,7 +219,7 @@ TEST(Promises, DamageCostsOnlyItsRecordsAndIsReported) {
     }
     ASSERT_LE(missing, one_bit ? 1U : 4U) << file;
     ASSERT_GE(all.Find("L").log().state().last_sequence, kMessages) << file;
-    ASSERT_NE(all.Find("L").FindConsumer("c"), nullptr) << file;
+    ASSERT_NE(all.Find("L").consumers().Find("c"), nullptr) << file;
   }
 }
 

@@ -1,0 +1,193 @@
+#include "jetstream/consumer_set.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <utility>
+
+#include "jetstream/account.h"
+#include "jetstream/fields.h"
+#include "jetstream/stream.h"
+#include "store/checkpoint.h"
+#include "subject/subject.h"
+
+namespace martlet::jetstream {
+
+ConsumerSet::ConsumerSet(Stream& stream)
+    : stream_(stream),
+      context_(stream.context()),
+      config_(stream.config()),
+      files_(stream.storage().files()) {}
+
+Consumer* ConsumerSet::Find(std::string_view name) const {
+  const auto found = consumers_.find(name);
+  return found == consumers_.end() ? nullptr : found->second.get();
+}
+
+bool ConsumerSet::HasInterest(std::string_view subject) const {
+  return std::any_of(consumers_.begin(), consumers_.end(), [&](const auto& consumer) {
+    return consumer.second->filter().Matches(subject);
+  });
+}
+
+void ConsumerSet::Load(const std::vector<ConsumerRecord>& records) {
+  if (files_ != nullptr) {
+    for (const std::string& id : files_->Consumers()) LoadOne(id);
+  } else {
+    for (const ConsumerRecord& record : records) {
+      consumers_.emplace(record.name, std::make_unique<Consumer>(stream_, record, std::nullopt));
+    }
+  }
+}
+
+void ConsumerSet::LoadOne(const std::string& id) {
+  store::Checkpoint checkpoint = files_->Consumer(id);
+  std::string text;
+  ConsumerRecord record;
+  if (!checkpoint.Load(text) || !ReadFields(text, {.strict = false}, record).empty()) {
+    context_.host.Report(base::LogLevel::kError, "  Cannot read a consumer of '" + stream_.Label() +
+                                                     "': " + id + " is damaged and stays as it is");
+    return;
+  }
+  const std::string name = record.name;
+  consumers_.emplace(name, std::make_unique<Consumer>(stream_, record, std::move(checkpoint)));
+}
+
+ApiError ConsumerSet::Take(ConsumerConfig config, std::string_view action, bool pedantic,
+                           Consumer*& taken) {
+  const Settings& settings = context_.settings;
+  const AccountLimits& limits = stream_.account().limits();
+  if (ApiError error = FillIn(settings, limits, config_, pedantic, config)) return error;
+  if (ApiError error = Check(settings, limits, config_, config)) return error;
+  const int level = config.ack_policy == AckPolicy::kFlowControl ? 4
+                    : !config.pause_until.empty() || config.priority_policy != PriorityPolicy::kNone
+                        ? 1
+                        : 0;
+  StampMetadata(level, config.metadata);
+  const std::string name = config.durable.empty() ? config.name : config.durable;
+  if (Consumer* const known = name.empty() ? nullptr : Find(name)) {
+    if (action == "create" && !(config == known->config())) {
+      return {10148, "consumer already exists"};
+    }
+    if (ApiError error = Update(*known, name, std::move(config))) return error;
+    taken = known;
+    return {};
+  }
+  if (action == "update") return {10149, "consumer does not exist"};
+  return Create(name, std::move(config), taken);
+}
+
+ApiError ConsumerSet::Update(Consumer& known, const std::string& name, ConsumerConfig config) {
+  if (config_.retention == Retention::kWorkQueue && !IsPartition(name, config)) {
+    return {10100, "filtered consumer not unique on workqueue stream"};
+  }
+  if (config == known.config()) return {};
+  if (std::string wrong = CheckUpdate(known.config(), config); !wrong.empty()) {
+    return {10012, std::move(wrong), 500};
+  }
+  if (config.deliver_subject != known.config().deliver_subject &&
+      context_.host.IsWanted(stream_.account_id(), known.config().deliver_subject,
+                             Audience::kAnybody, {})) {
+    return {10013, "consumer name already in use"};
+  }
+  known.Update(std::move(config));
+  return {};
+}
+
+ApiError ConsumerSet::Create(const std::string& name, ConsumerConfig config, Consumer*& taken) {
+  if (ApiError error = CheckNew(config)) return error;
+  if (config.durable.size() > kNameBytesMax) {
+    return {10102, "consumer name is too long, maximum allowed is 255"};
+  }
+  if (name.size() > kNameBytesMax) {
+    return {10012, "error creating store for consumer", 500};
+  }
+  const std::string own = name.empty() ? context_.NewId().substr(0, 8) : name;
+  std::optional<store::Checkpoint> checkpoint;
+  if (files_ != nullptr && !config.memory_storage) {
+    checkpoint.emplace(files_->Consumer(StreamFiles::NewConsumerId(context_.NewId())));
+  }
+  taken = consumers_
+              .emplace(own, std::make_unique<Consumer>(stream_, std::move(config), own,
+                                                       std::move(checkpoint)))
+              .first->second.get();
+  const bool lasting = taken->is_durable();
+  if (taken->Save(lasting) && (!lasting || files_ == nullptr || files_->SyncNames())) return {};
+  Delete(*taken);
+  taken = nullptr;
+  return {10012, "error creating store for consumer: " + context_.disk->error(), 500};
+}
+
+ApiError ConsumerSet::CheckNew(const ConsumerConfig& config) const {
+  int64_t consumers_max = config_.max_consumers;
+  const int64_t account_max = stream_.account().limits().max_consumers;
+  if (consumers_max <= 0 || (account_max > 0 && account_max < consumers_max)) {
+    consumers_max = account_max;
+  }
+  constexpr int64_t kDefaultMax = 1000;
+  if (consumers_max <= 0) {
+    const int64_t server_max = context_.settings.options.max_consumers;
+    consumers_max = server_max > 0 ? server_max : kDefaultMax;
+  }
+  if (static_cast<int64_t>(consumers_.size()) >= consumers_max) {
+    return {10026, "maximum consumers limit reached"};
+  }
+  if (config_.retention != Retention::kWorkQueue || config.direct) return {};
+  if (config.ack_policy != AckPolicy::kExplicit && config.ack_policy != AckPolicy::kFlowControl) {
+    return {10098, "workqueue stream requires explicit ack"};
+  }
+  if (config.deliver_policy != DeliverPolicy::kAll) {
+    return {10101, "consumer must be deliver all on workqueue stream"};
+  }
+  if (!consumers_.empty() && config.AllFilters().empty()) {
+    return {10099, "multiple non-filtered consumers not allowed on workqueue stream"};
+  }
+  if (!IsPartition({}, config)) {
+    return {10100, "filtered consumer not unique on workqueue stream"};
+  }
+  return {};
+}
+
+// Whether no other consumer of a work queue wants any of the same messages.
+bool ConsumerSet::IsPartition(std::string_view own_name, const ConsumerConfig& config) const {
+  const std::vector<std::string> filters = config.AllFilters();
+  for (const auto& [name, other] : consumers_) {
+    if (name == own_name) continue;
+    const std::vector<std::string> taken = other->config().AllFilters();
+    if (taken.empty() || filters.empty()) return false;
+    for (const std::string& filter : filters) {
+      for (const std::string& its : taken) {
+        if (subject::Overlap(filter, its)) return false;
+      }
+    }
+  }
+  return true;
+}
+
+void ConsumerSet::Delete(Consumer& consumer, std::string_view status) {
+  auto node = consumers_.extract(consumer.name());
+  if (node.empty()) return;
+  const std::unique_ptr<Consumer> gone = std::move(node.mapped());
+  gone->Finish(status, false);
+  Forget(*gone);
+  stream_.OnInterestChanged();
+}
+
+void ConsumerSet::Retire(Consumer& consumer) {
+  auto node = consumers_.extract(consumer.name());
+  if (node.empty()) return;
+  consumer.Finish("409 Consumer Deleted", false);
+  Forget(consumer);
+  retired_.push_back(std::move(node.mapped()));
+  stream_.OnInterestChanged();
+  context_.host.WantWork();
+}
+
+// Nothing is left to do for it.
+void ConsumerSet::Forget(Consumer& consumer) {
+  std::erase(context_.ready, &consumer);
+  std::erase(context_.changed_consumers, &consumer);
+  if (files_ != nullptr && consumer.is_durable()) files_->SyncNames();
+}
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,71 @@
+// The consumers of a stream.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "jetstream/api_error.h"
+#include "jetstream/consumer.h"
+#include "jetstream/consumer_config.h"
+#include "jetstream/context.h"
+#include "jetstream/stream_config.h"
+#include "jetstream/stream_files.h"
+
+namespace martlet::jetstream {
+
+class Stream;
+
+/// Creates, updates, loads and deletes consumers. Iteration yields pairs of name and consumer,
+/// ordered by name.
+///
+/// Ownership:  its stream's; it owns the consumers.
+/// Thread:     that of the engine.
+class ConsumerSet {
+ public:
+  using ByName = std::map<std::string, std::unique_ptr<Consumer>, std::less<>>;
+
+  explicit ConsumerSet(Stream& stream);
+  ConsumerSet(const ConsumerSet&) = delete;
+  ConsumerSet& operator=(const ConsumerSet&) = delete;
+
+  ByName::const_iterator begin() const { return consumers_.begin(); }
+  ByName::const_iterator end() const { return consumers_.end(); }
+  size_t size() const { return consumers_.size(); }
+  bool empty() const { return consumers_.empty(); }
+  /// Null if there is none.
+  Consumer* Find(std::string_view name) const;
+  /// Whether the filter of any consumer matches.
+  bool HasInterest(std::string_view subject) const;
+
+  /// Takes the consumers from the stream's files, or from `records` if it has no files.
+  void Load(const std::vector<ConsumerRecord>& records);
+  /// Creates or updates one as `action` says: "", "create" or "update". `config` is as it was sent.
+  ApiError Take(ConsumerConfig config, std::string_view action, bool pedantic, Consumer*& taken);
+  void Delete(Consumer& consumer, std::string_view status = "409 Consumer Deleted");
+  /// The same, but the object lives until BuryRetired(): a consumer may ask for it itself.
+  void Retire(Consumer& consumer);
+  void BuryRetired() { retired_.clear(); }
+
+ private:
+  void LoadOne(const std::string& id);
+  ApiError Update(Consumer& known, const std::string& name, ConsumerConfig config);
+  /// It chooses a name if `name` is empty.
+  ApiError Create(const std::string& name, ConsumerConfig config, Consumer*& taken);
+  ApiError CheckNew(const ConsumerConfig& config) const;
+  bool IsPartition(std::string_view own_name, const ConsumerConfig& config) const;
+  void Forget(Consumer& consumer);
+
+  Stream& stream_;
+  Context& context_;
+  const StreamConfig& config_;
+  const StreamFiles* const files_;  // null: the stream is in memory
+  ByName consumers_;
+  std::vector<std::unique_ptr<Consumer>> retired_;
+};
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,54 @@
+// A stream's conversation with publishers.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "base/timer_wheel.h"
+#include "jetstream/api_error.h"
+#include "jetstream/atomic_batches.h"
+#include "jetstream/context.h"
+#include "jetstream/stream_config.h"
+#include "jetstream/stream_writer.h"
+
+namespace martlet::jetstream {
+
+class Stream;
+
+/// Subscribes to the subjects of a stream, hands messages and complete batches to the writer, and
+/// answers the publishers.
+///
+/// Ownership:  its stream's.
+/// Thread:     that of the engine.
+/// Source:     docs/spec/jetstream-api.md section 4.
+class StreamIntake {
+ public:
+  StreamIntake(Stream& stream, StreamWriter& writer);
+  StreamIntake(const StreamIntake&) = delete;
+  StreamIntake& operator=(const StreamIntake&) = delete;
+
+  /// Follows the stream's current configuration. Subjects that stay keep their subscriptions.
+  void Configure();
+
+ private:
+  void OnPublish(const Incoming& message);
+  void OnBatch(std::string_view id, const Incoming& message);
+  void OnBatchTimer();
+  void TellAbandoned(std::string_view id, std::string_view reason);
+  /// `more`: members behind the sequence.
+  void Acknowledge(std::string_view reply, const ApiError& error, uint64_t sequence,
+                   std::string_view more);
+
+  Stream& stream_;
+  Context& context_;
+  const StreamConfig& config_;
+  StreamWriter& writer_;
+  AtomicBatches batches_;
+  std::map<std::string, std::unique_ptr<Inlet>> inlets_;  // by subject
+  base::Timer batch_timer_ = base::Timer::Bind<&StreamIntake::OnBatchTimer>(this);
+};
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,62 @@
+// The mirror or the sources of a stream.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "jetstream/api_error.h"
+#include "jetstream/context.h"
+#include "jetstream/source_feed.h"
+#include "jetstream/source_positions.h"
+#include "jetstream/stream_config.h"
+#include "jetstream/stream_writer.h"
+#include "json/writer.h"
+#include "store/message_log.h"
+
+namespace martlet::jetstream {
+
+class Stream;
+
+/// Owns a feed for each stream that this one copies from, and stores what the feeds bring.
+///
+/// Ownership:  its stream's.
+/// Thread:     that of the engine.
+/// Invariants: it is in Context::copying_streams exactly while it has feeds.
+class StreamSources {
+ public:
+  StreamSources(Stream& stream, StreamWriter& writer);
+  ~StreamSources();
+  StreamSources(const StreamSources&) = delete;
+  StreamSources& operator=(const StreamSources&) = delete;
+
+  bool is_mirror() const { return is_mirror_; }
+
+  /// Follows the stream's current configuration. Feeds that stay keep their positions.
+  void Configure();
+  /// After a start: removes copies behind a gap in the log, and finds where to continue.
+  void MendCopies();
+  /// Takes some messages of other streams. Returns whether there may be more.
+  bool Step();
+  /// No other stream needs to know of this one any more.
+  void Leave();
+  /// Stores a message of another stream. A mirror gives it the same sequence and time. `subject`
+  /// and `headers` may differ from the original's. `error` says why a message is refused.
+  Copied Copy(const store::StoredMessage& original, std::string_view subject, std::string headers,
+              ApiError& error);
+  /// The member `mirror` or `sources`, if there is any.
+  void WriteInfo(json::Writer& json) const;
+
+ private:
+  Stream& stream_;
+  Context& context_;
+  const StreamConfig& config_;
+  store::MessageLog& log_;
+  SourcePositions& positions_;
+  StreamWriter& writer_;
+  std::vector<std::unique_ptr<SourceFeed>> feeds_;  // one for a mirror, or one for each source
+  bool is_mirror_ = false;                          // what they are for
+};
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,99 @@
+#include "jetstream/stream_storage.h"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+
+#include "jetstream/account.h"
+#include "jetstream/stream.h"
+
+namespace martlet::jetstream {
+
+StreamStorage::StreamStorage(Stream& stream, std::unique_ptr<StreamFiles> files,
+                             std::unique_ptr<store::MessageLog> log)
+    : stream_(stream),
+      context_(stream.context()),
+      config_(stream.config()),
+      files_(std::move(files)),
+      own_log_(
+          log != nullptr
+              ? std::move(log)
+              : std::make_unique<store::MessageLog>(
+                    files_ == nullptr ? nullptr : files_->Blocks(context_.settings.block_bytes),
+                    std::max<uint64_t>(config_.first_sequence, 1))),
+      log_(*own_log_),
+      positions_(files_ == nullptr ? std::nullopt : std::optional(files_->Sources())) {
+  if (files_ != nullptr) log_.UseJournal(*context_.journal);
+}
+
+StreamStorage::~StreamStorage() {
+  std::erase(context_.changed_streams, this);
+  std::erase(context_.failed_streams, this);
+}
+
+void StreamStorage::Load() {
+  const std::string label = "stream '" + stream_.Label() + "'";
+  const store::LoadReport& report = damage_ = log_.Load();
+  if (report.unreadable || report.damaged_bytes > 0) {
+    context_.host.Report(base::LogLevel::kWarning,
+                         "  Passed over " + std::to_string(report.damaged_bytes) +
+                             " damaged bytes in the files of " + label +
+                             (report.unreadable ? ", and whole files that cannot be read" : ""));
+  }
+  if (stream_.sources().is_mirror() && log_.torn_behind()) damage_ = {};  // it copies them again
+  if (!report.lost.empty()) {
+    context_.host.Report(base::LogLevel::kError,
+                         "  Up to " + std::to_string(report.lost.size()) + " messages of " + label +
+                             " are damaged or were being written in a crash, from sequence " +
+                             std::to_string(report.lost.front()) +
+                             " on; the stream's info lists them");
+  }
+}
+
+bool StreamStorage::Save(const StreamConfig& config) {
+  if (files_ == nullptr) return true;
+  // A start looks for copies only behind what the positions know.
+  return (config.sources.empty() || positions_.Save(log_, true)) &&
+         files_->Save({stream_.account().name(), stream_.created_ns(), config});
+}
+
+void StreamStorage::RemoveFiles() {
+  if (files_ != nullptr) files_->Remove();
+}
+
+void StreamStorage::NoteLost(uint64_t sequence, uint64_t bytes) {
+  damage_.AddLost(sequence, 1);
+  damage_.damaged_bytes += bytes;
+}
+
+bool StreamStorage::CommitUnsynced() {
+  return Conclude(positions_.Prepare(log_, false) ? log_.Commit(false) : log_.Apply(false));
+}
+
+void StreamStorage::Sync() {
+  if (files_ == nullptr) return;
+  if (is_journaled() || (positions_.Prepare(log_, true) && log_.Commit(true))) {
+    log_.SaveReached();
+  } else {
+    context_.host.Report(base::LogLevel::kError, "JetStream cannot sync '" + stream_.Label() +
+                                                     "': " + context_.disk->error());
+  }
+}
+
+bool StreamStorage::Conclude(bool stored) {
+  changed_ = false;
+  if (stored) positions_.OnCommitted();
+  if (std::exchange(failed_, !stored) == !stored) return stored;
+  if (stored) {
+    std::erase(context_.failed_streams, this);
+    for (const auto& [name, consumer] : stream_.consumers()) consumer->WantDelivery();
+  } else {
+    context_.failed_streams.push_back(this);
+    context_.host.Report(
+        base::LogLevel::kError,
+        "JetStream cannot store messages of '" + stream_.Label() + "': " + context_.disk->error());
+  }
+  return stored;
+}
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,88 @@
+// The log and the files of a stream, and the steps that commit them.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <utility>
+
+#include "jetstream/context.h"
+#include "jetstream/source_positions.h"
+#include "jetstream/stream_config.h"
+#include "jetstream/stream_files.h"
+#include "store/message_log.h"
+
+namespace martlet::jetstream {
+
+class Stream;
+
+/// Owns what a stream stores, and knows how much of it has reached the disk.
+///
+/// Ownership:  its stream's.
+/// Thread:     that of the engine.
+/// Errors:     where a function returns false, the disk says why. After a failed commit it is in
+///             Context::failed_streams until a later one succeeds.
+class StreamStorage {
+ public:
+  /// Without `files` all is in memory. Without a `log` it begins empty, or with Load().
+  StreamStorage(Stream& stream, std::unique_ptr<StreamFiles> files,
+                std::unique_ptr<store::MessageLog> log);
+  ~StreamStorage();
+  StreamStorage(const StreamStorage&) = delete;
+  StreamStorage& operator=(const StreamStorage&) = delete;
+
+  /// Call Change() after changing it.
+  store::MessageLog& log() { return log_; }
+  /// Null if the stream is in memory.
+  const StreamFiles* files() const { return files_.get(); }
+  SourcePositions& positions() { return positions_; }
+  /// Found at the start and since.
+  const store::LoadReport& damage() const { return damage_; }
+  /// Whether the disk has refused the last commit.
+  bool failed() const { return failed_; }
+  /// The last message that cannot get lost any more.
+  uint64_t settled() const {
+    return files_ == nullptr ? log_.state().last_sequence : log_.committed();
+  }
+  /// Whether commits go through the journal. Otherwise they use CommitUnsynced().
+  bool is_journaled() const {
+    return context_.settings.syncs_always() && config_.persist_mode != PersistMode::kAsync;
+  }
+
+  /// Reads the log from its files and reports damage. Once, after a start.
+  void Load();
+  /// Puts the configuration where a start finds it.
+  bool Save(const StreamConfig& config);
+  void RemoveFiles();
+  /// Adds a message to damage().
+  void NoteLost(uint64_t sequence, uint64_t bytes);
+
+  /// Asks for a commit at the end of the turn.
+  void Change() {
+    if (files_ == nullptr || std::exchange(changed_, true)) return;
+    context_.changed_streams.push_back(this);
+  }
+  /// The steps of a commit through the journal: see store::MessageLog. If Apply() fails the new
+  /// messages stay hidden, and no others are taken, until a later commit succeeds.
+  bool Stage() { return positions_.Prepare(log_, true) && log_.Stage(); }
+  bool Apply(bool durable) { return Conclude(log_.Apply(durable)); }
+  bool TidyUp() { return log_.TidyUp(); }
+  /// Writes what has changed so that it outlives the process, and after Sync() the machine.
+  bool CommitUnsynced();
+  void Sync();
+
+ private:
+  bool Conclude(bool stored);
+
+  Stream& stream_;
+  Context& context_;
+  const StreamConfig& config_;
+  const std::unique_ptr<StreamFiles> files_;
+  const std::unique_ptr<store::MessageLog> own_log_;
+  store::MessageLog& log_;
+  SourcePositions positions_;
+  bool changed_ = false;  // since the last commit
+  bool failed_ = false;
+  store::LoadReport damage_;
+};
+
+}  // namespace martlet::jetstream
