@@ -153,7 +153,6 @@ uint64_t LogIndex::Next(const SubjectFilter& filter, uint64_t from) const {
 uint64_t LogIndex::NextOf(const Subject& subject, uint64_t from) const {
   if (from <= subject.first) return subject.first;
   if (from >= subject.last) return from == subject.last ? from : 0;
-  if (subject.messages == 2) return subject.last;
   if (subject.listed != nullptr) {
     return *std::lower_bound(subject.listed->begin(), subject.listed->end(), from);
   }

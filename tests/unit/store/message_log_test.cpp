@@ -65,6 +65,23 @@ TEST(MessageLog, AnswersLikeAList) {
   }
 }
 
+// Above Subject::kListedMax messages a subject knows only its ends, and has to search for new ones.
+TEST(MessageLog, KnowsTheEndsOfASubjectThatShrinks) {
+  const SubjectFilter wanted(std::vector<std::string>{"a"});
+  for (uint64_t seed = 1; seed <= 20; ++seed) {
+    base::Random random(seed);
+    MessageLog log;
+    uint64_t first = 1;
+    uint64_t last = 0;
+    while (last < 2 * Subject::kListedMax) last = log.Append("a", "", "x", 1);
+    while (first < last) {
+      ASSERT_TRUE(log.Remove(random.Below(2) == 0 ? first++ : last--));
+      ASSERT_EQ(log.Next(wanted, 1), first);
+      ASSERT_EQ(log.Last("a", log.state().last_sequence), last);
+    }
+  }
+}
+
 TEST(MessageLog, FindsATime) {
   MessageLog log(100);
   EXPECT_EQ(log.state().first_sequence, 100u);
