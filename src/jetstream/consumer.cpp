@@ -337,6 +337,7 @@ void Consumer::Update(ConsumerConfig config) {
   checkpoint_.Change(true);
   if (paused()) TellPause();
   SetIdleLimit();
+  pull_.OnUpdate();
   if (new_filters) {
     cursor_.SetFilter(config_);
     stream_.OnInterestChanged();

@@ -23,6 +23,11 @@ PullDelivery::PullDelivery(ConsumerContext& consumer, const ConsumerCursor& curs
                 config_.priority_policy == PriorityPolicy::kPrioritized),
       pin_(consumer) {}
 
+void PullDelivery::OnUpdate() {
+  if (config_.priority_policy != PriorityPolicy::kPinnedClient) pin_.Forget();
+  requests_.SetByPriority(config_.priority_policy == PriorityPolicy::kPrioritized);
+}
+
 void PullDelivery::OnNext(const Incoming& message) {
   if (message.reply.empty()) return;
   if (config_.is_push()) return consumer_.SendStatus(message.reply, "409 Consumer is push based");

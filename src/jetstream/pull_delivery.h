@@ -32,6 +32,8 @@ class PullDelivery {
   size_t waiting() const { return requests_.size(); }
   const PinnedClient& pin() const { return pin_; }
   void Unpin(std::string_view group) { pin_.Unpin(group); }
+  /// Follows the priority policy of a new configuration.
+  void OnUpdate();
 
   /// Handles a message on `$JS.API.CONSUMER.MSG.NEXT`.
   void OnNext(const Incoming& message);

@@ -77,6 +77,13 @@ void PullRequests::Add(PullRequest request) {
   Place(one);
 }
 
+void PullRequests::SetByPriority(bool by_priority) {
+  by_priority_ = by_priority;
+  if (!by_priority) return;
+  requests_.sort(
+      [](const PullRequest& a, const PullRequest& b) { return a.priority < b.priority; });
+}
+
 void PullRequests::Place(std::list<PullRequest>& one) {
   auto before = requests_.end();
   if (by_priority_) {

@@ -48,6 +48,8 @@ class PullRequests {
   bool full() const { return requests_.size() >= max_; }
   PullRequest& front() { return requests_.front(); }
   void Add(PullRequest request);
+  /// Whether the lowest priority number goes first, also among those that wait already.
+  void SetByPriority(bool by_priority);
   /// Moves the first request to the end.
   void Cycle() { requests_.splice(requests_.end(), requests_, requests_.begin()); }
   void Pop() { requests_.pop_front(); }
@@ -65,7 +67,7 @@ class PullRequests {
   void Place(std::list<PullRequest>& one);
 
   const size_t max_;
-  const bool by_priority_;
+  bool by_priority_;
   std::list<PullRequest> requests_;
 };
 
