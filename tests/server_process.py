@@ -21,6 +21,7 @@ PATIENCE_SECONDS = 30.0
 CRASHES = {signal.SIGABRT, signal.SIGBUS, signal.SIGFPE, signal.SIGILL, signal.SIGSEGV, signal.SIGSYS}
 # What a server says when something is wrong with it, rather than with its client.
 TROUBLE = re.compile(r"CHECK failed|Sanitizer|runtime error: ")
+RELOAD_ENDED = re.compile(r"(Reloaded|Failed to reload) server configuration")
 
 faults = []  # what fatal() was told
 
@@ -121,6 +122,17 @@ class Server:
         with open(self.config_path + ".new", "w", encoding="utf-8") as file:
             file.write(text.replace("{dir}", self.dir) + "\n")
         os.rename(self.config_path + ".new", self.config_path)
+
+    def reload(self, text):
+        """Returns when the server has taken or refused this configuration: until then its shards may differ."""
+        before = len(RELOAD_ENDED.findall(self.log()))
+        self.configure(text)
+        self.signal(signal.SIGHUP)
+        deadline = time.monotonic() + PATIENCE_SECONDS
+        while len(RELOAD_ENDED.findall(self.log())) == before:
+            if time.monotonic() > deadline or not self.alive():
+                raise TimeoutError(f"the reload did not end: {self.log()[-2000:]}")
+            time.sleep(0.005)
 
     def start(self, wait=True):
         """Called again after its end, it starts with the same command line; the log goes on."""

@@ -300,8 +300,7 @@ class Player:
         self.server.signal(getattr(signal, "SIG" + text.strip()))
 
     def on_reload(self, _, text):
-        self.server.configure(self.config(text.strip() or "conf2"))
-        self.server.signal(signal.SIGHUP)
+        self.server.reload(self.config(text.strip() or "conf2"))
 
     def on_log(self, _, text):
         pattern = re.compile(to_regex(text, self.env).pattern.decode("latin1"))

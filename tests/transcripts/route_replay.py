@@ -135,8 +135,8 @@ class Replay(Steps):
 
     def settle(self, seconds):
         deadline = time.monotonic() + seconds
-        while time.monotonic() < deadline:
-            self.pump(deadline - time.monotonic())
+        while (left := deadline - time.monotonic()) > 0:
+            self.pump(left)
 
     # Connections ------------------------------------------------------------------------------
 
