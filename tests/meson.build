@@ -11,9 +11,13 @@ if not python3.found()
   warning('Some tests will fail: python3 has no pytest or no cryptography')
 endif
 
+# New tests are written with pytest and the fixtures of conftest.py.
+pytest = ['-m', 'pytest', '-q', '--server', martlet_server]
+sanitizer = get_option('b_sanitize')
+
 # Assertions are not worth the optimizer's time, least of all with a sanitizer's own checks around each;
 # what they test is built as ever.
-test_options = ['optimization=' + (get_option('b_sanitize') == 'none' ? '1' : '0')]
+test_options = ['optimization=' + (sanitizer == 'none' ? '1' : '0')]
 subdir('precompiled')
 
 subdir('unit')
@@ -21,6 +25,9 @@ subdir('structure')
 subdir('transcripts')
 subdir('config_files')
 subdir('integration')
+if sanitizer == 'none'
+  subdir('interop')
+endif
 if is_variable('martlet_lib')
   subdir('embedding')
 endif
@@ -29,5 +36,5 @@ if get_option('pure_tests')
   subdir('fuzz')
 endif
 
-# `meson test` alone leaves out what wants a quiet machine or hours; tools/test timing and long run it.
-add_test_setup('default', exclude_suites: ['timing', 'long'], is_default: true)
+# `meson test` alone leaves out what needs other clients, a quiet machine or hours; tools/test runs these by name.
+add_test_setup('default', exclude_suites: ['interop', 'timing', 'long'], is_default: true)

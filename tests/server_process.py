@@ -17,6 +17,9 @@ import time
 
 # For whatever must happen at some time. Nothing is judged by it: a machine may stand still for a while.
 PATIENCE_SECONDS = 30.0
+PORTS_PER_PROCESS = 400
+# Set by tools/test --strict: a client or a reference server that is not installed is a failure, not a skip.
+STRICT = "MARTLET_STRICT" in os.environ
 # Signals that a program sends to itself, so to speak.
 CRASHES = {signal.SIGABRT, signal.SIGBUS, signal.SIGFPE, signal.SIGILL, signal.SIGSEGV, signal.SIGSYS}
 # What a server says when something is wrong with it, rather than with its client.
@@ -41,15 +44,29 @@ def tell_fatal(text):
     print("FATAL " + text.strip().replace("\n", "\n      "), flush=True)
 
 
+def tell_retried(text):
+    """Of a case that failed so and passed at a later try; tools/test lists these lines."""
+    print("RETRIED " + " ".join(text.split())[:300], flush=True)
+
+
 def _ports():
-    """Below those that the kernel lends, so that they stay free while a server starts again."""
+    """Below those that the kernel lends, so that they stay free while a server starts again.
+
+    Test programs run side by side, so each claims a block: by a socket's name, which it holds until it ends.
+    """
     with open("/proc/sys/net/ipv4/ip_local_port_range") as file:
-        first = int(file.read().split()[0])
-    ports = range(10000, max(min(first, 20000), 10100))
-    start = random.randrange(len(ports))  # then one after the other: two processes seldom meet
-    return itertools.cycle([*ports[start:], *ports[:start]])
+        lent = int(file.read().split()[0])
+    blocks = range(10000, max(min(lent, 30000) - PORTS_PER_PROCESS, 20000), PORTS_PER_PROCESS)
+    for first in random.sample(blocks, len(blocks)):
+        try:
+            _claim.bind(f"\0martlet-test-ports-{first}")
+            return itertools.cycle(range(first, first + PORTS_PER_PROCESS))
+        except OSError:
+            continue
+    raise RuntimeError("other test programs have claimed all ports")
 
 
+_claim = socket.socket(socket.AF_UNIX)
 _candidates = _ports()
 
 

@@ -31,11 +31,6 @@ class Result:
         self.skipped += count
         self.skips.append(text)
 
-    def add(self, other):
-        """Counts what another one has counted."""
-        for field in ("passed", "failed", "skipped", "failures", "skips", "notes", "retried"):
-            setattr(self, field, getattr(self, field) + getattr(other, field))
-
     def add_output(self, name, output, exit_ok):
         """Counts a program that closes with `N passed, N failed, N skipped`; False if it did not."""
         lines = output.splitlines()
@@ -55,6 +50,8 @@ class Result:
                 self.failures.append("%s: %s" % (name, fail[1]))
             elif line.startswith("PENDING "):
                 self.notes.append(line[len("PENDING "):])
+            elif line.startswith("RETRIED "):
+                self.retried.append("%s: %s" % (name, line[len("RETRIED "):]))
         if failed and len(self.failures) == before:
             self.failures.append(name)
         if not exit_ok and not failed:
@@ -116,6 +113,13 @@ def grouped(texts):
         yield text if number == 1 else "%s (%d times)" % (text, number)
 
 
+def print_list(title, results, texts):
+    rows = ["%s  %s" % (result.label, text) for result in results for text in texts(result)]
+    if rows:
+        print("\n%s:" % title)
+        print("\n".join("  " + row for row in grouped(rows)))
+
+
 def close(results, costs):
     """Prints the closing block; returns the exit status."""
     print("\n" + "-" * 78)
@@ -123,12 +127,7 @@ def close(results, costs):
         print("%-24s %6d passed %5d failed %5d skipped %s"
               % (result.label, result.passed, result.failed, result.skipped,
                  "" if result.seconds is None else "%6.1f s" % result.seconds))
-    for title, texts in (("skipped", lambda result: result.skips),
-                         ("failed", lambda result: result.failures)):
-        rows = ["%s  %s" % (result.label, text) for result in results for text in texts(result)]
-        if rows:
-            print("\n%s:" % title)
-            print("\n".join("  " + row for row in grouped(rows)))
+    print_list("skipped", results, lambda result: result.skips)
     for note in dict.fromkeys(note for result in results for note in result.notes):
         print("\npending: " + note)
     slowest = sorted((entry for result in results for entry in result.slowest), reverse=True)
@@ -136,10 +135,8 @@ def close(results, costs):
     print("\n".join("%8.1f s  %s" % entry for entry in slowest[:12]))
     print("\ntime:")  # what went on beside other things has wall seconds in common with them
     print("\n".join(str(cost) for cost in costs))
-    retried = ["%s  %s" % (result.label, text) for result in results for text in result.retried]
-    if retried:
-        print("\nneeded another try; mend these before the next feature:")
-        print("\n".join("  " + row for row in retried))
+    print_list("failed", results, lambda result: result.failures)
+    print_list("needed another try; mend these before the next feature", results, lambda result: result.retried)
     passed, failed, skipped = (sum(getattr(result, field) for result in results)
                                for field in ("passed", "failed", "skipped"))
     print("%d passed, %d failed, %d skipped" % (passed, failed, skipped), flush=True)

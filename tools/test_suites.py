@@ -24,6 +24,7 @@ passes then, it counts as passed and is listed under "needed another try".
 The last line is `N passed, N failed, N skipped`; the exit status is 1 when something failed or nothing ran.
 """
 import argparse
+import collections
 import glob
 import json
 import os
@@ -31,10 +32,8 @@ import re
 import shutil
 import subprocess
 import sys
-import time
 
-import probe_io_uring
-from test_builds import ROOT, STAGES, SUITES, capture, finish, run, start_builds
+from test_builds import ROOT, STAGES, SUITES, capture, run, start_builds
 from test_results import Cost, Result, close
 from test_retries import TRIES, deserves_another, first_words
 
@@ -42,8 +41,9 @@ PROJECT = "martlet"
 STAGE_NAMES = tuple(stage.name for stage in STAGES) + ("interop", "timing", "long")
 RELEASE_BUILD = ("release", "interop", "timing", "long")  # stages that need it
 QUICK_SUITES = ("unit", "structure", "transcripts")
-REQUIRED = ("unit", "structure", "integration", "transcripts")  # empty ones fail with --strict
-SKIPPED_STATUS = 77  # everything was skipped, as meson and autotools agree
+REQUIRED = ("unit", "structure", "integration", "transcripts", "interop", "timing")  # empty ones fail with --strict
+# Most programs wait for sockets and timers most of the time. Each starts several servers, hence the bound.
+PROGRAMS_AT_ONCE = min(3 * len(os.sched_getaffinity(0)), 12)
 
 
 def tests_of(stage, suites):
@@ -64,11 +64,15 @@ def report_path(stage, test):
 
 
 def run_meson_tests(stage, suites, results, cost):
-    """Runs each suite by itself, in this order; what is told of it goes into `results`."""
+    """Runs the programs of these suites side by side; what is told of each suite goes into `results`."""
     tests = tests_of(stage, suites)
     reports = os.path.join(ROOT, stage.directory, "sanitizer-reports")
     shutil.rmtree(reports, ignore_errors=True)
     os.makedirs(reports)
+    present = collections.Counter(suite for suite, _ in tests)
+    print("".join("\n%s %s: %d programs" % (stage.name, *item) for item in present.items()), flush=True)
+    selection = ["--suite=%s:%s" % (PROJECT, suite) for suite in present]
+    records = run_programs(stage, selection, tests, reports, cost) if present else {}
     by_suite = {}
     for suite in suites:
         result = by_suite[suite] = Result("%s %s" % (stage.name, suite))
@@ -76,10 +80,8 @@ def run_meson_tests(stage, suites, results, cost):
         own = {name: test for (of, name), test in tests.items() if of == suite}
         if not own:
             continue
-        print("\n%s %s: %d programs" % (stage.name, suite, len(own)), flush=True)
-        records = run_programs(stage, ["--suite", "%s:%s" % (PROJECT, suite)], own, reports, cost)
         for name, test in own.items():
-            record = records.get(name)
+            record = records.get((suite, name))
             if record:
                 record = try_again(stage, suite, test, record, result, reports, cost)
                 result.seconds = (result.seconds or 0) + record["duration"]
@@ -94,7 +96,7 @@ def run_meson_tests(stage, suites, results, cost):
 
 
 def run_programs(stage, selection, tests, reports, cost):
-    """Runs what meson selects of `tests`; its record of each, by name."""
+    """Runs what meson selects of `tests`; its record of each, by suite and name."""
     for test in tests.values():
         if test["protocol"] == "gtest" and os.path.exists(report_path(stage, test)):
             os.remove(report_path(stage, test))  # a crash must not leave an old report behind
@@ -102,7 +104,7 @@ def run_programs(stage, selection, tests, reports, cost):
     if os.path.exists(log):
         os.remove(log)
     command = ["meson", "test", "-C", stage.directory, "--no-rebuild", "--print-errorlogs",
-               "--timeout-multiplier", str(stage.slowness), *selection]
+               "--timeout-multiplier", str(stage.slowness), "--num-processes", str(PROGRAMS_AT_ONCE), *selection]
     run(without_address_randomization(stage) + command, cost, env=environment(stage, reports))
     return read_log(log)
 
@@ -121,7 +123,7 @@ def try_again(stage, suite, test, record, result, reports, cost):
         # With the suite, for some suites run only when they are named.
         selection = ["--suite", "%s:%s" % (PROJECT, suite), test["name"]]
         again = run_programs(stage, selection, {test["name"]: test}, reports, cost)
-        record = again.get(test["name"], record)
+        record = again.get((suite, test["name"]), record)
         if record["result"] in ("OK", "SKIP"):
             said = (first.get("stdout") or "") + (first.get("stderr") or "")
             result.retried.append("%s: %s" % (test["name"], first_words(said)))
@@ -153,12 +155,12 @@ def without_address_randomization(stage):
 
 
 def read_log(path):
-    """Test name to meson's record of its run."""
+    """(suite, name) to meson's record of its run."""
     if not os.path.exists(path):
         return {}
     with open(path, encoding="utf-8", errors="replace") as lines:
         records = [json.loads(line) for line in lines if line.strip()]
-    return {record["name"].split(" / ", 1)[-1]: record for record in records}
+    return {tuple(record["name"].removeprefix(PROJECT + ":").split(" / ", 1)): record for record in records}
 
 
 def count(result, stage, test, record):
@@ -192,82 +194,6 @@ def sanitizer_result(stage, reports):
         first = re.search(r"^.*(?:ERROR|WARNING|runtime error|SUMMARY).*$", content, re.MULTILINE)
         result.fail("%s: %s" % (os.path.relpath(path, ROOT), first[0] if first else "a report"))
     return result
-
-
-def run_interop(options, results, cost):
-    server = os.path.join("build", "martlet-server")
-    for backend, login in (("io_uring", []), ("epoll", ["--user", "interop:secret"])):
-        reason = probe_io_uring.refusal() if backend == "io_uring" else ""
-        run_interop_script(options, results, cost, "interop " + backend, "run.py", reason,
-                           ["--server", server, *login], ["--", "--io_backend", backend])
-    for script in ("seed_documents", "upgrade_walk", "access", "streams"):
-        run_interop_script(options, results, cost, "interop " + script, script + ".py", "",
-                           ["--server", server, "--quick"], [])
-    results.append(compare_with_reference(options, cost))
-
-
-def run_interop_script(options, results, cost, label, name, reason, arguments, last):
-    """`reason`: why it cannot run here; empty if it can."""
-    result = Result(label)
-    results.append(result)
-    script = os.path.join("tests", "interop", name)
-    if not os.path.exists(os.path.join(ROOT, script)):
-        if options.strict:
-            result.fail(script + " is missing")
-        else:
-            result.skip(script + " is missing")
-        return
-    if reason:
-        result.skip("all of it: " + reason)
-        return
-    command = [sys.executable, script, *arguments]
-    command += (["--strict"] if options.strict else []) + last
-    add_script(result, "interop", command, cost)
-
-
-def compare_with_reference(options, cost):
-    """What ours says beside what nats-server says. Other suites do it where they find the reference;
-    here it must be there.
-    """
-    result = Result("interop reference")
-    add_script(result, "monitor", [
-        sys.executable, os.path.join("tests", "integration", "monitor.py"), "--only", "^reference,",
-        "--server", os.path.join("build", "martlet-server")], cost)
-    if options.strict and result.skipped:
-        result.fail("nothing was compared: " + "; ".join(result.skips))
-    return result
-
-
-def add_script(result, name, command, cost):
-    """Runs a script that closes with a total, shows what it prints and counts it; more often if it fails."""
-    begin = time.monotonic()
-    for turn in range(TRIES):
-        attempt = Result(result.label)
-        status, output = run_script(command, cost)
-        if not attempt.add_output(name, output, status in (0, SKIPPED_STATUS)):
-            attempt.fail("%s gave no total, status %d" % (command[1], status))
-        if turn == 0:
-            first = output
-        if not attempt.failed or not deserves_another("interop", status, output):
-            break
-        print("\nonce more, alone: %s" % result.label, flush=True)
-    if turn and not attempt.failed:
-        attempt.retried.append("%s: %s" % (name, first_words(first)))
-    result.add(attempt)
-    result.seconds = time.monotonic() - begin
-
-
-def run_script(command, cost):
-    """Its exit status and what it said, which is shown as it comes."""
-    print("$ " + " ".join(command), flush=True)
-    output = []
-    process = subprocess.Popen(command, cwd=ROOT, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                               text=True, errors="replace")
-    with process.stdout:
-        for line in process.stdout:
-            print(line, end="", flush=True)
-            output.append(line)
-    return finish(process, cost), "".join(output)
 
 
 def tidy_changes(results):
@@ -310,6 +236,8 @@ def arguments():
 def main():
     options = arguments()
     results, costs = [], []
+    if options.strict:
+        os.environ["MARTLET_STRICT"] = "1"
     release_too = set(options.stages) & set(RELEASE_BUILD)
     builds = start_builds([stage for stage in STAGES if stage.name in options.stages
                            or stage.name == "release" and release_too], options)
@@ -322,14 +250,13 @@ def main():
         built = build.wait()
         results.append(build.result)
         costs.append(build.cost)
-        if built and stage.name in options.stages:
-            suites = [name for name in stage.suites if not options.suites or name in options.suites]
+        suites = [name for name in stage.suites
+                  if stage.name in options.stages and (not options.suites or name in options.suites)]
+        if stage.name == "release" and "interop" in options.stages:
+            suites.append("interop")
+        if built and suites:
             costs.append(run_stage(stage, stage.name, suites, options, results))
     if release_too and not builds["release"].result.failed:
-        if "interop" in options.stages:
-            costs.append(Cost("interop"))
-            with costs[-1].clock():
-                run_interop(options, results, costs[-1])
         for name in ("timing", "long"):
             if name in options.stages:
                 costs.append(run_stage(STAGES[0], name, [name], options, results))

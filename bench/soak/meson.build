@@ -25,6 +25,6 @@ if get_option('companion') and get_option('tests')
       args: [meson.project_source_root() / 'tests/integration/soak.py', '--soak', soak,
              '--server', martlet_server, '--relay', faulty_relay,
              '--share', get_option('b_sanitize') == 'none' ? '1' : '0.1'],
-      suite: 'integration', is_parallel: false, timeout: 300)
+      suite: 'integration', priority: 1, timeout: 300)
   endif
 endif

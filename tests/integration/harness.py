@@ -15,7 +15,7 @@ sys.path.append(os.path.dirname(HERE))
 
 # Scripts import these from here, too.
 from server_process import (  # noqa: E402,F401  (found by the line above)
-    PATIENCE_SECONDS, Server, WrongDelivery, fatal, faults, free_port, interop_cache, reference_server,
+    PATIENCE_SECONDS, STRICT, Server, WrongDelivery, fatal, faults, free_port, interop_cache, reference_server,
     reference_servers)
 
 CONNECT = b'CONNECT {"verbose":false,"pedantic":false,"protocol":1,"headers":true}\r\n'
@@ -126,6 +126,11 @@ class Client:
 
 class Skip(Exception):
     """Raised inside a case that cannot run here."""
+
+
+def missing(text):
+    """The exception for a program that tools/install-interop would have built."""
+    return AssertionError(text) if STRICT else Skip(text)
 
 
 class Tally:

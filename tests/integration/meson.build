@@ -1,4 +1,5 @@
 # Real processes on loopback. Every test starts its own server on a port of the kernel's choice.
+# Programs run side by side; `priority` starts the longest first.
 delivery_checker = executable('delivery-checker',
   'delivery_checker.cpp',
   'delivery_churners.cpp',
@@ -14,8 +15,6 @@ delivery_checker = executable('delivery-checker',
 
 faulty_relay = executable('faulty-relay', 'faulty_relay.cpp', dependencies: threads_dep)
 
-sanitizer = get_option('b_sanitize')
-
 # For power cuts: needs libfuse3-dev and /dev/fuse.
 fuse_dep = dependency('fuse3', required: false)
 if fuse_dep.found() and sanitizer == 'none'
@@ -26,7 +25,7 @@ endif
 if sanitizer == 'none'
   test('delivery-checker-self-test', delivery_checker,
     args: ['--self-test'],
-    suite: 'integration', is_parallel: false, timeout: 180)
+    suite: 'integration', timeout: 180)
 endif
 
 # src/meson.build names the server's executable() so.
@@ -35,19 +34,19 @@ if is_variable('martlet_server')
     test('delivery-' + backend, python3,
       args: [files('check_delivery.py'), '--checker', delivery_checker, '--server', martlet_server,
              '--shards', '1,2,4', '--backends', backend],
-      suite: 'integration', is_parallel: false, timeout: 600)
+      suite: 'integration', timeout: 600)
   endforeach
 
   test('delivery-profiles', python3,
     args: [files('check_delivery.py'), '--checker', delivery_checker, '--server', martlet_server,
            '--shards', '2', '--backends', 'io_uring,epoll', '--profiles', 'latency,throughput',
            '--messages', '8000000'],
-    suite: 'integration', is_parallel: false, timeout: 600)
+    suite: 'integration', timeout: 600)
 
   foreach name : ['cluster', 'hostile_inputs', 'lifecycle', 'monitor']
     test(name, python3,
       args: [files(name + '.py'), '--server', martlet_server],
-      suite: 'integration', is_parallel: false, timeout: 600)
+      suite: 'integration', timeout: 600)
   endforeach
 
   # Many servers at once: with a sanitizer they are too slow for it. What they do in pairs is in
@@ -55,7 +54,7 @@ if is_variable('martlet_server')
   if sanitizer == 'none'
     test('mixed_mesh', python3,
       args: [files('mixed_mesh.py'), '--server', martlet_server],
-      suite: 'integration', is_parallel: false, timeout: 600)
+      suite: 'integration', priority: 2, timeout: 600)
   endif
 
   # What a backend has to do with them shows without threads.
@@ -64,11 +63,9 @@ if is_variable('martlet_server')
       args: [files('hostile_routes.py'), '--server',
              martlet_server.full_path() + ' --io_backend ' + backend],
       depends: martlet_server,
-      suite: 'integration', is_parallel: false, timeout: 600)
+      suite: 'integration', priority: 1, timeout: 600)
   endforeach
 
-  # New tests are written so: pytest, and the fixtures of ../conftest.py.
-  pytest = ['-m', 'pytest', '-q', '--server', martlet_server]
   foreach name : [
     'accounts',
     'authentication',
@@ -88,11 +85,8 @@ if is_variable('martlet_server')
   ] + (sanitizer == 'thread' ? [] : ['slow_readers'])  # that one's memory cannot be judged
     test(name, python3,
       args: pytest + ['-m', 'not timing', files('test_' + name + '.py')],
-      suite: 'integration', is_parallel: false, timeout: 600)
+      suite: 'integration', timeout: 600)
   endforeach
-
-  # Of the driver of ../interop alone: which failures get a second try.
-  test('interop-reasons', python3, args: pytest + [files('../interop/test_run.py')], suite: 'integration')
 
   # By hand, with tools/test long: hours. Partitions need root and nft, and a machine that has nothing else to do.
   if sanitizer == 'none'
@@ -101,9 +95,6 @@ if is_variable('martlet_server')
                                                 '--backends', 'io_uring,epoll']],
       'kills': [files('stream_crashes.py'), ['--seconds', '3600']],
       'partitions': [files('partitions.py'), ['--faults', '500', '--seed', '7']],
-      'seed-documents': [files('../interop/seed_documents.py'), ['--full', '--strict']],
-      'streams': [files('../interop/streams.py'), ['--full', '--strict']],
-      'upgrades': [files('../interop/upgrade_walk.py'), ['--full', '--strict']],
     }
       test('long-' + name, python3,
         args: [program[0], '--server', martlet_server, program[1]],
@@ -119,20 +110,20 @@ if is_variable('martlet_server')
     if fuse_dep.found()
       test('power-cuts', python3,
         args: [files('stream_crashes.py'), '--server', martlet_server, '--forget', forgetful_disk, '--seconds', '6'],
-        suite: 'integration', is_parallel: false, timeout: 600)
+        suite: 'integration', timeout: 600)
       test('long-power-cuts', python3,
         args: [files('stream_crashes.py'), '--server', martlet_server, '--forget', forgetful_disk, '--seconds', '3600'],
         suite: 'long', is_parallel: false, timeout: 14400)
     endif
     test('stream-crashes', python3,
       args: [files('stream_crashes.py'), '--server', martlet_server, '--seconds', '60'],
-      suite: 'integration', is_parallel: false, timeout: 600)
+      suite: 'integration', priority: 1, timeout: 600)
   endif
 
   test('configuration', python3,
     args: [files('configuration.py'), '--server', martlet_server] +
           (get_option('companion') ? ['--martlet', martlet_cli] : []),
-    suite: 'integration', is_parallel: false, timeout: 600)
+    suite: 'integration', priority: 1, timeout: 600)
 
   test('packaging', python3,
     args: [files('packaging.py'), '--generate', generate, '--service', service,
@@ -147,31 +138,32 @@ if is_variable('martlet_server')
     # What needs the nats command or nats-server looks for them on PATH, and is skipped without.
     test('martlet-verbs', python3,
       args: [files('martlet_verbs.py'), '--martlet', martlet_cli, '--server', martlet_server],
-      suite: 'integration', is_parallel: false, timeout: 600)
+      suite: 'integration', timeout: 600)
     test('stream-moves', python3,
       args: pytest + ['--martlet', martlet_cli, files('test_stream_moves.py')],
-      suite: 'integration', is_parallel: false, timeout: 600)
+      suite: 'integration', timeout: 600)
     test('martlet-bench', python3,
       args: [files('martlet_bench.py'), '--martlet', martlet_cli, '--server', martlet_server,
              '--relay', faulty_relay],
-      suite: 'integration', is_parallel: false, timeout: 600)
+      suite: 'integration', priority: 1, timeout: 600)
     test('martlet-doctor', python3,
       args: pytest + ['--martlet', martlet_cli, files('test_doctor.py')],
-      suite: 'integration', is_parallel: false, timeout: 600)
+      suite: 'integration', timeout: 600)
     test('martlet-streams', python3,
       args: pytest + ['--martlet', martlet_cli, files('test_martlet_streams.py')],
-      suite: 'integration', is_parallel: false, timeout: 600)
+      suite: 'integration', timeout: 600)
     test('martlet-bench-streams', python3,
       args: pytest + ['--martlet', martlet_cli, '--relay', faulty_relay, files('test_bench_streams.py')],
-      suite: 'integration', is_parallel: false, timeout: 600)
+      suite: 'integration', priority: 1, timeout: 600)
   endif
 
   # What must judge time, held against the machine's own pauses; a sanitizer has nothing to say there.
+  # Programs whose bounds are seconds run side by side; those that count milliseconds or CPUs follow, alone.
   if sanitizer == 'none'
     foreach name : ['logs', 'processors', 'quiet', 'time_limits']
       test('timing-' + name.replace('_', '-'), python3,
         args: pytest + ['-m', 'timing', files('test_' + name + '.py')],
-        suite: 'timing', is_parallel: false, timeout: 600)
+        suite: 'timing', is_parallel: name != 'processors', priority: name == 'processors' ? -1 : 0, timeout: 600)
     endforeach
 
     # How long clients wait beside an attack, whichever it is.
@@ -182,7 +174,7 @@ if is_variable('martlet_server')
     }
       test('timing-' + name.replace('_', '-'), python3,
         args: [files(name + '.py'), '--server', martlet_server, '--judge-waits', '--only', cases],
-        suite: 'timing', is_parallel: false, timeout: 600)
+        suite: 'timing', timeout: 600)
     endforeach
 
     # Both backends, and both numbers of shards: the other two pairs have nothing new to show.
@@ -191,17 +183,13 @@ if is_variable('martlet_server')
         args: [files('neighbours.py'), '--judge-waits', '--server',
                martlet_server.full_path() + ' --io_backend ' + backend + ' --shards ' + shards],
         depends: martlet_server,
-        suite: 'timing', is_parallel: false, timeout: 600)
+        suite: 'timing', is_parallel: false, priority: -1, timeout: 600)
     endforeach
-
-    test('timing-standby', python3,
-      args: pytest + ['-m', 'timing', files('../interop/test_seed_documents.py')],
-      suite: 'timing', is_parallel: false, timeout: 600)
 
     if get_option('companion')
       test('timing-bench-stalls', python3,
         args: pytest + ['--martlet', martlet_cli, '--relay', faulty_relay, files('test_bench_stalls.py')],
-        suite: 'timing', is_parallel: false, timeout: 600)
+        suite: 'timing', is_parallel: false, priority: -1, timeout: 600)
     endif
   endif
 endif

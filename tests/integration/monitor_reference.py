@@ -58,13 +58,13 @@ def differences(path, ours, theirs, ignored=()):
 
 def reference(args):
     if not args.reference:
-        raise harness.Skip("no nats-server, tools/install-interop builds one: nothing compared")
+        raise harness.missing("no nats-server, tools/install-interop builds one: nothing compared")
     both = [Monitored(args.server, args.flags), Monitored(shlex.split(args.reference))]
     try:
         ours, theirs = (json.loads(server.get("/varz").body)["version"] for server in both)
         if ours != theirs:
-            raise harness.Skip(f"{args.reference} is {theirs}, not {ours}, which tools/install-interop "
-                               "builds: nothing compared")
+            raise harness.missing(f"{args.reference} is {theirs}, not {ours}, which tools/install-interop "
+                                  "builds: nothing compared")
         clients = [traffic(server) for server in both]
         found, compared = [], 0
         for path in ("/varz", "/connz", "/connz?auth=1", "/connz?subs=1", "/connz?subs=detail&auth=true",
@@ -102,13 +102,13 @@ def compare(path, ours, theirs):
 def cluster_reference(args):
     """A cluster of ours and one of the reference's tell the same."""
     if not args.reference:
-        raise harness.Skip("no nats-server on PATH: nothing compared")
+        raise harness.missing("no nats-server on PATH: nothing compared")
     versions = []
     for command in (args.server, shlex.split(args.reference)):
         with Monitored(command) as server:
             versions.append(json.loads(server.get("/varz").body)["version"])
     if versions[0] != versions[1]:
-        raise harness.Skip(f"{args.reference} is {versions[1]}: nothing compared")
+        raise harness.missing(f"{args.reference} is {versions[1]}: nothing compared")
     with Pair(args.server, args.flags) as ours, Pair(shlex.split(args.reference)) as theirs:
         found = []
         for path in ("/routez", "/routez?subs=1", "/routez?subs=detail", "/routez?subs=Detail",

@@ -6,14 +6,14 @@ import pytest
 
 import clients as libraries
 from roaming import Clients, find_servers  # first: leads to the others
-from harness import interop_cache
+from harness import STRICT, interop_cache
 
 CLIENTS = ("cli", "go", "python")
 
 
 def pytest_addoption(parser):
     parser.addoption("--no-build", action="store_true", help="run only with clients that are built already")
-    parser.addoption("--nothing-missing", action="store_true",
+    parser.addoption("--nothing-missing", action="store_true", default=STRICT,
                      help="a client or a server that is not here is a failure (for CI)")
     parser.addoption("--full", action="store_true",
                      help="1,000 switches instead of 40, 200 failures instead of 6, upgrades from every "

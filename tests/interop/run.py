@@ -26,8 +26,10 @@ import time
 from clients import BUILT_ONLY, CLIENTS, ROOT, Failure, Skip, kill_group, locked
 
 sys.path.append(str(ROOT / "tests"))
+sys.path.append(str(ROOT / "tools"))
 
-from server_process import Server, fatal, faults, free_port, interop_cache  # noqa: E402  (found by the line above)
+import probe_io_uring  # noqa: E402  (found by the lines above)
+from server_process import STRICT, Server, fatal, faults, free_port, interop_cache  # noqa: E402
 
 CLIENT_S = 300  # one client program, all scenarios
 # Words of the clients, their libraries and this program for what a busy machine may be to blame for: something
@@ -210,7 +212,7 @@ def arguments():
     parser.add_argument("--user", metavar="NAME:PASSWORD", default="", help="let those clients log in that can")
     parser.add_argument("--only", metavar="NAMES", help="of " + ",".join([*CLIENTS, *BUILT_ONLY]))
     parser.add_argument("--cache", type=pathlib.Path, default=pathlib.Path(interop_cache()), help="where clients are built")
-    parser.add_argument("--strict", action="store_true", help="a skip is a failure (for CI)")
+    parser.add_argument("--strict", action="store_true", default=STRICT, help="a skip is a failure (for CI)")
     parser.add_argument("--build", action="store_true", help="build everything, run nothing")
     parser.add_argument("--no-build", action="store_true", help="run only what is built already")
     parser.add_argument("server_args", nargs="*", metavar="-- ARG", help="more server arguments")
@@ -236,6 +238,9 @@ def server_command(args):
 def main():
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # so that every `finally` runs
     args, names = arguments()
+    if "io_uring" in args.server_args and (reason := probe_io_uring.refusal()):
+        print(reason)
+        return 77
     server_argv = None if args.build else server_command(args)
     cache = args.cache.resolve()
     logs = cache / "logs" / (f"run-{os.getpid()}" if server_argv else "build")

@@ -22,7 +22,7 @@ import time
 
 from roaming import Clients, Node, Program, find_servers  # first: leads to the others
 from cluster import mesh
-from harness import Skip, Tally, expect, expect_delivery, free_port, interop_cache, write_config
+from harness import STRICT, Skip, Tally, expect, expect_delivery, free_port, interop_cache, write_config
 from stall_watch import StallWatch
 
 CLIENTS = ("go", "python", "c")
@@ -182,7 +182,7 @@ def main():
     parser.add_argument("--cache", default=interop_cache(), help="where clients are built")
     parser.add_argument("--only", metavar="PATTERN", help="cases whose name matches")
     parser.add_argument("--no-build", action="store_true", help="run only what is built already")
-    parser.add_argument("--strict", action="store_true", help="a skip is a failure (for CI)")
+    parser.add_argument("--strict", action="store_true", default=STRICT, help="a skip is a failure (for CI)")
     parser.add_argument("--full", action="store_true", help="all nats-servers, both ways to stop")
     parser.add_argument("--quick", action="store_true", help="the default: less than a minute")
     parser.add_argument("--walks", type=int, help="of each kind (1, with --full 3)")

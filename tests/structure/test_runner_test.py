@@ -23,7 +23,7 @@ echo "$3"
 [ "$4" = crash ] && kill -SEGV $$
 exit "$4"
 """
-SUITES = test_builds.SUITES + ("timing",)
+SUITES = test_builds.SUITES + ("interop", "timing")
 LATE = "FAIL it was late"
 PROGRAMS = {  # name: suite, how often it fails, its words and status
     **{"always-" + suite: (suite, 9, LATE, "1") for suite in SUITES},
@@ -64,13 +64,18 @@ class Runner(unittest.TestCase):
         self.assertEqual(self.status, 1)
         for suite in SUITES:
             self.assertTrue(self.failed("always-" + suite), suite)
-            again = suite in ("integration", "transcripts", "timing")
+            again = suite in ("integration", "transcripts", "interop", "timing")
             self.assertEqual(self.runs["always-" + suite], 3 if again else 1, suite)
 
     def test_one_that_fails_once_is_listed_and_passes(self):
         self.assertFalse(self.failed("once"))
         self.assertEqual((self.runs["once"], self.by_suite["integration"].passed), (2, 1))
         self.assertRegex(self.said, r"needed another try.*\n  release integration  once: it was late\n\d+ passed")
+
+    def test_a_second_try_inside_a_program_is_listed(self):
+        result = test_results.Result("")
+        result.add_output("program", "RETRIED case 3 was late\n5 passed, 0 failed, 0 skipped\n", True)
+        self.assertEqual((result.passed, result.retried), (5, ["program: case 3 was late"]))
 
     def test_a_unit_test_a_lost_message_and_a_crash_get_no_second_try(self):
         for name in ("once-unit", "lost", "crashed"):

@@ -21,7 +21,9 @@ import sys
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "..", "..", "tools"))
-import probe_io_uring  # noqa: E402  (found by the line above)
+sys.path.append(os.path.dirname(HERE))
+import probe_io_uring  # noqa: E402  (found by the lines above)
+from server_process import tell_retried  # noqa: E402
 
 REPLAY = os.path.join(HERE, "replay.py")
 FAULT = "(a fault)"
@@ -82,9 +84,12 @@ def run(variations, names, jobs, timeout, again):
     """
     def piece(label, command, part):
         results = replay(command, part, timeout)
-        late = [name for name, text in results if text and name != FAULT] if again else []
+        late = {name: text for name, text in results if again and text and name != FAULT}
         if late:
-            results = [one for one in results if one[0] not in late] + replay(command, late, timeout)
+            results = [one for one in results if one[0] not in late] + replay(command, list(late), timeout)
+        for name, text in results:
+            if name in late and not text:
+                tell_retried("%s: %s %s" % (label, name, late[name]))
         return [(label, name, text) for name, text in results]
 
     with concurrent.futures.ThreadPoolExecutor(jobs) as pool:

@@ -25,7 +25,7 @@ import probe_io_uring  # noqa: E402  (found by the lines above)
 from check_transcripts import read_pending  # noqa: E402
 from replay import Fail, escape, expand, match_json, to_regex  # noqa: E402
 from security_peer import OPCODES, Peer, deflated, frame, make_certificates  # noqa: E402
-from server_process import Server, free_port  # noqa: E402
+from server_process import Server, free_port, tell_retried  # noqa: E402
 
 FOLDER = os.path.join(HERE, "security")
 PENDING = os.path.join(FOLDER, "pending.txt")
@@ -344,6 +344,8 @@ def play(transcript, command, certificates, patience):
     for _ in range(3 if waits else 1):
         try:
             Player(transcript, command, certificates, patience).play()
+            if why:
+                tell_retried(f"{os.path.basename(transcript.path)} {why}")
             return None
         except (Fail, OSError) as failure:
             why = failure

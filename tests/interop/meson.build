@@ -1,0 +1,40 @@
+# Real clients and nats-servers, which tools/install-interop builds.
+foreach backend, login : {'io_uring': [], 'epoll': ['--user', 'interop:secret']}
+  test('clients-' + backend, python3,
+    args: [files('run.py'), '--server', martlet_server, login, '--', '--io_backend', backend],
+    suite: 'interop', timeout: 600)
+endforeach
+
+foreach name : [
+  'browser',
+  'same_access',
+  'same_streams',
+  'secure_clients',
+  'secure_cluster',
+  'seed_documents',
+  'stream_clients',
+]
+  test(name, python3,
+    args: pytest + ['-m', 'not timing', files('test_' + name + '.py')],
+    suite: 'interop', timeout: 600)
+endforeach
+
+test('upgrade_walk', python3,
+  args: [files('upgrade_walk.py'), '--server', martlet_server],
+  suite: 'interop', priority: 1, timeout: 600)
+
+# Of the driver alone: which failures get a second try.
+test('interop-reasons', python3, args: pytest + [files('test_run.py')], suite: 'integration')
+
+test('timing-standby', python3,
+  args: pytest + ['-m', 'timing', files('test_seed_documents.py')],
+  suite: 'timing', timeout: 600)
+
+foreach name, program : {
+  'seed-documents': pytest + [files('test_seed_documents.py')],
+  'streams': pytest + [files('test_same_streams.py', 'test_stream_clients.py')],
+  'upgrades': [files('upgrade_walk.py'), '--server', martlet_server],
+}
+  test('long-' + name, python3, args: program + ['--full'], env: {'MARTLET_STRICT': '1'},
+    suite: 'long', is_parallel: false, timeout: 14400)
+endforeach
