@@ -40,7 +40,8 @@ def variations(args):
                 yield extra + (["--profile", profile] if profile else [])
 
 
-SANITIZER_COST = 5
+# How many times slower a delivery is. It is the interleavings that count there, not the number.
+SANITIZER_COST = 25 if "TSAN_OPTIONS" in os.environ else 8 if "ASAN_OPTIONS" in os.environ else 1
 
 
 def check(args, extra, scenario, messages):
@@ -66,8 +67,7 @@ def main():
     chosen = list(variations(args))
     scenarios = args.scenarios.split(",")
     each = FULL_MESSAGES if args.full else args.messages // (len(chosen) * len(scenarios))
-    if "ASAN_OPTIONS" in os.environ or "TSAN_OPTIONS" in os.environ:
-        each //= SANITIZER_COST  # it is the interleavings that count there, not the number
+    each //= SANITIZER_COST
     for extra in chosen:
         for scenario in scenarios:
             name = " ".join([scenario, *extra])

@@ -11,6 +11,7 @@
 
 #include <gtest/gtest.h>
 
+#include "../rounds.h"
 #include "client_parser_feeder.h"
 #include "proto/client_parser.h"
 
@@ -283,7 +284,7 @@ class StreamMaker {
 TEST(ClientParser, AgreesWithASlowParserOnRandomStreams) {
   constexpr uint64_t kSeed = 20240607;
   StreamMaker maker(kSeed);
-  for (int i = 0; i < 100'000; ++i) {
+  for (int i = 0; i < Rounds(100'000); ++i) {
     const std::string stream = maker.Make();
     ParserLimits limits = {.control_line_bytes_max = 24, .payload_bytes_max = 16, .headers = true};
     limits.headers = maker.Below(8) != 0;

@@ -7,6 +7,7 @@
 
 #include <gtest/gtest.h>
 
+#include "../rounds.h"
 #include "world.h"
 
 namespace martlet::session {
@@ -75,7 +76,7 @@ std::vector<std::string> Messages(unsigned seed) {
 }
 
 TEST(Run, BringsWhatItsMessagesBringOneByOne) {
-  for (unsigned seed = 0; seed < 300; ++seed) {
+  for (unsigned seed = 0; seed < Rounds(300u); ++seed) {
     Options options;
     if (seed % 3 == 0) {
       options.max_pending_bytes = 50'000;  // some fall behind, and are closed
@@ -136,7 +137,7 @@ std::vector<std::vector<int>> NumbersOf(World& world, const std::vector<Client*>
     numbers.emplace_back();
     const std::string text = member->Take();
     for (size_t at = text.find("MSG "); at != text.npos; at = text.find("MSG ", at + 1)) {
-      numbers.back().push_back(std::stoi(text.substr(text.find('\n', at) + 1)));
+      numbers.back().push_back(std::stoi(text.substr(text.find('\n', at) + 1, 16)));
     }
   }
   return numbers;

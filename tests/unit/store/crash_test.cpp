@@ -6,6 +6,7 @@
 
 #include <gtest/gtest.h>
 
+#include "../rounds.h"
 #include "base/random.h"
 #include "simulated_disk.h"
 #include "store/checkpoint.h"
@@ -70,7 +71,7 @@ void Compare(const MessageLog& log, const Model& committed, const Model& newest)
 }
 
 TEST(Crash, KeepsWhatWasCommitted) {
-  constexpr uint64_t kCrashes = 4000;
+  constexpr uint64_t kCrashes = Rounds(4000);
   for (uint64_t seed = 1; seed <= kCrashes / 4; ++seed) {
     SimulatedDisk disk(seed);
     base::Random random(seed * 977);

@@ -10,6 +10,7 @@
 
 #include <gtest/gtest.h>
 
+#include "../rounds.h"
 #include "subject/match_cache.h"
 #include "subject/subject.h"
 #include "subject/subject_index.h"
@@ -25,7 +26,7 @@ constexpr uint64_t kSeed = 7;
 
 long OperationsWanted() {
   const char* text = std::getenv("MARTLET_INDEX_OPERATIONS");
-  return text != nullptr ? std::atol(text) : 1'000'000;
+  return text != nullptr ? std::atol(text) : Rounds(1'000'000);
 }
 
 struct PropertyLive : Subscriber {
