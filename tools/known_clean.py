@@ -23,18 +23,20 @@ class KnownClean:
             if time.time() - entry.stat().st_mtime > KEPT_SECONDS:
                 os.unlink(entry.path)
 
-    def key(self, compiler, source, folder):
+    def key(self, compiler, source, folder, system=True):
         """For `source`, compiled by the words `compiler` in `folder`; None if that cannot be told.
 
-        Every file that it includes counts with its content, the system's too.
+        Every file that it includes counts with its content. Without `system` only ours do, which is much faster.
         """
-        done = subprocess.run([*compiler, "-M", source], cwd=folder, capture_output=True, text=True, check=False)
+        listing = ["-M"] if system else ["-MM", "-MG", "-nostdinc"]
+        done = subprocess.run([*compiler, *listing, source], cwd=folder, capture_output=True, text=True, check=False)
         if done.returncode:
             return None
         whole = hashlib.sha256(self.common)
         whole.update("\0".join(word.replace(ROOT, "") for word in compiler if not word.startswith("-I")).encode())
         for name in done.stdout.replace("\\\n", " ").split()[1:]:
-            whole.update(digest(os.path.join(folder, name)))
+            if system or os.path.exists(os.path.join(folder, name)):
+                whole.update(digest(os.path.join(folder, name)))
         return whole.hexdigest()
 
     @staticmethod

@@ -3,8 +3,8 @@
 
     tidy_batches.py TIDY BUILD_FOLDER deep|shallow FILE...
 
-A file alone takes most of its time for the headers that all of them include. So files of one target are
-put into one, which is checked as if it were theirs. Where something is found, or names that only one of
+A file alone takes most of its time for the headers that all of them include. So files of one or more
+targets are put into one, which is checked as if it were theirs. Where something is found, or names that only one of
 them should know meet, its halves are checked, and in the end each file for itself: what is told in the
 end is told of a file as it stands.
 """
@@ -13,6 +13,7 @@ import concurrent.futures
 import json
 import os
 import pathlib
+import re
 import shlex
 import shutil
 import subprocess
@@ -20,7 +21,10 @@ import sys
 
 from known_clean import KnownClean
 
-BATCH = 16
+BATCH = 40  # files; the target that reaches this number is the last of its batch
+# Each target in these folders has a namespace of its own, so several fit into a batch.
+FAMILIES = ("src/", "tests/unit/")
+LOCAL_INCLUDE = re.compile(r'^#include "(.+)"', re.MULTILINE)
 QUICK = ["--checks=-*,misc-static-assert"]
 # With long paths the analyzer takes most of the time, in tests eight tenths of it: every EXPECT forks
 # them.
@@ -49,34 +53,45 @@ class Checker:
             shutil.copy(settings, copy)
 
     def groups(self, files):
-        """Lists of files that are compiled alike, in the order of their names."""
+        """Lists of files that can be checked together, the longest first."""
         alike = collections.defaultdict(list)
         for name in sorted(files):
             path = os.path.realpath(name)
             if path not in self.commands:
                 sys.exit(f"{name} is not in compile_commands.json, so it would not be checked")
             alike[tuple(self.commands[path])].append(name)
-        for group in alike.values():
-            for first in range(0, len(group), BATCH):
-                yield group[first:first + BATCH]
+        families = collections.defaultdict(lambda: [[]])
+        for target in alike.values():
+            shares = len(target) > 1  # a single file is a program, with a main() of its own
+            batches = families[next((top for top in FAMILIES if shares and target[0].startswith(top)), target[0])]
+            if len(batches[-1]) >= BATCH:
+                batches.append([])
+            batches[-1] += target
+        return sorted((batch for batches in families.values() for batch in batches), key=len, reverse=True)
+
+    def flags(self, files):
+        """Those of the first file, and the macros and include paths of the others."""
+        first, *others = (self.commands[os.path.realpath(name)] for name in files)
+        more = (word for flags in others for word in flags if word.startswith(("-I", "-D")) and word not in first)
+        return [*first, *dict.fromkeys(more)]
 
     def check(self, files):
         """What is wrong with them, as text."""
         path = os.path.realpath(files[0]) if len(files) == 1 else self.batch(files)
-        key = self.known.key(["c++", *self.commands[os.path.realpath(files[0])]], path, self.folder)
+        flags = self.flags(files)
+        key = self.known.key(["c++", *flags], path, self.folder)
         if key and self.known.has(key):
             return ""
         # Whether a batch can be read at all shows soonest with one check that costs nothing.
-        found = len(files) > 1 and self.run(path, files[0], QUICK) or self.run(path, files[0])
-        if not found:
-            if key:
-                self.known.add(key)
-            return ""
-        if len(files) == 1:
+        found = len(files) > 1 and self.run(path, flags, QUICK) or self.run(path, flags)
+        if found and len(files) == 1:
             print(found, end="", flush=True)  # at once: the rest may take minutes
-            return found
-        half = len(files) // 2
-        return self.check(files[:half]) + self.check(files[half:])
+        elif found:
+            half = len(files) // 2
+            found = self.check(files[:half]) + self.check(files[half:])
+        if key and not found:
+            self.known.add(key)
+        return found
 
     def batch(self, files):
         """The path of one file that holds them all."""
@@ -84,19 +99,26 @@ class Checker:
         os.makedirs(os.path.dirname(path), exist_ok=True)
         with open(path, "w", encoding="utf-8") as batch:
             for name in files:
-                with open(name, encoding="utf-8") as source:
-                    batch.write(source.read() + "\n")
+                batch.write(moved(name, os.path.dirname(path)) + "\n")
         return path
 
-    def run(self, path, name, options=()):
-        """What it says of `path`, compiled as the source file `name` is."""
+    def run(self, path, flags, options=()):
+        """What it says of `path`."""
         command = [self.tidy, "--quiet", "--extra-arg=-Wno-unknown-warning-option"]
         command += options or ([] if self.deep else SHALLOW)
-        done = subprocess.run([*command, path, "--", *self.commands[os.path.realpath(name)]],
+        done = subprocess.run([*command, path, "--", *flags],
                               cwd=self.folder, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                               text=True, errors="replace", check=False)
         # It counts what it suppressed in foreign headers, too.
         return done.stdout if done.returncode else ""
+
+
+def moved(name, folder):
+    """The text of a source file for a copy in `folder`: it still includes the headers beside the original."""
+    def include(found):
+        header = os.path.join(os.path.dirname(name), found[1])
+        return '#include "%s"' % os.path.relpath(header, folder) if os.path.exists(header) else found[0]
+    return LOCAL_INCLUDE.sub(include, pathlib.Path(name).read_text(encoding="utf-8"))
 
 
 def tracked_settings():
@@ -118,7 +140,7 @@ def main():
     tidy, folder, depth, *files = sys.argv[1:]
     checker = Checker(tidy, folder, depth == "deep")
     checker.copy_settings()
-    groups = list(checker.groups(files))
+    groups = checker.groups(files)
     with concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
         return 1 if any(list(pool.map(checker.check, groups))) else 0
 

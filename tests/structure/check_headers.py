@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
-"""Compiles headers alone, as the build compiles the libraries of src/: with their precompiled header.
+"""Compiles each header alone, behind the precompiled header of src/.
 
-  check_headers.py --build DIR [--jobs N]
+  check_headers.py --build DIR [--clang COMMAND] [--jobs N]
 
-Takes the command from DIR/compile_commands.json, which must name the files themselves (-Dunity=off). Exits 1
-and prints the compiler's words where a header needs one of ours that it does not include itself. Each is
-compiled, not only read, so that ccache remembers those that did not change.
+Takes the include paths from DIR/compile_commands.json. Exits 1 and prints the compiler's words where a header
+needs one of ours that it does not include itself. The compiler is clang, which reads only the parts of a
+precompiled header that a file uses. Headers that passed and did not change are not compiled again.
 """
 import argparse
 import concurrent.futures
@@ -18,19 +18,18 @@ import sys
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
 TOPS = ("include", "src", "tests", "bench")
-PRECOMPILED = "src/precompiled/precompiled_done.h"  # a target that waits for it
+COMMON = os.path.join(ROOT, "src", "precompiled", "header", "common.h")
+PRECOMPILED = "common.pch"
+
+sys.path.append(os.path.join(ROOT, "tools"))
+from known_clean import KnownClean  # noqa: E402  (found by the line above)
 
 
-def compile_command(build):
-    """That of a library in src/, without its files, and with the include paths of all our sources."""
+def compile_flags(build):
+    """With the include paths of all our sources."""
     with open(os.path.join(build, "compile_commands.json"), encoding="utf-8") as text:
-        entries = json.load(text)
-    commands = [shlex.split(entry["command"]) for entry in entries
-                if os.path.relpath(os.path.join(entry["directory"], entry["file"]), ROOT).startswith(TOPS)]
-    library = next(words for words in commands if "-include" in words and "common.h" in words)
-    command = library[:library.index("-MD")]
-    paths = dict.fromkeys(word for words in commands for word in words if word.startswith("-I"))
-    return command + [path for path in paths if path not in command and "precompiled" not in path]
+        words = (word for entry in json.load(text) for word in shlex.split(entry["command"]))
+        return ["-std=c++20", *dict.fromkeys(word for word in words if word.startswith(("-I..", "-isystem")))]
 
 
 def headers():
@@ -39,7 +38,7 @@ def headers():
             yield from (os.path.join(directory, name) for name in names if name.endswith(".h"))
 
 
-def compile_alone(command, build, header):
+def compile_alone(command, build, known, header):
     """The compiler's complaint, or an empty string."""
     name = os.path.relpath(header, ROOT)
     source = os.path.join("headers", name + ".cpp")
@@ -47,8 +46,13 @@ def compile_alone(command, build, header):
     path = os.path.relpath(header, os.path.join(build, os.path.dirname(source)))
     with open(os.path.join(build, source), "w", encoding="utf-8") as text:
         text.write('#include "%s"\n#include "%s"\n' % (path, path))  # twice: the guard is checked too
-    done = subprocess.run(command + ["-c", source, "-o", source + ".o"], cwd=build,
+    key = known.key(["c++", *command[1:]], source, build, system=False)
+    if key and known.has(key):
+        return ""
+    done = subprocess.run(command + ["-include-pch", PRECOMPILED, "-fsyntax-only", source], cwd=build,
                           capture_output=True, text=True, check=False)
+    if key and not done.returncode:
+        known.add(key)
     return done.stderr if done.returncode else ""
 
 
@@ -56,15 +60,19 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--build", required=True, help="configured build folder")
+    parser.add_argument("--clang", default="clang++")
     parser.add_argument("--jobs", type=int, default=len(os.sched_getaffinity(0)))
     options = parser.parse_args()
     options.build = os.path.abspath(options.build)
-    subprocess.run(["ninja", "--quiet", "-C", options.build, PRECOMPILED], stdout=subprocess.DEVNULL, check=True)
-    command = compile_command(options.build)
+    command = [options.clang, *compile_flags(options.build)]
+    subprocess.run(command + ["-fpch-instantiate-templates", "-x", "c++-header", COMMON, "-o", PRECOMPILED],
+                   cwd=options.build, check=True)
+    with open(COMMON, encoding="utf-8") as common:
+        known = KnownClean(subprocess.check_output([options.clang, "--version"], text=True), common.read())
     paths = sorted(headers())
     failed = 0
     with concurrent.futures.ThreadPoolExecutor(options.jobs) as pool:
-        complaints = pool.map(lambda path: compile_alone(command, options.build, path), paths)
+        complaints = pool.map(lambda path: compile_alone(command, options.build, known, path), paths)
         for path, complaint in zip(paths, complaints):
             if complaint:
                 failed += 1
