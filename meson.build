@@ -27,6 +27,9 @@ add_project_arguments(cxx.get_supported_arguments(warnings), paths, '-fno-rtti',
 # time with -O1, and code that waits for a disk in three quarters with -O2.
 cold_options = get_option('optimization') == '3' ? ['optimization=1'] : []
 warm_options = get_option('optimization') == '3' ? ['optimization=2'] : []
+if get_option('b_sanitize') != 'none' and get_option('optimization') == '1'
+  cold_options = ['optimization=g']
+endif
 if cxx.get_id() == 'gcc' and get_option('unity') == 'on' and get_option('optimization') != '0'
   # The same code in 15 % less time: GCC collects its own garbage only above 768 MiB.
   add_project_arguments('--param=ggc-min-heapsize=786432', language: 'cpp')
@@ -57,6 +60,7 @@ subdir('src')
 # Declared here so that it lands in the top of the build directory.
 martlet_server = executable('martlet-server', 'src/main.cpp',
   dependencies: [server_dep, mimalloc_dep],
+  override_options: cold_options,
   install: true)
 if get_option('companion')
   martlet_cli = executable('martlet', 'src/companion/cli/main.cpp',

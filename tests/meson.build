@@ -1,4 +1,5 @@
-gtest_dep = dependency('gtest', main: true, include_type: 'system')
+gtest_dep = declare_dependency(dependencies: dependency('gtest', main: true, include_type: 'system'),
+  include_directories: 'support')
 gmock_dep = dependency('gmock', include_type: 'system')
 pymod = import('python')
 # Debian's packages are its own interpreter's alone, and that may not be the first on PATH.

@@ -28,12 +28,15 @@ SANITIZED = {"buildtype": "debugoptimized", "optimization": "1", "cpp_args": "-g
              "mimalloc": "disabled", "benchmarks": "false", "companion": "false"}
 # GCC's shared runtimes do not know of each other: one ignores the log_path of the other.
 ONE_RUNTIME = "-static-libasan -static-libubsan"
+# Undefined behaviour stops the program with SIGILL, and the address sanitizer reports the place. Messages for
+# all checks would be 85 MB of data: a third of the compiler's time, and 0.2 s at each start of a server.
+TRAPS = SANITIZED["cpp_args"] + " -fsanitize-undefined-trap-on-error"
 STAGES = (
     Stage("release", "build", {"buildtype": "release"}, SUITES, 4, {}),
-    Stage("asan", "build-asan", dict(SANITIZED, b_sanitize="address,undefined", cpp_link_args=ONE_RUNTIME),
+    Stage("asan", "build-asan",
+          dict(SANITIZED, b_sanitize="address,undefined", cpp_args=TRAPS, cpp_link_args=ONE_RUNTIME),
           ("unit", "transcripts", "fuzz", "integration"), 10,
-          {"ASAN_OPTIONS": "detect_stack_use_after_return=1:strict_string_checks=1",
-           "UBSAN_OPTIONS": "print_stacktrace=1:halt_on_error=1"}),
+          {"ASAN_OPTIONS": "detect_stack_use_after_return=1:strict_string_checks=1:handle_sigill=1"}),
     Stage("tsan", "build-tsan",
           dict(SANITIZED, b_sanitize="thread", pure_tests="false"),
           ("unit", "transcripts", "integration"), 15,
@@ -126,9 +129,11 @@ class Build:
 
     def _build(self):
         directory = self.stage.directory
+        # No test runs the micro-benchmarks; CI makes sure that they build.
+        benchmarks = ["meson-benchmark-prereq"] if self.options.strict else []
         if not configure(self.stage, self._run):
             self.result.fail("meson could not configure " + directory)
-        elif self._run(["ninja", "-C", directory]):
+        elif self._run(["ninja", "-C", directory, "all", *benchmarks]):
             self.result.fail("the build in %s failed" % directory)
         elif self.options.werror and self.warned:
             self.result.fail("%d warnings, the first: %s" % (len(self.warned), next(iter(self.warned))))

@@ -6,12 +6,12 @@ if get_option('companion')
     'load.cpp',
     'table.cpp',
     'wire.cpp',
-    dependencies: [compare_dep])
+    dependencies: [precompiled_dep, compare_dep])
   peers_dep = declare_dependency(link_with: peers_lib, dependencies: [compare_dep])
 
   peer_table = executable('peer-table', 'main.cpp',
     dependencies: [peers_dep, cli11_dep, mimalloc_dep],
-    override_options: ['optimization=1'])
+    override_options: ['optimization=0'])
 endif
 
 if get_option('companion') and get_option('tests')
@@ -19,8 +19,8 @@ if get_option('companion') and get_option('tests')
     ['load_test.cpp',
      'table_test.cpp',
      'wire_test.cpp'],
-    dependencies: [peers_dep, gtest_dep, gmock_dep],
-    override_options: ['optimization=1']),
+    dependencies: [tests_precompiled_dep, peers_dep, gtest_dep, gmock_dep],
+    override_options: test_options),
     suite: 'unit', protocol: 'gtest')
 endif
 

@@ -5,18 +5,19 @@ if get_option('companion')
     'flow.cpp',
     'round.cpp',
     'watch.cpp',
-    dependencies: [compare_dep])
+    override_options: cold_options,
+    dependencies: [precompiled_dep, compare_dep])
   soak_dep = declare_dependency(link_with: soak_lib, dependencies: [compare_dep])
 
   soak = executable('soak', 'main.cpp',
     dependencies: [soak_dep, cli11_dep, mimalloc_dep],
-    override_options: ['optimization=1'])
+    override_options: ['optimization=0'])
 endif
 
 if get_option('companion') and get_option('tests')
   test('soak-watch', executable('soak_test', 'watch_test.cpp',
-    dependencies: [soak_dep, gtest_dep],
-    override_options: ['optimization=1']),
+    dependencies: [tests_precompiled_dep, soak_dep, gtest_dep],
+    override_options: test_options),
     suite: 'unit', protocol: 'gtest')
 
   # src/meson.build names the server's executable() so.

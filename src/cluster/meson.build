@@ -29,6 +29,6 @@ cluster_lib = static_library('cluster',
   'route_url.cpp',
   'stream_host.cpp',
   'wrong_port.cpp',
-  override_options: cold_options,
+  override_options: cold_options + ['unity_size=32'],
   dependencies: [precompiled_dep, base_dep, proto_dep])
 cluster_dep = declare_dependency(link_with: cluster_lib, dependencies: [base_dep, proto_dep])

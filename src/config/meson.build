@@ -26,7 +26,7 @@ config_lib = static_library('config',
   'validate.cpp',
   'value.cpp',
   'websocket_keys.cpp',
-  override_options: cold_options,
+  override_options: cold_options + ['unity_size=14'],
   dependencies: [precompiled_dep, base_dep, json_dep, subject_dep, auth_dep, transport_dep])
 config_dep = declare_dependency(link_with: config_lib,
   dependencies: [base_dep, json_dep, subject_dep, auth_dep, transport_dep])

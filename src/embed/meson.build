@@ -8,7 +8,7 @@ martlet_lib = shared_library('martlet',
   link_args: ['-Wl,--version-script=' + meson.current_source_dir() / 'exports.map', '-Wl,-z,nodelete'],
   link_depends: 'exports.map',
   # The runtime of a sanitizer is in the program.
-  override_options: get_option('b_sanitize') == 'none' ? [] : ['b_lundef=false'],
+  override_options: cold_options + (get_option('b_sanitize') == 'none' ? [] : ['b_lundef=false']),
   # Options is plain data, so any release can change the binary interface.
   soversion: meson.project_version(),
   install: true)

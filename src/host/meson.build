@@ -5,7 +5,6 @@ host_lib = static_library('host',
   'setup.cpp',
   'topology.cpp',
   'tree.cpp',
-  # It runs once, at start.
-  override_options: ['optimization=1'],
-  dependencies: [base_dep])
+  override_options: cold_options,
+  dependencies: [precompiled_dep, base_dep])
 host_dep = declare_dependency(link_with: host_lib, dependencies: [base_dep])

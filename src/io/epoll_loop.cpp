@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "io/backend.h"
 #include "io/napi.h"
 #include "io/refusal.h"
 #include "io/send_now.h"
@@ -21,21 +22,10 @@ namespace {
 constexpr unsigned kKeptBuffersMax = 32;
 constexpr size_t kEventsPerWait = 512;
 constexpr int kAcceptsPerTurn = 64;
-constexpr uint64_t kWakeUps = ~uint64_t{0};  // event data of our own eventfd
-constexpr int64_t kNanosecondsPerSecond = 1'000'000'000;
-constexpr int64_t kNanosecondsPerMillisecond = 1'000'000;
-constexpr int64_t kNanosecondsPerMicrosecond = 1000;
-
-enum Kind : uint8_t { kAccept, kReceive, kPoll, kSend, kConnect };
+constexpr uint64_t kWakeEvent = ~uint64_t{0};  // event data of our own eventfd
 
 // Operation::Pending::flags.
 constexpr uint8_t kAnswered = 1;  // its answer waits for the next RunCompletions()
-
-void Start(Operation& op, uint8_t kind, int fd) {
-  CHECK(!op.in_flight());
-  op.pending() = {.fd = fd, .kind = kind};
-  op.Begin();
-}
 
 /// Accept and connect have no flag that says "do not wait", as receives and sends have.
 void MakeNonBlocking(int fd) {
@@ -71,7 +61,7 @@ absl::Status EpollLoop::Open(const LoopOptions& options) {
   wake_fd_.Reset(eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC));
   if (!wake_fd_) return SystemRefused("eventfd", errno);
   // Edge-triggered, so that it never needs to be read: each write makes a new event.
-  epoll_event event = {.events = EPOLLIN | EPOLLET, .data = {.u64 = kWakeUps}};
+  epoll_event event = {.events = EPOLLIN | EPOLLET, .data = {.u64 = kWakeEvent}};
   if (epoll_ctl(epoll_fd_.get(), EPOLL_CTL_ADD, wake_fd_.get(), &event) < 0) {
     return SystemRefused("epoll_ctl", errno);
   }
@@ -242,7 +232,7 @@ size_t EpollLoop::RunAnswers() {
 }
 
 size_t EpollLoop::Dispatch(const epoll_event& event) {
-  if (event.data.u64 == kWakeUps) return 0;
+  if (event.data.u64 == kWakeEvent) return 0;
   const int fd = static_cast<int>(event.data.u64 & UINT32_MAX);
   const auto generation = static_cast<uint32_t>(event.data.u64 >> 32);
   // Errors and hang-ups come unasked; whoever waits finds out by trying.

@@ -12,7 +12,6 @@ io_lib = static_library('io',
   'tcp_progress.cpp',
   'uring_loop.cpp',
   'wake.cpp',
-  # The two backends name their parts alike.
-  override_options: ['unity=off'],
+  override_options: ['unity_size=16'],
   dependencies: [precompiled_dep, base_dep, uring_dep])
 io_dep = declare_dependency(link_with: io_lib, dependencies: [base_dep, uring_dep])

@@ -3,12 +3,11 @@
 #include <cerrno>
 
 #include "base/check.h"
+#include "io/backend.h"
 
 namespace martlet::io {
 namespace {
 
-constexpr int64_t kNanosecondsPerSecond = 1'000'000'000;
-constexpr int64_t kNanosecondsPerMicrosecond = 1000;
 constexpr int64_t kForeverNs = 3600 * kNanosecondsPerSecond;
 
 // How long to wait before another try when the kernel has no memory for requests: long enough

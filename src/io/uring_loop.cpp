@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "io/backend.h"
 #include "io/napi.h"
 #include "io/refusal.h"
 #include "io/wake.h"
@@ -28,18 +29,10 @@ constexpr uint64_t kTagMask = 7;
 constexpr unsigned kTagBits = 3;
 static_assert(alignof(Operation) > kTagMask);
 
-enum Kind : uint8_t { kAccept, kReceive, kSend, kConnect, kPoll };
-
 // Operation::Pending::flags.
 constexpr uint8_t kCancelling = 1;
 constexpr uint8_t kStarved = 2;
 constexpr uint8_t kSingleShot = 4;  // the kernel refused a multishot accept on this socket
-
-void Start(Operation& op, Kind kind, int fd) {
-  CHECK(!op.in_flight());
-  op.pending() = {.fd = fd, .kind = kind};
-  op.Begin();
-}
 
 bool IsCancelling(Operation& op) { return (op.pending().flags & kCancelling) != 0; }
 

@@ -14,6 +14,6 @@ ops_lib = static_library('ops',
   'signals.cpp',
   'tls_help.cpp',
   'usage.cpp',
-  override_options: cold_options,
+  override_options: cold_options + ['unity_size=20'],
   dependencies: [precompiled_dep, base_dep, json_dep])
 ops_dep = declare_dependency(link_with: ops_lib, dependencies: [base_dep, json_dep])

@@ -345,7 +345,7 @@ def play(transcript, command, certificates, patience):
         try:
             Player(transcript, command, certificates, patience).play()
             if why:
-                tell_retried(f"{os.path.basename(transcript.path)} {why}")
+                tell_retried(f"{transcript.name} {why}")
             return None
         except (Fail, OSError) as failure:
             why = failure

@@ -1,5 +1,9 @@
 # One program per folder of src/; each links only its folder and the layers below it.
 
+# The only object that knows where the clone lies; all others can come from the compiler's cache.
+test_data_lib = static_library('test_data', '../support/test_data.cpp',
+  cpp_args: '-DUNIT_TESTS_DIRECTORY="' + meson.current_source_dir() + '"')
+
 # With threads, for the thread sanitizer too.
 subdir('base')
 subdir('subject')

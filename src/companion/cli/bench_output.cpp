@@ -45,7 +45,7 @@ std::string Redacted(std::string word, const std::string& before) {
 }
 
 /// As a shell would take it.
-std::string Quoted(const std::string& word) {
+std::string ShellWord(const std::string& word) {
   constexpr const char* kPlain =
       "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-./:=,@%+";
   if (!word.empty() && word.find_first_not_of(kPlain) == std::string::npos) return word;
@@ -97,7 +97,7 @@ report::Provenance MakeProvenance(const std::vector<std::string>& arguments) {
   std::string before;
   for (const std::string& argument : arguments) {
     if (!out.command_line.empty()) out.command_line += ' ';
-    out.command_line += Quoted(Redacted(argument, before));
+    out.command_line += ShellWord(Redacted(argument, before));
     before = argument;
   }
   out.version = std::string("martlet ") + kVersion;

@@ -15,7 +15,7 @@
 namespace martlet::cli {
 namespace {
 
-constexpr std::string_view kBlanks = " \t\r\n";
+constexpr std::string_view kWhiteSpace = " \t\r\n";
 
 std::string Formatted(const char* format, const std::tm& time) {
   char text[64];
@@ -128,11 +128,11 @@ absl::StatusOr<std::string> ExpandTemplate(std::string_view text, const Template
     // "{{- " eats the blanks before it, " -}}" those behind.
     if (action.starts_with("- ")) {
       action.remove_prefix(2);
-      out.erase(out.find_last_not_of(kBlanks) + 1);
+      out.erase(out.find_last_not_of(kWhiteSpace) + 1);
     }
     if (action.ends_with(" -")) {
       action.remove_suffix(2);
-      text.remove_prefix(std::min(text.find_first_not_of(kBlanks), text.size()));
+      text.remove_prefix(std::min(text.find_first_not_of(kWhiteSpace), text.size()));
     }
     const absl::StatusOr<std::string> value = Evaluate(SplitList(action), values);
     if (!value.ok()) return fault(std::string(value.status().message()));

@@ -15,6 +15,7 @@ cli_lib = static_library('cli',
   'jetstream_command.cpp',
   'jetstream_text.cpp',
   'log.cpp',
+  'main_command.cpp',
   'message_source.cpp',
   'program.cpp',
   'pub_command.cpp',
@@ -31,7 +32,7 @@ cli_lib = static_library('cli',
   'translate.cpp',
   'tune_command.cpp',
   'units.cpp',
-  # Option parsing is read by people; the optimizer would take longer than all the rest.
-  override_options: ['optimization=1'],
+  # Each block compiles all of CLI11, so there is only one.
+  override_options: cold_options + ['unity_size=64'],
   dependencies: [precompiled_dep, compare_dep, report_dep, config_dep, ops_dep, jetstream_dep, sim_dep, tune_dep, cli11_dep])
 cli_dep = declare_dependency(link_with: cli_lib, dependencies: [compare_dep, report_dep, config_dep, ops_dep, jetstream_dep, sim_dep, tune_dep, cli11_dep])

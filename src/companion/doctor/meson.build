@@ -14,7 +14,6 @@ doctor_lib = static_library('doctor',
   'system_checks.cpp',
   'threads.cpp',
   'verdict.cpp',
-  # Cold code: one block, lightly optimized, builds fastest.
-  override_options: ['optimization=1', 'unity_size=20'],
-  dependencies: [host_dep, io_dep, json_dep, mnl_dep])
+  override_options: cold_options + ['unity_size=20'],
+  dependencies: [precompiled_dep, host_dep, io_dep, json_dep, mnl_dep])
 doctor_dep = declare_dependency(link_with: doctor_lib, dependencies: [host_dep, io_dep, json_dep, mnl_dep])

@@ -24,6 +24,7 @@ load_lib = static_library('load',
   'subscriber.cpp',
   'subscriptions_run.cpp',
   'worker.cpp',
+  override_options: ['unity_size=13'],
   dependencies: [precompiled_dep, client_dep, json_dep, measure_dep, threads_dep])
 load_dep = declare_dependency(link_with: load_lib,
   dependencies: [client_dep, measure_dep, threads_dep])

@@ -13,18 +13,6 @@ size_t ServersOf(const Comparison& comparison, const ComparedFigure& figure) {
   return std::min({comparison.servers.size(), figure.spreads.size(), figure.rounds.size()});
 }
 
-std::string_view VerdictClass(measure::Verdict verdict) {
-  switch (verdict) {
-    case measure::Verdict::kBBetter:
-      return "verdict better";
-    case measure::Verdict::kBWorse:
-      return "verdict worse";
-    case measure::Verdict::kNoDifference:
-      break;
-  }
-  return "verdict same";
-}
-
 std::string MedianCell(const std::string& server, const std::string& value) {
   return "<td data-server=\"" + Escape(server) + "\">" + Escape(value) + "</td>";
 }
@@ -37,7 +25,8 @@ std::string VerdictRow(const Comparison& comparison, const ComparedFigure& figur
          MedianCell(comparison.servers[0].label, shown.Text(figure.spreads[0].median)) +
          MedianCell(comparison.servers[server].label, shown.Text(figure.spreads[server].median)) +
          Wrap("td", scale.Svg(figure, server), "plot") +
-         Element("td", figure.verdict_texts[server], VerdictClass(figure.verdicts[server])) +
+         Element("td", figure.verdict_texts[server],
+                 "verdict " + VerdictClass(figure.verdicts[server])) +
          "</tr>\n";
 }
 

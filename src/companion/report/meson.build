@@ -19,6 +19,6 @@ report_lib = static_library('report',
   'ratio_plot.cpp',
   'summary.cpp',
   'text.cpp',
-  override_options: cold_options,
+  override_options: cold_options + ['unity_size=24'],
   dependencies: [precompiled_dep, load_dep, json_dep])
 report_dep = declare_dependency(link_with: report_lib, dependencies: [load_dep, json_dep])

@@ -48,7 +48,17 @@ std::string Circle(const std::string& css_class, double x, const char* y, const 
          radius + "\"/>";
 }
 
-const char* VerdictClass(measure::Verdict verdict) {
+double InnerTick(double reach) {
+  const double middle = std::sqrt(reach);
+  for (const double nice : {1.1, 1.2, 1.4, 1.7, 2.0, 3.0, 5.0, 7.0, 10.0, 20.0}) {
+    if (nice >= middle * 0.95) return nice;
+  }
+  return 30;
+}
+
+}  // namespace
+
+std::string VerdictClass(measure::Verdict verdict) {
   switch (verdict) {
     case measure::Verdict::kBBetter:
       return "better";
@@ -59,16 +69,6 @@ const char* VerdictClass(measure::Verdict verdict) {
   }
   return "same";
 }
-
-double InnerTick(double reach) {
-  const double middle = std::sqrt(reach);
-  for (const double nice : {1.1, 1.2, 1.4, 1.7, 2.0, 3.0, 5.0, 7.0, 10.0, 20.0}) {
-    if (nice >= middle * 0.95) return nice;
-  }
-  return 30;
-}
-
-}  // namespace
 
 RatioScale::RatioScale(const Comparison& comparison) {
   double widest = 1;

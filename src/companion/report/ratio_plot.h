@@ -8,6 +8,9 @@
 
 namespace martlet::report {
 
+/// The CSS class that colours a verdict.
+std::string VerdictClass(measure::Verdict verdict);
+
 /// The scale that the drawings of one table share: logarithmic, the same at the middle, better to
 /// the right whichever way the figure counts. Ratios beyond its ends are drawn at the end.
 class RatioScale {

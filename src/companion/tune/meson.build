@@ -6,7 +6,6 @@ tune_lib = static_library('tune',
   'transaction.cpp',
   'tune.cpp',
   'writer.cpp',
-  # Cold code: one block, lightly optimized, builds fastest.
-  override_options: ['optimization=1', 'unity_size=20'],
-  dependencies: [doctor_dep])
+  override_options: cold_options + ['unity_size=20'],
+  dependencies: [precompiled_dep, doctor_dep])
 tune_dep = declare_dependency(link_with: tune_lib, dependencies: [doctor_dep])

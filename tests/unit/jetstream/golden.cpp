@@ -7,11 +7,12 @@
 
 #include "archive/tar_reader.h"
 #include "base/check.h"
+#include "test_data.h"
 
 namespace martlet::jetstream {
 
 std::string ReadGolden(const std::string& name) {
-  std::ifstream file(std::string(GOLDEN_DIRECTORY "/") + name, std::ios::binary);
+  std::ifstream file(TestDataPath("jetstream/golden/") + name, std::ios::binary);
   CHECK(file.good());
   return {std::istreambuf_iterator<char>(file), {}};
 }

@@ -11,9 +11,9 @@
 
 #include <gtest/gtest.h>
 
-#include "../rounds.h"
 #include "client_parser_feeder.h"
 #include "proto/client_parser.h"
+#include "rounds.h"
 
 namespace martlet::proto {
 namespace {

@@ -9,6 +9,7 @@
 
 #include "sample_data.h"
 #include "streams.h"
+#include "test_data.h"
 
 namespace martlet::s2 {
 namespace {
@@ -22,7 +23,7 @@ struct Golden {
 std::ostream& operator<<(std::ostream& out, const Golden& golden) { return out << golden.name; }
 
 std::string Load(const Golden& golden) {
-  std::ifstream file(std::string(GOLDEN_DIRECTORY "/") + golden.name + ".s2", std::ios::binary);
+  std::ifstream file(TestDataPath("s2/golden/") + golden.name + ".s2", std::ios::binary);
   EXPECT_TRUE(file.is_open()) << golden.name;
   return {std::istreambuf_iterator<char>(file), {}};
 }

@@ -5,7 +5,7 @@ test('s2', executable('s2_test',
    'golden_test.cpp',
    'reader_test.cpp',
    'writer_test.cpp'],
-  cpp_args: '-DGOLDEN_DIRECTORY="' + meson.current_source_dir() / 'golden' + '"',
+  link_with: test_data_lib,
   dependencies: [tests_precompiled_dep, s2_dep, gtest_dep],
   override_options: test_options),
   suite: 'unit', protocol: 'gtest')

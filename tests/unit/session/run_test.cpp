@@ -7,7 +7,7 @@
 
 #include <gtest/gtest.h>
 
-#include "../rounds.h"
+#include "rounds.h"
 #include "world.h"
 
 namespace martlet::session {

@@ -6,8 +6,8 @@
 
 #include <gtest/gtest.h>
 
-#include "../rounds.h"
 #include "base/random.h"
+#include "rounds.h"
 #include "simulated_disk.h"
 #include "store/checkpoint.h"
 #include "store/journal.h"

@@ -10,7 +10,7 @@
 
 #include <gtest/gtest.h>
 
-#include "../rounds.h"
+#include "rounds.h"
 #include "subject/match_cache.h"
 #include "subject/subject.h"
 #include "subject/subject_index.h"

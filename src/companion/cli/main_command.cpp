@@ -1,0 +1,83 @@
+#include "companion/cli/main_command.h"
+
+#include <CLI/CLI.hpp>
+#include <cstdio>
+#include <string>
+
+#include <martlet/version.h>
+
+#include "companion/cli/bench_command.h"
+#include "companion/cli/interrupt.h"
+#include "companion/cli/log.h"
+#include "companion/cli/program.h"
+#include "companion/cli/verbs.h"
+#include "companion/report/number.h"
+
+namespace martlet::cli {
+namespace {
+
+int Complain(const std::string& what) {
+  std::fflush(stdout);
+  // A part of it may be a server's own words.
+  std::fprintf(stderr, "martlet: error: %s\n", report::Printable(what).c_str());
+  return 1;
+}
+
+void AddVerbs(CLI::App& app, Program& program) {
+  AddPubCommand(app, program);
+  AddSubCommand(app, program);
+  AddReqCommand(app, program);
+  AddReplyCommand(app, program);
+  AddStreamCommands(app, program);
+  AddConsumerCommands(app, program);
+  AddRttCommand(app, program);
+  AddBenchCommands(app, program);
+  AddConfigCommand(app, program);
+  AddDoctorCommand(app, program);
+  AddTuneCommand(app, program);
+  AddJetStreamCommand(app, program);
+  AddSimCommand(app, program);
+  // Global flags may stand behind the verb, as with `nats`.
+  for (CLI::App* verb : app.get_subcommands({})) verb->fallthrough();
+  app.require_subcommand(1);
+}
+
+int RunVerb(Program& program) {
+  if (!program.refusal.empty()) return Complain(program.refusal);
+  const absl::StatusOr<int> status = program.run();
+  const bool written = std::fflush(stdout) == 0;
+  if (!status.ok()) return Complain(std::string(status.status().message()));
+  return written ? *status : 1;
+}
+
+}  // namespace
+
+int Main(int argc, char** argv) {
+  Program program;
+  program.arguments.assign(argv, argv + argc);
+  CLI::App app("Talks to NATS servers: publishes, subscribes, requests, replies, measures.",
+               "martlet");
+  app.set_version_flag("--version", std::string("martlet ") + kVersion);
+  app.footer("  martlet sub -s nats://localhost:4222 '>'\n  martlet VERB --help");
+  AddConnectionFlags(app, program.connection);
+  AddVerbs(app, program);
+  if (argc == 1) {
+    Print(app.help());
+    return 0;
+  }
+  try {
+    app.parse(argc, argv);
+  } catch (const CLI::Success& asked) {  // help or version
+    return app.exit(asked);
+  } catch (const CLI::RequiredError& error) {
+    const bool no_verb = app.get_subcommands().empty();
+    return Complain((no_verb ? "a verb is missing or unknown" : std::string(error.what())) +
+                    "; see martlet --help");
+  } catch (const CLI::ParseError& error) {
+    return Complain(std::string(error.what()) + "; see martlet --help");
+  }
+  CatchInterrupts();
+  return RunVerb(program);
+}
+
+}  // namespace martlet::cli
