@@ -135,13 +135,9 @@ class SilentListener:
                 continue
             if found:
                 inodes.add(found.group(1))
-        count = 0
+        # The table is read page by page, and repeats rows when other programs change it meanwhile.
         with open("/proc/net/tcp") as table:
-            for line in table.readlines()[1:]:
-                words = line.split()
-                if words[3] == "02" and words[9] in inodes:
-                    count += 1
-        return count
+            return len(inodes & {words[9] for words in map(str.split, table) if words[3] == "02"})
 
 
 def gossip_flood(address, kind):
