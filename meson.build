@@ -22,6 +22,8 @@ endif
 # Blocks include their files by absolute paths. Without these, what one clone has compiled serves any other.
 paths = '-ffile-prefix-map=@0@/../='.format(meson.project_build_root())
 add_project_arguments(cxx.get_supported_arguments(warnings), paths, '-fno-rtti', language: 'cpp')
+# The libraries are position independent for libmartlet. Without this, none of their functions could be inlined.
+add_project_arguments('-fno-semantic-interposition', language: 'cpp')
 
 # -O3 is for the path of a message. Code that runs for a start, a reload or a question compiles in half the
 # time with -O1, and code that waits for a disk in three quarters with -O2.
@@ -59,12 +61,13 @@ subdir('src')
 
 # Declared here so that it lands in the top of the build directory.
 martlet_server = executable('martlet-server', 'src/main.cpp',
-  dependencies: [server_dep, mimalloc_dep],
+  dependencies: [precompiled_dep, server_dep, mimalloc_dep],
   override_options: cold_options,
   install: true)
 if get_option('companion')
   martlet_cli = executable('martlet', 'src/companion/cli/main.cpp',
     dependencies: [cli_dep, mimalloc_dep],
+    override_options: cold_options,
     install: true)
 endif
 

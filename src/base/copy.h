@@ -8,7 +8,7 @@ namespace martlet::base {
 
 /// memcpy for texts that are mostly short, without the cost of a call. The last bytes may be copied
 /// twice; nothing beyond them is read or written. REQUIRES: the two do not overlap.
-inline void CopyShort(char* to, const char* from, size_t bytes) {
+[[gnu::always_inline]] inline void CopyShort(char* to, const char* from, size_t bytes) {
   const auto copy = [&]<size_t kBytes>(size_t at) { __builtin_memcpy(to + at, from + at, kBytes); };
   if (bytes > 256) {
     std::memcpy(to, from, bytes);

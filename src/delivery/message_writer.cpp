@@ -59,7 +59,9 @@ class Form {
   size_t Bytes() const { return LineBytes() + PayloadLine(0).size(); }
 
   std::string_view PayloadLine(uint32_t number) const {
-    return message_.payload_line(number).substr(skipped_);
+    std::string_view line = message_.payload_line(number);
+    line.remove_prefix(skipped_);
+    return line;
   }
 
   /// Without the line end.
@@ -157,7 +159,9 @@ void Append(const Message& message, const Form& form, Outbound& out) {
 
 }  // namespace
 
-void AppendMessage(const Message& message, std::string_view sid, bool headers, Outbound& out) {
+// Flat, so that the form stays in registers and the verbs are constants.
+[[gnu::flatten]] void AppendMessage(const Message& message, std::string_view sid, bool headers,
+                                    Outbound& out) {
   Append(message, Form(message, ToClient(sid), headers), out);
 }
 

@@ -7,6 +7,7 @@ precompiled_done = custom_target('precompiled_done', input: precompiled_lib, out
   command: [find_program('touch'), '@OUTPUT@'])
 # The compiler takes the first folder that has common.h or its precompiled form. The path is relative to
 # the build folder, as Meson's own are: so a cache serves builds in other places, too.
+# Programs can use it if they are position independent, as the libraries are.
 precompiled_dep = declare_dependency(sources: precompiled_done,
-  compile_args: ['-Isrc/precompiled/libprecompiled.a.p',
+  compile_args: ['-fPIC', '-Isrc/precompiled/libprecompiled.a.p',
                  '-I' + meson.current_source_dir() / 'header', '-include', 'common.h'])

@@ -84,7 +84,7 @@ class ClientLogin final : public delivery::Access {
   const std::string& proxy() const { return proxy_; }
 
   AccountId account() const { return account_; }
-  bool MayPublish(std::string_view subject);
+  [[gnu::noinline]] bool MayPublish(std::string_view subject);
 
   /// For log lines: `User "alice"`. Empty if the client has not named one.
   std::string UserText() const;

@@ -90,8 +90,9 @@ void ClientPublisher::TakeProbe(const Message& message) {
 }
 
 /// However it was parsed. False: it was refused, or was for the server itself.
-bool ClientPublisher::PublishOne(const Message& message, uint64_t hash,
-                                 subject::MatchCache::Memo& memo) {
+/// Flat, because GCC stops inlining in a large block of files, even `starts_with`.
+[[gnu::flatten]] bool ClientPublisher::PublishOne(const Message& message, uint64_t hash,
+                                                  subject::MatchCache::Memo& memo) {
   if (!Admit(message)) return false;
   if (message.subject.starts_with("$SYS.REQ.")) [[unlikely]] {
     if (AnswerRequest(message)) return false;
@@ -185,16 +186,19 @@ bool ClientPublisher::MayPublish(std::string_view subject, std::string_view repl
   const bool reserved = (subject.front() == '_' || subject.front() == '$') &&
                         (IsRoutedGatewayReply(subject) || subject.starts_with("$NRG."));
   if (reserved || !client_.MayPublish(subject)) [[unlikely]] {
-    client_.SendError("Permissions Violation for Publish to " + GoQuote(subject));
-    client_.Log(LogLevel::kError, "Publish Violation - Subject " + GoQuote(subject));
+    Refuse("Publish to ", "Subject ", subject);
     return false;
   }
   if (!reply.empty() && IsReservedReply(reply)) [[unlikely]] {
-    client_.SendError("Permissions Violation for Publish with Reply of " + GoQuote(reply));
-    client_.Log(LogLevel::kError, "Publish Violation - Reply " + GoQuote(reply));
+    Refuse("Publish with Reply of ", "Reply ", reply);
     return false;
   }
   return true;
+}
+
+void ClientPublisher::Refuse(const char* action, const char* part, std::string_view subject) {
+  client_.SendError("Permissions Violation for " + (action + GoQuote(subject)));
+  client_.Log(LogLevel::kError, "Publish Violation - " + (part + GoQuote(subject)));
 }
 
 }  // namespace martlet::session

@@ -32,8 +32,10 @@ class ClientPublisher {
   bool MayGoOn() const;
   bool Admit(const Message& message);
   bool MayPublish(std::string_view subject, std::string_view reply);
+  [[gnu::cold, gnu::noinline]] void Refuse(const char* action, const char* part,
+                                           std::string_view subject);
   void TakeProbe(const Message& message);
-  bool AnswerRequest(const Message& message);
+  [[gnu::noinline]] bool AnswerRequest(const Message& message);
   bool PublishOne(const Message& message, uint64_t hash, subject::MatchCache::Memo& memo);
   bool PublishRuns(Message message, uint64_t steps, subject::MatchCache::Memo& memo);
   void PublishAhead();

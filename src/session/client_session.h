@@ -108,7 +108,7 @@ class ClientSession final : public delivery::Recipient, public base::ListNode {
   void SendInfo();
   /// Tells the client that the server will go (INFO with ldm), if it can take that.
   void SendLameDuckInfo();
-  void SendOk();
+  [[gnu::noinline]] void SendOk();
   void SendError(std::string_view text);
 
   const ClientIdentity& identity() const { return identity_; }

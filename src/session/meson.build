@@ -1,7 +1,15 @@
-session_lib = static_library('session',
+# What runs for a reload or a request to the server itself.
+session_cold_lib = static_library('session_cold',
   'barriers.cpp',
-  'client_connect.cpp',
   'client_identity.cpp',
+  'server_settings.cpp',
+  'system_events.cpp',
+  'system_requests.cpp',
+  'user_info.cpp',
+  override_options: cold_options,
+  dependencies: [precompiled_dep, delivery_dep, transport_dep])
+session_lib = static_library('session',
+  'client_connect.cpp',
   'client_login.cpp',
   'client_operations.cpp',
   'client_publisher.cpp',
@@ -15,11 +23,9 @@ session_lib = static_library('session',
   'route_operations.cpp',
   'route_session.cpp',
   's2_layer.cpp',
-  'server_settings.cpp',
   'service.cpp',
-  'system_events.cpp',
-  'system_requests.cpp',
   'unread_input.cpp',
-  'user_info.cpp',
+  override_options: ['unity_size=20'],
   dependencies: [precompiled_dep, delivery_dep, transport_dep])
-session_dep = declare_dependency(link_with: session_lib, dependencies: [delivery_dep, transport_dep])
+session_dep = declare_dependency(link_with: [session_lib, session_cold_lib],
+  dependencies: [delivery_dep, transport_dep])

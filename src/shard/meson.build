@@ -20,5 +20,6 @@ shard_lib = static_library('shard',
   'trimmer.cpp',
   'tuning.cpp',
   'turn_watch.cpp',
+  override_options: ['unity_size=24'],
   dependencies: [precompiled_dep, transport_dep, session_dep, jetstream_dep, cluster_dep, monitor_dep, io_dep])
 shard_dep = declare_dependency(link_with: shard_lib, dependencies: [transport_dep, session_dep, jetstream_dep, cluster_dep, monitor_dep, io_dep])

@@ -1,6 +1,6 @@
 # What an installation has besides the programs. Man pages and completions are made from the tables
 # of flags and keys.
-generate = executable('generate', 'generate.cpp', dependencies: [config_dep, ops_dep],
+generate = executable('generate', 'generate.cpp', dependencies: [precompiled_dep, config_dep, ops_dep],
   override_options: cold_options)
 
 mandir = get_option('prefix') / get_option('mandir')
