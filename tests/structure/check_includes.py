@@ -36,15 +36,22 @@ USES = {
     "functional": std("function greater hash invoke less ref"),
     "map": std("map multimap"),
     "memory": std("addressof allocator construct_at make_shared make_unique shared_ptr unique_ptr weak_ptr"),
+    "mutex": std("call_once lock_guard mutex once_flag scoped_lock unique_lock"),
     "optional": std("nullopt optional"),
+    "set": std("multiset set"),
     "span": std("span"),
     "string": std("string to_string"),
     "string_view": std("string_view"),
+    "thread": std("jthread this_thread thread"),
     "utility": std("as_const declval exchange forward make_pair move pair swap") + r"(?=[(<])",
     "variant": std("get_if holds_alternative monostate variant visit"),
     "vector": std("vector"),
     "absl/container/flat_hash_map.h": r"absl::flat_hash_map\b",
+    "absl/container/flat_hash_set.h": r"absl::flat_hash_set\b",
     "absl/status/statusor.h": r"absl::StatusOr\b",
+    "absl/strings/str_cat.h": r"absl::Str(?:Append|Cat)\b",
+    "absl/strings/str_format.h": r"absl::Str(?:Append)?Format\b",
+    "absl/strings/str_join.h": r"absl::StrJoin\b",
 }
 
 
