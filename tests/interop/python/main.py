@@ -26,8 +26,13 @@ async def round_trip(nc):
 
     Twice, because nats.py writes flush's PING ahead of commands that still wait in its buffer.
     """
-    await nc.flush(WAIT)
-    await nc.flush(WAIT)
+    for _ in range(2):
+        await type(nc).flush(nc, WAIT)
+
+
+def mend_drain(nc):
+    """The PING of a drain overtakes its UNSUB as well, and the client discards what arrives between the two."""
+    nc.flush = lambda *_, **__: round_trip(nc)
 
 
 class Inbox:
@@ -229,6 +234,7 @@ async def drain(connect):
         closed.set()
 
     nc = await connect(closed_cb=on_closed)
+    mend_drain(nc)
     inbox = Inbox()
 
     async def slowly(msg):
@@ -253,6 +259,7 @@ async def drain(connect):
     leaving = await leave.subscribe(SPACE + "shift", queue="q", cb=inbox.add)
     await round_trip(stay)
     await round_trip(leave)
+    mend_drain(leave)
     drained = None
     for i in range(total):
         await pub.publish(SPACE + "shift", str(i).encode())
