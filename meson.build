@@ -29,9 +29,6 @@ add_project_arguments('-fno-semantic-interposition', language: 'cpp')
 # time with -O1, and code that waits for a disk in three quarters with -O2.
 cold_options = get_option('optimization') == '3' ? ['optimization=1'] : []
 warm_options = get_option('optimization') == '3' ? ['optimization=2'] : []
-if get_option('b_sanitize') != 'none' and get_option('optimization') == '1'
-  cold_options = ['optimization=g']
-endif
 if cxx.get_id() == 'gcc' and get_option('unity') == 'on' and get_option('optimization') != '0'
   # The same code in 15 % less time: GCC collects its own garbage only above 768 MiB.
   add_project_arguments('--param=ggc-min-heapsize=786432', language: 'cpp')
