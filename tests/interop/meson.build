@@ -28,7 +28,7 @@ test('interop-reasons', python3, args: pytest + [files('test_run.py')], suite: '
 
 test('timing-standby', python3,
   args: pytest + ['-m', 'timing', files('test_seed_documents.py')],
-  suite: 'timing', timeout: 600)
+  suite: 'timing', is_parallel: false, priority: -1, timeout: 600)
 
 foreach name, program : {
   'seed-documents': pytest + [files('test_seed_documents.py')],
