@@ -24,16 +24,42 @@ std::string LabelOf(const proto::ConnectInfo& info, std::string_view account) {
   return {};
 }
 
+// A length is the sum of its bytes, up to the first one below this.
+constexpr uint8_t kLengthGoesOn = 255;
+
+void PackWord(std::string_view word, std::string& packed) {
+  packed.append(word.size() / kLengthGoesOn, static_cast<char>(kLengthGoesOn));
+  packed += static_cast<char>(word.size() % kLengthGoesOn);
+  packed += word;
+}
+
+std::string_view UnpackWord(const char*& at) {
+  size_t bytes = 0;
+  for (uint8_t part = kLengthGoesOn; part == kLengthGoesOn; bytes += part) {
+    part = static_cast<uint8_t>(*at++);
+  }
+  return {std::exchange(at, at + bytes), bytes};
+}
+
 }  // namespace
 
 ClientIdentity::ClientIdentity(uint64_t id, Peer peer) : id_(id), peer_(std::move(peer)) {}
 
 void ClientIdentity::Learn(const proto::ConnectInfo& info, std::string_view account) {
-  Words words = {info.version, info.lang, info.name, LabelOf(info, account), UserOf(info)};
-  if (words.version.empty() && words.lang.empty() && words.name.empty() && words.label.empty()) {
-    return;
+  const std::string label = LabelOf(info, account);
+  if (info.version.empty() && info.lang.empty() && info.name.empty() && label.empty()) return;
+  std::string packed;
+  for (const std::string& word : {info.version, info.lang, info.name, label, UserOf(info)}) {
+    PackWord(word, packed);
   }
-  words_ = std::make_unique<const Words>(std::move(words));
+  words_ = std::make_unique<char[]>(packed.size());
+  packed.copy(words_.get(), packed.size());
+}
+
+ClientIdentity::Words ClientIdentity::words() const {
+  const char* at = words_.get();
+  if (at == nullptr) return {};
+  return {UnpackWord(at), UnpackWord(at), UnpackWord(at), UnpackWord(at), UnpackWord(at)};
 }
 
 std::string ClientIdentity::LogLine(std::string_view text) const {
@@ -43,16 +69,15 @@ std::string ClientIdentity::LogLine(std::string_view text) const {
   }
   line += base::JoinHostPort(peer_.ip, peer_.port);
   line += (websocket_ == nullptr ? " - cid:" : " - wid:") + std::to_string(id_) + " - ";
-  if (words_ != nullptr) {
-    std::string client = words_->version.empty() ? "" : "v" + words_->version;
-    for (const std::string* part : {&words_->lang, &words_->name}) {
-      if (part->empty()) continue;
-      if (!client.empty()) client += ':';
-      client += *part;
-    }
-    if (!client.empty()) line += base::GoQuote(client) + " - ";
-    if (!words_->label.empty()) line += base::GoQuote(words_->label) + " - ";
+  const Words said = words();
+  std::string client = said.version.empty() ? "" : "v" + std::string(said.version);
+  for (const std::string_view part : {said.lang, said.name}) {
+    if (part.empty()) continue;
+    if (!client.empty()) client += ':';
+    client += part;
   }
+  if (!client.empty()) line += base::GoQuote(client) + " - ";
+  if (!said.label.empty()) line += base::GoQuote(said.label) + " - ";
   line += text;
   return line;
 }

@@ -16,13 +16,13 @@ namespace martlet::session {
 
 /// A client's number and address, and the details from its first CONNECT.
 ///
-/// Memory: the details are on the heap; usually there are none.
+/// Memory: the details share one allocation, about 30 bytes for a usual client library.
 class ClientIdentity {
  public:
   struct Words {
-    std::string version, lang, name;
-    std::string label;  // account and user, when credentials came
-    std::string user;   // the identifying credential; [REDACTED] for a token
+    std::string_view version, lang, name;
+    std::string_view label;  // account and user, when credentials came
+    std::string_view user;   // the identifying credential; [REDACTED] for a token
   };
 
   ClientIdentity(uint64_t id, Peer peer);
@@ -47,8 +47,8 @@ class ClientIdentity {
   const proto::TlsFacts* tls() const { return tls_.get(); }
   /// Null: not a WebSocket client.
   const proto::WebsocketClient* websocket() const { return websocket_.get(); }
-  /// Null when the client said nothing.
-  const Words* words() const { return words_.get(); }
+  /// Empty where the client said nothing. Valid until the next CONNECT is learned.
+  Words words() const;
 
   /// `text` as a line of the log, which begins with the client.
   std::string LogLine(std::string_view text) const;
@@ -56,7 +56,7 @@ class ClientIdentity {
  private:
   const uint64_t id_;
   const Peer peer_;
-  std::unique_ptr<const Words> words_;
+  std::unique_ptr<char[]> words_;  // in the order of Words, each behind its length
   std::unique_ptr<const proto::WebsocketClient> websocket_;
   std::unique_ptr<const proto::TlsFacts> tls_;
   std::unique_ptr<const Peer> proxied_;

@@ -25,12 +25,11 @@ void WriteClient(const ClientSession& client, bool has_ended, json::Writer& json
   json.Member("host", std::string_view(identity.address().ip));
   json.Member("id", client.id());
   json.Member("acc", std::string_view(client.context().accounts[client.account()].name));
-  if (const ClientIdentity::Words* words = identity.words()) {
-    json.OptionalMember("user", words->user);
-    json.OptionalMember("name", words->name);
-    json.OptionalMember("lang", words->lang);
-    json.OptionalMember("ver", words->version);
-  }
+  const ClientIdentity::Words words = identity.words();
+  json.OptionalMember("user", words.user);
+  json.OptionalMember("name", words.name);
+  json.OptionalMember("lang", words.lang);
+  json.OptionalMember("ver", words.version);
   if (has_ended) {
     json.OptionalMember("rtt", client.round_trip_ns());
     json.Member("stop", base::GoTime(base::UnixNanoseconds()));

@@ -48,8 +48,7 @@ void AnswerUserInfo(const Message& request, ClientSession& client) {
                           client.context().next_event_sequence++, base::UnixNanoseconds(), writer);
   writer.Key("data");
   writer.BeginObject();
-  const ClientIdentity::Words* words = client.identity().words();
-  writer.Member("user", words == nullptr ? std::string_view() : std::string_view(words->user));
+  writer.Member("user", client.identity().words().user);
   const std::string_view account = client.context().accounts[client.account()].name;
   writer.Member("account", account);
   writer.Member("account_name", account);

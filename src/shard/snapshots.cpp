@@ -98,12 +98,11 @@ monitor::ConnectionInfo Snapshots::Describe(const ClientSession& client) {
       .proxy = client.proxy(),
   };
   if (const proto::TlsFacts* tls = client.identity().tls()) info.tls = *tls;
-  if (const session::ClientIdentity::Words* words = client.identity().words()) {
-    info.name = words->name;
-    info.lang = words->lang;
-    info.version = words->version;
-    info.user = words->user;
-  }
+  const session::ClientIdentity::Words words = client.identity().words();
+  info.name = words.name;
+  info.lang = words.lang;
+  info.version = words.version;
+  info.user = words.user;
   return info;
 }
 

@@ -101,14 +101,17 @@ TEST(Traffic, AMeasuredRoundTripIsNeverNothing) {
 TEST(Traffic, TheUserIsToldWithoutSecrets) {
   World world(1);
   const auto user = [&](const std::string& members) {
-    const ClientIdentity::Words* identity = world.Connect(0, members).session.identity().words();
-    return identity == nullptr ? "" : identity->user;
+    return std::string(world.Connect(0, members).session.identity().words().user);
   };
   EXPECT_EQ(user(R"("user":"u","pass":"secret")"), "u");
   EXPECT_EQ(user(R"("auth_token":"secret")"), "[REDACTED]");
   EXPECT_EQ(user(R"("nkey":"UA","user":"u")"), "UA");
   EXPECT_EQ(user(R"("name":"n")"), "");
   EXPECT_EQ(user(R"("echo":true)"), "");
+  for (const size_t bytes : {254u, 255u, 256u, 510u, 1000u}) {
+    const std::string name(bytes, 'u');
+    EXPECT_EQ(user(R"("name":"a\u0000b","user":")" + name + '"'), name);
+  }
 }
 
 }  // namespace
