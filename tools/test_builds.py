@@ -102,6 +102,7 @@ class Build:
         self.log = tempfile.TemporaryFile("w+", errors="replace") if background else None
         self.wanted = threading.Event()
         self.done = threading.Event()
+        self.built = False
         self.process = None
         self.compiled = None  # the object of the last step
         self.warned = {}  # the compiler's warnings, and the object of each
@@ -116,7 +117,7 @@ class Build:
             self.done.set()
 
     def wait(self):
-        """True when it succeeded."""
+        """True when there are programs to test, even if warnings fail the run."""
         self.wanted.set()
         if self.process and not self.done.is_set():
             set_idle(self.process.pid, False)
@@ -125,7 +126,7 @@ class Build:
             self.log.seek(0)
             print("".join(line for line in self.log if not STEP.match(line)), end="", flush=True)
             self.log.close()
-        return not self.result.failed
+        return self.built
 
     def _build(self):
         directory = self.stage.directory
@@ -135,7 +136,9 @@ class Build:
             self.result.fail("meson could not configure " + directory)
         elif self._run(["ninja", "-C", directory, "all", *benchmarks]):
             self.result.fail("the build in %s failed" % directory)
-        elif self.options.werror and self.warned:
+        else:
+            self.built = True
+        if self.options.werror and self.warned:
             self.result.fail("%d warnings, the first: %s" % (len(self.warned), next(iter(self.warned))))
         # To be compiled again next time, or nobody would see its warnings then.
         for compiled in filter(None, self.warned.values()):

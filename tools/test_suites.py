@@ -256,7 +256,7 @@ def main():
             suites.append("interop")
         if built and suites:
             costs.append(run_stage(stage, stage.name, suites, options, results))
-    if release_too and not builds["release"].result.failed:
+    if release_too and builds["release"].built:
         for name in ("timing", "long"):
             if name in options.stages:
                 costs.append(run_stage(STAGES[0], name, [name], options, results))

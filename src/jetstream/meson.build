@@ -52,6 +52,8 @@ jetstream_lib = static_library('jetstream',
   'stream_storage.cpp',
   'stream_writer.cpp',
   'subject_transform.cpp',
+  # With the address sanitizer GCC takes an empty std::optional for uninitialized (GCC bug 80635).
+  cpp_args: get_option('b_sanitize').contains('address') ? cxx.get_supported_arguments('-Wno-maybe-uninitialized') : [],
   override_options: ['unity_size=16'],
   dependencies: jetstream_needs)
 jetstream_dep = declare_dependency(link_with: [jetstream_lib, jetstream_cold_lib],
