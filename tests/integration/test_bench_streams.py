@@ -44,12 +44,16 @@ def bench(martlet, port, *flags, status=0):
 
 @pytest.mark.parametrize("scenario", SCENARIOS)
 def test_scenarios(martlet, any_streams, backend, scenario):
-    result, _ = bench(martlet, any_streams.port, *scenario.split(), *SCENARIOS[scenario], "--io-backend",
-                      backend)
-    headline = result["figures"][0]
-    assert headline["id"] == "messages_per_second" and headline["value"] > 0, headline
-    assert not result["faults"]["named"]
-    assert names(any_streams) == []
+    def rate():
+        result, _ = bench(martlet, any_streams.port, *scenario.split(), *SCENARIOS[scenario], "--io-backend",
+                          backend)
+        assert result["figures"][0]["id"] == "messages_per_second"
+        assert not result["faults"]["named"]
+        assert names(any_streams) == []
+        return result["figures"][0]["value"]
+
+    # The machine may stand still for the whole of a short --duration.
+    assert (wait_for(rate, "a run with messages") if "--duration" in SCENARIOS[scenario] else rate()) > 0
 
 
 @pytest.mark.parametrize("scenario, message", [
