@@ -3,6 +3,7 @@ import contextlib
 import json
 import re
 import signal
+import socket
 
 import pytest
 
@@ -26,7 +27,11 @@ class Observed(Configured):
 
     def sees(self, *names):
         wait_for(lambda: self.remotes() == set(names),
-                 lambda: f"{self.name} sees {self.remotes()}, not {names}")
+                 lambda: f"{self.name} sees {self.remotes()}, not {names}: {self.log()[-3000:]}")
+
+    def listens_for_routes(self):
+        with socket.socket() as probe:
+            return probe.connect_ex(("127.0.0.1", self.route_port)) == 0
 
     def has_all_routes_to(self, *names):
         """The pool of three, and the one for `$SYS`, to each."""
@@ -99,6 +104,8 @@ def test_taken_out_of_a_cluster_of_nats_servers(member):
     d0.reload(routes=())
     s1.says("Router connection closed", gone + 1)
     s1.says("connection refused")
+    # It dials more than one connection, each after a random delay; a late one would come without gossip.
+    wait_for(d0.listens_for_routes, "the end of the refusals")
     # They neither spread nor follow gossip about a server to which they still count a route.
     s0.has_all_routes_to("s1")
     s1.has_all_routes_to("s0")

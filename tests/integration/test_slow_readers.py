@@ -79,7 +79,7 @@ def flood(port, healthy, subjects, count):
 
 def test_all_together_have_a_bound(server, backend):
     one = server("--io_backend", backend, "--shards", "2", "-m", "-1", env=countable_memory(),
-                 config="max_pending: 32MB\nmax_pending_total: 64MB\n")
+                 config="max_pending: 32MB\nmax_pending_total: 64MB\nwrite_deadline: '1h'\n")
     assert one.json("/varz")["martlet"]["max_pending_total"] == 64 * MIB
     subjects = [b"flood.%d" % i for i in range(20)]
     idle = [idle_reader(one.port, subject) for subject in subjects]
