@@ -1,5 +1,6 @@
 """A server under test as a process, and faults that no second try may excuse: for all suites in Python."""
 import collections
+import functools
 import glob
 import http.client
 import itertools
@@ -13,6 +14,7 @@ import signal
 import socket
 import subprocess
 import tempfile
+import threading
 import time
 
 # For whatever must happen at some time. Nothing is judged by it: a machine may stand still for a while.
@@ -49,6 +51,7 @@ def tell_retried(text):
     print("RETRIED " + " ".join(text.split())[:300], flush=True)
 
 
+@functools.cache
 def _ports():
     """Below those that the kernel lends, so that they stay free while a server starts again.
 
@@ -67,12 +70,14 @@ def _ports():
 
 
 _claim = socket.socket(socket.AF_UNIX)
-_candidates = _ports()
+_claiming = threading.Lock()
 
 
 def hold_port():
     """A socket bound to a free port; nobody listens yet."""
-    for port in _candidates:
+    with _claiming:
+        ports = _ports()
+    for port in itertools.islice(ports, PORTS_PER_PROCESS):
         sock = socket.socket()
         sock.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         try:
