@@ -13,7 +13,7 @@ foreach bench : [
   ['s2_bench', 's2', s2_dep],
 ]
   benchmark(bench[0], executable(bench[0], bench[0] + '.cpp',
-    dependencies: [bench[2], benchmark_dep, threads_dep], build_by_default: false),
+    dependencies: [bench[2], benchmark_dep, threads_dep]),
     suite: bench[1], timeout: 300)
 endforeach
 

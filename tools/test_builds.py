@@ -130,11 +130,9 @@ class Build:
 
     def _build(self):
         directory = self.stage.directory
-        # No test runs the micro-benchmarks; CI makes sure that they build.
-        benchmarks = ["meson-benchmark-prereq"] if self.options.strict else []
         if not configure(self.stage, self._run):
             self.result.fail("meson could not configure " + directory)
-        elif self._run(["ninja", "-C", directory, "all", *benchmarks]):
+        elif self._run(["ninja", "-C", directory]):
             self.result.fail("the build in %s failed" % directory)
         else:
             self.built = True

@@ -12,7 +12,7 @@ Stages:  release  optimized build: unit, structure, transcripts, fuzz, integrati
          tsan     thread sanitizer: what has threads of that
          interop  real clients and tools against the release build, on both backends; and what it
                   says beside what nats-server says
-         timing   what judges time: latency, rates, stalls; last, when nothing else runs
+         timing   what judges time: latency, rates, stalls; last, when no other stage runs
 
 A stage is built while the tests of the one before run, at the lowest priority, so that they do not
 notice; --one-by-one does without, for measurements.
