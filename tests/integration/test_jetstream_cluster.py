@@ -33,6 +33,11 @@ def serves(node):
     wait_for(answers, lambda: f"an answer of JetStream at {node.name}: {node.log()[-2000:]}")
 
 
+def leader(node):
+    """The server with the streams, once `node` has heard of it."""
+    return wait_for(lambda: node.json("/jsz")["meta_cluster"].get("leader"), node.log)
+
+
 def test_clients_of_all_members(own, other):
     """Streams, acks, pull and push consumers from a server that has none of them."""
     with Configured(own, "A", top=STORE) as one, Configured(other, "B", routes=[one.route_port]) as two:
@@ -77,7 +82,7 @@ def test_the_other_has_the_streams(own):
         serves(two)
         with Asker(two.port) as client:
             client.make_stream()
-        names = {node.json("/jsz")["meta_cluster"]["leader"] for node in (one, two)}
+        names = {leader(node) for node in (one, two)}
         assert len(names) == 1, names
         host, guest = (one, two) if names == {"A"} else (two, one)
         wait_for(lambda: guest.json("/healthz") == {"status": "ok", "jetstream_server": host.name}, guest.log)
@@ -124,7 +129,7 @@ def test_nats_servers_keep_their_streams(own, other):
             Configured(own, "A", routes=ports, top=STORE) as one:
         mesh([one, two, three])
         wait_for(lambda: "JetStream runs on server " in one.log(), one.log)
-        assert one.json("/jsz")["meta_cluster"]["leader"] in ("B", "C")
+        assert leader(one) in ("B", "C")
 
         def created():
             """At first there is no leader, then no place for it, and some requests get no answer."""
