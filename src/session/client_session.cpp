@@ -3,14 +3,45 @@
 #include <string>
 #include <utility>
 
-#include "base/go_text.h"
 #include "delivery/protocol_trace.h"
-#include "session/departures.h"
+#include "session/client_faults.h"
+#include "session/client_publisher.h"
+#include "session/client_subscriber.h"
+#include "session/lower_limit.h"
 #include "session/system_events.h"
 
 namespace martlet::session {
+namespace {
 
 using base::LogLevel;
+
+// Of those that the trace shows.
+std::string_view VerbOf(proto::OpKind kind) {
+  switch (kind) {
+    case proto::OpKind::kPub:
+      return "PUB";
+    case proto::OpKind::kHpub:
+      return "HPUB";
+    case proto::OpKind::kSub:
+      return "SUB";
+    case proto::OpKind::kUnsub:
+      return "UNSUB";
+    case proto::OpKind::kConnect:
+      return "CONNECT";
+    case proto::OpKind::kPing:
+      return "PING";
+    case proto::OpKind::kPong:
+      return "PONG";
+    case proto::OpKind::kInfo:
+      return "INFO";
+    case proto::OpKind::kOk:
+    case proto::OpKind::kErr:
+      return {};
+  }
+  return {};
+}
+
+}  // namespace
 
 ClientSession::ClientSession(ShardContext& context, Transport& transport, uint64_t id, Peer peer)
     : Recipient(context, transport, id),
@@ -28,7 +59,7 @@ void ClientSession::SetTls(proto::TlsFacts tls) {
 }
 
 void ClientSession::SetAddress(std::optional<Peer> address) {
-  shows_address_ = true;
+  informer_.set_shows_address(true);
   if (address) identity_.Learn(*std::move(address));
 }
 
@@ -47,32 +78,11 @@ void ClientSession::Start(bool over_limit, const Beginning& beginning) {
   if (directory.required() || directory.wants_nonce()) {
     access_ = std::make_unique<ClientLogin>(*this, true);
   }
-  shows_address_ = beginning.shows_address;
+  informer_.set_shows_address(beginning.shows_address);
   if (beginning.can_log_in) OnReady();
   if (beginning.gets_info || over_limit) Greet();
   if (over_limit) return CloseForMaximumConnections();
-  // Until its CONNECT a client is asked for a sign of life after the full interval.
-  context().timers.Arm(ping_timer_, ping_interval_ms());
-}
-
-void ClientSession::Greet() {
-  const std::string_view nonce = login() == nullptr ? std::string_view() : login()->nonce();
-  const ListenerSettings& port = listener();
-  if (identity_.tls() == nullptr || identity_.websocket() != nullptr || port.info.tls_required) {
-    return SendInfo(port.first_info, nonce);
-  }
-  // It has begun with TLS where that is allowed, and so it has to stay.
-  proto::ServerInfo info = port.info;
-  info.auth_required = port.directory.refuses_strangers();
-  info.tls_required = true;
-  SendInfo(proto::InfoTemplate(info), nonce);
-}
-
-uint64_t ClientSession::ping_interval_ms() const {
-  const Options& options = context().settings->options;
-  const bool has_own =
-      identity_.websocket() != nullptr && options.websocket.ping_interval.count() > 0;
-  return ToMs(has_own ? options.websocket.ping_interval : options.ping_interval);
+  pinger_.Start();
 }
 
 uint64_t ClientSession::auth_timeout_ms() const {
@@ -116,15 +126,12 @@ void ClientSession::Detach() {
   if (Logs(LogLevel::kDebug)) {
     Log(LogLevel::kDebug, "Client connection closed: " + std::string(Name(close_reason())));
   }
-  // Messages that were published before the end of this client go to it first, or find it gone
-  // with the same answer on every shard.
-  context().drain_inbound();
-  context().departures->Add(*this, subscriptions_.TakeAll());
-  if (connected_) TellDisconnect(*this, Name(close_reason()));
+  ClientSubscriber(*this).DropAll();
+  if (admission_.connected()) TellDisconnect(*this, Name(close_reason()));
   LeaveTraffic(context().accounts[account()]);
   input_.unread().Clear();
-  ping_timer_.Disarm();
-  stall_timer_.Disarm();
+  pinger_.Stop();
+  throttle_.Stop();
   access_.reset();
   ForgetRings();
   context().clients.erase(id());
@@ -136,10 +143,9 @@ void ClientSession::OnBytes(std::string_view bytes, base::KeptMemory* memory) {
   if (closing()) return;
   if (login() != nullptr && login()->awaited() && !login()->MayBeginWith(bytes.front()))
       [[unlikely]] {
-    return CloseAsUnauthorized();
+    return ClientAdmission::CloseAsUnauthorized(*this);
   }
-  stall_.CountInput(bytes.size());
-  if (!paused()) stall_.Refill();
+  throttle_.OnInput(bytes.size(), paused());
   BeginShare();
   input_.Take(*this, bytes, memory, [this] { Process(); });
   EndShare();
@@ -149,42 +155,95 @@ void ClientSession::OnResume() {
   BeginShare();
   input_.Resume(*this, [this] { Process(); });
   EndShare();
-  if (paused()) return;
-  // Once a second for the whole shard is enough: a stalled producer is stalled again and again.
-  const uint32_t stalled_ms = stall_.TakeUntold();
-  const uint64_t now = context().timers.now();
-  if (stalled_ms == 0 || now < context().next_stall_warning_ms) return;
-  context().next_stall_warning_ms = now + 1000;
-  Log(LogLevel::kWarning, "Producer was stalled for a total of " +
-                              base::GoDuration(std::chrono::milliseconds(stalled_ms)));
+  if (!paused()) throttle_.Report();
 }
 
-void ClientSession::Stall(uint32_t milliseconds, bool for_each_mib) {
-  if (closing() || stall_timer_.armed()) return;
-  const uint32_t granted =
-      for_each_mib ? stall_.GrantPace(milliseconds) : stall_.Grant(milliseconds);
-  if (granted == 0) return;
-  context().stats.stalls.Add();
-  context().timers.Arm(stall_timer_, granted);
-  Pause(Wait::kStall);
+proto::ParserLimits ClientSession::parser_limits() const {
+  const Options& options = context().settings->options;
+  const AccountOptions* const limits = account_limits();
+  return {
+      .control_line_bytes_max = static_cast<size_t>(options.max_control_line_bytes),
+      .payload_bytes_max = limits == nullptr
+                               ? options.max_payload_bytes
+                               : LowerLimit(options.max_payload_bytes, limits->max_payload_bytes),
+      .headers = wishes_.headers,
+  };
 }
 
-void ClientSession::Hold() {
-  if (closing() || holds_++ > 0) return;
-  held_since_ms_ = context().timers.now();
-  context().stats.stalls.Add();
-  Pause(Wait::kRoute);
+void ClientSession::Process() {
+  proto::Op op;
+  while (!paused() && !closing()) {
+    switch (input_.parser().Next(parser_limits(), op)) {
+      case proto::ClientParser::Result::kOp:
+        Execute(op);
+        CheckShare();
+        break;
+      case proto::ClientParser::Result::kNeedMore:
+        return;
+      case proto::ClientParser::Result::kError:
+        CloseForParseError(*this, input_.parser().error());
+        return;
+    }
+  }
 }
 
-void ClientSession::Release() {
-  if (holds_ == 0 || --holds_ > 0) return;  // 0: it was closing
-  stall_.Count(context().timers.now() - held_since_ms_);
-  GoOn(Wait::kRoute);
+void ClientSession::Execute(const proto::Op& op) {
+  ++context().operation_steps;
+  if (Logs(LogLevel::kTrace)) [[unlikely]]
+    Trace(op);
+  switch (op.kind) {
+    case proto::OpKind::kPub:
+    case proto::OpKind::kHpub:
+      last_input_ns_ = context().now_ns;
+      ClientPublisher(*this, input_).Publish(op);
+      if (context().outbox.blocked()) [[unlikely]]
+        PauseForRings();
+      return;
+    case proto::OpKind::kSub:
+      last_input_ns_ = context().now_ns;
+      if (ClientSubscriber(*this).Subscribe(op) && context().outbox.blocked()) PauseForRings();
+      return;
+    case proto::OpKind::kUnsub:
+      last_input_ns_ = context().now_ns;
+      return ClientSubscriber(*this).Unsubscribe(op);
+    case proto::OpKind::kPing:
+      last_input_ns_ = context().now_ns;
+      return OnPing();
+    case proto::OpKind::kConnect:
+      return admission_.OnConnect(*this, op.argument);
+    case proto::OpKind::kPong:
+      pinger_.OnPong(context().now_ns);
+      return;
+    case proto::OpKind::kInfo:
+      return CheckClientInfo(*this, op.argument);
+    case proto::OpKind::kOk:
+      return;
+    case proto::OpKind::kErr:
+      Log(LogLevel::kError, "Client Error " + std::string(op.argument));
+      return Close(CloseReason::kParseError);
+  }
 }
 
-void ClientSession::OnStallTimer() {
-  if (Logs(LogLevel::kDebug)) Log(LogLevel::kDebug, "Timed out of fast producer stall (2ms)");
-  GoOn(Wait::kStall);
+void ClientSession::Trace(const proto::Op& op) const {
+  const std::string_view verb = VerbOf(op.kind);
+  if (verb.empty()) return;
+  const bool secret = op.kind == proto::OpKind::kConnect;
+  Log(LogLevel::kTrace, TraceIn(verb, secret ? proto::RedactConnect(op.argument) : op.argument));
+  const std::string payload =
+      TracePayload(Way::kIn, op.payload, op.header_bytes, context().settings->options);
+  if (!payload.empty()) Log(LogLevel::kTrace, payload);
+}
+
+void ClientSession::OnPing() {
+  // PONG promises that what others published before it came has been put on its way to this client.
+  context().drain_inbound();
+  if (Logs(LogLevel::kTrace)) Log(LogLevel::kTrace, TraceOut("PONG"));
+  SendLine("PONG\r\n");
+  if (admission_.connected()) informer_.OnPongSent(*this);
+}
+
+void ClientSession::Expire(Subscription& subscription) {
+  ClientSubscriber(*this).Expire(subscription);
 }
 
 void ClientSession::SendError(std::string_view text) {
@@ -210,22 +269,6 @@ void ClientSession::CloseForBudget() {
 WriteLimit ClientSession::write_limit() const {
   const Options& options = context().settings->options;
   return {.deadline = options.write_deadline, .whole = !options.retry_writes};
-}
-
-void ClientSession::SendInfo() {
-  if (TakesInfos()) SendInfo(listener().first_info);
-}
-
-void ClientSession::SendLameDuckInfo() {
-  if (!TakesInfos()) return;
-  if (Logs(LogLevel::kDebug)) Log(LogLevel::kDebug, "Sending Lame Duck Mode info to client");
-  SendInfo(listener().lame_duck_info);
-}
-
-void ClientSession::SendInfo(const proto::InfoTemplate& info, std::string_view nonce) {
-  std::string line;
-  info.Append(id(), shows_address_ ? identity_.address().ip : "", nonce, line);
-  SendLine(line);
 }
 
 void ClientSession::Log(LogLevel level, std::string_view text) const {

@@ -9,16 +9,17 @@
 #include <utility>
 
 #include "base/linked_list.h"
-#include "base/timer_wheel.h"
 #include "delivery/message.h"
-#include "delivery/producer_stall.h"
 #include "delivery/recipient.h"
 #include "proto/client_parser.h"
 #include "proto/connect_info.h"
+#include "session/client_admission.h"
 #include "session/client_identity.h"
+#include "session/client_informer.h"
 #include "session/client_login.h"
+#include "session/client_pinger.h"
 #include "session/client_subscriptions.h"
-#include "session/heartbeat.h"
+#include "session/client_throttle.h"
 #include "session/intake.h"
 #include "session/shard_context.h"
 
@@ -26,9 +27,14 @@ namespace martlet::session {
 
 /// One client connection.
 ///
-/// It answers operations; its base class writes outgoing messages. ClientPublisher publishes its
-/// messages, ClientSubscriptions holds its subscriptions, and ClientLogin knows its identity and
-/// permissions.
+/// It reads operations and passes each operation or event to the part whose job it is:
+///
+///   ClientAdmission, ClientLogin            CONNECT; the user and its permissions
+///   ClientPublisher, ClientThrottle         PUB and HPUB; pauses for slow receivers
+///   ClientSubscriber, ClientSubscriptions   SUB and UNSUB; the subscriptions
+///   ClientInformer, ClientPinger            the server's INFO and PING
+///
+/// Its base class writes outgoing messages.
 ///
 /// Source: docs/spec/client-protocol.md sections 1 to 8 and 11; reference client.go.
 class ClientSession final : public delivery::Recipient, public base::ListNode {
@@ -48,7 +54,7 @@ class ClientSession final : public delivery::Recipient, public base::ListNode {
   void Start(bool over_limit, const Beginning& beginning);
   void Start(bool over_limit) { Start(over_limit, {}); }
   /// Sends the first INFO.
-  void Greet();
+  void Greet() { informer_.Greet(*this); }
   /// From now on it has the usual time to authenticate.
   void OnReady();
   /// Sets the TLS details of the connection.
@@ -63,24 +69,28 @@ class ClientSession final : public delivery::Recipient, public base::ListNode {
   void Log(base::LogLevel level, std::string_view text) const override;
 
   void Expire(Subscription& subscription) override;
-  void Stall(uint32_t milliseconds, bool for_each_mib) override;
-  void Hold() override;
-  void Release() override;
+  void Stall(uint32_t milliseconds, bool for_each_mib) override {
+    throttle_.Stall(milliseconds, for_each_mib);
+  }
+  void Hold() override { throttle_.Hold(); }
+  void Release() override { throttle_.Release(); }
 
   ShardContext& context() const { return static_cast<ShardContext&>(core_); }
 
   /// The server's output budget is spent, and this client is furthest behind.
-  void CloseForBudget();
+  [[gnu::cold]] void CloseForBudget();
   /// The limit on clients is exceeded.
-  void CloseForMaximumConnections();
+  [[gnu::cold]] void CloseForMaximumConnections();
   /// The limit on handshakes per second is exceeded.
-  void CloseForThrottling();
+  [[gnu::cold]] void CloseForThrottling();
   /// It has not authenticated in time.
-  void CloseForAuthenticationTimeout();
+  [[gnu::cold]] void CloseForAuthenticationTimeout();
 
   /// A reload has changed who may connect, or what a user may do.
-  void OnAccessChanged();
-  void OnPasswordChecked(const PasswordCheckedRecord& record);
+  void OnAccessChanged() { admission_.OnAccessChanged(*this); }
+  void OnPasswordChecked(const PasswordCheckedRecord& record) {
+    admission_.OnPasswordChecked(*this, record);
+  }
   /// The settings of the port that it connected to.
   const ListenerSettings& listener() const {
     const ServerSettings& settings = *context().settings;
@@ -105,9 +115,9 @@ class ClientSession final : public delivery::Recipient, public base::ListNode {
   }
 
   /// Tells the client which servers there are now (INFO), if it can take that.
-  void SendInfo();
+  void SendInfo() { informer_.SendUpdate(*this); }
   /// Tells the client that the server will go (INFO with ldm), if it can take that.
-  void SendLameDuckInfo();
+  void SendLameDuckInfo() { informer_.SendLameDuck(*this); }
   [[gnu::noinline]] void SendOk();
   void SendError(std::string_view text);
 
@@ -122,56 +132,46 @@ class ClientSession final : public delivery::Recipient, public base::ListNode {
   uint64_t last_activity_ns() const { return std::max(last_input_ns_, traffic().last_out_ns); }
   /// Of the last ping, or of the first INFO to the CONNECT; 0: not known. As exact as turns are
   /// long.
-  uint64_t round_trip_ns() const { return heartbeat_.round_trip_ns(); }
-  uint32_t stalls() const { return stall_.count(); }
+  uint64_t round_trip_ns() const { return pinger_.round_trip_ns(); }
+  uint32_t stalls() const { return throttle_.stalls(); }
+
+  // For its parts.
+  using Session::GoOn;
+  using Session::Pause;
+  /// `line` includes its CRLF.
+  void SendLine(std::string_view line);
+  void SetWishes(const Wishes& wishes) { wishes_ = wishes; }
+  void SetProtocol(uint8_t protocol) { wishes_.protocol = protocol; }
+  /// Adds the details of the first CONNECT to its identity.
+  void Identify(const proto::ConnectInfo& info) {
+    identity_.Learn(info, context().accounts[account()].name);
+  }
+  /// Creates the login of a client that started without one.
+  void AddLogin() { access_ = std::make_unique<ClientLogin>(*this, false); }
+  /// Null: it has none.
+  ClientLogin* login() const { return static_cast<ClientLogin*>(access_.get()); }
+  ClientSubscriptions& subscriptions() { return subscriptions_; }
+  ClientPinger& pinger() { return pinger_; }
+  /// When its last message, SUB, UNSUB or PING came.
+  uint64_t last_input_ns() const { return last_input_ns_; }
 
  private:
-  ClientLogin* login() const { return static_cast<ClientLogin*>(access_.get()); }
-
   void LeaveTraffic(Account& account) const;
   void Process();
   void Execute(const proto::Op& op);
   void Trace(const proto::Op& op) const;
-  void OnSubscribe(const proto::Op& op);
-  void OnUnsubscribe(const proto::Op& op);
-  void OnConnect(std::string_view text);
   void OnPing();
-  void OnInfo(std::string_view text);
-  void OnParseError();
-
-  void OnLogin(ClientLogin::Answer answer);
-  void FinishConnect(const proto::ConnectInfo& info, ClientLogin::Answer answer);
-  bool AcceptConnect(const proto::ConnectInfo& info, ClientLogin::Answer answer);
-  void CloseAsUnauthorized(CloseReason reason = CloseReason::kAuthenticationFailure);
-  void CloseForFullAccount();
-  void DropForbiddenSubscriptions();
-  bool MaySubscribe(const proto::Op& op);
-
-  void SendLine(std::string_view line);
-  void SendInfo(const proto::InfoTemplate& info, std::string_view nonce = {});
-  void SendConnectInfo();
-  bool TakesInfos() const { return !closing() && first_pong_sent_ && wishes_.protocol >= 1; }
-
-  uint64_t ping_interval_ms() const;
-  void ArmFirstPing();
-  void OnPingTimer();
-  void OnStallTimer();
 
   ClientIdentity identity_;
   Intake<proto::ClientParser> input_;
-  ClientSubscriptions subscriptions_;
-  Heartbeat heartbeat_;
-  ProducerStall stall_;
-  bool connected_ = false;  // CONNECT came
-  bool shows_address_ = true;
-  bool first_pong_sent_ = false;
-  uint32_t holds_ = 0;  // routes
-  uint64_t held_since_ms_ = 0;
-  uint64_t last_input_ns_;  // last message, SUB, UNSUB or PING
+  // Its padding holds the next two members: a connection nearly fills its size class.
+  [[no_unique_address]] ClientSubscriptions subscriptions_;
+  ClientAdmission admission_;
+  ClientInformer informer_;
+  uint64_t last_input_ns_;
   const uint64_t start_ns_;
-
-  base::Timer ping_timer_ = base::Timer::Bind<&ClientSession::OnPingTimer>(this);
-  base::Timer stall_timer_ = base::Timer::Bind<&ClientSession::OnStallTimer>(this);
+  ClientThrottle throttle_{*this};
+  ClientPinger pinger_{*this};
 };
 
 /// For the members of ShardCore::clients, and the owners of their subscriptions.

@@ -1,6 +1,7 @@
-# What runs for a reload or a request to the server itself.
+# What runs for a reload, malformed input or a request to the server itself.
 session_cold_lib = static_library('session_cold',
   'barriers.cpp',
+  'client_faults.cpp',
   'client_identity.cpp',
   'server_settings.cpp',
   'system_events.cpp',
@@ -8,13 +9,17 @@ session_cold_lib = static_library('session_cold',
   'user_info.cpp',
   override_options: cold_options,
   dependencies: [precompiled_dep, delivery_dep, transport_dep])
+# One unity block, so that the path of a message is inlined across these files.
 session_lib = static_library('session',
-  'client_connect.cpp',
+  'client_admission.cpp',
+  'client_informer.cpp',
   'client_login.cpp',
-  'client_operations.cpp',
+  'client_pinger.cpp',
   'client_publisher.cpp',
   'client_session.cpp',
+  'client_subscriber.cpp',
   'client_subscriptions.cpp',
+  'client_throttle.cpp',
   'departures.cpp',
   'local_interest.cpp',
   'output_watch.cpp',

@@ -38,6 +38,13 @@ bool SplitStreamReply(std::string_view reply, Message& message) {
   return true;
 }
 
+// Flattened, because GCC spends the inlining budget of the unity block before it reaches this call.
+[[gnu::flatten]] inline const subject::MatchResult& MatchInline(subject::MatchCache& cache,
+                                                                const Message& message,
+                                                                subject::MatchCache::Memo& memo) {
+  return cache.Match(message.account, message.subject, memo);
+}
+
 }  // namespace
 
 proto::RouteParserLimits RouteSession::parser_limits() const {
@@ -174,7 +181,7 @@ void RouteSession::OnMessage(const RouteOp& op) {
       .memory = memory.get()};
   SplitStreamReply(op.reply, message);
   subject::MatchCache::Memo memo;
-  const subject::MatchResult& match = context().cache.Match(message.account, message.subject, memo);
+  const subject::MatchResult& match = MatchInline(context().cache, message, memo);
   WithoutProbes(message, [&](const Message& whole) {
     context().delivery->PublishRouted(whole, op.queues, id_, match);
   });
