@@ -9,7 +9,7 @@
 namespace martlet::cluster {
 namespace {
 
-constexpr char kMartlet[] = R"("martlet_checks":1)";
+constexpr char kChecksField[] = R"("martlet_checks":1)";
 constexpr char kReady[] = R"(INFO {"martlet_streams":"ready"})";
 constexpr char kSome[] = R"(INFO {"martlet_streams":"some"})";
 constexpr char kNone[] = R"(INFO {"martlet_streams":"none"})";
@@ -50,7 +50,7 @@ TEST(StreamHost, WithStreamsItServesFromTheStart) {
   Server a({.some = true});
   EXPECT_EQ(a.Take(), Lines{"streams here"});
   EXPECT_TRUE(a.mesh().stream_host().decided);
-  AcceptFrom(a, 1, "B", kMartlet);
+  AcceptFrom(a, 1, "B", kChecksField);
   EXPECT_EQ(OfStreams(a.Take()), Lines{"#1 > INFO streams=some"});
 }
 
@@ -61,7 +61,7 @@ TEST(StreamHost, WithoutStreamsItWaitsWhetherSomebodyHasThem) {
   EXPECT_FALSE(a.mesh().stream_host().decided);
   a.Pass(1);
   EXPECT_EQ(a.Take(), Lines{"streams here"});
-  AcceptFrom(a, 1, "B", kMartlet);
+  AcceptFrom(a, 1, "B", kChecksField);
   EXPECT_EQ(OfStreams(a.Take()), Lines{"#1 > INFO streams=ready"});
   a.SetStreams(true);
   EXPECT_EQ(a.Take(), Lines{"#1 > INFO streams=some"});
@@ -69,7 +69,7 @@ TEST(StreamHost, WithoutStreamsItWaitsWhetherSomebodyHasThem) {
 
 TEST(StreamHost, ItStandsAsideForWhoeverServesAlready) {
   Server a;
-  AcceptFrom(a, 1, "B", kMartlet);
+  AcceptFrom(a, 1, "B", kChecksField);
   EXPECT_EQ(a.HearAndTake(1, kReady), (Lines{"streams on B", kOnB}));
   EXPECT_EQ(a.HearAndTake(1, kSome), Lines{"streams on B, remembered"});
   EXPECT_EQ(a.mesh().stream_host().elsewhere, "B");
@@ -82,7 +82,7 @@ TEST(StreamHost, ItStandsAsideForWhoeverServesAlready) {
 
 TEST(StreamHost, ItTakesOverFromAServerThatHadNone) {
   Server a;
-  AcceptFrom(a, 1, "B", kMartlet);
+  AcceptFrom(a, 1, "B", kChecksField);
   a.Hear(1, kReady);
   a.Closed(1, proto::CloseReason::kClientClosed);
   a.Take();
@@ -93,7 +93,7 @@ TEST(StreamHost, ItTakesOverFromAServerThatHadNone) {
 TEST(StreamHost, OfTwoWithoutStreamsTheSecondByItsIdGivesWay) {
   Server a;
   a.Pass(2000);
-  AcceptFrom(a, 1, "B", kMartlet);
+  AcceptFrom(a, 1, "B", kChecksField);
   EXPECT_EQ(a.HearAndTake(1, kReady), Lines{});  // ID_A is before ID_B
   Settings settings = With({});
   settings.server_id = "ID_C";
@@ -101,7 +101,7 @@ TEST(StreamHost, OfTwoWithoutStreamsTheSecondByItsIdGivesWay) {
   Script c(settings);
   c.Start();
   c.Pass(2000);
-  AcceptFrom(c, 1, "B", kMartlet);
+  AcceptFrom(c, 1, "B", kChecksField);
   c.Take();
   c.Hear(1, kReady);
   EXPECT_EQ(c.Take(), (Lines{"streams on B", kOnB, "#1 > INFO streams=none"}));
@@ -118,7 +118,7 @@ TEST(StreamHost, ANatsServerWithJetStreamHasTheStreams) {
 
 TEST(StreamHost, WhereTwoHaveStreamsThereIsNoRoute) {
   Server a({.some = true});
-  AcceptFrom(a, 1, "B", kMartlet);
+  AcceptFrom(a, 1, "B", kChecksField);
   const std::string text =
       "Both \"A\" and \"B\" have streams, and a cluster can only have them on one server. Move "
       "those "
@@ -136,9 +136,9 @@ TEST(StreamHost, WhereTwoHaveStreamsThereIsNoRoute) {
 
 TEST(StreamHost, AServerWithoutJetStreamJoinsNoTwoThatHaveStreams) {
   Script a(Plain());
-  AcceptFrom(a, 1, "B", kMartlet);
+  AcceptFrom(a, 1, "B", kChecksField);
   a.Hear(1, kSome);
-  AcceptFrom(a, 2, "C", kMartlet);
+  AcceptFrom(a, 2, "C", kChecksField);
   a.Take();
   a.Hear(2, kSome);
   EXPECT_EQ(OfStreams(a.TakeActions()).back(), "#2 close JetStream Conflict");
@@ -147,7 +147,7 @@ TEST(StreamHost, AServerWithoutJetStreamJoinsNoTwoThatHaveStreams) {
 TEST(StreamHost, AStreamThatWasMadeMeanwhileStays) {
   Server a;
   a.Pass(2000);
-  AcceptFrom(a, 1, "B", kMartlet);
+  AcceptFrom(a, 1, "B", kChecksField);
   EXPECT_EQ(a.HearAndTake(1, kSome).front(), "streams on B, remembered");
   a.SetStreams(true);
   const Lines lines = a.TakeActions();
@@ -160,9 +160,9 @@ TEST(StreamHost, ItRemembersWhoHasThem) {
   EXPECT_EQ(a.Take(),
             Lines{"[WRN] JetStream waits for server B, which has the streams of this "
                   "cluster. If it is gone for good, remove /js/elsewhere.* and start again"});
-  AcceptFrom(a, 1, "C", kMartlet);
+  AcceptFrom(a, 1, "C", kChecksField);
   EXPECT_EQ(a.HearAndTake(1, kReady), Lines{});  // who has not heard of them
-  AcceptFrom(a, 2, "B", kMartlet);
+  AcceptFrom(a, 2, "B", kChecksField);
   EXPECT_EQ(a.HearAndTake(2, kSome), Lines{});
   EXPECT_EQ(a.HearAndTake(2, kNone), Lines{});
 }
