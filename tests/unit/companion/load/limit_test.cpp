@@ -14,12 +14,19 @@ TEST_P(Limit, SendsAndReceives) {
   plan.backend = GetParam();
   plan.size_bytes = 16;
   plan.warmup = std::chrono::milliseconds(50);
-  plan.duration = std::chrono::seconds(1);  // a turn under a sanitizer may take a quarter of it
-  const auto result = load::Run(plan, {});
-  ASSERT_TRUE(result.ok()) << result.status().message();
-  EXPECT_GT(result->Find("limit_sent_per_second")->value, 0);
-  EXPECT_GT(result->Find("limit_received_per_second")->value, 0);
-  EXPECT_FALSE(result->faults.any());
+  // A run counts only what falls into its duration, and one slow turn or a pause of the machine can
+  // cover all of a short one. So the duration grows until there is something in it.
+  for (plan.duration = std::chrono::milliseconds(100); plan.duration < std::chrono::seconds(10);
+       plan.duration *= 4) {
+    const auto result = load::Run(plan, {});
+    ASSERT_TRUE(result.ok()) << result.status().message();
+    ASSERT_FALSE(result->faults.any());
+    if (result->Find("limit_sent_per_second")->value > 0 &&
+        result->Find("limit_received_per_second")->value > 0) {
+      return;
+    }
+  }
+  FAIL() << "no run both sent and received";
 }
 
 INSTANTIATE_TEST_SUITE_P(Backends, Limit, ::testing::Values(IoBackend::kAuto, IoBackend::kEpoll));
