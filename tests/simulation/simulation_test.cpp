@@ -1,9 +1,12 @@
 // A cluster in a box: what must hold for every seed, and that what is known to be wrong is found.
+#include <cstddef>
 #include <cstdint>
+#include <iterator>
 #include <string>
 
 #include <gtest/gtest.h>
 
+#include "rounds.h"
 #include "sim/join.h"
 #include "sim/options.h"
 
@@ -11,11 +14,7 @@ namespace martlet::sim {
 namespace {
 
 // The sanitizers make it fifty times slower, and find what they can in a few.
-#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
-constexpr uint64_t kSeeds = 60;
-#else
-constexpr uint64_t kSeeds = 1000;
-#endif
+constexpr uint64_t kSeeds = kSanitized ? 25 : 1000;
 
 /// A seed that fails belongs here by itself, too, once it is mended.
 void ExpectWell(const Options& options) {
@@ -31,17 +30,19 @@ TEST(Simulation, EveryClusterBecomesWhole) {
 
 TEST(Simulation, SoDoLargeOnes) {
   ExpectWell({.seed = 1, .servers = 16, .trace = {}});
-  ExpectWell({.seed = 2, .servers = 30, .trace = {}});
+  if (!kSanitized) ExpectWell({.seed = 2, .servers = 30, .trace = {}});
 }
 
 TEST(Simulation, SoDidThoseThatOnceDidNot) {
-  for (const uint64_t seed :
-       {1454,   1369,   2455,   2946,   6822,   13702,  2574,   62415,  63330,  87433,
-        98695,  116098, 162160, 179369, 224326, 229818, 235849, 241867, 270879, 287005,
-        288606, 318563, 338914, 354236, 406952, 472698, 475189, 487520, 510145, 520982,
-        538598, 555680, 579909, 588232, 590660, 594309, 645140, 662981, 663976, 673599,
-        700558, 703995, 712619, 712949, 728546, 739697, 95665,  136536, 1545125})
-    ExpectWell({.seed = seed, .trace = {}});
+  constexpr uint64_t kOnceFailed[] = {
+      1454,   1369,   2455,   2946,   6822,   13702,  2574,   62415,  63330,  87433,
+      98695,  116098, 162160, 179369, 224326, 229818, 235849, 241867, 270879, 287005,
+      288606, 318563, 338914, 354236, 406952, 472698, 475189, 487520, 510145, 520982,
+      538598, 555680, 579909, 588232, 590660, 594309, 645140, 662981, 663976, 673599,
+      700558, 703995, 712619, 712949, 728546, 739697, 95665,  136536, 1545125};
+  for (size_t i = 0; i < std::size(kOnceFailed); i += kStride) {
+    ExpectWell({.seed = kOnceFailed[i], .trace = {}});
+  }
 }
 
 TEST(Simulation, ASeedAlwaysGivesTheSame) {

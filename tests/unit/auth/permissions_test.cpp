@@ -8,6 +8,7 @@
 
 #include "auth/publish_cache.h"
 #include "base/random.h"
+#include "rounds.h"
 #include "subject/subject.h"
 
 namespace martlet::auth {
@@ -130,7 +131,7 @@ TEST(Permissions, NothingPassesThatIsNotAllowed) {
     const char* const queues[] = {"", "", "q", "q.a", "q.*", ">"};
     return std::string(queues[random.Below(6)]);
   };
-  constexpr int kRounds = 200'000;
+  constexpr int kRounds = Rounds(200'000);
   int delivered = 0;
   for (int round = 0; round < kRounds; ++round) {
     Model model;

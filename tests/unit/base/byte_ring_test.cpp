@@ -8,6 +8,8 @@
 
 #include <gtest/gtest.h>
 
+#include "rounds.h"
+
 namespace martlet::base {
 namespace {
 
@@ -159,7 +161,7 @@ TEST(ByteRing, AgreesWithAQueueOverRandomOperations) {
   std::mt19937 random(5);
   ByteRing ring(512);
   std::deque<std::string> committed, visible;
-  for (int i = 0; i < 200'000; ++i) {
+  for (int i = 0; i < Rounds(200'000); ++i) {
     switch (random() % 4) {
       case 0:
       case 1: {
@@ -185,7 +187,7 @@ TEST(ByteRing, AgreesWithAQueueOverRandomOperations) {
 }
 
 TEST(ByteRing, CarriesRecordsBetweenTwoThreads) {
-  constexpr int kRecords = 100'000;
+  constexpr int kRecords = Rounds(100'000);
   ByteRing ring(4096);
   std::thread producer([&] {
     std::mt19937 random(9);

@@ -8,12 +8,12 @@
 #include <cstdlib>
 #include <fcntl.h>
 #include <fstream>
-#include <iterator>
 #include <memory>
 #include <numeric>
 #include <pty.h>
 #include <sstream>
 #include <string>
+#include <string_view>
 #include <sys/stat.h>
 #include <thread>
 #include <unistd.h>
@@ -440,12 +440,13 @@ TEST_F(LogTest, FullQueueDropsCountsAndSaysSo) {
   EXPECT_GE(dropped, 20u - 16u);
   EXPECT_LE(dropped, 20u - 7u);
 
-  std::string read;
-  std::thread reader([&] { read.assign(std::istreambuf_iterator<char>(pipe), {}); });
+  std::ostringstream all;
+  std::thread reader([&] { all << pipe.rdbuf(); });
   log->Flush();
   log->Write(LogLevel::kInfo, "room again");
   log.reset();  // the reader sees the end of the file
   reader.join();
+  const std::string_view read = all.view();
   EXPECT_NE(read.find("[WRN] " + std::to_string(dropped) + " log lines dropped"),
             std::string::npos);
   EXPECT_NE(read.find("room again"), std::string::npos);

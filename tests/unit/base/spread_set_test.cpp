@@ -7,6 +7,7 @@
 #include <gtest/gtest.h>
 
 #include "base/hash.h"
+#include "rounds.h"
 
 namespace martlet::base {
 namespace {
@@ -20,7 +21,7 @@ struct CountingHash {
 };
 using Set = SpreadSet<uint64_t, CountingHash, std::equal_to<>>;
 
-constexpr uint64_t kMany = 1'000'000;
+constexpr uint64_t kMany = Rounds(1'000'000);
 
 // A table that grows hashes each of its elements again.
 TEST(SpreadSet, NoInsertionMovesManyElements) {
@@ -37,8 +38,8 @@ TEST(SpreadSet, NoInsertionMovesManyElements) {
 }
 
 TEST(SpreadSet, HoldsWhatWasPutIntoItWhateverItsSize) {
-  for (const uint64_t count :
-       {uint64_t{0}, uint64_t{3}, uint64_t{Set::kOnePartMax}, uint64_t{30'000}}) {
+  for (const uint64_t count : {uint64_t{0}, uint64_t{3}, uint64_t{Set::kOnePartMax},
+                               uint64_t{kSanitized ? 6000 : 30'000}}) {
     Set set;
     for (int twice = 0; twice < 2; ++twice) {
       for (uint64_t i = 0; i < count; ++i) set.insert(i);

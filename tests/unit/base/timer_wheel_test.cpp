@@ -9,6 +9,8 @@
 
 #include <gtest/gtest.h>
 
+#include "rounds.h"
+
 namespace martlet::base {
 namespace {
 
@@ -164,7 +166,7 @@ TEST(TimerWheel, AgreesWithASortedList) {
   std::mt19937_64 random(kSeed);
   const auto below = [&](uint64_t bound) { return random() % bound; };
   const uint64_t spans[] = {3, 70, 5000, 300'000, 20'000'000};
-  for (int round = 0; round < 20; ++round) {
+  for (int round = 0; round < Rounds(20); ++round) {
     TimerWheel wheel(below(1 << 20));
     std::vector<std::unique_ptr<Alarm>> alarms;
     for (int i = 0; i < 50; ++i) alarms.push_back(std::make_unique<Alarm>(wheel));

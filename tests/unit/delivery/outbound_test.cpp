@@ -10,6 +10,8 @@
 
 #include <gtest/gtest.h>
 
+#include "rounds.h"
+
 namespace martlet::delivery {
 namespace {
 
@@ -123,7 +125,7 @@ TEST(Outbound, AgreesWithAString) {
   Outbound out(pool);
   std::string model;
   size_t at = 0;
-  for (int i = 0; i < 20'000; ++i) {
+  for (int i = 0; i < Rounds(20'000); ++i) {
     const size_t bytes = random() % (random() % 50 == 0 ? 60'000 : 300);
     std::string text(bytes, '\0');
     for (char& c : text) c = static_cast<char>(random());
@@ -276,7 +278,7 @@ TEST(Outbound, ConnectionsThatShareAgreeWithStrings) {
   for (size_t i = 0; i < kCount; ++i) outs.push_back(std::make_unique<Outbound>(pool));
   std::vector<std::string> models(kCount);
   std::vector<size_t> at(kCount);
-  for (int round = 0; round < 20'000; ++round) {
+  for (int round = 0; round < Rounds(20'000); ++round) {
     const size_t bytes = 1 + random() % (random() % 100 == 0 ? 90'000 : 200);
     std::string text(bytes, '\0');
     for (char& c : text) c = static_cast<char>(random());

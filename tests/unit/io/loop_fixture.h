@@ -130,8 +130,14 @@ struct SocketPair {
 
 /// Bytes whose order can be checked.
 inline std::string Pattern(size_t bytes) {
-  std::string pattern(bytes, '\0');
-  for (size_t i = 0; i < bytes; ++i) pattern[i] = static_cast<char>(i * 131 + i / 251);
+  static const std::string period = [] {
+    std::string text(size_t{251} * 256, '\0');
+    for (size_t i = 0; i < text.size(); ++i) text[i] = static_cast<char>(i * 131 + i / 251);
+    return text;
+  }();
+  std::string pattern;
+  pattern.reserve(bytes);
+  while (pattern.size() < bytes) pattern.append(period, 0, bytes - pattern.size());
   return pattern;
 }
 

@@ -67,6 +67,7 @@ TEST_P(LoopTest, FinishesALargeSendToASlowReader) {
   loop->Send(send.op, pair.near.get(), parts);
   parts.clear();  // lent for the call only
   std::string seen;
+  seen.reserve(bytes.size());
   std::vector<char> buffer(500'001);
   ASSERT_TRUE(RunUntil([&] {
     const ssize_t got = recv(pair.far.get(), buffer.data(), buffer.size(), MSG_DONTWAIT);
@@ -150,7 +151,7 @@ TEST_P(LoopTest, CancelsAStuckSendAndTellsWhatHasLeft) {
   loop->Cancel(send.op);
   ASSERT_TRUE(RunUntil([&] { return send.ended; }));
   shutdown(pair.near.get(), SHUT_WR);
-  std::vector<char> buffer(bytes.size());
+  std::vector<char> buffer(65'536);
   size_t arrived = 0;
   for (ssize_t got = 1; got > 0; arrived += static_cast<size_t>(std::max<ssize_t>(got, 0))) {
     got = recv(pair.far.get(), buffer.data(), buffer.size(), 0);

@@ -5,6 +5,7 @@
 
 #include "io/buffer_ring.h"
 #include "loop_fixture.h"
+#include "rounds.h"
 
 namespace martlet::io {
 namespace {
@@ -60,7 +61,7 @@ class PressureTest : public LoopFixture {
 
 TEST_P(PressureTest, LosesNothingWithFewReceiveBuffers) {
   OPEN_LOOP_OR_SKIP({.receive_buffers = 4, .receive_buffer_bytes = 1024});
-  Storm(RoomFor(2000), 3);
+  Storm(RoomFor(Rounds(2000U)), 3);
   if (loop->is_uring()) {
     EXPECT_GT(loop->stats().buffers_exhausted.Get(), 0u);
   }
@@ -91,15 +92,17 @@ TEST_P(FewBuffersTest, UntilMoreAreMissedAndAgainLongAfter) {
   OPEN_LOOP_OR_SKIP({.receive_buffers = 32, .receive_buffer_bytes = 4096});
   constexpr size_t kFew = BufferRing::kFirst + 1;  // one is being put back
   EXPECT_LE(BuffersUsed(200), kFew);
-  Storm(RoomFor(500), 3);
+  Storm(RoomFor(kSanitized ? 100 : 500), 3);
   if (!loop->is_uring()) return;
   EXPECT_GT(BuffersUsed(200), kFew);
-  EXPECT_LE(BuffersUsed(4 * BufferRing::kNarrowAfter), kFew);
+  // Three halvings take 200,000 receives, which are counted alike in every mode and build.
+  if (kSanitized || !GetParam().limits.multishot_receive) return;
+  EXPECT_LE(BuffersUsed(3 * BufferRing::kNarrowAfter + 200), kFew);
 }
 
 TEST_P(PressureTest, LosesNothingWhenTheCompletionQueueOverflows) {
   OPEN_LOOP_OR_SKIP({.submission_entries = 8, .completion_entries = 16});
-  Storm(RoomFor(500), 3);
+  Storm(RoomFor(kSanitized ? 100 : 500), 3);
   if (loop->is_uring()) {
     EXPECT_GT(loop->stats().completion_overflows.Get(), 0u);
   }

@@ -12,7 +12,6 @@ jetstream_test = executable('jetstream_test',
    'store_import_test.cpp'],
   include_directories: include_directories('../store'),
   link_with: test_data_lib,
-  cpp_args: ['-DCRASHES=' + (get_option('b_sanitize') == 'none' ? '10000' : '1000')],
   dependencies: [tests_precompiled_dep, jetstream_dep, gtest_dep],
   override_options: test_options)
 test('jetstream', jetstream_test, suite: 'unit', protocol: 'gtest', timeout: 300)

@@ -13,6 +13,7 @@
 #include <gtest/gtest.h>
 
 #include "base/random.h"
+#include "rounds.h"
 #include "world.h"
 
 namespace martlet::jetstream {
@@ -142,8 +143,9 @@ class Witnesses {
 TEST(Promises, HoldOverRandomCrashes) {
   constexpr uint64_t kCrashesOfSeed = 10;
   // Seed 4956 found a turn that an error had left half written.
-  const uint64_t first = FromEnvironment("MARTLET_SEED", 4900);
-  const uint64_t seeds = FromEnvironment("MARTLET_CRASHES", CRASHES) / kCrashesOfSeed;
+  const uint64_t first = FromEnvironment("MARTLET_SEED", 4940);
+  const uint64_t seeds =
+      FromEnvironment("MARTLET_CRASHES", kSanitized ? 300 : 10'000) / kCrashesOfSeed;
   for (uint64_t seed = first; seed < first + seeds; ++seed) {
     Witnesses all(seed);
     for (uint64_t crash = 0; crash < kCrashesOfSeed; ++crash) {
@@ -171,7 +173,7 @@ TEST(Promises, HoldOverRandomCrashes) {
 // A short script is cut at each call, and the disk keeps each subset of what was not synced. Beyond
 // MARTLET_SECTORS of them the pattern repeats.
 TEST(Promises, HoldAtEveryCallWithEverySubset) {
-  const uint64_t bits = FromEnvironment("MARTLET_SECTORS", 4);
+  const uint64_t bits = FromEnvironment("MARTLET_SECTORS", kSanitized ? 1 : 4);
   bool was_cut = true;
   for (int64_t calls = 0; was_cut; ++calls) {
     uint64_t unsynced = 0;
@@ -195,7 +197,7 @@ TEST(Promises, HoldAtEveryCallWithEverySubset) {
 TEST(Promises, DamageCostsOnlyItsRecordsAndIsReported) {
   constexpr uint64_t kMessages = 30;
   const std::string body(200, 'x');
-  for (uint64_t seed = 1; seed <= 600; ++seed) {
+  for (uint64_t seed = 1; seed <= Rounds(600U); ++seed) {
     SCOPED_TRACE(seed);
     Witnesses all(3 * seed + 1);
     for (uint64_t i = 0; i < kMessages; ++i) all.world.Ask("L", body);

@@ -7,6 +7,7 @@
 
 #include "base/random.h"
 #include "jetstream/account.h"
+#include "rounds.h"
 #include "world.h"
 
 namespace martlet::jetstream {
@@ -173,7 +174,7 @@ TEST(Sources, EmptyAWorkQueue) {
 // Whatever is removed from a stream with sources, each message of its origins comes once, in order,
 // over crashes at any point.
 TEST(Sources, NothingIsLostOrCopiedTwiceByACrash) {
-  for (uint64_t seed = 1; seed <= 300; ++seed) {
+  for (uint64_t seed = 1; seed <= Rounds(300U); ++seed) {
     store::SimulatedDisk disk(seed);
     base::Random random(seed * 17);
     World world(&disk);

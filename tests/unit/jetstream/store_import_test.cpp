@@ -7,7 +7,9 @@
 
 #include <gtest/gtest.h>
 
+#include "base/check.h"
 #include "golden.h"
+#include "rounds.h"
 #include "world.h"
 
 namespace martlet::jetstream {
@@ -93,7 +95,7 @@ TEST_F(Import, LeavesStreamsAloneThatAreThere) {
 TEST_F(Import, PassesOverDamage) {
   const std::string path = kOrders + "/msgs/1.blk";
   const std::string whole = Read(path);
-  for (size_t at = 0; at < whole.size(); at += 7) {
+  for (size_t at = 0; at < whole.size(); at += size_t{7} * kStride) {
     std::string damaged = whole;
     damaged[at] = static_cast<char>(damaged[at] ^ 0x10);
     Replace(path, damaged);
@@ -110,7 +112,7 @@ TEST_F(Import, TakesWhatIsLeftOfATornFile) {
   const std::string path = kOrders + "/msgs/1.blk";
   const std::string whole = Read(path);
   uint64_t before = 0;
-  for (size_t bytes = 0; bytes < whole.size(); bytes += 31) {
+  for (size_t bytes = 0; bytes < whole.size(); bytes += size_t{31} * kStride) {
     Replace(path, std::string_view(whole).substr(0, bytes));
     to_ = store::SimulatedDisk(2);
     const uint64_t messages = Run().messages;

@@ -7,6 +7,7 @@
 
 #include "client_parser_feeder.h"
 #include "proto/client_parser.h"
+#include "rounds.h"
 
 namespace martlet::proto {
 namespace {
@@ -20,7 +21,7 @@ TEST(ClientParser, EndlessBlanksAndJunkHoldLittleMemory) {
       ASSERT_EQ(parser.Next(kLimits, op), ClientParser::Result::kNeedMore);
       parser.Save();
       const std::string chunk(chunk_bytes, ' ');
-      for (size_t fed = 0; fed < 200'000; fed += chunk_bytes) {
+      for (size_t fed = 0; fed < Rounds(200'000U); fed += chunk_bytes) {
         parser.Push(chunk);
         ASSERT_EQ(parser.Next(kLimits, op), ClientParser::Result::kNeedMore);
         parser.Save();

@@ -137,8 +137,9 @@ TEST(Writer, IsReadBackByTheReader) {
   Writer writer;
   for (auto* make : {RandomData, TextData, ProtocolData, RepeatingData}) {
     for (const size_t bytes : {1, 31, 32, 33, 5000, 65535, 65536, 65537, 300000}) {
+      const std::string made = make(bytes);
       for (const Level level : kLevels) {
-        std::string data = make(bytes);
+        std::string data = made;
         const std::string stream = Flush(writer, level, Cut(data, {1000, 100000}));
         EXPECT_LE(stream.size(), Writer::FlushBytesMax(bytes));
         const Outcome outcome = ReadAll(stream, 1000, 1448);

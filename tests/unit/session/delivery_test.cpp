@@ -6,6 +6,7 @@
 
 #include <gtest/gtest.h>
 
+#include "rounds.h"
 #include "world.h"
 
 namespace martlet::session {
@@ -460,7 +461,7 @@ TEST(Delivery, StayingSubscriberMissesNothingWhateverHappensAround) {
     }
   };
   std::vector<Client*> passing;
-  for (int i = 0; i < 20'000; ++i) {
+  for (int i = 0; i < Rounds(20'000); ++i) {
     const size_t who = random.Below(3);
     switch (random.Below(8)) {
       case 0:

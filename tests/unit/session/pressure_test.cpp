@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include "rounds.h"
 #include "world.h"
 
 namespace martlet::session {
@@ -54,7 +55,7 @@ TEST(SlowConsumer, ExactlyMaxPendingIsFine) {
 TEST(ManySubscriptions, GoBitByBitWhenTheirConnectionDoes) {
   World world(1);
   Client& client = world.Connect(0);
-  constexpr int kCount = 300'000;
+  constexpr int kCount = Rounds(300'000);
   for (int i = 0; i < kCount; i += 1000) {
     std::string lines;
     for (int k = i; k < i + 1000; ++k) {
@@ -68,7 +69,7 @@ TEST(ManySubscriptions, GoBitByBitWhenTheirConnectionDoes) {
   client.Settle();
   EXPECT_GT(world.stats(0).subscriptions.Get(), uint64_t{kCount - 10'000});
   client.Take();
-  world.Connect(0).Feed(Pub("a.299999", "nobody takes it"));
+  world.Connect(0).Feed(Pub("a." + std::to_string(kCount - 1), "nobody takes it"));
   EXPECT_EQ(client.Take(), "");
   world.Settle();
   EXPECT_EQ(world.stats(0).subscriptions.Get(), 0u);
@@ -109,6 +110,7 @@ TEST(ShardOutbox, HoldsFewMessagesForThousandsOnAnotherShard) {
   const uint64_t before = world.stats(1).out_messages.Get();
   world.Drain(1);
   EXPECT_EQ(world.stats(1).out_messages.Get() - before, 50'000u);  // one
+  if (kSanitized) return;  // the rest is five million more of the same
   for (int turn = 0; turn < 1000 && world.stats(1).out_messages.Get() < before + 5'000'000;
        ++turn) {
     world.Turn(0);

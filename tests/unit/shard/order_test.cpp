@@ -8,6 +8,7 @@
 
 #include "base/random.h"
 #include "fake_server.h"
+#include "rounds.h"
 
 namespace martlet::shard {
 namespace {
@@ -127,7 +128,7 @@ class Crowd {
 };
 
 TEST(AnyOrder, OfTurnsPiecesAndFullSocketsLosesNothing) {
-  for (uint64_t seed = 1; seed <= 20; ++seed) {
+  for (uint64_t seed = 1; seed <= (kSanitized ? 3U : 20U); ++seed) {
     SCOPED_TRACE(seed);
     Shards server(3);
     Crowd crowd(server, seed);

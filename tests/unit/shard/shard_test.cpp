@@ -110,6 +110,7 @@ TEST(ShardStop, NeedsNoTimeWhereTheClientsLeave) {
 }
 
 TEST(ShardStop, SlowReadersGetWhatWasTheirsWithinASecond) {
+  const std::string payload = Numbers(100'000);
   for (const bool reads : {true, false}) {
     Shards server(1);
     FakePeer& reader = server.Connect("SUB a 1\r\n");
@@ -117,8 +118,8 @@ TEST(ShardStop, SlowReadersGetWhatWasTheirsWithinASecond) {
     reader.SetRoom(100'000);
     std::string expected;
     for (int i = 0; i < 20; ++i) {
-      writer.Send(Pub("a", Numbers(100'000)));
-      expected += MsgOf("a", Numbers(100'000));
+      writer.Send(Pub("a", payload));
+      expected += MsgOf("a", payload);
     }
     writer.Send("PING\r\n");
     server.kernel.Settle();

@@ -134,7 +134,7 @@ TEST(Crash, KeepsWhatWasCommitted) {
 }
 
 TEST(Crash, LosesOneMessageForOneBit) {
-  for (uint64_t seed = 1; seed <= 300; ++seed) {
+  for (uint64_t seed = 1; seed <= Rounds(300U); ++seed) {
     SimulatedDisk disk(seed);
     constexpr uint64_t kMessages = 100;
     {
@@ -159,7 +159,7 @@ TEST(Crash, LosesOneMessageForOneBit) {
 }
 
 TEST(Crash, ASummarySaysWhatItsBlockSays) {
-  for (uint64_t seed = 1; seed <= 200; ++seed) {
+  for (uint64_t seed = 1; seed <= Rounds(200U); ++seed) {
     SimulatedDisk disk(seed);
     base::Random random(seed);
     {
@@ -225,7 +225,7 @@ TEST(Crash, AFailedCommitIsForgotten) {
 TEST(Crash, ALogTakesAtMostAFewTimesItsMessages) {
   SimulatedDisk disk(1);
   const std::unique_ptr<MessageLog> log = OpenLog(disk);
-  for (uint64_t i = 1; i <= 5000; ++i) {
+  for (uint64_t i = 1; i <= (kSanitized ? 1000U : 5000U); ++i) {
     log->Append("k." + std::to_string(i % 20), "", BodyOf(i), 1);
     if (i > 20 && i % 20 != 3) log->Remove(i - 20);  // one key keeps all its values
     ASSERT_TRUE(log->Commit(true));

@@ -7,6 +7,7 @@
 #include <gtest/gtest.h>
 
 #include "base/random.h"
+#include "rounds.h"
 
 namespace martlet::store {
 namespace {
@@ -26,7 +27,7 @@ bool Matches(const std::string& filter, const std::string& subject) {
 TEST(MessageLog, AnswersLikeAList) {
   const std::vector<std::string> subjects = {"a", "a.b", "a.c", "b.c", "b.d"};
   const std::vector<std::string> filters = {">", "a", "a.*", "b.*", "b.d", "none"};
-  for (uint64_t seed = 1; seed <= 60; ++seed) {
+  for (uint64_t seed = 1; seed <= Rounds(60U); ++seed) {
     base::Random random(seed);
     MessageLog log;
     std::vector<Kept> list;

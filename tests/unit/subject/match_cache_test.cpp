@@ -7,6 +7,8 @@
 
 #include <gtest/gtest.h>
 
+#include "rounds.h"
+
 namespace martlet::subject {
 namespace {
 
@@ -61,7 +63,7 @@ TEST_F(MatchCacheTest, SubjectsOfAnyLengthAreToldApart) {
 TEST_F(MatchCacheTest, SubjectsUsedOnceLeaveTheHotOnesAlone) {
   const std::vector<std::string> hot = Numbered(1000, "hot.");
   for (int round = 0; round < 5; ++round) HitsOf(hot);
-  HitsOf(Numbered(200'000, "_INBOX."));
+  HitsOf(Numbered(Rounds(200'000), "_INBOX."));
   EXPECT_GE(HitsOf(hot), hot.size() * 9 / 10);  // a tag may be seen twice by chance
 }
 

@@ -10,6 +10,8 @@
 
 #include <gtest/gtest.h>
 
+#include "rounds.h"
+
 namespace martlet::subject {
 namespace {
 
@@ -60,7 +62,7 @@ TEST(NodePool, OtherThreadsGiveBackWhatItGaveOut) {
   constexpr size_t kSizes[] = {64, 88, 500, 2000};
   NodePool pool;
   size_t reserved = 0;
-  for (int round = 0; round < 10; ++round) {
+  for (int round = 0; round < (kSanitized ? 3 : 10); ++round) {
     std::vector<std::vector<std::pair<void*, size_t>>> shares(3);
     for (int i = 0; i < kBlocks; ++i) {
       const size_t bytes = kSizes[i % 4];

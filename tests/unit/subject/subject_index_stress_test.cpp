@@ -13,6 +13,7 @@
 
 #include <gtest/gtest.h>
 
+#include "rounds.h"
 #include "subject/match_cache.h"
 #include "subject/subject.h"
 #include "subject/subject_index.h"
@@ -22,7 +23,7 @@ namespace {
 
 constexpr unsigned kShards = 4;
 constexpr int kPhases = 4;
-constexpr int kTurnsPerPhase = 6000;
+constexpr int kTurnsPerPhase = kSanitized ? 1500 : 6000;
 constexpr size_t kLiveMax = 40;
 
 struct Live : Subscriber {

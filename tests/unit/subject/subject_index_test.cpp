@@ -9,6 +9,7 @@
 
 #include <gtest/gtest.h>
 
+#include "rounds.h"
 #include "subject/match_cache.h"
 
 namespace martlet::subject {
@@ -343,7 +344,7 @@ TEST(SubjectIndex, WhatOneShardMakesAndAnotherLetsGoDoesNotPileUp) {
   SubjectIndex index(2);
   const size_t before = index.reserved_bytes();
   Subscriber first, last;
-  for (int i = 0; i < 200'000; ++i) {
+  for (int i = 0; i < Rounds(200'000); ++i) {
     const std::string subject = "job." + std::to_string(i);
     index.Add(0, kGlobalAccount, subject, {}, first);
     index.Add(1, kGlobalAccount, subject, {}, last);
@@ -356,7 +357,7 @@ TEST(SubjectIndex, WhatOneShardMakesAndAnotherLetsGoDoesNotPileUp) {
 
 // Each group of a subject is found without a walk past all the others, whoever added those.
 TEST(SubjectIndex, ManyQueueGroupsOfOneSubjectCostLittleEach) {
-  constexpr int kGroups = 20'000;
+  constexpr int kGroups = Rounds(20'000);
   constexpr uint64_t kStepsEach = 100;
   SubjectIndex index(2);
   std::vector<std::pair<unsigned, Subscriber>> members(kGroups);
@@ -387,7 +388,7 @@ TEST(SubjectIndex, ManyQueueGroupsOfOneSubjectCostLittleEach) {
 
 // Shard 1 has the members; shard 0 lets go last, and knows no other group of the subject.
 TEST(SubjectIndex, ManyQueueGroupsThatAnotherShardPinsCostLittleEach) {
-  constexpr int kGroups = 20'000;
+  constexpr int kGroups = Rounds(20'000);
   constexpr int kInATurn = 200;
   constexpr uint64_t kStepsEach = 200;
   SubjectIndex index(2);

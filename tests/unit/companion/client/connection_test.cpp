@@ -80,13 +80,14 @@ TEST_P(ConnectionTest, BigPayloadsGoThroughBothWays) {
   const std::string sent = ReadUntil("PING\r\n");
   EXPECT_TRUE(sent == "PUB big 8388608\r\n" + payload + "\r\nPING\r\n");
 
-  std::string message = "MSG big 1 8388608\r\n" + payload + "\r\n";
+  const std::string message = "MSG big 1 8388608\r\n" + payload + "\r\n";
+  std::string_view rest = message;
   TurnUntil([&] {
-    const std::string_view piece = std::string_view(message).substr(0, 60'000);
+    const std::string_view piece = rest.substr(0, 60'000);
     server_.Send(piece);
-    message.erase(0, piece.size());
+    rest.remove_prefix(piece.size());
     runtime_->Turn(0);
-    return message.empty();
+    return rest.empty();
   });
   TurnUntil([&] { return handler_.received.size() == 1; });
   EXPECT_TRUE(handler_.received[0].payload == payload);

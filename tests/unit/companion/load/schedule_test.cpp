@@ -6,6 +6,8 @@
 
 #include <gtest/gtest.h>
 
+#include "rounds.h"
+
 namespace martlet::load {
 namespace {
 
@@ -80,7 +82,7 @@ TEST(SubjectPicker, ZipfFollowsItsLaw) {
   plan.subject_order = SubjectOrder::kZipf;
   SubjectPicker picker(plan, 0, MakeZipf(plan));
   std::map<uint32_t, double> counts;
-  constexpr int kCount = 1'000'000;
+  constexpr int kCount = Rounds(1'000'000);
   for (int i = 0; i < kCount; ++i) ++counts[picker.Next()];
   double harmonic = 0;
   for (int i = 1; i <= 100; ++i) harmonic += 1.0 / i;

@@ -8,6 +8,8 @@
 
 #include <gtest/gtest.h>
 
+#include "rounds.h"
+
 namespace martlet::measure {
 namespace {
 
@@ -89,7 +91,7 @@ TEST(Histogram, SmallValuesAreExact) {
 }
 
 TEST(Histogram, LargeValuesKeepTheirDigits) {
-  for (int digits = 1; digits <= 5; ++digits) {
+  for (int digits = 1; digits <= (kSanitized ? 4 : 5); ++digits) {
     const double precision = 1 / std::pow(10.0, digits);
     Histogram histogram(digits);
     for (int64_t value = 1; value < Histogram::kHourNs; value = value * 5 / 3 + 1) {
