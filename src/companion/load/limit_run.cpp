@@ -30,6 +30,11 @@ constexpr std::string_view kInfo =
 constexpr size_t kReadBytes = size_t{1} << 20;
 constexpr int kPollMs = 10;
 
+/// For a result of recv(). With a timeout, it fails with EINTR when a stopped process continues.
+bool EndsConnection(ssize_t bytes) {
+  return bytes == 0 || (bytes < 0 && errno != EAGAIN && errno != EINTR);
+}
+
 bool SendAll(int fd, std::string_view bytes, const std::atomic<bool>& stop) {
   while (!bytes.empty() && !stop.load(std::memory_order_relaxed)) {
     const ssize_t sent = send(fd, bytes.data(), bytes.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
@@ -118,7 +123,7 @@ bool OtherSide::Greet(int fd) {
   char chunk[4096];
   while (!stop_ && pings < pings_wanted) {
     const ssize_t bytes = recv(fd, chunk, sizeof chunk, 0);
-    if (bytes == 0 || (bytes < 0 && errno != EAGAIN)) return false;
+    if (EndsConnection(bytes)) return false;
     if (bytes > 0) seen.append(chunk, static_cast<size_t>(bytes));
     for (size_t at = seen.find("PING\r\n"); at != std::string::npos; at = seen.find("PING\r\n")) {
       seen.erase(0, at + 6);
@@ -133,7 +138,7 @@ void OtherSide::Sink(int fd) {
   // MSG_TRUNC: the kernel drops the bytes, nothing is copied.
   while (!stop_) {
     const ssize_t bytes = recv(fd, nullptr, kReadBytes, MSG_TRUNC);
-    if (bytes == 0 || (bytes < 0 && errno != EAGAIN)) return;
+    if (EndsConnection(bytes)) return;
   }
 }
 
