@@ -1,14 +1,9 @@
-#!/usr/bin/env python3
 """Two clients that send each other 1,000 small messages a second, and remember how long those took.
 
-  neighbour_witness.py PORT     until standard input ends; then it prints what it has seen
-
-A process of its own: what an attack costs in Python must not be what the witness waits for.
+They run in a process of their own: what an attack costs in Python must not be what the witness waits for.
 """
-import json
+import multiprocessing
 import select
-import subprocess
-import sys
 import time
 
 import harness
@@ -26,23 +21,37 @@ class Witness:
     wait_seconds_max = hostile_stage.WAIT_SECONDS_MAX
 
     def __init__(self, port):
-        self.process = subprocess.Popen([sys.executable, __file__, str(port)], text=True,
-                                        stdin=subprocess.PIPE, stdout=subprocess.PIPE)
-        self.process.stdout.readline()
+        self.pipe, theirs = multiprocessing.Pipe()
+        # A fork is ready at once; a new interpreter would take longer than most attacks.
+        self.process = multiprocessing.get_context("fork").Process(target=self._run, args=(port, theirs), daemon=True)
+        self.process.start()
+        theirs.close()
+        self.seen = self.pipe.recv()
+        harness.expect("error" not in self.seen, f"the witness did not begin: {self.seen.get('error')}")
         self.worst = 0.0
 
+    def _run(self, port, pipe):
+        self.pipe.close()  # so that it notices when its parent dies
+        try:
+            pipe.send(observe(port, pipe))
+        except (OSError, EOFError) as why:
+            pipe.send({"error": f"{type(why).__name__}: {why}; patience was {PATIENCE_SECONDS} s"})
+        pipe.recv()
+
     def stop(self):
-        told, _ = self.process.communicate()
-        self.seen = json.loads(told or '{"error": "it died"}')
+        with self.pipe:
+            self.pipe.send("stop")
+            self.seen = self.pipe.recv()
+        self.process.join()
         self.worst = self.seen.get("worst", 0.0)
 
     def check(self):
         harness.expect("error" not in self.seen, f"the witness failed: {self.seen.get('error')}")
         if not hostile_stage.Witness.judges:
             return
-        unexplained = self.seen["unexplained"]
+        unexplained, took = self.seen["unexplained"]
         harness.expect(unexplained <= self.wait_seconds_max,
-                       f"a message of the witness took {self.worst:.3f} s; {unexplained:.3f} s of that the machine "
+                       f"a message of the witness took {took:.3f} s; {unexplained:.3f} s of that the machine "
                        f"did not stand still, and {self.wait_seconds_max} s are allowed")
 
 
@@ -54,28 +63,21 @@ def round_trip(one, other):
     one.until(b"x\r\n")
 
 
-def main():
-    one, other = Client(int(sys.argv[1])), Client(int(sys.argv[1]))
+def observe(port, pipe):
+    """Tells `pipe` when it has begun, and goes on until that has something to read; returns what it has seen."""
+    one, other = Client(port), Client(port)
     one.send(b"SUB witness.one 1\r\n")
     other.send(b"SUB witness.other 1\r\n")
     one.ping()
     other.ping()
     waits = []  # (seconds, when it began)
     with StallWatch() as watch:
-        print("begun", flush=True)
-        while not select.select([sys.stdin], [], [], PERIOD_SECONDS)[0]:
+        while not waits or not select.select([pipe], [], [], PERIOD_SECONDS)[0]:
             begin = time.monotonic()
             round_trip(one, other)
             waits.append((time.monotonic() - begin, begin))
-        waits.sort(reverse=True)
-        slow = [wait for wait in waits if wait[0] > SLOW_SECONDS]
-        unexplained = [took - watch.stalled_ms(begin, begin + took) / 1000 for took, begin in slow]
-    return {"worst": waits[0][0], "unexplained": max(unexplained, default=0.0), "count": len(waits),
-            "p999": waits[len(waits) // 1000][0]}
-
-
-if __name__ == "__main__":
-    try:
-        print(json.dumps(main()))
-    except (OSError, EOFError) as why:
-        print(json.dumps({"error": f"{type(why).__name__}: {why}; patience was {PATIENCE_SECONDS} s"}))
+            if len(waits) == 1:
+                pipe.send({})
+    unexplained = [(took - watch.stalled_ms(begin, begin + took) / 1000, took)
+                   for took, begin in waits if took > SLOW_SECONDS]
+    return {"worst": max(waits)[0], "unexplained": max(unexplained, default=(0.0, 0.0))}

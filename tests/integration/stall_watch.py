@@ -4,39 +4,52 @@ import os
 import threading
 import time
 
-WAIT_SECONDS = 0.001
-NOTED_SECONDS = 0.003  # waits for a CPU up to here are ordinary
+PERIOD_SECONDS = 0.001
+COARSE_PERIOD_SECONDS = 0.01  # enough for bounds of a second, at a tenth of the cost
+ORDINARY_PERIODS = 3  # a sleep that takes up to so many is no stall
 
 
 class StallWatch:
     """A thread on each CPU that sleeps for a moment, again and again, and notes when it woke up late.
 
     A stall is a time in which at least one of the CPUs gave its thread nothing: a virtual machine that
-    stood still as a whole, or one CPU of it that others had.
+    stood still as a whole, or one CPU of it that others had. The caller may run on another CPU meanwhile, so
+    a stall counts even if it began before the watch or has not ended yet.
     """
 
-    def __init__(self):
+    def __init__(self, period=PERIOD_SECONDS):
+        self.period = period
         self.noted = []  # (from, until) of each late thread, in no order
+        self.awake = dict.fromkeys(os.sched_getaffinity(0), time.monotonic())  # when each thread last ran
         self.running = True
-        self.threads = [threading.Thread(target=self._watch, args=(cpu,), daemon=True)
-                        for cpu in os.sched_getaffinity(0)]
+        self.threads = [threading.Thread(target=self._watch, args=(cpu,), daemon=True) for cpu in self.awake]
         for thread in self.threads:
             thread.start()
 
     def _watch(self, cpu):
         os.sched_setaffinity(0, {cpu})  # 0 is this thread
-        before = time.monotonic()
-        while self.running:
-            time.sleep(WAIT_SECONDS)
+        while True:
+            time.sleep(self.period)
             now = time.monotonic()
-            if now - before > NOTED_SECONDS:
-                self.noted.append((before, now))
-            before = now
+            if self._is_late(self.awake[cpu], now):
+                self.noted.append((self.awake[cpu], now))
+            self.awake[cpu] = now
+            if not self.running:
+                break
+        self.awake[cpu] = math.inf
+
+    def _is_late(self, awake, now):
+        return now - awake > ORDINARY_PERIODS * self.period
+
+    def _delays(self):
+        """(from, until) of each thread that was late or still is. One that wakes up just now may appear twice."""
+        now = time.monotonic()
+        return [(awake, now) for awake in self.awake.values() if self._is_late(awake, now)] + self.noted
 
     def stalls(self):
         """(from, until) of each, in their order; they do not overlap."""
         merged = []
-        for begin, end in sorted(self.noted):
+        for begin, end in sorted(self._delays()):
             if merged and begin <= merged[-1][1]:
                 merged[-1][1] = max(merged[-1][1], end)
             else:
@@ -50,7 +63,7 @@ class StallWatch:
 
     def longest_ms(self):
         """The longest that any of the CPUs gave its thread nothing."""
-        return max((1000 * (end - begin) for begin, end in self.noted), default=0.0)
+        return max((1000 * (end - begin) for begin, end in self._delays()), default=0.0)
 
     def expect_within(self, seconds, seconds_max, what):
         """`seconds` were measured while this watched: they may hold all that the machine stood still."""
