@@ -9,7 +9,8 @@ END = b"SUB neighbour.end end\r\nPUB neighbour.end 3\r\nEND\r\n"
 
 def lines(pattern, count):
     """So many, made when they are wanted; `%(i)d` is the number of each."""
-    return lambda: b"".join(pattern % {b"i": i} for i in range(count))
+    parts = pattern.split(b"%(i)d")
+    return lambda: b"".join([(b"%d" % i).join(parts) for i in range(count)])
 
 
 def times(line, count):
@@ -155,7 +156,8 @@ def many_headers(count):
 
 SERVICE = b"SUB service 0\r\n"
 # The first 8 bytes cancel out the next 8, for whoever hashes with the constants that are known.
-EQUAL_HASHES = lines(b"SUB " + bytes.fromhex("db28b4a0d17e03e7") + b"%(i)08dABCDEFGHIJKLMNOP %(i)d\r\n", 20_000)
+CANCELLING = bytes.fromhex("db28b4a0d17e03e7")
+EQUAL_HASHES = b"".join(b"SUB %s%08dABCDEFGHIJKLMNOP %d\r\n" % (CANCELLING, i, i) for i in range(20_000))
 GROUPS = lines(b"SUB q g%(i)d %(i)d\r\n", 20_000)
 SHAPES = wildcards(b"SUB *.%s.z %d\r\n", 10_000)
 MATCH_NONE = lines(b"PUB a." + b"b." * 16 + b"%(i)d 0\r\n\r\n", 1000)

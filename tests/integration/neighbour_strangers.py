@@ -4,18 +4,34 @@ import socket
 import threading
 import time
 
-from harness import Client, wait_for
+from harness import Client, expect, wait_for
 from neighbour_clients import GROUPS, ask, ask_of, lines, made, times, wait_until_few
 from route_peer import Peer, info_line
 
 
 class Members(contextlib.ExitStack):
-    """Members of the cluster that read all they get, until the end."""
+    """Members of the cluster that stay until the end."""
 
     def join(self, server):
         peer = Peer(server).join()
         self.callback(peer.close)
         return peer
+
+    def keep_reading(self, peer):
+        """Otherwise publishers of what it wants are held up until its write deadline has passed."""
+        def read():
+            with contextlib.suppress(OSError):
+                while peer.sock.recv(1 << 16):
+                    pass
+
+        def stop():
+            with contextlib.suppress(OSError):
+                peer.sock.shutdown(socket.SHUT_RDWR)
+            reader.join()
+
+        reader = threading.Thread(target=read, daemon=True)
+        reader.start()
+        self.callback(stop)
 
 
 def member_sends(*pieces, before=b"", after=b""):
@@ -26,6 +42,7 @@ def member_sends(*pieces, before=b"", after=b""):
             peer = members.join(server)
             peer.send(b"".join(made(pieces)))
             peer.ping()
+            members.keep_reading(peer)
             ask_of(client, made([after]))
     return attack
 
@@ -69,7 +86,7 @@ def slow_member(server):
         reader = threading.Thread(target=read, daemon=True)
         reader.start()
         with Client(server.port) as publisher:
-            publisher.sock.settimeout(3)
+            publisher.sock.settimeout(1)
             message = b"PUB n 65536\r\n" + b"x" * 65536 + b"\r\n"
             with contextlib.suppress(TimeoutError):  # held up, at last
                 for _ in range(20_000):
@@ -84,7 +101,7 @@ def questions(path, count, before=b""):
         with Client(server.port) as client:
             ask_of(client, made([before]))
             for _ in range(count):
-                server.json(path)
+                expect(server.get(path).status == 200, f"{path} was refused")
     return attack
 
 

@@ -10,7 +10,6 @@ what the witness waited for, and the memory that it took, on both servers.
 import re
 import shlex
 import sys
-import time
 
 import harness
 import hostile_stage
@@ -41,7 +40,6 @@ class Stage(hostile_stage.Stage):
         with harness.Server(self.args.server, extra=flags) as server:
             server.route_port = port
             witness = Witness(server.port)
-            time.sleep(0.1)
             before = server.rss()
             try:
                 return self.attacked(lambda server: long_turns(server, attack(server)), [server], [witness], bound)

@@ -16,10 +16,11 @@ pytestmark = pytest.mark.timing
                                            (1000, ["--poisson"])])
 def test_server_stands_still(server, martlet, relay, rate, arrival):
     """100 ms of each second nothing moves: a tenth of the messages wait for up to 100 ms."""
+    duration = "3s" if arrival else "2s"  # random arrivals need more samples
     with Relay(relay, server().port, "--stall-ms", 100, "--every-ms", 1000) as between, \
             StallWatch() as watch:
         result, _ = Bench(martlet).run(between.port, "latency", "--rate", rate, *arrival,
-                                       "--duration", "3s", "--warmup", "200ms")
+                                       "--duration", duration, "--warmup", "200ms")
     p = {at: percentile(result, "intended", at) for at in (50, 95, 99, 99.9, 100)}
     # What the machine may add by itself to any message: a little, and all of its own stalls.
     stalled_ms = watch.stalled_ms()

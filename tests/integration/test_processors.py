@@ -1,15 +1,18 @@
 """What a server does with its CPUs: profiles, and a shard whose CPU others want."""
+import contextlib
 import os
 import re
+import shlex
 import signal
 import threading
 import time
 
 import pytest
 
-from harness import Client, expect_delivery, wait_for
+from harness import Client, Server, expect_delivery, wait_for
 
 PROFILES = ["balanced", "latency", "throughput"]
+YIELDING_PROFILES = ["balanced", "throughput"]
 
 
 @pytest.mark.parametrize("profile", PROFILES)
@@ -38,25 +41,6 @@ def ask(responder, requester):
         expect_delivery(answered.endswith(b"MSG answer 1 3\r\n" + body + b"\r\n"), "another answer")
 
 
-def cpu_share(server, seconds=0.5):
-    before, begin = server.cpu_seconds(), time.monotonic()
-    time.sleep(seconds)
-    return (server.cpu_seconds() - before) / (time.monotonic() - begin)
-
-
-@pytest.mark.timing
-@pytest.mark.parametrize("profile", PROFILES)
-def test_spins_only_where_the_profile_says_so(server, backend, profile):
-    one = server("--profile", profile, "--io_backend", backend, "--shards", "1")
-    assert cpu_share(one) < 0.2, "without clients"
-    with Client(one.port) as responder, Client(one.port) as requester:
-        ask(responder, requester)
-        if profile == "latency":  # as far as others let it
-            wait_for(lambda: cpu_share(one) > 0.2, "it does not spin")
-        else:
-            assert cpu_share(one) < 0.2, "between messages"
-
-
 def shard_cpus(server):
     """Where each shard may run, by the name of its thread."""
     cpus = {}
@@ -83,15 +67,11 @@ class Hog:
         os.waitpid(self.pid, 0)
 
 
-@pytest.mark.timing
-@pytest.mark.parametrize("profile, leaves", [("balanced", True), ("throughput", True),
-                                             ("latency", False)])
-def test_crowded(server, profile, leaves):
-    """A busy shard leaves its CPU to a hog, and comes back when that has gone."""
-    allowed = os.sched_getaffinity(0)
-    if len(allowed) < 2:
+@contextlib.contextmanager
+def crowded(one):
+    """Keeps the server's shard busy while hogs want its CPU; yields the set of that CPU."""
+    if len(os.sched_getaffinity(0)) < 2:
         pytest.skip("one CPU only")
-    one = server("--profile", profile, "--shards", "1")
     home = shard_cpus(one)["shard-0"]
     assert len(home) == 1, "not pinned"
     publisher = Client(one.port)
@@ -109,18 +89,70 @@ def test_crowded(server, profile, leaves):
     thread = threading.Thread(target=publish, daemon=True)
     thread.start()
     try:
-        if leaves:
-            wait_for(lambda: shard_cpus(one)["shard-0"] == allowed, "it stays")
-            wait_for(lambda: "Shard 0 leaves CPU %d for now: other threads need it" % next(iter(home))
-                     in one.log(), one.log)
-        else:
-            time.sleep(1)
-            assert shard_cpus(one)["shard-0"] == home, "it went"
+        yield home
     finally:
         stopping.set()
         for hog in hogs:
             hog.stop()
     thread.join()
+    publisher.close()
+
+
+@pytest.fixture(scope="module")
+def displaced(request):
+    """By profile: a server whose shard has left its CPU to hogs that are gone now, and the set of that CPU.
+
+    A shard stays away for ten seconds. The tests between the two that use this fixture run in that time.
+    """
+    command = shlex.split(request.config.getoption("server"))
+    servers = {}
+    with contextlib.ExitStack() as stack:
+        for profile in YIELDING_PROFILES:
+            one = stack.enter_context(Server(command, ["--profile", profile, "--shards", "1"]))
+            with crowded(one) as home:
+                wait_for(lambda: shard_cpus(one)["shard-0"] == os.sched_getaffinity(0), f"{profile}: it stays")
+            servers[profile] = one, home
+        yield servers
+
+
+@pytest.mark.timing
+@pytest.mark.parametrize("profile", YIELDING_PROFILES)
+def test_crowded_shard_leaves(displaced, profile):
+    one, (cpu,) = displaced[profile]
+    wait_for(lambda: f"Shard 0 leaves CPU {cpu} for now: other threads need it" in one.log(), one.log)
+
+
+@pytest.mark.timing
+def test_crowded_shard_stays_for_latency(server):
+    one = server("--profile", "latency", "--shards", "1")
+    with crowded(one) as home:
+        time.sleep(1)
+        assert shard_cpus(one)["shard-0"] == home, "it went"
+
+
+def cpu_share(server, seconds=0.5):
+    before, begin = server.cpu_seconds(), time.monotonic()
+    time.sleep(seconds)
+    return (server.cpu_seconds() - before) / (time.monotonic() - begin)
+
+
+@pytest.mark.timing
+@pytest.mark.parametrize("profile", PROFILES)
+def test_spins_only_where_the_profile_says_so(server, backend, profile):
+    one = server("--profile", profile, "--io_backend", backend, "--shards", "1")
+    assert cpu_share(one) < 0.2, "without clients"
+    with Client(one.port) as responder, Client(one.port) as requester:
+        ask(responder, requester)
+        if profile == "latency":  # as far as others let it
+            wait_for(lambda: cpu_share(one) > 0.2, "it does not spin")
+        else:
+            assert cpu_share(one) < 0.2, "between messages"
+
+
+@pytest.mark.timing
+@pytest.mark.parametrize("profile", YIELDING_PROFILES)
+def test_crowded_shard_comes_back(displaced, profile):
+    one, home = displaced[profile]
     with Client(one.port) as client:
 
         def back():
@@ -128,4 +160,3 @@ def test_crowded(server, profile, leaves):
             return shard_cpus(one)["shard-0"] == home
 
         wait_for(back, "it does not come back", 120)
-    publisher.close()

@@ -8,7 +8,7 @@ import time
 import pytest
 
 from harness import Client, wait_for
-from stall_watch import StallWatch
+from stall_watch import COARSE_PERIOD_SECONDS, StallWatch
 
 pytestmark = pytest.mark.timing
 
@@ -76,7 +76,7 @@ def switches(pid):
 
 def test_memory_comes_back(server, backend):
     one = server("--io_backend", backend, "--shards", "2")
-    with Client(one.port) as stays, StallWatch() as watch:
+    with Client(one.port) as stays, StallWatch(COARSE_PERIOD_SECONDS) as watch:
         stays.ping()
         before = one.rss()
         flood(one.port)

@@ -16,7 +16,7 @@ def pytest_addoption(parser):
     parser.addoption("--nothing-missing", action="store_true", default=STRICT,
                      help="a client or a server that is not here is a failure (for CI)")
     parser.addoption("--full", action="store_true",
-                     help="1,000 switches instead of 40, 200 failures instead of 6, upgrades from every "
+                     help="1,000 switches instead of 20, 200 failures instead of 6, upgrades from every "
                           "nats-server there is, 300 sequences on streams instead of 10")
 
 
