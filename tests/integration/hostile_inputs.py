@@ -20,7 +20,9 @@ import harness
 import hostile_stage
 from harness import CONNECT, Client, expect, expect_delivery, wait_for
 from hostile_answers import LIVES, SILENT, TOO_LONG, UNKNOWN, check_answer, run_answers
-from hostile_stage import MIB, pour
+from hostile_stage import MIB, pour, sized
+
+ALMOST_COMPLETE = sized(200, 20)
 
 
 class Witness(hostile_stage.Witness):
@@ -109,8 +111,9 @@ def endless_blanks(server):
     """Blanks between verb and arguments are no part of the line's limited text."""
     with Client(server.port) as client:
         client.send(b"PUB")
-        sent = pour(client, [b" " * 65536] * (64 * MIB // 65536))
-        expect(sent >= 64 * MIB, f"closed after {sent} bytes")
+        size = sized(64, 5) * MIB  # more than the receive buffers of a shard
+        sent = pour(client, [b" " * 65536] * (size // 65536))
+        expect(sent >= size, f"closed after {sent} bytes")
         client.send(b"foo 0\r\n\r\nPING\r\n")
         client.until(b"PONG\r\n")
 
@@ -132,7 +135,7 @@ def payload_announced(server):
 
 
 def payload_almost_complete(server):
-    clients = connect_many(server, 200, b"PUB foo 1048576\r\n" + b"x" * (MIB - 1), greet=True)
+    clients = connect_many(server, ALMOST_COMPLETE, b"PUB foo 1048576\r\n" + b"x" * (MIB - 1), greet=True)
     time.sleep(0.5)
     close_all(clients)
 
@@ -404,12 +407,12 @@ def main():
     tally = harness.Tally(args.only)
     stage = Stage(args, tally)
     stage.case("half a line x 200", half_lines, 16)
-    stage.case("one byte a second x 200", one_byte_a_second, 16)
+    stage.background_case("one byte a second x 200", one_byte_a_second, 16)
     stage.case("endless control line", endless_control_line, 8)
     stage.case("endless blanks after PUB", endless_blanks, 8)
     stage.case("endless PING xxx", endless_ping, 8)
-    stage.case("1 MiB announced, 3 bytes sent x 200", payload_announced, 16, ours_only=True)
-    stage.case("1 MiB announced, one byte missing x 200", payload_almost_complete, 512)
+    stage.background_case("1 MiB announced, 3 bytes sent x 200", payload_announced, 16, ours_only=True)
+    stage.case(f"1 MiB announced, one byte missing x {ALMOST_COMPLETE}", payload_almost_complete, 512)
     stage.case("2000 connections, no bytes", many_silent, 80)
     # Two subscribers: the healthy one may lag behind by up to its own max_pending, too.
     stage.case("a subscriber that never reads", never_reads, 2 * 64 + 16, ours_only=True)
@@ -425,7 +428,7 @@ def main():
         run_answers(stage, "wide: ", WIDE_ANSWERS, ask, 64, extra=["-c", wide])
     else:
         tally.run("wide: all of them", no_configuration)
-    return tally.finish()
+    return stage.finish()
 
 
 if __name__ == "__main__":

@@ -7,7 +7,11 @@ from cluster import wait_for
 from harness import expect
 from hostile_route_answers import UNAUTHORIZED
 from hostile_route_stage import joins_still
+from hostile_stage import THREAD_SANITIZED, sized
 from route_peer import Peer, connect_line, info_line
+
+PASSWORDS = sized(400, 50)
+GARBAGE = 50 if THREAD_SANITIZED else 400  # parsing takes one thread
 
 
 # --------------------------------------------------------------------------- identity
@@ -41,14 +45,13 @@ def friends_id(victim, _):
 
 
 def wrong_passwords(victim, _):
-    lines = 400
-    for number in range(lines):
+    for number in range(PASSWORDS):
         with Peer(victim) as peer:
             peer.connect(user="route", **{"pass": "wrong%d" % number})
             answer, closed = peer.rest()
             expect(closed and UNAUTHORIZED in answer, f"{answer!r}")
     # The log is written by a thread of its own, a moment after the answer.
-    wait_for(lambda: victim.log().count("authentication error") == lines, "lines missing in the log")
+    wait_for(lambda: victim.log().count("authentication error") == PASSWORDS, "lines missing in the log")
     return joins_still(victim, "route:secret@")
 
 
@@ -149,7 +152,7 @@ def garbage(begin):
         dice = random.Random(20)
         words = [b"RS+ ", b"RS- ", b"RMSG ", b"HMSG ", b"INFO ", b"CONNECT ", b"PING", b"-ERR ",
                  b"$G ", b"$SYS ", b"foo ", b"| ", b"+ ", b"\r\n", b"{", b"}", b'"', b"12 ", b"\0"]
-        for _ in range(400):
+        for _ in range(GARBAGE):
             data = b"".join(dice.choice(words) if dice.random() < 0.8 else dice.randbytes(5)
                             for _ in range(dice.randrange(1, 60)))
             with Peer(victim) as peer:

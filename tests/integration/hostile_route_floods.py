@@ -7,8 +7,12 @@ import time
 from cluster import wait_for
 from harness import expect
 from hostile_route_stage import joins_still
-from hostile_stage import MIB, SANITIZED, pour
+from hostile_stage import MIB, SANITIZED, pour, sized
 from route_peer import Peer, info_line
+
+DIALS_MAX = 1100
+RUMOURS = sized(10000, 1500)  # more than DIALS_MAX
+UNKNOWN_ACCOUNTS = sized(20000, 2000)
 
 
 def endless_lines(victim, _):
@@ -37,7 +41,7 @@ def big_message(victim, _):
 
 def interest_flood(victim, _):
     """So many different subjects, and the peer goes: the memory is there for the next one."""
-    count = 60000 if SANITIZED else 300000
+    count = sized(300000, 10000)
     peaks = []
     for _ in range(3):
         peer = Peer(victim).join()
@@ -66,7 +70,7 @@ def unknown_account_flood(victim, _):
     """Each makes a line of the log."""
     with Peer(victim).join() as peer:
         subject = b"s" * 200
-        for first in range(0, 20000, 500):
+        for first in range(0, UNKNOWN_ACCOUNTS, 500):
             peer.send(b"".join(b"RS+ NOBODY%d %s\r\n" % (n, subject)
                                for n in range(first, first + 500)))
         peer.ping()
@@ -126,7 +130,10 @@ class SilentListener:
             sock.close()
 
     def dials(self, server):
-        """Connections of `server` that try to reach it now."""
+        """An upper bound for the connections that `server` is trying to open; exact if above DIALS_MAX."""
+        # The kernel's table has every socket of the machine, so reading it costs more than the attack.
+        if (fds := server.fds()) <= DIALS_MAX:
+            return fds
         inodes = set()
         for fd in os.listdir(f"/proc/{server.pid}/fd"):
             try:
@@ -141,11 +148,11 @@ class SilentListener:
 
 
 def gossip_flood(address, kind):
-    """Ten thousand servers that do not exist; the dials must stay few, and end."""
+    """Thousands of servers that do not exist; the dials must stay few, and end."""
     def attack(victim, _):
         most = 0
         with SilentListener() as nowhere, Peer(victim).join() as peer:
-            for number in range(10000):
+            for number in range(RUMOURS):
                 host = address(number)
                 port = nowhere.port if kind == "silent" else 1 if kind == "refused" else \
                     victim.route_port
@@ -158,7 +165,7 @@ def gossip_flood(address, kind):
                 time.sleep(0.05)
             fds = victim.fds()
             remark = joins_still(victim)
-        expect(most <= 1100, f"{most} dials at a time")
+        expect(most <= DIALS_MAX, f"{most} dials at a time")
         expect(fds <= 2300, f"{fds} descriptors")
         return f"at most {most} dials at a time, {remark}"
     return attack

@@ -1,9 +1,11 @@
 """Attacks on a compressed route: S2 streams that are none, and those that unfold to far too much."""
+import functools
+import operator
 import struct
 import time
 
 from harness import expect
-from hostile_stage import MIB, pour
+from hostile_stage import MIB, pour, sized
 from route_peer import Peer, info_line
 
 CRC_TABLE = []
@@ -15,10 +17,27 @@ for index in range(256):
 MAGIC = b"\xff\x06\x00\x00S2sTwO"
 
 
-def masked_crc(data):
-    crc = 0xFFFFFFFF
+def crc_after(crc, data):
     for byte in data:
         crc = CRC_TABLE[(crc ^ byte) & 0xFF] ^ crc >> 8
+    return crc
+
+
+def twice(step):
+    """A function that does `step` twice at the cost of once. A step of a CRC is affine, so 33 values define it."""
+    of_zero = step(step(0))
+    of_bits = [step(step(1 << bit)) ^ of_zero for bit in range(32)]
+    return lambda crc: functools.reduce(operator.xor, (of_bits[bit] for bit in range(32) if crc >> bit & 1), of_zero)
+
+
+def masked_crc(data, times=1):
+    """Of `data * times`, without a loop over megabytes."""
+    crc, step = 0xFFFFFFFF, functools.partial(crc_after, data=data)
+    for bit in range(times.bit_length()):
+        if bit:
+            step = twice(step)
+        if times >> bit & 1:
+            crc = step(crc)
     crc ^= 0xFFFFFFFF
     return struct.pack("<I", ((crc >> 15 | crc << 17) + 0xA282EAD8) & 0xFFFFFFFF)
 
@@ -53,7 +72,7 @@ def bomb(unit, size):
         else:
             block += bytes([7 << 2 | 1, 0]) + struct.pack("<I", length - 65540)[:3]
         left -= length
-    return chunk(0, masked_crc(unit * size) + block)
+    return chunk(0, masked_crc(unit, size) + block)
 
 
 def compress(peer):
@@ -73,7 +92,7 @@ def bombs(victim, _):
     for begin, piece in ((b"PING ", junk), (b"RS+ ", blanks)):
         with compress(Peer(victim)) as peer:
             peer.send(MAGIC + plain_chunk(begin))
-            pour(peer, [piece] * 100)
+            pour(peer, [piece] * sized(100, 3))  # more than the 8 MiB of one turn
             time.sleep(1)
     for begin, piece in ((b"RS+ ", junk), (b"INFO {", junk), (b"CONNECT {", junk), (b"", junk)):
         with compress(Peer(victim)) as peer:

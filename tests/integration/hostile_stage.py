@@ -1,21 +1,28 @@
 """A server under attack: witnesses beside it, how long those may wait, and what memory it may take."""
 import collections
+import concurrent.futures
 import os
 import threading
 import time
 
 from harness import WrongDelivery, expect
-from stall_watch import StallWatch
+from stall_watch import COARSE_PERIOD_SECONDS, StallWatch
 
 MIB = 1 << 20
 WAIT_SECONDS_MAX = 1.0
 # A sanitizer makes the server many times slower, and its memory is not ours.
-SANITIZED = "ASAN_OPTIONS" in os.environ or "TSAN_OPTIONS" in os.environ
+THREAD_SANITIZED = "TSAN_OPTIONS" in os.environ
+SANITIZED = THREAD_SANITIZED or "ASAN_OPTIONS" in os.environ
 # What all connections of a shard receive into: 4 MiB for each of at most 4 shards here, touched once
 # by whoever comes first, and not more often.
 SHARED_BUFFERS_MIB = 4 * 4
 
 Bound = collections.namedtuple("Bound", "mib ours_only")
+
+
+def sized(full, sanitized):
+    """The size of an attack. Time and memory are judged at the full size; a sanitizer only has to reach the code."""
+    return sanitized if SANITIZED else full
 
 
 class Witness:
@@ -29,7 +36,7 @@ class Witness:
     wait_seconds_max = WAIT_SECONDS_MAX
 
     def __init__(self):
-        self.watch = StallWatch() if self.judges else None
+        self.watch = StallWatch(COARSE_PERIOD_SECONDS) if self.judges else None
         self.worst = 0.0
         self.error = None
         self.stopping = threading.Event()
@@ -74,11 +81,25 @@ class Stage:
     def __init__(self, args, tally):
         self.args = args
         self.tally = tally
+        self.background = concurrent.futures.ThreadPoolExecutor()
+        self.begun = {}  # futures of the cases in the background, by name
 
     def case(self, name, attack, growth_mib, ours_only=False, **setting):
         """`attack(*servers)` may return a remark; `growth_mib` bounds the peak of resident memory."""
         bound = Bound(growth_mib + SHARED_BUFFERS_MIB, ours_only)
         self.tally.run(name, lambda: self.perform(attack, bound, **setting))
+
+    def background_case(self, name, attack, growth_mib, ours_only=False, **setting):
+        """A case that mostly waits: it runs beside the following ones, and finish() gives its verdict."""
+        if not self.tally.only or self.tally.only.search(name):
+            bound = Bound(growth_mib + SHARED_BUFFERS_MIB, ours_only)
+            self.begun[name] = self.background.submit(self.perform, attack, bound, **setting)
+
+    def finish(self):
+        """Waits for the cases in the background; returns the exit status."""
+        for name, future in self.begun.items():
+            self.tally.run(name, future.result)
+        return self.tally.finish()
 
     def attacked(self, attack, servers, witnesses, bound):
         """Attacks the first of `servers`, holds it to the promises and tells how it kept them."""

@@ -43,7 +43,7 @@ if is_variable('martlet_server')
            '--messages', '8000000'],
     suite: 'integration', timeout: 600)
 
-  foreach name : ['cluster', 'hostile_inputs', 'lifecycle', 'monitor']
+  foreach name : ['cluster', 'hostile_inputs', 'lifecycle']
     test(name, python3,
       args: [files(name + '.py'), '--server', martlet_server],
       suite: 'integration', timeout: 600)
@@ -57,14 +57,36 @@ if is_variable('martlet_server')
       suite: 'integration', priority: 2, timeout: 600)
   endif
 
-  # What a backend has to do with them shows without threads.
+  # What a backend has to do with these shows without threads.
   foreach backend : sanitizer == 'thread' ? ['io_uring'] : ['io_uring', 'epoll']
+    test('monitor-' + backend, python3,
+      args: [files('monitor.py'), '--server', martlet_server, '--backends', backend],
+      suite: 'integration', timeout: 600)
+  endforeach
+
+  # The cases for each backend. The release build meets all of them on io_uring in the suite `timing`; the address
+  # sanitizer repeats on epoll those that open, fill and break sockets.
+  if sanitizer == 'none'
+    hostile_route_cases = {'epoll': ''}
+  elif sanitizer == 'thread'
+    hostile_route_cases = {'io_uring': ''}
+  else
+    hostile_route_cases = {
+      'io_uring': '',
+      'epoll': 'connections|descriptors|RST|half close|endless|unread|silent servers|refusing|bombs',
+    }
+  endif
+  foreach backend, cases : hostile_route_cases
     test('hostile-routes-' + backend, python3,
-      args: [files('hostile_routes.py'), '--server',
+      args: [files('hostile_routes.py'), '--only', cases, '--server',
              martlet_server.full_path() + ' --io_backend ' + backend],
       depends: martlet_server,
       suite: 'integration', priority: 1, timeout: 600)
   endforeach
+
+  if sanitizer == 'none'
+    test('stall-watch', python3, args: pytest + [files('test_stall_watch.py')], suite: 'integration')
+  endif
 
   foreach name : [
     'accounts',
@@ -160,10 +182,16 @@ if is_variable('martlet_server')
   # What must judge time, held against the machine's own pauses; a sanitizer has nothing to say there.
   # Programs whose bounds are seconds run side by side; those that count milliseconds or CPUs follow, alone.
   if sanitizer == 'none'
-    foreach name : ['logs', 'processors', 'quiet', 'time_limits']
+    foreach name, priority : {'logs': 0, 'processors': -1, 'time_limits': 1}
       test('timing-' + name.replace('_', '-'), python3,
         args: pytest + ['-m', 'timing', files('test_' + name + '.py')],
-        suite: 'timing', is_parallel: name != 'processors', priority: name == 'processors' ? -1 : 0, timeout: 600)
+        suite: 'timing', is_parallel: name != 'processors', priority: priority, timeout: 600)
+    endforeach
+
+    foreach backend : ['io_uring', 'epoll']
+      test('timing-quiet-' + backend, python3,
+        args: pytest + ['--backends', backend, files('test_quiet.py')],
+        suite: 'timing', priority: 1, timeout: 600)
     endforeach
 
     # How long clients wait beside an attack, whichever it is.
@@ -174,7 +202,7 @@ if is_variable('martlet_server')
     }
       test('timing-' + name.replace('_', '-'), python3,
         args: [files(name + '.py'), '--server', martlet_server, '--judge-waits', '--only', cases],
-        suite: 'timing', timeout: 600)
+        suite: 'timing', priority: 1, timeout: 600)
     endforeach
 
     # Both backends, and both numbers of shards: the other two pairs have nothing new to show.

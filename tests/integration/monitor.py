@@ -24,12 +24,13 @@ CASES = (start, bad_port, varz, cpu, connz, subsz, lame_duck, many, cluster, muc
 def main():
     def add(parser):
         parser.add_argument("--reference", default=harness.reference_server())
+        parser.add_argument("--backends", default="io_uring,epoll")
         hostile_stage.add_judge(parser)
 
     args = harness.arguments("The monitoring port.", add)
     hostile_stage.judge(args)
     tally = harness.Tally(args.only)
-    for backend in ("io_uring", "epoll"):
+    for backend in args.backends.split(","):
         args.flags = ["--io_backend", backend]
         for case in CASES:
             tally.run(f"{case.__name__}, {backend}", case, args)

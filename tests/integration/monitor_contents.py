@@ -6,6 +6,7 @@ import time
 
 import harness
 from harness import Client, expect, wait_for
+from hostile_stage import sized
 from monitored import IN_BYTES, IN_MSGS, OUT_BYTES, OUT_MSGS, Monitored, connect, traffic
 
 
@@ -37,13 +38,14 @@ def cpu(args):
         server.get("/varz")
         time.sleep(1.1)
         expect(server.json("/varz")["cpu"] < 20, "an idle server at work")
-        stop = time.monotonic() + 1.5
+        enough = server.cpu_seconds() + 0.2
         with connect(server) as client:
-            while time.monotonic() < stop:
-                client.send(b"PUB x 0\r\n\r\n" * 2000)
+            while server.cpu_seconds() < enough:
+                client.send(b"PUB x 0\r\n\r\n" * 20000)
                 client.ping()
+        time.sleep(1.1)  # the figure is renewed at most once a second
         busy = server.json("/varz")["cpu"]
-        expect(1 < busy < 1000, f"{busy} % after a second of work")
+        expect(1 < busy < 1000, f"{busy} % after 0.2 s of work")
         return f"{busy} %"
 
 
@@ -109,34 +111,36 @@ def lame_duck(args):
             expect(body == '{"status":"error","error":"failed to be ready for connections after 1ms: '
                            'server"}', body)
             expect(server.json("/varz")["connections"] == 1, "connections")
+        server.kill()  # a lame duck ignores SIGTERM
 
 
 def many(args):
-    """A walk over thousands of connections, on two shards, while some come and go."""
+    """A walk over many connections, on two shards, while some come and go."""
+    count = sized(3000, 700)  # a shard reports 256 at a time
     with Monitored(args.server, ["--shards", "2", *args.flags]) as server:
-        clients = [Client(server.port, greet=False) for _ in range(3000)]
+        clients = [Client(server.port, greet=False) for _ in range(count)]
         for client in clients:
             client.send(harness.CONNECT + b"SUB x 1\r\nPING\r\n")
         for client in clients:
             client.until(b"PONG\r\n")
         cids = []
-        for offset in range(0, 3000, 500):
+        for offset in range(0, count, 500):
             page = server.json(f"/connz?offset={offset}&limit=500")
-            expect(page["total"] == 3000, f"total {page['total']}")
+            expect(page["total"] == count, f"total {page['total']}")
             cids += [c["cid"] for c in page["connections"]]
-        expect(cids == sorted(set(cids)) and len(cids) == 3000, f"{len(cids)} of 3000")
-        expect(server.json("/subsz?subs=1&limit=10000")["total"] == 3000, "subscriptions")
+        expect(cids == sorted(set(cids)) and len(cids) == count, f"{len(cids)} of {count}")
+        expect(server.json("/subsz?subs=1&limit=10000")["total"] == count, "subscriptions")
 
         stopping = threading.Event()
 
         def churn():
-            while not stopping.is_set():
+            while not stopping.wait(0.001):
                 Client(server.port, greet=False).close()
 
         thread = threading.Thread(target=churn)
         thread.start()
         try:
-            for _ in range(10):
+            for _ in range(sized(10, 5)):
                 answer = server.json("/connz?limit=100000&subs=1")
                 told = [c["cid"] for c in answer["connections"]]
                 expect(told == sorted(set(told)), "told twice")
@@ -149,4 +153,4 @@ def many(args):
         seconds = time.monotonic() - begin
         for client in clients:
             client.close()
-        return f"{seconds * 1000:.0f} ms for a page of 3000"
+        return f"{seconds * 1000:.0f} ms for a page of {count}"

@@ -3,6 +3,7 @@ import signal
 import threading
 
 from harness import expect, wait_for
+from hostile_stage import sized
 from monitored import Pair, connect
 
 SERVICES = 4  # subjects on which the other server answers the system account
@@ -74,7 +75,7 @@ def cluster(args):
 
 def much_interest(args):
     """What another server wants is told in pieces, while it changes."""
-    count = 20000
+    count = sized(20000, 5000)  # a shard reports 2,048 at a time
     with Pair(args.server, args.flags + ["--shards", "2"]) as pair:
         subscriber = connect(pair.b)
         subscriber.send(b"".join(b"SUB many.%d %d\r\n" % (i, i) for i in range(count)))

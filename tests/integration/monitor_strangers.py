@@ -11,6 +11,7 @@ import time
 import harness
 import hostile_stage
 from harness import Client, expect, wait_for
+from hostile_stage import THREAD_SANITIZED, sized
 from monitored import MEMBERS, Monitored, read_all
 
 HEAD_SECONDS = 5  # for the head of a request
@@ -78,7 +79,7 @@ def no_readers(args):
         witness = Witness(server)
         before = server.rss()
         idle = []
-        for _ in range(60):
+        for _ in range(6 if THREAD_SANITIZED else 60):  # the bounds that 60 reach concern only one thread
             sock = server.raw()
             sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
             sock.sendall(b"GET /connz HTTP/1.1\r\nHost: h\r\n\r\n" * 50)
@@ -87,7 +88,7 @@ def no_readers(args):
         expect(server.get("/healthz").status == 200, "not healthy")
         grown = server.rss() - before
         expect(grown < 200 << 20, f"{grown >> 20} MiB")
-        for sock in idle[:30]:
+        for sock in idle[:len(idle) // 2]:
             sock.close()
         wait_for(lambda: answers(server), "nothing but refusals")  # until the rest is given up
         expect(server.json("/connz")["total"] == 501, "connz")
@@ -140,7 +141,7 @@ def answers(server):
 def endless_questions(args):
     """Those who ask all the time, as fast as they can, slow down nobody else by much."""
     with Monitored(args.server, ["--shards", "2", *args.flags]) as server:
-        clients = [Client(server.port) for _ in range(1000)]
+        clients = [Client(server.port) for _ in range(sized(1000, 600))]
         witness = Witness(server)
         stopping = threading.Event()
         answers = []
@@ -152,8 +153,12 @@ def endless_questions(args):
         threads = [threading.Thread(target=ask) for _ in range(8)]
         for thread in threads:
             thread.start()
-        time.sleep(2)
-        stopping.set()
+        try:
+            if witness.judges:
+                time.sleep(2 * witness.wait_seconds_max)  # long enough to exceed its bound
+            wait_for(lambda: len(answers) >= 5 * len(threads), "too few answers")
+        finally:
+            stopping.set()
         for thread in threads:
             thread.join()
         witness.stop()

@@ -1,5 +1,6 @@
 """Where the log goes and what that costs: files, syslog, JSON, disks and daemons that do not keep up."""
 import contextlib
+import functools
 import json
 import os
 import re
@@ -17,8 +18,10 @@ from stall_watch import StallWatch
 # A round trip while nothing takes the log, and the end: far below any wait for a destination.
 ROUND_TRIP_SECONDS_MAX = 1.0
 EXIT_SECONDS_MAX = 4.0
-# Of 4 KiB each, traced twice: well beyond what the log may hold, 16 MiB.
-TRACED_MESSAGES_MIN = 6000
+# The trace of each delivery shows the sid. Together that is twice what the log may hold, 16 MiB. Large payloads
+# would fill it too, but quoting them costs many times more.
+TRACED_MESSAGES = 8000
+LONG_SID = b"7" * 4000
 TEXT_LINE = re.compile(r"\[\d+\] \d{4}/\d\d/\d\d \d\d:\d\d:\d\d\.\d{6} \[(INF|DBG|WRN|ERR|FTL|TRC)\] .*")
 STAMP = r"\d{4}(\.\d\d){5}\.\d{9}"
 
@@ -41,17 +44,20 @@ def read(path):
         return ""
 
 
+@functools.cache
+def usage(*command):
+    return subprocess.run([*command, "--help"], capture_output=True, text=True, timeout=30).stdout
+
+
 @pytest.fixture
 def ours(server_command):
     """For what nats-server does not do: it waits for a log that takes nothing, or drops it."""
-    usage = subprocess.run([*server_command, "--help"], capture_output=True, text=True, timeout=30)
-    if "--log_format" not in usage.stdout:
+    if "--log_format" not in usage(*server_command):
         pytest.skip("--log_format is not a flag of this server")
 
 
 def publish(client, first, count):
-    for i in range(first, first + count):
-        client.send(b"PUB counted 7\r\n%07d\r\n" % i)
+    client.send(b"".join(b"PUB counted 7\r\n%07d\r\n" % i for i in range(first, first + count)))
     client.ping()
 
 
@@ -148,6 +154,7 @@ class Daemon:
         if reads:
             self.reads.set()
         self.received = []  # (connection, bytes)
+        self.searched = 0  # pieces that got() is done with
         self.peers = []
         self.closed = False
         if self.stream:
@@ -185,7 +192,10 @@ class Daemon:
         return b"".join(data for _, data in pieces).decode(errors="replace")
 
     def got(self, words):
-        return words in b"".join(data for _, data in self.received)
+        """Whether they came since the last call. The last piece is searched again: it may hold their beginning."""
+        pieces = self.received[self.searched:]
+        self.searched += max(len(pieces) - 1, 0)
+        return words in b"".join(data for _, data in pieces)
 
     def close(self):
         with contextlib.suppress(OSError):
@@ -305,37 +315,21 @@ def test_syslog_comes_back(ours, serving):
 
 # --------------------------------------------------------------------------- what does not keep up
 
-def serve_under_trace(server, seconds=1.5):
+def serve_under_trace(server):
     """Publishes while everything is traced; all messages must come. The slowest round trip, in seconds."""
-    body, sent, slowest = b"x" * 4096, 0, 0.0
-    frame = len(b"MSG load 1 4103\r\n") + 4103 + 2
+    batch, slowest = 50, 0.0
     with Client(server.port) as reader, Client(server.port) as publisher:
-        reader.send(b"SUB load 1\r\n")
+        reader.send(b"SUB load %s\r\n" % LONG_SID)
         reader.ping()
-        reader.sock.settimeout(None)
-        got = bytearray()
-
-        def receive():
-            with contextlib.suppress(OSError):
-                while piece := reader.sock.recv(1 << 20):
-                    got.extend(piece)
-
-        def behind(wanted):
-            return f"{len(got)} of {wanted} bytes"
-
-        threading.Thread(target=receive, daemon=True).start()
-        deadline = time.monotonic() + seconds
-        while time.monotonic() < deadline or sent < TRACED_MESSAGES_MIN:
-            for _ in range(50):
-                publisher.send(b"PUB load 4103\r\n%07d" % sent + body + b"\r\n")
-                sent += 1
-            slowest = max(slowest, publisher.ping())
-            # Not so far ahead that the reader is a slow consumer, or the shards only take.
-            wait_for(lambda: sent * frame - len(got) < 2 << 20, lambda: behind(sent * frame))
-        # A slow run is long enough for a PING among them.
-        wait_for(lambda: len(got) >= sent * frame, lambda: behind(sent * frame))
-        numbers = re.findall(rb"MSG load 1 4103\r\n(\d{7})", bytes(got))
-        expect_delivery([int(n) for n in numbers] == list(range(sent)), "messages lost or out of order")
+        for first in range(0, TRACED_MESSAGES, batch):
+            numbers = range(first, first + batch)
+            begin = time.monotonic()
+            publisher.send(b"".join(b"PUB load 7\r\n%07d\r\n" % number for number in numbers))
+            publisher.ping()
+            got = reader.until(b"\n%07d\r\n" % numbers[-1])
+            slowest = max(slowest, time.monotonic() - begin)
+            expect_delivery([int(number) for number in re.findall(rb"\n(\d{7})\r", got)] == list(numbers),
+                            "messages lost or out of order")
     return slowest
 
 
@@ -417,7 +411,7 @@ def test_hanging_daemon(ours, hanging_daemon):
 def test_hanging_daemon_at_the_end(ours, hanging_daemon):
     """It still reads nothing when the server is to end."""
     _, server = hanging_daemon
-    serve_under_trace(server, 0.5)
+    serve_under_trace(server)
     end(server)
 
 

@@ -10,9 +10,10 @@ import pytest
 
 import server_process
 from harness import Client, countable_memory, expect_delivery, wait_for
+from hostile_stage import sized
 
 MIB = 1 << 20
-PAYLOAD = b"x" * MIB
+AFTER_NUMBER = b"x" * (MIB - 16) + b"\r\n"  # the rest of a payload
 # So far a publisher runs ahead of the subscriber that keeps up: on a slow machine, too, it does.
 AHEAD_MAX = 4
 
@@ -69,7 +70,7 @@ def flood(port, healthy, subjects, count):
             if healthy.wrong:
                 break
             publisher.send(b"PUB %s %d\r\n%016d" % (subjects[number % len(subjects)], MIB, number))
-            publisher.send(PAYLOAD[16:] + b"\r\n")
+            publisher.send(AFTER_NUMBER)
         else:
             publisher.ping()
     wait_for(lambda: healthy.got == count or healthy.wrong,
@@ -184,7 +185,7 @@ def test_a_small_container_survives(server_command, memory_group):
         idle += [idle_reader(one.port, subject) for subject in subjects[1::2]]
         healthy = Healthy(one.port)
         begin = time.monotonic()
-        flood(one.port, healthy, subjects, 2000)
+        flood(one.port, healthy, subjects, sized(2000, 400))
         varz = one.json("/varz")
         print(f"{time.monotonic() - begin:.1f} s, peak {peak(one.pid) / MIB:.0f} MiB, "
               f"{varz['slow_consumers']} of {len(idle)} closed, {varz['stalled_clients']} pauses")
