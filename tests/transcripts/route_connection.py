@@ -14,10 +14,12 @@ FIRST_PING_MIN = 0.8  # seconds; the reference's comes after 1 s and up to 0.2 s
 class Conn:
     """One connection to Martlet."""
 
-    def __init__(self, sock, dialed_by_martlet):
+    def __init__(self, sock, dialed_by_martlet, not_before):
         self.sock, self.by_martlet = sock, dialed_by_martlet
         sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        self.opened = time.monotonic()
+        # This program may notice things late, so "too early" is measured from a time before the event.
+        self.not_before, self.opened = not_before, time.monotonic()  # it was opened between these
+        self.seen_open = not_before
         self.pending, self.ops, self.closed = b"", collections.deque(), False
         self.reader = None          # once Martlet compresses
         self.pings, self.pongs, self.pings_due, self.pongs_due = 0, 0, 0, 0
@@ -40,7 +42,7 @@ class Conn:
                 return
             if op.line == b"PING":
                 self.pings += 1
-                early = time.monotonic() - self.opened < FIRST_PING_MIN
+                early = time.monotonic() - self.not_before < FIRST_PING_MIN
                 self.probed |= early and self.gates == 0
                 self.answer()
             elif op.line == b"PONG":
@@ -83,7 +85,7 @@ class Forwarded(Conn):
     """One direction of a connection between Martlet and itself."""
 
     def __init__(self, sock, other):
-        super().__init__(sock, True)
+        super().__init__(sock, True, time.monotonic())
         self.other, self.gates = other, 1  # nothing is answered here
 
     def feed(self, data):

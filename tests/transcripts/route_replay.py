@@ -1,4 +1,5 @@
 """One transcript with Martlet in the role of one of its servers."""
+import functools
 import os
 import re
 import select
@@ -40,6 +41,8 @@ class Replay(Steps):
         self.last_action_by_client = False
         self.gate_opened = {}  # when a pool was allowed to grow last, by server
         self.accepted = 0
+        self.no_caller = {}  # when nobody was waiting to be accepted last, by server
+        self.greetings = {}  # (connection, INFO) that wait for another connection, by server
         # Where two have dialled each other and a PONG comes too late to tell who stays, Martlet keeps
         # the connection of the greater id; in the transcripts it is the one dialled first.
         first_dialer = next(iter(transcript.ends.values()), (role,))[0]
@@ -50,6 +53,9 @@ class Replay(Steps):
             if name != role:
                 self.names.known["NAME_" + name] = ("z" if name == script.winner else "0") * 22
         self.events = self.own_events()
+        self.pairs = self.find_pairs()
+        for pair in self.pairs.items():
+            self.postpone(*pair)
         self.martlet = Martlet(command, self.configuration)
 
     # What is to happen ------------------------------------------------------------------------
@@ -73,6 +79,37 @@ class Replay(Steps):
         for time_, steps in self.script.more:
             events.append((time_, None, steps))
         return sorted(events, key=lambda one: one[0])
+
+    def find_pairs(self):
+        """Martlet's connections for a pool and for an account that were both dialled before either was greeted:
+        the number of the first one to that of the second.
+
+        They are greeted together here too. A server that has an account's connection without a pool soon begins
+        to repair the pool, so the speed of this program would decide what it says.
+        """
+        pairs, ungreeted = {}, {}
+        for event in (event for _, event, _ in self.events if event):
+            if event.kind == "opened" and event.ends[0] == self.role:
+                first = ungreeted.get(event.ends[1])
+                kinds = [self.kind_of(number) for number in (first, event.conn)]
+                if all(kinds) and bool(kinds[0][0]) != bool(kinds[1][0]):
+                    pairs[first] = event.conn
+                ungreeted[event.ends[1]] = event.conn
+            elif event.kind == "bytes" and ungreeted.get(event.ends[0]) == event.conn:
+                del ungreeted[event.ends[0]]
+        return pairs
+
+    def postpone(self, first, second):
+        """Only a greeted connection tells which one it is, so its CONNECT is expected when both are there."""
+        end = 1 + next(at for at, (_, event, _) in enumerate(self.events) if event and event.conn == second)
+        early = self.conn_events(first)
+        self.events[:end] = sorted(self.events[:end], key=lambda one: one[1] in early)
+
+    def kind_of(self, number):
+        """What Conn.kind() must be for this connection."""
+        return next((kind_of_info(op) for event in self.conn_events(number)
+                     if event.ends[0] == self.role and event.kind == "bytes"
+                     for op in self.ops_of(event) if op.line.startswith(b"INFO ")), None)
 
     def told_together(self, before, event):
         """Interest in two segments that only chance has divided."""
@@ -107,11 +144,19 @@ class Replay(Steps):
                 socks[conn.sock] = ("conn", conn)
         for client in self.clients.values():
             if not client.closed:
-                socks[client.sock] = ("conn", client)
+                socks[client.sock] = ("client", client)
         if not socks:
             time.sleep(min(seconds, 0.01))
             return
-        for sock in select.select(list(socks), [], [], min(seconds, 0.02))[0]:
+        before = time.monotonic()
+        ready = select.select(list(socks), [], [], min(seconds, 0.02))[0]
+        for sock in socks.keys() - ready:
+            what, who = socks[sock]
+            if what == "listener":
+                self.no_caller[who] = before
+            elif what == "conn":
+                who.seen_open = before
+        for sock in ready:
             what, who = socks[sock]
             if what == "listener":
                 self.accept(who, sock)
@@ -142,6 +187,7 @@ class Replay(Steps):
 
     def listen(self, name):
         if name in self.ports.held and name not in self.listening:
+            self.no_caller[name] = time.monotonic()
             self.ports.held[name].listen(16)
             self.listening[name] = self.ports.held[name]
 
@@ -167,7 +213,7 @@ class Replay(Steps):
                 self.listen(acceptor)
 
     def accept(self, name, listener):
-        conn = Conn(listener.accept()[0], True)
+        conn = Conn(listener.accept()[0], True, self.no_caller[name])
         self.accepted += 1
         self.unknown.setdefault(name, []).append(conn)
         later = sorted(number for number, ends in self.transcript.ends.items()
@@ -180,9 +226,12 @@ class Replay(Steps):
         conn.gates = int(self.configuration.pool_size >= 1)
         for event in self.conn_events(number):
             if event.ends[0] == name and event.data.startswith(b"INFO "):
-                conn.send(self.names.fill(self.text_of(event)))
-                conn.auto_info = conn.sent_info = True
-                return
+                self.greetings.setdefault(name, []).append((conn, self.names.fill(self.text_of(event))))
+                break
+        if number not in self.pairs:
+            for caller, info in reversed(self.greetings.pop(name, [])):
+                caller.send(info)
+                caller.auto_info = caller.sent_info = True
 
     def is_gate(self, number, event):
         return (event.kind == "bytes" and event.ends[0] == self.transcript.ends[number][0] and
@@ -198,12 +247,7 @@ class Replay(Steps):
         if number in self.conns:
             return self.conns[number]
         _, name = self.transcript.ends[number]
-        wanted = None
-        for event in self.conn_events(number):
-            if event.ends[0] == self.role and event.kind == "bytes":
-                for op in self.ops_of(event):
-                    if op.line.startswith(b"INFO ") and wanted is None:
-                        wanted = kind_of_info(op)
+        wanted = self.kind_of(number)
         begin = time.monotonic()
 
         def fitting():
@@ -283,8 +327,9 @@ class Replay(Steps):
         if dialer == self.role:
             self.listen(acceptor)
             return
+        before = time.monotonic()
         sock = socket.create_connection(("127.0.0.1", self.martlet.cluster_port), timeout=5)
-        self.conns[event.conn] = Conn(sock, False)
+        self.conns[event.conn] = Conn(sock, False, before)
 
     def on_bytes(self, event):
         conn = self.conn(event.conn)
@@ -323,7 +368,7 @@ class Replay(Steps):
                 pass
         if conn.by_martlet:
             self.last_close[event.ends[1] if event.ends[0] == self.role else event.ends[0]] = (
-                time.monotonic(), event.time)
+                conn.seen_open, event.time)
 
     def expect(self, conn, event):
         ops = self.ops_of(event)
@@ -476,6 +521,7 @@ class SelfRoute(Replay):
             conn.expect_close = True
 
 
+@functools.cache
 def read(path):
     """31 names both servers alike; what they say of themselves tells them apart."""
     if not os.path.basename(path).startswith("31-"):

@@ -13,11 +13,12 @@ class Steps:
 
     def synchronize(self):
         """Waits until Martlet has read all that was sent to it."""
-        for conn in self.conns.values():
-            if conn.sent_info and conn.got_info and not conn.closed and not conn.shut:
-                conn.pongs_due += 1
-                conn.send(b"PING\r\n")
-                self.wait(lambda c=conn: c.closed or c.pongs >= c.pongs_due, "PONG")
+        asked = [conn for conn in self.conns.values()
+                 if conn.sent_info and conn.got_info and not conn.closed and not conn.shut]
+        for conn in asked:
+            conn.pongs_due += 1
+            conn.send(b"PING\r\n")
+        self.wait(lambda: all(conn.closed or conn.pongs >= conn.pongs_due for conn in asked), "PONG")
         self.settle(0.03)
 
     def client(self, name, **options):
@@ -72,6 +73,7 @@ class Steps:
         for kind in ("ID_", "NAME_"):
             self.names.known.pop(kind + self.role, None)
         self.last_close.clear()
+        self.greetings.clear()
         self.martlet.start_again()
         self.wait(self.martlet.ready, "the server's start")
 
