@@ -1,7 +1,9 @@
 """Connections that speak plain text, TLS or WebSocket, and certificates for them: for replay_security.py."""
 import atexit
+import datetime
 import hashlib
-import os
+import ipaddress
+import pathlib
 import select
 import shutil
 import socket
@@ -12,36 +14,38 @@ import tempfile
 import time
 import zlib
 
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes
+from cryptography.hazmat.primitives.asymmetric import ec
+from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat, PublicFormat
+from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
+
 from replay import Fail, escape
 
-# Name: issuer, subject, extensions.
+AUTHORITY = x509.BasicConstraints(ca=True, path_length=None)
+CLIENT = x509.ExtendedKeyUsage([ExtendedKeyUsageOID.CLIENT_AUTH])
+# Name: issuer, subject, extension.
 CERTIFICATES = {
-    "ca": (None, "/CN=Test CA", "basicConstraints=critical,CA:true"),
-    "ca2": (None, "/CN=Other CA", "basicConstraints=critical,CA:true"),
-    "namesake": (None, "/CN=Test CA", "basicConstraints=critical,CA:true"),
-    "server": ("ca", "/CN=localhost", "subjectAltName=DNS:localhost,IP:127.0.0.1"),
-    "other": ("ca", "/CN=other.test", "subjectAltName=DNS:other.test,DNS:*.wild.test"),
-    "alice": ("ca", "/O=Acme/OU=eng/CN=alice", "extendedKeyUsage=clientAuth"),
-    "names": ("ca", "/CN=names",
-              "subjectAltName=email:a@acme.test,email:b@acme.test,DNS:dns.acme.test,URI:spiffe://acme.test/x"),
-    "dc": ("ca", "/DC=com/DC=acme/OU=eng/CN=dc", "extendedKeyUsage=clientAuth"),
-    "stranger": ("ca2", "/CN=alice", "extendedKeyUsage=clientAuth"),
-    "forged": ("namesake", "/CN=alice", "extendedKeyUsage=clientAuth"),
-    "serveronly": ("ca", "/CN=alice", "extendedKeyUsage=serverAuth"),
-    "empty": ("ca", "/", "extendedKeyUsage=clientAuth"),
-    "expired": ("ca", "/CN=alice", "extendedKeyUsage=clientAuth"),
+    "ca": ("ca", "/CN=Test CA", AUTHORITY),
+    "ca2": ("ca2", "/CN=Other CA", AUTHORITY),
+    "namesake": ("namesake", "/CN=Test CA", AUTHORITY),
+    "server": ("ca", "/CN=localhost", x509.SubjectAlternativeName(
+        [x509.DNSName("localhost"), x509.IPAddress(ipaddress.ip_address("127.0.0.1"))])),
+    "other": ("ca", "/CN=other.test", x509.SubjectAlternativeName(
+        [x509.DNSName("other.test"), x509.DNSName("*.wild.test")])),
+    "alice": ("ca", "/O=Acme/OU=eng/CN=alice", CLIENT),
+    "names": ("ca", "/CN=names", x509.SubjectAlternativeName(
+        [x509.RFC822Name("a@acme.test"), x509.RFC822Name("b@acme.test"), x509.DNSName("dns.acme.test"),
+         x509.UniformResourceIdentifier("spiffe://acme.test/x")])),
+    "dc": ("ca", "/DC=com/DC=acme/OU=eng/CN=dc", CLIENT),
+    "stranger": ("ca2", "/CN=alice", CLIENT),
+    "forged": ("namesake", "/CN=alice", CLIENT),
+    "serveronly": ("ca", "/CN=alice", x509.ExtendedKeyUsage([ExtendedKeyUsageOID.SERVER_AUTH])),
+    "empty": ("ca", "", CLIENT),
+    "expired": ("ca", "/CN=alice", CLIENT),
 }
-CA_SETTINGS = """[ca]
-default_ca=x
-[x]
-database={0}/db
-new_certs_dir={0}
-rand_serial=yes
-default_md=sha256
-policy=p
-[p]
-commonName=supplied
-"""
+ATTRIBUTES = {"CN": NameOID.COMMON_NAME, "DC": NameOID.DOMAIN_COMPONENT, "O": NameOID.ORGANIZATION_NAME,
+              "OU": NameOID.ORGANIZATIONAL_UNIT_NAME}
 OPCODES = {"cont": 0, "text": 1, "bin": 2, "close": 8, "ping": 9, "pong": 10}
 
 
@@ -49,36 +53,36 @@ def openssl(*args):
     return subprocess.run(["openssl", *args], check=True, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL).stdout
 
 
+def subject_of(name):
+    parts = (part.split("=") for part in CERTIFICATES[name][1].split("/")[1:])
+    return x509.Name([x509.NameAttribute(ATTRIBUTES[kind], value) for kind, value in parts])
+
+
+def certificate_of(name, keys):
+    issuer, _, extension = CERTIFICATES[name]
+    begin = datetime.datetime(2020, 1, 1) if name == "expired" else datetime.datetime.now(datetime.timezone.utc)
+    public = keys[name].public_key()
+    return (x509.CertificateBuilder().subject_name(subject_of(name)).issuer_name(subject_of(issuer))
+            .public_key(public).serial_number(x509.random_serial_number())
+            .not_valid_before(begin).not_valid_after(begin + datetime.timedelta(days=366))
+            .add_extension(extension, critical=extension is AUTHORITY)
+            .add_extension(x509.SubjectKeyIdentifier.from_public_key(public), critical=False)
+            .add_extension(x509.AuthorityKeyIdentifier.from_issuer_public_key(keys[issuer].public_key()),
+                           critical=False)
+            .sign(keys[issuer], hashes.SHA256()))
+
+
 def make_certificates():
     """The folder with NAME.pem and NAME.key, and `pin_NAME` for each."""
     folder = tempfile.mkdtemp(prefix="martlet-pki-")
     atexit.register(shutil.rmtree, folder, True)
     values = {"pki": folder}
-    for number, (name, (issuer, subject, extensions)) in enumerate(CERTIFICATES.items()):
-        path = os.path.join(folder, name)
-        key, certificate = path + ".key", path + ".pem"
-        openssl("ecparam", "-name", "prime256v1", "-genkey", "-noout", "-out", key)
-        if issuer is None:
-            openssl("req", "-x509", "-new", "-key", key, "-days", "30", "-subj", subject, "-addext", extensions,
-                    "-out", certificate)
-        else:
-            with open(path + ".ext", "w", encoding="utf-8") as file:
-                file.write(extensions + "\n")
-            openssl("req", "-new", "-key", key, "-subj", subject, "-out", path + ".csr")
-            sign = ["-in", path + ".csr", "-out", certificate, "-extfile", path + ".ext"]
-            if name == "expired":
-                with open(folder + "/db", "w", encoding="utf-8"), \
-                        open(folder + "/ca.cnf", "w", encoding="utf-8") as file:
-                    file.write(CA_SETTINGS.format(folder))
-                openssl("ca", "-batch", "-notext", "-config", folder + "/ca.cnf", "-cert", folder + "/ca.pem",
-                        "-keyfile", folder + "/ca.key", "-startdate", "20200101000000Z",
-                        "-enddate", "20210101000000Z", *sign)
-            else:
-                openssl("x509", "-req", "-CA", f"{folder}/{issuer}.pem", "-CAkey", f"{folder}/{issuer}.key",
-                        "-days", "30", "-set_serial", str(number + 7), *sign)
-        public = openssl("x509", "-in", certificate, "-pubkey", "-noout")
-        der = subprocess.run(["openssl", "pkey", "-pubin", "-outform", "der"], input=public, check=True,
-                             stdout=subprocess.PIPE).stdout
+    keys = {name: ec.generate_private_key(ec.SECP256R1()) for name in CERTIFICATES}
+    for name, key in keys.items():
+        pathlib.Path(folder, name + ".key").write_bytes(
+            key.private_bytes(Encoding.PEM, PrivateFormat.TraditionalOpenSSL, NoEncryption()))
+        pathlib.Path(folder, name + ".pem").write_bytes(certificate_of(name, keys).public_bytes(Encoding.PEM))
+        der = key.public_key().public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)
         values["pin_" + name] = hashlib.sha256(der).hexdigest()
     return values
 
@@ -92,7 +96,8 @@ def frame(opcode, data, flags=0x80, masked=True, form=None, size=None):
     if not masked:
         return head + data
     key = b"\x11\x22\x33\x44"
-    return head + key + bytes(byte ^ key[i & 3] for i, byte in enumerate(data))
+    mask = (key * (len(data) // 4 + 1))[:len(data)]
+    return head + key + (int.from_bytes(data, "big") ^ int.from_bytes(mask, "big")).to_bytes(len(data), "big")
 
 
 def deflated(data):
