@@ -76,7 +76,8 @@ def ask(binary, case, certificates):
             file = pathlib.Path(directory, path)
             file.parent.mkdir(parents=True, exist_ok=True)
             file.write_bytes(text.encode())
-        for file in certificates.iterdir():
+        texts = "".join([*case["files"].values(), *case["env"].values()])
+        for file in certificates.iterdir() if ".pem" in texts else ():
             os.symlink(file, pathlib.Path(directory, file.name))
         env = {"PATH": os.environ["PATH"], "HOME": directory, **case["env"]}
         if "ASAN_OPTIONS" in os.environ:
@@ -107,13 +108,14 @@ def main():
     parser.add_argument("--server", help="martlet-server")
     parser.add_argument("--reference", help="nats-server: ask it instead of the record")
     parser.add_argument("--record", help="nats-server: write what it says to expected.json")
+    parser.add_argument("--every", type=int, default=1, metavar="N", help="only every Nth case")
     parser.add_argument("cases", nargs="*", help="only these")
     args = parser.parse_args()
     for name in ("server", "reference", "record"):  # they run elsewhere
         if getattr(args, name):
             setattr(args, name, os.path.abspath(getattr(args, name)))
     cases = read_cases()
-    chosen = {name: cases[name] for name in args.cases} if args.cases else cases
+    chosen = {name: cases[name] for name in (args.cases or list(cases))[::args.every]}
     differences = read_differences()
     failed = 0
     with tempfile.TemporaryDirectory() as directory:
