@@ -1,32 +1,56 @@
-# The golden transcripts against real processes.
-# Numbers of shards by backend, for clients and for routes. The optimized build tries all combinations; the
-# sanitizers divide them, and a race needs more than one shard.
+# The golden transcripts against real processes; README.md says which build replays what.
+# By backend: the numbers of shards for clients, those for routes, and which half of the transcripts of routes and
+# of security it takes. A race needs more than one shard.
 variations = {
-  'none': {'io_uring': ['1,2,4', '1,2'], 'epoll': ['1,2,4', '1,2']},
-  'thread': {'io_uring': ['4', '2'], 'epoll': ['2', '2']},
-}.get(sanitizer, {'io_uring': ['2', '1'], 'epoll': ['1', '2']})
+  'none': {'io_uring': ['1,2,4', '2', 'both'], 'epoll': ['1,2,4', '1', 'both']},
+  'thread': {'io_uring': ['4', '2', 'odd'], 'epoll': ['2', '2', 'even']},
+}.get(sanitizer, {'io_uring': ['2', '1', 'even'], 'epoll': ['1', '2', 'odd']})
 
-foreach backend, shards : variations
-  common = ['--server', martlet_server, '--backends', backend]
+replay_clients = [files('check_transcripts.py'), '--server', martlet_server]
+replay_streams = [replay_clients, '--folder', 'jetstream']
+replay_routes = [files('replay_routes.py'), '--server', martlet_server, '--verbose']
+replay_security = [files('replay_security.py'), '--server', martlet_server]
+without_time = ['--timed', sanitizer == 'none' ? 'no' : 'unjudged']
+only_time = ['--timed', 'only', '--jobs', '8']
+
+foreach backend, variation : variations
   test('transcripts_' + backend, python3,
-    args: [files('check_transcripts.py'), common, '--shards', shards[0]],
+    args: [replay_clients, without_time, '--backends', backend, '--shards', variation[0]],
     suite: 'transcripts', timeout: 600)
 
   # What servers say to each other.
   test('transcripts_routes_' + backend, python3,
-    args: [files('replay_routes.py'), common, '--shards', shards[1], '--verbose'],
+    args: [replay_routes, '--backends', backend, '--shards', variation[1], '--half', variation[2]],
     suite: 'transcripts', timeout: 600)
 
   # TLS, WebSocket and the PROXY protocol.
   test('transcripts_security_' + backend, python3,
-    args: [files('replay_security.py'), common],
-    suite: 'transcripts', priority: 1, timeout: 900)
+    args: [replay_security, without_time, '--backends', backend, '--half', variation[2]],
+    suite: 'transcripts', timeout: 900)
 
   # Streams; with a sanitizer once.
+  streams_here = [replay_streams, '--backends', backend, '--shards', backend == 'io_uring' ? '4' : '1']
   if sanitizer == 'none' or backend == 'io_uring'
     test('transcripts_jetstream_' + backend, python3,
-      args: [files('check_transcripts.py'), common, '--folder', 'jetstream',
-             '--shards', backend == 'io_uring' ? '4' : '1'],
-      suite: 'transcripts', timeout: 900)
+      args: [streams_here, without_time], suite: 'transcripts', timeout: 900)
+  endif
+  if sanitizer == 'none'
+    test('timing-transcripts-jetstream-' + backend, python3,
+      args: [streams_here, only_time], suite: 'timing', timeout: 600)
   endif
 endforeach
+
+if sanitizer == 'none'
+  test('transcripts_verdicts', python3, args: files('verdicts_test.py'), suite: 'unit')
+  test('timing-transcripts', python3, args: [replay_clients, only_time], suite: 'timing', timeout: 600)
+  test('timing-transcripts-security', python3, args: [replay_security, only_time], suite: 'timing', timeout: 600)
+
+  # Every combination, and a new server for each transcript.
+  foreach name, words : {
+    'clients': [replay_clients, '--full'],
+    'jetstream': [replay_streams, '--full'],
+    'routes': replay_routes,
+  }
+    test('long-transcripts-' + name, python3, args: words, suite: 'long', timeout: 1800)
+  endforeach
+endif

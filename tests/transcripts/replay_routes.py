@@ -24,7 +24,7 @@ import shlex
 import sys
 import time
 
-from check_transcripts import probe_io_uring, read_pending
+from check_transcripts import HALVES, probe_io_uring, read_pending
 from route_replay import read, replay
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -67,6 +67,7 @@ def main():
     parser.add_argument("--shards", default="1,2")
     parser.add_argument("--backends", default="io_uring,epoll")
     parser.add_argument("--only", default="", help="a pattern of names, such as ^08 or ^08.*/B")
+    parser.add_argument("--half", choices=HALVES, default="both", help="only every second transcript")
     parser.add_argument("--jobs", type=int, default=12, help="replays side by side")
     parser.add_argument("--pending", action="store_true", help="replay the pending ones instead")
     parser.add_argument("--verbose", action="store_true", help="the server's log after a failure")
@@ -77,7 +78,8 @@ def main():
     unknown = set(pending) - {name_of(*case) for case in everything}
     if unknown:
         sys.exit("route_pending.txt names what does not exist: " + " ".join(sorted(unknown)))
-    wanted = [case for case in everything if re.search(options.only, name_of(*case))]
+    paths = sorted({path for path, _ in everything})[HALVES[options.half]]
+    wanted = [case for case in everything if case[0] in paths and re.search(options.only, name_of(*case))]
     chosen = [case for case in wanted if (name_of(*case) in pending) == options.pending]
     for case in wanted:
         if case not in chosen and not options.pending:

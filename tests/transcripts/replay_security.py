@@ -6,6 +6,7 @@
 security/README.md describes the format.
 """
 import argparse
+import functools
 import glob
 import hashlib
 import json
@@ -22,10 +23,11 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.append(os.path.dirname(HERE))
 sys.path.append(os.path.join(HERE, "..", "..", "tools"))
 import probe_io_uring  # noqa: E402  (found by the lines above)
-from check_transcripts import read_pending  # noqa: E402
-from replay import Fail, escape, expand, match_json, to_regex  # noqa: E402
+import verdicts  # noqa: E402
+from check_transcripts import HALVES, read_pending, read_timed  # noqa: E402
+from replay import Fail, cannot_match, escape, expand, match_json, to_regex  # noqa: E402
 from security_peer import OPCODES, Peer, deflated, frame, make_certificates  # noqa: E402
-from server_process import Server, free_port, tell_retried  # noqa: E402
+from server_process import Server, free_port  # noqa: E402
 
 FOLDER = os.path.join(HERE, "security")
 PENDING = os.path.join(FOLDER, "pending.txt")
@@ -80,8 +82,9 @@ class Player:
         self.env = {**certificates, "noise": NOISE, "host": "127.0.0.1"}
         for name in ("port", "ws_port", "http_port", "cluster_port", "hub2_port"):
             self.env[name] = free_port()
-        self.folder = f"{self.made}-{self.env['port']}"  # its own copy: certificates may be exchanged
-        shutil.copytree(self.made, self.folder)
+        self.folder = self.made
+        if any(kind == "PKI" for _, kind, *_ in transcript.items):  # it exchanges certificates
+            self.folder = shutil.copytree(self.made, f"{self.made}-{self.env['port']}")
         self.env["pki"] = self.folder
         self.peers, self.all_peers, self.server = {}, [], None
 
@@ -117,7 +120,8 @@ class Player:
                 peer.sock.close()
             if self.server:
                 self.server.stop()
-            shutil.rmtree(self.folder, ignore_errors=True)
+            if self.folder != self.made:
+                shutil.rmtree(self.folder, ignore_errors=True)
 
     @staticmethod
     def expect(condition, what, peer=None):
@@ -162,7 +166,8 @@ class Player:
         if info:
             return self.take_info(peer, *info.groups())
         pattern = to_regex(text, self.env)
-        found = self.wait(peer, lambda: pattern.match(peer.buf))
+        self.wait(peer, lambda: pattern.match(peer.buf) or cannot_match(text, peer.buf))
+        found = pattern.match(peer.buf)
         self.expect(found, text, peer)
         self.bind(found)
         peer.buf = peer.buf[found.end():]
@@ -338,18 +343,12 @@ class Player:
 
 
 def play(transcript, command, certificates, patience):
-    """Why it failed, or None. A silence that a busy machine notices too late gets two more tries."""
-    waits = any(kind == "N" for _, kind, *_ in transcript.items)
-    why = None
-    for _ in range(3 if waits else 1):
-        try:
-            Player(transcript, command, certificates, patience).play()
-            if why:
-                tell_retried(f"{transcript.name} {why}")
-            return None
-        except (Fail, OSError) as failure:
-            why = failure
-    return why
+    """The first difference, or ""."""
+    try:
+        Player(transcript, command, certificates, patience).play()
+        return ""
+    except (Fail, OSError) as why:
+        return str(why) or repr(why)
 
 
 def main():
@@ -357,7 +356,8 @@ def main():
     parser.add_argument("names", nargs="*", help="those that begin so; else all that are not in pending.txt")
     parser.add_argument("--server", required=True, help="server command")
     parser.add_argument("--backends", default="io_uring,epoll")
-    parser.add_argument("--timeout", type=float, default=20, help="seconds for each answer")
+    parser.add_argument("--half", choices=HALVES, default="both", help="only every second transcript")
+    verdicts.add_arguments(parser)
     options = parser.parse_args()
     everything = sorted(glob.glob(os.path.join(FOLDER, "[0-9]*.txt")))
     pending = read_pending(PENDING)
@@ -365,26 +365,24 @@ def main():
         chosen = [path for path in everything if os.path.basename(path).startswith(tuple(options.names))]
     else:
         chosen = [path for path in everything if os.path.basename(path) not in pending]
+    timed = read_timed()
+    chosen = [path for path in chosen[HALVES[options.half]] if verdicts.is_chosen(path in timed, options)]
     certificates = make_certificates()
     program, *flags = options.server.split()
     command = [os.path.abspath(program), *flags]
-    passed = failed = skipped = 0
+    cases, skipped = [], 0
     for backend in options.backends.split(","):
         if backend == "io_uring" and (reason := probe_io_uring.refusal()):
             print(f"SKIP io_uring: {reason}")
             skipped += len(chosen)
             continue
         for path in chosen:
-            why = play(Transcript(path), [*command, "--io_backend", backend], certificates, options.timeout)
-            if why is None:
-                passed += 1
-            else:
-                failed += 1
-                print(f"FAIL {backend}: {os.path.basename(path)} {why}", flush=True)
+            once = functools.partial(play, Transcript(path), [*command, "--io_backend", backend], certificates)
+            cases.append(verdicts.Case(f"{backend}: {os.path.basename(path)}", path in timed, once))
+    counts = verdicts.judge_all(cases, options)
     if not options.names:
         print(f"PENDING {len(pending)} of {len(everything)} transcripts wait for features, see security/pending.txt")
-    print(f"{passed} passed, {failed} failed, {skipped} skipped")
-    return 1 if failed else 0
+    return verdicts.close(counts, skipped)
 
 
 if __name__ == "__main__":
