@@ -142,6 +142,7 @@ void ClusterPort::ListenAgain() {
 // The socket stays bound, and takes no connections until it listens again. Another process may
 // listen there meanwhile, if it sets SO_REUSEADDR; then we wait for it to leave.
 void ClusterPort::RefuseFor(uint64_t ms) {
+  refusal_left_ms_ = ms;
   if (ms == 0) {
     if (!refusing_) return;
     retry_.Disarm();
@@ -150,7 +151,17 @@ void ClusterPort::RefuseFor(uint64_t ms) {
   refusing_ = true;
   acceptor_.Suspend();
   ::shutdown(listen_fd_.get(), SHUT_RD);
-  timers_.Arm(retry_, ms);
+  RefuseOrListen();
+}
+
+// In steps, so that a pause of the machine, in which its other servers cannot dial either, does not
+// use up the whole time.
+void ClusterPort::RefuseOrListen() {
+  constexpr uint64_t kStepMs = 100;
+  if (refusal_left_ms_ == 0) return ListenAgain();
+  const uint64_t step_ms = std::min(refusal_left_ms_, kStepMs);
+  refusal_left_ms_ -= step_ms;
+  timers_.Arm(retry_, step_ms);
 }
 
 // Gossip tells addresses, but certificates are valid for names: then it is one of the configured

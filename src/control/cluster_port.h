@@ -69,6 +69,7 @@ class ClusterPort {
   void Admit(base::UniqueFd fd);
   void LogAcceptError(int error, uint64_t pause_ms) const;
   void ListenAgain();
+  void RefuseOrListen();
   void OnAnswers(const io::Completion& done);
   void OnVerdicts(const io::Completion& done);
   void OnTimer();
@@ -107,10 +108,11 @@ class ClusterPort {
   std::vector<cluster::DialId> gone_;
   bool stopping_ = false;
   bool refusing_ = false;  // for a short time: see cluster::RefuseRoutes
+  uint64_t refusal_left_ms_ = 0;
   shard::Acceptor acceptor_;
   io::Operation answers_ = io::Operation::Bind<&ClusterPort::OnAnswers>(this);
   io::Operation verdicts_ = io::Operation::Bind<&ClusterPort::OnVerdicts>(this);
-  base::Timer retry_ = base::Timer::Bind<&ClusterPort::ListenAgain>(this);
+  base::Timer retry_ = base::Timer::Bind<&ClusterPort::RefuseOrListen>(this);
   base::Timer timer_ = base::Timer::Bind<&ClusterPort::OnTimer>(this);
 };
 
