@@ -3,7 +3,6 @@ import contextlib
 import json
 import re
 import signal
-import socket
 
 import pytest
 
@@ -28,10 +27,6 @@ class Observed(Configured):
     def sees(self, *names):
         wait_for(lambda: self.remotes() == set(names),
                  lambda: f"{self.name} sees {self.remotes()}, not {names}: {self.log()[-3000:]}")
-
-    def listens_for_routes(self):
-        with socket.socket() as probe:
-            return probe.connect_ex(("127.0.0.1", self.route_port)) == 0
 
     def has_all_routes_to(self, *names):
         """The pool of three, and the one for `$SYS`, to each."""
@@ -100,12 +95,11 @@ def test_taken_out_of_a_cluster_of_nats_servers(member):
     s1 = member("s1", [s0.route_port], kind=reference)
     d0 = member("d0", [s0.route_port])
     d0.has_all_routes_to("s0", "s1")
-    gone = s1.log().count("Router connection closed")
+    s1.has_all_routes_to("s0", "d0")
     d0.reload(routes=())
-    s1.says("Router connection closed", gone + 1)
-    s1.says("connection refused")
-    # It dials more than one connection, each after a random delay; a late one would come without gossip.
-    wait_for(d0.listens_for_routes, "the end of the refusals")
+    # It dials each of the four again, after a random delay. One that came after the next reload could win
+    # against d0's own dial, and a nats-server does not gossip about a server that it dialled from gossip.
+    s1.says("connection refused", 4)
     # They neither spread nor follow gossip about a server to which they still count a route.
     s0.has_all_routes_to("s1")
     s1.has_all_routes_to("s0")

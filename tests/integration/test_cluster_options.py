@@ -1,6 +1,5 @@
 """What options of the cluster do between real servers, configured by file and by reload."""
 import argparse
-import re
 import signal
 import socket
 import threading
@@ -8,8 +7,8 @@ import time
 
 import pytest
 
-from cluster import Configured, find_kinds, mesh, own_kind, published, subscribe
-from harness import expect_delivery, free_port, wait_for
+from cluster import Configured, find_kinds, mesh, numbers, own_kind, published, subscribe
+from harness import PATIENCE_SECONDS, expect_delivery, free_port, wait_for
 from route_peer import Peer
 
 
@@ -52,26 +51,38 @@ class Stream:
             published(self.publisher, "stream", b"<%d>" % self.sent)
             self.sent += 1
             time.sleep(0.001)
+        published(self.publisher, "stream", b"<end>")
         self.publisher.ping()
 
     def stop(self):
         """The numbers that came, in order of arrival."""
         self.running = False
         self.thread.join()
-        self.data += self.subscriber.until(b"<%d>" % (self.sent - 1)) + self.subscriber.rest(0.7)[0]
-        return [int(number) for number in re.findall(rb"<(\d+)>", self.data)]
+        self.data += self.subscriber.until(b"<end>") + self.subscriber.rest(0.7)[0]
+        return numbers(self.data)
 
     def flows(self):
-        """Returns once a message that is sent from now on has come."""
-        self.data += self.subscriber.until(b"<%d>" % (self.sent + 1))
+        """Waits for any message that is sent from now on, and returns its number."""
+        first = self.sent + 1
+        deadline = time.monotonic() + PATIENCE_SECONDS
+        while True:
+            message = self.subscriber.until(b">", deadline - time.monotonic())
+            self.data += message
+            for number in numbers(message):
+                if number >= first:
+                    return number
 
 
 def test_pin_by_reload(pair):
-    """An account gets a route of its own while messages flow, and loses it again."""
+    """An account gets a route of its own while messages flow, and loses it again.
+
+    Between two nats-servers, too, messages are lost until the interest has been told on the new route, which is
+    a moment after that route is registered. Later none may be.
+    """
     with Configured(pair[0], "A") as a, Configured(pair[1], "B", routes=[a.route_port]) as b:
         mesh([a, b])
         wait_for(lambda: sum(a.registered().values()) == 4, "the pool and the system's route")
-        stream = Stream(a, b)
+        stream, due = Stream(a, b), set()
         try:
             stream.flows()
             for lines, routes in (('accounts: ["$G"]', 5), ("", 4)):
@@ -82,9 +93,13 @@ def test_pin_by_reload(pair):
                              lambda: f"{routes} routes instead of {node.registered()}")
                 stream.flows()
                 time.sleep(0.5)
+                first = stream.flows()
+                wait_for(lambda: stream.sent > first + 50, "more messages")
+                due.update(range(first, stream.flows()))
         finally:
-            numbers = stream.stop()
-        expect_delivery(numbers == sorted(set(numbers)), "messages came twice, or out of order")
+            came = stream.stop()
+        expect_delivery(came == sorted(set(came)), "messages came twice, or out of order")
+        expect_delivery(due <= set(came), f"lost after the change: {sorted(due - set(came))}")
         for node in (a, b):
             assert "Interest differs" not in node.log()
 
