@@ -21,6 +21,8 @@ constexpr uint64_t kPrepareNs = 20 * kSecondNs;
 constexpr int64_t kCloseNs = 10 * static_cast<int64_t>(kSecondNs);
 // A little faster than asked, so that the last one is done when the time is over.
 constexpr double kHurry = 1.02;
+// A short round on a busy machine may need more than twice its time.
+constexpr double kOvertimeSecondsMin = 30;
 
 /// The connections and their loop; Run() calls the steps in their order.
 class Round {
@@ -73,7 +75,8 @@ class Round {
     const double seconds = static_cast<double>(now - began_ns_) * 1e-9;
     const bool all =
         churn_->pairs() >= plan_.subscriptions && visitors_->visits() >= plan_.connects;
-    return seconds >= plan_.seconds * 2 || (seconds >= plan_.seconds && all);
+    const double overtime = std::max(plan_.seconds, kOvertimeSecondsMin);
+    return seconds >= plan_.seconds + overtime || (seconds >= plan_.seconds && all);
   }
 
   std::unique_ptr<client::Runtime> runtime_;
