@@ -19,9 +19,10 @@ foreach name : [
     suite: 'interop', timeout: 600)
 endforeach
 
-test('upgrade_walk', python3,
+# What a walk loses depends on how soon its clients get a CPU to reconnect.
+test('timing-upgrade-walk', python3,
   args: [files('upgrade_walk.py'), '--server', martlet_server],
-  suite: 'interop', priority: 1, timeout: 600)
+  suite: 'timing', is_parallel: false, priority: -1, timeout: 600)
 
 # Of the driver alone: which failures get a second try.
 test('interop-reasons', python3, args: pytest + [files('test_run.py')], suite: 'integration')

@@ -13,6 +13,7 @@ Without --full it is one walk: to and from the newest nats-server there is, by S
 """
 import argparse
 import collections
+import concurrent.futures
 import contextlib
 import json
 import shlex
@@ -133,7 +134,7 @@ class Table:
 
 
 def compare(args, clients, own, other, stop, table):
-    """The walk and its measure, as often as --walks says, in turns.
+    """The walk and its measure, as often as --walks says, side by side: both meet the same stalls.
 
     A walk loses what is under way at six moments: some more or less by chance, and many more where
     the machine stands still at one of them. What seems to lose more where it did walks again, up to
@@ -142,12 +143,12 @@ def compare(args, clients, own, other, stop, table):
     sums = {own: collections.Counter(), other: collections.Counter()}
     stalled_ms = 0
     for walks in range(1, 2 * args.walks + 2):
-        watch = StallWatch()
-        for new in (other, own):
-            rows = walk(args, clients, other, new, STOPS[stop])
+        with StallWatch() as watch, concurrent.futures.ThreadPoolExecutor() as pool:
+            both = {new: pool.submit(walk, args, clients, other, new, STOPS[stop]) for new in (other, own)}
+        for new, done in both.items():
+            rows = done.result()
             table.add(f"{other} -> {new} -> {other}, {stop}", rows)
             add(sums[new], rows)
-        watch.stop()
         stalled_ms = max(stalled_ms, watch.longest_ms())
         here, there = sums[own], sums[other]
         told = ", ".join(f"{what} {here[what]} ({there[what]})"
