@@ -159,9 +159,11 @@ class Server:
     def start(self, wait=True):
         """Called again after its end, it starts with the same command line; the log goes on."""
         hard = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+        resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))  # the server inherits it
+        # A preexec_fn costs a copy of this whole process.
+        special = self.limits or self.cpus or self.nice
 
         def before_exec():
-            resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
             for which, value in self.limits.items():
                 resource.setrlimit(which, (value, value))
             prefer(self.cpus, self.nice)
@@ -170,7 +172,7 @@ class Server:
             self.log_begin = log.tell()
             self.process = subprocess.Popen(
                 self.command + self.args, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                preexec_fn=before_exec, env={**os.environ, **self.env})
+                preexec_fn=before_exec if special else None, env={**os.environ, **self.env})
         self.pid = self.process.pid
         self.judged = False
         if wait:

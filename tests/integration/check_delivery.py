@@ -18,7 +18,7 @@ SHARE = {"mixed-sizes": 0.1}
 
 def add_arguments(parser):
     parser.add_argument("--checker", required=True, help="the delivery-checker program")
-    parser.add_argument("--messages", type=int, default=24_000_000,
+    parser.add_argument("--messages", type=int, default=12_000_000,
                         help="deliveries over all scenarios and variations together")
     parser.add_argument("--full", action="store_true",
                         help=f"{FULL_MESSAGES} deliveries in each scenario (mixed-sizes a tenth)")
@@ -41,7 +41,7 @@ def variations(args):
 
 
 # How many times slower a delivery is. It is the interleavings that count there, not the number.
-SANITIZER_COST = 25 if "TSAN_OPTIONS" in os.environ else 8 if "ASAN_OPTIONS" in os.environ else 1
+SANITIZER_COST = 12 if "TSAN_OPTIONS" in os.environ else 6 if "ASAN_OPTIONS" in os.environ else 1
 
 
 def check(args, extra, scenario, messages):

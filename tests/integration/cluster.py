@@ -170,7 +170,9 @@ def gather(clients, count):
     while not last:
         last = sum(len(re.findall(rb"(?m)^H?MSG ", one)) for one in data) >= count or \
             time.monotonic() >= deadline
-        data = [one + client.rest(0.5 if last else 0.02)[0] for one, client in zip(data, clients)]
+        if last:
+            data[0] += clients[0].rest(0.5)[0]  # the moment passes for the others, too
+        data = [one + client.rest(0.02)[0] for one, client in zip(data, clients)]
     return data
 
 
@@ -248,7 +250,8 @@ def queues(a, b):
     """One member of a group for each message, by weight over both servers."""
     # nats-server counts a group that is told with its full weight once, where it has a remembered
     # match for the subject: so the pool has to be there before the members come.
-    time.sleep(0.6)
+    routes = 1 if any(node.kind.name.startswith("2.9.") for node in (a, b)) else 4
+    wait_for(lambda: all(sum(node.registered().values()) == routes for node in (a, b)), "the whole pool")
     with a.client() as one, b.client() as three, a.client() as publisher:
         subscribe(one, "work", 1, "g")
         for sid in (1, 2, 3):
@@ -336,15 +339,15 @@ def main():
     own, others = kinds[0], kinds[1:]
     pairs = [(own, own)] + [p for other in others for p in ((own, other), (other, own))]
     checks = (messages, no_responders, queues, client_urls)
-    for kind_a, kind_b in pairs:
-        for check in checks:
-            tally.run(f"{check.__name__}, {kind_a} and {kind_b}", pair((kind_a, kind_b), check),
-                      args)
     triples = [(own, own, own)]
     for other in others:
         triples += [(own, other, other), (other, own, own), (other, other, own)]
-    for triple in triples:
-        tally.run("gossip, " + " ".join(map(str, triple)), gossip(triple), args)
+    with tally.side_by_side(3) as run:
+        for kind_a, kind_b in pairs:
+            for check in checks:
+                run(f"{check.__name__}, {kind_a} and {kind_b}", pair((kind_a, kind_b), check), args)
+        for triple in triples:
+            run("gossip, " + " ".join(map(str, triple)), gossip(triple), args)
     return tally.finish()
 
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """The configuration file in a running server: what it sets, reloads, signals, the service manager.
 
-  configuration.py --server build/martlet-server [--martlet build/martlet]
+  configuration.py --server build/martlet-server [--martlet build/martlet] [--full]
 """
 import os
 import resource
@@ -18,7 +18,8 @@ from harness import PATIENCE_SECONDS, Client, expect, expect_delivery, wait_for
 
 SANITIZED = any(name.endswith("SAN_OPTIONS") for name in os.environ)
 RELOADS = 1000
-EDITS = 100 if SANITIZED else 1000  # each starts a process, and those take their time there
+EDITS = 10 if SANITIZED else 100  # each starts a process, and those take their time there
+FULL_EDITS = 1000
 HOSTILE_BYTES_MAX = 400 << 20  # of memory, for an error of any file, however large
 
 
@@ -208,13 +209,13 @@ def reload_moves_the_log(args):
             expect(client.info["max_payload"] == 4096, "half of it was done")
 
 
-def flow(port, subject, counts, stop):
-    """One to one as fast as windows of 100 allow; every message is checked."""
+def flow(port, subject, counts, stop, pause=0):
+    """One to one in windows of 100, with `pause` seconds between them; every message is checked."""
     with Client(port) as subscriber, Client(port) as publisher:
         subscriber.send(b"SUB %b 1\r\n" % subject)
         subscriber.ping()
         number = 0
-        while not stop.is_set():
+        while not stop.wait(pause):
             batch = range(number, number + 100)
             publisher.send(b"".join(b"PUB %b 8\r\n%08d\r\n" % (subject, i) for i in batch))
             for i in batch:
@@ -276,24 +277,25 @@ def reload_storm(args):
 
 def edited_in_place(args):
     """As an operator's script does it: the file is edited, then -sl reload=PID, over and over."""
+    edits, pause = (FULL_EDITS, 0) if args.full else (EDITS, 0.005)
     with Configured(args, "max_payload: 5000\n") as running:
         server = running.server
         stop, counts = threading.Event(), {"messages": 0, "wrong": None}
-        thread = threading.Thread(target=flow, args=(server.port, b"flow", counts, stop))
+        thread = threading.Thread(target=flow, args=(server.port, b"flow", counts, stop, pause))
         thread.start()
         begin = time.monotonic()
-        for i in range(EDITS):
+        for i in range(edits):
             with open(running.path, "w", encoding="utf-8") as file:
                 file.write(f"max_payload: {5001 + i}\n")
             code, out, err = run(args, "-sl", f"reload={server.pid}")
             expect((code, out, err) == (0, "", ""), f"{code} {out!r} {err!r}")
-        running.wait_for(f"Reloaded: max_payload = {5000 + EDITS}")
+        running.wait_for(f"Reloaded: max_payload = {5000 + edits}")
         seconds = time.monotonic() - begin
         stop.set()
         thread.join()
         expect_delivery(counts["wrong"] is None, f"lost or changed: {counts['wrong']}")
         expect("[ERR]" not in server.log(), "an error in the log")
-        return f"{EDITS} in {seconds:.1f} s, {counts['messages']} messages"
+        return f"{edits} in {seconds:.1f} s, {counts['messages']} messages"
 
 
 # --------------------------------------------------------------------------- -sl
@@ -416,6 +418,7 @@ def hostile_files(directory):
     file("other.conf", b"include twice.conf\n")
     growing = b"x0: [ 1, 1 ]\n" + b"".join(
         b"x%d: [ $x%d, $x%d ]\n" % (i, i - 1, i - 1) for i in range(1, 100))
+    keys = b"".join(b"k%03d: 1\n" % i for i in range(1000))
     return [
         file("loop.conf", b"include loop.conf\n"),
         file("twice.conf", b"include other.conf\n"),
@@ -425,7 +428,7 @@ def hostile_files(directory):
         file("deep_map.conf", b"a {" * 1_000_000),
         file("growing.conf", growing),
         file("large.conf", b"a: \"" + b"x" * 100_000_000 + b"\"\n"),
-        file("large_map.conf", b"".join(b"k%d: 1\n" % i for i in range(6_000_000))),
+        file("large_map.conf", b"".join(keys.replace(b"k", b"k%d" % i) for i in range(6000))),
         file("nul.conf", b"port: 1\n\0\n"),
         file("binary.conf", bytes(range(256)) * 100),
         directory,
@@ -457,8 +460,10 @@ def hostile(args):
 
 
 def main():
-    args = harness.arguments(__doc__.splitlines()[0],
-                             lambda parser: parser.add_argument("--martlet"))
+    def add(parser):
+        parser.add_argument("--martlet")
+        parser.add_argument("--full", action="store_true", help=f"{FULL_EDITS} edits, under full load")
+    args = harness.arguments(__doc__.splitlines()[0], add)
     tally = harness.Tally(args.only)
     for case in (values, flags_beat_the_file, errors_end_it, warnings_do_not,
                  nothing_less_than_asked_for, reload_applies, reload_refuses,

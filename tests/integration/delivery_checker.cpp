@@ -9,12 +9,15 @@
 // line before it starts with "FATAL " if messages were at fault, rather than time.
 
 #include <algorithm>
+#include <array>
+#include <atomic>
 #include <cinttypes>
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
 #include <string>
 #include <string_view>
+#include <thread>
 #include <vector>
 
 #include "delivery_ledger.h"
@@ -249,14 +252,22 @@ int SelfTest() {
     expectations.push_back({scenario, Fault::kStall, nullptr, "stall"});
   }
   expectations.push_back({"queue", Fault::kTwice, &Report::duplicated, "twice in a group"});
-  int failed = 0;
-  int passed = 0;
-  for (const Expectation& expectation : expectations) {
-    for (const uint64_t at : {uint64_t{0}, uint64_t{1234}}) {
-      ++(RunSelfTest(expectation, at) ? passed : failed);
-    }
+  // Side by side: most of a case is waiting for a message that never comes.
+  constexpr size_t kThreads = 5;
+  std::atomic<int> failed = 0;
+  std::atomic<int> passed = 0;
+  std::array<std::thread, kThreads> threads;
+  for (size_t first = 0; first < kThreads; ++first) {
+    threads[first] = std::thread([&, first] {
+      for (size_t i = first; i < expectations.size(); i += kThreads) {
+        for (const uint64_t at : {uint64_t{0}, uint64_t{1234}}) {
+          ++(RunSelfTest(expectations[i], at) ? passed : failed);
+        }
+      }
+    });
   }
-  printf("%d passed, %d failed, 0 skipped\n", passed, failed);
+  for (std::thread& thread : threads) thread.join();
+  printf("%d passed, %d failed, 0 skipped\n", passed.load(), failed.load());
   return failed == 0 ? 0 : 1;
 }
 

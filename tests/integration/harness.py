@@ -1,6 +1,8 @@
 """A raw client, a tally and what else the integration scripts share; servers are in server_process.py."""
 import argparse
 import atexit
+import concurrent.futures
+import contextlib
 import json
 import os
 import re
@@ -8,6 +10,7 @@ import shlex
 import socket
 import sys
 import tempfile
+import threading
 import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -139,7 +142,8 @@ class Tally:
     def __init__(self, only=None):
         self.only = re.compile(only) if only else None
         self.passed = self.failed = self.skipped = 0
-        self.faults = 0  # those that have failed a case
+        self.faults = set()  # the indexes of those that have failed a case
+        self.counting = threading.Lock()
 
     def run(self, name, case, *args):
         """`case` returns a remark or None, raises Skip, or raises anything else to fail."""
@@ -150,22 +154,35 @@ class Tally:
             remark = case(*args)
             expect(len(faults) == known, "a server was at fault, see above")
             word = "ok"
-            self.passed += 1
         except Skip as why:
             word, remark = "skip", str(why)
-            self.skipped += 1
         except Exception as why:  # a case may fail in any way; the others must still run
             if isinstance(why, WrongDelivery):
                 fatal(f"{name}: {why}")
             word, remark = "FAIL", f"{type(why).__name__}: {why}"
-            self.failed += 1
-            self.faults += len(faults) - known
+            self.faults.update(range(known, len(faults)))
         seconds = time.monotonic() - begin
-        print(f"{word:4}  {name:44} {seconds:6.2f} s  {remark or ''}".rstrip(), flush=True)
+        with self.counting:
+            self.passed += word == "ok"
+            self.skipped += word == "skip"
+            self.failed += word == "FAIL"
+            print(f"{word:4}  {name:44} {seconds:6.2f} s  {remark or ''}".rstrip(), flush=True)
+
+    @contextlib.contextmanager
+    def side_by_side(self, count):
+        """Yields a run() that does not wait, for cases that mostly sleep and share no server.
+
+        `count` of them run at a time. A server at fault fails all that run at that moment.
+        """
+        with concurrent.futures.ThreadPoolExecutor(count) as pool:
+            runs = []
+            yield lambda *case: runs.append(pool.submit(self.run, *case))
+            for run in runs:
+                run.result()
 
     def finish(self):
         """The exit status. A server may also have died while no case was looking."""
-        if len(faults) > self.faults:
+        if len(faults) > len(self.faults):
             print(f"FAIL  a server was at fault between the cases: {faults[-1]}")
             self.failed += 1
         print(f"{self.passed} passed, {self.failed} failed, {self.skipped} skipped")

@@ -17,6 +17,7 @@ import harness
 from harness import Client, expect, expect_delivery
 
 SHORT = ["--duration", "500ms", "--warmup", "100ms", "--interval", "250ms", "--no-limit"]
+BRIEF = ["--duration", "100ms", "--warmup", "20ms", "--interval", "50ms", "--no-limit"]
 NAMES = {"drop": "lost", "duplicate": "duplicated", "swap": "out of order",
          "flip": "a payload that was not sent"}
 COUNTS = {"drop": "lost", "duplicate": "duplicated", "swap": "reordered", "flip": "corrupted"}
@@ -69,9 +70,9 @@ def percentile(result, latency, wanted):
     return 0
 
 
-def scenario(bench, server, backend, *flags):
-    for _ in range(3):  # half a second is little: the machine may stand still all the while
-        result, _ = bench.run(server.port, *flags, *SHORT, "--io-backend", backend)
+def scenario(bench, server, backend, first_length, *flags):
+    for length in (first_length, SHORT, SHORT):  # the machine may stand still all the while
+        result, _ = bench.run(server.port, *flags, *length, "--io-backend", backend)
         # Memory that earlier runs left behind may serve this one: 0 bytes more are no mistake.
         headline = next(f for f in result["figures"] if f["unit"] != "B")
         if headline["value"] > 0:
@@ -87,7 +88,7 @@ def fault(bench, relay_program, server, kind):
     """The 1000th message: caught, counted once, named by its number."""
     with Relay(relay_program, server.port, "--" + kind, 1000) as relay:
         result, text = bench.run(relay.port, "pubsub", "--msgs", 5000, "--size", 64,
-                                 "--patience", "2s", status=1)
+                                 "--patience", "2s", "--no-limit", status=1)
     faults = result["faults"]
     counted = {name: faults[name] for name in COUNTS.values() if faults[name]}
     # What a flip hits is not the message it was, so that one is missing, too.
@@ -103,7 +104,7 @@ def fault(bench, relay_program, server, kind):
 def fault_in_queue(bench, relay_program, server, kind):
     with Relay(relay_program, server.port, "--" + kind, 1000) as relay:
         result, _ = bench.run(relay.port, "queue", "--subs", 4, "--msgs", 5000,
-                              "--patience", "2s", status=1)
+                              "--patience", "2s", "--no-limit", status=1)
     faults = result["faults"]
     expect(faults[COUNTS[kind]] == 1, str(faults))
     return faults["named"][0]
@@ -112,7 +113,7 @@ def fault_in_queue(bench, relay_program, server, kind):
 def fault_in_reply(bench, relay_program, server, kind):
     with Relay(relay_program, server.port, "--" + kind, 1000) as relay:
         result, _ = bench.run(relay.port, "request", "--msgs", 3000, "--depth", 4,
-                              "--patience", "2s", status=1)
+                              "--patience", "2s", "--no-limit", status=1)
     faults = result["faults"]
     expect(faults[COUNTS[kind]] >= 1, str(faults))
     return faults["named"][0]
@@ -121,7 +122,7 @@ def fault_in_reply(bench, relay_program, server, kind):
 def fault_in_flood(bench, relay_program, server):
     with Relay(relay_program, server.port, "--drop", 500) as relay:
         result, _ = bench.run(relay.port, "mixed", "--rate", 1, "--flood", 1000, "--flood-size",
-                              "1KiB", "--duration", "1s", "--patience", "2s", status=1)
+                              "1KiB", "--duration", "1s", "--patience", "2s", "--no-limit", status=1)
     faults = result["faults"]
     expect(faults["lost"] == 1, str(faults))
     expect("the flood's subscriber" in faults["named"][0], faults["named"][0])
@@ -132,7 +133,7 @@ def stuck_come_back(bench, server_command):
     """Two stuck subscribers that stay 100 ms: some ten each in a second, all others once."""
     with harness.Server(server_command, ["-D"]) as server:
         bench.run(server.port, "slow", "--stuck", 2, "--stuck-for", "100ms", "--rate", 1000,
-                  "--duration", "1s")
+                  "--duration", "1s", "--no-limit")
         made = server.log().count("Client connection created")
     # One more asks the server who it is; ten listen, one publishes.
     expect(12 + 2 * 4 <= made <= 12 + 2 * 20, f"{made} connections")
@@ -200,7 +201,7 @@ def outputs(bench, server):
 def compare_same(bench, server):
     """The same binary twice, in turns: no difference."""
     command = [*bench.martlet, "bench", "compare", "-a", " ".join(server.command), "-b",
-               " ".join(server.command), "--run", "pubsub --duration 300ms --warmup 100ms",
+               " ".join(server.command), "--run", "pubsub --msgs 20000",
                "--rounds", "5", "--tries", "1", "--json", "-"]
     done = subprocess.run(command, capture_output=True, text=True, timeout=300)
     expect(done.returncode == 0, done.stderr[-500:])
@@ -249,22 +250,31 @@ def main():
     def add(parser):
         parser.add_argument("--martlet", required=True, type=harness.shlex.split)
         parser.add_argument("--relay", required=True)
+        parser.add_argument("--full", action="store_true", help="half a second for each scenario")
     args = harness.arguments(__doc__.splitlines()[0], add)
     bench = Bench(args.martlet)
     tally = harness.Tally(args.only)
+
+    def on_own_server(case, *more):
+        with harness.Server(args.server) as own:
+            return case(bench, args.relay, own, *more)
+
     with harness.Server(args.server) as server:
         for backend in ("io_uring", "epoll"):
             for name, flags in SCENARIOS.items():
                 if name == "route form":
                     flags = [*flags, "--publish-to", f"nats://localhost:{server.port}"]
-                tally.run(f"{name} ({backend})", scenario, bench, server, backend, *flags)
-        for kind in NAMES:
-            tally.run(f"a relay that does: {kind}", fault, bench, args.relay, server, kind)
-        for kind in ("drop", "duplicate"):
-            tally.run(f"in a queue group: {kind}", fault_in_queue, bench, args.relay, server, kind)
-        for kind in ("drop", "flip"):
-            tally.run(f"in replies: {kind}", fault_in_reply, bench, args.relay, server, kind)
-        tally.run("in a flood: drop", fault_in_flood, bench, args.relay, server)
+                # Stuck subscribers need time to fill up and to come back.
+                length = SHORT if args.full or flags[0] == "slow" else BRIEF
+                tally.run(f"{name} ({backend})", scenario, bench, server, backend, length, *flags)
+        with tally.side_by_side(3) as run:
+            for kind in NAMES:
+                run(f"a relay that does: {kind}", on_own_server, fault, kind)
+            for kind in ("drop", "duplicate"):
+                run(f"in a queue group: {kind}", on_own_server, fault_in_queue, kind)
+            for kind in ("drop", "flip"):
+                run(f"in replies: {kind}", on_own_server, fault_in_reply, kind)
+            run("in a flood: drop", on_own_server, fault_in_flood)
         tally.run("stuck subscribers come back", stuck_come_back, bench, args.server)
         tally.run("seeded", seeded, bench, server)
         tally.run("outputs", outputs, bench, server)

@@ -11,6 +11,8 @@ delivery_checker = executable('delivery-checker',
   'delivery_subscribers.cpp',
   'delivery_tracker.cpp',
   'faulty_broker.cpp',
+  # It has no line of the server's, and with a sanitizer it would cost more than the server does.
+  override_options: ['b_sanitize=none'],
   dependencies: threads_dep)
 
 faulty_relay = executable('faulty-relay', 'faulty_relay.cpp', dependencies: threads_dep)
@@ -40,7 +42,7 @@ if is_variable('martlet_server')
   test('delivery-profiles', python3,
     args: [files('check_delivery.py'), '--checker', delivery_checker, '--server', martlet_server,
            '--shards', '2', '--backends', 'io_uring,epoll', '--profiles', 'latency,throughput',
-           '--messages', '8000000'],
+           '--messages', '4000000'],
     suite: 'integration', timeout: 600)
 
   foreach name : ['cluster', 'hostile_inputs', 'lifecycle']
@@ -96,7 +98,6 @@ if is_variable('martlet_server')
     'deployments',
     'jetstream',
     'jetstream_cluster',
-    'harness',
     'logs',
     'process',
     'processors',
@@ -115,7 +116,8 @@ if is_variable('martlet_server')
     foreach name, program : {
       'delivery': [files('check_delivery.py'), ['--checker', delivery_checker, '--full', '--shards', '1,2,4',
                                                 '--backends', 'io_uring,epoll']],
-      'kills': [files('stream_crashes.py'), ['--seconds', '3600']],
+      'configuration': [files('configuration.py'), ['--full', '--only', 'edited_in_place']],
+      'kills': [files('stream_crashes.py'), ['--seconds', '3600', '--full']],
       'partitions': [files('partitions.py'), ['--faults', '500', '--seed', '7']],
     }
       test('long-' + name, python3,
@@ -123,6 +125,10 @@ if is_variable('martlet_server')
         suite: 'long', is_parallel: false, timeout: 14400)
     endforeach
     if get_option('companion')
+      test('long-martlet-bench', python3,
+        args: [files('martlet_bench.py'), '--martlet', martlet_cli, '--server', martlet_server,
+               '--relay', faulty_relay, '--full'],
+        suite: 'long', is_parallel: false, timeout: 1200)
       foreach name : ['busy_poll_gain', 'no_migration']
         test('long-' + name.replace('_', '-'), python3,
           args: [files(name + '.py'), '--server', martlet_server, '--martlet', martlet_cli],
@@ -134,7 +140,7 @@ if is_variable('martlet_server')
         args: [files('stream_crashes.py'), '--server', martlet_server, '--forget', forgetful_disk, '--seconds', '6'],
         suite: 'integration', timeout: 600)
       test('long-power-cuts', python3,
-        args: [files('stream_crashes.py'), '--server', martlet_server, '--forget', forgetful_disk, '--seconds', '3600'],
+        args: [files('stream_crashes.py'), '--server', martlet_server, '--forget', forgetful_disk, '--seconds', '3600', '--full'],
         suite: 'long', is_parallel: false, timeout: 14400)
     endif
     test('stream-crashes', python3,
@@ -147,14 +153,18 @@ if is_variable('martlet_server')
           (get_option('companion') ? ['--martlet', martlet_cli] : []),
     suite: 'integration', priority: 1, timeout: 600)
 
-  test('packaging', python3,
-    args: [files('packaging.py'), '--generate', generate, '--service', service,
-           '--sysusers', meson.project_source_root() / 'tools' / 'packaging' / 'martlet.sysusers',
-           '--default', meson.project_source_root() / 'tools' / 'packaging' / 'martlet.conf',
-           '--reference', meson.project_source_root() / 'docs' / 'configuration.md',
-           '--server', martlet_server] +
-          (get_option('companion') ? ['--martlet', martlet_cli] : []),
-    suite: 'integration', timeout: 60)
+  # Of scripts and installed files: nothing for a sanitizer.
+  if sanitizer == 'none'
+    test('harness', python3, args: pytest + [files('test_harness.py')], suite: 'integration', timeout: 60)
+    test('packaging', python3,
+      args: [files('packaging.py'), '--generate', generate, '--service', service,
+             '--sysusers', meson.project_source_root() / 'tools' / 'packaging' / 'martlet.sysusers',
+             '--default', meson.project_source_root() / 'tools' / 'packaging' / 'martlet.conf',
+             '--reference', meson.project_source_root() / 'docs' / 'configuration.md',
+             '--server', martlet_server] +
+            (get_option('companion') ? ['--martlet', martlet_cli] : []),
+      suite: 'integration', timeout: 60)
+  endif
 
   if get_option('companion')
     # What needs the nats command or nats-server looks for them on PATH, and is skipped without.

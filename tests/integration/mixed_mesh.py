@@ -176,9 +176,10 @@ def main():
         return 77
     meshes = [[own, other, own] for other in others]
     meshes.append([(others + [own] * 4)[0], own, *(others[1:] + [own] * 4)][:5])
-    for kinds in meshes:
-        for check in CHECKS:
-            tally.run(f"{check.__name__}, {' '.join(map(str, kinds))}", case, kinds, check)
+    with tally.side_by_side(6) as run:
+        for kinds in reversed(meshes):  # the largest takes longest
+            for check in CHECKS:
+                run(f"{check.__name__}, {' '.join(map(str, kinds))}", case, kinds, check)
     return tally.finish()
 
 

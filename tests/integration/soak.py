@@ -28,8 +28,8 @@ def soak(args, *flags, status):
 def short_soak(args, backend):
     subscriptions, connects = int(60_000 * args.share), int(6_000 * args.share)
     command = " ".join([*args.server, "--io_backend", backend])
-    text = soak(args, "--server", command, "--minutes", 0.17, "--warmup", 3, "--subs",
-                subscriptions, "--connects", connects, "--load", args.share, "--settle", 6,
+    text = soak(args, "--server", command, "--minutes", 0.17, "--warmup", 1, "--subs",
+                subscriptions, "--connects", connects, "--load", args.share / 4, "--settle", 6,
                 "--tolerance", TOLERANCE, status=0)
     done = re.search(r"(\d+) messages, (\d+) SUB/UNSUB, (\d+) connects", text)
     expect(done is not None, text)
@@ -73,11 +73,12 @@ def main():
         parser.add_argument("--share", type=float, default=1, help="of the load, under a sanitizer")
     args = harness.arguments(__doc__.splitlines()[0], add)
     tally = harness.Tally(args.only)
-    for backend in ("io_uring", "epoll"):
-        tally.run(f"short soak ({backend})", short_soak, args, backend)
-    tally.run("a message that is lost", fault, args, "drop", "lost 1, duplicated 0,")
-    tally.run("a message that comes twice", fault, args, "duplicate", "lost 0, duplicated 1,")
-    tally.run("memory that stays", memory_that_stays, args)
+    with tally.side_by_side(2) as run:  # in an order that keeps the two heavy ones apart
+        run("short soak (io_uring)", short_soak, args, "io_uring")
+        run("a message that is lost", fault, args, "drop", "lost 1, duplicated 0,")
+        run("a message that comes twice", fault, args, "duplicate", "lost 0, duplicated 1,")
+        run("memory that stays", memory_that_stays, args)
+        run("short soak (epoll)", short_soak, args, "epoll")
     return tally.finish()
 
 

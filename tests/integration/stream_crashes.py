@@ -29,6 +29,8 @@ from test_jetstream import Asker
 GONE = (EOFError, ConnectionError, TimeoutError, AssertionError)
 PUBLISHERS = 3
 ROUND_SECONDS = 30  # then all is read again, and a new stream begins
+# What is under way at a crash is what counts: publishers go at full speed for so long before it, and slowly otherwise.
+RUSH_SECONDS = 0.3
 
 
 Message = collections.namedtuple("Message", "sid reply status text")
@@ -79,11 +81,13 @@ class Worker(threading.Thread):
 class Publisher(Worker):
     """Numbered messages, some at a time; notes the sequence numbers of those that are acknowledged."""
 
-    def __init__(self, port, name):
+    def __init__(self, port, name, rush):
+        self.rush = rush
         self.name_of_it, self.sent, self.acknowledged = name, 0, {}
         super().__init__(port)
 
     def work(self, client):
+        self.rush.wait(0.2)
         batch = range(self.sent, self.sent + random.choice((1, 10, 60)))
         self.sent = batch.stop
         texts = [f"{self.name_of_it} {number} " + "x" * random.choice((0, 100, 3000)) for number in batch]
@@ -158,18 +162,24 @@ def check(publishers, consumer, messages):
         last[name] = int(number)
 
 
-def play_round(server, cut_power, seconds):
+def play_round(server, cut_power, seconds, full):
     """One stream, from its creation to its end. Returns what happened."""
     with Asker(server.port) as client:
         client.make_stream()
         assert "name" in client.ask("$JS.API.CONSUMER.CREATE.S.c", {"stream_name": "S", "config": {
             "durable_name": "c", "ack_policy": "explicit", "ack_wait": 10**9, "max_ack_pending": 5000}})
-    publishers = [Publisher(server.port, name) for name in range(PUBLISHERS)]
+    rush = threading.Event()
+    publishers = [Publisher(server.port, name, rush) for name in range(PUBLISHERS)]
     consumer = Consumer(server.port)
     crashes, end = 0, time.monotonic() + seconds
     while time.monotonic() < end:
-        time.sleep(random.uniform(0.1, 1.9))
+        life = random.uniform(0.1, 1.9)
+        calm = 0 if full else max(0, life - RUSH_SECONDS)
+        time.sleep(calm)
+        rush.set()
+        time.sleep(life - calm)
         server.kill()
+        rush.clear()
         cut_power()
         server.start()
         crashes += 1
@@ -214,6 +224,7 @@ def main():
     parser.add_argument("--server", required=True)
     parser.add_argument("--seconds", type=float, default=20)
     parser.add_argument("--forget", metavar="PROGRAM", help="forgetful-disk: power cuts instead of kills")
+    parser.add_argument("--full", action="store_true", help="publish at full speed all the time")
     parser.add_argument("--seed", type=int, default=random.randrange(10**6), help="of the moments, as far as they repeat")
     args = parser.parse_args()
     if args.forget and not (os.access("/dev/fuse", os.W_OK) and shutil.which("fusermount3")):
@@ -228,7 +239,7 @@ def main():
             end = time.monotonic() + args.seconds
             while time.monotonic() < end:
                 done = play_round(server, disk.cut_power if disk else lambda: None,
-                                  min(ROUND_SECONDS, end - time.monotonic()))
+                                  min(ROUND_SECONDS, end - time.monotonic()), args.full)
                 crashes, acknowledged = crashes + done[0], acknowledged + done[1]
                 print(f"ok    {crashes} {'power cuts' if disk else 'kills'}, {acknowledged} acknowledged, all there",
                       flush=True)

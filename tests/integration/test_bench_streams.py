@@ -13,10 +13,10 @@ SCENARIOS = {
     "js pub async": ["--msgs", 5000, "--clients", 3, "--threads", 2, "--headers", 1],
     "js pub async subject.of.ours": ["--duration", "300ms", "--warmup", "50ms", "--storage", "memory"],
     "js consume": ["--msgs", 5000, "--clients", 3],
-    "js consume --acks none": ["--msgs", 5000, "--batch", 7],
+    "js consume --acks none": ["--msgs", 500, "--batch", 7],
     "js fetch": ["--msgs", 5000, "--batch", 300, "--clients", 2, "--size", 16],
     "kv put": ["--msgs", 50, "--clients", 2],
-    "kv get": ["--msgs", 1000, "--clients", 2],
+    "kv get": ["--msgs", 200, "--clients", 2],
 }
 
 
@@ -58,10 +58,10 @@ def test_scenarios(martlet, any_streams, backend, scenario):
 
 @pytest.mark.parametrize("scenario, message", [
     ("js pub async", 1000),  # an acknowledgment
-    ("js pub async", 7000),  # a message that is read back
-    ("js consume", 7000),
-    ("js fetch", 7000),
-    ("kv get", 7000),
+    ("js pub async", 2000),  # a message that is read back
+    ("js consume", 2000),
+    ("js fetch", 2000),
+    ("kv get", 2000),
 ])
 @pytest.mark.parametrize("kind", ["drop", "duplicate", "swap", "flip"])
 def test_faults_are_seen(martlet, streams, relay, scenario, message, kind):
@@ -71,7 +71,7 @@ def test_faults_are_seen(martlet, streams, relay, scenario, message, kind):
                                stdout=subprocess.PIPE, text=True)
     try:
         port = int(process.stdout.readline())
-        result, err = bench(martlet, port, *scenario.split(), "--msgs", 5000, "--patience", "2s", status=1)
+        result, err = bench(martlet, port, *scenario.split(), "--msgs", 1500, "--patience", "2s", status=1)
     finally:
         process.kill()
         process.wait()

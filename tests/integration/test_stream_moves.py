@@ -14,7 +14,8 @@ from harness import interop_cache, reference_server
 from test_jetstream import STORE, Asker
 
 OURS, THEIRS = "martlet", "nats-server"
-MESSAGES = 20000
+MESSAGES = 20000  # where one server reads what the other wrote
+FEW_MESSAGES = 2000
 
 
 class Mover(Asker):
@@ -42,15 +43,15 @@ class Mover(Asker):
             else b"PUB %b answers %d" % (subject, len(body))
         self.send(b"%b\r\n%b%b\r\n" % (verb, head, body))
 
-    def fill(self):
+    def fill(self, count):
         """A stream with headers, gaps and a consumer in the middle of its work; a bucket; a queue."""
         self.make_stream("ORDERS", allow_direct=True)
-        for start in range(0, MESSAGES, 500):
+        for start in range(0, count, 500):
             for i in range(start, start + 500):
                 self.publish(b"ORDERS.%d" % (i % 7), b"order %d" % i, b"Number: %d\r\n" % i if i % 2 else b"")
             for _ in range(500):
                 assert "seq" in self.answer()
-        for gone in (1, 2, 77, 12345, MESSAGES):
+        for gone in (1, 2, 77, count * 5 // 8, count):
             assert self.ask("$JS.API.STREAM.MSG.DELETE.ORDERS", {"seq": gone})["success"]
         self.ask("$JS.API.CONSUMER.CREATE.ORDERS.worker", {"stream_name": "ORDERS", "config": {
             "name": "worker", "durable_name": "worker", "ack_policy": "explicit", "ack_wait": 3600 * 10**9,
@@ -134,13 +135,14 @@ def start(server):
 @pytest.mark.parametrize("new", [OURS, THEIRS])
 @pytest.mark.parametrize("old", [OURS, THEIRS])
 def test_a_backup_has_all(start, old, new):
+    count = FEW_MESSAGES if old == new else MESSAGES
     with Mover(start(old).port) as source, Mover(start(new).port) as target:
-        source.fill()
+        source.fill(count)
         for stream in ("ORDERS", "KV_conf"):
             target.restore(*source.back_up(stream))
             assert target.content(stream) == source.content(stream)
         # Both go on behind the last message, although that was removed.
-        assert target.ask("ORDERS.x", b"x")["seq"] == MESSAGES + 1
+        assert target.ask("ORDERS.x", b"x")["seq"] == count + 1
 
 
 @pytest.mark.parametrize("new", [OURS, THEIRS])
@@ -156,7 +158,7 @@ def test_the_nats_command_moves_streams(start, old, new, tmp_path):
 
     one, other = start(old), start(new)
     with Mover(one.port) as source, Mover(other.port) as target:
-        source.fill()
+        source.fill(FEW_MESSAGES)
         for stream in ("ORDERS", "KV_conf"):
             nats(one, "stream", "backup", stream, str(tmp_path / stream), "--no-progress", "--consumers")
             nats(other, "stream", "restore", str(tmp_path / stream), "--no-progress")
@@ -167,7 +169,7 @@ def test_a_directory_is_taken_over(start, server, martlet):
     old = start(THEIRS)
     directory = os.path.join(old.dir, "js")
     with Mover(old.port) as client:
-        client.fill()
+        client.fill(MESSAGES)
         before = {stream: client.content(stream) for stream in ("ORDERS", "KV_conf")}
 
     def take_over():
