@@ -78,6 +78,27 @@ TEST(ClusterPort, LetsClientsInWhenTheMeshHasHadItsTime) {
   EXPECT_EQ(Count(server.LogText(), "Server is ready"), 1);
 }
 
+TEST(ClusterPort, StillRefusesRoutesAfterAPauseOfTheMachine) {
+  Options options = WithCluster();
+  options.cluster.routes = {"nats-route://192.0.2.1:6222"};
+  ControlledServer server(1, options);
+  FakePeer& member = server.kernel.Connect(server.cluster_fd);
+  server.kernel.Settle();
+  server.Configure("debug: true\ncluster { port: -1 }");
+  server.Signal(SIGHUP);
+  server.kernel.Settle();
+  ASSERT_TRUE(member.Take().starts_with("INFO ") && member.sees_end()) << server.LogText();
+
+  server.kernel.Hold(server.control, true);
+  server.kernel.Advance(600);
+  server.kernel.Hold(server.control, false);
+  FakePeer& again = server.kernel.Connect(server.cluster_fd);
+  server.kernel.Advance(300);
+  EXPECT_EQ(again.Take(), "");
+  server.kernel.Advance(100);
+  EXPECT_TRUE(again.Take().starts_with("INFO "));
+}
+
 TEST(ClusterPort, EndsWhileItStillDials) {
   Options options = WithCluster();
   options.cluster.routes = {"nats-route://192.0.2.1:6222"};
