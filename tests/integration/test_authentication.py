@@ -10,8 +10,8 @@ import pytest
 
 from harness import Client, wait_for
 
-# Of "right"; each comparison takes some 50 ms.
-HASH = "$2b$10$abcdefghijklmnopqrstuu1VS0P7v3ZJmd2gzBFIzgfN7OOl6Rl52"
+# Of "right"; each comparison takes some 4 ms, at the lowest priority: a hundred times that on a busy machine.
+HASH = "$2b$06$abcdefghijklmnopqrstuuyu/8Ca5sFFEEiTEbYp918GNtikmYd8W"
 
 
 def log_in(port, user, password):
@@ -71,14 +71,14 @@ def test_who_gives_up_is_not_waited_for(server):
 def test_a_reload_takes_away_what_was_given(server, password):
     users = '{{ user: {}, password: "{}", permissions {{ subscribe: {} }} }}'
     sent = "b" if password == "b" else "right"
-    one = server(config="authorization { users: [" + users.format("a", password, ">") + ", " +
+    one = server(config="authorization { timeout: 60, users: [" + users.format("a", password, ">") + ", " +
                  users.format("gone", "p", ">") + "] }")
     with log_in(one.port, "a", sent) as client, log_in(one.port, "gone", "p") as gone:
         client.until(b"PONG\r\n")
         client.send(b"SUB x 1\r\nSUB ok 2\r\nPING\r\n")
         client.until(b"PONG\r\n")
         gone.until(b"PONG\r\n")
-        one.configure("authorization { users: [" + users.format("a", password, "ok") + "] }")
+        one.configure("authorization { timeout: 60, users: [" + users.format("a", password, "ok") + "] }")
         one.signal(signal.SIGHUP)
         client.until(b"-ERR 'Permissions Violation for Subscription to \"x\" (sid \"1\")'\r\n")
         assert gone.rest() == (b"", True)

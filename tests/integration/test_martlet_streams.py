@@ -104,10 +104,12 @@ def test_streams_and_consumers_are_shown(run, any_streams):
 def test_long_lists_are_read_to_their_end(run, any_streams):
     names = [f"S{i:04}" for i in range(1100)]  # more than a page of names, and many of infos
     with Client(any_streams.port) as client:
+        client.send(b"SUB made 1\r\n")
         for name in names:
             body = json.dumps({"name": name, "subjects": [name], "storage": "memory"}).encode()
-            client.send(b"PUB $JS.API.STREAM.CREATE.%b %d\r\n%b\r\n" % (name.encode(), len(body), body))
-        client.ping()
+            client.send(b"PUB $JS.API.STREAM.CREATE.%b made %d\r\n%b\r\n" % (name.encode(), len(body), body))
+        for _ in names:  # a PONG would overtake them
+            client.until(b"stream_create_response")
     assert run(any_streams, "stream", "ls", "-n")[1].split() == names
     assert run(any_streams, "stream", "ls")[1].count("\nS") == len(names)
 
