@@ -46,9 +46,9 @@ def tell_fatal(text):
     print("FATAL " + text.strip().replace("\n", "\n      "), flush=True)
 
 
-def tell_retried(text):
-    """Of a case that failed so and passed at a later try; tools/test lists these lines."""
-    print("RETRIED " + " ".join(text.split())[:300], flush=True)
+def tell_disturbed(text):
+    """Of a case that is repeated because it failed so while the machine paused; tools/test lists these lines."""
+    print("DISTURBED " + " ".join(text.split())[:300] + "\n", end="", flush=True)
 
 
 @functools.cache

@@ -21,6 +21,7 @@ class Result:
         self.failures = []  # one text each, maybe fewer than `failed`
         self.skips = []  # one text each with the reason, maybe fewer than `skipped`
         self.notes = []
+        self.disturbed = []  # one text for each case that was repeated after a witnessed pause
         self.retried = []  # one text for each program that passed at a later try: how it failed first
 
     def fail(self, text):
@@ -50,8 +51,8 @@ class Result:
                 self.failures.append("%s: %s" % (name, fail[1]))
             elif line.startswith("PENDING "):
                 self.notes.append(line[len("PENDING "):])
-            elif line.startswith("RETRIED "):
-                self.retried.append("%s: %s" % (name, line[len("RETRIED "):]))
+            elif line.startswith("DISTURBED "):
+                self.disturbed.append("%s: %s" % (name, line[len("DISTURBED "):]))
         if failed and len(self.failures) == before:
             self.failures.append(name)
         if not exit_ok and not failed:
@@ -135,6 +136,7 @@ def close(results, costs):
     print("\n".join("%8.1f s  %s" % entry for entry in slowest[:12]))
     print("\ntime:")  # what went on beside other things has wall seconds in common with them
     print("\n".join(str(cost) for cost in costs))
+    print_list("repeated after a pause of the machine", results, lambda result: result.disturbed)
     print_list("failed", results, lambda result: result.failures)
     print_list("needed another try; mend these before the next feature", results, lambda result: result.retried)
     passed, failed, skipped = (sum(getattr(result, field) for result in results)

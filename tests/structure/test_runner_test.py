@@ -72,10 +72,10 @@ class Runner(unittest.TestCase):
         self.assertEqual((self.runs["once"], self.by_suite["integration"].passed), (2, 1))
         self.assertRegex(self.said, r"needed another try.*\n  release integration  once: it was late\n\d+ passed")
 
-    def test_a_second_try_inside_a_program_is_listed(self):
+    def test_a_repetition_after_a_pause_is_listed(self):
         result = test_results.Result("")
-        result.add_output("program", "RETRIED case 3 was late\n5 passed, 0 failed, 0 skipped\n", True)
-        self.assertEqual((result.passed, result.retried), (5, ["program: case 3 was late"]))
+        result.add_output("program", "DISTURBED case 3 was late\n5 passed, 0 failed, 0 skipped\n", True)
+        self.assertEqual((result.passed, result.disturbed), (5, ["program: case 3 was late"]))
 
     def test_a_unit_test_a_lost_message_and_a_crash_get_no_second_try(self):
         for name in ("once-unit", "lost", "crashed"):

@@ -9,7 +9,7 @@ import time
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.append(os.path.dirname(HERE))
 sys.path.append(os.path.join(os.path.dirname(HERE), "integration"))
-from server_process import faults  # noqa: E402  (found by the lines above)
+from server_process import faults, tell_disturbed  # noqa: E402  (found by the lines above)
 from stall_watch import StallWatch  # noqa: E402
 
 PASSED, FAILED, SKIPPED = "ok", "FAIL", "SKIP"
@@ -48,10 +48,11 @@ def witnessed(case, watch, clock=time.monotonic):
         pause = max((min(until, end) - max(since, begin) for since, until in watch.noted), default=0)
         if pause < PAUSE_SECONDS:
             return FAILED if difference else PASSED, difference
-        print(f"no verdict on time: {case.title}: the machine paused for {1000 * pause:.0f} ms; "
-              f"{difference or 'the answers were right'}\n", end="", flush=True)
+        note = f"no verdict on time: {case.title}: the machine paused for {1000 * pause:.0f} ms; "
         if not difference:
+            print(note + "the answers were right\n", end="", flush=True)
             return PASSED, ""
+        tell_disturbed(note + difference)
         places.add(difference.partition(":")[0])  # "line 16"
     if len(places) == 1:
         return FAILED, f"in all {REPLAYS_MAX} replays: {difference}"
