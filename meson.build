@@ -13,11 +13,14 @@ if cxx.get_id() == 'gcc' and get_option('unity') == 'on'
   warnings += ['-Wno-subobject-linkage', '-Wshadow=local']
   # GCC 12 sees overflows in std::string's operator+ that cannot be (GCC bug 105329), most of them here.
   warnings += ['-Wno-array-bounds', '-Wno-stringop-overflow', '-Wno-use-after-free']
-else
+elif get_option('unity') != 'on'
   warnings += '-Wshadow'
 endif
 if cxx.get_id() == 'gcc'
   warnings += '-Wno-restrict'  # the same for overlaps (GCC bug 105651)
+else
+  # -Wconversion as GCC means it; and std::stable_sort of libstdc++ 12 calls what that library deprecates.
+  warnings += ['-Wno-sign-conversion', '-Wno-deprecated-declarations']
 endif
 # Blocks include their files by absolute paths. Without these, what one clone has compiled serves any other.
 paths = '-ffile-prefix-map=@0@/../='.format(meson.project_build_root())

@@ -16,9 +16,8 @@ endif
 pytest = ['-m', 'pytest', '-q', '--server', martlet_server]
 sanitizer = get_option('b_sanitize')
 
-# Assertions are not worth the optimizer's time, least of all with a sanitizer's own checks around each;
-# what they test is built as ever.
-test_options = ['optimization=' + (sanitizer == 'none' ? '1' : '0')]
+# Assertions are not worth the optimizer's time; what they test is built as ever.
+test_options = ['optimization=0', 'unity_size=32']
 subdir('precompiled')
 
 subdir('unit')

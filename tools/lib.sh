@@ -25,8 +25,14 @@ python_for_tests() {
   echo python3
 }
 
-# What one clone has compiled serves the next one, wherever it lies. Precompiled headers need the second.
-export CCACHE_NOHASHDIR=1 CCACHE_BASEDIR=$ROOT CCACHE_SLOPPINESS=pch_defines,time_macros
+# What one clone has compiled serves the next one, wherever it lies. Precompiled headers need the last two.
+export CCACHE_NOHASHDIR=1 CCACHE_BASEDIR=$ROOT CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_PCH_EXTSUM=1
+# GLIBC_TUNABLES for compilers, not for servers: with their heap in huge pages they take a tenth less time.
+export COMPILER_TUNABLES=glibc.malloc.hugetlb=1
+
+# The LLVM of clang-tidy and of the sanitizers; Debian 12 has it among its security updates. Older versions of
+# clang-tidy spend most of their time in system headers.
+export LLVM_VERSION=22
 
 say() { printf '%s\n' "$*" >&2; }
 die() {
@@ -99,6 +105,7 @@ build_release_server() {
     say "Building the server. The first time takes some two minutes on two CPUs that have nothing else to do."
   fi
   configure_release build
+  local -x GLIBC_TUNABLES=$COMPILER_TUNABLES
   if [ -t 1 ]; then
     ninja -C "$ROOT/build" martlet-server >&2
   else

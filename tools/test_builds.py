@@ -1,10 +1,12 @@
 """The stages of tools/test and their builds, one after the other, beside the tests of the one before."""
 import collections
 import contextlib
+import glob
 import json
 import os
 import re
 import shlex
+import shutil
 import subprocess
 import tempfile
 import threading
@@ -18,6 +20,7 @@ SUITES = ("unit", "structure", "transcripts", "fuzz", "integration")  # in the o
 WARNING = "warning: "  # with colours between it and the place
 STEP = re.compile(r"\[(\d+)/(\d+)\] (?:Compiling \S+ object (\S+))?")  # ninja's
 PROGRESS_SECONDS = 10
+BUILD_ENVIRONMENT = dict(os.environ, GLIBC_TUNABLES=os.environ.get("COMPILER_TUNABLES", ""))  # see lib.sh
 
 # slowness: meson's time limits times this. They end what hangs; a busy machine must not reach them.
 Stage = collections.namedtuple("Stage", "name directory options suites slowness environment")
@@ -66,11 +69,13 @@ def configure(stage, run_it):
     """Makes the build folder what the stage wants; False when meson refuses."""
     directory = os.path.join(ROOT, stage.directory)
     wanted = dict(stage.options, tests="true")
-    if compiler_is_clang():  # has one runtime anyway, and does not know the flags
+    compiler = compiler_of(stage)
+    if "clang" in capture(shlex.split(compiler or "c++") + ["--version"]):  # has one runtime anyway, and does not know the flags
         wanted.pop("cpp_link_args", None)
     flags = ["-D%s=%s" % item for item in sorted(wanted.items())]
     if not os.path.exists(os.path.join(directory, "build.ninja")):
-        return run_it(["meson", "setup", stage.directory] + flags) == 0
+        chosen = ["env", "CXX=" + compiler] if compiler else []
+        return run_it(chosen + ["meson", "setup", stage.directory] + flags) == 0
     known = {option["name"]: option_text(option["value"])
              for option in json.loads(capture(["meson", "introspect", stage.directory,
                                                "--buildoptions"]))}
@@ -83,8 +88,18 @@ def option_text(value):
     return " ".join(value) if isinstance(value, list) else str(value).lower()
 
 
-def compiler_is_clang():
-    return "clang" in capture(shlex.split(os.environ.get("CXX", "c++")) + ["--version"])
+def compiler_of(stage):
+    """The command for a new build folder, or None for Meson's choice.
+
+    The sanitizers prefer clang, if their runtimes are installed: it compiles the tests in half of GCC's time.
+    """
+    clang = "clang++-" + os.environ.get("LLVM_VERSION", "")
+    if "CXX" in os.environ or "b_sanitize" not in stage.options or not shutil.which(clang):
+        return os.environ.get("CXX")
+    resources = capture([clang, "-print-resource-dir"]).strip()
+    if not glob.glob(os.path.join(resources, "lib", "*", "libclang_rt.asan*")):
+        return None
+    return "ccache " + clang if shutil.which("ccache") else clang
 
 
 class Build:
@@ -130,9 +145,11 @@ class Build:
 
     def _build(self):
         directory = self.stage.directory
+        # Benchmarks and the like are built only where their warnings count.
+        target = "all" if self.options.werror and self.stage.name == "release" else "meson-test-prereq"
         if not configure(self.stage, self._run):
             self.result.fail("meson could not configure " + directory)
-        elif self._run(["ninja", "-C", directory]):
+        elif self._run(["ninja", "-C", directory, target]):
             self.result.fail("the build in %s failed" % directory)
         else:
             self.built = True
@@ -155,7 +172,7 @@ class Build:
             return status
         print("$ " + " ".join(command), flush=True)
         self.process = subprocess.Popen(command, cwd=ROOT, stdin=subprocess.DEVNULL, text=True, errors="replace",
-                                        stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+                                        stdout=subprocess.PIPE, stderr=subprocess.STDOUT, env=BUILD_ENVIRONMENT)
         told = time.monotonic()
         with self.process.stdout:
             for line in self.process.stdout:
@@ -179,7 +196,7 @@ class Build:
     def _run_behind(self, command):
         print("$ " + " ".join(command), file=self.log, flush=True)
         self.process = subprocess.Popen(command, cwd=ROOT, stdin=subprocess.DEVNULL, stdout=self.log,
-                                        stderr=subprocess.STDOUT)
+                                        stderr=subprocess.STDOUT, env=BUILD_ENVIRONMENT)
         set_idle(self.process.pid, not self.wanted.is_set())
         return finish(self.process, self.cost)
 

@@ -15,7 +15,7 @@ control_lib = static_library('control',
   'settings_rollout.cpp',
   'stapler.cpp',
   'system_desk.cpp',
-  override_options: cold_options + ['unity_size=20'],
+  override_options: cold_options + ['unity_size=8'],
   dependencies: [precompiled_dep, auth_dep, shard_dep, cluster_dep, monitor_dep, ops_dep, config_dep])
 control_dep = declare_dependency(link_with: control_lib,
   dependencies: [auth_dep, shard_dep, cluster_dep, monitor_dep, ops_dep, config_dep])

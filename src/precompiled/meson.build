@@ -1,13 +1,22 @@
 # Meson precompiles a header for one target. Here one target does it for all libraries of src/: they are
 # compiled with the same flags, which the compiler checks before it uses the result.
+precompiling_args = cxx.get_id() == 'clang' ? ['-fpch-instantiate-templates'] : []
 precompiled_lib = static_library('precompiled', 'holder.cpp', cpp_pch: 'header/common.h',
-  dependencies: threads_dep)
+  cpp_args: precompiling_args, dependencies: threads_dep)
+# The path is relative to the build folder, as Meson's own are: so a cache serves builds in other places, too.
+folder = 'src/precompiled/libprecompiled.a.p'
+
 # Made after that library, and a header to Meson: whoever names it as a source waits for it.
+# Clang writes the clone's path into its result, so ccache reads the .sum file instead (tools/lib.sh).
+precompiled_finish = ['sh', '-c', 'cat "$2" >"$1.pch.sum" && touch "$0"', '@OUTPUT@']
 precompiled_done = custom_target('precompiled_done', input: precompiled_lib, output: 'precompiled_done.h',
-  command: [find_program('touch'), '@OUTPUT@'])
-# The compiler takes the first folder that has common.h or its precompiled form. The path is relative to
-# the build folder, as Meson's own are: so a cache serves builds in other places, too.
+  command: [precompiled_finish, folder / 'common.h', files('header/common.h')])
+
+if cxx.get_id() == 'clang'
+  use = ['-include-pch', folder / 'common.h.pch']
+else
+  # GCC takes the first folder that has common.h or its precompiled form.
+  use = ['-I' + folder, '-I' + meson.current_source_dir() / 'header', '-include', 'common.h']
+endif
 # Programs can use it if they are position independent, as the libraries are.
-precompiled_dep = declare_dependency(sources: precompiled_done,
-  compile_args: ['-fPIC', '-Isrc/precompiled/libprecompiled.a.p',
-                 '-I' + meson.current_source_dir() / 'header', '-include', 'common.h'])
+precompiled_dep = declare_dependency(sources: precompiled_done, compile_args: ['-fPIC', use])

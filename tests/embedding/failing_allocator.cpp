@@ -21,8 +21,8 @@ std::atomic<bool> shards_fail{false};
 
 void martlet::FailAllocationsOfShards(bool fail) { shards_fail = fail; }
 
-#ifndef __SANITIZE_ADDRESS__
-// Calls the usual one, so that the usual operator delete fits, also that of a sanitizer.
+#if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
+// Calls the usual one, so that the usual operator delete fits.
 void* operator new(size_t bytes) {  // NOLINT(misc-new-delete-overloads)
   static const auto kUsual = reinterpret_cast<void* (*)(size_t)>(::dlsym(RTLD_NEXT, "_Znwm"));
   if (shards_fail && InShard()) throw std::bad_alloc();

@@ -96,7 +96,7 @@ TEST(HostProgram, GetsItsOwnSignalsButNoSigpipeOfTheServer) {
 }
 
 TEST(HostProgram, SurvivesAServerThatRunsOutOfMemory) {
-#ifdef __SANITIZE_ADDRESS__
+#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
   GTEST_SKIP() << "the sanitizer's operator new is linked into this program and cannot be wrapped";
 #endif
   ExpectInNewProcess([] {

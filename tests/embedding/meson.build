@@ -17,6 +17,6 @@ executable('embedding-example', 'example.cpp',
 if get_option('b_sanitize') == 'none'
   test('embedding-installed', python3,
     args: ['-m', 'pytest', '-q', '--server', martlet_server, files('test_installed.py')],
-    depends: [martlet_lib] + (get_option('companion') ? [martlet_cli] : []),
+    depends: [martlet_lib, generated_pages] + (get_option('companion') ? [martlet_cli] : []),
     suite: 'integration', timeout: 300)
 endif

@@ -34,10 +34,12 @@ endif
 # Disks and worlds that unit tests have as well.
 fuzz_includes = include_directories('../unit/store', '../unit/jetstream')
 
+replay_main = static_library('replay_main', 'replay_main.cpp', override_options: test_options)
+
 foreach target : fuzz_targets
   name = target[0]
   test('replay-' + name, executable(name + '_replay',
-    [name + '_fuzz.cpp', 'replay_main.cpp'],
+    name + '_fuzz.cpp', link_with: replay_main,
     include_directories: fuzz_includes,
     dependencies: [tests_precompiled_dep, target[1]], override_options: test_options),
     args: meson.current_source_dir() / 'corpus' / name,

@@ -11,6 +11,7 @@ if get_option('prefix') == '/usr'
   sysconfdir = '/etc'
 endif
 
+generated_pages = []
 foreach page, directory : {
   'martlet-server.1': mandir / 'man1',
   'martlet.conf.5': mandir / 'man5',
@@ -18,7 +19,7 @@ foreach page, directory : {
   '_martlet-server': datadir / 'zsh' / 'site-functions',
   'martlet-server.fish': datadir / 'fish' / 'vendor_completions.d',
 }
-  custom_target(page,
+  generated_pages += custom_target(page,
     output: page,
     command: [generate, page],
     capture: true,

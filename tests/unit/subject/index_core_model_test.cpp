@@ -359,28 +359,18 @@ void ExpectFound(const Scenario& scenario, Weakened weakened = {}) {
   EXPECT_NE(found.error, "") << "not found in " << found.executions << " executions";
 }
 
-class IndexCoreModel : public testing::Test {
- protected:
-  void SetUp() override {
-#if defined(__SANITIZE_ADDRESS__)
-    GTEST_SKIP() << "threads of the model are stacks that take turns, which this sanitizer minds";
-#endif
-  }
-};
-class IndexCoreModelMutants : public IndexCoreModel {};
-
-TEST_F(IndexCoreModel, PubAfterThePongFindsTheSubscriber) { ExpectSound(Pong, {3, 2}); }
-TEST_F(IndexCoreModel, MatchFromBeforeTheSubCarriesASmallerNumber) { ExpectSound(Before, {3, 2}); }
-TEST_F(IndexCoreModel, NobodyMeetsWhatIsFreed) { ExpectSound(Gone, {2, 1}); }
-TEST_F(IndexCoreModel, SleeperMeetsNothingFreed) { ExpectSound(SleeperComesBack, {3, 2}); }
-TEST_F(IndexCoreModel, InterestIsNeitherLostNorWon) { ExpectSound(ComeAndGoTogether, {2, 1}); }
-TEST_F(IndexCoreModel, NeighboursGoAndTheRestStays) { ExpectSound(NeighboursGo, {2, 1}); }
-TEST_F(IndexCoreModel, OneIdentityIsInOnceWhereverItsShardsComeFrom) {
+TEST(IndexCoreModel, PubAfterThePongFindsTheSubscriber) { ExpectSound(Pong, {3, 2}); }
+TEST(IndexCoreModel, MatchFromBeforeTheSubCarriesASmallerNumber) { ExpectSound(Before, {3, 2}); }
+TEST(IndexCoreModel, NobodyMeetsWhatIsFreed) { ExpectSound(Gone, {2, 1}); }
+TEST(IndexCoreModel, SleeperMeetsNothingFreed) { ExpectSound(SleeperComesBack, {3, 2}); }
+TEST(IndexCoreModel, InterestIsNeitherLostNorWon) { ExpectSound(ComeAndGoTogether, {2, 1}); }
+TEST(IndexCoreModel, NeighboursGoAndTheRestStays) { ExpectSound(NeighboursGo, {2, 1}); }
+TEST(IndexCoreModel, OneIdentityIsInOnceWhereverItsShardsComeFrom) {
   ExpectSound(ComeFromANeighbour, {2, 1});
 }
-TEST_F(IndexCoreModel, NothingIsLostWhileTheTableGrows) { ExpectSound(GrowsUnderAll, {2, 1}); }
+TEST(IndexCoreModel, NothingIsLostWhileTheTableGrows) { ExpectSound(GrowsUnderAll, {2, 1}); }
 
-TEST_F(IndexCoreModel, AnythingAtRandom) {
+TEST(IndexCoreModel, AnythingAtRandom) {
   std::mt19937_64 random(1);
   const auto scenario = [&](Execution& execution) { Anything(execution, random); };
   const Outcome outcome = ExploreRandom(scenario, 1, RandomExecutions());
@@ -389,21 +379,19 @@ TEST_F(IndexCoreModel, AnythingAtRandom) {
 
 // The checker finds what must not be.
 
-TEST_F(IndexCoreModelMutants, ReleasesThatAreNone) {
+TEST(IndexCoreModelMutants, ReleasesThatAreNone) {
   for (const auto& scenario : {Pong, Gone, ComeAndGoTogether}) {
     ExpectFound(scenario, {.releases = true});
   }
 }
-TEST_F(IndexCoreModelMutants, AcquiresThatAreNone) {
+TEST(IndexCoreModelMutants, AcquiresThatAreNone) {
   for (const auto& scenario : {Pong, Gone, ComeAndGoTogether}) {
     ExpectFound(scenario, {.acquires = true});
   }
 }
-TEST_F(IndexCoreModelMutants, FencesThatAreNone) {
-  ExpectFound(SleeperComesBack, {.fences = true});
-}
+TEST(IndexCoreModelMutants, FencesThatAreNone) { ExpectFound(SleeperComesBack, {.fences = true}); }
 
-TEST_F(IndexCoreModelMutants, BumpBeforeLink) {
+TEST(IndexCoreModelMutants, BumpBeforeLink) {
   ExpectFound([](Execution& execution) {
     PongAfterSub(execution, [](World& world) {
       world.Bump();
@@ -413,7 +401,7 @@ TEST_F(IndexCoreModelMutants, BumpBeforeLink) {
   });
 }
 
-TEST_F(IndexCoreModelMutants, NoBump) {
+TEST(IndexCoreModelMutants, NoBump) {
   ExpectFound([](Execution& execution) {
     PongAfterSub(execution, [](World& world) {
       world.Begin(
@@ -422,7 +410,7 @@ TEST_F(IndexCoreModelMutants, NoBump) {
   });
 }
 
-TEST_F(IndexCoreModelMutants, NumberBeforeLink) {
+TEST(IndexCoreModelMutants, NumberBeforeLink) {
   ExpectFound([](Execution& execution) {
     NothingFromBeforeTheSub(execution, [](World& world) -> Node& {
       // The number of some other beginning that came first.
@@ -436,7 +424,7 @@ TEST_F(IndexCoreModelMutants, NumberBeforeLink) {
   });
 }
 
-TEST_F(IndexCoreModelMutants, RetireBeforeUnlink) {
+TEST(IndexCoreModelMutants, RetireBeforeUnlink) {
   ExpectFound([](Execution& execution) {
     GoneWhileOthersLook(execution, [](World& world, Node& node) {
       node.members[0].store(0, std::memory_order_relaxed);
@@ -450,7 +438,7 @@ TEST_F(IndexCoreModelMutants, RetireBeforeUnlink) {
   });
 }
 
-TEST_F(IndexCoreModelMutants, FreeWithoutWaiting) {
+TEST(IndexCoreModelMutants, FreeWithoutWaiting) {
   ExpectFound([](Execution& execution) {
     GoneWhileOthersLook(execution, [](World& world, Node& node) {
       node.members[0].store(0, std::memory_order_relaxed);
@@ -461,7 +449,7 @@ TEST_F(IndexCoreModelMutants, FreeWithoutWaiting) {
   });
 }
 
-TEST_F(IndexCoreModelMutants, FrozenButNotUnlinked) {
+TEST(IndexCoreModelMutants, FrozenButNotUnlinked) {
   ExpectFound([](Execution& execution) {
     GoneWhileOthersLook(execution, [](World& world, Node& node) {
       node.members[0].store(0, std::memory_order_relaxed);
@@ -473,7 +461,7 @@ TEST_F(IndexCoreModelMutants, FrozenButNotUnlinked) {
   });
 }
 
-TEST_F(IndexCoreModelMutants, NoBumpAtTheEnd) {
+TEST(IndexCoreModelMutants, NoBumpAtTheEnd) {
   ExpectFound([](Execution& execution) {
     GoneWhileOthersLook(execution, [](World& world, Node& node) {
       node.members[0].store(0, std::memory_order_relaxed);
@@ -484,7 +472,7 @@ TEST_F(IndexCoreModelMutants, NoBumpAtTheEnd) {
 }
 
 // Interest that is taken in what is dead already: the winner is lost with it.
-TEST_F(IndexCoreModelMutants, InterestInTheDead) {
+TEST(IndexCoreModelMutants, InterestInTheDead) {
   ExpectFound([](Execution& execution) {
     World world(execution);
     Node& node = world.Add(0, kLow);

@@ -9,14 +9,16 @@ test('subject', executable('subject_test',
    'subject_index_stress_test.cpp',
    'subject_index_test.cpp',
    'subject_test.cpp'],
-  dependencies: [subject_dep, gtest_dep, threads_dep]),
+  dependencies: [subject_dep, gtest_dep, threads_dep],
+  override_options: cold_options),
   suite: 'unit', protocol: 'gtest', timeout: 120)
 
-# Its threads are fibers, which the thread sanitizer takes for one thread.
-if get_option('pure_tests')
+# Its threads are fibers, which the sanitizers cannot follow.
+if sanitizer == 'none'
   test('subject_model', executable('subject_model_test',
     ['index_core_model_test.cpp',
      'model.cpp'],
-    dependencies: [subject_dep, gtest_dep, threads_dep]),
+    dependencies: [subject_dep, gtest_dep, threads_dep],
+    override_options: cold_options),
     suite: 'unit', protocol: 'gtest', timeout: 300)
 endif
