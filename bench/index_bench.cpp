@@ -183,6 +183,7 @@ void ComeAndGoAmongMillion(benchmark::State& state) {
   FilledIndex& filled = Million();
   constexpr size_t kInboxes = 4096;
   std::vector<std::string> inboxes;
+  inboxes.reserve(kInboxes);
   for (size_t i = 0; i < kInboxes; ++i) inboxes.push_back("_INBOX.Kq3x9." + std::to_string(i));
   size_t next = 0;
   for ([[maybe_unused]] auto _ : state) {

@@ -25,11 +25,10 @@ BATCH = 40  # files; the target that reaches this number is the last of its batc
 # Each target in these folders has a namespace of its own, so several fit into a batch.
 FAMILIES = ("src/", "tests/unit/")
 LOCAL_INCLUDE = re.compile(r'^#include "(.+)"', re.MULTILINE)
-QUICK = ["--checks=-*,misc-static-assert"]
 # With long paths the analyzer takes most of the time, in tests eight tenths of it: every EXPECT forks
 # them.
 SHALLOW = ["--extra-arg=-Xclang", "--extra-arg=-analyzer-config", "--extra-arg=-Xclang",
-           "--extra-arg=mode=shallow"]
+           "--extra-arg=mode=shallow,max-nodes=20000"]
 
 
 class Checker:
@@ -82,8 +81,7 @@ class Checker:
         key = self.known.key(["c++", *flags], path, self.folder)
         if key and self.known.has(key):
             return ""
-        # Whether a batch can be read at all shows soonest with one check that costs nothing.
-        found = len(files) > 1 and self.run(path, flags, QUICK) or self.run(path, flags)
+        found = self.run(path, flags)
         if found and len(files) == 1:
             print(found, end="", flush=True)  # at once: the rest may take minutes
         elif found:
@@ -102,10 +100,10 @@ class Checker:
                 batch.write(moved(name, os.path.dirname(path)) + "\n")
         return path
 
-    def run(self, path, flags, options=()):
+    def run(self, path, flags):
         """What it says of `path`."""
         command = [self.tidy, "--quiet", "--extra-arg=-Wno-unknown-warning-option"]
-        command += options or ([] if self.deep else SHALLOW)
+        command += [] if self.deep else SHALLOW
         done = subprocess.run([*command, path, "--", *flags],
                               cwd=self.folder, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                               text=True, errors="replace", check=False)

@@ -33,7 +33,7 @@ std::string FindProgram(const std::string& name) {
 /// The first line that a program prints when it is asked for its version.
 std::string VersionOf(const std::string& program, const char* flag) {
   const std::string command = compare::QuoteWord(program) + " " + flag + " 2>&1";
-  FILE* const output = ::popen(command.c_str(), "r");  // NOLINT(cert-env33-c): our own words
+  FILE* const output = ::popen(command.c_str(), "r");  // NOLINT(*-command-processor): our own words
   if (output == nullptr) return {};
   std::array<char, 256> line{};
   std::string out;

@@ -41,7 +41,7 @@ class Round {
   }
 
   absl::StatusOr<RoundDone> Run() {
-    const absl::Status played = Play();
+    absl::Status played = Play();
     for (auto& part : parts_) part->Close();
     const bool gone = runtime_->TurnUntilGone(kCloseNs);
     if (!played.ok()) return played;

@@ -35,7 +35,7 @@ class Alarms {
   /// Removes the first entry that is due and returns its key.
   std::optional<Key> TakeDue(uint64_t now_ms) {
     if (order_.empty() || order_.begin()->first > now_ms) return std::nullopt;
-    const Key key = order_.begin()->second;
+    Key key = order_.begin()->second;
     Clear(key);
     return key;
   }

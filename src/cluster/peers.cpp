@@ -11,6 +11,7 @@ int64_t Peer::FreeSlot() const {
 
 std::vector<LinkId> Peer::Links() const {
   std::vector<LinkId> links;
+  links.reserve(slots.size());
   for (const auto& [slot, link] : slots) links.push_back(link);
   for (const auto& [account, link] : dedicated) links.push_back(link);
   return links;

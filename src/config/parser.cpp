@@ -102,7 +102,7 @@ absl::StatusOr<Map> Parser::Parse() {
       return std::move(open_.front().map);
     }
     after_key = item.type == ItemType::kKey && item.text != "}";
-    if (const absl::Status status = Process(item); !status.ok()) return status;
+    if (absl::Status status = Process(item); !status.ok()) return status;
   }
 }
 

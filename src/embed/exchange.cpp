@@ -174,7 +174,7 @@ void Exchange::OnLog(const base::LogLine& line) {
   const std::lock_guard lock(log_mutex_);
   try {
     if (log_) log_(SeverityOf(line.level), text);
-  } catch (...) {
+  } catch (...) {  // NOLINT(bugprone-empty-catch)
     // A callback that throws loses its line, and the server continues.
   }
 }

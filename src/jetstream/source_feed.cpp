@@ -21,6 +21,7 @@ constexpr int64_t kRetryNs = 2 * kSecondNs;
 std::vector<std::string> FiltersOf(const StreamSource& source) {
   if (source.transforms.empty()) return {source.filter};
   std::vector<std::string> filters;
+  filters.reserve(source.transforms.size());
   for (const SubjectMapping& mapping : source.transforms) filters.push_back(mapping.source);
   return filters;
 }

@@ -66,6 +66,21 @@ void WriteFlow(std::string_view name, uint64_t messages, uint64_t bytes, json::W
   json.EndObject();
 }
 
+// Pages are indented for people; messages are in one line.
+std::string WithoutBlanks(std::string_view json) {
+  std::string out;
+  out.reserve(json.size());
+  bool quoted = false;
+  for (size_t i = 0; i < json.size(); ++i) {
+    const char c = json[i];
+    if (!quoted && (c == ' ' || c == '\n')) continue;
+    out += c;
+    if (c == '"') quoted = !quoted;
+    if (quoted && c == '\\' && i + 1 < json.size()) out += json[++i];
+  }
+  return out;
+}
+
 }  // namespace
 
 SystemTarget TargetOf(std::string_view subject) {
@@ -175,21 +190,6 @@ std::string Statsz(const ServerSnapshot& server, uint64_t sequence) {
   json.EndObject();
   json.EndObject();
   return body;
-}
-
-// Pages are indented for people; messages are in one line.
-std::string WithoutBlanks(std::string_view json) {
-  std::string out;
-  out.reserve(json.size());
-  bool quoted = false;
-  for (size_t i = 0; i < json.size(); ++i) {
-    const char c = json[i];
-    if (!quoted && (c == ' ' || c == '\n')) continue;
-    out += c;
-    if (c == '"') quoted = !quoted;
-    if (quoted && c == '\\' && i + 1 < json.size()) out += json[++i];
-  }
-  return out;
 }
 
 std::string Enveloped(const ServerSnapshot& server, const http::Response& response,

@@ -139,6 +139,7 @@ void Faults::Cut(uint64_t lasts_ms) {
 
 void Faults::Part(uint64_t lasts_ms) {
   std::vector<bool> side;
+  side.reserve(nodes_.size());
   for (size_t i = 0; i < nodes_.size(); ++i) side.push_back(world_.random.Below(2) == 0);
   Say(world_, "parted");
   const auto each = [this, side](auto what) {

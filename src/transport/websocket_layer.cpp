@@ -65,7 +65,7 @@ Layer::End WebsocketLayer::Fail(const std::string& text, uint16_t close_code, Si
 std::optional<Layer::End> WebsocketLayer::OnClose(std::string_view payload, Sink wire) {
   if (payload.size() == 1) return Fail("close frame payload cannot be 1 byte", 1002, wire);
   open_->closed = true;
-  const End by_peer = {.reason = proto::CloseReason::kClientClosed, .error = {}};
+  End by_peer = {.reason = proto::CloseReason::kClientClosed, .error = {}};
   if (payload.empty()) {
     WebsocketWriter::WriteControl(WebsocketOpcode::kClose, {}, wire);
     return by_peer;

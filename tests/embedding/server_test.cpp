@@ -167,10 +167,10 @@ TEST(EmbeddedServer, ReloadedCredentialsApplyToClientsWithoutAPort) {
 TEST(EmbeddedServer, CallsThatRaceWithAStopReturn) {
   Server server;
   ASSERT_EQ(StartAndWait(server), "");
-  auto reloads = std::async(std::launch::async, [&] {
+  [[maybe_unused]] auto reloads = std::async(std::launch::async, [&] {
     for (Options options = OnLoopback(); !server.Reload(options);) ++options.max_connections;
   });
-  auto connects = std::async(std::launch::async, [&] {
+  [[maybe_unused]] auto connects = std::async(std::launch::async, [&] {
     for (int fd = -1, left = 200; left > 0 && !server.Connect(fd); --left) ::close(fd);
   });
   EXPECT_FALSE(server.Reload(OnLoopback()));

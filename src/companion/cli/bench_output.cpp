@@ -25,7 +25,7 @@ absl::Status WriteFile(const std::string& path, const std::string& text) {
   FILE* const file = path == "-" ? stdout : std::fopen(path.c_str(), "w");
   if (file == nullptr) return absl::UnavailableError(path + ": " + base::GoErrno(errno));
   const bool written = std::fwrite(text.data(), 1, text.size(), file) == text.size();
-  const bool flushed = (path == "-" ? std::fflush(file) : std::fclose(file)) == 0;
+  const bool flushed = (file == stdout ? std::fflush(file) : std::fclose(file)) == 0;
   if (written && flushed) return absl::OkStatus();
   return absl::UnavailableError(path + ": " + base::GoErrno(errno));
 }

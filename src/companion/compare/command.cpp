@@ -25,7 +25,7 @@ class WordReader {
     if (AtEnd()) return std::nullopt;
     std::string word;
     while (!AtEnd() && !IsBlank(line_[at_])) {
-      const absl::Status status = Piece(word);
+      absl::Status status = Piece(word);
       if (!status.ok()) return status;
     }
     return std::optional<std::string>(std::move(word));

@@ -132,7 +132,7 @@ absl::StatusOr<Outcome> Comparing::Run() {
   if (options_.measure_limit) MeasureLimit();
   DescribeHost();
   const ScopedAffinity affinity(options_.load_cpus);
-  if (const absl::Status status = RunRounds(); !status.ok()) return status;
+  if (absl::Status status = RunRounds(); !status.ok()) return status;
   for (size_t i = 0; i < collectors_.size(); ++i) {
     load::Plan plan = options_.scenarios[i].plan;
     plan.cpus = options_.load_cpus;
@@ -372,7 +372,7 @@ absl::StatusOr<Server> ParseServer(std::string_view label, std::string_view comm
 
 absl::StatusOr<Outcome> RunComparison(const Options& options, const Runner& runner,
                                       const OnProgress& on_progress) {
-  const absl::Status status = Check(options);
+  absl::Status status = Check(options);
   if (!status.ok()) return status;
   return Comparing(options, runner, on_progress).Run();
 }

@@ -38,7 +38,7 @@ bool EndsConnection(ssize_t bytes) {
 bool SendAll(int fd, std::string_view bytes, const std::atomic<bool>& stop) {
   while (!bytes.empty() && !stop.load(std::memory_order_relaxed)) {
     const ssize_t sent = send(fd, bytes.data(), bytes.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
-    if (sent > 0) {
+    if (sent >= 0) {
       bytes.remove_prefix(static_cast<size_t>(sent));
     } else if (errno == EAGAIN) {
       pollfd waits = {.fd = fd, .events = POLLOUT, .revents = 0};

@@ -192,6 +192,7 @@ void Worker::CloseLedgers() {
 
 std::vector<uint64_t> Worker::DeliveredEach() const {
   std::vector<uint64_t> out;
+  out.reserve(subscribers_.size());
   for (const auto& subscriber : subscribers_) out.push_back(subscriber->delivered());
   return out;
 }

@@ -203,6 +203,7 @@ std::string SummaryHtml(std::span<const load::Result> results) {
 std::string RunHtml(const load::Result& result, std::string_view heading, const std::string& id) {
   const std::vector<LatencyLine> lines = LinesOf(result);
   std::vector<std::string> ids;
+  ids.reserve(result.latencies.size());
   for (const load::Latency& latency : result.latencies) ids.push_back(latency.id);
   std::string out = "<section id=\"" + Escape(id) + "\">\n";
   out += Element("h2", heading) + "\n";

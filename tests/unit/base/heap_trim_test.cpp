@@ -1,8 +1,8 @@
 // Built twice: with the system's allocator, and with mimalloc where there is one.
 #include "base/heap_trim.h"
 
-#include <cstdio>
 #include <cstdlib>
+#include <fstream>
 #include <memory>
 #include <string_view>
 #include <sys/resource.h>
@@ -21,9 +21,8 @@ namespace {
 size_t ResidentBytes() {
   size_t all = 0;
   size_t resident = 0;
-  FILE* const file = std::fopen("/proc/self/statm", "r");
-  EXPECT_EQ(std::fscanf(file, "%zu %zu", &all, &resident), 2);
-  std::fclose(file);
+  std::ifstream file("/proc/self/statm");
+  EXPECT_TRUE(file >> all >> resident);
   return resident * static_cast<size_t>(sysconf(_SC_PAGESIZE));
 }
 

@@ -22,7 +22,7 @@ class Import : public testing::Test {
  protected:
   Import() : from_(1), to_(2) { Unpack(ReadGolden("store-2.15.1.tar"), from_); }
 
-  StoreImport::Result Run() {
+  StoreImport::Result RunImport() {
     lines_.clear();
     const auto report = [&](base::LogLevel level, const std::string& line) {
       if (level != base::LogLevel::kInfo) lines_.push_back(line);
@@ -49,7 +49,7 @@ class Import : public testing::Test {
 };
 
 TEST_F(Import, TakesAllOver) {
-  const StoreImport::Result result = Run();
+  const StoreImport::Result result = RunImport();
   EXPECT_EQ(lines_, std::vector<std::string>());
   EXPECT_EQ(result.streams, 2U);
   EXPECT_EQ(result.messages, 136U);
@@ -77,15 +77,15 @@ TEST_F(Import, TakesAllOver) {
 
 TEST_F(Import, DoesNotNeedTheStateFile) {
   from_.Remove(kOrders + "/msgs/index.db");
-  EXPECT_EQ(Run().messages, 136U);
+  EXPECT_EQ(RunImport().messages, 136U);
   EXPECT_TRUE(lines_.empty());
   World world(&to_);
   EXPECT_EQ(world.Ask("orders.new", "x"), R"({"stream":"ORDERS","seq":41})");
 }
 
 TEST_F(Import, LeavesStreamsAloneThatAreThere) {
-  Run();
-  EXPECT_EQ(Run().streams, 0U);
+  RunImport();
+  EXPECT_EQ(RunImport().streams, 0U);
   EXPECT_EQ(lines_.size(), 2U);
   World world(&to_);
   EXPECT_EQ(CountIn(world, "ORDERS"), 36U);
@@ -100,7 +100,7 @@ TEST_F(Import, PassesOverDamage) {
     damaged[at] = static_cast<char>(damaged[at] ^ 0x10);
     Replace(path, damaged);
     to_ = store::SimulatedDisk(2);
-    const StoreImport::Result result = Run();
+    const StoreImport::Result result = RunImport();
     // A tombstone that is damaged leaves its message.
     EXPECT_GE(result.messages, 135U) << at;
     EXPECT_LE(result.messages, 137U) << at;
@@ -115,7 +115,7 @@ TEST_F(Import, TakesWhatIsLeftOfATornFile) {
   for (size_t bytes = 0; bytes < whole.size(); bytes += size_t{31} * kStride) {
     Replace(path, std::string_view(whole).substr(0, bytes));
     to_ = store::SimulatedDisk(2);
-    const uint64_t messages = Run().messages;
+    const uint64_t messages = RunImport().messages;
     EXPECT_GE(messages + 1, before);
     before = messages;
     // Sequences that were given away are not given again.
@@ -129,7 +129,7 @@ TEST_F(Import, PassesOverDamageInCompressedBlocks) {
   std::string text = Read(path);
   text[text.size() / 2] = static_cast<char>(text[text.size() / 2] ^ 1);
   Replace(path, text);
-  const StoreImport::Result result = Run();
+  const StoreImport::Result result = RunImport();
   EXPECT_GE(lines_.size(), 1U);
   EXPECT_GE(result.messages, 100U);
   World world(&to_);
@@ -140,7 +140,7 @@ TEST_F(Import, LeavesOutWhatItCannotRead) {
   Replace(kZip + "/meta.key", "x");
   std::string meta = Read(kOrders + "/meta.inf");
   Replace(kOrders + "/meta.inf", meta.substr(9));
-  EXPECT_EQ(Run().streams, 0U);
+  EXPECT_EQ(RunImport().streams, 0U);
   ASSERT_EQ(lines_.size(), 2U);
   EXPECT_NE(lines_[0].find("damaged configuration"), std::string::npos) << lines_[0];
   EXPECT_NE(lines_[1].find("is encrypted"), std::string::npos) << lines_[1];
@@ -150,7 +150,7 @@ TEST_F(Import, SaysWhenTheDiskIsFull) {
   for (int64_t calls = 0; calls < 40; calls += 3) {
     to_ = store::SimulatedDisk(2);
     to_.FailAfter(calls);
-    const StoreImport::Result result = Run();
+    const StoreImport::Result result = RunImport();
     EXPECT_EQ(result.error, result.streams == 2 ? "" : "simulated fault") << calls;
     to_.Heal();
     World world(&to_);

@@ -46,7 +46,7 @@ class FakeRun {
     const double rate = plan.server.port == kPortB ? 2000 : 1000;
     result.figures.push_back({"messages_per_second", "messages", rate, "1/s", true, true});
     if (change) {
-      const absl::Status status = change(plans.size(), result);
+      absl::Status status = change(plans.size(), result);
       if (!status.ok()) return status;
     }
     return result;
