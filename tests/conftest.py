@@ -18,6 +18,9 @@ def pytest_addoption(parser):
                      help="those on which the tests that take `backend` run")
     parser.addoption("--nats-server", action="append", default=[],
                      help="members of mixed clusters; without, those that tools/install-interop has built")
+    parser.addoption("--is-reference", action="store_true",
+                     help="--server is nats-server: skip the bounds for memory that it exceeds under attack")
+    parser.addoption("--neighbours-table", help="test_neighbours.py also measures nats-server, and writes both here")
     parser.addoption("--martlet", help="the companion command")
     parser.addoption("--relay", help="the program faulty-relay")
 
@@ -27,7 +30,7 @@ def pytest_generate_tests(metafunc):
         metafunc.parametrize("backend", metafunc.config.getoption("backends").split(","))
 
 
-@pytest.fixture
+@pytest.fixture(scope="session")
 def server_command(request):
     """The server's program and its first arguments, as a list."""
     return shlex.split(request.config.getoption("server"))
@@ -61,6 +64,19 @@ def server(server_command):
     yield start
     for one in reversed(started):
         one.stop()
+
+
+@pytest.fixture
+def monitored(server, backend):
+    """Like `server`, on each backend and with a monitoring port."""
+    return lambda *flags, **options: server("-m", "-1", "--io_backend", backend, *flags, **options)
+
+
+@pytest.fixture(scope="module",
+                params=[pytest.param(False, id="patient"), pytest.param(True, id="timed", marks=pytest.mark.timing)])
+def timed(request):
+    """Whether to judge how long others wait. A test that takes it exists twice; `-m` chooses."""
+    return request.param
 
 
 @pytest.fixture(params=["martlet-server", "nats-server"])

@@ -168,11 +168,13 @@ class Server:
                 resource.setrlimit(which, (value, value))
             prefer(self.cpus, self.nice)
 
+        # pytest removes its variable after each test, also while another thread is here.
+        inherited = {name: os.environ[name] for name in os.environ if name != "PYTEST_CURRENT_TEST"}
         with open(self.log_path, "ab") as log:
             self.log_begin = log.tell()
             self.process = subprocess.Popen(
                 self.command + self.args, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                preexec_fn=before_exec if special else None, env={**os.environ, **self.env})
+                preexec_fn=before_exec if special else None, env={**inherited, **self.env})
         self.pid = self.process.pid
         self.judged = False
         if wait:

@@ -1,7 +1,11 @@
 """Tables of inputs that are wrong: rows of a name, bytes, and the answer before the close or LIVES."""
+import contextlib
 import re
 
+import pytest
+
 from harness import PATIENCE_SECONDS, expect
+from hostile_stage import one_word
 
 UNKNOWN = b"-ERR 'Unknown Protocol Operation'\r\n"
 TOO_LONG = b"-ERR 'maximum control line exceeded'\r\n"
@@ -27,30 +31,34 @@ def check_answer(client, data, wanted, anyway):
            f"{answer[:200]!r} instead of {wanted!r}")
 
 
-def run_answers(stage, prefix, table, ask, growth_mib, **setting):
-    """All rows of a table in front of one server: it must bear them one after the other.
+@pytest.fixture(scope="class")
+def scene(request, stage):
+    """The victim, and a function that ends it and checks the promises; the teardown does so at the latest."""
+    table = request.cls
+    with contextlib.ExitStack() as stack:
+        servers = stack.enter_context(stage.watched(table.__name__, table.GROWTH_MIB, **table.SETTING))
+        yield servers[0], stack.close
 
-    `ask(server, data, wanted)` raises if the answer is another.
+
+class AnswerTable:
+    """Tests of all rows of a table in front of one server: it must bear them one after the other.
+
+    A subclass has ROWS and ask(server, data, wanted), which raises if the answer is another. Its module has the
+    fixture `stage`, and imports `scene`.
     """
-    only = stage.tally.only
-    chosen = [row for row in table if only is None or only.search(prefix + row[0])]
-    if not chosen:
-        return
-    failures = {}
 
-    def attack(server, *_):
-        for name, data, wanted in chosen:
-            try:
-                ask(server, data, wanted)
-            except Exception as why:  # told below, for its row
-                failures[name] = f"{type(why).__name__}: {why}"
-            expect(server.alive(), f"the server died of {name}: {server.log()[-1500:]}")
-        return f"{len(chosen)} inputs"
+    GROWTH_MIB = 16
+    SETTING = {}
 
-    stage.tally.only = None
-    stage.case(prefix + "all of them", attack, growth_mib, **setting)
-    for name, _, _ in chosen:
-        def verdict(name=name):
-            expect(name not in failures, failures.get(name))
-        stage.tally.run(prefix + name, verdict)
-    stage.tally.only = only
+    def pytest_generate_tests(self, metafunc):
+        if "data" in metafunc.fixturenames:
+            metafunc.parametrize("data, wanted", [pytest.param(*row, id=one_word(name)) for name, *row in self.ROWS])
+
+    def test_row(self, scene, data, wanted):
+        victim, _ = scene
+        self.ask(victim, data, wanted)
+        expect(victim.alive(), f"the server died: {victim.log()[-1500:]}")
+
+    def test_all_of_them(self, scene):
+        _, check_promises = scene
+        check_promises()

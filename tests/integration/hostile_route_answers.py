@@ -1,8 +1,8 @@
 """Tables of what comes over a route that is wrong: before CONNECT, behind it, and once registered."""
 import harness
-from hostile_answers import LIVES, SILENT, TOO_LONG, UNKNOWN, check_answer, run_answers
+from hostile_answers import LIVES, SILENT, TOO_LONG, UNKNOWN
 from hostile_stage import MIB
-from route_peer import Peer, connect_line, info_line
+from route_peer import connect_line, info_line
 
 UNAUTHORIZED = b"-ERR 'Authorization Violation'\r\n"
 CLIENT = b"-ERR 'attempted to connect to route port'\r\n"
@@ -139,12 +139,3 @@ REGISTERED = (
     ("gossip, name with NUL", info_line(ip="nats-route://a\0b:6222/"), LIVES),
     ("gossip, password", info_line(ip="nats-route://u:p@127.0.0.1:1/"), LIVES),
 )
-
-
-def run_route_answers(stage, prefix, begin, table):
-    """`begin(peer)` goes as far as the rows want it."""
-    def ask(victim, data, wanted):
-        with Peer(victim) as peer:
-            begin(peer)
-            check_answer(peer, data, wanted, ANYWAY)
-    run_answers(stage, prefix, table, ask, 16)

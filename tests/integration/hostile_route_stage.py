@@ -1,4 +1,5 @@
-"""The stage of hostile_routes.py: a victim, an honest server with routes to it, messages between."""
+"""The stage of test_hostile_routes.py: a victim, an honest server with routes to it, messages between."""
+import contextlib
 import re
 import time
 
@@ -11,13 +12,13 @@ from harness import WrongDelivery, expect
 class Witness(hostile_stage.Witness):
     """A stream of numbered messages from a client of one server to one of the other."""
 
-    def __init__(self, from_node, to_node):
+    def __init__(self, from_node, to_node, timed):
         self.subscriber = to_node.client()
         self.publisher = from_node.client()
         subscribe(self.subscriber, "witness", 1)
         self.number = 0
         wait_for(self._first, "the first message of the witness")
-        super().__init__()
+        super().__init__(timed)
 
     def _first(self):
         self.publisher.send(b"PUB witness 5\r\nfirst\r\n")
@@ -44,10 +45,9 @@ class Witness(hostile_stage.Witness):
 class Stage(hostile_stage.Stage):
     """For each case two servers of its own, and a witness in each direction."""
 
-    WAIT_FOR = "message"
-
-    def perform(self, attack, bound, config="", limits=None):
-        kind = Kind("victim", self.args.server[0], self.args.server[1:])
+    @contextlib.contextmanager
+    def set_up(self, config="", limits=None):
+        kind = Kind("victim", self.command[0], self.command[1:])
         port = free_port()
         login = "route:secret@" if "authorization" in config else ""
         text = "cluster {\n  name: C1\n  listen: \"127.0.0.1:%d\"\n%s\n}\n" % (port, config)
@@ -57,11 +57,9 @@ class Stage(hostile_stage.Stage):
             mesh([victim, friend])
             wait_for(lambda: sum(victim.registered().values()) >= 4, "the whole pool")
             closed_before = honest_closes(friend)
-            witnesses = [Witness(friend, victim), Witness(victim, friend)]
-            note = self.attacked(attack, [victim, friend], witnesses, bound)
+            yield [victim, friend], [Witness(friend, victim, self.timed), Witness(victim, friend, self.timed)]
             closed = honest_closes(friend) - closed_before
             expect(closed == 0, f"{closed} honest routes were closed")
-            return note
 
 
 class Victim(Node):

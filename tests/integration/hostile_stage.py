@@ -1,7 +1,8 @@
 """A server under attack: witnesses beside it, how long those may wait, and what memory it may take."""
-import collections
 import concurrent.futures
+import contextlib
 import os
+import shlex
 import threading
 import time
 
@@ -17,7 +18,24 @@ SANITIZED = THREAD_SANITIZED or "ASAN_OPTIONS" in os.environ
 # by whoever comes first, and not more often.
 SHARED_BUFFERS_MIB = 4 * 4
 
-Bound = collections.namedtuple("Bound", "mib ours_only")
+
+class Case:
+    """`attack(*servers)` may return a remark; `growth_mib` bounds the peak of resident memory.
+
+    `ours_only` says that nats-server exceeds that bound. `setting` is for Stage.set_up().
+    """
+
+    def __init__(self, name, attack, growth_mib, ours_only=False, **setting):
+        self.name, self.attack, self.setting = name, attack, setting
+        self.growth_mib, self.ours_only = growth_mib, ours_only
+
+    def __str__(self):
+        return one_word(self.name)
+
+
+def one_word(name):
+    """The id of a test: -k cannot match blanks or commas."""
+    return name.replace(",", "").replace(" ", "_")
 
 
 def sized(full, sanitized):
@@ -28,15 +46,12 @@ def sized(full, sanitized):
 class Witness:
     """Exchanges something with the server, in a thread of its own; remembers the longest wait.
 
-    A subclass has exchange(), which raises if it is not served, and close(). How long it may wait is judged in
-    the suite `timing` alone, which sets `judges`.
+    A subclass has exchange(), which raises if it is not served, and close(). How long it waits is judged only if
+    it is `timed`.
     """
 
-    judges = False
-    wait_seconds_max = WAIT_SECONDS_MAX
-
-    def __init__(self):
-        self.watch = StallWatch(COARSE_PERIOD_SECONDS) if self.judges else None
+    def __init__(self, timed):
+        self.watch = StallWatch(COARSE_PERIOD_SECONDS) if timed else None
         self.worst = 0.0
         self.error = None
         self.stopping = threading.Event()
@@ -67,75 +82,62 @@ class Witness:
             raise self.error
         expect(self.error is None, f"the witness failed: {self.error}")
         if self.watch:
-            self.watch.expect_within(self.worst, self.wait_seconds_max, "what the witness waited for")
+            self.watch.expect_within(self.worst, WAIT_SECONDS_MAX, "what the witness waited for")
 
 
 class Stage:
     """Runs cases: servers and witnesses up, the attack, then the promises.
 
-    A subclass has perform(attack, bound, **setting), which starts them and calls attacked().
+    A subclass has the context manager set_up(**setting), which yields the servers, victim first, and the witnesses.
     """
 
-    WAIT_FOR = "pong"  # what its witnesses wait for
+    def __init__(self, config, timed):
+        self.command = shlex.split(config.getoption("server"))
+        self.is_reference = config.getoption("is_reference")
+        self.timed = timed
+        self.begun = {}  # futures of the cases in the background
 
-    def __init__(self, args, tally):
-        self.args = args
-        self.tally = tally
-        self.background = concurrent.futures.ThreadPoolExecutor()
-        self.begun = {}  # futures of the cases in the background, by name
+    def run(self, case):
+        with self.watched(case.name, case.growth_mib, case.ours_only, **case.setting) as servers:
+            if remark := case.attack(*servers):
+                print(f"{case.name}: {remark}")
 
-    def case(self, name, attack, growth_mib, ours_only=False, **setting):
-        """`attack(*servers)` may return a remark; `growth_mib` bounds the peak of resident memory."""
-        bound = Bound(growth_mib + SHARED_BUFFERS_MIB, ours_only)
-        self.tally.run(name, lambda: self.perform(attack, bound, **setting))
+    @contextlib.contextmanager
+    def in_background(self, request, cases):
+        """Begins those of `cases` whose tests are selected. They mostly wait, so they run beside the other tests."""
+        selected = [item.callspec.params for item in request.session.items if hasattr(item, "callspec")]
+        with concurrent.futures.ThreadPoolExecutor(len(cases)) as pool:
+            self.begun = {case: pool.submit(self.run, case) for case in cases
+                          if {"case": case, "timed": self.timed} in selected}
+            yield self
 
-    def background_case(self, name, attack, growth_mib, ours_only=False, **setting):
-        """A case that mostly waits: it runs beside the following ones, and finish() gives its verdict."""
-        if not self.tally.only or self.tally.only.search(name):
-            bound = Bound(growth_mib + SHARED_BUFFERS_MIB, ours_only)
-            self.begun[name] = self.background.submit(self.perform, attack, bound, **setting)
-
-    def finish(self):
-        """Waits for the cases in the background; returns the exit status."""
-        for name, future in self.begun.items():
-            self.tally.run(name, future.result)
-        return self.tally.finish()
-
-    def attacked(self, attack, servers, witnesses, bound):
-        """Attacks the first of `servers`, holds it to the promises and tells how it kept them."""
-        victim, *honest = servers
-        before = victim.rss()
-        victim.reset_peak()
-        try:
-            remark = attack(*servers)
-        finally:
+    @contextlib.contextmanager
+    def watched(self, name, growth_mib, ours_only=False, **setting):
+        """Yields the servers for an attack on the first, and afterwards holds that one to the promises."""
+        with self.set_up(**setting) as (servers, witnesses):
+            victim, *honest = servers
+            before = victim.rss()
+            victim.reset_peak()
+            try:
+                yield servers
+            finally:
+                for witness in witnesses:
+                    witness.stop()
+                growth = (victim.peak_rss() - before) / MIB
+                self.report(name, max(witness.worst for witness in witnesses), growth)
+            expect(victim.alive(), f"the server died: {victim.log()[-1500:]}")
+            for server in honest:
+                expect(server.alive(), f"the honest server died: {server.log()[-1500:]}")
             for witness in witnesses:
-                witness.stop()
-        growth = (victim.peak_rss() - before) / MIB
-        expect(victim.alive(), f"the server died: {victim.log()[-1500:]}")
-        for server in honest:
-            expect(server.alive(), f"the honest server died: {server.log()[-1500:]}")
-        for witness in witnesses:
-            witness.check()
-        worst = max(witness.worst for witness in witnesses)
-        note = f"{self.WAIT_FOR} {worst * 1e3:.0f} ms, memory +{growth:.1f} MiB"
-        if SANITIZED:
-            note += " (a sanitizer's memory is not ours)"
-        elif self.args.reference and bound.ours_only:
-            note += f" (ours only: {bound.mib})"
-        else:
-            expect(growth <= bound.mib, f"{note}, allowed {bound.mib}")
-        return f"{note}{', ' + remark if remark else ''}"
+                witness.check()
+            if not SANITIZED and not (self.is_reference and ours_only):
+                allowed = growth_mib + SHARED_BUFFERS_MIB
+                expect(growth <= allowed, f"memory +{growth:.1f} MiB, allowed {allowed}")
+        for server in servers:  # they may end between two tests, where `no_faults` does not look
+            expect(not server.fault, server.fault)
 
-
-def add_judge(parser):
-    """The flag of the scripts that have witnesses; apply it with judge()."""
-    parser.add_argument("--judge-waits", action="store_true",
-                        help=f"a witness may wait for {WAIT_SECONDS_MAX:g} s and what the machine stood still")
-
-
-def judge(args):
-    Witness.judges = args.judge_waits
+    def report(self, name, wait_seconds, growth_mib):
+        print(f"{name}: others waited {wait_seconds * 1e3:.0f} ms, memory +{growth_mib:.1f} MiB")
 
 
 def pour(client, pieces):

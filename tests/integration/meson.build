@@ -45,7 +45,7 @@ if is_variable('martlet_server')
            '--messages', '4000000'],
     suite: 'integration', timeout: 600)
 
-  foreach name : ['cluster', 'hostile_inputs', 'lifecycle']
+  foreach name : ['cluster', 'lifecycle']
     test(name, python3,
       args: [files(name + '.py'), '--server', martlet_server],
       suite: 'integration', timeout: 600)
@@ -62,7 +62,9 @@ if is_variable('martlet_server')
   # What a backend has to do with these shows without threads.
   foreach backend : sanitizer == 'thread' ? ['io_uring'] : ['io_uring', 'epoll']
     test('monitor-' + backend, python3,
-      args: [files('monitor.py'), '--server', martlet_server, '--backends', backend],
+      args: pytest + ['-m', 'not timing', '--backends', backend,
+                      files('test_monitor_contents.py', 'test_monitor_http.py', 'test_monitor_reference.py',
+                            'test_monitor_routes.py', 'test_monitor_strangers.py')],
       suite: 'integration', timeout: 600)
   endforeach
 
@@ -75,13 +77,14 @@ if is_variable('martlet_server')
   else
     hostile_route_cases = {
       'io_uring': '',
-      'epoll': 'connections|descriptors|RST|half close|endless|unread|silent servers|refusing|bombs',
+      'epoll': 'connections or descriptors or and_RST or half_close or endless or unread or silent_servers or ' +
+               'refusing or bombs',
     }
   endif
   foreach backend, cases : hostile_route_cases
     test('hostile-routes-' + backend, python3,
-      args: [files('hostile_routes.py'), '--only', cases, '--server',
-             martlet_server.full_path() + ' --io_backend ' + backend],
+      args: pytest + ['-m', 'not timing', '-k', cases, files('test_hostile_routes.py'), '--server',
+                      martlet_server.full_path() + ' --io_backend ' + backend],
       depends: martlet_server,
       suite: 'integration', priority: 1, timeout: 600)
   endforeach
@@ -96,6 +99,7 @@ if is_variable('martlet_server')
     'cluster_admission',
     'cluster_options',
     'deployments',
+    'hostile_inputs',
     'jetstream',
     'jetstream_cluster',
     'logs',
@@ -205,21 +209,17 @@ if is_variable('martlet_server')
     endforeach
 
     # How long clients wait beside an attack, whichever it is.
-    foreach name, cases : {
-      'hostile_inputs': '',
-      'hostile_routes': '',
-      'monitor': 'slow_heads|no_readers|garbage|endless_questions',
-    }
+    foreach name : ['hostile_inputs', 'hostile_routes', 'monitor_strangers']
       test('timing-' + name.replace('_', '-'), python3,
-        args: [files(name + '.py'), '--server', martlet_server, '--judge-waits', '--only', cases],
+        args: pytest + ['-m', 'timing', files('test_' + name + '.py')],
         suite: 'timing', priority: 1, timeout: 600)
     endforeach
 
     # Both backends, and both numbers of shards: the other two pairs have nothing new to show.
     foreach backend, shards : {'io_uring': '2', 'epoll': '1'}
       test('timing-neighbours-' + backend, python3,
-        args: [files('neighbours.py'), '--judge-waits', '--server',
-               martlet_server.full_path() + ' --io_backend ' + backend + ' --shards ' + shards],
+        args: pytest + [files('test_neighbours.py'), '--server',
+                        martlet_server.full_path() + ' --io_backend ' + backend + ' --shards ' + shards],
         depends: martlet_server,
         suite: 'timing', is_parallel: false, priority: -1, timeout: 600)
     endforeach

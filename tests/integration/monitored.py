@@ -14,14 +14,16 @@ class Monitored(harness.Server):
     def __init__(self, command, extra=(), **more):
         super().__init__(command, ["-m", "-1", *extra], **more)
 
-    def raw(self, timeout=PATIENCE_SECONDS):
-        return socket.create_connection(("127.0.0.1", self.monitor_port), timeout=timeout)
 
-    def raw_answer(self, data):
-        """Everything that comes until the server closes."""
-        with self.raw() as sock:
-            sock.sendall(data)
-            return read_all(sock)
+def raw(server, timeout=PATIENCE_SECONDS):
+    return socket.create_connection(("127.0.0.1", server.monitor_port), timeout=timeout)
+
+
+def raw_answer(server, data):
+    """Everything that comes until the server closes."""
+    with raw(server) as sock:
+        sock.sendall(data)
+        return read_all(sock)
 
 
 def read_all(sock):

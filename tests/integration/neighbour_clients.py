@@ -3,6 +3,7 @@ import contextlib
 import threading
 
 from harness import CONNECT, Client, wait_for
+from hostile_stage import Case
 
 END = b"SUB neighbour.end end\r\nPUB neighbour.end 3\r\nEND\r\n"
 
@@ -164,40 +165,41 @@ MATCH_NONE = lines(b"PUB a." + b"b." * 16 + b"%(i)d 0\r\n\r\n", 1000)
 
 # Name, attack, by how many MiB memory may grow, and options: see Stage.case.
 CASES = [
-    ("20000 queue groups on one subject", ask(GROUPS), 32),
-    ("... and messages for all of them", ask(GROUPS, times(b"PUB q 1\r\nx\r\n", 20)), 64),
-    ("20000 subjects with one hash", ask(EQUAL_HASHES), 32),
-    ("10000 shapes of wildcards", ask(SHAPES, MATCH_NONE), 32),
-    ("... and 60 clients that ask for them", ask_together(60, SHAPES, MATCH_NONE), 64),
-    ("3000 shapes that all match", ask(wildcards(b"SUB %s %d\r\n", 3000), b"PUB q" + b".q" * 15 + b" 0\r\n\r\n"), 32),
-    ("50000 subscriptions to one subject", ask(lines(b"SUB one %(i)d%(i)d\r\n", 50_000),
-                                               times(b"PUB one 1\r\nx\r\n", 20)), 96),
-    ("50000 subscriptions end with a message", ask(lines(b"SUB once %(i)d\r\nUNSUB %(i)d 1\r\n", 50_000),
-                                                   b"PUB once 1\r\nx\r\n"), 64),
-    ("500000 subscriptions go", many_go, 256),
-    ("500000 subscriptions start over", many_start_over, 256),
-    ("500 clients with 500 subscriptions go", all_go, 128),
-    ("50000 sids of 400 characters", ask(lines(b"SUB s " + b"x" * 400 + b"%(i)d\r\n", 50_000)), 64),
-    ("5000 queue groups with long names", ask(lines(b"SUB q " + b"g" * 3000 + b"%(i)d %(i)d\r\n", 5000),
-                                              times(b"PUB q 1\r\nx\r\n", 20)), 64),
-    ("20000 members of one queue group", ask(lines(b"SUB q g %(i)d\r\n", 20_000),
-                                             times(b"PUB q 1\r\nx\r\n", 20_000)), 32),
-    ("300000 subjects to remember", ask(lines(b"PUB m.%(i)d 0\r\n\r\n", 300_000)), 32),
-    ("SUB and UNSUB 200000 times", ask(lines(b"SUB c.%(i)d 1\r\nUNSUB 1\r\n", 200_000)), 32),
-    ("100000 requests with an inbox each", ask(SERVICE, lines(
+    Case("20000 queue groups on one subject", ask(GROUPS), 32),
+    Case("... and messages for all of them", ask(GROUPS, times(b"PUB q 1\r\nx\r\n", 20)), 64),
+    Case("20000 subjects with one hash", ask(EQUAL_HASHES), 32),
+    Case("10000 shapes of wildcards", ask(SHAPES, MATCH_NONE), 32),
+    Case("... and 60 clients that ask for them", ask_together(60, SHAPES, MATCH_NONE), 64),
+    Case("3000 shapes that all match",
+         ask(wildcards(b"SUB %s %d\r\n", 3000), b"PUB q" + b".q" * 15 + b" 0\r\n\r\n"), 32),
+    Case("50000 subscriptions to one subject", ask(lines(b"SUB one %(i)d%(i)d\r\n", 50_000),
+                                                   times(b"PUB one 1\r\nx\r\n", 20)), 96),
+    Case("50000 subscriptions end with a message", ask(lines(b"SUB once %(i)d\r\nUNSUB %(i)d 1\r\n", 50_000),
+                                                       b"PUB once 1\r\nx\r\n"), 64),
+    Case("500000 subscriptions go", many_go, 256),
+    Case("500000 subscriptions start over", many_start_over, 256),
+    Case("500 clients with 500 subscriptions go", all_go, 128),
+    Case("50000 sids of 400 characters", ask(lines(b"SUB s " + b"x" * 400 + b"%(i)d\r\n", 50_000)), 64),
+    Case("5000 queue groups with long names", ask(lines(b"SUB q " + b"g" * 3000 + b"%(i)d %(i)d\r\n", 5000),
+                                                  times(b"PUB q 1\r\nx\r\n", 20)), 64),
+    Case("20000 members of one queue group", ask(lines(b"SUB q g %(i)d\r\n", 20_000),
+                                                 times(b"PUB q 1\r\nx\r\n", 20_000)), 32),
+    Case("300000 subjects to remember", ask(lines(b"PUB m.%(i)d 0\r\n\r\n", 300_000)), 32),
+    Case("SUB and UNSUB 200000 times", ask(lines(b"SUB c.%(i)d 1\r\nUNSUB 1\r\n", 200_000)), 32),
+    Case("100000 requests with an inbox each", ask(SERVICE, lines(
         b"SUB _INBOX.%(i)d %(i)d1\r\nUNSUB %(i)d1 1\r\nPUB service _INBOX.%(i)d 0\r\n\r\nPUB _INBOX.%(i)d 0\r\n\r\n",
         100_000)), 32),
-    ("100000 requests that nobody answers", ask(
+    Case("100000 requests that nobody answers", ask(
         CONNECT.replace(b"{", b'{"no_responders":true,'), b"SUB _INBOX.> 1\r\n",
         lines(b"PUB nobody _INBOX.%(i)d 0\r\n\r\n", 100_000)), 32),
-    ("500000 PINGs", ask(times(b"PING\r\n", 500_000)), 32),
-    ("300000 mistakes", ask(times(b"SUB a..b 1\r\n", 300_000)), 32),
-    ("50000 mistakes for the log", ask(lines(b"SUB s%(i)d _sys_ 1\r\n", 50_000)), 64),
-    ("50000 messages in the trace", ask(lines(b"PUB t.%(i)d 1\r\nx\r\n", 50_000)), 64, {"extra": ["-DV"]}),
-    ("2000 CONNECTs with 200 options", ask(many_options(2000)), 32),
-    ("300 messages with 3000 headers", ask(b"SUB h 1\r\n", many_headers(300)), 64),
-    ("33000 bytes, one by one", byte_by_byte, 16),
-    ("3000 connections come and go", come_and_go, 32),
-    ("1000 subscribers of one subject", wide_fan_out, 128),
-    ("30 subscribers of 1 MiB read nothing", nobody_reads, 256, {"ours_only": True}),
+    Case("500000 PINGs", ask(times(b"PING\r\n", 500_000)), 32),
+    Case("300000 mistakes", ask(times(b"SUB a..b 1\r\n", 300_000)), 32),
+    Case("50000 mistakes for the log", ask(lines(b"SUB s%(i)d _sys_ 1\r\n", 50_000)), 64),
+    Case("50000 messages in the trace", ask(lines(b"PUB t.%(i)d 1\r\nx\r\n", 50_000)), 64, extra=["-DV"]),
+    Case("2000 CONNECTs with 200 options", ask(many_options(2000)), 32),
+    Case("300 messages with 3000 headers", ask(b"SUB h 1\r\n", many_headers(300)), 64),
+    Case("33000 bytes, one by one", byte_by_byte, 16),
+    Case("3000 connections come and go", come_and_go, 32),
+    Case("1000 subscribers of one subject", wide_fan_out, 128),
+    Case("30 subscribers of 1 MiB read nothing", nobody_reads, 256, ours_only=True),
 ]

@@ -5,6 +5,7 @@ import threading
 import time
 
 from harness import Client, expect, wait_for
+from hostile_stage import Case
 from neighbour_clients import GROUPS, ask, ask_of, lines, made, times, wait_until_few
 from route_peer import Peer, info_line
 
@@ -129,24 +130,24 @@ HERE = lines(b"SUB here.%(i)d %(i)d\r\n", 200_000)
 NAMES = b" ".join(b"g%d" % i for i in range(5000))
 
 ROUTES = [
-    ("a member with 500000 subjects goes", interest_goes, 256),
-    ("a member wants 20000 groups of one subject", member_sends(
+    Case("a member with 500000 subjects goes", interest_goes, 256),
+    Case("a member wants 20000 groups of one subject", member_sends(
         lines(b"RS+ $G q g%(i)d 1\r\n", 20_000), after=times(b"PUB q 1\r\nx\r\n", 20)), 64),
-    ("a member changes its mind 200000 times", member_sends(
+    Case("a member changes its mind 200000 times", member_sends(
         lines(b"RS+ $G c.%(i)d\r\nRS- $G c.%(i)d\r\n", 200_000)), 32),
-    ("a member wants 50000 unknown accounts", member_sends(lines(b"RS+ NOBODY%(i)d s\r\n", 50_000)), 64),
-    ("a member names 5000 groups in a line", member_sends(
+    Case("a member wants 50000 unknown accounts", member_sends(lines(b"RS+ NOBODY%(i)d s\r\n", 50_000)), 64),
+    Case("a member names 5000 groups in a line", member_sends(
         times(b"RMSG $G q | " + NAMES + b" 1\r\nx\r\n", 20), before=GROUPS), 64),
-    ("a member comes to 200000 subscriptions", member_sends(before=HERE), 128),
-    ("3000 made-up servers in gossip", gossip, 64),
-    ("1000 strangers at the cluster's port", silent_strangers, 32),
-    ("a member of the cluster reads slowly", slow_member, 128, {"ours_only": True}),
+    Case("a member comes to 200000 subscriptions", member_sends(before=HERE), 128),
+    Case("3000 made-up servers in gossip", gossip, 64),
+    Case("1000 strangers at the cluster's port", silent_strangers, 32),
+    Case("a member of the cluster reads slowly", slow_member, 128, ours_only=True),
 ]
 
 QUESTIONS = [
-    ("/connz with 200000 subscriptions", questions("/connz?subs=detail", 3, HERE), 256),
-    ("/subsz with 200000 subscriptions", questions("/subsz?subs=1&limit=200000", 3, HERE), 256),
-    ("2000 questions", questions("/varz", 2000), 32),
-    ("500 questions without an end", half_questions, 32),
-    ("1000 clients in the history", closed_history, 64),
+    Case("/connz with 200000 subscriptions", questions("/connz?subs=detail", 3, HERE), 256),
+    Case("/subsz with 200000 subscriptions", questions("/subsz?subs=1&limit=200000", 3, HERE), 256),
+    Case("2000 questions", questions("/varz", 2000), 32),
+    Case("500 questions without an end", half_questions, 32),
+    Case("1000 clients in the history", closed_history, 64),
 ]

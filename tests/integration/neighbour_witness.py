@@ -2,23 +2,22 @@
 
 They run in a process of their own: what an attack costs in Python must not be what the witness waits for.
 """
+import gc
 import multiprocessing
 import select
 import time
 
 import harness
-import hostile_stage
 from harness import PATIENCE_SECONDS, Client
 from stall_watch import StallWatch
 
 PERIOD_SECONDS = 0.001
 SLOW_SECONDS = 0.005
+WAIT_SECONDS_MAX = 0.1  # on a quiet machine it is below 0.02
 
 
 class Witness:
     """The same, as the stage of an attack sees it: see hostile_stage.Witness."""
-
-    wait_seconds_max = hostile_stage.WAIT_SECONDS_MAX
 
     def __init__(self, port):
         self.pipe, theirs = multiprocessing.Pipe()
@@ -32,6 +31,7 @@ class Witness:
 
     def _run(self, port, pipe):
         self.pipe.close()  # so that it notices when its parent dies
+        gc.freeze()  # a walk over all of pytest's objects would count as a wait
         try:
             pipe.send(observe(port, pipe))
         except (OSError, EOFError) as why:
@@ -47,12 +47,10 @@ class Witness:
 
     def check(self):
         harness.expect("error" not in self.seen, f"the witness failed: {self.seen.get('error')}")
-        if not hostile_stage.Witness.judges:
-            return
         unexplained, took = self.seen["unexplained"]
-        harness.expect(unexplained <= self.wait_seconds_max,
+        harness.expect(unexplained <= WAIT_SECONDS_MAX,
                        f"a message of the witness took {took:.3f} s; {unexplained:.3f} s of that the machine "
-                       f"did not stand still, and {self.wait_seconds_max} s are allowed")
+                       f"did not stand still, and {WAIT_SECONDS_MAX} s are allowed")
 
 
 def round_trip(one, other):

@@ -1,11 +1,11 @@
 """Answers of the monitoring port beside those of nats-server, after the same traffic."""
 import json
 import re
-import shlex
 
-import harness
-from harness import expect
-from monitored import Monitored, Pair, traffic
+import pytest
+
+from harness import STRICT, reference_server
+from monitored import Monitored, Pair, raw_answer, traffic
 
 # What it has and this server has not, as neither has a part of the server behind it.
 REFERENCE_ONLY = {"/varz": {"feature_flags", "system_account"}}
@@ -56,38 +56,40 @@ def differences(path, ours, theirs, ignored=()):
         yield f"{path}: {ours!r} instead of {theirs!r}"
 
 
-def reference(args):
-    if not args.reference:
-        raise harness.missing("no nats-server, tools/install-interop builds one: nothing compared")
-    both = [Monitored(args.server, args.flags), Monitored(shlex.split(args.reference))]
-    try:
-        ours, theirs = (json.loads(server.get("/varz").body)["version"] for server in both)
-        if ours != theirs:
-            raise harness.missing(f"{args.reference} is {theirs}, not {ours}, which tools/install-interop "
-                                  "builds: nothing compared")
-        clients = [traffic(server) for server in both]
-        found, compared = [], 0
-        for path in ("/varz", "/connz", "/connz?auth=1", "/connz?subs=1", "/connz?subs=detail&auth=true",
-                     "/connz?state=closed", "/connz?state=any&sort=bytes_from", "/connz?cid=99999",
-                     "/connz?sort=msgs_to&limit=1", "/connz?offset=1", "/connz?acc=nobody",
-                     "/connz?user=u", "/routez", "/subsz", "/subsz?subs=1&test=foo.x",
-                     "/subsz?subs=1&test=bar&acc=$G", "/subsz?test=foo.x", "/healthz",
-                     "/healthz?details=1", "/varz"):
-            ours, theirs = (server.get(path) for server in both)
-            if ours.status != theirs.status:
-                found.append(f"{path}: {ours.status} instead of {theirs.status}")
-                continue
-            found += compare(path, ours, theirs)
-            compared += 1
-        found += texts(both)
-        expect(not found, "\n      " + "\n      ".join(found))
-        for pair in clients:
-            for client in pair:
-                client.close()
-        return f"{compared} answers like those of {args.reference}"
-    finally:
-        for server in both:
-            server.stop()
+@pytest.fixture(scope="module")
+def reference(server_command):
+    """The command of a nats-server of the release that this server follows."""
+    missing = pytest.fail if STRICT else pytest.skip
+    path = reference_server() or missing("no nats-server, tools/install-interop builds one: nothing compared")
+    with Monitored(server_command) as one, Monitored([path]) as other:
+        ours, theirs = (json.loads(server.get("/varz").body)["version"] for server in (one, other))
+    if ours != theirs:
+        missing(f"{path} is {theirs}, not {ours}, which tools/install-interop builds: nothing compared")
+    return [path]
+
+
+def test_alone(monitored, server, reference):
+    both = [monitored(), server("-m", "-1", command=reference)]
+    clients = [traffic(one) for one in both]
+    found, compared = [], 0
+    for path in ("/varz", "/connz", "/connz?auth=1", "/connz?subs=1", "/connz?subs=detail&auth=true",
+                 "/connz?state=closed", "/connz?state=any&sort=bytes_from", "/connz?cid=99999",
+                 "/connz?sort=msgs_to&limit=1", "/connz?offset=1", "/connz?acc=nobody",
+                 "/connz?user=u", "/routez", "/subsz", "/subsz?subs=1&test=foo.x",
+                 "/subsz?subs=1&test=bar&acc=$G", "/subsz?test=foo.x", "/healthz",
+                 "/healthz?details=1", "/varz"):
+        ours, theirs = (one.get(path) for one in both)
+        if ours.status != theirs.status:
+            found.append(f"{path}: {ours.status} instead of {theirs.status}")
+            continue
+        found += compare(path, ours, theirs)
+        compared += 1
+    found += texts(both)
+    assert not found, "\n      " + "\n      ".join(found)
+    for pair in clients:
+        for client in pair:
+            client.close()
+    print(f"{compared} answers like those of {reference[0]}")
 
 
 def compare(path, ours, theirs):
@@ -99,24 +101,16 @@ def compare(path, ours, theirs):
     yield from layout_differences(path, ours, theirs)
 
 
-def cluster_reference(args):
+def test_cluster(server_command, backend, reference):
     """A cluster of ours and one of the reference's tell the same."""
-    if not args.reference:
-        raise harness.missing("no nats-server on PATH: nothing compared")
-    versions = []
-    for command in (args.server, shlex.split(args.reference)):
-        with Monitored(command) as server:
-            versions.append(json.loads(server.get("/varz").body)["version"])
-    if versions[0] != versions[1]:
-        raise harness.missing(f"{args.reference} is {versions[1]}: nothing compared")
-    with Pair(args.server, args.flags) as ours, Pair(shlex.split(args.reference)) as theirs:
+    with Pair(server_command, ["--io_backend", backend]) as ours, Pair(reference) as theirs:
         found = []
         for path in ("/routez", "/routez?subs=1", "/routez?subs=detail", "/routez?subs=Detail",
                      "/varz", "/connz?subs=1", "/subsz", "/healthz"):
             for server in ("a", "b"):
                 replies = [getattr(pair, server).get(path) for pair in (ours, theirs)]
                 found += [f"{server}{line}" for line in compare(path, *replies)]
-        expect(not found, "\n      " + "\n      ".join(found))
+        assert not found, "\n      " + "\n      ".join(found)
 
 
 def normal(path, value):
@@ -180,6 +174,6 @@ def texts(both):
                  b"GET /%zz HTTP/1.1\r\nHost: h\r\n\r\n", b"G T / HTTP/1.1\r\nHost: h\r\n\r\n",
                  b"GET / HTTP/1.1\r\nHost: h\r\nHost: i\r\n\r\n",
                  b"GET / HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: gzip\r\n\r\n"):
-        ours, theirs = (server.raw_answer(data) for server in both)
+        ours, theirs = (raw_answer(server, data) for server in both)
         if ours != theirs:
             yield f"{data!r}: {ours!r} instead of {theirs!r}"

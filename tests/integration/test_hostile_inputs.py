@@ -1,26 +1,23 @@
-#!/usr/bin/env python3
 """Feeds a server what no honest client sends; a witness beside it must not notice.
-
-  hostile_inputs.py --server "build/martlet-server"
-  hostile_inputs.py --server nats-server --reference
 
 Every case has a server of its own. During a case a witness connection is pinged all the time, and must be
 answered. The server must live and its memory must stay within the
-case's bound. --reference skips the bounds that the reference server itself exceeds ("ours only").
+case's bound. --is-reference skips the bounds that the reference server itself exceeds ("ours only").
 """
+import contextlib
 import re
 import resource
 import socket
-import subprocess
-import sys
 import threading
 import time
 
+import pytest
+
 import harness
 import hostile_stage
-from harness import CONNECT, Client, expect, expect_delivery, wait_for
-from hostile_answers import LIVES, SILENT, TOO_LONG, UNKNOWN, check_answer, run_answers
-from hostile_stage import MIB, pour, sized
+from harness import CONNECT, Client, expect_delivery, wait_for
+from hostile_answers import LIVES, SILENT, TOO_LONG, UNKNOWN, AnswerTable, check_answer, scene  # noqa: F401
+from hostile_stage import MIB, Case, pour, sized
 
 ALMOST_COMPLETE = sized(200, 20)
 
@@ -28,9 +25,9 @@ ALMOST_COMPLETE = sized(200, 20)
 class Witness(hostile_stage.Witness):
     """Pings all the time, and once more at the end."""
 
-    def __init__(self, port):
+    def __init__(self, port, timed):
         self.client = Client(port)
-        super().__init__()
+        super().__init__(timed)
 
     def exchange(self):
         self.client.ping()
@@ -44,13 +41,14 @@ class Witness(hostile_stage.Witness):
 class Stage(hostile_stage.Stage):
     """For each case one server of its own, and one witness."""
 
-    def perform(self, attack, bound, **server_options):
-        with harness.Server(self.args.server, **server_options) as server:
+    @contextlib.contextmanager
+    def set_up(self, **server_options):
+        with harness.Server(self.command, **server_options) as server:
             with Client(server.port) as warm:
                 warm.ping()
-            witness = Witness(server.port)
+            witness = Witness(server.port, self.timed)
             time.sleep(0.05)
-            return self.attacked(attack, [server], [witness], bound)
+            yield [server], [witness]
 
 
 def connect_many(server, count, data=b"", greet=False):
@@ -80,7 +78,7 @@ def half_lines(server):
     for client in clients:
         client.send(b"\r\nx\r\nPING\r\n")
         # Without CONNECT a client is verbose and pedantic.
-        expect(client.until(b"PONG\r\n") == b"+OK\r\nPONG\r\n", "wrong answer after the rest")
+        assert client.until(b"PONG\r\n") == b"+OK\r\nPONG\r\n", "wrong answer after the rest"
     close_all(clients)
 
 
@@ -91,7 +89,7 @@ def one_byte_a_second(server):
             client.send(bytes([byte]))
         time.sleep(1.0)
     for client in clients:
-        expect(client.until(b"PONG\r\n") == b"PONG\r\n", "no PONG after six seconds")
+        assert client.until(b"PONG\r\n") == b"PONG\r\n", "no PONG after six seconds"
     close_all(clients)
 
 
@@ -101,10 +99,10 @@ def endless_control_line(server):
             pour(client, [verb])
             sent = pour(client, [b"a" * 4000] * (8 * MIB // 4000))
             answer, closed = client.rest()
-            expect(closed, f"{verb}: still open after {sent} bytes")
+            assert closed, f"{verb}: still open after {sent} bytes"
             # The answer may be lost to the RST that our own unread bytes cause.
             if answer:
-                expect(b"maximum control line exceeded" in answer, f"{verb}: {answer!r}")
+                assert b"maximum control line exceeded" in answer, f"{verb}: {answer!r}"
 
 
 def endless_blanks(server):
@@ -113,7 +111,7 @@ def endless_blanks(server):
         client.send(b"PUB")
         size = sized(64, 5) * MIB  # more than the receive buffers of a shard
         sent = pour(client, [b" " * 65536] * (size // 65536))
-        expect(sent >= size, f"closed after {sent} bytes")
+        assert sent >= size, f"closed after {sent} bytes"
         client.send(b"foo 0\r\n\r\nPING\r\n")
         client.until(b"PONG\r\n")
 
@@ -123,7 +121,7 @@ def endless_ping(server):
     with Client(server.port) as client:
         client.send(b"PING ")
         sent = pour(client, [b"x" * 65536] * (64 * MIB // 65536))
-        expect(sent >= 64 * MIB, f"closed after {sent} bytes")
+        assert sent >= 64 * MIB, f"closed after {sent} bytes"
         client.send(b"\r\n")
         client.until(b"PONG\r\n")
 
@@ -186,8 +184,8 @@ def never_reads(server):
         deadline = time.monotonic() + 30
         sent = (count + pieces) * frame_bytes
         while received[0] < sent - lag:
-            expect(reader.is_alive(), f"the healthy one was closed after {received[0]} bytes")
-            expect(time.monotonic() < deadline, f"the healthy one stands at {received[0]} bytes")
+            assert reader.is_alive(), f"the healthy one was closed after {received[0]} bytes"
+            assert time.monotonic() < deadline, f"the healthy one stands at {received[0]} bytes"
             time.sleep(0.001)
         return count + pieces
 
@@ -196,11 +194,11 @@ def never_reads(server):
             count = publish(publisher, 16)
         publisher.ping(timeout=30)
         early = server.log().count("Slow Consumer Detected")
-        expect(early == 0, f"cut after {count * payload // MIB} MiB: {server.log()[-300:]}")
+        assert early == 0, f"cut after {count * payload // MIB} MiB: {server.log()[-300:]}"
         while count < 512 * MIB // payload and "Slow Consumer Detected" not in server.log():
             count = publish(publisher, 16)
             publisher.ping(timeout=30)
-        expect("Slow Consumer Detected" in server.log(), "never cut")
+        assert "Slow Consumer Detected" in server.log(), "never cut"
         publisher.send(b"PUB flood 5\r\nxxEND\r\n")
         publisher.ping(timeout=30)
     reader.join(30)
@@ -210,7 +208,7 @@ def never_reads(server):
     expect_delivery(pings in (0, 1, 2), f"the healthy one got {received[0]} of {wanted} bytes")
     line = re.search(r"Slow Consumer Detected: (.*)", server.log()).group(1)
     _, closed = stuck.rest()
-    expect(closed, "the stuck one is still connected")
+    assert closed, "the stuck one is still connected"
     stuck.close()
     healthy.close()
     return f"after {count * payload // MIB} MiB: {line}"
@@ -237,7 +235,7 @@ def half_close(server):
             client.send(data)
             client.sock.shutdown(socket.SHUT_WR)
             _, closed = client.rest()
-            expect(closed, f"still open after {data!r} and FIN")
+            assert closed, f"still open after {data!r} and FIN"
 
 
 def out_of_descriptors(server):
@@ -261,7 +259,7 @@ def out_of_descriptors(server):
 def serves(server):
     with Client(server.port) as client:
         client.send(b"SUB foo 1\r\nPUB foo 5\r\nhello\r\nPING\r\n")
-        expect(client.until(b"PONG\r\n").endswith(b"MSG foo 1 5\r\nhello\r\nPONG\r\n"), "no MSG")
+        assert client.until(b"PONG\r\n").endswith(b"MSG foo 1 5\r\nhello\r\nPONG\r\n"), "no MSG"
 
 
 # --------------------------------------------------------------------------- answers
@@ -353,12 +351,6 @@ WIDE_ANSWERS = (
      b".".join([b"a"] * 10000) + b" 1\r\nx\r\n", LIVES),
 )
 
-
-def ask(server, data, wanted):
-    with Client(server.port) as client:
-        check_answer(client, data, wanted, rb"^INFO .*\r\n")  # the one after the first PONG
-
-
 SPLIT_SAMPLE = (b'CONNECT {"verbose":false,"headers":true,"protocol":0}\r\n'
                 b"SUB a.* 7\r\nSUB a.b q 8\r\nPUB a.c 5\r\nhello\r\nPUB a.d r 0\r\n\r\n"
                 b"HPUB a.e 12 14\r\nNATS/1.0\r\n\r\nhi\r\n"
@@ -387,49 +379,52 @@ def split_everywhere(server):
     return f"{len(SPLIT_SAMPLE) - 1} cuts"
 
 
-def takes_configuration(server):
-    done = subprocess.run([*server, "-c", "/no/such/file.conf"], capture_output=True, text=True,
-                          timeout=30)
-    return "not supported yet" not in done.stderr
-
-
-def no_configuration():
-    raise harness.Skip("the configuration file comes with its own issue")
-
-
-def main():
-    def add(parser):
-        parser.add_argument("--reference", action="store_true", help="skip the bounds that the reference exceeds")
-        hostile_stage.add_judge(parser)
-
-    args = harness.arguments(__doc__.splitlines()[0], add)
-    hostile_stage.judge(args)
-    tally = harness.Tally(args.only)
-    stage = Stage(args, tally)
-    stage.case("half a line x 200", half_lines, 16)
-    stage.background_case("one byte a second x 200", one_byte_a_second, 16)
-    stage.case("endless control line", endless_control_line, 8)
-    stage.case("endless blanks after PUB", endless_blanks, 8)
-    stage.case("endless PING xxx", endless_ping, 8)
-    stage.background_case("1 MiB announced, 3 bytes sent x 200", payload_announced, 16, ours_only=True)
-    stage.case(f"1 MiB announced, one byte missing x {ALMOST_COMPLETE}", payload_almost_complete, 512)
-    stage.case("2000 connections, no bytes", many_silent, 80)
+CASES = [
+    Case("half a line x 200", half_lines, 16),
+    Case("endless control line", endless_control_line, 8),
+    Case("endless blanks after PUB", endless_blanks, 8),
+    Case("endless PING xxx", endless_ping, 8),
+    Case(f"1 MiB announced, one byte missing x {ALMOST_COMPLETE}", payload_almost_complete, 512),
+    Case("2000 connections, no bytes", many_silent, 80),
     # Two subscribers: the healthy one may lag behind by up to its own max_pending, too.
-    stage.case("a subscriber that never reads", never_reads, 2 * 64 + 16, ours_only=True)
-    stage.case("connect and RST x 500", connect_and_reset, 16)
-    stage.case("half close", half_close, 8)
-    stage.case("out of file descriptors", out_of_descriptors, 16,
-               limits={resource.RLIMIT_NOFILE: 64})
-    stage.case("no locked memory", serves, 8, limits={resource.RLIMIT_MEMLOCK: 0})
-    stage.case("every split point", split_everywhere, 16)
-    run_answers(stage, "answer: ", ANSWERS, ask, 16)
-    if takes_configuration(args.server):
-        wide = harness.write_config("max_control_line: 4194304\n")
-        run_answers(stage, "wide: ", WIDE_ANSWERS, ask, 64, extra=["-c", wide])
-    else:
-        tally.run("wide: all of them", no_configuration)
-    return stage.finish()
+    Case("a subscriber that never reads", never_reads, 2 * 64 + 16, ours_only=True),
+    Case("connect and RST x 500", connect_and_reset, 16),
+    Case("half close", half_close, 8),
+    Case("out of file descriptors", out_of_descriptors, 16, limits={resource.RLIMIT_NOFILE: 64}),
+    Case("no locked memory", serves, 8, limits={resource.RLIMIT_MEMLOCK: 0}),
+    Case("every split point", split_everywhere, 16),
+]
+WAITING_CASES = [
+    Case("one byte a second x 200", one_byte_a_second, 16),
+    Case("1 MiB announced, 3 bytes sent x 200", payload_announced, 16, ours_only=True),
+]
 
 
-if __name__ == "__main__":
-    sys.exit(main())
+@pytest.fixture(scope="module")
+def stage(request, timed):
+    with Stage(request.config, timed).in_background(request, WAITING_CASES) as stage:
+        yield stage
+
+
+@pytest.mark.parametrize("case", CASES, ids=str)
+def test_attack(stage, case):
+    stage.run(case)
+
+
+class TestAnswers(AnswerTable):
+    ROWS = ANSWERS
+
+    def ask(self, server, data, wanted):
+        with Client(server.port) as client:
+            check_answer(client, data, wanted, rb"^INFO .*\r\n")  # the one after the first PONG
+
+
+class TestWideAnswers(TestAnswers):
+    ROWS = WIDE_ANSWERS
+    GROWTH_MIB = 64
+    SETTING = {"config": "max_control_line: 4194304"}
+
+
+@pytest.mark.parametrize("case", WAITING_CASES, ids=str)
+def test_attack_in_background(stage, case):
+    stage.begun[case].result()
