@@ -13,7 +13,8 @@ if not python3.found()
 endif
 
 # New tests are written with pytest and the fixtures of conftest.py.
-pytest = ['-m', 'pytest', '-q', '--server', martlet_server]
+# pytest 7 looks for that file only beside the first path, so one without tests comes before our options.
+pytest = ['-m', 'pytest', '-q', files('server_process.py'), '--server', martlet_server]
 sanitizer = get_option('b_sanitize')
 
 # Assertions are not worth the optimizer's time; what they test is built as ever.
