@@ -23,6 +23,20 @@ def pytest_addoption(parser):
     parser.addoption("--neighbours-table", help="test_neighbours.py also measures nats-server, and writes both here")
     parser.addoption("--martlet", help="the companion command")
     parser.addoption("--relay", help="the program faulty-relay")
+    parser.addoption("--soak", help="the program soak")
+    parser.addoption("--soak-share", type=float, default=1, help="of its load, under a sanitizer")
+    parser.addoption("--generate", help="the program that writes manuals and completions")
+    parser.addoption("--service", help="the unit file for systemd")
+    parser.addoption("--full", action="store_true", help="the sizes and counts of the suite `long`")
+    parser.addoption("--part", default="1/1", metavar="I/N", help="every Nth test, beginning with the Ith")
+
+
+@pytest.hookimpl(trylast=True)  # after -k and -m
+def pytest_collection_modifyitems(config, items):
+    part, parts = map(int, config.getoption("--part").split("/"))
+    if not 1 <= part <= parts:
+        raise pytest.UsageError("--part I/N needs an I from 1 to N")
+    items[:] = items[part - 1::parts]
 
 
 def pytest_generate_tests(metafunc):
@@ -77,6 +91,19 @@ def monitored(server, backend):
 def timed(request):
     """Whether to judge how long others wait. A test that takes it exists twice; `-m` chooses."""
     return request.param
+
+
+@pytest.fixture(scope="module")
+def shared(server_command):
+    """One server with a monitoring port for all tests of a file that do not care what it has served before."""
+    with server_process.Server(server_command, ["-m", "-1"]) as one:
+        yield one
+    assert not one.fault, "the shared server was at fault"
+
+
+@pytest.fixture
+def full(request):
+    return request.config.getoption("--full")
 
 
 @pytest.fixture(params=["martlet-server", "nats-server"])

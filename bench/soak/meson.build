@@ -22,10 +22,12 @@ if get_option('companion') and get_option('tests')
 
   # src/meson.build names the server's executable() so.
   if is_variable('martlet_server')
-    test('soak', python3,
-      args: [meson.project_source_root() / 'tests/integration/soak.py', '--soak', soak,
-             '--server', martlet_server, '--relay', faulty_relay,
-             '--share', get_option('b_sanitize') == 'none' ? '1' : '0.1'],
-      suite: 'integration', priority: 1, timeout: 300)
+    # The two heavy cases share a program, so that they never run at once.
+    foreach name, cases : {'soak': 'test_short_soak', 'soak-faults': 'not test_short_soak'}
+      test(name, python3,
+        args: pytest + ['--soak', soak, '--soak-share', sanitizer == 'none' ? '1' : '0.1', '--relay', faulty_relay,
+                        '-k', cases, meson.project_source_root() / 'tests/integration/test_soak.py'],
+        suite: 'integration', priority: 1, timeout: 300)
+    endforeach
   endif
 endif

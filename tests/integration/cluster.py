@@ -1,23 +1,13 @@
-#!/usr/bin/env python3
-"""Clusters of real servers: this one alone, and mixed with nats-server of several versions.
-
-    cluster.py --server build/martlet-server [--nats-server COMMAND]... [--only PATTERN]
-
-Each --nats-server is one more kind of member; without any, /usr/sbin/nats-server and those that
-tools/install-interop has built are taken as far as they are there.
-"""
-import argparse
+"""Members of clusters, of this server and of nats-server, and the traffic that tests send through them."""
 import collections
-import json
+import functools
 import re
 import shlex
 import signal
 import subprocess
-import sys
 import time
 
-from harness import (CONNECT, PATIENCE_SECONDS, Client, Server, Tally, expect, expect_delivery,
-                     free_port, reference_servers, wait_for)
+from harness import PATIENCE_SECONDS, Client, Server, expect, free_port, reference_servers, wait_for
 
 HEADERS_CONNECT = (b'CONNECT {"verbose":false,"pedantic":false,"protocol":1,"headers":true,'
                    b'"no_responders":true}\r\n')
@@ -181,55 +171,6 @@ def numbers(data):
     return [int(number) for number in re.findall(rb"<(\d+)>", data)]
 
 
-def pair(kinds, check):
-    def case(args):
-        with Node(kinds[0], "A") as a, Node(kinds[1], "B", routes=[a.route_port]) as b:
-            mesh([a, b])
-            return check(a, b)
-    return case
-
-
-def messages(a, b):
-    """Plain, wildcard, header and large messages both ways, exactly once and in order."""
-    for here, there in ((a, b), (b, a)):
-        with here.client() as subscriber, there.client() as publisher:
-            subscribe(subscriber, "foo.*", 1)
-            arrives(publisher, subscriber, "foo.probe")
-            count_messages(subscriber, 0.2)
-            for number in range(2000):
-                published(publisher, f"foo.{number % 7}", b"message %d" % number)
-            publisher.ping()
-            came = subscriber.until(b"message 1999\r\n").count(b"\r\nmessage ")
-            expect_delivery(came == 2000, f"{came} of 2000 came")
-            published(publisher, "foo.large", b"L" * 700000)
-            publisher.send(b"HPUB foo.h re.ply 22 27\r\nNATS/1.0\r\nName: val\r\nhello\r\n"
-                           .replace(b"22 27", b"23 28").replace(b"val\r\n", b"val\r\n\r\n"))
-            publisher.ping()
-            subscriber.until(b"L" * 700000 + b"\r\n")
-            head = subscriber.until(b"hello\r\n")
-            expect_delivery(b"HMSG foo.h 1 re.ply 23 28\r\nNATS/1.0\r\nName: val\r\n\r\nhello" in head,
-                            repr(head))
-            count, data = count_messages(subscriber)
-            expect_delivery(count == 0, f"more than was published: {data[:100]!r}")
-
-
-def no_responders(a, b):
-    with a.client() as requester, b.client() as responder:
-        requester.send(b"SUB inbox.* 1\r\n")
-        published(requester, "svc", b"?", "inbox.1")
-        requester.ping()
-        subscribe(responder, "svc", 9)
-        arrives_reply(requester, responder)
-        responder.send(b"UNSUB 9\r\n")
-        responder.ping()
-
-        def refused():
-            published(requester, "svc", b"?", "inbox.2")
-            requester.send(b"PING\r\n")
-            return b"503" in requester.until(b"PONG\r\n")
-        wait_for(refused, "503 after the last subscription went")
-
-
 def arrives_reply(requester, responder):
     deadline = time.monotonic() + PATIENCE_SECONDS
     while time.monotonic() < deadline:
@@ -244,65 +185,6 @@ def arrives_reply(requester, responder):
         requester.until(b"answer\r\n")
         return
     raise AssertionError("no request arrives")
-
-
-def queues(a, b):
-    """One member of a group for each message, by weight over both servers."""
-    # nats-server counts a group that is told with its full weight once, where it has a remembered
-    # match for the subject: so the pool has to be there before the members come.
-    routes = 1 if any(node.kind.name.startswith("2.9.") for node in (a, b)) else 4
-    wait_for(lambda: all(sum(node.registered().values()) == routes for node in (a, b)), "the whole pool")
-    with a.client() as one, b.client() as three, a.client() as publisher:
-        subscribe(one, "work", 1, "g")
-        for sid in (1, 2, 3):
-            subscribe(three, "work", sid, "g")
-        arrives(publisher, three, "work")
-        time.sleep(0.3)
-        count_messages(one, 0.2)
-        count_messages(three, 0.2)
-        for number in range(4000):
-            published(publisher, "work", b"<%d>" % number)
-        publisher.ping()
-        first, second = map(numbers, gather([one, three], 4000))
-        expect_delivery(sorted(first + second) == list(range(4000)),
-                        f"{len(first)} + {len(second)} came, {len(set(first + second))} different ones")
-        expect(700 < len(first) < 1300, f"{len(first)} of 4000 here, where 1000 are due")
-        return f"{len(first)} here, {len(second)} there"
-
-
-def client_urls(a, b):
-    def knows():
-        with a.client() as client:
-            return f"127.0.0.1:{b.port}" in client.info.get("connect_urls", [])
-    wait_for(knows, "the address of B in the first INFO of A")
-    with Client(a.port, greet=False) as client:
-        client.read_info()
-        client.send(CONNECT)
-        client.ping()
-        b.stop_now()
-        def told():
-            client.until(b"INFO ")
-            return json.loads(client.line()).get("connect_urls") == [f"127.0.0.1:{a.port}"]
-        wait_for(told, "the INFO that leaves the stopped server out")
-
-
-def gossip(kinds):
-    """Two servers that know a third one alone find each other."""
-    def case(args):
-        a = Node(kinds[0], "A")
-        b = Node(kinds[1], "B", routes=[a.route_port])
-        c = Node(kinds[2], "C", routes=[a.route_port])
-        with a, b, c:
-            mesh([a, b, c])
-            with b.client() as subscriber, c.client() as publisher:
-                subscribe(subscriber, "x", 1)
-                arrives(publisher, subscriber, "x")
-                count_messages(subscriber, 0.2)
-                published(publisher, "x", b"once")
-                publisher.ping()
-                copies = gather([subscriber], 1)[0].count(b"once")
-                expect_delivery(copies == 1, f"{copies} copies")
-    return case
 
 
 def own_kind(command):
@@ -327,29 +209,12 @@ def find_kinds(args):
     return kinds
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__,
-                                     formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--server", required=True)
-    parser.add_argument("--nats-server", action="append", default=[])
-    parser.add_argument("--only")
-    args = parser.parse_args()
-    tally = Tally(args.only)
-    kinds = find_kinds(args)
-    own, others = kinds[0], kinds[1:]
-    pairs = [(own, own)] + [p for other in others for p in ((own, other), (other, own))]
-    checks = (messages, no_responders, queues, client_urls)
-    triples = [(own, own, own)]
-    for other in others:
-        triples += [(own, other, other), (other, own, own), (other, other, own)]
-    with tally.side_by_side(3) as run:
-        for kind_a, kind_b in pairs:
-            for check in checks:
-                run(f"{check.__name__}, {kind_a} and {kind_b}", pair((kind_a, kind_b), check), args)
-        for triple in triples:
-            run("gossip, " + " ".join(map(str, triple)), gossip(triple), args)
-    return tally.finish()
+@functools.cache
+def kinds_of(config):
+    """The same for a run of pytest, asked only once."""
+    return find_kinds(config.option)
 
 
-if __name__ == "__main__":
-    sys.exit(main())
+def names(kinds):
+    """As a part of a test's name."""
+    return "-".join(map(str, kinds))

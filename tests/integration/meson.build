@@ -45,19 +45,15 @@ if is_variable('martlet_server')
            '--messages', '4000000'],
     suite: 'integration', timeout: 600)
 
-  foreach name : ['cluster', 'lifecycle']
-    test(name, python3,
-      args: [files(name + '.py'), '--server', martlet_server],
-      suite: 'integration', timeout: 600)
+  # These mostly wait, so each runs in so many parts. A sanitizer is too slow for the many servers of `mixed_mesh`;
+  # what they do in pairs is in `cluster`.
+  foreach name, parts : {'cluster': 2} + (sanitizer == 'none' ? {'mixed_mesh': 5} : {})
+    foreach part : range(1, parts + 1)
+      test('@0@-@1@'.format(name, part), python3,
+        args: pytest + ['--part', '@0@/@1@'.format(part, parts), files('test_' + name + '.py')],
+        suite: 'integration', priority: 1, timeout: 600)
+    endforeach
   endforeach
-
-  # Many servers at once: with a sanitizer they are too slow for it. What they do in pairs is in
-  # `cluster`.
-  if sanitizer == 'none'
-    test('mixed_mesh', python3,
-      args: [files('mixed_mesh.py'), '--server', martlet_server],
-      suite: 'integration', priority: 2, timeout: 600)
-  endif
 
   # What a backend has to do with these shows without threads.
   foreach backend : sanitizer == 'thread' ? ['io_uring'] : ['io_uring', 'epoll']
@@ -102,6 +98,7 @@ if is_variable('martlet_server')
     'hostile_inputs',
     'jetstream',
     'jetstream_cluster',
+    'lifecycle',
     'logs',
     'process',
     'processors',
@@ -120,7 +117,6 @@ if is_variable('martlet_server')
     foreach name, program : {
       'delivery': [files('check_delivery.py'), ['--checker', delivery_checker, '--full', '--shards', '1,2,4',
                                                 '--backends', 'io_uring,epoll']],
-      'configuration': [files('configuration.py'), ['--full', '--only', 'edited_in_place']],
       'kills': [files('stream_crashes.py'), ['--seconds', '3600', '--full']],
       'partitions': [files('partitions.py'), ['--faults', '500', '--seed', '7']],
     }
@@ -128,10 +124,12 @@ if is_variable('martlet_server')
         args: [program[0], '--server', martlet_server, program[1]],
         suite: 'long', is_parallel: false, timeout: 14400)
     endforeach
+    test('long-configuration', python3,
+      args: pytest + ['--full', '-k', 'edited_in_place', files('test_configuration.py')],
+      suite: 'long', is_parallel: false, timeout: 14400)
     if get_option('companion')
       test('long-martlet-bench', python3,
-        args: [files('martlet_bench.py'), '--martlet', martlet_cli, '--server', martlet_server,
-               '--relay', faulty_relay, '--full'],
+        args: pytest + ['--martlet', martlet_cli, '--relay', faulty_relay, '--full', files('test_martlet_bench.py')],
         suite: 'long', is_parallel: false, timeout: 1200)
       foreach name : ['busy_poll_gain', 'no_migration']
         test('long-' + name.replace('_', '-'), python3,
@@ -153,7 +151,7 @@ if is_variable('martlet_server')
   endif
 
   test('configuration', python3,
-    args: [files('configuration.py'), '--server', martlet_server] +
+    args: pytest + [files('test_configuration.py')] +
           (get_option('companion') ? ['--martlet', martlet_cli] : []),
     suite: 'integration', priority: 1, timeout: 600)
 
@@ -161,11 +159,7 @@ if is_variable('martlet_server')
   if sanitizer == 'none'
     test('harness', python3, args: pytest + [files('test_harness.py')], suite: 'integration', timeout: 60)
     test('packaging', python3,
-      args: [files('packaging.py'), '--generate', generate, '--service', service,
-             '--sysusers', meson.project_source_root() / 'tools' / 'packaging' / 'martlet.sysusers',
-             '--default', meson.project_source_root() / 'tools' / 'packaging' / 'martlet.conf',
-             '--reference', meson.project_source_root() / 'docs' / 'configuration.md',
-             '--server', martlet_server] +
+      args: pytest + ['--generate', generate, '--service', service, files('test_packaging.py')] +
             (get_option('companion') ? ['--martlet', martlet_cli] : []),
       suite: 'integration', timeout: 60)
   endif
@@ -173,15 +167,16 @@ if is_variable('martlet_server')
   if get_option('companion')
     # What needs the nats command or nats-server looks for them on PATH, and is skipped without.
     test('martlet-verbs', python3,
-      args: [files('martlet_verbs.py'), '--martlet', martlet_cli, '--server', martlet_server],
+      args: pytest + ['--martlet', martlet_cli, files('test_martlet_verbs.py')],
       suite: 'integration', timeout: 600)
     test('stream-moves', python3,
       args: pytest + ['--martlet', martlet_cli, files('test_stream_moves.py')],
       suite: 'integration', timeout: 600)
-    test('martlet-bench', python3,
-      args: [files('martlet_bench.py'), '--martlet', martlet_cli, '--server', martlet_server,
-             '--relay', faulty_relay],
-      suite: 'integration', priority: 1, timeout: 600)
+    foreach name, cases : {'scenarios': 'test_scenario', 'checks': 'not test_scenario'}
+      test('martlet-bench-' + name, python3,
+        args: pytest + ['--martlet', martlet_cli, '--relay', faulty_relay, '-k', cases, files('test_martlet_bench.py')],
+        suite: 'integration', priority: 1, timeout: 600)
+    endforeach
     test('martlet-doctor', python3,
       args: pytest + ['--martlet', martlet_cli, files('test_doctor.py')],
       suite: 'integration', timeout: 600)

@@ -6,7 +6,7 @@ import time
 
 import pytest
 
-from martlet_bench import Bench, Relay, percentile
+from bench_runs import Bench, Relay, percentile
 from stall_watch import StallWatch
 
 pytestmark = pytest.mark.timing

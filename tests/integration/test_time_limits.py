@@ -1,13 +1,12 @@
 """What must not take long: the end, whatever goes on, and an error of any file."""
-import argparse
 import pathlib
 import signal
 import time
 
 import pytest
 
-from configuration import hostile_files, refuse
-from lifecycle import Load
+from full_load import Load
+from refused_files import hostile_files, refuse
 from stall_watch import StallWatch
 
 pytestmark = pytest.mark.timing
@@ -33,6 +32,6 @@ def test_ends_under_load(server, number):
 def test_refuses_any_file(server_command, tmp_path):
     for path in hostile_files(str(tmp_path)):
         with StallWatch() as watch:
-            seconds = refuse(argparse.Namespace(server=server_command), path)
+            seconds = refuse(server_command, path)
             more = PIPE_SECONDS if pathlib.Path(path).is_fifo() else 0
             watch.expect_within(seconds, REFUSAL_SECONDS_MAX + more, f"the refusal of {path}")

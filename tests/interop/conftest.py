@@ -15,9 +15,6 @@ def pytest_addoption(parser):
     parser.addoption("--no-build", action="store_true", help="run only with clients that are built already")
     parser.addoption("--nothing-missing", action="store_true", default=STRICT,
                      help="a client or a server that is not here is a failure (for CI)")
-    parser.addoption("--full", action="store_true",
-                     help="1,000 switches instead of 20, 200 failures instead of 6, upgrades from every "
-                          "nats-server there is, 300 sequences on streams instead of 10")
 
 
 def pytest_generate_tests(metafunc):

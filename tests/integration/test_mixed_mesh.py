@@ -1,22 +1,18 @@
-#!/usr/bin/env python3
 """Clusters of three and of five members, of this server and nats-server of all versions at once.
-
-    mixed_mesh.py --server build/martlet-server [--nats-server COMMAND]... [--only PATTERN]
 
 All members know the first one alone. From each to each: interest that comes and goes, headers, requests
 with and without responders, one member of a queue group for each message and all of them alike; and one
 member leaves by lame duck mode.
 """
-import argparse
 import contextlib
 import itertools
 import signal
-import sys
 import time
 
-from cluster import (Node, arrives_reply, count_messages, expect, find_kinds, gather, mesh, numbers,
-                     published, subscribe, wait_for)
-from harness import Tally, expect_delivery
+import pytest
+
+from cluster import Node, arrives_reply, count_messages, gather, kinds_of, mesh, names, numbers, published, subscribe
+from harness import expect_delivery, wait_for
 
 QUEUE_MESSAGES = 3000
 # Above it is one chi-squared of nine degrees of freedom in a million.
@@ -24,8 +20,18 @@ CHI_SQUARED_MAX = 45.0
 GROUP = (1, 2, 3, 1, 3)  # members on each server
 
 
-@contextlib.contextmanager
-def cluster_of(kinds):
+def pytest_generate_tests(metafunc):
+    own, *others = kinds_of(metafunc.config)
+    meshes = [[own, other, own] for other in others]
+    if others:
+        meshes.append([others[0], own, *others[1:], own, own, own][:5])
+    else:
+        meshes.append(pytest.param([own], marks=pytest.mark.skip(reason="no nats-server")))
+    metafunc.parametrize("kinds", meshes, ids=names)
+
+
+@pytest.fixture
+def nodes(kinds):
     with contextlib.ExitStack() as stack:
         nodes = []
         for number, kind in enumerate(kinds):
@@ -51,7 +57,7 @@ def settle(publisher, subscriber, subject, wanted):
     count_messages(subscriber, 0.2)
 
 
-def interest(nodes):
+def check_interest(nodes):
     for here, there in each_way(nodes):
         with here.client() as subscriber, there.client() as publisher:
             subscribe(subscriber, "i.*.x", 1)
@@ -67,7 +73,11 @@ def interest(nodes):
             settle(publisher, subscriber, "i.1.x", False)
 
 
-def headers(nodes):
+def test_interest(nodes):
+    check_interest(nodes)
+
+
+def test_headers(nodes):
     for here, there in each_way(nodes):
         with here.client() as subscriber, there.client() as publisher:
             subscribe(subscriber, "h", 1)
@@ -75,17 +85,17 @@ def headers(nodes):
             publisher.send(b"HPUB h re.ply 23 28\r\nNATS/1.0\r\nName: val\r\n\r\nhello\r\n")
             publisher.ping()
             head = subscriber.until(b"hello\r\n")
-            expect(b"HMSG h 1 re.ply 23 28\r\nNATS/1.0\r\nName: val\r\n\r\nhello" in head,
-                   f"{there.name} to {here.name}: {head!r}")
+            assert b"HMSG h 1 re.ply 23 28\r\nNATS/1.0\r\nName: val\r\n\r\nhello" in head, \
+                f"{there.name} to {here.name}: {head!r}"
 
 
-def requests(nodes):
+def test_requests(nodes):
     for here, there in each_way(nodes):
         with here.client() as requester, there.client() as responder:
             requester.send(b"SUB inbox.* 1\r\n")
             published(requester, "svc", b"?", "inbox.1")
             requester.send(b"PING\r\n")
-            expect(b"503" in requester.until(b"PONG\r\n"), f"{here.name}: no 503")
+            assert b"503" in requester.until(b"PONG\r\n"), f"{here.name}: no 503"
             subscribe(responder, "svc", 9)
             arrives_reply(requester, responder)
         def forgotten():
@@ -97,7 +107,7 @@ def requests(nodes):
         wait_for(forgotten, f"503 on {here.name} after the responder of {there.name} went")
 
 
-def queues(nodes):
+def test_queues(nodes):
     """A message goes to one member, and to each with the same chance, whoever it is sent to."""
     worst = 0.0
     with contextlib.ExitStack() as stack:
@@ -131,12 +141,11 @@ def queues(nodes):
             counts = [part.count(b"<") for part in data]
             chi_squared = sum((count - due) ** 2 / due for count in counts)
             worst = max(worst, chi_squared)
-            expect(chi_squared < CHI_SQUARED_MAX, f"from {node.name}: {counts}, chi-squared "
-                   f"{chi_squared:.0f}")
-    return f"chi-squared {worst:.0f} at most, of {len(members)} members"
+            assert chi_squared < CHI_SQUARED_MAX, f"from {node.name}: {counts}, chi-squared {chi_squared:.0f}"
+    print(f"chi-squared {worst:.0f} at most, of {len(members)} members")
 
 
-def lame_duck(nodes):
+def test_lame_duck(nodes):
     """The second member goes: its clients are told, the others forget its address."""
     leaver, others = nodes[1], [nodes[0], *nodes[2:]]
     address = f"127.0.0.1:{leaver.port}"
@@ -150,38 +159,4 @@ def lame_duck(nodes):
             wait_for(gone, f"{node.name} to take {leaver.name} from what it tells clients")
     leaver.process.kill()
     mesh(others)  # without it
-    interest(others)
-
-
-CHECKS = (interest, headers, requests, queues, lame_duck)
-
-
-def case(kinds, check):
-    with cluster_of(kinds) as nodes:
-        return check(nodes)
-
-
-def main():
-    parser = argparse.ArgumentParser(description=__doc__,
-                                     formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--server", required=True)
-    parser.add_argument("--nats-server", action="append", default=[])
-    parser.add_argument("--only")
-    args = parser.parse_args()
-    tally = Tally(args.only)
-    kinds = find_kinds(args)
-    own, others = kinds[0], kinds[1:]
-    if not others:
-        print("SKIPPED, nothing was tested: no nats-server is here")
-        return 77
-    meshes = [[own, other, own] for other in others]
-    meshes.append([(others + [own] * 4)[0], own, *(others[1:] + [own] * 4)][:5])
-    with tally.side_by_side(6) as run:
-        for kinds in reversed(meshes):  # the largest takes longest
-            for check in CHECKS:
-                run(f"{check.__name__}, {' '.join(map(str, kinds))}", case, kinds, check)
-    return tally.finish()
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+    check_interest(others)
