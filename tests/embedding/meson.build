@@ -16,7 +16,7 @@ executable('embedding-example', 'example.cpp',
 # A library with a sanitizer loads only into programs that have it, too.
 if get_option('b_sanitize') == 'none'
   test('embedding-installed', python3,
-    args: ['-m', 'pytest', '-q', '--server', martlet_server, files('test_installed.py')],
+    args: pytest + [files('test_installed.py')],
     depends: [martlet_lib, generated_pages] + (get_option('companion') ? [martlet_cli] : []),
     suite: 'integration', timeout: 300)
 endif

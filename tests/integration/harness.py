@@ -1,8 +1,6 @@
 """A raw client, a tally and what else the integration scripts share; servers are in server_process.py."""
 import argparse
 import atexit
-import concurrent.futures
-import contextlib
 import json
 import os
 import re
@@ -10,7 +8,6 @@ import shlex
 import socket
 import sys
 import tempfile
-import threading
 import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -131,19 +128,13 @@ class Skip(Exception):
     """Raised inside a case that cannot run here."""
 
 
-def missing(text):
-    """The exception for a program that tools/install-interop would have built."""
-    return AssertionError(text) if STRICT else Skip(text)
-
-
 class Tally:
-    """Runs cases, prints one line each and the sum at the end."""
+    """For drivers with a command line of their own: runs cases, prints one line each and the sum at the end."""
 
     def __init__(self, only=None):
         self.only = re.compile(only) if only else None
         self.passed = self.failed = self.skipped = 0
         self.faults = set()  # the indexes of those that have failed a case
-        self.counting = threading.Lock()
 
     def run(self, name, case, *args):
         """`case` returns a remark or None, raises Skip, or raises anything else to fail."""
@@ -162,23 +153,10 @@ class Tally:
             word, remark = "FAIL", f"{type(why).__name__}: {why}"
             self.faults.update(range(known, len(faults)))
         seconds = time.monotonic() - begin
-        with self.counting:
-            self.passed += word == "ok"
-            self.skipped += word == "skip"
-            self.failed += word == "FAIL"
-            print(f"{word:4}  {name:44} {seconds:6.2f} s  {remark or ''}".rstrip(), flush=True)
-
-    @contextlib.contextmanager
-    def side_by_side(self, count):
-        """Yields a run() that does not wait, for cases that mostly sleep and share no server.
-
-        `count` of them run at a time. A server at fault fails all that run at that moment.
-        """
-        with concurrent.futures.ThreadPoolExecutor(count) as pool:
-            runs = []
-            yield lambda *case: runs.append(pool.submit(self.run, *case))
-            for run in runs:
-                run.result()
+        self.passed += word == "ok"
+        self.skipped += word == "skip"
+        self.failed += word == "FAIL"
+        print(f"{word:4}  {name:44} {seconds:6.2f} s  {remark or ''}".rstrip(), flush=True)
 
     def finish(self):
         """The exit status. A server may also have died while no case was looking."""

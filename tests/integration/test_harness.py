@@ -1,6 +1,4 @@
 """What the scripts stand on must see what goes wrong."""
-import threading
-
 import pytest
 
 import harness
@@ -20,14 +18,11 @@ def test_a_fault_within_a_case_fails_that_case(faults):
     assert (tally.finish(), tally.failed) == (1, 1)
 
 
-def test_cases_side_by_side_overlap_and_are_counted(faults):
-    both = threading.Barrier(2, timeout=harness.PATIENCE_SECONDS)
+def test_cases_are_counted(faults):
     tally = harness.Tally()
-    with tally.side_by_side(2) as run:
-        run("one", both.wait)
-        run("other", both.wait)
-        run("bad", harness.expect, False, "on purpose")
-    assert (tally.passed, tally.finish(), tally.failed) == (2, 1, 1)
+    tally.run("bad", harness.expect, False, "on purpose")
+    tally.run("good", lambda: None)
+    assert (tally.passed, tally.finish(), tally.failed) == (1, 1, 1)
 
 
 def test_a_fault_between_cases_fails_the_run(faults):
