@@ -145,9 +145,8 @@ class SplitOrderedList {
     const Word& bucket = buckets_[IndexOf(key, mask_.load(std::memory_order_acquire))];
     // Relaxed: only a hint, nothing is read through it.
     const uintptr_t address = bucket.load(std::memory_order_relaxed) & LinkWord::kAddress;
-    const char* const node = AsPointer<const char>(address);
-    __builtin_prefetch(node);
-    __builtin_prefetch(node + 64);
+    __builtin_prefetch(AsPointer<const char>(address));
+    __builtin_prefetch(AsPointer<const char>(address + 64));  // added as a number: it may be null
   }
 
   // Writers.
