@@ -27,6 +27,9 @@ def pytest_addoption(parser):
     parser.addoption("--soak-share", type=float, default=1, help="of its load, under a sanitizer")
     parser.addoption("--generate", help="the program that writes manuals and completions")
     parser.addoption("--service", help="the unit file for systemd")
+    parser.addoption("--no-build", action="store_true", help="run only with clients that are built already")
+    parser.addoption("--nothing-missing", action="store_true", default=server_process.STRICT,
+                     help="a client or a server that is not here is a failure (for CI)")
     parser.addoption("--full", action="store_true", help="the sizes and counts of the suite `long`")
     parser.addoption("--part", default="1/1", metavar="I/N", help="every Nth test, beginning with the Ith")
 

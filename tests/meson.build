@@ -3,9 +3,9 @@ gtest_dep = declare_dependency(dependencies: dependency('gtest', main: true, inc
 gmock_dep = dependency('gmock', include_type: 'system')
 pymod = import('python')
 # Debian's packages are its own interpreter's alone, and that may not be the first on PATH.
-python3 = pymod.find_installation('python3', modules: ['cryptography', 'pytest'], required: false)
+python3 = pymod.find_installation('/usr/bin/python3', modules: ['cryptography', 'pytest'], required: false)
 if not python3.found()
-  python3 = pymod.find_installation('/usr/bin/python3', modules: ['cryptography', 'pytest'], required: false)
+  python3 = pymod.find_installation('python3', modules: ['cryptography', 'pytest'], required: false)
 endif
 if not python3.found()
   python3 = pymod.find_installation('python3')

@@ -16,7 +16,7 @@ BUILD_COMMANDS=(c++ meson ninja pkg-config python3)
 # alone, and that may not be the first on PATH.
 python_for_tests() {
   local python
-  for python in python3 /usr/bin/python3; do
+  for python in /usr/bin/python3 python3; do
     if "$python" -c 'import cryptography, pytest' 2>/dev/null; then
       echo "$python"
       return

@@ -6,15 +6,9 @@ import pytest
 
 import clients as libraries
 from roaming import Clients, find_servers  # first: leads to the others
-from harness import STRICT, interop_cache
+from harness import interop_cache
 
 CLIENTS = ("cli", "go", "python")
-
-
-def pytest_addoption(parser):
-    parser.addoption("--no-build", action="store_true", help="run only with clients that are built already")
-    parser.addoption("--nothing-missing", action="store_true", default=STRICT,
-                     help="a client or a server that is not here is a failure (for CI)")
 
 
 def pytest_generate_tests(metafunc):
@@ -48,8 +42,3 @@ def built_client(request):
         return client
 
     return build
-
-
-@pytest.fixture
-def full(request):
-    return request.config.option.full
