@@ -88,11 +88,13 @@ TEST(ClusterPort, StillRefusesRoutesAfterAPauseOfTheMachine) {
   server.Signal(SIGHUP);
   server.kernel.Settle();
   ASSERT_TRUE(member.Take().starts_with("INFO ") && member.sees_end()) << server.LogText();
+  server.kernel.FailAccepts(EINVAL, 1);  // as shutdown() does it
+  FakePeer& again = server.kernel.Connect(server.cluster_fd);
+  server.kernel.Settle();
 
   server.kernel.Hold(server.control, true);
   server.kernel.Advance(600);
   server.kernel.Hold(server.control, false);
-  FakePeer& again = server.kernel.Connect(server.cluster_fd);
   server.kernel.Advance(300);
   EXPECT_EQ(again.Take(), "");
   server.kernel.Advance(100);
