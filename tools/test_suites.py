@@ -43,7 +43,7 @@ RELEASE_BUILD = ("release", "interop", "timing", "long")  # stages that need it
 QUICK_SUITES = ("unit", "structure", "transcripts")
 REQUIRED = ("unit", "structure", "integration", "transcripts", "interop", "timing")  # empty ones fail with --strict
 # Most programs wait for sockets and timers most of the time. Each starts several servers, hence the bound.
-PROGRAMS_AT_ONCE = min(3 * len(os.sched_getaffinity(0)), 12)
+PROGRAMS_AT_ONCE = min(4 * len(os.sched_getaffinity(0)), 12)
 
 
 def tests_of(stage, suites):
