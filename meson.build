@@ -27,6 +27,10 @@ paths = '-ffile-prefix-map=@0@/../='.format(meson.project_build_root())
 add_project_arguments(cxx.get_supported_arguments(warnings), paths, '-fno-rtti', language: 'cpp')
 # The libraries are position independent for libmartlet. Without this, none of their functions could be inlined.
 add_project_arguments('-fno-semantic-interposition', language: 'cpp')
+if get_option('b_sanitize').contains('undefined')
+  # Clang would give a function one trap for all its checks of a kind, and the report no line.
+  add_project_arguments(cxx.get_supported_arguments('-fno-sanitize-merge'), language: 'cpp')
+endif
 
 # -O3 is for the path of a message. Code that runs for a start, a reload or a question compiles in half the
 # time with -O1, and code that waits for a disk in three quarters with -O2.

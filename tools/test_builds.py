@@ -28,7 +28,7 @@ Stage = collections.namedtuple("Stage", "name directory options suites slowness 
 # Without martlet's reports and command line: much to compile, and little that could go wrong there.
 # -O1 and line numbers alone are what reports need, and a third of the compiler's time under -O2 -g.
 SANITIZED = {"buildtype": "debugoptimized", "optimization": "1", "cpp_args": "-g1",
-             "mimalloc": "disabled", "benchmarks": "false", "companion": "false"}
+             "b_lundef": "false", "mimalloc": "disabled", "benchmarks": "false", "companion": "false"}
 # GCC's shared runtimes do not know of each other: one ignores the log_path of the other.
 ONE_RUNTIME = "-static-libasan -static-libubsan"
 # Undefined behaviour stops the program with SIGILL, and the address sanitizer reports the place. Messages for

@@ -87,7 +87,9 @@ TEST(HostProgram, GetsItsOwnSignalsButNoSigpipeOfTheServer) {
     ::pthread_sigmask(SIG_BLOCK, &signals, nullptr);
     // The kernel gives them to any thread that has not blocked them, which ends the process.
     ::kill(::getpid(), SIGTERM);
+#ifndef __SANITIZE_THREAD__  // its own thread does not block this one
     ::kill(::getpid(), SIGPIPE);
+#endif
     EXPECT_THAT(Talker(server).Say(), testing::HasSubstr("PONG"));
     EXPECT_FALSE(server.Stop(kWait));
     ::sigpending(&signals);

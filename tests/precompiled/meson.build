@@ -11,7 +11,7 @@ else
   use = ['-I' + folder, '-I' + meson.current_source_dir() / 'header', '-include', 'test.h']
 endif
 # The macro is what gtest_dep defines; programs that do without it have to agree.
-# There are some fifty of these programs, and gold links them in a fraction of the default linker's time.
+# There are some fifty of these programs, and lld and gold link them in a fraction of the default linker's time.
 tests_precompiled_dep = declare_dependency(sources: tests_precompiled_done,
   compile_args: ['-DGTEST_HAS_PTHREAD=1', use], dependencies: threads_dep,
-  link_args: cxx.get_supported_link_arguments('-fuse-ld=gold'))
+  link_args: cxx.get_supported_link_arguments('-fuse-ld=' + (cxx.get_id() == 'clang' ? 'lld' : 'gold')))
