@@ -26,7 +26,7 @@ BATCH = 40  # files; the target that reaches this number is the last of its batc
 FAMILIES = ("src/", "tests/unit/")
 LOCAL_INCLUDE = re.compile(r'^#include "(.+)"', re.MULTILINE)
 # With long paths the analyzer takes most of the time, in tests eight tenths of it: every EXPECT forks
-# them.
+# them. The limit of nodes (75,000 by default) ends the search in the largest functions sooner.
 SHALLOW = ["--extra-arg=-Xclang", "--extra-arg=-analyzer-config", "--extra-arg=-Xclang",
            "--extra-arg=mode=shallow,max-nodes=20000"]
 
