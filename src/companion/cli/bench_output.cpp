@@ -22,10 +22,11 @@ namespace {
 
 absl::Status WriteFile(const std::string& path, const std::string& text) {
   if (path.empty()) return absl::OkStatus();
-  FILE* const file = path == "-" ? stdout : std::fopen(path.c_str(), "w");
+  const bool to_stdout = path == "-";
+  FILE* const file = to_stdout ? stdout : std::fopen(path.c_str(), "w");
   if (file == nullptr) return absl::UnavailableError(path + ": " + base::GoErrno(errno));
   const bool written = std::fwrite(text.data(), 1, text.size(), file) == text.size();
-  const bool flushed = (file == stdout ? std::fflush(file) : std::fclose(file)) == 0;
+  const bool flushed = (to_stdout ? std::fflush(file) : std::fclose(file)) == 0;
   if (written && flushed) return absl::OkStatus();
   return absl::UnavailableError(path + ": " + base::GoErrno(errno));
 }

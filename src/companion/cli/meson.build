@@ -32,7 +32,7 @@ cli_lib = static_library('cli',
   'translate.cpp',
   'tune_command.cpp',
   'units.cpp',
-  # Each block compiles all of CLI11, so there is only one.
+  # Each block compiles all of CLI11, so there are only two.
   override_options: cold_options + ['unity_size=17'],
   dependencies: [precompiled_dep, compare_dep, report_dep, config_dep, ops_dep, jetstream_dep, sim_dep, tune_dep, cli11_dep])
 cli_dep = declare_dependency(link_with: cli_lib, dependencies: [compare_dep, report_dep, config_dep, ops_dep, jetstream_dep, sim_dep, tune_dep, cli11_dep])
