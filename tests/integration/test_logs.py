@@ -351,6 +351,8 @@ def test_full_disk(ours, serving, tmp_path):
         serve_under_trace(server)
         assert os.path.getsize(path) >= 900_000, "the disk is not full"
         os.truncate(path, 0)
+        # The lines that still wait in the server would fill it again.
+        subprocess.run(["mount", "-o", "remount,size=128m", tmp_path], check=True)
 
         def told():
             with Client(server.port) as client:
