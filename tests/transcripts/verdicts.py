@@ -36,9 +36,8 @@ def is_chosen(timed, options):
 def witnessed(case, watch, clock=time.monotonic):
     """(verdict, text) of a case that depends on time. A difference counts unless `watch` saw a pause meanwhile.
 
-    Pauses strike at random places and a fault at the same one, so a machine that never rests does not hide it.
+    One replay has to be right, so a machine that never rests hides no fault.
     """
-    places = set()
     for _ in range(REPLAYS_MAX):
         begin = clock()
         difference = case.play(TIMED_PATIENCE_SECONDS)
@@ -53,10 +52,7 @@ def witnessed(case, watch, clock=time.monotonic):
             print(note + "the answers were right\n", end="", flush=True)
             return PASSED, ""
         tell_disturbed(note + difference)
-        places.add(difference.partition(":")[0])  # "line 16"
-    if len(places) == 1:
-        return FAILED, f"in all {REPLAYS_MAX} replays: {difference}"
-    return SKIPPED, f"no verdict, the machine paused in each of {REPLAYS_MAX} replays: {difference}"
+    return FAILED, f"in all {REPLAYS_MAX} replays: {difference}"
 
 
 def wait_for_all_cpus():
