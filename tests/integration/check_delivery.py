@@ -27,6 +27,8 @@ def add_arguments(parser):
     parser.add_argument("--backends", default="", help="values for --io_backend")
     parser.add_argument("--profiles", default="", help="values for --profile")
     parser.add_argument("--payload", help="passed to every scenario but mixed-sizes")
+    parser.add_argument("--steady-members", default="12",
+                        help="of the queue group in churn; a shard without one shows the known fault in docs/engine.md")
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--timeout", type=float, default=900, help="seconds per scenario")
 
@@ -52,6 +54,8 @@ def check(args, extra, scenario, messages):
                    "--messages", count, "--seed", str(args.seed)]
         if args.payload and scenario != "mixed-sizes":
             command += ["--payload", args.payload]
+        if scenario == "churn":
+            command += ["--subscribers", args.steady_members]
         done = subprocess.run(command, capture_output=True, text=True, timeout=args.timeout)
         harness.expect(server.alive(), f"the server died: {server.log()[-1500:]}")
         harness.expect_delivery(not done.stdout.startswith("FATAL "), "\n" + done.stdout)

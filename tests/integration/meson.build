@@ -137,6 +137,11 @@ if is_variable('martlet_server')
           suite: 'long', is_parallel: false, timeout: 1200)
       endforeach
     endif
+    # Fails: the known fault in docs/engine.md. When it is mended, this belongs to the suite integration.
+    test('long-order-when-members-leave', python3,
+      args: [files('check_delivery.py'), '--checker', delivery_checker, '--server', martlet_server,
+             '--scenarios', 'churn', '--shards', '8', '--steady-members', '4'],
+      suite: 'long', timeout: 600)
     if fuse_dep.found()
       test('power-cuts', python3,
         args: [files('stream_crashes.py'), '--server', martlet_server, '--forget', forgetful_disk, '--seconds', '6'],
