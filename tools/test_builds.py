@@ -76,6 +76,7 @@ def configure(stage, run_it):
     if not os.path.exists(os.path.join(directory, "build.ninja")):
         chosen = ["env", "CXX=" + compiler] if compiler else []
         return run_it(chosen + ["meson", "setup", stage.directory] + flags) == 0
+    wanted.pop("cpp_link_args", None)  # they belong to the compiler, which a folder keeps
     known = {option["name"]: option_text(option["value"])
              for option in json.loads(capture(["meson", "introspect", stage.directory,
                                                "--buildoptions"]))}
