@@ -1,13 +1,18 @@
 # Meson precompiles a header for one target. Here one target does it for all libraries of src/: they are
 # compiled with the same flags, which the compiler checks before it uses the result.
-precompiling_args = cxx.get_id() == 'clang' ? ['-fpch-instantiate-templates'] : []
+precompiling_args = []
+if cxx.get_id() == 'clang'
+  # Its result names the header by its absolute path. The seed keeps ccache from giving it to another clone.
+  precompiling_args = ['-fpch-instantiate-templates', '-Xclang', '-fno-pch-timestamp',
+                       '-frandom-seed=' + meson.project_build_root().underscorify()]
+endif
 precompiled_lib = static_library('precompiled', 'holder.cpp', cpp_pch: 'header/common.h',
   cpp_args: precompiling_args, dependencies: threads_dep)
 # The path is relative to the build folder, as Meson's own are: so a cache serves builds in other places, too.
 folder = 'src/precompiled/libprecompiled.a.p'
 
 # Made after that library, and a header to Meson: whoever names it as a source waits for it.
-# Clang writes the clone's path into its result, so ccache reads the .sum file instead (tools/lib.sh).
+# For clang, ccache reads the .sum file and the preprocessed text, which are the same in all clones.
 precompiled_finish = ['sh', '-c', 'cat "$2" >"$1.pch.sum" && touch "$0"', '@OUTPUT@']
 precompiled_done = custom_target('precompiled_done', input: precompiled_lib, output: 'precompiled_done.h',
   command: [precompiled_finish, folder / 'common.h', files('header/common.h')])
