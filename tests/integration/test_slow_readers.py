@@ -14,8 +14,9 @@ from hostile_stage import sized
 
 MIB = 1 << 20
 AFTER_NUMBER = b"x" * (MIB - 16) + b"\r\n"  # the rest of a payload
-# So far a publisher runs ahead of the subscriber that keeps up: on a slow machine, too, it does.
-AHEAD_MAX = 4
+# So far a publisher runs ahead of the subscriber that keeps up: less than an idle reader's share of the
+# memory, or a pause of the machine would make this one the furthest behind, which is closed.
+AHEAD_MAX = 1
 
 
 def peak(pid):
