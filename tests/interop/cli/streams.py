@@ -9,13 +9,13 @@ import tempfile
 import time
 
 
-def nats(words, fails=False):
-    """What the command prints. The working directory is its home."""
+def nats(words, fails=False, harmless=None):
+    """What the command prints. The working directory is its home; a failure that says `harmless` is none."""
     env = {name: value for name, value in os.environ.items() if not name.startswith("NATS_")}
     done = subprocess.run([sys.argv[1], "--server", sys.argv[2], "--timeout", "30s", *words.split()], check=False,
                           env=env | {"HOME": os.getcwd(), "XDG_CONFIG_HOME": os.getcwd(), "NO_COLOR": "1"}, timeout=120,
                           stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-    if bool(done.returncode) != fails:
+    if bool(done.returncode) != fails and not (harmless and harmless in done.stdout):
         sys.exit(f"nats {words}: status {done.returncode}: {done.stdout}")
     return done.stdout
 
@@ -55,7 +55,10 @@ def use_buckets():
     pathlib.Path("o").write_bytes(data)
     nats("object add O")
     nats("object put O o --no-progress")
-    nats("object get O o --output read --no-progress")
+    # nats.go cancels its context after the last chunk, and may report that in place of the end of the object.
+    for _ in range(10):
+        if "context canceled" not in nats("object get O o --output read --no-progress", harmless="context canceled"):
+            break
     if pathlib.Path("read").read_bytes() == data:
         print("object", len(data), re.search(r"Chunks: (\d+)", nats("object info O o"))[1], "intact")
 
