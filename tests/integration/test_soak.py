@@ -49,9 +49,10 @@ def test_short_soak(request, soak, server_command, backend):
 def test_fault(soak, server, relay, kind, counted):
     """One message is not what it was, in a relay between the soak and the server."""
     one = server()
+    # No visitors: some of them leave messages unread, and the fault could hit one of those.
     with Relay(relay, one.port, "--" + kind, 20000) as between:
         text = run(soak, "--url", f"nats://127.0.0.1:{between.port}", "--pid", one.pid, "--minutes", 0.02,
-                   "--warmup", 1, "--subs", 1000, "--connects", 50, "--settle", 1, "--patience", 2,
+                   "--warmup", 1, "--subs", 1000, "--connects", 0, "--settle", 1, "--patience", 2,
                    "--tolerance", TOLERANCE, status=1)
     assert counted in text, text
 
