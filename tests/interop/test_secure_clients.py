@@ -31,15 +31,16 @@ def pki():
 def logins(pki, request):
     """The lines of the file, and servers for them."""
     command = request.config.option.server.split()
-    tls = f'cert_file: "{pki}/server.pem", key_file: "{pki}/server.key", ca_file: "{pki}/ca.pem"'
-    users = f"authorization {{ users: [ {{user: alice, password: secret}}, {{nkey: {NKEY}}} ] }}"
+    # On a busy machine a new JVM needs more than the default two seconds.
+    tls = f'cert_file: "{pki}/server.pem", key_file: "{pki}/server.key", ca_file: "{pki}/ca.pem", timeout: 30'
+    users = f"authorization {{ timeout: 30, users: [ {{user: alice, password: secret}}, {{nkey: {NKEY}}} ] }}"
     web = {name: free_port() for name in ("plain", "tls")}
     servers = {
         "tls": Server(command, config=f'{users}\ntls {{ {tls} }}\n'
                                       f'websocket {{ listen: "127.0.0.1:{web["tls"]}", tls {{ {tls} }} }}'),
-        "mapped": Server(command, config=f'authorization {{ users: [ {{user: "CN=alice,OU=eng,O=Acme"}} ] }}\n'
+        "mapped": Server(command, config=f'authorization {{ timeout: 30, users: [ {{user: "CN=alice,OU=eng,O=Acme"}} ] }}\n'
                                          f'tls {{ {tls}, verify_and_map: true }}'),
-        "token": Server(command, config=f'authorization {{ token: s3cr3t }}\n'
+        "token": Server(command, config=f'authorization {{ timeout: 30, token: s3cr3t }}\n'
                                         f'websocket {{ listen: "127.0.0.1:{web["plain"]}", no_tls: true }}'),
         "first": Server(command, config=f"{users}\ntls {{ {tls}, handshake_first: true }}"),
     }
