@@ -47,6 +47,8 @@ struct TlsOptions {
   std::chrono::nanoseconds first_fallback{0};  // the same, if it is a duration; 0: no fallback
   int64_t connections_per_second = 0;          // connection_rate_limit; 0: none
   bool insecure = false;  // insecure; certificates of servers to connect to are not verified
+  // verify: optional; a client needs no certificate, but one that it presents must be valid
+  bool verify_optional = false;
   friend bool operator==(const TlsOptions&, const TlsOptions&) = default;
 };
 
@@ -55,6 +57,8 @@ struct StaplingOptions {
   enum class Mode : uint8_t { kAuto, kAlways, kMust, kNever };
   Mode mode = Mode::kAuto;  // mode; auto: only for certificates that demand it
   std::string responder;    // url; empty: the one that the certificate names
+  // allowed_clockskew, between this server and the responder; at most 5 minutes
+  std::chrono::nanoseconds allowed_clock_skew = std::chrono::seconds(30);
   friend bool operator==(const StaplingOptions&, const StaplingOptions&) = default;
 };
 
@@ -132,7 +136,13 @@ struct JetStreamOptions {
   std::chrono::nanoseconds max_duplicate_window{0};  // limits.duplicate_window; 0: none
   int64_t max_ack_pending = 0;                       // limits.max_ack_pending; 0: none
   int64_t max_request_batch = 0;                     // limits.max_request_batch; 0: none
-  int64_t max_consumers = 0;                         // limits.default_max_consumers; 0: 1000
+  int64_t max_consumers = 0;  // limits.default_max_consumers; 0: 1000, below 0: no limit
+  bool ack_fc_v2 = false;     // js_ack_fc_v2 in the top-level feature_flags
+  // Limits of batches; 0 or less: the default.
+  int64_t max_batches_per_stream = 0;         // limits.batch.max_inflight_per_stream
+  int64_t max_batches_total = 0;              // limits.batch.max_inflight_total
+  int64_t max_batch_messages = 0;             // limits.batch.max_msgs
+  std::chrono::nanoseconds batch_timeout{0};  // limits.batch.timeout
   friend bool operator==(const JetStreamOptions&, const JetStreamOptions&) = default;
 };
 
@@ -166,7 +176,8 @@ struct AccessOptions {
   std::vector<UserOptions> users;        // authorization.users, and those of accounts
   std::vector<AccountOptions> accounts;  // accounts
   std::string no_auth_user;              // no_auth_user; the user of clients without credentials
-  // Only the system account has users, so all others need none.
+  // Only the system account has users, so all others need none. Ignored if `user`, `token` or
+  // `no_auth_user` is set.
   bool global_is_open = false;
   // tls.verify_and_map: the types of connections whose certificate tells the user.
   std::vector<std::string> certificate_types;
@@ -298,6 +309,11 @@ struct Options {
   Profile profile = Profile::kBalanced;     // profile
   int64_t max_pending_total_bytes = 0;      // max_pending_total; 0: a quarter of the memory
   TuningOptions tuning;
+
+  // New members go last, because programs may initialise this struct by position.
+  int32_t max_connect_line_bytes = 0;  // max_connect_line; 0: as max_control_line
+  // allowed_algorithms, of nkeys; empty: all. Only Ed25519 is supported, so it must be among them.
+  std::vector<std::string> allowed_algorithms;
 };
 
 }  // namespace martlet

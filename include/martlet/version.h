@@ -7,7 +7,7 @@ inline constexpr char kVersion[] = "0.1.0";
 
 /// The nats-server release whose behaviour is reproduced. INFO contains it as `version`, because
 /// clients use it to decide which features a server has.
-inline constexpr char kReferenceVersion[] = "2.15.1";
+inline constexpr char kReferenceVersion[] = "2.15.4";
 
 /// INFO `proto` of that release.
 inline constexpr int kProtocol = 1;

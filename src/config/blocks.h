@@ -31,6 +31,7 @@ struct Tls {
   std::vector<Pair> certificates;
   bool insecure = false;
   bool verify = false;
+  bool verify_optional = false;
   bool verify_and_map = false;
   bool check_known_urls = false;
   bool allow_insecure_ciphers = false;

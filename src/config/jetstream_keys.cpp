@@ -112,7 +112,9 @@ nanoseconds PlainDuration(const Entry& entry) {
   entry.reading.problems.Error(std::string(duration.status().message()));
   return nanoseconds(0);
 }
-void CheckPlainDuration(const Entry& entry, JetStream&) { (void)PlainDuration(entry); }
+void ReadBatchTimeout(const Entry& entry, JetStream& block) {
+  block.options.batch_timeout = PlainDuration(entry);
+}
 void ReadDuplicateWindow(const Entry& entry, JetStream& block) {
   block.options.max_duplicate_window = PlainDuration(entry);
 }
@@ -133,10 +135,20 @@ void CheckInner(const Entry& entry, JetStream& block, const Key<JetStream> (&key
 }
 
 constexpr Key<JetStream> kBatchKeys[] = {
-    {{"max_inflight_per_stream"}, "integer", "", kRestart, &Read<&JetStream::number>, ""},
-    {{"max_inflight_total"}, "integer", "", kRestart, &Read<&JetStream::number>, ""},
-    {{"max_msgs"}, "integer", "", kRestart, &Read<&JetStream::number>, ""},
-    {{"timeout"}, "duration", "", kRestart, &CheckPlainDuration, ""},
+    {{"max_inflight_per_stream"},
+     "integer",
+     "",
+     kRestart,
+     &ReadLimit<&JetStreamOptions::max_batches_per_stream>,
+     ""},
+    {{"max_inflight_total"},
+     "integer",
+     "",
+     kRestart,
+     &ReadLimit<&JetStreamOptions::max_batches_total>,
+     ""},
+    {{"max_msgs"}, "integer", "", kRestart, &ReadLimit<&JetStreamOptions::max_batch_messages>, ""},
+    {{"timeout"}, "duration", "", kRestart, &ReadBatchTimeout, ""},
 };
 constexpr Key<JetStream> kServerLimitKeys[] = {
     {{"max_ack_pending"},
@@ -376,6 +388,7 @@ void ReadJetStream(const Entry& entry, Config& config) {
   } else {
     block.options.enabled = OnOrOff(entry).value_or(false);
   }
+  block.options.ack_fc_v2 = config.options.jetstream.ack_fc_v2;  // set by feature_flags
   config.options.jetstream = block.options;
 }
 

@@ -198,14 +198,17 @@ void ReadMetadata(const Entry& entry, Config& config) {
 }
 
 // All flags of the reference are about JetStream.
-void ReadFeatureFlags(const Entry& entry, Config&) {
+void ReadFeatureFlags(const Entry& entry, Config& config) {
   const Map* map = entry.value.map();
   if (map == nullptr) {
     return entry.Error("error parsing feature flags: unsupported type " +
                        std::string(entry.value.type_name()));
   }
   for (const Map::Entry& pair : map->entries()) {
-    if (pair.value.As<bool>() != nullptr) continue;
+    if (const bool* on = pair.value.As<bool>()) {
+      if (pair.key == "js_ack_fc_v2") config.options.jetstream.ack_fc_v2 = *on;
+      continue;
+    }
     entry.reading.problems.Error(pair.value.where, "error parsing feature flag " +
                                                        GoQuote(pair.key) + ": expected bool, got " +
                                                        std::string(pair.value.type_name()));
