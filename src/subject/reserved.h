@@ -1,0 +1,58 @@
+// Where a message may go that the server sends on a client's behalf. Pure.
+//
+// A client chooses reply, deliver and republish subjects, but the server publishes to them, and no
+// permission is checked then. These rules keep such a message from acting as a request, or as a
+// write to a stream, that the client could not have made itself.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+namespace martlet::subject {
+
+/// Why the server sends a message.
+enum class Purpose : uint8_t {
+  kResponse,   // to the reply subject of a request
+  kDelivery,   // a consumer's message or status, to a deliver subject or the reply of a pull
+  kRepublish,  // to the destination in a stream's configuration
+  kEvent,      // to a subject that the server chose
+};
+
+/// `$JS.API` or `$JS.<domain>.API`, and everything below them.
+constexpr bool IsStreamApi(std::string_view subject) {
+  if (!subject.starts_with("$JS.")) return false;
+  subject.remove_prefix(4);
+  const std::string_view second = subject.substr(0, subject.find('.'));
+  if (second == "API") return true;
+  // A stream may be named API.
+  if (second == "ACK" || second == "FC" || second == "SNAPSHOT" || second == "EVENT") return false;
+  subject.remove_prefix(second.size());
+  return subject == ".API" || subject.starts_with(".API.");
+}
+
+/// Whether clients are refused this reply subject.
+constexpr bool IsReservedReply(std::string_view reply) {
+  return reply.starts_with("_R_.") || (reply.size() > 4 && reply.starts_with("$JS.")) ||
+         (reply.size() > 5 && reply.starts_with("_GR_."));
+}
+
+/// Whether a message on this subject instructs a server, or passes for one of its events.
+constexpr bool IsReservedDestination(std::string_view subject) {
+  if (!subject.starts_with('$')) return IsReservedReply(subject);
+  const std::string_view root = subject.substr(0, subject.find('.', subject.find('.') + 1));
+  return root == "$JS.ACK" || root == "$JS.FC" || root == "$JS.SNAPSHOT" || root == "$JS.EVENT" ||
+         root == "$SYS.REQ" || subject.starts_with("$NRG.") || IsStreamApi(subject);
+}
+
+/// Whether the server may send the message at all.
+constexpr bool MaySend(Purpose purpose, std::string_view subject) {
+  return purpose == Purpose::kEvent || !IsReservedDestination(subject);
+}
+
+/// Whether a stream that listens on its subject stores it. Whoever may configure a stream may
+/// connect it to others, by sources as by republishing; whoever may only use one may not.
+constexpr bool MayStore(Purpose purpose) {
+  return purpose == Purpose::kRepublish || purpose == Purpose::kEvent;
+}
+
+}  // namespace martlet::subject
