@@ -61,6 +61,23 @@ def martlet(request):
     return shlex.split(request.config.getoption("--martlet"))
 
 
+def installed(request, program, name):
+    missing = pytest.fail if request.config.option.nothing_missing else pytest.skip
+    return [program or missing(f"the pinned {name} is not built; run tools/install-interop")]
+
+
+@pytest.fixture(scope="session")
+def nats_cli(request):
+    """The pinned `nats` command, as a list."""
+    return installed(request, server_process.nats_command(), "nats command")
+
+
+@pytest.fixture(scope="session")
+def reference_command(request):
+    """The pinned nats-server, as a list."""
+    return installed(request, server_process.reference_server(), "nats-server")
+
+
 @pytest.fixture
 def relay(request):
     return request.config.getoption("--relay") or pytest.skip("no faulty-relay (--relay)")
@@ -114,8 +131,7 @@ def any_streams(request, server, server_command):
     """A server with JetStream: ours, and the one that it is compared with."""
     if request.param == "martlet-server":
         return server("-js", "-sd", "{dir}/js")
-    reference = server_process.reference_server() or pytest.skip("no nats-server")
-    return server("-js", "-sd", "{dir}/js", command=[reference])
+    return server("-js", "-sd", "{dir}/js", command=request.getfixturevalue("reference_command"))
 
 
 @pytest.fixture(autouse=True)

@@ -6,6 +6,7 @@ import http.client
 import itertools
 import json
 import os
+import pathlib
 import random
 import re
 import resource
@@ -332,16 +333,30 @@ def interop_cache():
     return os.environ.get("MARTLET_INTEROP_CACHE") or os.path.join(caches, "martlet", "interop")
 
 
-def reference_server():
-    """The nats-server that ours is compared with: what tools/install-interop built, else the one on PATH,
-    else None.
+def pinned_program(folder, name):
+    """What tools/install-interop has built from tests/interop/FOLDER, or None.
+
+    Never a program on PATH, nor one that was built for another version: results must not depend on the machine.
     """
-    built = os.path.join(interop_cache(), "reference", "nats-server")
-    return shutil.which(built) or shutil.which("nats-server")
+    built = pathlib.Path(interop_cache(), folder)
+    pin = pathlib.Path(__file__).parent / "interop" / folder / "go.mod"
+    if (built / "stamp").exists() and (built / "src" / "go.mod").read_bytes() == pin.read_bytes():
+        return str(built / name)
+    return None
+
+
+def reference_server():
+    """The nats-server that ours is compared with, or None."""
+    return pinned_program("reference", "nats-server")
+
+
+def nats_command():
+    """The `nats` command, or None."""
+    return pinned_program("cli", "nats")
 
 
 def reference_servers():
     """Where nats-servers of several releases may be: Debian's, and what tools/install-interop built."""
     return ["/usr/sbin/nats-server"] + [
-        os.path.join(interop_cache(), folder, "nats-server")
+        pinned_program(folder, "nats-server") or os.path.join(interop_cache(), folder, "not-built")
         for folder in ("reference", "reference-2.10.27")]

@@ -1,7 +1,6 @@
 """The everyday verbs of martlet against our server, the nats command and the reference server.
 
-The nats command is looked for on PATH and where tools/install-interop puts it, nats-server on PATH;
-what needs them is skipped without.
+Both are the pinned ones that tools/install-interop builds; what needs them is skipped without.
 """
 import itertools
 import json
@@ -346,16 +345,9 @@ def same_requests_as_nats(shared, responder, requester):
     return [(texts[0], plain(texts[1])) for texts in (first, second, none)], code, out, plain(err)
 
 
-@pytest.fixture
-def nats(martlet):
-    """The nats command as a list of words."""
-    beside = os.path.join(os.path.dirname(os.path.abspath(martlet[0])), "interop", "cli", "nats")
-    return [shutil.which("nats") or shutil.which(beside) or pytest.skip("no nats command on PATH")]
-
-
 @pytest.mark.parametrize("case", [same_as_nats, same_requests_as_nats])
-def test_in_every_role(martlet, nats, shared, case):
-    tools = {"martlet": martlet, "nats": nats}
+def test_in_every_role(martlet, nats_cli, shared, case):
+    tools = {"martlet": martlet, "nats": nats_cli}
     seen = {}
     for roles in itertools.product(tools, tools):
         subscribed(shared, 0)
@@ -382,7 +374,7 @@ def certificate(folder):
 @pytest.fixture
 def nats_server(request):
     given = request.config.getoption("--nats-server")
-    return given[:1] or [shutil.which("nats-server") or pytest.skip("no nats-server on PATH")]
+    return given[:1] or request.getfixturevalue("reference_command")
 
 
 @pytest.fixture

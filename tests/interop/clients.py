@@ -124,17 +124,39 @@ def version(argv, pattern=r"(\d+)\.(\d+)"):
     return tuple(map(int, match.groups())) if match else (0, 0)
 
 
-def go_build(builder, package, output, oldest_mod):
-    """Builds with go.mod where Go is new enough for it, else with the modules of Debian 12's Go."""
+def go_build(builder, package, output):
+    """Builds with the toolchain that go.mod names. The Go on PATH only downloads it."""
     go = builder.tool("go")
-    have = version([go, "version"], r"go(\d+)\.(\d+)")
+    have = version(["env", "GOTOOLCHAIN=local", go, "version"], r"go(\d+)\.(\d+)")
     if have < (1, 19):
         raise Skip(f"Go {have[0]}.{have[1]} is older than 1.19; {HINT}")
-    mod = "go.mod" if have >= (1, 24) else oldest_mod
-    env = {"GOTOOLCHAIN": "local", "GOWORK": "off"}
-    flags = ("-modfile=" + mod, "-buildvcs=false")
-    builder.run("fetch", go, "list", *flags, "-deps", package, env=env)
-    builder.run("compile", go, "build", *flags, "-o", output, package, env=env)
+    wanted = re.search(r"^toolchain (go\S+)", (builder.work / "go.mod").read_text(), re.MULTILINE)[1]
+    env = {"GOTOOLCHAIN": wanted, "GOWORK": "off"}
+    if have < (1, 21):  # the first that knows GOTOOLCHAIN
+        root = fetch_go(builder, go, wanted)
+        go = root / "bin" / "go"
+        env.update(GOTOOLCHAIN="local", GOROOT=str(root))
+    builder.run("fetch", go, "list", "-buildvcs=false", "-deps", package, env=env)
+    builder.run("compile", go, "build", "-buildvcs=false", "-o", output, package, env=env)
+
+
+def fetch_go(b, go, wanted):
+    """The folder of that Go release, downloaded as newer ones do it: it is a module."""
+    words = subprocess.run([go, "env", "GOMODCACHE", "GOOS", "GOARCH"], capture_output=True, text=True).stdout.split()
+    module = f"golang.org/toolchain@v0.0.1-{wanted}.{words[1]}-{words[2]}"
+    root = b.out.parent / wanted  # for all of them
+    if root.exists():
+        return root
+    b.run("fetch", go, "mod", "download", module, cwd=b.out)
+    unfinished = root.with_name(wanted + ".unfinished")
+    shutil.rmtree(unfinished, ignore_errors=True)
+    # A module has no nested go.mod, and nothing in it may be executed.
+    b.run("compile", "cp", "-r", "--no-preserve=mode", f"{words[0]}/{module}", unfinished)
+    b.run("compile", "cp", unfinished / "src" / "_go.mod", unfinished / "src" / "go.mod")
+    for program in (*unfinished.glob("bin/*"), *unfinished.glob("pkg/tool/*/*")):
+        program.chmod(0o755)
+    unfinished.rename(root)
+    return root
 
 
 class Client:
@@ -161,8 +183,8 @@ class Client:
 
 class GoClient(Client):
     def steps(self, b):
-        go_build(b, ".", b.out / "interop", "go119.mod")
-        go_build(b, "./roam", b.out / "roam", "go119.mod")
+        go_build(b, ".", b.out / "interop")
+        go_build(b, "./roam", b.out / "roam")
 
     def argv(self):
         return [self.builder.out / "interop"]
@@ -257,34 +279,27 @@ class CClient(Client):
 
 
 class CliClient(Client):
-    """The `nats` on PATH, else one built from the pinned module."""
+    """The `nats` command, built from the pinned module."""
 
     scenarios = CLI_SCENARIOS
     takes_login = False  # it prints the URL, and the scenarios read that
 
-    def prepare(self, allowed):
-        nats = shutil.which("nats")
-        if not nats:
-            self.builder.build(self.steps, allowed)
-            nats = self.builder.out / "nats"
-        return [sys.executable, self.builder.source / "scenarios.py", nats]
+    def argv(self):
+        return [sys.executable, self.builder.source / "scenarios.py", self.builder.out / "nats"]
 
     def secure_argv(self):
-        return [sys.executable, self.builder.source / "secure.py", shutil.which("nats") or self.builder.out / "nats"]
+        return [sys.executable, self.builder.source / "secure.py", self.builder.out / "nats"]
 
     def streams_argv(self):
-        return [sys.executable, self.builder.source / "streams.py", shutil.which("nats") or self.builder.out / "nats"]
+        return [sys.executable, self.builder.source / "streams.py", self.builder.out / "nats"]
 
     def steps(self, b):
-        go_build(b, "github.com/nats-io/natscli/nats", b.out / "nats", "go119.mod")
+        go_build(b, "github.com/nats-io/natscli/nats", b.out / "nats")
 
 
 class Reference:
     """nats-server, of the release that ours follows or of another: no client, but what tests compare
     with and put into clusters."""
-
-    OLDEST_GO = (1, 26)  # that it builds with
-    SWITCHING_GO = (1, 21)  # fetches the release that a go.mod names by itself
 
     def __init__(self, name, cache):
         self.builder = Builder(name, cache)
@@ -293,38 +308,7 @@ class Reference:
         self.builder.build(self.steps, allowed)
 
     def steps(self, b):
-        go = b.tool("go")
-        have = version([go, "version"], r"go(\d+)\.(\d+)")
-        if have < (1, 19):
-            raise Skip(f"Go {have[0]}.{have[1]} is older than 1.19; {HINT}")
-        env = {"GOTOOLCHAIN": "local" if have >= self.OLDEST_GO else "auto", "GOWORK": "off"}
-        if have < self.SWITCHING_GO:
-            root = self.fetch_go(b, go)
-            go = root / "bin" / "go"
-            env.update(GOTOOLCHAIN="local", GOROOT=str(root))
-        package = "github.com/nats-io/nats-server/v2"
-        b.run("fetch", go, "list", "-deps", package, env=env)
-        b.run("compile", go, "build", "-buildvcs=false", "-o", b.out / "nats-server", package, env=env)
-
-    def fetch_go(self, b, go):
-        """The folder of the Go that go.mod names, got the way that newer ones take: it is a module."""
-        wanted = re.search(r"^toolchain (go\S+)", (b.work / "go.mod").read_text(), re.MULTILINE)[1]
-        words = subprocess.run([go, "env", "GOMODCACHE", "GOOS", "GOARCH"], capture_output=True,
-                               text=True).stdout.split()
-        module = f"golang.org/toolchain@v0.0.1-{wanted}.{words[1]}-{words[2]}"
-        root = b.out.parent / wanted  # for all of them
-        if root.exists():
-            return root
-        b.run("fetch", go, "mod", "download", module, cwd=b.out)
-        unfinished = root.with_name(wanted + ".unfinished")
-        shutil.rmtree(unfinished, ignore_errors=True)
-        # A module has no nested go.mod, and nothing in it may be executed.
-        b.run("compile", "cp", "-r", "--no-preserve=mode", f"{words[0]}/{module}", unfinished)
-        b.run("compile", "cp", unfinished / "src" / "_go.mod", unfinished / "src" / "go.mod")
-        for program in (*unfinished.glob("bin/*"), *unfinished.glob("pkg/tool/*/*")):
-            program.chmod(0o755)
-        unfinished.rename(root)
-        return root
+        go_build(b, "github.com/nats-io/nats-server/v2", b.out / "nats-server")
 
 
 CLIENTS = {

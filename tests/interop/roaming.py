@@ -165,7 +165,7 @@ class Clients:
     @staticmethod
     def _roam(name, client):
         if name == "cli":
-            return [shutil.which("nats") or client.builder.out / "nats"]
+            return [client.builder.out / "nats"]
         if name == "python":
             return [client.argv()[0], client.builder.work / "roam.py"]
         return [client.builder.out / "roam"]

@@ -4,14 +4,12 @@ Both servers take each step, and their answers must be equal. nats-server finish
 the next step waits until both report the same state of the stream and its consumers. Nothing here expires. What
 differs on purpose is in docs/jetstream.md, "Differences from nats-server"; comments say how the steps avoid it.
 """
-import os
 import random
 
 import pytest
 
 from stream_talk import StreamTalk  # first: leads to the others
 from harness import wait_for
-from server_process import interop_cache
 
 STEPS = 80
 HOUR_NS = 3600 * 10**9
@@ -247,12 +245,9 @@ class Sequence:
             talk.restart()
 
 
-def test_the_answers_are_the_same(server, seed, request):
-    reference = os.path.join(interop_cache(), "reference", "nats-server")  # other releases answer differently
-    if not os.path.exists(reference):
-        (pytest.fail if request.config.option.nothing_missing else pytest.skip)("no nats-server; run tools/install-interop")
+def test_the_answers_are_the_same(server, seed, reference_command):
     flags = ("-js", "-sd", "{dir}/js")
-    talks = [StreamTalk(server(*flags)), StreamTalk(server(*flags, command=[reference]))]
+    talks = [StreamTalk(server(*flags)), StreamTalk(server(*flags, command=reference_command))]
     try:
         Sequence(seed, talks).run()
     finally:

@@ -1,5 +1,4 @@
 """Real clients use streams, consumers, key/value buckets and object stores. They print what they see."""
-import shlex
 import subprocess
 
 import pytest
@@ -22,8 +21,6 @@ UNABLE = {"cli": (), "go": ("bench",), "rust": ("bench",), "java": ("bench",), "
 @pytest.mark.parametrize("name", UNABLE)
 def test_they_see_what_was_stored(name, built_client, server):
     argv = built_client(name).streams_argv()
-    if name == "cli" and "--jetstream" not in subprocess.getoutput(shlex.join([str(argv[-1]), "pub", "--help"])):
-        pytest.skip("this nats command is too old")
     url = f"nats://127.0.0.1:{server('-js', '-sd', '{dir}/js').port}"
     output = subprocess.run([*argv, url], check=True, text=True, stdout=subprocess.PIPE, timeout=300).stdout
     assert output.splitlines() == [f"{step} {seen}" for step, seen in SEEN.items() if step not in UNABLE[name]]

@@ -1,8 +1,6 @@
 """Scenarios of the `nats` command line. See ../README.md for the protocol on stdout and stdin.
 
     python3 scenarios.py NATS URL
-
-Written for both option sets of `nats bench`: `bench SUBJECT --pub 1` (0.0.x) and `bench pub SUBJECT` (0.2 and later).
 """
 
 import contextlib
@@ -114,7 +112,7 @@ def reach(subject, tool):
 
 def subscriber(pattern, subject, count):
     """A `nats sub` that ends after `count` messages, plus the probe that told it is there."""
-    tool = Tool("sub", pattern, f"--count={count + 1}")  # 0.0.33 never ends with --raw
+    tool = Tool("sub", pattern, f"--count={count + 1}")
     reach(subject, tool)
     return tool
 
@@ -199,14 +197,9 @@ def bench():
     msgs = 20000
     subject = "cli.bench"
     options = ("--size=128", "--no-progress")
-    if re.search(r"bench pub\s", nats("bench", "--help")):
-        sub = Tool("bench", "sub", subject, f"--msgs={msgs + 1}", *options)
-        reach(subject, sub)
-        outs = [nats("bench", "pub", subject, f"--msgs={msgs}", *options), sub.finish()]
-    else:
-        out = nats("bench", subject, "--pub=1", "--sub=1", f"--msgs={msgs}", *options)
-        outs = re.findall(r"^ *(?:Pub|Sub) stats: .*$", out, re.MULTILINE)
-    check(len(outs) == 2, f"no publisher's and subscriber's rates in {outs}")
+    sub = Tool("bench", "sub", subject, f"--msgs={msgs + 1}", *options)
+    reach(subject, sub)
+    outs = [nats("bench", "pub", subject, f"--msgs={msgs}", *options), sub.finish()]
     for out in outs:
         rates = [int(r.replace(",", "")) for r in re.findall(r"([\d,]+) msgs/sec", out)]
         check(rates and min(rates) > 0, f"no rate in {out!r}")

@@ -1,6 +1,6 @@
 //go:build tools
 
-// Pins the `nats` command line that the scenarios drive; see go.mod (current Go) and go119.mod (Go 1.19).
+// Pins the `nats` command line that the scenarios drive; see go.mod.
 package tools
 
 import _ "github.com/nats-io/natscli/nats"

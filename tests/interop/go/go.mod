@@ -2,6 +2,8 @@ module martlet/interop/go
 
 go 1.24.0
 
+toolchain go1.27.3
+
 require github.com/nats-io/nats.go v1.49.0
 
 require (

@@ -55,11 +55,7 @@ func tryLogin(login map[string]string) error {
 		options = append(options, nats.ClientCert(login["cert"], login["key"]))
 	}
 	if login["first"] != "" {
-		option := tlsFirst()
-		if option == nil {
-			return nil // this release cannot
-		}
-		options = append(options, option)
+		options = append(options, nats.TLSHandshakeFirst())
 	}
 	nc, err := nats.Connect(login["url"], options...)
 	if login["refused"] != "" {

@@ -25,7 +25,7 @@ func streams(url string) {
 	nc := sure(nats.Connect(url, nats.Timeout(streamsWait)))
 	defer nc.Close()
 	useStream(sure(jetstream.New(nc)))
-	// The release in go119.mod has buckets only in the older API.
+	// The older API; the `nats` command covers the newer one.
 	useBuckets(sure(nc.JetStream(nats.MaxWait(streamsWait))))
 }
 

@@ -2,7 +2,7 @@ module martlet/interop/reference-2.10.27
 
 go 1.26.0
 
-toolchain go1.26.8
+toolchain go1.27.3
 
 require github.com/nats-io/nats-server/v2 v2.10.27
 

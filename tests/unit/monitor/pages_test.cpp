@@ -34,7 +34,7 @@ TEST(Varz, HasTheReferencesMembersInItsOrder) {
   EXPECT_EQ(response.body, R"({
   "server_id": "NID",
   "server_name": "name",
-  "version": "2.15.1",
+  "version": "2.15.4",
   "proto": 1,
   "go": "c++20",
   "host": "127.0.0.1",

@@ -28,7 +28,7 @@ TEST(WriteInfo, SmallestInfoReadsLikeTheReferences) {
   info.client_id = 18;
   info.client_ip = "127.0.0.1";
   EXPECT_EQ(Text(info),
-            R"(INFO {"server_id":"NID","server_name":"name","version":"2.15.1","proto":1,)"
+            R"(INFO {"server_id":"NID","server_name":"name","version":"2.15.4","proto":1,)"
             R"("go":"c++20","host":"127.0.0.1","port":4222,"headers":true,"max_payload":1048576,)"
             R"("client_id":18,"client_ip":"127.0.0.1","api_lvl":5,"xkey":"XKEY",)"
             R"("impl":"martlet/0.1.0"} )"
@@ -63,7 +63,7 @@ TEST(WriteInfo, HoldsEveryMemberThatIsSet) {
                         .xkey = "X",
                         .impl = ""};
   EXPECT_EQ(Text(info),
-            R"(INFO {"server_id":"NID","server_name":"\u003cn\u003e","version":"2.15.1",)"
+            R"(INFO {"server_id":"NID","server_name":"\u003cn\u003e","version":"2.15.4",)"
             R"("proto":1,"git_commit":"abcdef0","go":"c++","host":"::","port":1,"headers":false,)"
             R"("auth_required":true,"tls_required":true,"tls_verify":true,"tls_available":true,)"
             R"("max_payload":-1,"jetstream":true,"client_id":5,"client_ip":"::1",)"
