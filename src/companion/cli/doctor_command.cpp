@@ -110,19 +110,20 @@ absl::StatusOr<int> ExamineLatency(const DoctorFlags& flags) {
 void AddDoctorCommand(CLI::App& app, Program& program) {
   auto flags = std::make_shared<DoctorFlags>();
   CLI::App* verb = app.add_subcommand(
-      "doctor", "Find what about this host costs latency (exit status 0, 1, or 2 for warnings)");
+      "doctor", "Find host settings that add latency (exit status 0, 1, or 2 for warnings)");
   flags->host.AddTo(*verb);
   verb->add_flag("--json", flags->json, "Print JSON");
-  verb->add_flag("--all", flags->all, "Also show what is good or skipped, and every command");
+  verb->add_flag("--all", flags->all, "Also show passed and skipped checks, and every command");
   verb->add_flag("--list", flags->list, "Print the checks as a Markdown table");
-  verb->add_option("--capture", flags->capture, "Save what was read, for --root")->type_name("DIR");
+  verb->add_option("--capture", flags->capture, "Save the host settings, for --root")
+      ->type_name("DIR");
   CLI::Option* latency =
-      verb->add_flag("--latency", flags->latency, "Measure which CPUs are fit for shards")
+      verb->add_flag("--latency", flags->latency, "Measure jitter and wake-up latency per CPU")
           ->excludes("--root", "--capture", "--only", "--list");
   verb->add_option("--cpus", flags->cpus, "The CPUs to measure (default: all)")
       ->type_name("LIST")
       ->needs(latency);
-  verb->add_option("--seconds", flags->seconds, "For each CPU (default: 2)")
+  verb->add_option("--seconds", flags->seconds, "Measurement time per CPU (default: 2)")
       ->type_name("N")
       ->needs(latency);
   verb->callback([&program, flags] {

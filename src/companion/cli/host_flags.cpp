@@ -108,7 +108,7 @@ void HostFlags::AddTo(CLI::App& verb) {
   CLI::Option* process = verb.add_option("--pid", pid, "A running server (default: the only one)")
                              ->type_name("PID")
                              ->excludes(file);
-  verb.add_option("--profile", profile, "Judge for balanced, latency or throughput")
+  verb.add_option("--profile", profile, "Server profile: balanced, latency or throughput")
       ->type_name("NAME");
   verb.add_option("--only", only, "Only these checks or groups, such as cpu,nic.rps")
       ->type_name("ID,...")

@@ -55,8 +55,10 @@ int RunVerb(Program& program) {
 int Main(int argc, char** argv) {
   Program program;
   program.arguments.assign(argv, argv + argc);
-  CLI::App app("Talks to NATS servers: publishes, subscribes, requests, replies, measures.",
-               "martlet");
+  CLI::App app(
+      "Companion of martlet-server: publish, subscribe, inspect and import streams,\n"
+      "run benchmarks, check configuration files, diagnose and tune a host.",
+      "martlet");
   app.set_version_flag("--version", std::string("martlet ") + kVersion);
   app.footer("  martlet sub -s nats://localhost:4222 '>'\n  martlet VERB --help");
   AddConnectionFlags(app, program.connection);

@@ -134,15 +134,15 @@ absl::StatusOr<int> TuneHost(const TuneFlags& flags) {
 void AddTuneCommand(CLI::App& app, Program& program) {
   auto flags = std::make_shared<TuneFlags>();
   CLI::App* verb =
-      app.add_subcommand("tune", "Mend what doctor finds; without --apply, only show the changes");
+      app.add_subcommand("tune", "Fix what doctor finds; without --apply, only show the changes");
   flags->host.AddTo(*verb);
   verb->add_flag("--apply", flags->apply, "Make the changes, and record them in the journal");
-  verb->add_flag("--persist", flags->persist, "Include the files that repeat them at each boot");
+  verb->add_flag("--persist", flags->persist, "Also reapply the changes at each boot");
   verb->add_flag("--link-may-pause", flags->link_may_pause,
                  "Include changes that interrupt the network");
   verb->add_flag("--script", flags->script, "Print the changes as a shell script")
       ->excludes("--apply");
-  verb->add_flag("--undo", flags->undo, "Take back everything in the journal")
+  verb->add_flag("--undo", flags->undo, "Revert all changes recorded in the journal")
       ->excludes("--apply", "--script", "--persist", "--only");
   verb->add_option("--plan", flags->plan, "Follow a plan that --persist wrote")
       ->type_name("FILE")

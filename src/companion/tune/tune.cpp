@@ -33,7 +33,7 @@ absl::Status ShowPlan(const Request& request, host::Tree& tree, const Say& say) 
 }
 
 absl::Status ShowScript(const Request& request, host::Tree& tree, const Say& say) {
-  say("#!/bin/sh\n# This keeps no journal, so martlet tune --undo cannot take it back.\nset -e");
+  say("#!/bin/sh\n# This keeps no journal, so martlet tune --undo cannot revert it.\nset -e");
   return PlanSteps(request, {}, tree, [&](const Step& step) {
     say("\n# " + step.title);
     host::Texts paths;
@@ -65,7 +65,7 @@ absl::Status ApplyPlan(const Request& request, host::Tree& tree, Transaction& tr
   if (status.ok()) {
     say(transaction.entries().size() == earlier.size()
             ? "Nothing to change."
-            : "Done. martlet tune --undo takes it back.");
+            : "Done. martlet tune --undo reverts the changes.");
     return status;
   }
   say("A change failed. Undoing this run:");
