@@ -1,5 +1,6 @@
 #include "proto/client_parser.h"
 
+#include <algorithm>
 #include <array>
 
 #include "proto/control_line.h"
@@ -38,6 +39,13 @@ Arguments SplitArguments(std::string_view text) {
   }
 }
 
+// Only CONNECT begins with a C.
+size_t LineLimit(std::string_view in, const ParserLimits& limits) {
+  const bool own =
+      limits.connect_line_bytes_max != 0 && (in.starts_with('C') || in.starts_with('c'));
+  return own ? limits.connect_line_bytes_max : limits.control_line_bytes_max;
+}
+
 std::string_view CompactClientLine(std::string_view pending) {
   return CompactLine(pending, kClientVerbs);
 }
@@ -59,12 +67,14 @@ ClientParser::Result ClientParser::Next(const ParserLimits& limits, Op& op) {
 ClientParser::Result ClientParser::NextOther(const ParserLimits& limits, Op& op) {
   if (error_.error != ParseError::kNone) return Result::kError;
   size_t op_bytes = 0;
-  const Step step = input_.Cut(limits.control_line_bytes_max,
-                               [&](std::string_view in, size_t& consumed, size_t& need) {
-                                 const Step parsed = ParseOne(in, limits, op, consumed, need);
-                                 op_bytes = consumed;
-                                 return parsed;
-                               });
+  const size_t line_bytes_max =
+      std::max<size_t>(limits.control_line_bytes_max, limits.connect_line_bytes_max);
+  const Step step =
+      input_.Cut(line_bytes_max, [&](std::string_view in, size_t& consumed, size_t& need) {
+        const Step parsed = ParseOne(in, limits, op, consumed, need);
+        op_bytes = consumed;
+        return parsed;
+      });
   if (step == Step::kMore) return Result::kNeedMore;
   if (step == Step::kFail) return Result::kError;
   const bool publishes = op.kind == OpKind::kPub || op.kind == OpKind::kHpub;
@@ -97,7 +107,7 @@ ClientParser::Step ClientParser::ParseOne(std::string_view in, const ParserLimit
                                           size_t& consumed, size_t& need) {
   ControlLine line;
   OpKind kind = OpKind::kPing;
-  switch (ReadControlLine(in, kClientVerbs, limits.control_line_bytes_max, kind, line)) {
+  switch (ReadControlLine(in, kClientVerbs, LineLimit(in, limits), kind, line)) {
     case ReadResult::kDone:
       break;
     case ReadResult::kMore:

@@ -18,6 +18,7 @@ struct ParserLimits {
   size_t control_line_bytes_max = 4096;  // measured on the argument text
   int64_t payload_bytes_max = 1 << 20;   // negative: none
   bool headers = false;                  // HPUB is allowed: server and client support headers
+  uint32_t connect_line_bytes_max = 0;   // replaces the first limit for CONNECT, unless it is 0
 
   bool AllowPayload(uint32_t bytes) const {
     return payload_bytes_max < 0 || int64_t{bytes} <= payload_bytes_max;
