@@ -87,7 +87,13 @@ struct Entry {
 inline std::string TypeOf(const Entry& entry) { return std::string(entry.value.type_name()); }
 
 /// When a new value takes effect.
-enum class Reload : uint8_t { kHot, kRestart };
+enum class Reload : uint8_t {
+  kHot,
+  kRestart,
+  kIncreaseOnly,  // a reload can raise a limit that is set; other changes need a restart
+  kNoEffect,      // never: it tunes a part of nats-server that this server lacks. Logs a warning.
+  kUnsupported,   // never: a value that requests the feature prevents the start
+};
 using enum Reload;
 
 /// How a reload finds and reports a change of a key.
@@ -179,7 +185,7 @@ void ReadInto(const Entry& entry, int& out);
 inline nanoseconds DurationOf(double seconds) {
   constexpr double kSecondsMax = 100.0 * 366 * 24 * 3600;
   return std::chrono::duration_cast<nanoseconds>(
-      std::chrono::duration<double>(std::min(seconds, kSecondsMax)));
+      std::chrono::duration<double>(std::clamp(seconds, -kSecondsMax, kSecondsMax)));
 }
 
 template <auto kMember, class Block>

@@ -143,6 +143,23 @@ void UnknownPeerField(const Entry& entry) {
   entry.Error("error parsing tls peer config, unknown field [" + GoQuote(entry.key) + "]");
 }
 
+void ReadClockSkew(const Entry& entry, StaplingOptions& stapling) {
+  const std::string about = "error parsing ocsp allowed_clockskew";
+  std::optional<nanoseconds> skew;
+  if (const int64_t* seconds = entry.value.As<int64_t>()) {
+    skew = DurationOf(static_cast<double>(*seconds));
+  } else if (entry.value.As<std::string>() != nullptr) {
+    skew = entry.DurationText(about);
+  } else {
+    entry.Error(about + ": unsupported type " + TypeOf(entry));
+  }
+  if (!skew) return;
+  if (skew->count() < 0 || *skew > std::chrono::minutes(5)) {
+    return entry.Error(about + ": " + base::GoDuration(*skew) + " is not between 0 and 5m0s");
+  }
+  stapling.allowed_clock_skew = *skew;
+}
+
 }  // namespace
 
 bool CheckOcspPeer(const Entry& entry) {
@@ -273,6 +290,8 @@ void ReadOcsp(const Entry& entry, Config& config) {
       one.WrongType("[]string");  // the reference never gets that type from a file
     } else if (pair.key == "url") {
       ReadInto(one, stapling.responder);
+    } else if (pair.key == "allowed_clockskew") {
+      ReadClockSkew(one, stapling);
     } else {
       one.Error(about + "field string");
     }
