@@ -66,6 +66,22 @@ class Interconnect {
   ///             both.
   std::atomic<uint64_t>& interest_listeners() { return interest_listeners_; }
 
+  /// JetStream's shard as a set: empty without JetStream. Written before there are connections.
+  uint64_t stream_shard() const { return stream_shard_.load(std::memory_order_relaxed); }
+  void set_stream_shard(unsigned shard) {
+    stream_shard_.store(uint64_t{1} << shard, std::memory_order_relaxed);
+  }
+  /// A route of `shard` has changed the index. True: the shard has to send a RemoteInterestRecord;
+  /// false: its last one is still unread. Pairs with TakeRemoteChange(), after which the receiver
+  /// sees every change that sent no record.
+  bool NoteRemoteChange(unsigned shard) {
+    const uint64_t bit = uint64_t{1} << shard;
+    return (remote_changes_.fetch_or(bit, std::memory_order_acq_rel) & bit) == 0;
+  }
+  void TakeRemoteChange(unsigned shard) {
+    remote_changes_.fetch_and(~(uint64_t{1} << shard), std::memory_order_acq_rel);
+  }
+
   /// Whether any filter ever had kCrowd subscriptions or more on this shard. If not, nobody has to
   /// count them for each message.
   bool IsCrowded(unsigned shard) const {
@@ -117,6 +133,8 @@ class Interconnect {
   std::unique_ptr<Backlog[]> backlogs_;
   alignas(128) std::atomic<uint64_t> interest_listeners_{0};
   std::atomic<uint64_t> crowded_{0};  // a bit for each shard; written once
+  std::atomic<uint64_t> stream_shard_{0};
+  alignas(128) std::atomic<uint64_t> remote_changes_{0};
 };
 
 }  // namespace martlet::delivery

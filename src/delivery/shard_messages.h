@@ -26,6 +26,7 @@ enum class RecordKind : uint8_t {
   kInterest,   // the interest of the sending shard's clients has changed
   kBarrier,    // a client asks whether all of that is known to other servers
   kBarrierDone,
+  kRemoteInterest,  // the interest behind the sending shard's routes has changed
   // The rest is between the shards and the control shard (shard/control_messages.h).
   kAdopt,
   kListen,
@@ -124,6 +125,12 @@ struct HoldRecord {
 struct InterestRecord {
   RecordKind kind = RecordKind::kInterest;
   subject::Filter* filter = nullptr;
+};
+
+/// For JetStream's shard. One stands for any number of changes: see Interconnect::NoteRemoteChange.
+struct RemoteInterestRecord {
+  RecordKind kind = RecordKind::kRemoteInterest;
+  uint8_t shard = 0;
 };
 
 /// See Barriers.

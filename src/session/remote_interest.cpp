@@ -29,6 +29,7 @@ bool RemoteInterest::Add(AccountId account, std::string_view subject, std::strin
   }
   sum.Add(subject, queue, weight);
   set.insert(&index_.AddRemote(shard_, account, subject, queue, route_, weight));
+  NotifyStreams();
   return true;
 }
 
@@ -49,6 +50,15 @@ void RemoteInterest::Drop(Filter& filter) {
   if (sum->second.filters() == 0) sums_.erase(sum);
   doubtful_.erase(&filter);
   index_.RemoveRemote(shard_, filter);
+  NotifyStreams();
+}
+
+void RemoteInterest::NotifyStreams() {
+  Interconnect& interconnect = outbox_.interconnect();
+  const subject::ShardSet streams = interconnect.stream_shard();
+  if (streams == 0 || !interconnect.NoteRemoteChange(shard_)) return;
+  outbox_.SendPlain(static_cast<unsigned>(__builtin_ctzll(streams)),
+                    delivery::RemoteInterestRecord{.shard = static_cast<uint8_t>(shard_)});
 }
 
 size_t RemoteInterest::RemoveDoubtful(AccountId account) {

@@ -10,13 +10,15 @@
 #include "base/hash.h"
 #include "base/spread_set.h"
 #include "delivery/accounts.h"
+#include "delivery/shard_outbox.h"
 #include "session/interest_sum.h"
 #include "session/vocabulary.h"
 #include "subject/subject_index.h"
 
 namespace martlet::session {
 
-/// The interest that came by one route, as filters in the index.
+/// The interest that came by one route, as filters in the index. JetStream's shard is notified of
+/// every change, ahead of the route's next message.
 ///
 /// Ownership:  owned by the route's session, which clears it before destruction.
 /// Thread:     its shard's, always.
@@ -27,8 +29,9 @@ namespace martlet::session {
 class RemoteInterest {
  public:
   /// All its filters are indexed under the number `route`.
-  RemoteInterest(subject::SubjectIndex& index, unsigned shard, subject::RouteKey route)
-      : index_(index), shard_(shard), route_(route) {}
+  RemoteInterest(subject::SubjectIndex& index, delivery::ShardOutbox& outbox,
+                 subject::RouteKey route)
+      : index_(index), outbox_(outbox), shard_(outbox.self()), route_(route) {}
   ~RemoteInterest();
   RemoteInterest(const RemoteInterest&) = delete;
   RemoteInterest& operator=(const RemoteInterest&) = delete;
@@ -56,6 +59,7 @@ class RemoteInterest {
       if (!more()) return false;
       index_.RemoveRemote(shard_, **next_++);  // stays in the table, which is not searched any more
       ++withdrawn_;
+      NotifyStreams();
     }
   }
   /// Removes the filters for which `gone(filter)` is true; returns their number.
@@ -126,8 +130,10 @@ class RemoteInterest {
   using Set = base::SpreadSet<subject::Filter*, Hash, Equal>;
   Set& SetOf(std::string_view queue) { return queue.empty() ? plain_ : groups_; }
   void Drop(subject::Filter& filter);
+  void NotifyStreams();
 
   subject::SubjectIndex& index_;
+  delivery::ShardOutbox& outbox_;
   const unsigned shard_;
   const subject::RouteKey route_;
   Set groups_;

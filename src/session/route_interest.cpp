@@ -35,7 +35,7 @@ bool MayPass(const Rules& rules, std::string_view subject) {
 RouteInterest::RouteInterest(RouteSession& route, ShardContext& context, subject::RouteKey key)
     : route_(route),
       context_(context),
-      wanted_(std::make_unique<RemoteInterest>(context.index, context.shard, key)) {}
+      wanted_(std::make_unique<RemoteInterest>(context.index, context.outbox, key)) {}
 
 void RouteInterest::Join(proto::SubjectLists exports, bool checks) {
   peer_exports_ = std::move(exports);

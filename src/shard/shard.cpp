@@ -80,8 +80,10 @@ Shard::Shard(unsigned id, Seat seat, Shared& shared)
   context_.barriers = &barriers_;
   context_.departures = &departures_;
   context_.drain_inbound = [this] { DrainInbound(); };
-  if (id >= shared.placement.open_shards())
+  if (id >= shared.placement.open_shards()) {
     streams_ = std::make_unique<StreamPort>(context_, *shared.disk);
+    shared.interconnect.set_stream_shard(id);
+  }
 }
 
 Shard::~Shard() { DCHECK(connections_.empty()); }
@@ -360,6 +362,10 @@ void Shard::OnRecord(std::span<const char> record) {
       interest_.OnRecord(delivery::DecodePlain<delivery::InterestRecord>(record));
       if (streams_ != nullptr) streams_->OnInterestChanged();
       return;
+    case RecordKind::kRemoteInterest:
+      shared_.interconnect.TakeRemoteChange(
+          delivery::DecodePlain<delivery::RemoteInterestRecord>(record).shard);
+      return streams_->OnInterestChanged();
     case RecordKind::kBarrier:
       return barriers_.OnRecord(delivery::DecodePlain<delivery::BarrierRecord>(record));
     case RecordKind::kBarrierDone:
