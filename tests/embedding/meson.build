@@ -20,3 +20,7 @@ if get_option('b_sanitize') == 'none'
     depends: [martlet_lib, generated_pages] + (get_option('companion') ? [martlet_cli] : []),
     suite: 'integration', timeout: 300)
 endif
+
+test('embedding-e3d9b6d', executable('program-e3d9b6d', 'program_e3d9b6d.cpp',
+  include_directories: public_inc, link_with: martlet_lib, override_options: test_options),
+  suite: 'integration', timeout: 300)
