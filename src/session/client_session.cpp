@@ -167,6 +167,7 @@ proto::ParserLimits ClientSession::parser_limits() const {
                                ? options.max_payload_bytes
                                : LowerLimit(options.max_payload_bytes, limits->max_payload_bytes),
       .headers = wishes_.headers,
+      .connect_line_bytes_max = static_cast<uint32_t>(options.max_connect_line_bytes),
   };
 }
 
