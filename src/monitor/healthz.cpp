@@ -26,16 +26,39 @@ http::Response Unhealthy(bool details, int status, std::string_view type, std::s
   return http::JsonResponse(std::move(body), status);
 }
 
+http::Response OfflineStreams(bool details, const std::vector<OfflineStream>& streams) {
+  std::string body;
+  json::Writer json(body);
+  json.BeginObject();
+  json.Member("status", details ? "error" : "unavailable");
+  if (details) {
+    json.Key("errors");
+    json.BeginArray();
+    for (const OfflineStream& stream : streams) {
+      json.BeginObject();
+      json.Member("type", "STREAM");
+      json.OptionalMember("account", stream.account);
+      json.OptionalMember("stream", stream.stream);
+      json.Member("error", std::string_view(stream.error));
+      json.EndObject();
+    }
+    json.EndArray();
+  } else {
+    json.Member("error", std::string_view(streams.front().error));
+  }
+  json.EndObject();
+  return http::JsonResponse(std::move(body), 503);
+}
+
 }  // namespace
 
 std::optional<HealthzQuery> ReadHealthz(Query& query) {
-  // In the reference's order: the first that is wrong is told. They choose among checks that are
-  // always made here.
-  for (const std::string_view name :
-       {"js-enabled", "js-enabled-only", "js-server-only", "js-meta-only"}) {
-    (void)query.Bool(name);
-  }
+  // In the reference's order: the first that is wrong is told.
   HealthzQuery out;
+  for (const std::string_view name : {"js-enabled", "js-enabled-only", "js-server-only"}) {
+    if (query.Bool(name)) out.checks_streams = false;
+  }
+  (void)query.Bool("js-meta-only");
   out.details = query.Bool("details");
   if (!query.error().empty()) return std::nullopt;
   out.question = {.account = std::string(query.Text("account")),
@@ -62,6 +85,10 @@ http::Response Healthz(const HealthzQuery& query, const ServerSnapshot& server) 
     return Unhealthy(
         query.details, 503, "JETSTREAM",
         "JetStream cannot write to its disk: " + base::GoErrno(server.streams.disk_error));
+  }
+  if (query.checks_streams && server.stream_details != nullptr &&
+      !server.stream_details->offline.empty()) {
+    return OfflineStreams(query.details, server.stream_details->offline);
   }
   if (server.stream_details != nullptr && !server.stream_details->missing.empty()) {
     return Unhealthy(query.details, 404, "STREAM_NOT_FOUND", server.stream_details->missing);

@@ -17,7 +17,8 @@ http::Response Varz(const ServerSnapshot& server);
 /// The parameters of /healthz.
 struct HealthzQuery {
   bool details = false;
-  StreamQuestion question;  // what has to be there
+  StreamQuestion question;     // what has to be there
+  bool checks_streams = true;  // false for liveness and readiness probes
 };
 /// Returns nothing if a parameter is invalid; query.error() has the reason.
 std::optional<HealthzQuery> ReadHealthz(Query& query);

@@ -90,6 +90,7 @@ struct StreamTotals {
   uint64_t requests = 0;  // to its API
   uint64_t errors = 0;    // among the answers
   int disk_error = 0;     // errno, while the disk refuses writes
+  uint64_t offline = 0;   // streams whose files cannot be read
   int64_t max_memory_bytes = 0;
   int64_t max_store_bytes = 0;
   std::string store_dir;  // empty: JetStream is off
@@ -105,9 +106,15 @@ struct StreamQuestion {
   bool consumers = false;
   bool config = false;  // of the streams
 };
+struct OfflineStream {
+  std::string account;  // empty if unknown, like `stream`
+  std::string stream;
+  std::string error;
+};
 struct StreamAnswer {
-  std::string accounts;  // a JSON array
-  std::string missing;   // what was asked for and is not there
+  std::string accounts;                // a JSON array
+  std::string missing;                 // what was asked for and is not there
+  std::vector<OfflineStream> offline;  // among those asked for
 };
 
 /// What became of one option of docs/tuning-options.md.
