@@ -13,31 +13,61 @@ constexpr const char* kDeleted = "deleted";  // on their way out
 constexpr std::string_view kConsumerPrefix = "consumer-";
 constexpr const char* kUnfinished = "unfinished";
 
+// What stays is tried again at the next start.
 void RemoveAll(store::Disk& disk, const std::string& directory) {
-  for (const std::string& name : disk.List(directory)) {
+  const auto names = disk.ReadDirectory(directory);
+  if (!names) return;
+  for (const std::string& name : *names) {
     std::string path = directory;
     disk.Remove(path.append("/").append(name));
   }
   disk.Remove(directory);
 }
 
+bool HasMarker(const std::vector<std::string>& names) {
+  return std::find(names.begin(), names.end(), kUnfinished) != names.end();
+}
+
 }  // namespace
 
 std::vector<std::string> StreamFiles::List(store::Disk& disk) {
-  for (const std::string& id : disk.List(kDeleted)) {
-    std::string path = kDeleted;
-    RemoveAll(disk, path.append("/").append(id));
-  }
-  std::vector<std::string> ids = disk.List(kStreams);
-  std::erase_if(ids, [&](const std::string& id) {
-    StreamFiles files(disk, id);
-    const std::vector<std::string> names = disk.List(files.Path());
-    if (std::find(names.begin(), names.end(), kUnfinished) == names.end()) return false;
-    files.Remove();
-    return true;
+  RemoveRemains(disk);
+  return ListIds(disk).value_or(std::vector<std::string>());
+}
+
+std::optional<std::vector<std::string>> StreamFiles::ListIds(store::Disk& disk) {
+  auto ids = disk.ReadDirectory(kStreams);
+  if (!ids) return ids;
+  std::erase_if(*ids, [&](const std::string& id) {
+    if (id == "lost+found" || id.starts_with('.')) return true;
+    const auto names = disk.ReadDirectory(StreamFiles(disk, id).Path());
+    return names && (names->empty() || HasMarker(*names));
   });
-  std::sort(ids.begin(), ids.end());
+  std::sort(ids->begin(), ids->end());
   return ids;
+}
+
+void StreamFiles::RemoveRemains(store::Disk& disk) {
+  if (const auto ids = disk.ReadDirectory(kDeleted)) {
+    for (const std::string& id : *ids) RemoveAll(disk, std::string(kDeleted) + "/" + id);
+  }
+  if (const auto ids = disk.ReadDirectory(kStreams)) {
+    for (const std::string& id : *ids) {
+      StreamFiles files(disk, id);
+      const auto names = disk.ReadDirectory(files.Path());
+      if (names && HasMarker(*names)) files.Remove();
+    }
+  }
+}
+
+std::optional<StreamFiles::Stage> StreamFiles::ReadStage() const {
+  const auto names = disk_.ReadDirectory(Path());
+  if (!names) return std::nullopt;
+  if (HasMarker(*names)) return Stage::kUnfinished;
+  const bool created = std::any_of(names->begin(), names->end(), [](const std::string& name) {
+    return name == "stream.b" || name.ends_with(".log") || name.starts_with(kConsumerPrefix);
+  });
+  return created ? Stage::kCreated : Stage::kBegun;
 }
 
 bool StreamFiles::Make() {
@@ -50,10 +80,7 @@ bool StreamFiles::MakeUnfinished() {
          SyncNames();
 }
 
-bool StreamFiles::Finish() {
-  disk_.Remove(Path() + "/" + kUnfinished);
-  return SyncNames();
-}
+bool StreamFiles::Finish() { return disk_.Remove(Path() + "/" + kUnfinished) && SyncNames(); }
 
 bool StreamFiles::Save(const StreamRecord& record) {
   std::string text;
@@ -66,7 +93,7 @@ bool StreamFiles::Save(const StreamRecord& record) {
 std::optional<StreamRecord> StreamFiles::Load() {
   std::string text;
   std::optional<StreamRecord> record;
-  if (!stream_.Load(text)) return record;
+  if (!stream_.Load(text) && text.empty()) return record;
   record.emplace();
   if (!ReadFields(text, {.strict = false}, *record).empty()) record.reset();
   return record;
@@ -76,11 +103,12 @@ std::unique_ptr<store::BlockFiles> StreamFiles::Blocks(size_t block_bytes) const
   return std::make_unique<store::BlockFiles>(disk_, Path(), s2::ExtendCrc32c(0, id_), block_bytes);
 }
 
-void StreamFiles::Remove() {
+bool StreamFiles::Remove() {
   const std::string away = std::string(kDeleted) + "/" + id_;
-  if (!disk_.Rename(Path(), away)) return;
-  disk_.SyncDirectory(kStreams);
-  RemoveAll(disk_, away);
+  if (!disk_.MakeDirectory(kDeleted) || !disk_.Rename(Path(), away)) return disk_.IsMissing(Path());
+  // If a crash can undo the rename, the stream must come back whole.
+  if (disk_.SyncDirectory(kStreams)) RemoveAll(disk_, away);
+  return true;
 }
 
 std::vector<std::string> StreamFiles::Consumers() const {

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -66,11 +67,22 @@ struct ConsumerRecord {
 /// Thread: that of the engine.
 class StreamFiles {
  public:
+  enum class Stage : uint8_t {
+    kBegun,       // a crash may have interrupted the first Save()
+    kUnfinished,  // before Finish()
+    kCreated,
+  };
+
   StreamFiles(store::Disk& disk, std::string id)
       : disk_(disk), id_(std::move(id)), stream_(disk, Path() + "/stream") {}
 
   /// Removes the remains of deleted and unfinished streams. Returns the ids of the others.
   static std::vector<std::string> List(store::Disk& disk);
+
+  /// The ids of the streams, without unfinished ones. Nothing: the disk says why.
+  static std::optional<std::vector<std::string>> ListIds(store::Disk& disk);
+  /// Removes deleted and unfinished streams. REQUIRES: none is being filled.
+  static void RemoveRemains(store::Disk& disk);
 
   /// False: the disk says why.
   bool Make();
@@ -78,14 +90,19 @@ class StreamFiles {
   bool MakeUnfinished();
   bool Finish();
   bool Save(const StreamRecord& record);
-  /// Returns nothing if it is missing or incomplete.
+  /// Returns nothing if it is missing, damaged or unreadable. With a read_error(), a record may be
+  /// outdated.
   std::optional<StreamRecord> Load();
+  /// Why Load() could not read a file; else empty.
+  const std::string& read_error() const { return stream_.read_error(); }
+  /// Nothing: the disk says why.
+  std::optional<Stage> ReadStage() const;
   /// False: it was never complete.
   bool HasAny() const { return !disk_.List(Path()).empty(); }
   std::unique_ptr<store::BlockFiles> Blocks(
       size_t block_bytes = store::BlockFiles::kBlockBytes) const;
   /// All at once, for good.
-  void Remove();
+  bool Remove();
 
   std::vector<std::string> Consumers() const;
   store::Checkpoint Consumer(const std::string& id) const { return {disk_, Path() + "/" + id}; }
@@ -95,10 +112,9 @@ class StreamFiles {
   /// Call it after consumers were added or removed.
   bool SyncNames() const { return disk_.SyncDirectory(Path()); }
   const std::string& id() const { return id_; }
-
- private:
   std::string Path() const { return "streams/" + id_; }
 
+ private:
   store::Disk& disk_;
   const std::string id_;
   store::Checkpoint stream_;

@@ -29,9 +29,11 @@ std::string BlockFiles::SummaryPathOf(uint64_t block) const {
   return path;
 }
 
-std::vector<uint64_t> BlockFiles::List() {
+std::optional<std::vector<uint64_t>> BlockFiles::List() {
+  const auto names = disk_.ReadDirectory(directory_);
+  if (!names) return std::nullopt;
   std::vector<uint64_t> blocks;
-  for (const std::string& name : disk_.List(directory_)) {
+  for (const std::string& name : *names) {
     if (name.ends_with(kUnfinished)) disk_.Remove(directory_ + "/" + name);
     uint64_t block = 0;
     const char* const end = name.data() + name.size();
@@ -60,12 +62,10 @@ bool BlockFiles::LoadSummary(uint64_t block, std::string& text) {
   return file != nullptr && file->Read(0, UINT32_MAX, text);
 }
 
-uint64_t BlockFiles::LoadReached() {
-  const std::unique_ptr<File> file = disk_.Open(directory_ + "/reached", Disk::Mode::kExisting);
+std::optional<uint64_t> BlockFiles::LoadReached() {
   std::string mark;
-  const bool whole =
-      file != nullptr && file->Read(0, kPageBytes, mark) && CheckRecord(mark, seed_) > 0;
-  return whole ? ReadRecord(mark).sequence : 0;
+  if (!disk_.ReadIfPresent(directory_ + "/reached", kPageBytes, mark)) return std::nullopt;
+  return CheckRecord(mark, seed_) > 0 ? ReadRecord(mark).sequence : 0;
 }
 
 void BlockFiles::SaveReached(uint64_t sequence) {
@@ -80,8 +80,7 @@ bool BlockFiles::Release(uint64_t block) {
 }
 
 bool BlockFiles::Create(uint64_t block) {
-  if (!Release(block)) return false;
-  Remove(block);
+  if (!Release(block) || !Remove(block)) return false;
   std::unique_ptr<File> file = disk_.Open(PathOf(block), Disk::Mode::kNew);
   if (file == nullptr) return false;
   if (!open_.empty()) open_.rbegin()->second.file->StartWriteback();
@@ -98,7 +97,9 @@ bool BlockFiles::Stage(uint64_t block, uint64_t offset, std::string_view bytes, 
 
 bool BlockFiles::Adopt(uint64_t block) {
   new_names_ = true;
-  return Write(block, 0, {}, true) && Sync();
+  const bool synced = Write(block, 0, {}, true) && Sync();
+  Close(block);
+  return synced;
 }
 
 bool BlockFiles::Write(uint64_t block, uint64_t offset, std::string_view bytes, bool lasting) {
@@ -115,6 +116,7 @@ bool BlockFiles::Write(uint64_t block, uint64_t offset, std::string_view bytes, 
     return false;
   }
   open.lasting |= lasting;
+  if (!open.lasting) open.file->SkipSync();
   return open_.size() <= kOpenMax || Sync();
 }
 
@@ -139,7 +141,7 @@ bool BlockFiles::Sync() {
 bool BlockFiles::Replace(uint64_t block, std::string_view text) {
   const std::string path = PathOf(block);
   const std::string unfinished = path + std::string(kUnfinished);
-  disk_.Remove(SummaryPathOf(block));
+  if (!disk_.Remove(SummaryPathOf(block))) return false;
   const std::unique_ptr<File> file = disk_.Open(unfinished, Disk::Mode::kNew);
   if (file == nullptr || !file->Write(0, text) || !file->Sync() || !Release(block) ||
       !disk_.Rename(unfinished, path)) {
@@ -154,13 +156,19 @@ bool BlockFiles::Replace(uint64_t block, std::string_view text) {
 // Its content is another one from now on, or none.
 void BlockFiles::Close(uint64_t block) {
   if (read_block_ == block) read_block_ = 0;
+  if (read_block_ == 0) read_file_.reset();
   open_.erase(block);
 }
 
-void BlockFiles::Remove(uint64_t block) {
+bool BlockFiles::Remove(uint64_t block) {
   Close(block);
-  disk_.Remove(PathOf(block));
-  disk_.Remove(SummaryPathOf(block));
+  return disk_.Remove(SummaryPathOf(block)) && disk_.Remove(PathOf(block));
+}
+
+void BlockFiles::CloseReader() {
+  read_block_ = 0;
+  read_file_.reset();
+  std::string().swap(read_);
 }
 
 std::string_view BlockFiles::Read(uint64_t block, uint64_t offset, size_t bytes) {
@@ -171,13 +179,15 @@ std::string_view BlockFiles::Read(uint64_t block, uint64_t offset, size_t bytes)
     const bool goes_on = known ? offset >= read_offset_ && offset <= read_offset_ + read_.size()
                                : block > read_block_ && offset < kAlone;
     if (!known) read_file_ = disk_.Open(PathOf(block), Disk::Mode::kExisting);
-    read_refused_ = read_file_ == nullptr && !disk_.IsMissing(PathOf(block));
     read_block_ = 0;
-    if (read_file_ == nullptr) return {};
     // A bad sector may lie in what is read ahead.
-    read_refused_ = !read_file_->Read(offset, std::max(bytes, goes_on ? kAhead : kAlone), read_) &&
-                    !read_file_->Read(offset, bytes, read_);
-    if (read_refused_) return {};
+    read_refused_ =
+        read_file_ == nullptr
+            ? !disk_.IsMissing(PathOf(block))
+            : !read_file_->Read(offset, std::max(bytes, goes_on ? kAhead : kAlone), read_) &&
+                  !read_file_->Read(offset, bytes, read_);
+    if (read_refused_) ++read_errors_;
+    if (read_refused_ || read_file_ == nullptr) return {};
     read_block_ = block;
     read_offset_ = offset;
   }

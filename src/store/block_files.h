@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -36,7 +37,8 @@ class BlockFiles {
   /// The seed of all checksums in the log.
   uint32_t seed() const { return seed_; }
   /// Returns the first sequences of all blocks, in order. Removes unfinished files left by a crash.
-  std::vector<uint64_t> List();
+  /// Nothing: an error.
+  std::optional<std::vector<uint64_t>> List();
   /// Reads from an offset to the end, or the given number of bytes.
   bool Load(uint64_t block, std::string& text, uint64_t offset = 0, size_t bytes = UINT32_MAX);
   /// The summary kept beside a block until the block is replaced or removed. It may be lost, or
@@ -45,8 +47,8 @@ class BlockFiles {
   bool LoadSummary(uint64_t block, std::string& text);
 
   /// A sequence known to have been assigned, in case the last block is truncated or lost. It is
-  /// written without a sync. 0: none is known.
-  uint64_t LoadReached();
+  /// written without a sync. 0: none is known. Nothing: an error.
+  std::optional<uint64_t> LoadReached();
   void SaveReached(uint64_t sequence);
 
   /// Creates an empty file, replacing any file of the same name.
@@ -60,7 +62,7 @@ class BlockFiles {
   bool Sync();
   /// Replaces the contents atomically and syncs them.
   bool Replace(uint64_t block, std::string_view text);
-  void Remove(uint64_t block);
+  bool Remove(uint64_t block);
   /// So that removed blocks do not come back.
   bool SyncNames();
 
@@ -68,6 +70,10 @@ class BlockFiles {
   std::string_view Read(uint64_t block, uint64_t offset, size_t bytes);
   /// Whether the last Read() met an error in a file that is there, such as a lack of descriptors.
   bool read_refused() const { return read_refused_; }
+  /// How many calls of Read() were refused.
+  uint64_t read_errors() const { return read_errors_; }
+  /// Gives up the file and the buffer of the last Read().
+  void CloseReader();
 
  private:
   struct Open {
@@ -95,6 +101,7 @@ class BlockFiles {
   uint64_t read_offset_ = 0;
   std::string read_;
   bool read_refused_ = false;
+  uint64_t read_errors_ = 0;
 };
 
 }  // namespace martlet::store

@@ -18,6 +18,7 @@ struct Checkpoint::Head {
 bool Checkpoint::Load(std::string& text) {
   constexpr size_t kBytesMax = size_t{1} << 30U;
   bool found = false;
+  read_error_.clear();
   for (int copy = 0; copy < 2; ++copy) {
     const std::unique_ptr<File> file = disk_.Open(PathOf(copy), Disk::Mode::kExisting);
     exists_[copy] = file != nullptr;
@@ -25,7 +26,7 @@ bool Checkpoint::Load(std::string& text) {
     Head head;
     // It may have been written without a sync, and from now on it has to stay.
     if (file == nullptr || !file->Read(0, kBytesMax, all) || !file->Sync()) {
-      refused_ |= !disk_.IsMissing(PathOf(copy));
+      if (!disk_.IsMissing(PathOf(copy))) read_error_ = disk_.error();
       continue;
     }
     if (all.size() < sizeof head) continue;
@@ -39,7 +40,7 @@ bool Checkpoint::Load(std::string& text) {
     synced_ = copy;
     text = all.substr(sizeof head, head.bytes);
   }
-  return found;
+  return found && !refused();
 }
 
 std::string Checkpoint::Encode(std::string_view text) {
@@ -52,6 +53,7 @@ std::string Checkpoint::Encode(std::string_view text) {
 }
 
 std::unique_ptr<File> Checkpoint::OpenSpare() {
+  if (refused()) return nullptr;
   std::unique_ptr<File> file =
       disk_.Open(PathOf(spare()), exists_[spare()] ? Disk::Mode::kExisting : Disk::Mode::kNew);
   exists_[spare()] |= file != nullptr;
@@ -80,7 +82,7 @@ bool Checkpoint::SaveTwice(std::string_view text) {
 }
 
 bool Checkpoint::Stage(std::string_view text, Journal& journal) {
-  if ((!exists_[spare()] && OpenSpare() == nullptr) || !NameSpare()) return false;
+  if (refused() || (!exists_[spare()] && OpenSpare() == nullptr) || !NameSpare()) return false;
   journal_ = &journal;
   staged_ = Encode(text);
   journal.Add(PathOf(spare()), 0, staged_, true);
@@ -94,10 +96,8 @@ bool Checkpoint::Apply() {
   return true;
 }
 
-void Checkpoint::Remove() {
-  disk_.Remove(PathOf(0));
-  disk_.Remove(PathOf(1));
-}
+// The older text goes first, so that a failure cannot bring it back.
+bool Checkpoint::Remove() { return disk_.Remove(PathOf(spare())) && disk_.Remove(PathOf(synced_)); }
 
 std::string_view Checkpoint::NameOf(std::string_view file) {
   if (!file.ends_with(".a") && !file.ends_with(".b")) return {};

@@ -23,10 +23,16 @@ class Checkpoint {
   /// `path` without the last letter, which tells the two files apart.
   Checkpoint(Disk& disk, std::string path) : disk_(disk), path_(std::move(path)) {}
 
-  /// Returns the newest text that is whole. False: there is none.
+  /// Returns the newest text that is whole. False: there is none, or it is refused().
   bool Load(std::string& text);
-  /// Whether Load() found a file that it could not read from the disk.
-  bool refused() const { return refused_; }
+  /// Whether Load() found a file that it could not read from the disk. Its `text` then is that of
+  /// the other file, which may be outdated, and nothing can be saved.
+  bool refused() const { return !read_error_.empty(); }
+  const std::string& read_error() const { return read_error_; }
+  /// The second file is made when the first is durable. So if Load() finds both and no text, the
+  /// cause is damage and not a crash.
+  bool has_both_files() const { return exists_[0] && exists_[1]; }
+  const std::string& path() const { return path_; }
   /// Without `sync`, a machine crash may lose this text, but not the previous one. The directory
   /// itself is known to be durable.
   bool Save(std::string_view text, bool sync);
@@ -35,7 +41,7 @@ class Checkpoint {
   /// Saves through a journal, which outlives this: Stage(), the journal's commit, then Apply().
   bool Stage(std::string_view text, Journal& journal);
   bool Apply();
-  void Remove();
+  bool Remove();
 
   /// The path of a checkpoint, if the name in a directory is that of one of its files.
   static std::string_view NameOf(std::string_view file);
@@ -53,7 +59,7 @@ class Checkpoint {
   const std::string path_;
   Journal* journal_ = nullptr;  // may have changes of the files
   std::string staged_;
-  bool refused_ = false;
+  std::string read_error_;
   uint64_t number_ = 0;
   int synced_ = 1;  // the copy that stays
   std::array<bool, 2> exists_{};

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -13,7 +14,7 @@ namespace martlet::store {
 inline constexpr size_t kPageBytes = 4096;
 
 /// An open file. Written data survives the end of the process; after Sync() it also survives a
-/// machine crash.
+/// machine crash. It must not outlive its disk, or be used after a rename.
 class File {
  public:
   virtual ~File() = default;
@@ -27,6 +28,8 @@ class File {
   virtual bool WriteDurably(uint64_t offset, std::string_view bytes) = 0;
   /// A hint that the file is complete: writing it out can begin.
   virtual void StartWriteback() {}
+  /// A hint that no Sync() will be needed for the writes so far.
+  virtual void SkipSync() {}
 };
 
 /// The files below one directory, which nobody else uses. Calls wait for the disk. Those that
@@ -49,8 +52,11 @@ class Disk {
   virtual bool Rename(const std::string& from, const std::string& to) = 0;
   /// A file or an empty directory. It is no error if there is none.
   virtual bool Remove(const std::string& path) = 0;
-  /// The names in a directory; nothing if there is none.
-  virtual std::vector<std::string> List(const std::string& path) = 0;
+  /// The names in a directory. The list is empty if it is certain that there is no such directory.
+  virtual std::optional<std::vector<std::string>> ReadDirectory(const std::string& path) = 0;
+  std::vector<std::string> List(const std::string& path) {
+    return ReadDirectory(path).value_or(std::vector<std::string>());
+  }
   /// Begins to sync these files in the background; missing ones are skipped. REQUIRES: FinishSync()
   /// was called for the last ones.
   virtual void StartSync(std::vector<std::string> paths) = 0;
@@ -59,6 +65,13 @@ class Disk {
   /// The room for more data.
   virtual uint64_t FreeBytes() = 0;
   virtual std::string error() const = 0;
+
+  /// Reads up to `bytes` from the start of a file. A missing file counts as empty.
+  bool ReadIfPresent(const std::string& path, size_t bytes, std::string& out) {
+    out.clear();
+    const std::unique_ptr<File> file = Open(path, Mode::kExisting);
+    return file == nullptr ? IsMissing(path) : file->Read(0, bytes, out);
+  }
 };
 
 }  // namespace martlet::store

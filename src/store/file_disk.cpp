@@ -1,6 +1,7 @@
 #include "store/file_disk.h"
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <charconv>
 #include <cstdio>
@@ -11,6 +12,7 @@
 #include <linux/magic.h>
 #include <string_view>
 #include <sys/file.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/statfs.h>
 #include <sys/statvfs.h>
@@ -48,8 +50,13 @@ int MakeLasting(const fs::path& directory) {
   if (::mkdir(directory.c_str(), kDirectoryMode) != 0 && errno != EEXIST) return errno;
   const base::UniqueFd fd(::open(above.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   // Who may not read a directory may still be allowed to use it.
-  if (fd && ::fsync(fd.get()) != 0 && errno != EINVAL) return errno;
-  return 0;
+  if (!fd) return errno == EACCES ? 0 : errno;
+  return ::fsync(fd.get()) != 0 && errno != EINVAL ? errno : 0;
+}
+
+size_t DescriptorLimit() {
+  rlimit limit;
+  return ::getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur : 0;
 }
 
 // FUSE only passes the flag of a direct write on to its program, which may ignore it.
@@ -64,76 +71,92 @@ bool HonoursDsync(int fd) {
 
 class FileDisk::OpenFile final : public File {
  public:
-  OpenFile(FileDisk& disk, base::UniqueFd fd, std::string path)
-      : disk_(disk), fd_(std::move(fd)), path_(std::move(path)) {}
+  OpenFile(FileDisk& disk, std::string path, int flags)
+      : disk_(disk), entry_(disk.cache_, std::move(path), flags) {}
+
+  /// See FileCache::Entry.
+  int Acquire() {
+    const int fd = entry_.Acquire();
+    if (fd < 0) Fail("open");
+    return fd;
+  }
 
   bool Write(uint64_t offset, std::string_view bytes) override {
+    const int fd = Acquire();
+    if (fd < 0) return false;
+    entry_.set_needs_sync(true);
     while (!bytes.empty()) {
-      const ssize_t written =
-          ::pwrite(fd_.get(), bytes.data(), bytes.size(), static_cast<off_t>(offset));
+      const ssize_t written = ::pwrite(fd, bytes.data(), bytes.size(), static_cast<off_t>(offset));
       if (written < 0 && errno == EINTR) continue;
-      if (written <= 0) return disk_.Fail("write", path_);
+      if (written <= 0) return Fail("write");
       bytes.remove_prefix(static_cast<size_t>(written));
       offset += static_cast<uint64_t>(written);
     }
-    return IsLinked();
+    return IsLinked(fd);
   }
 
   bool WriteDurably(uint64_t offset, std::string_view bytes) override {
     if (!direct_) return Write(offset, bytes) && Sync();
+    const int fd = Acquire();
+    if (fd < 0) return false;
     bytes = Aligned(bytes);
     while (!bytes.empty()) {
-      const int64_t written = disk_.durable_write_(fd_.get(), offset, bytes);
+      const int64_t written = disk_.durable_write_(fd, offset, bytes);
       // Some file systems accept the flag and refuse the write.
       if (written == -EINTR || (written == -EINVAL && direct_ && SetDirect(false))) continue;
       if (written <= 0) {
         errno = written == 0 ? EIO : static_cast<int>(-written);
-        return disk_.Fail("write", path_);
+        return Fail("write");
       }
       bytes.remove_prefix(static_cast<size_t>(written));
       offset += static_cast<uint64_t>(written);
     }
-    return IsLinked();
+    return IsLinked(fd);
   }
 
   void StartWriteback() override {
-    (void)::sync_file_range(fd_.get(), 0, 0, SYNC_FILE_RANGE_WRITE);
+    (void)::sync_file_range(entry_.Acquire(), 0, 0, SYNC_FILE_RANGE_WRITE);
   }
+  void SkipSync() override { entry_.set_needs_sync(false); }
 
   bool SetDirect(bool direct) {
-    if (direct != direct_ && ::fcntl(fd_.get(), F_SETFL, direct ? O_DIRECT : 0) != 0) return false;
+    if (direct != direct_ && !entry_.SetDirect(direct)) return false;
     direct_ = direct;
     return true;
   }
 
   bool Read(uint64_t offset, size_t bytes, std::string& out) override {
+    const int fd = Acquire();
+    if (fd < 0) return false;
     struct stat status;
-    if (::fstat(fd_.get(), &status) != 0) return disk_.Fail("stat", path_);
+    if (::fstat(fd, &status) != 0) return Fail("stat");
     const auto size = static_cast<uint64_t>(status.st_size);
     out.resize(std::min<uint64_t>(bytes, size - std::min(size, offset)));
     for (size_t at = 0; at < out.size();) {
       const ssize_t read =
-          ::pread(fd_.get(), out.data() + at, out.size() - at, static_cast<off_t>(offset + at));
+          ::pread(fd, out.data() + at, out.size() - at, static_cast<off_t>(offset + at));
       if (read < 0 && errno == EINTR) continue;
-      if (read < 0) return disk_.Fail("read", path_);
+      if (read < 0) return Fail("read");
       if (read == 0) out.resize(at);  // somebody has shortened it
       at += static_cast<size_t>(read);
     }
     return true;
   }
 
-  bool Sync() override { return ::fdatasync(fd_.get()) == 0 || disk_.Fail("sync", path_); }
+  bool Sync() override { return entry_.Sync() || Fail("sync"); }
 
  private:
+  bool Fail(const char* call) { return disk_.Fail(call, entry_.path()); }
+
   // Writes to a file that somebody has removed succeed, and are lost all the same.
-  bool IsLinked() {
+  bool IsLinked(int fd) {
     struct statx status;
-    if (::statx(fd_.get(), "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_NLINK, &status) != 0 ||
+    if (::statx(fd, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_NLINK, &status) != 0 ||
         (status.stx_mask & STATX_NLINK) == 0 || status.stx_nlink > 0) {
       return true;
     }
     errno = ENOENT;
-    return disk_.Fail("write", path_);
+    return Fail("write");
   }
 
   std::string_view Aligned(std::string_view bytes) {
@@ -146,26 +169,40 @@ class FileDisk::OpenFile final : public File {
   }
 
   FileDisk& disk_;
-  const base::UniqueFd fd_;
-  const std::string path_;
+  FileCache::Entry entry_;
   bool direct_ = false;
   std::string pages_;  // for direct writes
 };
 
+FileDisk::FileDisk(base::UniqueFd directory, base::UniqueFd lock)
+    : directory_(std::move(directory)),
+      lock_(std::move(lock)),
+      descriptors_(directory_.get(), std::clamp<size_t>(DescriptorLimit() / 16, 4, 16)),
+      cache_(descriptors_, std::clamp<size_t>(DescriptorLimit() / 8, 4, 65536)) {}
+
 absl::StatusOr<std::unique_ptr<FileDisk>> FileDisk::Open(const std::string& store_dir) {
-  const std::optional<int64_t> latest = LatestForeignChange(store_dir);
+  const absl::StatusOr<std::optional<int64_t>> change = FindForeignChange(store_dir);
+  if (!change.ok()) return change.status();
+  const std::optional<int64_t> latest = *change;
   if (!latest) return OpenForImport(store_dir);
   const std::string foreign = ForeignDirectory(store_dir);
   const std::string own = (fs::path(store_dir) / "martlet").string();
   const std::string command = "'martlet jetstream import " + store_dir + "'";
   std::error_code error;
   if (!fs::exists(fs::path(own) / kImported, error)) {
-    return absl::FailedPreconditionError(foreign +
-                                         " has streams of nats-server: take them over with " +
-                                         command + ", or choose another store_dir");
+    if (error) {
+      return absl::UnavailableError("cannot read " + own + ": " + base::GoErrno(error.value()));
+    }
+    return absl::FailedPreconditionError(
+        foreign + " has streams of nats-server: take them over with " + command +
+        ", or choose another store_dir. For a cluster, stop all members and import all their "
+        "directories on one of them: see 'Replacing a JetStream cluster' in the manual");
   }
   absl::StatusOr<std::unique_ptr<FileDisk>> disk = OpenForImport(store_dir);
-  if (disk.ok() && (*disk)->ReadImport() < *latest) {
+  if (!disk.ok()) return disk;
+  const std::optional<int64_t> imported = (*disk)->ReadImport();
+  if (!imported) return absl::UnavailableError("cannot read " + own + ": " + (*disk)->error());
+  if (*imported < *latest) {
     return absl::FailedPreconditionError(
         "nats-server has changed the streams in " + foreign +
         " since they were taken over: to take them over again, remove " + own + " and run " +
@@ -187,6 +224,7 @@ absl::StatusOr<std::unique_ptr<FileDisk>> FileDisk::OpenForImport(const std::str
       ::openat(directory.get(), "lock", O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, kFileMode));
   if (!lock) return failed("write to", errno);
   if (::flock(lock.get(), LOCK_EX | LOCK_NB) != 0) {
+    if (errno != EWOULDBLOCK) return failed("lock", errno);
     return absl::FailedPreconditionError("another server uses " + root.string() +
                                          ": give each its own store_dir");
   }
@@ -198,7 +236,9 @@ absl::StatusOr<std::unique_ptr<FileDisk>> FileDisk::OpenForImport(const std::str
 absl::Status FileDisk::CheckFormat(const std::string& root) {
   constexpr size_t kBytesMax = 16;
   std::string text;
-  if (const auto file = Open(kFormatFile, Mode::kExisting)) (void)file->Read(0, kBytesMax, text);
+  if (!ReadIfPresent(kFormatFile, kBytesMax, text)) {
+    return absl::UnavailableError("cannot read " + root + ": " + error());
+  }
   if (text == kFormat) return absl::OkStatus();
   // The first format is the default, so a crash or a full disk may take the file.
   if (text.find_first_not_of('\0') == text.npos) {
@@ -225,12 +265,11 @@ bool FileDisk::NoteImport(int64_t latest_ns) {
          SyncDirectory(".");
 }
 
-int64_t FileDisk::ReadImport() {
+std::optional<int64_t> FileDisk::ReadImport() {
   constexpr size_t kDigitsMax = 20;
-  const std::unique_ptr<File> file = Open(kImported, Mode::kExisting);
   std::string text;
   int64_t latest_ns = 0;
-  if (file == nullptr || !file->Read(0, kDigitsMax, text)) return 0;
+  if (!ReadIfPresent(kImported, kDigitsMax, text)) return std::nullopt;
   std::from_chars(text.data(), text.data() + text.size(), latest_ns);
   return latest_ns;
 }
@@ -250,17 +289,12 @@ bool FileDisk::Fail(const char* call, const std::string& path) {
 
 std::unique_ptr<File> FileDisk::Open(const std::string& path, Mode mode) {
   if (mode != Mode::kExisting && !MayWrite("open", path)) return nullptr;
-  const int flags =
-      (lock_ ? O_RDWR : O_RDONLY) | O_CLOEXEC | (mode != Mode::kExisting ? O_CREAT | O_TRUNC : 0);
-  base::UniqueFd fd(::openat(directory_.get(), path.c_str(), flags, kFileMode));
-  if (!fd) {
-    Fail("open", path);
-    return nullptr;
-  }
+  const int flags = (lock_ ? O_RDWR : O_RDONLY) | (mode != Mode::kExisting ? O_CREAT | O_TRUNC : 0);
+  auto file = std::make_unique<OpenFile>(*this, path, flags);
+  const int fd = file->Acquire();
+  if (fd < 0) return nullptr;
+  if (mode == Mode::kJournal && durable_write_ && HonoursDsync(fd)) file->SetDirect(true);
   if (mode != Mode::kExisting && durable_write_) KeepReserve();
-  const bool direct = mode == Mode::kJournal && durable_write_ && HonoursDsync(fd.get());
-  auto file = std::make_unique<OpenFile>(*this, std::move(fd), path);
-  if (direct) file->SetDirect(true);
   return file;
 }
 
@@ -268,14 +302,20 @@ std::unique_ptr<File> FileDisk::Open(const std::string& path, Mode mode) {
 void FileDisk::KeepReserve() {
   constexpr off_t kBytes = off_t{4} << 20;
   if (!IsMissing(kReserve) || FreeBytes() < 6 * kBytes) return;
-  const base::UniqueFd fd(
-      ::openat(directory_.get(), kReserve, O_WRONLY | O_CREAT | O_CLOEXEC, kFileMode));
-  (void)::fallocate(fd.get(), 0, 0, kBytes);
+  FileCache::Entry file(cache_, kReserve, O_WRONLY | O_CREAT);
+  (void)::fallocate(file.Acquire(), 0, 0, kBytes);
 }
 
+// A dangling link may lead to a volume that is not mounted, so nothing at or below it is missing.
 bool FileDisk::IsMissing(const std::string& path) {
   struct stat status;
-  return ::fstatat(directory_.get(), path.c_str(), &status, 0) != 0 && errno == ENOENT;
+  if (::fstatat(directory_.get(), path.c_str(), &status, AT_SYMLINK_NOFOLLOW) == 0 ||
+      errno != ENOENT) {
+    return false;
+  }
+  const std::string parent = fs::path(path).parent_path();
+  return parent.empty() || ::fstatat(directory_.get(), parent.c_str(), &status, 0) == 0 ||
+         IsMissing(parent);
 }
 
 void FileDisk::StartSync(std::vector<std::string> paths) {
@@ -283,13 +323,14 @@ void FileDisk::StartSync(std::vector<std::string> paths) {
     // First all writes begin, so that one commit of the file system serves most of the syncs.
     for (const bool waits : {false, true}) {
       for (const std::string& path : all) {
-        const base::UniqueFd fd(::openat(directory_.get(), path.c_str(), O_RDWR | O_CLOEXEC));
+        base::UniqueFd fd = descriptors_.Open(path, O_RDWR);
         if (!waits) {
           (void)::sync_file_range(fd.get(), 0, 0, SYNC_FILE_RANGE_WRITE);
         } else if (fd ? ::fdatasync(fd.get()) != 0 : errno != ENOENT) {
           sync_error_ = errno;
           sync_error_path_ = path;
         }
+        descriptors_.Close(std::move(fd));
       }
     }
   }));
@@ -308,9 +349,9 @@ bool FileDisk::MakeDirectory(const std::string& path) {
 }
 
 bool FileDisk::SyncDirectory(const std::string& path) {
-  const base::UniqueFd fd(
-      ::openat(directory_.get(), path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  return (fd && ::fsync(fd.get()) == 0) || Fail("sync", path);
+  FileCache::Entry directory(cache_, path, O_RDONLY | O_DIRECTORY);
+  const int fd = directory.Acquire();
+  return (fd >= 0 && ::fsync(fd) == 0) || Fail("sync", path);
 }
 
 bool FileDisk::Rename(const std::string& from, const std::string& to) {
@@ -326,20 +367,29 @@ bool FileDisk::Remove(const std::string& path) {
          Fail("remove", path);
 }
 
-std::vector<std::string> FileDisk::List(const std::string& path) {
+std::optional<std::vector<std::string>> FileDisk::ReadDirectory(const std::string& path) {
   std::vector<std::string> names;
-  const int fd = ::openat(directory_.get(), path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (fd < 0) return names;
-  DIR* const directory = ::fdopendir(fd);
-  if (directory == nullptr) {
-    ::close(fd);
-    return names;
+  FileCache::Entry directory(cache_, path, O_RDONLY | O_DIRECTORY);
+  const int fd = directory.Acquire();
+  if (fd < 0) {
+    Fail("open", path);
+    if (error_number_ == ENOTDIR || IsMissing(path)) return names;
+    return std::nullopt;
   }
-  while (const dirent* const entry = ::readdir(directory)) {  // NOLINT(concurrency-mt-unsafe)
-    const std::string_view name = entry->d_name;
-    if (name != "." && name != "..") names.emplace_back(name);
+  // Not readdir(3), because closedir(3) would take the descriptor from the reserve.
+  alignas(dirent64) std::array<char, 2 * kPageBytes> buffer;
+  while (const ssize_t bytes = ::getdents64(fd, buffer.data(), buffer.size() - sizeof(dirent64))) {
+    if (bytes < 0) {
+      Fail("list", path);
+      return std::nullopt;
+    }
+    for (ssize_t at = 0; at < bytes;) {
+      const auto* const entry = reinterpret_cast<const dirent64*>(buffer.data() + at);
+      const std::string_view name = entry->d_name;
+      if (name != "." && name != "..") names.emplace_back(name);
+      at += entry->d_reclen;
+    }
   }
-  ::closedir(directory);
   return names;
 }
 

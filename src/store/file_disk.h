@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <thread>
@@ -13,13 +14,16 @@
 #include <absl/status/statusor.h>
 
 #include "base/unique_fd.h"
+#include "store/descriptor_reserve.h"
 #include "store/disk.h"
+#include "store/file_cache.h"
 
 namespace martlet::store {
 
 /// Plain system calls, which may wait for the disk. Use only on threads that may block.
 ///
 /// Thread: one at a time.
+/// Bounds: an eighth of RLIMIT_NOFILE for open files, and a reserve of 4 to 16 descriptors.
 class FileDisk final : public Disk {
  public:
   /// Writes as pwritev2(2) does with RWF_DSYNC. Returns the number of bytes or -errno.
@@ -48,7 +52,7 @@ class FileDisk final : public Disk {
   bool SyncDirectory(const std::string& path) override;
   bool Rename(const std::string& from, const std::string& to) override;
   bool Remove(const std::string& path) override;
-  std::vector<std::string> List(const std::string& path) override;
+  std::optional<std::vector<std::string>> ReadDirectory(const std::string& path) override;
   void StartSync(std::vector<std::string> paths) override;
   bool FinishSync() override;
   uint64_t FreeBytes() override;
@@ -58,13 +62,12 @@ class FileDisk final : public Disk {
   class OpenFile;
 
   /// Without a lock it is only read.
-  FileDisk(base::UniqueFd directory, base::UniqueFd lock)
-      : directory_(std::move(directory)), lock_(std::move(lock)) {}
+  FileDisk(base::UniqueFd directory, base::UniqueFd lock);
 
   void KeepReserve();
   absl::Status CheckFormat(const std::string& root);
-  /// The value passed to NoteImport(); 0: it was never called.
-  int64_t ReadImport();
+  /// The value passed to NoteImport(); 0: it was never called. Nothing: an error.
+  std::optional<int64_t> ReadImport();
   bool MayWrite(const char* call, const std::string& path);
 
   /// Remembers errno. Returns false.
@@ -72,6 +75,8 @@ class FileDisk final : public Disk {
 
   const base::UniqueFd directory_;
   const base::UniqueFd lock_;
+  DescriptorReserve descriptors_;
+  FileCache cache_;
   std::string error_;
   int error_number_ = 0;
   DurableWrite durable_write_;

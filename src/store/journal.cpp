@@ -61,8 +61,8 @@ bool RedoFile(Disk& disk, const std::string& path, const std::vector<Redo>& chan
   std::string own;
   for (const auto& [entry, intact] : changes) {
     // The file may have the better copy. If not, its reader skips the records that are damaged.
-    if (!intact && file->Read(entry.offset, entry.bytes.size(), own) && entry.Matches(own))
-      continue;
+    if (!intact && !file->Read(entry.offset, entry.bytes.size(), own)) return false;
+    if (!intact && entry.Matches(own)) continue;
     if (!file->Write(entry.offset, entry.bytes)) return false;
   }
   return file->Sync();

@@ -95,18 +95,21 @@ void LogBlocks::DropEmptyFront() {
   }
 }
 
-void LogBlocks::DropBehind(uint64_t first) {
+bool LogBlocks::DropBehind(uint64_t first) {
   const auto is_behind = [&](uint64_t other) { return other > first; };
   while (!empty() && is_behind(back().first)) Drop(size() - 1);
   for (const uint64_t other : doomed_) {
-    if (is_behind(other)) files_->Remove(other);
+    if (is_behind(other) && !files_->Remove(other)) return false;
   }
   std::erase_if(doomed_, is_behind);
+  return true;
 }
 
 bool LogBlocks::RemoveDoomed() {
   if (doomed_.empty()) return true;
-  for (const uint64_t first : doomed_) files_->Remove(first);
+  for (const uint64_t first : doomed_) {
+    if (!files_->Remove(first)) return false;
+  }
   if (!files_->SyncNames()) return false;
   doomed_.clear();
   return true;

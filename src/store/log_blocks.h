@@ -98,7 +98,8 @@ class LogBlocks {
   /// Drops the leading blocks without messages. The last file stays: it knows the last sequence.
   void DropEmptyFront();
   /// Drops all blocks after one. Their files go at once, because the names may be given to others.
-  void DropBehind(uint64_t first);
+  /// False: a file is left, and the call must be repeated.
+  bool DropBehind(uint64_t first);
   size_t doomed() const { return doomed_.size(); }
   /// The name of a doomed file is in use again.
   void Spare(uint64_t first) { std::erase(doomed_, first); }

@@ -169,8 +169,8 @@ void LogCommitter::Summarize(const LogBlock& block, uint64_t last_sequence) {
     if (bytes > block.written / kWorth) return;
   }
   StoredMessage last;
-  if (!summary.entries.empty() &&
-      index_.Read(block.first + summary.entries.back().sequence, last)) {
+  if (!summary.entries.empty()) {
+    if (!index_.Read(block.first + summary.entries.back().sequence, last)) return;
     summary.last_time_ns = last.time_ns;
   }
   files_->SaveSummary(block.first, summary.Write(files_->seed()));

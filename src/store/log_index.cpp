@@ -127,8 +127,9 @@ int64_t LogIndex::FirstTime() const {
   if (state_.messages == 0) return 0;
   if (timed_ != state_.first_sequence) {
     StoredMessage message;
-    // One that is lost is as old as any.
-    first_time_ns_ = Read(state_.first_sequence, message) ? message.time_ns : 1;
+    // One that is lost is as old as any. The next call tries again.
+    if (!Read(state_.first_sequence, message)) return 1;
+    first_time_ns_ = message.time_ns;
     timed_ = state_.first_sequence;
   }
   return first_time_ns_;

@@ -38,6 +38,7 @@ class LogRecovery {
   };
 
   const LogState& state() const { return index_.state(); }
+  bool LoadAll();
   void SkipLostEnd();
   LogBlock& AddLoaded(uint64_t first);
   bool LoadSummarized(uint64_t first, std::string& text);
@@ -52,30 +53,33 @@ class LogRecovery {
 };
 
 RecoveredLog LogRecovery::Run() && {
+  found_.report.unreadable = !LoadAll();
+  return std::move(found_);
+}
+
+bool LogRecovery::LoadAll() {
+  const std::optional<std::vector<uint64_t>> firsts = files_.List();
+  if (!firsts) return false;
   std::string text;
-  for (const uint64_t first : files_.List()) {
+  for (const uint64_t first : *firsts) {
     if (LoadSummarized(first, text)) continue;
-    if (files_.Load(first, text)) {
-      LoadRecords(AddLoaded(first), 0, text);
-    } else {
-      found_.report.unreadable = found_.needs_block = true;
-      // Its name and its sequences must not be used again.
-      index_.Reach(first - 1);
-      doubtful_ = LogBlock::kEntriesMax;
-    }
+    if (!files_.Load(first, text)) return false;
+    LoadRecords(AddLoaded(first), 0, text);
   }
+  const std::optional<uint64_t> reached = files_.LoadReached();
+  if (!reached) return false;
+  found_.reached = *reached;
   SkipLostEnd();
   // Consumers are about to see what the last turn has written, to one file or two.
   for (size_t at = blocks_.size() - std::min<size_t>(blocks_.size(), 2); at < blocks_.size();
        ++at) {
-    found_.needs_block |= !files_.Adopt(blocks_[at].first);
+    if (!files_.Adopt(blocks_[at].first)) return false;
   }
-  return std::move(found_);
+  return true;
 }
 
 // Better a gap than a sequence that stands for two messages.
 void LogRecovery::SkipLostEnd() {
-  found_.reached = files_.LoadReached();
   const uint64_t last = std::max(state().last_sequence + doubtful_, found_.reached);
   if (last == state().last_sequence) return;
   found_.report.AddLost(state().last_sequence + 1, last - state().last_sequence);

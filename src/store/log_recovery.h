@@ -15,7 +15,7 @@ namespace martlet::store {
 /// What was found in the files of a log.
 struct LoadReport {
   uint64_t damaged_bytes = 0;  // that belong to no whole record
-  bool unreadable = false;     // a file as a whole
+  bool unreadable = false;     // the disk refused a call and says why; the log is incomplete
   std::vector<uint64_t> lost;  // sequences that were there, or may have been; kLostMax at most
 
   static constexpr size_t kLostMax = 10000;
@@ -40,7 +40,7 @@ struct RecoveredLog {
 
 /// Fills `blocks` and `index`, which are empty, and syncs the newest files. Damage is no error:
 /// whole records are kept, incomplete atomic batches are dropped, and every sequence that may have
-/// been assigned stays used up.
+/// been assigned stays used up. An I/O error is not damage: it ends the recovery.
 RecoveredLog RecoverLog(BlockFiles& files, LogBlocks& blocks, LogIndex& index);
 
 }  // namespace martlet::store

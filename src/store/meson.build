@@ -2,6 +2,8 @@ store_lib = static_library('store',
   'block_files.cpp',
   'block_summary.cpp',
   'checkpoint.cpp',
+  'descriptor_reserve.cpp',
+  'file_cache.cpp',
   'file_disk.cpp',
   'foreign_files.cpp',
   'journal.cpp',
@@ -15,6 +17,6 @@ store_lib = static_library('store',
   'subject_filter.cpp',
   'subjects.cpp',
   # One block, so that calls between the parts of a log can be inlined.
-  override_options: warm_options + ['unity_size=16'],
+  override_options: warm_options + ['unity_size=32'],
   dependencies: [precompiled_dep, subject_dep, base_dep, s2_dep])
 store_dep = declare_dependency(link_with: store_lib, dependencies: [subject_dep, base_dep, s2_dep])

@@ -139,7 +139,7 @@ bool MessageLog::CutBack() {
   for (uint64_t at = Next(all, end.sequence + 1); at != 0; at = Next(all, end.sequence + 1)) {
     index_.Remove(at);  // without a mark
   }
-  blocks_.DropBehind(end.block);
+  if (!blocks_.DropBehind(end.block)) return false;
   blocks_.Spare(end.sequence + 1);
   committer_.ForgetBehind(end.block);
   needs_block_ = true;

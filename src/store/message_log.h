@@ -43,7 +43,8 @@ class MessageLog {
   /// In files. Load() reads their contents.
   MessageLog(std::unique_ptr<BlockFiles> files, uint64_t first);
 
-  /// Call it once, before any other function.
+  /// Call it once, before any other function. A log that is reported as unreadable must not be
+  /// used.
   LoadReport Load();
   /// Writes all changes. With `sync` they become durable, as do those of earlier calls. Returns
   /// false on failure; the messages after committed() then may or may not survive a restart, and
@@ -112,6 +113,12 @@ class MessageLog {
   bool Has(uint64_t sequence) const { return index_.Has(sequence); }
   /// Whether the last Read() failed for a possibly temporary reason rather than damage.
   bool read_refused() const { return files_ != nullptr && files_->read_refused(); }
+  /// The number of such failures. If it has risen, the results since then are incomplete.
+  uint64_t read_errors() const { return files_ == nullptr ? 0 : files_->read_errors(); }
+  /// Frees the file and the buffer that reading has taken.
+  void CloseReader() {
+    if (files_ != nullptr) files_->CloseReader();
+  }
   /// Known without reading it.
   bool HasHeaders(uint64_t sequence) const { return index_.HasHeaders(sequence); }
 
@@ -132,7 +139,8 @@ class MessageLog {
   uint64_t Count(const SubjectFilter& filter, uint64_t from) const {
     return index_.Count(filter, from);
   }
-  /// The first message that is not older. If there is none, the sequence behind the last.
+  /// The first message that is not older. If there is none, the sequence behind the last. After a
+  /// read error it may be an older one.
   uint64_t FromTime(int64_t time_ns) const { return index_.FromTime(time_ns); }
 
   /// Gaps between the first message and the last.

@@ -1,6 +1,7 @@
 # Tests of src/store; sources by hand, in alphabetical order.
 test('store', executable('store_test',
   ['crash_test.cpp',
+   'file_cache_test.cpp',
    'message_log_test.cpp'],
   dependencies: [tests_precompiled_dep, store_dep, gtest_dep],
   override_options: test_options),

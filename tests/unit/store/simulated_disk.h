@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -27,7 +28,13 @@ class SimulatedDisk final : public Disk {
   void FailAfter(int64_t calls) { calls_left_ = calls; }
   /// The same for one call. If it is a sync, the pages count as clean and never reach the disk.
   void FailOnceAfter(int64_t calls) { once_at_ = calls_ + calls + 1; }
-  void Heal() { calls_left_ = once_at_ = -1; }
+  /// Asked before each call of any kind, also those that only read. True makes it fail.
+  using Fault = std::function<bool(const std::string& path)>;
+  void set_fault(Fault fault) { fault_ = std::move(fault); }
+  void Heal() {
+    calls_left_ = once_at_ = -1;
+    fault_ = nullptr;
+  }
   /// Files do not grow beyond so many bytes in all.
   void set_capacity(uint64_t bytes) { capacity_ = bytes; }
   /// Files cannot be opened or read.
@@ -85,13 +92,15 @@ class SimulatedDisk final : public Disk {
   }
 
   std::unique_ptr<File> Open(const std::string& path, Mode mode) override {
+    if (Fails(path)) return nullptr;
     Name& name = names_[path];
     if (!opens_ || (mode != Mode::kExisting && !Works())) return nullptr;
     if (name.now == nullptr && mode == Mode::kExisting) return nullptr;
     if (mode != Mode::kExisting) name.now = std::make_shared<Content>();
-    return std::make_unique<OpenFile>(*this, name.now);
+    return std::make_unique<OpenFile>(*this, path, name.now);
   }
   bool IsMissing(const std::string& path) override {
+    if (Fails(path)) return false;
     for (auto at = names_.lower_bound(path); at != names_.end() && at->first.starts_with(path);
          ++at) {
       if (at->second.now != nullptr && (at->first == path || at->first[path.size()] == '/'))
@@ -104,13 +113,14 @@ class SimulatedDisk final : public Disk {
   bool FinishSync() override {
     bool synced = true;
     for (const std::string& path : std::exchange(background_, {})) {
-      if (const auto file = Open(path, Mode::kExisting)) synced &= file->Sync();
+      const auto file = Open(path, Mode::kExisting);
+      synced &= file == nullptr ? IsMissing(path) : file->Sync();
     }
     return synced;
   }
-  bool MakeDirectory(const std::string& /*path*/) override { return true; }
+  bool MakeDirectory(const std::string& path) override { return !Fails(path); }
   bool SyncDirectory(const std::string& path) override {
-    if (!Works()) return false;
+    if (Fails(path) || !Works()) return false;
     ++syncs_;
     const std::string prefix = path + "/";
     for (auto& [file, name] : names_) {
@@ -119,7 +129,7 @@ class SimulatedDisk final : public Disk {
     return true;
   }
   bool Rename(const std::string& from, const std::string& to) override {
-    if (!Works()) return false;
+    if (Fails(from) || !Works()) return false;
     std::vector<std::string> moved;
     for (const auto& [path, name] : names_) {
       if ((path == from || path.starts_with(from + "/")) && name.now != nullptr) {
@@ -132,12 +142,13 @@ class SimulatedDisk final : public Disk {
     return !moved.empty();
   }
   bool Remove(const std::string& path) override {
-    if (calls_left_ == 0) return false;
+    if (Fails(path) || calls_left_ == 0) return false;
     const auto found = names_.find(path);
     if (found != names_.end()) found->second.now = nullptr;
     return true;
   }
-  std::vector<std::string> List(const std::string& path) override {
+  std::optional<std::vector<std::string>> ReadDirectory(const std::string& path) override {
+    if (Fails(path)) return std::nullopt;
     std::vector<std::string> names;
     for (const std::string& file : Files()) {
       if (!file.starts_with(path + "/")) continue;
@@ -185,10 +196,10 @@ class SimulatedDisk final : public Disk {
 
   class OpenFile final : public File {
    public:
-    OpenFile(SimulatedDisk& disk, std::shared_ptr<Content> content)
-        : disk_(disk), content_(std::move(content)) {}
+    OpenFile(SimulatedDisk& disk, std::string path, std::shared_ptr<Content> content)
+        : disk_(disk), path_(std::move(path)), content_(std::move(content)) {}
     bool Write(uint64_t offset, std::string_view bytes) override {
-      if (!disk_.Works()) return false;
+      if (disk_.Fails(path_) || !disk_.Works()) return false;
       const uint64_t end = offset + bytes.size();
       if (end - std::min<uint64_t>(end, content_->text.size()) > disk_.FreeBytes()) return false;
       Content::Put(content_->text, offset, bytes);
@@ -196,10 +207,12 @@ class SimulatedDisk final : public Disk {
       return true;
     }
     bool Read(uint64_t offset, size_t bytes, std::string& out) override {
+      if (disk_.Fails(path_)) return false;
       out = offset < content_->text.size() ? content_->text.substr(offset, bytes) : "";
       return disk_.opens_;
     }
     bool Sync() override {
+      if (disk_.Fails(path_)) return false;
       if (!disk_.Works()) {
         if (disk_.calls_ == disk_.once_at_) content_->writes.clear();
         return false;
@@ -216,9 +229,11 @@ class SimulatedDisk final : public Disk {
 
    private:
     SimulatedDisk& disk_;
+    const std::string path_;
     const std::shared_ptr<Content> content_;
   };
 
+  bool Fails(const std::string& path) { return fault_ && fault_(path); }
   bool Works() {
     if (++calls_ == once_at_) return false;
     return calls_left_ < 0 || (calls_left_ > 0 && calls_left_-- > 0);
@@ -232,6 +247,7 @@ class SimulatedDisk final : public Disk {
   int64_t syncs_ = 0;
   uint64_t capacity_ = UINT64_MAX;
   bool opens_ = true;
+  Fault fault_;
   std::vector<std::string> background_;
 };
 

@@ -1,0 +1,37 @@
+// File descriptors that the store keeps for itself.
+#pragma once
+
+#include <cstddef>
+#include <mutex>
+#include <string>
+#include <vector>
+
+#include "base/unique_fd.h"
+
+namespace martlet::store {
+
+/// Opens files even when connections have used up the descriptors of the process. It holds
+/// placeholders and closes one to make room. Another thread may take that room first; then the next
+/// placeholder is used, and later calls of Close() make up for the loss.
+///
+/// Thread: any.
+class DescriptorReserve {
+ public:
+  /// Paths are relative to `directory`, which outlives this.
+  DescriptorReserve(int directory, size_t size);
+
+  /// As openat(2), with errno.
+  base::UniqueFd Open(const std::string& path, int flags);
+  /// Closes the file, and keeps its descriptor if the reserve is not full. Preserves errno.
+  void Close(base::UniqueFd fd);
+  /// Whether more than half of the reserve is used.
+  bool IsLow() const;
+
+ private:
+  const int directory_;
+  const size_t size_;
+  mutable std::mutex mutex_;
+  std::vector<base::UniqueFd> placeholders_;
+};
+
+}  // namespace martlet::store

@@ -1,0 +1,70 @@
+#include "store/file_cache.h"
+
+#include <cerrno>
+#include <cstdlib>
+#include <deque>
+#include <fcntl.h>
+#include <filesystem>
+#include <string>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <gtest/gtest.h>
+
+namespace martlet::store {
+namespace {
+
+class FileCacheTest : public testing::Test {
+ protected:
+  static constexpr int kNew = O_RDWR | O_CREAT | O_TRUNC;
+
+  ~FileCacheTest() override { std::filesystem::remove_all(path_); }
+  static auto Descriptors() {
+    return std::distance(std::filesystem::directory_iterator("/proc/self/fd"), {});
+  }
+  void EvictAll() { ASSERT_GE(FileCache::Entry(cache_, "other", kNew).Acquire(), 0); }
+
+  std::string path_ = testing::TempDir() + "martlet-test-XXXXXX";
+  base::UniqueFd directory_{::open(::mkdtemp(path_.data()), O_RDONLY)};
+  DescriptorReserve reserve_{directory_.get(), 4};
+  FileCache cache_{reserve_, 1};
+};
+
+TEST_F(FileCacheTest, FilesShareTheDescriptorsAndKeepTheirContents) {
+  const auto before = Descriptors();
+  std::deque<FileCache::Entry> files;
+  for (char name = 'a'; name <= 'z'; ++name) {
+    ASSERT_EQ(::write(files.emplace_back(cache_, std::string(1, name), kNew).Acquire(), &name, 1),
+              1);
+  }
+  for (FileCache::Entry& file : files) {
+    char byte = 0;
+    ASSERT_EQ(::pread(file.Acquire(), &byte, 1, 0), 1);
+    EXPECT_EQ(byte, file.path()[0]);
+  }
+  EXPECT_EQ(Descriptors(), before + 1);
+}
+
+TEST_F(FileCacheTest, ARemovedFileIsNotCreatedAgain) {
+  FileCache::Entry file(cache_, "file", kNew);
+  ASSERT_GE(file.Acquire(), 0);
+  EvictAll();
+  std::filesystem::remove(path_ + "/file");
+  EXPECT_EQ(file.Acquire(), -1);
+}
+
+TEST_F(FileCacheTest, TheNextSyncReportsAnErrorOfTheEviction) {
+  // A pipe cannot be synced. The file that takes its name afterwards can.
+  ASSERT_EQ(::mkfifoat(directory_.get(), "file", 0600), 0);
+  FileCache::Entry file(cache_, "file", O_RDWR);
+  ASSERT_GE(file.Acquire(), 0);
+  file.set_needs_sync(true);
+  EvictAll();
+  std::filesystem::rename(path_ + "/other", path_ + "/file");
+  EXPECT_FALSE(file.Sync());
+  EXPECT_EQ(errno, EINVAL);
+  EXPECT_TRUE(file.Sync());
+}
+
+}  // namespace
+}  // namespace martlet::store
