@@ -26,8 +26,11 @@ constexpr uint64_t kSeldomMs = 30'000;
 
 void Redial::OnError(Link& link, std::string_view text) {
   const auto says = [&](std::string_view words) { return text.find(words) != text.npos; };
-  // Our generated name has given way since, and with the new one we are welcome.
-  const bool renamed = says("does not match " + GoQuote(core_.settings().name));
+  // A generated name gives way, perhaps several times while a CONNECT is on its way. Only the
+  // refusal of a name that stays is an error.
+  const bool renamed =
+      says("Rejecting connection, cluster name ") && says("does not match ") &&
+      (core_.settings().name_dynamic || !says("cluster name " + GoQuote(core_.settings().name)));
   std::string quoted(text);
   if (!text.starts_with('\'')) quoted = "'" + quoted + "'";
   core_.Say(renamed ? LogLevel::kDebug : LogLevel::kError, link, "Route Error " + quoted);

@@ -73,6 +73,19 @@ TEST(ClusterName, AGeneratedOneGivesWay) {
   EXPECT_EQ(b.last_sent().find("cluster_dynamic"), std::string::npos);
 }
 
+TEST(ClusterName, ARefusalIsAnErrorOnlyForThePresentName) {
+  for (const std::string refused : {"first", "C1"}) {
+    Script b(Dynamic("first"));
+    b.Start();
+    b.Dialed(1);
+    b.Hear(1, InfoOf("B"));
+    b.Take();
+    b.Hear(1, "-ERR 'Rejecting connection, cluster name \"" + refused +
+                  "\" does not match \"second\"'");
+    EXPECT_EQ(b.TakeLog().at(0).substr(0, 5), refused == "C1" ? "[ERR]" : "[DBG]");
+  }
+}
+
 TEST(ClusterName, ThatAGeneratedOneGivesWayIsNoError) {
   Script a(Plain());
   a.Accept(1);
