@@ -46,12 +46,11 @@ void Registration::Refuse(Link& link, const std::string& text, CloseReason reaso
 
 std::string Registration::Objection(const Link& link, bool pool) const {
   const proto::RouteInfo& info = link.info;
-  if (!pool) {
-    if (link.account.empty()) return {};
+  if (!pool && !link.account.empty()) {
     return "Not possible to have a dedicated route for account " + GoQuote(link.account) +
            " between those servers";
   }
-  if (link.dialled) {
+  if (link.dialled || !pool) {
     if (info.route_pool_idx != 0) {
       return "Route pool index should not be set but is set to " +
              std::to_string(info.route_pool_idx);

@@ -20,6 +20,9 @@ using base::GoQuote;
 using base::LogLevel;
 using proto::RouteOpKind;
 
+// A draw adds up weights in 32 bits; this leaves room for 4,000 filters of one group at the limit.
+constexpr uint32_t kWeightMax = 1U << 20U;
+
 // A wildcard has to be covered as it stands.
 template <class Rules>
 bool MayPass(const Rules& rules, std::string_view subject) {
@@ -155,7 +158,8 @@ void RouteInterest::OnOperation(const proto::RouteOp& op) {
     }
     return;
   }
-  if (!wanted_->Add(*account, op.subject, op.queues, op.weight)) return;
+  const uint32_t weight = std::clamp(op.weight, 1U, kWeightMax);
+  if (!wanted_->Add(*account, op.subject, op.queues, weight)) return;
   context_.stats.remote_subscriptions.Add();
   context_.stats.remote_subscriptions_made.Add();
 }

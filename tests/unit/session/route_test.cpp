@@ -67,6 +67,29 @@ TEST_F(RouteTest, TellsFirstAndLastPlainSubscription) {
   EXPECT_EQ(route.Take(), "RS- $G foo\r\n");
 }
 
+TEST_F(RouteTest, AGroupIsServedWhateverItsWeight) {
+  Use(1);
+  Route& route = Join(0);
+  Client& publisher = world->Connect(0);
+  for (const char* weight : {"0", "-1", "x", "536870912", "99999999999"}) {
+    // Eight times 2^29 is 0 in 32 bits.
+    for (const char* filter : {"a.b.c", "a.b.*", "a.*.c", "*.b.c", "a.*.*", "a.b.>", "a.>", ">"}) {
+      route.Feed(std::string("RS+ $G ") + filter + " q " + weight + "\r\n");
+    }
+    publisher.Feed(Pub("a.b.c", "x") + Pub("a.b.c", "x") + Pub("a.b.c", "x"));
+    EXPECT_EQ(Count(route.Take(), "RMSG "), 3) << weight;
+  }
+}
+
+TEST_F(RouteTest, OneUnsubscribeEndsRepeatedInterest) {
+  Use(1);
+  Route& route = Join(0);
+  route.Feed("RS+ $G a\r\nRS+ $G a\r\nRS+ $G a q 2\r\nRS+ $G a q 2\r\nRS- $G a\r\nRS- $G a q\r\n");
+  world->Connect(0).Feed(Pub("a", "x"));
+  EXPECT_EQ(route.Take(), "");
+  EXPECT_EQ(world->stats(0).remote_subscriptions.Get(), 0u);
+}
+
 TEST_F(RouteTest, HasAWriteLimitOfItsOwn) {
   Options options;
   Use(1, options);
