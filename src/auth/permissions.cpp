@@ -25,11 +25,11 @@ struct Found {
   bool queued = false;  // one with a group matches
   bool queue = false;   // ... and it is this group
 };
-template <class Entries>
+template <auto Applies = subject::Matches, class Entries>
 Found Find(const Entries& entries, std::string_view subject, std::string_view queue) {
   Found found;
   for (const auto& entry : entries) {
-    if (!subject::Matches(entry.subject, subject)) continue;
+    if (!Applies(entry.subject, subject)) continue;
     if (entry.queue.empty()) {
       found.plain = true;
     } else {
@@ -88,16 +88,27 @@ bool Permissions::MayPublish(std::string_view subject) const {
   return (all || publish_allow_.Match(subject)) && !publish_deny_.Match(subject);
 }
 
+bool Permissions::Allows(std::string_view subject, std::string_view queue) const {
+  if (subscribe_allow_.empty()) return true;
+  // Entries that name groups decide about groups, if there are any for this subject.
+  const Found found = Find(subscribe_allow_, subject, queue);
+  return found.queued && !queue.empty() ? found.queue : found.plain;
+}
+
+bool Permissions::DeniesReceive(std::string_view subject, std::string_view queue) const {
+  const Found denied = Find(subscribe_deny_, subject, queue);
+  return denied.plain || denied.queue;
+}
+
+bool Permissions::MayReceive(std::string_view subject, std::string_view queue) const {
+  return Allows(subject, queue) && !DeniesReceive(subject, queue);
+}
+
 bool Permissions::MaySubscribe(std::string_view subject, std::string_view queue) const {
   if (!limits_subscribe()) return true;
   if (!subject::HasNoEmptyToken(subject)) return subscribe_allow_.empty();
-  if (!subscribe_allow_.empty()) {
-    // Entries that name groups decide about groups, if there are any for this subject.
-    const Found found = Find(subscribe_allow_, subject, queue);
-    const bool by_queue = found.queued && !queue.empty();
-    if (!(by_queue ? found.queue : found.plain)) return false;
-  }
-  const Found found = Find(subscribe_deny_, subject, queue);
+  if (!Allows(subject, queue)) return false;
+  const Found found = Find<subject::Covers>(subscribe_deny_, subject, queue);
   return !found.plain && !found.queue;
 }
 

@@ -32,12 +32,20 @@ class Permissions {
   const std::optional<ReplyRules>& replies() const { return replies_; }
 
   bool MayPublish(std::string_view subject) const;
-  /// `queue` is empty for a plain subscription. Wildcards in `subject` are compared as if they were
-  /// ordinary tokens, as in the reference: `allow: ok.*` permits `ok.>`.
+  /// Whether a deny entry matches, whatever the allow list says.
+  bool DeniesPublish(std::string_view subject) const { return publish_deny_.Match(subject); }
+  /// `queue` is empty for a plain subscription. A filter that is wider than an entry is accepted
+  /// and its messages are filtered: `ok.>` under `allow: ok.*`, and `no.>` under `deny: no.*`.
   bool MaySubscribe(std::string_view subject, std::string_view queue) const;
-  /// Whether a permitted subscription matches subjects that the user may not subscribe to. Then
-  /// only messages for whose subject MaySubscribe() returns true may be delivered to it.
+  /// Whether a permitted subscription matches subjects that the user may not receive. Then each
+  /// message has to pass MayReceive().
   bool NeedsFilter(std::string_view subject, std::string_view queue) const;
+  /// For the subject of a message, in which wildcards are ordinary tokens.
+  bool MayReceive(std::string_view subject, std::string_view queue) const;
+  /// The deny entries alone. They also hold for the stored subject of a consumer's message; the
+  /// allow list does not, since it need only name the inbox.
+  bool DeniesReceive(std::string_view subject, std::string_view queue) const;
+  bool has_subscribe_deny() const { return !subscribe_deny_.empty(); }
 
  private:
   class Patterns {
@@ -58,6 +66,7 @@ class Permissions {
   using Entries = std::vector<Entry>;
 
   static Entries EntriesOf(const std::vector<std::string>& rules);
+  bool Allows(std::string_view subject, std::string_view queue) const;
 
   const uint64_t id_;
   const bool limits_publish_;

@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "delivery/recipient.h"
 #include "proto/route_parser.h"
+#include "subject/reserved.h"
 
 namespace martlet::delivery {
 
@@ -39,6 +40,23 @@ bool Delivery::Publish(const Message& message, Recipient* publisher, const Match
   }
   local_.ExpireSubscriptions();
   return delivered;
+}
+
+void Delivery::Respond(const Message& response, bool trusted) {
+  if (!subject::MaySend(subject::Purpose::kResponse, response.subject)) return;
+  const MatchResult& match = core_.cache.Match(response.account, response.subject);
+  if (trusted) {
+    Publish(response, nullptr, match);
+    return;
+  }
+  const Source source = {
+      .client = nullptr, .id = 0, .shard = core_.shard, .origin = Origin::kResponse};
+  local_.DeliverPlain(match, response, source);
+  shards_.ForwardPlain(match.plain_shards & ~Only(core_.shard), response, source, match);
+  for (const MatchResult::Group& group : match.groups) {
+    queues_.DeliverToGroup(group, response, source, match.as_of);
+  }
+  local_.ExpireSubscriptions();
 }
 
 // A delivery may end subscriptions, so each message looks anew.

@@ -48,6 +48,11 @@ class Delivery {
   /// The same, with the match at hand.
   bool Publish(const Message& message, Recipient* publisher, const subject::MatchResult& match);
 
+  /// Delivers the server's response to a reply subject that a client chose: never to a reserved
+  /// subject. Unless it is `trusted`, because the client could have published there itself, it
+  /// reaches only this server's clients. Streams and other servers would take it for a publish.
+  void Respond(const Message& response, bool trusted);
+
   /// Delivers a message or a run that came by the route with this id, with the groups (a blank
   /// between two) that are to get it here.
   void PublishRouted(const Message& message, std::string_view queues, uint64_t route,

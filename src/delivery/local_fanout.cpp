@@ -70,10 +70,11 @@ bool LocalFanout::DeliverTo(Subscription& subscription, const Message& message,
                             const Source& source, const Shared* shared) {
   Recipient& client = subscription.client();
   if (client.is_service()) [[unlikely]] {
+    if (!source.rules().reaches_services) return false;
     static_cast<ServiceRecipient&>(client).handler().OnMessage(subscription, message);
     return true;
   }
-  if (!Takes(subscription, message.subject, source)) return false;
+  if (!Takes(subscription, message, source)) return false;
   if (message.count > 1 && MayReachLimit(subscription, message)) [[unlikely]] {
     return DeliverOneByOne(subscription, message, source);
   }
@@ -134,13 +135,13 @@ bool LocalFanout::RunGoesInOneToPlain(const MatchResult& match) {
   return true;
 }
 
-bool LocalFanout::Takes(const Subscription& subscription, std::string_view subject,
+bool LocalFanout::Takes(const Subscription& subscription, const Message& message,
                         const Source& source) {
   const Recipient& client = subscription.client();
   if (client.closing() || subscription.used_up()) return false;
   if (&client == source.client && !client.wishes().echo) return false;
-  return !subscription.filters() ||
-         client.permissions()->MaySubscribe(subject, subscription.filter->queue());
+  return !NeedsCheck(subscription.checks(), message) ||
+         MayReceive(*client.permissions(), message, subscription.filter->queue());
 }
 
 bool LocalFanout::MayReachLimit(const Subscription& subscription, const Message& run) const {

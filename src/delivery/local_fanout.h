@@ -39,8 +39,7 @@ class LocalFanout {
   /// messages.
   bool RunGoesInOneToPlain(const subject::MatchResult& match);
   /// Checks closing, the maximum, echo and permissions.
-  static bool Takes(const Subscription& subscription, std::string_view subject,
-                    const Source& source);
+  static bool Takes(const Subscription& subscription, const Message& message, const Source& source);
   /// Whether something could become due in the midst of the run: the end of the subscription, a
   /// stall of the publisher, the end of a client that does not read.
   bool MayReachLimit(const Subscription& subscription, const Message& run) const;

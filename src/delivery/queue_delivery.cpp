@@ -142,7 +142,7 @@ void QueueDelivery::OnBounce(const MessageRecord& record) {
     if (DeliverOneToGroup(*group, record.message, source, record.tried, match.as_of)) {
       return peers_.SendToTargets(record.message, source);
     }
-    if (!source.rules().reaches_routes && peers_.PassOn(*group, record.message, source)) return;
+    if (source.origin == Origin::kRoute && peers_.PassOn(*group, record.message, source)) return;
   }
   core_.stats.lost_interest.Add();
   if (publisher != nullptr && !publisher->closing()) {
@@ -159,7 +159,7 @@ bool QueueDelivery::CollectMembers(const MatchResult::Group& group, const Messag
     if (filter->active_since(core_.shard) > source.as_of) continue;
     for (subject::Subscriber* subscriber : filter->local(core_.shard)) {
       Subscription& subscription = AsSubscription(subscriber);
-      if (!LocalFanout::Takes(subscription, run.subject, source)) continue;
+      if (!LocalFanout::Takes(subscription, run, source)) continue;
       if (local_.MayReachLimit(subscription, run)) return false;
       draw_.Add({.member = &subscription, .shard = core_.shard, .route = 0, .weight = 1});
     }

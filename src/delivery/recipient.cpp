@@ -4,6 +4,7 @@
 
 #include "delivery/message_writer.h"
 #include "delivery/protocol_trace.h"
+#include "subject/reserved.h"
 
 namespace martlet::delivery {
 
@@ -11,6 +12,9 @@ using base::LogLevel;
 
 void Access::OnRequest(std::string_view reply, ShardCore& core) {
   if (!replies_) return;
+  // The response would be a request to the server that neither client is allowed to make.
+  if (reply.front() == '$' && (subject::IsStreamApi(reply) || reply.starts_with("$SYS.REQ.")))
+    return;
   if (core.publish_cache.MayPublish(user_->permissions, reply)) return;
   replies_->Grant(reply, core.now_ns);
 }

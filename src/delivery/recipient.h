@@ -91,6 +91,11 @@ class Recipient : public Session {
     return who == nullptr ? nullptr : &who->permissions;
   }
 
+  /// Whether its permissions cover the subject, not counting permitted replies.
+  bool HasPublishPermission(std::string_view subject) const {
+    return permissions() == nullptr || permissions()->MayPublish(subject);
+  }
+
   /// Returns false if it already has this mark, which lets a delivery detect a second visit.
   bool TakeMark(uint64_t mark) { return std::exchange(mark_, mark) != mark; }
 

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "base/hash.h"
+#include "delivery/receive_checks.h"
 #include "subject/filter.h"
 
 namespace martlet::delivery {
@@ -27,13 +28,13 @@ class Subscription : public subject::Subscriber {
   Recipient& client() const { return client_; }
   std::string_view sid() const { return {reinterpret_cast<const char*>(this + 1), sid_bytes_}; }
 
-  /// Whether some matches may be denied to the client, so each message's subject must be checked.
-  bool filters() const { return filters_ != 0; }
-  void set_filters(bool filters) { filters_ = filters ? 1 : 0; }
+  ReceiveChecks checks() const { return static_cast<ReceiveChecks>(checks_); }
+  void set_checks(ReceiveChecks checks) { checks_ = static_cast<uint32_t>(checks) & 3U; }
 
  private:
-  uint32_t sid_bytes_ : 31;  // first, because it fits after the base's last member
-  uint32_t filters_ : 1;
+  static constexpr uint32_t kSidBytesMax = (1U << 29U) - 1;
+  uint32_t sid_bytes_ : 29;  // first, because it fits after the base's last member
+  uint32_t checks_ : 2 = 0;
 
  public:
   /// Ends after this many messages in total; 0: never.
@@ -45,7 +46,7 @@ class Subscription : public subject::Subscriber {
 
  private:
   Subscription(Recipient& client, std::string_view sid)
-      : sid_bytes_(static_cast<uint32_t>(sid.size()) & INT32_MAX), filters_(0), client_(client) {
+      : sid_bytes_(static_cast<uint32_t>(sid.size()) & kSidBytesMax), client_(client) {
     for (size_t i = 0; i < sid.size(); ++i) reinterpret_cast<char*>(this + 1)[i] = sid[i];
   }
   ~Subscription() = default;

@@ -4,15 +4,17 @@
 
 #include "delivery/delivery.h"
 #include "json/writer.h"
+#include "session/client_session.h"
 #include "session/route_session.h"
 #include "session/shard_context.h"
 
 namespace martlet::session {
 
-void Barriers::Begin(const Message& message, const ClientSession&) {
+void Barriers::Begin(const Message& message, const ClientSession& client) {
   if (message.reply.empty()) return;
   Request request = {.account = message.account,
                      .reply = std::string(message.reply),
+                     .trusted = client.HasPublishPermission(message.reply),
                      .shards_missing = 0,
                      .routes = 0};
   if (requests_.size() >= kWaitingMax) return Answer(request, false);
@@ -97,7 +99,7 @@ void Barriers::Answer(const Request& request, bool complete) {
                           .subject = request.reply,
                           .size_text = size,
                           .payload = std::string_view(body).substr(0, bytes)};
-  context_.delivery->Publish(answer, nullptr);
+  context_.delivery->Respond(answer, request.trusted);
 }
 
 void Barriers::ArmTimer() {

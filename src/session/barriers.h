@@ -56,6 +56,7 @@ class Barriers {
   struct Request {
     subject::AccountId account;
     std::string reply;
+    bool trusted;  // see Delivery::Respond
     uint32_t shards_missing;
     uint32_t routes;
   };

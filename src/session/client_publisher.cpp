@@ -10,6 +10,8 @@
 #include "session/barriers.h"
 #include "session/probes.h"
 #include "session/user_info.h"
+#include "subject/domain.h"
+#include "subject/reserved.h"
 #include "subject/subject.h"
 
 namespace martlet::session {
@@ -22,13 +24,6 @@ using base::LogLevel;
 bool IsRoutedGatewayReply(std::string_view subject) {
   constexpr size_t kPrefixAndHashes = 19;
   return subject.size() > kPrefixAndHashes && subject.starts_with("_GR_.");
-}
-
-bool IsReservedReply(std::string_view reply) {
-  const auto begins = [&](std::string_view prefix) {
-    return reply.size() > prefix.size() && reply.starts_with(prefix);
-  };
-  return reply.starts_with("_R_.") || begins("$JS.ACK.") || begins("_GR_.");
 }
 
 // Input that is published in one go, at most.
@@ -93,20 +88,53 @@ void ClientPublisher::TakeProbe(const Message& message) {
 /// Flat, because GCC stops inlining in a large block of files, even `starts_with`.
 [[gnu::flatten]] bool ClientPublisher::PublishOne(const Message& message, uint64_t hash,
                                                   subject::MatchCache::Memo& memo) {
+  const bool is_system = message.subject.front() == '$';
+  if (is_system && TakeDomainAlias(message)) [[unlikely]]
+    return false;
   if (!Admit(message)) return false;
-  if (message.subject.starts_with("$SYS.REQ.")) [[unlikely]] {
-    if (AnswerRequest(message)) return false;
-  }
+  if (is_system && AnswerRequest(message)) [[unlikely]]
+    return false;
   Deliver(message, context_.cache.Match(message.account, message.subject, hash, memo));
   return true;
 }
 
+// Publishes or refuses a message that addresses JetStream through its domain. Either spelling may
+// allow it, and either may deny it. False: the message takes the usual path.
+bool ClientPublisher::TakeDomainAlias(const Message& message) {
+  const auto alias = subject::ParseDomainAlias(message.subject);
+  if (!alias) return false;
+  const Options& options = context_.settings->options;
+  const auth::Permissions* allowed = client_.permissions();
+  const bool denied = allowed != nullptr && (allowed->DeniesPublish(alias->subject) ||
+                                             allowed->DeniesPublish(message.subject));
+  if (alias->domain != options.jetstream.domain) {
+    // It may be the domain of the member that has the streams, which cannot check permissions.
+    if (!denied || options.cluster.port == 0) return false;
+    Admit(message, false);
+    return true;
+  }
+  Message mapped = message;
+  mapped.subject = alias->subject;
+  if (Admit(mapped, !denied && (client_.HasPublishPermission(mapped.subject) ||
+                                client_.HasPublishPermission(message.subject)))) {
+    Deliver(mapped, context_.cache.Match(mapped.account, mapped.subject));
+  }
+  return true;
+}
+
 // Counts it, and says whether it may be published.
-bool ClientPublisher::Admit(const Message& message) {
+bool ClientPublisher::Admit(const Message& message, bool permitted) {
   context_.stats.in_messages.Add();
   context_.stats.in_bytes.Add(message.payload.size());
   client_.CountIn(1, message.payload.size());
-  if (!MayPublish(message.subject, message.reply)) return false;
+  if (!permitted) [[unlikely]] {
+    Refuse("Publish to ", "Subject ", message.subject);
+    return false;
+  }
+  if (!message.reply.empty() && subject::IsReservedReply(message.reply)) [[unlikely]] {
+    Refuse("Publish with Reply of ", "Reply ", message.reply);
+    return false;
+  }
   if (client_.wishes().verbose) client_.SendOk();
   return true;
 }
@@ -182,18 +210,10 @@ void ClientPublisher::PublishAhead() {
   }
 }
 
-bool ClientPublisher::MayPublish(std::string_view subject, std::string_view reply) {
+bool ClientPublisher::MayPublish(std::string_view subject) {
   const bool reserved = (subject.front() == '_' || subject.front() == '$') &&
                         (IsRoutedGatewayReply(subject) || subject.starts_with("$NRG."));
-  if (reserved || !client_.MayPublish(subject)) [[unlikely]] {
-    Refuse("Publish to ", "Subject ", subject);
-    return false;
-  }
-  if (!reply.empty() && IsReservedReply(reply)) [[unlikely]] {
-    Refuse("Publish with Reply of ", "Reply ", reply);
-    return false;
-  }
-  return true;
+  return !reserved && client_.MayPublish(subject);
 }
 
 void ClientPublisher::Refuse(const char* action, const char* part, std::string_view subject) {

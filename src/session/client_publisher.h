@@ -30,8 +30,10 @@ class ClientPublisher {
 
  private:
   bool MayGoOn() const;
-  bool Admit(const Message& message);
-  bool MayPublish(std::string_view subject, std::string_view reply);
+  bool Admit(const Message& message) { return Admit(message, MayPublish(message.subject)); }
+  bool Admit(const Message& message, bool permitted);
+  [[gnu::noinline]] bool TakeDomainAlias(const Message& message);
+  bool MayPublish(std::string_view subject);
   [[gnu::cold, gnu::noinline]] void Refuse(const char* action, const char* part,
                                            std::string_view subject);
   void TakeProbe(const Message& message);

@@ -117,8 +117,7 @@ void ClientSubscriber::DropForbidden() {
     if (allowed != nullptr && !allowed->MaySubscribe(filter.text(), filter.queue())) {
       forbidden.push_back(subscription);
     } else {
-      subscription->set_filters(allowed != nullptr &&
-                                allowed->NeedsFilter(filter.text(), filter.queue()));
+      subscription->set_checks(ChecksFor(allowed, filter.text(), filter.queue()));
     }
   }
   for (Subscription* subscription : forbidden) {

@@ -22,9 +22,7 @@ void ClientSubscriptions::Add(ClientSession& client, std::string_view subject,
   Subscription* subscription = Subscription::Create(client, sid);
   set_.insert(subscription);
   ++changes_;
-  if (const auth::Permissions* allowed = client.permissions()) {
-    subscription->set_filters(allowed->NeedsFilter(subject, queue));
-  }
+  subscription->set_checks(ChecksFor(client.permissions(), subject, queue));
   context.index.Add(context.shard, client.account(), subject, queue, *subscription);
   if (subscription->filter->members(context.shard) >= Interconnect::kCrowd) {
     context.outbox.interconnect().MarkCrowded(context.shard);

@@ -31,7 +31,10 @@ constexpr uint64_t kPingIntervalMaxMs = 30'000;
 // Source: docs/spec/route-protocol.md section 5.3; reference processInboundRoutedMsg.
 bool SplitStreamReply(std::string_view reply, Message& message) {
   if (!reply.starts_with("$JS.ACK.")) return false;
-  const size_t at = reply.find('@');
+  // The names of the stream and the consumer, among the first eight tokens, may contain an `@`.
+  size_t at = 0;
+  for (int dots = 0; dots < 8 && at != reply.npos; ++dots) at = reply.find('.', at + 1);
+  at = reply.find('@', at);
   if (at == reply.npos) return false;
   message.reply = reply.substr(0, at);
   message.shown_subject = reply.substr(at + 1);

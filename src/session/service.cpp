@@ -53,18 +53,28 @@ void Service::WantWork() {
 bool Service::Publish(AccountId account, std::string_view subject, std::string_view reply,
                       std::string_view headers, std::string_view body,
                       std::string_view shown_subject) {
-  payload_.assign(headers).append(body).append("\r\n");
-  const std::string header_size = headers.empty() ? "" : std::to_string(headers.size());
-  const std::string size = std::to_string(headers.size() + body.size());
-  const Message message = {.account = account,
-                           .subject = subject,
-                           .shown_subject = shown_subject,
-                           .reply = reply,
-                           .header_size_text = header_size,
-                           .size_text = size,
-                           .header_bytes = static_cast<uint32_t>(headers.size()),
-                           .payload = std::string_view(payload_).substr(0, payload_.size() - 2)};
+  Message message = Compose(account, subject, reply, headers, body);
+  message.shown_subject = shown_subject;
   return context_.delivery->Publish(message, nullptr);
+}
+
+void Service::Respond(AccountId account, std::string_view subject, std::string_view reply,
+                      std::string_view headers, std::string_view body, bool trusted) {
+  context_.delivery->Respond(Compose(account, subject, reply, headers, body), trusted);
+}
+
+Message Service::Compose(AccountId account, std::string_view subject, std::string_view reply,
+                         std::string_view headers, std::string_view body) {
+  payload_.assign(headers).append(body).append("\r\n");
+  header_size_ = headers.empty() ? "" : std::to_string(headers.size());
+  size_ = std::to_string(headers.size() + body.size());
+  return {.account = account,
+          .subject = subject,
+          .reply = reply,
+          .header_size_text = header_size_,
+          .size_text = size_,
+          .header_bytes = static_cast<uint32_t>(headers.size()),
+          .payload = std::string_view(payload_).substr(0, payload_.size() - 2)};
 }
 
 void DoServiceWork(ShardContext& context) {

@@ -43,6 +43,9 @@ class Service : public delivery::MessageHandler {
   bool Publish(AccountId account, std::string_view subject, std::string_view reply,
                std::string_view headers, std::string_view body,
                std::string_view shown_subject = {});
+  /// Responds to the reply subject of a request; see Delivery::Respond.
+  void Respond(AccountId account, std::string_view subject, std::string_view reply,
+               std::string_view headers, std::string_view body, bool trusted);
 
   ShardContext& context_;
 
@@ -51,11 +54,16 @@ class Service : public delivery::MessageHandler {
 
   Subscription& Add(AccountId account, std::string_view subject, std::string_view queue,
                     std::string_view sid);
+  // Valid until the next call.
+  Message Compose(AccountId account, std::string_view subject, std::string_view reply,
+                  std::string_view headers, std::string_view body);
 
   delivery::ServiceRecipient recipient_;
   std::vector<Subscription*> subscriptions_;
   bool wants_work_ = false;
   std::string payload_;
+  std::string header_size_;
+  std::string size_;
 };
 
 /// Runs the services that asked for Work(). Called once per turn, before output is settled.

@@ -39,8 +39,9 @@ void SystemRequests::OnAnswer(const SystemRequestRecord& record) {
 
 void SystemRequests::Work() {
   for (const auto& request : std::exchange(answered_, {})) {
-    if (!request->answer.empty())
-      Publish(request->account, request->reply, {}, {}, request->answer);
+    if (request->answer.empty()) continue;
+    // The requester may be on another server, and the system account has no streams.
+    Respond(request->account, request->reply, {}, {}, request->answer, /*trusted=*/true);
   }
 }
 

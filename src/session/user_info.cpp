@@ -63,7 +63,7 @@ void AnswerUserInfo(const Message& request, ClientSession& client) {
                           .subject = request.reply,
                           .size_text = size,
                           .payload = std::string_view(body).substr(0, body_bytes)};
-  client.context().delivery->Publish(answer, nullptr);
+  client.context().delivery->Respond(answer, client.HasPublishPermission(request.reply));
 }
 
 }  // namespace martlet::session

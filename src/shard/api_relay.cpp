@@ -102,7 +102,13 @@ void ApiRelay::TakeAnswer(const delivery::Message& message, std::string_view hea
 
 void ApiRelay::Work() {
   for (const Item& item : std::exchange(items_, {})) {
-    Publish(item.account, item.subject, item.reply, item.headers, item.body);
+    if (item.account == system_account_) {
+      Publish(item.account, item.subject, item.reply, item.headers, item.body);
+    } else {
+      // The requester is a client of this server, but its permissions are not known here.
+      Respond(item.account, item.subject, item.reply, item.headers, item.body,
+              /*trusted=*/item.subject.starts_with("_INBOX."));
+    }
   }
 }
 
