@@ -23,6 +23,7 @@ struct StreamStats {
   base::Counter requests;
   base::Counter errors;
   base::Counter disk_error;  // errno, while the disk refuses writes
+  base::Counter offline;     // streams whose files cannot be read
 };
 
 /// Traffic of one shard. Written by it, read by the monitor.
