@@ -35,7 +35,7 @@ bool NeedsCertificate(const AccessOptions& access, const UserOptions& user) {
 
 Directory::Directory(const AccessOptions& options, std::string_view type)
     : type_(type),
-      global_is_open_(options.global_is_open),
+      global_is_open_(options.global_is_open && options.user.empty() && options.token.empty()),
       trusted_proxies_(options.trusted_proxies) {
   absl::flat_hash_map<std::string_view, const AccountOptions*> accounts;
   for (const AccountOptions& account : options.accounts) accounts.emplace(account.name, &account);
