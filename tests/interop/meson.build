@@ -7,11 +7,11 @@ endforeach
 
 foreach name : [
   'browser',
+  'cluster_guides',
   'same_access',
   'same_streams',
   'secure_clients',
   'secure_cluster',
-  'seed_documents',
   'stream_clients',
 ]
   test(name, python3,
@@ -28,11 +28,11 @@ test('timing-upgrade-walk', python3,
 test('interop-reasons', python3, args: pytest + [files('test_run.py')], suite: 'integration')
 
 test('timing-standby', python3,
-  args: pytest + ['-m', 'timing', files('test_seed_documents.py')],
+  args: pytest + ['-m', 'timing', files('test_cluster_guides.py')],
   suite: 'timing', is_parallel: false, priority: -1, timeout: 600)
 
 foreach name, program : {
-  'seed-documents': pytest + [files('test_seed_documents.py')],
+  'cluster-guides': pytest + [files('test_cluster_guides.py')],
   'streams': pytest + [files('test_same_streams.py', 'test_stream_clients.py')],
   'upgrades': [files('upgrade_walk.py'), '--server', martlet_server],
 }

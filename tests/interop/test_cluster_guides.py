@@ -2,7 +2,7 @@
 
 The documents are "Upgrading a Cluster", "Clustering" and a note on publishers on hot standby behind
 `-sl reload`. Only ports differ from theirs, and the cluster of one case has a name. All pass on nats-server
-2.15.1.
+2.15.4.
 """
 import contextlib
 import json
