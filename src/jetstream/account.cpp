@@ -32,6 +32,12 @@ Stream* Account::Find(std::string_view name) const {
   return found == streams_.end() ? nullptr : found->second.get();
 }
 
+void Account::Disable() {
+  enabled_ = false;
+  for (const auto& [name, stream] : streams_) Reserve(stream->config(), -1);
+  streams_.clear();
+}
+
 bool Account::Overlaps(const StreamConfig& config) const {
   for (const auto& [name, other] : streams_) {
     if (name == config.name) continue;
@@ -57,13 +63,14 @@ ApiError Account::CheckRoom(const StreamConfig& config, int64_t more_bytes, bool
   ApiError full = memory ? ApiError{10028, "insufficient memory resources available", 500}
                          : ApiError{10047, "insufficient storage resources available", 500};
   const int64_t wanted = more_bytes > 0 ? more_bytes : is_new ? 1 : 0;
+  if (wanted == 0) return {};  // a stream may shrink, also after a limit was lowered
   const int64_t own_max = memory ? limits_.max_memory_bytes : limits_.max_store_bytes;
   const int64_t own = memory ? usage_.reserved_memory : usage_.reserved_store;
-  if (own_max >= 0 && own + wanted > own_max) return full;
+  if (own_max >= 0 && wanted > own_max - own) return full;
   const JetStreamOptions& server = context_.settings.options;
   const int64_t server_max = memory ? server.max_memory_bytes : server.max_store_bytes;
   const int64_t all = memory ? context_.usage.reserved_memory : context_.usage.reserved_store;
-  if (all + wanted > server_max) return full;
+  if (wanted > server_max - all) return full;
   return {};
 }
 
@@ -130,7 +137,7 @@ Stream& Account::Add(StreamConfig config, std::unique_ptr<StreamFiles> files, in
 void Account::Remove(Stream& stream) {
   Reserve(stream.config(), -1);
   stream.storage().RemoveFiles();
-  streams_.erase(stream.name());
+  streams_.erase(streams_.find(stream.name()));
 }
 
 void Account::Restore(StreamRecord record, std::unique_ptr<StreamFiles> files) {
@@ -138,6 +145,7 @@ void Account::Restore(StreamRecord record, std::unique_ptr<StreamFiles> files) {
 }
 
 ApiError Account::CheckRestore(StreamConfig& config) const {
+  if (!enabled_) return NotEnabledForAccount();
   if (ApiError error = Complete(false, config)) return error;
   if (config.replicas > 1) {
     return {10074, "replicas > 1 not supported in non-clustered mode", 500};
@@ -191,9 +199,7 @@ ApiError Account::Update(StreamConfig config, bool pedantic, Stream*& stream) {
 }
 
 void Account::Delete(Stream& stream) {
-  while (!stream.consumers().empty()) {
-    stream.consumers().Delete(*stream.consumers().begin()->second);
-  }
+  stream.consumers().DeleteAll();
   stream.sources().Leave();
   TellAction(stream, "DELETED", "delete");
   Remove(stream);

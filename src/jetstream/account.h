@@ -16,13 +16,14 @@
 
 namespace martlet::jetstream {
 
-/// Thread: that of the engine.
+/// Ownership:  the engine's, for as long as that lives, so a task may keep a reference.
+/// Thread:     that of the engine.
 class Account {
  public:
   using Streams = std::map<std::string, std::unique_ptr<Stream>, std::less<>>;
 
-  Account(Context& context, AccountId id, std::string name, const AccountLimits& limits)
-      : context_(context), id_(id), name_(std::move(name)), limits_(limits) {}
+  Account(Context& context, AccountId id, std::string name)
+      : context_(context), id_(id), name_(std::move(name)) {}
 
   Context& context() const { return context_; }
   AccountId id() const { return id_; }
@@ -31,6 +32,16 @@ class Account {
   const Usage& usage() const { return usage_; }
   const Streams& streams() const { return streams_; }
   Stream* Find(std::string_view name) const;
+
+  /// Whether it has JetStream. It begins without.
+  bool enabled() const { return enabled_; }
+  /// Lower limits remove nothing; they refuse what comes.
+  void Enable(const AccountLimits& limits) {
+    enabled_ = true;
+    limits_ = limits;
+  }
+  /// Closes all streams. Their files stay. REQUIRES: their changes are committed.
+  void Disable();
 
   /// `config` is as it was sent. If there is such a stream already, it is returned.
   ApiError Create(StreamConfig config, bool pedantic, Stream*& stream);
@@ -65,7 +76,8 @@ class Account {
   Context& context_;
   const AccountId id_;
   const std::string name_;
-  const AccountLimits limits_;
+  bool enabled_ = false;
+  AccountLimits limits_;
   Usage usage_;
   Streams streams_;
 };

@@ -47,9 +47,11 @@ bool AckState::Ack(uint64_t sequence) {
 
 std::vector<uint64_t> AckState::AckAll(uint64_t sequence, uint64_t delivery, bool& changed) {
   std::vector<uint64_t> others;
-  changed = delivery > floor_.consumer && sequence > floor_.stream;
+  const auto own = pending_.find(sequence);
+  changed = own != pending_.end() || (delivery > floor_.consumer && sequence > floor_.stream);
   if (!changed) return others;
-  floor_ = {delivery, sequence};
+  // The number of a redelivery would put the floor above later messages that are still pending.
+  floor_ = {own == pending_.end() ? delivery : own->second.delivery, sequence};
   while (!pending_.empty() && pending_.begin()->first <= sequence) {
     const uint64_t one = pending_.begin()->first;
     if (one != sequence) others.push_back(one);
@@ -57,6 +59,7 @@ std::vector<uint64_t> AckState::AckAll(uint64_t sequence, uint64_t delivery, boo
     NotAgain(one);
     pending_.erase(pending_.begin());
   }
+  if (pending_.empty()) floor_ = delivered_;
   return others;
 }
 
@@ -66,9 +69,9 @@ void AckState::Postpone(uint64_t sequence, int64_t time_ns) {
 }
 
 void AckState::GiveUp(uint64_t sequence) {
-  pending_.erase(sequence);
-  NotAgain(sequence);
-  redelivered_.try_emplace(sequence, 1);
+  const uint64_t deliveries = Redeliveries(sequence) + 1;
+  Ack(sequence);
+  redelivered_[sequence] = deliveries;
 }
 
 void AckState::Forget(uint64_t sequence) {

@@ -26,13 +26,14 @@ template <class Write>
 void Advise(Context& context, AccountId account, std::string_view subject, std::string_view type,
             Write&& write) {
   const std::string full = "$JS.EVENT." + std::string(subject);
-  if (!context.host.IsWanted(account, full, Audience::kAnybody, {})) return;
+  if (!context.host.IsWanted(account, full, Audience::kAnybodyOrStream, {})) return;
   std::string body;
   json::Writer json(body);
   BeginAdvisory(context, type, json);
   write(json);
   EndAdvisory(context, json);
-  context.Send(account, full, {}, body);
+  context.outbox.Send(
+      {.account = account, .subject = full, .body = body, .purpose = Purpose::kEvent});
 }
 
 }  // namespace martlet::jetstream

@@ -15,14 +15,14 @@ bool Committer::Commit() {
   const bool syncs = context_.settings.syncs_always();
   std::vector<Consumer*> synced;
   std::vector<Consumer*> unsynced;
-  std::erase_if(context_.changed_consumers, [&](Consumer* consumer) {
-    if (!consumer->urgent() && !saves_due) return false;
-    (syncs && (consumer->urgent() || consumer->is_durable()) ? synced : unsynced)
-        .push_back(consumer);
-    return true;
-  });
+  (syncs ? synced : unsynced) = context_.urgent_consumers.TakeAll();
+  if (saves_due) {
+    context_.changed_consumers.Drain([&](Consumer& consumer) {
+      (syncs && consumer.is_durable() ? synced : unsynced).push_back(&consumer);
+    });
+  }
   const bool has_changes = !synced.empty() || !context_.changed_streams.empty();
-  bool done = !has_changes || Store(std::exchange(context_.changed_streams, {}), std::move(synced));
+  bool done = !has_changes || Store(context_.changed_streams.TakeAll(), std::move(synced));
   for (Consumer* const consumer : unsynced) done &= consumer->Save(false);
   if (!done) NoteFailure();
   if (has_changes && context_.disk_failure.empty() && !context_.journal->sealed()) {
@@ -64,13 +64,11 @@ void Committer::NoteFailure() {
 }
 
 void Committer::OnSealTimer() {
-  // So that none stands in that list twice.
-  for (StreamStorage* const stream : context_.failed_streams) {
-    std::erase(context_.changed_streams, stream);
-  }
+  std::vector<StreamStorage*> streams;
+  context_.failed_streams.ForEach([&](StreamStorage& stream) { streams.push_back(&stream); });
   std::vector<Consumer*> consumers;
-  if (!context_.disk_failure.empty()) consumers.swap(context_.changed_consumers);
-  if (!Store(context_.failed_streams, std::move(consumers)) || !context_.journal->Seal())
+  if (!context_.disk_failure.empty()) consumers = context_.changed_consumers.TakeAll();
+  if (!Store(std::move(streams), std::move(consumers)) || !context_.journal->Seal())
     return NoteFailure();
   if (std::exchange(context_.disk_failure, {}).empty()) return;
   context_.host.Report(base::LogLevel::kInfo, "JetStream can write to its disk again");
@@ -91,10 +89,11 @@ void Committer::OnSaveTimer() {
 
 void Committer::Close() {
   if (!context_.journal) return;
-  const bool stored = Store(std::exchange(context_.changed_streams, {}),
-                            std::exchange(context_.changed_consumers, {}));
+  std::vector<Consumer*> consumers = context_.changed_consumers.TakeAll();
+  context_.urgent_consumers.Drain([&](Consumer& consumer) { consumers.push_back(&consumer); });
+  const bool stored = Store(context_.changed_streams.TakeAll(), std::move(consumers));
   seal_timer_.Disarm();
-  if (!context_.journal->Close() || !stored) NoteFailure();
+  if (!context_.journal->Close() || !stored || !context_.disk_failure.empty()) NoteFailure();
 }
 
 }  // namespace martlet::jetstream

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "auth/nkey.h"
 #include "base/go_parse.h"
 #include "base/go_text.h"
 #include "jetstream/account.h"
@@ -65,8 +64,10 @@ Consumer::Consumer(Stream& stream, const ConsumerRecord& record,
   cursor_.Restore(record);
   acks_.Restore(record);
   Begin();
-  // Whoever works on them has as much time as if he had just got them.
-  if (!acks_.state().pending().empty()) acks_.AwaitAcks(context_.now() + acks_.AckWaitOf(0));
+  // Clients get a moment to reconnect and acknowledge what became due while the server was down.
+  if (!acks_.state().pending().empty()) {
+    acks_.AwaitAcks(context_.now() + std::min(acks_.AckWaitOf(0), kSecondNs));
+  }
 }
 
 void Consumer::Begin() {
@@ -74,16 +75,26 @@ void Consumer::Begin() {
   Subscribe();
   SetIdleLimit();
   Pause(config_.pause_until);
+  SetRate();
+  if (config_.replay_policy == ReplayPolicy::kOriginal) {
+    pace_.ReplayUpTo(stream_.log().state().last_sequence);
+  }
   if (config_.is_push()) {
+    context_.push_consumers.Add(pushing_);
     push_.Start(now);
     CheckInterest();
-    push_.StartHeartbeats(now);
   }
   shared_.Touch();
   ArmIdleTimer();
 }
 
 Consumer::~Consumer() = default;
+
+void Consumer::SetRate() {
+  const int64_t own = stream_.config().max_message_bytes;
+  pace_.SetRate({config_.rate_limit_bps, own > 0 ? own : context_.settings.max_payload_bytes,
+                 context_.now()});
+}
 
 bool Consumer::Save(bool sync) {
   return checkpoint_.Save(sync, [this] { return StateText(); });
@@ -104,19 +115,17 @@ std::string Consumer::StateText() const {
 }
 
 void Consumer::Subscribe() {
-  const std::string own = stream_.name() + "." + name_;
+  const std::string& own = shared_.scope_v1();
   const auto add = [&](const std::string& subject, Handler handler) {
     inlets_.push_back(std::make_unique<Inlet>(context_, stream_.account_id(), subject, handler));
   };
   if (config_.ack_policy == AckPolicy::kAll || config_.ack_policy == AckPolicy::kExplicit) {
-    const std::string& domain = context_.settings.options.domain;
     add("$JS.ACK." + own + ".*.*.*.*.*", Handler::Bind<&Consumer::OnAck>(this));
-    add("$JS.ACK." + (domain.empty() ? "_" : domain) + "." +
-            auth::ShortHash(stream_.account().name()) + "." + own + ".*.*.*.*.>",
-        Handler::Bind<&Consumer::OnAck>(this));
+    add("$JS.ACK." + shared_.scope_v2() + ".*.*.*.*.>", Handler::Bind<&Consumer::OnAck>(this));
   }
   if (config_.flow_control) {
     add("$JS.FC." + own + ".*", Handler::Bind<&Consumer::OnFlow>(this));
+    add("$JS.FC." + shared_.scope_v2() + ".*", Handler::Bind<&Consumer::OnFlow>(this));
   }
   add("$JS.API.CONSUMER.MSG.NEXT." + own, Handler::Bind<&PullDelivery::OnNext>(&pull_));
   add("$JS.API.CONSUMER.RESET." + own, Handler::Bind<&Consumer::OnReset>(this));
@@ -133,11 +142,13 @@ void Consumer::OnStored(uint64_t sequence, const store::Subject& subject) {
 void Consumer::OnRemoved(uint64_t sequence, const store::Subject& subject) {
   cursor_.OnRemoved(sequence, subject);
   acks_.OnRemoved(sequence);
+  if (pace_timer_.armed()) WantDelivery();  // it may be the message that is held
 }
 
 void Consumer::OnPurged(uint64_t first) {
   cursor_.OnPurged(first);
   acks_.OnPurged(first);
+  if (pace_timer_.armed()) WantDelivery();
 }
 
 // Source: reference needAck.
@@ -174,47 +185,52 @@ void Consumer::CheckInterest() {
 
 Consumer::Found Consumer::FindNext(NextDelivery& next) {
   if (acks_.FindAgain(next)) return Found::kMessage;
-  if (acks_.full()) return Found::kTooManyPending;
+  if (acks_.state().has_again()) return RetryRead();
+  if (acks_.full()) return Found::kBlocked;
   next = {};
   const store::MessageLog& log = stream_.log();
   while (cursor_.has_selected()) {
     if (stream_.IsHidden(cursor_.next_selected())) return Found::kNothing;
     if (log.Read(cursor_.next_selected(), next.message)) return Found::kMessage;
-    if (!stream_.DropDamaged(cursor_.next_selected())) return Found::kNothing;
+    if (!stream_.DropDamaged(cursor_.next_selected())) return RetryRead();
   }
   while (cursor_.undelivered() > 0) {
     const uint64_t sequence = cursor_.NextMatch();
     if (stream_.IsHidden(sequence)) break;
     if (log.Read(sequence, next.message)) return Found::kMessage;
-    if (!stream_.DropDamaged(sequence)) break;
+    if (!stream_.DropDamaged(sequence)) return RetryRead();
   }
   return Found::kNothing;
 }
 
-bool Consumer::Deliver(size_t messages_max) {
+// Nothing else tells when the disk can be read again.
+Consumer::Found Consumer::RetryRead() {
+  context_.ArmAt(pace_timer_, context_.now() + kReadRetryNs);
+  return Found::kBlocked;
+}
+
+void Consumer::Deliver(size_t messages_max) {
   Found found = Found::kNothing;
-  for (size_t sent = 0; sent < messages_max; ++sent) {
-    if (paused() || (config_.is_push() ? !push_.bound() || push_.stalls() || pace_timer_.armed()
-                                       : pull_.waiting() == 0)) {
+  pace_timer_.Disarm();
+  for (size_t sent = 0;; ++sent) {
+    if (paused() || (config_.is_push() ? !push_.bound() || push_.stalls() : pull_.waiting() == 0)) {
       break;
     }
-    if (context_.host.IsCongested()) return true;
+    if (sent == messages_max || context_.host.IsCongested()) return shared_.ContinueDelivery();
     NextDelivery next;
     found = FindNext(next);
     if (found != Found::kMessage || !Send(next)) break;
-    if (sent + 1 == messages_max) return true;
   }
   // Waiting clients learn what has become of their requests.
-  if (!config_.is_push()) pull_.CheckRequests(found != Found::kTooManyPending);
-  return false;
+  if (!config_.is_push()) pull_.CheckRequests(found != Found::kBlocked && !pace_timer_.armed());
 }
 
 bool Consumer::Send(const NextDelivery& next) {
   const store::StoredMessage& message = next.message;
   const uint64_t left = cursor_.undelivered() - (next.again ? 0 : 1);
-  const std::string ack = "$JS.ACK." + stream_.name() + "." + name_ + "." +
-                          std::to_string(next.deliveries) + "." + std::to_string(message.sequence) +
-                          "." + std::to_string(acks_.state().delivered().consumer + 1) + "." +
+  const std::string ack = "$JS.ACK." + shared_.scope() + "." + std::to_string(next.deliveries) +
+                          "." + std::to_string(message.sequence) + "." +
+                          std::to_string(acks_.state().delivered().consumer + 1) + "." +
                           std::to_string(message.time_ns) + "." + std::to_string(left);
   std::string headers;
   std::string_view shown_headers = message.headers;
@@ -229,12 +245,12 @@ bool Consumer::Send(const NextDelivery& next) {
                                           shown_headers.size() + body.size());
   std::string subject = config_.deliver_subject;
   std::string completed;  // what the request is told behind its last message
-  if (config_.is_push()) {
-    if (const int64_t wait = push_.Wait(message, bytes); wait > 0) {
-      context_.ArmAt(pace_timer_, context_.now() + wait);
-      return false;
-    }
-  } else {
+  const int64_t now = context_.now();
+  if (const int64_t due = pace_.Due(message, next.again, bytes, now); due > now) {
+    context_.ArmAt(pace_timer_, due);
+    return false;
+  }
+  if (!config_.is_push()) {
     const PullRequest* const request = pull_.NextRequest(bytes);
     if (request == nullptr) return false;
     subject = request->reply;
@@ -247,20 +263,21 @@ bool Consumer::Send(const NextDelivery& next) {
   }
 
   const uint64_t sequence = message.sequence;
-  const int64_t now = context_.now();
   const bool awaits_ack = config_.ack_policy != AckPolicy::kNone;
   if (!next.again) cursor_.Advance(sequence);
   acks_.OnDelivered(next, now);
+  pace_.OnSent(message, next.again, now);
 
-  const bool delivered = context_.host.Publish({.account = stream_.account_id(),
-                                                .subject = subject,
-                                                .shown_subject = message.subject,
-                                                .reply = ack,
-                                                .headers = shown_headers,
-                                                .body = body});
-  if (!completed.empty()) context_.Send(stream_.account_id(), subject, completed, {});
+  const bool delivered = context_.outbox.Send({.account = stream_.account_id(),
+                                               .subject = subject,
+                                               .shown_subject = message.subject,
+                                               .reply = ack,
+                                               .headers = shown_headers,
+                                               .body = body,
+                                               .purpose = Purpose::kDelivery});
+  if (!completed.empty()) shared_.SendHeaders(subject, completed);
   if (config_.is_push()) {
-    push_.OnSent(message, bytes, now);
+    push_.OnSent(bytes, now);
     if (!delivered) CheckInterest();
   }
   if (!awaits_ack) stream_.OnAcknowledged(sequence);
@@ -293,32 +310,35 @@ void Consumer::SetIdleLimit() {
     threshold = 5 * kSecondNs;
     idle_limit_ns_ = threshold + jitter_ns;
   } else {
-    idle_limit_ns_ = threshold == 0 || config_.is_push() ? threshold : threshold + jitter_ns;
+    idle_limit_ns_ = threshold == 0 || config_.is_push() ? threshold : After(threshold, jitter_ns);
   }
 }
 
 void Consumer::ArmIdleTimer() {
   if (idle_limit_ns_ == 0 || (config_.is_push() && push_.bound())) return idle_timer_.Disarm();
-  context_.ArmAt(idle_timer_, shared_.last_active_ns() + idle_limit_ns_);
+  context_.ArmAt(idle_timer_, After(shared_.last_active_ns(), idle_limit_ns_));
+}
+
+// The engine decides after the input of the turn, which may be a request for this consumer.
+void Consumer::OnIdleTimer() {
+  context_.idle_consumers.Add(idle_);
+  context_.host.WantWork();
 }
 
 // Source: reference deleteNotActive.
-void Consumer::OnIdleTimer() {
+bool Consumer::CheckInactive() {
+  CheckInterest();
+  if (idle_limit_ns_ == 0 || push_.bound()) return false;
+  if (!config_.is_push()) pull_.CheckRequests(false);
   const int64_t now = context_.now();
-  if (config_.is_push()) {
-    CheckInterest();
-    if (push_.bound()) return;
-    return stream_.Retire(*this);
+  int64_t active = pull_.waiting() > 0 ? now : shared_.last_active_ns();
+  // Whoever has pulled messages may be at work on them.
+  if (!config_.is_push() && After(active, idle_limit_ns_) <= now) {
+    active = std::max(active, acks_.LastDue());
   }
-  if (shared_.last_active_ns() + idle_limit_ns_ > now) return ArmIdleTimer();
-  pull_.CheckRequests(true);
-  int64_t until = pull_.waiting() == 0 ? 0 : now + idle_limit_ns_;
-  // Whoever has messages may be at work on them.
-  for (const auto& [sequence, pending] : acks_.state().pending()) {
-    until = std::max(until, pending.time_ns + acks_.AckWaitOf(sequence) + idle_limit_ns_);
-  }
-  if (until > now) return context_.ArmAt(idle_timer_, until);
-  stream_.Retire(*this);
+  const int64_t until = After(active, idle_limit_ns_);
+  if (until > now) context_.ArmAt(idle_timer_, until);
+  return until <= now;
 }
 
 void Consumer::Finish(std::string_view status, bool with_rest) {
@@ -332,11 +352,15 @@ void Consumer::Finish(std::string_view status, bool with_rest) {
 void Consumer::Update(ConsumerConfig config) {
   const bool new_filters = config.AllFilters() != config_.AllFilters();
   const bool new_subject = config.deliver_subject != config_.deliver_subject;
+  const bool new_rate = config.rate_limit_bps != config_.rate_limit_bps;
+  // A new threshold counts from now; else the update itself could delete the consumer.
+  if (config.inactive_threshold_ns != config_.inactive_threshold_ns) shared_.Touch();
   config.pause_until = config_.pause_until;
   config_ = std::move(config);
   checkpoint_.Change(true);
   if (paused()) TellPause();
   SetIdleLimit();
+  if (new_rate) SetRate();
   pull_.OnUpdate();
   if (new_filters) {
     cursor_.SetFilter(config_);
@@ -345,6 +369,7 @@ void Consumer::Update(ConsumerConfig config) {
   if (new_subject) {
     acks_.RedeliverAll();
     push_.Unbind();
+    shared_.Touch();
   }
   CheckInterest();
   ArmIdleTimer();
@@ -358,8 +383,15 @@ void Consumer::Pause(const std::string& until) {
   config_.pause_until = paused() ? until : "";
   checkpoint_.Change(true);
   if (pause_until_ns_ == before) return;
-  if (paused()) context_.ArmAt(pace_timer_, pause_until_ns_);
+  paused() ? context_.ArmAt(pause_timer_, pause_until_ns_) : pause_timer_.Disarm();
   TellPause();
+  WantDelivery();
+}
+
+void Consumer::OnPauseTimer() {
+  if (paused()) return context_.ArmAt(pause_timer_, pause_until_ns_);
+  TellPause();
+  WantDelivery();
 }
 
 void Consumer::TellPause() {
@@ -387,7 +419,7 @@ std::optional<ApiError> Consumer::Reset(uint64_t sequence, uint64_t& next) {
   }
   checkpoint_.Change(true);
   next = sequence;
-  cursor_.Reset(sequence);
+  cursor_.Reset(config_, sequence);
   acks_.Start(sequence - 1);
   stream_.OnInterestChanged();
   WantDelivery();

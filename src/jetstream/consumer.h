@@ -17,6 +17,7 @@
 #include "jetstream/consumer_context.h"
 #include "jetstream/consumer_cursor.h"
 #include "jetstream/context.h"
+#include "jetstream/delivery_pace.h"
 #include "jetstream/pull_delivery.h"
 #include "jetstream/push_delivery.h"
 #include "jetstream/stream_files.h"
@@ -52,6 +53,7 @@ class Consumer {
   Consumer(const Consumer&) = delete;
   Consumer& operator=(const Consumer&) = delete;
 
+  Stream& stream() const { return stream_; }
   const std::string& name() const { return name_; }
   const ConsumerConfig& config() const { return config_; }
   bool is_durable() const { return !config_.durable.empty(); }
@@ -78,8 +80,6 @@ class Consumer {
   /// The same through the journal: before its commit, and after it.
   bool Stage();
   bool Apply(bool durable) { return checkpoint_.Apply(durable); }
-  /// Whether a client waits for confirmation that the state is written.
-  bool urgent() const { return checkpoint_.urgent(); }
 
   // From the stream.
   void WantDelivery() { shared_.WantDelivery(); }
@@ -94,19 +94,21 @@ class Consumer {
   /// Another stream has copies of all messages up to a sequence: they count as acknowledged.
   void Pass(uint64_t up_to);
 
-  /// Delivers messages, up to the given number. Returns whether there are more.
-  bool Deliver(size_t messages_max);
-  bool is_ready() const { return shared_.is_ready(); }
-  void set_ready(bool ready) { shared_.set_ready(ready); }
+  /// Delivers messages, up to the given number. If there are more, it stays in Context::ready.
+  void Deliver(size_t messages_max);
+  /// Whether its inactive threshold has passed. If not, it sets its timer again.
+  bool CheckInactive();
 
  private:
-  enum class Found : uint8_t { kMessage, kNothing, kTooManyPending };
+  enum class Found : uint8_t { kMessage, kNothing, kBlocked };
 
   void Begin();
   std::string StateText() const;
   void Subscribe();
 
+  void SetRate();
   Found FindNext(NextDelivery& next);
+  Found RetryRead();
   /// Returns false if no client can take the message now.
   bool Send(const NextDelivery& next);
 
@@ -117,6 +119,7 @@ class Consumer {
   void SetIdleLimit();
   void ArmIdleTimer();
   void OnIdleTimer();
+  void OnPauseTimer();
 
   Stream& stream_;
   Context& context_;
@@ -132,10 +135,15 @@ class Consumer {
   PullDelivery pull_{shared_, cursor_, acks_.state()};
   PushDelivery push_{shared_, acks_.state()};
 
+  DeliveryPace pace_;
+  WorkList<Consumer>::Entry idle_{*this};
+  WorkList<Consumer>::Entry pushing_{*this};
+
   int64_t pause_until_ns_ = 0;
   int64_t idle_limit_ns_ = 0;  // 0: it stays
   base::Timer idle_timer_ = base::Timer::Bind<&Consumer::OnIdleTimer>(this);
-  // Ends a pause, or the wait of a pushed message.
+  base::Timer pause_timer_ = base::Timer::Bind<&Consumer::OnPauseTimer>(this);
+  // Ends the wait of a message for its time, or for the disk.
   base::Timer pace_timer_ = base::Timer::Bind<&Consumer::WantDelivery>(this);
 
   std::vector<std::unique_ptr<Inlet>> inlets_;

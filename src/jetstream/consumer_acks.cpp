@@ -71,8 +71,10 @@ void ConsumerAcks::Restore(const ConsumerRecord& record) {
   for (size_t i = 0; i + 1 < record.redelivered.size(); i += 2) {
     redelivered[record.redelivered[i]] = record.redelivered[i + 1];
   }
-  const auto pair = [](const std::vector<uint64_t>& from) {
-    return from.size() == 2 ? SequencePair{from[0], from[1]} : SequencePair();
+  // The cursor has moved back if a crash took unsynced messages. Their sequences are used again.
+  const auto pair = [&](const std::vector<uint64_t>& from) {
+    return from.size() == 2 ? SequencePair{from[0], std::min(from[1], cursor_.next() - 1)}
+                            : SequencePair();
   };
   state_.Restore(pair(record.delivered), pair(record.floor), std::move(pending),
                  std::move(redelivered));
@@ -96,12 +98,7 @@ bool ConsumerAcks::FindAgain(NextDelivery& next) {
   while (state_.has_again()) {
     const uint64_t sequence = state_.next_again();
     next.deliveries = state_.Redeliveries(sequence) + 2;
-    if (config_.max_deliver > 0 && next.deliveries > static_cast<uint64_t>(config_.max_deliver)) {
-      state_.CountAgain(sequence);
-      state_.GiveUp(sequence);
-      TellGivenUp(sequence, next.deliveries - 1);
-      continue;
-    }
+    if (GiveUpIfExhausted(sequence)) continue;
     if (consumer_.stream().log().Read(sequence, next.message)) {
       next.again = true;
       return true;
@@ -123,7 +120,7 @@ void ConsumerAcks::OnDelivered(const NextDelivery& next, int64_t now_ns) {
   delivered_at_ns_ = now_ns;
   checkpoint_.Change();
   consumer_.Touch();
-  if (awaits_ack && config_.ack_wait_ns > 0) AwaitAcks(now_ns + AckWaitOf(sequence));
+  if (awaits_ack) AwaitAcks(After(now_ns, AckWaitOf(sequence)));
 }
 
 void ConsumerAcks::Pass(uint64_t sequence) {
@@ -152,11 +149,13 @@ std::optional<std::string_view> ConsumerAcks::OnAck(const Incoming& message) {
     Reject(ack.stream_sequence, ack.consumer_sequence, ack.deliveries, text.substr(4));
   } else if (text == "+WPI") {
     state_.Postpone(ack.stream_sequence, context_.now());
+    AwaitAcks(After(context_.now(), AckWaitOf(ack.stream_sequence)));  // it ends a longer NAK delay
   } else if (text.starts_with("+TERM")) {
     answers = ack.stream_sequence < cursor_.next();
     if (answers) {
-      Terminate(ack.stream_sequence, ack.consumer_sequence, ack.deliveries,
-                base::Trim(text.substr(5)));
+      TellTerminated(ack.stream_sequence, ack.consumer_sequence, ack.deliveries,
+                     base::Trim(text.substr(5)));
+      Settle(ack.stream_sequence, ack.consumer_sequence);
     }
   }
   if (answers && !message.reply.empty()) {
@@ -167,22 +166,28 @@ std::optional<std::string_view> ConsumerAcks::OnAck(const Incoming& message) {
 
 bool ConsumerAcks::Acknowledge(uint64_t sequence, uint64_t delivery, uint64_t deliveries) {
   if (sequence >= cursor_.next() && !config_.flow_control) return false;
+  if (config_.ack_policy == AckPolicy::kExplicit && state_.IsPending(sequence)) {
+    Sample(sequence, delivery, deliveries);
+  }
+  Settle(sequence, delivery);
+  return true;
+}
+
+void ConsumerAcks::Settle(uint64_t sequence, uint64_t delivery) {
   const bool was_full = full();
   consumer_.Touch();
   acked_at_ns_ = context_.now();
   std::vector<uint64_t> others;
   if (config_.ack_policy == AckPolicy::kExplicit) {
-    if (state_.IsPending(sequence)) Sample(sequence, delivery, deliveries);
     state_.Ack(sequence);
   } else {
     bool changed = false;
     others = state_.AckAll(sequence, delivery, changed);
-    if (!changed) return true;
+    if (!changed) return;
   }
   consumer_.stream().OnAcknowledged(sequence);
   for (const uint64_t other : others) consumer_.stream().OnAcknowledged(other);
   if (was_full) consumer_.WantDelivery();
-  return true;
 }
 
 void ConsumerAcks::Sample(uint64_t sequence, uint64_t delivery, uint64_t deliveries) {
@@ -191,7 +196,7 @@ void ConsumerAcks::Sample(uint64_t sequence, uint64_t delivery, uint64_t deliver
   if (frequency.ends_with('%')) frequency.remove_suffix(1);
   const int64_t percent = base::ParseGoInt(frequency).value_or(0);
   if (percent <= 0 || (percent < 100 && context_.random.Below(100) >= percent)) return;
-  const int64_t waited_ns = context_.now() - state_.pending().at(sequence).time_ns;
+  const int64_t waited_ns = After(context_.now(), -state_.pending().at(sequence).time_ns);
   Advise(context_, consumer_.stream().account_id(),
          "METRIC.CONSUMER.ACK." + consumer_.stream().name() + "." + consumer_.name(),
          "metric.v1.consumer_ack", [&](json::Writer& json) {
@@ -226,49 +231,48 @@ void ConsumerAcks::Reject(uint64_t sequence, uint64_t delivery, uint64_t deliver
   if (delay_ns) {
     state_.NotAgain(sequence);
     // As if it had been delivered so long ago that the rest of its time is the delay.
-    state_.Postpone(sequence, context_.now() - config_.ack_wait_ns + *delay_ns);
-    AwaitAcks(context_.now() + *delay_ns);
+    const int64_t due = After(context_.now(), std::max<int64_t>(*delay_ns, 0));
+    state_.Postpone(sequence, due - config_.ack_wait_ns);
+    AwaitAcks(std::min(due, After(due - config_.ack_wait_ns, AckWaitOf(sequence))));
     return;
   }
   state_.Again(sequence);
   consumer_.WantDelivery();
 }
 
-void ConsumerAcks::Terminate(uint64_t sequence, uint64_t delivery, uint64_t deliveries,
-                             std::string_view reason) {
+void ConsumerAcks::TellTerminated(uint64_t sequence, uint64_t delivery, uint64_t deliveries,
+                                  std::string_view reason) {
   consumer_.Tell("MSG_TERMINATED", "terminated", [&](json::Writer& json) {
     json.Member("consumer_seq", delivery);
     json.Member("stream_seq", sequence);
     json.Member("deliveries", deliveries);
     json.OptionalMember("reason", reason);
   });
-  const bool was_full = full();
-  acked_at_ns_ = context_.now();
-  if (config_.ack_policy == AckPolicy::kExplicit) {
-    state_.Ack(sequence);
-    consumer_.stream().OnAcknowledged(sequence);
-  } else {
-    bool changed = false;
-    for (const uint64_t other : state_.AckAll(sequence, delivery, changed)) {
-      consumer_.stream().OnAcknowledged(other);
-    }
-    if (changed) consumer_.stream().OnAcknowledged(sequence);
-  }
-  if (was_full) consumer_.WantDelivery();
 }
 
-void ConsumerAcks::TellGivenUp(uint64_t sequence, uint64_t deliveries) {
+bool ConsumerAcks::GiveUpIfExhausted(uint64_t sequence) {
+  const uint64_t deliveries = state_.Redeliveries(sequence) + 1;
+  if (config_.max_deliver <= 0 || deliveries < static_cast<uint64_t>(config_.max_deliver))
+    return false;
+  state_.GiveUp(sequence);
+  checkpoint_.Change();
   consumer_.Tell("MAX_DELIVERIES", "max_deliver", [&](json::Writer& json) {
     json.Member("stream_seq", sequence);
     json.Member("deliveries", deliveries);
   });
+  return true;
 }
 
+// Under every policy this ends the one message: no client has acknowledged those before it.
 void ConsumerAcks::OnRemoved(uint64_t sequence) {
   const auto pending = state_.pending().find(sequence);
   if (pending == state_.pending().end()) return state_.Forget(sequence);
-  Terminate(sequence, pending->second.delivery, state_.Redeliveries(sequence) + 1,
-            "Unacknowledged message was deleted");
+  TellTerminated(sequence, pending->second.delivery, state_.Redeliveries(sequence) + 1,
+                 "Unacknowledged message was deleted");
+  if (full()) consumer_.WantDelivery();
+  acked_at_ns_ = context_.now();
+  state_.Ack(sequence);
+  checkpoint_.Change();
 }
 
 void ConsumerAcks::OnPurged(uint64_t first) {
@@ -298,10 +302,21 @@ int64_t ConsumerAcks::AckWaitOf(uint64_t sequence) const {
   return config_.backoff_ns[step];
 }
 
+int64_t ConsumerAcks::LastDue() const {
+  int64_t last = 0;
+  for (const auto& [sequence, pending] : state_.pending()) {
+    const int64_t due = After(pending.time_ns, AckWaitOf(sequence));
+    // As in the reference, a message that is queued again gets one more wait.
+    last = std::max(last, state_.IsAgain(sequence) ? After(due, AckWaitOf(sequence)) : due);
+  }
+  return last;
+}
+
 void ConsumerAcks::AwaitAcks(int64_t due_ns) {
+  if (config_.ack_wait_ns <= 0) return;  // the flow control policy never redelivers
   if (ack_timer_.armed() && ack_due_ns_ <= due_ns) return;
   ack_due_ns_ = due_ns;
-  context_.ArmAt(ack_timer_, due_ns + kMillisecondNs);
+  context_.ArmAt(ack_timer_, After(due_ns, kMillisecondNs));
 }
 
 // Source: reference checkPending.
@@ -311,24 +326,14 @@ void ConsumerAcks::OnAckTimer() {
   int64_t due = std::numeric_limits<int64_t>::max();
   for (const auto& [sequence, pending] : state_.pending()) {
     if (state_.IsAgain(sequence)) continue;
-    const int64_t until = pending.time_ns + AckWaitOf(sequence);
+    const int64_t until = After(pending.time_ns, AckWaitOf(sequence));
     until <= now ? late.push_back(sequence) : static_cast<void>(due = std::min(due, until));
   }
+  // Their times stay, so that they are still overdue after a restart.
   for (const uint64_t sequence : late) {
-    const uint64_t deliveries = std::max<uint64_t>(state_.Redeliveries(sequence), 1);
-    if (config_.max_deliver > 0 && deliveries >= static_cast<uint64_t>(config_.max_deliver)) {
-      TellGivenUp(sequence, deliveries);
-      state_.GiveUp(sequence);
-      continue;
-    }
-    state_.Postpone(sequence, now);
-    state_.Again(sequence);
-    due = std::min(due, now + AckWaitOf(sequence));
+    if (!GiveUpIfExhausted(sequence)) state_.Again(sequence);
   }
-  if (!late.empty()) {
-    checkpoint_.Change();
-    consumer_.WantDelivery();
-  }
+  if (!late.empty()) consumer_.WantDelivery();
   if (due != std::numeric_limits<int64_t>::max()) AwaitAcks(due);
 }
 

@@ -57,6 +57,9 @@ class ConsumerAcks {
   /// How long a client has to acknowledge the message, in nanoseconds.
   int64_t AckWaitOf(uint64_t sequence) const;
 
+  /// The time until which a client may be at work on a pending message; 0: none is pending.
+  int64_t LastDue() const;
+
   /// Forgets all deliveries; the next message is the one after `floor`.
   void Start(uint64_t floor);
   /// Does not start the timer: see AwaitAcks().
@@ -89,10 +92,13 @@ class ConsumerAcks {
  private:
   void ForgetRemoved(uint64_t from);
   void Reject(uint64_t sequence, uint64_t delivery, uint64_t deliveries, std::string_view text);
-  void Terminate(uint64_t sequence, uint64_t delivery, uint64_t deliveries,
-                 std::string_view reason);
+  void TellTerminated(uint64_t sequence, uint64_t delivery, uint64_t deliveries,
+                      std::string_view reason);
+  /// Ends the wait for the message, and for those before it if the policy says so.
+  void Settle(uint64_t sequence, uint64_t delivery);
   void Sample(uint64_t sequence, uint64_t delivery, uint64_t deliveries);
-  void TellGivenUp(uint64_t sequence, uint64_t deliveries);
+  /// Returns false if max_deliver allows another delivery.
+  bool GiveUpIfExhausted(uint64_t sequence);
   void OnAckTimer();
 
   ConsumerContext& consumer_;

@@ -20,22 +20,21 @@ class Consumer;
 class ConsumerCheckpoint {
  public:
   ConsumerCheckpoint(Consumer& owner, Context& context, std::optional<store::Checkpoint> file)
-      : owner_(owner), context_(context), file_(std::move(file)) {}
+      : entry_(owner), context_(context), file_(std::move(file)) {}
   ConsumerCheckpoint(const ConsumerCheckpoint&) = delete;
   ConsumerCheckpoint& operator=(const ConsumerCheckpoint&) = delete;
 
   /// Notes that the state has changed. `urgent`: a client waits until it is written.
   void Change(bool urgent = false) {
     if (!file_) return;
-    urgent_ |= urgent;
-    if (!std::exchange(changed_, true)) context_.changed_consumers.push_back(&owner_);
+    if (urgent) entry_.Unlink();
+    (urgent ? context_.urgent_consumers : context_.changed_consumers).Add(entry_);
   }
-  bool urgent() const { return urgent_; }
 
   /// Writes the state that `text()` returns. It is called only if there is a file.
   template <class Text>
   bool Save(bool sync, Text&& text) {
-    changed_ = urgent_ = false;
+    entry_.Unlink();
     if (!file_) return true;
     return Conclude(sync ? file_->SaveTwice(text()) : file_->Save(text(), false));
   }
@@ -43,7 +42,7 @@ class ConsumerCheckpoint {
   /// The same through the journal: before its commit, and after it.
   template <class Text>
   bool Stage(Text&& text) {
-    changed_ = urgent_ = false;
+    entry_.Unlink();
     return !file_ || Conclude(file_->Stage(text(), *context_.journal));
   }
   bool Apply(bool durable) { return Conclude(durable && (!file_ || file_->Apply())); }
@@ -61,11 +60,9 @@ class ConsumerCheckpoint {
     return stored;
   }
 
-  Consumer& owner_;
+  WorkList<Consumer>::Entry entry_;  // listed while the state is not written
   Context& context_;
   std::optional<store::Checkpoint> file_;
-  bool changed_ = false;  // since the last write
-  bool urgent_ = false;
 };
 
 }  // namespace martlet::jetstream

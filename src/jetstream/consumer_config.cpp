@@ -8,6 +8,7 @@
 #include "base/go_parse.h"
 #include "base/go_text.h"
 #include "jetstream/rfc3339.h"
+#include "subject/reserved.h"
 #include "subject/subject.h"
 
 namespace martlet::jetstream {
@@ -54,7 +55,7 @@ ApiError PullOnly(const ConsumerConfig& config, const StreamConfig& stream,
 ApiError PushOnly(const ConsumerConfig& config, const StreamConfig& stream) {
   const std::string& subject = config.deliver_subject;
   if (subject::HasWildcard(subject)) return {10079, "consumer deliver subject has wildcards"};
-  if (!subject::IsValidFilter(subject)) {
+  if (!subject::IsValidFilter(subject) || subject::IsReservedDestination(subject)) {
     return {10112, "invalid push consumer deliver subject"};
   }
   if (std::any_of(stream.subjects.begin(), stream.subjects.end(),
@@ -78,8 +79,8 @@ ApiError CheckFlowControlPolicy(const ConsumerConfig& config) {
   const std::string about = "flow control ack policy requires ";
   if (!config.is_push()) return {10218, about + "a push based consumer"};
   if (!config.flow_control) return {10219, about + "flow control"};
-  if (config.heartbeat_ns != InNs(seconds(1))) {
-    return InvalidStream("flow control ack policy heartbeat needs to be 1s");
+  if (config.heartbeat_ns < InNs(seconds(1)) || config.heartbeat_ns > InNs(minutes(1))) {
+    return InvalidStream("flow control ack policy heartbeat needs to be between 1s and 1m0s");
   }
   if (config.max_ack_pending <= 0) return {10220, about + "max ack pending"};
   if (config.ack_wait_ns != 0 || !config.backoff_ns.empty()) {
@@ -106,17 +107,20 @@ ApiError CheckLimits(const Settings& settings, const AccountLimits& limits,
 }
 
 ApiError CheckFilters(const ConsumerConfig& config) {
+  const auto is_valid = [](std::string_view filter) {
+    return subject::IsValidFilter(filter) && !subject::BreaksControlLine(filter);
+  };
   if (!config.filter.empty() && !config.filters.empty()) {
     return {10136, "consumer cannot have both FilterSubject and FilterSubjects specified"};
   }
-  if (!config.filter.empty() && !subject::IsValidFilter(config.filter)) {
+  if (!config.filter.empty() && !is_valid(config.filter)) {
     return InvalidStream("invalid subject");
   }
   for (const std::string& filter : config.filters) {
     if (filter.empty()) return {10139, "consumer filter in FilterSubjects cannot be empty"};
   }
   for (size_t i = 0; i < config.filters.size(); ++i) {
-    if (!subject::IsValidFilter(config.filters[i])) return InvalidStream("invalid subject");
+    if (!is_valid(config.filters[i])) return InvalidStream("invalid subject");
     for (size_t other = 0; other < config.filters.size(); ++other) {
       if (other != i && subject::Covers(config.filters[other], config.filters[i])) {
         return {10138, "consumer subject filters cannot overlap"};
@@ -260,7 +264,7 @@ ApiError FillIn(const Settings& settings, const AccountLimits& limits, const Str
   }
   if (config.ack_policy == AckPolicy::kFlowControl && !pedantic) {
     config.flow_control = true;
-    config.heartbeat_ns = InNs(seconds(1));
+    if (config.heartbeat_ns == 0) config.heartbeat_ns = InNs(seconds(1));
   }
   return {};
 }

@@ -35,19 +35,29 @@ class ConsumerContext {
   const std::string& name() const { return name_; }
   const ConsumerConfig& config() const { return config_; }
 
+  /// The tokens after `$JS.ACK.` and `$JS.FC.` that name the consumer. Both forms are accepted,
+  /// because `js_ack_fc_v2` may change while messages are pending.
+  const std::string& scope_v1() const { return scope_v1_; }
+  const std::string& scope_v2() const { return scope_v2_; }
+  /// The form that is sent.
+  const std::string& scope() const {
+    return context_.settings.options.ack_fc_v2 ? scope_v2_ : scope_v1_;
+  }
+
   /// Asks the engine for a turn to deliver, unless the consumer already waits for one.
   void WantDelivery() {
-    if (std::exchange(is_ready_, true)) return;
-    context_.ready.push_back(&owner_);
-    context_.host.WantWork();
+    if (context_.ready.Add(ready_)) context_.host.WantWork();
   }
-  bool is_ready() const { return is_ready_; }
-  void set_ready(bool ready) { is_ready_ = ready; }
+  /// The same during the deliveries of a turn, after which the engine decides when to go on.
+  void ContinueDelivery() { context_.ready.Add(ready_); }
 
   /// Notes that the consumer is in use, which postpones its removal for inactivity.
   void Touch() { last_active_ns_ = context_.now(); }
   int64_t last_active_ns() const { return last_active_ns_; }
 
+  /// Sends a message without a body to a client that awaits deliveries.
+  void SendHeaders(std::string_view subject, std::string_view headers,
+                   std::string_view reply = {}) const;
   /// Sends a message that is only a status: "404 No Messages".
   void SendStatus(std::string_view subject, std::string_view status) const;
   /// `stalled` is the reply subject of an unanswered flow control request, or empty.
@@ -62,12 +72,13 @@ class ConsumerContext {
   AccountId account_id() const;
   const std::string& stream_name() const;
 
-  Consumer& owner_;
+  WorkList<Consumer>::Entry ready_;
   Stream& stream_;
   Context& context_;
   const std::string& name_;
   const ConsumerConfig& config_;
-  bool is_ready_ = false;
+  const std::string scope_v1_;
+  const std::string scope_v2_;
   int64_t last_active_ns_ = 0;
 };
 

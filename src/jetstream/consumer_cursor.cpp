@@ -50,7 +50,7 @@ void ConsumerCursor::Start(const ConsumerConfig& config) {
 // have their sequences, and are new to the consumer.
 void ConsumerCursor::Restore(const ConsumerRecord& record) {
   const store::LogState& log = log_.state();
-  next_ = std::min(record.next, log.last_sequence + 1);
+  next_ = std::min(record.next, std::max(log.last_sequence + 1, record.config.start_sequence));
   resume_ = std::min(record.resume, log.last_sequence + 1);
   selected_ = record.selected;
   Recount();
@@ -62,10 +62,16 @@ void ConsumerCursor::Record(ConsumerRecord& record) const {
   record.selected = selected_;
 }
 
-void ConsumerCursor::Reset(uint64_t sequence) {
+void ConsumerCursor::Reset(const ConsumerConfig& config, uint64_t sequence) {
   next_ = sequence;
   selected_.clear();
   resume_ = 0;
+  if (config.deliver_policy == DeliverPolicy::kLastPerSubject) {
+    selected_ = log_.LastOfEach(config.AllFilters());
+    std::erase_if(selected_, [&](uint64_t one) { return one < sequence; });
+    std::reverse(selected_.begin(), selected_.end());
+    resume_ = log_.state().last_sequence + 1;
+  }
   Recount();
 }
 

@@ -12,6 +12,15 @@
 #include "subject/subject.h"
 
 namespace martlet::jetstream {
+namespace {
+
+constexpr std::string_view kConsumerDeleted = "409 Consumer Deleted";
+
+ApiError SecondUnfiltered() {
+  return {10099, "multiple non-filtered consumers not allowed on workqueue stream"};
+}
+
+}  // namespace
 
 ConsumerSet::ConsumerSet(Stream& stream)
     : stream_(stream),
@@ -79,6 +88,7 @@ ApiError ConsumerSet::Take(ConsumerConfig config, std::string_view action, bool 
 
 ApiError ConsumerSet::Update(Consumer& known, const std::string& name, ConsumerConfig config) {
   if (config_.retention == Retention::kWorkQueue && !IsPartition(name, config)) {
+    if (config.AllFilters().empty()) return SecondUnfiltered();
     return {10100, "filtered consumer not unique on workqueue stream"};
   }
   if (config == known.config()) return {};
@@ -127,9 +137,9 @@ ApiError ConsumerSet::CheckNew(const ConsumerConfig& config) const {
   constexpr int64_t kDefaultMax = 1000;
   if (consumers_max <= 0) {
     const int64_t server_max = context_.settings.options.max_consumers;
-    consumers_max = server_max > 0 ? server_max : kDefaultMax;
+    consumers_max = server_max == 0 ? kDefaultMax : server_max;
   }
-  if (static_cast<int64_t>(consumers_.size()) >= consumers_max) {
+  if (consumers_max > 0 && static_cast<int64_t>(consumers_.size()) >= consumers_max) {
     return {10026, "maximum consumers limit reached"};
   }
   if (config_.retention != Retention::kWorkQueue || config.direct) return {};
@@ -139,9 +149,7 @@ ApiError ConsumerSet::CheckNew(const ConsumerConfig& config) const {
   if (config.deliver_policy != DeliverPolicy::kAll) {
     return {10101, "consumer must be deliver all on workqueue stream"};
   }
-  if (!consumers_.empty() && config.AllFilters().empty()) {
-    return {10099, "multiple non-filtered consumers not allowed on workqueue stream"};
-  }
+  if (!consumers_.empty() && config.AllFilters().empty()) return SecondUnfiltered();
   if (!IsPartition({}, config)) {
     return {10100, "filtered consumer not unique on workqueue stream"};
   }
@@ -164,30 +172,16 @@ bool ConsumerSet::IsPartition(std::string_view own_name, const ConsumerConfig& c
   return true;
 }
 
-void ConsumerSet::Delete(Consumer& consumer, std::string_view status) {
-  auto node = consumers_.extract(consumer.name());
-  if (node.empty()) return;
-  const std::unique_ptr<Consumer> gone = std::move(node.mapped());
-  gone->Finish(status, false);
-  Forget(*gone);
-  stream_.OnInterestChanged();
-}
-
-void ConsumerSet::Retire(Consumer& consumer) {
-  auto node = consumers_.extract(consumer.name());
-  if (node.empty()) return;
-  consumer.Finish("409 Consumer Deleted", false);
-  Forget(consumer);
-  retired_.push_back(std::move(node.mapped()));
-  stream_.OnInterestChanged();
-  context_.host.WantWork();
-}
-
-// Nothing is left to do for it.
-void ConsumerSet::Forget(Consumer& consumer) {
-  std::erase(context_.ready, &consumer);
-  std::erase(context_.changed_consumers, &consumer);
+void ConsumerSet::Delete(Consumer& consumer) {
+  consumer.Finish(kConsumerDeleted, false);
   if (files_ != nullptr && consumer.is_durable()) files_->SyncNames();
+  consumers_.erase(consumers_.find(consumer.name()));
+  stream_.OnInterestChanged();
+}
+
+void ConsumerSet::DeleteAll() {
+  for (const auto& [name, consumer] : consumers_) consumer->Finish(kConsumerDeleted, false);
+  consumers_.clear();
 }
 
 }  // namespace martlet::jetstream

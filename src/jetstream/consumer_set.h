@@ -46,10 +46,9 @@ class ConsumerSet {
   void Load(const std::vector<ConsumerRecord>& records);
   /// Creates or updates one as `action` says: "", "create" or "update". `config` is as it was sent.
   ApiError Take(ConsumerConfig config, std::string_view action, bool pedantic, Consumer*& taken);
-  void Delete(Consumer& consumer, std::string_view status = "409 Consumer Deleted");
-  /// The same, but the object lives until BuryRetired(): a consumer may ask for it itself.
-  void Retire(Consumer& consumer);
-  void BuryRetired() { retired_.clear(); }
+  void Delete(Consumer& consumer);
+  /// For a stream that is being deleted: its messages stay as they are.
+  void DeleteAll();
 
  private:
   void LoadOne(const std::string& id);
@@ -58,14 +57,12 @@ class ConsumerSet {
   ApiError Create(const std::string& name, ConsumerConfig config, Consumer*& taken);
   ApiError CheckNew(const ConsumerConfig& config) const;
   bool IsPartition(std::string_view own_name, const ConsumerConfig& config) const;
-  void Forget(Consumer& consumer);
 
   Stream& stream_;
   Context& context_;
   const StreamConfig& config_;
   const StreamFiles* const files_;  // null: the stream is in memory
   ByName consumers_;
-  std::vector<std::unique_ptr<Consumer>> retired_;
 };
 
 }  // namespace martlet::jetstream

@@ -14,8 +14,11 @@
 
 #include "base/random.h"
 #include "base/timer_wheel.h"
+#include "jetstream/deadline.h"
 #include "jetstream/host.h"
+#include "jetstream/outbox.h"
 #include "jetstream/settings.h"
+#include "jetstream/work_list.h"
 #include "store/disk.h"
 #include "store/journal.h"
 
@@ -62,30 +65,8 @@ class Handler {
   Call call_;
 };
 
-/// Answers and other messages in the order in which they were made. They leave when all that they
-/// speak of is stored.
-class Outbox {
- public:
-  explicit Outbox(Host& host) : host_(host) {}
-
-  void Send(const Outgoing& message);
-  /// Sends the collected messages; until Close(), further ones are sent at once. If there is a
-  /// refusal, waiting clients get it instead of their answers.
-  void Open(std::string_view refusal = {});
-  void Close() { open_ = false; }
-
- private:
-  struct Item {
-    AccountId account;
-    bool is_copy;
-    uint32_t sizes[5];  // of subject, shown subject, reply, headers and body
-  };
-
-  Host& host_;
-  bool open_ = false;
-  std::vector<Item> items_;
-  std::string text_;
-};
+/// How soon a message is read again after the disk has refused it.
+inline constexpr int64_t kReadRetryNs = kSecondNs;
 
 /// Bytes that streams take, and that they have reserved with max_bytes.
 struct Usage {
@@ -117,25 +98,33 @@ struct Context {
   std::optional<store::Journal> journal;  // with a disk
   std::string disk_failure;               // why the disk refuses writes; empty: it takes them
   absl::flat_hash_map<uint64_t, Handler> handlers;  // by subscription
-  std::vector<Consumer*> ready;                     // that may have something to deliver
+  WorkList<Consumer> ready;                         // that may have something to deliver
+  WorkList<Consumer> idle_consumers;                // whose inactive threshold may have passed
+  WorkList<Consumer> push_consumers;
   // With changes that are not in a file yet.
-  std::vector<StreamStorage*> changed_streams;
-  std::vector<StreamStorage*> failed_streams;  // the disk has refused them
-  std::vector<Consumer*> changed_consumers;
+  WorkList<StreamStorage> changed_streams;
+  WorkList<StreamStorage> failed_streams;  // the disk has refused them
+  WorkList<Consumer> urgent_consumers;     // a client waits until they are stored
+  WorkList<Consumer> changed_consumers;    // the others
+  size_t backup_bytes = 0;                 // of removed messages that running backups keep
   std::vector<std::unique_ptr<Task>> tasks;
-  std::vector<StreamSources*> copying_streams;  // mirrors, and those with sources
-  Usage usage;                                  // of all accounts
-  size_t streams = 0;                           // of all accounts
+  WorkList<StreamSources> copying_streams;  // mirrors, and those with sources
+  Usage usage;                              // of all accounts
+  size_t streams = 0;                       // of all accounts
+  size_t atomic_batches = 0;                // open ones, of all streams
+  size_t fast_batches = 0;
 
   int64_t now() { return host.Now(); }
   /// False when the disk is so full that only deletions are allowed. `bytes` are about to be
   /// written.
   bool HasDiskRoom(uint64_t bytes = 0);
-  /// Arms a timer for a time on the clock of now().
+  /// Arms a timer for a time on the clock of now(). Timers have another clock, which stands still
+  /// during a turn, so it may fire early: its handler must check the time.
   void ArmAt(base::Timer& timer, int64_t at_ns);
   /// 22 characters that no other call returns.
   std::string NewId();
 
+  /// Sends a response.
   void Send(AccountId account, std::string_view subject, std::string_view headers,
             std::string_view body) {
     outbox.Send({.account = account, .subject = subject, .headers = headers, .body = body});
@@ -157,7 +146,7 @@ class Inlet {
 
  private:
   Context& context_;
-  const uint64_t subscription_;
+  uint64_t subscription_ = 0;  // 0: none
 };
 
 }  // namespace martlet::jetstream

@@ -16,31 +16,35 @@ namespace martlet::jetstream {
 
 // It takes all subjects of the API but those that streams and consumers answer themselves: who asks
 // for one that is not there is told so by "no responders".
-class Engine::Desk {
+class Engine::AccountApi {
  public:
-  Desk(Context& context, AccountId id, const std::string& name, const AccountLimits* limits)
-      : context_(context) {
-    if (limits != nullptr) account_ = std::make_unique<Account>(context, id, name, *limits);
+  AccountApi(Context& context, AccountId id, const std::string& name)
+      : account_(context, id, name) {}
+
+  Account& account() { return account_; }
+
+  void Subscribe() {
+    if (!inlets_.empty()) return;
     std::vector<std::string> prefixes = {"$JS.API."};
-    const std::string& domain = context.settings.options.domain;
+    const std::string& domain = account_.context().settings.options.domain;
     if (!domain.empty()) prefixes.push_back("$JS." + domain + ".API.");
     for (const std::string& prefix : prefixes) {
       for (const char* const subjects : kApiSubjects) {
-        inlets_.push_back(std::make_unique<Inlet>(context, id, prefix + subjects,
-                                                  Handler::Bind<&Desk::OnRequest>(this)));
+        inlets_.push_back(std::make_unique<Inlet>(account_.context(), account_.id(),
+                                                  prefix + subjects,
+                                                  Handler::Bind<&AccountApi::OnRequest>(this)));
       }
     }
   }
-
-  Account* account() const { return account_.get(); }
+  void Unsubscribe() { inlets_.clear(); }
 
  private:
   void OnRequest(const Incoming& message) {
-    account_ == nullptr ? RefuseRequest(context_, message) : PerformRequest(*account_, message);
+    account_.enabled() ? PerformRequest(account_, message)
+                       : RefuseRequest(account_.context(), message);
   }
 
-  Context& context_;
-  std::unique_ptr<Account> account_;
+  Account account_;
   std::vector<std::unique_ptr<Inlet>> inlets_;
 };
 
@@ -51,22 +55,59 @@ Engine::Engine(Host& host, base::TimerWheel& timers, store::Disk* disk, uint64_t
 // Accounts end before the context.
 Engine::~Engine() { context_.tasks.clear(); }
 
-void Engine::AddAccount(AccountId id, const std::string& name, const AccountLimits* limits) {
-  desks_.push_back(std::make_unique<Desk>(context_, id, name, limits));
+void Engine::SetAccounts(const std::vector<AccountSettings>& accounts) {
+  std::map<std::string_view, const AccountLimits*> listed;
+  for (const AccountSettings& account : accounts) {
+    listed.emplace(account.name, account.limits);
+    std::unique_ptr<AccountApi>& api = accounts_[account.name];
+    if (api == nullptr) api = std::make_unique<AccountApi>(context_, account.id, account.name);
+  }
+  for (const auto& [name, api] : accounts_) {
+    const auto found = listed.find(name);
+    found == listed.end() ? api->Unsubscribe() : api->Subscribe();
+    if (found == listed.end() || found->second == nullptr) {
+      Disable(api->account());
+      continue;
+    }
+    api->account().Enable(*found->second);
+    if (const auto closed = closed_streams_.extract(name)) {
+      for (const std::string& id : closed.mapped()) LoadStream(id);
+    }
+  }
+  context_.host.WantWork();
+}
+
+void Engine::Disable(Account& account) {
+  if (!account.streams().empty()) committer_.Close();
+  for (const auto& [name, stream] : account.streams()) {
+    for (const auto& [consumer_name, consumer] : stream->consumers()) {
+      consumer->Finish("409 Server Shutdown", true);
+    }
+    stream->storage().Sync();
+    const StreamFiles* const files = stream->storage().files();
+    if (files != nullptr) closed_streams_[account.name()].push_back(files->id());
+    context_.host.Report(
+        base::LogLevel::kWarning,
+        "Closed stream '" + stream->Label() + "', because its account has no JetStream now; " +
+            (files != nullptr ? "its files stay" : "it was in memory and is gone"));
+  }
+  account.Disable();
 }
 
 Account* Engine::FindAccount(std::string_view name) const {
-  for (const auto& desk : desks_) {
-    if (desk->account() != nullptr && desk->account()->name() == name) return desk->account();
-  }
-  return nullptr;
+  const auto found = accounts_.find(name);
+  if (found == accounts_.end() || !found->second->account().enabled()) return nullptr;
+  return &found->second->account();
 }
 
 void Engine::Take(uint64_t subscription, const Incoming& message) {
+  if (context_.outbox.sends_to_clients_only()) return;
+  // Other servers may pass on a reply that ours would have refused.
+  const std::string_view reply =
+      subject::MaySend(Purpose::kResponse, message.reply) ? message.reply : std::string_view();
   Item item{.subscription = subscription, .account = message.account, .sizes = {}};
   size_t part = 0;
-  for (const std::string_view text :
-       {message.subject, message.reply, message.headers, message.body}) {
+  for (const std::string_view text : {message.subject, reply, message.headers, message.body}) {
     text_.append(text);
     item.sizes[part++] = static_cast<uint32_t>(text.size());
   }
@@ -91,16 +132,19 @@ void Engine::HandleMessages() {
 
 template <class Each>
 void Engine::ForEachStream(Each&& each) const {
-  for (const auto& desk : desks_) {
-    if (desk->account() == nullptr) continue;
-    for (const auto& [name, stream] : desk->account()->streams()) each(*stream);
+  for (const auto& [account, api] : accounts_) {
+    for (const auto& [name, stream] : api->account().streams()) each(*stream);
   }
 }
 
 void Engine::CheckInterest() {
   if (!std::exchange(interest_changed_, false)) return;
-  ForEachStream([](const Stream& stream) {
-    for (const auto& [name, consumer] : stream.consumers()) consumer->CheckInterest();
+  context_.push_consumers.ForEach([](Consumer& consumer) { consumer.CheckInterest(); });
+}
+
+void Engine::DeleteInactive() {
+  context_.idle_consumers.Drain([](Consumer& consumer) {
+    if (consumer.CheckInactive()) consumer.stream().consumers().Delete(consumer);
   });
 }
 
@@ -109,28 +153,31 @@ void Engine::CheckInterest() {
 
 void Engine::Load() {
   if (context_.disk == nullptr) return;
-  for (const std::string& id : StreamFiles::List(*context_.disk)) {
-    auto files = std::make_unique<StreamFiles>(*context_.disk, id);
-    std::optional<StreamRecord> record = files->Load();
-    if (!record) {
-      if (files->HasAny()) {
-        context_.host.Report(base::LogLevel::kError,
-                             "JetStream cannot read the configuration of the stream in streams/" +
-                                 id + ", which stays as it is");
-      }
-      continue;
-    }
-    Account* const account = FindAccount(record->account);
-    if (account == nullptr || account->Find(record->config.name) != nullptr) {
-      context_.host.Report(base::LogLevel::kWarning,
-                           "Stream '" + record->config.name + "' in streams/" + id +
-                               " belongs to account '" + record->account +
-                               "', which has no JetStream now; it stays as it is");
-      continue;
-    }
-    account->Restore(*std::move(record), std::move(files));
-  }
+  for (const std::string& id : StreamFiles::List(*context_.disk)) LoadStream(id);
   OnSyncTimer();
+}
+
+void Engine::LoadStream(const std::string& id) {
+  auto files = std::make_unique<StreamFiles>(*context_.disk, id);
+  std::optional<StreamRecord> record = files->Load();
+  if (!record) {
+    if (files->HasAny()) {
+      context_.host.Report(base::LogLevel::kError,
+                           "JetStream cannot read the configuration of the stream in streams/" +
+                               id + ", which stays as it is");
+    }
+    return;
+  }
+  Account* const account = FindAccount(record->account);
+  if (account == nullptr || account->Find(record->config.name) != nullptr) {
+    context_.host.Report(base::LogLevel::kWarning,
+                         "Stream '" + record->config.name + "' in streams/" + id +
+                             " belongs to account '" + record->account +
+                             "', which has no JetStream now; it stays as it is");
+    if (account == nullptr) closed_streams_[record->account].push_back(id);
+    return;
+  }
+  account->Restore(*std::move(record), std::move(files));
 }
 
 // Takes the place of all answers of a turn that could not be stored.
@@ -155,12 +202,7 @@ void Engine::OnSyncTimer() {
 
 void Engine::Deliver() {
   constexpr size_t kMessagesInTurn = 256;  // of one consumer; then the next one has its turn
-  for (Consumer* consumer : std::exchange(context_.ready, {})) {
-    consumer->set_ready(false);
-    if (!consumer->Deliver(kMessagesInTurn)) continue;
-    consumer->set_ready(true);
-    context_.ready.push_back(consumer);
-  }
+  context_.ready.Drain([](Consumer& consumer) { consumer.Deliver(kMessagesInTurn); });
 }
 
 // Returns whether any of them has more to do.
@@ -176,23 +218,25 @@ bool Engine::ContinueTasks() {
 
 // Only what is stored is copied, and the copies are stored in the next turn.
 void Engine::CopySources() {
-  for (StreamSources* const sources : context_.copying_streams) {
-    if (sources->Step()) context_.host.WantWork();
-  }
+  context_.copying_streams.ForEach([&](StreamSources& sources) {
+    if (sources.Step()) context_.host.WantWork();
+  });
 }
 
 void Engine::Work() {
+  context_.outbox.Collect();
   HandleMessages();
   CheckInterest();
+  DeleteInactive();
   const bool stored = committer_.Commit();
   context_.outbox.Open(stored ? std::string() : StoreFailure());
   Deliver();
   const bool tasks_go_on = ContinueTasks();
   context_.outbox.Close();
   CopySources();
-  ForEachStream([](Stream& stream) { stream.consumers().BuryRetired(); });
   // Deliveries may change streams as well, but nobody waits for that.
-  if (!context_.changed_streams.empty()) context_.host.WantWork();
+  if (!context_.changed_streams.empty() || !context_.urgent_consumers.empty())
+    context_.host.WantWork();
   committer_.SaveLater();
   if (context_.ready.empty() && !tasks_go_on) return;
   // Who cannot take more now is not helped by asking all the time.
@@ -218,9 +262,9 @@ void Engine::Flush() {
 Statistics Engine::Count() const {
   Statistics all;
   all.usage = context_.usage;
-  for (const auto& desk : desks_) {
-    const Account* const account = desk->account();
-    if (account == nullptr) continue;
+  for (const auto& [account_name, api] : accounts_) {
+    const Account* const account = &api->account();
+    if (!account->enabled()) continue;
     ++all.accounts;
     all.requests += account->requests;
     all.errors += account->errors;
@@ -238,9 +282,9 @@ void Engine::Write(const Details& details, json::Writer& json) const {
   // The reference prints limits, and those that are none as the largest number.
   const auto limit = [](int64_t bytes) { return static_cast<uint64_t>(bytes); };
   json.BeginArray();
-  for (const auto& desk : desks_) {
-    const Account* const account = desk->account();
-    if (account == nullptr) continue;
+  for (const auto& [account_name, api] : accounts_) {
+    const Account* const account = &api->account();
+    if (!account->enabled()) continue;
     if (!details.account.empty() && account->name() != details.account) continue;
     json.BeginObject();
     json.Member("name", std::string_view(account->name()));

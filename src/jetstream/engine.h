@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/timer_wheel.h"
@@ -39,6 +40,12 @@ struct Details {
   bool config = false;
 };
 
+struct AccountSettings {
+  AccountId id = subject::kGlobalAccount;
+  std::string name;
+  const AccountLimits* limits = nullptr;  // borrowed for the call; null: it has no JetStream
+};
+
 /// Incoming messages are kept until Work(), which handles them in order, sends the answers, and
 /// then lets the consumers deliver. So nothing is answered, and no consumer sees a message, before
 /// it is stored.
@@ -55,9 +62,13 @@ class Engine {
   Engine(const Engine&) = delete;
   Engine& operator=(const Engine&) = delete;
 
-  /// Without `limits` JetStream is off for the account.
-  void AddAccount(AccountId id, const std::string& name, const AccountLimits* limits);
-  /// Takes the streams from the disk. Once, after all accounts.
+  /// Sets all accounts, at the start and after a reload. One that loses JetStream, or is not listed
+  /// any more, keeps its files; one that gains JetStream gets the streams that Load() has found.
+  void SetAccounts(const std::vector<AccountSettings>& accounts);
+  /// After a reload. The directory, the domain and the sync interval must not have changed.
+  void SetSettings(Settings settings) { context_.settings = std::move(settings); }
+  const Settings& settings() const { return context_.settings; }
+  /// Takes the streams from the disk. Once, after the first SetAccounts().
   void Load();
   /// A message for a subscription that the host was asked for.
   void Take(uint64_t subscription, const Incoming& message);
@@ -70,9 +81,10 @@ class Engine {
   /// Syncs everything and removes the journal. Stop() does so too.
   void Flush();
 
-  bool has_streams() const { return context_.streams > 0; }
+  bool has_streams() const { return context_.streams > 0 || !closed_streams_.empty(); }
   bool disk_fails() const { return !context_.disk_failure.empty(); }
   Statistics Count() const;
+  /// Null unless it has JetStream.
   Account* FindAccount(std::string_view name) const;
   /// An array with the details of each account for /jsz.
   void Write(const Details& details, json::Writer& json) const;
@@ -81,8 +93,7 @@ class Engine {
                           const std::string& consumer) const;
 
  private:
-  // The API of an account, or its substitute.
-  class Desk;
+  class AccountApi;
   struct Item {
     uint64_t subscription;
     AccountId account;
@@ -91,7 +102,10 @@ class Engine {
 
   template <class Each>
   void ForEachStream(Each&& each) const;
+  void LoadStream(const std::string& id);
+  void Disable(Account& account);
   void HandleMessages();
+  void DeleteInactive();
   std::string StoreFailure() const;
   void OnSyncTimer();
   void CheckInterest();
@@ -101,7 +115,9 @@ class Engine {
 
   Context context_;
   Committer committer_{context_};
-  std::vector<std::unique_ptr<Desk>> desks_;
+  std::map<std::string, std::unique_ptr<AccountApi>, std::less<>> accounts_;
+  // The ids of the streams on disk whose account has no JetStream, by account.
+  std::map<std::string, std::vector<std::string>> closed_streams_;
   std::vector<Item> items_;
   std::string text_;
   bool interest_changed_ = false;

@@ -7,10 +7,12 @@
 
 #include "base/log_line.h"
 #include "subject/account.h"
+#include "subject/reserved.h"
 
 namespace martlet::jetstream {
 
 using subject::AccountId;
+using subject::Purpose;
 
 /// A message that JetStream publishes. The views are borrowed.
 struct Outgoing {
@@ -20,11 +22,12 @@ struct Outgoing {
   std::string_view reply;
   std::string_view headers;  // the whole block, or empty
   std::string_view body;
-  bool is_copy = false;  // of a stored message, and no answer
+  Purpose purpose = Purpose::kResponse;
 };
 
 /// The kind of subscriber to look for. kExact: one that named the subject without wildcards.
-enum class Audience : uint8_t { kAnybody, kPlain, kExact, kGroup };
+/// The engine's own subscriptions count only for kAnybodyOrStream.
+enum class Audience : uint8_t { kAnybody, kAnybodyOrStream, kPlain, kExact, kGroup };
 
 /// Thread: that of the engine.
 class Host {
@@ -34,7 +37,8 @@ class Host {
   /// From now on, messages arrive with the returned number, which is never 0.
   virtual uint64_t Subscribe(AccountId account, std::string_view subject) = 0;
   virtual void Unsubscribe(uint64_t subscription) = 0;
-  /// Returns false if the message has no recipient.
+  /// For the Outbox alone. Returns false if the message has no recipient. The engine's own
+  /// subscriptions get it during the call.
   virtual bool Publish(const Outgoing& message) = 0;
   /// `group` is for Audience::kGroup.
   virtual bool IsWanted(AccountId account, std::string_view subject, Audience audience,

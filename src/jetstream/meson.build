@@ -35,6 +35,7 @@ jetstream_lib = static_library('jetstream',
   'direct_get.cpp',
   'engine.cpp',
   'headers.cpp',
+  'outbox.cpp',
   'pinned_client.cpp',
   'publish_checks.cpp',
   'pull_delivery.cpp',
@@ -54,7 +55,7 @@ jetstream_lib = static_library('jetstream',
   'subject_transform.cpp',
   # With the address sanitizer GCC takes an empty std::optional for uninitialized (GCC bug 80635).
   cpp_args: get_option('b_sanitize').contains('address') ? cxx.get_supported_arguments('-Wno-maybe-uninitialized') : [],
-  override_options: ['unity_size=16'],
+  override_options: ['unity_size=18'],
   dependencies: jetstream_needs)
 jetstream_dep = declare_dependency(link_with: [jetstream_lib, jetstream_cold_lib],
   dependencies: [store_dep, archive_dep, auth_dep, config_dep, json_dep])

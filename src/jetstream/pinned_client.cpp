@@ -8,7 +8,7 @@ namespace martlet::jetstream {
 void PinnedClient::Pin(PullRequest& request) {
   id_ = request.pin = context_.NewId();
   pinned_at_ns_ = context_.now();
-  context_.ArmAt(timer_, pinned_at_ns_ + config_.priority_timeout_ns);
+  Renew();
   consumer_.Tell("PINNED", "consumer_group_pinned", [&](json::Writer& json) {
     json.Member("account", std::string_view(consumer_.stream().account().name()));
     json.Member("group", std::string_view(request.group));
@@ -16,7 +16,9 @@ void PinnedClient::Pin(PullRequest& request) {
   });
 }
 
-void PinnedClient::Renew() { context_.ArmAt(timer_, context_.now() + config_.priority_timeout_ns); }
+void PinnedClient::Renew() {
+  context_.ArmAt(timer_, After(context_.now(), config_.priority_timeout_ns));
+}
 
 void PinnedClient::Unpin(std::string_view group) {
   if (!id_.empty()) {

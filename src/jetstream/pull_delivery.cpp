@@ -45,7 +45,7 @@ bool PullDelivery::Refuses(const PullRequest& request, std::string& status) {
     return refuse("409 Exceeded MaxRequestBatch of " + std::to_string(config_.max_batch));
   }
   if (config_.max_expires_ns > 0 && request.expires_ns != 0 &&
-      request.expires_ns > context_.now() + config_.max_expires_ns) {
+      request.expires_ns > After(context_.now(), config_.max_expires_ns)) {
     return refuse("409 Exceeded MaxRequestExpires of " +
                   base::GoDuration(std::chrono::nanoseconds(config_.max_expires_ns)));
   }
@@ -98,7 +98,7 @@ void PullDelivery::AddRequest(std::string_view reply, std::string_view text) {
       int64_t wanted = 0;
       // The list has no other way to look at all of it.
       requests_.RemoveIf([&](const PullRequest& other) {
-        wanted += other.messages;
+        wanted += std::clamp<int64_t>(other.messages, 0, std::numeric_limits<int32_t>::max());
         return false;
       });
       if (static_cast<int64_t>(there) < wanted)
@@ -138,7 +138,7 @@ const PullRequest* PullDelivery::NextRequest(int64_t bytes) {
   while (!requests_.empty() && cycled < requests_.size()) {
     PullRequest& request = requests_.front();
     if (request.expires_ns != 0 && request.expires_ns <= context_.now()) {
-      SendStatusWithRest(request, "408 Request Timeout");
+      TimeOut(request);
       requests_.Pop();
       continue;
     }
@@ -175,6 +175,7 @@ const PullRequest* PullDelivery::NextRequest(int64_t bytes) {
                                {})) {
       return &request;
     }
+    if (assigned) pin_.Forget();
     requests_.Pop();
   }
   return nullptr;
@@ -184,11 +185,11 @@ std::string PullDelivery::Serve() {
   PullRequest& request = requests_.front();
   std::string completed;
   if (request.heartbeat_ns > 0) {
-    request.next_heartbeat_ns = context_.now() + request.heartbeat_ns;
+    request.next_heartbeat_ns = After(context_.now(), request.heartbeat_ns);
   }
   if (request.messages <= 1 && request.bytes > 0) {
     PullRequest last = request;
-    --last.messages;
+    last.messages = 0;
     completed = "NATS/1.0 409 Batch Completed\r\n" + last.Rest() + "\r\n";
   }
   requests_.Serve();
@@ -202,7 +203,7 @@ void PullDelivery::CheckRequests(bool at_end) {
   requests_.RemoveIf([&](PullRequest& request) {
     const bool expired = request.expires_ns != 0 && request.expires_ns <= now;
     if (expired) {
-      SendStatusWithRest(request, "408 Request Timeout");
+      TimeOut(request);
       return true;
     }
     if (at_end && request.no_wait && (request.expires_ns == 0 || request.delivered > 0)) {
@@ -216,7 +217,7 @@ void PullDelivery::CheckRequests(bool at_end) {
     if (request.next_heartbeat_ns != 0) {
       if (request.next_heartbeat_ns <= now) {
         consumer_.SendHeartbeat(request.reply, acks_.delivered(), {});
-        request.next_heartbeat_ns = now + request.heartbeat_ns;
+        request.next_heartbeat_ns = After(now, request.heartbeat_ns);
       }
       due = std::min(due, request.next_heartbeat_ns);
     }
@@ -227,9 +228,16 @@ void PullDelivery::CheckRequests(bool at_end) {
   context_.ArmAt(request_timer_, due);
 }
 
+// The client was there until now, and needs a moment to send its next request.
+void PullDelivery::TimeOut(const PullRequest& request) {
+  SendStatusWithRest(request, "408 Request Timeout");
+  consumer_.Touch();
+}
+
+// Only a delivery can tell whether a request with `no_wait` has got all that there is.
 void PullDelivery::OnRequestTimer() {
-  CheckRequests(true);
-  context_.host.WantWork();
+  CheckRequests(false);
+  consumer_.WantDelivery();
 }
 
 void PullDelivery::Finish(std::string_view status, bool with_rest) {
@@ -241,7 +249,7 @@ void PullDelivery::Finish(std::string_view status, bool with_rest) {
 
 void PullDelivery::SendStatusWithRest(const PullRequest& request, std::string_view status) {
   const std::string headers = "NATS/1.0 " + std::string(status) + "\r\n" + request.Rest() + "\r\n";
-  context_.Send(consumer_.stream().account_id(), request.reply, headers, {});
+  consumer_.SendHeaders(request.reply, headers);
 }
 
 }  // namespace martlet::jetstream

@@ -57,6 +57,7 @@ class PullDelivery {
   bool Refuses(const PullRequest& request, std::string& status);
   bool ServesPin(PullRequest& request, bool& cycles, bool& assigned);
   void SendStatusWithRest(const PullRequest& request, std::string_view status);
+  void TimeOut(const PullRequest& request);
   void OnRequestTimer();
 
   ConsumerContext& consumer_;

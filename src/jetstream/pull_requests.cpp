@@ -5,6 +5,7 @@
 
 #include "base/ascii.h"
 #include "base/go_parse.h"
+#include "jetstream/deadline.h"
 #include "jetstream/fields.h"
 
 namespace martlet::jetstream {
@@ -56,12 +57,12 @@ std::string ReadPullRequest(std::string_view text, int64_t now_ns, PullRequest& 
   if (body.heartbeat > 0) {
     if (body.heartbeat > body.expires / 2) return "heartbeat value too large";
     request.heartbeat_ns = body.heartbeat;
-    request.next_heartbeat_ns = now_ns + body.heartbeat;
+    request.next_heartbeat_ns = After(now_ns, body.heartbeat);
   }
   request.messages = body.batch;
   request.bytes = body.max_bytes;
   request.no_wait = body.no_wait;
-  if (body.expires != 0) request.expires_ns = now_ns + body.expires;
+  if (body.expires != 0) request.expires_ns = After(now_ns, body.expires);
   request.is_object = true;
   request.group = std::move(body.group);
   request.pin = std::move(body.id);
@@ -97,7 +98,7 @@ void PullRequests::Place(std::list<PullRequest>& one) {
 bool PullRequests::Serve() {
   PullRequest& request = requests_.front();
   ++request.delivered;
-  --request.messages;
+  if (request.messages > 0) --request.messages;
   std::list<PullRequest> served;
   served.splice(served.end(), requests_, requests_.begin());
   if (served.front().messages <= 0) return true;

@@ -10,12 +10,11 @@
 #include "jetstream/consumer_context.h"
 #include "jetstream/context.h"
 #include "jetstream/push_state.h"
-#include "store/message_log.h"
 
 namespace martlet::jetstream {
 
-/// Decides when a message may go to the deliver subject: by its subscribers, flow control, the rate
-/// limit and the replay policy. Sends heartbeats and flow control requests. In a pull consumer it
+/// Decides when a message may go to the deliver subject: by its subscribers and flow control.
+/// Sends heartbeats and flow control requests. In a pull consumer it
 /// is never started.
 ///
 /// Ownership:  its consumer's.
@@ -29,10 +28,8 @@ class PushDelivery {
         config_(consumer.config()),
         acks_(acks) {}
 
-  /// Sets up flow control, the rate limit and the replay, as configured.
+  /// Sets up flow control and heartbeats, as configured.
   void Start(int64_t now_ns);
-  /// Does nothing unless heartbeats are configured.
-  void StartHeartbeats(int64_t now_ns);
 
   /// Whether the deliver subject had a subscriber at the last check.
   bool bound() const { return bound_; }
@@ -46,14 +43,12 @@ class PushDelivery {
   /// Takes an answer that arrived on this subject. Returns false unless it is the awaited one.
   bool AnswerFlow(std::string_view subject) { return flow_.Answer(subject); }
 
-  /// Returns how many nanoseconds the message has to wait, by the rate limit and the replay policy.
-  /// Asking again for the same message does not charge its bytes again.
-  int64_t Wait(const store::StoredMessage& message, int64_t bytes);
   /// Counts a message that was sent, and asks for flow control if that is due.
-  void OnSent(const store::StoredMessage& message, int64_t bytes, int64_t now_ns);
+  void OnSent(int64_t bytes, int64_t now_ns);
 
  private:
   void AskForFlow();
+  void AskForAcks();
   void OnHeartbeatTimer();
 
   ConsumerContext& consumer_;
@@ -62,13 +57,10 @@ class PushDelivery {
   const AckState& acks_;
   bool bound_ = false;
   FlowWindow flow_;
-  RateLimit rate_;
-  uint64_t replay_end_ = 0;  // up to here messages come as far apart as they were stored
-  int64_t replay_last_ns_ = 0;
-  int64_t held_until_ns_ = 0;
-  int64_t paced_ = 0;  // sequence of the message that has paid for its bytes
   int64_t next_heartbeat_ns_ = 0;
   base::Timer heartbeat_timer_ = base::Timer::Bind<&PushDelivery::OnHeartbeatTimer>(this);
+  // With the flow control ack policy, the end of a burst does not wait for a distant heartbeat.
+  base::Timer burst_timer_ = base::Timer::Bind<&PushDelivery::AskForAcks>(this);
 };
 
 }  // namespace martlet::jetstream

@@ -115,7 +115,6 @@ uint64_t Stream::Append(std::string_view subject, std::string_view headers, std:
   scheduler_.OnStored(subject, headers, sequence, time_ns);
   retention_.OnStored(subject);
   ReportUsage();
-  if (!expiry_.armed() || ttl_seconds > 0) expiry_.Arm();
   return sequence;
 }
 
@@ -128,10 +127,8 @@ void Stream::SkipTo(uint64_t sequence, int64_t time_ns) {
 
 bool Stream::Remove(uint64_t sequence, bool lasting) {
   const store::Subject* const subject = log_.SubjectOf(sequence);
-  if (subject == nullptr || removing_ == sequence) return false;
-  const uint64_t outer = std::exchange(removing_, sequence);
+  if (subject == nullptr) return false;
   for (const auto& [name, consumer] : consumers_) consumer->OnRemoved(sequence, *subject);
-  removing_ = outer;
   for (StreamBackup* const backup : backups_) backup->OnRemoved(*this, sequence);
   log_.Remove(sequence, lasting);
   storage_.Change();
@@ -163,12 +160,13 @@ uint64_t Stream::Purge(const PurgeRequest& request) {
   const uint64_t first = log_.state().first_sequence;
   uint64_t matching = log_.Count(filter, first);
   uint64_t purged = 0;
-  if (filter.all() && request.keep == 0) {
+  if (filter.all() && request.keep == 0 && backups_.empty()) {
     purged = log_.RemoveBelow(request.below == 0 ? log_.state().last_sequence + 1 : request.below);
   } else {
     for (uint64_t at = log_.Next(filter, first);
          at != 0 && matching > request.keep && (request.below == 0 || at < request.below);
          at = log_.Next(filter, at + 1), --matching) {
+      for (StreamBackup* const backup : backups_) backup->OnRemoved(*this, at);
       log_.Remove(at);
       ++purged;
     }

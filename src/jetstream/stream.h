@@ -109,8 +109,6 @@ class Stream {
   void RemoveBackup(StreamBackup& backup) { std::erase(backups_, &backup); }
 
   // For its consumers.
-  /// See ConsumerSet::Retire().
-  void Retire(Consumer& consumer) { consumers_.Retire(consumer); }
   /// The consumer needs the message no longer.
   void OnAcknowledged(uint64_t sequence) { retention_.OnAcknowledged(sequence); }
   /// A consumer has gone, moved or changed its filters: an interest stream drops what nobody needs.
@@ -125,7 +123,6 @@ class Stream {
   Context& context_;
   StreamConfig config_;
   const int64_t created_ns_;
-  uint64_t removing_ = 0;               // a message that is on its way out
   uint64_t counted_bytes_ = 0;          // as the account knows them
   std::vector<StreamBackup*> backups_;  // that are on their way
 

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <limits>
 #include <string>
 
 #include "base/go_text.h"
@@ -15,38 +14,65 @@ namespace martlet::jetstream {
 StreamExpiry::StreamExpiry(Stream& stream)
     : stream_(stream), context_(stream.context()), config_(stream.config()), log_(stream.log()) {}
 
+void StreamExpiry::Add(uint64_t sequence, int64_t time_ns, int64_t ttl_seconds) {
+  ageless_below_ = std::min(ageless_below_, sequence);  // a mirror may be cut back
+  if (config_.max_age_ns > 0) WakeBy(After(time_ns, config_.max_age_ns));
+  if (ttl_seconds <= 0 || ttl_seconds > kNever / kSecondNs) return;
+  const int64_t due = After(time_ns, ttl_seconds * kSecondNs);
+  expiries_.emplace(due, sequence);
+  WakeBy(due);
+}
+
 void StreamExpiry::Arm() {
-  int64_t due = std::numeric_limits<int64_t>::max();
   if (config_.max_age_ns > 0 && log_.state().messages > 0) {
-    due = log_.FirstTime() + config_.max_age_ns;
+    WakeBy(After(log_.FirstTime(), config_.max_age_ns));
   }
-  if (!expiries_.empty()) due = std::min(due, expiries_.begin()->first);
-  if (due == std::numeric_limits<int64_t>::max()) return timer_.Disarm();
-  // Messages that never expire may stand in front.
-  constexpr int64_t kSoonestNs = 50'000'000;
-  context_.ArmAt(timer_, std::max(due, context_.now() + kSoonestNs));
+}
+
+void StreamExpiry::WakeBy(int64_t due_ns) {
+  if (due_ns == kNever || (timer_.armed() && due_ns_ <= due_ns)) return;
+  // Messages that expire close together share a commit.
+  constexpr int64_t kSoonestNs = 50 * kMillisecondNs;
+  due_ns = std::max(due_ns, context_.now() + kSoonestNs);
+  if (timer_.armed() && due_ns_ <= due_ns) return;
+  due_ns_ = due_ns;
+  context_.ArmAt(timer_, due_ns);
 }
 
 void StreamExpiry::OnTimer() {
   const int64_t now = context_.now();
+  WakeBy(ExpireByAge(now));
+  WakeBy(ExpireByTtl(now));
+  context_.host.WantWork();
+}
+
+int64_t StreamExpiry::ExpireByAge(int64_t now_ns) {
+  if (config_.max_age_ns <= 0) return kNever;
   const store::SubjectFilter all;
   store::StoredMessage message;
-  for (uint64_t at = log_.Next(all, log_.state().first_sequence); config_.max_age_ns > 0 && at != 0;
+  for (uint64_t at = log_.Next(all, std::max(log_.state().first_sequence, ageless_below_)); at != 0;
        at = log_.Next(all, at + 1)) {
-    if (!log_.Read(at, message)) {
-      if (stream_.DropDamaged(at)) continue;
-      break;
+    ageless_below_ = at;
+    if (stream_.Read(at, message)) {
+      const int64_t due = After(message.time_ns, config_.max_age_ns);
+      if (due > now_ns) return due;
+      if (ReadTtl(HeaderOf(message.headers, "Nats-TTL")) == kNeverExpires) continue;
+      Expire(at);
     }
-    if (message.time_ns + config_.max_age_ns > now) break;
-    if (ReadTtl(HeaderOf(message.headers, "Nats-TTL")) != kNeverExpires) Expire(at);
+    if (log_.Has(at)) return now_ns + kReadRetryNs;
   }
-  while (!expiries_.empty() && expiries_.begin()->first <= now) {
-    const uint64_t sequence = expiries_.begin()->second;
-    expiries_.erase(expiries_.begin());
-    Expire(sequence);
+  return kNever;
+}
+
+int64_t StreamExpiry::ExpireByTtl(int64_t now_ns) {
+  while (!expiries_.empty()) {
+    const auto first = expiries_.begin();
+    if (first->first > now_ns) return first->first;
+    Expire(first->second);
+    if (log_.Has(first->second)) return now_ns + kReadRetryNs;
+    expiries_.erase(first);
   }
-  Arm();
-  context_.host.WantWork();
+  return kNever;
 }
 
 void StreamExpiry::Expire(uint64_t sequence) {

@@ -25,16 +25,18 @@ class StreamExpiry {
   StreamExpiry(const StreamExpiry&) = delete;
   StreamExpiry& operator=(const StreamExpiry&) = delete;
 
-  /// Notes a message with a TTL of its own; others are ignored. Call Arm() afterwards.
-  void Add(uint64_t sequence, int64_t time_ns, int64_t ttl_seconds) {
-    if (ttl_seconds > 0) expiries_.emplace(time_ns + ttl_seconds * kSecondNs, sequence);
-  }
-  /// Sets the timer for the message that expires first, or stops it if there is none.
+  /// Notes a message, and moves the timer forward if it expires before all others.
+  void Add(uint64_t sequence, int64_t time_ns, int64_t ttl_seconds);
+  /// Follows `max_age` after a start or an update.
   void Arm();
-  bool armed() const { return timer_.armed(); }
 
  private:
+  /// Never postpones the timer, or a steady flow of messages would keep it from firing.
+  void WakeBy(int64_t due_ns);
   void OnTimer();
+  /// Both remove what is due, and return when more will be.
+  int64_t ExpireByAge(int64_t now_ns);
+  int64_t ExpireByTtl(int64_t now_ns);
   /// Removes an old message, or puts a marker in the place of the last one of its subject.
   void Expire(uint64_t sequence);
 
@@ -43,6 +45,8 @@ class StreamExpiry {
   const StreamConfig& config_;
   const store::MessageLog& log_;
   std::set<std::pair<int64_t, uint64_t>> expiries_;  // of messages with a time of their own
+  uint64_t ageless_below_ = 0;  // all messages before this one have `Nats-TTL: never`
+  int64_t due_ns_ = 0;          // of the timer
   base::Timer timer_ = base::Timer::Bind<&StreamExpiry::OnTimer>(this);
 };
 

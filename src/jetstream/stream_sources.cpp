@@ -18,8 +18,6 @@ StreamSources::StreamSources(Stream& stream, StreamWriter& writer)
       positions_(stream.storage().positions()),
       writer_(writer) {}
 
-StreamSources::~StreamSources() { std::erase(context_.copying_streams, this); }
-
 void StreamSources::Configure() {
   std::vector<std::unique_ptr<SourceFeed>> before = std::exchange(feeds_, {});
   if (is_mirror_ != config_.mirror.has_value()) {
@@ -49,9 +47,8 @@ void StreamSources::Configure() {
   for (const std::unique_ptr<SourceFeed>& feed : before) {
     if (feed != nullptr) feed->Leave();
   }
-  std::erase(context_.copying_streams, this);
-  if (feeds_.empty()) return;
-  context_.copying_streams.push_back(this);
+  if (feeds_.empty()) return copying_.Unlink();
+  context_.copying_streams.Add(copying_);
   log_.KeepOrder();
 }
 

@@ -27,7 +27,6 @@ class Stream;
 class StreamSources {
  public:
   StreamSources(Stream& stream, StreamWriter& writer);
-  ~StreamSources();
   StreamSources(const StreamSources&) = delete;
   StreamSources& operator=(const StreamSources&) = delete;
 
@@ -55,6 +54,7 @@ class StreamSources {
   store::MessageLog& log_;
   SourcePositions& positions_;
   StreamWriter& writer_;
+  WorkList<StreamSources>::Entry copying_{*this};
   std::vector<std::unique_ptr<SourceFeed>> feeds_;  // one for a mirror, or one for each source
   bool is_mirror_ = false;                          // what they are for
 };

@@ -26,11 +26,6 @@ StreamStorage::StreamStorage(Stream& stream, std::unique_ptr<StreamFiles> files,
   if (files_ != nullptr) log_.UseJournal(*context_.journal);
 }
 
-StreamStorage::~StreamStorage() {
-  std::erase(context_.changed_streams, this);
-  std::erase(context_.failed_streams, this);
-}
-
 void StreamStorage::Load() {
   const std::string label = "stream '" + stream_.Label() + "'";
   const store::LoadReport& report = damage_ = log_.Load();
@@ -81,14 +76,14 @@ void StreamStorage::Sync() {
 }
 
 bool StreamStorage::Conclude(bool stored) {
-  changed_ = false;
+  changed_.Unlink();
   if (stored) positions_.OnCommitted();
-  if (std::exchange(failed_, !stored) == !stored) return stored;
+  if (failed() == !stored) return stored;
   if (stored) {
-    std::erase(context_.failed_streams, this);
+    failed_.Unlink();
     for (const auto& [name, consumer] : stream_.consumers()) consumer->WantDelivery();
   } else {
-    context_.failed_streams.push_back(this);
+    context_.failed_streams.Add(failed_);
     context_.host.Report(
         base::LogLevel::kError,
         "JetStream cannot store messages of '" + stream_.Label() + "': " + context_.disk->error());

@@ -26,7 +26,6 @@ class StreamStorage {
   /// Without `files` all is in memory. Without a `log` it begins empty, or with Load().
   StreamStorage(Stream& stream, std::unique_ptr<StreamFiles> files,
                 std::unique_ptr<store::MessageLog> log);
-  ~StreamStorage();
   StreamStorage(const StreamStorage&) = delete;
   StreamStorage& operator=(const StreamStorage&) = delete;
 
@@ -38,7 +37,7 @@ class StreamStorage {
   /// Found at the start and since.
   const store::LoadReport& damage() const { return damage_; }
   /// Whether the disk has refused the last commit.
-  bool failed() const { return failed_; }
+  bool failed() const { return failed_.linked(); }
   /// The last message that cannot get lost any more.
   uint64_t settled() const {
     return files_ == nullptr ? log_.state().last_sequence : log_.committed();
@@ -58,8 +57,7 @@ class StreamStorage {
 
   /// Asks for a commit at the end of the turn.
   void Change() {
-    if (files_ == nullptr || std::exchange(changed_, true)) return;
-    context_.changed_streams.push_back(this);
+    if (files_ != nullptr) context_.changed_streams.Add(changed_);
   }
   /// The steps of a commit through the journal: see store::MessageLog. If Apply() fails the new
   /// messages stay hidden, and no others are taken, until a later commit succeeds.
@@ -80,8 +78,8 @@ class StreamStorage {
   const std::unique_ptr<store::MessageLog> own_log_;
   store::MessageLog& log_;
   SourcePositions positions_;
-  bool changed_ = false;  // since the last commit
-  bool failed_ = false;
+  WorkList<StreamStorage>::Entry changed_{*this};  // since the last commit
+  WorkList<StreamStorage>::Entry failed_{*this};
   store::LoadReport damage_;
 };
 

@@ -241,7 +241,7 @@ void StreamWriter::RepublishMessage(std::string_view subject, std::string_view h
                         .subject = *target,
                         .headers = all,
                         .body = config_.republish->headers_only ? std::string_view() : body,
-                        .is_copy = true});
+                        .purpose = Purpose::kRepublish});
 }
 
 }  // namespace martlet::jetstream

@@ -8,6 +8,7 @@
 #include <random>
 #include <system_error>
 #include <utility>
+#include <vector>
 
 #include "base/clock.h"
 #include "base/memory_limit.h"
@@ -20,11 +21,26 @@
 namespace martlet::shard {
 namespace {
 
-jetstream::Settings SettingsOf(const session::ServerSettings& settings) {
-  return {.options = Complete(settings.options.jetstream),
+jetstream::Settings SettingsOf(const session::ServerSettings& settings, JetStreamOptions options) {
+  return {.options = Complete(std::move(options)),
           .server_name = settings.info.server_name,
           .max_payload_bytes = settings.options.max_payload_bytes,
           .max_pending_bytes = settings.options.max_pending_bytes};
+}
+
+// What cannot be read is not counted, which errs towards a lower limit.
+uint64_t BytesBelow(const std::filesystem::path& directory) {
+  namespace fs = std::filesystem;
+  uint64_t bytes = 0;
+  std::error_code error;
+  for (fs::recursive_directory_iterator at(directory, fs::directory_options::skip_permission_denied,
+                                           error);
+       !error && at != fs::recursive_directory_iterator(); at.increment(error)) {
+    std::error_code no_file;
+    const uint64_t size = at->file_size(no_file);
+    if (!no_file) bytes += size;
+  }
+  return bytes;
 }
 
 // The checkpoint with the name of the server that has the streams of the cluster.
@@ -47,7 +63,11 @@ JetStreamOptions Complete(JetStreamOptions options) {
     }
     const std::filesystem::space_info space =
         std::filesystem::space(there.empty() ? "." : there, error);
-    options.max_store_bytes = error ? 0 : static_cast<int64_t>(space.available / 4 * 3);
+    // As in the reference, a file system that does not tell its size counts as a large one.
+    constexpr uint64_t kUnknownBytes = uint64_t{1} << 40U;
+    options.max_store_bytes = static_cast<int64_t>(
+        error ? kUnknownBytes
+              : (space.available + BytesBelow(options.store_dir + "/martlet")) / 4 * 3);
   }
   return options;
 }
@@ -99,16 +119,34 @@ void StreamPort::Open() {
   jetstream::Host& host = *this;
   std::random_device entropy;
   const uint64_t seed = std::uniform_int_distribution<uint64_t>()(entropy);
-  engine_ = std::make_unique<jetstream::Engine>(host, context_.timers, &disk_, seed,
-                                                SettingsOf(*context_.settings));
+  engine_ = std::make_unique<jetstream::Engine>(
+      host, context_.timers, &disk_, seed,
+      SettingsOf(*context_.settings, context_.settings->options.jetstream));
   context_.outbox.interconnect().interest_listeners().fetch_or(
       subject::ShardSet{1} << context_.shard, std::memory_order_relaxed);
-  for (const StreamAccount& account : StreamAccounts(context_.settings->options)) {
-    engine_->AddAccount(context_.accounts.NumberOf(account.name), account.name, account.limits);
-  }
+  SetAccounts();
   engine_->Load();
   OnStatsTimer();
   TellCluster();
+}
+
+void StreamPort::SetAccounts() {
+  std::vector<jetstream::AccountSettings> accounts;
+  for (const StreamAccount& account : StreamAccounts(context_.settings->options)) {
+    accounts.push_back({context_.accounts.NumberOf(account.name), account.name, account.limits});
+  }
+  engine_->SetAccounts(accounts);
+}
+
+void StreamPort::OnSettings(const Options& before) {
+  if (engine_ == nullptr) return;
+  JetStreamOptions options = context_.settings->options.jetstream;
+  // A default stays as it was measured at the start.
+  if (options.max_store_bytes == before.jetstream.max_store_bytes) {
+    options.max_store_bytes = engine_->settings().options.max_store_bytes;
+  }
+  engine_->SetSettings(SettingsOf(*context_.settings, std::move(options)));
+  SetAccounts();
 }
 
 int64_t StreamPort::WriteJournal(int fd, uint64_t offset, std::string_view bytes) {
@@ -241,14 +279,22 @@ bool StreamPort::Publish(const jetstream::Outgoing& message) {
 bool StreamPort::IsWanted(subject::AccountId account, std::string_view subject,
                           jetstream::Audience audience, std::string_view group) {
   const subject::MatchResult& match = context_.cache.Match(account, subject);
+  // This shard has no connections, so its subscribers are streams and the API.
+  const subject::ShardSet others = ~(subject::ShardSet{1} << context_.shard);
+  const bool plain = (match.plain_shards & others) != 0 || !match.remote.empty();
   switch (audience) {
-    case jetstream::Audience::kAnybody:
+    case jetstream::Audience::kAnybodyOrStream:
       return !match.empty();
+    case jetstream::Audience::kAnybody:
+      return plain || !match.groups.empty();
     case jetstream::Audience::kPlain:
-      return !match.plain.empty() || !match.remote.empty();
+      return plain;
     case jetstream::Audience::kExact: {
       const auto is_exact = [&](const subject::Filter* one) { return one->text() == subject; };
-      return std::any_of(match.plain.begin(), match.plain.end(), is_exact) ||
+      const auto is_client = [&](const subject::Filter* one) {
+        return is_exact(one) && (one->Shards() & others) != 0;
+      };
+      return std::any_of(match.plain.begin(), match.plain.end(), is_client) ||
              std::any_of(match.remote.begin(), match.remote.end(), is_exact);
     }
     case jetstream::Audience::kGroup:

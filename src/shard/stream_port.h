@@ -19,7 +19,8 @@
 namespace martlet::shard {
 
 /// Fills in the defaults: three quarters of the available space as limits, and `nats` among the
-/// temporary files as the directory.
+/// temporary files as the directory. The store's own files count as available, or the limit would
+/// fall with each restart.
 JetStreamOptions Complete(JetStreamOptions options);
 
 /// Opens the directory and replays the journal that a crash has left.
@@ -43,6 +44,8 @@ class StreamPort final : public session::Service, private jetstream::Host {
   void Open();
   /// The cluster has decided where streams are to be.
   void Place(const cluster::PlaceStreams& place);
+  /// Applies the accounts and limits of a reload.
+  void OnSettings(const Options& before);
   /// Clients of any shard have subscribed or unsubscribed.
   void OnInterestChanged();
   /// Notifies the clients that wait for messages of the shutdown.
@@ -70,6 +73,7 @@ class StreamPort final : public session::Service, private jetstream::Host {
 
   int64_t WriteJournal(int fd, uint64_t offset, std::string_view bytes);
   void OnDiskStall(bool stalled);
+  void SetAccounts();
   void OnStatsTimer();
   void TellCluster();
 

@@ -36,8 +36,16 @@ constexpr bool IsReservedReply(std::string_view reply) {
          (reply.size() > 5 && reply.starts_with("_GR_."));
 }
 
+/// Whether it would end a field or a line of the protocol. Subjects from JSON or headers may.
+constexpr bool BreaksControlLine(std::string_view subject) {
+  bool found = false;
+  for (const char c : subject) found |= c == ' ' || c == '\t' || c == '\r' || c == '\n';
+  return found;
+}
+
 /// Whether a message on this subject instructs a server, or passes for one of its events.
 constexpr bool IsReservedDestination(std::string_view subject) {
+  if (BreaksControlLine(subject)) return true;
   if (!subject.starts_with('$')) return IsReservedReply(subject);
   const std::string_view root = subject.substr(0, subject.find('.', subject.find('.') + 1));
   return root == "$JS.ACK" || root == "$JS.FC" || root == "$JS.SNAPSHOT" || root == "$JS.EVENT" ||
@@ -46,7 +54,11 @@ constexpr bool IsReservedDestination(std::string_view subject) {
 
 /// Whether the server may send the message at all.
 constexpr bool MaySend(Purpose purpose, std::string_view subject) {
-  return purpose == Purpose::kEvent || !IsReservedDestination(subject);
+  // Other servers give requests from other accounts and clusters such replies; clients cannot.
+  const bool relayed = purpose != Purpose::kRepublish &&
+                       (subject.starts_with("_R_.") || subject.starts_with("_GR_."));
+  if (relayed || purpose == Purpose::kEvent) return !BreaksControlLine(subject);
+  return !IsReservedDestination(subject);
 }
 
 /// Whether a stream that listens on its subject stores it. Whoever may configure a stream may

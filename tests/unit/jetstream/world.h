@@ -45,7 +45,7 @@ class World final : public Host {
                                                 .block_bytes = sizes_.block_bytes,
                                                 .journal_file_bytes = sizes_.journal_file_bytes});
     const AccountLimits unlimited;
-    engine_->AddAccount(subject::kGlobalAccount, "$G", &unlimited);
+    engine_->SetAccounts({{subject::kGlobalAccount, "$G", &unlimited}});
     engine_->Load();
   }
 

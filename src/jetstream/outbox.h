@@ -1,0 +1,52 @@
+// The only way out of the engine for a message.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "jetstream/host.h"
+
+namespace martlet::jetstream {
+
+/// Holds responses and other messages, in order, until all that they speak of is stored. It applies
+/// the rules of subject/reserved.h to each of them.
+///
+/// Thread: that of the engine.
+class Outbox {
+ public:
+  explicit Outbox(Host& host) : host_(host) {}
+
+  /// Returns false if the message is known to have reached nobody.
+  bool Send(const Outgoing& message);
+  /// Whether a message is being sent that the engine must ignore if it comes back to one of its own
+  /// subscriptions.
+  bool sends_to_clients_only() const { return clients_only_; }
+
+  /// A turn begins, which will call Open(). Between turns, Send() asks the host for one.
+  void Collect() { state_ = State::kCollecting; }
+  /// Sends the collected messages; until Close(), further ones are sent at once. If there is a
+  /// refusal, waiting clients get it instead of their responses.
+  void Open(std::string_view refusal = {});
+  void Close() { state_ = State::kBetweenTurns; }
+
+ private:
+  enum class State : uint8_t { kBetweenTurns, kCollecting, kOpen };
+  struct Item {
+    AccountId account;
+    Purpose purpose;
+    uint32_t sizes[5];  // of subject, shown subject, reply, headers and body
+  };
+
+  bool Publish(Outgoing message);
+  void Refuse(const Outgoing& response, std::string_view refusal);
+
+  Host& host_;
+  State state_ = State::kBetweenTurns;
+  bool clients_only_ = false;
+  std::vector<Item> items_;
+  std::string text_;
+};
+
+}  // namespace martlet::jetstream
