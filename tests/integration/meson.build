@@ -231,3 +231,6 @@ if is_variable('martlet_server')
     endif
   endif
 endif
+
+# One folder for each feature.
+subdir('storage')
