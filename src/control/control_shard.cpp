@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/clock.h"
 #include "base/go_text.h"
 #include "base/net_address.h"
 #include "ops/lame_duck.h"
@@ -26,6 +27,15 @@ constexpr char kServing[] = "READY=1\nSTATUS=Serving clients";
 std::string ReloadingState(uint64_t now_ns) {
   return "RELOADING=1\nMONOTONIC_USEC=" + std::to_string(now_ns / 1000) +
          "\nSTATUS=Reloading the configuration";
+}
+
+// Whatever the unit's TimeoutStopSec is, systemd waits for lame duck mode and the shutdown after
+// it.
+std::string LameDuckState(std::chrono::nanoseconds duration) {
+  const auto timeout =
+      std::chrono::ceil<std::chrono::microseconds>(duration) + std::chrono::seconds(90);
+  return "STOPPING=1\nSTATUS=Lame duck mode: clients are being moved away\nEXTEND_TIMEOUT_USEC=" +
+         std::to_string(timeout.count());
 }
 
 }  // namespace
@@ -59,7 +69,7 @@ ControlShard::ControlShard(shard::Shared& shared, Reloader reloader, base::Uniqu
                [this](const session::ServerSettings& next, bool tell_clients) {
                  SendToAll(shard::SettingsRecord{RecordKind::kSettings, &next, tell_clients});
                }),
-      watchdog_(timers_, shared.interconnect.shards(), [this] { TellAll(RecordKind::kPulse); }),
+      watchdog_(timers_, shared.placement.open_shards(), [this] { RequestPulses(); }),
       lame_duck_(timers_, shared.start_ns + shared.interconnect.control(),
                  {.grace_over = [this] { return OnGraceOver(); },
                   .close_one =
@@ -179,6 +189,13 @@ void ControlShard::LetClientsIn() {
   notifier_.Send(kServing);
 }
 
+// JetStream's shard is left out: it may wait for its disk while all other traffic flows.
+void ControlShard::RequestPulses() {
+  for (unsigned shard = 0; shard < shared_.placement.open_shards(); ++shard) {
+    outbox_.SendPlain(shard, shard::NoticeRecord{RecordKind::kPulse, 0});
+  }
+}
+
 bool ControlShard::ended() const {
   return shards_stopped_ == shared_.interconnect.shards() && passwords_->closed() &&
          layer_tasks_->closed() && stapler_->closed() &&
@@ -265,7 +282,8 @@ void ControlShard::BeginLameDuck() {
   if (shared_.placement.connections() == 0) return BeginStop();
   if (cluster_ != nullptr) cluster_->EnterLameDuck();
   TellAll(RecordKind::kLameDuck);
-  notifier_.Send("STOPPING=1\nSTATUS=Lame duck mode: clients are being moved away");
+  watchdog_.Stop();  // another pulse would restart systemd's timer, and the shutdown sends none
+  notifier_.Send(LameDuckState(options().lame_duck_duration));
 }
 
 LameDuck::Schedule ControlShard::OnGraceOver() {
@@ -380,6 +398,7 @@ void ControlShard::Reload() {
     reload_again_ = true;
     return;
   }
+  last_reload_ = {.began_ns = base::MonotonicNanoseconds()};
   notifier_.Send(ReloadingState(loop_->Now()));
   const auto given = embedder_ != nullptr ? embedder_->OnReloadBegins() : std::nullopt;
   absl::StatusOr<Reloader::Next> next =
@@ -394,7 +413,9 @@ void ControlShard::Reload() {
   if (!ready.ok()) {
     LOG_ERROR(shared_.log, "Failed to reload server configuration: %s",
               std::string(ready.message()).c_str());
-    notifier_.Send(kServing);
+    last_reload_.error = std::string(ready.message());
+    PublishState();
+    notifier_.Send(std::string(kServing) + "; the last reload failed");
     if (embedder_ != nullptr) embedder_->OnReloadEnds(ready);
     return;
   }
@@ -418,12 +439,13 @@ void ControlShard::FinishReload() {
   if (embedder_ != nullptr) embedder_->OnReloadEnds(absl::OkStatus());
 }
 
-// For `martlet config diff --running`.
+// For `martlet config diff --running` and `-sl reload_wait`.
 void ControlShard::PublishState() const {
   ops::PublishedState::Values values;
   for (const auto& [key, text] : config::Describe(options())) values.emplace("config." + key, text);
   // The command line shows no secrets any more, and without them all flags would seem to differ.
   values.emplace("flags", reloader_.invocation().Words());
+  last_reload_.AddTo(values);
   published_.Publish(values);
 }
 

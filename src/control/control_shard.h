@@ -31,6 +31,7 @@
 #include "ops/notify.h"
 #include "ops/pid_file.h"
 #include "ops/published_state.h"
+#include "ops/reload_result.h"
 #include "proto/server_info.h"
 #include "shard/control_messages.h"
 #include "shard/shard.h"
@@ -127,6 +128,7 @@ class ControlShard {
   void ReloadCluster(const Reloader::Next& next);
   void OnSettingsTaken();
   void PublishState() const;
+  void RequestPulses();
   const session::ServerSettings& settings() const { return rollout_.current(); }
   const Options& options() const { return settings().options; }
   void BeginLameDuck();
@@ -139,6 +141,7 @@ class ControlShard {
   const ops::Notifier notifier_;
   const std::function<void(const std::string&)> move_ports_file_;
   const ops::PublishedState published_;
+  ops::ReloadResult last_reload_;
   delivery::ShardOutbox outbox_;
   base::RunningTime running_;
   base::TimerWheel timers_;

@@ -13,8 +13,10 @@
 #include <unistd.h>
 
 #include "base/ascii.h"
+#include "base/clock.h"
 #include "base/go_parse.h"
 #include "base/go_text.h"
+#include "ops/reload_result.h"
 
 namespace martlet::ops {
 namespace {
@@ -27,8 +29,8 @@ std::optional<int> SignalOf(std::string_view command) {
     int signal;
   };
   static constexpr Name kNames[] = {
-      {"stop", SIGKILL},  {"quit", SIGINT}, {"reopen", SIGUSR1},
-      {"reload", SIGHUP}, {"ldm", SIGUSR2}, {"term", SIGTERM},
+      {"stop", SIGKILL}, {"quit", SIGINT},  {"reopen", SIGUSR1},     {"reload", SIGHUP},
+      {"ldm", SIGUSR2},  {"term", SIGTERM}, {"reload_wait", SIGHUP},
   };
   for (const Name& name : kNames) {
     if (name.command == command) return name.signal;
@@ -137,9 +139,16 @@ absl::Status SendSignal(std::string_view text) {
   if (!plan.ok()) return plan.status();
   std::string failed;
   for (const pid_t pid : plan->pids) {
-    if (::kill(pid, plan->signal) == 0) continue;
+    const uint64_t sent_ns = base::MonotonicNanoseconds();
+    absl::Status done;
+    if (::kill(pid, plan->signal) != 0) {
+      done = absl::UnavailableError(base::GoErrno(errno));
+    } else if (request->command == "reload_wait") {
+      done = AwaitReload(pid, sent_ns);
+    }
+    if (done.ok()) continue;
     failed += "\nsignal " + base::GoQuote(request->command) + " " + std::to_string(pid) + ": " +
-              base::GoErrno(errno);
+              std::string(done.message());
   }
   return failed.empty() ? absl::OkStatus() : absl::UnavailableError(failed);
 }

@@ -13,7 +13,7 @@ namespace martlet::ops {
 
 /// The two parts of `command[=pid]` or `command[=file]`.
 struct SignalRequest {
-  std::string command;  // ldm, stop, quit, term, reopen, reload
+  std::string command;  // ldm, stop, quit, term, reopen, reload, reload_wait
   std::string target;   // a pid, the start of one with '*', or empty for the only running server
 };
 
@@ -35,7 +35,8 @@ absl::StatusOr<SignalPlan> PlanSignal(const SignalRequest& request,
 /// Returns the pids of all processes called nats-server or martlet-server, except this one.
 std::vector<pid_t> RunningServers();
 
-/// Performs all steps: parses the request, finds the server and sends the signal.
+/// Performs all steps: parses the request, finds the server and sends the signal. For
+/// `reload_wait` it then waits for the result of the reload.
 absl::Status SendSignal(std::string_view text);
 
 }  // namespace martlet::ops
