@@ -107,7 +107,7 @@ struct Model {
     bool allowed = allow.empty() || plain;
     if (!queue.empty() && queued) allowed = fits;
     for (const Entry& entry : deny) {
-      if (!subject::Matches(entry.subject, subject)) continue;
+      if (!subject::Covers(entry.subject, subject)) continue;
       if (entry.queue.empty() || (!queue.empty() && QueueFits(entry, queue))) return false;
     }
     return allowed;
@@ -152,7 +152,7 @@ TEST(Permissions, NothingPassesThatIsNotAllowed) {
     const std::string message = subject(false);
     if (!accepted || !subject::Matches(filter, message)) continue;
     const bool passes =
-        !permissions.NeedsFilter(filter, group) || permissions.MaySubscribe(message, group);
+        !permissions.NeedsFilter(filter, group) || permissions.MayReceive(message, group);
     ASSERT_EQ(passes, model.MaySubscribe(message, group))
         << filter << " " << group << " gets " << message;
     delivered += passes ? 1 : 0;
