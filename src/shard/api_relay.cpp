@@ -1,6 +1,5 @@
 #include "shard/api_relay.h"
 
-#include <algorithm>
 #include <charconv>
 #include <utility>
 
@@ -40,13 +39,23 @@ void ApiRelay::Set(bool on) {
   if (!on) return UnsubscribeAll();
   system_account_ = context_.accounts.NumberOf(options.system_account);
   Subscribe(system_account_, inbox_ + ">");
-  for (const StreamAccount& account : StreamAccounts(options)) {
+  Update();
+}
+
+// Accounts that stay keep their subscriptions, so that none of their requests is missed.
+void ApiRelay::Update() {
+  if (!on_) return;
+  auto revoked = std::exchange(accounts_, {});
+  for (const StreamAccount& account : StreamAccounts(context_.settings->options)) {
     if (account.limits == nullptr) continue;
     const subject::AccountId number = context_.accounts.NumberOf(account.name);
-    accounts_.push_back(number);
+    if (accounts_.insert(revoked.extract(number)).inserted) continue;
     for (const char* const subjects : jetstream::kApiSubjects) {
-      SubscribePrivately(number, std::string("$JS.API.") + subjects);
+      accounts_[number].push_back(&SubscribePrivately(number, std::string("$JS.API.") + subjects));
     }
+  }
+  for (const auto& [number, subscriptions] : revoked) {
+    for (delivery::Subscription* subscription : subscriptions) Unsubscribe(*subscription);
   }
 }
 
@@ -92,7 +101,7 @@ void ApiRelay::TakeAnswer(const delivery::Message& message, std::string_view hea
   const auto [end, error] = std::from_chars(where.data(), where.data() + where.size(), account);
   const auto digits = static_cast<size_t>(end - where.data());
   if (error != std::errc() || digits + 1 >= where.size()) return;
-  if (std::find(accounts_.begin(), accounts_.end(), account) == accounts_.end()) return;
+  if (!accounts_.contains(account)) return;
   items_.push_back({.account = account,
                     .subject = std::string(where.substr(digits + 1)),
                     .reply = std::string(message.reply),

@@ -1,6 +1,7 @@
 // Requests to the JetStream of nats-servers in the same cluster.
 #pragma once
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -32,6 +33,8 @@ class ApiRelay final : public session::Service {
 
   /// Called when such a server appears or disappears.
   void Set(bool on);
+  /// Follows the accounts of the present settings.
+  void Update();
   void Close() { UnsubscribeAll(); }
 
   void OnMessage(const delivery::Subscription& subscription,
@@ -55,7 +58,7 @@ class ApiRelay final : public session::Service {
   const std::string inbox_;  // with its dot
   bool on_ = false;
   subject::AccountId system_account_ = subject::kGlobalAccount;
-  std::vector<subject::AccountId> accounts_;
+  std::map<subject::AccountId, std::vector<delivery::Subscription*>> accounts_;
   std::vector<Item> items_;
 };
 

@@ -558,6 +558,8 @@ void Shard::TakeSettings(const SettingsRecord& record) {
   for (const auto& [key, route] : context_.routes)
     session::AsRoute(*route).interest().OnPermissions(before.options.cluster);
   clients_.OnSettings(before, record.tell_clients);
+  api_relay_.Update();
+  if (streams_ != nullptr) streams_->OnSettings(before.options);
 }
 
 void Shard::TellSettingsTaken() {
