@@ -83,7 +83,9 @@ void StreamHost::Refuse(const std::string& id, const Claim& claim, const std::st
   const std::string text =
       "Both " + GoQuote(with) + " and " + GoQuote(claim.name) +
       " have streams, and a cluster can only have them on one server. Move those of one to the "
-      "other (nats stream backup, nats stream restore), and delete them there";
+      "other (nats stream backup, nats stream restore), and delete them there. "
+      "A nats-server cluster with JetStream cannot be replaced one server at a time: see Replacing "
+      "a JetStream cluster in the manual";
   const bool repeated = refused_ == claim.name && core_.now_ms() < refused_ms_ + kRepeatErrorMs;
   if (!repeated) {
     refused_ = claim.name;

@@ -122,7 +122,9 @@ TEST(StreamHost, WhereTwoHaveStreamsThereIsNoRoute) {
   const std::string text =
       "Both \"A\" and \"B\" have streams, and a cluster can only have them on one server. Move "
       "those "
-      "of one to the other (nats stream backup, nats stream restore), and delete them there";
+      "of one to the other (nats stream backup, nats stream restore), and delete them there. "
+      "A nats-server cluster with JetStream cannot be replaced one server at a time: see Replacing "
+      "a JetStream cluster in the manual";
   EXPECT_EQ(a.HearAndTake(1, kSome),
             (Lines{"#1 > -ERR '" + text + "'", "[ERR] #1 - " + text, "#1 close JetStream Conflict",
                    "clients 127.0.0.1:21001",
