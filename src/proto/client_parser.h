@@ -115,6 +115,8 @@ class ClientParser {
   const ErrorDetail& error() const { return error_; }
   /// The first unread byte, or -1. Authentication checks it before anything is parsed.
   int first_byte() const { return input_.first_byte(); }
+  /// What is left of the present chunk.
+  std::string_view rest() const { return input_.chunk(); }
   /// Whether the last operation consists of several chunks, and so lies in the parser's memory.
   bool holds() const { return input_.holds(); }
   /// Hands over that memory if it contains only the operation, whose views stay valid. Returns an
