@@ -60,6 +60,9 @@ void Inquiries::Close() {
 
 void Inquiries::ShowConfig(const session::ServerSettings& settings, std::string digest) {
   settings_ = &settings;
+  const JetStreamOptions& limits = settings.options.jetstream;
+  if (limits.max_memory_bytes >= 0) jetstream_.max_memory_bytes = limits.max_memory_bytes;
+  if (limits.max_store_bytes >= 0) jetstream_.max_store_bytes = limits.max_store_bytes;
   config_digest_ = std::move(digest);
   config_loaded_ns_ = loop_.Now();
 }
@@ -92,7 +95,9 @@ void Inquiries::Answer(Asker& asker, monitor::Wish& wish) {
           },
           [&](monitor::HealthzQuery& query) {
             const monitor::StreamQuestion question = query.question;
-            AnswerWithStreams(asker, question, !question.account.empty(),
+            const bool needs_streams =
+                !question.account.empty() || (query.checks_streams && Streams().offline > 0);
+            AnswerWithStreams(asker, question, needs_streams,
                               [query = std::move(query)](const monitor::ServerSnapshot& server) {
                                 return monitor::Healthz(query, server);
                               });
@@ -141,6 +146,7 @@ monitor::StreamTotals Inquiries::Streams() const {
           .requests = stats.requests.Get(),
           .errors = stats.errors.Get(),
           .disk_error = static_cast<int>(stats.disk_error.Get()),
+          .offline = stats.offline.Get(),
           .max_memory_bytes = jetstream_.max_memory_bytes,
           .max_store_bytes = jetstream_.max_store_bytes,
           .store_dir = jetstream_.store_dir + "/martlet"};

@@ -97,7 +97,7 @@ class Inquiries {
 
   shard::Shared& shared_;
   const session::ServerSettings* settings_;
-  const JetStreamOptions jetstream_;  // with its limits; a reload does not change them
+  JetStreamOptions jetstream_;  // with the defaults filled in
   const ClusterPort* cluster_ = nullptr;
   std::string config_digest_;
   base::UnixTimes unix_times_;
