@@ -69,9 +69,9 @@ void AckState::Postpone(uint64_t sequence, int64_t time_ns) {
 }
 
 void AckState::GiveUp(uint64_t sequence) {
-  const uint64_t deliveries = Redeliveries(sequence) + 1;
-  Ack(sequence);
-  redelivered_[sequence] = deliveries;
+  pending_.erase(sequence);
+  NotAgain(sequence);
+  CountAgain(sequence);
 }
 
 void AckState::Forget(uint64_t sequence) {

@@ -306,8 +306,8 @@ void Consumer::OnFlow(const Incoming& message) {
 void Consumer::SetIdleLimit() {
   int64_t& threshold = config_.inactive_threshold_ns;
   const int64_t jitter_ns = (100 + context_.random.Below(900)) * kMillisecondNs;
-  if (!is_durable() && threshold == 0) {
-    threshold = 5 * kSecondNs;
+  if (!is_durable() && (threshold == 0 || threshold == kEphemeralThresholdNs)) {
+    threshold = kEphemeralThresholdNs;
     idle_limit_ns_ = threshold + jitter_ns;
   } else {
     idle_limit_ns_ = threshold == 0 || config_.is_push() ? threshold : After(threshold, jitter_ns);

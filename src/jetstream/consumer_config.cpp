@@ -7,6 +7,7 @@
 
 #include "base/go_parse.h"
 #include "base/go_text.h"
+#include "jetstream/deadline.h"
 #include "jetstream/rfc3339.h"
 #include "subject/reserved.h"
 #include "subject/subject.h"
@@ -247,6 +248,12 @@ ApiError FillIn(const Settings& settings, const AccountLimits& limits, const Str
       return Pedantic("inactive_threshold must be set if it's configured in stream limits");
     }
     config.inactive_threshold_ns = own.inactive_threshold_ns;
+  }
+  if (config.inactive_threshold_ns == 0 && config.durable.empty()) {
+    config.inactive_threshold_ns = kEphemeralThresholdNs;
+  }
+  if (const auto until = ParseTime(config.pause_until); until > 0 && until != kNever) {
+    config.pause_until = base::GoTime(*until);  // in UTC
   }
   if (config.max_ack_pending == 0 && config.ack_policy != AckPolicy::kNone) {
     config.max_ack_pending = 1000;

@@ -15,6 +15,9 @@
 
 namespace martlet::jetstream {
 
+/// The default `inactive_threshold` of a consumer that is not durable.
+inline constexpr int64_t kEphemeralThresholdNs = 5 * kSecondNs;
+
 enum class DeliverPolicy : uint8_t {
   kAll,
   kLast,

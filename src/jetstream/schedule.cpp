@@ -10,6 +10,7 @@
 
 #include "base/ascii.h"
 #include "base/go_parse.h"
+#include "jetstream/deadline.h"
 #include "jetstream/headers.h"
 #include "jetstream/rfc3339.h"
 #include "jetstream/settings.h"
@@ -185,8 +186,8 @@ std::optional<Firing> NextFiring(std::string_view headers, int64_t from_ns, int6
     const auto interval = base::ParseGoDuration(text);
     if (!interval.ok() || interval->count() < kSecondNs) return std::nullopt;
     error = {};
-    int64_t next = RoundedSecond(from_ns) * kSecondNs + interval->count();
-    if (next < now_ns) next = RoundedSecond(now_ns) * kSecondNs + interval->count();
+    int64_t next = After(RoundedSecond(from_ns) * kSecondNs, interval->count());
+    if (next < now_ns) next = After(RoundedSecond(now_ns) * kSecondNs, interval->count());
     return Firing{next, true};
   }
   const std::optional<CronPattern> pattern = ReadPattern(text);
