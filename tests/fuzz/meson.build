@@ -11,6 +11,7 @@ fuzz_targets = [
   ['cpu_list', base_dep],
   ['http_request', monitor_dep],
   ['jetstream', jetstream_dep],
+  ['jetstream_turns', jetstream_dep],
   ['journal', store_dep],
   ['mesh', cluster_dep],
   ['message_log', store_dep],

@@ -234,3 +234,4 @@ endif
 
 # One folder for each feature.
 subdir('storage')
+subdir('restricted')

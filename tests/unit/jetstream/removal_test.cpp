@@ -4,51 +4,14 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "world.h"
+#include "one_stream.h"
 
 namespace martlet::jetstream {
 namespace {
 
 using testing::HasSubstr;
 
-class Removal : public testing::Test {
- protected:
-  std::string Api(const std::string& verb, const std::string& body = "") {
-    return world_.Ask("$JS.API." + verb, body);
-  }
-  void PutStream(const std::string& verb, const std::string& members = "") {
-    ASSERT_THAT(Api("STREAM." + verb + ".S", R"({"name":"S","subjects":["s.*"])" + members + "}"),
-                HasSubstr("\"config\""));
-  }
-  void PutConsumer(const std::string& members = "") {
-    const std::string config = R"({"durable_name":"c","ack_policy":"explicit")" + members + "}";
-    ASSERT_THAT(Api("CONSUMER.CREATE.S.c", R"({"stream_name":"S","config":)" + config + "}"),
-                HasSubstr("\"config\""));
-  }
-  // A message for each letter, on the subject of that letter. Its body is its sequence.
-  void Fill(const std::string& letters) {
-    for (const char letter : letters) {
-      world_.Ask(std::string("s.") + letter, std::to_string(++published_));
-    }
-  }
-  std::string Delivered() {
-    world_.Work();
-    std::string bodies;
-    for (const World::Sent& one : world_.TakeSent("in")) bodies += one.body;
-    return bodies;
-  }
-  // The request stays open.
-  std::string Pull() {
-    world_.Publish("$JS.API.CONSUMER.MSG.NEXT.S.c", "9", "in");
-    return Delivered();
-  }
-  void Restart() { world_.Start(); }
-
- private:
-  store::SimulatedDisk disk_{1};
-  World world_{&disk_};
-  int published_ = 0;
-};
+using Removal = OneStream;
 
 TEST_F(Removal, DiscardNewKeepsMessagesAboveALoweredLimit) {
   PutStream("CREATE", R"(,"discard":"new")");

@@ -55,19 +55,35 @@ class World final : public Host {
     for (const auto& [number, filter] : subscriptions_) {
       if (!subject::Matches(filter, subject)) continue;
       engine_->Take(number, {subject::kGlobalAccount, subject, reply, headers, body});
+      wants_work_ = true;
     }
   }
-  void Work() {
-    do {
-      wants_work_ = false;
-      engine_->Work();
-    } while (wants_work_);
+  /// One turn.
+  void Turn() {
+    wants_work_ = false;
+    engine_->Work();
   }
-  void Pass(int64_t ns) {
+  void Work() {
+    Turn();
+    WorkIfWanted();
+  }
+  bool wants_work() const { return wants_work_; }
+  /// Fires the timers without letting the engine work.
+  void Advance(int64_t ns) {
     now_ns += ns;
     timers_->SetNow(static_cast<uint64_t>(now_ns / kMillisecondNs));
     timers_->Advance(static_cast<uint64_t>(now_ns / kMillisecondNs));
-    Work();
+  }
+  /// As in the server, the engine gets no turn that it has not asked for.
+  void Pass(int64_t ns) {
+    Advance(ns);
+    WorkIfWanted();
+  }
+  /// Whether any client has a subscription.
+  void SetListening(bool listening) {
+    listening_ = listening;
+    engine_->OnInterestChanged();
+    wants_work_ = true;
   }
   /// Returns what came back to the asker; empty if nothing did.
   std::string Ask(std::string_view subject, std::string_view body, std::string_view headers = {}) {
@@ -95,8 +111,13 @@ class World final : public Host {
   std::vector<Sent> sent;
   std::vector<std::string> log;
   int64_t now_ns = int64_t{1'800'000'000} * kSecondNs;
+  bool loops_back = false;  // the engine's messages reach its own subscriptions, as in the server
+  bool congested = false;
 
  private:
+  void WorkIfWanted() {
+    while (wants_work_) Turn();
+  }
   uint64_t Subscribe(AccountId /*account*/, std::string_view subject) override {
     subscriptions_[++numbers_] = subject;
     return numbers_;
@@ -105,13 +126,14 @@ class World final : public Host {
   bool Publish(const Outgoing& message) override {
     sent.push_back({std::string(message.subject), std::string(message.reply),
                     std::string(message.headers), std::string(message.body)});
-    return true;
+    if (loops_back) Publish(message.subject, message.body, message.reply, message.headers);
+    return listening_;
   }
   bool IsWanted(AccountId /*account*/, std::string_view /*subject*/, Audience /*audience*/,
                 std::string_view /*group*/) override {
-    return true;
+    return listening_;
   }
-  bool IsCongested() override { return false; }
+  bool IsCongested() override { return congested; }
   void WantWork() override { wants_work_ = true; }
   void Report(base::LogLevel /*level*/, const std::string& line) override { log.push_back(line); }
   int64_t Now() override { return now_ns; }
@@ -124,6 +146,7 @@ class World final : public Host {
   uint64_t numbers_ = 0;
   uint64_t asked_ = 0;
   bool wants_work_ = false;
+  bool listening_ = true;
 };
 
 }  // namespace martlet::jetstream

@@ -1,0 +1,178 @@
+// What must happen by itself, without another request.
+#include <string>
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "one_stream.h"
+
+namespace martlet::jetstream {
+namespace {
+
+using testing::HasSubstr;
+using Timers = OneStream;
+
+TEST_F(Timers, TtlsFireUnderSteadyPublishes) {
+  PutStream("CREATE", R"(,"allow_msg_ttl":true,"storage":"memory")");
+  for (int i = 0; i < 300; ++i) {
+    Fill("a", "Nats-TTL: 1");
+    world().Pass(10 * kMillisecondNs);
+  }
+  EXPECT_NEAR(static_cast<double>(Stored()), 102, 4);
+}
+
+TEST_F(Timers, MaxAgeDoesNotWaitForADistantTtl) {
+  PutStream("CREATE", R"(,"allow_msg_ttl":true,"max_age":1000000000)");
+  Fill("a", "Nats-TTL: 1h");
+  world().Pass(2 * kSecondNs);
+  Fill("b");
+  world().Pass(2 * kSecondNs);
+  EXPECT_EQ(Stored(), 0U);
+}
+
+TEST_F(Timers, TheLongestDurationsMeanNever) {
+  const std::string most = std::to_string(kNever);
+  PutStream("CREATE", R"(,"allow_msg_ttl":true,"max_age":)" + most);
+  PutConsumer(R"(,"ack_wait":)" + most + R"(,"inactive_threshold":)" + most);
+  Fill("a", "Nats-TTL: " + most);
+  Fill("b", "Nats-TTL: 2562047h");
+  EXPECT_EQ(Pull(R"({"batch":9,"expires":)" + most + "}"), "12");
+  Ack(1, R"(-NAK {"delay":)" + most + "}");
+  EXPECT_EQ(Delivered(3'600'000), "");
+  EXPECT_EQ(Stored(), 2U);
+  EXPECT_THAT(ConsumerInfo(), HasSubstr(R"("num_waiting":1)"));
+}
+
+TEST_F(Timers, TheLongestScheduleNeverFires) {
+  PutStream("CREATE", R"(,"allow_msg_schedules":true)");
+  Fill("a", "Nats-Schedule: @every 2562047h\r\nNats-Schedule-Target: s.b");
+  world().Pass(kSecondNs);
+  EXPECT_EQ(Stored(), 1U);
+}
+
+TEST_F(Timers, AnEarlyResumeServesAWaitingPull) {
+  PutStream("CREATE");
+  Fill("a");
+  PutConsumer(R"(,"pause_until":"2100-01-01T00:00:00Z")");
+  EXPECT_EQ(Pull(), "");
+  Api("CONSUMER.PAUSE.S.c");
+  EXPECT_EQ(Delivered(), "1");
+}
+
+TEST_F(Timers, AnEarlyResumeServesAPushConsumer) {
+  PutStream("CREATE");
+  Fill("a");
+  PutConsumer(R"(,"deliver_subject":"in","pause_until":"2100-01-01T00:00:00Z")");
+  EXPECT_EQ(Delivered(), "");
+  Api("CONSUMER.PAUSE.S.c");
+  EXPECT_EQ(Delivered(), "1");
+}
+
+TEST_F(Timers, APauseEndsAlthoughItWasSetLateInALongTurn) {
+  const std::string advisory = "$JS.EVENT.ADVISORY.CONSUMER.PAUSE.S.c";
+  PutStream("CREATE");
+  Fill("a");
+  world().now_ns += 5 * kSecondNs;  // 08:00:05, and the timers do not know
+  PutConsumer(R"(,"deliver_subject":"in","pause_until":"2027-01-15T08:00:10Z")");
+  world().TakeSent(advisory);
+  EXPECT_EQ(Delivered(4000), "");
+  EXPECT_EQ(Delivered(1001), "1");
+  EXPECT_EQ(world().TakeSent(advisory).size(), 1U);
+}
+
+TEST_F(Timers, ADelayedRetryKeepsItsTimeOverARestart) {
+  PutStream("CREATE");
+  PutConsumer();
+  Fill("a");
+  Pull();
+  Ack(1, "-NAK 3s");
+  Restart();
+  EXPECT_EQ(Pull(), "");
+  EXPECT_EQ(Delivered(2900), "");
+  EXPECT_EQ(Delivered(200), "1");
+}
+
+TEST_F(Timers, AnOverdueRetryComesSoonAfterARestart) {
+  PutStream("CREATE");
+  PutConsumer();
+  Fill("a");
+  Pull("1");
+  world().Pass(31 * kSecondNs);
+  world().engine().Stop();
+  Restart();
+  Pull();
+  EXPECT_EQ(Delivered(1100), "1");
+}
+
+TEST_F(Timers, TheLastDeliveryIsReportedWithoutAnotherPull) {
+  PutStream("CREATE");
+  PutConsumer(R"(,"max_deliver":2)");
+  Fill("a");
+  Pull("2");
+  EXPECT_EQ(Delivered(31'000), "1");
+  world().Pass(31 * kSecondNs);
+  const auto sent = world().TakeSent("$JS.EVENT.ADVISORY.CONSUMER.MAX_DELIVERIES.S.c");
+  ASSERT_EQ(sent.size(), 1U);
+  EXPECT_THAT(sent[0].body, HasSubstr(R"("deliveries":2)"));
+}
+
+TEST_F(Timers, APullConsumerReplaysAtTheOriginalPace) {
+  PutStream("CREATE");
+  Fill("a");
+  world().Pass(3 * kSecondNs);
+  Fill("b");
+  PutConsumer(R"(,"replay_policy":"original")");
+  EXPECT_EQ(Pull(), "1");
+  EXPECT_EQ(Delivered(2900), "");
+  EXPECT_EQ(Delivered(200), "2");
+}
+
+TEST_F(Timers, AnUpdateChangesTheRateLimit) {
+  PutStream("CREATE", R"(,"max_msg_size":60)");
+  Fill("abc");
+  PutConsumer(R"(,"deliver_subject":"in","rate_limit_bps":8)");
+  EXPECT_EQ(Delivered(1000), "1");
+  PutConsumer(R"(,"deliver_subject":"in")");
+  EXPECT_EQ(Delivered(), "23");
+}
+
+TEST_F(Timers, ANewInactiveThresholdCountsFromTheUpdate) {
+  PutStream("CREATE");
+  PutConsumer();
+  world().Pass(3600 * kSecondNs);
+  PutConsumer(R"(,"inactive_threshold":10000000000)");
+  world().Pass(9 * kSecondNs);
+  EXPECT_THAT(ConsumerInfo(), HasSubstr("\"config\""));
+  world().Pass(3 * kSecondNs);
+  EXPECT_THAT(ConsumerInfo(), HasSubstr("10014"));
+}
+
+TEST_F(Timers, AnExpiredPullCountsAsActivity) {
+  PutStream("CREATE");
+  PutConsumer(R"(,"inactive_threshold":10000000000)");
+  Pull(R"({"batch":1,"expires":9000000000})");
+  world().Pass(9 * kSecondNs);
+  world().Pass(9 * kSecondNs);
+  EXPECT_THAT(ConsumerInfo(), HasSubstr("\"config\""));
+}
+
+TEST(ReadErrors, DeliveryAndExpiryContinueWhenTheDiskCanBeReadAgain) {
+  store::SimulatedDisk disk(1);
+  World world(&disk, {.block_bytes = 4096});
+  world.Ask("$JS.API.STREAM.CREATE.S", R"({"name":"S","allow_msg_ttl":true})");
+  world.Ask("S", std::string(3000, 'x'), "NATS/1.0\r\nNats-TTL: 1\r\n\r\n");
+  for (int i = 0; i < 40; ++i) world.Ask("S", std::string(3000, 'x'));
+  world.Ask("$JS.API.CONSUMER.CREATE.S.c",
+            R"({"stream_name":"S","config":{"durable_name":"c","mem_storage":true}})");
+  world.Pass(100 * kMillisecondNs);
+  disk.set_opens(false);
+  world.Publish("$JS.API.CONSUMER.MSG.NEXT.S.c", "99", "in");
+  world.Pass(2 * kSecondNs);
+  ASSERT_EQ(world.TakeSent("in").size(), 0U);
+  disk.set_opens(true);
+  world.Pass(2 * kSecondNs);
+  EXPECT_EQ(world.TakeSent("in").size(), 40U);
+}
+
+}  // namespace
+}  // namespace martlet::jetstream
