@@ -32,7 +32,7 @@ bool Delivery::Publish(const Message& message, Recipient* publisher, const Match
   }
   for (const Filter* filter : match.remote) peers_.AddTarget(filter->route(), {});
   for (const MatchResult::Group& group : match.groups) {
-    delivered |= queues_.DeliverToGroup(group, message, source, match.as_of);
+    delivered |= queues_.DeliverToGroup(group, message, source);
   }
   if (peers_.has_targets()) {
     peers_.SendToTargets(message, source);
@@ -54,7 +54,7 @@ void Delivery::Respond(const Message& response, bool trusted) {
   local_.DeliverPlain(match, response, source);
   shards_.ForwardPlain(match.plain_shards & ~Only(core_.shard), response, source, match);
   for (const MatchResult::Group& group : match.groups) {
-    queues_.DeliverToGroup(group, response, source, match.as_of);
+    queues_.DeliverToGroup(group, response, source);
   }
   local_.ExpireSubscriptions();
 }
@@ -98,7 +98,7 @@ bool Delivery::SpreadRouted(const Message& run, std::string_view queues, uint64_
       .client = nullptr, .id = route, .shard = core_.shard, .origin = Origin::kRoute};
   const MatchResult::Group* group = match.FindGroup(name);
   if (group == nullptr) return false;
-  const bool done = queues_.Spread(*group, run, source, match.as_of, false);
+  const bool done = queues_.Spread(*group, run, source, false);
   local_.ExpireSubscriptions();
   return done;
 }
@@ -117,7 +117,7 @@ void Delivery::PublishRoutedOne(const Message& message, std::string_view queues,
     const MatchResult::Group* group = match.FindGroup(name);
     core_.delivery_steps += kFindGroupSteps;
     if (group == nullptr) continue;
-    delivered |= queues_.DeliverOneToGroup(*group, message, source, 0, match.as_of) ||
+    delivered |= queues_.DeliverOneToGroup(*group, message, source, 0) ||
                  peers_.PassOn(*group, message, source);
   }
   local_.ExpireSubscriptions();
@@ -129,6 +129,8 @@ void Delivery::OnRecord(std::span<const char> bytes) {
   switch (KindOf(bytes)) {
     case RecordKind::kStall:
       return local_.OnStall(DecodePlain<StallRecord>(bytes));
+    case RecordKind::kFence:
+      return fence_.OnRecord(DecodePlain<FenceRecord>(bytes));
     case RecordKind::kHold:
     case RecordKind::kRelease:
       return peers_.OnHold(DecodePlain<HoldRecord>(bytes));
@@ -150,7 +152,7 @@ void Delivery::OnRecord(std::span<const char> bytes) {
       peers_.OnRouted(record);
       break;
     default:
-      DCHECK(record.kind == RecordKind::kBounce);
+      DCHECK(record.kind == RecordKind::kBounce || record.kind == RecordKind::kOrphan);
       queues_.OnBounce(record);
       break;
   }

@@ -69,8 +69,12 @@ class Delivery {
     local_.AnswerNoResponders(message, publisher);
   }
 
-  /// A kMessage, kQueuePick, kBounce, kRouted, kStall, kHold or kRelease record of another shard.
+  /// A kMessage, kQueuePick, kBounce, kOrphan, kFence, kRouted, kStall, kHold or kRelease record of
+  /// another shard.
   void OnRecord(std::span<const char> record);
+
+  QueueMembers& queue_members() { return members_; }
+  PickFence& pick_fence() { return fence_; }
 
  private:
   bool PublishOneByOne(const Message& run, Recipient* publisher, const subject::MatchResult& match);
@@ -85,7 +89,9 @@ class Delivery {
   LocalFanout local_{core_};
   ShardFanout shards_{core_};
   PeerFanout peers_{core_, shards_};
-  QueueDelivery queues_{core_, local_, shards_, peers_};
+  PickFence fence_{core_};
+  QueueMembers members_{core_, fence_};
+  QueueDelivery queues_{core_, local_, shards_, peers_, members_};
 };
 
 }  // namespace martlet::delivery

@@ -66,6 +66,15 @@ class Interconnect {
   ///             both.
   std::atomic<uint64_t>& interest_listeners() { return interest_listeners_; }
 
+  /// The classes of filters (PickFence::ClassOf) for which a shard may have made queue picks that
+  /// are not yet published in its rings.
+  ///
+  /// Who writes: that shard, with release: once for each class in a turn, and 0 after publishing.
+  /// Order:      it sets the bit, then reads a roster; a member's shard changes the roster, then
+  ///             reads the bits (acquire). With a full fence on both sides, either the member is
+  ///             not picked, or its shard knows whom to wait for.
+  std::atomic<uint64_t>& picks(unsigned shard) { return flags_[shard].picks; }
+
   /// JetStream's shard as a set: empty without JetStream. Written before there are connections.
   uint64_t stream_shard() const { return stream_shard_.load(std::memory_order_relaxed); }
   void set_stream_shard(unsigned shard) {
@@ -117,6 +126,7 @@ class Interconnect {
  private:
   struct alignas(128) Flag {
     std::atomic<int> sleeping{0};
+    alignas(128) std::atomic<uint64_t> picks{0};
   };
 
   struct alignas(128) Done {

@@ -1,5 +1,7 @@
 #include "delivery/queue_delivery.h"
 
+#include <algorithm>
+
 #include "delivery/recipient.h"
 
 namespace martlet::delivery {
@@ -7,6 +9,7 @@ namespace martlet::delivery {
 using subject::Filter;
 using subject::MatchResult;
 using subject::ShardSet;
+using Search = QueueRoster::Search;
 
 namespace {
 
@@ -16,26 +19,89 @@ uint32_t Members(const MatchResult::Group& group, unsigned shard) {
   return members;
 }
 
+// Whether the publisher may have sent more since this pick.
+bool MayBeOvertaken(const MessageRecord& pick, const Recipient* publisher) {
+  const bool is_of_run = pick.message.stride != 0;
+  return publisher == nullptr || is_of_run || publisher->traffic().in_msgs != pick.as_of;
+}
+
 }  // namespace
 
+[[gnu::always_inline]] inline bool QueueDelivery::FindTaker(const MatchResult::Group& group,
+                                                            unsigned shard, const Message& message,
+                                                            Search search, uint32_t& reserved) {
+  for (const Filter* filter : group.filters) {
+    core_.outbox.NotePick(PickFence::ClassOf(*filter));
+    const QueueRoster* const roster = RosterOf(*filter, shard);
+    if (roster != nullptr && roster->TakesAny(message)) [[likely]]
+      return true;
+  }
+  return FindConditionalTaker(group, shard, message, search, reserved);
+}
+
+// A reservation names the member, so the search begins at a random one.
+bool QueueDelivery::FindConditionalTaker(const MatchResult::Group& group, unsigned shard,
+                                         const Message& message, Search search,
+                                         uint32_t& reserved) {
+  uint32_t draw = core_.random.Below(std::max(Members(group, shard), 1U));
+  const size_t filters = group.filters.size();
+  size_t first = 0;
+  for (; first + 1 < filters; ++first) {
+    const uint32_t members = group.filters[first]->members(shard);
+    if (draw < members) break;
+    draw -= members;
+  }
+  for (size_t i = 0; i < filters; ++i) {
+    const QueueRoster* const roster = RosterOf(*group.filters[(first + i) % filters], shard);
+    if (roster == nullptr) continue;
+    if (const auto found = roster->Find(message, group.queue, search, draw)) {
+      reserved = *found;
+      return true;
+    }
+  }
+  return false;
+}
+
+[[gnu::always_inline]] inline bool QueueDelivery::SendPick(const MatchResult::Group& group,
+                                                           unsigned shard, const Message& message,
+                                                           const Source& source, ShardSet tried,
+                                                           Search search) {
+  uint32_t reserved = 0;
+  if (!FindTaker(group, shard, message, search, reserved)) return false;
+  MessageRecord record = {.kind = RecordKind::kQueuePick,
+                          .publisher = source.id,
+                          .tried = tried,
+                          .publisher_shard = static_cast<uint8_t>(source.shard),
+                          .as_of = source.client == nullptr ? 0 : source.client->traffic().in_msgs,
+                          .route = reserved,
+                          .origin = source.origin,
+                          .queue = group.queue,
+                          .message = message};
+  SharedPayload* shared = nullptr;
+  shards_.Forward(shard, record, shared);
+  if (shared != nullptr) shared->Release();
+  return true;
+}
+
 bool QueueDelivery::DeliverToGroup(const MatchResult::Group& group, const Message& message,
-                                   const Source& source, uint64_t as_of) {
-  if (message.count == 1) return DeliverOneToGroup(group, message, source, 0, as_of);
-  if (Spread(group, message, source, as_of, false)) return true;
+                                   const Source& source) {
+  if (message.count == 1) return DeliverOneToGroup(group, message, source, 0);
+  if (Spread(group, message, source, false)) return true;
   bool delivered = false;
   for (uint32_t i = 0; i < message.count; ++i) {
     const Message part = message.Part(i, 1);
-    delivered |= DeliverOneToGroup(group, part, source, 0, as_of);
+    delivered |= DeliverOneToGroup(group, part, source, 0);
     peers_.SendToTargets(part, source);
   }
   return delivered;
 }
 
 bool QueueDelivery::DeliverOneToGroup(const MatchResult::Group& group, const Message& message,
-                                      const Source& source, ShardSet tried, uint64_t as_of) {
+                                      const Source& source, ShardSet tried) {
   constexpr uint64_t kSteps = 2;
   core_.delivery_steps += kSteps;
   const unsigned shards = core_.index.shards();
+  const ShardSet bounced_by = tried;
   for (;;) {
     uint32_t total = 0;
     for (unsigned shard = 0; shard < shards; ++shard) {
@@ -44,7 +110,7 @@ bool QueueDelivery::DeliverOneToGroup(const MatchResult::Group& group, const Mes
     if (source.rules().reaches_routes) {
       for (const Filter* filter : group.remote) total += filter->weight();
     }
-    if (total == 0) return false;
+    if (total == 0) return SendAsLastResort(group, message, source, bounced_by);
 
     uint32_t pick = core_.random.Below(total);
     unsigned chosen = 0;
@@ -59,33 +125,35 @@ bool QueueDelivery::DeliverOneToGroup(const MatchResult::Group& group, const Mes
       continue;  // a count went down between the two loops: draw again
     }
 
-    if (chosen != core_.shard) {
-      MessageRecord record = {.kind = RecordKind::kQueuePick,
-                              .publisher = source.id,
-                              .tried = tried,
-                              .publisher_shard = static_cast<uint8_t>(source.shard),
-                              .as_of = as_of,
-                              .origin = source.origin,
-                              .queue = group.queue,
-                              .message = message};
-      SharedPayload* shared = nullptr;
-      shards_.Forward(chosen, record, shared);
-      if (shared != nullptr) shared->Release();
+    if (chosen == core_.shard
+            ? DeliverToLocalMember(group, message, source, pick)
+            : SendPick(group, chosen, message, source, bounced_by, Search::kReserve)) {
       return true;
     }
-    if (DeliverToLocalMember(group, message, source, pick)) return true;
-    tried |= Only(core_.shard);
+    tried |= Only(chosen);
   }
 }
 
+// A member whose limit is changing is not listed, but it has not left.
+bool QueueDelivery::SendAsLastResort(const MatchResult::Group& group, const Message& message,
+                                     const Source& source, ShardSet tried) {
+  for (unsigned shard = 0; shard < core_.index.shards(); ++shard) {
+    if (shard == core_.shard || (tried & Only(shard)) != 0) continue;
+    if (SendPick(group, shard, message, source, tried, Search::kLastResort)) return true;
+  }
+  return false;
+}
+
 bool QueueDelivery::Spread(const MatchResult::Group& group, const Message& run,
-                           const Source& source, uint64_t as_of, bool picked_here) {
+                           const Source& source, bool picked_here) {
   if (!CollectMembers(group, run, source)) return false;
   const auto local_members = draw_.size();
   const unsigned shards = picked_here ? 0 : core_.index.shards();
   for (unsigned shard = 0; shard < shards; ++shard) {
     const uint32_t members = shard == core_.shard ? 0 : Members(group, shard);
     if (members != 0) {
+      uint32_t reserved = 0;
+      if (!FindTaker(group, shard, run, Search::kUnlimited, reserved)) return false;
       draw_.Add({.member = nullptr, .shard = shard, .route = 0, .weight = members});
     }
   }
@@ -112,7 +180,7 @@ bool QueueDelivery::Spread(const MatchResult::Group& group, const Message& run,
       SharedPayload* shared = nullptr;  // small ones go without
       peers_.SendToRoute(share.route, group.queue, picked, source, shared);
     } else {
-      shards_.ForwardPicks(share.shard, group.queue, picked, source, as_of);
+      shards_.ForwardPicks(share.shard, group.queue, picked, source);
     }
   }
   return true;
@@ -121,11 +189,11 @@ bool QueueDelivery::Spread(const MatchResult::Group& group, const Message& run,
 void QueueDelivery::OnQueuePick(const MessageRecord& record) {
   const Message& run = record.message;
   if (run.count > 1) {
-    const Source source = {nullptr, record.publisher, record.publisher_shard, record.as_of,
+    const Source source = {nullptr, record.publisher, record.publisher_shard, UINT64_MAX,
                            record.origin};
     const MatchResult& match = core_.cache.Match(run.account, run.subject);
     const MatchResult::Group* group = match.FindGroup(record.queue);
-    if (group != nullptr && Spread(*group, run, source, 0, true)) return;
+    if (group != nullptr && Spread(*group, run, source, true)) return;
   }
   for (uint32_t i = 0; i < run.count; ++i) {
     const Message message = run.Part(i, 1);
@@ -139,7 +207,12 @@ void QueueDelivery::OnBounce(const MessageRecord& record) {
   const Source source = {publisher, record.publisher, core_.shard, UINT64_MAX, record.origin};
   const MatchResult& match = core_.cache.Match(record.message.account, record.message.subject);
   if (const MatchResult::Group* group = match.FindGroup(record.queue)) {
-    if (DeliverOneToGroup(*group, record.message, source, record.tried, match.as_of)) {
+    // It cannot be delivered in order any more, so it shares the fate of the broken connection's
+    // unread output.
+    if (record.kind == RecordKind::kOrphan && MayBeOvertaken(record, publisher)) {
+      return core_.stats.lost_interest.Add();
+    }
+    if (DeliverOneToGroup(*group, record.message, source, record.tried)) {
       return peers_.SendToTargets(record.message, source);
     }
     if (source.origin == Origin::kRoute && peers_.PassOn(*group, record.message, source)) return;
@@ -156,7 +229,6 @@ bool QueueDelivery::CollectMembers(const MatchResult::Group& group, const Messag
                                    const Source& source) {
   draw_.Clear();
   for (const Filter* filter : group.filters) {
-    if (filter->active_since(core_.shard) > source.as_of) continue;
     for (subject::Subscriber* subscriber : filter->local(core_.shard)) {
       Subscription& subscription = AsSubscription(subscriber);
       if (!LocalFanout::Takes(subscription, run, source)) continue;
@@ -167,25 +239,32 @@ bool QueueDelivery::CollectMembers(const MatchResult::Group& group, const Messag
   return true;
 }
 
-uint32_t QueueDelivery::LocalMembers(const MatchResult::Group& group, uint64_t as_of) const {
-  uint32_t members = 0;
-  for (const Filter* filter : group.filters) {
-    if (filter->active_since(core_.shard) <= as_of) members += filter->members(core_.shard);
-  }
-  return members;
+bool QueueDelivery::TakeCredit(const Subscription& member, const Message& message,
+                               const Source& source) {
+  return LocalFanout::Takes(member, message, source) && members_.TakeCredit(member);
+}
+
+bool QueueDelivery::DeliverReserved(uint32_t id, const Message& message, const Source& source) {
+  Subscription* const member = members_.FindReserved(id);
+  if (member == nullptr) return false;
+  if (local_.DeliverTo(*member, message, source)) return true;
+  members_.ReturnCredit(*member);
+  return false;
 }
 
 // Walks once around the members of this shard, from number `start` on.
 bool QueueDelivery::DeliverToLocalMember(const MatchResult::Group& group, const Message& message,
                                          const Source& source, uint32_t start) {
-  const uint32_t members = LocalMembers(group, source.as_of);
+  const uint32_t members = Members(group, core_.shard);
   for (uint32_t step = 0; step < members; ++step) {
     uint32_t number = (start + step) % members;
     for (const Filter* filter : group.filters) {
-      if (filter->active_since(core_.shard) > source.as_of) continue;
       const auto local = filter->local(core_.shard);
       if (number < local.size()) {
-        if (local_.DeliverTo(AsSubscription(local[number]), message, source)) return true;
+        Subscription& member = AsSubscription(local[number]);
+        if (member.max > 0 && !TakeCredit(member, message, source)) [[unlikely]]
+          break;
+        if (local_.DeliverTo(member, message, source)) return true;
         break;
       }
       number -= static_cast<uint32_t>(local.size());
@@ -195,12 +274,13 @@ bool QueueDelivery::DeliverToLocalMember(const MatchResult::Group& group, const 
 }
 
 bool QueueDelivery::DeliverPicked(const MessageRecord& record, const Message& message) {
-  const Source source = {nullptr, record.publisher, record.publisher_shard, record.as_of,
+  const Source source = {nullptr, record.publisher, record.publisher_shard, UINT64_MAX,
                          record.origin};
+  if (record.route != 0 && DeliverReserved(record.route, message, source)) return true;
   const MatchResult& match = core_.cache.Match(message.account, message.subject);
   const MatchResult::Group* group = match.FindGroup(record.queue);
   if (group == nullptr) return false;
-  const uint32_t members = LocalMembers(*group, source.as_of);
+  const uint32_t members = Members(*group, core_.shard);
   const bool delivered =
       members != 0 && DeliverToLocalMember(*group, message, source, core_.random.Below(members));
   local_.ExpireSubscriptions();
@@ -210,7 +290,10 @@ bool QueueDelivery::DeliverPicked(const MessageRecord& record, const Message& me
 // A chosen member was not there any more: the publisher's shard chooses again.
 void QueueDelivery::Bounce(const MessageRecord& record, const Message& message) {
   MessageRecord bounced = record;
-  bounced.kind = RecordKind::kBounce;
+  const MatchResult& match = core_.cache.Match(message.account, message.subject);
+  const bool broken =
+      members_.HasBroken(message.account, record.queue, match.FindGroup(record.queue));
+  bounced.kind = broken ? RecordKind::kOrphan : RecordKind::kBounce;
   bounced.tried |= Only(core_.shard);
   bounced.message = message;
   if (bounced.shared != nullptr) bounced.shared->Acquire();

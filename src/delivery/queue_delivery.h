@@ -8,32 +8,35 @@
 #include "delivery/origin.h"
 #include "delivery/peer_fanout.h"
 #include "delivery/queue_draw.h"
+#include "delivery/queue_members.h"
 #include "delivery/shard_core.h"
 #include "delivery/shard_fanout.h"
 
 namespace martlet::delivery {
 
 /// Chooses among the members on all shards and servers with equal chance, and chooses again if the
-/// member cannot take the message.
+/// member cannot take the message. For other shards their rosters decide that in advance, which
+/// keeps a publisher's messages in order.
 ///
 /// Ownership:  a part of Delivery.
 /// Thread:     its shard's.
 class QueueDelivery {
  public:
-  QueueDelivery(ShardCore& core, LocalFanout& local, ShardFanout& shards, PeerFanout& peers)
-      : core_(core), local_(local), shards_(shards), peers_(peers) {}
+  QueueDelivery(ShardCore& core, LocalFanout& local, ShardFanout& shards, PeerFanout& peers,
+                QueueMembers& members)
+      : core_(core), local_(local), shards_(shards), peers_(peers), members_(members) {}
 
   /// Returns whether a member was found. The caller sends to the routes that were noted.
   bool DeliverToGroup(const subject::MatchResult::Group& group, const Message& message,
-                      const Source& source, uint64_t as_of);
+                      const Source& source);
   /// The same for a single message, without the shards in `tried`.
   bool DeliverOneToGroup(const subject::MatchResult::Group& group, const Message& message,
-                         const Source& source, subject::ShardSet tried, uint64_t as_of);
+                         const Source& source, subject::ShardSet tried);
   /// A run over the members of a group: each message is drawn as if it came alone, but each member
   /// gets its messages in one go. False, and nothing done, where the group has to be asked message
   /// by message.
   bool Spread(const subject::MatchResult::Group& group, const Message& run, const Source& source,
-              uint64_t as_of, bool picked_here);
+              bool picked_here);
   /// Another shard has chosen this one.
   void OnQueuePick(const MessageRecord& record);
   /// A member we chose on another shard was gone: choose among the rest. When nobody is left, the
@@ -41,9 +44,21 @@ class QueueDelivery {
   void OnBounce(const MessageRecord& record);
 
  private:
+  bool FindTaker(const subject::MatchResult::Group& group, unsigned shard, const Message& message,
+                 QueueRoster::Search search, uint32_t& reserved);
+  [[gnu::noinline]] bool FindConditionalTaker(const subject::MatchResult::Group& group,
+                                              unsigned shard, const Message& message,
+                                              QueueRoster::Search search, uint32_t& reserved);
+  bool SendPick(const subject::MatchResult::Group& group, unsigned shard, const Message& message,
+                const Source& source, subject::ShardSet tried, QueueRoster::Search search);
+  [[gnu::cold]] bool SendAsLastResort(const subject::MatchResult::Group& group,
+                                      const Message& message, const Source& source,
+                                      subject::ShardSet tried);
+  [[gnu::noinline]] bool TakeCredit(const Subscription& member, const Message& message,
+                                    const Source& source);
+  [[gnu::noinline]] bool DeliverReserved(uint32_t id, const Message& message, const Source& source);
   bool CollectMembers(const subject::MatchResult::Group& group, const Message& run,
                       const Source& source);
-  uint32_t LocalMembers(const subject::MatchResult::Group& group, uint64_t as_of) const;
   bool DeliverToLocalMember(const subject::MatchResult::Group& group, const Message& message,
                             const Source& source, uint32_t start);
   bool DeliverPicked(const MessageRecord& record, const Message& message);
@@ -53,6 +68,7 @@ class QueueDelivery {
   LocalFanout& local_;
   ShardFanout& shards_;
   PeerFanout& peers_;
+  QueueMembers& members_;
   QueueDraw draw_;
 };
 

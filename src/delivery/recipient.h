@@ -22,6 +22,7 @@ class Access {
 
   /// Null: the client did not have to authenticate, and may do everything.
   const auth::User* user() const { return user_.get(); }
+  const auth::UserPointer& shared_user() const { return user_; }
   /// The client gets a message with this reply subject, and may be allowed to answer it.
   void OnRequest(std::string_view reply, ShardCore& core);
 
@@ -85,6 +86,9 @@ class Recipient : public Session {
   bool is_service() const { return is_service_; }
   /// The user that it has authenticated as. Null: it did not have to.
   const auth::User* user() const { return access_ == nullptr ? nullptr : access_->user(); }
+  auth::UserPointer shared_user() const {
+    return access_ == nullptr ? nullptr : access_->shared_user();
+  }
   /// The permissions of its user. Null: it may do everything.
   const auth::Permissions* permissions() const {
     const auth::User* const who = user();

@@ -55,6 +55,7 @@ enum class Wait : uint8_t {
   kOthers = 8,   // it has had its share of the turn
   kShare = 16,   // the same, until the turn ends
   kRoute = 32,   // another server is behind with its messages
+  kPicks = 64,   // an UNSUB waits for the messages that other shards have picked it for
 };
 
 /// The protocol of one connection: bytes in, output and requests out. It touches no socket: it

@@ -30,13 +30,12 @@ void ShardFanout::ForwardPlain(ShardSet shards, const Message& message, const So
 }
 
 void ShardFanout::ForwardPicks(unsigned shard, std::string_view queue, const Message& picks,
-                               const Source& source, uint64_t as_of) {
+                               const Source& source) {
   for (uint32_t next = 0; next < picks.count;) {
     const uint32_t count = CountOfPicks(picks, picks.count - next);
     MessageRecord record = {.kind = RecordKind::kQueuePick,
                             .publisher = source.id,
                             .publisher_shard = static_cast<uint8_t>(source.shard),
-                            .as_of = as_of,
                             .origin = source.origin,
                             .queue = queue,
                             .message = picks.Part(next, count)};

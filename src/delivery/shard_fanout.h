@@ -24,7 +24,7 @@ class ShardFanout {
                     const subject::MatchResult& match);
   /// For members of a queue group on that shard.
   void ForwardPicks(unsigned shard, std::string_view queue, const Message& picks,
-                    const Source& source, uint64_t as_of);
+                    const Source& source);
   /// Sends one record. A large payload is lent or copied once for all records, as `shared`, which
   /// begins as null and which the caller releases.
   void Forward(unsigned shard, MessageRecord& record, SharedPayload*& shared);

@@ -181,6 +181,7 @@ std::optional<Header> HeaderOf(std::span<const char> record) {
     case RecordKind::kMessage:
     case RecordKind::kQueuePick:
     case RecordKind::kBounce:
+    case RecordKind::kOrphan:
     case RecordKind::kRouted:
       break;
     default:

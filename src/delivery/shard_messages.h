@@ -19,6 +19,8 @@ enum class RecordKind : uint8_t {
   kMessage,    // for all plain subscriptions of the receiving shard
   kQueuePick,  // for one member of a queue group there
   kBounce,     // ... that was not there any more: back to the publisher's shard
+  kOrphan,     // the same, because the connection of that member broke
+  kFence,      // see PickFence
   kStall,      // the publisher is too fast for a subscriber of the sending shard
   kHold,       // ... for another server, behind a route of the sending shard: it has to wait
   kRelease,    // ... and may go on
@@ -91,7 +93,9 @@ struct MessageRecord {
   uint64_t publisher = 0;       // client id, on the shard that sent the record first
   subject::ShardSet tried = 0;  // kQueuePick, kBounce: shards that had no member left
   uint8_t publisher_shard = 0;
-  uint32_t copies = 0;          // that the receiver makes, if it is known that there are many
+  uint32_t copies = 0;  // that the receiver makes, if it is known that there are many
+  // A pick has the number of messages that its client has published in place of `as_of`, and the
+  // member that it is reserved for (MemberConditions::id) in place of `route`.
   uint64_t as_of = 0;           // of the match that sent it here (subject_index.h, Beginnings)
   subject::RouteKey route = 0;  // kRouted
   Origin origin = Origin::kClient;
@@ -105,6 +109,14 @@ struct MessageRecord {
   void Encode(char* to) const;
   /// Views point into `from` or the shared payload.
   static MessageRecord Decode(std::span<const char> from);
+};
+
+/// See PickFence.
+struct FenceRecord {
+  RecordKind kind = RecordKind::kFence;
+  bool is_response = false;
+  uint8_t shard = 0;  // the sender
+  uint64_t round = 0;
 };
 
 /// Ask for a pause of a publisher.

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "base/fence.h"
 #include "delivery/interconnect.h"
 #include "delivery/shard_messages.h"
 
@@ -55,6 +56,15 @@ class ShardOutbox {
   /// True while records wait for room; their publishers must not go on.
   bool blocked() const { return waiting_records_ != 0; }
 
+  /// Before another shard's roster is read; see Interconnect::picks.
+  void NotePick(uint64_t filter_class) {
+    if ((picks_ & filter_class) != 0) [[likely]]
+      return;
+    picks_ |= filter_class;
+    interconnect_.picks(self_).store(picks_, std::memory_order_release);
+    base::FullFence();
+  }
+
   /// Makes everything sent visible; calls `wake(member)` for each receiver that slept.
   template <class Wake>
   void Publish(Wake&& wake) {
@@ -62,6 +72,10 @@ class ShardOutbox {
     for (unsigned to = 0; to < interconnect_.members(); ++to) {
       if (to == self_ || !interconnect_.ring(self_, to).Publish()) continue;
       if (interconnect_.TakeSleeper(to)) wake(to);
+    }
+    if (picks_ != 0 && !blocked()) {
+      picks_ = 0;
+      interconnect_.picks(self_).store(0, std::memory_order_release);
     }
   }
 
@@ -110,6 +124,7 @@ class ShardOutbox {
   const unsigned self_;
   std::vector<std::deque<std::string>> waiting_;  // by receiver
   size_t waiting_records_ = 0;
+  uint64_t picks_ = 0;  // this member's copy of Interconnect::picks
   std::vector<Lent> lent_;
   uint64_t shared_bytes_held_ = 0;
   std::vector<uint64_t> burden_sent_;  // by receiver

@@ -31,10 +31,16 @@ class Subscription : public subject::Subscriber {
   ReceiveChecks checks() const { return static_cast<ReceiveChecks>(checks_); }
   void set_checks(ReceiveChecks checks) { checks_ = static_cast<uint32_t>(checks) & 3U; }
 
+  /// Whether other shards may pick this queue member; see QueueMembers.
+  enum class Listing : uint8_t { kUnlisted, kListed, kChanging };
+  Listing listing() const { return static_cast<Listing>(listing_); }
+  void set_listing(Listing listing) { listing_ = static_cast<uint32_t>(listing) & 3U; }
+
  private:
-  static constexpr uint32_t kSidBytesMax = (1U << 29U) - 1;
-  uint32_t sid_bytes_ : 29;  // first, because it fits after the base's last member
+  static constexpr uint32_t kSidBytesMax = (1U << 28U) - 1;
+  uint32_t sid_bytes_ : 28;  // first, because it fits after the base's last member
   uint32_t checks_ : 2 = 0;
+  uint32_t listing_ : 2 = 0;
 
  public:
   /// Ends after this many messages in total; 0: never.

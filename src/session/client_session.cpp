@@ -202,7 +202,9 @@ void ClientSession::Execute(const proto::Op& op) {
       return;
     case proto::OpKind::kSub:
       last_input_ns_ = context().now_ns;
-      if (ClientSubscriber(*this).Subscribe(op) && context().outbox.blocked()) PauseForRings();
+      if (ClientSubscriber(*this).Subscribe(op, input_.parser().rest()) &&
+          context().outbox.blocked())
+        PauseForRings();
       return;
     case proto::OpKind::kUnsub:
       last_input_ns_ = context().now_ns;

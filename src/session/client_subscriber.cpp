@@ -1,5 +1,6 @@
 #include "session/client_subscriber.h"
 
+#include <algorithm>
 #include <charconv>
 #include <cstdint>
 #include <string>
@@ -27,13 +28,24 @@ int64_t ParseMax(std::string_view text) {
   return whole && text.front() != '-' ? value : -1;
 }
 
+// The limit of an UNSUB that directly follows its SUB, or 0. Between the two operations another
+// shard could pick a queue member for a whole run, of which its client would discard the excess.
+int64_t PeekMax(std::string_view rest, std::string_view sid) {
+  for (const std::string_view part : {std::string_view("UNSUB "), sid, std::string_view(" ")}) {
+    if (!rest.starts_with(part)) return 0;
+    rest.remove_prefix(part.size());
+  }
+  const size_t end = rest.find("\r\n");
+  return end == rest.npos ? 0 : std::max<int64_t>(ParseMax(rest.substr(0, end)), 0);
+}
+
 }  // namespace
 
 ClientSubscriber::ClientSubscriber(ClientSession& client)
     : client_(client), subscriptions_(client.subscriptions()) {}
 
 // Source: reference processSubEx, for the order of the checks.
-bool ClientSubscriber::Subscribe(const proto::Op& op) {
+bool ClientSubscriber::Subscribe(const proto::Op& op, std::string_view rest) {
   if (!MaySubscribe(op)) return false;
   const bool known = subscriptions_.Find(op.sid) != nullptr;
   if (!known && !subject::IsValidFilter(op.subject)) {
@@ -45,7 +57,8 @@ bool ClientSubscriber::Subscribe(const proto::Op& op) {
 
   // What was published on other shards before this SUB must not reach it.
   client_.context().drain_inbound();
-  subscriptions_.Add(client_, op.subject, op.queue, op.sid);
+  subscriptions_.Add(client_, op.subject, op.queue, op.sid,
+                     op.queue.empty() ? 0 : PeekMax(rest, op.sid));
   return true;
 }
 
@@ -84,14 +97,38 @@ bool ClientSubscriber::MaySubscribe(const proto::Op& op) {
 }
 
 void ClientSubscriber::Unsubscribe(const proto::Op& op) {
-  client_.context().drain_inbound();  // what was published before still counts and arrives
+  ShardContext& context = client_.context();
+  context.drain_inbound();  // what was published before still counts and arrives
 
   Subscription* const subscription = subscriptions_.Find(op.sid);
+  const int64_t max = op.max.empty() ? -1 : ParseMax(op.max);
+  if (subscription == nullptr || (max > 0 && max == subscription->max) ||
+      !context.delivery->queue_members().Unlist(*subscription, max > subscription->delivered)) {
+    return FinishUnsubscribe(subscription, max);
+  }
+  PickFence& fence = context.delivery->pick_fence();
+  if (fence.IsClear(*subscription->filter)) {
+    context.drain_inbound();  // which may end the subscription
+    return FinishUnsubscribe(subscriptions_.Find(op.sid), max);
+  }
+  client_.Pause(Wait::kPicks);
+  fence.After(*subscription->filter, [&context, id = client_.id(), sid = std::string(op.sid), max] {
+    const auto found = context.clients.find(id);
+    if (found == context.clients.end()) return;
+    ClientSession& client = AsClient(*found->second);
+    ClientSubscriber(client).FinishUnsubscribe(client.subscriptions().Find(sid), max);
+    client.GoOn(Wait::kPicks);
+  });
+}
+
+void ClientSubscriber::FinishUnsubscribe(Subscription* subscription, int64_t max) {
   if (client_.wishes().verbose) client_.SendOk();
   if (subscription == nullptr) return;
-  const int64_t max = op.max.empty() ? -1 : ParseMax(op.max);
   if (max <= 0 || max <= subscription->delivered) return subscriptions_.Remove(*subscription);
   subscription->max = max;
+  if (subscription->listing() == Subscription::Listing::kChanging) {
+    client_.context().delivery->queue_members().List(*subscription);
+  }
   if (client_.Logs(LogLevel::kDebug)) {
     client_.Log(LogLevel::kDebug, "Deferring actual UNSUB(" +
                                       std::string(subscription->filter->text()) +
@@ -118,6 +155,7 @@ void ClientSubscriber::DropForbidden() {
       forbidden.push_back(subscription);
     } else {
       subscription->set_checks(ChecksFor(allowed, filter.text(), filter.queue()));
+      client_.context().delivery->queue_members().UpdatePermissions(*subscription);
     }
   }
   for (Subscription* subscription : forbidden) {

@@ -18,8 +18,10 @@ class ClientSubscriber {
   explicit ClientSubscriber(ClientSession& client);
 
   /// Returns whether a subscription was added: not after a refusal, nor for a sid that is in use.
-  bool Subscribe(const proto::Op& op);
-  /// Ends a subscription now, or sets the number of messages after which it expires.
+  /// `rest` is the input that follows.
+  bool Subscribe(const proto::Op& op, std::string_view rest);
+  /// Ends a subscription now, or sets the number of messages after which it expires. A queue
+  /// member first receives what other shards have picked it for; the client's input waits for that.
   void Unsubscribe(const proto::Op& op);
   /// Ends a subscription that has had that number of messages.
   void Expire(Subscription& subscription);
@@ -30,6 +32,7 @@ class ClientSubscriber {
 
  private:
   bool MaySubscribe(const proto::Op& op);
+  void FinishUnsubscribe(Subscription* subscription, int64_t max);
 
   ClientSession& client_;
   ClientSubscriptions& subscriptions_;

@@ -17,9 +17,10 @@ Subscription* ClientSubscriptions::Find(std::string_view sid) const {
 }
 
 void ClientSubscriptions::Add(ClientSession& client, std::string_view subject,
-                              std::string_view queue, std::string_view sid) {
+                              std::string_view queue, std::string_view sid, int64_t max) {
   ShardContext& context = client.context();
   Subscription* subscription = Subscription::Create(client, sid);
+  subscription->max = max;
   set_.insert(subscription);
   ++changes_;
   subscription->set_checks(ChecksFor(client.permissions(), subject, queue));
@@ -27,6 +28,7 @@ void ClientSubscriptions::Add(ClientSession& client, std::string_view subject,
   if (subscription->filter->members(context.shard) >= Interconnect::kCrowd) {
     context.outbox.interconnect().MarkCrowded(context.shard);
   }
+  context.delivery->queue_members().List(*subscription);
   context.interest->OnAdded(*subscription->filter);
   context.stats.subscriptions.Add();
   context.stats.subscriptions_made.Add();
@@ -48,6 +50,7 @@ void ClientSubscriptions::Withdraw(ShardContext& context, Subscription& subscrip
   if (client.Logs(base::LogLevel::kTrace)) {
     client.Log(base::LogLevel::kTrace, "<-> [DELSUB " + std::string(subscription.sid()) + "]");
   }
+  context.delivery->queue_members().Remove(subscription);
   context.interest->OnRemoved(context.index.RemoveAndPin(context.shard, subscription));
   context.stats.subscriptions.Subtract();
   Subscription::Destroy(&subscription);

@@ -35,6 +35,8 @@ bool Departures::Continue() {
   const uint64_t steps_max = context_.Steps() + ShardContext::kShareSteps;
   while (!departures_.empty() && Withdraw(departures_.front(), steps_max)) departures_.pop_front();
   while (!interests_.empty() && Withdraw(*interests_.front(), steps_max)) interests_.pop_front();
+  PickFence& fence = context_.delivery->pick_fence();
+  if (fence.is_due()) fence.Continue(context_.drain_inbound);
   return !empty();
 }
 

@@ -15,7 +15,7 @@ class ClientSession;
 
 /// Removes them from the index in several turns where they are many: a million at once would keep
 /// all other connections waiting for most of a second. Until then messages still find them, and go
-/// nowhere.
+/// nowhere. It also drives the PickFence, for queue members that leave.
 ///
 /// Ownership:  owns what was left. A client has to live until Has() returns false; a route does
 ///             not.
@@ -34,7 +34,9 @@ class Departures {
   /// Goes on, for a connection's share of a turn; true while there is more to do.
   bool Continue();
   bool Has(const Session& client) const;
-  bool empty() const { return departures_.empty() && interests_.empty(); }
+  bool empty() const {
+    return departures_.empty() && interests_.empty() && !context_.delivery->pick_fence().is_due();
+  }
   /// When the shard ends: what is left stays in the index, where it does not look any more.
   void Abandon();
 

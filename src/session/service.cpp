@@ -31,12 +31,14 @@ Subscription& Service::Add(AccountId account, std::string_view subject, std::str
   Subscription* const subscription = Subscription::Create(recipient_, sid);
   subscriptions_.push_back(subscription);
   context_.index.Add(context_.shard, account, subject, queue, *subscription);
+  context_.delivery->queue_members().List(*subscription);
   context_.interest->OnAdded(*subscription->filter);
   return *subscription;
 }
 
 void Service::Unsubscribe(Subscription& subscription) {
   std::erase(subscriptions_, &subscription);
+  context_.delivery->queue_members().Remove(subscription);
   context_.interest->OnRemoved(context_.index.RemoveAndPin(context_.shard, subscription));
   Subscription::Destroy(&subscription);
 }

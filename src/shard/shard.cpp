@@ -353,6 +353,8 @@ void Shard::OnRecord(std::span<const char> record) {
     case RecordKind::kMessage:
     case RecordKind::kQueuePick:
     case RecordKind::kBounce:
+    case RecordKind::kOrphan:
+    case RecordKind::kFence:
     case RecordKind::kStall:
     case RecordKind::kHold:
     case RecordKind::kRelease:

@@ -36,7 +36,7 @@ struct Subscriber {
 ///
 /// Who writes: that shard.
 /// Who reads:  every shard the size (relaxed: it is a weight or a hint; the generations order what
-///             must be ordered); only that shard the rest.
+///             must be ordered) and the roster; only that shard the rest.
 class LocalList {
  public:
   LocalList() = default;
@@ -53,6 +53,13 @@ class LocalList {
   /// When the shard's interest began, in the index's count of such beginnings.
   uint64_t active_since() const { return active_since_; }
   void set_active_since(uint64_t count) { active_since_ = count; }
+
+  /// The list of a queue group has no such time. In its place the delivery publishes what other
+  /// shards need to know about the members; null at first. The release pairs with the acquire.
+  void* roster() const { return std::atomic_ref(roster_).load(std::memory_order_acquire); }
+  void set_roster(void* roster) {
+    std::atomic_ref(roster_).store(roster, std::memory_order_release);
+  }
 
   /// The filter of another server has no local members. It stores the route in place of the time,
   /// and the weight in place of the number of members.
@@ -82,7 +89,10 @@ class LocalList {
   void FreeArray();
 
   Subscriber* one_ = nullptr;
-  uint64_t active_since_ = 0;
+  union {
+    uint64_t active_since_;
+    mutable void* roster_ = nullptr;
+  };
   std::atomic<uint32_t> count_{0};
 };
 

@@ -78,7 +78,7 @@ void SubjectIndex::Add(unsigned shard, AccountId account, std::string_view filte
       [&](const Filter& entry) { return entry.members(shard) > 0; }, make, discard,
       [&](Filter& entry) { entry.ListForWriter(shard, shards_).Push(subscriber); },
       [&](Filter& entry, uint64_t number) {
-        entry.ListForWriter(shard, shards_).set_active_since(number);
+        if (!entry.queued()) entry.ListForWriter(shard, shards_).set_active_since(number);
       });
 }
 

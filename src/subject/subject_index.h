@@ -54,6 +54,7 @@ namespace martlet::subject {
 ///             delivers it to a filter only when as_of >= active_since: the first message that a
 ///             subscription gets was matched with it in sight, and so were all that follow; none
 ///             from before the SUB slips in because something else on that shard wanted it.
+///             Queue groups need no number, since each message is picked for them by name.
 /// Reclaim:    a filter without members is unlinked and retired; shards announce quiet points. A
 ///             MatchResult may be kept across turns, but its filters are looked at only in a turn
 ///             in which stamp.IsCurrent() held. Remove unlinks, then bumps, then retires: a result

@@ -27,8 +27,8 @@ def add_arguments(parser):
     parser.add_argument("--backends", default="", help="values for --io_backend")
     parser.add_argument("--profiles", default="", help="values for --profile")
     parser.add_argument("--payload", help="passed to every scenario but mixed-sizes")
-    parser.add_argument("--steady-members", default="12",
-                        help="of the queue group in churn; a shard without one shows the known fault in docs/engine.md")
+    parser.add_argument("--steady-members",
+                        help="of the queue group in churn; with fewer than shards, the last member of a shard leaves")
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--timeout", type=float, default=900, help="seconds per scenario")
 
@@ -54,7 +54,7 @@ def check(args, extra, scenario, messages):
                    "--messages", count, "--seed", str(args.seed)]
         if args.payload and scenario != "mixed-sizes":
             command += ["--payload", args.payload]
-        if scenario == "churn":
+        if scenario == "churn" and args.steady_members:
             command += ["--subscribers", args.steady_members]
         done = subprocess.run(command, capture_output=True, text=True, timeout=args.timeout)
         harness.expect(server.alive(), f"the server died: {server.log()[-1500:]}")

@@ -194,16 +194,31 @@ TEST(Run, PassesOverMembersThatTakeNothing) {
   EXPECT_GT(numbers[1].size(), 50u);
 }
 
-TEST(Run, MemberOfAnotherShardThatVanishedPassesToTheOthers) {
+TEST(Run, MemberOfAnotherShardThatTheServerClosesPassesToTheOthers) {
   World world(3);
   const std::vector<Client*> members = {&world.Connect(0), &world.Connect(1), &world.Connect(2)};
   for (Client* member : members) member->Feed("SUB a.b q 1\r\n");
   Client& publisher = world.Connect(0);
   publisher.Feed(Numbered(300, 6));
   world.Publish(0);
-  members[1]->session.Close(CloseReason::kClientClosed);
+  members[1]->session.Close(CloseReason::kServerShutdown);
   const auto numbers = NumbersOf(world, {members[0], members[2]});
   EXPECT_EQ(numbers[0].size() + numbers[1].size(), 300u);
+}
+
+// As on a single shard, where its share would be in its output already.
+TEST(Run, MemberOfAnotherShardThatHangsUpLosesOnlyItsShare) {
+  World world(3);
+  const std::vector<Client*> members = {&world.Connect(0), &world.Connect(1), &world.Connect(2)};
+  for (Client* member : members) member->Feed("SUB a.b q 1\r\n");
+  world.Connect(0).Feed(Numbered(300, 6));
+  world.Publish(0);
+  members[1]->session.Close(CloseReason::kClientClosed);
+  const auto numbers = NumbersOf(world, {members[0], members[2]});
+  for (const auto& own : numbers) EXPECT_TRUE(std::is_sorted(own.begin(), own.end()));
+  const uint64_t lost = world.stats(0).lost_interest.Get();
+  EXPECT_LT(lost, 130u);
+  EXPECT_EQ(numbers[0].size() + numbers[1].size() + lost, 300u);
 }
 
 TEST(Run, MemberWithAMaximumGetsThatMany) {
