@@ -45,6 +45,12 @@ if is_variable('martlet_server')
            '--messages', '4000000'],
     suite: 'integration', timeout: 600)
 
+  # So few members that shards keep losing their last one.
+  test('order-when-members-leave', python3,
+    args: [files('check_delivery.py'), '--checker', delivery_checker, '--server', martlet_server,
+           '--scenarios', 'churn', '--shards', '8', '--steady-members', '4', '--messages', '3000000'],
+    suite: 'integration', timeout: 600)
+
   # These mostly wait, so each runs in so many parts. A sanitizer is too slow for the many servers of `mixed_mesh`;
   # what they do in pairs is in `cluster`.
   foreach name, parts : {'cluster': 2} + (sanitizer == 'none' ? {'mixed_mesh': 5} : {})
@@ -137,11 +143,6 @@ if is_variable('martlet_server')
           suite: 'long', is_parallel: false, timeout: 1200)
       endforeach
     endif
-    # Fails: the known fault in docs/engine.md. When it is mended, this belongs to the suite integration.
-    test('long-order-when-members-leave', python3,
-      args: [files('check_delivery.py'), '--checker', delivery_checker, '--server', martlet_server,
-             '--scenarios', 'churn', '--shards', '8', '--steady-members', '4'],
-      suite: 'long', timeout: 600)
     if fuse_dep.found()
       test('power-cuts', python3,
         args: [files('stream_crashes.py'), '--server', martlet_server, '--forget', forgetful_disk, '--seconds', '6'],
