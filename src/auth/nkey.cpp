@@ -9,6 +9,7 @@
 #include <openssl/evp.h>
 #include <openssl/rand.h>
 
+#include "base/ascii.h"
 #include "base/check.h"
 
 namespace martlet::auth {
@@ -154,6 +155,14 @@ std::optional<Nkey> DecodePublicKey(std::string_view text) {
 
 // The kind's prefix byte is spread over the first two bytes, so that its five bits that matter
 // make the second letter of the text.
+bool IsPostQuantumKey(std::string_view text) {
+  return text.size() >= kPublicTextBytes && text.substr(1, 2) == "PQ";
+}
+
+bool IsEd25519Name(std::string_view name) {
+  return base::EqualNoCase(name, "ed25519") || base::EqualNoCase(name, "ed25519-nkey");
+}
+
 std::string EncodeSeed(const Nkey& seed) {
   const auto kind = static_cast<unsigned>(seed.kind);
   std::string bytes;

@@ -38,6 +38,13 @@ std::string EncodePublicKey(const Nkey& key);
 /// checksum.
 std::optional<Nkey> DecodePublicKey(std::string_view text);
 
+/// Whether the text begins like an ML-DSA or X-Wing key: a role letter and "PQ". The second letter
+/// of all other public keys is A to D.
+bool IsPostQuantumKey(std::string_view text);
+inline constexpr std::string_view kNoPostQuantumKeys = "post-quantum nkeys are not supported";
+/// Whether this is a name of Ed25519 in `allowed_algorithms`.
+bool IsEd25519Name(std::string_view name);
+
 /// Returns the text of a seed: 58 characters that begin with "S" and the letter of its role. This
 /// is a secret.
 std::string EncodeSeed(const Nkey& seed);

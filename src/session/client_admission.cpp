@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "auth/nkey.h"
 #include "session/client_session.h"
 #include "session/client_subscriber.h"
 #include "session/system_events.h"
@@ -94,9 +95,15 @@ void ClientAdmission::FinishConnect(ClientSession& client, const proto::ConnectI
 }
 
 void ClientAdmission::CloseAsUnauthorized(ClientSession& client, CloseReason reason) {
-  const std::string user = client.login() == nullptr ? std::string() : client.login()->UserText();
-  client.Log(LogLevel::kError, "authentication error" + (user.empty() ? user : " - " + user));
-  client.SendError("Authorization Violation");
+  const bool post_quantum =
+      client.login() != nullptr && auth::IsPostQuantumKey(client.login()->nkey());
+  std::string detail;
+  if (client.login() != nullptr) {
+    detail = post_quantum ? std::string(auth::kNoPostQuantumKeys) : client.login()->UserText();
+  }
+  if (!detail.empty()) detail.insert(0, " - ");
+  client.Log(LogLevel::kError, "authentication error" + detail);
+  client.SendError("Authorization Violation" + (post_quantum ? detail : ""));
   TellRefusal(client, Name(reason));
   client.Close(reason);
 }

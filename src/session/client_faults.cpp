@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "auth/nkey.h"
 #include "base/go_text.h"
 #include "json/reader.h"
 #include "session/client_session.h"
@@ -58,10 +59,16 @@ void CloseForParseError(ClientSession& client, const proto::ErrorDetail& detail)
                                        GoQuote(snippet) + "...'");
       return client.Close(violation);
     }
-    case ParseError::kControlLine:
-      client.SendError("maximum control line exceeded");
-      client.Log(LogLevel::kError, "maximum control line exceeded");
+    case ParseError::kControlLine: {
+      std::string text = "maximum control line exceeded";
+      // Such a key and its signature exceed the default limit, and a higher one would not help.
+      if (detail.input.starts_with('{') && detail.input.find("\"UPQ") != detail.input.npos) {
+        text.append(" - ").append(auth::kNoPostQuantumKeys);
+      }
+      client.SendError(text);
+      client.Log(LogLevel::kError, text);
       return client.Close(CloseReason::kMaximumControlLineExceeded);
+    }
     case ParseError::kPayloadSize:
       client.Log(LogLevel::kError,
                  "maximum payload exceeded: " + std::to_string(detail.announced_bytes) + " vs " +

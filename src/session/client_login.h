@@ -88,6 +88,8 @@ class ClientLogin final : public delivery::Access {
 
   /// For log lines: `User "alice"`. Empty if the client has not named one.
   std::string UserText() const;
+  /// The public key that the client has sent; empty: none.
+  const std::string& nkey() const { return credentials_.nkey; }
 
  private:
   Answer Accept(auth::UserPointer user);
