@@ -206,14 +206,13 @@ void ConnzInquiry::TakeConnections(Piece& piece) {
   if (!query_.account.empty()) {
     std::erase_if(piece.connections,
                   [this](const ConnectionInfo& info) { return !IsOfAccount(info); });
-    total_ += piece.connections.size();
-  } else if (first_) {
-    total_ += piece.held;
   }
   // Whoever is looked for by number is in one place only.
   const bool found = query_.cid != 0 && !found_.empty();
   for (ConnectionInfo& info : piece.connections) {
-    if (!found && Wants(info)) found_.push_back({std::move(info), shard_});
+    if (found || !Wants(info)) continue;
+    ++total_;
+    found_.push_back({std::move(info), shard_});
   }
   KeepBest();
 }

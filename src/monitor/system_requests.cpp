@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "base/ascii.h"
 #include "base/go_text.h"
 #include "json/reader.h"
 #include "json/writer.h"
@@ -127,20 +128,25 @@ std::optional<bool> Concerns(const ServerSnapshot& server, std::string_view opti
   const std::pair<std::string_view, std::string_view> own[] = {
       {"server_name", server.info.server_name},
       {"cluster", server.info.cluster},
-      {"host", server.info.host},
-      {"domain", server.info.domain}};
+      {"host", server.info.host}};
   std::vector<std::pair<std::string_view, std::string>> wanted;
   bool exact = false;
   bool concerns = true;
   const auto read = json::ReadObject(options, [&](std::string_view name, const json::Value& value) {
     if (name == "exact_match") exact = value.boolean;
+    if (name == "domain" && value.kind == json::Kind::kString && !value.text.empty()) {
+      concerns = concerns && value.text == server.info.domain;
+    }
     for (const auto& [member, is] : own) {
       if (name == member && !value.text.empty()) wanted.emplace_back(is, std::string(value.text));
     }
     if (name != "tags" || value.kind != json::Kind::kArray) return;
-    for (const std::string& tag : server.options.server_tags) {
-      concerns = concerns && value.text.find('"' + tag + '"') != value.text.npos;
-    }
+    const std::vector<std::string>& tags = server.options.server_tags;
+    (void)json::ReadArray(value.text, [&](const json::Value& tag) {
+      concerns = concerns && std::any_of(tags.begin(), tags.end(), [&](const std::string& has) {
+                   return base::EqualNoCase(base::Trim(tag.text, " \t\r\n"), has);
+                 });
+    });
   });
   if (!read.ok()) return std::nullopt;
   for (const auto& [is, text] : wanted) {
