@@ -3,9 +3,12 @@
 #include <CLI/CLI.hpp>
 #include <cstdio>
 #include <string>
+#include <string_view>
+#include <vector>
 
 #include <martlet/version.h>
 
+#include "base/nearest_word.h"
 #include "companion/cli/bench_command.h"
 #include "companion/cli/interrupt.h"
 #include "companion/cli/log.h"
@@ -42,6 +45,21 @@ void AddVerbs(CLI::App& app, Program& program) {
   app.require_subcommand(1);
 }
 
+// Returns a hint if a word that was not understood resembles a command, at any depth.
+std::string CommandHint(const CLI::App& app) {
+  const CLI::App* parent = &app;
+  while (!parent->get_subcommands().empty()) parent = parent->get_subcommands().front();
+  std::vector<std::string_view> names;
+  for (const CLI::App* command : parent->get_subcommands({})) {
+    names.emplace_back(command->get_name());
+  }
+  for (const std::string& word : app.remaining(true)) {
+    const std::string_view nearest = base::NearestWord(word, names);
+    if (!nearest.empty()) return "; did you mean \"" + std::string(nearest) + "\"?";
+  }
+  return "; see martlet --help";
+}
+
 int RunVerb(Program& program) {
   if (!program.refusal.empty()) return Complain(program.refusal);
   const absl::StatusOr<int> status = program.run();
@@ -74,9 +92,9 @@ int Main(int argc, char** argv) {
   } catch (const CLI::RequiredError& error) {
     const bool no_verb = app.get_subcommands().empty();
     return Complain((no_verb ? "a verb is missing or unknown" : std::string(error.what())) +
-                    "; see martlet --help");
+                    CommandHint(app));
   } catch (const CLI::ParseError& error) {
-    return Complain(std::string(error.what()) + "; see martlet --help");
+    return Complain(std::string(error.what()) + CommandHint(app));
   }
   CatchInterrupts();
   return RunVerb(program);
