@@ -12,6 +12,7 @@
 #include "base/standard_streams.h"
 #include "config/system_environment.h"
 #include "ops/hidden_arguments.h"
+#include "ops/signals.h"
 #include "server/server.h"
 #include "server/startup.h"
 
@@ -35,6 +36,7 @@ int Run(std::span<char* const> argv) {
 }  // namespace
 
 int main(int argc, char** argv) {
+  martlet::ops::DeferSignals();
   martlet::base::OpenStandardStreams();
   martlet::base::EndWhenMemoryRunsOut();
   try {

@@ -116,7 +116,7 @@ constexpr Key<Account> kLimitKeys[] = {
     {{"max_leafnodes", "max_leafs"},
      "integer",
      "-1",
-     kHot,
+     kNoEffect,
      &Read<&Account::max_leafnodes>,
      "Maximum number of leaf nodes"},
 };
@@ -201,6 +201,7 @@ void ReadTrace(const Entry& entry, Account& account) {
 
 void ReadNkey(const Entry& entry, AccountReading& out) {
   const std::string* text = entry.value.As<std::string>();
+  if (text != nullptr && entry.NeedsPostQuantum(*text)) return;
   const std::optional<auth::Nkey> key =
       text == nullptr ? std::nullopt : auth::DecodePublicKey(*text);
   if (!key || key->kind != auth::NkeyKind::kAccount) {
@@ -216,12 +217,12 @@ void ReadAccountUsers(const Entry& entry, AccountReading& out) {
 
 constexpr Key<AccountReading> kAccountKeys[] = {
     {{"users"}, "array of maps", "", kHot, &ReadAccountUsers, "Users, as in authorization"},
-    {{"nkey"}, "string", "", kHot, &ReadNkey, "Public key of the account"},
-    {{"exports"}, "array of maps", "", kHot, &ReadExports, "What other accounts may import"},
+    {{"nkey"}, "string", "", kNoEffect, &ReadNkey, "Public key of the account"},
+    {{"exports"}, "array of maps", "", kNoEffect, &ReadExports, "What other accounts may import"},
     {{"imports"},
      "array of maps",
      "",
-     kHot,
+     kUnsupported,
      [](const Entry& entry, AccountReading& out) {
        const Array* list = entry.value.array();
        if (list != nullptr && !list->empty()) entry.Needs("imports between accounts");
@@ -240,7 +241,7 @@ constexpr Key<AccountReading> kAccountKeys[] = {
     {{"mappings", "maps"},
      "map",
      "",
-     kHot,
+     kUnsupported,
      [](const Entry& entry, AccountReading& out) {
        const Map* map = entry.value.map();
        if (map != nullptr && !map->empty()) entry.Needs("subject mapping");
@@ -255,14 +256,14 @@ constexpr Key<AccountReading> kAccountKeys[] = {
      "Limits of the account"},
     {{"jetstream"},
      "boolean, string or map",
-     "off",
+     "false",
      kHot,
      [](const Entry& entry, AccountReading& out) { CheckAccountJetStream(entry, out.account); },
-     "JetStream limits of the account"},
+     "Enable JetStream for the account, with these limits"},
     {{"msg_trace", "trace_dest"},
      "string or map",
      "",
-     kHot,
+     kUnsupported,
      [](const Entry& entry, AccountReading& out) {
        ReadTrace(entry, out.account);
        if (!out.account.trace_destination.empty()) entry.Needs("message traces");
@@ -319,6 +320,12 @@ void ReadAccountNames(const Array& list, const Entry& entry, Config& config) {
 }
 
 }  // namespace
+
+void AppendAccountKeys(std::vector<KeyInfo>& out) {
+  AppendKeys<AccountReading>("accounts.NAME", kAccountKeys, out);
+  AppendKeys<Account>("accounts.NAME.limits", kLimitKeys, out);
+  AppendKeys("accounts.NAME.jetstream", AccountJetStreamKeys(), out);
+}
 
 void ReadMappings(const Entry& entry, std::vector<Mapping>& out) {
   const Map* map = entry.Block();

@@ -144,6 +144,11 @@ void ReadConnectionTypes(const Entry& entry, User& user) {
   if (!unknown.empty()) entry.Error("invalid connection types [" + unknown + "]");
 }
 
+void ReadUserNkey(const Entry& entry, User& user) {
+  ReadInto(entry, user.nkey);
+  entry.NeedsPostQuantum(user.nkey);
+}
+
 constexpr Key<User> kUserKeys[] = {
     {{"user", "username"}, "string", "", kHot, &Read<&User::name>, "Name"},
     {{"password", "pass"},
@@ -152,7 +157,7 @@ constexpr Key<User> kUserKeys[] = {
      kHot,
      &Read<&User::password>,
      "Password, plain or hashed with bcrypt"},
-    {{"nkey"}, "string", "", kHot, &Read<&User::nkey>, "Public key, instead of user and password"},
+    {{"nkey"}, "string", "", kHot, &ReadUserNkey, "Public key, instead of user and password"},
     {{"permissions", "permission", "authorization"},
      "map",
      "",
@@ -183,7 +188,7 @@ bool CheckUser(const User& user, const Location& where, Reading& reading) {
     return false;
   }
   if (user.nkey.empty()) return true;
-  if (!IsKeyOf(NkeyKind::kUser, user.nkey)) {
+  if (!auth::IsPostQuantumKey(user.nkey) && !IsKeyOf(NkeyKind::kUser, user.nkey)) {
     reading.problems.Error(where, "Not a valid public nkey for a user");
     return false;
   }
@@ -330,7 +335,7 @@ constexpr Key<Authorization> kAuthorizationKeys[] = {
      "2",
      kHot,
      &ReadTimeout,
-     "Time within which a client must send CONNECT",
+     "Time within which a client must send CONNECT; with TLS the default is tls.timeout + 1",
      {340, "AuthTimeout", &show::AuthTimeout, "authorization timeout = %"}},
     {{"users"},
      "array of maps",
@@ -349,7 +354,7 @@ constexpr Key<Authorization> kAuthorizationKeys[] = {
     {{"auth_callout", "auth_hook"},
      "map",
      "",
-     kHot,
+     kUnsupported,
      &ReadCallout,
      "Service that decides who may connect"},
     {{"proxy_required"},
@@ -357,7 +362,8 @@ constexpr Key<Authorization> kAuthorizationKeys[] = {
      "false",
      kHot,
      &Read<&Authorization::proxy_required>,
-     "Accept connections only through a trusted proxy"},
+     "Accept the single user or token only through a trusted proxy",
+     {225, "ProxyRequired", &show::In<&Options::access, &AccessOptions::proxy_required>}},
 };
 
 constexpr Key<Authorization> kSimpleKeys[] = {
@@ -374,6 +380,8 @@ constexpr Key<Authorization> kSimpleKeys[] = {
          out.timeout_seconds = static_cast<double>(*seconds);
        } else if (const double* fraction = entry.value.As<double>()) {
          out.timeout_seconds = *fraction;
+       } else {
+         entry.Ignored("is not a number of seconds, using 1");
        }
      },
      "Time to send CONNECT"},

@@ -120,7 +120,7 @@ struct Cluster {
   std::vector<std::string> pinned_accounts;
   Compression compression;
   nanoseconds ping_interval{0};
-  int64_t ping_max = 0;
+  int ping_max = 0;
   nanoseconds write_deadline{0};
   std::string write_timeout;
   nanoseconds accept_after_mesh{0};

@@ -41,6 +41,7 @@ bool ReadSingleUser(const Entry& entry, const std::string& block, Authorization&
 void ReadClusterAuthorization(const Entry& entry, Cluster& cluster) {
   Authorization auth;
   if (!ReadSingleUser(entry, "Cluster", auth)) return;
+  if (auth.proxy_required) entry.Needs("trusted proxies between servers");
   cluster.user = auth.user;
   cluster.password = auth.password;
   cluster.auth_timeout_seconds = auth.timeout_seconds;
@@ -113,7 +114,7 @@ constexpr Key<Cluster> kClusterKeys[] = {
      "Extra attempts to connect to a server known only through gossip"},
     {{"connect_backoff"}, "boolean", "false", kHot, &Read<&Cluster::connect_backoff>,
      "Increase the pause after each attempt"},
-    {{"pool_size"}, "integer", "3", kHot, &Read<&Cluster::pool_size>,
+    {{"pool_size"}, "integer, up to 512", "3", kHot, &Read<&Cluster::pool_size>,
      "Connections to each server; -1: one"},
     {{"accounts"}, "string or array", "", kHot,
      [](const Entry& entry, Cluster& cluster) {
@@ -125,11 +126,13 @@ constexpr Key<Cluster> kClusterKeys[] = {
        ReadCompression(entry, "s2_fast", cluster.compression);
      },
      "Compression of routes"},
-    {{"ping_interval"}, "duration, at most 30s", "2m", kHot, &ReadRoutePingInterval,
+    {{"ping_interval"}, "duration, at most 30s", "as for clients, up to 30s", kHot,
+     &ReadRoutePingInterval,
      "Time between PINGs on an idle route"},
-    {{"ping_max"}, "integer", "2", kHot, &Read<&Cluster::ping_max>,
+    {{"ping_max"}, "integer", "as for clients", kHot, &Read<&Cluster::ping_max>,
      "Unanswered PINGs before the route is closed as stale"},
-    {{"write_deadline"}, "duration", "10s", kHot, &ReadDuration<&Cluster::write_deadline>,
+    {{"write_deadline"}, "duration", "as for clients", kHot,
+     &ReadDuration<&Cluster::write_deadline>,
      "Time a send may take"},
     {{"write_timeout"}, "default, close or retry", "retry", kHot,
      &ReadWriteTimeoutOf<&Cluster::write_timeout>, "Action at the write deadline"},
@@ -138,6 +141,17 @@ constexpr Key<Cluster> kClusterKeys[] = {
      {270, "AcceptAfterMesh", &show::ClusterAwaitsMesh}},
 };
 // clang-format on
+
+// The name that servers exchange, for each spelling that the reference accepts. Validate() refuses
+// the others.
+std::string CompressionName(const std::string& written) {
+  std::string mode = LowerCase(written);
+  if (mode == "on" || mode == "enabled" || mode == "true") return "s2_fast";
+  if (mode == "disabled" || mode == "false") return "off";
+  if (mode == "not_supported") return "not supported";
+  if (mode == "auto" || mode == "fast" || mode == "better" || mode == "best") return "s2_" + mode;
+  return mode;
+}
 
 // What the server is started with: defaults in the place of what the file does not say.
 ClusterOptions OptionsOf(const Cluster& cluster) {
@@ -165,10 +179,11 @@ ClusterOptions OptionsOf(const Cluster& cluster) {
   }
   if (cluster.pool_size != 0) options.pool_size = cluster.pool_size;
   options.pinned_accounts = cluster.pinned_accounts;
-  if (!cluster.compression.mode.empty()) options.compression = cluster.compression.mode;
+  if (!cluster.compression.mode.empty())
+    options.compression = CompressionName(cluster.compression.mode);
   options.rtt_thresholds = cluster.compression.rtt_thresholds;
   options.ping_interval = cluster.ping_interval;
-  options.ping_max = static_cast<int>(cluster.ping_max);
+  options.ping_max = cluster.ping_max;
   options.write_deadline = cluster.write_deadline;
   options.close_at_write_deadline = cluster.write_timeout == "close";
   options.accept_after_mesh = cluster.accept_after_mesh;
@@ -270,6 +285,8 @@ constexpr Key<Gateway> kGatewayKeys[] = {
      kRestart,
      &Read<&Gateway::truth>,
      "Increase the pause after each attempt"},
+    {{"ping_interval"}, "duration", "", kRestart, &ReadDuration<&Gateway::duration>, ""},
+    {{"ping_max"}, "integer", "", kRestart, &Read<&Gateway::number>, ""},
     {{"gateways"}, "array of maps", "", kRestart, &CheckGateways, "Other clusters"},
     {{"reject_unknown_cluster", "reject_unknown"},
      "boolean",

@@ -52,6 +52,9 @@ struct Config {
   std::map<std::string, std::string> default_js_domains;
 
   std::vector<Need> needs;
+  // Warnings for the log about keys that are not applied as written. Unlike those in Problems, they
+  // do not fail -t.
+  std::vector<std::string> ignored;
 };
 
 /// The result of reading a file. If there are errors, `config` must not be used. Warnings do not
@@ -69,7 +72,9 @@ struct ReadResult {
 absl::StatusOr<ReadResult> ReadConfig(const std::string& path, Environment& environment,
                                       const ParseLimits& limits = {});
 
-/// The table of top-level keys, for documents.
+enum class Support : uint8_t { kYes, kIgnored, kNo };
+
+/// A row in the tables of keys, for documents.
 struct KeyInfo {
   std::string block;  // "", "cluster", "cluster.authorization"
   std::vector<std::string> names;
@@ -77,9 +82,9 @@ struct KeyInfo {
   std::string default_value;
   bool hot = false;
   std::string help;
+  bool increase_only = false;  // with `hot`
+  Support support = Support::kYes;
 };
 std::vector<KeyInfo> AllKeys();
-/// Returns the top-level key with this name, in upper or lower case, or null.
-const KeyInfo* FindTopKey(const std::vector<KeyInfo>& keys, std::string_view name);
 
 }  // namespace martlet::config

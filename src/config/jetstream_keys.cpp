@@ -5,18 +5,14 @@
 #include "config/config.h"
 #include "config/keys.h"
 #include "config/reading.h"
+#include "config/show.h"
 
 namespace martlet::config {
 namespace {
 
 using base::GoQuote;
 
-struct JetStream {
-  Config* config = nullptr;
-  JetStreamOptions options = {.enabled = true};
-  std::string text;
-  int64_t number = 0;
-};
+using JetStream = JetStreamOptions;
 
 // An integer, or a string that ends in K, M, G or T. Empty: it is one.
 std::string WrongSize(const Value& value, int64_t& size) {
@@ -33,8 +29,8 @@ std::string WrongSize(const Value& value, int64_t& size) {
   if (!number) return "strconv.ParseInt: parsing " + GoQuote(digits) + ": invalid syntax";
   const size_t unit = std::string_view("KMGT").find(text->back());
   if (unit == std::string_view::npos) return "sizes defined as strings must end in K, M, G, T";
-  size = *number * (int64_t{1} << (10 * (unit + 1)));
-  return {};
+  return __builtin_mul_overflow(*number, int64_t{1} << (10 * (unit + 1)), &size) ? "is too big"
+                                                                                 : "";
 }
 
 template <const std::string_view& kName, int64_t JetStreamOptions::*kMember>
@@ -42,7 +38,7 @@ void ReadSize(const Entry& entry, JetStream& block) {
   int64_t size = 0;
   const std::string wrong = WrongSize(entry.value, size);
   if (!wrong.empty()) return entry.Error(std::string(kName) + " " + wrong);
-  block.options.*kMember = size;
+  block.*kMember = size;
 }
 constexpr std::string_view kMaxMemStore = "max_mem_store";
 constexpr std::string_view kMaxFileStore = "max_file_store";
@@ -71,16 +67,9 @@ void CheckParseable(const Entry& entry, Block&) {
 }
 
 // Data is not written in plain text where somebody wants it encrypted.
-void NeedsEncryption(const Entry& entry, JetStream& block) {
-  ReadInto(entry, block.text);
-  if (!block.text.empty()) entry.Needs("encryption of JetStream");
-}
-
-void ReadDomain(const Entry& entry, JetStream& block) {
-  ReadInto(entry, block.options.domain);
-  if (block.options.domain.find_first_of(".*>") != std::string::npos) {
-    entry.Error("invalid domain name: may not contain ., * or >");
-  }
+void NeedsEncryption(const Entry& entry, JetStream&) {
+  const std::string* key = entry.String();
+  if (key != nullptr && !key->empty()) entry.Needs("encryption of JetStream");
 }
 
 void CheckCipher(const Entry& entry, JetStream&) {
@@ -92,15 +81,16 @@ void CheckCipher(const Entry& entry, JetStream&) {
   }
 }
 
-void CheckStoreDir(const Entry& entry, JetStream& block) {
-  if (!block.config->store_dir.empty()) return entry.Error("Duplicate 'store_dir' configuration");
-  ReadInto(entry, block.config->store_dir);
+void CheckStoreDir(const Entry& entry, JetStream&) {
+  if (!entry.reading.config.store_dir.empty())
+    return entry.Error("Duplicate 'store_dir' configuration");
+  ReadInto(entry, entry.reading.config.store_dir);
 }
 
 void ReadSync(const Entry& entry, JetStream& block) {
   const std::string* text = entry.value.As<std::string>();
   if (text != nullptr && LowerCase(*text) == "always") return;
-  block.options.sync_interval = entry.Duration(entry.key).value_or(nanoseconds(0));
+  block.sync_interval = entry.Duration(entry.key).value_or(nanoseconds(0));
 }
 
 // A duration whose error names no place, as in the reference.
@@ -113,15 +103,10 @@ nanoseconds PlainDuration(const Entry& entry) {
   return nanoseconds(0);
 }
 void ReadBatchTimeout(const Entry& entry, JetStream& block) {
-  block.options.batch_timeout = PlainDuration(entry);
+  block.batch_timeout = PlainDuration(entry);
 }
 void ReadDuplicateWindow(const Entry& entry, JetStream& block) {
-  block.options.max_duplicate_window = PlainDuration(entry);
-}
-
-template <int64_t JetStreamOptions::*kMember>
-void ReadLimit(const Entry& entry, JetStream& block) {
-  ReadInto(entry, block.options.*kMember);
+  block.max_duplicate_window = PlainDuration(entry);
 }
 
 template <size_t kCount>
@@ -134,153 +119,131 @@ void CheckInner(const Entry& entry, JetStream& block, const Key<JetStream> (&key
               std::string(entry.value.type_name()));
 }
 
-constexpr Key<JetStream> kBatchKeys[] = {
-    {{"max_inflight_per_stream"},
-     "integer",
-     "",
-     kRestart,
-     &ReadLimit<&JetStreamOptions::max_batches_per_stream>,
-     ""},
-    {{"max_inflight_total"},
-     "integer",
-     "",
-     kRestart,
-     &ReadLimit<&JetStreamOptions::max_batches_total>,
-     ""},
-    {{"max_msgs"}, "integer", "", kRestart, &ReadLimit<&JetStreamOptions::max_batch_messages>, ""},
-    {{"timeout"}, "duration", "", kRestart, &ReadBatchTimeout, ""},
-};
-constexpr Key<JetStream> kServerLimitKeys[] = {
-    {{"max_ack_pending"},
-     "integer",
-     "",
-     kRestart,
-     &ReadLimit<&JetStreamOptions::max_ack_pending>,
-     ""},
-    {{"max_ha_assets"}, "integer", "", kRestart, &Read<&JetStream::number>, ""},
-    {{"max_request_batch"},
-     "integer",
-     "",
-     kRestart,
-     &ReadLimit<&JetStreamOptions::max_request_batch>,
-     ""},
-    {{"default_max_consumers"},
-     "integer",
-     "",
-     kRestart,
-     &ReadLimit<&JetStreamOptions::max_consumers>,
-     ""},
-    {{"duplicate_window"}, "duration", "", kRestart, &ReadDuplicateWindow, ""},
-    {{"batch"},
-     "map",
-     "",
-     kRestart,
-     [](const Entry& entry, JetStream& block) {
-       CheckInner(entry, block, kBatchKeys, "batch limits");
-     },
-     ""},
-};
-constexpr Key<JetStream> kTpmKeys[] = {
-    {{"keys_file"}, "string", "", kRestart, &Read<&JetStream::text>, ""},
-    {{"encryption_password"}, "string", "", kRestart, &Read<&JetStream::text>, ""},
-    {{"srk_password"}, "string", "", kRestart, &Read<&JetStream::text>, ""},
-    {{"pcr"}, "integer", "", kRestart, &Read<&JetStream::number>, ""},
-    {{"cipher"}, "string", "", kRestart, &CheckCipher, ""},
-};
+void ReadStrict(const Entry& entry, JetStream& block) {
+  if (const bool* strict = entry.value.As<bool>()) {
+    block.strict = *strict;
+  } else {
+    entry.Error("Expected 'true' or 'false' for bool value, got '" + entry.value.text() + "'");
+  }
+}
 
-constexpr Key<JetStream> kKeys[] = {
-    {{"enabled", "enable"},
-     "boolean",
-     "true",
-     kRestart,
-     [](const Entry& entry, JetStream& block) { ReadInto(entry, block.options.enabled); },
-     ""},
-    {{"strict"},
-     "boolean",
-     "true",
-     kRestart,
-     [](const Entry& entry, JetStream& block) {
-       if (const bool* strict = entry.value.As<bool>()) {
-         block.options.strict = *strict;
-       } else {
-         entry.Error("Expected 'true' or 'false' for bool value, got '" + entry.value.text() + "'");
-       }
-     },
-     ""},
-    {{"store_dir", "store", "storedir"}, "string", "", kRestart, &CheckStoreDir, ""},
-    {{"sync_interval", "sync"}, "duration or always", "2m", kRestart, &ReadSync, ""},
-    {{"max_memory_store", "max_mem_store", "max_mem"},
-     "size",
-     "",
-     kRestart,
-     &ReadSize<kMaxMemStore, &JetStreamOptions::max_memory_bytes>,
-     ""},
-    {{"max_file_store", "max_file"},
-     "size",
-     "",
-     kRestart,
-     &ReadSize<kMaxFileStore, &JetStreamOptions::max_store_bytes>,
-     ""},
-    {{"domain"}, "string", "", kRestart, &ReadDomain, ""},
-    {{"encryption_key", "key", "ek"}, "string", "", kRestart, &NeedsEncryption, ""},
-    {{"prev_encryption_key", "prev_key", "prev_ek"},
-     "string",
-     "",
-     kRestart,
-     &Read<&JetStream::text>,
-     ""},
-    {{"cipher"}, "string", "", kRestart, &CheckCipher, ""},
-    {{"extension_hint"}, "string", "", kRestart, &Read<&JetStream::text>, ""},
-    {{"limits"},
-     "map",
-     "",
-     kRestart,
-     [](const Entry& entry, JetStream& block) {
-       CheckInner(entry, block, kServerLimitKeys, "JetStreamLimits");
-     },
-     ""},
-    {{"tpm"},
-     "map",
-     "",
-     kRestart,
-     [](const Entry& entry, JetStream& block) {
-       CheckInner(entry, block, kTpmKeys, "JetStreamLimits");
-       entry.Needs("encryption of JetStream");
-     },
-     ""},
-    {{"unique_tag"}, "string", "", kRestart, &Read<&JetStream::text>, ""},
-    {{"max_outstanding_catchup"}, "size", "", kRestart, &CheckOwnSize, ""},
-    {{"max_buffered_size"}, "size", "", kRestart, &CheckOwnSize, ""},
-    {{"max_buffered_msgs"}, "integer", "", kRestart, &CheckParseable<JetStream>, ""},
-    {{"request_queue_limit"}, "integer", "", kRestart, &CheckParseable<JetStream>, ""},
-    {{"info_queue_limit"}, "integer", "", kRestart, &CheckParseable<JetStream>, ""},
-    {{"meta_compact"},
-     "integer",
-     "",
-     kRestart,
-     [](const Entry& entry, JetStream&) {
-       const int64_t* count = entry.value.As<int64_t>();
-       if (count == nullptr || *count < 0) {
-         entry.Error("Expected an absolute size for " + GoQuote(entry.key) + ", got " +
-                     entry.value.text());
-       }
-     },
-     ""},
-    {{"meta_compact_size"}, "size", "", kRestart, &CheckMetaCompactSize, ""},
-    {{"meta_compact_sync"}, "boolean", "", kRestart, &ReadOnly<bool, JetStream>, ""},
-    {{"max_concurrent_io"},
-     "integer, 4 to 8192",
-     "",
-     kRestart,
-     [](const Entry& entry, JetStream&) {
-       const int64_t* count = entry.value.As<int64_t>();
-       if (count == nullptr || *count < 4 || *count > 8192) {
-         entry.Error("Expected an absolute size for " + GoQuote(entry.key) +
-                     " between 4 and 8192, got " + entry.value.text());
-       }
-     },
-     ""},
+void CheckMetaCompact(const Entry& entry, JetStream&) {
+  const int64_t* count = entry.value.As<int64_t>();
+  if (count != nullptr && *count >= 0) return;
+  entry.Error("Expected an absolute size for " + GoQuote(entry.key) + ", got " +
+              entry.value.text());
+}
+
+void CheckConcurrentIo(const Entry& entry, JetStream&) {
+  const int64_t* count = entry.value.As<int64_t>();
+  if (count != nullptr && *count >= 4 && *count <= 8192) return;
+  entry.Error("Expected an absolute size for " + GoQuote(entry.key) + " between 4 and 8192, got " +
+              entry.value.text());
+}
+
+// While JetStream is off, its other settings cannot stand in the way of a reload.
+template <auto kMember>
+std::string ShowJetStream(const Options& options) {
+  const JetStream own = options.jetstream.enabled ? options.jetstream : JetStream();
+  return show::Text(own.*kMember);
+}
+
+// clang-format off
+constexpr Key<JetStream> kBatchKeys[] = {
+    {{"max_inflight_per_stream"}, "integer", "50", kHot, &Read<&JetStream::max_batches_per_stream>,
+     "Open atomic batches per stream"},
+    {{"max_inflight_total"}, "integer", "1000", kHot, &Read<&JetStream::max_batches_total>,
+     "Open atomic batches of all streams"},
+    {{"max_msgs"}, "integer", "1000", kHot, &Read<&JetStream::max_batch_messages>,
+     "Messages in an atomic batch"},
+    {{"timeout"}, "duration", "10s", kHot, &ReadBatchTimeout,
+     "Idle time after which a batch is abandoned"},
 };
+void ReadBatchLimits(const Entry& entry, JetStream& block) {
+  CheckInner(entry, block, kBatchKeys, "batch limits");
+}
+
+constexpr Key<JetStream> kServerLimitKeys[] = {
+    {{"max_ack_pending"}, "integer", "no limit", kHot, &Read<&JetStream::max_ack_pending>,
+     "Highest max_ack_pending of a consumer"},
+    {{"max_ha_assets"}, "integer", "", kNoEffect, &ReadOnly<int64_t>,
+     "Number of replicated streams and consumers"},
+    {{"max_request_batch"}, "integer", "no limit", kHot, &Read<&JetStream::max_request_batch>,
+     "Highest max_batch of a consumer"},
+    {{"default_max_consumers"}, "integer", "1000", kHot, &Read<&JetStream::max_consumers>,
+     "Consumers per stream, unless the stream or account sets a limit; -1: no limit"},
+    {{"duplicate_window"}, "duration", "no limit", kHot, &ReadDuplicateWindow,
+     "Longest duplicate window of a stream"},
+    {{"batch"}, "map", "", kHot, &ReadBatchLimits, "Limits of batch publishing"},
+};
+void ReadServerLimits(const Entry& entry, JetStream& block) {
+  CheckInner(entry, block, kServerLimitKeys, "JetStreamLimits");
+}
+
+constexpr Key<JetStream> kTpmKeys[] = {
+    {{"keys_file"}, "string", "", kUnsupported, &ReadOnly<std::string>, ""},
+    {{"encryption_password"}, "string", "", kUnsupported, &ReadOnly<std::string>, ""},
+    {{"srk_password"}, "string", "", kUnsupported, &ReadOnly<std::string>, ""},
+    {{"pcr"}, "integer", "", kUnsupported, &ReadOnly<int64_t>, ""},
+    {{"cipher"}, "string", "", kUnsupported, &CheckCipher, ""},
+};
+void NeedsTpm(const Entry& entry, JetStream& block) {
+  CheckInner(entry, block, kTpmKeys, "JetStreamLimits");
+  entry.Needs("encryption of JetStream");
+}
+
+constexpr Key<JetStream> kJetStreamKeys[] = {
+    {{"enabled", "enable"}, "boolean", "true", kRestart, &Read<&JetStream::enabled>,
+     "Enable JetStream", {680, "JetStream", &ShowJetStream<&JetStream::enabled>}},
+    {{"strict"}, "boolean", "true", kRestart, &ReadStrict,
+     "Refuse API requests with unknown fields",
+     {681, "JetStreamStrict", &ShowJetStream<&JetStream::strict>}},
+    {{"store_dir", "store", "storedir"}, "string", "nats in the temporary directory", kRestart,
+     &CheckStoreDir, "Storage directory",
+     {682, "jetstream storage directory", &ShowJetStream<&JetStream::store_dir>}},
+    {{"sync_interval", "sync"}, "duration or always", "always", kRestart, &ReadSync,
+     "Time between syncs to disk; always: before each acknowledgement",
+     {683, "SyncInterval", &ShowJetStream<&JetStream::sync_interval>}},
+    {{"max_memory_store", "max_mem_store", "max_mem"}, "size", "75 % of the memory", kIncreaseOnly,
+     &ReadSize<kMaxMemStore, &JetStream::max_memory_bytes>, "Limit of all memory streams",
+     {684, "JetStreamMaxMemory", &ShowJetStream<&JetStream::max_memory_bytes>,
+      "JetStream max_mem_store = %"}},
+    {{"max_file_store", "max_file"}, "size", "75 % of the available disk space", kIncreaseOnly,
+     &ReadSize<kMaxFileStore, &JetStream::max_store_bytes>, "Limit of all file streams",
+     {685, "JetStreamMaxStore", &ShowJetStream<&JetStream::max_store_bytes>,
+      "JetStream max_file_store = %"}},
+    {{"domain"}, "string", "", kRestart, &Read<&JetStream::domain>,
+     "Name in $JS.DOMAIN.API; not ACK, FC, SNAPSHOT or EVENT",
+     {686, "JetStreamDomain", &ShowJetStream<&JetStream::domain>}},
+    {{"limits"}, "map", "", kHot, &ReadServerLimits, "Limits for all accounts",
+     {687, "JetStreamLimits", &show::JetStreamLimits, "JetStream limits"}},
+    {{"encryption_key", "key", "ek"}, "string", "", kUnsupported, &NeedsEncryption,
+     "Encryption at rest"},
+    {{"tpm"}, "map", "", kUnsupported, &NeedsTpm, "Encryption key in a TPM"},
+    {{"prev_encryption_key", "prev_key", "prev_ek"}, "string", "", kNoEffect,
+     &ReadOnly<std::string>, "Previous encryption key"},
+    {{"cipher"}, "string", "", kNoEffect, &CheckCipher, "Cipher for encryption at rest"},
+    {{"extension_hint"}, "string", "", kNoEffect, &ReadOnly<std::string>,
+     "Whether a leaf node extends a domain"},
+    {{"unique_tag"}, "string", "", kNoEffect, &ReadOnly<std::string>, "Placement of replicas"},
+    {{"max_outstanding_catchup"}, "size", "", kNoEffect, &CheckOwnSize,
+     "Bytes in flight to lagging replicas"},
+    {{"max_buffered_size"}, "size", "", kNoEffect, &CheckOwnSize, "Bytes queued for a stream"},
+    {{"max_buffered_msgs"}, "integer", "", kNoEffect, &CheckParseable<JetStream>,
+     "Messages queued for a stream"},
+    {{"request_queue_limit"}, "integer", "", kNoEffect, &CheckParseable<JetStream>,
+     "Queued API requests"},
+    {{"info_queue_limit"}, "integer", "", kNoEffect, &CheckParseable<JetStream>,
+     "Queued info requests"},
+    {{"meta_compact"}, "integer", "", kNoEffect, &CheckMetaCompact, "Compaction of the Raft log"},
+    {{"meta_compact_size"}, "size", "", kNoEffect, &CheckMetaCompactSize,
+     "Compaction of the Raft log"},
+    {{"meta_compact_sync"}, "boolean", "", kNoEffect, &ReadOnly<bool>,
+     "Compaction of the Raft log"},
+    {{"max_concurrent_io"}, "integer, 4 to 8192", "", kNoEffect, &CheckConcurrentIo,
+     "Concurrent disk operations"},
+};
+// clang-format on
 
 // true and false, or "enabled" and the like; nothing for maps and after an error.
 std::optional<bool> OnOrOff(const Entry& entry) {
@@ -306,32 +269,32 @@ void ReadAccountLimit(const Entry& entry, Account& account) {
 constexpr Key<Account> kAccountLimitKeys[] = {
     {{"max_memory", "max_mem", "mem", "memory"},
      "size",
-     "",
-     kRestart,
+     "no limit",
+     kHot,
      &ReadAccountLimit<&AccountJetStreamOptions::max_memory_bytes>,
-     ""},
+     "Limit of the account's memory streams"},
     {{"max_store", "max_file", "max_disk", "store", "disk"},
      "size",
-     "",
-     kRestart,
+     "no limit",
+     kHot,
      &ReadAccountLimit<&AccountJetStreamOptions::max_store_bytes>,
-     ""},
+     "Limit of the account's file streams"},
     {{"max_streams", "streams"},
      "integer",
-     "",
-     kRestart,
+     "no limit",
+     kHot,
      &ReadAccountLimit<&AccountJetStreamOptions::max_streams>,
-     ""},
+     "Number of streams"},
     {{"max_consumers", "consumers"},
      "integer",
-     "",
-     kRestart,
+     "no limit",
+     kHot,
      &ReadAccountLimit<&AccountJetStreamOptions::max_consumers>,
-     ""},
+     "Consumers per stream"},
     {{"max_bytes_required", "max_stream_bytes", "max_bytes"},
      "boolean",
-     "",
-     kRestart,
+     "false",
+     kHot,
      [](const Entry& entry, Account& account) {
        if (const bool* required = entry.value.As<bool>()) {
          account.jetstream->max_bytes_required = *required;
@@ -340,29 +303,29 @@ constexpr Key<Account> kAccountLimitKeys[] = {
                      entry.value.text());
        }
      },
-     ""},
+     "Streams must set max_bytes"},
     {{"memory_max_stream_bytes", "mem_max_stream_bytes"},
      "size",
-     "",
-     kRestart,
+     "no limit",
+     kHot,
      &ReadAccountLimit<&AccountJetStreamOptions::max_memory_stream_bytes>,
-     ""},
+     "Highest max_bytes of a memory stream"},
     {{"store_max_stream_bytes", "disk_max_stream_bytes"},
      "size",
-     "",
-     kRestart,
+     "no limit",
+     kHot,
      &ReadAccountLimit<&AccountJetStreamOptions::max_store_stream_bytes>,
-     ""},
+     "Highest max_bytes of a file stream"},
     {{"max_ack_pending"},
      "integer",
-     "",
-     kRestart,
+     "no limit",
+     kHot,
      &ReadAccountLimit<&AccountJetStreamOptions::max_ack_pending>,
-     ""},
+     "Highest max_ack_pending of a consumer"},
     {{"cluster_traffic"},
      "system or owner",
      "",
-     kRestart,
+     kNoEffect,
      [](const Entry& entry, Account&) {
        const std::string* text = entry.value.As<std::string>();
        if (text == nullptr) {
@@ -374,22 +337,30 @@ constexpr Key<Account> kAccountLimitKeys[] = {
                      ", got " + *text);
        }
      },
-     ""},
+     "Account that carries replication traffic"},
 };
 
 }  // namespace
 
+std::span<const Key<JetStreamOptions>> JetStreamKeys() { return kJetStreamKeys; }
+std::span<const Key<Account>> AccountJetStreamKeys() { return kAccountLimitKeys; }
+
+void AppendJetStreamKeys(std::vector<KeyInfo>& out) {
+  AppendKeys<JetStream>("jetstream", kJetStreamKeys, out);
+  AppendKeys<JetStream>("jetstream.limits", kServerLimitKeys, out);
+  AppendKeys<JetStream>("jetstream.limits.batch", kBatchKeys, out);
+}
+
 void ReadJetStream(const Entry& entry, Config& config) {
   const Map* map = entry.value.map();
-  JetStream block;
-  block.config = &config;
+  JetStream block = {.enabled = true};
   if (map != nullptr) {
-    ReadBlock<JetStream>(kKeys, *map, block, entry.reading);
+    ReadBlock<JetStream>(kJetStreamKeys, *map, block, entry.reading);
   } else {
-    block.options.enabled = OnOrOff(entry).value_or(false);
+    block.enabled = OnOrOff(entry).value_or(false);
   }
-  block.options.ack_fc_v2 = config.options.jetstream.ack_fc_v2;  // set by feature_flags
-  config.options.jetstream = block.options;
+  block.ack_fc_v2 = config.options.jetstream.ack_fc_v2;  // set by feature_flags
+  config.options.jetstream = block;
 }
 
 void CheckAccountJetStream(const Entry& entry, Account& account) {

@@ -2,6 +2,9 @@
 #pragma once
 
 #include <span>
+#include <string>
+#include <utility>
+#include <vector>
 
 #include "config/config.h"
 #include "config/reading.h"
@@ -15,6 +18,32 @@ std::span<const Key<Permissions>> PermissionKeys();
 std::span<const Key<User>> UserKeys();
 std::span<const Key<Cluster>> ClusterKeys();
 std::span<const Key<Websocket>> WebsocketKeys();
+std::span<const Key<JetStreamOptions>> JetStreamKeys();
+std::span<const Key<Account>> AccountJetStreamKeys();
+
+/// Adds the rows of a table to the list for documents.
+template <class Block>
+void AppendKeys(const std::string& block, std::span<const Key<Block>> keys,
+                std::vector<KeyInfo>& out) {
+  for (const Key<Block>& key : keys) {
+    KeyInfo info{.block = block,
+                 .names = {},
+                 .type = std::string(key.type),
+                 .default_value = std::string(key.default_value),
+                 .hot = key.reload == kHot || key.reload == kIncreaseOnly,
+                 .help = std::string(key.help),
+                 .increase_only = key.reload == kIncreaseOnly};
+    if (key.reload == kNoEffect) info.support = Support::kIgnored;
+    if (key.reload == kUnsupported) info.support = Support::kNo;
+    for (const std::string_view name : key.names) {
+      if (!name.empty()) info.names.emplace_back(name);
+    }
+    out.push_back(std::move(info));
+  }
+}
+/// The same for these blocks and the blocks inside them.
+void AppendJetStreamKeys(std::vector<KeyInfo>& out);
+void AppendAccountKeys(std::vector<KeyInfo>& out);
 
 SubjectRules RulesOf(const std::optional<SubjectPermission>& permission);
 /// Collects everything that the configuration says about who may connect.

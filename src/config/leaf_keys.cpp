@@ -382,6 +382,8 @@ constexpr Key<Leaf> kLeafKeys[] = {
      &CheckDuration<kReconnect>,
      "Time between attempts"},
     {{"dial_timeout"}, "duration", "1s", kRestart, &ReadDuration<&Leaf::duration>, ""},
+    {{"ping_interval"}, "duration", "", kRestart, &ReadDuration<&Leaf::duration>, ""},
+    {{"ping_max"}, "integer", "", kRestart, &ReadOnly<int64_t, Leaf>, ""},
     {{"tls"}, "map", "", kRestart, &CheckTls, "TLS"},
     {{"advertise", "leafnode_advertise"}, "host:port", "", kRestart, &Read<&Leaf::text>, ""},
     {{"no_advertise"}, "boolean", "false", kRestart, &Read<&Leaf::truth>, ""},

@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
+#include "base/go_parse.h"
 #include "config/keys.h"
+#include "config/show.h"
 
 namespace martlet::config {
 namespace {
@@ -30,13 +32,15 @@ std::vector<Row> Rows() {
   AddRows("authorization.", AuthorizationKeys(), rows);
   AddRows("tls.", TlsKeys(), rows);
   AddRows("cluster.", ClusterKeys(), rows);
+  AddRows("websocket.", WebsocketKeys(), rows);
+  AddRows("jetstream.", JetStreamKeys(), rows);
   std::stable_sort(rows.begin(), rows.end(),
                    [](const Row& a, const Row& b) { return a.order < b.order; });
   return rows;
 }
 
 std::string LineOf(const Row& row, const std::string& after) {
-  if (row.reload == kRestart) return {};
+  if (row.reload != kHot) return {};
   // The reference forgets a letter here, and tools grep for what it prints.
   if (row.key == "client_advertise") return "Reload: client_advertise = " + after;
   if (row.line == nullptr) return "Reloaded: " + row.key + " = " + after;
@@ -48,6 +52,22 @@ std::string LineOf(const Row& row, const std::string& after) {
                                                      : after.substr(0, after.find(' ')));
   }
   return "Reloaded: " + line;
+}
+
+// Streams may already use or reserve all of a storage limit, so it can only grow.
+void DecideIncrease(const Row& row, Change& change) {
+  const int64_t before = base::ParseGoInt(change.before).value_or(-1);
+  const int64_t after = base::ParseGoInt(change.after).value_or(-1);
+  if (before >= 0 && after > before) {
+    change.reload = kHot;
+    change.line = "Reloaded: " + std::string(row.line);
+    change.line.replace(change.line.find('%'), 1, show::Bytes(after));
+    return;
+  }
+  change.reload = kRestart;
+  change.option = before < 0  ? "jetstream dynamic max memory and store"
+                  : after < 0 ? "jetstream max memory and max store"
+                              : "decreasing jetstream max memory and store";
 }
 
 }  // namespace
@@ -77,6 +97,7 @@ Plan Compare(const Described& running, const Options& wanted) {
     std::string line = LineOf(row, after);
     plan.changes.push_back(
         {row.key, row.option, row.reload, before->second, std::move(after), std::move(line)});
+    if (row.reload == kIncreaseOnly) DecideIncrease(row, plan.changes.back());
   }
   return plan;
 }
@@ -101,16 +122,20 @@ std::string DigestOf(const Key<Config>& key, const Map& values) {
 Plan CompareFiles(const ReadResult& running, const ReadResult& wanted) {
   Plan plan = Compare(running.config.options, wanted.config.options);
   for (const Key<Config>& key : ServerKeys()) {
-    // Those that are only other names of settings: listen is host and port.
-    if (key.setting.text != nullptr || key.names[0] == "listen") continue;
+    // All other keys show in the settings.
+    if (key.reload != kUnsupported && key.reload != kNoEffect) continue;
     const std::string before = DigestOf(key, running.values);
     const std::string after = DigestOf(key, wanted.values);
     if (before == after) continue;
     const auto shown = [](const std::string& digest) {
       return digest.empty() ? std::string("not given") : digest.substr(0, 15);
     };
-    plan.changes.push_back(
-        {std::string(key.names[0]), key.names[0], key.reload, shown(before), shown(after), {}});
+    plan.changes.push_back({std::string(key.names[0]),
+                            key.names[0],
+                            key.reload == kNoEffect ? kHot : kRestart,
+                            shown(before),
+                            shown(after),
+                            {}});
   }
   return plan;
 }

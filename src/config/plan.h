@@ -18,7 +18,7 @@ namespace martlet::config {
 struct Change {
   std::string key;          // in the file
   std::string_view option;  // its name in the reference: "MaxPayload"
-  Reload reload;
+  Reload reload;            // kHot or kRestart
   std::string before;
   std::string after;
   std::string line;  // for the log after the change; empty if there is none

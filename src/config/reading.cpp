@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <cctype>
 #include <set>
+#include <utility>
 
+#include "auth/nkey.h"
 #include "base/go_parse.h"
 #include "base/go_text.h"
 #include "config/config.h"
@@ -12,6 +14,20 @@
 namespace martlet::config {
 
 using base::GoQuote;
+
+namespace {
+
+// It does not repeat the value, which may be a secret.
+std::string TypeHint(const Value& value, std::string_view wanted) {
+  const std::string quotes = value.As<std::string>() != nullptr ? ", without quotes" : "";
+  if (wanted == "int64") return "expected a whole number" + quotes;
+  if (wanted == "bool") return "expected true or false" + quotes;
+  if (wanted == "string") return "expected a string in quotes";
+  if (wanted == "[]interface {}") return "expected an array in [ ]";
+  return wanted.starts_with("map") ? "expected a block in { }" : "";
+}
+
+}  // namespace
 
 std::string LowerCase(std::string_view text) {
   std::string lower(text);
@@ -25,8 +41,21 @@ void UnknownField(const Entry& entry, const std::vector<std::string_view>& known
 }
 
 void Entry::WrongType(std::string_view wanted) const {
-  Error("interface conversion: interface {} is " + std::string(value.type_name()) + ", not " +
-        std::string(wanted));
+  reading.problems.Error(value.where,
+                         "interface conversion: interface {} is " + std::string(value.type_name()) +
+                             ", not " + std::string(wanted),
+                         TypeHint(value, wanted));
+}
+
+void Entry::Ignored(std::string_view why) const {
+  reading.config.ignored.push_back(value.where.text() + ": " + GoQuote(key) + " " +
+                                   std::string(why));
+}
+
+bool Entry::NeedsPostQuantum(std::string_view text) const {
+  if (!auth::IsPostQuantumKey(text)) return false;
+  Needs("post-quantum nkeys");
+  return true;
 }
 
 void Entry::Needs(std::string_view feature) const {
@@ -131,7 +160,11 @@ std::vector<std::string> Entry::Strings(std::string_view field) const {
 }
 
 std::optional<Listen> Entry::HostAndPort() const {
-  if (const int64_t* port = value.As<int64_t>()) return Listen{"", *port};
+  if (value.As<int64_t>() != nullptr) {
+    int port = 0;
+    ReadInto(*this, port);
+    return Listen{"", port};
+  }
   const std::string* text = value.As<std::string>();
   if (text == nullptr) {
     Error("expected port or host:port, got " + std::string(value.type_name()));
@@ -143,7 +176,7 @@ std::optional<Listen> Entry::HostAndPort() const {
     return std::nullopt;
   }
   const std::optional<int64_t> port = base::ParseGoInt(parts->port);
-  if (!port) {
+  if (!port || !std::in_range<int>(*port)) {
     Error("could not parse port " + GoQuote(parts->port));
     return std::nullopt;
   }
@@ -151,7 +184,11 @@ std::optional<Listen> Entry::HostAndPort() const {
 }
 
 void ReadInto(const Entry& entry, int& out) {
-  if (const int64_t* number = entry.Integer()) out = static_cast<int>(*number);
+  const int64_t* number = entry.Integer();
+  if (number == nullptr) return;
+  if (!std::in_range<int>(*number))
+    return entry.Error(std::string(entry.key) + " value is out of range");
+  out = static_cast<int>(*number);
 }
 
 void ReadWriteTimeout(const Entry& entry, std::string& out) {

@@ -42,9 +42,13 @@ struct Entry {
   }
   /// Reports a wrong type in the words of the reference, which come from a Go type assertion.
   void WrongType(std::string_view wanted) const;
+  /// Warns in the log that the key is accepted, but not applied as written.
+  void Ignored(std::string_view why = "has no effect in Martlet") const;
   /// Reports a feature that this release lacks. A server does not start with such a key.
   void Needs(std::string_view feature) const;
-  /// The same for a whole block, after it was read. `needs_before` is the number of the
+  /// Returns whether `text` is a post-quantum nkey, after reporting that as a missing feature.
+  bool NeedsPostQuantum(std::string_view text) const;
+  /// Like Needs() for a whole block, after it was read. `needs_before` is the number of the
   /// configuration's needs before the block. If `asks` is false, the block requests nothing (for
   /// example, it has no port), and its keys are not reported either.
   void BlockNeeds(std::string_view feature, bool asks, size_t needs_before) const;
@@ -113,7 +117,7 @@ struct Setting {
 inline constexpr int kLast = 10'000;
 
 /// A row in the table of a block: all there is to say about one key. The reader, `-t`, the plan of
-/// a reload, `martlet config explain`, the man page and docs/configuration.md come from these
+/// a reload, `martlet config explain`, the man page and docs/configuration-keys.md come from these
 /// tables.
 template <class Block>
 struct Key {
@@ -163,6 +167,7 @@ void ReadBlock(std::type_identity_t<std::span<const Key<Block>>> keys, const Map
     const Entry entry{pair.key, pair.value, reading};
     if (const Key<Block>* key = FindKey<Block>(keys, pair.key)) {
       key->read(entry, block);
+      if (key->reload == kNoEffect) entry.Ignored();
     } else if (!pair.value.used_as_variable) {
       unknown(entry, NamesOf<Block>(keys));
     }
@@ -212,7 +217,9 @@ void ReadHost(const Entry& entry, Block& block) {
 }
 template <auto kListen, class Block>
 void ReadPort(const Entry& entry, Block& block) {
-  ReadInto(entry, (block.*kListen).port);
+  int port = 0;
+  ReadInto(entry, port);
+  (block.*kListen).port = port;
 }
 /// "default", "close" or "retry".
 void ReadWriteTimeout(const Entry& entry, std::string& out);

@@ -1,7 +1,9 @@
 // The keys of the top level.
 #include <algorithm>
 #include <limits>
+#include <utility>
 
+#include "auth/nkey.h"
 #include "base/go_text.h"
 #include "config/config.h"
 #include "config/keys.h"
@@ -42,7 +44,7 @@ void DurationOption(const Entry& entry, Config& config) {
 std::optional<int64_t> Integer32(const Entry& entry) {
   const int64_t* number = entry.Integer();
   if (number == nullptr) return std::nullopt;
-  if (*number > std::numeric_limits<int32_t>::max()) {
+  if (!std::in_range<int32_t>(*number)) {
     entry.Error(std::string(entry.key) + " value is too big");
     return std::nullopt;
   }
@@ -52,6 +54,26 @@ std::optional<int64_t> Integer32(const Entry& entry) {
 void ReadMaxControlLine(const Entry& entry, Config& config) {
   const std::optional<int64_t> bytes = Integer32(entry);
   if (bytes && *bytes != 0) config.options.max_control_line_bytes = static_cast<int32_t>(*bytes);
+}
+
+void ReadMaxConnectLine(const Entry& entry, Config& config) {
+  const std::optional<int64_t> bytes = Integer32(entry);
+  if (!bytes) return;
+  if (*bytes < 0) return entry.Error(std::string(entry.key) + " value cannot be negative");
+  config.options.max_connect_line_bytes = static_cast<int32_t>(*bytes);
+}
+
+void ReadAlgorithms(const Entry& entry, Config& config) {
+  const Array* list = entry.value.array();
+  if (list != nullptr && list->empty()) return entry.Error("allowed_algorithms cannot be empty");
+  config.options.allowed_algorithms = entry.Strings("allowed_algorithms");
+  for (const std::string& name : config.options.allowed_algorithms) {
+    if (name == "ML-DSA-44" || name == "ML-DSA-65" || name == "ML-DSA-87") {
+      entry.Ignored("lists " + name + ", but " + std::string(auth::kNoPostQuantumKeys));
+    } else if (!auth::IsEd25519Name(name)) {
+      entry.Error("unsupported algorithm " + GoQuote(name) + " in allowed_algorithms");
+    }
+  }
 }
 
 void ReadMaxPayload(const Entry& entry, Config& config) {
@@ -68,7 +90,9 @@ void ReadMaxClosedClients(const Entry& entry, Config& config) {
   const int64_t* count = entry.Integer();
   if (count == nullptr || *count == 0) return;
   constexpr int64_t kMax = std::numeric_limits<uint32_t>::max();
-  config.options.max_closed_clients = static_cast<uint32_t>(std::clamp<int64_t>(*count, 0, kMax));
+  const int64_t used = std::clamp<int64_t>(*count, 0, kMax);
+  if (used != *count) entry.Ignored("is out of range, using " + std::to_string(used));
+  config.options.max_closed_clients = static_cast<uint32_t>(used);
 }
 
 void ReadMaxSubTokens(const Entry& entry, Config& config) {
@@ -206,7 +230,11 @@ void ReadFeatureFlags(const Entry& entry, Config& config) {
   }
   for (const Map::Entry& pair : map->entries()) {
     if (const bool* on = pair.value.As<bool>()) {
-      if (pair.key == "js_ack_fc_v2") config.options.jetstream.ack_fc_v2 = *on;
+      if (pair.key == "js_ack_fc_v2") {
+        config.options.jetstream.ack_fc_v2 = *on;
+      } else {
+        Entry{pair.key, pair.value, entry.reading}.Ignored();
+      }
       continue;
     }
     entry.reading.problems.Error(pair.value.where, "error parsing feature flag " +
@@ -323,8 +351,10 @@ constexpr Key<Config> kServerKeys[] = {
     {{"server_metadata"}, "map of strings", "", kHot, &ReadMetadata,
      "Names and values, shown by the monitoring port",
      {550, "Metadata", &show::Of<&Options::server_metadata>, "metadata"}},
-    {{"feature_flags"}, "map of booleans", "", kRestart, &ReadFeatureFlags,
-     "JetStream flags; checked, but without effect"},
+    {{"feature_flags"}, "map of booleans", "", kHot, &ReadFeatureFlags,
+     "js_ack_fc_v2: ack subjects with domain and account; other flags have no effect",
+     {555, "FeatureFlags", &show::In<&Options::jetstream, &JetStreamOptions::ack_fc_v2>,
+      "feature_flags js_ack_fc_v2 = %"}},
 
     {{"max_connections", "max_conn"}, "integer", "65536", kHot, &ReadMaxConnections,
      "Maximum number of clients; 0 or less: refuse all",
@@ -338,6 +368,9 @@ constexpr Key<Config> kServerKeys[] = {
     {{"max_control_line"}, "size", "4KB", kHot, &ReadMaxControlLine,
      "Maximum length of a protocol line",
      {350, "MaxControlLine", &show::Of<&Options::max_control_line_bytes>}},
+    {{"max_connect_line"}, "size", "as max_control_line", kHot, &ReadMaxConnectLine,
+     "Maximum length of a client's CONNECT line",
+     {352, "MaxConnectLine", &show::Of<&Options::max_connect_line_bytes>}},
     {{"max_payload"}, "size", "1MB", kHot, &ReadMaxPayload,
      "Maximum payload of a message, including headers; -1: no limit",
      {360, "MaxPayload", &show::Of<&Options::max_payload_bytes>}},
@@ -376,8 +409,8 @@ constexpr Key<Config> kServerKeys[] = {
     {{"no_header_support"}, "boolean", "false", kRestart, &InvertedSwitch<&Options::headers>,
      "Refuse messages with headers",
      {90, "NoHeaderSupport", &show::NotOf<&Options::headers>}},
-    {{"disable_sublist_cache", "no_sublist_cache"}, "boolean", "false", kRestart, &ReadOnly<bool>,
-     "Checked, but without effect"},
+    {{"disable_sublist_cache", "no_sublist_cache"}, "boolean", "false", kNoEffect, &ReadOnly<bool>,
+     "Subscription cache of nats-server"},
     {{"proxy_protocol"}, "boolean", "false", kRestart, &Switch<&Options::proxy_protocol>,
      "Expect the PROXY protocol of every client",
      {650, "ProxyProtocol", &show::Of<&Options::proxy_protocol>}},
@@ -387,6 +420,9 @@ constexpr Key<Config> kServerKeys[] = {
     {{"authorization"}, "map", "", kHot, &ReadTopAuthorization, "Who may connect"},
     {{"accounts"}, "map or array", "", kHot, &ReadAccounts, "Accounts with their users",
      {170, "Accounts", &show::Accounts, ""}},
+    {{"allowed_algorithms"}, "string or array", "all", kHot, &ReadAlgorithms,
+     "Algorithms of nkeys; must include ed25519, the only supported one",
+     {354, "AllowedAlgorithms", &show::Of<&Options::allowed_algorithms>}},
     {{"no_auth_user"}, "string", "", kHot, &Read<&Config::no_auth_user>,
      "User assigned to clients without credentials",
      {180, "NoAuthUser", &show::NoAuthUser}},
@@ -395,20 +431,20 @@ constexpr Key<Config> kServerKeys[] = {
      {190, "SystemAccount", &show::Of<&Options::system_account>}},
     {{"no_system_account", "no_system", "no_sys_acc"}, "boolean", "false", kRestart,
      &Read<&Config::no_system_account>, "Do not create a system account"},
-    {{"mappings", "maps"}, "map", "", kHot, &ReadTopMappings,
+    {{"mappings", "maps"}, "map", "", kUnsupported, &ReadTopMappings,
      "Subject mappings in the global account"},
     {{"operator", "operators", "root", "roots", "root_operator", "root_operators"},
-     "string or array", "", kRestart, &ReadOperators, "Operator JWTs, or files that contain them"},
-    {{"trusted", "trusted_keys"}, "string or array", "", kRestart, &ReadTrustedKeys,
+     "string or array", "", kUnsupported, &ReadOperators, "Operator JWTs, or files that contain them"},
+    {{"trusted", "trusted_keys"}, "string or array", "", kUnsupported, &ReadTrustedKeys,
      "Public keys of trusted operators"},
-    {{"resolver", "account_resolver", "accounts_resolver"}, "string or map", "", kHot,
+    {{"resolver", "account_resolver", "accounts_resolver"}, "string or map", "", kUnsupported,
      &ReadResolver, "Source of the account JWTs in operator mode"},
-    {{"resolver_tls"}, "map", "", kHot, &ReadResolverTls, "TLS for connections to the resolver"},
-    {{"resolver_preload"}, "map of strings", "", kHot, &ReadResolverPreload,
+    {{"resolver_tls"}, "map", "", kNoEffect, &ReadResolverTls, "TLS for connections to the resolver"},
+    {{"resolver_preload"}, "map of strings", "", kUnsupported, &ReadResolverPreload,
      "Account JWTs by their public keys"},
-    {{"resolver_pinned_accounts"}, "string or array", "", kHot, &ReadPinnedAccounts,
+    {{"resolver_pinned_accounts"}, "string or array", "", kUnsupported, &ReadPinnedAccounts,
      "Only users of these accounts may connect, in operator mode"},
-    {{"default_sentinel"}, "string", "", kHot, &ReadDefaultSentinel,
+    {{"default_sentinel"}, "string", "", kUnsupported, &ReadDefaultSentinel,
      "JWT for clients that send none"},
 
     {{"tls"}, "map", "", kHot, &ReadTopTls, "TLS for clients",
@@ -417,9 +453,9 @@ constexpr Key<Config> kServerKeys[] = {
      "Also accept clients without TLS",
      {620, "AllowNonTLS", &show::Of<&Options::allow_non_tls>}},
     {{"ocsp"}, "boolean or map", "", kHot, &ReadOcsp,
-     "Show clients a signed answer about the server's certificate (OCSP stapling)",
+     "Send clients a stapled OCSP response: mode, url, allowed_clockskew",
      {640, "OCSPConfig", &show::OcspText, "OCSP"}},
-    {{"ocsp_cache"}, "boolean or map", "", kHot, &ReadOcspCache, "Cache of OCSP responses"},
+    {{"ocsp_cache"}, "boolean or map", "", kNoEffect, &ReadOcspCache, "Cache of OCSP responses"},
 
     {{"http"}, "host:port or port", "off", kRestart, &ReadHttp,
      "Address of the monitoring port",
@@ -431,7 +467,7 @@ constexpr Key<Config> kServerKeys[] = {
      "Address of the monitoring port with TLS"},
     {{"https_port"}, "integer", "0", kRestart, &ReadHttpsPort, "Monitoring port with TLS",
      {320, "HTTPSPort", &show::Of<&Options::https_port>}},
-    {{"http_base_path"}, "string", "/", kRestart, &Option<&Options::http_base_path>,
+    {{"http_base_path"}, "string", "", kRestart, &Option<&Options::http_base_path>,
      "Prefix of all paths of the monitoring port",
      {330, "HTTPBasePath", &show::Of<&Options::http_base_path>}},
 
@@ -440,7 +476,7 @@ constexpr Key<Config> kServerKeys[] = {
     {{"trace"}, "boolean", "false", kHot, &Switch<&Options::trace>, "Log every operation",
      {50, "Trace", &show::Of<&Options::trace>}},
     {{"trace_verbose"}, "boolean", "false", kHot, &ReadTraceKind<&Options::trace_verbose>,
-     "Log every operation, including those of the system account",
+     "Same as trace",
      {70, "TraceVerbose", &show::Of<&Options::trace_verbose>}},
     {{"trace_headers"}, "boolean", "false", kHot, &ReadTraceKind<&Options::trace_headers>,
      "Log every operation, but only the headers of messages",
@@ -471,9 +507,9 @@ constexpr Key<Config> kServerKeys[] = {
     {{"ports_file_dir"}, "string", "", kHot, &Option<&Options::ports_file_dir>,
      "Directory for the file that lists the ports",
      {400, "PortsFileDir", &show::Of<&Options::ports_file_dir>}},
-    {{"prof_port"}, "integer", "0", kRestart, &ReadProfPort, "Profiling port"},
-    {{"prof_block_rate"}, "integer", "0", kHot, &ReadOnly<int64_t>,
-     "Checked, but without effect"},
+    {{"prof_port"}, "integer", "0", kUnsupported, &ReadProfPort, "Profiling port"},
+    {{"prof_block_rate"}, "integer", "0", kNoEffect, &ReadOnly<int64_t>,
+     "Block profiling of the Go runtime"},
     {{"connect_error_reports"}, "integer", "3600", kHot,
      &Option<&Options::connect_error_reports>,
      "Log only every Nth failed attempt to connect to a route",
@@ -485,23 +521,23 @@ constexpr Key<Config> kServerKeys[] = {
 
     {{"cluster"}, "map", "", kHot, &ReadCluster, "Routes to other servers",
      {280, "Cluster", &show::ClusterRest, "cluster"}},
-    {{"leafnodes", "leaf"}, "map", "", kRestart, &ReadLeafNodes, "Leaf nodes"},
-    {{"gateway"}, "map", "", kRestart, &ReadGateway, "Gateways to other clusters"},
+    {{"leafnodes", "leaf"}, "map", "", kUnsupported, &ReadLeafNodes, "Leaf nodes"},
+    {{"gateway"}, "map", "", kUnsupported, &ReadGateway, "Gateways to other clusters"},
     {{"websocket", "ws"}, "map", "", kRestart, &ReadWebsocket, "WebSocket clients",
      {670, "Websocket", &show::WebsocketText}},
-    {{"mqtt"}, "map", "", kRestart, &ReadMqtt, "MQTT clients"},
-    {{"jetstream"}, "boolean, string or map", "off", kRestart, &ReadJetStream, "JetStream",
-     {680, "JetStream", &show::JetStreamText}},
+    {{"mqtt"}, "map", "", kUnsupported, &ReadMqtt, "MQTT clients"},
+    {{"jetstream"}, "boolean, string or map", "false", kRestart, &ReadJetStream,
+     "Enable JetStream; a reload applies some keys of the block"},
     {{"store_dir", "storedir"}, "string", "", kRestart, &ReadStoreDir,
      "Storage directory of JetStream"},
-    {{"default_js_domain"}, "map of strings", "", kRestart, &ReadDefaultJsDomain,
+    {{"default_js_domain"}, "map of strings", "", kNoEffect, &ReadDefaultJsDomain,
      "JetStream domains of accounts"},
 
     {{"log_format"}, "text or json", "text", kHot, &ReadLogFormat,
      "Format of log lines (Martlet only)",
      {kLast, "LogFormat", &show::Of<&Options::log_format>}},
-    {{"shards"}, "integer, 0 to 1024", "0", kRestart, &ReadShards,
-     "Threads that serve clients; 0: one for each CPU (Martlet only)",
+    {{"shards"}, "integer, 0 to 64", "0", kRestart, &ReadShards,
+     "Threads that serve clients; 0: one per CPU; at most 63 with JetStream (Martlet only)",
      {kLast, "Shards", &show::Of<&Options::shards>}},
     {{"io_backend"}, "auto, io_uring or epoll", "auto", kRestart, &ReadIoBackend,
      "Kernel interface (Martlet only)",

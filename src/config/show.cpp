@@ -1,6 +1,8 @@
 #include "config/show.h"
 
 #include <algorithm>
+#include <array>
+#include <cstdio>
 #include <optional>
 
 #include "base/go_text.h"
@@ -36,7 +38,8 @@ std::string TlsText(const TlsOptions& tls) {
   for (const TlsOptions::Pair& pair : tls.certificates) {
     text += " " + pair.cert_file + "," + pair.key_file;
   }
-  return text + " ca_file=" + tls.ca_file + " verify=" + Text(tls.verify) +
+  return text + " ca_file=" + tls.ca_file +
+         " verify=" + (tls.verify_optional ? "optional" : Text(tls.verify)) +
          " min_version=" + tls.min_version + " cipher_suites=" + Text(tls.cipher_suites) +
          " curve_preferences=" + Text(tls.curve_preferences) +
          " pinned_certs=" + Text(tls.pinned_certs);
@@ -90,6 +93,17 @@ std::string Text(const std::map<std::string, std::string>& values) {
   return out + "]";
 }
 
+std::string Bytes(int64_t count) {
+  constexpr std::array<const char*, 5> kUnits = {"B", "KB", "MB", "GB", "TB"};
+  auto size = static_cast<double>(count);
+  size_t unit = 0;
+  for (; size >= 1024 && unit + 1 < kUnits.size(); ++unit) size /= 1024;
+  std::array<char, 32> text;
+  const int written =
+      std::snprintf(text.data(), text.size(), "%.*f %s", unit == 0 ? 0 : 2, size, kUnits[unit]);
+  return {text.data(), static_cast<size_t>(written)};
+}
+
 std::string NkeyUsers(const Options& options) { return Users(options, true); }
 std::string PasswordUsers(const Options& options) { return Users(options, false); }
 std::string AuthTimeout(const Options& options) {
@@ -105,6 +119,7 @@ std::string ClusterRoutes(const Options& options) {
   for (const std::string& route : options.cluster.routes) {
     const std::optional<base::Url> url = base::ParseUrl(route);
     routes.push_back(url ? url->Redacted() : route);
+    if (url && url->has_password) routes.back() += "#" + DigestOfText(url->password);
   }
   return Text(routes);
 }
@@ -124,8 +139,8 @@ std::string ClusterRest(const Options& options) {
          thresholds + " ping_interval=" + Text(cluster.ping_interval) +
          " ping_max=" + Text(cluster.ping_max) + " write_deadline=" + Text(cluster.write_deadline) +
          " write_timeout=" + (cluster.close_at_write_deadline ? "close" : "retry") +
-         " tls=" + TlsText(cluster.tls) + " " + Text(cluster.tls.timeout) +
-         Text(cluster.tls.insecure);
+         " tls=" + TlsText(cluster.tls) + " tls_timeout=" + Text(cluster.tls.timeout) +
+         " tls_insecure=" + Text(cluster.tls.insecure);
 }
 
 std::string AccessUser(const Options& options) { return options.access.user; }
@@ -139,26 +154,41 @@ std::string AccessToken(const Options& options) {
   const std::string& token = options.access.token;
   return token.empty() ? token : DigestOfText(token);
 }
-std::string JetStreamText(const Options& options) {
+std::string JetStreamLimits(const Options& options) {
   const JetStreamOptions& own = options.jetstream;
-  if (!own.enabled) return "off";
-  return own.store_dir + " max_mem=" + Text(own.max_memory_bytes) +
-         " max_file=" + Text(own.max_store_bytes) + " domain=" + own.domain +
-         " strict=" + Text(own.strict) + " sync_interval=" + Text(own.sync_interval) +
-         " limits=" + Text(own.max_duplicate_window) + "," + Text(own.max_ack_pending) + "," +
-         Text(own.max_request_batch) + "," + Text(own.max_consumers);
+  return "duplicate_window=" + Text(own.max_duplicate_window) +
+         " max_ack_pending=" + Text(own.max_ack_pending) +
+         " max_request_batch=" + Text(own.max_request_batch) +
+         " default_max_consumers=" + Text(own.max_consumers) +
+         " batch={max_inflight_per_stream=" + Text(own.max_batches_per_stream) +
+         " max_inflight_total=" + Text(own.max_batches_total) +
+         " max_msgs=" + Text(own.max_batch_messages) + " timeout=" + Text(own.batch_timeout) + "}";
 }
 std::string Accounts(const Options& options) {
   std::string text;
+  const auto limit = [&text](const char* key, int64_t value) {
+    if (value >= 0) text.append(" ").append(key).append("=").append(Text(value));
+  };
   for (const AccountOptions& account : options.access.accounts) {
-    text += (text.empty() ? "" : " ") + account.name;
-    const int64_t limits[] = {account.max_connections, account.max_subscriptions,
-                              account.max_payload_bytes};
-    for (const int64_t limit : limits) text += ":" + Text(limit);
-    if (account.jetstream) text += ":jetstream";
+    text += (text.empty() ? "" : ", ") + account.name;
+    limit("max_connections", account.max_connections);
+    limit("max_subscriptions", account.max_subscriptions);
+    limit("max_payload", account.max_payload_bytes);
+    if (!account.jetstream) continue;
+    const AccountJetStreamOptions& own = *account.jetstream;
+    text += own.max_bytes_required ? " jetstream max_bytes_required" : " jetstream";
+    limit("max_memory", own.max_memory_bytes);
+    limit("max_store", own.max_store_bytes);
+    limit("max_streams", own.max_streams);
+    limit("max_consumers", own.max_consumers);
+    limit("max_ack_pending", own.max_ack_pending);
+    limit("memory_max_stream_bytes", own.max_memory_stream_bytes);
+    limit("store_max_stream_bytes", own.max_store_stream_bytes);
   }
-  return text;
+  return options.access.global_is_open ? text + ", anonymous clients allowed" : text;
 }
+
+std::string WebsocketTls(const Options& options) { return TlsText(options.websocket.tls); }
 
 // It says what has changed only for what tells no secret.
 std::string WebsocketText(const Options& options) {
@@ -197,7 +227,8 @@ std::string TlsRateLimit(const Options& options) {
 std::string OcspText(const Options& options) {
   constexpr const char* kModes[] = {"auto", "always", "must", "never"};
   return kModes[static_cast<size_t>(options.stapling.mode)] +
-         (options.stapling.responder.empty() ? "" : " " + options.stapling.responder);
+         (options.stapling.responder.empty() ? "" : " " + options.stapling.responder) +
+         " allowed_clockskew=" + Text(options.stapling.allowed_clock_skew);
 }
 std::string TrustedProxies(const Options& options) { return Text(options.access.trusted_proxies); }
 std::string TlsTimeout(const Options& options) {

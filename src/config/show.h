@@ -23,10 +23,16 @@ std::string Text(Profile value);
 std::string Text(LogFormat value);
 std::string Text(const std::vector<std::string>& values);
 std::string Text(const std::map<std::string, std::string>& values);
+/// A size as in the reference's log: "1.50 GB".
+std::string Bytes(int64_t count);
 
 template <auto kMember>
 std::string Of(const Options& options) {
   return Text(options.*kMember);
+}
+template <auto kBlock, auto kMember>
+std::string In(const Options& options) {
+  return Text((options.*kBlock).*kMember);
 }
 // The reference has the opposite of it.
 template <bool Options::*kMember>
@@ -46,7 +52,7 @@ std::string ClusterHost(const Options& options);
 std::string ClusterPort(const Options& options);
 std::string ClusterRest(const Options& options);
 std::string ClusterRoutes(const Options& options);
-std::string JetStreamText(const Options& options);
+std::string JetStreamLimits(const Options& options);
 std::string NkeyUsers(const Options& options);
 std::string NoAuthUser(const Options& options);
 std::string OcspText(const Options& options);
@@ -59,5 +65,6 @@ std::string TlsRateLimit(const Options& options);
 std::string TlsTimeout(const Options& options);
 std::string TrustedProxies(const Options& options);
 std::string WebsocketText(const Options& options);
+std::string WebsocketTls(const Options& options);
 
 }  // namespace martlet::config::show

@@ -214,6 +214,8 @@ void ReadResolver(const Entry& entry, Config&) {
   const std::string* place = entry.value.As<std::string>();
   if (place == nullptr || LowerCase(*place).find("mem") == place->npos) {
     entry.Needs("operator mode");
+  } else {
+    entry.Ignored();
   }
   if (const std::string* text = entry.value.As<std::string>()) {
     CheckResolverText(entry, *text);
@@ -256,6 +258,7 @@ void ReadTrustedKeys(const Entry& entry, Config&) {
   const std::vector<std::string> keys = entry.Strings("trusted");
   if (!keys.empty()) entry.Needs("operator mode");
   for (const std::string& text : keys) {
+    if (entry.NeedsPostQuantum(text)) continue;
     const std::optional<auth::Nkey> key = auth::DecodePublicKey(text);
     if (!key || key->kind != auth::NkeyKind::kOperator) {
       entry.Error("trust key " + GoQuote(text) + " required to be a valid public operator nkey");
@@ -336,6 +339,7 @@ void ReadProxies(const Entry& entry, Config& config) {
        [](const Entry& one, Trusted& trusted) {
          const std::string* text = one.String();
          if (text == nullptr) return;
+         if (one.NeedsPostQuantum(*text)) return;
          if (!auth::DecodePublicKey(*text)) return one.Error("invalid proxy key " + GoQuote(*text));
          trusted.push_back(*text);
        },

@@ -10,7 +10,10 @@
 #include "base/advertised_address.h"
 #include "base/ascii.h"
 #include "base/go_text.h"
+#include "config/credentials.h"
+#include "config/reading.h"
 #include "config/tuning_keys.h"
+#include "subject/account.h"
 #include "transport/websocket_upgrade.h"
 
 namespace martlet::config {
@@ -18,15 +21,36 @@ namespace {
 
 using base::GoQuote;
 
-std::string CheckNoAuthUser(const Config& config, const std::string& user) {
-  if (user.empty()) return {};
-  const std::string about = "no_auth_user: " + GoQuote(user);
-  if (config.users.empty()) return about + " present, but users/nkeys are not defined";
-  const bool known = std::any_of(config.users.begin(), config.users.end(), [&](const User& other) {
-    return other.name == user || other.nkey == user;
-  });
-  if (known) return {};
-  return about + " not present as user or nkey in authorization block or account configuration";
+// Source: reference validateJetStreamOptions.
+std::string CheckJetStream(const Options& options) {
+  const std::string& domain = options.jetstream.domain;
+  const std::string api = "$JS." + domain + ".API.>";
+  if (!domain.empty() && !IsValidSubject(api)) {
+    return "invalid domain name: derived " + GoQuote(api) + " is not a valid subject";
+  }
+  if (domain.find_first_of(".*>") != domain.npos)
+    return "invalid domain name: may not contain ., * or >";
+  if (domain == "ACK" || domain == "FC" || domain == "SNAPSHOT" || domain == "EVENT") {
+    return "invalid domain name: " + GoQuote(domain) + " is reserved";
+  }
+  for (const AccountOptions& account : options.access.accounts) {
+    if (options.jetstream.enabled && account.jetstream && account.name == options.system_account) {
+      return "Not allowed to enable JetStream on the system account";
+    }
+  }
+  return {};
+}
+
+std::string CheckDefaultDomains(const Config& config) {
+  for (const auto& domain : config.default_js_domains) {
+    const std::string& name = domain.first;
+    const bool known = std::any_of(config.accounts.begin(), config.accounts.end(),
+                                   [&](const Account& account) { return account.name == name; });
+    if (known || name == subject::kGlobalAccountName) continue;
+    return "in non operator mode, `default_js_domain` references non existing account " +
+           GoQuote(name);
+  }
+  return {};
 }
 
 // The default one is there without a word about it.
@@ -79,9 +103,6 @@ std::string CheckWebsocket(const Config& config) {
            "cookie " +
            GoQuote(websocket.jwt_cookie);
   }
-  if (std::string wrong = CheckNoAuthUser(config, websocket.no_auth_user); !wrong.empty()) {
-    return wrong;
-  }
   return CheckHeaders(websocket.headers);
 }
 
@@ -99,6 +120,12 @@ std::string CheckCluster(const ClusterOptions& cluster) {
   if (cluster.name.find(' ') != std::string::npos) return "cluster name cannot contain spaces";
   if (cluster.pool_size < 0 && !cluster.pinned_accounts.empty()) {
     return "pool_size cannot be negative if pinned accounts are specified";
+  }
+  constexpr std::string_view kModes[] = {"",          "not supported",   "off",
+                                         "accept",    "s2_uncompressed", "s2_fast",
+                                         "s2_better", "s2_best",         "s2_auto"};
+  if (std::find(std::begin(kModes), std::end(kModes), cluster.compression) == std::end(kModes)) {
+    return "unsupported compression mode " + GoQuote(cluster.compression);
   }
   std::vector<std::string> seen;
   for (const std::string& account : cluster.pinned_accounts) {
@@ -124,6 +151,8 @@ std::string Validate(const Config& config) {
            ") cannot be higher than max_pending (" + std::to_string(options.max_pending_bytes) +
            ")";
   }
+  if (options.max_control_line_bytes < 0) return "max_control_line cannot be negative";
+  if (options.max_connect_line_bytes < 0) return "max_connect_line cannot be negative";
   const int64_t total = options.max_pending_total_bytes;
   if (total != 0 && options.max_pending_bytes > total) {
     return "max_pending (" + std::to_string(options.max_pending_bytes) +
@@ -141,11 +170,16 @@ std::string Validate(const Config& config) {
       !wrong.empty()) {
     return wrong;
   }
+  if (std::string wrong = CheckAdvertised("Websocket.Advertise", options.websocket.advertise);
+      !wrong.empty()) {
+    return wrong;
+  }
   if (std::string wrong = CheckCluster(options.cluster); !wrong.empty()) return wrong;
   if (std::string wrong = CheckSystemAccount(config); !wrong.empty()) return wrong;
-  if (std::string wrong = CheckNoAuthUser(config, config.no_auth_user); !wrong.empty())
-    return wrong;
-  return CheckWebsocket(config);
+  if (std::string wrong = CheckDefaultDomains(config); !wrong.empty()) return wrong;
+  if (std::string wrong = CheckJetStream(options); !wrong.empty()) return wrong;
+  if (std::string wrong = CheckWebsocket(config); !wrong.empty()) return wrong;
+  return CheckCredentials(options);
 }
 
 std::string CheckMonitor(const Options& options) {

@@ -9,7 +9,7 @@
 namespace martlet::config {
 
 /// Returns the first inconsistency in the reference's words, or an empty text. A server checks this
-/// at the start and at each reload, but not with -t. Source: reference validateOptions.
+/// at the start, at each reload and with -t. Source: reference validateOptions.
 std::string Validate(const Config& config);
 
 /// The same for the monitoring port.

@@ -4,6 +4,7 @@
 #include "config/config.h"
 #include "config/keys.h"
 #include "config/reading.h"
+#include "config/show.h"
 
 namespace martlet::config {
 namespace {
@@ -40,9 +41,11 @@ void ReadHeaders(const Entry& entry, Websocket& out) {
 constexpr Key<Websocket> kWebsocketKeys[] = {
     {{"listen"}, "host:port or port", "", kRestart, &ReadListen<&Websocket::listen>,
      "Address; sets host and port"},
-    {{"host", "net"}, "string", "0.0.0.0", kRestart, &ReadHost<&Websocket::listen>, "Address"},
+    {{"host", "net"}, "string", "0.0.0.0", kRestart, &ReadHost<&Websocket::listen>, "Address",
+     {671, "Websocket", &show::In<&Options::websocket, &WebsocketOptions::host>}},
     {{"port"}, "integer", "0", kRestart, &ReadPort<&Websocket::listen>,
-     "Port; -1: any free one"},
+     "Port; -1: any free one",
+     {672, "Websocket", &show::In<&Options::websocket, &WebsocketOptions::port>}},
     {{"advertise"}, "host:port", "", kRestart, &Read<&Websocket::advertise>,
      "Address announced to clients"},
     {{"no_tls"}, "boolean", "false", kRestart, &Read<&Websocket::no_tls>,
@@ -52,7 +55,8 @@ constexpr Key<Websocket> kWebsocketKeys[] = {
        Tls tls;
        if (ReadTls(entry, true, tls)) out.tls = std::move(tls);
      },
-     "TLS"},
+     "TLS; a reload cannot turn it on or off, or change pinned_certs",
+     {673, "Websocket", &show::WebsocketTls, ""}},
     {{"same_origin"}, "boolean", "false", kRestart, &Read<&Websocket::same_origin>,
      "Accept only pages of the same origin"},
     {{"allowed_origins", "allowed_origin", "allow_origins", "allow_origin", "origins", "origin"},
@@ -70,7 +74,7 @@ constexpr Key<Websocket> kWebsocketKeys[] = {
        ReadSimpleAuthorization(entry, out.authorization);
      },
      "User, password, token and timeout for WebSocket clients"},
-    {{"jwt_cookie"}, "string", "", kRestart, &Read<&Websocket::jwt_cookie>,
+    {{"jwt_cookie"}, "string", "", kUnsupported, &Read<&Websocket::jwt_cookie>,
      "Cookie with a user's JWT"},
     {{"user_cookie"}, "string", "", kRestart, &Read<&Websocket::user_cookie>,
      "Cookie with a user's name"},
@@ -81,7 +85,8 @@ constexpr Key<Websocket> kWebsocketKeys[] = {
     {{"no_auth_user"}, "string", "", kRestart, &Read<&Websocket::no_auth_user>,
      "User assigned to clients without credentials"},
     {{"headers"}, "map of strings", "", kRestart, &ReadHeaders, "Headers of the response"},
-    {{"ping_interval"}, "duration", "2m", kRestart, &ReadDuration<&Websocket::ping_interval>,
+    {{"ping_interval"}, "duration", "as for clients", kRestart,
+     &ReadDuration<&Websocket::ping_interval>,
      "Time between PINGs to an idle client"},
 };
 

@@ -29,6 +29,18 @@ std::string ReloadingState(uint64_t now_ns) {
          "\nSTATUS=Reloading the configuration";
 }
 
+// A record between shards holds a control line and a short payload. The rings get their size at the
+// start.
+absl::Status FitsRings(const Options& running, const Options& wanted, size_t record_bytes_max) {
+  const int32_t before = running.max_control_line_bytes;
+  const int32_t after = wanted.max_control_line_bytes;
+  const size_t most = record_bytes_max / 4 * 3;
+  if (after <= before || static_cast<size_t>(after) <= most) return absl::OkStatus();
+  return absl::FailedPreconditionError("config reload not supported for MaxControlLine above " +
+                                       std::to_string(most) + ": old=" + std::to_string(before) +
+                                       ", new=" + std::to_string(after));
+}
+
 // Whatever the unit's TimeoutStopSec is, systemd waits for lame duck mode and the shutdown after
 // it.
 std::string LameDuckState(std::chrono::nanoseconds duration) {
@@ -382,10 +394,6 @@ void ControlShard::OnRename(const std::string& name) {
 
 // What the mesh has to do with it; the shards have the new settings already.
 void ControlShard::ReloadCluster(const Reloader::Next& next) {
-  const auto concerns_cluster = [](const config::Change& change) {
-    return change.key.starts_with("cluster") || change.key == "client_advertise";
-  };
-  if (std::none_of(next.plan.changes.begin(), next.plan.changes.end(), concerns_cluster)) return;
   const std::string& configured = next.options.cluster.name;
   const bool keeps = configured.empty();
   cluster_->Reload(SettingsOf(settings(), keeps ? cluster_->mesh().cluster_name() : configured,
@@ -400,28 +408,26 @@ void ControlShard::Reload() {
   }
   last_reload_ = {.began_ns = base::MonotonicNanoseconds()};
   notifier_.Send(ReloadingState(loop_->Now()));
+  system_desk_->OnReloadBegins();
   const auto given = embedder_ != nullptr ? embedder_->OnReloadBegins() : std::nullopt;
   absl::StatusOr<Reloader::Next> next =
       given ? Reloader::Accept(options(), *given) : reloader_.Read(options());
   // The only parts that can still fail; with them nothing else has happened yet.
   session::Listeners listeners = settings().listeners;
   absl::Status ready =
-      next.ok() ? session::ReadCertificates(next->options, listeners) : next.status();
+      next.ok() ? FitsRings(options(), next->options, outbox_.record_bytes_max()) : next.status();
+  if (ready.ok()) ready = session::ReadCertificates(next->options, listeners);
   if (ready.ok()) {
     ready = shared_.log.Reconfigure(ops::LogOptionsOf(next->options, reloader_.argv0()));
   }
   if (!ready.ok()) {
     LOG_ERROR(shared_.log, "Failed to reload server configuration: %s",
               std::string(ready.message()).c_str());
-    last_reload_.error = std::string(ready.message());
-    PublishState();
-    notifier_.Send(std::string(kServing) + "; the last reload failed");
-    if (embedder_ != nullptr) embedder_->OnReloadEnds(ready);
-    return;
+    return ReportReload(ready);
   }
   reloading_ = *std::move(next);
-  const bool new_certificates = listeners.tls != nullptr || listeners.websocket_tls != nullptr;
-  if (reloading_->plan.changes.empty() && !new_certificates) return FinishReload();
+  // Shards get new settings even if the plan is empty: it compares texts, which leave out such
+  // things as the contents of certificates.
   // Client libraries refuse by themselves what is longer than the last INFO allows.
   const bool tell_clients = reloading_->options.max_payload_bytes != options().max_payload_bytes;
   rollout_.Begin(reloading_->options, listeners, tell_clients);
@@ -434,9 +440,15 @@ void ControlShard::FinishReload() {
   if (cluster_ != nullptr) ReloadCluster(*reloading_);
   reload_effects_.Perform(*reloading_);
   reloading_.reset();
+  ReportReload(absl::OkStatus());
+}
+
+void ControlShard::ReportReload(const absl::Status& result) {
+  last_reload_.error = std::string(result.message());
   PublishState();
-  notifier_.Send(kServing);
-  if (embedder_ != nullptr) embedder_->OnReloadEnds(absl::OkStatus());
+  notifier_.Send(std::string(kServing) + (result.ok() ? "" : "; the last reload failed"));
+  if (!stopping_) system_desk_->OnReloadEnds(result);
+  if (embedder_ != nullptr) embedder_->OnReloadEnds(result);
 }
 
 // For `martlet config diff --running` and `-sl reload_wait`.

@@ -117,6 +117,7 @@ class ControlShard {
 
   void Reload();
   void FinishReload();
+  void ReportReload(const absl::Status& result);
   void OpenCluster();
   void AwaitMesh();
   void OnMeshTimer();

@@ -9,14 +9,22 @@
 #include <absl/strings/str_split.h>
 
 #include "base/go_text.h"
+#include "cluster/peers.h"
+#include "config/adjustments.h"
 #include "config/validate.h"
 
 namespace martlet::control {
 
 using delivery::RecordKind;
 
+// The two folders cannot include each other.
+static_assert(config::kRoutePoolMax == cluster::Peer::kPoolMax);
+
 void ReloadEffects::Perform(const Reloader::Next& next) {
   if (!next.warnings.empty()) LOG_WARN(shared_.log, "%s", next.warnings.c_str());
+  for (const auto& lines : {next.ignored, config::Adjustments(next.options)}) {
+    for (const std::string& line : lines) shared_.log.Write(base::LogLevel::kWarning, line);
+  }
   for (const config::Change& change : next.plan.changes) {
     LOG_DEBUG(shared_.log, "Configuration: %s: %s -> %s", change.key.c_str(), change.before.c_str(),
               change.after.c_str());

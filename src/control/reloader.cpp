@@ -31,6 +31,7 @@ absl::StatusOr<Reloader::Next> Reloader::Read(const Options& running) const {
   absl::StatusOr<Next> next = Accept(running, std::move(config.options));
   if (!next.ok()) return next;
   next->digest = std::move(config.digest);
+  next->ignored = std::move(config.ignored);
   next->warnings = read->problems.lines();
   return next;
 }
@@ -39,6 +40,9 @@ absl::StatusOr<Reloader::Next> Reloader::Accept(const Options& running, Options 
   Next next{.options = std::move(wanted)};
   next.plan = config::Compare(running, next.options);
   if (const std::string refusal = next.plan.Refusal(); !refusal.empty()) return Refused(refusal);
+  if (const std::string wrong = config::CheckMonitor(next.options); !wrong.empty()) {
+    return Refused(wrong);
+  }
   return next;
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include <absl/status/statusor.h>
 
@@ -36,7 +37,8 @@ class Reloader {
     Options options;
     config::Plan plan;
     std::string digest;
-    std::string warnings;  // complete lines
+    std::string warnings;              // complete lines
+    std::vector<std::string> ignored;  // keys that are not applied as written
   };
   /// Returns the settings in the file, with the flags applied to them. Fails if nothing may be
   /// changed, because there is no file, it has errors, or a change needs a restart. The errors are

@@ -46,9 +46,12 @@ void SystemDesk::OnRequest(const session::SystemRequestRecord& record) {
     return Answer(std::move(request), monitor::Statsz(server, ++sequence_));
   }
   if (target.what == "RELOAD") {
-    reload_();
-    const http::Response done = http::JsonResponse("{}");
-    return Answer(std::move(request), monitor::Enveloped(server, done, ++sequence_));
+    if (reloads_waiting_.size() >= kReloadsWaitingMax) {
+      const http::Response busy = http::TextResponse(503, "too many reload requests are waiting");
+      return Answer(std::move(request), monitor::Enveloped(server, busy, ++sequence_));
+    }
+    reloads_waiting_.push_back(std::move(request));
+    return reload_();
   }
   const std::string path = monitor::PathOf(target, request->body);
   if (path.empty()) return;
@@ -56,6 +59,19 @@ void SystemDesk::OnRequest(const session::SystemRequestRecord& record) {
   Question& asker = *question;
   questions_.emplace(&asker, std::move(question));
   inquiries_.Ask(asker, path);
+}
+
+void SystemDesk::OnReloadBegins() { reloads_running_ = std::exchange(reloads_waiting_, {}); }
+
+void SystemDesk::OnReloadEnds(const absl::Status& result) {
+  if (reloads_running_.empty()) return;
+  const monitor::ServerSnapshot server = inquiries_.Look();
+  const http::Response response = result.ok()
+                                      ? http::JsonResponse("{}")
+                                      : http::TextResponse(500, std::string(result.message()));
+  for (auto& request : std::exchange(reloads_running_, {})) {
+    Answer(std::move(request), monitor::Enveloped(server, response, ++sequence_));
+  }
 }
 
 void SystemDesk::Answer(std::unique_ptr<session::SystemRequest> request, std::string answer) {

@@ -30,6 +30,8 @@ std::string ApplyClusterUrl(const std::string& text, ClusterOptions& cluster) {
   if (url->has_user && !url->has_password) return "expected cluster password to be set";
   cluster.host = parts->host;
   cluster.port = static_cast<int>(*port);
+  // The reference drops the credentials of the file here, which opens the port to everybody.
+  if (url->user.empty() && url->password.empty()) return {};
   cluster.user = url->user;
   cluster.password = url->password;
   return {};

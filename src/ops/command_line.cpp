@@ -15,8 +15,10 @@ namespace {
 
 // What is wrong with the flags of the cluster, which stand over what the file says of it.
 std::string FinishCluster(const Parsed& parsed, ClusterOptions& cluster) {
-  if (!parsed.cluster_url.empty()) {
-    if (std::string wrong = ApplyClusterUrl(parsed.cluster_url, cluster); !wrong.empty()) {
+  if (parsed.cluster_url && parsed.cluster_url->empty()) {
+    cluster.port = 0;
+  } else if (parsed.cluster_url) {
+    if (std::string wrong = ApplyClusterUrl(*parsed.cluster_url, cluster); !wrong.empty()) {
       return wrong;
     }
   }
@@ -27,11 +29,22 @@ std::string FinishCluster(const Parsed& parsed, ClusterOptions& cluster) {
   return ApplyRoutes(*parsed.routes, cluster);
 }
 
+void FinishAccess(const Parsed& parsed, AccessOptions& access) {
+  // -auth replaces the single user of the file.
+  if (parsed.has_token_flag && !parsed.has_user_flag) {
+    access.user.clear();
+    access.password.clear();
+  }
+  if (!access.user.empty() || !access.token.empty()) access.global_is_open = false;
+}
+
 // What the reference does after its flags are read: empty and zero mean the default.
 Options Finish(const Parsed& parsed) {
   const Options defaults;
   Options options = parsed.options;
   FinishCluster(parsed, options.cluster);
+  FinishAccess(parsed, options.access);
+  options.tls.enabled = parsed.tls.value_or(options.tls.enabled || parsed.implies_tls);
   // Where there is a pool, the system account has a route of its own.
   std::vector<std::string>& pinned = options.cluster.pinned_accounts;
   const std::string& system = options.system_account;
@@ -69,6 +82,9 @@ std::string Invocation::Words() const {
 
 std::string Invocation::Problem(const Options& options) const {
   Parsed parsed = SetOver(options);
+  if (parsed.implies_tls && parsed.tls == false && parsed.options.tls.verify) {
+    return "client certificates cannot be verified with --tls=false";
+  }
   return FinishCluster(parsed, parsed.options.cluster);
 }
 
@@ -147,6 +163,7 @@ bool FlagReader::Apply(const Flag& flag, std::string_view name, std::string_view
 Invocation FlagReader::TakeInvocation() {
   invocation_.config_file = parsed_.config_file;
   invocation_.check_config = parsed_.check_config;
+  invocation_.test_reload = parsed_.test_reload;
   invocation_.signal = parsed_.signal;
   return std::move(invocation_);
 }

@@ -26,6 +26,7 @@ class Invocation {
  public:
   std::string config_file;    // -c; empty: none
   bool check_config = false;  // -t
+  std::string test_reload;    // --test_reload; empty: none
   std::string signal;         // -sl; empty: none
   // Flags that request a missing feature, as typed.
   std::vector<std::string> unsupported;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "base/ascii.h"
 #include "base/tuning_text.h"
 
 namespace martlet::ops {
@@ -84,12 +85,26 @@ Complaint SetTlsFile(Parsed& parsed, std::string_view value) {
   std::vector<TlsOptions::Pair>& certificates = parsed.options.tls.certificates;
   if (certificates.empty()) certificates.emplace_back();
   certificates.front().*kFile = value;
+  parsed.implies_tls |= !value.empty();
   return nullptr;
 }
 
 template <std::string AccessOptions::*field>
 Complaint SetAccess(Parsed& parsed, std::string_view value) {
-  if (!value.empty()) parsed.options.access.*field = value;
+  if (value.empty()) return nullptr;
+  parsed.options.access.*field = value;
+  (field == &AccessOptions::token ? parsed.has_token_flag : parsed.has_user_flag) = true;
+  return nullptr;
+}
+
+Complaint SetTlsVerify(Parsed& parsed, std::string_view value) {
+  const bool optional = base::EqualNoCase(value, "optional");
+  const std::optional<bool> required = ParseFlagBool(value);
+  if (!optional && !required) return "parse error\n    expected true, false or optional";
+  TlsOptions& tls = parsed.options.tls;
+  tls.verify = required.value_or(false);
+  tls.verify_optional = optional;
+  parsed.implies_tls |= tls.verify || optional;
   return nullptr;
 }
 
@@ -138,8 +153,15 @@ constexpr Flag kFlags[] = {
     {{"t"}, Group::kServer, "-t",
      "Test configuration and exit",
      [](Parsed& parsed, bool value) { parsed.check_config = value; }},
+    {{"test_reload"}, Group::kServer, "    --test_reload <file>",
+     "With -t, test a reload to this file (exit status 3: it needs a restart)",
+     [](Parsed& parsed, std::string_view value) -> Complaint {
+       parsed.test_reload = value;
+       return nullptr;
+     }},
     {{"sl", "signal"}, Group::kServer, "-sl,--signal <signal>[=<pid>]",
-     "Send signal to nats-server process (ldm, stop, quit, term, reopen, reload)\n"
+     "Send signal to a server process (ldm, stop, quit, term, reopen, reload)\n"
+     "reload_wait also waits for the reload, and fails if that fails\n"
      "<pid> can be either a PID (e.g. 1) or the path to a PID file (e.g. /var/run/nats-server.pid)",
      [](Parsed& parsed, std::string_view value) -> Complaint {
        parsed.signal = value;
@@ -158,7 +180,7 @@ constexpr Flag kFlags[] = {
     {{"logtime_utc"}, Group::kLogging, "    --logtime_utc",
      "Timestamps in UTC instead of local timezone (default: false)", &SetSwitch<&Options::log_utc>},
     {{"s", "syslog"}, Group::kLogging, "-s, --syslog",
-     "Log to syslog or windows event log", &SetSwitch<&Options::syslog>},
+     "Log to syslog", &SetSwitch<&Options::syslog>},
     {{"r", "remote_syslog"}, Group::kLogging, "-r, --remote_syslog <addr>",
      "Syslog server addr (udp://localhost:514)", &SetString<&Options::remote_syslog>},
     {{"D", "debug"}, Group::kLogging, "-D, --debug",
@@ -166,15 +188,15 @@ constexpr Flag kFlags[] = {
     {{"V", "trace"}, Group::kLogging, "-V, --trace",
      "Trace the raw protocol", &SetSwitch<&Options::trace>},
     {{"VV"}, Group::kLogging, "-VV",
-     "Verbose trace (traces system account as well)",
+     "Same as -V",
      [](Parsed& parsed, bool value) { parsed.verbose_trace = value; }},
     {{"DV"}, Group::kLogging, "-DV",
      "Debug and trace", [](Parsed& parsed, bool value) { parsed.debug_and_trace = value; }},
     {{"DVV"}, Group::kLogging, "-DVV",
-     "Debug and verbose trace (traces system account as well)",
+     "Same as -DV",
      [](Parsed& parsed, bool value) { parsed.debug_and_verbose_trace = value; }},
     {{"log_size_limit"}, Group::kLogging, "    --log_size_limit <limit>",
-     "Logfile size limit (default: auto)", &SetLogSizeLimit},
+     "Rotate the log file at this size in bytes (default: never)", &SetLogSizeLimit},
     {{"max_traced_msg_len"}, Group::kLogging, "    --max_traced_msg_len <len>",
      "Maximum printable length for traced messages (default: unlimited)",
      &SetClamped<&Options::max_traced_msg_len>},
@@ -198,21 +220,18 @@ constexpr Flag kFlags[] = {
 
     {{"tls"}, Group::kTls, "    --tls",
      "Enable TLS, do not verify clients (default: false)",
-     [](Parsed& parsed, bool value) { parsed.options.tls.enabled = value; }},
+     [](Parsed& parsed, bool value) { parsed.tls = value; }},
     {{"tlscert"}, Group::kTls, "    --tlscert <file>",
      "Server certificate file", &SetTlsFile<&TlsOptions::Pair::cert_file>},
     {{"tlskey"}, Group::kTls, "    --tlskey <file>",
      "Private key for server certificate", &SetTlsFile<&TlsOptions::Pair::key_file>},
-    {{"tlsverify"}, Group::kTls, "    --tlsverify",
-     "Enable TLS, verify client certificates",
-     [](Parsed& parsed, bool value) {
-       parsed.options.tls.verify = value;
-       if (value) parsed.options.tls.enabled = true;
-     }},
+    {{"tlsverify"}, Group::kTls, "    --tlsverify[=optional]",
+     "Enable TLS, verify client certificates (optional: only if one is sent)", &SetTlsVerify, true},
     {{"tlscacert"}, Group::kTls, "    --tlscacert <file>",
      "Client certificate CA for verification",
      [](Parsed& parsed, std::string_view value) -> Complaint {
        parsed.options.tls.ca_file = value;
+       parsed.implies_tls |= !value.empty();
        return nullptr;
      }},
 
@@ -223,14 +242,14 @@ constexpr Flag kFlags[] = {
        return nullptr;
      }},
     {{"cluster"}, Group::kCluster, "    --cluster <cluster-url>",
-     "Cluster URL for solicited routes", &SetClusterUrl},
+     "URL on which to listen for routes", &SetClusterUrl},
     {{"cluster_name"}, Group::kCluster, "    --cluster_name <string>",
      "Cluster Name, if not set one will be dynamically generated",
      [](Parsed& parsed, std::string_view value) -> Complaint {
        parsed.options.cluster.name = value;
        return nullptr;
      }},
-    {{"no_advertise"}, Group::kCluster, "    --no_advertise <bool>",
+    {{"no_advertise"}, Group::kCluster, "    --no_advertise",
      "Do not advertise known cluster information to clients",
      [](Parsed& parsed, bool value) { parsed.options.cluster.no_advertise = value; }},
     {{"cluster_advertise"}, Group::kCluster, "    --cluster_advertise <string>",
@@ -246,7 +265,7 @@ constexpr Flag kFlags[] = {
        return nullptr;
      }},
     {{"cluster_listen"}, Group::kCluster, "    --cluster_listen <url>",
-     "Cluster url from which members can solicit routes", &SetClusterUrl},
+     "Same as --cluster", &SetClusterUrl},
 
     {{"profile"}, Group::kProfiling, "    --profile <port>",
      "Profiling HTTP port (not supported yet)", &SetProfile},
@@ -254,13 +273,14 @@ constexpr Flag kFlags[] = {
     {{"profile"}, Group::kEngine, "    --profile <name>",
      "Performance profile: balanced, latency or throughput (default: balanced)", &SetProfile},
     {{"shards"}, Group::kEngine, "    --shards <number>",
-     "Threads that serve clients (default: one per CPU)", &SetShards},
+     "Threads that serve clients, at most 64 (default: one per CPU)", &SetShards},
     {{"io_backend"}, Group::kEngine, "    --io_backend <name>",
      "Kernel interface: auto, io_uring or epoll (default: auto)", &SetIoBackend},
     {{"log_format"}, Group::kEngine, "    --log_format <name>",
      "Format of log lines: text or json (default: text)", &SetLogFormat},
     {{"max_pending_total"}, Group::kEngine, "    --max_pending_total <bytes>",
-     "Memory for unsent bytes of all connections (default: a quarter)", &SetMaxPendingTotal},
+     "Limit of unsent bytes of all connections (default: a quarter of the memory)",
+     &SetMaxPendingTotal},
     {{"shard_cpus"}, Group::kEngine, "    --shard_cpus <list>",
      "One CPU for each shard, such as 2-5,8",
      &SetTuningFlag<base::TuningKey::kShardCpus>},
@@ -271,10 +291,10 @@ constexpr Flag kFlags[] = {
      "NUMA node of a shard's memory: local or any (default: local)",
      &SetTuningFlag<base::TuningKey::kNumaMemory>},
     {{"busy_poll"}, Group::kEngine, "    --busy_poll <duration>",
-     "How long a wait polls the network card, up to 1ms (default: 0)",
+     "Busy-poll the network card before sleeping, up to 1ms (default: 0)",
      &SetTuningFlag<base::TuningKey::kBusyPoll>},
     {{"steer_connections"}, Group::kEngine, "    --steer_connections <name>",
-     "Serve clients where their packets arrive: auto or off (default: auto)",
+     "Serve each client on the CPU that receives its packets: auto or off (default: auto)",
      &SetTuningFlag<base::TuningKey::kSteerConnections>},
     {{"realtime_priority"}, Group::kEngine, "    --realtime_priority <number>",
      "SCHED_FIFO priority of shards, 0 to 49 (default: 0)",

@@ -34,7 +34,12 @@ struct Parsed {
   Options options;
   std::string config_file;
   bool check_config = false;
+  std::string test_reload;
   std::string signal;
+  bool has_user_flag = false;  // -user, -pass
+  bool has_token_flag = false;
+  std::optional<bool> tls;   // -tls
+  bool implies_tls = false;  // another flag has set a part of TLS
   // -DV, -DVV and -VV. Each overrides the ones before it, and -D and -V, in any order on the
   // command line.
   std::optional<bool> debug_and_trace;
@@ -43,7 +48,7 @@ struct Parsed {
   bool version = false;
   bool help = false;
   bool help_tls = false;
-  std::string cluster_url;  // -cluster, -cluster_listen
+  std::optional<std::string> cluster_url;  // -cluster, -cluster_listen
   std::optional<std::string> routes;
   bool unsupported = false;  // the flag requests a missing feature
 };
@@ -67,8 +72,10 @@ struct Flag {
   std::string_view synopsis;  // left column of the usage text
   std::string_view help;      // right column
   std::variant<SetBool, SetInt, SetText, Later> set;
+  bool value_is_optional = false;  // as for a boolean: without "=", the value is "true"
 
   bool is_bool() const {
+    if (value_is_optional) return true;
     const Later* later = std::get_if<Later>(&set);
     return later != nullptr ? *later == Later::kBool : std::holds_alternative<SetBool>(set);
   }

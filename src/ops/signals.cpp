@@ -7,6 +7,13 @@
 
 namespace martlet::ops {
 
+void DeferSignals() {
+  sigset_t deferred;
+  sigemptyset(&deferred);
+  for (const int signal : {SIGHUP, SIGTERM, SIGUSR1, SIGUSR2}) sigaddset(&deferred, signal);
+  pthread_sigmask(SIG_BLOCK, &deferred, nullptr);
+}
+
 absl::StatusOr<base::UniqueFd> BlockAndWatchSignals() {
   sigset_t handled;
   sigemptyset(&handled);

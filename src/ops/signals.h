@@ -9,6 +9,10 @@
 
 namespace martlet::ops {
 
+/// Keeps HUP, TERM, USR1 and USR2 pending until the server watches them. Call it first: while the
+/// configuration is read they would kill the process, or be lost if its pid is 1.
+void DeferSignals();
+
 /// Blocks the signals that the server handles (HUP, INT, QUIT, TERM, USR1, USR2) for this thread
 /// and all threads that it starts, and returns a non-blocking signalfd for them. Call it before the
 /// first thread is started.

@@ -1,7 +1,6 @@
 #include "server/server.h"
 
 #include <algorithm>
-#include <array>
 #include <bit>
 #include <cerrno>
 #include <cstdio>
@@ -21,6 +20,8 @@
 #include "base/guest.h"
 #include "base/memory_limit.h"
 #include "base/net_address.h"
+#include "config/adjustments.h"
+#include "config/show.h"
 #include "config/validate.h"
 #include "host/quick_checks.h"
 #include "ops/log_options.h"
@@ -159,6 +160,7 @@ int Server::Run() {
   info_.headers = options_.headers;
   info_.max_payload = options_.max_payload_bytes;
   info_.jetstream = options_.jetstream.enabled;
+  info_.domain = options_.jetstream.domain;
   control::ClusterStart cluster;
   if (options_.cluster.port != 0) {
     cluster.dynamic = options_.cluster.name.empty();
@@ -286,24 +288,18 @@ void Server::LogBanner() const {
   if (config::IsPayloadDiscouraged(options_)) {
     log_->Write(base::LogLevel::kWarning, config::kDiscouragedPayload);
   }
+  for (const auto& lines : {start_.ignored, config::Adjustments(options_)}) {
+    for (const std::string& line : lines) log_->Write(base::LogLevel::kWarning, line);
+  }
 }
 
 void Server::LogJetStream(const JetStreamOptions& options) const {
-  const auto bytes = [](int64_t count) {
-    constexpr std::array<const char*, 5> kUnits = {"B", "KB", "MB", "GB", "TB"};
-    auto size = static_cast<double>(count);
-    size_t unit = 0;
-    for (; size >= 1024 && unit + 1 < kUnits.size(); ++unit) size /= 1024;
-    std::array<char, 32> text;
-    const int written =
-        std::snprintf(text.data(), text.size(), "%.*f %s", unit == 0 ? 0 : 2, size, kUnits[unit]);
-    return std::string(text.data(), static_cast<size_t>(written));
-  };
+  using config::show::Bytes;
   LOG_INFO(*log_, "Starting JetStream");
   LOG_INFO(*log_, "---------------- JETSTREAM ----------------");
   if (options.strict) LOG_INFO(*log_, "  Strict:          true");
-  LOG_INFO(*log_, "  Max Memory:      %s", bytes(options.max_memory_bytes).c_str());
-  LOG_INFO(*log_, "  Max Storage:     %s", bytes(options.max_store_bytes).c_str());
+  LOG_INFO(*log_, "  Max Memory:      %s", Bytes(options.max_memory_bytes).c_str());
+  LOG_INFO(*log_, "  Max Storage:     %s", Bytes(options.max_store_bytes).c_str());
   LOG_INFO(*log_, "  Store Directory: \"%s/martlet\"", options.store_dir.c_str());
   if (!options.domain.empty()) LOG_INFO(*log_, "  Domain:          %s", options.domain.c_str());
   LOG_INFO(*log_, "  API Level:       %d", jetstream::kApiLevel);

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "config/adjustments.h"
+#include "config/plan.h"
 #include "config/validate.h"
 #include "ops/process_signal.h"
 #include "tuning/tuner.h"
@@ -21,19 +23,59 @@ std::string Missing(const ops::Invocation& invocation, const config::Config& con
   return lines;
 }
 
-// The reference's answer, and below it what is missing here.
-ExitNow CheckFile(const ops::Invocation& invocation,
-                  const absl::StatusOr<config::ReadResult>& read) {
+// Applies the flags. Returns why a server would not start with the result, or an empty text.
+std::string ApplyAndCheck(const ops::Invocation& invocation, config::Config& config) {
+  if (std::string wrong = invocation.Problem(config.options); !wrong.empty()) return wrong;
+  config.options = invocation.Over(std::move(config.options));
+  if (std::string wrong = config::Validate(config); !wrong.empty()) return wrong;
+  return std::string(tuning::CheckOnThisHost(config.options).message());
+}
+
+// The reference's answer, and below it what is missing here. Sets `options` if the file is valid.
+ExitNow CheckFile(const ops::Invocation& invocation, const std::string& path,
+                  config::Environment& environment, Options& options) {
+  absl::StatusOr<config::ReadResult> read = config::ReadConfig(path, environment);
   if (!read.ok()) return Refuse(std::string(read.status().message()));
-  const std::string missing = Missing(invocation, read->config);
-  if (!read->problems.none()) return Refuse(read->problems.text() + missing);
-  ExitNow exit{.err = "nats-server: configuration file " + invocation.config_file + " is valid (" +
-                      read->config.digest + ")"};
-  if (!missing.empty()) {
+  config::Config& config = read->config;
+  const std::string missing = Missing(invocation, config);
+  // Warnings fail the test of a file, but they do not prevent a reload.
+  const bool sound =
+      path == invocation.config_file ? read->problems.none() : read->problems.errors().empty();
+  if (!sound) return Refuse(read->problems.text() + missing);
+  ExitNow exit{.err =
+                   "nats-server: configuration file " + path + " is valid (" + config.digest + ")"};
+  if (missing.empty()) {
+    std::string wrong = ApplyAndCheck(invocation, config);
+    if (wrong.empty()) wrong = config::CheckMonitor(config.options);
+    if (!wrong.empty()) return Refuse(wrong);
+  } else {
     exit.err += ", but needs features that this release of martlet-server lacks:";
     exit.code = 1;
   }
   exit.err += "\n" + missing + read->problems.notes();
+  for (const auto& lines : {config.ignored, config::Adjustments(config.options)}) {
+    for (const std::string& line : lines) exit.err += "    " + line + "\n";
+  }
+  options = std::move(config.options);
+  return exit;
+}
+
+// For -t, with or without --test_reload.
+ExitNow CheckFiles(const ops::Invocation& invocation, config::Environment& environment) {
+  constexpr int kNeedsRestart = 3;
+  if (invocation.config_file.empty()) {
+    return Refuse("must specify [-c, --config] option to check configuration file syntax");
+  }
+  Options running;
+  ExitNow exit = CheckFile(invocation, invocation.config_file, environment, running);
+  if (exit.code != 0 || invocation.test_reload.empty()) return exit;
+  Options wanted;
+  ExitNow next = CheckFile(invocation, invocation.test_reload, environment, wanted);
+  if (next.code != 0) return next;
+  if (const std::string refusal = config::Compare(running, wanted).Refusal(); !refusal.empty()) {
+    return {.err = Refuse(refusal).err, .code = kNeedsRestart};
+  }
+  exit.err += "nats-server: configuration file " + invocation.test_reload + " can be reloaded\n";
   return exit;
 }
 
@@ -49,12 +91,15 @@ std::variant<Start, ExitNow> Prepare(std::span<const std::string_view> arguments
     const absl::Status sent = ops::SendSignal(invocation.signal);
     return sent.ok() ? ExitNow{} : Refuse(std::string(sent.message()));
   }
+  if (invocation.check_config) return CheckFiles(invocation, environment);
+  if (!invocation.test_reload.empty()) {
+    return Refuse("--test_reload can only be used together with -t");
+  }
 
   config::Config config;
   if (!invocation.config_file.empty()) {
     absl::StatusOr<config::ReadResult> read =
         config::ReadConfig(invocation.config_file, environment);
-    if (invocation.check_config) return CheckFile(invocation, read);
     if (!read.ok()) return Refuse(std::string(read.status().message()));
     if (!read->problems.errors().empty()) {
       return Refuse(read->problems.text() + Missing(invocation, read->config));
@@ -62,22 +107,16 @@ std::variant<Start, ExitNow> Prepare(std::span<const std::string_view> arguments
     start.warnings = read->problems.text();
     start.digest = read->config.digest;
     config = std::move(read->config);
-  } else if (invocation.check_config) {
-    return Refuse("must specify [-c, --config] option to check configuration file syntax");
   }
 
   if (std::string missing = Missing(invocation, config); !missing.empty()) {
     missing.pop_back();
     return Refuse(missing);
   }
-  if (const std::string wrong = invocation.Problem(config.options); !wrong.empty()) {
+  if (const std::string wrong = ApplyAndCheck(invocation, config); !wrong.empty()) {
     return Refuse(wrong);
   }
-  config.options = invocation.Over(std::move(config.options));
-  if (const std::string wrong = config::Validate(config); !wrong.empty()) return Refuse(wrong);
-  if (const absl::Status fits = tuning::CheckOnThisHost(config.options); !fits.ok()) {
-    return Refuse(std::string(fits.message()));
-  }
+  start.ignored = std::move(config.ignored);
   start.options = std::move(config.options);
   return start;
 }

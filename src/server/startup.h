@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 #include <variant>
+#include <vector>
 
 #include "config/config.h"
 #include "ops/command_line.h"
@@ -14,9 +15,10 @@ namespace martlet::server {
 /// The settings of a server that is about to start.
 struct Start {
   ops::Invocation invocation;
-  Options options;       // from the file, with the flags applied to them
-  std::string digest;    // of the file; empty: no file
-  std::string warnings;  // about the file, for standard error
+  Options options;                   // from the file, with the flags applied to them
+  std::string digest;                // of the file; empty: no file
+  std::string warnings;              // about the file, for standard error
+  std::vector<std::string> ignored;  // for the log: keys that are not applied as written
 };
 
 /// Performs all steps before a server is created: parses the arguments, reads the file, checks

@@ -126,6 +126,13 @@ TEST(EmbeddedServer, RefusesMistakesInOptions) {
       {"only one", [](Options& o) { o.access.user = o.access.token = "t"; }},
       {"access.accounts", [](Options& o) { o.access.users = {{.name = "u", .account = "A"}}; }},
       {"no_auth_user", [](Options& o) { o.access.no_auth_user = "u"; }},
+      {"websocket: a password needs a user",
+       [](Options& o) { o.websocket = {.host = o.host, .port = -1, .password = "p"}; }},
+      {"no_auth_user",
+       [](Options& o) { o.websocket = {.host = o.host, .port = -1, .no_auth_user = "u"}; }},
+      {"cluster: a password needs a user",
+       [](Options& o) { o.cluster = {.host = o.host, .port = -1, .password = "p"}; }},
+      {"proxy_required", [](Options& o) { o.access.proxy_required = true; }},
       {"cluster.port", [](Options& o) { o.cluster.routes = {"nats://127.0.0.1:1"}; }},
       {"compression", [](Options& o) { o.cluster.compression = "zip"; }},
   };
@@ -162,6 +169,26 @@ TEST(EmbeddedServer, ReloadedCredentialsApplyToClientsWithoutAPort) {
   EXPECT_THAT(Talker(server).Say("CONNECT {\"auth_token\":\"secret\"}\r\n"), HasSubstr("PONG"));
   options.shards = 1;
   EXPECT_EQ(server.Reload(options).code, Code::kConfiguration);
+}
+
+TEST(EmbeddedServer, CredentialsCloseAnOpenGlobalAccount) {
+  for (const AccessOptions& access :
+       {AccessOptions{.user = "u", .password = "p", .global_is_open = true},
+        AccessOptions{.token = "t", .global_is_open = true}}) {
+    for (const bool by_reload : {false, true}) {
+      Options options = OnLoopback();
+      options.auth_timeout = kWait;
+      options.access = access;
+      Server server;
+      ASSERT_EQ(StartAndWait(server, by_reload ? OnLoopback() : options), "");
+      ASSERT_EQ(by_reload ? server.Reload(options).message : "", "");
+      EXPECT_THAT(Talker(server).Say("CONNECT {}\r\n"), HasSubstr("Authorization Violation"));
+      EXPECT_THAT(Talker(server.ports().client).Say(), HasSubstr("Authorization Violation"));
+      EXPECT_THAT(Talker(server).Say(R"(CONNECT {"user":"u","pass":"p","auth_token":"t"})"
+                                     "\r\n"),
+                  HasSubstr("PONG"));
+    }
+  }
 }
 
 TEST(EmbeddedServer, CallsThatRaceWithAStopReturn) {

@@ -348,7 +348,7 @@ def test_diff_with_running(server, martlet):
     code, out = config("diff", "--running", pid)
     assert "restart  max_pending" in out and "config reload not supported" in out, out
     code, out = config("explain", one.config_path)
-    assert code == 0 and f'max_payload = "1024"  # {one.config_path}:1:0' in out, out
+    assert code == 0 and f'max_payload = 1KB  # {one.config_path}:1:0' in out, out
     one.configure("max_connections: 100\n")
     code, out = config("check", one.config_path)
     assert code == 0 and "can be used (sha256:" in out, out

@@ -41,14 +41,17 @@ def test_usage(server_command):
 
 
 def test_usage_has_all_of_the_references(server_command):
-    """Same groups, same flags, same words; only what is not there yet says so."""
+    """The same groups and flags, in the same order. The descriptions are Martlet's own."""
+    def outline(text):
+        return [word for line in text.splitlines() for word in re.findall(r"^\w+ Options:|(?<!\w)-[-\w]+", line[:37])]
+
     with open(os.path.join(os.path.dirname(os.path.abspath(__file__)), "usage.txt"),
               encoding="utf-8") as file:
-        wanted = [line for line in file.read().splitlines() if line.strip()]
-    out = run(server_command, "-h")[1]
-    ours = iter(line.replace(" (not supported yet)", "") for line in out.splitlines())
-    for line in wanted:
-        assert any(line == mine for mine in ours), f"no {line!r} at its place"
+        wanted = outline(file.read())
+    assert "--test_reload" in wanted
+    ours = iter(outline(run(server_command, "-h")[1]))
+    for word in wanted:
+        assert word in ours, f"no {word!r} at its place"
 
 
 def test_unknown_flag(server_command):

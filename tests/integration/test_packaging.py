@@ -16,7 +16,7 @@ EXPOSURE_MAX = 2.0  # of systemd-analyze security
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 DEFAULT = ROOT / "tools/packaging/martlet.conf"
 SYSUSERS = ROOT / "tools/packaging/martlet.sysusers"
-REFERENCE = ROOT / "docs/configuration.md"
+REFERENCE = ROOT / "docs/configuration-keys.md"
 
 
 @pytest.fixture
@@ -133,7 +133,7 @@ def test_reference_is_current(martlet):
     code, tables = run(*martlet, "config", "keys")
     assert code == 0, tables
     with open(REFERENCE, encoding="utf-8") as file:
-        assert file.read().endswith(tables), "run `martlet config keys` into docs/configuration.md"
+        assert file.read().endswith(tables), "run `martlet config keys` into docs/configuration-keys.md"
 
 
 def test_system_user():

@@ -18,7 +18,9 @@
 #include "base/unique_fd.h"
 #include "companion/cli/log.h"
 #include "companion/cli/verbs.h"
+#include "config/adjustments.h"
 #include "config/config.h"
+#include "config/explain.h"
 #include "config/plan.h"
 #include "config/system_environment.h"
 #include "config/validate.h"
@@ -92,6 +94,12 @@ absl::StatusOr<int> Check(const ConfigFlags& flags) {
     wrong.push_back(std::move(missing));
   }
   const Options& options = loaded->options;
+  if (std::string text = config::CheckMonitor(options); !text.empty()) {
+    wrong.push_back(std::move(text));
+  }
+  for (const auto& lines : {config.ignored, config::Adjustments(options)}) {
+    for (const std::string& line : lines) Print(line + "\n");
+  }
   const std::string& http_host = options.http_host.empty() ? options.host : options.http_host;
   for (const absl::Status& status :
        {CheckPort("port for clients", options.host, options.port),
@@ -187,32 +195,16 @@ absl::StatusOr<int> Diff(const ConfigFlags& flags) {
 absl::StatusOr<int> Explain(const ConfigFlags& flags) {
   const absl::StatusOr<Loaded> loaded = Load(flags.file, {});
   if (!loaded.ok()) return loaded.status();
-  const config::Described values = config::Describe(loaded->options);
-  const config::Described defaults = config::Describe(Options());
-  const std::vector<config::KeyInfo> keys = config::AllKeys();
-  for (const auto& [key, value] : values) {
-    std::string line = key + " = " + base::GoQuote(value) + "  # ";
-    std::string from = "default";
-    for (const config::Map::Entry& entry : loaded->read.values.entries()) {
-      const config::KeyInfo* info = config::FindTopKey(keys, entry.key);
-      if (info != nullptr && info->names.front() == key) from = entry.value.where.text();
-    }
-    // Also what another key has set: listen sets host and port.
-    if (from == "default" && defaults.find(key)->second != value) from = flags.file;
-    Print(line.append(from).append("\n"));
-  }
-  // Blocks, and keys that no server of this release works by.
-  for (const config::Map::Entry& entry : loaded->read.values.entries()) {
-    const config::KeyInfo* info = config::FindTopKey(keys, entry.key);
-    if (info == nullptr || info->names.front() == "listen" ||
-        values.contains(info->names.front())) {
-      continue;
-    }
-    const bool plain = entry.value.map() == nullptr && entry.value.array() == nullptr;
-    Print(info->names.front() + " = " + (plain ? "(given)" : entry.value.text()) + "  # " +
-          entry.value.where.text() + "\n");
-  }
+  Print(config::Explain(loaded->read));
   return 0;
+}
+
+// The columns Supported and Reload.
+const char* SupportColumns(const config::KeyInfo& key) {
+  if (key.support == config::Support::kNo) return "no | ";
+  if (key.support == config::Support::kIgnored) return "ignored | ";
+  if (key.increase_only) return "yes | increase";
+  return key.hot ? "yes | yes" : "yes | no";
 }
 
 absl::StatusOr<int> PrintKeys() {
@@ -221,12 +213,13 @@ absl::StatusOr<int> PrintKeys() {
     if (key.block != block) {
       block = key.block;
       Print("\n## " + (block.empty() ? std::string("Top level") : block) + "\n\n" +
-            "| Key | Also | Type | Default | Reload | Meaning |\n|---|---|---|---|---|---|\n");
+            "| Key | Also | Type | Default | Supported | Reload | Meaning |\n"
+            "|---|---|---|---|---|---|---|\n");
     }
     std::string also;
     for (size_t i = 1; i < key.names.size(); ++i) also += (i > 1 ? ", " : "") + key.names[i];
     Print("| " + key.names.front() + " | " + also + " | " + key.type + " | " + key.default_value +
-          " | " + (key.hot ? "yes" : "no") + " | " + key.help + " |\n");
+          " | " + SupportColumns(key) + " | " + key.help + " |\n");
   }
   return 0;
 }

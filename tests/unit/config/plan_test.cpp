@@ -93,7 +93,7 @@ TEST(Plan, AgreesWithTheDocumentedKeys) {
   for (const KeyInfo& key : AllKeys()) {
     const std::string name = (key.block.empty() ? "" : key.block + ".") + key.names.front();
     for (const Change& change : plan.changes) {
-      if (change.key != name) continue;
+      if (change.key != name || key.increase_only) continue;
       EXPECT_EQ(key.hot, change.reload == kHot) << name;
     }
   }

@@ -53,7 +53,7 @@ TEST(ClusterFlags, BeatTheFile) {
   file.cluster.routes = {"nats://old:1"};
   const Options options = InvokeCluster({"-cluster", "nats://h:2", "-routes", ""}).Over(file);
   EXPECT_EQ(options.cluster.port, 2);
-  EXPECT_EQ(options.cluster.user, "") << "a URL without a user wants none";
+  EXPECT_EQ(options.cluster.user, "old") << "a URL without a user does not open the port";
   EXPECT_TRUE(options.cluster.routes.empty());
 }
 

@@ -1,0 +1,56 @@
+#include "config/adjustments.h"
+
+#include <algorithm>
+#include <limits>
+
+#include "subject/filter.h"
+
+namespace martlet::config {
+
+std::vector<std::string> Adjustments(const Options& options) {
+  std::vector<std::string> lines;
+  const auto range = [&lines](const std::string& key, int64_t value, int64_t low, int64_t high) {
+    const int64_t used = std::clamp(value, low, high);
+    if (used == value) return;
+    lines.push_back(key + " " + std::to_string(value) + " is out of range, using " +
+                    std::to_string(used));
+  };
+  using Limits = std::numeric_limits<int64_t>;
+  const ClusterOptions& cluster = options.cluster;
+  // JetStream has a shard of its own.
+  range("shards", options.shards, 0, subject::kShardsMax - (options.jetstream.enabled ? 1 : 0));
+  range("max_traced_msg_len", options.max_traced_msg_len, 0, Limits::max());
+  range("cluster.pool_size", cluster.pool_size, Limits::min(), kRoutePoolMax);
+  range("cluster.connect_retries", cluster.connect_retries, 0, Limits::max());
+
+  const auto unused = [&lines](bool is_unused, const std::string& key, const char* why) {
+    if (is_unused) lines.push_back(key + " has no effect " + why);
+  };
+  const bool to_file = !options.log_file.empty();
+  const bool to_remote = !options.remote_syslog.empty();
+  unused(to_remote && to_file, "remote_syslog", "together with log_file");
+  unused(options.syslog && to_file, "syslog", "together with log_file");
+  unused(options.log_size_limit_bytes > 0 && !to_file, "log_size_limit", "without log_file");
+  unused(options.log_files_max > 0 && options.log_size_limit_bytes <= 0, "log_max_num",
+         "without log_size_limit");
+  unused(!cluster.routes.empty() && cluster.port == 0, "cluster.routes", "without cluster.port");
+  unused(!options.jetstream.store_dir.empty() && !options.jetstream.enabled, "store_dir",
+         "while JetStream is off");
+  const std::vector<AccountOptions>& accounts = options.access.accounts;
+  unused(!options.jetstream.enabled && std::any_of(accounts.begin(), accounts.end(),
+                                                   [](const AccountOptions& account) {
+                                                     return account.jetstream.has_value();
+                                                   }),
+         "jetstream of an account", "while JetStream is off");
+  unused(cluster.tls.connections_per_second > 0 || options.websocket.tls.connections_per_second > 0,
+         "connection_rate_limit", "outside the top-level tls block");
+  unused(options.tls.insecure || options.websocket.tls.insecure, "insecure", "outside cluster.tls");
+  for (const TlsOptions* tls : {&options.tls, &options.websocket.tls, &cluster.tls}) {
+    for (const std::string& curve : tls->curve_preferences) {
+      unused(curve.find("MLKEM") != curve.npos, "curve " + curve, "in Martlet");
+    }
+  }
+  return lines;
+}
+
+}  // namespace martlet::config
