@@ -32,6 +32,10 @@ Stream* Account::Find(std::string_view name) const {
   return found == streams_.end() ? nullptr : found->second.get();
 }
 
+ApiError Account::CheckOnline(std::string_view name) const {
+  return Find(name) == nullptr ? context_.offline.Check(name_, name) : ApiError();
+}
+
 void Account::Disable() {
   enabled_ = false;
   for (const auto& [name, stream] : streams_) Reserve(stream->config(), -1);
@@ -39,13 +43,19 @@ void Account::Disable() {
 }
 
 bool Account::Overlaps(const StreamConfig& config) const {
-  for (const auto& [name, other] : streams_) {
-    if (name == config.name) continue;
+  const auto overlaps = [&](const std::vector<std::string>& others) {
     for (const std::string& subject : config.subjects) {
-      for (const std::string& taken : other->config().subjects) {
+      for (const std::string& taken : others) {
         if (subject::Overlap(subject, taken)) return true;
       }
     }
+    return false;
+  };
+  for (const auto& [name, other] : streams_) {
+    if (name != config.name && overlaps(other->config().subjects)) return true;
+  }
+  for (const OfflineStream* const other : context_.offline.Of(name_)) {
+    if (overlaps(other->subjects)) return true;
   }
   return false;
 }
@@ -53,7 +63,8 @@ bool Account::Overlaps(const StreamConfig& config) const {
 // A stream without a limit reserves nothing, but needs a free byte.
 ApiError Account::CheckRoom(const StreamConfig& config, int64_t more_bytes, bool is_new) const {
   if (is_new && limits_.max_streams > 0 &&
-      static_cast<int64_t>(streams_.size()) >= limits_.max_streams) {
+      static_cast<int64_t>(streams_.size() + context_.offline.Of(name_).size()) >=
+          limits_.max_streams) {
     return {10027, "maximum number of streams reached"};
   }
   if (limits_.max_consumers > 0 && config.max_consumers > limits_.max_consumers) {
@@ -114,7 +125,8 @@ ApiError Account::Create(StreamConfig config, bool pedantic, Stream*& stream) {
   }
   stream = &Add(std::move(config), std::move(files), context_.now());
   if (!stream->storage().Save(stream->config())) {
-    Remove(*stream);
+    stream->storage().RemoveFiles();
+    Unload(*stream);
     stream = nullptr;
     return CannotStore();
   }
@@ -134,18 +146,21 @@ Stream& Account::Add(StreamConfig config, std::unique_ptr<StreamFiles> files, in
               .first->second;
 }
 
-void Account::Remove(Stream& stream) {
+void Account::Unload(Stream& stream) {
   Reserve(stream.config(), -1);
-  stream.storage().RemoveFiles();
   streams_.erase(streams_.find(stream.name()));
 }
 
-void Account::Restore(StreamRecord record, std::unique_ptr<StreamFiles> files) {
-  Add(std::move(record.config), std::move(files), record.created_ns).Load();
+std::string Account::Restore(StreamRecord record, std::unique_ptr<StreamFiles> files) {
+  Stream& stream = Add(std::move(record.config), std::move(files), record.created_ns);
+  std::string error = stream.Load();
+  if (!error.empty()) Unload(stream);
+  return error;
 }
 
 ApiError Account::CheckRestore(StreamConfig& config) const {
   if (!enabled_) return NotEnabledForAccount();
+  if (ApiError error = CheckOnline(config.name)) return error;
   if (ApiError error = Complete(false, config)) return error;
   if (config.replicas > 1) {
     return {10074, "replicas > 1 not supported in non-clustered mode", 500};
@@ -163,7 +178,11 @@ ApiError Account::Adopt(StreamDraft& draft, int64_t created_ns, Stream*& stream)
   if (Overlaps(config)) return {10065, "subjects overlap with an existing stream"};
   if (!draft.Finish(name_, created_ns)) return CannotStore();
   stream = &Add(std::move(config), draft.TakeFiles(), created_ns, draft.TakeLog());
-  stream->TakeOver(draft.consumers());
+  if (std::string error = stream->TakeOver(draft.consumers()); !error.empty()) {
+    stream->storage().RemoveFiles();
+    Unload(*std::exchange(stream, nullptr));
+    return {10049, std::move(error), 500};
+  }
   TellAction(*stream, "CREATED", "create");
   return {};
 }
@@ -198,11 +217,23 @@ ApiError Account::Update(StreamConfig config, bool pedantic, Stream*& stream) {
   return {};
 }
 
-void Account::Delete(Stream& stream) {
-  stream.consumers().DeleteAll();
-  stream.sources().Leave();
-  TellAction(stream, "DELETED", "delete");
-  Remove(stream);
+// The files go first: if they stay, the stream must keep its consumers.
+ApiError Account::Delete(std::string_view name) {
+  const auto failed = [&] { return ApiError{10050, context_.disk->error(), 500}; };
+  if (Stream* const stream = Find(name)) {
+    if (!stream->storage().RemoveFiles()) return failed();
+    stream->consumers().DeleteAll();
+    stream->sources().Leave();
+    TellAction(*stream, "DELETED", "delete");
+    Unload(*stream);
+    return {};
+  }
+  const OfflineStream* const offline = context_.offline.Find(name_, name);
+  if (offline == nullptr) return StreamNotFound();
+  if (offline->name != name) return CheckOnline(name);
+  if (!StreamFiles(*context_.disk, offline->id).Remove()) return failed();
+  context_.offline.Remove(*offline);
+  return {};
 }
 
 void Account::AddUsage(Storage storage, int64_t bytes) {

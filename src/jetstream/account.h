@@ -32,6 +32,8 @@ class Account {
   const Usage& usage() const { return usage_; }
   const Streams& streams() const { return streams_; }
   Stream* Find(std::string_view name) const;
+  /// An error if that stream is offline, or may be.
+  ApiError CheckOnline(std::string_view name) const;
 
   /// Whether it has JetStream. It begins without.
   bool enabled() const { return enabled_; }
@@ -46,13 +48,15 @@ class Account {
   /// `config` is as it was sent. If there is such a stream already, it is returned.
   ApiError Create(StreamConfig config, bool pedantic, Stream*& stream);
   ApiError Update(StreamConfig config, bool pedantic, Stream*& stream);
-  void Delete(Stream& stream);
+  /// Also deletes an offline stream.
+  ApiError Delete(std::string_view name);
   /// Fills in defaults, and returns why no stream may be restored with this configuration.
   ApiError CheckRestore(StreamConfig& config) const;
   /// The draft becomes a stream.
   ApiError Adopt(StreamDraft& draft, int64_t created_ns, Stream*& stream);
-  /// Adds a stream from an earlier run. Its name must not be in use.
-  void Restore(StreamRecord record, std::unique_ptr<StreamFiles> files);
+  /// Adds a stream from an earlier run. Its name must not be in use. Returns why it cannot be
+  /// loaded, or an empty text.
+  std::string Restore(StreamRecord record, std::unique_ptr<StreamFiles> files);
 
   /// A stream takes more or less than before.
   void AddUsage(Storage storage, int64_t bytes);
@@ -68,7 +72,7 @@ class Account {
   Stream& Add(StreamConfig config, std::unique_ptr<StreamFiles> files, int64_t created_ns,
               std::unique_ptr<store::MessageLog> log = nullptr);
   ApiError Complete(bool pedantic, StreamConfig& config) const;
-  void Remove(Stream& stream);
+  void Unload(Stream& stream);
   ApiError CheckRoom(const StreamConfig& config, int64_t more_bytes, bool is_new) const;
   bool Overlaps(const StreamConfig& config) const;
   void Reserve(const StreamConfig& config, int64_t sign);

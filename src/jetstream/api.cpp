@@ -91,6 +91,12 @@ void Answer(Context& context, const Incoming& message, std::string_view body) {
   if (!message.reply.empty()) context.Send(message.account, message.reply, {}, body);
 }
 
+// The first name is always that of a stream. An offline one can only be deleted.
+ApiError CheckOnline(const Operation& operation, const ApiRequest& request) {
+  if (request.names.empty() || operation.perform == &DeleteStream) return {};
+  return request.account.CheckOnline(request.names[0]);
+}
+
 }  // namespace
 
 bool ApiRequest::HasObject() const {
@@ -141,6 +147,8 @@ void PerformRequest(Account& account, const Incoming& message) {
     answer.Refuse({10185, "JetStream minimum api level required", 412}, operation->always);
   } else if (operation->perform == nullptr) {
     answer.Refuse({10010, "JetStream clustering support required", 503}, operation->always);
+  } else if (const ApiError offline = CheckOnline(*operation, request)) {
+    answer.Refuse(offline, operation->always);
   } else {
     operation->perform(request, answer);
   }

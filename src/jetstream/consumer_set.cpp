@@ -39,27 +39,42 @@ bool ConsumerSet::HasInterest(std::string_view subject) const {
   });
 }
 
-void ConsumerSet::Load(const std::vector<ConsumerRecord>& records) {
-  if (files_ != nullptr) {
-    for (const std::string& id : files_->Consumers()) LoadOne(id);
-  } else {
-    for (const ConsumerRecord& record : records) {
-      consumers_.emplace(record.name, std::make_unique<Consumer>(stream_, record, std::nullopt));
-    }
+std::string ConsumerSet::Load(const std::vector<ConsumerRecord>& records) {
+  if (files_ != nullptr) return LoadFiles();
+  for (const ConsumerRecord& record : records) {
+    consumers_.emplace(record.name, std::make_unique<Consumer>(stream_, record, std::nullopt));
   }
+  return {};
 }
 
-void ConsumerSet::LoadOne(const std::string& id) {
-  store::Checkpoint checkpoint = files_->Consumer(id);
-  std::string text;
-  ConsumerRecord record;
-  if (!checkpoint.Load(text) || !ReadFields(text, {.strict = false}, record).empty()) {
-    context_.host.Report(base::LogLevel::kError, "  Cannot read a consumer of '" + stream_.Label() +
-                                                     "': " + id + " is damaged and stays as it is");
-    return;
+// No consumer starts before all are read.
+std::string ConsumerSet::LoadFiles() {
+  const auto ids = files_->Consumers();
+  if (!ids) return context_.disk->error();
+  std::vector<std::pair<ConsumerRecord, store::Checkpoint>> found;
+  for (const std::string& id : *ids) {
+    store::Checkpoint checkpoint = files_->Consumer(id);
+    std::string text;
+    ConsumerRecord record;
+    const bool intact = checkpoint.Load(text);
+    if (checkpoint.refused()) return checkpoint.read_error();
+    if (intact && ReadFields(text, {.strict = false}, record).empty()) {
+      found.emplace_back(std::move(record), std::move(checkpoint));
+    } else if (config_.retention == Retention::kInterest &&
+               (intact || !files_->IsCrashLeftover(checkpoint))) {
+      return "the consumer in " + checkpoint.path() +
+             ".* is damaged: restore these files, or remove them to give up its messages";
+    } else {
+      context_.host.Report(base::LogLevel::kError, "  Cannot read a consumer of '" +
+                                                       stream_.Label() + "': " + id +
+                                                       " is damaged and stays as it is");
+    }
   }
-  const std::string name = record.name;
-  consumers_.emplace(name, std::make_unique<Consumer>(stream_, record, std::move(checkpoint)));
+  for (auto& [record, checkpoint] : found) {
+    consumers_.emplace(record.name,
+                       std::make_unique<Consumer>(stream_, record, std::move(checkpoint)));
+  }
+  return {};
 }
 
 ApiError ConsumerSet::Take(ConsumerConfig config, std::string_view action, bool pedantic,
@@ -117,12 +132,15 @@ ApiError ConsumerSet::Create(const std::string& name, ConsumerConfig config, Con
   if (files_ != nullptr && !config.memory_storage) {
     checkpoint.emplace(files_->Consumer(StreamFiles::NewConsumerId(context_.NewId())));
   }
+  const store::ReadCheck reads(stream_.log());  // of the search for a start time
   taken = consumers_
               .emplace(own, std::make_unique<Consumer>(stream_, std::move(config), own,
                                                        std::move(checkpoint)))
               .first->second.get();
   const bool lasting = taken->is_durable();
-  if (taken->Save(lasting) && (!lasting || files_ == nullptr || files_->SyncNames())) return {};
+  if (!reads.failed() && taken->Save(lasting) &&
+      (!lasting || files_ == nullptr || files_->SyncNames()))
+    return {};
   Delete(*taken);
   taken = nullptr;
   return {10012, "error creating store for consumer: " + context_.disk->error(), 500};

@@ -43,7 +43,8 @@ class ConsumerSet {
   bool HasInterest(std::string_view subject) const;
 
   /// Takes the consumers from the stream's files, or from `records` if it has no files.
-  void Load(const std::vector<ConsumerRecord>& records);
+  /// Returns an empty text, or why the stream must stay offline.
+  std::string Load(const std::vector<ConsumerRecord>& records);
   /// Creates or updates one as `action` says: "", "create" or "update". `config` is as it was sent.
   ApiError Take(ConsumerConfig config, std::string_view action, bool pedantic, Consumer*& taken);
   void Delete(Consumer& consumer);
@@ -51,7 +52,7 @@ class ConsumerSet {
   void DeleteAll();
 
  private:
-  void LoadOne(const std::string& id);
+  std::string LoadFiles();
   ApiError Update(Consumer& known, const std::string& name, ConsumerConfig config);
   /// It chooses a name if `name` is empty.
   ApiError Create(const std::string& name, ConsumerConfig config, Consumer*& taken);

@@ -16,6 +16,7 @@
 #include "base/timer_wheel.h"
 #include "jetstream/deadline.h"
 #include "jetstream/host.h"
+#include "jetstream/offline_streams.h"
 #include "jetstream/outbox.h"
 #include "jetstream/settings.h"
 #include "jetstream/work_list.h"
@@ -109,9 +110,10 @@ struct Context {
   size_t backup_bytes = 0;                 // of removed messages that running backups keep
   std::vector<std::unique_ptr<Task>> tasks;
   WorkList<StreamSources> copying_streams;  // mirrors, and those with sources
-  Usage usage;                              // of all accounts
-  size_t streams = 0;                       // of all accounts
-  size_t atomic_batches = 0;                // open ones, of all streams
+  OfflineStreams offline;
+  Usage usage;                // of all accounts
+  size_t streams = 0;         // of all accounts
+  size_t atomic_batches = 0;  // open ones, of all streams
   size_t fast_batches = 0;
 
   int64_t now() { return host.Now(); }

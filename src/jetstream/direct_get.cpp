@@ -11,6 +11,7 @@
 namespace martlet::jetstream {
 namespace {
 
+constexpr std::string_view kReadFailed = "500 Cannot Read Message";
 constexpr std::string_view kDirectPrefix = "$JS.API.DIRECT.GET.";
 
 bool ExcludesItself(const GetRequest& request) {
@@ -73,6 +74,7 @@ void DirectGet::OnSubject(const Incoming& message) {
 
 void DirectGet::Answer(const GetRequest& request, std::string_view reply) {
   const store::MessageLog& log = stream_.log();
+  const store::ReadCheck reads(log);
   uint64_t sequence = request.sequence;
   if (!request.start_time.empty()) {
     sequence = log.FromTime(ParseTime(request.start_time).value_or(0));
@@ -83,12 +85,15 @@ void DirectGet::Answer(const GetRequest& request, std::string_view reply) {
     sequence = log.Last(request.last_by_subject);
   }
   store::StoredMessage message;
-  if (!stream_.Read(sequence, message)) return Status(reply, "404 Message Not Found");
+  const bool exists = stream_.Read(sequence, message);
+  if (reads.failed()) return Status(reply, kReadFailed);
+  if (!exists) return Status(reply, "404 Message Not Found");
   Send(reply, message, request.no_headers, false, 0, 0);
 }
 
 void DirectGet::AnswerBatch(const GetRequest& request, std::string_view reply) {
   const store::MessageLog& log = stream_.log();
+  const store::ReadCheck reads(log);
   uint64_t from = request.start_time.empty()
                       ? request.sequence
                       : log.FromTime(ParseTime(request.start_time).value_or(0));
@@ -101,7 +106,9 @@ void DirectGet::AnswerBatch(const GetRequest& request, std::string_view reply) {
   store::StoredMessage message;
   for (int64_t sent = 0; sent < request.batch && bytes < bytes_max; ++sent) {
     const uint64_t sequence = log.Next(filter, from);
-    if (!stream_.Read(sequence, message)) {
+    const bool exists = stream_.Read(sequence, message);
+    if (reads.failed()) return Status(reply, kReadFailed);
+    if (!exists) {
       if (sent == 0) return Status(reply, "404 Message Not Found");
       break;
     }
@@ -116,9 +123,11 @@ void DirectGet::AnswerBatch(const GetRequest& request, std::string_view reply) {
 void DirectGet::AnswerMulti(const GetRequest& request, std::string_view reply) {
   constexpr size_t kResultsMax = 1024;
   const store::MessageLog& log = stream_.log();
+  const store::ReadCheck reads(log);
   uint64_t up_to = request.up_to_sequence;
   if (!request.up_to_time.empty()) {
     up_to = log.FromTime(ParseTime(request.up_to_time).value_or(0));
+    if (reads.failed()) return Status(reply, kReadFailed);
     if (up_to <= log.state().first_sequence) return Status(reply, "404 No Results");
     --up_to;
   }
@@ -134,7 +143,10 @@ void DirectGet::AnswerMulti(const GetRequest& request, std::string_view reply) {
   uint64_t pending = found.size();
   store::StoredMessage message;
   for (const uint64_t sequence : found) {
-    if (sequence < request.sequence || !stream_.Read(sequence, message)) continue;
+    if (sequence < request.sequence) continue;
+    const bool exists = stream_.Read(sequence, message);
+    if (reads.failed()) return Status(reply, kReadFailed);
+    if (!exists) continue;
     Send(reply, message, request.no_headers, true, --pending, last);
     last = sequence;
     bytes += static_cast<int64_t>(message.subject.size() + message.payload().size());

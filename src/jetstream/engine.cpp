@@ -70,9 +70,7 @@ void Engine::SetAccounts(const std::vector<AccountSettings>& accounts) {
       continue;
     }
     api->account().Enable(*found->second);
-    if (const auto closed = closed_streams_.extract(name)) {
-      for (const std::string& id : closed.mapped()) LoadStream(id);
-    }
+    loader_.LoadClosed(name);
   }
   context_.host.WantWork();
 }
@@ -85,7 +83,7 @@ void Engine::Disable(Account& account) {
     }
     stream->storage().Sync();
     const StreamFiles* const files = stream->storage().files();
-    if (files != nullptr) closed_streams_[account.name()].push_back(files->id());
+    if (files != nullptr) loader_.AddClosed(account.name(), files->id());
     context_.host.Report(
         base::LogLevel::kWarning,
         "Closed stream '" + stream->Label() + "', because its account has no JetStream now; " +
@@ -153,31 +151,8 @@ void Engine::DeleteInactive() {
 
 void Engine::Load() {
   if (context_.disk == nullptr) return;
-  for (const std::string& id : StreamFiles::List(*context_.disk)) LoadStream(id);
+  loader_.LoadAll();
   OnSyncTimer();
-}
-
-void Engine::LoadStream(const std::string& id) {
-  auto files = std::make_unique<StreamFiles>(*context_.disk, id);
-  std::optional<StreamRecord> record = files->Load();
-  if (!record) {
-    if (files->HasAny()) {
-      context_.host.Report(base::LogLevel::kError,
-                           "JetStream cannot read the configuration of the stream in streams/" +
-                               id + ", which stays as it is");
-    }
-    return;
-  }
-  Account* const account = FindAccount(record->account);
-  if (account == nullptr || account->Find(record->config.name) != nullptr) {
-    context_.host.Report(base::LogLevel::kWarning,
-                         "Stream '" + record->config.name + "' in streams/" + id +
-                             " belongs to account '" + record->account +
-                             "', which has no JetStream now; it stays as it is");
-    if (account == nullptr) closed_streams_[record->account].push_back(id);
-    return;
-  }
-  account->Restore(*std::move(record), std::move(files));
 }
 
 // Takes the place of all answers of a turn that could not be stored.
@@ -331,6 +306,18 @@ void Engine::Write(const Details& details, json::Writer& json) const {
     json.EndObject();
   }
   json.EndArray();
+}
+
+std::vector<OfflineStream> Engine::FindOffline(const std::string& account,
+                                               const std::string& stream) const {
+  const Account* const owner = FindAccount(account);
+  if (owner != nullptr && owner->Find(stream) != nullptr) return {};
+  std::vector<OfflineStream> found = context_.offline.All();
+  std::erase_if(found, [&](const OfflineStream& one) {
+    return !account.empty() && !one.may_have_any_name &&
+           (one.account != account || (!stream.empty() && one.name != stream));
+  });
+  return found;
 }
 
 std::string Engine::FindMissing(const std::string& account, const std::string& stream,

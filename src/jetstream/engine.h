@@ -16,6 +16,7 @@
 #include "jetstream/context.h"
 #include "jetstream/host.h"
 #include "jetstream/settings.h"
+#include "jetstream/stream_loader.h"
 #include "json/writer.h"
 
 namespace martlet::jetstream {
@@ -81,13 +82,17 @@ class Engine {
   /// Syncs everything and removes the journal. Stop() does so too.
   void Flush();
 
-  bool has_streams() const { return context_.streams > 0 || !closed_streams_.empty(); }
+  bool has_streams() const { return context_.streams > 0 || loader_.has_unloaded(); }
+  size_t offline_streams() const { return context_.offline.size(); }
   bool disk_fails() const { return !context_.disk_failure.empty(); }
   Statistics Count() const;
   /// Null unless it has JetStream.
   Account* FindAccount(std::string_view name) const;
   /// An array with the details of each account for /jsz.
   void Write(const Details& details, json::Writer& json) const;
+  /// The offline streams that these names may refer to. Empty names select all.
+  std::vector<OfflineStream> FindOffline(const std::string& account,
+                                         const std::string& stream) const;
   /// Returns the error for /healthz, or an empty text if all exist. Empty names are not checked.
   std::string FindMissing(const std::string& account, const std::string& stream,
                           const std::string& consumer) const;
@@ -102,7 +107,6 @@ class Engine {
 
   template <class Each>
   void ForEachStream(Each&& each) const;
-  void LoadStream(const std::string& id);
   void Disable(Account& account);
   void HandleMessages();
   void DeleteInactive();
@@ -116,8 +120,7 @@ class Engine {
   Context context_;
   Committer committer_{context_};
   std::map<std::string, std::unique_ptr<AccountApi>, std::less<>> accounts_;
-  // The ids of the streams on disk whose account has no JetStream, by account.
-  std::map<std::string, std::vector<std::string>> closed_streams_;
+  StreamLoader loader_{context_, [this](std::string_view name) { return FindAccount(name); }};
   std::vector<Item> items_;
   std::string text_;
   bool interest_changed_ = false;

@@ -72,7 +72,10 @@ uint64_t SourceFeed::FirstWanted(const Stream& origin) const {
 
 ApiError SourceFeed::Attach(Stream& origin) {
   if (origin.created_ns() != origin_created_ns_) {
-    next_ = Begin(origin);
+    const store::ReadCheck reads(origin.log());
+    const uint64_t first_wanted = FirstWanted(origin);
+    if (reads.failed()) return origin.storage().ReadError();
+    next_ = Begin(origin, first_wanted);
     last_copy_ = 0;
     origin_created_ns_ = origin.created_ns();
   }
@@ -107,7 +110,8 @@ bool SourceFeed::Step() {
   if (is_waiting()) return false;
   Stream* const origin = target_.account().Find(source_.name);
   if (origin == nullptr) {
-    error_ = StreamNotFound();
+    error_ = target_.account().CheckOnline(source_.name);
+    if (!error_) error_ = StreamNotFound();
     origin_created_ns_ = 0;
     return false;
   }
@@ -146,7 +150,8 @@ ApiError SourceFeed::CopySome(Stream& origin, bool& more) {
     }
     store::StoredMessage message;
     if (!log.Read(at, message)) {
-      if (!origin.DropDamaged(at)) next_ = at + 1;
+      if (log.read_refused()) return origin.storage().ReadError();
+      origin.DropDamaged(at);
       continue;
     }
     ApiError error;
@@ -200,12 +205,11 @@ void SourceFeed::WriteInfo(json::Writer& json) const {
 // Mirror
 // --------------------------------------------------------------------------------------------
 
-uint64_t MirrorFeed::Begin(const Stream& origin) {
+uint64_t MirrorFeed::Begin(const Stream& origin, uint64_t first_wanted) {
   const store::LogState& own = target().log().state();
   const bool is_new = own.messages == 0 && own.first_sequence == 0;
-  const uint64_t next = is_new
-                            ? FirstWanted(origin)
-                            : std::max(own.last_sequence + 1, origin.log().state().first_sequence);
+  const uint64_t next =
+      is_new ? first_wanted : std::max(own.last_sequence + 1, origin.log().state().first_sequence);
   target().SkipTo(next - 1, origin.log().state().last_time_ns);
   return next;
 }
@@ -218,7 +222,7 @@ Copied MirrorFeed::Copy(const store::StoredMessage& message, std::string_view su
 // Sources
 // --------------------------------------------------------------------------------------------
 
-uint64_t MergeFeed::Begin(const Stream& origin) {
+uint64_t MergeFeed::Begin(const Stream& origin, uint64_t first_wanted) {
   const std::string identity = auth::ShortHash(base::GoTime(origin.created_ns()));
   if (track_.identity != identity) {
     // Another stream of that name, with other messages under the same sequences.
@@ -226,8 +230,7 @@ uint64_t MergeFeed::Begin(const Stream& origin) {
     track_.places.clear();
   }
   const uint64_t position = track_.position();
-  return position == 0 ? FirstWanted(origin)
-                       : std::max(position + 1, origin.log().state().first_sequence);
+  return position == 0 ? first_wanted : std::max(position + 1, origin.log().state().first_sequence);
 }
 
 Copied MergeFeed::Copy(const store::StoredMessage& message, std::string_view subject,

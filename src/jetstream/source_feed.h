@@ -73,7 +73,7 @@ class SourceFeed {
   /// The last copied message, if answers report it; else 0.
   virtual uint64_t position() const { return 0; }
   /// Returns the sequence of the next message to copy.
-  virtual uint64_t Begin(const Stream& origin) = 0;
+  virtual uint64_t Begin(const Stream& origin, uint64_t first_wanted) = 0;
   /// `subject` is the one under which the message is stored.
   virtual Copied Copy(const store::StoredMessage& message, std::string_view subject,
                       ApiError& error) = 0;
@@ -109,7 +109,7 @@ class MirrorFeed final : public SourceFeed {
   using SourceFeed::SourceFeed;
 
  private:
-  uint64_t Begin(const Stream& origin) override;
+  uint64_t Begin(const Stream& origin, uint64_t first_wanted) override;
   Copied Copy(const store::StoredMessage& message, std::string_view subject,
               ApiError& error) override;
 };
@@ -123,7 +123,7 @@ class MergeFeed final : public SourceFeed {
 
  private:
   uint64_t position() const override { return track_.position(); }
-  uint64_t Begin(const Stream& origin) override;
+  uint64_t Begin(const Stream& origin, uint64_t first_wanted) override;
   Copied Copy(const store::StoredMessage& message, std::string_view subject,
               ApiError& error) override;
 

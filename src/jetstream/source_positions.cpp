@@ -39,14 +39,14 @@ struct PositionsRecord {
 
 }  // namespace
 
-void SourcePositions::Load(const store::MessageLog& log, uint64_t whole, bool has_sources) {
+bool SourcePositions::Load(const store::MessageLog& log, uint64_t whole, bool has_sources) {
   PositionsRecord record;
   std::string text;
-  if (!checkpoint_) return;
+  if (!checkpoint_) return true;
   if (checkpoint_->Load(text)) {
     (void)ReadFields(text, {.strict = false}, record);
-  } else if (!has_sources) {
-    return;
+  } else if (checkpoint_->refused() || !has_sources) {
+    return !checkpoint_->refused();
   }
   for (const TrackRecord& one : record.tracks) {
     Track& track = tracks_[one.key];
@@ -57,6 +57,7 @@ void SourcePositions::Load(const store::MessageLog& log, uint64_t whole, bool ha
   }
   // A log that has lost more than its last turn can only be looked through as a whole.
   const uint64_t known = record.checked <= log.state().last_sequence ? record.checked : 0;
+  const store::ReadCheck reads(log);
   const store::SubjectFilter all;
   store::StoredMessage message;
   for (uint64_t at = log.Next(all, known + 1); at != 0; at = log.Next(all, at + 1)) {
@@ -67,8 +68,10 @@ void SourcePositions::Load(const store::MessageLog& log, uint64_t whole, bool ha
     if (!track.places.empty() && track.places.back().copy >= at) continue;
     track = {.identity = std::move(header.identity), .places = {{at, header.sequence}}};
   }
+  if (reads.failed()) return false;
   // Places behind the end must not be believed when others are stored there.
-  (void)Save(log, true);
+  must_save_ = !Save(log, true);
+  return true;
 }
 
 bool SourcePositions::Save(const store::MessageLog& log, bool sync) {
@@ -94,6 +97,10 @@ bool SourcePositions::Save(const store::MessageLog& log, bool sync) {
 bool SourcePositions::Prepare(const store::MessageLog& log, bool sync) {
   constexpr uint64_t kLookedThroughMax = 65536;  // at a start
   if (!checkpoint_ || tracks_.empty()) return true;
+  if (must_save_) {
+    must_save_ = !Save(log, true);
+    return !must_save_;
+  }
   const bool hidden = std::any_of(tracks_.begin(), tracks_.end(), [&](const auto& one) {
     const std::vector<Place>& places = one.second.places;
     return one.second.unmarked ||

@@ -46,7 +46,8 @@ class SourcePositions {
 
   /// After a start. The log has no copies behind `whole`. Without sources there may still be those
   /// of earlier ones.
-  void Load(const store::MessageLog& log, uint64_t whole, bool has_sources);
+  /// False: a read has failed, and the disk says why.
+  bool Load(const store::MessageLog& log, uint64_t whole, bool has_sources);
   /// By StreamSource::Key(). Valid as long as this; sources that were removed keep theirs.
   Track& Of(const std::string& key) { return tracks_[key]; }
 
@@ -60,7 +61,8 @@ class SourcePositions {
  private:
   std::optional<store::Checkpoint> checkpoint_;
   std::map<std::string, Track, std::less<>> tracks_;
-  uint64_t checked_ = 0;  // the checkpoint knows all copies up to this one
+  bool must_save_ = false;  // before the next commit
+  uint64_t checked_ = 0;    // the checkpoint knows all copies up to this one
 };
 
 /// The value of `Nats-Stream-Source`. Source: reference streamAndSeq.

@@ -52,26 +52,31 @@ void Stream::Update(StreamConfig config) {
   }
 }
 
-void Stream::Load() {
+std::string Stream::Load() {
   const std::string label = "stream '" + Label() + "'";
-  context_.host.Report(base::LogLevel::kInfo, "  Starting restore for " + label);
   const int64_t began = context_.now();
-  storage_.Load();
-  TakeOver({});
+  if (!storage_.Load()) return context_.disk->error();
+  if (std::string error = TakeOver({}); !error.empty()) return error;
   const std::chrono::nanoseconds took(context_.now() - began);
   context_.host.Report(base::LogLevel::kInfo,
                        "  Restored " + std::to_string(log_.state().messages) + " messages for " +
                            label + " in " + base::GoDuration(took));
+  return {};
 }
 
-void Stream::TakeOver(const std::vector<ConsumerRecord>& consumers) {
-  sources_.MendCopies();
+std::string Stream::TakeOver(const std::vector<ConsumerRecord>& consumers) {
+  const store::ReadCheck reads(log_);
+  if (std::string error = sources_.Recover(); !error.empty()) return error;
   Recall();
-  consumers_.Load(consumers);
+  if (reads.failed()) return context_.disk->error();
+  if (std::string error = consumers_.Load(consumers); !error.empty()) return error;
+  // Only now is it known which messages are needed.
   retention_.EnforceAllLimits();
   if (config_.retention != Retention::kLimits) retention_.DropUnneeded();
   ReportUsage();
   expiry_.Arm();
+  log_.CloseReader();
+  return {};
 }
 
 // What stands in the headers of messages, and is asked for later.
@@ -139,11 +144,7 @@ bool Stream::Remove(uint64_t sequence, bool lasting) {
 bool Stream::DropDamaged(uint64_t sequence) {
   const uint64_t bytes = log_.state().bytes;
   if (log_.Has(sequence) && log_.read_refused()) {
-    context_.host.Report(base::LogLevel::kError,
-                         "JetStream cannot read message " + std::to_string(sequence) + " of '" +
-                             Label() +
-                             "', and consumers wait until it can or the message is deleted: " +
-                             context_.disk->error());
+    storage_.NoteUnreadable(sequence);
     return false;
   }
   if (!Remove(sequence)) return false;

@@ -79,10 +79,11 @@ class Stream {
   StreamSources& sources() { return sources_; }
   const StreamSources& sources() const { return sources_; }
 
-  /// Takes messages and consumers from the files. Once, after a start.
-  void Load();
+  /// Takes messages and consumers from the files. Once, after a start. Returns an empty text, or
+  /// why it cannot read all of them; the stream must not be used then.
+  std::string Load();
   /// The same for a stream that came with its log. Without files `consumers` are its consumers.
-  void TakeOver(const std::vector<ConsumerRecord>& consumers);
+  std::string TakeOver(const std::vector<ConsumerRecord>& consumers);
   /// The configuration is complete, checked, and may take the place of the present one.
   void Update(StreamConfig config);
 

@@ -111,9 +111,25 @@ bool StreamFiles::Remove() {
   return true;
 }
 
-std::vector<std::string> StreamFiles::Consumers() const {
+bool StreamFiles::IsCrashLeftover(const store::Checkpoint& consumer) const {
+  constexpr size_t kSectorBytes = 512;
+  std::string text;
+  if (consumer.has_both_files() || !disk_.ReadIfPresent(consumer.path() + ".a", UINT32_MAX, text)) {
+    return false;
+  }
+  // A crash drops whole sectors: the file ends at one, or has zeros or an older text in one.
+  for (size_t at = 0; at <= text.size(); at += kSectorBytes) {
+    if (text.find_first_not_of('\0', at) >= at + kSectorBytes) return true;
+  }
+  return text.size() > kSectorBytes && text.find("\"config\"") != text.npos &&
+         text.find("\"durable_name\"") == text.npos;
+}
+
+std::optional<std::vector<std::string>> StreamFiles::Consumers() const {
+  const auto names = disk_.ReadDirectory(Path());
+  if (!names) return std::nullopt;
   std::vector<std::string> ids;
-  for (const std::string& name : disk_.List(Path())) {
+  for (const std::string& name : *names) {
     const std::string_view id = store::Checkpoint::NameOf(name);
     if (id.starts_with(kConsumerPrefix)) ids.emplace_back(id);
   }

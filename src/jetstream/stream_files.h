@@ -97,14 +97,16 @@ class StreamFiles {
   const std::string& read_error() const { return stream_.read_error(); }
   /// Nothing: the disk says why.
   std::optional<Stage> ReadStage() const;
-  /// False: it was never complete.
-  bool HasAny() const { return !disk_.List(Path()).empty(); }
   std::unique_ptr<store::BlockFiles> Blocks(
       size_t block_bytes = store::BlockFiles::kBlockBytes) const;
   /// All at once, for good.
   bool Remove();
 
-  std::vector<std::string> Consumers() const;
+  /// Nothing: the disk says why.
+  std::optional<std::vector<std::string>> Consumers() const;
+  /// Whether a crash explains that a consumer has no valid checkpoint: it was not created yet, or
+  /// is ephemeral and was never synced. False in case of doubt.
+  bool IsCrashLeftover(const store::Checkpoint& consumer) const;
   store::Checkpoint Consumer(const std::string& id) const { return {disk_, Path() + "/" + id}; }
   /// How far the sources are copied.
   store::Checkpoint Sources() const { return {disk_, Path() + "/sources"}; }

@@ -91,18 +91,45 @@ std::optional<ApiError> ReadConfig(const ApiRequest& request, StreamRequest& con
   return std::nullopt;
 }
 
-// The streams that a page is asked of, by name.
-std::vector<Stream*> Matching(const Account& account, const std::string& subject) {
-  std::vector<Stream*> found;
+// The names of the streams that a page is asked of, in order.
+std::vector<std::string_view> Matching(const Account& account, const std::string& subject) {
+  const auto matches = [&](const std::vector<std::string>& subjects) {
+    return subject.empty() || std::any_of(subjects.begin(), subjects.end(), [&](const auto& own) {
+             return subject::Overlap(own, subject);
+           });
+  };
+  std::vector<std::string_view> found;
   for (const auto& [name, stream] : account.streams()) {
-    const std::vector<std::string>& subjects = stream->config().subjects;
-    if (subject.empty() || std::any_of(subjects.begin(), subjects.end(), [&](const auto& own) {
-          return subject::Overlap(own, subject);
-        })) {
-      found.push_back(stream.get());
-    }
+    if (matches(stream->config().subjects)) found.emplace_back(name);
   }
+  const auto online = std::ssize(found);
+  for (const OfflineStream* const stream : account.context().offline.Of(account.name())) {
+    if (matches(stream->subjects)) found.emplace_back(stream->name);
+  }
+  if (std::ssize(found) > online) std::sort(found.begin(), found.end());
   return found;
+}
+
+// The streams that a list leaves out, with the reasons.
+void WriteOffline(const Account& account, json::Writer& json) {
+  constexpr size_t kOfflineMax = 256;
+  const OfflineStreams& offline = account.context().offline;
+  std::vector<const OfflineStream*> streams = offline.Of(account.name());
+  for (const OfflineStream* const stream : offline.Of({})) {
+    if (stream->may_have_any_name) streams.push_back(stream);
+  }
+  if (streams.empty()) return;
+  streams.resize(std::min(streams.size(), kOfflineMax));
+  json.Key("missing");
+  json.BeginArray();
+  for (const OfflineStream* const stream : streams) json.Value(std::string_view(stream->Label()));
+  json.EndArray();
+  json.Key("offline");
+  json.BeginObject();
+  for (const OfflineStream* const stream : streams) {
+    json.Member(stream->Label(), std::string_view(stream->reason));
+  }
+  json.EndObject();
 }
 
 size_t WritePage(const PageRequest& page, size_t total, size_t limit, json::Writer& json) {
@@ -194,14 +221,14 @@ void ListStreamNames(const ApiRequest& request, ApiAnswer& answer) {
   PageRequest page;
   json::Writer& json = answer.json();
   const bool read = !request.HasObject() || ReadBody(request, answer, page);
-  const std::vector<Stream*> found =
-      read ? Matching(request.account, page.subject) : std::vector<Stream*>();
+  const std::vector<std::string_view> found =
+      read ? Matching(request.account, page.subject) : std::vector<std::string_view>();
   const size_t offset = WritePage(page, found.size(), read ? kNamesMax : 0, json);
   json.Key("streams");
   if (offset == found.size()) return json.Null();
   json.BeginArray();
   for (size_t i = offset; i < std::min(found.size(), offset + kNamesMax); ++i) {
-    json.Value(std::string_view(found[i]->name()));
+    json.Value(found[i]);
   }
   json.EndArray();
 }
@@ -211,18 +238,21 @@ void ListStreams(const ApiRequest& request, ApiAnswer& answer) {
   PageRequest page;
   json::Writer& json = answer.json();
   const bool read = !request.HasObject() || ReadBody(request, answer, page);
-  const std::vector<Stream*> found =
-      read ? Matching(request.account, page.subject) : std::vector<Stream*>();
+  std::vector<std::string_view> found =
+      read ? Matching(request.account, page.subject) : std::vector<std::string_view>();
+  std::erase_if(found,
+                [&](std::string_view name) { return request.account.Find(name) == nullptr; });
   const size_t offset = WritePage(page, found.size(), read ? kStreamsMax : 0, json);
   json.Key("streams");
   if (!read) return json.Null();
   json.BeginArray();
   for (size_t i = offset; i < std::min(found.size(), offset + kStreamsMax); ++i) {
     json.BeginObject();
-    WriteStreamInfo(*found[i], json, false);
+    WriteStreamInfo(*request.account.Find(found[i]), json, false);
     json.EndObject();
   }
   json.EndArray();
+  if (offset == 0) WriteOffline(request.account, json);
 }
 
 void StreamInfo(const ApiRequest& request, ApiAnswer& answer) {
@@ -249,9 +279,7 @@ void StreamInfo(const ApiRequest& request, ApiAnswer& answer) {
 
 void DeleteStream(const ApiRequest& request, ApiAnswer& answer) {
   if (!request.IsEmpty()) return answer.Fail({10038, "expected an empty request payload"});
-  Stream* const stream = FindStream(request, answer);
-  if (stream == nullptr) return;
-  request.account.Delete(*stream);
+  if (ApiError error = request.account.Delete(request.names[0])) return answer.Fail(error);
   answer.json().Member("success", true);
 }
 
@@ -290,12 +318,15 @@ void GetMessage(const ApiRequest& request, ApiAnswer& answer) {
   Stream* const stream = FindStream(request, answer);
   if (stream == nullptr) return;
   const store::MessageLog& log = stream->log();
+  const store::ReadCheck reads(log);
   uint64_t sequence =
       time ? log.FromTime(ParseTime(wanted.start_time).value_or(0)) : wanted.sequence;
   if (next) sequence = log.Next(store::SubjectFilter({wanted.next_by_subject}), sequence);
   if (last) sequence = log.Last(wanted.last_by_subject);
   store::StoredMessage message;
-  if (!stream->Read(sequence, message)) return answer.Fail({10037, "no message found", 404});
+  const bool found = stream->Read(sequence, message);
+  if (reads.failed()) return answer.Fail(stream->storage().ReadError());
+  if (!found) return answer.Fail({10037, "no message found", 404});
   answer.set_silent();
   json::Writer& json = answer.json();
   json.Key("message");

@@ -53,12 +53,13 @@ void StreamSources::Configure() {
 }
 
 // A crash may have left later copies and taken earlier ones, which would never come again.
-void StreamSources::MendCopies() {
+std::string StreamSources::Recover() {
   const uint64_t whole = log_.torn_behind().value_or(log_.state().last_sequence);
   if (is_mirror_) {
     (void)log_.CutBack();
-    return;
+    return {};
   }
+  const store::ReadCheck reads(log_);
   const store::SubjectFilter all;
   store::StoredMessage message;
   for (uint64_t at = log_.Next(all, whole + 1); at != 0; at = log_.Next(all, at + 1)) {
@@ -66,10 +67,12 @@ void StreamSources::MendCopies() {
       stream_.Remove(at);
     }
   }
+  if (reads.failed()) return context_.disk->error();
   // They must not come back beside new copies.
   if (log_.torn_behind()) (void)log_.Commit(true);
   log_.AcceptGap();
-  positions_.Load(log_, whole, !config_.sources.empty());
+  if (!positions_.Load(log_, whole, !config_.sources.empty())) return context_.disk->error();
+  return {};
 }
 
 bool StreamSources::Step() {

@@ -35,7 +35,8 @@ class StreamSources {
   /// Follows the stream's current configuration. Feeds that stay keep their positions.
   void Configure();
   /// After a start: removes copies behind a gap in the log, and finds where to continue.
-  void MendCopies();
+  /// Returns an empty text, or why the positions cannot be read.
+  std::string Recover();
   /// Takes some messages of other streams. Returns whether there may be more.
   bool Step();
   /// No other stream needs to know of this one any more.

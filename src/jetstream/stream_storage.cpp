@@ -1,6 +1,7 @@
 #include "jetstream/stream_storage.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <optional>
 #include <string>
 
@@ -26,14 +27,14 @@ StreamStorage::StreamStorage(Stream& stream, std::unique_ptr<StreamFiles> files,
   if (files_ != nullptr) log_.UseJournal(*context_.journal);
 }
 
-void StreamStorage::Load() {
+bool StreamStorage::Load() {
   const std::string label = "stream '" + stream_.Label() + "'";
   const store::LoadReport& report = damage_ = log_.Load();
-  if (report.unreadable || report.damaged_bytes > 0) {
-    context_.host.Report(base::LogLevel::kWarning,
-                         "  Passed over " + std::to_string(report.damaged_bytes) +
-                             " damaged bytes in the files of " + label +
-                             (report.unreadable ? ", and whole files that cannot be read" : ""));
+  if (report.unreadable) return false;
+  if (report.damaged_bytes > 0) {
+    context_.host.Report(base::LogLevel::kWarning, "  Passed over " +
+                                                       std::to_string(report.damaged_bytes) +
+                                                       " damaged bytes in the files of " + label);
   }
   if (stream_.sources().is_mirror() && log_.torn_behind()) damage_ = {};  // it copies them again
   if (!report.lost.empty()) {
@@ -43,6 +44,7 @@ void StreamStorage::Load() {
                              std::to_string(report.lost.front()) +
                              " on; the stream's info lists them");
   }
+  return true;
 }
 
 bool StreamStorage::Save(const StreamConfig& config) {
@@ -52,8 +54,16 @@ bool StreamStorage::Save(const StreamConfig& config) {
          files_->Save({stream_.account().name(), stream_.created_ns(), config});
 }
 
-void StreamStorage::RemoveFiles() {
-  if (files_ != nullptr) files_->Remove();
+bool StreamStorage::RemoveFiles() { return files_ == nullptr || files_->Remove(); }
+
+void StreamStorage::NoteUnreadable(uint64_t sequence) {
+  if (std::abs(context_.now() - unreadable_logged_ns_) < 60 * kSecondNs) return;
+  unreadable_logged_ns_ = context_.now();
+  context_.host.Report(base::LogLevel::kError,
+                       "JetStream cannot read message " + std::to_string(sequence) + " of '" +
+                           stream_.Label() +
+                           "', and consumers wait until it can or the message is deleted: " +
+                           context_.disk->error());
 }
 
 void StreamStorage::NoteLost(uint64_t sequence, uint64_t bytes) {
@@ -67,6 +77,7 @@ bool StreamStorage::CommitUnsynced() {
 
 void StreamStorage::Sync() {
   if (files_ == nullptr) return;
+  log_.CloseReader();
   if (is_journaled() || (positions_.Prepare(log_, true) && log_.Commit(true))) {
     log_.SaveReached();
   } else {

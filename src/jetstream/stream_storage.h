@@ -5,6 +5,7 @@
 #include <memory>
 #include <utility>
 
+#include "jetstream/api_error.h"
 #include "jetstream/context.h"
 #include "jetstream/source_positions.h"
 #include "jetstream/stream_config.h"
@@ -48,10 +49,14 @@ class StreamStorage {
   }
 
   /// Reads the log from its files and reports damage. Once, after a start.
-  void Load();
+  bool Load();
   /// Puts the configuration where a start finds it.
   bool Save(const StreamConfig& config);
-  void RemoveFiles();
+  bool RemoveFiles();
+  /// For a request whose store::ReadCheck has failed.
+  ApiError ReadError() const { return {10051, context_.disk->error(), 500}; }
+  /// Logs a refused read, at most once a minute: every reader tries again each second.
+  void NoteUnreadable(uint64_t sequence);
   /// Adds a message to damage().
   void NoteLost(uint64_t sequence, uint64_t bytes);
 
@@ -81,6 +86,7 @@ class StreamStorage {
   WorkList<StreamStorage>::Entry changed_{*this};  // since the last commit
   WorkList<StreamStorage>::Entry failed_{*this};
   store::LoadReport damage_;
+  int64_t unreadable_logged_ns_ = 0;
 };
 
 }  // namespace martlet::jetstream

@@ -94,15 +94,28 @@ absl::StatusOr<std::unique_ptr<store::FileDisk>> OpenStore(const std::string& st
   return disk;
 }
 
-cluster::StreamsAtStart LookForStreams(store::Disk& disk, const std::string& store_dir) {
+absl::StatusOr<cluster::StreamsAtStart> ReadStreamsAtStart(store::Disk& disk,
+                                                           const std::string& store_dir) {
+  const auto failed = [&] {
+    return absl::UnavailableError("cannot read " + store_dir + "/martlet: " + disk.error());
+  };
+  jetstream::StreamFiles::RemoveRemains(disk);
+  const auto ids = jetstream::StreamFiles::ListIds(disk);
+  if (!ids) return failed();
   cluster::StreamsAtStart found = {
       .enabled = true,
-      .some = !jetstream::StreamFiles::List(disk).empty(),
+      .some = !ids->empty(),
       .elsewhere = {},
       .record = store_dir + "/martlet/" + kElsewhere + ".*",
   };
-  (void)store::Checkpoint(disk, kElsewhere).Load(found.elsewhere);
+  store::Checkpoint elsewhere(disk, kElsewhere);
+  if (!elsewhere.Load(found.elsewhere) && elsewhere.refused()) return failed();
   return found;
+}
+
+cluster::StreamsAtStart LookForStreams(store::Disk& disk, const std::string& store_dir) {
+  return ReadStreamsAtStart(disk, store_dir)
+      .value_or(cluster::StreamsAtStart{.enabled = true, .some = true});
 }
 
 StreamPort::StreamPort(session::ShardContext& context, store::FileDisk& disk)
@@ -126,6 +139,7 @@ void StreamPort::Open() {
       subject::ShardSet{1} << context_.shard, std::memory_order_relaxed);
   SetAccounts();
   engine_->Load();
+  context_.stats.streams.offline.Set(engine_->offline_streams());
   OnStatsTimer();
   TellCluster();
 }
@@ -169,8 +183,10 @@ void StreamPort::Place(const cluster::PlaceStreams& place) {
   if (place.remember) {
     std::string known;
     if (!elsewhere.Load(known) || known != place.elsewhere) {
-      elsewhere.Save(place.elsewhere, true);
-      disk_.SyncDirectory("");
+      if (!elsewhere.Save(place.elsewhere, true)) {
+        Report(base::LogLevel::kError,
+               "JetStream cannot record which server has the streams: " + disk_.error());
+      }
     }
   } else {
     elsewhere.Remove();
@@ -196,6 +212,7 @@ void StreamPort::Work() {
   engine_->Work();
   context_.stats.streams.disk_error.Set(
       engine_->disk_fails() ? static_cast<uint64_t>(disk_.error_number()) : 0);
+  context_.stats.streams.offline.Set(engine_->offline_streams());
   TellCluster();
   if (!stats_timer_.armed()) context_.timers.Arm(stats_timer_, kStatsMs);
 }
@@ -222,6 +239,9 @@ void StreamPort::Answer(monitor::Piece& piece) const {
   monitor::StreamAnswer& answer = piece.stream_answer;
   if (engine_ == nullptr) return;
   answer.missing = engine_->FindMissing(question.account, question.stream, question.consumer);
+  for (const auto& stream : engine_->FindOffline(question.account, question.stream)) {
+    answer.offline.push_back({stream.account, stream.name, stream.Describe()});
+  }
   if (!question.accounts) return;
   json::Writer json(answer.accounts);
   engine_->Write({.account = question.account,

@@ -20,6 +20,7 @@ bool Checkpoint::Load(std::string& text) {
   bool found = false;
   read_error_.clear();
   for (int copy = 0; copy < 2; ++copy) {
+    if (refused() && disk_.IsMissing(PathOf(copy))) break;  // keeps the disk's error()
     const std::unique_ptr<File> file = disk_.Open(PathOf(copy), Disk::Mode::kExisting);
     exists_[copy] = file != nullptr;
     std::string all;

@@ -113,7 +113,7 @@ class MessageLog {
   bool Has(uint64_t sequence) const { return index_.Has(sequence); }
   /// Whether the last Read() failed for a possibly temporary reason rather than damage.
   bool read_refused() const { return files_ != nullptr && files_->read_refused(); }
-  /// The number of such failures. If it has risen, the results since then are incomplete.
+  /// The number of such failures. See ReadCheck.
   uint64_t read_errors() const { return files_ == nullptr ? 0 : files_->read_errors(); }
   /// Frees the file and the buffer that reading has taken.
   void CloseReader() {
@@ -166,6 +166,18 @@ class MessageLog {
   bool needs_block_ = false;  // the end of the last block cannot be trusted
   bool keeps_order_ = false;
   std::optional<LogEnd> torn_;
+};
+
+/// Tells whether the disk has refused a read since this was made. What was not found meanwhile may
+/// be there all the same.
+class ReadCheck {
+ public:
+  explicit ReadCheck(const MessageLog& log) : log_(log), errors_(log.read_errors()) {}
+  bool failed() const { return log_.read_errors() != errors_; }
+
+ private:
+  const MessageLog& log_;
+  const uint64_t errors_;
 };
 
 }  // namespace martlet::store

@@ -1,1 +1,11 @@
 test('saved-stores', python3, args: pytest + [files('test_saved_stores.py')], suite: 'integration', timeout: 300)
+test('offline-streams', python3, args: pytest + [files('test_offline_streams.py')], suite: 'integration', timeout: 300)
+
+# A sanitizer must be the first library, and needs descriptors of its own.
+if sanitizer == 'none'
+  file_faults = shared_module('file-faults', 'file_faults.cpp', dependencies: dependency('dl'))
+  test('file-faults', python3,
+    args: pytest + [files('test_file_faults.py', 'test_store_descriptors.py')],
+    env: {'MARTLET_FILE_FAULTS': file_faults.full_path()}, depends: file_faults,
+    suite: 'integration', priority: 1, timeout: 600)
+endif

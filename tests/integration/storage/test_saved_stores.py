@@ -4,6 +4,7 @@ import os
 import subprocess
 
 import pytest
+
 from harness import wait_for
 from save_store import SAVED, USERS, config_for, next_deliveries
 from store_client import StoreClient

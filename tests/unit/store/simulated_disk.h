@@ -43,6 +43,17 @@ class SimulatedDisk final : public Disk {
   int64_t calls() const { return calls_; }
   int64_t syncs() const { return syncs_; }
 
+  /// Replaces all files by copies of those of another disk, synced or not as they are there.
+  void CopyFiles(const SimulatedDisk& other) {
+    Kill();
+    names_ = other.names_;
+    for (auto& [path, name] : names_) {
+      const bool same = name.now == name.synced;
+      if (name.now != nullptr) name.now = std::make_shared<Content>(*name.now);
+      if (name.synced != nullptr)
+        name.synced = same ? name.now : std::make_shared<Content>(*name.synced);
+    }
+  }
   /// The process ends, and the machine goes on.
   void Kill() { background_.clear(); }
   void Crash() {

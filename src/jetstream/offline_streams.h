@@ -1,0 +1,55 @@
+// The streams that are on disk but could not be loaded.
+#pragma once
+
+#include <cstddef>
+#include <map>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <vector>
+
+#include "jetstream/api_error.h"
+
+namespace martlet::jetstream {
+
+struct OfflineStream {
+  std::string id;       // of its directory; empty: the list of all streams cannot be read
+  std::string account;  // empty if its configuration cannot be read, like the next two
+  std::string name;
+  std::vector<std::string> subjects;
+  std::string reason;
+  bool may_have_any_name = false;  // the name is unknown, but a later attempt can find it
+
+  /// Its name, or else its directory.
+  std::string Label() const { return name.empty() ? "streams/" + id : name; }
+  /// For the log and /healthz.
+  std::string Describe() const;
+};
+
+/// Keeps the names and subjects of offline streams taken. A new stream in the place of one would
+/// hand out its sequences again.
+///
+/// Thread:   that of the engine.
+/// Lifetime: pointers are valid until that stream is removed.
+class OfflineStreams {
+ public:
+  size_t size() const { return streams_.size(); }
+  void Add(const OfflineStream& stream) { streams_[KeyOf(stream)] = stream; }
+  void Remove(const OfflineStream& stream) { streams_.erase(KeyOf(stream)); }
+
+  std::vector<OfflineStream> All() const;
+  /// In the order of their names. An empty `account` selects those that are not identified.
+  std::vector<const OfflineStream*> Of(const std::string& account) const;
+  /// The one with this name, or else one that may have it, or null.
+  const OfflineStream* Find(const std::string& account, std::string_view name) const;
+  /// The error for a request about a name that Find() finds; else none.
+  ApiError Check(const std::string& account, std::string_view name) const;
+
+ private:
+  using Key = std::tuple<std::string, std::string, std::string>;
+  static Key KeyOf(const OfflineStream& stream) { return {stream.account, stream.name, stream.id}; }
+
+  std::map<Key, OfflineStream> streams_;
+};
+
+}  // namespace martlet::jetstream
