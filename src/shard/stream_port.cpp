@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "base/memory_limit.h"
 #include "delivery/accounts.h"
+#include "delivery/delivery.h"
 #include "jetstream/stream_files.h"
 #include "shard/api_relay.h"
 #include "shard/control_messages.h"
@@ -302,11 +303,15 @@ bool StreamPort::IsWanted(subject::AccountId account, std::string_view subject,
   // This shard has no connections, so its subscribers are streams and the API.
   const subject::ShardSet others = ~(subject::ShardSet{1} << context_.shard);
   const bool plain = (match.plain_shards & others) != 0 || !match.remote.empty();
+  // A leaving member stays in the index for a moment, but takes no message.
+  const auto is_open = [&](const subject::MatchResult::Group& one) {
+    return context_.delivery->queue_members().IsOpen(one);
+  };
   switch (audience) {
     case jetstream::Audience::kAnybodyOrStream:
       return !match.empty();
     case jetstream::Audience::kAnybody:
-      return plain || !match.groups.empty();
+      return plain || std::any_of(match.groups.begin(), match.groups.end(), is_open);
     case jetstream::Audience::kPlain:
       return plain;
     case jetstream::Audience::kExact: {
@@ -317,8 +322,10 @@ bool StreamPort::IsWanted(subject::AccountId account, std::string_view subject,
       return std::any_of(match.plain.begin(), match.plain.end(), is_client) ||
              std::any_of(match.remote.begin(), match.remote.end(), is_exact);
     }
-    case jetstream::Audience::kGroup:
-      return match.FindGroup(group) != nullptr;
+    case jetstream::Audience::kGroup: {
+      const auto* const found = match.FindGroup(group);
+      return found != nullptr && is_open(*found);
+    }
   }
   return false;
 }
