@@ -8,6 +8,8 @@
 #include <string>
 #include <string_view>
 
+#include <absl/strings/str_replace.h>
+
 #include <martlet/version.h>
 
 #include "config/config.h"
@@ -83,7 +85,7 @@ std::string ServerManual() {
   out +=
       ".SH SIGNALS\n"
       ".TP\n.B HUP\nReads the configuration file again (\\-sl reload). All changes are done, or "
-      "none.\n"
+      "none. \\-sl reload_wait also waits for the result, and fails if the reload fails.\n"
       ".TP\n.B USR1\nOpens the log file anew (\\-sl reopen).\n"
       ".TP\n.B USR2\nLame duck mode: clients are moved away, then the server ends (\\-sl ldm).\n"
       ".TP\n.B INT, TERM\nEnds the server (\\-sl quit, term).\n"
@@ -91,7 +93,7 @@ std::string ServerManual() {
       ".SH ENVIRONMENT\n"
       ".TP\n.B NOTIFY_SOCKET, WATCHDOG_USEC, WATCHDOG_PID\nAs sd_notify(3) has them.\n"
       "Variables may be used in the configuration file.\n"
-      ".SH SEE ALSO\n.BR martlet.conf (5)\n";
+      ".SH SEE ALSO\n.BR martlet (1),\n.BR martlet.conf (5)\n";
   return out;
 }
 
@@ -133,7 +135,8 @@ std::string BashCompletion() {
          "_martlet_server() {\n"
          "  local word=${COMP_WORDS[COMP_CWORD]} before=${COMP_WORDS[COMP_CWORD-1]}\n"
          "  case $before in\n"
-         "    -sl|--signal) COMPREPLY=($(compgen -W 'ldm stop quit term reopen reload' -- "
+         "    -sl|--signal) COMPREPLY=($(compgen -W 'ldm stop quit term reopen reload reload_wait' "
+         "-- "
          "\"$word\"));"
          " return;;\n"
          "    -c|--config|-l|--log|-P|--pid|--tlscert|--tlskey|--tlscacert)"
@@ -159,8 +162,8 @@ std::string ZshCompletion() {
   for (const FlagInfo& flag : ops::AllFlags()) {
     for (const std::string_view name : flag.names) {
       out += "  '" + std::string(name.size() <= 3 ? "-" : "--") + std::string(name) + "[" +
-             Quoted(flag.help, "[]':\\") + "]" + (flag.takes_value ? ":value:_files" : "") +
-             "' \\\n";
+             absl::StrReplaceAll(Quoted(flag.help, "[]:\\"), {{"'", "'\\''"}}) + "]" +
+             (flag.takes_value ? ":value:_files" : "") + "' \\\n";
     }
   }
   return out + "  && return\n";

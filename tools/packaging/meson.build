@@ -11,20 +11,30 @@ if get_option('prefix') == '/usr'
   sysconfdir = '/etc'
 endif
 
+generators = {'martlet-server': [generate]}
+if get_option('companion')
+  generators += {'martlet': [find_program('companion_pages.py'), martlet_cli]}
+endif
+
 generated_pages = []
-foreach page, directory : {
-  'martlet-server.1': mandir / 'man1',
-  'martlet.conf.5': mandir / 'man5',
-  'martlet-server.bash': datadir / 'bash-completion' / 'completions',
-  '_martlet-server': datadir / 'zsh' / 'site-functions',
-  'martlet-server.fish': datadir / 'fish' / 'vendor_completions.d',
-}
-  generated_pages += custom_target(page,
-    output: page,
-    command: [generate, page],
-    capture: true,
-    install: true,
-    install_dir: directory)
+foreach program, generator : generators
+  pages = {
+    program + '.1': mandir / 'man1',
+    program + '.bash': datadir / 'bash-completion' / 'completions',
+    '_' + program: datadir / 'zsh' / 'site-functions',
+    program + '.fish': datadir / 'fish' / 'vendor_completions.d',
+  }
+  if program == 'martlet-server'
+    pages += {'martlet.conf.5': mandir / 'man5'}
+  endif
+  foreach page, directory : pages
+    generated_pages += custom_target(page,
+      output: page,
+      command: [generator, page],
+      capture: true,
+      install: true,
+      install_dir: directory)
+  endforeach
 endforeach
 
 service = configure_file(
@@ -36,7 +46,9 @@ service = configure_file(
 install_data('martlet.sysusers',
   rename: 'martlet.conf',
   install_dir: get_option('prefix') / 'lib' / 'sysusers.d')
-install_data('martlet.conf', install_dir: sysconfdir / 'martlet')
+# install_data() would overwrite the user's configuration, and `ninja uninstall` would delete it.
+meson.add_install_script('sh', '-c', '[ -e "$DESTDIR$1" ] || install -D -m 644 "$0" "$DESTDIR$1"',
+  files('martlet.conf'), sysconfdir / 'martlet' / 'martlet.conf')
 
 # For scripts and unit files that name the other one.
 if get_option('nats_server_alias')
