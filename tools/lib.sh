@@ -8,9 +8,13 @@ ROOT=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 # folder serves `tools/run` and `tools/test`.
 # shellcheck disable=SC2034  # used by the scripts that source this file
 BUILD_PACKAGES=(ccache g++ meson ninja-build pkg-config python3 python3-cryptography python3-pytest
-  libabsl-dev libbenchmark-dev libcli11-dev libgmock-dev libgtest-dev libmimalloc-dev libsnappy-dev
+  libabsl-dev libbenchmark-dev libcli11-dev libcrypt-dev libgmock-dev libgtest-dev libmimalloc-dev libsnappy-dev
   libmnl-dev libssl-dev liburing-dev rapidjson-dev zlib1g-dev)
 BUILD_COMMANDS=(c++ meson ninja pkg-config python3)
+# The libraries on any distribution: modules of pkg-config, or headers where some distributions have no module.
+BUILD_LIBRARIES=(absl_flat_hash_map absl_statusor absl_time CLI11 crypt.h libmnl 'liburing >= 2.3' mimalloc.h
+  'openssl >= 3.0' RapidJSON snappy zlib)
+TEST_LIBRARIES=(benchmark gmock gtest)
 
 # python_for_tests: the python3 that has pytest and cryptography. Debian's packages are its own interpreter's
 # alone, and that may not be the first on PATH.
@@ -44,10 +48,12 @@ as_root() {
   if [ "$(id -u)" -eq 0 ]; then "$@"; else sudo "$@"; fi
 }
 
-# need_packages NAME...: installs those that dpkg does not know as installed. Where there is no dpkg
-# it installs nothing and says which commands are missing; meson's wraps fetch missing libraries.
+has_apt() { command -v dpkg-query >/dev/null && command -v apt-get >/dev/null; }
+
+# need_packages NAME...: installs those that dpkg does not know as installed. Without apt it installs
+# nothing and says which commands are missing.
 need_packages() {
-  if ! command -v dpkg-query >/dev/null || ! command -v apt-get >/dev/null; then
+  if ! has_apt; then
     need_commands "${BUILD_COMMANDS[@]}"
     return
   fi
@@ -82,7 +88,33 @@ need_commands() {
     command -v "$name" >/dev/null || missing+=("$name")
   done
   [ ${#missing[@]} -eq 0 ] || die "Missing commands: ${missing[*]}
-Please install them. Missing libraries are fetched and built by meson (subprojects/*.wrap)."
+Please install them."
+}
+
+# missing_libraries NAME...: prints those that are not installed, one on each line.
+missing_libraries() {
+  local name
+  for name in "$@"; do
+    # shellcheck disable=SC2086  # these variables hold several words
+    case $name in
+      *.h) ${CXX:-c++} ${CPPFLAGS:-} ${CXXFLAGS:-} -E -x c++ - <<<"#include <$name>" &>/dev/null ;;
+      *) pkg-config --exists "$name" ;;
+    esac || printf '  %s\n' "$name"
+  done
+}
+
+# configure_without_apt: configures the folder `build` with the libraries that the user has installed.
+configure_without_apt() {
+  local missing options=(--wrap-mode=nofallback)
+  [ -z "$(missing_libraries "${TEST_LIBRARIES[@]}")" ] || options+=(-Dtests=false -Dbenchmarks=false)
+  # Meson decides, because it also finds libraries through CMake. But it names only the first that is missing.
+  (configure_release build "${options[@]}") && return
+  missing=$(missing_libraries "${BUILD_LIBRARIES[@]}")
+  [ -z "$missing" ] || say "
+Missing libraries (pkg-config modules and headers):
+$missing
+Install their development packages and run this again. docs/install.md has the full list."
+  exit 1
 }
 
 # configure_release FOLDER [OPTION...]: that of a release build, configured once.
@@ -104,7 +136,7 @@ build_release_server() {
   if [ ! -x "$ROOT/build/martlet-server" ]; then
     say "Building the server. The first time takes some two minutes on two CPUs that have nothing else to do."
   fi
-  configure_release build
+  if has_apt; then configure_release build; else configure_without_apt; fi
   local -x GLIBC_TUNABLES=$COMPILER_TUNABLES
   if [ -t 1 ]; then
     ninja -C "$ROOT/build" martlet-server >&2
