@@ -1,0 +1,99 @@
+"""The companion's man page and completions, the lists of build dependencies, and tools/run without apt."""
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+
+import pytest
+
+ROOT = pathlib.Path(__file__).resolve().parents[3]
+COMPLETIONS = [("do", "doctor"), ("config ex", "explain"), ("-s host str in", "info"), ("publish --cou", "--count"),
+               ("pub --tlsf", "--tlsfirst"), ("bench js pub as", "async"), ("bench fanout --si", "--size")]
+
+
+def output(*command):
+    if not shutil.which(command[0]):
+        pytest.skip(f"no {command[0]}")
+    done = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
+    assert (done.returncode, done.stderr) == (0, "")
+    return done.stdout
+
+
+@pytest.fixture
+def page(martlet, tmp_path):
+    def write(name):
+        text = output(sys.executable, ROOT / "tools/packaging/companion_pages.py", *martlet, name)
+        (tmp_path / name).write_text(text)
+        return tmp_path / name
+
+    return write
+
+
+def test_manual_has_the_options_of_each_command(page, martlet):
+    path = page("martlet.1")
+    sections = path.read_text().replace("\\-", "-").split(".SS \\&martlet ")
+    for command in ("pub", "doctor", "config diff", "jetstream import", "bench fanout", "bench js pub async"):
+        (section,) = [text for text in sections if text.startswith(command + " [")]
+        flags = re.findall(r"^ {2,4}(?:-\w,)?(--[\w-]+)", output(*martlet, *command.split(), "--help"), re.MULTILINE)
+        assert len(flags) > 1 and set(flags) <= set(re.findall(r"--[\w-]+", sections[0] + section))
+    assert output("groff", "-k", "-man", "-Tutf8", "-ww", "-z", path) == ""
+
+
+@pytest.mark.parametrize(("shell", "name", "script"), [
+    ("bash", "martlet.bash",
+     "source PAGE; COMP_WORDS=(martlet LINE); COMP_CWORD=$((${#COMP_WORDS[@]} - 1)); _martlet; echo ${COMPREPLY[@]}"),
+    ("zsh", "_martlet", "compadd() { echo $@ }; words=(martlet LINE); CURRENT=$#words; source PAGE"),
+    ("fish", "martlet.fish", "function martlet; end; source PAGE; complete -C 'martlet LINE'"),
+], ids=["bash", "zsh", "fish"])
+def test_completion(page, shell, name, script):
+    script = script.replace("PAGE", str(page(name)))
+    for line, wanted in COMPLETIONS:
+        assert wanted in output(shell, "-c", script.replace("LINE", line)).split(), line
+
+
+def listed(name):
+    return output("bash", "-c", f'. "$0"; printf "%s\\n" "${{{name}[@]}}"', ROOT / "tools/lib.sh").splitlines()
+
+
+def test_lists_of_dependencies_agree():
+    meson = "".join(path.read_text() for path in [ROOT / "meson.build", *ROOT.glob("src/**/meson.build")])
+    used = set(re.findall(r"\b(?:dependency|find_library)\('([^']+)'", meson)) - {"threads"}
+    assert used == {name.split()[0].removesuffix(".h") for name in listed("BUILD_LIBRARIES")}
+    source = (ROOT / "tools/packaging/debian/control.in").read_text().split("\n\n")[0]
+    for_tests = {f"lib{name}-dev" for name in listed("TEST_LIBRARIES")}
+    assert set(re.findall(r"\S+-dev", source)) | for_tests == {
+        name for name in listed("BUILD_PACKAGES") if name.endswith("-dev")}
+
+
+def link_files(sources, target, without):
+    target.mkdir()
+    for source in filter(os.path.isdir, sources):
+        for name in os.listdir(source):
+            if not re.fullmatch(without, name) and not (target / name).is_symlink():
+                (target / name).symlink_to(os.path.join(source, name))
+    return target
+
+
+def test_run_without_apt(tmp_path):
+    tree = link_files([ROOT], tmp_path / "tree", "build.*")
+    programs = link_files(["/usr/bin"], tmp_path / "bin", "apt.*|dpkg.*|cmake|ninja")
+    # Meson really configures; the minutes of compiling are left out.
+    (programs / "ninja").write_text(
+        f'#!/bin/sh\n[ "$3" = martlet-server ] || exec {shutil.which("ninja")} "$@"\nln -s /bin/echo "$2/$3"\n')
+    (programs / "ninja").chmod(0o755)
+    modules = output("pkg-config", "--variable=pc_path", "pkg-config").strip().split(":")
+
+    def run_without(pattern, folder):
+        environment = {"PATH": programs, "HOME": tmp_path,
+                       "PKG_CONFIG_LIBDIR": link_files(modules, tmp_path / folder, pattern)}
+        return subprocess.run([tree / "tools/run", "-p", "5222"], env=environment, capture_output=True, text=True,
+                              timeout=300, check=False)
+
+    refused = run_without("(liburing|snappy|libmnl|gtest).*", "few")
+    assert refused.returncode == 1
+    named = re.findall(r"^  (\w+)", refused.stderr.split("Missing libraries")[1], re.MULTILINE)
+    assert named == ["libmnl", "liburing", "snappy"]
+    served = run_without("(gtest|gmock|benchmark).*", "enough")
+    assert (served.returncode, served.stdout) == (0, "-p 5222\n"), served.stderr
