@@ -1,20 +1,23 @@
 #!/usr/bin/env python3
-"""A short tour: starts a broker on a free port, talks to it, prints what came back, stops it.
+"""A short tour: messaging on one server, a restart in a cluster, and a stream that survives kill -9.
 
 Exits 0 when everything arrived as it should, 1 with the server's log otherwise. Standard library
 only; the client in here is the least that the tour needs.
 """
 import argparse
+import base64
 import collections
+import contextlib
 import json
 import os
 import socket
-import subprocess
 import sys
 import tempfile
 import time
 
-WAIT_SECONDS = 5.0
+from demo_server import WAIT_SECONDS, Server, port_of, wait_until
+
+ORDERS = 100
 JOBS = 300
 HERE = os.path.dirname(os.path.abspath(__file__))
 SERVER = os.path.join(HERE, "..", "build", "martlet-server")
@@ -26,11 +29,16 @@ class DemoError(Exception):
     pass
 
 
+class Disconnected(DemoError):
+    pass
+
+
 class Client:
     """One connection: lines out, messages in."""
 
     def __init__(self, port):
         self.socket = socket.create_connection(("127.0.0.1", port), WAIT_SECONDS)
+        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.stream = self.socket.makefile("rb")
         self.info = json.loads(self.stream.readline().split(b" ", 1)[1])
         self.early = collections.deque()  # messages that came while waiting for a PONG
@@ -57,6 +65,14 @@ class Client:
                 return
             self.early.append(got)
 
+    def request(self, subject, text):
+        """The JSON reply."""
+        self.subscribe("_INBOX.request", "request")
+        self.publish(subject, text, reply="_INBOX.request")
+        reply = json.loads(self.receive().body)
+        expect("error" not in reply, "the reply %s" % reply)
+        return reply
+
     def receive(self):
         return self.early.popleft() if self.early else self.read()
 
@@ -66,11 +82,13 @@ class Client:
             line = self.stream.readline().decode()
             words = line.split()
             if not words:
-                raise DemoError("the server closed the connection")
+                raise Disconnected("the server closed the connection")
             if words[0] == "PONG":
                 return "PONG"
             if words[0] == "PING":
                 self.send("PONG")
+            elif words[0] == "INFO":
+                self.info = json.loads(line.split(" ", 1)[1])
             elif words[0] == "-ERR":
                 raise DemoError("the server answered " + line.strip())
             elif words[0] in ("MSG", "HMSG"):
@@ -86,7 +104,7 @@ class Client:
 
 def expect(condition, what):
     if not condition:
-        raise DemoError("this is not as it should be: " + what)
+        raise DemoError("check failed: " + what)
 
 
 def show_publish_subscribe(port):
@@ -164,53 +182,84 @@ def show_no_responders(port):
     expect(status.startswith("NATS/1.0 503"), "a 503 status")
 
 
-def free_port():
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
+def show_cluster(start):
+    print("\n5. Cluster. B and C are given only the address of A.")
+
+    def member(name, *routes):
+        return start("-n", name, "-m", "-1", "--cluster_name", "demo", "--cluster", "nats://127.0.0.1:-1", *routes)
+
+    def show_mesh(servers):
+        wait_until(lambda: all(len(server.peers()) == 2 for server in servers), "a full mesh")
+        for name, server in zip("ABC", servers):
+            print("   %s has routes to %s" % (name, " and ".join(server.peers())))
+
+    def subscriber(port):
+        client = Client(port)
+        client.subscribe("news", 1)
+        expect(client.request("$SYS.REQ.MARTLET.BARRIER", "")["complete"], "all servers know the subscription")
+        return client
+
+    def send(port, text, reader):
+        writer = Client(port)
+        writer.publish("news", text)
+        expect(reader.receive().body == text, "the message crossed the cluster")
+        print("   published on %s, received on %s: %s" % (writer.info["server_name"], reader.info["server_name"], text))
+
+    a = member("A")
+    seed = ("--routes", "nats://127.0.0.1:%d" % a.ports["cluster"])
+    b, c = member("B", *seed), member("C", *seed)
+    show_mesh([a, b, c])
+
+    print("\n6. Restart. A client knows only B, which tells it about the others. Then B restarts.")
+    reader = subscriber(b.port)
+    send(c.port, "before the restart", reader)
+    b.stop()
+    with contextlib.suppress(Disconnected, ConnectionError):
+        reader.receive()
+    # Client libraries do this by themselves.
+    port = next(port for port in map(port_of, reader.info["connect_urls"]) if port != b.port)
+    reader = subscriber(port)
+    print("   B has stopped; the client reconnected to %s" % reader.info["server_name"])
+    send(a.port if port == c.port else c.port, "while B is down", reader)
+    b = member("B", *seed)
+    show_mesh([a, b, c])
+    expect(reader.request("$SYS.REQ.MARTLET.BARRIER", "")["complete"], "B knows the subscription")
+    send(b.port, "B is back", reader)
 
 
-def start(server, arguments, log):
-    """Starts the server; returns it and its port once it accepts connections."""
-    for _ in range(3):  # someone else may take the port in between
-        port = free_port()
-        process = subprocess.Popen([server, "-a", "127.0.0.1", "-p", str(port)] + arguments,
-                                   stdout=log, stderr=log)
-        end = time.monotonic() + 2 * WAIT_SECONDS
-        while process.poll() is None and time.monotonic() < end:
-            try:
-                socket.create_connection(("127.0.0.1", port), 1).close()
-                return process, port
-            except OSError:
-                time.sleep(0.02)
-        stop(process)
-    raise DemoError("the server did not start")
+def show_crash(start, store):
+    print("\n7. Crash. A stream acknowledges a message only after it is synced to disk.")
+    server = start("-js", "-sd", store)
+    client = Client(server.port)
+    client.request("$JS.API.STREAM.CREATE.ORDERS", json.dumps({"name": "ORDERS", "subjects": ["orders"]}))
+    stored = {client.request("orders", text)["seq"]: text for text in map("order {}".format, range(ORDERS))}
+    server.process.kill()
+    server.process.wait()
+    print("   %d messages acknowledged, then kill -9 %d" % (len(stored), server.process.pid))
+    client = Client(start("-js", "-sd", store).port)
+    for sequence, text in stored.items():
+        message = client.request("$JS.API.STREAM.MSG.GET.ORDERS", json.dumps({"seq": sequence}))["message"]
+        expect(base64.b64decode(message["data"]).decode() == text, "message %d is unchanged" % sequence)
+    print("   after the restart, %d of %d messages read back unchanged" % (len(stored), ORDERS))
 
 
-def stop(process):
-    if process.poll() is None:
-        process.terminate()
-        try:
-            process.wait(2 * WAIT_SECONDS)
-        except subprocess.TimeoutExpired:
-            process.kill()
-            process.wait()
+def tour(program, arguments, log):
+    with tempfile.TemporaryDirectory(prefix="martlet-demo-") as folder, contextlib.ExitStack() as running:
+        def start(*flags):
+            server = Server([program, *arguments, *flags], folder, log)
+            running.callback(server.stop)
+            server.wait_ready()
+            return server
 
-
-def tour(server, arguments, log):
-    process, port = start(server, arguments, log)
-    try:
-        info = Client(port).info
-        print("A broker runs on 127.0.0.1:%d; it conforms to nats-server %s."
-              % (port, info["version"]))
+        port = start().port
+        print("A server runs on 127.0.0.1:%d; it follows nats-server %s." % (port, Client(port).info["version"]))
         show_publish_subscribe(port)
         show_request_reply(port)
         show_queue_group(port)
         show_no_responders(port)
-        expect(process.poll() is None, "the server still runs")
-    finally:
-        stop(process)
-    print("\nThe broker is stopped. ./tools/run starts one on port 4222.")
+        show_cluster(start)
+        show_crash(start, folder)
+    print("\nAll servers are stopped. ./tools/run starts one on port 4222.")
 
 
 def main():
