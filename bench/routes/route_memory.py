@@ -99,7 +99,7 @@ def main():
     parser.add_argument("--server", action="append", required=True)
     parser.add_argument("--subjects", type=int, default=1_000_000)
     args = parser.parse_args()
-    print(f"{'program':40} {'a route':>10} {'a remote subject':>18} {'all of them told in':>20} "
+    print(f"{'program':40} {'a route':>10} {'a remote subject':>18} {'time to load all':>20} "
           f"{'CPU':>7}")
     for command in args.server:
         route, interest, seconds, cpu = measure(command, args.subjects)

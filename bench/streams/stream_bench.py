@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""JetStream beside nats-server, by default and with `sync_interval: always`: the table of docs/jetstream.md.
+"""JetStream beside nats-server, by default and with `sync_interval: always`.
 
     bench/streams/stream_bench.py [--server build/martlet-server] [--rounds 3] [--only REGEX]
 
