@@ -47,7 +47,7 @@ def test_findings_of_a_machine_and_of_its_capture(run, tmp_path, machine):
 
 def test_each_check_is_documented_and_finds_a_fault(run):
     table = run("doctor", "--list")
-    assert table in (HERE / "../../docs/bare-metal.md").read_text()
+    assert table in (HERE / "../../docs/tuning.md").read_text()
     found = re.findall(r"(?m)^(?:bad|warn|note) +(\S+)", "".join(path.read_text() for path in HERE.glob("hosts/*.txt")))
     assert set(found) == set(re.findall("`(.*)`", table)) and len(set(found)) == 37
 

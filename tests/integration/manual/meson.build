@@ -1,0 +1,8 @@
+# The tutorials, the demo and the generator of the results page. They add nothing under a sanitizer.
+if sanitizer == 'none' and get_option('companion')
+  foreach suite, cases : {'integration': 'not reference', 'interop': 'reference'}
+    test('manual-' + suite, python3,
+      args: pytest + ['--martlet', martlet_cli, '-k', cases, files('test_results_page.py', 'test_tutorials.py')],
+      suite: suite, timeout: 600)
+  endforeach
+endif

@@ -1,0 +1,36 @@
+"""bench/results shows a loss as a loss, and replaces only the generated part of a page."""
+import importlib
+from xml.etree import ElementTree
+
+import pytest
+
+from tutorial_shell import ROOT
+
+
+@pytest.fixture
+def results(monkeypatch):
+    monkeypatch.syspath_prepend(ROOT / "bench/results")
+    return importlib.import_module
+
+
+@pytest.mark.parametrize(("higher_is_better", "ratio", "verdict"), [
+    (True, (3, 4, 5), "4.0x better"), (False, (3, 4, 5), "4.0x worse"),
+    (True, (0.4, 0.5, 0.6), "2.0x worse"), (False, (0.4, 0.5, 0.6), "2.0x better"),
+    (True, (0.9, 2, 4), "no clear result"), (True, None, "no clear result"),
+])
+def test_chart_shows_the_direction(results, higher_is_better, ratio, verdict):
+    plan = results("plan")
+    comparison = plan.Comparison("", "", {}, [plan.Scenario("a < b", "", ("rate",))])
+    own = ratio and dict(zip(("low", "estimate", "high"), ratio, strict=True))
+    figure = {"id": "rate", "label": "", "unit": "1/s", "higher_is_better": higher_is_better,
+              "servers": [{"median": 1234567}, {"median": 0.12345, "verdict_text": "", "own_ratio": own}]}
+    picked = results("figures").pick(comparison, {"scenarios": [{"figures": [figure]}]})
+    assert picked[0].values == ["1,230,000", "0.123"]
+    assert {verdict, "a < b"} <= set(ElementTree.fromstring(results("chart").svg("", picked)).itertext())
+
+
+@pytest.mark.parametrize("name", ["README.md", "docs/results.md"])
+def test_text_around_the_figures_stays(results, name):
+    pages, text = results("pages"), (ROOT / name).read_text()
+    assert pages.with_generated(ROOT / name, ["new"]) == (
+        text[:text.index(pages.BEGIN)] + pages.BEGIN + "\nnew\n\n" + text[text.index(pages.END):])

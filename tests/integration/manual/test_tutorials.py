@@ -1,0 +1,59 @@
+"""The commands of docs/tutorials, and the demo."""
+import os
+import shutil
+import subprocess
+import sys
+
+import pytest
+
+import server_process
+from tutorial_shell import ROOT, follow
+
+TUTORIALS = {page.stem: page.read_text() for page in sorted((ROOT / "docs/tutorials").iterdir())}
+
+
+def required(program, name):
+    found = program and shutil.which(program)
+    return found or (pytest.fail if server_process.STRICT else pytest.skip)(f"{name} is not installed")
+
+
+@pytest.fixture
+def programs(server_command, martlet):
+    return {"martlet-server": server_command, "martlet": martlet, "curl": [required("curl", "curl")]}
+
+
+@pytest.fixture
+def with_reference(programs):
+    nats = os.path.join(server_process.interop_cache(), "cli", "nats")
+    return {**programs, "nats": [required(nats, "nats (tools/install-interop)")],
+            "nats-server": [required(server_process.reference_server(), "nats-server (tools/install-interop)")]}
+
+
+@pytest.mark.parametrize("name", [name for name in TUTORIALS if name != "replace-nats-server"])
+def test_tutorial(name, programs, tmp_path):
+    follow(TUTORIALS[name], tmp_path, programs)
+
+
+def test_replacing_the_reference_with_streams(with_reference, tmp_path):
+    follow(TUTORIALS["replace-nats-server"], tmp_path, with_reference)
+
+
+def test_rolling_from_the_reference_and_back(with_reference, tmp_path):
+    folder = follow(TUTORIALS["upgrade"], tmp_path, with_reference, OLD="nats-server")
+    for name in "abc":
+        log = (folder / f"{name}.log").read_text()
+        assert log.count("Entering lame duck mode") == 2 and log.count("Profile: balanced") == 1
+
+
+@pytest.mark.parametrize("commands", ["echo no", "false\necho yes", "echo yes && false && true"])
+def test_a_wrong_step_is_noticed(commands, tmp_path):
+    with pytest.raises(AssertionError, match="print"):
+        follow(f"```sh\n{commands}\n```\n```text\nyes\n```\n", tmp_path, {})
+
+
+def test_demo(server_command):
+    demo = subprocess.run([sys.executable, ROOT / "tools/demo.py", "--server", server_command[0], "--",
+                           *server_command[1:]], capture_output=True, text=True, check=False)
+    assert demo.returncode == 0, demo.stdout + demo.stderr
+    for line in ("B has routes to A and C", "reconnected to", "100 of 100 messages"):
+        assert line in demo.stdout
