@@ -53,7 +53,8 @@ SCENARIOS = [
     Scenario("fan-out", subjects=50, subscribers=10),
     Scenario("two-shards", subjects=50, subscribers=2, shards=2),
     Scenario("two-shards-queue", queue="q", subscribers=4, reply=True, shards=2),
-    Scenario("permissions", subjects=50, config=RESTRICTED),
+    # One subject: collisions in the permission cache would differ from one process to the next.
+    Scenario("permissions", reply=True, config=RESTRICTED),
 ]
 
 
