@@ -126,6 +126,9 @@ void WriteSettings(const ServerSnapshot& server, Writer& json) {
   json.Member("https_port", options.https_port);
   json.Member("auth_timeout", Seconds(options.auth_timeout));
   json.Member("max_control_line", options.max_control_line_bytes);
+  json.Member("max_connect_line", options.max_connect_line_bytes > 0
+                                      ? options.max_connect_line_bytes
+                                      : options.max_control_line_bytes);
   json.Member("max_payload", options.max_payload_bytes);
   json.Member("max_pending", options.max_pending_bytes);
   WriteCluster(server, json);
@@ -239,6 +242,8 @@ http::Response Varz(const ServerSnapshot& server) {
   json.Member("config_load_time", base::GoTime(server.config_loaded_ns));
   json.Member("config_digest", server.config_digest);
   WriteLabels(server.options, json);
+  json.OptionalList("allowed_algorithms", server.options.allowed_algorithms);
+  json.OptionalList("key_algorithms", std::vector<std::string>{"ed25519"});
   const Totals& totals = server.totals;
   WriteByKind("slow_consumer_stats", totals.slow_consumers, totals.slow_routes, json);
   WriteByKind("stale_connection_stats", totals.stale_connections, totals.stale_routes, json);

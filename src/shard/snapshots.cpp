@@ -59,7 +59,6 @@ const ClientSession* Snapshots::Find(uint64_t cid) const {
 }
 
 void Snapshots::TellConnections(Piece& piece) {
-  piece.held = context_.clients.size();
   if (piece.cid != 0) {
     if (const ClientSession* client = Find(piece.cid)) {
       piece.connections.push_back(Describe(*client));
@@ -120,7 +119,6 @@ void Snapshots::Remember(const ClientSession& client) {
 }
 
 void Snapshots::TellClosed(Piece& piece) {
-  piece.held = closed_.size();
   const uint64_t oldest = closed_count_ - closed_.size();
   if (piece.first) {
     closed_next_ = oldest;

@@ -69,7 +69,7 @@ CASES = {
         "proxies": (None, f"{{trusted: [{{key: {USER_KEY}}}]}}", p.info("nonce")),
         "authorization": (None, "{timeout: 2}", p.logins, f"accounts {{$SYS {{users: {USERS}}}}}"),
         "accounts": (None, f"{{A {{users: {USERS}}}}}", p.logins),
-        "allowed_algorithms": (None, "ed25519", p.published),
+        "allowed_algorithms": (None, "ed25519", p.varz("allowed_algorithms")),
         "no_auth_user": ("a", None, p.logins, f"authorization {{users: {USERS}}}"),
         "system_account": (None, "A", "SystemAccount", "accounts: [A]"),
         "no_system_account": (None, True, "SystemAccount"),

@@ -91,7 +91,6 @@ struct SampleShard {
 
  private:
   void Tell(const std::vector<ConnectionInfo>& from, Piece& piece, size_t piece_size) {
-    piece.held = from.size();
     const size_t end = std::min(next + piece_size, from.size());
     for (; next < end; ++next) {
       if (piece.cid == 0 || from[next].cid == piece.cid) piece.connections.push_back(from[next]);

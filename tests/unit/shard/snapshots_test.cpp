@@ -37,7 +37,6 @@ Piece Walk(Snapshots& snapshots, const Piece& asked, Between&& between) {
     all.subscriptions.insert(all.subscriptions.end(), piece.subscriptions.begin(),
                              piece.subscriptions.end());
     all.matched += piece.matched;
-    all.held = piece.held;
     between();
   } while (!piece.last && ++pieces < 1000);
   EXPECT_TRUE(piece.last);
@@ -82,7 +81,6 @@ TEST_F(SnapshotsTest, TellsEachConnectionOnce) {
   for (int i = 0; i < 600; ++i) cids.push_back(Connect().session.id());
   const Piece all = Walk(snapshots_, {});
   EXPECT_EQ(Cids(all), cids);
-  EXPECT_EQ(all.held, 600u);
   EXPECT_EQ(Cids(Walk(snapshots_, {})), cids);
 }
 
@@ -120,7 +118,6 @@ TEST_F(SnapshotsTest, DescribesAConnection) {
   client.Feed("SUB a 1\r\n" + session::Pub("a", "xyz"));
   const Piece piece = Walk(snapshots_, {.cid = client.session.id()});
   ASSERT_EQ(piece.connections.size(), 1u);
-  EXPECT_EQ(piece.held, 2u);
   const monitor::ConnectionInfo& info = piece.connections[0];
   EXPECT_EQ(info.cid, client.session.id());
   EXPECT_EQ(info.ip, "127.0.0.1");
@@ -227,7 +224,6 @@ TEST_F(SnapshotsTest, RemembersTheLastThatClosed) {
     client.Settle();
   }
   const Piece all = Walk(snapshots_, {.kind = Piece::Kind::kClosed});
-  EXPECT_EQ(all.held, kClosedMax);
   cids.erase(cids.begin(), cids.begin() + 3);
   EXPECT_EQ(Cids(all), cids);
   EXPECT_EQ(all.connections[0].reason, "Stale Connection");
@@ -241,7 +237,7 @@ TEST_F(SnapshotsTest, RemembersTheLastThatClosed) {
 TEST_F(SnapshotsTest, RemembersNobodyWithoutAMonitor) {
   Snapshots none(world_.context(0), 0);
   none.Remember(Connect().session);
-  EXPECT_EQ(Walk(none, {.kind = Piece::Kind::kClosed}).held, 0u);
+  EXPECT_EQ(Walk(none, {.kind = Piece::Kind::kClosed}).connections.size(), 0u);
 }
 
 TEST_F(SnapshotsTest, TellsWhatTheMemoryOfMatchesIsWorth) {
