@@ -151,9 +151,9 @@ std::string ShowJetStream(const Options& options) {
 // clang-format off
 constexpr Key<JetStream> kBatchKeys[] = {
     {{"max_inflight_per_stream"}, "integer", "50", kHot, &Read<&JetStream::max_batches_per_stream>,
-     "Open atomic batches per stream"},
+     "Open batches per stream; for fast batches the default is 1000"},
     {{"max_inflight_total"}, "integer", "1000", kHot, &Read<&JetStream::max_batches_total>,
-     "Open atomic batches of all streams"},
+     "Open batches of all streams; for fast batches the default is 50000"},
     {{"max_msgs"}, "integer", "1000", kHot, &Read<&JetStream::max_batch_messages>,
      "Messages in an atomic batch"},
     {{"timeout"}, "duration", "10s", kHot, &ReadBatchTimeout,
