@@ -70,11 +70,11 @@ TEST(Durability, AFileThatCannotBeOpenedIsNotDamaged) {
   MakeStream(world, R"(,"duplicate_window":1000000000)");
   for (int i = 0; i < 9; ++i) world.Ask("s.a", std::string(size_t{1} << 20, 'x'));
   disk.set_opens(false);
-  EXPECT_NE(Message(world, 1).find("simulated fault"), std::string::npos);
+  EXPECT_NE(Message(world, 1).find("NATS/1.0 500"), std::string::npos);
   disk.set_opens(true);
   EXPECT_EQ(Message(world, 1).size(), size_t{1} << 20);
   disk.set_opens(false);  // the file is open now, and the read fails
-  EXPECT_NE(Message(world, 2).find("simulated fault"), std::string::npos);
+  EXPECT_NE(Message(world, 2).find("NATS/1.0 500"), std::string::npos);
   disk.set_opens(true);
   EXPECT_EQ(Message(world, 2).size(), size_t{1} << 20);
 }

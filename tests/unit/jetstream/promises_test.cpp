@@ -108,6 +108,7 @@ class Witnesses {
   void Hear(const World::Sent& sent) {
     const char kind = sent.subject.front();
     if (kind == '$' || kind == '_' || sent.body.find("\"error\"") != std::string::npos) return;
+    if (sent.headers.starts_with("NATS/1.0 503")) return;  // an ack that the disk refused
     const uint64_t number = std::stoull(sent.subject.substr(1));
     if (kind == 'p' || kind == 'k') {
       const uint64_t sequence = std::stoull(sent.body.substr(sent.body.rfind(':') + 1));
