@@ -28,7 +28,7 @@ template <class Value>
 bool Take(std::string_view& from, size_t count, std::vector<Value>& values) {
   if (count > from.size() / sizeof(Value)) return false;
   values.resize(count);
-  std::memcpy(values.data(), from.data(), count * sizeof(Value));
+  if (count > 0) std::memcpy(values.data(), from.data(), count * sizeof(Value));
   from.remove_prefix(count * sizeof(Value));
   return true;
 }
