@@ -51,20 +51,20 @@ class LocalList {
                      : std::span<Subscriber* const>(&one_, size());
   }
   /// When the shard's interest began, in the index's count of such beginnings.
-  uint64_t active_since() const { return active_since_; }
-  void set_active_since(uint64_t count) { active_since_ = count; }
+  uint64_t active_since() const { return word_.active_since; }
+  void set_active_since(uint64_t count) { word_.active_since = count; }
 
   /// The list of a queue group has no such time. In its place the delivery publishes what other
   /// shards need to know about the members; null at first. The release pairs with the acquire.
-  void* roster() const { return std::atomic_ref(roster_).load(std::memory_order_acquire); }
+  void* roster() const { return std::atomic_ref(word_.roster).load(std::memory_order_acquire); }
   void set_roster(void* roster) {
-    std::atomic_ref(roster_).store(roster, std::memory_order_release);
+    std::atomic_ref(word_.roster).store(roster, std::memory_order_release);
   }
 
   /// The filter of another server has no local members. It stores the route in place of the time,
   /// and the weight in place of the number of members.
   void BecomeRemote(RouteKey route, uint32_t weight) {
-    active_since_ = route;
+    word_.active_since = route;
     set_weight(weight);
   }
   void set_weight(uint32_t weight) { count_.store(weight, std::memory_order_relaxed); }
@@ -90,9 +90,9 @@ class LocalList {
 
   Subscriber* one_ = nullptr;
   union {
-    uint64_t active_since_;
-    mutable void* roster_ = nullptr;
-  };
+    uint64_t active_since;
+    mutable void* roster;
+  } word_ = {.roster = nullptr};
   std::atomic<uint32_t> count_{0};
 };
 
