@@ -167,7 +167,10 @@ std::vector<Damage> BlockReader::Read(std::string_view plain, Each each) {
 // Compression
 // ------------------------------------------------------------------------------------
 
-bool IsCompressed(std::string_view block) { return block.starts_with(kCompressed); }
+// The length of a first record can look like the mark of compression.
+bool BlockReader::IsCompressed(std::string_view block) const {
+  return block.starts_with(kCompressed) && Check(block) == 0;
+}
 
 std::string Decompress(std::string_view block, size_t& lost) {
   std::string plain;

@@ -52,6 +52,7 @@ class BlockReader {
 
   /// Returns the parts that were skipped.
   std::vector<Damage> Read(std::string_view plain, Each each);
+  bool IsCompressed(std::string_view block) const;
 
  private:
   size_t Check(std::string_view from) const;
@@ -62,8 +63,6 @@ class BlockReader {
   size_t search_bytes_left_ = 0;  // to be hashed in search of a record
 };
 
-/// Whether a block is compressed.
-bool IsCompressed(std::string_view block);
 /// Returns the uncompressed block without its unreadable parts, which `lost` counts. Read() treats
 /// the incomplete records next to them as damage.
 std::string Decompress(std::string_view block, size_t& lost);

@@ -1,30 +1,11 @@
 #include "archive/consumer_state.h"
 
-#include "archive/varint.h"
+#include "archive/field_reader.h"
 
 namespace martlet::archive {
 namespace {
 
 constexpr int64_t kSecondNs = 1'000'000'000;
-
-/// Takes numbers off a text until one is missing.
-class Numbers {
- public:
-  explicit Numbers(std::string_view text) : rest_(text) {}
-
-  uint64_t Next() {
-    uint64_t value = 0;
-    if (!TakeUvarint(rest_, value)) failed_ = true;
-    return failed_ ? 0 : value;
-  }
-  int64_t NextSigned() { return Unzigzag(Next()); }
-  // Each entry has a byte at least, so a wrong number of them ends soon.
-  bool failed() const { return failed_; }
-
- private:
-  std::string_view rest_;
-  bool failed_ = false;
-};
 
 // Times beyond those of the clock are no times.
 int64_t Nanoseconds(int64_t seconds) {
@@ -39,7 +20,7 @@ std::optional<ConsumerState> ReadConsumerState(std::string_view text) {
   constexpr uint64_t kSequenceMax = uint64_t{1} << 63U;
   if (text.size() < 2 || text[0] != kMagic || (text[1] != 1 && text[1] != 2)) return std::nullopt;
   const bool is_old = text[1] == 1;
-  Numbers numbers(text.substr(2));
+  FieldReader numbers(text.substr(2));
   ConsumerState state;
   state.floor.consumer = numbers.Next();
   state.floor.stream = numbers.Next();

@@ -14,21 +14,18 @@ namespace {
 
 absl::Status Wrong(const std::string& text) { return absl::InvalidArgumentError(text); }
 
-struct BackupState {
-  using IsObject = void;
-  uint64_t first_sequence = 0;
-  uint64_t last_sequence = 0;
-  std::string last_time;
-  uint64_t consumers = 0;
+// nats-server leaves out what is removed while its backup runs. That is no loss if the message was
+// consumed or grew too old; it is one if a key was replaced.
+bool DropsOldMessages(const StreamConfig& config) {
+  return config.retention != Retention::kLimits || config.max_age_ns > 0 ||
+         config.allow_message_ttl || config.allow_schedules ||
+         (config.discard == Discard::kOld && (config.max_messages > 0 || config.max_bytes > 0));
+}
 
-  template <class F, class Self>
-  static void Fields(F& field, Self& self) {
-    field("first_seq", self.first_sequence);
-    field("last_seq", self.last_sequence);
-    field("last_ts", self.last_time);
-    field("consumer_count", self.consumers);
-  }
-};
+std::string CountMismatch(uint64_t found, uint64_t expected) {
+  return "backup has " + std::to_string(found) + " messages, but its stream had " +
+         std::to_string(expected);
+}
 
 struct BackupPosition {
   using IsObject = void;
@@ -97,9 +94,11 @@ std::string ReadState(std::string_view text, archive::ConsumerState& state) {
 
 }  // namespace
 
-BackupReader::BackupReader(StreamDraft& draft, std::string account, size_t message_bytes_max)
+BackupReader::BackupReader(StreamDraft& draft, std::string account, size_t message_bytes_max,
+                           BackupState declared)
     : draft_(draft),
       account_(std::move(account)),
+      declared_(std::move(declared)),
       archive_(message_bytes_max),
       tar_(archive::kBlockBytesMax) {}
 
@@ -136,14 +135,43 @@ absl::Status BackupReader::Take(std::string_view decoded) {
 absl::Status BackupReader::End() {
   if (!status_.ok()) return status_;
   if (!s2_.at_chunk_end() || (!is_archive_ && !is_tar_)) return Wrong("unexpected EOF");
-  if (is_archive_) return ended_ ? absl::OkStatus() : Wrong("backup was truncated");
-  if (!tar_.complete()) return Wrong("unexpected EOF");
-  if (!has_meta_) return Wrong("open meta.inf: no such file or directory");
-  return EndConsumer(nullptr);
+  if (absl::Status status = is_archive_ ? CheckArchive() : CheckTar(); !status.ok()) return status;
+  if (draft_.consumers().empty() && draft_.CountWithoutInterest() > 0) {
+    return Wrong(
+        "backup has no consumers, so interest retention would remove all of its messages: "
+        "use a backup with consumers, or restore it with limits retention");
+  }
+  return absl::OkStatus();
+}
+
+absl::Status BackupReader::CompareCount(uint64_t expected) {
+  const uint64_t found = draft_.state().messages;
+  if (found == expected) return absl::OkStatus();
+  const std::string problem = CountMismatch(found, expected);
+  if (found > expected || !DropsOldMessages(draft_.config())) return RefuseUnlessDeclared(problem);
+  faults_.push_back(problem);
+  return absl::OkStatus();
+}
+
+absl::Status BackupReader::RefuseUnlessDeclared(const std::string& problem) {
+  const uint64_t found = draft_.state().messages;
+  if (found == 0) return Wrong(problem);
+  if (declared_.messages != found) {
+    return Wrong(problem + "; to restore it anyway, set state.messages to " +
+                 std::to_string(found) + " in the request (backup.json)");
+  }
+  faults_.push_back(problem);
+  return absl::OkStatus();
 }
 
 // An archive
 // ------------------------------------------------------------------------------------------
+
+absl::Status BackupReader::CheckArchive() {
+  if (!ended_) return Wrong("backup was truncated");
+  // Tools that rewrite a backup may not know the number in advance.
+  return messages_ == 0 ? absl::OkStatus() : CompareCount(messages_);
+}
 
 absl::Status BackupReader::TakeEntry(const archive::ArchiveEntry& entry) {
   if (ended_) return absl::OkStatus();  // the reference reads no further
@@ -163,6 +191,7 @@ absl::Status BackupReader::TakeState(const archive::ArchiveEntry& entry) {
     return Wrong("error in state.json: " + wrong);
   }
   has_state_ = true;
+  messages_ = state.messages;
   consumers_left_ = state.consumers;
   last_sequence_ = state.last_sequence;
   last_time_ns_ = std::max<int64_t>(ParseTime(state.last_time).value_or(0), 0);
@@ -198,7 +227,7 @@ absl::Status BackupReader::TakeConsumer(const archive::ArchiveEntry& entry) {
   if (!wrong.empty()) return Wrong("failed to decode " + label + " state: " + wrong);
   if (!has_config) return Wrong(label + " is missing config");
   if (!has_state) return Wrong(label + " is missing state");
-  wrong = draft_.Add(name, 0, std::move(config), state);
+  wrong = draft_.Add(name, std::max<int64_t>(entry.time_ns, 0), std::move(config), state);
   return wrong.empty() ? absl::OkStatus()
                        : Wrong("failed to add consumer " + base::GoQuote(name) + ": " + wrong);
 }
@@ -220,6 +249,35 @@ absl::Status BackupReader::TakeMessage(const archive::ArchiveEntry& entry) {
 // A tar
 // ----------------------------------------------------------------------------------------------
 
+absl::Status BackupReader::CheckTar() {
+  if (!tar_.complete()) return Wrong("unexpected EOF");
+  if (!blocks_) return Wrong("open meta.inf: no such file or directory");
+  if (absl::Status status = EndConsumer(nullptr); !status.ok()) return status;
+  EndBlockIndex();
+  const BlockImport::Result result = blocks_->Finish(declared_.last_sequence);
+  faults_.insert(faults_.end(), result.damage.begin(), result.damage.end());
+  if (!result.verified) {
+    draft_.RemoveBelow(declared_.first_sequence);
+    faults_.emplace_back(
+        "it has no index that matches its blocks, so removed messages may be back");
+  }
+  const store::LogState& state = draft_.state();
+  if (result.missing > 0) {
+    return RefuseUnlessDeclared(CountMismatch(state.messages, state.messages + result.missing));
+  }
+  if (!result.verified && !result.damage.empty())
+    return RefuseUnlessDeclared(result.damage.front());
+  // Without an index.db only the request has a total. It holds if nothing was published meanwhile.
+  if (blocks_->has_index() || state.last_sequence > declared_.last_sequence)
+    return absl::OkStatus();
+  return CompareCount(declared_.messages);
+}
+
+// An index is followed by its block. Otherwise its messages count as missing.
+void BackupReader::EndBlockIndex() {
+  if (block_index_) blocks_->AddBlock(indexed_block_, {}, std::exchange(block_index_, {}));
+}
+
 absl::Status BackupReader::TakeFile(std::string_view path, std::string_view content) {
   constexpr std::string_view kBlocks = "msgs/";
   constexpr std::string_view kConsumers = "obs/";
@@ -228,16 +286,26 @@ absl::Status BackupReader::TakeFile(std::string_view path, std::string_view cont
     return Wrong("unexpected content (account=" + account_ + ")");
   }
   if (path == "meta.inf") return TakeMeta(content);
-  if (path == "errors.txt") faults_.push_back("it was not complete: " + std::string(content));
+  if (path == "errors.txt") {
+    constexpr size_t kShownBytes = 500;
+    return Wrong("nats-server could not complete this backup: " +
+                 base::GoQuote(content.substr(0, kShownBytes)));
+  }
   if (path.starts_with(kBlocks)) {
-    std::string_view number = path.substr(kBlocks.size());
-    uint64_t block = 0;
-    if (!number.ends_with(".blk")) return absl::OkStatus();  // what can be made anew
-    number.remove_suffix(4);
-    if (!has_meta_ || !ReadSequence(number, block))
-      return Wrong("unexpected file " + std::string(path));
-    for (const std::string& fault : draft_.AddBlock(block, content)) {
-      faults_.push_back(std::string(path) + ": " + fault);
+    const std::string_view name = path.substr(kBlocks.size());
+    const uint64_t block = BlockNumber(name, ".blk");
+    if (!blocks_ || (block == 0 && name.ends_with(".blk"))) {
+      return Wrong("unexpected file " + base::GoQuote(path));
+    }
+    if (block != 0) {
+      if (block != indexed_block_) EndBlockIndex();
+      blocks_->AddBlock(block, content, std::exchange(block_index_, {}));
+    }
+    if (name == "index.db") blocks_->SetIndex(content);
+    if (const uint64_t number = BlockNumber(name, ".idx"); number != 0) {
+      EndBlockIndex();
+      indexed_block_ = number;
+      block_index_ = content;
     }
   }
   if (!path.starts_with(kConsumers)) return absl::OkStatus();
@@ -262,7 +330,7 @@ absl::Status BackupReader::TakeMeta(std::string_view content) {
   }
   if (stream.name != draft_.config().name) return Wrong("stream names do not match");
   created_ns_ = ParseTime(stream.created).value_or(0);
-  has_meta_ = true;
+  if (!blocks_) blocks_.emplace(draft_, stream);
   return absl::OkStatus();
 }
 
@@ -275,7 +343,7 @@ absl::Status BackupReader::EndConsumer(const std::string* position) {
   if (draft_.consumers().size() == before) {
     return Wrong("error restoring consumer [" + base::GoQuote(name) + "]: " + wrong);
   }
-  if (!wrong.empty()) faults_.push_back("consumer '" + name + "' " + wrong);
+  if (!wrong.empty()) faults_.push_back("consumer " + base::GoQuote(name) + " " + wrong);
   return absl::OkStatus();
 }
 

@@ -5,6 +5,7 @@
 #include "jetstream/stream_backup.h"
 #include "jetstream/stream_info.h"
 #include "jetstream/stream_restore.h"
+#include "subject/reserved.h"
 #include "subject/subject.h"
 
 namespace martlet::jetstream {
@@ -13,10 +14,12 @@ namespace {
 struct RestoreRequest {
   using IsObject = void;
   StreamConfig config;
+  BackupState state;
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
     field("config", self.config);
+    field("state", self.state);
   }
 };
 
@@ -31,7 +34,9 @@ void BackUpStream(const ApiRequest& request, ApiAnswer& answer) {
       !wrong.empty()) {
     return answer.Fail(InvalidJson(wrong));
   }
-  if (!subject::IsValidLiteral(wanted.deliver_subject)) {
+  if (!subject::IsValidLiteral(wanted.deliver_subject) ||
+      subject::BreaksControlLine(wanted.deliver_subject) ||
+      subject::IsReservedDestination(wanted.deliver_subject)) {
     return answer.Fail({10015, "deliver subject not valid"});
   }
   Context& context = request.account.context();
@@ -49,7 +54,7 @@ void RestoreStream(const ApiRequest& request, ApiAnswer& answer) {
   const auto perform = [&] {
     if (request.IsEmpty()) return answer.Fail(BadRequest());
     RestoreRequest wanted;
-    // The state is what the backup had: it is not asked for.
+    // Not strict, because only a part of the state is read.
     if (const std::string wrong = ReadFields(request.message.body, {.strict = false}, wanted);
         !wrong.empty()) {
       return answer.Fail(InvalidJson(wrong));
@@ -67,7 +72,8 @@ void RestoreStream(const ApiRequest& request, ApiAnswer& answer) {
     context.host.Report(
         base::LogLevel::kInfo,
         "Starting restore for stream '" + request.account.name() + " > " + config.name + "'");
-    auto restore = std::make_unique<StreamRestore>(request.account, std::move(config));
+    auto restore = std::make_unique<StreamRestore>(request.account, std::move(config),
+                                                   std::move(wanted.state));
     if (!restore->Begin()) {
       return answer.Fail({10062, "restore failed: " + context.disk->error(), 500});
     }

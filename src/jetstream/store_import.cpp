@@ -1,138 +1,189 @@
 #include "jetstream/store_import.h"
 
 #include <algorithm>
-#include <charconv>
-#include <memory>
+#include <map>
+#include <tuple>
 
-#include "archive/block_reader.h"
-#include "archive/highway_hash.h"
-#include "archive/stream_state.h"
 #include "auth/nkey.h"
+#include "base/go_text.h"
+#include "jetstream/block_import.h"
 #include "jetstream/rfc3339.h"
 
 namespace martlet::jetstream {
 namespace {
 
-constexpr const char* kRoot = "jetstream";
-constexpr const char* kMeta = "/meta.inf";
-constexpr const char* kMetaSum = "/meta.sum";
-constexpr const char* kMetaKey = "/meta.key";
-
-bool HasRightSum(std::string_view name, std::string_view text, std::string_view sum) {
-  archive::HighwayHash hash(archive::KeyFromName(name));
-  hash.Add(text);
-  uint64_t value = hash.Finish();
-  std::string hex;
-  for (size_t i = 0; i < sizeof value; ++i, value >>= 8U) {
-    constexpr std::string_view kDigits = "0123456789abcdef";
-    hex += kDigits[value >> 4U & 15U];
-    hex += kDigits[value & 15U];
-  }
-  return sum == hex;
-}
-
-// Of `7.blk`; 0: it is no block.
-uint64_t NumberOf(std::string_view name) {
-  uint64_t number = 0;
-  const char* const end = name.data() + name.size();
-  const auto read = std::from_chars(name.data(), end, number);
-  return read.ec == std::errc() && std::string_view(read.ptr, end) == ".blk" ? number : 0;
-}
-
 std::string Counted(uint64_t count, const std::string& what) {
   return std::to_string(count) + " " + what + (count == 1 ? "" : "s");
+}
+
+// Names come from users, and reports go to a terminal.
+std::string WithoutControls(std::string_view text) {
+  std::string shown;
+  while (!text.empty()) {
+    const std::string_view rune = text.substr(0, base::DecodeRune(text).bytes);
+    const std::string quoted = base::GoQuote(rune);
+    shown +=
+        rune == "\"" || rune == "\\" ? rune : std::string_view(quoted).substr(1, quoted.size() - 2);
+    text.remove_prefix(rune.size());
+  }
+  return shown;
+}
+
+// Removals by limits leave no tombstone. Nor do some deletes and purges of servers before 2.11,
+// which did not write this metadata yet.
+bool RemovesWithoutTombstones(const StreamConfig& config) {
+  return !config.metadata.contains("_nats.req.level") || config.max_messages > 0 ||
+         config.max_bytes > 0 || config.max_messages_per_subject > 0;
+}
+
+const ForeignStreamFiles& MostAdvanced(const std::vector<ForeignStreamFiles>& replicas) {
+  const ForeignStreamFiles* best = &replicas.front();
+  if (replicas.size() == 1) return *best;
+  ForeignStreamFiles::Progress most;
+  for (const ForeignStreamFiles& replica : replicas) {
+    if (const auto progress = replica.ReadProgress(); most < progress) {
+      most = progress;
+      best = &replica;
+    }
+  }
+  return *best;
+}
+
+// Orders the replicas of a consumer: by deliveries, then by acknowledgements.
+auto ConsumerProgress(const std::optional<std::string>& position) {
+  const auto read = archive::ReadConsumerState(position.value_or(""));
+  const archive::ConsumerState state = read.value_or(archive::ConsumerState());
+  return std::tuple(read.has_value(), state.delivered.consumer, state.delivered.stream,
+                    SIZE_MAX - state.pending.size());
 }
 
 }  // namespace
 
 StoreImport::StoreImport(store::Disk& from, store::Disk& to, Report report)
-    : from_(from), to_(to), report_(report) {}
+    : StoreImport(std::vector{&from}, to, report) {}
 
-void StoreImport::Warn(const Source& source, const std::string& what) {
-  ++result_.problems;
-  report_(base::LogLevel::kWarning, source.label + ": " + what);
+StoreImport::StoreImport(std::vector<store::Disk*> from, store::Disk& to, Report report)
+    : from_(std::move(from)), to_(to), report_(report) {}
+
+std::string StoreImport::Line(const Source& source, const std::string& what) {
+  return WithoutControls("stream '" + source.account + " > " + source.name + "': " + what);
 }
 
-bool StoreImport::ReadFile(const std::string& path, std::string& text) {
-  const std::unique_ptr<store::File> file = from_.Open(path, store::Disk::Mode::kExisting);
-  return file != nullptr && file->Read(0, archive::kBlockBytesMax, text);
+// After a read error, whatever seems to be missing is not worth a report.
+void StoreImport::Warn(const Source& source, const std::string& what) {
+  if (failed()) return;
+  ++result_.problems;
+  report_(base::LogLevel::kWarning, Line(source, what));
+}
+
+void StoreImport::Fail(const std::string& error) {
+  if (!failed()) result_.error = error;
 }
 
 StoreImport::Result StoreImport::Run() {
-  for (const std::string& id : StreamFiles::List(to_)) {
-    if (const auto record = StreamFiles(to_, id).Load()) {
-      known_.emplace(record->account, record->config.name);
-    }
+  FindKnown();
+  for (const Source& source : FindSources()) {
+    if (!failed()) ImportStream(source);
   }
-  std::vector<std::string> accounts = from_.List(kRoot);
-  std::sort(accounts.begin(), accounts.end());
-  for (const std::string& account : accounts) {
-    const std::string directory = std::string(kRoot).append("/").append(account) + "/streams";
-    std::vector<std::string> streams = from_.List(directory);
-    std::sort(streams.begin(), streams.end());
-    for (const std::string& name : streams) {
-      if (!result_.error.empty()) return result_;
-      ImportStream({.account = account,
-                    .directory = std::string(directory).append("/").append(name),
-                    .label = std::string("stream '").append(account).append(" > ") + name + "'"});
-    }
-  }
+  result_.error = WithoutControls(result_.error);
   return result_;
 }
 
 void StoreImport::Undo() {
-  for (const std::string& id : made_) StreamFiles(to_, id).Remove();
+  for (const std::string& id : made_) {
+    if (!StreamFiles(to_, id).Remove())
+      report_(base::LogLevel::kWarning,
+              "an imported stream could not be removed again: " + to_.error());
+  }
   made_.clear();
 }
 
+void StoreImport::FindKnown() {
+  StreamFiles::RemoveRemains(to_);
+  const auto ids = StreamFiles::ListIds(to_);
+  if (!ids) return Fail(to_.error());
+  for (const std::string& id : *ids) {
+    StreamFiles files(to_, id);
+    if (const auto record = files.Load()) known_.emplace(record->account, record->config.name);
+    if (!files.read_error().empty()) Fail(files.read_error());
+  }
+}
+
+std::vector<StoreImport::Source> StoreImport::FindSources() {
+  std::map<std::pair<std::string, std::string>, std::vector<ForeignStreamFiles>> found;
+  for (store::Disk* const disk : from_) {
+    const auto accounts = disk->ReadDirectory("jetstream");
+    if (!accounts) Fail(disk->error());
+    for (const std::string& account : accounts.value_or(std::vector<std::string>())) {
+      if (account == "lost+found") continue;  // of a mount point; only root can read it
+      const std::string streams = std::string("jetstream/").append(account) + "/streams";
+      for (const std::string& name : ListForeign(*disk, streams, result_.error)) {
+        const std::string directory = std::string(streams).append("/").append(name);
+        if (ListForeign(*disk, directory, result_.error).empty()) continue;
+        found[{account, name}].emplace_back(*disk, directory, name, result_.error);
+      }
+    }
+  }
+  std::vector<Source> sources;
+  sources.reserve(found.size());
+  for (auto& [key, replicas] : found)
+    sources.push_back({key.first, key.second, std::move(replicas)});
+  return sources;
+}
+
 void StoreImport::ImportStream(const Source& source) {
-  std::optional<ForeignStream> read = ReadStream(source);
-  if (!read) return;
-  const int64_t created = ParseTime(read->created).value_or(0);
-  StreamConfig& config = *read;
-  if (!known_.emplace(source.account, config.name).second) {
+  if (known_.contains({source.account, source.name})) {
     return Warn(source, "already exists and was not changed");
   }
+  const ForeignStreamFiles& files = MostAdvanced(source.replicas);
+  const std::optional<ForeignStream> original = ReadStream(source, files);
+  if (!original || failed()) return;
+  if (original->replicas <= 1 && source.replicas.size() > 1) {
+    return Fail(Line(source, "is in several directories but is not replicated: keep " +
+                                 files.directory() + " in only one of them"));
+  }
+  StreamConfig config = static_cast<const StreamConfig&>(*original);
   CheckConfig(source, config);
   const std::string id = auth::NewNuid();
-  StreamDraft draft(&to_, id, config);
-  if (!draft.Begin()) return Fail();
-  ImportMessages(source, draft);
-  for (const std::string& name : from_.List(source.directory + "/obs")) {
-    ImportConsumer(source, name, draft);
-  }
-  if (!draft.Finish(source.account, created)) {
-    return Fail();
-  }
+  StreamDraft draft(&to_, id, std::move(config));
+  if (!draft.Begin()) return Fail(to_.error());
+  ImportMessages(source, files, *original, draft);
+  ImportConsumers(source, draft);
+  if (failed()) return;
+  if (!draft.Finish(source.account, ParseTime(original->created).value_or(0)))
+    return Fail(to_.error());
   made_.push_back(id);
   ++result_.streams;
   result_.consumers += draft.consumers().size();
   result_.messages += draft.state().messages;
-  report_(base::LogLevel::kInfo, source.label + ": " + Counted(draft.state().messages, "message") +
-                                     ", " + Counted(draft.consumers().size(), "consumer"));
+  report_(base::LogLevel::kInfo, Line(source, Counted(draft.state().messages, "message") + ", " +
+                                                  Counted(draft.consumers().size(), "consumer")));
 }
 
-std::optional<ForeignStream> StoreImport::ReadStream(const Source& source) {
-  std::string text;
-  std::string sum;
-  if (ReadFile(source.directory + kMetaKey, text)) {
-    Warn(source,
-         "is encrypted and was left out: start nats-server with its key, and use "
-         "'nats stream backup' and 'nats stream restore'");
+std::optional<ForeignStream> StoreImport::ReadStream(const Source& source,
+                                                     const ForeignStreamFiles& files) {
+  const auto leave_out = [&](const std::string& why) {
+    Warn(source, why);
     return std::nullopt;
+  };
+  if (files.IsEncrypted()) {
+    return leave_out(
+        "is encrypted and was left out: start nats-server with its key, and use "
+        "'nats stream backup' and 'nats stream restore'");
   }
+  const std::optional<ForeignStreamFiles::Meta> meta = files.ReadMeta();
+  if (!meta) return leave_out("has no configuration (meta.inf) and was left out");
   ForeignStream stream;
-  if (!ReadFile(source.directory + kMeta, text)) {
-    Warn(source, "has no configuration (meta.inf) and was left out");
-    return std::nullopt;
-  }
-  const std::string wrong = ReadFields(text, {.strict = false}, stream);
+  const std::string wrong = ReadFields(meta->text, {.strict = false}, stream);
   if (!wrong.empty() || !IsAssetName(stream.name)) {
-    Warn(source, "has a damaged configuration (meta.inf) and was left out" +
+    return leave_out("has a damaged configuration (meta.inf) and was left out" +
                      (wrong.empty() ? "" : ": " + wrong));
-    return std::nullopt;
   }
-  if (!ReadFile(source.directory + kMetaSum, sum) || !HasRightSum(stream.name, text, sum)) {
+  // nats-server ignores such a directory too.
+  if (stream.name != source.name) {
+    return leave_out("is a copy of stream '" + stream.name + "' and was left out");
+  }
+  if (!meta->has_right_sum) {
     Warn(source, "has a configuration that is not as nats-server wrote it: please check it");
   }
   return stream;
@@ -142,6 +193,11 @@ std::optional<ForeignStream> StoreImport::ReadStream(const Source& source) {
 void StoreImport::CheckConfig(const Source& source, StreamConfig& config) {
   if (config.replicas > 1) {
     Warn(source, "had " + std::to_string(config.replicas) + " replicas, and has one now");
+    if (std::cmp_less(source.replicas.size(), config.replicas)) {
+      Warn(source,
+           "lacks any messages and consumers that only other members have: name their directories "
+           "too");
+    }
     config.replicas = 1;
   }
   config.storage = Storage::kFile;
@@ -156,50 +212,80 @@ void StoreImport::CheckConfig(const Source& source, StreamConfig& config) {
   }
 }
 
-void StoreImport::ImportMessages(const Source& source, StreamDraft& draft) {
-  std::vector<uint64_t> blocks;
-  for (const std::string& name : from_.List(source.directory + "/msgs")) {
-    if (const uint64_t number = NumberOf(name); number != 0) blocks.push_back(number);
+void StoreImport::ImportMessages(const Source& source, const ForeignStreamFiles& files,
+                                 const StreamConfig& original, StreamDraft& draft) {
+  BlockImport blocks(draft, original);
+  if (const auto index = files.ReadIndex()) blocks.SetIndex(*index);
+  const std::vector<uint64_t> numbers = files.Blocks();
+  for (const uint64_t number : numbers) {
+    blocks.AddBlock(number, files.ReadBlock(number), files.ReadBlockIndex(number));
+    if (!draft.Commit()) Fail(to_.error());
+    if (failed()) return;
   }
-  std::sort(blocks.begin(), blocks.end());
-  for (const uint64_t block : blocks) ImportBlock(source, block, draft);
-  std::string text;
-  if (!ReadFile(source.directory + "/msgs/index.db", text)) return;
-  const auto state = archive::ReadStreamState(draft.config().name, text);
-  if (!state) return;
-  draft.RemoveBelow(state->first_sequence);
-  if (state->last_sequence > draft.state().last_sequence) {
-    Warn(source, "lacks the messages after " + std::to_string(draft.state().last_sequence) +
-                     ", up to " + std::to_string(state->last_sequence));
-    draft.Reach(state->last_sequence, state->last_time_ns);
+  const BlockImport::Result result = blocks.Finish();
+  for (const std::string& damage : result.damage) Warn(source, damage);
+  if (numbers.empty() && !blocks.has_index()) Warn(source, "has no message files");
+  if (result.missing > 0) {
+    const std::string counts = "has " + Counted(draft.state().messages, "message") +
+                               ", but nats-server counted " +
+                               std::to_string(draft.state().messages + result.missing);
+    if (result.damage.empty()) {
+      return Fail(Line(source, counts + ": check that " + files.directory() +
+                                   " is complete; to accept what is there, remove msgs/index.db, "
+                                   "or each msgs/N.idx that has no N.blk"));
+    }
+    Warn(source, counts);
+  }
+  if (result.verified) return;
+  const std::string unverified = "has no up-to-date index to compare with, as after a crash";
+  if (RemovesWithoutTombstones(original)) {
+    Warn(source, unverified + ": removed messages may be back, as they would be in nats-server");
+  } else {
+    report_(base::LogLevel::kInfo, Line(source, unverified));
   }
 }
 
-void StoreImport::ImportBlock(const Source& source, uint64_t number, StreamDraft& draft) {
-  const std::string name = "msgs/" + std::to_string(number) + ".blk";
-  std::string text;
-  if (!ReadFile(source.directory + "/" + name, text)) {
-    return Warn(source, name + " cannot be read: " + from_.error());
+void StoreImport::ImportConsumers(const Source& source, StreamDraft& draft) {
+  std::set<std::string> names;
+  for (const ForeignStreamFiles& replica : source.replicas) {
+    for (std::string& name : replica.Consumers()) names.insert(std::move(name));
   }
-  for (const std::string& fault : draft.AddBlock(number, text)) {
-    Warn(source, std::string(name).append(": ").append(fault));
-  }
-  if (!draft.Commit()) Fail();
+  for (const std::string& name : names) ImportConsumer(source, name, draft);
+  const uint64_t unwanted = draft.CountWithoutInterest();
+  if (unwanted == 0) return;
+  const std::string what =
+      "has " + Counted(unwanted, "message") +
+      " that no stored consumer needs, which interest retention removes at the first start";
+  if (!names.empty()) return Warn(source, what);
+  Fail(Line(source, what +
+                        ": if its consumers are on other members of a cluster, name their "
+                        "directories too; to go on without the stream, move " +
+                        source.replicas.front().directory() + " away"));
 }
 
 void StoreImport::ImportConsumer(const Source& source, const std::string& name,
                                  StreamDraft& draft) {
-  const std::string directory = source.directory + "/obs/" + name;
-  std::string meta;
-  std::string position;
-  if (!ReadFile(directory + kMeta, meta)) {
-    return Warn(source, "consumer '" + name + "' has no configuration and was left out");
+  std::optional<ForeignStreamFiles::Meta> meta;
+  std::optional<std::string> position;
+  for (const ForeignStreamFiles& replica : source.replicas) {
+    auto its_meta = replica.ReadConsumerMeta(name);
+    auto its_position = replica.ReadConsumerState(name);
+    if (its_meta && (!meta || ConsumerProgress(position) < ConsumerProgress(its_position))) {
+      meta = std::move(its_meta);
+      position = std::move(its_position);
+    }
   }
-  const bool has_position = ReadFile(directory + "/o.dat", position);
-  if (std::string wrong = draft.AddConsumer(name, meta, has_position ? &position : nullptr);
-      !wrong.empty()) {
-    Warn(source, "consumer '" + name + "' " + wrong);
-  }
+  const size_t before = draft.consumers().size();
+  const std::string wrong =
+      meta ? draft.AddConsumer(name, meta->text, position ? &*position : nullptr)
+           : "has no configuration";
+  if (wrong.empty()) return;
+  const std::string what = "consumer '" + name + "' " + wrong;
+  if (draft.consumers().size() > before) return Warn(source, what);
+  if (draft.config().retention == Retention::kLimits)
+    return Warn(source, what + "; it was left out");
+  Fail(Line(source, what + "; the stream's retention depends on it: repair or remove " +
+                        source.replicas.front().directory() + "/obs/" + name));
 }
 
 }  // namespace martlet::jetstream

@@ -13,13 +13,19 @@
 #include <absl/functional/function_ref.h>
 
 #include "base/log_line.h"
+#include "jetstream/foreign_stream.h"
 #include "jetstream/stream_draft.h"
 #include "store/disk.h"
 
 namespace martlet::jetstream {
 
 /// Reads the files of a nats-server in `store_dir`, and writes the same streams, messages and
-/// consumers in our format. Damaged parts are skipped and reported.
+/// consumers in our format. Damaged parts are skipped and reported. Given the directories of
+/// several members of a cluster, it takes the most advanced replica of each stream and of each
+/// consumer.
+///
+/// It stops with an error if a file cannot be read or written, if messages are missing that no
+/// damage explains, or if an interest stream or a work queue would lack a consumer.
 ///
 /// Thread: one.
 /// Bound:  one file of messages in memory, and the index of one stream.
@@ -33,12 +39,13 @@ class StoreImport {
     size_t consumers = 0;
     uint64_t messages = 0;
     size_t problems = 0;  // lines that are no information
-    std::string error;    // of the target disk: the import is incomplete
+    std::string error;    // the import is incomplete: call Undo()
   };
 
   /// `from` is its `store_dir`, which is only read. A stream that `to` has already stays as it is
   /// there. All are borrowed.
   StoreImport(store::Disk& from, store::Disk& to, Report report);
+  StoreImport(std::vector<store::Disk*> from, store::Disk& to, Report report);
 
   Result Run();
   /// Removes everything that Run() has written.
@@ -47,21 +54,25 @@ class StoreImport {
  private:
   struct Source {
     std::string account;
-    std::string directory;  // of the stream
-    std::string label;      // for reports
+    std::string name;
+    std::vector<ForeignStreamFiles> replicas;
   };
 
+  void FindKnown();
+  std::vector<Source> FindSources();
   void ImportStream(const Source& source);
-  std::optional<ForeignStream> ReadStream(const Source& source);
+  std::optional<ForeignStream> ReadStream(const Source& source, const ForeignStreamFiles& files);
   void CheckConfig(const Source& source, StreamConfig& config);
-  void ImportMessages(const Source& source, StreamDraft& draft);
-  void ImportBlock(const Source& source, uint64_t number, StreamDraft& draft);
+  void ImportMessages(const Source& source, const ForeignStreamFiles& files,
+                      const StreamConfig& original, StreamDraft& draft);
+  void ImportConsumers(const Source& source, StreamDraft& draft);
   void ImportConsumer(const Source& source, const std::string& name, StreamDraft& draft);
-  bool ReadFile(const std::string& path, std::string& text);
+  static std::string Line(const Source& source, const std::string& what);
   void Warn(const Source& source, const std::string& what);
-  void Fail() { result_.error = to_.error(); }
+  void Fail(const std::string& error);
+  bool failed() const { return !result_.error.empty(); }
 
-  store::Disk& from_;
+  const std::vector<store::Disk*> from_;
   store::Disk& to_;
   const Report report_;
   Result result_;

@@ -15,6 +15,8 @@ namespace {
 
 constexpr int64_t kInterestWaitNs = 2 * kSecondNs;
 constexpr int64_t kAckWaitNs = 5 * kSecondNs;
+// What a kept message takes beside its text: a node of the map, and the allocator's rounding.
+constexpr size_t kKeptOverheadBytes = 96;
 
 // As the reference: 0 stands for the default, anything else is brought into the range.
 int64_t Within(int64_t asked, int64_t standard, int64_t most) {
@@ -42,7 +44,8 @@ StreamBackup::StreamBackup(Stream& stream, const BackupRequest& request)
       deliver_subject_(request.deliver_subject),
       ack_subject_("$JS.SNAPSHOT.ACK." + name_ + "." + context_.NewId()),
       next_(stream.log().state().first_sequence),
-      last_(stream.log().state().last_sequence) {
+      last_(stream.log().state().last_sequence),
+      left_(stream.log().state().messages) {
   constexpr int64_t kKiB = 1024;
   constexpr int64_t kMiB = kKiB * kKiB;
   const int64_t chunk_bytes = Within(request.chunk_bytes, 128 * kKiB, kMiB);
@@ -63,6 +66,7 @@ StreamBackup::StreamBackup(Stream& stream, const BackupRequest& request)
 }
 
 StreamBackup::~StreamBackup() {
+  Release(kept_bytes_);
   if (Stream* const stream = FindStream()) stream->RemoveBackup(*this);
 }
 
@@ -113,16 +117,32 @@ void StreamBackup::OnAck(const Incoming& /*message*/) {
   context_.host.WantWork();
 }
 
+void StreamBackup::Release(size_t kept_bytes) {
+  kept_bytes_ -= kept_bytes;
+  context_.backup_bytes -= kept_bytes;
+}
+
+void StreamBackup::Fail(std::string why) {
+  failure_ = std::move(why);
+  kept_.clear();
+  Release(kept_bytes_);
+  context_.host.WantWork();
+}
+
 void StreamBackup::OnRemoved(const Stream& stream, uint64_t sequence) {
+  if (!failure_.empty() || sequence < next_ || sequence > last_ || kept_.contains(sequence)) return;
+  if (kept_bytes_ > kKeptBytesMax || context_.backup_bytes > kAllKeptBytesMax) {
+    return Fail("too many messages were removed during the backup, try again");
+  }
   store::StoredMessage message;
-  if (sequence < next_ || sequence > last_ || !stream.log().Read(sequence, message)) return;
-  if (kept_bytes_ > kKeptBytesMax) {
-    ++missed_;
-    return;
+  if (!stream.log().Read(sequence, message)) {
+    return Fail("cannot read message " + std::to_string(sequence));
   }
   std::string& entry = kept_[sequence];
   AppendMessage(message, entry);
-  kept_bytes_ += entry.size();
+  const size_t bytes = entry.capacity() + kKeptOverheadBytes;
+  kept_bytes_ += bytes;
+  context_.backup_bytes += bytes;
 }
 
 // Adds the next message to the archive, or its end.
@@ -133,17 +153,21 @@ void StreamBackup::AddNext(Stream& stream) {
   if (kept != kept_.end() && (sequence == 0 || kept->first < sequence)) {
     next_ = kept->first + 1;
     plain_ += kept->second;
-    kept_bytes_ -= kept->second.size();
+    --left_;
+    Release(kept->second.capacity() + kKeptOverheadBytes);
     kept_.erase(kept);
     return;
   }
   complete_ = sequence == 0 || sequence > last_;
+  if (complete_ && left_ != 0) return Fail("stream lost messages during the backup");
   if (complete_) return archive::AppendEntry({}, plain_);
   next_ = sequence + 1;
   store::StoredMessage message;
   if (stream.log().Read(sequence, message)) {
     AppendMessage(message, plain_);
+    --left_;
   } else {
+    Fail("cannot read message " + std::to_string(sequence));
     stream.DropDamaged(sequence);
   }
 }
@@ -151,7 +175,7 @@ void StreamBackup::AddNext(Stream& stream) {
 // Adds messages to the archive, and what it has to the output.
 void StreamBackup::Fill(Stream& stream) {
   constexpr size_t kPlainBytes = size_t{256} << 10U;
-  while (plain_.size() < kPlainBytes && !complete_) AddNext(stream);
+  while (plain_.size() < kPlainBytes && !complete_ && failure_.empty()) AddNext(stream);
   packed_.erase(0, packed_sent_);
   packed_sent_ = 0;
   const iovec piece = {plain_.data(), plain_.size()};
@@ -195,6 +219,7 @@ Task::Progress StreamBackup::Continue() {
     Arm(kAckWaitNs);
   }
   for (int parts = 0; parts < kPartsInTurn; ++parts) {
+    if (!failure_.empty()) return End("500 " + failure_, failure_);
     if (!SendChunks()) {
       return timed_out_ ? End("408 No Flow Response", "no flow response") : Progress::kWaits;
     }
@@ -223,11 +248,6 @@ Task::Progress StreamBackup::End(std::string_view status, std::string_view error
          });
   const std::string label = " stream '" + account_.name() + " > " + name_ + "'";
   const std::string took = base::GoDuration(std::chrono::nanoseconds(now - began_ns_));
-  if (missed_ > 0) {
-    context_.host.Report(base::LogLevel::kWarning, "Snapshot for" + label + " lacks " +
-                                                       std::to_string(missed_) +
-                                                       " messages that were removed meanwhile");
-  }
   if (error.empty()) {
     context_.host.Report(base::LogLevel::kInfo, "Completed snapshot of" + label + " in " + took);
   } else {

@@ -37,18 +37,20 @@ struct BackupRequest {
 
 /// Sends the present messages and consumers of the stream as one archive, in chunks. Publishing
 /// continues. A message that is removed meanwhile is kept until its turn, because its replacement,
-/// as in a bucket, is not in the backup. Only a purge leaves a gap.
+/// as in a bucket, is not in the backup. A backup that cannot have every message fails: it ends
+/// with status 500, and its archive has no end mark, so that no server restores it.
 ///
 /// It ends when all is sent, when the receiver has gone or no longer answers, or with the stream.
 ///
 /// Thread: that of the engine.
-/// Bound:  a part of the archive in memory, chunks for one window on their way, and kKeptBytesMax
-/// of
-///         messages that have gone; others are missing then, and the log says so.
+/// Bound:  a part of the archive in memory, and chunks for one window on their way. Removed
+/// messages
+///         take kKeptBytesMax, and kAllKeptBytesMax for all backups; beyond that the backup fails.
 /// Source: docs/spec/jetstream-cluster-and-store.md sections 4.1 and 4.2.
 class StreamBackup final : public Task {
  public:
   static constexpr size_t kKeptBytesMax = size_t{64} << 20U;
+  static constexpr size_t kAllKeptBytesMax = 4 * kKeptBytesMax;
 
   StreamBackup(Stream& stream, const BackupRequest& request);
   ~StreamBackup() override;
@@ -62,6 +64,8 @@ class StreamBackup final : public Task {
   void OnTimer();
   void Arm(int64_t wait_ns);
   Stream* FindStream() const;
+  void Fail(std::string why);
+  void Release(size_t kept_bytes);
   void AddNext(Stream& stream);
   void WriteHead(const Stream& stream, bool with_consumers);
   void Fill(Stream& stream);
@@ -87,7 +91,8 @@ class StreamBackup final : public Task {
   const uint64_t last_;
   std::map<uint64_t, std::string> kept_;  // entries of messages that have gone, by sequence
   size_t kept_bytes_ = 0;
-  uint64_t missed_ = 0;
+  uint64_t left_;          // messages that are not in the archive yet
+  std::string failure_;    // without users' text, because it becomes a header
   bool complete_ = false;  // the archive has its end
   std::string plain_;      // the next part of the archive
   std::string packed_;     // the same compressed; from packed_sent_ on it is to be sent

@@ -4,18 +4,16 @@
 #include <limits>
 #include <optional>
 
-#include "archive/block_reader.h"
 #include "jetstream/rfc3339.h"
 #include "json/writer.h"
+#include "store/subject_filter.h"
 
 namespace martlet::jetstream {
 namespace {
 
 // It stands in a line of the protocol whenever the message is delivered.
 bool IsSubject(std::string_view subject) {
-  return !subject.empty() && std::all_of(subject.begin(), subject.end(), [](char c) {
-    return static_cast<uint8_t>(c) > ' ' && c != '\x7f';
-  });
+  return !subject.empty() && subject.find_first_of(" \t\r\n") == subject.npos;
 }
 
 }  // namespace
@@ -45,48 +43,6 @@ std::string StreamDraft::Add(const store::StoredMessage& message) {
   return {};
 }
 
-std::vector<std::string> StreamDraft::AddBlock(uint64_t number, std::string_view block) {
-  std::vector<std::string> faults;
-  std::string plain;
-  if (archive::IsCompressed(block)) {
-    size_t lost = 0;
-    plain = archive::Decompress(block, lost);
-    if (lost > 0) faults.push_back(std::to_string(lost) + " compressed parts are damaged");
-    block = plain;
-  }
-  uint64_t refused = 0;
-  const auto take = [&](const archive::BlockRecord& record) {
-    const uint64_t last = log_->state().last_sequence;
-    if (record.kind == archive::BlockRecord::Kind::kMessage) {
-      // One that stands there twice was counted already.
-      if (record.sequence > last && !Add({.sequence = record.sequence,
-                                          .time_ns = record.time_ns,
-                                          .subject = record.subject,
-                                          .headers = record.headers,
-                                          .body = record.body})
-                                         .empty()) {
-        ++refused;
-      }
-    } else if (record.sequence > last) {
-      Reach(record.sequence, record.time_ns);
-    } else {
-      log_->Remove(record.sequence);
-      // Of one that was overwritten before, the time is only known now.
-      if (record.sequence == last && record.time_ns > log_->state().last_time_ns) {
-        log_->SkipTo(last, record.time_ns);
-      }
-    }
-  };
-  for (const archive::Damage& damage :
-       archive::BlockReader(config_.name, number).Read(block, take)) {
-    faults.push_back(std::to_string(damage.bytes) +
-                     " damaged bytes were left out, behind message " +
-                     std::to_string(damage.after));
-  }
-  if (refused > 0) faults.push_back(std::to_string(refused) + " records are no messages");
-  return faults;
-}
-
 void StreamDraft::Reach(uint64_t sequence, int64_t time_ns) {
   const uint64_t last = log_->state().last_sequence;
   if (sequence > last && sequence <= kSequenceMax) log_->SkipTo(sequence, time_ns);
@@ -99,10 +55,11 @@ std::string StreamDraft::Add(std::string_view name, int64_t created_ns, Consumer
   if (consumer_names_.size() == kConsumersMax) return "is one too many";
   if (!consumer_names_.emplace(name).second) return "is there twice";
   if (config.durable.empty()) config.name = name;
+  config.replicas = std::min<int64_t>(config.replicas, config_.replicas);
   const Settings settings = WithoutLimits();
   ApiError error = FillIn(settings, {}, config_, false, config);
   if (!error) error = Check(settings, {}, config_, config);
-  if (error) return "cannot be one here: " + error.text;
+  if (error) return "is not valid here: " + error.text;
   ConsumerRecord record = {.name = std::string(name),
                            .created_ns = created_ns,
                            .config = std::move(config),
@@ -124,15 +81,61 @@ std::string StreamDraft::AddConsumer(std::string_view name, std::string_view met
                                      const std::string* position) {
   ForeignConsumer consumer;
   if (std::string wrong = ReadFields(meta, {.strict = false}, consumer); !wrong.empty()) {
-    return "has a damaged configuration and was left out: " + wrong;
+    return "has a damaged configuration: " + wrong;
   }
   const auto state = position == nullptr ? std::optional<archive::ConsumerState>()
                                          : archive::ReadConsumerState(*position);
-  // Whoever does not know where it stood gets all again.
-  std::string wrong = Add(name, ParseTime(consumer.created).value_or(0), consumer,
-                          state.value_or(archive::ConsumerState()));
+  const int64_t created_ns = ParseTime(consumer.created).value_or(0);
+  archive::ConsumerState start = state.value_or(archive::ConsumerState());
+  // A replica has no position before the first delivery.
+  if (start.delivered.consumer == 0 && start.delivered.stream == 0) {
+    start.delivered.stream = start.floor.stream = StartOf(consumer, created_ns) - 1;
+  }
+  std::string wrong = Add(name, created_ns, consumer, start);
   if (!wrong.empty()) return wrong;
-  return state ? "" : "has lost its position, and begins with the first message";
+  return state ? ""
+               : "has no stored position, and begins at sequence " +
+                     std::to_string(start.delivered.stream + 1);
+}
+
+// Where the consumer began when it was created. In doubt it gets too much rather than too little.
+uint64_t StreamDraft::StartOf(const ConsumerConfig& config, int64_t created_ns) const {
+  uint64_t first = 1;
+  if (config.deliver_policy == DeliverPolicy::kByStartSequence) {
+    first = config.start_sequence;
+  } else if (config.deliver_policy == DeliverPolicy::kByStartTime) {
+    first = log_->FromTime(ParseTime(config.start_time).value_or(0));
+  } else if (config.deliver_policy == DeliverPolicy::kNew) {
+    first = log_->FromTime(created_ns);
+  }
+  return std::max<uint64_t>(first, 1);
+}
+
+uint64_t StreamDraft::CountWithoutInterest() const {
+  if (config_.retention != Retention::kInterest) return 0;
+  std::set<uint64_t> delivered;                                    // and not acknowledged
+  std::vector<std::pair<uint64_t, store::SubjectFilter>> readers;  // with their first sequence
+  for (const ConsumerRecord& consumer : consumers_) {
+    for (size_t i = 0; i < consumer.pending.size(); i += 3) {
+      delivered.insert(static_cast<uint64_t>(consumer.pending[i]));
+    }
+    for (size_t i = 0; i < consumer.redelivered.size(); i += 2) {
+      delivered.insert(consumer.redelivered[i]);
+    }
+    const bool acks_each = consumer.config.ack_policy == AckPolicy::kExplicit;
+    readers.emplace_back(acks_each ? consumer.next : consumer.floor.back() + 1,
+                         store::SubjectFilter(consumer.config.AllFilters()));
+  }
+  uint64_t count = 0;
+  const store::SubjectFilter all;
+  for (uint64_t at = log_->Next(all, 1); at != 0; at = log_->Next(all, at + 1)) {
+    const std::string_view subject = log_->SubjectOf(at)->text();
+    const auto needs = [&](const auto& reader) {
+      return at >= reader.first && reader.second.Matches(subject);
+    };
+    if (!delivered.contains(at) && std::none_of(readers.begin(), readers.end(), needs)) ++count;
+  }
+  return count;
 }
 
 bool StreamDraft::Finish(const std::string& account, int64_t created_ns) {
@@ -151,7 +154,7 @@ bool StreamDraft::Finish(const std::string& account, int64_t created_ns) {
       json::Writer json(text);
       WriteFields(consumer, json);
       const std::string id = StreamFiles::NewConsumerId(std::to_string(++number));
-      if (!files_->Consumer(id).Save(text, true)) return false;
+      if (!files_->Consumer(id).SaveTwice(text)) return false;
     }
     if (!files_->Save({account, created_ns, config_}) || !files_->Finish()) return false;
   }

@@ -44,12 +44,12 @@ class StreamDraft {
 
   const StreamConfig& config() const { return config_; }
   const store::LogState& state() const { return log_->state(); }
+  const store::MessageLog& log() const { return *log_; }
 
   /// Adds a message and returns an empty text, or the reason for refusing it. It must follow all
   /// earlier ones; sequences in between count as removed.
   std::string Add(const store::StoredMessage& message);
-  /// Adds a message file of nats-server, `<number>.blk`. Returns a description of any damage.
-  std::vector<std::string> AddBlock(uint64_t number, std::string_view block);
+  void Remove(uint64_t sequence) { log_->Remove(sequence); }
   void RemoveBelow(uint64_t sequence) { log_->RemoveBelow(sequence); }
   /// All up to this sequence were given away.
   void Reach(uint64_t sequence, int64_t time_ns);
@@ -58,10 +58,13 @@ class StreamDraft {
   /// refusing it.
   std::string Add(std::string_view name, int64_t created_ns, ConsumerConfig config,
                   const archive::ConsumerState& state);
-  /// The same for the files of nats-server: `meta.inf`, and `o.dat` if it is there.
+  /// The same for the files of nats-server: `meta.inf`, and `o.dat` if it is there. Call it after
+  /// the last message. It also returns a text for a consumer that was added without its position.
   std::string AddConsumer(std::string_view name, std::string_view meta,
                           const std::string* position);
   const std::vector<ConsumerRecord>& consumers() const { return consumers_; }
+  /// The number of messages that an interest stream with these consumers removes when it starts.
+  uint64_t CountWithoutInterest() const;
 
   /// Writes the content so far. If it returns false, the disk has the reason.
   bool Commit() { return log_->Commit(false); }
@@ -73,6 +76,8 @@ class StreamDraft {
   std::unique_ptr<store::MessageLog> TakeLog() { return std::move(log_); }
 
  private:
+  uint64_t StartOf(const ConsumerConfig& config, int64_t created_ns) const;
+
   StreamConfig config_;
   std::unique_ptr<StreamFiles> files_;  // null: in memory
   std::unique_ptr<store::MessageLog> log_;

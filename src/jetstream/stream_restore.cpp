@@ -15,13 +15,14 @@ ApiError RestoreFailed(const std::string& why) { return {10062, "restore failed:
 
 }  // namespace
 
-StreamRestore::StreamRestore(Account& account, StreamConfig config)
+StreamRestore::StreamRestore(Account& account, StreamConfig config, BackupState declared)
     : account_(account),
       context_(account.context()),
       subject_("$JS.SNAPSHOT.RESTORE." + config.name + "." + context_.NewId()),
       began_ns_(context_.now()),
       draft_(context_.disk, context_.NewId(), std::move(config)),
-      reader_(draft_, account.name(), static_cast<size_t>(context_.settings.max_payload_bytes)) {
+      reader_(draft_, account.name(), static_cast<size_t>(context_.settings.max_payload_bytes),
+              std::move(declared)) {
   inlet_ = std::make_unique<Inlet>(context_, account_.id(), subject_,
                                    Handler::Bind<&StreamRestore::OnChunk>(this));
   Advise(context_, account_.id(), "ADVISORY.STREAM.RESTORE_CREATE." + draft_.config().name,
@@ -46,7 +47,7 @@ void StreamRestore::OnTimer() {
 }
 
 void StreamRestore::OnChunk(const Incoming& message) {
-  waiting_bytes_ += message.body.size();
+  waiting_bytes_ += sizeof(Chunk) + message.reply.size() + message.body.size();
   overrun_ |= waiting_bytes_ > kWaitingBytesMax;
   if (!overrun_) chunks_.push_back({std::string(message.reply), std::string(message.body)});
   Arm();
@@ -102,7 +103,7 @@ Task::Progress StreamRestore::Continue() {
     }
     if (chunk.read < chunk.bytes.size()) continue;
     received_bytes_ += chunk.bytes.size();
-    waiting_bytes_ -= chunk.bytes.size();
+    waiting_bytes_ -= sizeof(Chunk) + chunk.reply.size() + chunk.bytes.size();
     context_.Send(account_.id(), chunk.reply, {}, {});
     chunks_.pop_front();
     Arm();
@@ -118,13 +119,13 @@ void StreamRestore::Finish(const Chunk& chunk, ApiError error) {
   const std::string name = draft_.config().name;
   const std::string label = "stream '" + account_.name() + " > " + name + "'";
   const std::string took = base::GoDuration(std::chrono::nanoseconds(context_.now() - began_ns_));
-  for (const std::string& fault : reader_.faults()) {
-    context_.host.Report(base::LogLevel::kWarning,
-                         std::string("Restore of ").append(label).append(": ") + fault);
-  }
   if (!error) {
     const absl::Status whole = reader_.End();
     if (!whole.ok()) error = RestoreFailed(std::string(whole.message()));
+  }
+  for (const std::string& fault : reader_.faults()) {
+    context_.host.Report(base::LogLevel::kWarning,
+                         std::string("Restore of ").append(label).append(": ") + fault);
   }
   Stream* stream = nullptr;
   if (!error) {

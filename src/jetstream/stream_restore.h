@@ -29,7 +29,7 @@ class StreamRestore final : public Task {
   static constexpr size_t kWaitingBytesMax = size_t{64} << 20U;
 
   /// `config` was checked by Account::CheckRestore().
-  StreamRestore(Account& account, StreamConfig config);
+  StreamRestore(Account& account, StreamConfig config, BackupState declared);
   ~StreamRestore() override;
 
   /// False: the disk says why.

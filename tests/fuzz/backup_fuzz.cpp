@@ -1,22 +1,26 @@
 // A backup that somebody sends, and a file of messages.
 //
-// Input: a byte whose lowest bit says what the rest is, and one for the cuts. 0: the content of a
+// Input: a byte whose lowest bits say what the rest is, and one for the cuts. 0: the content of a
 // backup before its compression, which is sent in pieces. 1: a block of messages, as it is and with
-// a right checksum for its first record, which a fuzzer does not find.
+// a right checksum for its first record, which a fuzzer does not find. 2 and 3: an index, of a
+// block and, with a right checksum, of a stream.
 //
 // Held to be true, whatever comes: what is taken has rising sequences and subjects that may stand
 // in a line of the protocol; the pieces change nothing; a restore that fails leaves no file.
 #include <algorithm>
 #include <cstdint>
 #include <cstring>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "archive/archive_reader.h"
 #include "archive/highway_hash.h"
+#include "archive/stream_state.h"
 #include "base/check.h"
 #include "input.h"
 #include "jetstream/backup_reader.h"
+#include "jetstream/block_import.h"
 #include "jetstream/stream_draft.h"
 #include "s2/writer.h"
 #include "simulated_disk.h"
@@ -109,17 +113,48 @@ void ReadBlock(std::string block) {
     config.name = "S";
     StreamDraft draft(&disk, "d", config);
     CHECK(draft.Begin());
-    (void)draft.AddBlock(1, block);
+    BlockImport blocks(draft, config);
+    blocks.AddBlock(1, block, std::nullopt);
+    (void)blocks.Finish();
     CHECK(draft.Commit());
     (void)Describe(draft);
   }
 }
 
+void CheckIndex(const std::optional<archive::StreamState>& state) {
+  if (!state) return;
+  CHECK(state->CountUpTo(state->last_sequence) == state->messages);
+  for (const auto& [first, last] : state->ranges) {
+    CHECK(first > 0 && first <= last && !state->IsRemoved(first) && !state->IsRemoved(last));
+  }
+}
+
+void ReadIndex(std::string text) {
+  CheckIndex(archive::ReadBlockState(text));
+  archive::HighwayHash hash(archive::KeyFromName("S"));
+  hash.Add(text);
+  const uint64_t checksum = hash.Finish();
+  text.append(reinterpret_cast<const char*>(&checksum), sizeof checksum);
+  CheckIndex(archive::ReadStreamState("S", text));
+
+  StreamConfig config;
+  config.name = "S";
+  StreamDraft draft(nullptr, "d", config);
+  CHECK(
+      draft.Add({.sequence = 5, .time_ns = 1, .subject = "s", .headers = {}, .body = {}}).empty());
+  BlockImport blocks(draft, config);
+  blocks.SetIndex(text);
+  blocks.AddBlock(1, {}, text);
+  (void)blocks.Finish();
+  (void)Describe(draft);
+}
+
 void Run(fuzz::Input input) {
-  const bool is_block = (input.Byte() & 1U) != 0;
+  const unsigned kind = input.Byte() & 3U;
   const uint8_t cuts = input.Byte();
   const std::string_view rest = input.Rest();
-  if (is_block) return ReadBlock(std::string(rest));
+  if (kind >= 2) return ReadIndex(std::string(rest));
+  if (kind == 1) return ReadBlock(std::string(rest));
   bool whole = false;
   bool cut = false;
   const std::string told = Restore(rest, 1, whole);

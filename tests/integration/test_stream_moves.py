@@ -10,7 +10,7 @@ import time
 
 import pytest
 
-from harness import interop_cache, reference_server
+from harness import reference_server
 from test_jetstream import STORE, Asker
 
 OURS, THEIRS = "martlet", "nats-server"
@@ -147,13 +147,9 @@ def test_a_backup_has_all(start, old, new):
 
 @pytest.mark.parametrize("new", [OURS, THEIRS])
 @pytest.mark.parametrize("old", [OURS, THEIRS])
-def test_the_nats_command_moves_streams(start, old, new, tmp_path):
-    command = os.path.join(interop_cache(), "cli", "nats")
-    if not os.path.exists(command):
-        pytest.skip("there is no nats command here")
-
+def test_the_nats_command_moves_streams(start, old, new, nats_cli, tmp_path):
     def nats(server, *words):
-        subprocess.run([command, "-s", f"nats://127.0.0.1:{server.port}", *words], check=True, timeout=60,
+        subprocess.run([*nats_cli, "-s", f"nats://127.0.0.1:{server.port}", *words], check=True, timeout=60,
                        env={**os.environ, "HOME": str(tmp_path)}, stdout=subprocess.DEVNULL)
 
     one, other = start(old), start(new)

@@ -8,6 +8,8 @@
 #include <sys/stat.h>
 #include <system_error>
 #include <unistd.h>
+#include <utility>
+#include <vector>
 
 #include <absl/status/status.h>
 #include <absl/status/statusor.h>
@@ -24,7 +26,7 @@ namespace {
 namespace fs = std::filesystem;
 
 struct ImportFlags {
-  std::string from;
+  std::vector<std::string> from;
   std::string into;
 };
 
@@ -63,40 +65,101 @@ void GiveTo(const fs::path& owner, const fs::path& directory) {
   if (!given) Print("the files in " + directory.string() + " stay with root\n");
 }
 
-absl::StatusOr<int> Import(const ImportFlags& flags) {
-  fs::path store_dir = fs::path(flags.from).lexically_normal();
+// The store_dir of one nats-server.
+struct ImportSource {
+  fs::path store_dir;
+  std::optional<int64_t> changed_ns;  // nothing: it has no streams
+  std::unique_ptr<store::FileDisk> disk;
+};
+
+absl::Status StillRunning(const std::string& how) {
+  return absl::FailedPreconditionError("nats-server is running" + how + ": stop it first");
+}
+
+absl::StatusOr<ImportSource> OpenSource(const std::string& named) {
+  fs::path store_dir = fs::path(named).lexically_normal();
   if (!store_dir.has_filename()) store_dir = store_dir.parent_path();
+  auto changed = store::FindForeignChange(store_dir);
   // People name either of the two.
-  if (!store::LatestForeignChange(store_dir) && store_dir.filename() == "jetstream") {
-    store_dir = store_dir.parent_path();
+  if (changed.ok() && !*changed && store_dir.filename() == "jetstream") {
+    store_dir = store_dir.has_parent_path() ? store_dir.parent_path() : ".";
+    changed = store::FindForeignChange(store_dir);
   }
-  const std::optional<int64_t> before = store::LatestForeignChange(store_dir);
+  if (!changed.ok()) return changed.status();
   const std::string foreign = store::ForeignDirectory(store_dir);
-  if (!before) return absl::NotFoundError("there are no streams of nats-server in " + foreign);
-  const auto running = [&](const std::string& how) {
-    return absl::FailedPreconditionError("nats-server is running" + how + ": stop it first");
-  };
-  if (const std::string user = FindUserOf(foreign); !user.empty()) {
-    return running(" (process " + user + " has files in " + foreign + " open)");
+  std::error_code error;
+  if (!fs::is_directory(foreign, error)) {
+    return absl::NotFoundError("there are no streams of nats-server in " + foreign);
   }
-  const auto from = store::FileDisk::OpenToRead(store_dir);
-  if (!from.ok()) return from.status();
-  const std::string into = flags.into.empty() ? store_dir.string() : flags.into;
+  if (const std::string user = FindUserOf(foreign); !user.empty()) {
+    return StillRunning(" (process " + user + " has files in " + foreign + " open)");
+  }
+  auto disk = store::FileDisk::OpenToRead(store_dir);
+  if (!disk.ok()) return disk.status();
+  return ImportSource{store_dir, *changed, *std::move(disk)};
+}
+
+// A member of a cluster keeps its Raft logs below the system account.
+bool IsClusterMember(const ImportSource& source) {
+  std::error_code error;
+  for (fs::directory_iterator account(store::ForeignDirectory(source.store_dir), error), end;
+       !error && account != end; account.increment(error)) {
+    std::error_code unreadable;
+    if (fs::exists(account->path() / "_js_", unreadable)) return true;
+  }
+  return false;
+}
+
+// Lets a server start in `into`, unless nats-server has streams there that were not imported.
+absl::Status FinishImport(const std::vector<ImportSource>& sources, const std::string& into,
+                          store::FileDisk& to) {
+  const auto own = store::FindForeignChange(into);
+  if (!own.ok()) return own.status();
+  std::optional<int64_t> noted = *own ? std::nullopt : sources.front().changed_ns;
+  for (const ImportSource& source : sources) {
+    const auto changed = store::FindForeignChange(source.store_dir);
+    if (!changed.ok()) return changed.status();
+    if (*changed != source.changed_ns) return StillRunning("");
+    std::error_code error;
+    if (fs::equivalent(source.store_dir, into, error)) noted = source.changed_ns;
+  }
+  return !noted || to.NoteImport(*noted) ? absl::OkStatus() : absl::UnavailableError(to.error());
+}
+
+absl::StatusOr<int> Import(const ImportFlags& flags) {
+  std::vector<ImportSource> sources;
+  std::vector<store::Disk*> disks;  // those with streams
+  for (const std::string& named : flags.from) {
+    absl::StatusOr<ImportSource> source = OpenSource(named);
+    if (!source.ok()) return source.status();
+    if (source->changed_ns) disks.push_back(source->disk.get());
+    sources.push_back(*std::move(source));
+  }
+  const std::string foreign = store::ForeignDirectory(sources.front().store_dir);
+  if (disks.empty())
+    return absl::NotFoundError("there are no streams of nats-server in " + foreign);
+  const std::string into = flags.into.empty() ? sources.front().store_dir.string() : flags.into;
   const auto to = store::FileDisk::OpenForImport(into);
   if (!to.ok()) return to.status();
 
   const auto print = [](base::LogLevel level, const std::string& line) {
     Print((level == base::LogLevel::kInfo ? "" : "warning: ") + line + "\n");
   };
-  jetstream::StoreImport import(**from, **to, print);
-  const jetstream::StoreImport::Result result = import.Run();
-  const bool changed = store::LatestForeignChange(store_dir) != before;
-  if (changed || !result.error.empty()) {
-    import.Undo();
-    return changed ? running("") : absl::UnavailableError(result.error);
-  }
-  if (!(*to)->NoteImport(*before)) return absl::UnavailableError((*to)->error());
+  jetstream::StoreImport importer(disks, **to, print);
+  const jetstream::StoreImport::Result result = importer.Run();
+  const absl::Status status = result.error.empty() ? FinishImport(sources, into, **to)
+                                                   : absl::UnavailableError(result.error);
+  if (!status.ok()) importer.Undo();
   GiveTo(foreign, fs::path(into) / "martlet");
+  if (!status.ok())
+    return absl::Status(status.code(), "nothing was imported: " + std::string(status.message()));
+  if (IsClusterMember(sources.front())) {
+    Print(
+        "note: Martlet keeps all streams of a cluster on one member. Import the directories of all "
+        "members with one command, on that member only; on the others, move the jetstream "
+        "directory away. Memory streams are not in these files. See 'Replacing a JetStream "
+        "cluster' in the manual\n");
+  }
   Print("taken over: streams " + std::to_string(result.streams) + ", messages " +
         std::to_string(result.messages) + ", consumers " + std::to_string(result.consumers) + "; " +
         foreign + " is as it was\n");
@@ -109,17 +172,20 @@ void AddJetStreamCommand(CLI::App& app, Program& program) {
   auto flags = std::make_shared<ImportFlags>();
   CLI::App* jetstream = app.add_subcommand("jetstream", "Streams in the files of a server");
   jetstream->require_subcommand(1);
-  CLI::App* import = jetstream->add_subcommand(
+  CLI::App* command = jetstream->add_subcommand(
       "import",
       "Take over the streams and consumers of a nats-server that has stopped (exit status 0, 1, or "
-      "2 if something was left out)");
-  import->add_option("DIR", flags->from, "Its store_dir, in which nothing is changed")->required();
-  import->add_option("--into", flags->into, "The store_dir of martlet-server, if it is another one")
+      "2 after warnings)");
+  command
+      ->add_option(
+          "DIR", flags->from,
+          "Its store_dir, in which nothing is changed; for a cluster, that of every member")
+      ->required();
+  command
+      ->add_option("--into", flags->into,
+                   "The store_dir of martlet-server, if it is not the first DIR")
       ->type_name("DIR");
-  import->callback([&program, flags] { program.run = [flags] { return Import(*flags);
-};
-}  // namespace martlet::cli
-);
+  command->callback([&program, flags] { program.run = [flags] { return Import(*flags); }; });
 }
 
 }  // namespace martlet::cli

@@ -1,14 +1,17 @@
 // Streams leave as backups, and come back from them.
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include <gtest/gtest.h>
 
 #include "archive/archive_writer.h"
 #include "base/random.h"
 #include "golden.h"
+#include "jetstream/stream_backup.h"
 #include "jetstream/stream_restore.h"
 #include "s2/writer.h"
 #include "world.h"
@@ -28,8 +31,9 @@ struct Backup {
   size_t in_flight_max = 0;
 };
 
-// Takes a backup as a client does. Each answer is sent when no more chunks come.
-Backup BackUp(World& world, const std::string& stream, const std::string& more = "") {
+// Takes a backup as a client does. Each answer is sent when no more chunks come, after `meanwhile`.
+Backup BackUp(World& world, const std::string& stream, const std::string& more = "",
+              const std::function<void()>& meanwhile = nullptr) {
   const std::string answer =
       world.Ask("$JS.API.STREAM.SNAPSHOT." + stream, R"({"deliver_subject":"chunks")" + more + "}");
   EXPECT_TRUE(Has(answer, R"(stream_snapshot_response","config":{"name":")" + stream)) << answer;
@@ -37,6 +41,7 @@ Backup BackUp(World& world, const std::string& stream, const std::string& more =
   for (;;) {
     const auto sent = world.TakeSent("chunks");
     backup.in_flight_max = std::max(backup.in_flight_max, sent.size());
+    if (meanwhile) meanwhile();
     for (const World::Sent& one : sent) {
       if (one.body.empty()) {
         backup.end = one.headers;
@@ -212,6 +217,126 @@ TEST(Backup, HasWhatIsReplacedMeanwhile) {
       R"("messages":100,)"));
   const std::string last = second.Ask("$JS.API.STREAM.MSG.GET.ORDERS", R"({"seq":100})");
   EXPECT_TRUE(Has(last, R"("subject":"orders.99")")) << last.substr(0, 100);
+}
+
+std::string ContentOf(World& world) {
+  const Stream* const stream = world.engine().FindAccount("$G")->Find("ORDERS");
+  std::string text;
+  store::StoredMessage message;
+  for (uint64_t at = 1; stream != nullptr && at <= stream->log().state().last_sequence; ++at) {
+    if (!stream->log().Read(at, message)) continue;
+    text.append(std::to_string(at)).append(message.subject).append(message.payload());
+  }
+  return text;
+}
+
+TEST(Backup, IsTheStateAtItsStart) {
+  constexpr uint32_t kMessages = 80;
+  constexpr uint64_t kKinds = 10;
+  for (uint64_t seed = 0; seed < 2 * kKinds; ++seed) {
+    base::Random random(seed + 1);
+    store::SimulatedDisk disk(1);
+    World world(&disk);
+    const std::string config =
+        R"({"name":"ORDERS","subjects":["orders.>"],"allow_rollup_hdrs":true,"retention":"interest","storage":)" +
+        std::string(seed < kKinds ? R"("file")" : R"("memory")");
+    const auto ask = [&](const std::string& verb, const std::string& body) {
+      world.Ask("$JS.API.STREAM." + verb + ".ORDERS", body);
+    };
+    const auto key = [&] { return "orders." + std::to_string(random.Below(5)); };
+    ask("CREATE", config + "}");
+    world.Ask("$JS.API.CONSUMER.CREATE.ORDERS.c",
+              R"({"stream_name":"ORDERS","config":{"durable_name":"c","ack_policy":"none"}})");
+    std::string body(6000, 0);  // half of the messages are not in the first part of the archive
+    for (char& c : body) c = static_cast<char>(random.Next());
+    for (uint32_t i = 0; i < kMessages; ++i) world.Ask(key(), body + std::to_string(i));
+    const std::string before = ContentOf(world);
+    uint64_t kind = seed % kKinds;
+    const auto remove = [&] {
+      const std::string late = std::to_string(kMessages - random.Below(20));
+      switch (std::exchange(kind, random.Below(kKinds))) {
+        case 0:
+          return ask("PURGE", "");
+        case 1:
+          return ask("PURGE", R"({"filter":")" + key() + R"(","keep":1})");
+        case 2:
+          return ask("PURGE", R"({"seq":)" + late + "}");
+        case 3:
+          return ask("MSG.DELETE", R"({"seq":)" + late + "}");
+        case 4:
+          return ask("UPDATE", config + R"(,"max_msgs":9,"max_msgs_per_subject":3})");
+        case 5:
+          ask("UPDATE", config + R"(,"max_age":1000000000})");
+          return world.Pass(2 * kSecondNs);
+        case 6:
+          return (void)world.Ask(key(), "", "NATS/1.0\r\nNats-Rollup: sub\r\n\r\n");
+        case 7:
+          return (void)world.Ask(key(), "", "NATS/1.0\r\nNats-Rollup: all\r\n\r\n");
+        case 8:
+          return (void)world.Ask("$JS.API.CONSUMER.MSG.NEXT.ORDERS.c", late);
+        default:
+          return (void)world.Ask("$JS.API.CONSUMER.DELETE.ORDERS.c", "");
+      }
+    };
+    const Backup backup =
+        BackUp(world, "ORDERS", R"(,"chunk_size":2048,"window_size":1024)", remove);
+    EXPECT_FALSE(ContentOf(world).starts_with(before)) << seed;
+    store::SimulatedDisk other(2);
+    World second(&other);
+    EXPECT_TRUE(Has(Restore(second, backup.bytes), R"("consumer_count":1)")) << seed;
+    EXPECT_TRUE(ContentOf(second) == before) << seed;
+  }
+}
+
+TEST(Backup, FailsRatherThanLeaveAGap) {
+  for (const bool unreadable : {false, true}) {
+    store::SimulatedDisk disk(1);
+    World world(&disk);
+    FillWithNoise(world, 300);
+    for (int i = 0; i < 10; ++i) world.Ask("orders.a", std::string(1'000'000, 'x'));
+    world.Start();  // empties the cache
+    size_t& kept = world.engine().FindAccount("$G")->context().backup_bytes;
+    const size_t by_others = StreamBackup::kAllKeptBytesMax - 10'000;
+    kept = by_others;
+    const Backup backup = BackUp(world, "ORDERS", R"(,"chunk_size":65536,"window_size":1024)", [&] {
+      if (unreadable) return disk.set_opens(false);
+      world.Ask("$JS.API.STREAM.PURGE.ORDERS", "");
+    });
+    EXPECT_TRUE(Has(backup.end, unreadable ? "500 cannot read message" : "500 too many messages"))
+        << backup.end;
+    EXPECT_EQ(kept, by_others);
+    store::SimulatedDisk other(2);
+    World second(&other);
+    EXPECT_TRUE(Has(Restore(second, backup.bytes, 100'000), "10062"));
+  }
+}
+
+TEST(Backup, GoesToNoReservedSubject) {
+  store::SimulatedDisk disk(1);
+  World world(&disk);
+  FillWithNoise(world, 1);
+  for (const std::string subject :
+       {"$JS.API.STREAM.PURGE.ORDERS", "$JS.ACK.a", "a b", "a\\r\\nb"}) {
+    EXPECT_TRUE(Has(
+        world.Ask("$JS.API.STREAM.SNAPSHOT.ORDERS", R"({"deliver_subject":")" + subject + "\"}"),
+        "10015"))
+        << subject;
+  }
+}
+
+TEST(Backup, WithFewerMessagesNeedsAReason) {
+  const std::string bytes =
+      Packed(kMagic + Entry("state.json", 0, R"({"messages":2,"first_seq":1,"last_seq":2})") +
+             Entry("orders.\x01", 1, "x") + kEnd);
+  const auto restore = [&](const std::string& rest) {
+    store::SimulatedDisk disk(1);
+    World world(&disk);
+    return Restore(world, bytes, 1000, R"({"config":{"name":"ORDERS")" + rest);
+  };
+  EXPECT_TRUE(Has(restore(R"(},"state":{"messages":2}})"), "has 1 messages, but its stream had 2"));
+  EXPECT_TRUE(Has(restore(R"(},"state":{"messages":1}})"), R"("messages":1,)"));
+  EXPECT_TRUE(Has(restore(R"(,"retention":"workqueue"}})"), R"("messages":1,)"));
+  EXPECT_TRUE(Has(restore(R"(,"retention":"interest"}})"), "backup has no consumers"));
 }
 
 TEST(Backup, EndsWithItsStream) {

@@ -101,10 +101,11 @@ TEST_F(Import, PassesOverDamage) {
     Replace(path, damaged);
     to_ = store::SimulatedDisk(2);
     const StoreImport::Result result = RunImport();
-    // A tombstone that is damaged leaves its message.
     EXPECT_GE(result.messages, 135U) << at;
-    EXPECT_LE(result.messages, 137U) << at;
-    EXPECT_LE(lines_.size(), 1U) << at;  // lengths have no checksum
+    EXPECT_LE(result.messages, 136U) << at;
+    if (result.messages == 136) continue;
+    ASSERT_EQ(lines_.size(), 2U) << at;
+    EXPECT_TRUE(lines_[1].ends_with("has 35 messages, but nats-server counted 36")) << lines_[1];
   }
 }
 
@@ -144,6 +145,74 @@ TEST_F(Import, LeavesOutWhatItCannotRead) {
   ASSERT_EQ(lines_.size(), 2U);
   EXPECT_NE(lines_[0].find("damaged configuration"), std::string::npos) << lines_[0];
   EXPECT_NE(lines_[1].find("is encrypted"), std::string::npos) << lines_[1];
+}
+
+TEST_F(Import, NeverTakesAReadErrorForAMissingFile) {
+  for (int failing = 0;; ++failing) {
+    int calls = 0;
+    from_.set_fault([&](const std::string&) { return calls++ == failing; });
+    to_ = store::SimulatedDisk(2);
+    const auto report = [](base::LogLevel level, const std::string& line) {
+      EXPECT_EQ(level, base::LogLevel::kInfo) << line;
+    };
+    StoreImport importer(from_, to_, report);
+    const StoreImport::Result result = importer.Run();
+    from_.Heal();
+    if (result.error.empty()) {
+      EXPECT_EQ(result.messages, 136U) << failing;
+      EXPECT_EQ(result.consumers, 1U) << failing;
+    } else {
+      EXPECT_EQ(result.error, "simulated fault");
+      importer.Undo();
+      EXPECT_TRUE(to_.Files().empty()) << failing;
+    }
+    if (calls <= failing) break;
+  }
+}
+
+TEST_F(Import, SkipsHalfDeletedStreams) {
+  from_.Rename(kZip, "jetstream/$G/streams/.ZIP");
+  EXPECT_EQ(RunImport().streams, 1U);
+  EXPECT_TRUE(lines_.empty());
+}
+
+TEST_F(Import, SkipsCopiesAndEscapesTheirNames) {
+  from_.Rename(kZip, "jetstream/$G/streams/ZIP\x1b\n");
+  EXPECT_EQ(RunImport().streams, 1U);
+  ASSERT_EQ(lines_.size(), 1U);
+  EXPECT_EQ(lines_[0], R"(stream '$G > ZIP\x1b\n': is a copy of stream 'ZIP' and was left out)");
+}
+
+TEST_F(Import, CompletesInterruptedPurgesAndUpdates) {
+  from_.Rename(kOrders + "/msgs", kOrders + "/__new_msgs__");
+  Replace(kOrders + "/msgs/1.blk", "outdated");
+  from_.Rename(kOrders + "/meta.inf", kOrders + "/meta.inf.new");
+  Replace(kOrders + "/meta.inf", "outdated");
+  EXPECT_EQ(RunImport().messages, 136U);
+  EXPECT_TRUE(lines_.empty());
+}
+
+TEST_F(Import, TakesTheMostAdvancedReplica) {
+  from_.Rename(kZip, "elsewhere");
+  store::SimulatedDisk behind(3);
+  const auto write = [&](const std::string& path, std::string_view text) {
+    CHECK(behind.Open(kOrders + path, store::Disk::Mode::kNew)->Write(0, text));
+  };
+  write("/msgs/1.blk", Read(kOrders + "/msgs/1.blk").substr(0, 1000));
+  write("/obs/pull/meta.inf", Read(kOrders + "/obs/pull/meta.inf"));
+  write(
+      "/obs/own/meta.inf",
+      R"({"durable_name":"own","num_replicas":2,"deliver_policy":"by_start_sequence","opt_start_seq":38})");
+  const auto report = [](base::LogLevel, const std::string&) {};
+  const std::string error = StoreImport({&behind, &from_}, to_, report).Run().error;
+  EXPECT_NE(error.find("is not replicated"), error.npos) << error;
+  Replace(kOrders + "/meta.inf", R"({"name":"ORDERS","subjects":["orders.>"],"num_replicas":3})");
+  EXPECT_EQ(StoreImport({&behind, &from_}, to_, report).Run().messages, 36U);
+  World world(&to_);
+  std::string info = world.Ask("$JS.API.CONSUMER.INFO.ORDERS.pull", "");
+  EXPECT_NE(info.find(R"("num_ack_pending":4)"), info.npos) << info;
+  info = world.Ask("$JS.API.CONSUMER.INFO.ORDERS.own", "");
+  EXPECT_NE(info.find(R"("num_pending":2,)"), info.npos) << info;
 }
 
 TEST_F(Import, SaysWhenTheDiskIsFull) {

@@ -1,0 +1,97 @@
+"""The manual's recipe "Replacing a JetStream cluster", step by step."""
+import os
+import subprocess
+
+import pytest
+
+from harness import free_port, wait_for
+from random_store import RELEASES, RandomStore, api, program, run_import, store_dir
+from test_jetstream import STORE
+from test_stream_moves import Mover
+
+
+def pytest_generate_tests(metafunc):
+    full = metafunc.config.getoption("--full")
+    metafunc.parametrize("release", RELEASES if full else ["2.15"])
+    metafunc.parametrize("seed", range(5 if full else 1))
+
+
+def start_cluster(server, release):
+    ports = {name: free_port() for name in "abc"}
+    routes = ", ".join(f"nats://127.0.0.1:{port}" for port in ports.values())
+    members = [server(command=program(release), config=f"""{STORE}
+        server_name: {name}
+        cluster {{ name: C, listen: "127.0.0.1:{port}", routes: [{routes}] }}""") for name, port in ports.items()]
+
+    def leads_all(member):
+        replicas = member.json("/jsz").get("meta_cluster", {}).get("replicas", [])
+        return sum(replica["current"] and replica["name"] in ports for replica in replicas) == 2
+
+    wait_for(lambda: any(leads_all(member) for member in members), "a leader")
+    return members
+
+
+def replicas_agree(members):
+    states = {}
+    for member in members:
+        for stream in member.json("/jsz?consumers=true")["account_details"][0]["stream_detail"]:
+            states.setdefault(stream["name"], set()).add((stream["state"]["last_seq"], stream["state"]["messages"]))
+    return all(len(seen) == 1 for seen in states.values())
+
+
+def test_cluster_is_replaced(server, server_command, martlet, nats_cli, release, seed, tmp_path):
+    def nats(member, *words):
+        subprocess.run([*nats_cli, "-s", f"nats://127.0.0.1:{member.port}", *words, "--no-progress"], check=True,
+                       timeout=60, env={**os.environ, "HOME": str(tmp_path)})
+
+    members = start_cluster(server, release)
+    store = RandomStore(release, seed, replicas=3)
+    by_backup = "memory" if release == "2.15" else "file"  # older releases have no backups of memory streams
+    with Mover(members[0].port) as client:
+        store.create(client)
+        # Each of these streams and consumers is in the files of only one member.
+        for number in range(3):
+            api(client, f"STREAM.CREATE.R{number}", {"name": f"R{number}", "subjects": [f"R{number}.*"]})
+            store.streams[f"R{number}"], store.last[f"R{number}"] = {}, 0
+            api(client, f"CONSUMER.DURABLE.CREATE.CAPPED.r{number}", {"stream_name": "CAPPED", "config": {
+                "durable_name": f"r{number}", "ack_policy": "explicit", "num_replicas": 1}})
+        api(client, "STREAM.CREATE.CACHE", {"name": "CACHE", "storage": by_backup, "num_replicas": 3})
+        api(client, "CONSUMER.DURABLE.CREATE.CACHE.c", {"stream_name": "CACHE", "config": {
+            "durable_name": "c", "ack_policy": "explicit", "num_replicas": 3}})
+        client.ask("CACHE", b"x")
+        store.change(client, 60)
+        nats(members[0], "backup", "stream", "CACHE", str(tmp_path / "cache"))
+        api(client, "STREAM.DELETE.CACHE")
+        work = store.remaining_work(client)
+        wait_for(lambda: replicas_agree(members), "equal replicas")
+        messages = store.messages(client)
+    for member in members:
+        member.end(30)
+
+    alone = run_import(martlet, store_dir(members[1]), "--into", str(tmp_path / "alone"))
+    assert alone.returncode == 2 and "name their directories too" in alone.stdout, alone
+    assert "Replacing a JetStream cluster" in alone.stdout
+    with Mover(server("-js", "-sd", tmp_path / "alone").port) as client:
+        assert api(client, "CONSUMER.NAMES.EVENTS")["consumers"] == ["all", "one"]
+        assert api(client, "STREAM.INFO.EVENTS")["state"]["messages"] == len(messages["EVENTS"][1])
+
+    done = run_import(martlet, *map(store_dir, members))
+    assert done.returncode == 2 and "name their directories too" not in done.stdout, done
+    for member in members:
+        member.command = server_command
+        if member is not members[0]:
+            with pytest.raises(RuntimeError, match="Replacing a JetStream cluster"):
+                member.start()
+            os.rename(os.path.join(store_dir(member), "jetstream"), os.path.join(member.dir, "before"))
+        member.start()
+    for member in members:
+        wait_for(lambda one=member: one.json("/jsz")["meta_cluster"].get("leader") == "a", member.log)
+        with Mover(member.port) as client:
+            wait_for(lambda: client.ask("$JS.API.INFO"), "JetStream")
+            assert store.messages(client) == messages
+    nats(members[0], "backup", "restore", "stream", str(tmp_path / "cache"), "--replicas", "1")
+    with Mover(members[2].port) as client:
+        assert api(client, "CONSUMER.INFO.CACHE.c")["num_pending"] == 1
+        assert api(client, "CONSUMER.NAMES.CAPPED")["consumers"] == ["r0", "r1", "r2"]
+        found = store.remaining_work(client)
+    assert {name: sorted(left) for name, left in found.items()} == {name: sorted(left) for name, left in work.items()}

@@ -1,0 +1,79 @@
+"""Random stores of several releases of nats-server have the same content after an import or a restore."""
+import pytest
+
+from random_store import RELEASES, RandomStore, program, run_import, store_dir
+from test_jetstream import STORE
+from test_stream_moves import Mover
+
+STEPS = 90
+
+
+def pytest_generate_tests(metafunc):
+    metafunc.parametrize("release", RELEASES)
+    metafunc.parametrize("seed", range(40 if metafunc.config.getoption("--full") else 2))
+
+
+@pytest.fixture
+def source(server, release, seed):
+    """A running nats-server and its streams. With odd seeds it has outdated indexes from an earlier stop."""
+    old = server(config=STORE, command=program(release))
+    store = RandomStore(release, seed)
+    with Mover(old.port) as client:
+        store.create(client)
+        store.change(client, STEPS)
+    if seed % 2:
+        old.end(30)
+        old.start()
+    with Mover(old.port) as client:
+        store.change(client, STEPS // (1 + seed % 3 * 4))
+    return old, store
+
+
+def assert_same_messages(found, expected):
+    for stream, (last, messages) in expected.items():
+        assert (found[stream][0], sorted(found[stream][1])) == (last, sorted(messages)), stream
+    assert found == expected
+
+
+def test_backup_and_clean_stop(server, martlet, source):
+    old, store = source
+    restored = server(config=STORE)
+    with Mover(old.port) as client, Mover(restored.port) as target:
+        messages = store.messages(client)
+        for stream in store.streams:
+            target.restore(*client.back_up(stream))
+    old.end(30)
+    done = run_import(martlet, store_dir(old))
+    assert done.returncode == 0 and "no up-to-date index" not in done.stdout, done.stdout + done.stderr
+    imported = server("-js", "-sd", store_dir(old))
+    old.start()
+    with Mover(old.port) as client:
+        work = store.remaining_work(client)
+    for new in (imported, restored):
+        with Mover(new.port) as client:
+            assert_same_messages(store.messages(client), messages)
+            assert store.remaining_work(client) == work
+
+
+def test_kill(server, martlet, source, release):
+    """Some removals never reach the files. No message is lost, and none is back that nats-server would not have."""
+    old, store = source
+    with Mover(old.port) as client:
+        before = store.messages(client)
+    old.kill()
+    done = run_import(martlet, store_dir(old))
+    assert done.returncode in (0, 2), done.stdout + done.stderr
+    with Mover(server("-js", "-sd", store_dir(old)).port) as client:
+        imported = store.messages(client)
+    old.start()
+    with Mover(old.port) as client:
+        recovered = store.messages(client)
+    for stream, (last, messages) in before.items():
+        found = imported[stream][1]
+        assert imported[stream][0] >= min(last, recovered[stream][0]), stream
+        lost = [at for at, message in messages.items() if at in recovered[stream][1] and found.get(at) != message]
+        assert not lost, stream
+        back = found.keys() - messages.keys()
+        assert back <= recovered[stream][1].keys(), stream
+        # The files of 2.9 do not show whether a last removal is missing.
+        assert not back or release == "2.9" or f"warning: stream '$G > {stream}'" in done.stdout, stream
