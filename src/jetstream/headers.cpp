@@ -10,6 +10,7 @@ namespace martlet::jetstream {
 namespace {
 
 constexpr std::string_view kFirstLine = "NATS/1.0\r\n";
+constexpr std::string_view kApiLevelHeader = "Nats-Required-Api-Level";
 
 // The place of "name:" at the beginning of a line.
 size_t FindLine(std::string_view headers, std::string_view name) {
@@ -19,6 +20,12 @@ size_t FindLine(std::string_view headers, std::string_view name) {
     if (line.size() > name.size() && line.starts_with(name) && line[name.size()] == ':') return at;
   }
   return headers.npos;
+}
+
+// The text may be a user's, and must not start a line of its own.
+void AppendLastLine(std::string_view text, std::string& headers) {
+  for (const char c : text) headers += c == '\r' || c == '\n' ? ' ' : c;
+  headers += "\r\n\r\n";
 }
 
 }  // namespace
@@ -34,13 +41,11 @@ std::string_view HeaderOf(std::string_view headers, std::string_view name) {
 }
 
 void AddHeader(std::string& headers, std::string_view name, std::string_view value) {
-  // Nobody has checked what a client sends: there may be no line at all.
-  if (headers.size() <= 2) {
-    headers = kFirstLine;
-  } else {
-    headers.resize(headers.size() - 2);
-  }
-  headers.append(name).append(": ").append(value).append("\r\n\r\n");
+  // Nobody has checked what a client sends: there may be no line, or no end to the last one.
+  headers.resize(headers.find_last_not_of("\r\n") + 1);
+  headers += headers.empty() ? kFirstLine : "\r\n";
+  headers.append(name).append(": ");
+  AppendLastLine(value, headers);
 }
 
 std::string WithoutHeader(std::string_view headers, std::string_view name) {
@@ -66,15 +71,30 @@ std::string WithoutHeaders(std::string_view headers, std::string_view prefix) {
   return left.size() <= kFirstLine.size() + 2 ? std::string() : left;
 }
 
+std::string WithoutStatus(std::string_view headers) {
+  constexpr std::string_view kVersion = "NATS/1.0";
+  const size_t end = headers.find_first_of("\r\n");
+  if (!headers.starts_with(kVersion) || end == kVersion.size()) return std::string(headers);
+  if (headers.find_first_not_of("\r\n", end) == headers.npos) return {};
+  return std::string(kVersion).append(headers.substr(end));
+}
+
+std::string WithoutApiLevel(std::string headers) {
+  if (HeaderOf(headers, kApiLevelHeader).empty()) return headers;
+  return WithoutHeader(headers, kApiLevelHeader);
+}
+
 bool HasApiLevel(std::string_view headers) {
-  const std::string_view wanted = HeaderOf(headers, "Nats-Required-Api-Level");
+  const std::string_view wanted = HeaderOf(headers, kApiLevelHeader);
   if (wanted.empty()) return true;
   const auto level = base::ParseGoInt(wanted);
   return level && *level <= kApiLevel;
 }
 
 std::string StatusBlock(std::string_view status) {
-  return "NATS/1.0 " + std::string(status) + "\r\n\r\n";
+  std::string headers = "NATS/1.0 ";
+  AppendLastLine(status, headers);
+  return headers;
 }
 
 std::optional<int64_t> ReadTtl(std::string_view text) {

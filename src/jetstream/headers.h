@@ -12,7 +12,7 @@ namespace martlet::jetstream {
 /// are case-sensitive. Source: reference sliceHeader.
 std::string_view HeaderOf(std::string_view headers, std::string_view name);
 
-/// Adds a line at the end. `headers` can be empty.
+/// Adds a line at the end. `headers` can be empty. CR and LF in `value` become blanks.
 void AddHeader(std::string& headers, std::string_view name, std::string_view value);
 inline void AddHeader(std::string& headers, std::string_view name, uint64_t value) {
   AddHeader(headers, name, std::string_view(std::to_string(value)));
@@ -21,6 +21,11 @@ inline void AddHeader(std::string& headers, std::string_view name, uint64_t valu
 std::string WithoutHeader(std::string_view headers, std::string_view name);
 /// The same for all names that begin with `prefix`.
 std::string WithoutHeaders(std::string_view headers, std::string_view prefix);
+/// Without the status in the first line. Stored, a publisher's "409 Consumer Deleted" would reach
+/// consumers as if the server had said it.
+std::string WithoutStatus(std::string_view headers);
+/// Without `Nats-Required-Api-Level`, which batches do not store.
+std::string WithoutApiLevel(std::string headers);
 
 /// Whether this server has the level of the API that `Nats-Required-Api-Level` asks for.
 bool HasApiLevel(std::string_view headers);
@@ -30,7 +35,7 @@ inline constexpr int64_t kNeverExpires = -1;
 /// is invalid. Source: reference parseMessageTTL.
 std::optional<int64_t> ReadTtl(std::string_view text);
 
-/// A block that is only a status: "404 No Messages".
+/// A block that is only a status: "404 No Messages". CR and LF become blanks.
 std::string StatusBlock(std::string_view status);
 
 }  // namespace martlet::jetstream

@@ -91,12 +91,12 @@ ApiError PublishChecks::CheckSchedule(std::string_view headers, std::string_view
   if (!rollup.empty() && rollup != "sub") return invalid_rollup;
   if (!ttl.empty() && !config_.allow_message_ttl) return {10166, "per-message TTL is disabled"};
   const std::string_view target = HeaderOf(headers, "Nats-Schedule-Target");
-  if (!subject::IsValidLiteral(target) || target == subject || !Takes(target)) {
+  if (!IsPublishSubject(target) || target == subject || !Takes(target)) {
     return {10190, "message schedules target is invalid"};
   }
   const std::string_view source = HeaderOf(headers, "Nats-Schedule-Source");
-  if (!source.empty() && (source == target || source == subject ||
-                          !subject::IsValidLiteral(source) || !Takes(source))) {
+  if (!source.empty() &&
+      (source == target || source == subject || !IsPublishSubject(source) || !Takes(source))) {
     return {10203, "message schedules source is invalid"};
   }
   const std::string_view own_rollup = HeaderOf(headers, "Nats-Rollup");
@@ -109,14 +109,16 @@ ApiError PublishChecks::CheckScheduler(std::string_view headers, std::string_vie
   const std::string_view next = HeaderOf(headers, "Nats-Schedule-Next");
   if (scheduler.empty() && next.empty()) return {};
   ApiError invalid = {10212, "message schedules invalid scheduler"};
-  if (next != "purge" || scheduler == subject || !subject::IsValidLiteral(scheduler)) {
+  if (next != "purge" || scheduler == subject || !IsPublishSubject(scheduler)) {
     return invalid;
   }
   if (!config_.allow_schedules) return {10188, "message schedules is disabled"};
   store::StoredMessage last;
-  const bool is_other =
-      log_.Read(log_.Last(scheduler), last) && HeaderOf(last.headers, "Nats-Schedule").empty();
-  return is_other ? invalid : ApiError();
+  const uint64_t at = log_.Last(scheduler);
+  if (!log_.Read(at, last)) {
+    return at != 0 && log_.read_refused() ? StoreFailed("cannot read the schedule") : ApiError();
+  }
+  return HeaderOf(last.headers, "Nats-Schedule").empty() ? invalid : ApiError();
 }
 
 ApiError PublishChecks::CheckRollup(std::string_view value, Rollup& rollup) const {

@@ -52,7 +52,7 @@ ApiError CheckFilters(const StreamSource& source, const SourceFaults& faults) {
   }
   for (size_t i = 0; i < source.transforms.size(); ++i) {
     const SubjectMapping& mapping = source.transforms[i];
-    if (!mapping.source.empty() && !subject::IsValidFilter(mapping.source)) {
+    if (!mapping.source.empty() && !IsFilterSubject(mapping.source)) {
       return {faults.transform_source,
               what + " transform source: invalid subject " + mapping.source};
     }
@@ -69,13 +69,11 @@ ApiError CheckFilters(const StreamSource& source, const SourceFaults& faults) {
       }
     }
   }
-  if (!source.filter.empty() && !subject::IsValidFilter(source.filter)) {
-    return {10049,
-            "subject filter '" + source.filter + "' for the " + what +
-                (&faults == &kMirrorFaults ? "" : ":") + " invalid subject",
-            500};
+  if (source.filter.empty() || IsFilterSubject(source.filter)) return {};
+  if (&faults == &kMirrorFaults) {
+    return {10049, "subject filter '" + source.filter + "' for the mirror invalid subject", 500};
   }
-  return {};
+  return {faults.transform_source, "source transform source: invalid subject " + source.filter};
 }
 
 // Streams of other accounts and domains.

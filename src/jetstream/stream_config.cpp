@@ -8,6 +8,7 @@
 
 #include "base/go_text.h"
 #include "config/transform.h"
+#include "jetstream/rfc3339.h"
 #include "jetstream/source_rules.h"
 #include "subject/subject.h"
 
@@ -174,7 +175,7 @@ ApiError CheckSubjects(StreamConfig& config) {
   }
   for (size_t i = 0; i < subjects.size(); ++i) {
     const std::string& subject = subjects[i];
-    if (!subject::IsValidFilter(subject)) return InvalidStream("invalid subject");
+    if (!IsFilterSubject(subject)) return InvalidStream("invalid subject");
     if (subject == ">" && !config.no_ack) {
       return InvalidStream("capturing all subjects requires no-ack to be true");
     }
@@ -191,7 +192,7 @@ ApiError CheckSubjects(StreamConfig& config) {
 ApiError CheckMappings(bool pedantic, StreamConfig& config) {
   if (config.transform) {
     const SubjectMapping& mapping = *config.transform;
-    if (!mapping.source.empty() && !subject::IsValidFilter(mapping.source)) {
+    if (!mapping.source.empty() && !IsFilterSubject(mapping.source)) {
       return {10155, "stream transform source: invalid subject " + mapping.source};
     }
     const std::string wrong = config::CheckMapping(mapping.source, mapping.destination);
@@ -208,14 +209,56 @@ ApiError CheckMappings(bool pedantic, StreamConfig& config) {
       [&](const std::string& subject) { return config::Collide(republish.destination, subject); });
   const std::string about = "stream configuration for republish ";
   if (cycle) return InvalidStream(about + "destination forms a cycle");
-  if (!config::CheckTransform(republish.source, republish.destination, false).empty()) {
+  if (!config::CheckMapping(republish.source, republish.destination).empty()) {
     return InvalidStream(about + "with transform from '" + republish.source + "' to '" +
                          republish.destination + "' not valid");
   }
   return {};
 }
 
+int RequiredApiLevel(const StreamConfig& config) {
+  if (config.allow_batched) return 4;
+  if (config.allow_atomic || config.allow_counter || config.allow_schedules ||
+      config.persist_mode == PersistMode::kAsync) {
+    return 2;
+  }
+  return config.allow_message_ttl || config.marker_ttl_ns > 0 ? 1 : 0;
+}
+
 }  // namespace
+
+std::vector<std::string> IgnoredSettings(const StreamConfig& config, bool lacks_origin) {
+  std::vector<std::string> ignored;
+  const auto note = [&](bool applies, std::string setting, std::string_view why) {
+    if (applies) ignored.push_back(setting.append(" has no effect: ").append(why));
+  };
+  note(config.compression != Compression::kNone, "compression", "messages are stored uncompressed");
+  note(config.placement.has_value(), "placement", "one server holds all streams");
+  note(config.mirror_direct && lacks_origin, "mirror_direct",
+       "only the origin answers its direct gets");
+  note(config.republish && config.republish->destination.empty(), "republish", "it has no dest");
+  const auto check = [&](const StreamSource& source) {
+    note(source.external && !source.external->deliver_prefix.empty(), "external.deliver",
+         "messages are copied within the server");
+    note(!source.start_time.empty() && !ParseTime(source.start_time), "opt_start_time",
+         "it is not an RFC 3339 time");
+  };
+  if (config.mirror) check(*config.mirror);
+  for (const StreamSource& source : config.sources) check(source);
+  return ignored;
+}
+
+bool HasWhitespace(std::string_view subject) {
+  return subject.find_first_of(" \t\r\n\f") != subject.npos;
+}
+
+bool IsFilterSubject(std::string_view subject) {
+  return subject::IsValidFilter(subject) && !HasWhitespace(subject);
+}
+
+bool IsPublishSubject(std::string_view subject) {
+  return subject::IsValidLiteral(subject) && !HasWhitespace(subject);
+}
 
 bool IsAssetName(std::string_view name) {
   return !name.empty() && name.find_first_of(" \t\r\n\f.*>/\\") == name.npos;
@@ -239,7 +282,6 @@ ApiError Normalize(const Settings& settings, const AccountLimits& limits, const 
   if (ApiError error = CheckPolicies(pedantic, config)) return error;
   if (ApiError error = CheckSchedules(pedantic, config)) return error;
   if (ApiError error = CheckSources(settings, find, pedantic, config)) return error;
-  if (config.allow_batched) return InvalidStream("fast batches are not supported yet");
   if (ApiError error = CheckSubjects(config)) return error;
   if (limits.max_bytes_required && config.max_bytes <= 0) {
     return {10113, "account requires a stream config to have max bytes set"};
@@ -254,12 +296,7 @@ ApiError Normalize(const Settings& settings, const AccountLimits& limits, const 
   if (config.placement && !config.placement->preferred.empty()) {
     return InvalidStream("preferred server not permitted in placement");
   }
-  StampMetadata(config.allow_atomic || config.allow_counter || config.allow_schedules ||
-                        config.persist_mode == PersistMode::kAsync
-                    ? 2
-                : config.allow_message_ttl || config.marker_ttl_ns > 0 ? 1
-                                                                       : 0,
-                config.metadata);
+  StampMetadata(RequiredApiLevel(config), config.metadata);
   return {};
 }
 

@@ -242,6 +242,17 @@ ApiError Normalize(const Settings& settings, const AccountLimits& limits, const 
 /// is sealed. Source: reference configUpdateCheck.
 ApiError CheckUpdate(const StreamConfig& before, StreamConfig& after);
 
+/// One sentence for each setting that is accepted for compatibility but has no effect.
+/// `lacks_origin`: the stream mirrors one that does not exist.
+std::vector<std::string> IgnoredSettings(const StreamConfig& config, bool lacks_origin);
+
+/// A subject from JSON or from a header has not passed the protocol parser. Whitespace in it would
+/// add arguments or lines to what clients and routes receive.
+bool HasWhitespace(std::string_view subject);
+/// subject::IsValidFilter() and subject::IsValidLiteral() for such subjects.
+bool IsFilterSubject(std::string_view subject);
+bool IsPublishSubject(std::string_view subject);
+
 /// A name of a stream or consumer: not empty, no blanks, wildcards, dots or slashes.
 bool IsAssetName(std::string_view name);
 

@@ -11,6 +11,7 @@
 #include "jetstream/api_error.h"
 #include "jetstream/atomic_batches.h"
 #include "jetstream/context.h"
+#include "jetstream/fast_batches.h"
 #include "jetstream/stream_config.h"
 #include "jetstream/stream_writer.h"
 
@@ -35,18 +36,24 @@ class StreamIntake {
 
  private:
   void OnPublish(const Incoming& message);
-  void OnBatch(std::string_view id, const Incoming& message);
+  void OnAtomicBatch(std::string_view id, const Incoming& message);
+  void OnFastBatch(const Incoming& message);
+  void Respond(std::string_view reply, std::string_view id, const FastBatches::Response& response);
+  void ArmBatchTimer();
   void OnBatchTimer();
   void TellAbandoned(std::string_view id, std::string_view reason);
-  /// `more`: members behind the sequence.
-  void Acknowledge(std::string_view reply, const ApiError& error, uint64_t sequence,
-                   std::string_view more);
+  /// `more`: JSON members behind the sequence, each with its leading comma.
+  void Acknowledge(std::string_view reply, uint64_t sequence, std::string_view more);
+  void Refuse(std::string_view reply, const ApiError& error);
+  void Send(std::string_view reply, std::string_view body);
 
   Stream& stream_;
   Context& context_;
   const StreamConfig& config_;
   StreamWriter& writer_;
-  AtomicBatches batches_;
+  std::string ack_prefix_;  // up to the sequence, so that the names are escaped only once
+  AtomicBatches atomic_batches_;
+  FastBatches fast_batches_;
   std::map<std::string, std::unique_ptr<Inlet>> inlets_;  // by subject
   base::Timer batch_timer_ = base::Timer::Bind<&StreamIntake::OnBatchTimer>(this);
 };

@@ -1,5 +1,7 @@
 #include "jetstream/stream_scheduler.h"
 
+#include <algorithm>
+
 #include "base/go_text.h"
 #include "jetstream/headers.h"
 #include "jetstream/rfc3339.h"
@@ -10,8 +12,8 @@ namespace martlet::jetstream {
 StreamScheduler::StreamScheduler(Stream& stream, StreamWriter& writer)
     : context_(stream.context()), config_(stream.config()), log_(stream.log()), writer_(writer) {}
 
-// Any other message on its subject ends a schedule. What a schedule has produced says when it is
-// due again, so that a start finds it.
+// Any other message on its subject ends a schedule, also a scheduled one. What a schedule has
+// produced says when it is due again, so that a start finds it.
 void StreamScheduler::OnStored(std::string_view subject, std::string_view headers,
                                uint64_t sequence, int64_t time_ns) {
   if (!config_.allow_schedules) return;
@@ -22,17 +24,22 @@ void StreamScheduler::OnStored(std::string_view subject, std::string_view header
     if (const auto firing = NextFiring(headers, time_ns, context_.now(), error)) {
       schedules_.Set(own, {sequence, firing->time_ns});
     }
-  } else if (scheduler.empty()) {
+  } else {
     schedules_.Remove(own);
-  } else if (const auto next = ParseTime(HeaderOf(headers, "Nats-Schedule-Next"))) {
-    const uint64_t last = log_.Last(scheduler);
+  }
+  if (const auto next = ParseTime(HeaderOf(headers, "Nats-Schedule-Next"))) {
+    const uint64_t last = scheduler.empty() ? 0 : log_.Last(scheduler);
     if (last != 0) schedules_.Set(scheduler, {last, *next});
   }
   Arm();
 }
 
+// Arming waits for at least one tick, so doing it for every message could starve the timer.
 void StreamScheduler::Arm() {
-  if (schedules_.next_due_ns() != INT64_MAX) context_.ArmAt(timer_, schedules_.next_due_ns());
+  const int64_t due_ns = std::max(schedules_.next_due_ns(), context_.now());
+  if (due_ns == INT64_MAX || (timer_.armed() && armed_for_ns_ <= due_ns)) return;
+  armed_for_ns_ = due_ns;
+  context_.ArmAt(timer_, due_ns);
 }
 
 void StreamScheduler::OnTimer() {
@@ -49,14 +56,17 @@ void StreamScheduler::OnTimer() {
 
 int64_t StreamScheduler::Fire(const std::string& subject, const Schedules::Entry& entry) {
   store::StoredMessage message;
-  if (!log_.Read(entry.sequence, message)) return INT64_MAX;  // it was removed
-  const std::string schedule(message.headers);
   const int64_t now = context_.now();
+  if (!log_.Read(entry.sequence, message)) {
+    return log_.Has(entry.sequence) && log_.read_refused() ? now + kSecondNs : INT64_MAX;
+  }
+  const std::string schedule(message.headers);
   ApiError error;
   const auto next = NextFiring(schedule, entry.due_ns, now, error);
   if (!next) return INT64_MAX;
   const std::string_view source = HeaderOf(schedule, "Nats-Schedule-Source");
-  if (!source.empty()) (void)log_.Read(log_.Last(source), message);
+  const uint64_t sampled = source.empty() ? 0 : log_.Last(source);
+  if (sampled != 0 && !log_.Read(sampled, message)) return now + kSecondNs;
   const std::string body(message.body);
   std::string headers(message.headers);
   for (const std::string_view prefix : {"Nats-Schedule", "Nats-Expected-"}) {
@@ -73,6 +83,7 @@ int64_t StreamScheduler::Fire(const std::string& subject, const Schedules::Entry
   const std::string_view rollup = HeaderOf(schedule, "Nats-Schedule-Rollup");
   if (!rollup.empty()) AddHeader(headers, "Nats-Rollup", rollup);
   const std::string target = writer_.StoredSubject(HeaderOf(schedule, "Nats-Schedule-Target"));
+  if (HasWhitespace(target)) return INT64_MAX;  // stored by an earlier release
   uint64_t sequence = 0;
   bool duplicate = false;
   if (writer_.Store(headers, target, body, sequence, duplicate, &message)) return now + kSecondNs;

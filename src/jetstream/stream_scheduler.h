@@ -20,7 +20,7 @@ class Stream;
 ///
 /// Ownership:  its stream's.
 /// Thread:     that of the engine.
-/// Errors:     a message that the stream refuses is tried again after a second.
+/// Errors:     a message that the stream refuses or cannot read is tried again after a second.
 /// Source:     docs/spec/jetstream-api.md section 3.
 class StreamScheduler {
  public:
@@ -43,6 +43,7 @@ class StreamScheduler {
   const store::MessageLog& log_;
   StreamWriter& writer_;
   Schedules schedules_;
+  int64_t armed_for_ns_ = 0;
   base::Timer timer_ = base::Timer::Bind<&StreamScheduler::OnTimer>(this);
 };
 

@@ -10,9 +10,13 @@
 #include "jetstream/counter.h"
 #include "jetstream/headers.h"
 #include "jetstream/stream.h"
-#include "subject/subject.h"
 
 namespace martlet::jetstream {
+namespace {
+
+ApiError ServerFull() { return {10023, "insufficient resources", 503}; }
+
+}  // namespace
 
 StreamWriter::StreamWriter(Stream& stream)
     : stream_(stream),
@@ -22,7 +26,7 @@ StreamWriter::StreamWriter(Stream& stream)
 
 void StreamWriter::Configure() {
   transform_.reset();
-  if (config_.transform) {
+  if (config_.transform && !config_.transform->destination.empty()) {
     transform_.emplace(config_.transform->source, config_.transform->destination);
   }
   republish_.reset();
@@ -30,6 +34,11 @@ void StreamWriter::Configure() {
     republish_.emplace(config_.republish->source, config_.republish->destination);
   }
   duplicates_.set_window(config_.duplicate_window_ns);
+  const bool lacks_origin =
+      config_.mirror && stream_.account().Find(config_.mirror->name) == nullptr;
+  for (const std::string& ignored : IgnoredSettings(config_, lacks_origin)) {
+    context_.host.Report(base::LogLevel::kWarning, "Stream '" + stream_.Label() + "': " + ignored);
+  }
 }
 
 std::string StreamWriter::StoredSubject(std::string_view subject) {
@@ -85,9 +94,7 @@ ApiError StreamWriter::Store(std::string& headers, std::string_view subject, std
     if (ApiError error = AddUp(subject, headers, total)) return error;
     body = total;
   }
-  if (IsServerFull(subject, headers, body) && !stores_batch_) {
-    return {10023, "insufficient resources", 503};
-  }
+  if (IsServerFull(subject, headers, body) && !stores_batch_) return ServerFull();
 
   const auto remember = [&] {
     last_id_ = id;
@@ -158,6 +165,11 @@ ApiError StreamWriter::StoreBatch(std::vector<AtomicBatches::Message>& batch, ui
   return error;
 }
 
+ApiError StreamWriter::CheckWritable(std::string_view headers, std::string_view body) const {
+  if (ApiError error = CheckStorable({}, headers, body)) return error;
+  return IsOverServerLimit() ? ServerFull() : ApiError();
+}
+
 ApiError StreamWriter::CheckStorable(std::string_view subject, std::string_view headers,
                                      std::string_view body) const {
   constexpr size_t kRecordBytesMax = size_t{32} << 20U;
@@ -188,7 +200,9 @@ ApiError StreamWriter::CheckLastId(std::string_view headers) const {
 ApiError StreamWriter::AddUp(std::string_view subject, std::string& headers,
                              std::string& body) const {
   store::StoredMessage last;
-  const bool has_last = log_.Read(log_.Last(subject), last);
+  const uint64_t at = log_.Last(subject);
+  const bool has_last = log_.Read(at, last);
+  if (!has_last && at != 0 && log_.read_refused()) return StoreFailed(context_.disk->error());
   if (ApiError error = Count(has_last ? &last : nullptr, subject, headers, body)) return error;
   if (static_cast<int64_t>(headers.size() + body.size()) > context_.settings.max_payload_bytes) {
     return {10054, "message size exceeds maximum allowed"};
@@ -196,13 +210,17 @@ ApiError StreamWriter::AddUp(std::string_view subject, std::string& headers,
   return {};
 }
 
-bool StreamWriter::IsServerFull(std::string_view subject, std::string_view headers,
-                                std::string_view body) {
+bool StreamWriter::IsOverServerLimit() const {
   const JetStreamOptions& server = context_.settings.options;
   const bool memory = config_.storage == Storage::kMemory;
-  const bool has_files = stream_.storage().files() != nullptr;
   return (memory ? context_.usage.memory : context_.usage.store) + staged_bytes() >
-             (memory ? server.max_memory_bytes : server.max_store_bytes) ||
+         (memory ? server.max_memory_bytes : server.max_store_bytes);
+}
+
+bool StreamWriter::IsServerFull(std::string_view subject, std::string_view headers,
+                                std::string_view body) {
+  const bool has_files = stream_.storage().files() != nullptr;
+  return IsOverServerLimit() ||
          (has_files && !context_.HasDiskRoom(log_.SizeOf(subject, headers, body)));
 }
 
@@ -229,7 +247,7 @@ void StreamWriter::RepublishMessage(std::string_view subject, std::string_view h
                                     std::string_view body, uint64_t sequence, int64_t time_ns,
                                     uint64_t previous) {
   const auto target = republish_->Apply(subject, context_.random);
-  if (!target || !subject::IsValidLiteral(*target)) return;
+  if (!target || !IsPublishSubject(*target)) return;
   std::string all(headers);
   AddHeader(all, "Nats-Stream", stream_.name());
   AddHeader(all, "Nats-Subject", subject);

@@ -32,7 +32,7 @@ class StreamWriter {
   StreamWriter(const StreamWriter&) = delete;
   StreamWriter& operator=(const StreamWriter&) = delete;
 
-  /// Follows the stream's current configuration.
+  /// Follows the stream's current configuration, and warns of settings that have no effect.
   void Configure();
   /// After a start: a stored message within the duplicate window has this id.
   void RecallId(std::string_view id, uint64_t sequence, int64_t time_ns) {
@@ -51,6 +51,9 @@ class StreamWriter {
                  const store::StoredMessage* original = nullptr);
   /// Stores all messages or none. Their subjects are as published. `sequence` is that of the last.
   ApiError StoreBatch(std::vector<AtomicBatches::Message>& batch, uint64_t& sequence);
+  /// The checks that come before those of a fast batch: the state of the disk and the stream, the
+  /// size of the message, and the server's limits.
+  ApiError CheckWritable(std::string_view headers, std::string_view body) const;
 
  private:
   ApiError CheckStorable(std::string_view subject, std::string_view headers,
@@ -58,6 +61,7 @@ class StreamWriter {
   ApiError CheckLastId(std::string_view headers) const;
   /// Turns an increment into the new total. `body` is replaced.
   ApiError AddUp(std::string_view subject, std::string& headers, std::string& body) const;
+  bool IsOverServerLimit() const;
   bool IsServerFull(std::string_view subject, std::string_view headers, std::string_view body);
   /// Seconds, as ReadTtl() returns them. A TTL below that of markers is raised, in `headers` too.
   std::optional<int64_t> ChooseTtl(std::string& headers) const;

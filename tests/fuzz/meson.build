@@ -9,6 +9,7 @@ fuzz_targets = [
   ['config', config_dep],
   ['connect_info', proto_dep],
   ['cpu_list', base_dep],
+  ['fast_batch', jetstream_dep],
   ['http_request', monitor_dep],
   ['jetstream', jetstream_dep],
   ['jetstream_turns', jetstream_dep],

@@ -338,7 +338,7 @@ def same_requests_as_nats(shared, responder, requester):
                   "-H", "Reply:yes", *at]) as reply:
         reply.wait_for("Listening")
         subscribed(shared, 1)
-        first = run_well([*requester, "req", "svc.a", "one", "-H", "K:v", *at])
+        first = run_well([*requester, "req", "svc.{{Count}}", "one", "-H", "K:v", *at])
         second = run_well([*requester, "req", "svc.b", "two", "--raw", *at])
         code, out, err = reply.end()
     none = run_well([*requester, "req", "nobody", "x", *at])

@@ -8,7 +8,7 @@ the reason named. A server that breaks one of its own checks or makes a sanitize
 whatever its clients saw. Ends with `N passed, N failed, N skipped`; exits 1 on a failure.
 
 --pending replays the pending ones instead, to see which could leave the list. --folder jetstream takes
-those of that folder, with its own list.
+those of that folder, with its own list. With --routed their clients are on another member of a cluster.
 """
 import argparse
 import functools
@@ -17,7 +17,8 @@ import os
 import sys
 
 import verdicts
-from replay import Transcript
+from replay import Transcript, serve
+from routed_server import RoutedServer
 from server_pool import ServerPool
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -70,13 +71,15 @@ def main():
     parser.add_argument("--full", action="store_true", help="start a new server for every transcript")
     parser.add_argument("--folder", default="", help="of transcripts, in the one of this program")
     parser.add_argument("--pending", action="store_true", help="replay the pending ones instead")
+    parser.add_argument("--routed", action="store_true", help="connect to a member without the streams")
     verdicts.add_arguments(parser)
     options = parser.parse_args()
 
     folder = os.path.join(HERE, options.folder)
     everything = transcripts(folder)
+    lists = ["pending.txt", "not_routed.txt"] if options.routed else ["pending.txt"]
     pending = {os.path.join(options.folder, name): reason
-               for name, reason in read_pending(os.path.join(folder, "pending.txt")).items()}
+               for file in lists for name, reason in read_pending(os.path.join(folder, file)).items()}
     unknown = sorted(set(pending) - set(everything))
     if unknown:
         sys.exit("pending.txt names transcripts that do not exist: " + " ".join(unknown))
@@ -98,7 +101,7 @@ def main():
                 (["--io_backend", backend] if backend else [])
             variations.append((label, " ".join([os.path.abspath(options.server)] + flags)))
 
-    with ServerPool(fresh=options.full) as servers:
+    with ServerPool(fresh=options.full, start=RoutedServer if options.routed else serve) as servers:
         def play(command, name, patience):
             return servers.play(command, Transcript(os.path.join(HERE, name), name in timed), patience)
 

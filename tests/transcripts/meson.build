@@ -42,6 +42,10 @@ endforeach
 
 if sanitizer == 'none'
   test('transcripts_verdicts', python3, args: files('verdicts_test.py'), suite: 'unit')
+  streams_routed = [replay_streams, '--routed', '--backends', '', '--shards', '2']
+  test('transcripts_jetstream_routed', python3,
+    args: [streams_routed, without_time, '--jobs', '8'], suite: 'transcripts', timeout: 900)
+  test('timing-transcripts-jetstream-routed', python3, args: [streams_routed, only_time], suite: 'timing', timeout: 600)
   test('timing-transcripts', python3, args: [replay_clients, only_time], suite: 'timing', timeout: 600)
   test('timing-transcripts-security', python3, args: [replay_security, only_time], suite: 'timing', timeout: 600)
 
@@ -49,6 +53,7 @@ if sanitizer == 'none'
   foreach name, words : {
     'clients': [replay_clients, '--full'],
     'jetstream': [replay_streams, '--full'],
+    'jetstream-routed': [replay_streams, '--routed'],
     'routes': replay_routes,
   }
     test('long-transcripts-' + name, python3, args: words, suite: 'long', timeout: 1800)

@@ -372,12 +372,13 @@ def main():
     command = [os.path.abspath(program), *flags]
     cases, skipped = [], 0
     for backend in options.backends.split(","):
+        flags = ["--io_backend", backend] if backend else []  # nats-server has no such flag
         if backend == "io_uring" and (reason := probe_io_uring.refusal()):
             print(f"SKIP io_uring: {reason}")
             skipped += len(chosen)
             continue
         for path in chosen:
-            once = functools.partial(play, Transcript(path), [*command, "--io_backend", backend], certificates)
+            once = functools.partial(play, Transcript(path), [*command, *flags], certificates)
             cases.append(verdicts.Case(f"{backend}: {os.path.basename(path)}", path in timed, once))
     counts = verdicts.judge_all(cases, options)
     if not options.names:

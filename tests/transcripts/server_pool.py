@@ -49,7 +49,8 @@ class ServerPool:
     A server whose conversation failed is not used again; with `fresh` none is.
     """
 
-    def __init__(self, fresh):
+    def __init__(self, fresh, start=serve):
+        self.start = start
         self.fresh = fresh
         self.idle = collections.defaultdict(list)  # by command and configuration
         self.lock = threading.Lock()
@@ -62,7 +63,7 @@ class ServerPool:
             idle = self.idle[command, configuration]
             server = idle.pop() if idle else None
         try:
-            server = server or serve(command, transcript)
+            server = server or self.start(command, transcript)
             run(transcript, "127.0.0.1", server.port, server, patience, leave=shared)
             if shared:
                 if configuration:

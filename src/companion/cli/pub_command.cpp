@@ -56,7 +56,7 @@ class Publisher {
 
 absl::Status Publisher::Publish(const Composed& message, bool flush, bool told) {
   const std::string said = "Published " + std::to_string(message.body.size()) + " bytes to " +
-                           base::GoQuote(flags_.message.subject);
+                           base::GoQuote(message.subject);
   if (requests_) {
     if (told) Log(said);
     return Store(message, told);

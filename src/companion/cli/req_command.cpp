@@ -73,9 +73,9 @@ Answer TakeReplies(Session& session, uint64_t sid, const ReqFlags& flags) {
 absl::Status RequestAll(Session& session, const MessageSource& source, const ReqFlags& flags,
                         int64_t count) {
   for (int64_t i = 1; i <= count; ++i) {
-    if (!flags.raw) Log("Sending request on " + base::GoQuote(flags.message.subject));
     const absl::StatusOr<Composed> message = source.Compose(i);
     if (!message.ok()) return message.status();
+    if (!flags.raw) Log("Sending request on " + base::GoQuote(message->subject));
     const std::string inbox = session.NewInbox();
     const uint64_t sid = session.Subscribe(inbox, "");
     absl::Status published =
