@@ -1,7 +1,7 @@
 #include "auth/certificate_users.h"
 
-#include <algorithm>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "auth/distinguished_name.h"
@@ -12,62 +12,20 @@ namespace {
 
 using base::GoQuote;
 
-// The attributes that Go knows, in its order.
-constexpr std::string_view kAttributes[] = {"SERIALNUMBER", "CN", "POSTALCODE", "STREET", "ST", "L",
-                                            "OU",           "O",  "C"};
-constexpr std::string_view kDomainComponent = "DC";
+constexpr std::string_view kDomainComponent = "0.9.2342.19200300.100.1.25";
 
-std::string Escaped(std::string_view value) {
-  constexpr std::string_view kSpecial = ",+\"\\<>;";
-  std::string text;
-  for (size_t i = 0; i < value.size(); ++i) {
-    const char c = value[i];
-    const bool at_edge = i == 0 || i + 1 == value.size();
-    if (kSpecial.find(c) != kSpecial.npos || (c == ' ' && at_edge) || (c == '#' && i == 0)) {
-      text += '\\';
-    }
-    text += c;
+// Nothing: the subject has an attribute that the reference cannot compare.
+std::optional<DistinguishedName> SubjectName(const proto::TlsFacts::Certificate& certificate) {
+  std::vector<DistinguishedName::Part> parts;
+  int rdn = 0;
+  // A name is written with its last part first.
+  for (auto one = certificate.attributes.rbegin(); one != certificate.attributes.rend(); ++one) {
+    if (!one->is_named() && one->type != kDomainComponent) return std::nullopt;
+    if (parts.empty() || one->rdn != rdn) parts.emplace_back();
+    rdn = one->rdn;
+    parts.back().push_back({one->is_named() ? one->type : "DC", one->value});
   }
-  return text;
-}
-
-// What the certificate says of one attribute, in its order, which is the reverse of the text's.
-std::vector<std::string> ValuesOf(const DistinguishedName& name, std::string_view type) {
-  std::vector<std::string> values;
-  for (auto part = name.parts().rbegin(); part != name.parts().rend(); ++part) {
-    for (auto attribute = part->rbegin(); attribute != part->rend(); ++attribute) {
-      if (attribute->type == type) values.push_back(attribute->value);
-    }
-  }
-  return values;
-}
-
-// As Go's pkix.Name writes itself, without domain components.
-std::string GoTextOf(const DistinguishedName& name) {
-  std::string text;
-  for (const std::string_view type : kAttributes) {
-    std::vector<std::string> values = ValuesOf(name, type);
-    const bool only_last = type == "CN" || type == "SERIALNUMBER";
-    if (only_last && values.size() > 1) values.erase(values.begin(), values.end() - 1);
-    for (size_t i = 0; i < values.size(); ++i) {
-      if (!text.empty()) text += i == 0 ? ',' : '+';
-      text.append(type).append("=").append(Escaped(values[i]));
-    }
-  }
-  return text;
-}
-
-bool IsKnown(const DistinguishedName& name) {
-  for (const DistinguishedName::Part& part : name.parts()) {
-    for (const DistinguishedName::Attribute& attribute : part) {
-      if (attribute.type != kDomainComponent &&
-          std::find(std::begin(kAttributes), std::end(kAttributes), attribute.type) ==
-              std::end(kAttributes)) {
-        return false;
-      }
-    }
-  }
-  return true;
+  return DistinguishedName(std::move(parts));
 }
 
 }  // namespace
@@ -85,7 +43,7 @@ std::optional<std::string> CertificateUsers::Find(const proto::TlsFacts::Certifi
   const auto look = [&](const Names& names, const std::string& key,
                         std::string_view what) -> std::optional<std::string> {
     const auto found = names.find(key);
-    if (found == names.end()) return std::nullopt;
+    if (key.empty() || found == names.end()) return std::nullopt;
     say("Using " + std::string(what) + " for auth [" + GoQuote(found->second) + "]");
     return found->second;
   };
@@ -100,20 +58,15 @@ std::optional<std::string> CertificateUsers::Find(const proto::TlsFacts::Certifi
       if (auto user = look(users_, name, what)) return user;
     }
   }
-  const auto name = DistinguishedName::Parse(certificate.subject);
-  if (!name) {
-    say("User in cert [" + GoQuote(certificate.subject) + "], not found");
-    return std::nullopt;
-  }
-  const std::string text = GoTextOf(*name);
-  if (IsKnown(*name)) {
+  const std::string& text = certificate.short_subject;
+  if (const auto name = SubjectName(certificate)) {
     if (auto user = look(in_order_, name->Key(), "DistinguishedNameMatch")) return user;
     if (auto user = look(any_order_, name->KeyOfAnyOrder(), "DistinguishedNameMatch")) return user;
     say("DistinguishedNameMatch could not be used for auth [" + GoQuote(text) + "]");
   }
   std::string with_domain = text;
-  for (const std::string& component : ValuesOf(*name, kDomainComponent)) {
-    with_domain += ",DC=" + component;
+  for (const proto::TlsFacts::Attribute& attribute : certificate.attributes) {
+    if (attribute.type == kDomainComponent) with_domain += ",DC=" + attribute.value;
   }
   if (with_domain != text) {
     if (auto user = look(users_, with_domain, "RDNSequence")) return user;

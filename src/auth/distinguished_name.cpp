@@ -75,7 +75,7 @@ std::optional<DistinguishedName> DistinguishedName::Parse(std::string_view text)
       if (c >= 'a' && c <= 'z') c = static_cast<char>(c - 'a' + 'A');
     }
     parts.back().push_back({*std::move(type), *std::move(value)});
-    if (text.empty()) return DistinguishedName(std::move(parts));
+    if (text.empty() || base::Trim(text, " ") == ",") return DistinguishedName(std::move(parts));
     if (text.front() == ',') parts.emplace_back();
     text.remove_prefix(1);
   }

@@ -22,6 +22,7 @@ class DistinguishedName {
   /// The part between two commas: nearly always one attribute.
   using Part = std::vector<Attribute>;
 
+  explicit DistinguishedName(std::vector<Part> parts) : parts_(std::move(parts)) {}
   /// Returns nothing if `text` is no such name, or has a value in binary form.
   static std::optional<DistinguishedName> Parse(std::string_view text);
 
@@ -32,8 +33,6 @@ class DistinguishedName {
   std::string KeyOfAnyOrder() const;
 
  private:
-  explicit DistinguishedName(std::vector<Part> parts) : parts_(std::move(parts)) {}
-
   std::vector<Part> parts_;
 };
 

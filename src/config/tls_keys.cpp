@@ -7,6 +7,7 @@
 #include "config/keys.h"
 #include "config/reading.h"
 #include "config/show.h"
+#include "transport/tls_names.h"
 
 namespace martlet::config {
 namespace {
@@ -75,6 +76,18 @@ std::optional<bool> Truth(const Entry& entry) {
 template <bool Tls::*kMember>
 void ReadSwitch(const Entry& entry, Tls& tls) {
   if (const std::optional<bool> truth = Truth(entry)) tls.*kMember = *truth;
+}
+
+void ReadVerify(const Entry& entry, Tls& tls) {
+  const std::string* text = entry.value.As<std::string>();
+  if (const bool* on = entry.value.As<bool>()) {
+    // The other two keys imply it, wherever they stand in the block.
+    tls.verify = *on || tls.verify_and_map || tls.check_known_urls;
+  } else if (text != nullptr && LowerCase(*text) == "optional") {
+    tls.verify_optional = true;
+  } else {
+    entry.Error(std::string(kAbout) + "expected 'verify' to be a boolean or 'optional'");
+  }
 }
 
 void ReadVerifyAndMap(const Entry& entry, Tls& tls) {
@@ -289,12 +302,12 @@ constexpr Key<Tls> kTlsKeys[] = {
      "Several certificates: cert_file and key_file of each"},
     {{"insecure"}, "boolean", "false", kHot, &ReadSwitch<&Tls::insecure>,
      "Do not verify the server's certificate when connecting"},
-    {{"verify"}, "boolean", "false", kHot, &ReadSwitch<&Tls::verify>,
-     "Require a valid certificate from the other side"},
+    {{"verify"}, "boolean or optional", "false", kHot, &ReadVerify,
+     "Require a valid certificate from the other side; optional: verify one if it is sent"},
     {{"verify_and_map"}, "boolean", "false", kRestart, &ReadVerifyAndMap,
      "Also take the user name from it",
      {610, "TLSMap", &show::TlsMap}},
-    {{"verify_cert_and_check_known_urls"}, "boolean", "false", kHot, &ReadCheckKnownUrls,
+    {{"verify_cert_and_check_known_urls"}, "boolean", "false", kUnsupported, &ReadCheckKnownUrls,
      "Also check its names against the known URLs (routes and gateways)"},
     {{"timeout"}, "seconds or duration", "2", kHot, &ReadTimeout, "Time for the handshake",
      {570, "TLSTimeout", &show::TlsTimeout, "tls timeout = %"}},
@@ -316,13 +329,13 @@ constexpr Key<Tls> kTlsKeys[] = {
     {{"connection_rate_limit"}, "integer", "0", kRestart, &ReadRateLimit,
      "Maximum handshakes per second",
      {630, "TLSRateLimit", &show::TlsRateLimit}},
-    {{"ocsp_peer"}, "boolean or map", "false", kHot, &ReadOcspPeer,
+    {{"ocsp_peer"}, "boolean or map", "false", kUnsupported, &ReadOcspPeer,
      "Check the other side's certificate with OCSP"},
-    {{"cert_store"}, "string", "", kHot, &ReadCertStore, "Windows only"},
-    {{"cert_match"}, "string", "", kHot, &ReadStoreText<kCertMatch>, "Windows only"},
-    {{"cert_match_by"}, "string", "", kHot, &ReadStoreText<kCertMatchBy>, "Windows only"},
-    {{"cert_match_skip_invalid"}, "boolean", "false", kHot, &ReadSkipInvalid, "Windows only"},
-    {{"ca_certs_match"}, "string or array", "", kHot, [](const Entry&, Tls&) {}, "Windows only"},
+    {{"cert_store"}, "string", "", kUnsupported, &ReadCertStore, "Windows only"},
+    {{"cert_match"}, "string", "", kNoEffect, &ReadStoreText<kCertMatch>, "Windows only"},
+    {{"cert_match_by"}, "string", "", kNoEffect, &ReadStoreText<kCertMatchBy>, "Windows only"},
+    {{"cert_match_skip_invalid"}, "boolean", "false", kNoEffect, &ReadSkipInvalid, "Windows only"},
+    {{"ca_certs_match"}, "string or array", "", kNoEffect, [](const Entry&, Tls&) {}, "Windows only"},
 };
 // clang-format on
 
@@ -383,6 +396,15 @@ bool ReadTls(const Entry& entry, bool of_clients, Tls& tls) {
     entry.Error(std::string(kAbout) + "cannot combine 'cert_file' option with 'certs' option");
     return false;
   }
+  if (tls.verify && tls.verify_optional) {
+    entry.Error(std::string(kAbout) +
+                "cannot combine 'verify: optional' with options requiring client certificates");
+    return false;
+  }
+  if (transport::GroupList(tls.curve_preferences).empty()) {
+    entry.Error(std::string(kAbout).append(transport::kNoSupportedCurve));
+    return false;
+  }
   std::string insecure;
   for (const std::string& name : tls.cipher_suites) {
     if (IsOneOf(kInsecureCipherSuites, name)) insecure += (insecure.empty() ? "" : ", ") + name;
@@ -410,6 +432,7 @@ TlsOptions TlsOf(const std::optional<Tls>& from) {
   }
   options.ca_file = from->ca_file;
   options.verify = from->verify;
+  options.verify_optional = from->verify_optional;
   options.min_version = from->min_version;
   options.cipher_suites = from->cipher_suites;
   options.curve_preferences = from->curve_preferences;

@@ -164,21 +164,11 @@ void ClusterPort::RefuseOrListen() {
   timers_.Arm(retry_, step_ms);
 }
 
-// Gossip tells addresses, but certificates are valid for names: then it is one of the configured
-// ones. Source: reference saveRouteTLSName.
-std::string ClusterPort::NameFor(const std::string& host) const {
-  if (!base::IsIpAddress(host)) return host;
-  for (const base::Url& route : settings_.routes) {
-    if (!base::IsIpAddress(route.hostname())) return route.hostname();
-  }
-  return host;
-}
-
 cluster::LinkId ClusterPort::Adopt(base::UniqueFd fd, const cluster::Endpoint& remote,
                                    const std::string* dialed_host) {
   const cluster::LinkId link = shared_.placement.NextClientId();
   const unsigned shard = links_.Add(link, remote);
-  auto* const dialed = dialed_host == nullptr ? nullptr : new std::string(NameFor(*dialed_host));
+  auto* const dialed = dialed_host == nullptr ? nullptr : new std::string(*dialed_host);
   outbox_.SendPlain(
       shard, shard::AdoptRouteRecord{.fd = fd.Release(), .link = link, .dialed_host = dialed});
   return link;

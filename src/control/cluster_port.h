@@ -77,7 +77,6 @@ class ClusterPort {
   void OnDialFailed(Dial& dial, const std::string& error);
   cluster::LinkId Adopt(base::UniqueFd fd, const cluster::Endpoint& remote,
                         const std::string* dialed_host = nullptr);
-  std::string NameFor(const std::string& host) const;
   void Handle(const cluster::Event& event);
   void PerformAll();
   void Forward(cluster::LinkId link, cluster::Action action);

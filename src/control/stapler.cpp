@@ -15,7 +15,8 @@ constexpr int64_t kUnknownSeconds = int64_t{24} * 3600;  // where the responder 
 
 int64_t PauseFor(int64_t next_update) {
   if (next_update == 0) return kUnknownSeconds;
-  return std::max((next_update - ::time(nullptr)) / 2, kRetrySeconds);
+  const int64_t left = next_update - ::time(nullptr);
+  return left <= 0 ? kRetrySeconds : std::max<int64_t>(left / 2, 1);
 }
 
 std::string When(int64_t next_update) {

@@ -9,8 +9,17 @@
 namespace martlet::proto {
 
 struct TlsFacts {
+  /// Of a certificate's subject.
+  struct Attribute {
+    std::string type;   // "CN" for the types that Go has a name for, else "1.2.840.113549.1.9.1"
+    std::string value;  // UTF-8
+    int rdn = 0;        // equal for the attributes of a multi-valued part
+    bool is_named() const { return !type.empty() && type.front() > '9'; }
+  };
   struct Certificate {
-    std::string subject;  // "CN=alice,OU=eng,O=Acme"
+    std::string subject;                // "CN=alice,OU=eng,O=Acme", as Go prints it
+    std::string short_subject;          // the same with only the named attributes
+    std::vector<Attribute> attributes;  // in the order of the certificate
     std::vector<std::string> emails;
     std::vector<std::string> dns_names;
     std::vector<std::string> uris;

@@ -118,6 +118,7 @@ absl::Status ReadCertificates(const Options& options, Listeners& listeners) {
   TlsOptions monitor = options.tls;
   monitor.enabled = options.https_port != 0;
   monitor.verify = false;
+  monitor.verify_optional = false;
   monitor.pinned_certs.clear();
   TlsPointer read[4];
   const TlsOptions* const wanted[4] = {&options.tls, &options.websocket.tls, &options.cluster.tls,

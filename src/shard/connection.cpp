@@ -45,16 +45,27 @@ void Connection::OnReceive(const io::Completion& done) {
 }
 
 void Connection::Decode(std::string_view bytes) {
+  if (layered_->closed) return;
+  if (layered_->in_task) {
+    layered_->held_bytes += bytes.size();
+    session_.Touch();
+  }
   Decoded([&](auto plain, auto wire) { return layered_->layer->Decode(bytes, plain, wire); });
 }
 
 void Connection::FinishTask(transport::Layer::Task& task) {
   if (state_ != State::kOpen || layered_->closed) return;
+  layered_->in_task = false;
+  layered_->held_bytes = 0;
+  session_.Touch();
   Decoded([&](auto plain, auto wire) { return layered_->layer->Finish(task, plain, wire); });
 }
 
 void Connection::Offload() {
-  if (auto task = layered_->layer->TakeTask()) shard_.Offload(*this, std::move(task));
+  auto task = layered_->layer->TakeTask();
+  if (task == nullptr) return;
+  layered_->in_task = true;
+  shard_.Offload(*this, std::move(task));
 }
 
 template <class Decoding>
@@ -72,7 +83,10 @@ void Connection::Decoded(Decoding decode) {
   }
   layered_->closed = true;  // what the session still has to say comes too late
   if (!end->error.empty()) LogEnd(*end);
-  session_.Close(end->reason);
+  if (end->reason != CloseReason::kClientClosed) return session_.Close(end->reason);
+  // Like the end of the socket: a paused session may still hold input from before it.
+  input_end_ = end->reason;
+  session_.Touch();
 }
 
 void Connection::LogEnd(const transport::Layer::End& end) {
@@ -136,6 +150,12 @@ void Connection::SettleInput() {
   if (awaits_turn_) {
     // Where many wait, that may take long.
     if (shard_.ManyAwaitTurns() && receive_.in_flight()) shard_.loop().Cancel(receive_);
+    return;
+  }
+  if (layered_ != nullptr && layered_->in_task) {
+    // Messages may have come with the end of the handshake, so the end of the input waits.
+    if (layered_->held_bytes > kHeldBytesMax && receive_.in_flight())
+      shard_.loop().Cancel(receive_);
     return;
   }
   if (input_end_) return session_.Close(*input_end_);

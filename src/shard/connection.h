@@ -80,11 +80,15 @@ class Connection : public delivery::Transport {
         : layer(std::move(its_layer)), wire(pool) {}
     const std::unique_ptr<transport::Layer> layer;
     delivery::Outbound wire;  // encoded output
-    bool closed = false;      // nothing is encoded any more
+    bool closed = false;      // nothing is decoded or encoded any more
+    bool in_task = false;     // the layer holds its input until FinishTask()
+    size_t held_bytes = 0;
   };
   // So much encoded output waits for the socket, and one message more. The rest waits in the
   // session, where it counts.
   static constexpr size_t kEncodedBytes = size_t{256} << 10;
+  // Receiving pauses when so much input waits for a task of the layer.
+  static constexpr size_t kHeldBytesMax = size_t{64} << 10;
 
   static constexpr uint64_t kLingerMs = 500;
   static constexpr uint64_t kLingerAtShutdownMs = 50;

@@ -3,10 +3,27 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
+#include "base/net_address.h"
+#include "base/url.h"
 #include "shard/shard.h"
 
 namespace martlet::shard {
+namespace {
+
+// Gossip tells addresses, but certificates are often valid for names only: then the first
+// configured name counts. The reference tries that name, and the address after a mismatch.
+std::vector<std::string> AcceptedHosts(const std::string& dialed, const Options& options) {
+  if (!base::IsIpAddress(dialed)) return {dialed};
+  for (const std::string& route : options.cluster.routes) {
+    const auto url = base::ParseUrl(route);
+    if (url && !base::IsIpAddress(url->hostname())) return {url->hostname(), dialed};
+  }
+  return {dialed};
+}
+
+}  // namespace
 
 RouteConnection::RouteConnection(Shard& shard, base::UniqueFd fd, cluster::LinkId link,
                                  session::Peer peer, const std::string* dialed_host)
@@ -16,7 +33,9 @@ RouteConnection::RouteConnection(Shard& shard, base::UniqueFd fd, cluster::LinkI
   session::TlsPointer tls = shard.context().settings->listeners.route_tls;
   if (tls == nullptr) return;
   shard.context().timers.Arm(handshake_timer_, delivery::ToMs(tls->options().timeout));
-  SetLayer(dialed_ ? std::make_unique<transport::TlsLayer>(std::move(tls), *dialed_host, *this)
+  const Options& options = shard.context().settings->options;
+  SetLayer(dialed_ ? std::make_unique<transport::TlsLayer>(
+                         std::move(tls), AcceptedHosts(*dialed_host, options), *this)
                    : std::make_unique<transport::TlsLayer>(
                          std::move(tls), transport::TlsLayer::Terms{.first = true}, *this));
 }
@@ -37,6 +56,7 @@ bool RouteConnection::OnHandshake() {
 
 void RouteConnection::OnSecured(proto::TlsFacts tls) {
   handshake_timer_.Disarm();
+  if (!tls.certificates.empty()) peer_key_ = tls.certificates.front().spki_sha256;
   if (!session_.Logs(base::LogLevel::kDebug)) return;
   session_.Log(base::LogLevel::kDebug, "TLS handshake complete");
   session_.Log(base::LogLevel::kDebug,

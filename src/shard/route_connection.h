@@ -23,6 +23,8 @@ class RouteConnection final : public Connection,
   void Start();
   session::RouteSession& route() { return session_; }
   cluster::LinkId link() const { return session_.id(); }
+  /// The hash that `pinned_certs` would list. Empty before a TLS handshake has succeeded.
+  const std::string& peer_key() const { return peer_key_; }
 
   void OnRouteConnect(proto::RouteConnect connect) override;
   void OnRouteInfo(proto::RouteInfo info) override;
@@ -41,6 +43,7 @@ class RouteConnection final : public Connection,
 
   session::RouteSession session_;
   const bool dialed_;
+  std::string peer_key_;
   base::Timer handshake_timer_ = base::Timer::Bind<&RouteConnection::OnHandshakeTimeout>(this);
 };
 

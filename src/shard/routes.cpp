@@ -126,6 +126,19 @@ void Routes::Tell(cluster::Event event) {
 
 void Routes::Forget(RouteConnection& connection) { links_.erase(connection.link()); }
 
+void Routes::OnSettings(const ClusterOptions& before) {
+  const auto& pins = shard_.context().settings->options.cluster.tls.pinned_certs;
+  if (pins.empty() || pins == before.tls.pinned_certs) return;
+  size_t closed = 0;
+  for (const auto& [link, connection] : links_) {
+    if (std::ranges::count(pins, connection->peer_key()) > 0) continue;
+    connection->route().Close(proto::CloseReason::kTlsHandshakeFailure);
+    ++closed;
+  }
+  if (closed == 0) return;
+  LOG_INFO(shard_.context().log, "Disconnect %zu clients due to pinned certs reload", closed);
+}
+
 void Routes::CloseAll() {
   for (const auto& [link, connection] : links_) {
     connection->route().Close(proto::CloseReason::kServerShutdown);

@@ -3,6 +3,8 @@
 
 #include <absl/container/flat_hash_map.h>
 
+#include <martlet/options.h>
+
 #include "cluster/events.h"
 #include "shard/control_messages.h"
 
@@ -25,6 +27,8 @@ class Routes {
   void Perform(const RouteActionRecord& record);
   void Tell(cluster::Event event);
   void Forget(RouteConnection& connection);
+  /// Closes the routes that a reload has taken out of `pinned_certs`.
+  void OnSettings(const ClusterOptions& before);
   /// All of them, for the end of the server.
   void CloseAll();
 

@@ -1,36 +1,29 @@
 #include "transport/stapling.h"
 
 #include <algorithm>
+#include <chrono>
 #include <ctime>
 #include <memory>
 #include <utility>
 #include <vector>
 
 #include <openssl/err.h>
-#include <openssl/http.h>
 #include <openssl/ocsp.h>
-#include <openssl/pem.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
-#include "transport/openssl.h"
+#include "base/go_text.h"
+#include "transport/ocsp_http.h"
+#include "transport/tls_context_state.h"
 
 namespace martlet::transport {
 namespace {
-
-constexpr int kTimeoutSeconds = 5;  // for each responder
-constexpr size_t kAnswerBytesMax = size_t{64} << 10;
-constexpr long kClockSkewSeconds = 300;
 
 struct FreeOcsp {
   void operator()(OCSP_REQUEST* request) const { ::OCSP_REQUEST_free(request); }
   void operator()(OCSP_RESPONSE* response) const { ::OCSP_RESPONSE_free(response); }
   void operator()(OCSP_BASICRESP* response) const { ::OCSP_BASICRESP_free(response); }
   void operator()(OCSP_CERTID* id) const { ::OCSP_CERTID_free(id); }
-  void operator()(BIO* bio) const { ::BIO_free_all(bio); }
-  void operator()(X509_STORE* store) const { ::X509_STORE_free(store); }
-  void operator()(char* text) const { ::OPENSSL_free(text); }
-  void operator()(stack_st_X509* certificates) const { sk_X509_free(certificates); }
 };
 template <class Object>
 using OcspPtr = std::unique_ptr<Object, FreeOcsp>;
@@ -48,28 +41,32 @@ bool DemandsStaple(const X509* certificate) {
   return demands;
 }
 
-bool HasIssued(X509* issuer, X509* certificate) {
-  return ::X509_check_issued(issuer, certificate) == X509_V_OK &&
-         ::X509_verify(certificate, ::X509_get0_pubkey(issuer)) == 1;
-}
-
-// From the chain behind the certificate, or from the file of authorities.
-OpensslPtr<X509> FindIssuer(SSL_CTX* context, X509* certificate, const std::string& ca_file) {
-  STACK_OF(X509)* chain = nullptr;
-  ::SSL_CTX_get0_chain_certs(context, &chain);
-  for (int i = 0; i < sk_X509_num(chain); ++i) {
-    X509* const candidate = sk_X509_value(chain, i);
-    if (!HasIssued(candidate, certificate)) continue;
+OpensslPtr<X509> IssuerAmong(const CertificateStack* candidates, X509* certificate) {
+  for (int i = 0; i < sk_X509_num(candidates); ++i) {
+    X509* const candidate = sk_X509_value(candidates, i);
+    if (::X509_verify(certificate, ::X509_get0_pubkey(candidate)) != 1) continue;
     ::X509_up_ref(candidate);
     return OpensslPtr<X509>(candidate);
   }
-  const OcspPtr<BIO> file(ca_file.empty() ? nullptr : ::BIO_new_file(ca_file.c_str(), "r"));
-  while (file != nullptr) {
-    OpensslPtr<X509> candidate(::PEM_read_bio_X509(file.get(), nullptr, nullptr, nullptr));
-    if (candidate == nullptr) break;
-    if (HasIssued(candidate.get(), certificate)) return candidate;
-  }
   return nullptr;
+}
+
+// From the chain behind the certificate, or from the authorities.
+OpensslPtr<X509> FindIssuer(const TlsContext::State& state) {
+  X509* const certificate = state.first_certificate();
+  if (auto issuer = IssuerAmong(state.pairs.front().chain.get(), certificate)) return issuer;
+  const OpensslPtr<X509_STORE> system(::X509_STORE_new());
+  const OpensslPtr<X509_STORE_CTX> lookup(::X509_STORE_CTX_new());
+  if (system == nullptr || lookup == nullptr) return nullptr;
+  X509_STORE* store = ::SSL_CTX_get_cert_store(state.context.get());
+  if (state.options.ca_file.empty()) {
+    store = system.get();
+    ::X509_STORE_set_default_paths(store);
+  }
+  if (::X509_STORE_CTX_init(lookup.get(), store, certificate, nullptr) != 1) return nullptr;
+  const OpensslPtr<CertificateStack> named(
+      ::X509_STORE_CTX_get1_certs(lookup.get(), ::X509_get_issuer_name(certificate)));
+  return IssuerAmong(named.get(), certificate);
 }
 
 std::vector<std::string> Responders(X509* certificate, const StaplingOptions& options) {
@@ -85,67 +82,49 @@ std::vector<std::string> Responders(X509* certificate, const StaplingOptions& op
   return urls;
 }
 
-// The answer of one responder, in DER. Empty: there is none.
-std::string Ask(const std::string& url, const OCSP_REQUEST* request) {
-  char* host = nullptr;
-  char* port = nullptr;
-  char* path = nullptr;
-  int tls = 0;
-  if (::OSSL_HTTP_parse_url(url.c_str(), &tls, nullptr, &host, &port, nullptr, &path, nullptr,
-                            nullptr) != 1) {
-    return {};
-  }
-  const OcspPtr<char> own[] = {OcspPtr<char>(host), OcspPtr<char>(port), OcspPtr<char>(path)};
-  if (tls != 0) return {};  // what it says is signed, so responders do without
-  const OcspPtr<BIO> body(::BIO_new(BIO_s_mem()));
-  if (body == nullptr ||
-      ASN1_i2d_bio_of(OCSP_REQUEST, i2d_OCSP_REQUEST, body.get(), request) != 1) {
-    return {};
-  }
-  const OcspPtr<BIO> answer(
-      ::OSSL_HTTP_transfer(nullptr, host, port, path, 0, nullptr, nullptr, nullptr, nullptr,
-                           nullptr, nullptr, 0, nullptr, "application/ocsp-request", body.get(),
-                           "application/ocsp-response", 1, kAnswerBytesMax, kTimeoutSeconds, 0));
-  if (answer == nullptr) return {};
-  std::string bytes(kAnswerBytesMax, '\0');
-  const int size = ::BIO_read(answer.get(), bytes.data(), static_cast<int>(bytes.size()));
-  bytes.resize(static_cast<size_t>(std::max(size, 0)));
-  return bytes;
+std::string EncodeRequest(const OCSP_REQUEST* request) {
+  unsigned char* bytes = nullptr;
+  const int size = ::i2d_OCSP_REQUEST(request, &bytes);
+  std::string der(bytes, bytes + std::max(size, 0));
+  ::OPENSSL_free(bytes);
+  return der;
 }
 
-int64_t SecondsOf(const ASN1_GENERALIZEDTIME* time) {
-  tm parts = {};
-  return time != nullptr && ::ASN1_TIME_to_tm(time, &parts) == 1 ? ::timegm(&parts) : 0;
-}
-
-Stapling::Answer Judge(const std::string& bytes, OCSP_CERTID* id, X509* issuer) {
-  const auto wrong = [](const char* why) {
+Stapling::Answer Judge(const std::string& bytes, OCSP_CERTID* id, X509* issuer,
+                       std::chrono::nanoseconds skew) {
+  const auto wrong = [](const std::string& why) {
     return Stapling::Answer{.status = absl::UnavailableError(why), .verdict = {}};
   };
   const auto* at = reinterpret_cast<const unsigned char*>(bytes.data());
   const OcspPtr<OCSP_RESPONSE> response(
       ::d2i_OCSP_RESPONSE(nullptr, &at, static_cast<long>(bytes.size())));
-  if (response == nullptr) return wrong("failed to get remote status: no OCSP response");
+  if (response == nullptr) return wrong("no OCSP response");
   if (::OCSP_response_status(response.get()) != OCSP_RESPONSE_STATUS_SUCCESSFUL) {
-    return wrong("failed to get remote status: ocsp: error from server");
+    return wrong("ocsp: error from server");
   }
   const OcspPtr<OCSP_BASICRESP> basic(::OCSP_response_get1_basic(response.get()));
-  const OcspPtr<X509_STORE> trusted(::X509_STORE_new());
-  const OcspPtr<stack_st_X509> signers(sk_X509_new_null());
+  const OpensslPtr<X509_STORE> trusted(::X509_STORE_new());
+  const OpensslPtr<CertificateStack> signers(sk_X509_new_null());
   ::X509_STORE_add_cert(trusted.get(), issuer);
   ::X509_STORE_set_flags(trusted.get(), X509_V_FLAG_PARTIAL_CHAIN);
-  sk_X509_push(signers.get(), issuer);
+  ::X509_add_cert(signers.get(), issuer, X509_ADD_FLAG_UP_REF);
   if (basic == nullptr || ::OCSP_basic_verify(basic.get(), signers.get(), trusted.get(), 0) != 1) {
-    return wrong("failed to get remote status: bad OCSP signature");
+    return wrong("bad OCSP signature");
   }
   int status = V_OCSP_CERTSTATUS_UNKNOWN;
   ASN1_GENERALIZEDTIME* since = nullptr;
   ASN1_GENERALIZEDTIME* next = nullptr;
   if (::OCSP_resp_find_status(basic.get(), id, &status, nullptr, nullptr, &since, &next) != 1) {
-    return wrong("failed to get remote status: no response for the certificate");
+    return wrong("no response for the certificate");
   }
-  if (::OCSP_check_validity(since, next, kClockSkewSeconds, -1) != 1) {
-    return wrong("invalid ocsp response: it is not valid now");
+  // OCSP_check_validity would allow the skew for an expired response as well.
+  const int64_t now = ::time(nullptr);
+  if (next != nullptr && SecondsOf(next) < now) {
+    return wrong("invalid ocsp NextUpdate, is past time: " + std::string(BytesOf(next)));
+  }
+  if (SecondsOf(since) - now > std::chrono::ceil<std::chrono::seconds>(skew).count()) {
+    return wrong("invalid ocsp ThisUpdate, is future time: " + std::string(BytesOf(since)) +
+                 " (allowed clock skew " + base::GoDuration(skew) + ")");
   }
   const char* const verdict = status == V_OCSP_CERTSTATUS_GOOD      ? "good"
                               : status == V_OCSP_CERTSTATUS_REVOKED ? "revoked"
@@ -157,7 +136,7 @@ Stapling::Answer Judge(const std::string& bytes, OCSP_CERTID* id, X509* issuer) 
 
 bool Stapling::IsWanted(const TlsContext& context, const StaplingOptions& options) {
   using enum StaplingOptions::Mode;
-  const X509* const certificate = ::SSL_CTX_get0_certificate(context.state_->contexts[0].get());
+  const X509* const certificate = context.state().first_certificate();
   if (certificate == nullptr || options.mode == kNever) return false;
   return options.mode == kAlways || DemandsStaple(certificate);
 }
@@ -167,14 +146,14 @@ bool Stapling::IsStrict(const TlsContext& context, const StaplingOptions& option
 }
 
 void Stapling::Show(const TlsContext& context, std::string staple, int64_t ends) {
-  TlsContext::State& state = *context.state_;
+  TlsContext::State& state = context.state();
   const std::lock_guard lock(state.staple_mutex);
   state.staple = std::move(staple);
   state.staple_ends = ends;
 }
 
 int64_t Stapling::NextUpdate(const TlsContext& context) {
-  TlsContext::State& state = *context.state_;
+  TlsContext::State& state = context.state();
   const std::lock_guard lock(state.staple_mutex);
   return state.staple_ends;
 }
@@ -184,9 +163,8 @@ Stapling::Answer Stapling::Fetch(const TlsContext& context, const StaplingOption
     ::ERR_clear_error();
     return Answer{.status = absl::UnavailableError(why), .verdict = {}};
   };
-  SSL_CTX* const first = context.state_->contexts.front().get();
-  X509* const certificate = ::SSL_CTX_get0_certificate(first);
-  const OpensslPtr<X509> issuer = FindIssuer(first, certificate, context.options().ca_file);
+  X509* const certificate = context.state().first_certificate();
+  const OpensslPtr<X509> issuer = FindIssuer(context.state());
   if (issuer == nullptr) return wrong("no issuers found");
   const std::vector<std::string> responders = Responders(certificate, options);
   if (responders.empty()) return wrong("no available ocsp servers");
@@ -196,21 +174,24 @@ Stapling::Answer Stapling::Fetch(const TlsContext& context, const StaplingOption
       ::OCSP_request_add0_id(request.get(), ::OCSP_CERTID_dup(id.get())) == nullptr) {
     return wrong("out of memory");
   }
+  std::string error;
   for (const std::string& url : responders) {
-    std::string bytes = Ask(url, request.get());
-    if (bytes.empty()) continue;
-    Answer answer = Judge(bytes, id.get(), issuer.get());
+    std::string bytes = SendOcspRequest(url, EncodeRequest(request.get()));
+    Answer answer = Judge(bytes, id.get(), issuer.get(), options.allowed_clock_skew);
     ::ERR_clear_error();
-    if (answer.status.ok()) Show(context, std::move(bytes), answer.next_update);
-    return answer;
+    if (answer.status.ok()) {
+      Show(context, std::move(bytes), answer.next_update);
+      return answer;
+    }
+    error = url + ": " + std::string(answer.status.message());
   }
-  return wrong("exhausted ocsp servers: no answer from " + responders.back());
+  return wrong("exhausted ocsp servers: failed to get remote status from " + error);
 }
 
 bool Stapling::Inherit(const TlsContext& context, const TlsContext& from) {
-  TlsContext::State& other = *from.state_;
-  X509* const own = ::SSL_CTX_get0_certificate(context.state_->contexts.front().get());
-  X509* const before = ::SSL_CTX_get0_certificate(other.contexts.front().get());
+  TlsContext::State& other = from.state();
+  X509* const own = context.state().first_certificate();
+  X509* const before = other.first_certificate();
   if (own == nullptr || before == nullptr || ::X509_cmp(own, before) != 0) return false;
   std::string staple;
   int64_t ends = 0;

@@ -9,15 +9,11 @@
 
 #include <openssl/bio.h>
 #include <openssl/err.h>
-#include <openssl/evp.h>
 #include <openssl/ssl.h>
-#include <openssl/x509.h>
-#include <openssl/x509_vfy.h>
-#include <openssl/x509v3.h>
 
-#include "base/ascii.h"
 #include "base/check.h"
-#include "transport/openssl.h"
+#include "transport/certificate.h"
+#include "transport/tls_context_state.h"
 #include "transport/tls_names.h"
 
 namespace martlet::transport {
@@ -70,112 +66,48 @@ const BIO_METHOD* PipeMethod() {
   return method;
 }
 
-std::string Sha256(const unsigned char* bytes, size_t size) {
-  std::array<unsigned char, EVP_MAX_MD_SIZE> digest;
-  unsigned digest_bytes = 0;
-  CHECK(::EVP_Digest(bytes, size, digest.data(), &digest_bytes, ::EVP_sha256(), nullptr) == 1);
-  return base::Hexadecimal(std::span(digest).first(digest_bytes));
-}
-
-template <class Object>
-std::string Sha256Of(Object* object, int (*encode)(const Object*, unsigned char**)) {
-  unsigned char* bytes = nullptr;
-  const int size = encode(object, &bytes);
-  if (size <= 0) return {};
-  std::string digest = Sha256(bytes, static_cast<size_t>(size));
-  ::OPENSSL_free(bytes);
-  return digest;
-}
-
-// As Go's pkix.Name.String writes it: the last attribute first.
-std::string SubjectOf(const X509* certificate) {
-  BIO* const text = ::BIO_new(BIO_s_mem());
-  CHECK(text != nullptr);
-  ::X509_NAME_print_ex(text, ::X509_get_subject_name(certificate), 0,
-                       XN_FLAG_RFC2253 & ~ASN1_STRFLGS_ESC_MSB);
-  char* bytes = nullptr;
-  const long size = BIO_get_mem_data(text, &bytes);
-  std::string subject(bytes, static_cast<size_t>(std::max(size, 0L)));
-  ::BIO_free(text);
-  return subject;
-}
-
-// All of one kind, such as GEN_DNS.
-std::vector<std::string> AlternativeNames(const X509* certificate, int kind) {
-  std::vector<std::string> names;
-  auto* const all = static_cast<GENERAL_NAMES*>(
-      ::X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr));
-  for (int i = 0; i < sk_GENERAL_NAME_num(all); ++i) {  // -1 without any
-    int found = 0;
-    const void* const value = ::GENERAL_NAME_get0_value(sk_GENERAL_NAME_value(all, i), &found);
-    if (found != kind) continue;
-    const auto* const text = static_cast<const ASN1_STRING*>(value);
-    names.emplace_back(reinterpret_cast<const char*>(::ASN1_STRING_get0_data(text)),
-                       static_cast<size_t>(::ASN1_STRING_length(text)));
-  }
-  ::GENERAL_NAMES_free(all);
-  return names;
-}
-
-proto::TlsFacts::Certificate Describe(const X509* certificate) {
-  return {
-      .subject = SubjectOf(certificate),
-      .emails = AlternativeNames(certificate, GEN_EMAIL),
-      .dns_names = AlternativeNames(certificate, GEN_DNS),
-      .uris = AlternativeNames(certificate, GEN_URI),
-      .spki_sha256 = Sha256Of<X509_PUBKEY>(::X509_get_X509_PUBKEY(certificate), i2d_X509_PUBKEY),
-      .sha256 = Sha256Of<X509>(const_cast<X509*>(certificate), i2d_X509)};
-}
-
-std::string CertificateFault(long verdict) {
-  const std::string about = "tls: failed to verify certificate: x509: ";
-  switch (verdict) {
-    case X509_V_ERR_CERT_HAS_EXPIRED:
-      return about + "certificate has expired or is not yet valid";
-    case X509_V_ERR_CERT_REJECTED:  // INVALID_PURPOSE, see tls_context.cpp
-      return about + "certificate specifies an incompatible key usage";
-    case X509_V_ERR_HOSTNAME_MISMATCH:
-    case X509_V_ERR_IP_ADDRESS_MISMATCH:
-      return about + "certificate is not valid for the name of the server";
+std::string AlertText(int alert) {
+  switch (alert) {
+    case SSL_AD_CERTIFICATE_EXPIRED:
+      return "expired certificate";
+    case SSL_AD_CERTIFICATE_REQUIRED:
+      return "certificate required";
+    case SSL_AD_CERTIFICATE_UNKNOWN:
+      return "unknown certificate";
+    case SSL_AD_PROTOCOL_VERSION:
+      return "protocol version not supported";
+    case SSL_AD_UNKNOWN_CA:
+      return "unknown certificate authority";
     default:
-      return about + "certificate signed by unknown authority";
+      return ::SSL_alert_desc_string_long(alert);
   }
 }
 
 }  // namespace
 
 struct TlsChannel::State {
+  PeerCheck peer;
   OpensslPtr<SSL> ssl;
+  // SSL_is_init_finished turns false again during a key update and after an error.
+  bool is_open = false;
   Pipe pipe;
   // The version in the first message, for those that ask for too old ones.
   std::array<unsigned char, 11> hello{};
   size_t hello_bytes = 0;
 
-  std::string Failure(int result);
+  End Failure(int result);
   std::string UnsupportedVersions() const;
 };
 
-TlsChannel::TlsChannel(std::shared_ptr<const TlsContext> context)
+TlsChannel::TlsChannel(std::shared_ptr<const TlsContext> context, std::vector<std::string> hosts)
     : context_(std::move(context)), state_(std::make_unique<State>()) {
-  state_->ssl.reset(::SSL_new(context_->state_->contexts.front().get()));
+  state_->peer.hosts = std::move(hosts);
+  state_->ssl = context_->state().NewConnection(state_->peer);
   BIO* const bio = ::BIO_new(PipeMethod());
-  CHECK(state_->ssl != nullptr && bio != nullptr);
+  CHECK(bio != nullptr);
   ::BIO_set_data(bio, &state_->pipe);
   ::BIO_set_init(bio, 1);
   ::SSL_set_bio(state_->ssl.get(), bio, bio);
-  ::SSL_set_accept_state(state_->ssl.get());
-}
-
-TlsChannel::TlsChannel(std::shared_ptr<const TlsContext> context, const std::string& server_name)
-    : TlsChannel(std::move(context)) {
-  SSL* const ssl = state_->ssl.get();
-  ::SSL_set_connect_state(ssl);
-  if (::X509_VERIFY_PARAM_set1_ip_asc(::SSL_get0_param(ssl), server_name.c_str()) != 1) {
-    SSL_set_tlsext_host_name(ssl, server_name.c_str());
-    ::SSL_set1_host(ssl, server_name.c_str());
-  }
-  if (context_->options().insecure) ::SSL_set_verify(ssl, SSL_VERIFY_NONE, nullptr);
-  ::ERR_clear_error();
 }
 
 TlsChannel::~TlsChannel() = default;
@@ -199,30 +131,40 @@ std::string TlsChannel::State::UnsupportedVersions() const {
   return text + "]";
 }
 
-std::string TlsChannel::State::Failure(int result) {
-  const int kind = ::SSL_get_error(ssl.get(), result);
-  if (kind == SSL_ERROR_ZERO_RETURN) return {};
+TlsChannel::End TlsChannel::State::Failure(int result) {
+  using enum End::Kind;
+  if (::SSL_get_error(ssl.get(), result) == SSL_ERROR_ZERO_RETURN) return {kClosed, "EOF"};
   const unsigned long error = ::ERR_peek_error();
-  const int reason = ERR_GET_REASON(error);
+  const int reason = ERR_GET_LIB(error) == ERR_LIB_SSL ? ERR_GET_REASON(error) : 0;
   const char* const words = ::ERR_reason_error_string(error);
   ::ERR_clear_error();
+  if (!peer.error.empty()) {
+    const bool wrong_host = ::SSL_get_verify_result(ssl.get()) == X509_V_ERR_HOSTNAME_MISMATCH;
+    return {wrong_host ? kWrongHost : kBadCertificate,
+            "tls: failed to verify certificate: " + peer.error + " (" + peer.chain + ")"};
+  }
+  if (const int alert = reason - SSL_AD_REASON_OFFSET; alert >= 0 && alert <= UINT8_MAX) {
+    return {kAlert, "remote error: tls: " + AlertText(alert)};
+  }
+  if (hello[0] != SSL3_RT_HANDSHAKE && hello[0] != SSL3_RT_ALERT) {
+    return {kNotTls, "tls: first record does not look like a TLS handshake"};
+  }
   switch (reason) {
     case SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE:
-      return "tls: client didn't provide a certificate";
-    case SSL_R_CERTIFICATE_VERIFY_FAILED:
-      return CertificateFault(::SSL_get_verify_result(ssl.get()));
+      return {kOther, "tls: client didn't provide a certificate"};
     case SSL_R_UNSUPPORTED_PROTOCOL:
     case SSL_R_VERSION_TOO_LOW:
-      return UnsupportedVersions();
+      return {kOther, peer.hosts.empty() ? UnsupportedVersions()
+                                         : "tls: server selected unsupported protocol version"};
     case SSL_R_NO_SHARED_CIPHER:
-      return "tls: no cipher suite supported by both client and server";
+      return {kOther, "tls: no cipher suite supported by both client and server"};
     default:
-      return std::string("tls: ") + (words == nullptr ? "connection failed" : words);
+      return {kOther, std::string("tls: ") + (words == nullptr ? "connection failed" : words)};
   }
 }
 
-std::optional<std::string> TlsChannel::Read(std::string_view bytes, Layer::Sink plain,
-                                            Layer::Sink wire) {
+std::optional<TlsChannel::End> TlsChannel::Read(std::string_view bytes, Layer::Sink plain,
+                                                Layer::Sink wire) {
   State& state = *state_;
   SSL* const ssl = state.ssl.get();
   for (const char c : bytes) {
@@ -232,14 +174,20 @@ std::optional<std::string> TlsChannel::Read(std::string_view bytes, Layer::Sink 
   state.pipe = {bytes, &wire};
   ::ERR_clear_error();
   if (!is_open()) {
-    if (context_->options().certificates.empty()) return "tls: no certificates configured";
+    if (state.peer.hosts.empty() && context_->options().certificates.empty()) {
+      return End{End::Kind::kOther, "tls: no certificates configured"};
+    }
     const int done = ::SSL_do_handshake(ssl);
     if (done != 1) {
       if (::SSL_get_error(ssl, done) == SSL_ERROR_WANT_READ) return std::nullopt;
       return state.Failure(done);
     }
     const std::vector<std::string>& pins = context_->options().pinned_certs;
-    if (!pins.empty() && !Facts().IsPinned(pins)) return "certificate not pinned";
+    if (!pins.empty() && !Facts().IsPinned(pins)) {
+      return End{End::Kind::kOther, "certificate not pinned"};
+    }
+    state.is_open = true;
+    ::ERR_clear_error();
   }
   std::array<char, kRecordBytesMax> buffer;
   for (;;) {
@@ -293,7 +241,7 @@ void TlsChannel::Close(Layer::Sink wire) {
   ::ERR_clear_error();
 }
 
-bool TlsChannel::is_open() const { return ::SSL_is_init_finished(state_->ssl.get()) == 1; }
+bool TlsChannel::is_open() const { return state_->is_open; }
 
 proto::TlsFacts TlsChannel::Facts() const {
   const SSL* const ssl = state_->ssl.get();
@@ -305,7 +253,7 @@ proto::TlsFacts TlsChannel::Facts() const {
   facts.certificates.push_back(Describe(own));
   // On the server's side the chain lacks the client's own certificate.
   const STACK_OF(X509)* const chain = ::SSL_get_peer_cert_chain(ssl);
-  for (int i = 0; chain != nullptr && i < sk_X509_num(chain); ++i) {
+  for (int i = ::SSL_is_server(ssl) == 1 ? 0 : 1; i < sk_X509_num(chain); ++i) {
     facts.certificates.push_back(Describe(sk_X509_value(chain, i)));
   }
   return facts;

@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 #include <sys/uio.h>
+#include <vector>
 
 #include "proto/tls_facts.h"
 #include "transport/layer.h"
@@ -17,26 +18,32 @@ namespace martlet::transport {
 /// Thread: its connection's.
 class TlsChannel {
  public:
-  /// For a connection from a client.
-  explicit TlsChannel(std::shared_ptr<const TlsContext> context);
-  /// For one to a server, whose certificate must be valid for this name or address, unless the
-  /// options say `insecure`.
-  TlsChannel(std::shared_ptr<const TlsContext> context, const std::string& server_name);
+  /// Why there can be no more input.
+  struct End {
+    enum class Kind : uint8_t { kClosed, kWrongHost, kBadCertificate, kAlert, kNotTls, kOther };
+    Kind kind;
+    std::string error;  // in the reference's words
+  };
+
+  /// Without `hosts`, for a connection from a client. Otherwise for one to a server, whose
+  /// certificate must be valid for one of these names or addresses, unless the options say
+  /// `insecure`. The hello asks for the first.
+  explicit TlsChannel(std::shared_ptr<const TlsContext> context,
+                      std::vector<std::string> hosts = {});
   ~TlsChannel();
   TlsChannel(const TlsChannel&) = delete;
   TlsChannel& operator=(const TlsChannel&) = delete;
 
   /// Begins the handshake with a server.
   void Begin(Layer::Sink wire);
-  /// Takes bytes from the other side, which first belong to the handshake. Returns the reason if
-  /// there can be no more, in the reference's words. An empty one: it has ended TLS.
-  std::optional<std::string> Read(std::string_view bytes, Layer::Sink plain, Layer::Sink wire);
+  /// Takes bytes from the other side, which first belong to the handshake.
+  std::optional<End> Read(std::string_view bytes, Layer::Sink plain, Layer::Sink wire);
   /// REQUIRES: is_open().
   void Write(std::span<const iovec> plain, Layer::Sink wire);
   /// Tells the other side that nothing follows.
   void Close(Layer::Sink wire);
 
-  /// Whether the handshake is complete.
+  /// Whether the handshake has succeeded. It stays so after an End.
   bool is_open() const;
   /// The negotiated parameters.
   proto::TlsFacts Facts() const;

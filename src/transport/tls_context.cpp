@@ -1,169 +1,232 @@
 #include "transport/tls_context.h"
 
-#include <algorithm>
+#include <array>
 #include <cerrno>
+#include <cstring>
 #include <ctime>
+#include <fcntl.h>
 #include <string>
 #include <string_view>
 #include <unistd.h>
 #include <utility>
-#include <vector>
 
 #include <openssl/err.h>
-#include <openssl/ssl.h>
-#include <openssl/x509v3.h>
 
+#include "base/check.h"
 #include "base/go_text.h"
-#include "transport/openssl.h"
+#include "base/unique_fd.h"
+#include "transport/certificate.h"
+#include "transport/certificate_chain.h"
+#include "transport/certificate_choice.h"
+#include "transport/tls_context_state.h"
 #include "transport/tls_names.h"
 
 namespace martlet::transport {
 namespace {
+
+constexpr size_t kPemBytesMax = size_t{4} << 20U;
+constexpr long kPeerChainBytesMax = 256 << 10;
+constexpr int kLoggedCertificatesMax = 10;
+constexpr char kSignatureSchemes[] =
+    "rsa_pss_rsae_sha256:ecdsa_secp256r1_sha256:ed25519:rsa_pss_rsae_sha384:rsa_pss_rsae_sha512:"
+    "rsa_pkcs1_sha256:rsa_pkcs1_sha384:rsa_pkcs1_sha512:ecdsa_secp384r1_sha384:"
+    "ecdsa_secp521r1_sha512";
+constexpr char kTls13Suites[] =
+    "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256";
 
 absl::Status Invalid(const std::string& text) {
   ::ERR_clear_error();
   return absl::InvalidArgumentError(text);
 }
 
-// Empty: the file can be read.
-std::string CannotRead(const std::string& path) {
-  return ::access(path.c_str(), R_OK) == 0 ? "" : "open " + path + ": " + base::GoErrno(errno);
+absl::StatusOr<std::string> ReadPemFile(const std::string& path) {
+  const base::UniqueFd fd(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  if (!fd) return Invalid("open " + path + ": " + base::GoErrno(errno));
+  std::string text;
+  std::array<char, 4096> buffer;
+  while (text.size() <= kPemBytesMax) {
+    const ssize_t got = ::read(fd.get(), buffer.data(), buffer.size());
+    if (got == 0) return text;
+    if (got < 0 && errno != EINTR) return Invalid("read " + path + ": " + base::GoErrno(errno));
+    if (got > 0) text.append(buffer.data(), static_cast<size_t>(got));
+  }
+  return Invalid("read " + path + ": " + base::GoErrno(EFBIG));
 }
 
-// Without it OpenSSL asks the terminal for the pass phrase of a key.
-int NoPassPhrase(char*, int, int, void*) { return 0; }
-
-absl::Status UsePair(SSL_CTX* context, const TlsOptions::Pair& pair) {
-  const std::string about = "error parsing X509 certificate/key pair: ";
-  for (const std::string* path : {&pair.cert_file, &pair.key_file}) {
-    if (const std::string why = CannotRead(*path); !why.empty()) return Invalid(about + why);
-  }
-  ::SSL_CTX_set_default_passwd_cb(context, NoPassPhrase);
-  if (::SSL_CTX_use_certificate_chain_file(context, pair.cert_file.c_str()) != 1) {
-    return Invalid(about + "tls: failed to find any PEM data in certificate input");
-  }
-  if (::SSL_CTX_use_PrivateKey_file(context, pair.key_file.c_str(), SSL_FILETYPE_PEM) == 1) {
-    return absl::OkStatus();
-  }
-  const int reason = ERR_GET_REASON(::ERR_peek_last_error());
-  const bool differs = reason == X509_R_KEY_VALUES_MISMATCH || reason == X509_R_KEY_TYPE_MISMATCH;
-  return Invalid(about + (differs ? "tls: private key does not match public key"
-                                  : "tls: failed to parse private key"));
+absl::StatusOr<KeyPair> ReadKeyPair(const TlsOptions::Pair& files) {
+  const auto certificate = ReadPemFile(files.cert_file);
+  if (!certificate.ok()) return certificate.status();
+  const auto key = ReadPemFile(files.key_file);
+  if (!key.ok()) return key.status();
+  return ParseKeyPair(*certificate, *key);
 }
 
-// OpenSSL picks the alert by the error, and clients print it. These errors make it pick the ones
-// that Go sends.
-int ChooseAlert(int accepted, X509_STORE_CTX* store) {
-  if (accepted == 1) return 1;
-  switch (::X509_STORE_CTX_get_error(store)) {
-    case X509_V_ERR_CERT_SIGNATURE_FAILURE:  // the issuer has only the name of one that is trusted
-      ::X509_STORE_CTX_set_error(store, X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY);
-      break;
-    case X509_V_ERR_CERT_NOT_YET_VALID:
-      ::X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_HAS_EXPIRED);
-      break;
-    case X509_V_ERR_INVALID_PURPOSE:
-      ::X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REJECTED);
-      break;
-    default:
-      break;
-  }
-  return 0;
-}
-
-absl::Status AskForCertificates(SSL_CTX* context, const TlsOptions& options) {
-  if (options.ca_file.empty()) {
-    ::SSL_CTX_set_default_verify_paths(context);
-  } else {
-    if (const std::string why = CannotRead(options.ca_file); !why.empty()) return Invalid(why);
-    STACK_OF(X509_NAME)* const names = ::SSL_load_client_CA_file(options.ca_file.c_str());
-    if (names == nullptr || ::SSL_CTX_load_verify_file(context, options.ca_file.c_str()) != 1) {
+absl::Status ReadAuthorities(SSL_CTX* context, const std::string& path) {
+  const auto text = ReadPemFile(path);
+  if (!text.ok()) return text.status();
+  const auto authorities = ParseAuthorities(*text);
+  if (!authorities.ok()) return authorities.status();
+  for (int i = 0; i < sk_X509_num(authorities->get()); ++i) {
+    X509* const authority = sk_X509_value(authorities->get(), i);
+    if (::X509_STORE_add_cert(::SSL_CTX_get_cert_store(context), authority) != 1 ||
+        ::SSL_CTX_add_client_CA(context, authority) != 1) {
       return Invalid("failed to parse root ca certificate");
     }
-    ::SSL_CTX_set_client_CA_list(context, names);  // takes them over
   }
-  ::SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, ChooseAlert);
   return absl::OkStatus();
 }
 
-absl::StatusOr<OpensslPtr<SSL_CTX>> NewContext(const TlsOptions& options,
-                                               const TlsOptions::Pair* pair) {
-  ::ERR_clear_error();
-  OpensslPtr<SSL_CTX> context(::SSL_CTX_new(TLS_method()));
-  if (context == nullptr) return Invalid("tls: out of memory");
-  SSL_CTX* const raw = context.get();
-  ::SSL_CTX_set_min_proto_version(raw,
-                                  options.min_version == "1.3" ? TLS1_3_VERSION : TLS1_2_VERSION);
-  ::SSL_CTX_set_options(raw, SSL_OP_NO_RENEGOTIATION | SSL_OP_CIPHER_SERVER_PREFERENCE);
-  ::SSL_CTX_set_mode(raw, SSL_MODE_RELEASE_BUFFERS);
-  constexpr std::string_view kSessions = "martlet";
-  ::SSL_CTX_set_session_id_context(raw, reinterpret_cast<const unsigned char*>(kSessions.data()),
-                                   static_cast<unsigned>(kSessions.size()));
-  // Go's order; OpenSSL would begin with AES 256.
-  ::SSL_CTX_set_ciphersuites(
-      raw, "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256");
-  const std::string ciphers = CipherList(options.cipher_suites);
-  if (!ciphers.empty()) ::SSL_CTX_set_cipher_list(raw, ciphers.c_str());
+// Every list is set, so that neither OpenSSL's defaults nor the system's openssl.cnf add to it.
+absl::Status SetAlgorithms(SSL_CTX* context, const TlsOptions& options) {
+  // Higher levels also refuse certificates that this side only passes on, such as a SHA-1 cross
+  // certificate. The lists below and VerifyChain exclude the weak algorithms instead.
+  ::SSL_CTX_set_security_level(context, 0);
+  const std::string suites = CipherList(options.cipher_suites);
   const std::string groups = GroupList(options.curve_preferences);
-  if (!groups.empty()) ::SSL_CTX_set1_groups_list(raw, groups.c_str());
-  if (pair != nullptr) {
-    if (absl::Status used = UsePair(raw, *pair); !used.ok()) return used;
-  }
-  if (options.verify) {
-    if (absl::Status asked = AskForCertificates(raw, options); !asked.ok()) return asked;
-  }
-  ::ERR_clear_error();
-  return context;
+  if (groups.empty()) return Invalid("tls: " + std::string(kNoSupportedCurve));
+  const bool only_tls13 = options.min_version == "1.3" || suites.empty();
+  const bool set =
+      ::SSL_CTX_set_min_proto_version(context, only_tls13 ? TLS1_3_VERSION : TLS1_2_VERSION) == 1 &&
+      ::SSL_CTX_set_max_proto_version(context, TLS1_3_VERSION) == 1 &&
+      ::SSL_CTX_set_ciphersuites(context, kTls13Suites) == 1 &&
+      (only_tls13 || ::SSL_CTX_set_cipher_list(context, suites.c_str()) == 1) &&
+      ::SSL_CTX_set1_groups_list(context, groups.c_str()) == 1 &&
+      ::SSL_CTX_set1_sigalgs_list(context, kSignatureSchemes) == 1 &&
+      ::SSL_CTX_set1_client_sigalgs_list(context, kSignatureSchemes) == 1;
+  return set ? absl::OkStatus() : Invalid("tls: OpenSSL lacks a configured cipher suite or curve");
 }
 
-// The first certificate that is valid for the name that the client wants, else the first of all.
-int ChooseCertificate(SSL* ssl, int*, void* argument) {
-  const auto& contexts = *static_cast<const std::vector<OpensslPtr<SSL_CTX>>*>(argument);
-  const char* const name = ::SSL_get_servername(ssl, TLSEXT_NAMETYPE_host_name);
-  if (name == nullptr) return SSL_TLSEXT_ERR_NOACK;
-  for (const OpensslPtr<SSL_CTX>& context : contexts) {
-    X509* const certificate = ::SSL_CTX_get0_certificate(context.get());
-    if (certificate == nullptr || ::X509_check_host(certificate, name, 0, 0, nullptr) != 1)
-      continue;
-    ::SSL_set_SSL_CTX(ssl, context.get());
-    return SSL_TLSEXT_ERR_OK;
+int PresentCertificate(SSL* ssl, void* argument) {
+  const auto& pairs = static_cast<const TlsContext::State*>(argument)->pairs;
+  if (pairs.empty()) return 1;
+  const KeyPair& pair = ChooseKeyPair(ssl, pairs);
+  ::SSL_certs_clear(ssl);  // a second hello may lead to another choice
+  return ::SSL_use_cert_and_key(ssl, pair.certificate.get(), pair.key.get(), pair.chain.get(), 1);
+}
+
+int PresentStaple(SSL* ssl, void* argument) {
+  auto& state = *static_cast<TlsContext::State*>(argument);
+  const std::lock_guard lock(state.staple_mutex);
+  const bool expired = state.staple_ends != 0 && state.staple_ends < ::time(nullptr);
+  if (state.staple.empty() || expired || ::SSL_get_certificate(ssl) != state.first_certificate()) {
+    return SSL_TLSEXT_ERR_NOACK;
   }
+  void* const copy = ::OPENSSL_memdup(state.staple.data(), state.staple.size());
+  if (copy == nullptr) return SSL_TLSEXT_ERR_NOACK;
+  SSL_set_tlsext_status_ocsp_resp(ssl, copy, static_cast<long>(state.staple.size()));
   return SSL_TLSEXT_ERR_OK;
+}
+
+std::string ChainText(const CertificateStack* chain) {
+  std::string text;
+  for (int i = 0; i < std::min(sk_X509_num(chain), kLoggedCertificatesMax); ++i) {
+    const proto::TlsFacts::Certificate one = Describe(sk_X509_value(chain, i));
+    text.append(i == 0 ? "" : "; ").append(one.subject).append(" SHA-256: ").append(one.sha256);
+  }
+  return text;
+}
+
+int VerifyPeer(X509_STORE_CTX* lookup, void*) {
+  auto* const ssl = static_cast<SSL*>(
+      ::X509_STORE_CTX_get_ex_data(lookup, ::SSL_get_ex_data_X509_STORE_CTX_idx()));
+  if (::SSL_get_verify_mode(ssl) == SSL_VERIFY_NONE) return 1;
+  auto& peer = *static_cast<PeerCheck*>(SSL_get_app_data(ssl));
+  const ChainResult result = VerifyChain(lookup, peer.hosts, ::time(nullptr));
+  ::ERR_clear_error();  // of paths that led nowhere
+  ::X509_STORE_CTX_set_error(lookup, result.code);
+  if (result.code != X509_V_OK) {
+    peer.error = result.error;
+    peer.chain = ChainText(::X509_STORE_CTX_get0_untrusted(lookup));
+    return 0;
+  }
+  if (::SSL_is_server(ssl) == 0) return 1;
+  // In TLS 1.2 OpenSSL applies `curve_preferences` to the client's key, too. They are meant for the
+  // key exchange, whose curve has been chosen by now.
+  if (::SSL_version(ssl) == TLS1_2_VERSION) ::SSL_set1_groups_list(ssl, GroupList({}).c_str());
+  return ::SSL_SESSION_set1_ticket_appdata(::SSL_get_session(ssl), &result.valid_until,
+                                           sizeof result.valid_until);
+}
+
+bool HasExpiredChain(SSL_SESSION* session) {
+  if (::SSL_SESSION_get0_peer(session) == nullptr) return false;
+  void* data = nullptr;
+  size_t size = 0;
+  int64_t valid_until = 0;
+  ::SSL_SESSION_get0_ticket_appdata(session, &data, &size);
+  if (size == sizeof valid_until) std::memcpy(&valid_until, data, size);
+  return valid_until < ::time(nullptr);
+}
+
+// A resumed session skips VerifyPeer. Only the time can have changed since: each context has its
+// own ticket keys, so a ticket is of no use on another port or after a reload.
+SSL_TICKET_RETURN CheckTicket(SSL*, SSL_SESSION* session, const unsigned char*, size_t,
+                              SSL_TICKET_STATUS status, void*) {
+  const bool decrypted = status == SSL_TICKET_SUCCESS || status == SSL_TICKET_SUCCESS_RENEW;
+  if (!decrypted || HasExpiredChain(session)) return SSL_TICKET_RETURN_IGNORE_RENEW;
+  return status == SSL_TICKET_SUCCESS ? SSL_TICKET_RETURN_USE : SSL_TICKET_RETURN_USE_RENEW;
+}
+
+void SetUpResumption(SSL_CTX* context) {
+  constexpr std::string_view kSessions = "martlet";
+  ::SSL_CTX_set_session_id_context(context,
+                                   reinterpret_cast<const unsigned char*>(kSessions.data()),
+                                   static_cast<unsigned>(kSessions.size()));
+  ::SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);  // it would bypass CheckTicket
+  ::SSL_CTX_set_session_ticket_cb(context, nullptr, CheckTicket, nullptr);
 }
 
 }  // namespace
 
-// Whoever asks gets what the responder says of the first certificate, if that is known.
-int TlsContext::State::ShowStaple(SSL* ssl, void* state) {
-  auto& self = *static_cast<State*>(state);
-  const std::lock_guard lock(self.staple_mutex);
-  auto* const copy = static_cast<unsigned char*>(::OPENSSL_malloc(self.staple.size()));
-  if (copy == nullptr) return SSL_TLSEXT_ERR_NOACK;  // also without a staple
-  std::copy(self.staple.begin(), self.staple.end(), copy);
-  SSL_set_tlsext_status_ocsp_resp(ssl, copy, static_cast<long>(self.staple.size()));
-  return SSL_TLSEXT_ERR_OK;
+OpensslPtr<SSL> TlsContext::State::NewConnection(PeerCheck& peer) const {
+  OpensslPtr<SSL> ssl(::SSL_new(context.get()));
+  CHECK(ssl != nullptr && SSL_set_app_data(ssl.get(), &peer) == 1);
+  int mode = SSL_VERIFY_NONE;
+  if (peer.hosts.empty()) {
+    ::SSL_set_accept_state(ssl.get());
+    if (options.verify_optional) mode = SSL_VERIFY_PEER;
+    if (options.verify) mode = SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
+  } else {
+    ::SSL_set_connect_state(ssl.get());
+    if (!options.insecure) mode = SSL_VERIFY_PEER;
+    std::string name = peer.hosts.front();
+    if (name.ends_with('.')) name.pop_back();  // RFC 6066 section 3; Go refuses such a hello
+    if (AddressBytes(name).empty()) SSL_set_tlsext_host_name(ssl.get(), name.c_str());
+    ::ERR_clear_error();
+  }
+  ::SSL_set_verify(ssl.get(), mode, nullptr);
+  return ssl;
 }
 
 absl::StatusOr<std::shared_ptr<const TlsContext>> TlsContext::Create(const TlsOptions& options) {
   auto state = std::make_unique<State>();
   state->options = options;
-  if (options.certificates.empty()) {
-    auto context = NewContext(options, nullptr);
-    if (!context.ok()) return context.status();
-    state->contexts.push_back(*std::move(context));
+  for (const TlsOptions::Pair& files : options.certificates) {
+    auto pair = ReadKeyPair(files);
+    if (!pair.ok()) {
+      return Invalid("error parsing X509 certificate/key pair: " +
+                     std::string(pair.status().message()));
+    }
+    state->pairs.push_back(*std::move(pair));
   }
-  for (const TlsOptions::Pair& pair : options.certificates) {
-    auto context = NewContext(options, &pair);
-    if (!context.ok()) return context.status();
-    state->contexts.push_back(*std::move(context));
+  state->context.reset(::SSL_CTX_new(TLS_method()));
+  SSL_CTX* const context = state->context.get();
+  if (context == nullptr) return Invalid("tls: out of memory");
+  if (absl::Status set = SetAlgorithms(context, options); !set.ok()) return set;
+  if (!options.ca_file.empty()) {
+    if (absl::Status read = ReadAuthorities(context, options.ca_file); !read.ok()) return read;
+  } else if (options.verify || options.verify_optional) {
+    ::SSL_CTX_set_default_verify_paths(context);
   }
-  SSL_CTX* const first = state->contexts.front().get();
-  SSL_CTX_set_tlsext_status_cb(first, State::ShowStaple);
-  SSL_CTX_set_tlsext_status_arg(first, state.get());
-  if (state->contexts.size() > 1) {
-    ::SSL_CTX_set_tlsext_servername_callback(first, ChooseCertificate);
-    ::SSL_CTX_set_tlsext_servername_arg(first, &state->contexts);
-  }
+  ::SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION |
+                                     SSL_OP_CIPHER_SERVER_PREFERENCE | SSL_OP_PRIORITIZE_CHACHA);
+  ::SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
+  ::SSL_CTX_set_max_cert_list(context, kPeerChainBytesMax);
+  ::SSL_CTX_set_cert_cb(context, PresentCertificate, state.get());
+  ::SSL_CTX_set_cert_verify_callback(context, VerifyPeer, nullptr);
+  SSL_CTX_set_tlsext_status_cb(context, PresentStaple);
+  SSL_CTX_set_tlsext_status_arg(context, state.get());
+  SetUpResumption(context);
+  ::ERR_clear_error();
   return std::shared_ptr<const TlsContext>(new TlsContext(std::move(state)));
 }
 
@@ -172,12 +235,8 @@ TlsContext::~TlsContext() = default;
 const TlsOptions& TlsContext::options() const { return state_->options; }
 
 int64_t TlsContext::not_after() const {
-  const X509* const certificate = ::SSL_CTX_get0_certificate(state_->contexts.front().get());
-  tm parts = {};
-  if (certificate == nullptr || ::ASN1_TIME_to_tm(::X509_get0_notAfter(certificate), &parts) != 1) {
-    return 0;
-  }
-  return ::timegm(&parts);
+  const X509* const certificate = state_->first_certificate();
+  return certificate == nullptr ? 0 : SecondsOf(::X509_get0_notAfter(certificate));
 }
 
 }  // namespace martlet::transport

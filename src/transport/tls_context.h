@@ -17,7 +17,8 @@ namespace martlet::transport {
 /// Source: docs/spec/tls-and-websocket.md section 1.
 class TlsContext {
  public:
-  /// Reads the files in `options`. The errors are in the reference's words.
+  /// Reads the files in `options`. The errors are in the reference's words. Without a `ca_file`,
+  /// `verify` and `verify_optional` load the system's authorities.
   static absl::StatusOr<std::shared_ptr<const TlsContext>> Create(const TlsOptions& options);
   ~TlsContext();
   TlsContext(const TlsContext&) = delete;
@@ -27,10 +28,11 @@ class TlsContext {
   /// When the first certificate expires, in seconds since 1970. 0: there is none.
   int64_t not_after() const;
 
- private:
-  friend class TlsChannel;
-  friend class Stapling;
+  /// Defined in tls_context_state.h, which keeps OpenSSL's headers out of other folders.
   struct State;
+  State& state() const { return *state_; }
+
+ private:
   explicit TlsContext(std::unique_ptr<State> state);
   const std::unique_ptr<State> state_;
 };

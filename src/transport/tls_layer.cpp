@@ -13,6 +13,11 @@ Layer::End Failed(const std::string& why, base::LogLevel level = base::LogLevel:
           .level = level};
 }
 
+Layer::End EndAfterHandshake(const TlsChannel::End& end) {
+  if (end.kind != TlsChannel::End::Kind::kClosed) return {.error = "read error: " + end.error};
+  return {.reason = proto::CloseReason::kClientClosed, .error = {}};
+}
+
 }  // namespace
 
 // A part of the handshake: what the other side has sent, and the answer.
@@ -24,15 +29,15 @@ class TlsLayer::Step final : public Layer::Task {
   void Run() override {
     const auto append = [this](std::string_view bytes) { wire += bytes; };
     if (input_.empty()) return channel_->Begin(append);
-    fault = channel_->Read(
+    end = channel_->Read(
         input_, [this](std::string_view bytes) { plain += bytes; }, append);
-    is_open = channel_->is_open() && !fault;
+    is_open = channel_->is_open();
     if (is_open) facts = channel_->Facts();
   }
 
   std::string plain;  // came with the end of the handshake
   std::string wire;
-  std::optional<std::string> fault;
+  std::optional<TlsChannel::End> end;
   bool is_open = false;
   proto::TlsFacts facts;
 
@@ -95,7 +100,7 @@ void TlsLayer::Open() {
   if (state_ != State::kDialing) return;
   state_ = State::kHandshake;
   host_.OnHandshake();
-  channel_ = std::make_shared<TlsChannel>(context_, server_name_);
+  channel_ = std::make_shared<TlsChannel>(context_, hosts_);
   in_step_ = true;
   task_ = std::make_shared<Step>(channel_, std::string());
 }
@@ -110,8 +115,8 @@ std::optional<Layer::End> TlsLayer::Finish(Task& task, Sink plain, Sink wire) {
   auto& step = static_cast<Step&>(task);
   in_step_ = false;
   if (!step.wire.empty()) wire(step.wire);
-  if (step.fault) return Failed(*step.fault);
   if (!step.is_open) {
+    if (step.end) return Failed(step.end->error);
     NextStep();
     return std::nullopt;
   }
@@ -119,15 +124,15 @@ std::optional<Layer::End> TlsLayer::Finish(Task& task, Sink plain, Sink wire) {
   step.facts.first = came_first_;
   host_.OnSecured(std::move(step.facts));
   if (!step.plain.empty()) plain(step.plain);
+  if (step.end) return EndAfterHandshake(*step.end);
   const std::string rest = std::exchange(held_, {});
   return rest.empty() ? std::nullopt : Read(rest, plain, wire);
 }
 
 std::optional<Layer::End> TlsLayer::Read(std::string_view bytes, Sink plain, Sink wire) {
-  const auto fault = channel_->Read(bytes, plain, wire);
-  if (!fault) return std::nullopt;
-  if (fault->empty()) return End{.reason = proto::CloseReason::kClientClosed, .error = {}};
-  return End{.error = "read error: " + *fault};
+  const auto end = channel_->Read(bytes, plain, wire);
+  if (!end) return std::nullopt;
+  return EndAfterHandshake(*end);
 }
 
 void TlsLayer::Encode(std::span<const iovec> plain, Sink wire) {

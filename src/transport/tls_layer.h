@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "transport/layer.h"
 #include "transport/tls_channel.h"
@@ -49,12 +50,12 @@ class TlsLayer final : public Layer {
         terms_(terms),
         host_(host),
         state_(terms.first ? State::kWaiting : State::kGreeting) {}
-  /// For a connection to the server with this name or address.
-  TlsLayer(std::shared_ptr<const TlsContext> context, std::string server_name, TlsHost& host)
+  /// For a connection to the server with one of these names or addresses.
+  TlsLayer(std::shared_ptr<const TlsContext> context, std::vector<std::string> hosts, TlsHost& host)
       : context_(std::move(context)),
         terms_{},
         host_(host),
-        server_name_(std::move(server_name)),
+        hosts_(std::move(hosts)),
         state_(State::kDialing) {}
 
   std::optional<End> Decode(std::string_view bytes, Sink plain, Sink wire) override;
@@ -92,7 +93,7 @@ class TlsLayer final : public Layer {
   const std::shared_ptr<const TlsContext> context_;
   const Terms terms_;
   TlsHost& host_;
-  const std::string server_name_;
+  const std::vector<std::string> hosts_;
   State state_;
   bool came_first_ = false;  // the client began before the INFO
   // Until it is known whether they are TLS; then those for the next step of the handshake.

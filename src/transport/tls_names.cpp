@@ -1,5 +1,9 @@
 #include "transport/tls_names.h"
 
+#include <algorithm>
+
+#include <openssl/opensslv.h>
+
 namespace martlet::transport {
 namespace {
 
@@ -22,16 +26,24 @@ constexpr Names kSuites[] = {
 };
 // Only on request, and only with allow_insecure_cipher_suites.
 constexpr Names kInsecureSuites[] = {
+    {"TLS_RSA_WITH_AES_128_GCM_SHA256", "AES128-GCM-SHA256"},
+    {"TLS_RSA_WITH_AES_256_GCM_SHA384", "AES256-GCM-SHA384"},
     {"TLS_RSA_WITH_AES_128_CBC_SHA", "AES128-SHA"},
     {"TLS_RSA_WITH_AES_256_CBC_SHA", "AES256-SHA"},
     {"TLS_RSA_WITH_AES_128_CBC_SHA256", "AES128-SHA256"},
-    {"TLS_RSA_WITH_AES_128_GCM_SHA256", "AES128-GCM-SHA256"},
-    {"TLS_RSA_WITH_AES_256_GCM_SHA384", "AES256-GCM-SHA384"},
     {"TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA256", "ECDHE-ECDSA-AES128-SHA256"},
     {"TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA256", "ECDHE-RSA-AES128-SHA256"},
 };
 constexpr Names kCurves[] = {
-    {"X25519", "X25519"}, {"CurveP256", "P-256"}, {"CurveP384", "P-384"}, {"CurveP521", "P-521"}};
+#if OPENSSL_VERSION_PREREQ(3, 5)
+    {"X25519MLKEM768", "X25519MLKEM768"},
+    {"SecP256r1MLKEM768", "SecP256r1MLKEM768"},
+    {"SecP384r1MLKEM1024", "SecP384r1MLKEM1024"},
+#endif
+    {"X25519", "X25519"},
+    {"CurveP256", "P-256"},
+    {"CurveP384", "P-384"},
+    {"CurveP521", "P-521"}};
 
 void Append(std::string_view name, std::string& list) {
   if (!list.empty()) list += ':';
@@ -42,31 +54,19 @@ void Append(std::string_view name, std::string& list) {
 
 std::string CipherList(const std::vector<std::string>& suites) {
   std::string list;
-  if (suites.empty()) {
-    for (const Names& names : kSuites) Append(names.openssl, list);
-    return list;
+  for (const Names& names : kSuites) {
+    if (suites.empty() || std::ranges::count(suites, names.go) > 0) Append(names.openssl, list);
   }
-  for (const std::string& suite : suites) {
-    for (const Names& names : kSuites) {
-      if (names.go == suite) Append(names.openssl, list);
-    }
-    for (const Names& names : kInsecureSuites) {
-      if (names.go == suite) Append(names.openssl, list);
-    }
+  for (const Names& names : kInsecureSuites) {
+    if (std::ranges::count(suites, names.go) > 0) Append(names.openssl, list);
   }
   return list;
 }
 
 std::string GroupList(const std::vector<std::string>& curves) {
   std::string list;
-  if (curves.empty()) {
-    for (const Names& names : kCurves) Append(names.openssl, list);
-    return list;
-  }
-  for (const std::string& curve : curves) {
-    for (const Names& names : kCurves) {
-      if (names.go == curve) Append(names.openssl, list);
-    }
+  for (const Names& names : kCurves) {
+    if (curves.empty() || std::ranges::count(curves, names.go) > 0) Append(names.openssl, list);
   }
   return list;
 }

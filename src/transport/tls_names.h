@@ -7,6 +7,11 @@
 
 namespace martlet::transport {
 
+inline constexpr std::string_view kNoSupportedCurve =
+    "'curve_preferences' has only post-quantum curves, which need OpenSSL 3.5";
+
+// As in Go, the order in a configuration does not matter, and no names mean the defaults.
+
 /// The list for SSL_CTX_set_cipher_list. Suites of TLS 1.3 are left out, because they are fixed.
 std::string CipherList(const std::vector<std::string>& suites);
 /// The list for SSL_CTX_set1_groups_list. Curves that OpenSSL does not have are left out.

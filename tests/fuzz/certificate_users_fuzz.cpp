@@ -18,7 +18,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const std::string subject(input.Rest());
   martlet::auth::CertificateUsers users;
   users.Add(user);
-  const auto found = users.Find({.subject = subject}, [](const std::string&) {});
+  const auto found = users.Find({.short_subject = subject, .attributes = {{"CN", subject}}},
+                                [](const std::string&) {});
   CHECK(!found || *found == user);
   const auto of_user = DistinguishedName::Parse(user);
   const auto of_subject = DistinguishedName::Parse(subject);

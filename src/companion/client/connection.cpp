@@ -63,7 +63,7 @@ absl::StatusOr<Peer> Peer::Make(const Target& target) {
   auto credentials = Credentials::Load(target);
   if (!credentials.ok()) return credentials.status();
   peer.credentials = *std::move(credentials);
-  auto tls = TlsContext::Create(target.tls, target.host);
+  auto tls = TlsConfig::Create(target.tls, target.host);
   if (!tls.ok()) return tls.status();
   peer.tls = *std::move(tls);
   return peer;
@@ -111,7 +111,7 @@ void Connection::OnConnect(const io::Completion& done) {
   state_ = State::kGreeting;
   runtime_.loop().Receive(receive_, fd_.get());
   if (peer_.target.tls.handshake_first) {
-    tls_ = std::make_unique<TlsChannel>(*peer_.tls);
+    tls_ = std::make_unique<TlsStream>(*peer_.tls);
     if (absl::Status started = tls_->Start(cipher_); !started.ok()) return Fail(started);
     Written();
   }
@@ -197,7 +197,7 @@ void Connection::Greet() {
   if (wants_tls && !tls_) {
     // What came in plain text behind the INFO was not said by the one whom TLS is about to verify.
     parser_ = {};
-    tls_ = std::make_unique<TlsChannel>(*peer_.tls);
+    tls_ = std::make_unique<TlsStream>(*peer_.tls);
     if (absl::Status started = tls_->Start(cipher_); !started.ok()) return Fail(started);
   }
   filling_.Append(ConnectLine(peer_.target, peer_.credentials, info_, options_));
@@ -222,9 +222,8 @@ void Connection::Flush() {
 void Connection::StartSend() {
   if (tls_) {
     if (!filling_.empty()) {
-      absl::Status encrypted = tls_->Send(filling_.view(), cipher_);
+      tls_->Send(filling_.view(), cipher_);
       filling_.Clear();
-      if (!encrypted.ok()) return Fail(std::move(encrypted));
     }
     std::swap(cipher_, sending_);
   } else {

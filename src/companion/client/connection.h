@@ -13,7 +13,7 @@
 #include "companion/client/credentials.h"
 #include "companion/client/out_buffer.h"
 #include "companion/client/target.h"
-#include "companion/client/tls_channel.h"
+#include "companion/client/tls_stream.h"
 #include "io/loop.h"
 #include "proto/message_parser.h"
 #include "proto/server_info.h"
@@ -27,7 +27,7 @@ struct Peer {
   Target target;
   base::SocketAddress address;
   Credentials credentials;
-  std::shared_ptr<const TlsContext> tls;  // null: no TLS
+  std::shared_ptr<const TlsConfig> tls;  // null: no TLS
 
   /// Resolves the host name and reads the files in `target`. Blocks.
   static absl::StatusOr<Peer> Make(const Target& target);
@@ -155,7 +155,7 @@ class Connection {
   proto::MessageParser parser_;
   OutBuffer filling_;
   OutBuffer sending_;  // owned by the kernel during a send
-  std::unique_ptr<TlsChannel> tls_;
+  std::unique_ptr<TlsStream> tls_;
   OutBuffer cipher_;   // with TLS: encrypted bytes to send next
   std::string plain_;  // with TLS: the present chunk, decrypted
   proto::ServerInfo info_;

@@ -4,14 +4,25 @@
 
 #include <gtest/gtest.h>
 
+#include "auth/distinguished_name.h"
+
 namespace martlet::auth {
 namespace {
 
 using Certificate = proto::TlsFacts::Certificate;
 
-Certificate WithSubject(std::string subject) {
+Certificate WithSubject(const std::string& subject, const std::string& short_subject = "") {
   Certificate certificate;
-  certificate.subject = std::move(subject);
+  certificate.short_subject = short_subject.empty() ? subject : short_subject;
+  const auto name = DistinguishedName::Parse(subject);
+  if (!name) return certificate;
+  int rdn = 0;
+  for (auto part = name->parts().rbegin(); part != name->parts().rend(); ++part, ++rdn) {
+    for (const auto& [type, value] : *part) {
+      certificate.attributes.push_back(
+          {type == "DC" ? "0.9.2342.19200300.100.1.25" : type, value, rdn});
+    }
+  }
   return certificate;
 }
 
@@ -51,7 +62,7 @@ TEST(CertificateUsers, TheSameOrderWins) {
 }
 
 TEST(CertificateUsers, NamesOfOldVersions) {
-  const Certificate certificate = WithSubject("CN=dc,OU=b,OU=a,DC=acme,DC=com");
+  const Certificate certificate = WithSubject("CN=dc,OU=b,OU=a,DC=acme,DC=com", "CN=dc,OU=a+OU=b");
   EXPECT_EQ(Find({"CN=dc,OU=a+OU=b"}, certificate).user, "CN=dc,OU=a+OU=b") << "no domain";
   EXPECT_EQ(Find({"CN=dc,OU=a+OU=b,DC=com,DC=acme"}, certificate).user,
             "CN=dc,OU=a+OU=b,DC=com,DC=acme");
@@ -60,7 +71,7 @@ TEST(CertificateUsers, NamesOfOldVersions) {
 
 // With an attribute that the reference does not know, only what it does know counts.
 TEST(CertificateUsers, UnknownAttributes) {
-  const Certificate certificate = WithSubject("CN=a,emailAddress=a@acme.test");
+  const Certificate certificate = WithSubject("CN=a,1.2.840.113549.1.9.1=a@acme.test", "CN=a");
   EXPECT_EQ(Find({"CN=a,emailAddress=a@acme.test"}, certificate).user, "none");
   EXPECT_EQ(Find({"CN=a"}, certificate).user, "CN=a");
 }

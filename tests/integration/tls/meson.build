@@ -1,0 +1,5 @@
+# Each case also runs against nats-server, but only beside the release build.
+test('tls', python3,
+  args: pytest + (sanitizer == 'none' ? [] : ['-k', 'not reference']) +
+        files('test_tls_chains.py', 'test_tls_files.py', 'test_tls_handshakes.py', 'test_tls_ocsp.py'),
+  suite: 'integration', timeout: 600)
