@@ -234,5 +234,12 @@ if is_variable('martlet_server')
 endif
 
 # One folder for each feature.
-subdir('storage')
+subdir('delivery')
+subdir('manual')
+subdir('migration')
+subdir('packages')
+subdir('publishing')
 subdir('restricted')
+subdir('settings')
+subdir('storage')
+subdir('tls')
