@@ -177,6 +177,13 @@ int Server::Run() {
       return Fail("Can't start JetStream: " + std::string(opened.status().message()));
     }
     disk = *std::move(opened);
+    if (options_.cluster.port != 0) {
+      auto streams = shard::ReadStreamsAtStart(*disk, jetstream.store_dir);
+      if (!streams.ok()) {
+        return Fail("Can't start JetStream: " + std::string(streams.status().message()));
+      }
+      cluster.streams = *std::move(streams);
+    }
     LogJetStream(jetstream);
   }
   ops::PidFile pid_file;
@@ -244,7 +251,6 @@ int Server::Run() {
   Running running(static_cast<unsigned>(plan.seats.size()), plan.shards,
                   session::ServerSettings(options_, info_, listeners), plan.profile, *log_);
   if (disk != nullptr && options_.cluster.port != 0) {
-    cluster.streams = shard::LookForStreams(*disk, shard::Complete(options_.jetstream).store_dir);
     running.shared.streams_wait = !cluster.streams.some;
   }
   running.shared.disk = std::move(disk);
