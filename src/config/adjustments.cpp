@@ -4,6 +4,7 @@
 #include <limits>
 
 #include "subject/filter.h"
+#include "transport/tls_names.h"
 
 namespace martlet::config {
 
@@ -47,7 +48,8 @@ std::vector<std::string> Adjustments(const Options& options) {
   unused(options.tls.insecure || options.websocket.tls.insecure, "insecure", "outside cluster.tls");
   for (const TlsOptions* tls : {&options.tls, &options.websocket.tls, &cluster.tls}) {
     for (const std::string& curve : tls->curve_preferences) {
-      unused(curve.find("MLKEM") != curve.npos, "curve " + curve, "in Martlet");
+      unused(transport::GroupList({curve}).empty(), "curve " + curve,
+             "with this version of OpenSSL");
     }
   }
   return lines;
