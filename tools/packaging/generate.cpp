@@ -120,10 +120,14 @@ std::string ConfigManual() {
     }
     std::string names;
     for (const std::string& name : key.names) names += (names.empty() ? "" : ", ") + name;
-    out += ".TP\n.B " + Roff(names) + (key.hot ? " *" : "") + "\n" + Roff(key.help) + ". " +
+    const bool reloads = key.hot && key.support == config::Support::kYes;
+    out += ".TP\n.B " + Roff(names) + (reloads ? " *" : "") + "\n" + Roff(key.help) + ". " +
            Roff("Type: " + key.type);
     if (!key.default_value.empty()) out += Roff("; default: " + key.default_value);
     out += ".\n";
+    if (key.increase_only) out += "A reload can only increase it.\n";
+    if (key.support == config::Support::kIgnored) out += "Accepted, but has no effect.\n";
+    if (key.support == config::Support::kNo) out += "Not supported yet.\n";
   }
   return out + ".SH SEE ALSO\n.BR martlet\\-server (1)\n";
 }
