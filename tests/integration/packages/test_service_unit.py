@@ -6,6 +6,7 @@ import json
 import os
 import pathlib
 import re
+import select
 import shutil
 import signal
 import socket
@@ -17,6 +18,7 @@ import pytest
 from harness import PATIENCE_SECONDS, Client
 from smoke_checks import check_pub_sub, check_stream, fill_stream
 
+PTRACE_DETACH, PTRACE_SEIZE, PTRACE_INTERRUPT = 17, 0x4206, 0x4207
 HERE = pathlib.Path(__file__).resolve().parent
 PACKAGING = HERE.parents[2] / "tools/packaging"
 UNIT = collections.defaultdict(list)
@@ -59,21 +61,50 @@ def test_concurrent_reloads_all_get_a_result(server):
         assert [done.returncode for done in pool.map(exec_reload, [one] * 8)] == [0] * 8
 
 
-def test_stop_asks_for_the_whole_lame_duck_period(server, tmp_path):
-    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
-        manager.bind(str(tmp_path / "notify"))
-        manager.settimeout(PATIENCE_SECONDS)
-        one = server("-js", "-sd", "{dir}", config='lame_duck_duration: "1h", lame_duck_grace_period: "10m"',
-                     env={"NOTIFY_SOCKET": manager.getsockname(), "WATCHDOG_USEC": "400000"})
-        states = iter(lambda: manager.recv(4096).decode(), None)
-        with Client(one.port) as client:
-            assert "WATCHDOG=1" in states
-            one.signal(kill_signal())
-            stopping = next(state for state in states if state.startswith("STOPPING=1"))
-            assert int(re.search(r"\nEXTEND_TIMEOUT_USEC=(\d+)", stopping).group(1)) > 3600e6
-            client.until(b'"ldm":true')
-            client.ping()
-        one.signal(signal.SIGINT)
+@pytest.fixture
+def manager(tmp_path):
+    """The socket on which systemd would get the server's notifications."""
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as bound:
+        bound.bind(str(tmp_path / "notify"))
+        bound.settimeout(PATIENCE_SECONDS)
+        yield bound
+
+
+def await_state(manager, prefix):
+    while not (state := manager.recv(4096).decode()).startswith(prefix):
+        pass
+    return state
+
+
+def test_stop_asks_for_the_whole_lame_duck_period(server, manager):
+    one = server(config='lame_duck_duration: "1h", lame_duck_grace_period: "10m"',
+                 env={"NOTIFY_SOCKET": manager.getsockname()})
+    with Client(one.port) as client:
+        one.signal(kill_signal())
+        assert int(await_state(manager, "STOPPING=1").split("\nEXTEND_TIMEOUT_USEC=")[1]) > 3600e6
+        client.until(b'"ldm":true')
+        client.ping()
+    one.signal(signal.SIGINT)
+
+
+def test_watchdog_does_not_wait_for_jetstream(server, manager):
+    one = server("-js", "-sd", "{dir}", env={"NOTIFY_SOCKET": manager.getsockname(), "WATCHDOG_USEC": "20000"})
+    (thread,) = [int(path.parent.name) for path in pathlib.Path(f"/proc/{one.pid}/task").glob("*/comm")
+                 if path.read_text() == "jetstream\n"]
+    # Stops that thread alone, as a stalled disk would.
+    ptrace = ctypes.CDLL(None).ptrace
+    if ptrace(PTRACE_SEIZE, thread, None, None) != 0:
+        pytest.skip("ptrace is not allowed")
+    try:
+        assert ptrace(PTRACE_INTERRUPT, thread, None, None) == 0
+        os.waitpid(thread, 0)
+        while select.select([manager], [], [], 0)[0]:
+            manager.recv(4096)
+        for _ in range(5):
+            await_state(manager, "WATCHDOG=1")
+    finally:
+        ptrace(PTRACE_DETACH, thread, None, None)
+    fill_stream(one.port)
 
 
 def test_default_store_is_that_of_the_sample_and_persistent(server, tmp_path):
