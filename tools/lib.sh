@@ -7,7 +7,7 @@ ROOT=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 # Debian's names of what a build needs. The tests' and benchmarks' libraries are here too: one build
 # folder serves `tools/run` and `tools/test`.
 # shellcheck disable=SC2034  # used by the scripts that source this file
-BUILD_PACKAGES=(ccache g++ meson ninja-build pkg-config python3 python3-cryptography python3-pytest
+BUILD_PACKAGES=(ccache curl g++ meson ninja-build pkg-config python3 python3-cryptography python3-pytest
   libabsl-dev libbenchmark-dev libcli11-dev libcrypt-dev libgmock-dev libgtest-dev libmimalloc-dev libsnappy-dev
   libmnl-dev libssl-dev liburing-dev rapidjson-dev zlib1g-dev)
 BUILD_COMMANDS=(c++ meson ninja pkg-config python3)
