@@ -278,6 +278,7 @@ void ConsumerAcks::OnRemoved(uint64_t sequence) {
 void ConsumerAcks::OnPurged(uint64_t first) {
   const size_t pending = state_.pending().size();
   ForgetRemoved(first);
+  if (state_.pending().size() < pending) acked_at_ns_ = context_.now();
   state_.ForgetBelow(first);
   checkpoint_.Change();
   // It may have been at max_ack_pending.

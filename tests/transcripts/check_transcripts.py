@@ -18,7 +18,7 @@ import sys
 
 import verdicts
 from replay import Transcript, serve
-from routed_server import RoutedServer
+from routed_server import RoutedServer, for_other_member
 from server_pool import ServerPool
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -103,7 +103,8 @@ def main():
 
     with ServerPool(fresh=options.full, start=RoutedServer if options.routed else serve) as servers:
         def play(command, name, patience):
-            return servers.play(command, Transcript(os.path.join(HERE, name), name in timed), patience)
+            transcript = Transcript(os.path.join(HERE, name), name in timed)
+            return servers.play(command, for_other_member(transcript) if options.routed else transcript, patience)
 
         cases = [verdicts.Case("%s: %s" % (label, name), name in timed, functools.partial(play, command, name))
                  for label, command in variations for name in names]

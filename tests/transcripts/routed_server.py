@@ -8,6 +8,13 @@ from server_process import PATIENCE_SECONDS, Server, free_port
 JETSTREAM_BLOCK = re.compile(r"^jetstream .*$", re.MULTILINE)
 
 
+def for_other_member(transcript):
+    """The member that greets the clients has no JetStream of its own."""
+    transcript.items = [(*item, text.replace('"jetstream":true', '"jetstream":"{absent}"'))
+                        for *item, text in transcript.items]
+    return transcript
+
+
 class RoutedServer:
     """What replay.run() needs of a Server. Signals and restarts are for the member with the streams."""
 

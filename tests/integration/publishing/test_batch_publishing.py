@@ -139,8 +139,12 @@ def test_a_denied_publish_is_a_gap_and_acks_cannot_reach_the_api(server):
     one = server(config=STORE + """
         authorization { users: [{user: admin, password: p},
                                 {user: writer, password: p, permissions: {publish: S}}] }""")
-    admin, writer = (StrictClient(one.port, **{"user": user, "pass": "p"}) for user in ("admin", "writer"))
-    admin.stream("S", subjects=["S", "denied"], **BATCHED)
+
+    def connect(user):  # one at a time, because all clients have the same inbox
+        return StrictClient(one.port, **{"user": user, "pass": "p"})
+
+    connect("admin").stream("S", subjects=["S", "denied"], **BATCHED)
+    writer = connect("writer")
     fast(writer, "b", 1, START)
     writer.publish("denied", f"in.b.10.fail.2.{APPEND}.$FI")
     assert fast(writer, "b", 3, COMMIT) == [{"type": "gap", "last_seq": 2, "seq": 3},
@@ -148,7 +152,7 @@ def test_a_denied_publish_is_a_gap_and_acks_cannot_reach_the_api(server):
     assert "Permissions Violation" in writer.errors[0]
     writer.publish("S", f"$JS.API.CONSUMER.CREATE.S.c.10.fail.1.{START}.$FI")
     responses(writer)
-    info = admin.api("INFO")
+    info = connect("admin").api("INFO")
     assert (info["consumers"], info["api"]["errors"]) == (0, 0)
 
 

@@ -70,6 +70,10 @@ def test_stream_readers(bench):
     for reader in ("js ordered", "js consume", "js fetch", "js get sync", "js get batch",
                    "oldjs ordered s", "oldjs push s", "oldjs pull s"):
         bench.run(reader)
+        # The command leaves its consumer at the end of the stream, where the next reader would find nothing.
+        for name in bench.api("CONSUMER.NAMES.benchstream")["consumers"]:
+            if name == "nats-bench":
+                bench.api("CONSUMER.DELETE.benchstream." + name)
 
 
 def test_key_value(bench):

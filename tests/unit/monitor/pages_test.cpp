@@ -48,6 +48,7 @@ TEST(Varz, HasTheReferencesMembersInItsOrder) {
   "https_port": 0,
   "auth_timeout": 2,
   "max_control_line": 4096,
+  "max_connect_line": 4096,
   "max_payload": 1048576,
   "max_pending": 67108864,
   "cluster": {},
@@ -88,6 +89,9 @@ TEST(Varz, HasTheReferencesMembersInItsOrder) {
   },
   "config_load_time": "2023-11-14T22:13:20Z",
   "config_digest": "",
+  "key_algorithms": [
+    "ed25519"
+  ],
   "slow_consumer_stats": {
     "clients": 7,
     "routes": 0,
