@@ -12,7 +12,7 @@ namespace martlet {
 
 enum class IoBackend : uint8_t { kAuto, kUring, kEpoll };
 
-/// The goal for which the engine is tuned. docs/profiles.md describes what each profile sets and
+/// The goal for which the engine is tuned. docs/tuning.md describes what each profile sets and
 /// costs.
 enum class Profile : uint8_t { kBalanced, kLatency, kThroughput };
 
@@ -63,7 +63,7 @@ struct StaplingOptions {
 };
 
 /// The block `cluster`. The comment of each member names its key. The defaults are those of the
-/// reference (docs/spec/cluster-behaviour.md section 14).
+/// reference (docs/internals/spec/cluster-behaviour.md section 14).
 struct ClusterOptions {
   std::string name;                 // name; empty: generated at start
   std::string host = "0.0.0.0";     // host
@@ -228,7 +228,7 @@ struct TuningOptions {
 };
 
 /// The settings with which a server starts. The comment of each member names its configuration key.
-/// The defaults are those of the reference (docs/spec/client-protocol.md section 12).
+/// The defaults are those of the reference (docs/internals/spec/client-protocol.md section 12).
 struct Options {
   // Listening.
   std::string host = "0.0.0.0";  // host

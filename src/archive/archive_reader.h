@@ -30,7 +30,7 @@ inline constexpr std::string_view kArchiveMagic = "NATSARC1";
 ///
 /// Bound:  keeps one entry and the piece that contained it. Sizes above the limits are refused
 ///         before their bytes arrive.
-/// Source: docs/spec/jetstream-cluster-and-store.md section 4.2; reference archive.go.
+/// Source: docs/internals/spec/jetstream-cluster-and-store.md section 4.2; reference archive.go.
 class ArchiveReader {
  public:
   /// Returns an error to end the reading.

@@ -42,7 +42,8 @@ inline constexpr size_t kBlockBytesMax = size_t{128} << 20U;
 /// Reads the blocks of one stream, even damaged ones. Only the records in a damaged part are lost,
 /// not those after it.
 ///
-/// Source: docs/spec/jetstream-cluster-and-store.md section 3; reference rebuildStateFromBufLocked.
+/// Source: docs/internals/spec/jetstream-cluster-and-store.md section 3; reference
+/// rebuildStateFromBufLocked.
 class BlockReader {
  public:
   using Each = absl::FunctionRef<void(const BlockRecord& record)>;

@@ -31,7 +31,8 @@ struct ConsumerState {
 
 /// Reads an `o.dat`. Nothing: it is damaged.
 ///
-/// Source: docs/spec/jetstream-cluster-and-store.md section 3; reference decodeConsumerState.
+/// Source: docs/internals/spec/jetstream-cluster-and-store.md section 3; reference
+/// decodeConsumerState.
 std::optional<ConsumerState> ReadConsumerState(std::string_view text);
 
 }  // namespace martlet::archive

@@ -6,8 +6,8 @@
 
 namespace martlet::auth {
 
-/// Whether the text is a hash and not a password. Source: docs/spec/client-protocol.md section 9;
-/// reference isBcrypt.
+/// Whether the text is a hash and not a password. Source: docs/internals/spec/client-protocol.md
+/// section 9; reference isBcrypt.
 bool IsBcrypt(std::string_view text);
 
 /// Whether `hash` belongs to `password`. Returns false if it is not a valid hash. The cost of the

@@ -16,7 +16,8 @@ namespace martlet::auth {
 /// Finds the user whose name a certificate contains.
 ///
 /// Thread: any, once all are added.
-/// Source: docs/spec/tls-and-websocket.md section 1.5; reference checkClientTLSCertSubject.
+/// Source: docs/internals/spec/tls-and-websocket.md section 1.5; reference
+/// checkClientTLSCertSubject.
 class CertificateUsers {
  public:
   /// A line for the log, at debug level.

@@ -85,7 +85,7 @@ bool Directory::Knows(const User& user) const {
                                    : nkeys_.contains(user.options.nkey);
 }
 
-// Source: docs/spec/tls-and-websocket.md section 4, "Trusted proxies".
+// Source: docs/internals/spec/tls-and-websocket.md section 4, "Trusted proxies".
 Verdict Directory::Judge(const Credentials& credentials, std::string_view nonce) const {
   std::string proxy;
   if (!trusted_proxies_.empty() && !credentials.proxy_signature.empty()) {

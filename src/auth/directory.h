@@ -73,7 +73,7 @@ struct Verdict {
 /// All users of a configuration. Never changes; a reload creates another one.
 ///
 /// Thread: any.
-/// Source: docs/spec/subjects-and-routing.md section 8; reference
+/// Source: docs/internals/spec/subjects-and-routing.md section 8; reference
 ///         processClientOrLeafAuthentication.
 class Directory {
  public:

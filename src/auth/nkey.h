@@ -32,7 +32,7 @@ struct Nkey {
 };
 
 /// Returns the text of a public key: base32 of prefix, key and CRC-16, 56 characters. Source:
-/// docs/spec/subjects-and-routing.md section 8 "NKeys"; the nkeys library, strkey.go.
+/// docs/internals/spec/subjects-and-routing.md section 8 "NKeys"; the nkeys library, strkey.go.
 std::string EncodePublicKey(const Nkey& key);
 /// Returns nothing unless the text is a complete public key with one of these roles and a correct
 /// checksum.

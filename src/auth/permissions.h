@@ -19,7 +19,8 @@ namespace martlet::auth {
 /// The permissions of one user, prepared for many questions. Never changes.
 ///
 /// Thread: any.
-/// Source: docs/spec/subjects-and-routing.md section 7; reference canSubscribe, pubAllowed.
+/// Source: docs/internals/spec/subjects-and-routing.md section 7; reference canSubscribe,
+/// pubAllowed.
 class Permissions {
  public:
   explicit Permissions(const PermissionRules& rules);

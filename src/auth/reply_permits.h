@@ -20,7 +20,7 @@ namespace martlet::auth {
 ///
 /// Bound:  kPermitsMax subjects; beyond that the oldest permit ends early.
 /// Thread: its shard's. Times are of the monotonic clock. Pure.
-/// Source: docs/spec/subjects-and-routing.md section 7 "allow_responses"; reference
+/// Source: docs/internals/spec/subjects-and-routing.md section 7 "allow_responses"; reference
 ///         responseAllowed.
 class ReplyPermits {
  public:

@@ -28,7 +28,7 @@ class LogWriter;
 /// Signals:    the writer thread blocks all of them.
 /// Order:      lines of one thread keep their order. Repeated lines are collapsed into a count
 ///             (LogRepeats), except traces.
-/// Source:     docs/spec/monitoring-and-logs.md section 3; reference server/log.go.
+/// Source:     docs/internals/spec/monitoring-and-logs.md section 3; reference server/log.go.
 class Log {
  public:
   static constexpr size_t kQueuedBytesMax = size_t{8} << 20;

@@ -68,7 +68,7 @@ struct LineStyle {
 /// Formats lines for a file or standard error.
 ///
 /// Thread: any one at a time.
-/// Source: docs/spec/monitoring-and-logs.md section 3; reference logger/log.go.
+/// Source: docs/internals/spec/monitoring-and-logs.md section 3; reference logger/log.go.
 class LineFormatter {
  public:
   explicit LineFormatter(const LineStyle& style);

@@ -8,7 +8,7 @@
 namespace martlet::cluster {
 
 /// Removes an address when the last server that announced it has left. Source:
-/// docs/spec/cluster-behaviour.md section 8; reference refCountedUrlSet.
+/// docs/internals/spec/cluster-behaviour.md section 8; reference refCountedUrlSet.
 class ClientUrls {
  public:
   /// Both return whether the set has changed.

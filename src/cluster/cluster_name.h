@@ -13,7 +13,7 @@ namespace martlet::cluster {
 /// A configured name replaces a generated one, and of two generated names the greater one wins. An
 /// empty name is ignored. The reference accepts it, and the cluster then has no name.
 ///
-/// Source:     docs/spec/cluster-behaviour.md section 5; reference processRouteInfo,
+/// Source:     docs/internals/spec/cluster-behaviour.md section 5; reference processRouteInfo,
 ///             processRouteConnect.
 class ClusterName {
  public:

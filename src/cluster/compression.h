@@ -34,7 +34,8 @@ std::string_view Name(CompressionMode mode);
 /// nothing.
 std::optional<CompressionMode> ParseCompression(std::string_view text);
 /// Selects the mode of this server's writer from its own mode and the one that the peer announced.
-/// Returns kOff or an s2 mode. Source: docs/spec/route-protocol.md section 7, "Selection".
+/// Returns kOff or an s2 mode. Source: docs/internals/spec/route-protocol.md section 7,
+/// "Selection".
 CompressionMode ChooseCompression(CompressionMode own, CompressionMode peer);
 /// Returns the text in INFO for a connection whose writer uses `level`.
 std::string_view AnnouncedCompression(CompressionMode own, CompressionMode level);

@@ -43,7 +43,8 @@ inline Target SeekAgain(base::Url url, std::string id) {
 /// Runs one loop of attempts for each address and account. A second loop would only create
 /// duplicate connections. Every attempt of a loop has its own id.
 ///
-/// Source:     docs/spec/cluster-behaviour.md section 2; reference connectToRoute, getRandomIP.
+/// Source:     docs/internals/spec/cluster-behaviour.md section 2; reference connectToRoute,
+/// getRandomIP.
 class Dialer {
  public:
   using Actions = std::vector<Action>;

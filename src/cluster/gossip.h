@@ -10,7 +10,7 @@
 namespace martlet::cluster {
 
 /// Connects to servers that peers announce, and announces new peers to the others. Source:
-/// docs/spec/cluster-behaviour.md section 4.
+/// docs/internals/spec/cluster-behaviour.md section 4.
 class Gossip {
  public:
   Gossip(MeshCore& core, MissingPeers& missing) : core_(core), missing_(missing) {}

@@ -22,7 +22,8 @@ namespace martlet::cluster {
 /// by routes that other servers have configured, and not because a server remembers the address.
 ///
 /// Bound:      1024 accepted links with an unknown peer. Above that, the oldest is closed.
-/// Source:     docs/spec/route-protocol.md section 1; reference createRoute, processRouteInfo.
+/// Source:     docs/internals/spec/route-protocol.md section 1; reference createRoute,
+/// processRouteInfo.
 class Handshake {
  public:
   /// All arguments are borrowed.

@@ -33,7 +33,8 @@ struct LinkView {
 /// Thread:     one, the control shard's.
 /// Time:       milliseconds of a monotonic clock, an argument of each call; it never decreases.
 /// Errors:     none. A mistake of a peer ends its link, with the reference's words.
-/// Source:     docs/spec/cluster-behaviour.md, docs/spec/route-protocol.md; reference route.go.
+/// Source:     docs/internals/spec/cluster-behaviour.md, docs/internals/spec/route-protocol.md;
+/// reference route.go.
 class Mesh {
  public:
   using Actions = std::vector<Action>;
@@ -53,7 +54,7 @@ class Mesh {
   /// The time for the next OnTimer(), or UINT64_MAX if none is needed before the next event.
   uint64_t NextTimer() const;
 
-  /// Applies the differences of new settings (docs/spec/cluster-behaviour.md section 11).
+  /// Applies the differences of new settings (docs/internals/spec/cluster-behaviour.md section 11).
   void Reload(Settings settings, uint64_t now_ms, Actions& out);
   /// Announces to the peers that this server will shut down.
   void EnterLameDuck(Actions& out);

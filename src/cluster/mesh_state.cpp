@@ -128,7 +128,7 @@ void Mesh::State::OnFirstInfo(Link& link, const proto::RouteInfo& info) {
   Admit(link);
 }
 
-/// On a link that is up. Source: docs/spec/route-protocol.md section 3, "Classification".
+/// On a link that is up. Source: docs/internals/spec/route-protocol.md section 3, "Classification".
 void Mesh::State::OnLaterInfo(Link& link, const proto::RouteInfo& info) {
   if (!info.route_acc_add_reqid.empty()) return accounts_.OnInfo(link, info);
   if (info.martlet_members != 0) return audit_.OnSum(link, info);
@@ -278,7 +278,8 @@ uint64_t Mesh::State::NextTimer() {
 
 // A change of the configuration, and the end -----------------------------------------------------
 
-/// Source: docs/spec/cluster-behaviour.md section 11; reference clusterOption, routesOption.
+/// Source: docs/internals/spec/cluster-behaviour.md section 11; reference clusterOption,
+/// routesOption.
 void Mesh::State::Reload(Settings new_settings) {
   const Settings before = core_.ReplaceSettings(std::move(new_settings));
   if (core_.stopped()) return;

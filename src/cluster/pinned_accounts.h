@@ -21,7 +21,8 @@ namespace martlet::cluster {
 /// are dialled after all answers, or after two seconds.
 ///
 /// Bound:      1024 accounts requested by peers.
-/// Source:     docs/spec/route-protocol.md section 8.5; reference reloadClusterPoolAndAccounts.
+/// Source:     docs/internals/spec/route-protocol.md section 8.5; reference
+/// reloadClusterPoolAndAccounts.
 class PinnedAccounts {
  public:
   PinnedAccounts(MeshCore& core, LinkCloser& closer, PoolRepair& repair);

@@ -15,7 +15,7 @@
 
 namespace martlet::cluster {
 
-/// Source: docs/spec/route-protocol.md section 8; reference addRoute.
+/// Source: docs/internals/spec/route-protocol.md section 8; reference addRoute.
 class Registration {
  public:
   Registration(MeshCore& core, LinkCloser& closer, Duplicates& duplicates,

@@ -24,7 +24,8 @@ namespace martlet::cluster {
 ///
 /// A server that has started to compress never stops, but it can send uncompressed blocks.
 ///
-/// Source:     docs/spec/route-protocol.md section 7; reference negotiateRouteCompression.
+/// Source:     docs/internals/spec/route-protocol.md section 7; reference
+/// negotiateRouteCompression.
 class RouteCompression {
  public:
   RouteCompression(MeshCore& core, LinkCloser& closer) : core_(core), closer_(closer) {}

@@ -23,7 +23,7 @@ namespace martlet::cluster {
 /// - If two servers have streams, neither gives way: there is no route between them. Several
 ///   nats-servers count as one, because they replicate.
 ///
-/// Source: docs/spec/jetstream-cluster-and-store.md section 8.
+/// Source: docs/internals/spec/jetstream-cluster-and-store.md section 8.
 class StreamHost {
  public:
   StreamHost(MeshCore& core, LinkCloser& closer) : core_(core), closer_(closer) {}

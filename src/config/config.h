@@ -68,7 +68,7 @@ struct ReadResult {
 /// Reads a configuration file. The status reports a syntax error or an unreadable file. There is at
 /// most one, in the reference's words. All other faults are in the problems.
 ///
-/// Source:     docs/spec/config-and-cli.md sections 2 and 3; reference server/opts.go.
+/// Source:     docs/internals/spec/config-and-cli.md sections 2 and 3; reference server/opts.go.
 absl::StatusOr<ReadResult> ReadConfig(const std::string& path, Environment& environment,
                                       const ParseLimits& limits = {});
 

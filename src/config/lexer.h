@@ -18,7 +18,7 @@ namespace martlet::config {
 ///
 /// Ownership:  borrows the text.
 /// Bound:      kDepthMax levels of nesting; more are an error. The reference has no limit.
-/// Source:     docs/spec/config-and-cli.md section 2; reference conf/lex.go.
+/// Source:     docs/internals/spec/config-and-cli.md section 2; reference conf/lex.go.
 class Lexer {
  public:
   static constexpr size_t kDepthMax = 1000;

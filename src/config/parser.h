@@ -25,7 +25,7 @@ struct ParseLimits {
 /// Some input that the reference refuses is accepted and noted in `problems`: a byte order mark, an
 /// include with an absolute path, a variable within a text.
 ///
-/// Source:     docs/spec/config-and-cli.md section 2; reference conf/parse.go.
+/// Source:     docs/internals/spec/config-and-cli.md section 2; reference conf/parse.go.
 absl::StatusOr<Map> ParseFile(const std::string& path, Environment& environment,
                               const ParseLimits& limits = {}, Problems* problems = nullptr);
 

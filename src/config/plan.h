@@ -33,8 +33,8 @@ struct Plan {
   std::string Refusal() const;
 };
 
-/// Compares settings, with defaults filled in. Pure. Source: docs/spec/config-and-cli.md section 6;
-/// reference diffOptions.
+/// Compares settings, with defaults filled in. Pure. Source: docs/internals/spec/config-and-cli.md
+/// section 6; reference diffOptions.
 Plan Compare(const Options& running, const Options& wanted);
 
 /// Compares two files setting by setting. For blocks (cluster, tls...) it only detects that

@@ -17,7 +17,7 @@ namespace martlet::control {
 /// do not all reconnect at once.
 ///
 /// Thread:     the control shard's.
-/// Source:     docs/spec/client-protocol.md section 10; reference lameDuckMode.
+/// Source:     docs/internals/spec/client-protocol.md section 10; reference lameDuckMode.
 class LameDuck {
  public:
   struct Schedule {

@@ -42,7 +42,7 @@ class Reloader {
   };
   /// Returns the settings in the file, with the flags applied to them. Fails if nothing may be
   /// changed, because there is no file, it has errors, or a change needs a restart. The errors are
-  /// in the reference's words. Source: docs/spec/config-and-cli.md section 6; reference
+  /// in the reference's words. Source: docs/internals/spec/config-and-cli.md section 6; reference
   /// Server.Reload.
   absl::StatusOr<Next> Read(const Options& running) const;
   /// The same for valid options that come from no file.

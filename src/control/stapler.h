@@ -21,7 +21,7 @@ namespace martlet::control {
 /// Ownership:  borrows the control shard's loop, timers and log.
 /// Thread:     the control shard's.
 /// Lifetime:   after Close() until closed().
-/// Source:     docs/spec/tls-and-websocket.md section 1.8; reference OCSPMonitor.run.
+/// Source:     docs/internals/spec/tls-and-websocket.md section 1.8; reference OCSPMonitor.run.
 class Stapler {
  public:
   /// `stop` is called when a certificate is revoked and the server must not run with it.

@@ -17,7 +17,7 @@ namespace martlet::delivery {
 /// The accounts of one route, by number and as its lines name them: a route that is dedicated to
 /// one leaves the name out.
 ///
-/// Thread: its shard's. Source: docs/spec/route-protocol.md sections 4, 5.
+/// Thread: its shard's. Source: docs/internals/spec/route-protocol.md sections 4, 5.
 class CarriedAccounts {
  public:
   explicit CarriedAccounts(Accounts& accounts) : accounts_(accounts) {}

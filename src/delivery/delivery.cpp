@@ -76,7 +76,8 @@ bool Delivery::GoesInOne(const Message& message, const MatchResult& match) {
   return local_.RunGoesInOneToPlain(match);
 }
 
-// Source: docs/spec/route-protocol.md sections 5.3, 5.4; reference processInboundRoutedMsg.
+// Source: docs/internals/spec/route-protocol.md sections 5.3, 5.4; reference
+// processInboundRoutedMsg.
 void Delivery::PublishRouted(const Message& message, std::string_view queues, uint64_t route,
                              const MatchResult& match) {
   const bool in_one = message.count == 1 || (queues.empty() && local_.RunGoesInOneToPlain(match));

@@ -18,10 +18,10 @@ namespace martlet::delivery {
 
 /// Publishes for the sessions of one shard, and takes what other shards publish to it.
 ///
-/// Rules (docs/spec/subjects-and-routing.md sections 2, 3): each matching plain subscription gets a
-/// copy, each queue group one copy for one member, chosen with equal chance among all members on
-/// all shards; a member that cannot take it passes to the next. Copies to plain subscriptions come
-/// first.
+/// Rules (docs/internals/spec/subjects-and-routing.md sections 2, 3): each matching plain
+/// subscription gets a copy, each queue group one copy for one member, chosen with equal chance
+/// among all members on all shards; a member that cannot take it passes to the next. Copies to
+/// plain subscriptions come first.
 ///
 /// Each other server gets one copy, for its plain subscriptions and for the groups in which it
 /// was chosen, according to its announced weight. The copy travels through the shard that owns

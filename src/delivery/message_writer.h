@@ -10,13 +10,13 @@ namespace martlet::delivery {
 
 /// Appends the message, or all of a run, for the subscription `sid`: HMSG when it has a header
 /// block and the subscriber takes headers, else MSG, the header block cut off. Sizes that do not
-/// change keep the publisher's digits. Source: docs/spec/client-protocol.md section 7.
+/// change keep the publisher's digits. Source: docs/internals/spec/client-protocol.md section 7.
 void AppendMessage(const Message& message, std::string_view sid, bool headers, Outbound& out);
 
 /// Appends the message, or all of a run, for another server: RMSG, or HMSG when it has a header
 /// block and that server takes headers. `account` is left out (empty) on a route that is dedicated
 /// to it; `queues` are the names of the groups that are to get it there, a blank between two.
-/// Source: docs/spec/route-protocol.md section 5.
+/// Source: docs/internals/spec/route-protocol.md section 5.
 void AppendRouteMessage(const Message& message, std::string_view account, std::string_view queues,
                         bool headers, Outbound& out);
 

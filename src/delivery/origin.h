@@ -18,7 +18,7 @@ struct OriginRules {
   bool reaches_services = true;
 };
 
-/// Source: docs/spec/route-protocol.md section 5.3.
+/// Source: docs/internals/spec/route-protocol.md section 5.3.
 inline constexpr std::array<OriginRules, 4> kOriginRules = {{
     {.reaches_routes = true, .can_be_held = true},                               // kClient
     {.reaches_routes = false, .can_be_held = false},                             // kRoute

@@ -105,7 +105,7 @@ void PeerFanout::ReleasePublisher(uint64_t publisher, unsigned shard) {
 
 // A route is never closed for what waits for it. Above the bound its publishers wait until there is
 // room: the reference lets them go on after some milliseconds, and grows until there is no memory.
-// Source: docs/spec/cluster-behaviour.md section 13.
+// Source: docs/internals/spec/cluster-behaviour.md section 13.
 void PeerFanout::DeliverToRoute(RouteRecipient& route, std::string_view queues,
                                 const Message& message, const Source& source) {
   route.Deliver(message, queues);

@@ -10,7 +10,7 @@
 
 namespace martlet::delivery {
 
-// Pure. Source: docs/spec/monitoring-and-logs.md section 4.
+// Pure. Source: docs/internals/spec/monitoring-and-logs.md section 4.
 
 /// An incoming operation.
 std::string TraceIn(std::string_view verb, std::string_view argument = {});

@@ -38,8 +38,9 @@ inline uint64_t ToMs(std::chrono::nanoseconds limit) {
 
 /// How long the socket may take to accept output before OnWriteDeadline() is called.
 ///
-/// Source: docs/spec/client-protocol.md section 8, docs/spec/cluster-behaviour.md section 12;
-/// reference flushOutbound, handleWriteTimeout.
+/// Source: docs/internals/spec/client-protocol.md section 8,
+/// docs/internals/spec/cluster-behaviour.md section 12; reference flushOutbound,
+/// handleWriteTimeout.
 struct WriteLimit {
   std::chrono::nanoseconds deadline{0};
   bool whole = false;  // all that waits has to go (write_timeout: close); else any of it will do

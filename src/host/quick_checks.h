@@ -7,7 +7,7 @@
 
 namespace martlet::host {
 
-/// docs/bare-metal.md describes each of them.
+/// docs/tuning.md describes each of them.
 void CheckAllowedCpus(Exam& exam);
 void CheckGovernor(Exam& exam);
 void CheckIsolation(Exam& exam);

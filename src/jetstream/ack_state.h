@@ -21,7 +21,7 @@ struct SequencePair {
 
 /// Messages are named by their stream sequences. Pure.
 ///
-/// Source: docs/spec/jetstream-consumers.md section 5.
+/// Source: docs/internals/spec/jetstream-consumers.md section 5.
 class AckState {
  public:
   struct Pending {

@@ -63,7 +63,7 @@ class ApiAnswer {
   bool silent_ = false;
 };
 
-/// Performs a request and answers it. Source: docs/spec/jetstream-api.md section 1.
+/// Performs a request and answers it. Source: docs/internals/spec/jetstream-api.md section 1.
 void PerformRequest(Account& account, const Incoming& message);
 
 /// The same where JetStream is off for the account.

@@ -10,7 +10,7 @@ namespace martlet::jetstream {
 
 /// Clients test `number`; the texts are the reference's.
 ///
-/// Source: docs/spec/jetstream-api.md section 2.
+/// Source: docs/internals/spec/jetstream-api.md section 2.
 struct ApiError {
   int number = 0;  // err_code; 0: no error
   std::string text;

@@ -17,7 +17,7 @@ namespace martlet::jetstream {
 ///
 /// Bound:  kBytesMax in a stream. Unless configured otherwise, 1,000 messages in a batch, 50
 ///         batches in a stream and 1,000 in the server.
-/// Source: docs/spec/jetstream-api.md section 4, "Atomic batch".
+/// Source: docs/internals/spec/jetstream-api.md section 4, "Atomic batch".
 class AtomicBatches {
  public:
   struct Message {

@@ -46,7 +46,7 @@ struct BackupState {
 ///
 /// Bound:  one entry in memory, see ArchiveReader and TarReader.
 /// Errors: texts are the reference's where it has any; after one nothing more is read.
-/// Source: docs/spec/jetstream-cluster-and-store.md sections 4.2 to 4.4.
+/// Source: docs/internals/spec/jetstream-cluster-and-store.md sections 4.2 to 4.4.
 class BackupReader {
  public:
   /// `account` is for errors. `message_bytes_max`: headers and payload together. The draft outlives

@@ -22,7 +22,7 @@ namespace martlet::jetstream {
 /// messages themselves are repeated: rollups, and the history limit of a bucket.
 ///
 /// Thread: one.
-/// Source: docs/spec/jetstream-cluster-and-store.md section 3.
+/// Source: docs/internals/spec/jetstream-cluster-and-store.md section 3.
 class BlockImport {
  public:
   struct Result {

@@ -40,7 +40,7 @@ class Stream;
 ///
 /// Ownership:  its stream's.
 /// Thread:     that of the engine.
-/// Source:     docs/spec/jetstream-consumers.md.
+/// Source:     docs/internals/spec/jetstream-consumers.md.
 class Consumer {
  public:
   /// `config` is complete and checked. Without a checkpoint it is gone after the next start.

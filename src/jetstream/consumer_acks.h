@@ -34,7 +34,7 @@ struct NextDelivery {
 ///
 /// Ownership:  its consumer's.
 /// Thread:     that of the engine.
-/// Source:     docs/spec/jetstream-consumers.md section 5.
+/// Source:     docs/internals/spec/jetstream-consumers.md section 5.
 class ConsumerAcks {
  public:
   ConsumerAcks(ConsumerContext& consumer, const ConsumerCursor& cursor,

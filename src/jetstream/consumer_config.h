@@ -45,7 +45,7 @@ constexpr std::array<std::string_view, 4> NamesOf(PriorityPolicy) {
 
 /// As clients send it, and as answers show it. Times are in nanoseconds.
 ///
-/// Source: docs/spec/jetstream-consumers.md section 1.
+/// Source: docs/internals/spec/jetstream-consumers.md section 1.
 struct ConsumerConfig {
   using IsObject = void;
   std::string durable;

@@ -24,7 +24,7 @@ std::string Negated(std::string_view integer);
 /// A message of another stream has a total already. `Nats-Counter-Sources` remembers the last one
 /// of each origin, so that only the difference counts.
 ///
-/// Source: docs/spec/jetstream-api.md section 3; reference processJetStreamMsg.
+/// Source: docs/internals/spec/jetstream-api.md section 3; reference processJetStreamMsg.
 ApiError Count(const store::StoredMessage* last, std::string_view subject, std::string& headers,
                std::string& body);
 

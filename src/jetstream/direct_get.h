@@ -45,7 +45,7 @@ struct GetRequest {
 
 /// `$JS.API.DIRECT.GET.<stream>` and `.<subject>` behind it.
 ///
-/// Source: docs/spec/jetstream-api.md section 5.
+/// Source: docs/internals/spec/jetstream-api.md section 5.
 class DirectGet {
  public:
   explicit DirectGet(Stream& stream);

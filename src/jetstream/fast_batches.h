@@ -37,7 +37,7 @@ std::optional<FastBatchRequest> ParseFastBatchReply(std::string_view reply);
 ///
 /// Bound:  1,000 batches in a stream and 50,000 in the server, unless configured otherwise. A batch
 ///         holds no messages.
-/// Source: docs/spec/jetstream-api.md section 4, "Fast batch".
+/// Source: docs/internals/spec/jetstream-api.md section 4, "Fast batch".
 class FastBatches {
  public:
   /// The batch is handled up to `sequence`; the next ack follows after `window` more messages.

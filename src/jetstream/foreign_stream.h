@@ -15,7 +15,7 @@ namespace martlet::jetstream {
 /// Thread: one.
 /// Errors: a file that cannot be read looks like a missing one and sets `error`, if that is empty.
 ///         Check it before acting on what is missing.
-/// Source: docs/spec/jetstream-cluster-and-store.md section 3.
+/// Source: docs/internals/spec/jetstream-cluster-and-store.md section 3.
 class ForeignStreamFiles {
  public:
   struct Meta {

@@ -33,7 +33,7 @@ enum class Rollup : uint8_t { kNone, kSubject, kAll };
 /// the error for the publisher, if there is one. Pure.
 ///
 /// Lifetime:   a view for one message; it borrows its arguments.
-/// Source:     docs/spec/jetstream-api.md section 4.
+/// Source:     docs/internals/spec/jetstream-api.md section 4.
 class PublishChecks {
  public:
   /// The messages of `trial` count as stored. It is null outside the trial of a batch.

@@ -23,7 +23,7 @@ namespace martlet::jetstream {
 /// Ownership:  its consumer's.
 /// Thread:     that of the engine.
 /// Bound:      max_waiting requests; further ones are refused.
-/// Source:     docs/spec/jetstream-consumers.md section 4.
+/// Source:     docs/internals/spec/jetstream-consumers.md section 4.
 class PullDelivery {
  public:
   PullDelivery(ConsumerContext& consumer, const ConsumerCursor& cursor, const AckState& acks);

@@ -19,7 +19,7 @@ namespace martlet::jetstream {
 ///
 /// Ownership:  its consumer's.
 /// Thread:     that of the engine.
-/// Source:     docs/spec/jetstream-consumers.md section 3.
+/// Source:     docs/internals/spec/jetstream-consumers.md section 3.
 class PushDelivery {
  public:
   PushDelivery(ConsumerContext& consumer, const AckState& acks)

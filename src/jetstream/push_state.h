@@ -11,7 +11,7 @@ namespace martlet::jetstream {
 
 /// Flow control: a window of bytes that grows with each answer. Pure.
 ///
-/// Source: docs/spec/jetstream-consumers.md section 3.4; reference needFlowControl,
+/// Source: docs/internals/spec/jetstream-consumers.md section 3.4; reference needFlowControl,
 /// processFlowControl.
 class FlowWindow {
  public:

@@ -21,7 +21,7 @@ struct Firing {
 /// The first time after `from_ns` for the headers `Nats-Schedule` and `Nats-Schedule-Time-Zone`.
 /// Times before `now_ns` are skipped. `error` describes a mistake in the headers.
 ///
-/// Source: docs/spec/jetstream-api.md section 3; reference parseMsgSchedule, parseCron.
+/// Source: docs/internals/spec/jetstream-api.md section 3; reference parseMsgSchedule, parseCron.
 std::optional<Firing> NextFiring(std::string_view headers, int64_t from_ns, int64_t now_ns,
                                  ApiError& error);
 

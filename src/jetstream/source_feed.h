@@ -43,7 +43,7 @@ enum class Copied : uint8_t {
 ///
 /// Ownership:  its stream's.
 /// Thread:     that of the engine.
-/// Source:     docs/spec/jetstream-api.md section 3; reference setupMirrorConsumer,
+/// Source:     docs/internals/spec/jetstream-api.md section 3; reference setupMirrorConsumer,
 ///             trySetupSourceConsumer.
 class SourceFeed {
  public:

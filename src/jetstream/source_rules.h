@@ -10,7 +10,7 @@ namespace martlet::jetstream {
 /// Returns the first fault in `mirror` and `sources`, and lets a mirror take over what it inherits.
 /// Missing streams are allowed, but cycles are not.
 ///
-/// Source: docs/spec/jetstream-api.md section 3; reference checkStreamCfg.
+/// Source: docs/internals/spec/jetstream-api.md section 3; reference checkStreamCfg.
 ApiError CheckSources(const Settings& settings, const FindConfig& find, bool pedantic,
                       StreamConfig& config);
 

@@ -29,7 +29,7 @@ namespace martlet::jetstream {
 ///
 /// Thread: one.
 /// Bound:  one file of messages in memory, and the index of one stream.
-/// Source: docs/spec/jetstream-cluster-and-store.md section 3.
+/// Source: docs/internals/spec/jetstream-cluster-and-store.md section 3.
 class StoreImport {
  public:
   using Report = absl::FunctionRef<void(base::LogLevel level, const std::string& line)>;

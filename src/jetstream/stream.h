@@ -51,7 +51,7 @@ struct PurgeRequest {
 ///
 /// Ownership:  its account's; it owns its parts, which borrow its configuration and its log.
 /// Thread:     that of the engine.
-/// Source:     docs/spec/jetstream-api.md sections 3 and 4.
+/// Source:     docs/internals/spec/jetstream-api.md sections 3 and 4.
 class Stream {
  public:
   /// `config` is complete and checked. Without `files` all is in memory. Without a `log` it begins

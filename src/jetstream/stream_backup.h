@@ -46,7 +46,7 @@ struct BackupRequest {
 /// Bound:  a part of the archive in memory, and chunks for one window on their way. Removed
 /// messages
 ///         take kKeptBytesMax, and kAllKeptBytesMax for all backups; beyond that the backup fails.
-/// Source: docs/spec/jetstream-cluster-and-store.md sections 4.1 and 4.2.
+/// Source: docs/internals/spec/jetstream-cluster-and-store.md sections 4.1 and 4.2.
 class StreamBackup final : public Task {
  public:
   static constexpr size_t kKeptBytesMax = size_t{64} << 20U;

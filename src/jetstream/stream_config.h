@@ -144,7 +144,7 @@ struct StreamSource {
 
 /// As clients send it, and as answers show it. Numbers below 0: no limit. Times are in nanoseconds.
 ///
-/// Source: docs/spec/jetstream-api.md section 3.
+/// Source: docs/internals/spec/jetstream-api.md section 3.
 struct StreamConfig {
   using IsObject = void;
   std::string name;

@@ -23,7 +23,7 @@ namespace martlet::jetstream {
 /// Thread: that of the engine.
 /// Bound:  kWaitingBytesMax of chunks that are not read yet; the restore fails if a client sends
 ///         more without waiting for answers.
-/// Source: docs/spec/jetstream-cluster-and-store.md section 4.4.
+/// Source: docs/internals/spec/jetstream-cluster-and-store.md section 4.4.
 class StreamRestore final : public Task {
  public:
   static constexpr size_t kWaitingBytesMax = size_t{64} << 20U;

@@ -21,7 +21,7 @@ class Stream;
 /// Ownership:  its stream's.
 /// Thread:     that of the engine.
 /// Errors:     a message that the stream refuses or cannot read is tried again after a second.
-/// Source:     docs/spec/jetstream-api.md section 3.
+/// Source:     docs/internals/spec/jetstream-api.md section 3.
 class StreamScheduler {
  public:
   StreamScheduler(Stream& stream, StreamWriter& writer);

@@ -25,7 +25,7 @@ class Stream;
 ///
 /// Ownership:  its stream's.
 /// Thread:     that of the engine.
-/// Source:     docs/spec/jetstream-api.md section 4.
+/// Source:     docs/internals/spec/jetstream-api.md section 4.
 class StreamWriter {
  public:
   explicit StreamWriter(Stream& stream);

@@ -23,7 +23,7 @@ http::Response AccountNames(const ServerSnapshot& server);
 
 /// Adds up what the connections of each account have done, open ones and closed ones.
 ///
-/// Source: docs/spec/monitoring-and-logs.md section 2, /accountz and /accstatz; reference
+/// Source: docs/internals/spec/monitoring-and-logs.md section 2, /accountz and /accstatz; reference
 ///         accountInfo, AccountStatz.
 class AccountsInquiry final : public Inquiry {
  public:

@@ -62,7 +62,7 @@ bool HasAccount(const ServerSnapshot& server, std::string_view account);
 ///
 /// Bound:      keeps at most twice as many connections as there are up to the end of the page. So a
 ///             page near the start is cheap, however many connections there are.
-/// Source:     docs/spec/monitoring-and-logs.md section 2, /connz; reference Connz.
+/// Source:     docs/internals/spec/monitoring-and-logs.md section 2, /connz; reference Connz.
 class ConnzInquiry final : public Inquiry {
  public:
   /// `now_ns` is the time since 1970. The duration of connections is measured up to it.

@@ -29,8 +29,8 @@ struct Asked {
 };
 
 /// The paths of one server. All methods are treated as GET. A path with empty, `.` or `..` parts is
-/// redirected to its normal form. Source: docs/spec/monitoring-and-logs.md section 1; reference
-/// startMonitoring.
+/// redirected to its normal form. Source: docs/internals/spec/monitoring-and-logs.md section 1;
+/// reference startMonitoring.
 class Endpoints {
  public:
   /// `base_path` is the configured prefix of all paths; `/a`, `a` and `/a/` are equivalent.

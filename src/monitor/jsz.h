@@ -21,7 +21,7 @@ std::optional<JszQuery> ReadJsz(Query& query);
 /// The members `config` and `stats` of /varz.
 void WriteJetStream(const ServerSnapshot& server, json::Writer& json);
 
-/// Source: docs/spec/jetstream-api.md section 7; reference Jsz.
+/// Source: docs/internals/spec/jetstream-api.md section 7; reference Jsz.
 http::Response Jsz(const ServerSnapshot& server);
 
 /// Asks JetStream's shard, for /jsz with details and for /healthz of a stream.

@@ -11,7 +11,7 @@
 
 namespace martlet::monitor {
 
-/// Source: docs/spec/monitoring-and-logs.md section 2, /varz; reference Varz.
+/// Source: docs/internals/spec/monitoring-and-logs.md section 2, /varz; reference Varz.
 http::Response Varz(const ServerSnapshot& server);
 
 /// The parameters of /healthz.

@@ -26,7 +26,7 @@ std::variant<RoutezQuery, BadQuery> ReadRoutez(Query& query);
 /// shard. Omits routes that were opened or closed in the meantime.
 ///
 /// Memory:     all interest of the other servers if it was requested, because there are no pages.
-/// Source:     docs/spec/monitoring-and-logs.md section 2, /routez; reference Routez.
+/// Source:     docs/internals/spec/monitoring-and-logs.md section 2, /routez; reference Routez.
 class RoutezInquiry final : public Inquiry {
  public:
   /// `links` are in the order of the answer.

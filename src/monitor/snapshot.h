@@ -117,7 +117,7 @@ struct StreamAnswer {
   std::vector<OfflineStream> offline;  // among those asked for
 };
 
-/// What became of one option of docs/tuning-options.md.
+/// What became of one option of docs/tuning.md.
 struct TuningOutcome {
   std::string_view key;
   std::string wanted;

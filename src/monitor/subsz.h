@@ -25,7 +25,8 @@ std::variant<SubszQuery, BadQuery> ReadSubsz(Query& query);
 /// Requests statistics about the remembered matches of each shard and, if needed, the subscriptions
 /// for the page. They are sorted by shard, and then by connection.
 ///
-/// Source:     docs/spec/monitoring-and-logs.md section 2, /subsz; reference Subsz. The largest and
+/// Source:     docs/internals/spec/monitoring-and-logs.md section 2, /subsz; reference Subsz. The
+/// largest and
 ///             the mean number of subscribers for a remembered subject are not counted here; both
 ///             are 0.
 class SubszInquiry final : public Inquiry {

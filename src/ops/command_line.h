@@ -56,7 +56,8 @@ using CommandLine = std::variant<Invocation, ExitNow>;
 /// Parses the arguments after the name of the program. Pure: it prints nothing and does not exit.
 ///
 /// The rules are those of Go's flag package and of the reference's main
-/// (docs/spec/config-and-cli.md section 1). -x and --x are the same flag, with `-flag value` or
+/// (docs/internals/spec/config-and-cli.md section 1). -x and --x are the same flag, with `-flag
+/// value` or
 /// `-flag=value`. Booleans take a value only with '='. The last occurrence counts. Parsing stops at
 /// "--" or at the first other word; only `help` and `version` have a meaning there.
 ///

@@ -14,7 +14,7 @@ struct LameDuckPace {
 };
 
 /// Distributes `clients` over the duration without the grace period, at most one second apart.
-/// Source: docs/spec/client-protocol.md section 10; reference lameDuckMode.
+/// Source: docs/internals/spec/client-protocol.md section 10; reference lameDuckMode.
 LameDuckPace PaceOfLameDuck(std::chrono::nanoseconds duration, std::chrono::nanoseconds grace,
                             int64_t clients);
 

@@ -23,8 +23,8 @@ struct SignalRequest {
 absl::StatusOr<SignalRequest> ParseSignalRequest(std::string_view text);
 
 /// Decides which signal to send to which processes, or returns an error in the reference's words.
-/// Pure: `running` are the pids of all servers. Source: docs/spec/config-and-cli.md section 5;
-/// reference ProcessSignal.
+/// Pure: `running` are the pids of all servers. Source: docs/internals/spec/config-and-cli.md
+/// section 5; reference ProcessSignal.
 struct SignalPlan {
   int signal = 0;
   std::vector<pid_t> pids;

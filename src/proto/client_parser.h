@@ -88,7 +88,7 @@ struct ErrorDetail {
 ///             or endless blanks after a verb, take no memory.
 /// Invariants: the operations do not depend on how the input is divided into chunks. After kError
 ///             every call returns kError.
-/// Source:     docs/spec/client-protocol.md sections 1, 2; reference parser.go.
+/// Source:     docs/internals/spec/client-protocol.md sections 1, 2; reference parser.go.
 class ClientParser {
  public:
   enum class Result : uint8_t { kOp, kNeedMore, kError };

@@ -6,8 +6,8 @@
 
 namespace martlet::proto {
 
-/// The names are those of the reference in the log and in /connz (docs/spec/monitoring-and-logs.md
-/// section 2).
+/// The names are those of the reference in the log and in /connz
+/// (docs/internals/spec/monitoring-and-logs.md section 2).
 enum class CloseReason : uint8_t {
   kClientClosed,
   kReadError,

@@ -10,8 +10,8 @@
 namespace martlet::proto {
 
 /// A client's description of itself. The defaults apply before its CONNECT, and to members that it
-/// omits (docs/spec/client-protocol.md section 4). Members for routes and leaf nodes are ignored,
-/// except for one.
+/// omits (docs/internals/spec/client-protocol.md section 4). Members for routes and leaf nodes are
+/// ignored, except for one.
 struct ConnectInfo {
   bool verbose = true;
   bool pedantic = true;

@@ -13,7 +13,7 @@ namespace martlet::proto {
 /// Writes the members of the object `server`. `sequence` counts them; `now_ns` is the time since
 /// 1970.
 ///
-/// Source: docs/spec/monitoring-and-logs.md section 5; reference ServerInfo in events.go.
+/// Source: docs/internals/spec/monitoring-and-logs.md section 5; reference ServerInfo in events.go.
 void WriteEventSource(const Options& options, const ServerInfo& info, uint64_t sequence,
                       int64_t now_ns, json::Writer& json);
 

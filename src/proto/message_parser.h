@@ -33,7 +33,7 @@ struct Message {
 ///             line may have kLineBytesMax, a message kMessageBytesMax.
 /// Invariants: the operations do not depend on how the input is divided into chunks. After kError
 ///             every call returns kError.
-/// Source:     docs/spec/client-protocol.md sections 3, 7, 8.
+/// Source:     docs/internals/spec/client-protocol.md sections 3, 7, 8.
 class MessageParser {
  public:
   static constexpr size_t kLineBytesMax = size_t{1} << 20;  // an INFO may list many servers

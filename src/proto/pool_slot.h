@@ -7,7 +7,7 @@
 namespace martlet::proto {
 
 /// Returns the slot of an account among `pool_size` connections, or 0 without a pool: the 32-bit
-/// FNV-1a hash of its name. Source: docs/spec/route-protocol.md section 8.1; reference
+/// FNV-1a hash of its name. Source: docs/internals/spec/route-protocol.md section 8.1; reference
 /// computeRoutePoolIdx.
 constexpr int64_t PoolSlot(std::string_view account, int64_t pool_size) {
   if (pool_size <= 1) return 0;

@@ -22,7 +22,7 @@ struct SubjectLists {
 /// All members of an INFO between servers that have a meaning for routes. Empty, false and zero
 /// members are omitted from the text, except those marked "always".
 ///
-/// Source:     docs/spec/route-protocol.md section 3; reference Info.
+/// Source:     docs/internals/spec/route-protocol.md section 3; reference Info.
 struct RouteInfo {
   std::string server_id;    // always
   std::string server_name;  // always
@@ -128,7 +128,8 @@ void WriteInterestCheck(const InterestCheck& check, std::string& out);
 /// Members of a wrong type count as missing.
 InterestCheck ReadInterestCheck(std::string_view text);
 
-/// The CONNECT of a server that opened a connection. Source: docs/spec/route-protocol.md section 2.
+/// The CONNECT of a server that opened a connection. Source: docs/internals/spec/route-protocol.md
+/// section 2.
 struct RouteConnect {
   bool echo = true;
   bool verbose = false;

@@ -74,7 +74,7 @@ struct RouteFault {
 };
 
 /// Interprets the parts of a message. Sets all of `op` except the payload. REQUIRES: `op.kind` and
-/// `op.argument` are set. Source: docs/spec/route-protocol.md section 5.1.
+/// `op.argument` are set. Source: docs/internals/spec/route-protocol.md section 5.1.
 RouteFault ReadMessageParts(const RouteParts& parts, bool account_omitted, RouteOp& op,
                             uint32_t& payload_bytes);
 

@@ -26,7 +26,7 @@ inline void AppendInterest(std::string_view verb, std::string_view account,
 }  // namespace internal
 
 /// Appends `RS+ <account> <subject>`. The account is omitted if it is empty, for routes dedicated
-/// to one account. Source: docs/spec/route-protocol.md section 4.
+/// to one account. Source: docs/internals/spec/route-protocol.md section 4.
 inline void AppendRoutedSub(std::string_view account, std::string_view subject, std::string& out) {
   internal::AppendInterest("RS+ ", account, subject, {}, out);
   out += "\r\n";

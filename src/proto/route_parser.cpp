@@ -184,7 +184,8 @@ RouteParser::Step RouteParser::ParseMessage(std::string_view in, const RoutePars
   }
 }
 
-// Source: docs/spec/route-protocol.md sections 4, 6; reference processRemoteSub, parseUnsubProto.
+// Source: docs/internals/spec/route-protocol.md sections 4, 6; reference processRemoteSub,
+// parseUnsubProto.
 RouteParser::Step RouteParser::ParseInterest(const RouteParserLimits& limits, RouteOp& op) {
   const bool adds = op.kind == RouteOpKind::kRoutedSub || op.kind == RouteOpKind::kLeafSub;
   const bool has_origin = op.kind == RouteOpKind::kLeafSub ||

@@ -107,7 +107,8 @@ std::string RouteErrorText(const RouteErrorDetail& detail, std::string_view acco
 ///             take no memory.
 /// Invariants: the operations do not depend on how the input is divided into chunks. After kError
 ///             every call returns kError.
-/// Source:     docs/spec/route-protocol.md sections 4 to 6; reference parser.go, route.go.
+/// Source:     docs/internals/spec/route-protocol.md sections 4 to 6; reference parser.go,
+/// route.go.
 class RouteParser {
  public:
   enum class Result : uint8_t { kOp, kNeedMore, kError };

@@ -12,8 +12,8 @@
 
 namespace martlet::proto {
 
-/// All members of an INFO that clients can see (docs/spec/client-protocol.md section 3). Empty,
-/// false and zero members are omitted from the text, except those marked "always".
+/// All members of an INFO that clients can see (docs/internals/spec/client-protocol.md section 3).
+/// Empty, false and zero members are omitted from the text, except those marked "always".
 struct ServerInfo {
   std::string server_id;                    // always; public server nkey
   std::string server_name;                  // always

@@ -23,8 +23,8 @@ struct Start {
 
 /// Performs all steps before a server is created: parses the arguments, reads the file, checks
 /// both, and sends the signal of -sl. If the process must exit, the reason is in the reference's
-/// words. Source: docs/spec/config-and-cli.md sections 1 and 5; reference ConfigureOptions and
-/// main.
+/// words. Source: docs/internals/spec/config-and-cli.md sections 1 and 5; reference
+/// ConfigureOptions and main.
 std::variant<Start, ops::ExitNow> Prepare(std::span<const std::string_view> arguments,
                                           config::Environment& environment);
 

@@ -17,7 +17,7 @@ class ClientSession;
 /// Ownership:  a member of the session, which is passed to each call.
 /// Thread:     its shard's.
 /// Invariants: only this class sets and clears the session's Wait::kControl.
-/// Source:     docs/spec/client-protocol.md section 4; reference processConnect.
+/// Source:     docs/internals/spec/client-protocol.md section 4; reference processConnect.
 class ClientAdmission {
  public:
   /// `text` is the JSON of a CONNECT. A second one drops the client's subscriptions.

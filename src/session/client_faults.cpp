@@ -39,8 +39,8 @@ std::string_view LogText(ParseError error) {
 
 }  // namespace
 
-// Source: docs/spec/client-protocol.md sections 1, 2: which faults are told to the client, and
-// which only to the log.
+// Source: docs/internals/spec/client-protocol.md sections 1, 2: which faults are told to the
+// client, and which only to the log.
 void CloseForParseError(ClientSession& client, const proto::ErrorDetail& detail) {
   const std::string input = GoQuote(detail.input.substr(0, 512));
   // The reference reads frames and lines in one go.

@@ -13,7 +13,7 @@ class ClientSession;
 ///
 /// Ownership: a member of the session, which is passed to each call.
 /// Thread:    its shard's.
-/// Source:    docs/spec/client-protocol.md section 3.
+/// Source:    docs/internals/spec/client-protocol.md section 3.
 class ClientInformer {
  public:
   /// Whether an INFO names the client's address.

@@ -43,7 +43,7 @@ struct PasswordCheckedRecord {
 ///
 /// Ownership: owned by the session, which it notifies only of a timeout.
 /// Thread:    its shard's.
-/// Source:    docs/spec/client-protocol.md sections 8 and 9; reference processConnect.
+/// Source:    docs/internals/spec/client-protocol.md sections 8 and 9; reference processConnect.
 class ClientLogin final : public delivery::Access {
  public:
   enum class Answer : uint8_t {

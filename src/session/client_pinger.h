@@ -14,7 +14,7 @@ class ClientSession;
 ///
 /// Ownership: a member of the session.
 /// Thread:    its shard's.
-/// Source:    docs/spec/client-protocol.md section 8; reference processPingTimer.
+/// Source:    docs/internals/spec/client-protocol.md section 8; reference processPingTimer.
 class ClientPinger {
  public:
   explicit ClientPinger(ClientSession& client) : client_(client) {}

@@ -17,7 +17,7 @@ namespace martlet::session {
 /// as far as they need no second look.
 ///
 /// Use:    made for each PUB or HPUB that the parser gives, and gone after it.
-/// Source: docs/spec/client-protocol.md section 5, "Processing order".
+/// Source: docs/internals/spec/client-protocol.md section 5, "Processing order".
 class ClientPublisher {
  public:
   ClientPublisher(ClientSession& client, Intake<proto::ClientParser>& input)

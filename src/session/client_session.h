@@ -36,7 +36,7 @@ namespace martlet::session {
 ///
 /// Its base class writes outgoing messages.
 ///
-/// Source: docs/spec/client-protocol.md sections 1 to 8 and 11; reference client.go.
+/// Source: docs/internals/spec/client-protocol.md sections 1 to 8 and 11; reference client.go.
 class ClientSession final : public delivery::Recipient, public base::ListNode {
  public:
   ClientSession(ShardContext& context, Transport& transport, uint64_t id, Peer peer);

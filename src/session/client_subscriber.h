@@ -12,7 +12,7 @@ class ClientSession;
 /// Decides which subscriptions a client may have and when they end, and answers the client.
 ///
 /// Use:    made for one call, like ClientPublisher; the state is in ClientSubscriptions.
-/// Source: docs/spec/client-protocol.md section 6.
+/// Source: docs/internals/spec/client-protocol.md section 6.
 class ClientSubscriber {
  public:
   explicit ClientSubscriber(ClientSession& client);

@@ -24,7 +24,7 @@ namespace martlet::session {
 /// Thread:     its shard's, always.
 /// Memory:     for each filter the index's node and 9 to 18 bytes here; as much again while it is
 ///             in doubt.
-/// Source:     docs/spec/route-protocol.md section 4; reference processRemoteSub,
+/// Source:     docs/internals/spec/route-protocol.md section 4; reference processRemoteSub,
 ///             processRemoteUnsub.
 class RemoteInterest {
  public:

@@ -23,7 +23,8 @@ namespace martlet::session {
 ///
 /// Ownership: owned by its route's session, through which it writes.
 /// Thread:    its shard's, always.
-/// Source:    docs/spec/route-protocol.md section 4, docs/spec/cluster-behaviour.md section 10;
+/// Source:    docs/internals/spec/route-protocol.md section 4,
+/// docs/internals/spec/cluster-behaviour.md section 10;
 ///            reference updateRemoteRoutePerms, processRemoteSub, processRemoteUnsub.
 class RouteInterest {
  public:

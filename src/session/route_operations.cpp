@@ -28,7 +28,7 @@ constexpr uint64_t kPingIntervalMaxMs = 30'000;
 
 // `$JS.ACK.<eight tokens or more>@<subject>`: a message of another server's stream. Its receivers
 // read the subject behind the `@`, and answer to what stands in front of it.
-// Source: docs/spec/route-protocol.md section 5.3; reference processInboundRoutedMsg.
+// Source: docs/internals/spec/route-protocol.md section 5.3; reference processInboundRoutedMsg.
 bool SplitStreamReply(std::string_view reply, Message& message) {
   if (!reply.starts_with("$JS.ACK.")) return false;
   // The names of the stream and the consumer, among the first eight tokens, may contain an `@`.
@@ -226,7 +226,7 @@ void RouteSession::OnParseError() {
 
 // PING and PONG: whether the peer lives, how far it is, and what it knows by now ------------------
 
-// Source: docs/spec/route-protocol.md section 9; reference processPingTimer, for routes.
+// Source: docs/internals/spec/route-protocol.md section 9; reference processPingTimer, for routes.
 void RouteSession::OnPingTimer() {
   const Options& options = context().settings->options;
   const ClusterOptions& cluster = options.cluster;

@@ -56,7 +56,7 @@ struct RouteRole {
 /// RouteInterest handles the interest of both servers. This class handles operations, messages,
 /// PING and PONG.
 ///
-/// Source: docs/spec/route-protocol.md; reference route.go.
+/// Source: docs/internals/spec/route-protocol.md; reference route.go.
 class RouteSession final : public delivery::RouteRecipient {
  public:
   RouteSession(ShardContext& context, Transport& transport, RouteHost& host, uint64_t id, Peer peer,

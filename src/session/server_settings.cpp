@@ -57,7 +57,7 @@ std::optional<ListenerSettings> SettingsOfWebsocket(const Options& options, prot
                                          listeners.websocket_tls);
 }
 
-// Source: docs/spec/tls-and-websocket.md section 1.2.
+// Source: docs/internals/spec/tls-and-websocket.md section 1.2.
 proto::ServerInfo WithTls(const Options& options, proto::ServerInfo info) {
   const TlsOptions& tls = options.tls;
   const bool only_first = tls.handshake_first && tls.first_fallback.count() == 0;

@@ -51,8 +51,8 @@ struct ShardContext : delivery::ShardCore {
   base::LinkedList roster;  // clients in the order of their arrival, interspersed with markers
 
   /// Handles what other shards have sent; set by the shard. Sessions call it where the order of
-  /// their own input against that of other shards must hold (docs/engine.md section 2, "PONG is a
-  /// barrier").
+  /// their own input against that of other shards must hold (docs/internals/engine.md section 2,
+  /// "PONG is a barrier").
   std::function<void()> drain_inbound = [] {};
 };
 

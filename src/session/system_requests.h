@@ -25,7 +25,7 @@ struct SystemRequestRecord {
   SystemRequest* request = nullptr;
 };
 
-/// Source: docs/spec/monitoring-and-logs.md section 5.
+/// Source: docs/internals/spec/monitoring-and-logs.md section 5.
 class SystemRequests final : public Service {
  public:
   using Service::Service;

@@ -45,7 +45,7 @@ void RouteConnection::Start() {
   Open();
 }
 
-// Source: docs/spec/cluster-behaviour.md section 16.
+// Source: docs/internals/spec/cluster-behaviour.md section 16.
 bool RouteConnection::OnHandshake() {
   if (session_.Logs(base::LogLevel::kDebug)) {
     session_.Log(base::LogLevel::kDebug, dialed_ ? "Starting TLS route client handshake"

@@ -18,7 +18,7 @@ struct CpuShare {
   double quota = 0;  // CPUs' worth of time that the control group grants; 0: no limit
 };
 
-/// How a shard waits, and how much it takes on before it looks around. Docs: docs/profiles.md.
+/// How a shard waits, and how much it takes on before it looks around. Docs: docs/tuning.md.
 struct Tuning {
   SpinMode spin = SpinMode::kNever;
   std::string why;  // it spins or does not, in words for the log

@@ -27,7 +27,7 @@ bool ForEachToken(std::string_view text, Each&& each) {
 size_t CountTokens(std::string_view text);
 
 /// May be subscribed to: no empty token, `>` only as the last token.
-/// Source: docs/spec/subjects-and-routing.md section 1; reference IsValidSubject.
+/// Source: docs/internals/spec/subjects-and-routing.md section 1; reference IsValidSubject.
 bool IsValidFilter(std::string_view filter);
 
 /// A published subject without empty tokens; others match nothing.

@@ -32,7 +32,7 @@ struct ProxyNeedsMore {
 /// bytes. The string is an error, in the reference's words.
 ///
 /// Pure. No result but ProxyNeedsMore depends on how much follows.
-/// Source: docs/spec/tls-and-websocket.md section 4; reference readProxyProtoHeader.
+/// Source: docs/internals/spec/tls-and-websocket.md section 4; reference readProxyProtoHeader.
 std::variant<ProxyNeedsMore, ProxyHeader, std::string> ReadProxyHeader(std::string_view in);
 
 /// With this many bytes, the result is never ProxyNeedsMore.

@@ -29,7 +29,7 @@ class ProxyHost {
 /// Removes the header and passes the rest to the next layer, or to the session if there is none.
 /// Output passes at once: the INFO does not wait for the header.
 ///
-/// Source: docs/spec/tls-and-websocket.md section 4.
+/// Source: docs/internals/spec/tls-and-websocket.md section 4.
 class ProxyLayer final : public Layer {
  public:
   /// `next` can be null. `host` lives as long as the layer is not closed.

@@ -16,7 +16,7 @@ namespace martlet::transport {
 /// the handshake, and need not contact the responder.
 ///
 /// Thread:  any; a connection may begin a handshake meanwhile.
-/// Source:  docs/spec/tls-and-websocket.md section 1.8; reference server/ocsp.go.
+/// Source:  docs/internals/spec/tls-and-websocket.md section 1.8; reference server/ocsp.go.
 class Stapling {
  public:
   struct Answer {

@@ -14,7 +14,7 @@ namespace martlet::transport {
 /// one.
 ///
 /// Thread: any.
-/// Source: docs/spec/tls-and-websocket.md section 1.
+/// Source: docs/internals/spec/tls-and-websocket.md section 1.
 class TlsContext {
  public:
   /// Reads the files in `options`. The errors are in the reference's words. Without a `ca_file`,

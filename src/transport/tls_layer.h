@@ -35,7 +35,7 @@ class TlsHost {
 ///   waiting: the same, but nothing is sent: TLS comes first. EndWaiting() makes it a greeting.
 ///   dialing ──Open()──> handshake: this side has connected to a server
 ///
-/// Source: docs/spec/tls-and-websocket.md section 1.2.
+/// Source: docs/internals/spec/tls-and-websocket.md section 1.2.
 class TlsLayer final : public Layer {
  public:
   struct Terms {

@@ -33,7 +33,7 @@ class WebsocketHost {
   ~WebsocketHost() = default;
 };
 
-/// Source: docs/spec/tls-and-websocket.md section 3; reference websocket.go.
+/// Source: docs/internals/spec/tls-and-websocket.md section 3; reference websocket.go.
 class WebsocketLayer final : public Layer {
  public:
   /// `payload_bytes_max` limits the content of a compressed message. `host` lives until OnOpen().

@@ -32,7 +32,7 @@ enum class WebsocketOpcode : uint8_t {
 ///             for its content.
 /// Invariants: the output does not depend on how the input is divided into chunks. After a fault,
 ///             Read() must not be called.
-/// Source:     RFC 6455; docs/spec/tls-and-websocket.md section 3.4.
+/// Source:     RFC 6455; docs/internals/spec/tls-and-websocket.md section 3.4.
 class WebsocketReader {
  public:
   struct Fault {

@@ -45,7 +45,7 @@ struct WebsocketRefused {
   std::string why;  // for the log
 };
 
-/// Source: docs/spec/tls-and-websocket.md sections 3.2 and 3.3; reference wsUpgrade.
+/// Source: docs/internals/spec/tls-and-websocket.md sections 3.2 and 3.3; reference wsUpgrade.
 std::variant<WebsocketAccepted, WebsocketRefused> JudgeWebsocketRequest(
     const http::Request& request, const WebsocketRules& rules);
 

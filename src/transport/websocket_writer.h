@@ -16,7 +16,7 @@ namespace martlet::transport {
 
 /// Writes frames as a connection's terms demand. Pure.
 ///
-/// Source: RFC 6455; docs/spec/tls-and-websocket.md sections 3.5 and 3.6.
+/// Source: RFC 6455; docs/internals/spec/tls-and-websocket.md sections 3.5 and 3.6.
 class WebsocketWriter {
  public:
   using Sink = absl::FunctionRef<void(std::string_view bytes)>;

@@ -1,7 +1,7 @@
 """Clients and servers that ask for much with few bytes; others beside them must not notice.
 
 Each case has a server of its own, and a witness that sends 1,000 small messages a second.
-`--neighbours-table docs/neighbours.md` writes what the witness waited for, and the memory that it took, on this
+`--neighbours-table FILE` writes what the witness waited for, and the memory that it took, on this
 server and on nats-server.
 """
 import contextlib

@@ -2,7 +2,7 @@
 
 Each of the configurations has its own pair of servers. A conversation is a few clients that log in, subscribe and
 publish, one operation at a time; after each of them all clients ask for a PONG. What differs on purpose is in
-docs/authentication.md, "Differences from nats-server", and does not occur here.
+docs/compatibility.md, and does not occur here.
 """
 import json
 import random

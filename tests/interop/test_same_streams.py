@@ -2,7 +2,7 @@
 
 Both servers take each step, and their answers must be equal. nats-server finishes some work after it has answered, so
 the next step waits until both report the same state of the stream and its consumers. Nothing here expires. What
-differs on purpose is in docs/jetstream.md, "Differences from nats-server"; comments say how the steps avoid it.
+differs on purpose is in docs/compatibility.md; comments say how the steps avoid it.
 """
 import random
 

@@ -4,7 +4,7 @@
   check_citations.py [ROOT]
 
 A citation names a document by its path from the top of the repository, or from the folder of the citing file, and
-may go on with sections: `docs/spec/route-protocol.md section 5.3`, `sections 1, 2 and 4`, `sections 4 to 6`. Words in
+may go on with sections: `docs/internals/spec/route-protocol.md section 5.3`, `sections 1, 2 and 4`, `sections 4 to 6`. Words in
 quotes that follow, as in `section 7, "Selection"`, must stand in that section, or in the document if none is named. In a
 document with numbered sections, `section 5.3` alone means its own. The marks of recorded conversations, `[T:066]` and `T08`, are looked up in
 the folder that the document names at its top. Prints what is missing and exits 1 if there is anything.

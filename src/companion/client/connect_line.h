@@ -8,7 +8,7 @@
 namespace martlet::client {
 
 /// Returns `CONNECT {json}` and CR LF, the answer to the INFO `info`. Source:
-/// docs/spec/client-protocol.md section 4.
+/// docs/internals/spec/client-protocol.md section 4.
 std::string ConnectLine(const Target& target, const Credentials& credentials,
                         const proto::ServerInfo& info, const ConnectionOptions& options);
 

@@ -24,7 +24,7 @@ std::string FindingsJson(const Results& results, const host::Setup& setup, const
 std::string VerdictText(const Results& results);
 /// 1 if anything is bad; else 2 if there is a warning or something is unknown; else 0.
 int ExitStatus(const Results& results);
-/// The table in docs/bare-metal.md.
+/// The table in docs/tuning.md.
 std::string ChecksMarkdown(const Checks& checks);
 
 }  // namespace martlet::doctor

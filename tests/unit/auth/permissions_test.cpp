@@ -40,7 +40,7 @@ TEST(Permissions, DenyWinsOverAllow) {
   EXPECT_TRUE(Publish({}, {"a.*"}).MayPublish("a..b")) << "an empty token matches no pattern";
 }
 
-// As the reference has it: docs/spec/subjects-and-routing.md section 7.
+// As the reference has it: docs/internals/spec/subjects-and-routing.md section 7.
 TEST(Permissions, WildcardsInARequestAreTakenLiterally) {
   const Permissions rules = Subscribe({"ok.*"}, {"ok.no.*"});
   EXPECT_TRUE(rules.MaySubscribe("ok.>", ""));

@@ -17,7 +17,7 @@ TEST(Compression, NamesReadBack) {
   EXPECT_EQ(ParseCompression("zstd"), std::nullopt);
 }
 
-// docs/spec/route-protocol.md section 7, "Selection".
+// docs/internals/spec/route-protocol.md section 7, "Selection".
 TEST(Compression, IsChosenOfBothModes) {
   struct Row {
     Mode own;

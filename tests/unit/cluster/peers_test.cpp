@@ -9,7 +9,7 @@
 namespace martlet::cluster {
 namespace {
 
-// docs/spec/route-protocol.md section 8.1.
+// docs/internals/spec/route-protocol.md section 8.1.
 TEST(PoolSlot, IsThatOfTheReference) {
   struct Row {
     const char* account;

@@ -33,7 +33,7 @@ struct Vector {
   std::string_view without;
 };
 
-// Source: docs/spec/client-protocol.md section 7.
+// Source: docs/internals/spec/client-protocol.md section 7.
 constexpr Vector kVectors[] = {
     {"", "", "5", 0, "hello\r\n", "MSG s 9 5\r\nhello\r\n", "MSG s 9 5\r\nhello\r\n"},
     {"r", "", "5", 0, "hello\r\n", "MSG s 9 r 5\r\nhello\r\n", "MSG s 9 r 5\r\nhello\r\n"},

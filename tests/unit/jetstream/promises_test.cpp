@@ -1,4 +1,4 @@
-// The promises J1 to J4 and J6 of docs/jetstream.md, on a disk that fails at any call.
+// The promises J1 to J5 of docs/jetstream.md, on a disk that fails at any call.
 //
 // MARTLET_CRASHES=1000000 makes the random test longer, and MARTLET_SEED names its first seed.
 #include <algorithm>
@@ -194,7 +194,7 @@ TEST(Promises, HoldAtEveryCallWithEverySubset) {
   }
 }
 
-// J6, in any file, after a power cut or a stop.
+// J5, in any file, after a power cut or a stop.
 TEST(Promises, DamageCostsOnlyItsRecordsAndIsReported) {
   constexpr uint64_t kMessages = 30;
   const std::string body(200, 'x');

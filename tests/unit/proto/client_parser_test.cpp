@@ -137,7 +137,7 @@ struct Broken {
   int state = 0;       // the reference's number, where it is part of a log line
 };
 
-// In the order of the spec, docs/spec/client-protocol.md sections 1 and 2.
+// In the order of the spec, docs/internals/spec/client-protocol.md sections 1 and 2.
 constexpr Broken kBroken[] = {
     {" PING\r\n", ParseError::kUnknownOperation, 1, 0},
     {"\r\n", ParseError::kUnknownOperation, 1, 0},
