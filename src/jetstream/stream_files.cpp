@@ -30,11 +30,6 @@ bool HasMarker(const std::vector<std::string>& names) {
 
 }  // namespace
 
-std::vector<std::string> StreamFiles::List(store::Disk& disk) {
-  RemoveRemains(disk);
-  return ListIds(disk).value_or(std::vector<std::string>());
-}
-
 std::optional<std::vector<std::string>> StreamFiles::ListIds(store::Disk& disk) {
   auto ids = disk.ReadDirectory(kStreams);
   if (!ids) return ids;

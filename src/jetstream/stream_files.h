@@ -76,9 +76,6 @@ class StreamFiles {
   StreamFiles(store::Disk& disk, std::string id)
       : disk_(disk), id_(std::move(id)), stream_(disk, Path() + "/stream") {}
 
-  /// Removes the remains of deleted and unfinished streams. Returns the ids of the others.
-  static std::vector<std::string> List(store::Disk& disk);
-
   /// The ids of the streams, without unfinished ones. Nothing: the disk says why.
   static std::optional<std::vector<std::string>> ListIds(store::Disk& disk);
   /// Removes deleted and unfinished streams. REQUIRES: none is being filled.

@@ -54,9 +54,6 @@ class Disk {
   virtual bool Remove(const std::string& path) = 0;
   /// The names in a directory. The list is empty if it is certain that there is no such directory.
   virtual std::optional<std::vector<std::string>> ReadDirectory(const std::string& path) = 0;
-  std::vector<std::string> List(const std::string& path) {
-    return ReadDirectory(path).value_or(std::vector<std::string>());
-  }
   /// Begins to sync these files in the background; missing ones are skipped. REQUIRES: FinishSync()
   /// was called for the last ones.
   virtual void StartSync(std::vector<std::string> paths) = 0;

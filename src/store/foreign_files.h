@@ -15,8 +15,5 @@ std::string ForeignDirectory(const std::string& store_dir);
 /// The latest change to any of their files, in nanoseconds since 1970. Nothing: there are none.
 /// Fails if a directory that may have streams cannot be read.
 absl::StatusOr<std::optional<int64_t>> FindForeignChange(const std::string& store_dir);
-inline std::optional<int64_t> LatestForeignChange(const std::string& store_dir) {
-  return FindForeignChange(store_dir).value_or(std::nullopt);
-}
 
 }  // namespace martlet::store
