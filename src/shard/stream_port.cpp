@@ -114,11 +114,6 @@ absl::StatusOr<cluster::StreamsAtStart> ReadStreamsAtStart(store::Disk& disk,
   return found;
 }
 
-cluster::StreamsAtStart LookForStreams(store::Disk& disk, const std::string& store_dir) {
-  return ReadStreamsAtStart(disk, store_dir)
-      .value_or(cluster::StreamsAtStart{.enabled = true, .some = true});
-}
-
 StreamPort::StreamPort(session::ShardContext& context, store::FileDisk& disk)
     : Service(context), disk_(disk) {
   disk_.set_durable_write(std::bind_front(&StreamPort::WriteJournal, this));

@@ -30,7 +30,6 @@ absl::StatusOr<std::unique_ptr<store::FileDisk>> OpenStore(const std::string& st
 /// Reads from the directory whether this server or another one in the cluster has streams.
 absl::StatusOr<cluster::StreamsAtStart> ReadStreamsAtStart(store::Disk& disk,
                                                            const std::string& store_dir);
-cluster::StreamsAtStart LookForStreams(store::Disk& disk, const std::string& store_dir);
 
 /// Connects the engine to the index, the delivery and the timers of a shard of its own, which has
 /// no connections. So whatever streams do, and however long a disk takes, clients of other shards
