@@ -266,8 +266,7 @@ struct Piece {
 
   // The answer.
   StreamAnswer stream_answer;
-  bool last = true;   // the walk is complete
-  uint64_t held = 0;  // connections, or closed ones, on this shard, matching or not
+  bool last = true;  // the walk is complete
   std::vector<ConnectionInfo> connections;
   std::vector<SubscriptionInfo> subscriptions;
   std::vector<RouteInfo> routes;
@@ -293,7 +292,7 @@ struct Piece {
   /// Clears the answer of the previous request and keeps its memory.
   void ClearAnswer() {
     last = true;
-    held = matched = cache_hits = cache_misses = cache_entries = 0;
+    matched = cache_hits = cache_misses = cache_entries = 0;
     connections.clear();
     subscriptions.clear();
     routes.clear();
