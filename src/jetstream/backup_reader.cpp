@@ -136,10 +136,10 @@ absl::Status BackupReader::End() {
   if (!status_.ok()) return status_;
   if (!s2_.at_chunk_end() || (!is_archive_ && !is_tar_)) return Wrong("unexpected EOF");
   if (absl::Status status = is_archive_ ? CheckArchive() : CheckTar(); !status.ok()) return status;
-  if (draft_.consumers().empty() && draft_.CountWithoutInterest() > 0) {
-    return Wrong(
-        "backup has no consumers, so interest retention would remove all of its messages: "
-        "use a backup with consumers, or restore it with limits retention");
+  if (const uint64_t unneeded = draft_.CountWithoutInterest(); unneeded > 0) {
+    faults_.push_back("its retention policy removes " + std::to_string(unneeded) +
+                      " messages that no consumer in the backup needs; to keep them, restore it "
+                      "with limits retention");
   }
   return absl::OkStatus();
 }

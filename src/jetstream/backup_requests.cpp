@@ -35,7 +35,6 @@ void BackUpStream(const ApiRequest& request, ApiAnswer& answer) {
     return answer.Fail(InvalidJson(wrong));
   }
   if (!subject::IsValidLiteral(wanted.deliver_subject) ||
-      subject::BreaksControlLine(wanted.deliver_subject) ||
       subject::IsReservedDestination(wanted.deliver_subject)) {
     return answer.Fail({10015, "deliver subject not valid"});
   }

@@ -255,7 +255,7 @@ void StoreImport::ImportConsumers(const Source& source, StreamDraft& draft) {
   if (unwanted == 0) return;
   const std::string what =
       "has " + Counted(unwanted, "message") +
-      " that no stored consumer needs, which interest retention removes at the first start";
+      " that no stored consumer needs, which its retention policy removes at the first start";
   if (!names.empty()) return Warn(source, what);
   Fail(Line(source, what +
                         ": if its consumers are on other members of a cluster, name their "

@@ -112,7 +112,7 @@ uint64_t StreamDraft::StartOf(const ConsumerConfig& config, int64_t created_ns) 
 }
 
 uint64_t StreamDraft::CountWithoutInterest() const {
-  if (config_.retention != Retention::kInterest) return 0;
+  if (config_.retention == Retention::kLimits) return 0;
   std::set<uint64_t> delivered;                                    // and not acknowledged
   std::vector<std::pair<uint64_t, store::SubjectFilter>> readers;  // with their first sequence
   for (const ConsumerRecord& consumer : consumers_) {
@@ -130,9 +130,12 @@ uint64_t StreamDraft::CountWithoutInterest() const {
   const store::SubjectFilter all;
   for (uint64_t at = log_->Next(all, 1); at != 0; at = log_->Next(all, at + 1)) {
     const std::string_view subject = log_->SubjectOf(at)->text();
-    const auto needs = [&](const auto& reader) {
-      return at >= reader.first && reader.second.Matches(subject);
-    };
+    const auto matches = [&](const auto& reader) { return reader.second.Matches(subject); };
+    // A work queue keeps messages for consumers that do not exist yet.
+    if (config_.retention != Retention::kInterest &&
+        std::none_of(readers.begin(), readers.end(), matches))
+      continue;
+    const auto needs = [&](const auto& reader) { return at >= reader.first && matches(reader); };
     if (!delivered.contains(at) && std::none_of(readers.begin(), readers.end(), needs)) ++count;
   }
   return count;

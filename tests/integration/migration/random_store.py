@@ -44,11 +44,12 @@ def read_messages(client, stream):
     return state["last_seq"], {message["seq"]: message for message in found if message}
 
 
-def pull(client, stream, consumer, count):
+def pull(client, stream, consumer, count, expires):
     """The ack subjects of up to `count` deliveries, by sequence."""
     replies = {}
     for _ in range(count):
-        client.publish(f"$JS.API.CONSUMER.MSG.NEXT.{stream}.{consumer}".encode(), b'{"batch":1,"no_wait":true}')
+        client.publish(f"$JS.API.CONSUMER.MSG.NEXT.{stream}.{consumer}".encode(),
+                       b'{"batch":1,"no_wait":true%b}' % (b',"expires":50000000' if expires else b""))
         reply = client.read()[0]
         if not reply:
             break
@@ -67,6 +68,7 @@ class RandomStore:
     def __init__(self, release, seed, replicas=1):
         self.random = random.Random(seed)
         self.replicas = replicas
+        self.expires = release == "2.9"  # it leaves some no_wait requests unanswered
         pick = self.random.choice
         self.streams = {
             'LOG"é': {"allow_rollup_hdrs": True},
@@ -127,14 +129,14 @@ class RandomStore:
 
     def _consume(self, client, stream):
         for consumer in (one for one in self.filters if one[0] == stream):
-            replies = pull(client, *consumer, self.random.randrange(1, 9))
+            replies = pull(client, *consumer, self.random.randrange(1, 9), self.expires)
             for reply in replies.values():
                 if self.random.random() < 0.7:
                     acknowledge(client, reply)
             if replies and self.random.random() < 0.5:
-                for reply in pull(client, *consumer, 1).values():
+                for reply in pull(client, *consumer, 1, self.expires).values():
                     acknowledge(client, reply, b"-NAK")
-                    pull(client, *consumer, 1)
+                    pull(client, *consumer, 1, self.expires)
 
     def messages(self, client):
         return {stream: read_messages(client, stream) for stream in self.streams}
@@ -149,6 +151,6 @@ class RandomStore:
                 if sequence <= info["delivered"]["stream_seq"]:
                     acknowledge(client, f"$JS.ACK.{stream}.{name}.1.{sequence}.{info['delivered']['consumer_seq']}.0.0",
                                 b"-NAK")
-            replies = pull(client, stream, name, 10_000)
+            replies = pull(client, stream, name, 10_000, self.expires)
             work[stream, name] = {sequence: int(reply.split(".")[-5]) for sequence, reply in replies.items()}
         return work

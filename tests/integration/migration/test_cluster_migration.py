@@ -46,7 +46,6 @@ def test_cluster_is_replaced(server, server_command, martlet, nats_cli, release,
 
     members = start_cluster(server, release)
     store = RandomStore(release, seed, replicas=3)
-    by_backup = "memory" if release == "2.15" else "file"  # older releases have no backups of memory streams
     with Mover(members[0].port) as client:
         store.create(client)
         # Each of these streams and consumers is in the files of only one member.
@@ -55,7 +54,7 @@ def test_cluster_is_replaced(server, server_command, martlet, nats_cli, release,
             store.streams[f"R{number}"], store.last[f"R{number}"] = {}, 0
             api(client, f"CONSUMER.DURABLE.CREATE.CAPPED.r{number}", {"stream_name": "CAPPED", "config": {
                 "durable_name": f"r{number}", "ack_policy": "explicit", "num_replicas": 1}})
-        api(client, "STREAM.CREATE.CACHE", {"name": "CACHE", "storage": by_backup, "num_replicas": 3})
+        api(client, "STREAM.CREATE.CACHE", {"name": "CACHE", "num_replicas": 3})
         api(client, "CONSUMER.DURABLE.CREATE.CACHE.c", {"stream_name": "CACHE", "config": {
             "durable_name": "c", "ack_policy": "explicit", "num_replicas": 3}})
         client.ask("CACHE", b"x")

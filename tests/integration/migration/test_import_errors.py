@@ -4,6 +4,7 @@ import pathlib
 
 import pytest
 
+from harness import wait_for
 from random_store import RELEASES, SMALL_BLOCKS, api, program, read_messages, run_import, store_dir
 from test_jetstream import STORE
 from test_stream_moves import Mover
@@ -54,6 +55,33 @@ def test_no_stream_without_its_consumers(server, martlet, retention):
     if retention == "interest":
         (stream / "obs/c").rename(stream / "elsewhere")
         assert_import_fails(server, martlet, old, "100 messages that no stored consumer needs")
+
+
+def test_jobs_that_an_old_purge_skipped(server, martlet):
+    """The purge of one subject moves a consumer of 2.9 past the messages of all subjects."""
+    old = server(config=STORE, command=program("2.9"))
+    with Mover(old.port) as client:
+        api(client, "STREAM.CREATE.S", {"name": "S", "subjects": ["S.*"], "retention": "workqueue"})
+        api(client, "CONSUMER.DURABLE.CREATE.S.c",
+            {"stream_name": "S", "config": {"durable_name": "c", "ack_policy": "explicit"}})
+        for subject in ("S.1", "S.1", "S.2"):
+            client.ask(subject, b"x")
+        api(client, "STREAM.PURGE.S", {"filter": "S.2"})
+        client.ask("S.1", b"x")
+        assert list(read_messages(client, "S")[1]) == [1, 2, 4]
+        backup = client.back_up("S")
+    old.end(30)
+    done = run_import(martlet, store_dir(old))
+    assert done.returncode == 2 and "2 messages that no stored consumer needs" in done.stdout, done
+    restored = server(config=STORE)
+    with Mover(restored.port) as client:
+        client.restore(*backup)
+    wait_for(lambda: "removes 2 messages" in restored.log(), restored.log)
+    imported = server("-js", "-sd", store_dir(old))
+    upgraded = server("-js", "-sd", store_dir(old), command=program("2.15"))
+    for new in (restored, imported, upgraded):
+        with Mover(new.port) as client:
+            assert list(read_messages(client, "S")[1]) == [4]
 
 
 @pytest.mark.parametrize("release", RELEASES)

@@ -1,4 +1,6 @@
 """Random stores of several releases of nats-server have the same content after an import or a restore."""
+import re
+
 import pytest
 
 from random_store import RELEASES, RandomStore, program, run_import, store_dir
@@ -35,7 +37,12 @@ def assert_same_messages(found, expected):
     assert found == expected
 
 
-def test_backup_and_clean_stop(server, martlet, source):
+def announced_removals(done):
+    found = re.findall(r"> (\w+)': has (\d+) messages? that no stored consumer needs", done.stdout)
+    return {stream: int(count) for stream, count in found}
+
+
+def test_backup_and_clean_stop(server, martlet, source, release):
     old, store = source
     restored = server(config=STORE)
     with Mover(old.port) as client, Mover(restored.port) as target:
@@ -44,11 +51,21 @@ def test_backup_and_clean_stop(server, martlet, source):
             target.restore(*client.back_up(stream))
     old.end(30)
     done = run_import(martlet, store_dir(old))
-    assert done.returncode == 0 and "no up-to-date index" not in done.stdout, done.stdout + done.stderr
+    assert done.returncode in (0, 2) and "no up-to-date index" not in done.stdout, done.stdout + done.stderr
     imported = server("-js", "-sd", store_dir(old))
     old.start()
     with Mover(old.port) as client:
         work = store.remaining_work(client)
+    skipped = {}
+    if release == "2.9":
+        # Its purge moves consumers past messages that stay. It never delivers them, and 2.15 removes them too.
+        for stream in ("JOBS", "EVENTS"):
+            needed = {at for (name, _), left in work.items() if name == stream for at in left}
+            for at in messages[stream][1].keys() - needed:
+                del messages[stream][1][at]
+                skipped[stream] = skipped.get(stream, 0) + 1
+    assert announced_removals(done) == skipped
+    assert done.returncode == (2 if skipped else 0), done.stdout
     for new in (imported, restored):
         with Mover(new.port) as client:
             assert_same_messages(store.messages(client), messages)
@@ -68,11 +85,13 @@ def test_kill(server, martlet, source, release):
     old.start()
     with Mover(old.port) as client:
         recovered = store.messages(client)
+        work = store.remaining_work(client)
     for stream, (last, messages) in before.items():
         found = imported[stream][1]
         assert imported[stream][0] >= min(last, recovered[stream][0]), stream
         lost = [at for at, message in messages.items() if at in recovered[stream][1] and found.get(at) != message]
-        assert not lost, stream
+        assert len(lost) <= (announced_removals(done).get(stream, 0) if release == "2.9" else 0), stream
+        assert not any(name == stream and left.keys() & lost for (name, _), left in work.items()), stream
         back = found.keys() - messages.keys()
         assert back <= recovered[stream][1].keys(), stream
         # The files of 2.9 do not show whether a last removal is missing.

@@ -336,7 +336,7 @@ TEST(Backup, WithFewerMessagesNeedsAReason) {
   EXPECT_TRUE(Has(restore(R"(},"state":{"messages":2}})"), "has 1 messages, but its stream had 2"));
   EXPECT_TRUE(Has(restore(R"(},"state":{"messages":1}})"), R"("messages":1,)"));
   EXPECT_TRUE(Has(restore(R"(,"retention":"workqueue"}})"), R"("messages":1,)"));
-  EXPECT_TRUE(Has(restore(R"(,"retention":"interest"}})"), "backup has no consumers"));
+  EXPECT_TRUE(Has(restore(R"(,"retention":"interest"}})"), R"("messages":0,)"));
 }
 
 TEST(Backup, EndsWithItsStream) {
