@@ -559,6 +559,7 @@ void Shard::TakeSettings(const SettingsRecord& record) {
   settings_taken_ = true;
   for (const auto& [key, route] : context_.routes)
     session::AsRoute(*route).interest().OnPermissions(before.options.cluster);
+  routes_.OnSettings(before.options.cluster);
   clients_.OnSettings(before, record.tell_clients);
   api_relay_.Update();
   if (streams_ != nullptr) streams_->OnSettings(before.options);
