@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/go_text.h"
+#include "base/printable.h"
 
 namespace martlet::base {
 namespace {
@@ -18,23 +19,6 @@ constexpr const char* kColouredLabels[] = {"[\x1b[32mINF\x1b[0m] ",   "[\x1b[36m
 constexpr const char* kJsonLevels[] = {"info", "debug", "warn", "error", "fatal", "trace"};
 
 constexpr const char* kTextClock = "%Y/%m/%d %H:%M:%S";
-
-// What others have named must not look like a line of its own, nor steer a terminal.
-void AppendPrintable(std::string_view text, std::string& out) {
-  const auto is_control = [](char c) {
-    return (static_cast<unsigned char>(c) < 0x20 && c != '\t') || c == '\x7f';
-  };
-  for (;;) {
-    const auto plain =
-        static_cast<size_t>(std::find_if(text.begin(), text.end(), is_control) - text.begin());
-    out += text.substr(0, plain);
-    if (plain == text.size()) return;
-    char escaped[8];
-    std::snprintf(escaped, sizeof escaped, "\\x%02x", static_cast<unsigned>(text[plain]));
-    out += text[plain] == '\n' ? "\\n" : escaped;
-    text.remove_prefix(plain + 1);
-  }
-}
 
 std::string_view WithoutNewline(std::string_view text) {
   if (text.ends_with('\n')) text.remove_suffix(1);
@@ -120,7 +104,7 @@ void LineFormatter::Append(const LogLine& line, std::string& out) {
 void LineFormatter::AppendNotice(const LogLine& line, std::string& out) {
   if (style_.format == LogFormat::kJson) return json_.Append(line, out);
   AppendHead(line, local_clock_, out);
-  out += line.text;
+  AppendPrintable(line.text, out);
   out += "\r\n";
 }
 

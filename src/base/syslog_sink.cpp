@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "base/go_text.h"
+#include "base/printable.h"
 
 namespace martlet::base {
 namespace {
@@ -69,8 +70,10 @@ void SyslogFormatter::Format(const LogLine& line, std::string& out) {
   out += over_the_net ? Rfc3339(parts) + " " + host_ : Stamp(parts);
   out += " " + tag_ + "[" + pid_ + "]: ";
   if (json_) return json_->Append(line, out);
-  out += line.text;
-  if (!line.text.ends_with('\n')) out += '\n';
+  std::string_view text = line.text;
+  if (text.ends_with('\n')) text.remove_suffix(1);
+  AppendPrintable(text, out);
+  out += '\n';
 }
 
 absl::StatusOr<std::unique_ptr<LogSink>> SyslogSink::Open(SyslogTarget target) {

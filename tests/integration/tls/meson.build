@@ -1,5 +1,6 @@
 # Each case also runs against nats-server, but only beside the release build.
 test('tls', python3,
   args: pytest + (sanitizer == 'none' ? [] : ['-k', 'not reference']) +
-        files('test_tls_chains.py', 'test_tls_files.py', 'test_tls_handshakes.py', 'test_tls_ocsp.py'),
+        files('test_tls_chains.py', 'test_tls_files.py', 'test_tls_handshakes.py', 'test_tls_ocsp.py',
+              'test_user_text.py'),
   suite: 'integration', timeout: 600)

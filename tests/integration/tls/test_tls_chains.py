@@ -9,6 +9,7 @@ from cryptography.hazmat.primitives.asymmetric import ec, ed448, ed25519
 from cryptography.x509 import DNSName, RFC822Name
 from cryptography.x509 import UniformResourceIdentifier as Uri
 from cryptography.x509.oid import ExtendedKeyUsageOID as Usage
+
 from tls_peers import TLS12, TLS13, RouteTarget, TlsServer, both_servers, context
 from tls_pki import (
     DAY,
@@ -173,7 +174,7 @@ def algorithm_cases():
         "issuer with Ed448": via(NONE, authority(ROOT, key=ed448.Ed448PrivateKey.generate())),
         "issuer with secp256k1": via(NONE, authority(ROOT, key=ec.generate_private_key(ec.SECP256K1()))),
         "root signed with SHA-1": under(BOTH, signed_again(authority(), "-sha1")),
-        "negative serial number": Case(NONE, [signed_again(Cert(ROOT), "-set_serial", "-5")]),
+        "negative serial number": Case(NONE, [signed_again(Cert(ROOT), serial="-5")]),
         "RSA-PSS": Case(BOTH, [signed_again(Cert(rsa_root), *pss)], [rsa_root]),
         **{digest: Case(roles, [signed_again(Cert(rsa_root), "-" + digest)])
            for digest, roles in {"md5": NONE, "sha1": NONE, "sha224": NONE, "sha512": BOTH}.items()},

@@ -5,6 +5,7 @@ import subprocess
 import pytest
 from cryptography.hazmat.primitives.asymmetric import ec, ed448, ed25519
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat, PublicFormat
+
 from harness import PATIENCE_SECONDS
 from tls_peers import EXCHANGES, TlsServer, both_servers, context
 from tls_pki import Cert, authority, openssl, pair, rsa_key, save, signed_again

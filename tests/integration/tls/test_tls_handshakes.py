@@ -10,6 +10,7 @@ import pytest
 from cryptography import x509
 from cryptography.hazmat.primitives.serialization import Encoding
 from cryptography.x509.oid import NameOID
+
 from harness import PATIENCE_SECONDS, wait_for
 from tls_peers import EXCHANGES, TLS12, TLS13, RouteTarget, TlsServer, both_servers, context, read_line
 from tls_pki import DAY, Cert, authority, bundle, common_name, pair, rsa_key, trusting
@@ -193,7 +194,8 @@ def finish_with(sock, data, close_notify):
 
 # The session pauses while another thread compares a hashed password.
 USERS = """authorization { timeout: 30, users: [
-  {user: plain, password: p}, {user: hashed, password: "$2a$04$abcdefghijklmnopqrstuudMegMbPN37MbpdEfAtP66w1z0RBCtLG"}] }"""
+  {user: plain, password: p},
+  {user: hashed, password: "$2a$04$abcdefghijklmnopqrstuudMegMbPN37MbpdEfAtP66w1z0RBCtLG"}] }"""
 LOGIN = b'CONNECT {"verbose":false,"user":"%s","pass":"p"}\r\n'
 
 

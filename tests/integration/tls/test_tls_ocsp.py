@@ -10,6 +10,7 @@ from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.serialization import Encoding
 from cryptography.x509 import ocsp
 from cryptography.x509.oid import AuthorityInformationAccessOID, ExtendedKeyUsageOID
+
 from harness import Server
 from tls_peers import both_servers, context
 from tls_pki import DAY, Cert, authority, bundle, from_now, pair, trusting

@@ -5,6 +5,7 @@ import ssl
 import subprocess
 
 import pytest
+
 from harness import PATIENCE_SECONDS, STRICT, Server, free_port, reference_server, wait_for
 from tls_pki import bundle, save
 

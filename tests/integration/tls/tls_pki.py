@@ -29,7 +29,7 @@ def save(data):
 
 
 def from_now(seconds):
-    return datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(seconds=seconds)
+    return datetime.datetime.now(datetime.UTC) + datetime.timedelta(seconds=seconds)
 
 
 @functools.cache
@@ -98,9 +98,11 @@ def openssl(*arguments):
     return subprocess.run(["openssl", *arguments], check=True, capture_output=True).stdout
 
 
-def signed_again(certificate, *flags):
+def signed_again(certificate, *flags, serial="1"):
     issuer = certificate.issuer
     key = save(issuer.key_pem())
     signer = ["-key", key] if issuer is certificate else ["-CA", bundle(issuer), "-CAkey", key]
-    certificate.pem = openssl("x509", "-in", bundle(certificate), *signer, "-set_serial", "1", *flags)
+    # -CA wants a self-signed input.
+    own = save(openssl("x509", "-in", bundle(certificate), "-key", save(certificate.key_pem())))
+    certificate.pem = openssl("x509", "-in", own, *signer, "-set_serial", serial, *flags)
     return certificate
