@@ -3,6 +3,7 @@
 fuzz_targets = [
   ['backup', jetstream_dep],
   ['certificate_users', auth_dep],
+  ['certificates', transport_dep],
   ['client_parser', proto_dep],
   ['client_session', session_dep],
   ['command_line', ops_dep],
