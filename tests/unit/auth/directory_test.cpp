@@ -78,7 +78,7 @@ TEST(Directory, ACertificateNamesTheUserWhereThatIsOn) {
   options.users = {Named("CN=a", ""), Named("CN=b", "p"), Named("c", "p")};
   options.certificate_types = {"WEBSOCKET"};
   proto::TlsFacts::Certificate certificate;
-  certificate.subject = "CN=a";
+  certificate.short_subject = "CN=a";
   Credentials credentials = As("c", "");
   credentials.certificate = &certificate;
 
@@ -89,7 +89,7 @@ TEST(Directory, ACertificateNamesTheUserWhereThatIsOn) {
   EXPECT_TRUE(verdict.by_certificate);
   credentials.password = "p";
   EXPECT_EQ(web.Judge(credentials, {}).kind, Kind::kRefused) << "it has none";
-  certificate.subject = "CN=b";
+  certificate.short_subject = "CN=b";
   EXPECT_EQ(web.Judge(credentials, {}).kind, Kind::kAccepted);
   EXPECT_EQ(web.Judge(As("c", "p"), {}).kind, Kind::kRefused) << "no certificate";
 

@@ -41,8 +41,10 @@ TEST(DistinguishedName, Escapes) {
   EXPECT_EQ(DistinguishedName::Parse("CN=a=b")->parts()[0][0].value, "a=b");
 }
 
+TEST(DistinguishedName, AFinalCommaIsIgnored) { EXPECT_EQ(KeyOf("CN=a,"), KeyOf("CN=a")); }
+
 TEST(DistinguishedName, OtherTextsAreNone) {
-  for (const char* text : {"", "alice", "=x", "CN", "CN=a,", "CN=a,b", "CN=#0401", "CN=\\",
+  for (const char* text : {"", "alice", "=x", "CN", "CN=a,,", "CN=a,b", "CN=#0401", "CN=\\",
                            "CN=\\4", "CN=\\xy", "a,CN=b"}) {
     EXPECT_EQ(KeyOf(text), "none") << text;
   }
