@@ -7,14 +7,20 @@
 namespace martlet::report {
 namespace {
 
-/// Fit for a cell: one line, without what would end it or begin a tag.
+/// Fit for a cell: one line, without what would end it or make a tag, a link or a code span.
 std::string Cell(std::string_view text) {
   std::string out;
   for (const char c : text) {
-    if (c == '|' || c == '<' || c == '\\') out += '\\';
+    const bool links = (c == '(' || c == ':') && out.ends_with(']');
+    if (c == '|' || c == '<' || c == '\\' || c == '`' || links) out += '\\';
     c == '\n' ? out += ", " : out += c;
   }
   return Printable(out);
+}
+
+/// A backtick would end a code span even behind a backslash.
+std::string CodeCell(std::string_view text) {
+  return text.find('`') == text.npos ? "`" + Cell(text) + "`" : Cell(text);
 }
 
 std::string Row(const std::vector<std::string>& cells) {
@@ -46,7 +52,7 @@ std::string Circumstances(const Comparison& comparison) {
   out += "\n| Server | Version | Command |\n|---|---|---|\n";
   for (const ComparedServer& server : comparison.servers) {
     out += Row({Cell(server.label), Cell(server.version + " (" + server.language + ")"),
-                "`" + Cell(server.command.empty() ? server.url : server.command) + "`"});
+                CodeCell(server.command.empty() ? server.url : server.command)});
   }
   return out + "\n";
 }

@@ -136,6 +136,15 @@ TEST(ComparisonJson, AnOpenEndedRatioHasANullBound) {
               HasSubstr(R"("ratio":{"estimate":2,"low":0,"high":null,"rounds":1})"));
 }
 
+TEST(ComparisonMarkdown, NamesStayText) {
+  Comparison comparison = SampleComparison();
+  comparison.servers[0].version = "![x](y)";
+  comparison.servers[0].command = "a`<b>|";
+  const std::string text = ComparisonMarkdown(comparison);
+  EXPECT_THAT(text, HasSubstr("| ![x]\\(y) "));
+  EXPECT_THAT(text, HasSubstr("| a\\`\\<b>\\| |\n"));
+}
+
 TEST(ComparisonMarkdown, HasARowForEachJudgedFigure) {
   const std::string text = ComparisonMarkdown(SampleComparison());
   EXPECT_THAT(text, HasSubstr("| Scenario | Figure | Rounds | a | b |\n|"));
