@@ -172,10 +172,17 @@ std::optional<StreamState> ReadBlockState(std::string_view text) {
     return std::nullopt;
   }
   if (fields.failed() ||
-      !AddRanges({state.first_sequence, state.last_sequence}, std::move(deleted), state) ||
-      !IsConsistent(state)) {
+      !AddRanges({state.first_sequence, state.last_sequence}, std::move(deleted), state)) {
     return std::nullopt;
   }
+  // The count of 2.9 can fall below the number of messages that it serves. A complete map decides.
+  const uint64_t counted = state.messages;
+  if (version == 1) {
+    state.messages = std::max(state.messages, state.CountUpTo(state.last_sequence));
+  }
+  if (!IsConsistent(state)) return std::nullopt;
+  // A short map may be truncated. Its removals hold, and the caller sees that the count differs.
+  if (left > 0) state.messages = counted;
   return state;
 }
 

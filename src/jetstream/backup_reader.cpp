@@ -270,6 +270,11 @@ absl::Status BackupReader::CheckTar() {
   // Without an index.db only the request has a total. It holds if nothing was published meanwhile.
   if (blocks_->has_index() || state.last_sequence > declared_.last_sequence)
     return absl::OkStatus();
+  // 2.9 can count too few, and the indexes have confirmed each message.
+  if (result.verified && state.messages > declared_.messages) {
+    faults_.push_back(CountMismatch(state.messages, declared_.messages));
+    return absl::OkStatus();
+  }
   return CompareCount(declared_.messages);
 }
 

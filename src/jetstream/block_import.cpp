@@ -96,6 +96,7 @@ void BlockImport::AddBlock(uint64_t number, std::string_view block,
         archive::FieldReader(block.substr(block.size() - sizeof(uint64_t))).NextFixed<uint64_t>();
   }
   if (!own) return;
+  blocks_verified_ &= own->CountUpTo(own->last_sequence) == own->messages;
   result_.missing += own->messages - std::min(listed, own->messages);
   Reach(own->last_sequence, own->last_time_ns);
 }

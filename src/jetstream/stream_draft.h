@@ -63,7 +63,7 @@ class StreamDraft {
   std::string AddConsumer(std::string_view name, std::string_view meta,
                           const std::string* position);
   const std::vector<ConsumerRecord>& consumers() const { return consumers_; }
-  /// The number of messages that an interest stream with these consumers removes when it starts.
+  /// The number of messages that retention removes at the start, given these consumers.
   uint64_t CountWithoutInterest() const;
 
   /// Writes the content so far. If it returns false, the disk has the reason.

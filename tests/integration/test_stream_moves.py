@@ -96,14 +96,18 @@ class Mover(Asker):
     def back_up(self, stream):
         """Its configuration and state, and the content of a backup."""
         self.send(b"SUB chunks 2\r\n")
-        head = self.ask("$JS.API.STREAM.SNAPSHOT." + stream, {"deliver_subject": "chunks", "chunk_size": 20000})
-        assert "error" not in head, head
-        chunks = []
-        while True:
+        self.publish(b"$JS.API.STREAM.SNAPSHOT." + stream.encode(), b'{"deliver_subject":"chunks","chunk_size":20000}')
+        head, chunks, ended = None, [], False
+        while not (head and ended):
             reply, headers, body = self.read()
+            if not head and body.startswith(b'{"type":'):  # chunks of older releases can overtake it
+                head = json.loads(body)
+                assert "error" not in head, head
+                continue
             if not body:
                 assert headers in (b"", b"NATS/1.0 204\r\n\r\n"), headers
-                break
+                ended = True
+                continue
             chunks.append(body)
             if reply:
                 self.send(b"PUB %b 0\r\n\r\n" % reply.encode())

@@ -16,6 +16,7 @@
 
 #include "companion/cli/log.h"
 #include "companion/cli/verbs.h"
+#include "companion/report/number.h"
 #include "jetstream/store_import.h"
 #include "store/file_disk.h"
 #include "store/foreign_files.h"
@@ -143,7 +144,7 @@ absl::StatusOr<int> Import(const ImportFlags& flags) {
   if (!to.ok()) return to.status();
 
   const auto print = [](base::LogLevel level, const std::string& line) {
-    Print((level == base::LogLevel::kInfo ? "" : "warning: ") + line + "\n");
+    Print((level == base::LogLevel::kInfo ? "" : "warning: ") + report::Printable(line) + "\n");
   };
   jetstream::StoreImport importer(disks, **to, print);
   const jetstream::StoreImport::Result result = importer.Run();

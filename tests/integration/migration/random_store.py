@@ -69,6 +69,7 @@ class RandomStore:
         self.random = random.Random(seed)
         self.replicas = replicas
         self.expires = release == "2.9"  # it leaves some no_wait requests unanswered
+        self.erases_compressed = release != "2.10"  # it overwrites the record at its uncompressed offset
         pick = self.random.choice
         self.streams = {
             'LOG"é': {"allow_rollup_hdrs": True},
@@ -119,7 +120,8 @@ class RandomStore:
     def _delete(self, client, stream):
         """It may have been removed already, and a bucket refuses."""
         sequence = max(self.last[stream] - self.random.choice([0, 1, 3, 10, 40]), 1)
-        client.ask("$JS.API.STREAM.MSG.DELETE." + stream, {"seq": sequence, "no_erase": self.random.random() < 0.7})
+        no_erase = self.random.random() < 0.7 or (stream == "ZIP" and not self.erases_compressed)
+        client.ask("$JS.API.STREAM.MSG.DELETE." + stream, {"seq": sequence, "no_erase": no_erase})
 
     def _purge(self, client, stream):
         subject = f"{stream}.{self.random.randrange(KEYS)}"

@@ -74,7 +74,10 @@ TEST(BlockIndex, IsReadInEachVersion) {
   ExpectOddSequences(ReadBlockState(Varints({22, 1}) + totals + Varints({3, 1})));
   ExpectOddSequences(ReadBlockState(Varints({22, 2}) + totals + DeleteMap(1)));
   ExpectOddSequences(ReadBlockState(Varints({22, 2}) + totals + DeleteMap(2)));
-  EXPECT_FALSE(ReadBlockState(Varints({22, 1}) + totals + Varints({3})));
+  const StreamState cut =
+      ReadBlockState(Varints({22, 1}) + totals + Varints({3})).value_or(StreamState());
+  EXPECT_EQ(cut.messages, 3U);
+  EXPECT_EQ(cut.CountUpTo(7), 4U);
 }
 
 }  // namespace
