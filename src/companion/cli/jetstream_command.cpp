@@ -116,15 +116,18 @@ absl::Status FinishImport(const std::vector<ImportSource>& sources, const std::s
                           store::FileDisk& to) {
   const auto own = store::FindForeignChange(into);
   if (!own.ok()) return own.status();
-  std::optional<int64_t> noted = *own ? std::nullopt : sources.front().changed_ns;
+  const ImportSource* noted = *own ? nullptr : &sources.front();
   for (const ImportSource& source : sources) {
     const auto changed = store::FindForeignChange(source.store_dir);
     if (!changed.ok()) return changed.status();
     if (*changed != source.changed_ns) return StillRunning("");
     std::error_code error;
-    if (fs::equivalent(source.store_dir, into, error)) noted = source.changed_ns;
+    if (fs::equivalent(source.store_dir, into, error)) noted = &source;
   }
-  return !noted || to.NoteImport(*noted) ? absl::OkStatus() : absl::UnavailableError(to.error());
+  if (noted == nullptr || !noted->changed_ns || to.NoteImport(*noted->changed_ns)) {
+    return absl::OkStatus();
+  }
+  return absl::UnavailableError(to.error());
 }
 
 absl::StatusOr<int> Import(const ImportFlags& flags) {
