@@ -207,7 +207,10 @@ def test_a_pid_file_moves_with_a_reload(server, tmp_path):
 
 # Limits and other people's files ------------------------------------------------------------------------
 
-NOBODY = 65534
+def unused_uid():
+    """RLIMIT_NPROC counts the threads of a user on the whole machine, so `nobody` will not do. Debian assigns
+    60000 to 64999 only on demand, and the pid separates test programs that run side by side."""
+    return 60000 + os.getpid() % 5000
 
 
 @pytest.fixture
@@ -238,7 +241,7 @@ def started_with(command, which, value, uid=None):
 def test_too_few_threads_are_a_reason_to_end(plain_server, threads):
     if os.geteuid() != 0:
         pytest.skip("needs root, to be a user that has no processes yet")
-    code, output = started_with(plain_server, resource.RLIMIT_NPROC, threads, NOBODY)
+    code, output = started_with(plain_server, resource.RLIMIT_NPROC, threads, unused_uid())
     assert code == 1, output
     assert "resource temporarily unavailable" in output.lower()
 
