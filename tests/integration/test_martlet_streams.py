@@ -47,8 +47,8 @@ def test_a_publisher_hears_where_each_message_is(run, any_streams):
     make_stream(any_streams, "S")
     status, out, err = run(any_streams, "pub", "-J", "S.{{Count}}", "n {{Count}}", "--count", 2)
     assert (status, out) == (0, "")
-    assert stored(err) == ['Published 3 bytes to "S.{{Count}}"', "Stored in Stream: S Sequence: 1",
-                           'Published 3 bytes to "S.{{Count}}"', "Stored in Stream: S Sequence: 2"]
+    assert stored(err) == ['Published 3 bytes to "S.1"', "Stored in Stream: S Sequence: 1",
+                           'Published 3 bytes to "S.2"', "Stored in Stream: S Sequence: 2"]
     status, _, err = run(any_streams, "pub", "--jetstream", "S.a", "--count", 2, "-H", "Nats-Msg-Id: one", "")
     assert stored(err)[1::2] == ["Stored in Stream: S Sequence: 3", "Stored in Stream: S Sequence: 3 Duplicate: true"]
     status, _, err = run(any_streams, "pub", "-J", "S.a", "--force-stdin", "--send-on", "newline", "-q", stdin="a\nb\n")

@@ -447,7 +447,8 @@ def test_tls(martlet, reference, nats_server, backend):
         with reference(f"tls {{ {files} }}\n") as one:
             talks(martlet, ["--tlsca", cert, *io], one.port)
             talks(martlet, ["--tlsca", cert, *io], one.port, "localhost", "tls")
-            refused(martlet, io, one.port, "TLS: the server's certificate is refused: self")
+            refused(martlet, io, one.port, "TLS: the server's certificate is refused: tls: failed to verify "
+                                           "certificate: x509: certificate signed by unknown authority")
         with reference(f'tls {{ {files}, ca_file: "{cert}", verify: true }}\n') as one:
             talks(martlet, ["--tlsca", cert, "--tlscert", cert, "--tlskey", key, *io],
                   one.port)
