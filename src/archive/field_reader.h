@@ -31,6 +31,13 @@ class FieldReader {
     if (!failed_) std::memcpy(&value, from, sizeof value);
     return value;
   }
+  /// A varint and as many bytes.
+  std::string_view NextText() {
+    const uint64_t bytes = Next();
+    const std::string_view from = rest_;
+    Skip(bytes);
+    return failed_ ? std::string_view() : from.substr(0, bytes);
+  }
   void Skip(uint64_t bytes) {
     if (bytes > rest_.size()) failed_ = true;
     if (!failed_) rest_.remove_prefix(bytes);

@@ -9,6 +9,8 @@
 #include "archive/block_reader.h"
 #include "archive/highway_hash.h"
 #include "archive/stream_state.h"
+#include "auth/nkey.h"
+#include "base/go_text.h"
 #include "jetstream/block_import.h"
 
 namespace martlet::jetstream {
@@ -133,6 +135,28 @@ std::optional<ForeignStreamFiles::Meta> ForeignStreamFiles::ReadConsumerMeta(
 
 std::optional<std::string> ForeignStreamFiles::ReadConsumerState(const std::string& name) const {
   return Read("obs/" + name + "/o.dat");
+}
+
+std::string ForeignSourceKey(const StreamSource& source) {
+  std::string suffix;
+  if (source.external) suffix += ":" + auth::ShortHash(source.external->api_prefix);
+  if (source.consumer) suffix += ":C=" + auth::ShortHash(source.consumer->name);
+  return source.Key().insert(source.name.size(), suffix);
+}
+
+bool AdoptSourcePosition(const StreamSource& source, std::optional<int64_t> origin_created_ns,
+                         SourcePositions& positions) {
+  // Its position says nothing about a stream of the same name in this account.
+  if (source.external) return false;
+  SourcePositions::Track& track = positions.Of(source.Key());
+  if (!track.identity.empty()) return false;
+  if (track.places.empty()) track = positions.Of(ForeignSourceKey(source));
+  if (track.places.empty()) track = positions.Of(source.name);  // as in the headers of 2.9
+  if (track.places.empty()) return false;
+  if (track.identity.empty() && origin_created_ns) {
+    track.identity = auth::ShortHash(base::GoTime(*origin_created_ns));
+  }
+  return true;
 }
 
 }  // namespace martlet::jetstream

@@ -1,4 +1,4 @@
-// Reads the directory of one stream of nats-server.
+// Reads the directory of one stream of nats-server, and adopts its positions in its sources.
 #pragma once
 
 #include <cstdint>
@@ -6,6 +6,8 @@
 #include <string>
 #include <vector>
 
+#include "jetstream/source_positions.h"
+#include "jetstream/stream_config.h"
 #include "store/disk.h"
 
 namespace martlet::jetstream {
@@ -47,6 +49,7 @@ class ForeignStreamFiles {
   std::string ReadBlock(uint64_t number) const;
   std::optional<std::string> ReadBlockIndex(uint64_t number) const;
   std::optional<std::string> ReadIndex() const { return Read(messages_ + "/index.db"); }
+  std::optional<std::string> ReadSources() const { return Read("sources.db"); }
 
   std::vector<std::string> Consumers() const;
   std::optional<Meta> ReadConsumerMeta(const std::string& name) const;
@@ -67,5 +70,18 @@ class ForeignStreamFiles {
 /// Errors: as above.
 std::vector<std::string> ListForeign(store::Disk& disk, const std::string& path,
                                      std::string& error);
+
+/// The name that nats-server has for a source. Unlike StreamSource::Key(), it also tells apart
+/// sources with another API prefix or with a consumer of their own.
+///
+/// Source: reference composeIName.
+std::string ForeignSourceKey(const StreamSource& source);
+
+/// Makes the position that nats-server had in a source usable here: it gets our key and, since
+/// releases before 2.15 recorded none, the identity of the present origin, if there is one. Without
+/// that the origin would count as new and be copied from its beginning. Returns whether `positions`
+/// have changed.
+bool AdoptSourcePosition(const StreamSource& source, std::optional<int64_t> origin_created_ns,
+                         SourcePositions& positions);
 
 }  // namespace martlet::jetstream

@@ -37,13 +37,27 @@ struct PositionsRecord {
   }
 };
 
+// Up to 2.9 nats-server wrote only the name of the origin and the sequence. The name then serves as
+// the key, until AdoptSourcePosition() gives the position to the sources of that name.
+SourceHeader ReadSourceHeaderOfAnyRelease(std::string_view value) {
+  if (std::count(value.begin(), value.end(), ' ') != 1) return ReadSourceHeader(value);
+  const size_t space = value.find(' ');
+  const std::string_view number = value.substr(space + 1);
+  SourceHeader header;
+  header.key = value.substr(0, space);
+  std::from_chars(number.data(), number.data() + number.size(), header.sequence);
+  return header;
+}
+
 }  // namespace
 
 bool SourcePositions::Load(const store::MessageLog& log, uint64_t whole, bool has_sources) {
   PositionsRecord record;
   std::string text;
-  if (!checkpoint_) return true;
-  if (checkpoint_->Load(text)) {
+  if (!checkpoint_) {
+    // A stream in memory has copies already if it was restored from a backup.
+    if (!has_sources) return true;
+  } else if (checkpoint_->Load(text)) {
     (void)ReadFields(text, {.strict = false}, record);
   } else if (checkpoint_->refused() || !has_sources) {
     return !checkpoint_->refused();
@@ -62,7 +76,8 @@ bool SourcePositions::Load(const store::MessageLog& log, uint64_t whole, bool ha
   store::StoredMessage message;
   for (uint64_t at = log.Next(all, known + 1); at != 0; at = log.Next(all, at + 1)) {
     if (!log.Read(at, message) || message.headers.empty()) continue;
-    SourceHeader header = ReadSourceHeader(HeaderOf(message.headers, "Nats-Stream-Source"));
+    SourceHeader header =
+        ReadSourceHeaderOfAnyRelease(HeaderOf(message.headers, "Nats-Stream-Source"));
     if (header.sequence == 0) continue;
     Track& track = tracks_[header.key];
     if (!track.places.empty() && track.places.back().copy >= at) continue;

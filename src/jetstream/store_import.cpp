@@ -57,6 +57,13 @@ auto ConsumerProgress(const std::optional<std::string>& position) {
                     SIZE_MAX - state.pending.size());
 }
 
+bool HasRemovedBehind(const store::MessageLog& log, uint64_t sequence) {
+  while (sequence < log.state().last_sequence) {
+    if (!log.Has(++sequence)) return true;
+  }
+  return false;
+}
+
 }  // namespace
 
 StoreImport::StoreImport(store::Disk& from, store::Disk& to, Report report)
@@ -82,7 +89,8 @@ void StoreImport::Fail(const std::string& error) {
 
 StoreImport::Result StoreImport::Run() {
   FindKnown();
-  for (const Source& source : FindSources()) {
+  sources_ = FindSources();
+  for (const Source& source : sources_) {
     if (!failed()) ImportStream(source);
   }
   result_.error = WithoutControls(result_.error);
@@ -148,6 +156,7 @@ void StoreImport::ImportStream(const Source& source) {
   StreamDraft draft(&to_, id, std::move(config));
   if (!draft.Begin()) return Fail(to_.error());
   ImportMessages(source, files, *original, draft);
+  ImportPositions(source, files, draft, id);
   ImportConsumers(source, draft);
   if (failed()) return;
   if (!draft.Finish(source.account, ParseTime(original->created).value_or(0)))
@@ -243,6 +252,68 @@ void StoreImport::ImportMessages(const Source& source, const ForeignStreamFiles&
   } else {
     report_(base::LogLevel::kInfo, Line(source, unverified));
   }
+}
+
+// The last copy from a source shows the position too, but it may have been consumed or purged.
+void StoreImport::ImportPositions(const Source& source, const ForeignStreamFiles& files,
+                                  const StreamDraft& draft, const std::string& id) {
+  const StreamConfig& config = draft.config();
+  if (config.sources.empty() || failed()) return;
+  const archive::SourcesState saved = ReadPositions(source, files);
+  const uint64_t last = draft.state().last_sequence;
+  if (saved.last_sequence > last) {
+    Warn(source, "ends at sequence " + std::to_string(last) + ", but had reached " +
+                     std::to_string(saved.last_sequence) +
+                     " (sources.db): lost copies from its sources are not made again");
+  }
+  SourcePositions positions(StreamFiles(to_, id).Sources());
+  for (const auto& [key, position] : saved.positions) {
+    if (position.sequence == 0) continue;
+    positions.Of(key) = {.identity = position.identity,
+                         .places = {{std::min(saved.last_sequence, last), position.sequence}}};
+  }
+  // After a crash the messages have later copies than the file knows.
+  if (!positions.Load(draft.log(), last, true)) return Fail(to_.error());
+  for (const StreamSource& origin : config.sources) {
+    AdoptSourcePosition(origin, FindCreated(source.account, origin.name), positions);
+    if (origin.external) continue;
+    uint64_t known = std::max<uint64_t>(config.first_sequence, 1) - 1;
+    if (saved.positions.contains(ForeignSourceKey(origin))) {
+      known = std::max(known, saved.last_sequence);
+    }
+    for (const SourcePositions::Place& place : positions.Of(origin.Key()).places) {
+      known = std::max(known, place.copy);
+    }
+    if (HasRemovedBehind(draft.log(), known)) {
+      Warn(source, "has no up-to-date position in its source '" + origin.name +
+                       "': removed messages may be copied again, as they would be in nats-server");
+    }
+  }
+  if (!positions.Save(draft.log(), true)) Fail(to_.error());
+}
+
+archive::SourcesState StoreImport::ReadPositions(const Source& source,
+                                                 const ForeignStreamFiles& files) {
+  const std::optional<std::string> text = files.ReadSources();
+  if (!text) return {};
+  if (auto state = archive::ReadSourcesState(*text)) return *std::move(state);
+  Warn(source,
+       "has damaged positions in its sources (sources.db), and continues behind the last copies "
+       "that it still has");
+  return {};
+}
+
+// The time that the import gives to that stream, whether its turn has come or not.
+std::optional<int64_t> StoreImport::FindCreated(const std::string& account,
+                                                const std::string& name) const {
+  const auto found = std::find_if(sources_.begin(), sources_.end(), [&](const Source& source) {
+    return source.account == account && source.name == name;
+  });
+  if (found == sources_.end()) return std::nullopt;
+  const auto meta = MostAdvanced(found->replicas).ReadMeta();
+  ForeignStream stream;
+  if (!meta || !ReadFields(meta->text, {.strict = false}, stream).empty()) return std::nullopt;
+  return ParseTime(stream.created).value_or(0);
 }
 
 void StoreImport::ImportConsumers(const Source& source, StreamDraft& draft) {

@@ -12,6 +12,7 @@
 
 #include <absl/functional/function_ref.h>
 
+#include "archive/sources_state.h"
 #include "base/log_line.h"
 #include "jetstream/foreign_stream.h"
 #include "jetstream/stream_draft.h"
@@ -19,10 +20,10 @@
 
 namespace martlet::jetstream {
 
-/// Reads the files of a nats-server in `store_dir`, and writes the same streams, messages and
-/// consumers in our format. Damaged parts are skipped and reported. Given the directories of
-/// several members of a cluster, it takes the most advanced replica of each stream and of each
-/// consumer.
+/// Reads the files of a nats-server in `store_dir`, and writes the same streams, messages,
+/// consumers and positions in sources in our format. Damaged parts are skipped and reported. Given
+/// the directories of several members of a cluster, it takes the most advanced replica of each
+/// stream and of each consumer.
 ///
 /// It stops with an error if a file cannot be read or written, if messages are missing that no
 /// damage explains, or if an interest stream or a work queue would lack a consumer.
@@ -65,6 +66,10 @@ class StoreImport {
   void CheckConfig(const Source& source, StreamConfig& config);
   void ImportMessages(const Source& source, const ForeignStreamFiles& files,
                       const StreamConfig& original, StreamDraft& draft);
+  void ImportPositions(const Source& source, const ForeignStreamFiles& files,
+                       const StreamDraft& draft, const std::string& id);
+  archive::SourcesState ReadPositions(const Source& source, const ForeignStreamFiles& files);
+  std::optional<int64_t> FindCreated(const std::string& account, const std::string& name) const;
   void ImportConsumers(const Source& source, StreamDraft& draft);
   void ImportConsumer(const Source& source, const std::string& name, StreamDraft& draft);
   static std::string Line(const Source& source, const std::string& what);
@@ -76,6 +81,7 @@ class StoreImport {
   store::Disk& to_;
   const Report report_;
   Result result_;
+  std::vector<Source> sources_;
   std::set<std::pair<std::string, std::string>> known_;  // accounts and names
   std::vector<std::string> made_;                        // ids
 };

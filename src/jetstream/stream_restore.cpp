@@ -6,12 +6,31 @@
 #include "base/go_text.h"
 #include "jetstream/advisory.h"
 #include "jetstream/api.h"
+#include "jetstream/foreign_stream.h"
 #include "jetstream/stream_info.h"
 
 namespace martlet::jetstream {
 namespace {
 
 ApiError RestoreFailed(const std::string& why) { return {10062, "restore failed: " + why, 500}; }
+
+// A stream and the origins of its sources are restored in any order, so each looks for the others.
+void AdoptSourcePositions(Account& account, const Stream& restored) {
+  for (const auto& [name, stream] : account.streams()) {
+    SourcePositions& positions = stream->storage().positions();
+    bool changed = false;
+    for (const StreamSource& source : stream->config().sources) {
+      const Stream* const origin = account.Find(source.name);
+      if (origin == nullptr || (origin != &restored && name != restored.name())) continue;
+      changed |= AdoptSourcePosition(source, origin->created_ns(), positions);
+    }
+    if (changed && !positions.Save(stream->log(), true)) {
+      account.context().host.Report(base::LogLevel::kError,
+                                    "JetStream cannot save the positions of '" + stream->Label() +
+                                        "' in its sources: " + account.context().disk->error());
+    }
+  }
+}
 
 }  // namespace
 
@@ -132,6 +151,7 @@ void StreamRestore::Finish(const Chunk& chunk, ApiError error) {
     account_.AddUsage(draft_.config().storage, -std::exchange(counted_bytes_, 0));
     const int64_t created = reader_.created_ns();
     error = account_.Adopt(draft_, created == 0 ? context_.now() : created, stream);
+    if (!error) AdoptSourcePositions(account_, *stream);
   }
   Advise(context_, account_.id(), "ADVISORY.STREAM.RESTORE_COMPLETE." + name,
          "advisory.v1.restore_complete", [&](json::Writer& json) {

@@ -3,7 +3,7 @@
 // Input: a byte whose lowest bits say what the rest is, and one for the cuts. 0: the content of a
 // backup before its compression, which is sent in pieces. 1: a block of messages, as it is and with
 // a right checksum for its first record, which a fuzzer does not find. 2 and 3: an index, of a
-// block and, with a right checksum, of a stream.
+// block and, with a right checksum, of a stream; also the positions of a stream in its sources.
 //
 // Held to be true, whatever comes: what is taken has rising sequences and subjects that may stand
 // in a line of the protocol; the pieces change nothing; a restore that fails leaves no file.
@@ -16,6 +16,7 @@
 
 #include "archive/archive_reader.h"
 #include "archive/highway_hash.h"
+#include "archive/sources_state.h"
 #include "archive/stream_state.h"
 #include "base/check.h"
 #include "input.h"
@@ -129,7 +130,20 @@ void CheckIndex(const std::optional<archive::StreamState>& state) {
   }
 }
 
+void ReadSources(std::string_view text) {
+  const auto state = archive::ReadSourcesState(text);
+  if (!state) return;
+  CHECK(state->last_sequence <= StreamDraft::kSequenceMax);
+  for (const auto& [key, position] : state->positions) {
+    CHECK(position.sequence <= StreamDraft::kSequenceMax);
+    CHECK(text.find(key) != text.npos && text.find(position.identity) != text.npos);
+  }
+  // A file that was cut short must not pass for one with fewer sources.
+  CHECK(!archive::ReadSourcesState(text.substr(0, text.size() - 1)));
+}
+
 void ReadIndex(std::string text) {
+  ReadSources(text);
   CheckIndex(archive::ReadBlockState(text));
   archive::HighwayHash hash(archive::KeyFromName("S"));
   hash.Add(text);

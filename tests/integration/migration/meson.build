@@ -1,7 +1,8 @@
 # Stores and backups of several releases of nats-server. Neither path has threads of its own.
 if is_variable('martlet_server') and get_option('companion') and sanitizer != 'thread'
   migration_args = pytest + ['--martlet', martlet_cli,
-                             files('test_cluster_migration.py', 'test_import_errors.py', 'test_random_stores.py')]
+                             files('test_cluster_migration.py', 'test_import_errors.py', 'test_random_stores.py',
+                                   'test_source_positions.py')]
   test('migration', python3, args: migration_args, suite: 'integration', timeout: 600)
   if sanitizer == 'none'
     test('long-migration', python3, args: migration_args + ['--full'], suite: 'long', timeout: 14400)
