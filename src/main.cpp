@@ -15,6 +15,7 @@
 #include "ops/signals.h"
 #include "server/server.h"
 #include "server/startup.h"
+#include "transport/tls_context.h"
 
 namespace {
 
@@ -39,6 +40,7 @@ int main(int argc, char** argv) {
   martlet::ops::DeferSignals();
   martlet::base::OpenStandardStreams();
   martlet::base::EndWhenMemoryRunsOut();
+  martlet::transport::KeepOpensslAtExit();
   try {
     return Run({argv, static_cast<std::size_t>(argc)});
   } catch (const std::exception& error) {  // a thread could not be made

@@ -22,7 +22,7 @@ LayerTasks::LayerTasks(io::Loop& loop, delivery::ShardOutbox& outbox)
     : loop_(loop),
       outbox_(outbox),
       worker_("handshakes", &LayerTasks::Work,
-              std::clamp<size_t>(base::AllowedCpus().size() / 2, 1, 8)) {}
+              std::clamp<size_t>(base::AllowedCpus().size() / 2, 1, 8), OpenWork::kAwait) {}
 
 LayerTasks::Job LayerTasks::Work(const Job& job) {
   LetShardsGoFirst();

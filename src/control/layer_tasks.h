@@ -16,7 +16,8 @@ namespace martlet::control {
 ///
 /// Ownership:  borrows the control shard's loop and outbox.
 /// Thread:     the control shard's.
-/// Lifetime:   after Close() until closed().
+/// Lifetime:   after Close() until closed(). The destructor waits for the tasks that have begun,
+///             because they use OpenSSL, which exit() may tear down.
 class LayerTasks {
  public:
   LayerTasks(io::Loop& loop, delivery::ShardOutbox& outbox);

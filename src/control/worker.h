@@ -20,31 +20,37 @@
 
 namespace martlet::control {
 
+/// What the destructor of a Worker does about a question that is being answered.
+enum class OpenWork : uint8_t { kAbandon, kAwait };
+
 /// Answers questions on its own threads, one at a time on each. A thread is started when a question
 /// arrives and no thread is free.
 ///
 /// Thread:     the owner asks; the worker's threads answer, and make ready_fd() readable.
 /// Bound:      the number of questions that the owner has open.
-/// Lifetime:   the destructor does not wait, because a look-up can take many seconds if a name
-///             server is silent. The thread shares ownership of what it still needs, so `find` must
-///             use nothing but its question.
+/// Lifetime:   by default the destructor does not wait, because a look-up can take many seconds if
+///             a name server is silent. The thread shares ownership of what it still needs, so
+///             `find` must use nothing but its question, and nothing that exit() destroys.
 template <typename Question, typename Answer>
 class Worker {
  public:
   using Find = Answer (*)(const Question& question);
 
   /// `name` is shown by ps and top, and has at most 15 bytes. `find` is the function that blocks.
-  Worker(const char* name, Find find, size_t threads_max = 1)
-      : desk_(std::make_shared<Desk>(name, find)), threads_max_(threads_max) {}
+  Worker(const char* name, Find find, size_t threads_max = 1,
+         OpenWork open_work = OpenWork::kAbandon)
+      : desk_(std::make_shared<Desk>(name, find)),
+        threads_max_(threads_max),
+        open_work_(open_work) {}
   ~Worker() {
-    bool busy = false;
+    bool abandons = false;
     {
       const std::lock_guard lock(desk_->mutex);
       desk_->ends = true;
-      busy = desk_->busy > 0;
+      abandons = desk_->busy > 0 && open_work_ == OpenWork::kAbandon;
     }
     desk_->asked.notify_all();
-    for (std::thread& thread : threads_) busy ? thread.detach() : thread.join();
+    for (std::thread& thread : threads_) abandons ? thread.detach() : thread.join();
   }
   Worker(const Worker&) = delete;
   Worker& operator=(const Worker&) = delete;
@@ -107,6 +113,7 @@ class Worker {
 
   const std::shared_ptr<Desk> desk_;
   const size_t threads_max_;
+  const OpenWork open_work_;
   std::vector<std::thread> threads_;
 };
 

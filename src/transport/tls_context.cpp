@@ -10,6 +10,7 @@
 #include <unistd.h>
 #include <utility>
 
+#include <openssl/crypto.h>
 #include <openssl/err.h>
 
 #include "base/check.h"
@@ -238,5 +239,7 @@ int64_t TlsContext::not_after() const {
   const X509* const certificate = state_->first_certificate();
   return certificate == nullptr ? 0 : SecondsOf(::X509_get0_notAfter(certificate));
 }
+
+void KeepOpensslAtExit() { ::OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr); }
 
 }  // namespace martlet::transport

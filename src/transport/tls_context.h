@@ -10,6 +10,10 @@
 
 namespace martlet::transport {
 
+/// Keeps exit() from freeing OpenSSL's tables under a thread that still uses them, such as one that
+/// waits for an OCSP responder. It has an effect only before the first use of OpenSSL.
+void KeepOpensslAtExit();
+
 /// Read once, and shared by all connections of the port. Never changes; a reload creates another
 /// one.
 ///

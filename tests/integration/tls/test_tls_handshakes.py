@@ -223,3 +223,18 @@ def test_messages_before_a_close_frame_are_delivered(server_command, backend):
             subscribe(server) as subscriber, server.connect(context(), "websocket") as sock:
         sock.sendall(bytes([0x82, 0x80 | len(data)]) + bytes(4) + data + b"\x88\x80" + bytes(4))
         assert next_message(subscriber) == b"MSG x 1 0\r\n"
+
+
+@pytest.mark.parametrize("attempt", range(5))
+def test_a_stop_during_handshakes(server_command, attempt):
+    """The threads of the handshakes are inside OpenSSL when the signal arrives."""
+    hello = ssl.MemoryBIO()
+    with contextlib.suppress(ssl.SSLWantReadError):
+        context().wrap_bio(ssl.MemoryBIO(), hello).do_handshake()
+    first_flight = hello.read()
+    with TlsServer(server_command, pair(RSA), clustered=False) as server, contextlib.ExitStack() as stack:
+        clients = [stack.enter_context(server.dial()) for _ in range(200)]
+        for client in clients:
+            client.sendall(first_flight)
+        assert clients[attempt].recv(1)
+        assert server.end(PATIENCE_SECONDS) == 0

@@ -1,7 +1,9 @@
 #include "control/worker.h"
 
+#include <atomic>
 #include <latch>
 #include <poll.h>
+#include <thread>
 
 #include <gtest/gtest.h>
 
@@ -43,6 +45,33 @@ TEST(Worker, ItsEndWaitsForNoAnswer) {
   }
   over.count_down();
   answered.wait();
+}
+
+struct Errand {
+  std::latch begun{1};
+  std::atomic<bool> owner_leaves = false;
+  std::atomic<bool> done = false;
+};
+
+int RunErrand(Errand* const& errand) {
+  errand->begun.count_down();
+  errand->owner_leaves.wait(false);
+  // An owner that does not wait gets ahead meanwhile.
+  for (int i = 0; i < 1000; ++i) std::this_thread::yield();
+  errand->done = true;
+  return 0;
+}
+
+TEST(Worker, ItsEndCanWaitForWorkThatHasBegun) {
+  Errand errand;
+  {
+    Worker<Errand*, int> worker("errand", RunErrand, 1, OpenWork::kAwait);
+    worker.Ask(&errand);
+    errand.begun.wait();
+    errand.owner_leaves = true;
+    errand.owner_leaves.notify_one();
+  }
+  EXPECT_TRUE(errand.done);
 }
 
 }  // namespace
