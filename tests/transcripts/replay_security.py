@@ -27,7 +27,7 @@ import verdicts  # noqa: E402
 from check_transcripts import HALVES, read_pending, read_timed  # noqa: E402
 from replay import Fail, cannot_match, escape, expand, match_json, to_regex  # noqa: E402
 from security_peer import OPCODES, Peer, deflated, frame, make_certificates  # noqa: E402
-from server_process import Server, free_port  # noqa: E402
+from server_process import PATIENCE_SECONDS, Server, free_port  # noqa: E402
 
 FOLDER = os.path.join(HERE, "security")
 PENDING = os.path.join(FOLDER, "pending.txt")
@@ -71,6 +71,8 @@ class Transcript:
                     if not item:
                         raise SyntaxError(f"{path}:{number}: {line!r}")
                     self.items.append((number, item[1], int(item[2] or 1), item[3] or ""))
+        said = "\n".join([*self.texts.values(), *(text for *_, text in self.items)])
+        self.is_about_time = "timeout" in said or path in read_timed()
 
 
 class Player:
@@ -92,7 +94,11 @@ class Player:
         return re.sub(r"\{(\w+)\}", lambda m: str(self.env.get(m[1], m[0])), text)
 
     def config(self, name):
-        return self.fill_in(self.transcript.texts.get(name, ""))
+        text = self.fill_in(self.transcript.texts.get(name, ""))
+        if self.transcript.is_about_time:
+            return text
+        # The default of two seconds would make the machine's load the judge of every handshake.
+        return re.sub(r"\btls:? \{", rf"\g<0> timeout: {PATIENCE_SECONDS},", text)
 
     def play(self):
         try:
@@ -105,7 +111,7 @@ class Player:
                 try:
                     getattr(self, "on_" + kind.lower())(which, text)
                 except Fail as why:
-                    raise Fail(f"line {number}: {why}") from why
+                    raise Fail(f"line {number}: {why}{self.reasons()}") from why
             time.sleep(0.05)
             for peer in self.peers.values():
                 while peer.fill(0):
@@ -122,6 +128,11 @@ class Player:
                 self.server.stop()
             if self.folder != self.made:
                 shutil.rmtree(self.folder, ignore_errors=True)
+
+    def reasons(self):
+        """Why a TLS connection has ended is not among the bytes received, but in an alert or in the log."""
+        alerts = [peer.alert for peer in self.all_peers if peer.alert]
+        return "".join(f"\n      {line}" for line in alerts + self.server.log().splitlines()[-5:])
 
     @staticmethod
     def expect(condition, what, peer=None):
