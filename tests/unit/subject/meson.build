@@ -1,6 +1,7 @@
 # Tests of src/subject; sources by hand, in alphabetical order.
 test('subject', executable('subject_test',
-  ['match_cache_test.cpp',
+  ['filter_tree_test.cpp',
+   'match_cache_test.cpp',
    'node_pool_test.cpp',
    'reclaim_test.cpp',
    'shape_test.cpp',
