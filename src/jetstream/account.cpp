@@ -32,13 +32,24 @@ Stream* Account::Find(std::string_view name) const {
   return found == streams_.end() ? nullptr : found->second.get();
 }
 
+std::vector<std::string_view> Account::NamesFor(std::string_view filter) const {
+  std::vector<std::string_view> names;
+  by_subject_.ForEachOverlapping(filter, [&](const Stream* stream) {
+    names.emplace_back(stream->name());
+    return true;
+  });
+  std::sort(names.begin(), names.end());
+  names.erase(std::unique(names.begin(), names.end()), names.end());
+  return names;
+}
+
 ApiError Account::CheckOnline(std::string_view name) const {
   return Find(name) == nullptr ? context_.offline.Check(name_, name) : ApiError();
 }
 
 void Account::Disable() {
   enabled_ = false;
-  for (const auto& [name, stream] : streams_) Reserve(stream->config(), -1);
+  for (const auto& [name, stream] : streams_) Unlist(*stream);
   streams_.clear();
 }
 
@@ -51,8 +62,9 @@ bool Account::Overlaps(const StreamConfig& config) const {
     }
     return false;
   };
-  for (const auto& [name, other] : streams_) {
-    if (name != config.name && overlaps(other->config().subjects)) return true;
+  const auto is_own = [&](const Stream* stream) { return stream->name() == config.name; };
+  for (const std::string& subject : config.subjects) {
+    if (!by_subject_.ForEachOverlapping(subject, is_own)) return true;
   }
   for (const OfflineStream* const other : context_.offline.Of(name_)) {
     if (overlaps(other->subjects)) return true;
@@ -83,6 +95,18 @@ ApiError Account::CheckRoom(const StreamConfig& config, int64_t more_bytes, bool
   const int64_t all = memory ? context_.usage.reserved_memory : context_.usage.reserved_store;
   if (wanted > server_max - all) return full;
   return {};
+}
+
+void Account::List(const Stream& stream) {
+  Reserve(stream.config(), 1);
+  for (const std::string& subject : stream.config().subjects) by_subject_.Add(subject, &stream);
+  stream.sources().WakeFollowers();
+}
+
+void Account::Unlist(const Stream& stream) {
+  Reserve(stream.config(), -1);
+  for (const std::string& subject : stream.config().subjects) by_subject_.Remove(subject, &stream);
+  stream.sources().WakeFollowers();
 }
 
 void Account::Reserve(const StreamConfig& config, int64_t sign) {
@@ -138,16 +162,15 @@ ApiError Account::CannotStore() const { return {10049, context_.disk->error(), 5
 
 Stream& Account::Add(StreamConfig config, std::unique_ptr<StreamFiles> files, int64_t created_ns,
                      std::unique_ptr<store::MessageLog> log) {
-  Reserve(config, 1);
-  const std::string name = config.name;
-  return *streams_
-              .emplace(name, std::make_unique<Stream>(*this, std::move(config), std::move(files),
-                                                      created_ns, std::move(log)))
-              .first->second;
+  std::unique_ptr<Stream>& stream = streams_[config.name];
+  stream = std::make_unique<Stream>(*this, std::move(config), std::move(files), created_ns,
+                                    std::move(log));
+  List(*stream);
+  return *stream;
 }
 
 void Account::Unload(Stream& stream) {
-  Reserve(stream.config(), -1);
+  Unlist(stream);
   streams_.erase(streams_.find(stream.name()));
 }
 
@@ -210,9 +233,9 @@ ApiError Account::Update(StreamConfig config, bool pedantic, Stream*& stream) {
   if (!violated.empty()) return {10069, "change to limits violates consumers: " + violated, 500};
   if (Overlaps(config)) return {10065, "subjects overlap with an existing stream"};
   if (!stream->storage().Save(config)) return CannotStore();
-  Reserve(before, -1);
-  Reserve(config, 1);
+  Unlist(*stream);
   stream->Update(std::move(config));
+  List(*stream);
   TellAction(*stream, "UPDATED", "modify");
   return {};
 }
@@ -222,8 +245,7 @@ ApiError Account::Delete(std::string_view name) {
   const auto failed = [&] { return ApiError{10050, context_.disk->error(), 500}; };
   if (Stream* const stream = Find(name)) {
     if (!stream->storage().RemoveFiles()) return failed();
-    stream->consumers().DeleteAll();
-    stream->sources().Leave();
+    stream->OnDeleted();
     TellAction(*stream, "DELETED", "delete");
     Unload(*stream);
     return {};

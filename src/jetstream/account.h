@@ -13,6 +13,7 @@
 #include "jetstream/stream.h"
 #include "jetstream/stream_config.h"
 #include "jetstream/stream_draft.h"
+#include "subject/filter_tree.h"
 
 namespace martlet::jetstream {
 
@@ -32,6 +33,10 @@ class Account {
   const Usage& usage() const { return usage_; }
   const Streams& streams() const { return streams_; }
   Stream* Find(std::string_view name) const;
+  /// The names of the streams that have a subject of this filter, in order.
+  std::vector<std::string_view> NamesFor(std::string_view filter) const;
+  /// The mirrors and streams with sources, by the names of their origins.
+  StreamSources::Followers& followers() { return followers_; }
   /// An error if that stream is offline, or may be.
   ApiError CheckOnline(std::string_view name) const;
 
@@ -66,6 +71,7 @@ class Account {
   // Of requests to the API.
   uint64_t requests = 0;
   uint64_t errors = 0;
+  size_t consumers = 0;
 
  private:
   ApiError CannotStore() const;
@@ -75,6 +81,9 @@ class Account {
   void Unload(Stream& stream);
   ApiError CheckRoom(const StreamConfig& config, int64_t more_bytes, bool is_new) const;
   bool Overlaps(const StreamConfig& config) const;
+  /// Enters the reservation and the subjects of a stream, or withdraws them.
+  void List(const Stream& stream);
+  void Unlist(const Stream& stream);
   void Reserve(const StreamConfig& config, int64_t sign);
 
   Context& context_;
@@ -83,6 +92,8 @@ class Account {
   bool enabled_ = false;
   AccountLimits limits_;
   Usage usage_;
+  subject::FilterTree<const Stream*> by_subject_;
+  StreamSources::Followers followers_;
   Streams streams_;
 };
 

@@ -10,6 +10,13 @@ uint64_t AckState::Redeliveries(uint64_t sequence) const {
   return found == redelivered_.end() ? 0 : found->second;
 }
 
+void AckState::NoteChanged(uint64_t sequence) {
+  constexpr size_t kFew = 256;
+  if (!changed_) return;
+  changed_->push_back(sequence);
+  if (changed_->size() > kFew + pending_.size() + redelivered_.size()) changed_.reset();
+}
+
 uint64_t AckState::Deliver(uint64_t sequence, int64_t now_ns, bool awaits_ack) {
   const uint64_t delivery = ++delivered_.consumer;
   delivered_.stream = std::max(delivered_.stream, sequence);
@@ -17,8 +24,9 @@ uint64_t AckState::Deliver(uint64_t sequence, int64_t now_ns, bool awaits_ack) {
     floor_ = delivered_;
     return delivery;
   }
-  const auto [pending, is_new] = pending_.try_emplace(sequence, Pending{delivery, now_ns});
-  if (!is_new) pending->second.time_ns = now_ns;
+  pending_.try_emplace(pending_.end(), sequence, Pending{delivery, now_ns})->second.time_ns =
+      now_ns;
+  NoteChanged(sequence);
   return delivery;
 }
 
@@ -35,12 +43,12 @@ void AckState::MoveFloor(uint64_t sequence, uint64_t delivery) {
 }
 
 bool AckState::Ack(uint64_t sequence) {
-  redelivered_.erase(sequence);
-  NotAgain(sequence);
+  Forget(sequence);
   const auto found = pending_.find(sequence);
   if (found == pending_.end()) return false;
   const uint64_t delivery = found->second.delivery;
   pending_.erase(found);
+  NoteChanged(sequence);
   MoveFloor(sequence, delivery);
   return true;
 }
@@ -55,8 +63,8 @@ std::vector<uint64_t> AckState::AckAll(uint64_t sequence, uint64_t delivery, boo
   while (!pending_.empty() && pending_.begin()->first <= sequence) {
     const uint64_t one = pending_.begin()->first;
     if (one != sequence) others.push_back(one);
-    redelivered_.erase(one);
-    NotAgain(one);
+    Forget(one);
+    NoteChanged(one);
     pending_.erase(pending_.begin());
   }
   if (pending_.empty()) floor_ = delivered_;
@@ -65,7 +73,9 @@ std::vector<uint64_t> AckState::AckAll(uint64_t sequence, uint64_t delivery, boo
 
 void AckState::Postpone(uint64_t sequence, int64_t time_ns) {
   const auto found = pending_.find(sequence);
-  if (found != pending_.end()) found->second.time_ns = time_ns;
+  if (found == pending_.end()) return;
+  found->second.time_ns = time_ns;
+  NoteChanged(sequence);
 }
 
 void AckState::GiveUp(uint64_t sequence) {
@@ -75,7 +85,7 @@ void AckState::GiveUp(uint64_t sequence) {
 }
 
 void AckState::Forget(uint64_t sequence) {
-  redelivered_.erase(sequence);
+  if (redelivered_.erase(sequence) > 0) NoteChanged(sequence);
   NotAgain(sequence);
 }
 
@@ -87,25 +97,31 @@ void AckState::ForgetBelow(uint64_t sequence) {
       const auto first = pending_.begin();
       floor_.consumer = std::max(floor_.consumer, first->second.delivery);
       Forget(first->first);
+      NoteChanged(first->first);
       pending_.erase(pending_.begin());
     }
     floor_.stream = sequence - 1;
   }
-  absl::erase_if(redelivered_, [&](const auto& one) { return one.first < sequence; });
+  while (!redelivered_.empty() && redelivered_.begin()->first < sequence) {
+    Forget(redelivered_.begin()->first);
+  }
   if (pending_.empty()) floor_ = delivered_;
 }
 
 void AckState::Again(uint64_t sequence) {
-  if (is_again_.insert(sequence).second) again_.push_back(sequence);
+  const uint64_t ticket = again_.empty() ? 0 : again_.rbegin()->first + 1;
+  if (tickets_.emplace(sequence, ticket).second) again_.emplace(ticket, sequence);
 }
 
 void AckState::NotAgain(uint64_t sequence) {
-  if (is_again_.erase(sequence) == 0) return;
-  again_.erase(std::find(again_.begin(), again_.end(), sequence));
+  const auto found = tickets_.find(sequence);
+  if (found == tickets_.end()) return;
+  again_.erase(found->second);
+  tickets_.erase(found);
 }
 
 void AckState::Restore(SequencePair delivered, SequencePair floor, PendingMap pending,
-                       absl::flat_hash_map<uint64_t, uint64_t> redelivered) {
+                       RedeliveryMap redelivered) {
   *this = {};
   delivered_ = delivered;
   floor_ = floor;

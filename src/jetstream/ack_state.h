@@ -3,12 +3,10 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
+#include <optional>
 #include <vector>
 
 #include <absl/container/btree_map.h>
-#include <absl/container/flat_hash_map.h>
-#include <absl/container/flat_hash_set.h>
 
 namespace martlet::jetstream {
 
@@ -29,6 +27,7 @@ class AckState {
     int64_t time_ns = 0;    // of the last one; moved if a client asks for more time
   };
   using PendingMap = absl::btree_map<uint64_t, Pending>;
+  using RedeliveryMap = absl::btree_map<uint64_t, uint64_t>;
 
   /// Nothing was delivered; the next message is the one behind `floor`.
   void Start(uint64_t floor) {
@@ -66,27 +65,41 @@ class AckState {
   // Messages to be delivered again, in order.
   bool has_again() const { return !again_.empty(); }
   size_t again() const { return again_.size(); }
-  uint64_t next_again() const { return again_.front(); }
-  bool IsAgain(uint64_t sequence) const { return is_again_.contains(sequence); }
+  uint64_t next_again() const { return again_.begin()->second; }
+  bool IsAgain(uint64_t sequence) const { return tickets_.contains(sequence); }
   void Again(uint64_t sequence);
   void NotAgain(uint64_t sequence);
   /// Counts another delivery of the message.
-  void CountAgain(uint64_t sequence) { ++redelivered_[sequence]; }
+  void CountAgain(uint64_t sequence) {
+    ++redelivered_[sequence];
+    NoteChanged(sequence);
+  }
 
   /// For consumers that are restored.
   void Restore(SequencePair delivered, SequencePair floor, PendingMap pending,
-               absl::flat_hash_map<uint64_t, uint64_t> redelivered);
-  const absl::flat_hash_map<uint64_t, uint64_t>& redeliveries() const { return redelivered_; }
+               RedeliveryMap redelivered);
+  const RedeliveryMap& redeliveries() const { return redelivered_; }
+
+  /// The messages whose entries in pending() or redeliveries() have changed since TrackChanges(),
+  /// with repetitions. Nothing: they are not tracked, or are so many that the whole state is
+  /// shorter.
+  const std::optional<std::vector<uint64_t>>& changed() const { return changed_; }
+  void TrackChanges(bool on) {
+    changed_ = on ? std::optional(std::vector<uint64_t>()) : std::nullopt;
+  }
 
  private:
   void MoveFloor(uint64_t sequence, uint64_t delivery);
+  void NoteChanged(uint64_t sequence);
 
   SequencePair delivered_;
   SequencePair floor_;
   PendingMap pending_;
-  absl::flat_hash_map<uint64_t, uint64_t> redelivered_;
-  std::deque<uint64_t> again_;
-  absl::flat_hash_set<uint64_t> is_again_;
+  RedeliveryMap redelivered_;
+  // The queue of redeliveries: sequences by a rising ticket, and the reverse.
+  absl::btree_map<uint64_t, uint64_t> again_;
+  absl::btree_map<uint64_t, uint64_t> tickets_;
+  std::optional<std::vector<uint64_t>> changed_;
 };
 
 }  // namespace martlet::jetstream

@@ -152,6 +152,11 @@ void PerformRequest(Account& account, const Incoming& message) {
   } else {
     operation->perform(request, answer);
   }
+  if (!answer.deferred()) SendAnswer(account, message, answer);
+}
+
+void SendAnswer(Account& account, const Incoming& message, ApiAnswer& answer) {
+  Context& context = account.context();
   const std::string_view body = answer.Finish();
   if (!answer.silent()) {
     ++account.requests;

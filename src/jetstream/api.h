@@ -55,18 +55,25 @@ class ApiAnswer {
   /// Not counted, and no audit advisory.
   void set_silent() { silent_ = true; }
   bool silent() const { return silent_; }
+  /// The handler will send another answer in its place, with SendAnswer().
+  void set_deferred() { deferred_ = true; }
+  bool deferred() const { return deferred_; }
 
  private:
   std::string body_;
   json::Writer json_{body_};
   bool failed_ = false;
   bool silent_ = false;
+  bool deferred_ = false;
 };
 
 /// Performs a request and answers it. Source: docs/internals/spec/jetstream-api.md section 1.
 void PerformRequest(Account& account, const Incoming& message);
 
-/// The same where JetStream is off for the account.
+/// Counts the request, publishes its advisory, and answers it.
+void SendAnswer(Account& account, const Incoming& message, ApiAnswer& answer);
+
+/// As PerformRequest(), where JetStream is off for the account.
 void RefuseRequest(Context& context, const Incoming& message);
 
 // The handlers in the table of requests in api.cpp.

@@ -11,15 +11,18 @@ namespace martlet::jetstream {
 bool Committer::Commit() {
   constexpr uint64_t kSealMs = 10;
   if (!context_.journal) return true;
-  const bool saves_due = std::exchange(saves_due_, false) && context_.disk_failure.empty();
   const bool syncs = context_.settings.syncs_always();
   std::vector<Consumer*> synced;
   std::vector<Consumer*> unsynced;
   (syncs ? synced : unsynced) = context_.urgent_consumers.TakeAll();
-  if (saves_due) {
-    context_.changed_consumers.Drain([&](Consumer& consumer) {
-      (syncs && consumer.is_durable() ? synced : unsynced).push_back(&consumer);
+  if (context_.disk_failure.empty()) {
+    constexpr size_t kSavesInTurn = 128;
+    size_t saves = 0;
+    due_.DrainWhile([&](Consumer& consumer) {
+      (syncs && consumer.prefers_journal() ? synced : unsynced).push_back(&consumer);
+      return ++saves < kSavesInTurn;
     });
+    if (!due_.empty()) context_.host.WantWork();
   }
   const bool has_changes = !synced.empty() || !context_.changed_streams.empty();
   bool done = !has_changes || Store(context_.changed_streams.TakeAll(), std::move(synced));
@@ -50,6 +53,11 @@ bool Committer::Store(std::vector<StreamStorage*> streams, std::vector<Consumer*
   return done;
 }
 
+std::vector<Consumer*> Committer::TakeChanged() {
+  due_.TakeFrom(context_.changed_consumers);
+  return due_.TakeAll();
+}
+
 void Committer::NoteFailure() {
   constexpr uint64_t kRetryMs = 1000;
   if (context_.disk_failure.empty()) {
@@ -67,7 +75,7 @@ void Committer::OnSealTimer() {
   std::vector<StreamStorage*> streams;
   context_.failed_streams.ForEach([&](StreamStorage& stream) { streams.push_back(&stream); });
   std::vector<Consumer*> consumers;
-  if (!context_.disk_failure.empty()) consumers = context_.changed_consumers.TakeAll();
+  if (!context_.disk_failure.empty()) consumers = TakeChanged();
   if (!Store(std::move(streams), std::move(consumers)) || !context_.journal->Seal())
     return NoteFailure();
   if (std::exchange(context_.disk_failure, {}).empty()) return;
@@ -83,17 +91,20 @@ void Committer::SaveLater() {
 }
 
 void Committer::OnSaveTimer() {
-  saves_due_ = true;
+  due_.TakeFrom(context_.changed_consumers);
   context_.host.WantWork();
 }
 
-void Committer::Close() {
-  if (!context_.journal) return;
-  std::vector<Consumer*> consumers = context_.changed_consumers.TakeAll();
+bool Committer::Close() {
+  if (!context_.journal) return true;
+  context_.logged_consumers.Drain([](Consumer& consumer) { consumer.WantWholeSave(); });
+  std::vector<Consumer*> consumers = TakeChanged();
   context_.urgent_consumers.Drain([&](Consumer& consumer) { consumers.push_back(&consumer); });
   const bool stored = Store(context_.changed_streams.TakeAll(), std::move(consumers));
   seal_timer_.Disarm();
-  if (!context_.journal->Close() || !stored || !context_.disk_failure.empty()) NoteFailure();
+  const bool closed = context_.journal->Close() && stored && context_.disk_failure.empty();
+  if (!closed) NoteFailure();
+  return closed;
 }
 
 }  // namespace martlet::jetstream

@@ -22,17 +22,18 @@ class Committer {
   bool Commit();
   /// Arranges for the other consumers to be stored soon.
   void SaveLater();
-  /// Stores everything and leaves no journal.
-  void Close();
+  /// Stores everything, and leaves no journal and no checkpoint with changes. False: it has failed.
+  bool Close();
 
  private:
   bool Store(std::vector<StreamStorage*> streams, std::vector<Consumer*> consumers);
+  std::vector<Consumer*> TakeChanged();
   void NoteFailure();
   void OnSaveTimer();
   void OnSealTimer();
 
   Context& context_;
-  bool saves_due_ = false;
+  WorkList<Consumer> due_;  // changed before the last tick of the save timer
   base::Timer save_timer_ = base::Timer::Bind<&Committer::OnSaveTimer>(this);
   base::Timer seal_timer_ = base::Timer::Bind<&Committer::OnSealTimer>(this);
 };

@@ -72,6 +72,9 @@ Consumer::Consumer(Stream& stream, const ConsumerRecord& record,
 
 void Consumer::Begin() {
   const int64_t now = context_.now();
+  purges_ = stream_.consumers().purges();
+  ++context_.consumers;
+  ++stream_.account().consumers;
   Subscribe();
   SetIdleLimit();
   Pause(config_.pause_until);
@@ -80,7 +83,7 @@ void Consumer::Begin() {
     pace_.ReplayUpTo(stream_.log().state().last_sequence);
   }
   if (config_.is_push()) {
-    context_.push_consumers.Add(pushing_);
+    ListPush();
     push_.Start(now);
     CheckInterest();
   }
@@ -88,7 +91,21 @@ void Consumer::Begin() {
   ArmIdleTimer();
 }
 
-Consumer::~Consumer() = default;
+Consumer::~Consumer() {
+  UnlistPush();
+  --context_.consumers;
+  --stream_.account().consumers;
+}
+
+void Consumer::ListPush() {
+  if (!config_.is_push()) return;
+  context_.push_consumers[stream_.account_id()].Add(config_.deliver_subject, this);
+}
+
+void Consumer::UnlistPush() {
+  if (!config_.is_push()) return;
+  context_.push_consumers[stream_.account_id()].Remove(config_.deliver_subject, this);
+}
 
 void Consumer::SetRate() {
   const int64_t own = stream_.config().max_message_bytes;
@@ -97,19 +114,36 @@ void Consumer::SetRate() {
 }
 
 bool Consumer::Save(bool sync) {
-  return checkpoint_.Save(sync, [this] { return StateText(); });
+  const bool saved = checkpoint_.Save(sync, [this](bool& change) { return StateText(change); });
+  acks_.TrackChanges(checkpoint_.TakesChange(false));
+  return saved;
 }
 
 bool Consumer::Stage() {
-  return checkpoint_.Stage([this] { return StateText(); });
+  const bool staged = checkpoint_.Stage([this](bool& change) { return StateText(change); });
+  acks_.TrackChanges(false);
+  return staged;
 }
 
-std::string Consumer::StateText() const {
+bool Consumer::Apply(bool durable) {
+  const bool applied = checkpoint_.Apply(durable);
+  acks_.TrackChanges(checkpoint_.TakesChange(true));
+  return applied;
+}
+
+std::string Consumer::StateText(bool& change) const {
+  std::string text;
+  json::Writer json(text);
+  change = change && acks_.state().changed();
+  if (change) {
+    ConsumerChange record = {.next = cursor_.next()};
+    acks_.Record(record);
+    WriteFields(record, json);
+    return text;
+  }
   ConsumerRecord record = {.name = name_, .created_ns = created_ns_, .config = config_};
   cursor_.Record(record);
   acks_.Record(record);
-  std::string text;
-  json::Writer json(text);
   WriteFields(record, json);
   return text;
 }
@@ -134,20 +168,27 @@ void Consumer::Subscribe() {
 // The stream
 // ---------------------------------------------------------------------------------------
 
-void Consumer::OnStored(uint64_t sequence, const store::Subject& subject) {
+void Consumer::OnStored(uint64_t sequence, std::string_view subject) {
   if (!cursor_.OnStored(sequence, subject)) return;
   if (config_.is_push() ? push_.bound() : pull_.waiting() > 0) WantDelivery();
 }
 
-void Consumer::OnRemoved(uint64_t sequence, const store::Subject& subject) {
+void Consumer::OnRemoved(uint64_t sequence, std::string_view subject) {
   cursor_.OnRemoved(sequence, subject);
   acks_.OnRemoved(sequence);
   if (pace_timer_.armed()) WantDelivery();  // it may be the message that is held
 }
 
-void Consumer::OnPurged(uint64_t first) {
-  cursor_.OnPurged(first);
-  acks_.OnPurged(first);
+void Consumer::OnPurging(uint64_t sequence, std::string_view subject) {
+  cursor_.OnRemoved(sequence, subject);
+  acks_.OnPurging(sequence);
+}
+
+void Consumer::FollowPurges() {
+  const ConsumerSet& set = stream_.consumers();
+  if (std::exchange(purges_, set.purges()) == set.purges()) return;
+  cursor_.OnPurged(set.purged_below());
+  acks_.OnPurged(set.purged_below());
   if (pace_timer_.armed()) WantDelivery();
 }
 
@@ -212,6 +253,7 @@ Consumer::Found Consumer::RetryRead() {
 void Consumer::Deliver(size_t messages_max) {
   Found found = Found::kNothing;
   pace_timer_.Disarm();
+  FollowPurges();
   for (size_t sent = 0;; ++sent) {
     if (paused() || (config_.is_push() ? !push_.bound() || push_.stalls() : pull_.waiting() == 0)) {
       break;
@@ -219,7 +261,9 @@ void Consumer::Deliver(size_t messages_max) {
     if (sent == messages_max || context_.host.IsCongested()) return shared_.ContinueDelivery();
     NextDelivery next;
     found = FindNext(next);
-    if (found != Found::kMessage || !Send(next)) break;
+    if (found != Found::kMessage) break;
+    context_.steps += StepsFor(next.message.body.size());
+    if (!Send(next)) break;
   }
   // Waiting clients learn what has become of their requests.
   if (!config_.is_push()) pull_.CheckRequests(found != Found::kBlocked && !pace_timer_.armed());
@@ -344,7 +388,6 @@ bool Consumer::CheckInactive() {
 void Consumer::Finish(std::string_view status, bool with_rest) {
   pull_.Finish(status, with_rest);
   if (with_rest) return;  // the server stops; the consumer stays
-  checkpoint_.Remove();
   shared_.Tell("DELETED", "consumer_action",
                [](json::Writer& json) { json.Member("action", "delete"); });
 }
@@ -356,15 +399,21 @@ void Consumer::Update(ConsumerConfig config) {
   // A new threshold counts from now; else the update itself could delete the consumer.
   if (config.inactive_threshold_ns != config_.inactive_threshold_ns) shared_.Touch();
   config.pause_until = config_.pause_until;
+  FollowPurges();
+  UnlistPush();
   config_ = std::move(config);
-  checkpoint_.Change(true);
+  ListPush();
+  checkpoint_.ChangeAll();
+  acks_.OnUpdate();
   if (paused()) TellPause();
   SetIdleLimit();
   if (new_rate) SetRate();
   pull_.OnUpdate();
   if (new_filters) {
+    store::SubjectFilter before = filter();
     cursor_.SetFilter(config_);
-    stream_.OnInterestChanged();
+    stream_.consumers().OnNewFilter(*this);
+    stream_.OnInterestLost(std::move(before), FirstNeeded());
   }
   if (new_subject) {
     acks_.RedeliverAll();
@@ -381,7 +430,7 @@ void Consumer::Pause(const std::string& until) {
   const int64_t before = pause_until_ns_;
   pause_until_ns_ = until.empty() ? 0 : ParseTime(until).value_or(0);
   config_.pause_until = paused() ? until : "";
-  checkpoint_.Change(true);
+  checkpoint_.ChangeAll();
   if (pause_until_ns_ == before) return;
   paused() ? context_.ArmAt(pause_timer_, pause_until_ns_) : pause_timer_.Disarm();
   TellPause();
@@ -407,6 +456,7 @@ std::optional<ApiError> Consumer::Reset(uint64_t sequence, uint64_t& next) {
   const auto refused = [](const char* why) {
     return ApiError{10204, std::string("invalid reset: ") + why};
   };
+  FollowPurges();
   if (sequence == 0) {
     sequence = acks_.state().floor().stream + 1;
   } else if (config_.deliver_policy == DeliverPolicy::kByStartSequence) {
@@ -417,11 +467,12 @@ std::optional<ApiError> Consumer::Reset(uint64_t sequence, uint64_t& next) {
   } else if (config_.deliver_policy != DeliverPolicy::kAll) {
     return refused("not allowed");
   }
-  checkpoint_.Change(true);
+  checkpoint_.ChangeAll();
   next = sequence;
+  const uint64_t first_needed = FirstNeeded();
   cursor_.Reset(config_, sequence);
   acks_.Start(sequence - 1);
-  stream_.OnInterestChanged();
+  stream_.OnInterestLost(filter(), first_needed);
   WantDelivery();
   return std::nullopt;
 }
@@ -454,7 +505,8 @@ void Consumer::OnReset(const Incoming& message) {
   context_.Send(stream_.account_id(), message.reply, {}, body);
 }
 
-void Consumer::WriteBackup(json::Writer& json) const {
+void Consumer::WriteBackup(json::Writer& json) {
+  FollowPurges();
   ConsumerConfig config = config_;
   config.name = name_;
   json.BeginObject();
@@ -489,6 +541,7 @@ void Consumer::WriteBackup(json::Writer& json) const {
 }
 
 void Consumer::WriteInfo(json::Writer& json) {
+  FollowPurges();
   if (!config_.is_push()) pull_.CheckRequests(false);
   CheckInterest();
   ConsumerConfig shown = config_;

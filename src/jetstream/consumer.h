@@ -59,12 +59,17 @@ class Consumer {
   bool is_durable() const { return !config_.durable.empty(); }
   const store::SubjectFilter& filter() const { return cursor_.filter(); }
 
+  /// The first message that it may still need.
+  uint64_t FirstNeeded() const { return acks_.FirstOpen(); }
+  /// Whether it must hear of removed messages that its filter does not match.
+  bool HasStrays() const { return !filter().all() && acks_.HasStrays(); }
+
   /// The configuration is complete and checked, and may take the place of the present one.
   void Update(ConsumerConfig config);
   /// The members of an answer about this consumer, behind the type.
   void WriteInfo(json::Writer& json);
   /// The object that a backup has for it.
-  void WriteBackup(json::Writer& json) const;
+  void WriteBackup(json::Writer& json);
   std::optional<ApiError> Reset(uint64_t sequence, uint64_t& next);
   /// Empty: it continues.
   void Pause(const std::string& until);
@@ -75,22 +80,35 @@ class Consumer {
   /// Sends a final status to the waiting clients.
   void Finish(std::string_view status, bool with_rest);
 
+  /// False: the disk says why.
+  bool RemoveFiles() { return checkpoint_.RemoveFiles(); }
   /// Writes its state to its checkpoint. False: the disk says why.
   bool Save(bool sync);
   /// The same through the journal: before its commit, and after it.
   bool Stage();
-  bool Apply(bool durable) { return checkpoint_.Apply(durable); }
+  bool Apply(bool durable);
+  /// The next write has all of its state, not only the changes.
+  void WantWholeSave() { checkpoint_.ChangeAll(); }
+  /// Whether its state goes through the journal even if no client waits for it.
+  bool prefers_journal() const { return is_durable() || checkpoint_.TakesChange(true); }
 
   // From the stream.
   void WantDelivery() { shared_.WantDelivery(); }
-  void OnStored(uint64_t sequence, const store::Subject& subject);
-  void OnRemoved(uint64_t sequence, const store::Subject& subject);
-  /// All that it may still want was removed up to `first`, or counted again.
-  void OnPurged(uint64_t first);
+  void OnStored(uint64_t sequence, std::string_view subject);
+  void OnRemoved(uint64_t sequence, std::string_view subject);
+  /// A purge is about to remove the message, or has removed all. FollowPurges() comes next.
+  void OnPurging(uint64_t sequence, std::string_view subject);
+  WorkList<Consumer>::Entry& purged() { return purged_; }
+  void OnEmptied() { cursor_.OnEmptied(); }
+  /// Moves up to where the last purge has left the stream. A purge calls it only for consumers that
+  /// have lost messages; the others call it themselves before they use their position.
+  void FollowPurges();
   /// Whether an interest stream has to keep the message for it.
   bool Needs(uint64_t sequence, std::string_view subject) const;
   /// Subscriptions of clients have changed.
   void CheckInterest();
+  /// The same, soon.
+  void WantInterestCheck() { context_.unchecked_consumers.Add(unchecked_); }
   /// Another stream has copies of all messages up to a sequence: they count as acknowledged.
   void Pass(uint64_t up_to);
 
@@ -98,12 +116,17 @@ class Consumer {
   void Deliver(size_t messages_max);
   /// Whether its inactive threshold has passed. If not, it sets its timer again.
   bool CheckInactive();
+  /// It could not be deleted.
+  void RetryInactive() { context_.ArmAt(idle_timer_, context_.now() + kSecondNs); }
 
  private:
   enum class Found : uint8_t { kMessage, kNothing, kBlocked };
 
   void Begin();
-  std::string StateText() const;
+  /// The text for the checkpoint: only the changes if `change`, which it clears if that cannot be.
+  std::string StateText(bool& change) const;
+  void ListPush();
+  void UnlistPush();
   void Subscribe();
 
   void SetRate();
@@ -137,7 +160,9 @@ class Consumer {
 
   DeliveryPace pace_;
   WorkList<Consumer>::Entry idle_{*this};
-  WorkList<Consumer>::Entry pushing_{*this};
+  WorkList<Consumer>::Entry unchecked_{*this};
+  WorkList<Consumer>::Entry purged_{*this};
+  uint64_t purges_ = 0;  // of the stream, that it has followed
 
   int64_t pause_until_ns_ = 0;
   int64_t idle_limit_ns_ = 0;  // 0: it stays

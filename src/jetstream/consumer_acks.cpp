@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
-#include <limits>
+#include <functional>
 #include <utility>
 #include <vector>
 
@@ -58,6 +58,7 @@ AckSubject ReadAckSubject(std::string_view subject) {
 
 void ConsumerAcks::Start(uint64_t floor) {
   state_.Start(floor);
+  ListDeadlines();
   delivered_at_ns_ = acked_at_ns_ = 0;
 }
 
@@ -67,7 +68,7 @@ void ConsumerAcks::Restore(const ConsumerRecord& record) {
     pending[static_cast<uint64_t>(record.pending[i])] = {
         static_cast<uint64_t>(record.pending[i + 1]), record.pending[i + 2]};
   }
-  absl::flat_hash_map<uint64_t, uint64_t> redelivered;
+  AckState::RedeliveryMap redelivered;
   for (size_t i = 0; i + 1 < record.redelivered.size(); i += 2) {
     redelivered[record.redelivered[i]] = record.redelivered[i + 1];
   }
@@ -78,7 +79,8 @@ void ConsumerAcks::Restore(const ConsumerRecord& record) {
   };
   state_.Restore(pair(record.delivered), pair(record.floor), std::move(pending),
                  std::move(redelivered));
-  ForgetRemoved(0);
+  ForgetRemoved();
+  ListDeadlines();
 }
 
 void ConsumerAcks::Record(ConsumerRecord& record) const {
@@ -92,6 +94,40 @@ void ConsumerAcks::Record(ConsumerRecord& record) const {
   for (const auto& [sequence, times] : state_.redeliveries()) {
     record.redelivered.insert(record.redelivered.end(), {sequence, times});
   }
+}
+
+void ConsumerAcks::Record(ConsumerChange& change) const {
+  change.delivered = {state_.delivered().consumer, state_.delivered().stream};
+  change.floor = {state_.floor().consumer, state_.floor().stream};
+  std::vector<uint64_t>& messages = change.messages = *state_.changed();
+  std::sort(messages.begin(), messages.end());
+  messages.erase(std::unique(messages.begin(), messages.end()), messages.end());
+  for (const uint64_t sequence : messages) {
+    if (const auto found = state_.pending().find(sequence); found != state_.pending().end()) {
+      change.pending.insert(change.pending.end(),
+                            {static_cast<int64_t>(sequence),
+                             static_cast<int64_t>(found->second.delivery), found->second.time_ns});
+    }
+    if (state_.WasRedelivered(sequence)) {
+      change.redelivered.insert(change.redelivered.end(),
+                                {sequence, state_.Redeliveries(sequence)});
+    }
+  }
+}
+
+uint64_t ConsumerAcks::FirstOpen() const {
+  const uint64_t first = state_.floor().stream + 1;
+  const AckState::RedeliveryMap& given_up = state_.redeliveries();
+  return given_up.empty() ? first : std::min(first, given_up.begin()->first);
+}
+
+bool ConsumerAcks::HasStrays() const {
+  const auto is_stray = [&](const auto& one) {
+    const store::Subject* const subject = consumer_.stream().log().SubjectOf(one.first);
+    return subject != nullptr && !cursor_.filter().Matches(subject->text());
+  };
+  return std::any_of(state_.pending().begin(), state_.pending().end(), is_stray) ||
+         std::any_of(state_.redeliveries().begin(), state_.redeliveries().end(), is_stray);
 }
 
 bool ConsumerAcks::FindAgain(NextDelivery& next) {
@@ -120,7 +156,7 @@ void ConsumerAcks::OnDelivered(const NextDelivery& next, int64_t now_ns) {
   delivered_at_ns_ = now_ns;
   checkpoint_.Change();
   consumer_.Touch();
-  if (awaits_ack) AwaitAcks(After(now_ns, AckWaitOf(sequence)));
+  if (awaits_ack) AddDeadline(sequence, now_ns);
 }
 
 void ConsumerAcks::Pass(uint64_t sequence) {
@@ -148,8 +184,9 @@ std::optional<std::string_view> ConsumerAcks::OnAck(const Incoming& message) {
   } else if (text.starts_with("-NAK")) {
     Reject(ack.stream_sequence, ack.consumer_sequence, ack.deliveries, text.substr(4));
   } else if (text == "+WPI") {
-    state_.Postpone(ack.stream_sequence, context_.now());
-    AwaitAcks(After(context_.now(), AckWaitOf(ack.stream_sequence)));  // it ends a longer NAK delay
+    const int64_t now = context_.now();
+    state_.Postpone(ack.stream_sequence, now);
+    AddDeadline(ack.stream_sequence, now);  // it ends a longer NAK delay
   } else if (text.starts_with("+TERM")) {
     answers = ack.stream_sequence < cursor_.next();
     if (answers) {
@@ -233,7 +270,7 @@ void ConsumerAcks::Reject(uint64_t sequence, uint64_t delivery, uint64_t deliver
     // As if it had been delivered so long ago that the rest of its time is the delay.
     const int64_t due = After(context_.now(), std::max<int64_t>(*delay_ns, 0));
     state_.Postpone(sequence, due - config_.ack_wait_ns);
-    AwaitAcks(std::min(due, After(due - config_.ack_wait_ns, AckWaitOf(sequence))));
+    AddDeadline(sequence, due - config_.ack_wait_ns);
     return;
   }
   state_.Again(sequence);
@@ -277,7 +314,9 @@ void ConsumerAcks::OnRemoved(uint64_t sequence) {
 
 void ConsumerAcks::OnPurged(uint64_t first) {
   const size_t pending = state_.pending().size();
-  ForgetRemoved(first);
+  for (const uint64_t sequence : std::exchange(purged_, {})) {
+    if (sequence >= first) state_.Ack(sequence);
+  }
   if (state_.pending().size() < pending) acked_at_ns_ = context_.now();
   state_.ForgetBelow(first);
   checkpoint_.Change();
@@ -286,10 +325,10 @@ void ConsumerAcks::OnPurged(uint64_t first) {
 }
 
 // Messages that have left the stream need no acknowledgement.
-void ConsumerAcks::ForgetRemoved(uint64_t from) {
+void ConsumerAcks::ForgetRemoved() {
   std::vector<uint64_t> gone;
   const auto check = [&](uint64_t sequence) {
-    if (sequence >= from && !consumer_.stream().log().Has(sequence)) gone.push_back(sequence);
+    if (!consumer_.stream().log().Has(sequence)) gone.push_back(sequence);
   };
   for (const auto& [sequence, pending] : state_.pending()) check(sequence);
   for (const auto& [sequence, times] : state_.redeliveries()) check(sequence);
@@ -320,22 +359,56 @@ void ConsumerAcks::AwaitAcks(int64_t due_ns) {
   context_.ArmAt(ack_timer_, After(due_ns, kMillisecondNs));
 }
 
+// An ack leaves its deadline in the heap, which is cheaper than searching for it.
+void ConsumerAcks::AddDeadline(uint64_t sequence, int64_t time_ns) {
+  constexpr size_t kOutdatedMax = 1024;
+  if (config_.ack_wait_ns <= 0) return;
+  const int64_t due = After(time_ns, AckWaitOf(sequence));
+  if (deadlines_.size() > 2 * state_.pending().size() + kOutdatedMax) {
+    ListDeadlines();
+  } else {
+    deadlines_.emplace_back(due, sequence);
+    std::push_heap(deadlines_.begin(), deadlines_.end(), std::greater());
+  }
+  AwaitAcks(due);
+}
+
+void ConsumerAcks::ListDeadlines() {
+  deadlines_.clear();
+  for (const auto& [sequence, pending] : state_.pending()) {
+    deadlines_.emplace_back(After(pending.time_ns, AckWaitOf(sequence)), sequence);
+  }
+  std::make_heap(deadlines_.begin(), deadlines_.end(), std::greater());
+}
+
+bool ConsumerAcks::IsCurrent(const Deadline& deadline) const {
+  const auto found = state_.pending().find(deadline.second);
+  return found != state_.pending().end() && !state_.IsAgain(deadline.second) &&
+         After(found->second.time_ns, AckWaitOf(deadline.second)) == deadline.first;
+}
+
 // Source: reference checkPending.
 void ConsumerAcks::OnAckTimer() {
   const int64_t now = context_.now();
+  const Slice slice(context_);
   std::vector<uint64_t> late;
-  int64_t due = std::numeric_limits<int64_t>::max();
-  for (const auto& [sequence, pending] : state_.pending()) {
-    if (state_.IsAgain(sequence)) continue;
-    const int64_t until = After(pending.time_ns, AckWaitOf(sequence));
-    until <= now ? late.push_back(sequence) : static_cast<void>(due = std::min(due, until));
+  if (state_.pending().empty()) deadlines_ = std::vector<Deadline>();
+  for (; !deadlines_.empty() && slice.has_room(); ++context_.steps) {
+    const bool is_current = IsCurrent(deadlines_.front());
+    if (is_current && deadlines_.front().first > now) break;
+    if (is_current) late.push_back(deadlines_.front().second);
+    std::pop_heap(deadlines_.begin(), deadlines_.end(), std::greater());
+    deadlines_.pop_back();
   }
+  std::sort(late.begin(), late.end());
+  late.erase(std::unique(late.begin(), late.end()), late.end());
   // Their times stay, so that they are still overdue after a restart.
   for (const uint64_t sequence : late) {
     if (!GiveUpIfExhausted(sequence)) state_.Again(sequence);
   }
   if (!late.empty()) consumer_.WantDelivery();
-  if (due != std::numeric_limits<int64_t>::max()) AwaitAcks(due);
+  if (!deadlines_.empty() && deadlines_.front().first != kNever)
+    AwaitAcks(deadlines_.front().first);
 }
 
 }  // namespace martlet::jetstream

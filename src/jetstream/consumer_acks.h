@@ -5,6 +5,8 @@
 #include <cstdint>
 #include <optional>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "base/timer_wheel.h"
 #include "jetstream/ack_state.h"
@@ -66,6 +68,15 @@ class ConsumerAcks {
   void Restore(const ConsumerRecord& record);
   /// Fills in the members that Restore() reads.
   void Record(ConsumerRecord& record) const;
+  /// The same for what has changed. REQUIRES: state().changed().
+  void Record(ConsumerChange& change) const;
+  void TrackChanges(bool on) { state_.TrackChanges(on); }
+  /// The first message that it may still wait for.
+  uint64_t FirstOpen() const;
+  /// Whether it waits for a message that the filter does not match, as after a change of filters.
+  bool HasStrays() const;
+  /// The waits for acknowledgements may have changed.
+  void OnUpdate() { ListDeadlines(); }
 
   /// Reads the next message to redeliver, if there is one. Gives up those beyond max_deliver.
   bool FindAgain(NextDelivery& next);
@@ -86,11 +97,21 @@ class ConsumerAcks {
 
   /// A message has left the stream.
   void OnRemoved(uint64_t sequence);
-  /// Many messages have left the stream, which now begins at `first`.
+  /// A purge is about to remove the message; OnPurged() follows.
+  void OnPurging(uint64_t sequence) {
+    if (state_.IsPending(sequence) || state_.WasRedelivered(sequence)) purged_.push_back(sequence);
+  }
+  /// After a purge, the stream begins at `first`.
   void OnPurged(uint64_t first);
 
  private:
-  void ForgetRemoved(uint64_t from);
+  using Deadline = std::pair<int64_t, uint64_t>;  // a time and a sequence
+
+  void ForgetRemoved();
+  /// Call it whenever the time of a pending message has changed.
+  void AddDeadline(uint64_t sequence, int64_t time_ns);
+  void ListDeadlines();
+  bool IsCurrent(const Deadline& deadline) const;
   void Reject(uint64_t sequence, uint64_t delivery, uint64_t deliveries, std::string_view text);
   void TellTerminated(uint64_t sequence, uint64_t delivery, uint64_t deliveries,
                       std::string_view reason);
@@ -107,6 +128,8 @@ class ConsumerAcks {
   const ConsumerCursor& cursor_;
   ConsumerCheckpoint& checkpoint_;
   AckState state_;
+  std::vector<Deadline> deadlines_;  // a heap, the earliest on top; also has outdated ones
+  std::vector<uint64_t> purged_;
   int64_t delivered_at_ns_ = 0;
   int64_t acked_at_ns_ = 0;
   int64_t ack_due_ns_ = 0;

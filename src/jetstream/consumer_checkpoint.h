@@ -2,10 +2,12 @@
 #pragma once
 
 #include <optional>
+#include <string>
 #include <utility>
 
 #include "jetstream/context.h"
 #include "store/checkpoint.h"
+#include "store/store_format.h"
 
 namespace martlet::jetstream {
 
@@ -20,7 +22,7 @@ class Consumer;
 class ConsumerCheckpoint {
  public:
   ConsumerCheckpoint(Consumer& owner, Context& context, std::optional<store::Checkpoint> file)
-      : entry_(owner), context_(context), file_(std::move(file)) {}
+      : entry_(owner), logged_(owner), context_(context), file_(std::move(file)) {}
   ConsumerCheckpoint(const ConsumerCheckpoint&) = delete;
   ConsumerCheckpoint& operator=(const ConsumerCheckpoint&) = delete;
 
@@ -31,29 +33,53 @@ class ConsumerCheckpoint {
     (urgent ? context_.urgent_consumers : context_.changed_consumers).Add(entry_);
   }
 
-  /// Writes the state that `text()` returns. It is called only if there is a file.
+  /// The same, urgently, for what a ConsumerChange cannot express.
+  void ChangeAll() {
+    needs_whole_ = true;
+    Change(true);
+  }
+  bool TakesChange(bool journaled) const { return file_ && file_->TakesChange(journaled); }
+
+  /// Writes what `text(change)` returns. It is called only if there is a file, and with true if
+  /// the changes would do; it leaves that true if it returns only those.
   template <class Text>
   bool Save(bool sync, Text&& text) {
     entry_.Unlink();
     if (!file_) return true;
-    return Conclude(sync ? file_->SaveTwice(text()) : file_->Save(text(), false));
+    bool change = !sync && MayChange(false);
+    const std::string state = text(change);
+    NoteWrite(change);
+    return Conclude(change ? file_->SaveChange(state)
+                    : sync ? file_->SaveTwice(state)
+                           : file_->Save(state, false));
   }
 
   /// The same through the journal: before its commit, and after it.
   template <class Text>
   bool Stage(Text&& text) {
     entry_.Unlink();
-    return !file_ || Conclude(file_->Stage(text(), *context_.journal));
+    if (!file_) return true;
+    bool change = MayChange(true);
+    const std::string state = text(change);
+    NoteWrite(change);
+    if (change) file_->StageChange(state);
+    return change || Conclude(file_->Stage(state, *context_.journal));
   }
   bool Apply(bool durable) { return Conclude(durable && (!file_ || file_->Apply())); }
 
-  /// Deletes the file. Later changes are ignored.
-  void Remove() {
-    if (file_) file_->Remove();
-    file_.reset();
-  }
+  bool RemoveFiles() { return !file_ || file_->Remove(); }
 
  private:
+  bool MayChange(bool journaled) {
+    if (needs_whole_ || !TakesChange(journaled)) return false;
+    if (context_.has_changes_format) return true;
+    return context_.has_changes_format =
+               store::SetFormat(*context_.disk, store::kFormatWithChanges);
+  }
+  void NoteWrite(bool change) {
+    needs_whole_ = false;
+    if (change) context_.logged_consumers.Add(logged_);
+  }
   // A state that is not stored is tried again.
   bool Conclude(bool stored) {
     if (!stored) Change();
@@ -61,7 +87,9 @@ class ConsumerCheckpoint {
   }
 
   WorkList<Consumer>::Entry entry_;  // listed while the state is not written
+  WorkList<Consumer>::Entry logged_;
   Context& context_;
+  bool needs_whole_ = false;
   std::optional<store::Checkpoint> file_;
 };
 

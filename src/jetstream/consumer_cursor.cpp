@@ -1,6 +1,7 @@
 #include "jetstream/consumer_cursor.h"
 
 #include <algorithm>
+#include <functional>
 #include <string>
 
 #include "jetstream/rfc3339.h"
@@ -33,10 +34,9 @@ void ConsumerCursor::Start(const ConsumerConfig& config) {
       first = log_.FromTime(ParseTime(config.start_time).value_or(0));
       break;
     case DeliverPolicy::kLastPerSubject:
-      selected_ = log_.LastOfEach(config.AllFilters());
-      first = selected_.empty() ? state.last_sequence + 1 : selected_.front();
-      resume_ = state.last_sequence + 1;
-      std::reverse(selected_.begin(), selected_.end());
+      Select(1);
+      first = has_selected() ? next_selected() : resume_ == 0 ? log_.Next(filter_, 1) : 0;
+      if (first == 0) first = state.last_sequence + 1;
       break;
   }
   if (config.deliver_policy != DeliverPolicy::kByStartSequence) {
@@ -44,6 +44,36 @@ void ConsumerCursor::Start(const ConsumerConfig& config) {
   }
   next_ = std::max<uint64_t>({first, state.first_sequence, 1});
   undelivered_ = selected_.empty() ? log_.Count(filter_, next_) : selected_.size();
+}
+
+// No selection is needed where each subject has one message, as in most buckets.
+void ConsumerCursor::Select(uint64_t from) {
+  if (log_.state().messages == log_.subjects().size()) return;
+  selected_ = log_.LastOfEach(filter_);
+  std::erase_if(selected_, [&](uint64_t one) { return one < from; });
+  std::reverse(selected_.begin(), selected_.end());
+  resume_ = log_.state().last_sequence + 1;
+}
+
+void ConsumerCursor::PopSelected() {
+  do {
+    selected_.pop_back();
+  } while (!selected_.empty() && !log_.Has(selected_.back()));
+  if (!selected_.empty()) return;
+  selected_.shrink_to_fit();
+  next_ = std::max(next_, resume_);
+}
+
+uint64_t ConsumerCursor::NextMatch() {
+  constexpr uint64_t kAheadMax = 64;
+  if (undelivered_ == 0) return 0;
+  if (filter_.all()) return log_.Next(filter_, next_);
+  while (!ahead_.empty() && (ahead_.back() < next_ || !log_.Has(ahead_.back()))) ahead_.pop_back();
+  if (ahead_.empty()) {
+    log_.Collect(filter_, next_, std::min(undelivered_, kAheadMax), ahead_);
+    std::reverse(ahead_.begin(), ahead_.end());
+  }
+  return ahead_.empty() ? 0 : ahead_.back();
 }
 
 // Its stream may have lost messages that a machine had not synced when it went down: those to come
@@ -66,12 +96,7 @@ void ConsumerCursor::Reset(const ConsumerConfig& config, uint64_t sequence) {
   next_ = sequence;
   selected_.clear();
   resume_ = 0;
-  if (config.deliver_policy == DeliverPolicy::kLastPerSubject) {
-    selected_ = log_.LastOfEach(config.AllFilters());
-    std::erase_if(selected_, [&](uint64_t one) { return one < sequence; });
-    std::reverse(selected_.begin(), selected_.end());
-    resume_ = log_.state().last_sequence + 1;
-  }
+  if (config.deliver_policy == DeliverPolicy::kLastPerSubject) Select(sequence);
   Recount();
 }
 
@@ -80,31 +105,26 @@ void ConsumerCursor::SetFilter(const ConsumerConfig& config) {
   Recount();
 }
 
-void ConsumerCursor::OnRemoved(uint64_t sequence, const store::Subject& subject) {
-  if (!selected_.empty()) {
-    const auto found = std::find(selected_.begin(), selected_.end(), sequence);
-    if (found != selected_.end()) {
-      selected_.erase(found);
-      --undelivered_;
-      if (selected_.empty()) next_ = resume_;
-    } else if (sequence >= resume_ && filter_.Matches(subject)) {
-      --undelivered_;
-    }
-  } else if (sequence >= next_ && filter_.Matches(subject)) {
+void ConsumerCursor::OnRemoved(uint64_t sequence, std::string_view subject) {
+  if (sequence >= (selected_.empty() ? next_ : resume_)) {
+    if (filter_.Matches(subject)) --undelivered_;
+  } else if (std::binary_search(selected_.begin(), selected_.end(), sequence, std::greater())) {
     --undelivered_;
+    if (sequence == selected_.back()) PopSelected();
   }
 }
 
-void ConsumerCursor::OnPurged(uint64_t first) {
-  next_ = std::max(next_, first);
+void ConsumerCursor::OnEmptied() {
+  selected_ = std::vector<uint64_t>();
   Recount();
 }
 
 // Finds what is left to deliver after the stream or the filters have changed.
 void ConsumerCursor::Recount() {
+  ahead_.clear();
   std::erase_if(selected_, [&](uint64_t sequence) {
     const store::Subject* const subject = log_.SubjectOf(sequence);
-    return subject == nullptr || !filter_.Matches(*subject);
+    return subject == nullptr || !filter_.Matches(subject->text());
   });
   if (selected_.empty()) next_ = std::max(next_, resume_);
   undelivered_ = selected_.size() + log_.Count(filter_, selected_.empty() ? next_ : resume_);

@@ -1,7 +1,9 @@
 // The position of a consumer in its stream.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
+#include <string_view>
 #include <vector>
 
 #include "jetstream/consumer_config.h"
@@ -30,7 +32,7 @@ class ConsumerCursor {
   bool has_selected() const { return !selected_.empty(); }
   uint64_t next_selected() const { return selected_.back(); }
   /// The first message from next() on that matches the filter, or 0.
-  uint64_t NextMatch() const { return log_.Next(filter_, next_); }
+  uint64_t NextMatch();
 
   /// Begins where the deliver policy says.
   void Start(const ConsumerConfig& config);
@@ -47,8 +49,8 @@ class ConsumerCursor {
     if (selected_.empty()) {
       next_ = sequence + 1;
     } else {
-      selected_.pop_back();
-      next_ = selected_.empty() ? resume_ : sequence + 1;
+      next_ = sequence + 1;
+      PopSelected();
     }
   }
   /// Moves past the message that NextMatch() returned, and leaves the selection alone.
@@ -58,24 +60,31 @@ class ConsumerCursor {
   }
 
   /// Returns whether the consumer wants the new message.
-  bool OnStored(uint64_t sequence, const store::Subject& subject) {
+  bool OnStored(uint64_t sequence, std::string_view subject) {
     if (sequence < next_ && selected_.empty()) return false;
     if (!filter_.Matches(subject)) return false;
-    ++undelivered_;
+    if (undelivered_++ == 0 && !filter_.all()) ahead_.assign(1, sequence);
     return true;
   }
-  void OnRemoved(uint64_t sequence, const store::Subject& subject);
-  /// Many messages were removed, and the log now begins at `first`.
-  void OnPurged(uint64_t first);
+  /// The log still has the message.
+  void OnRemoved(uint64_t sequence, std::string_view subject);
+  /// After a purge, the log begins at `first`.
+  void OnPurged(uint64_t first) { next_ = std::max(next_, first); }
+  /// The log was emptied without calls of OnRemoved().
+  void OnEmptied();
 
  private:
+  void Select(uint64_t from);
+  void PopSelected();
   void Recount();
 
   const store::MessageLog& log_;
   store::SubjectFilter filter_;
   uint64_t next_ = 1;
   uint64_t undelivered_ = 0;
-  std::vector<uint64_t> selected_;  // to be delivered before all others, the last one first
+  // Both have the last message first. Removed ones stay until they come to the back.
+  std::vector<uint64_t> ahead_;     // the next matches, because a search for many is cheaper
+  std::vector<uint64_t> selected_;  // to be delivered before all others
   uint64_t resume_ = 0;             // where it continues after them
 };
 

@@ -209,7 +209,7 @@ void DeleteConsumer(const ApiRequest& request, ApiAnswer& answer) {
   if (!request.IsEmpty()) return answer.Fail({10038, "expected an empty request payload"});
   Consumer* const consumer = ConsumerOf(request, answer);
   if (consumer == nullptr) return;
-  request.account.Find(request.names[0])->consumers().Delete(*consumer);
+  if (ApiError error = consumer->stream().consumers().Delete(*consumer)) return answer.Fail(error);
   answer.json().Member("success", true);
 }
 

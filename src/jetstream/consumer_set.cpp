@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "jetstream/account.h"
-#include "jetstream/fields.h"
 #include "jetstream/stream.h"
 #include "store/checkpoint.h"
 #include "subject/subject.h"
@@ -34,15 +33,47 @@ Consumer* ConsumerSet::Find(std::string_view name) const {
 }
 
 bool ConsumerSet::HasInterest(std::string_view subject) const {
-  return std::any_of(consumers_.begin(), consumers_.end(), [&](const auto& consumer) {
-    return consumer.second->filter().Matches(subject);
+  return !ForEachWanting(
+      subject, [&](const Consumer& consumer) { return !consumer.filter().Matches(subject); });
+}
+
+Consumer& ConsumerSet::Add(std::unique_ptr<Consumer> consumer) {
+  // Two checkpoints may have one name, if the disk once refused to remove the first.
+  const auto [place, is_new] = consumers_.try_emplace(consumer->name(), std::move(consumer));
+  if (is_new) index_.Add(*place->second);
+  return *place->second;
+}
+
+void ConsumerSet::OnNewFilter(Consumer& consumer) {
+  index_.Remove(consumer);
+  index_.Add(consumer);
+}
+
+void ConsumerSet::OnPurging(uint64_t sequence, std::string_view subject) {
+  ForEachWanting(subject, [&](Consumer& consumer) {
+    consumer.OnPurging(sequence, subject);
+    purged_.Add(consumer.purged());
+    return true;
   });
+}
+
+void ConsumerSet::OnEmptied() {
+  for (const auto& [name, consumer] : consumers_) {
+    consumer->OnEmptied();
+    purged_.Add(consumer->purged());
+  }
+}
+
+void ConsumerSet::OnPurged(uint64_t first) {
+  ++purges_;
+  purged_below_ = first;
+  purged_.Drain([](Consumer& consumer) { consumer.FollowPurges(); });
 }
 
 std::string ConsumerSet::Load(const std::vector<ConsumerRecord>& records) {
   if (files_ != nullptr) return LoadFiles();
   for (const ConsumerRecord& record : records) {
-    consumers_.emplace(record.name, std::make_unique<Consumer>(stream_, record, std::nullopt));
+    Add(std::make_unique<Consumer>(stream_, record, std::nullopt));
   }
   return {};
 }
@@ -56,9 +87,10 @@ std::string ConsumerSet::LoadFiles() {
     store::Checkpoint checkpoint = files_->Consumer(id);
     std::string text;
     ConsumerRecord record;
-    const bool intact = checkpoint.Load(text);
+    std::vector<std::string> changes;
+    const bool intact = checkpoint.Load(text, &changes);
     if (checkpoint.refused()) return checkpoint.read_error();
-    if (intact && ReadFields(text, {.strict = false}, record).empty()) {
+    if (intact && ReadConsumer(text, changes, record)) {
       found.emplace_back(std::move(record), std::move(checkpoint));
     } else if (config_.retention == Retention::kInterest &&
                (intact || !files_->IsCrashLeftover(checkpoint))) {
@@ -71,8 +103,7 @@ std::string ConsumerSet::LoadFiles() {
     }
   }
   for (auto& [record, checkpoint] : found) {
-    consumers_.emplace(record.name,
-                       std::make_unique<Consumer>(stream_, record, std::move(checkpoint)));
+    Add(std::make_unique<Consumer>(stream_, record, std::move(checkpoint)));
   }
   return {};
 }
@@ -133,17 +164,15 @@ ApiError ConsumerSet::Create(const std::string& name, ConsumerConfig config, Con
     checkpoint.emplace(files_->Consumer(StreamFiles::NewConsumerId(context_.NewId())));
   }
   const store::ReadCheck reads(stream_.log());  // of the search for a start time
-  taken = consumers_
-              .emplace(own, std::make_unique<Consumer>(stream_, std::move(config), own,
-                                                       std::move(checkpoint)))
-              .first->second.get();
+  taken = &Add(std::make_unique<Consumer>(stream_, std::move(config), own, std::move(checkpoint)));
   const bool lasting = taken->is_durable();
   if (!reads.failed() && taken->Save(lasting) &&
       (!lasting || files_ == nullptr || files_->SyncNames()))
     return {};
-  Delete(*taken);
-  taken = nullptr;
-  return {10012, "error creating store for consumer: " + context_.disk->error(), 500};
+  ApiError error = {10012, "error creating store for consumer: " + context_.disk->error(), 500};
+  (void)taken->RemoveFiles();
+  Erase(*std::exchange(taken, nullptr));
+  return error;
 }
 
 ApiError ConsumerSet::CheckNew(const ConsumerConfig& config) const {
@@ -176,29 +205,44 @@ ApiError ConsumerSet::CheckNew(const ConsumerConfig& config) const {
 
 // Whether no other consumer of a work queue wants any of the same messages.
 bool ConsumerSet::IsPartition(std::string_view own_name, const ConsumerConfig& config) const {
-  const std::vector<std::string> filters = config.AllFilters();
-  for (const auto& [name, other] : consumers_) {
-    if (name == own_name) continue;
-    const std::vector<std::string> taken = other->config().AllFilters();
-    if (taken.empty() || filters.empty()) return false;
-    for (const std::string& filter : filters) {
-      for (const std::string& its : taken) {
-        if (subject::Overlap(filter, its)) return false;
-      }
-    }
-  }
-  return true;
+  std::vector<std::string> filters = config.AllFilters();
+  if (filters.empty()) filters.emplace_back(">");
+  return std::all_of(filters.begin(), filters.end(), [&](const std::string& filter) {
+    return index_.ForEachOverlapping(filter, [&](const Consumer& other) {
+      const std::vector<std::string>& taken = other.filter().filters();
+      return other.name() == own_name ||
+             (!other.filter().all() &&
+              std::none_of(taken.begin(), taken.end(),
+                           [&](const auto& its) { return subject::Overlap(filter, its); }));
+    });
+  });
 }
 
-void ConsumerSet::Delete(Consumer& consumer) {
+ApiError ConsumerSet::Delete(Consumer& consumer) {
+  if (!consumer.RemoveFiles() ||
+      (files_ != nullptr && consumer.is_durable() && !files_->SyncNames())) {
+    consumer.WantWholeSave();
+    return {10051, context_.disk->error(), 500};
+  }
+  Erase(consumer);
+  return {};
+}
+
+void ConsumerSet::Erase(Consumer& consumer) {
   consumer.Finish(kConsumerDeleted, false);
-  if (files_ != nullptr && consumer.is_durable()) files_->SyncNames();
+  store::SubjectFilter filter = consumer.filter();
+  const uint64_t first_needed = consumer.FirstNeeded();
+  index_.Remove(consumer);
   consumers_.erase(consumers_.find(consumer.name()));
-  stream_.OnInterestChanged();
+  stream_.OnInterestLost(std::move(filter), first_needed);
+  stream_.sources().WakeFollowers();  // it may have been theirs
 }
 
 void ConsumerSet::DeleteAll() {
-  for (const auto& [name, consumer] : consumers_) consumer->Finish(kConsumerDeleted, false);
+  for (const auto& [name, consumer] : consumers_) {
+    consumer->Finish(kConsumerDeleted, false);
+    index_.Remove(*consumer);
+  }
   consumers_.clear();
 }
 

@@ -12,6 +12,7 @@
 #include "jetstream/api_error.h"
 #include "jetstream/consumer.h"
 #include "jetstream/consumer_config.h"
+#include "jetstream/consumer_index.h"
 #include "jetstream/context.h"
 #include "jetstream/stream_config.h"
 #include "jetstream/stream_files.h"
@@ -41,18 +42,36 @@ class ConsumerSet {
   Consumer* Find(std::string_view name) const;
   /// Whether the filter of any consumer matches.
   bool HasInterest(std::string_view subject) const;
+  /// Visits the consumers that must hear of a message on this subject, until `visit` returns false.
+  /// Returns false if it was stopped. `visit` must not come back here.
+  template <class Visit>
+  bool ForEachWanting(std::string_view subject, Visit&& visit) const {
+    return empty() || index_.ForEachWanting(subject, context_.steps, visit);
+  }
+  void OnNewFilter(Consumer& consumer);
+
+  /// A purge is about to remove a message, or has removed all; then OnPurged() ends the series.
+  void OnPurging(uint64_t sequence, std::string_view subject);
+  void OnEmptied();
+  void OnPurged(uint64_t first);
+  /// How often that was called, and with what the last time.
+  uint64_t purges() const { return purges_; }
+  uint64_t purged_below() const { return purged_below_; }
 
   /// Takes the consumers from the stream's files, or from `records` if it has no files.
   /// Returns an empty text, or why the stream must stay offline.
   std::string Load(const std::vector<ConsumerRecord>& records);
   /// Creates or updates one as `action` says: "", "create" or "update". `config` is as it was sent.
   ApiError Take(ConsumerConfig config, std::string_view action, bool pedantic, Consumer*& taken);
-  void Delete(Consumer& consumer);
+  /// If the disk refuses, the consumer stays: it would be back after a restart.
+  ApiError Delete(Consumer& consumer);
   /// For a stream that is being deleted: its messages stay as they are.
   void DeleteAll();
 
  private:
   std::string LoadFiles();
+  void Erase(Consumer& consumer);
+  Consumer& Add(std::unique_ptr<Consumer> consumer);
   ApiError Update(Consumer& known, const std::string& name, ConsumerConfig config);
   /// It chooses a name if `name` is empty.
   ApiError Create(const std::string& name, ConsumerConfig config, Consumer*& taken);
@@ -64,6 +83,10 @@ class ConsumerSet {
   const StreamConfig& config_;
   const StreamFiles* const files_;  // null: the stream is in memory
   ByName consumers_;
+  ConsumerIndex index_;
+  WorkList<Consumer> purged_;  // empty outside a purge
+  uint64_t purges_ = 0;
+  uint64_t purged_below_ = 0;
 };
 
 }  // namespace martlet::jetstream

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include <absl/container/flat_hash_map.h>
+#include <absl/container/node_hash_map.h>
 
 #include "base/random.h"
 #include "base/timer_wheel.h"
@@ -19,13 +20,16 @@
 #include "jetstream/offline_streams.h"
 #include "jetstream/outbox.h"
 #include "jetstream/settings.h"
+#include "jetstream/stream_cache.h"
 #include "jetstream/work_list.h"
 #include "store/disk.h"
 #include "store/journal.h"
+#include "subject/filter_tree.h"
 
 namespace martlet::jetstream {
 
 class Consumer;
+class StreamJobs;
 class StreamSources;
 class StreamStorage;
 
@@ -69,6 +73,10 @@ class Handler {
 /// How soon a message is read again after the disk has refused it.
 inline constexpr int64_t kReadRetryNs = kSecondNs;
 
+/// How many steps (see Context::steps) one kind of work may take before the others have a turn:
+/// a few milliseconds.
+inline constexpr uint64_t kSliceSteps = 8192;
+
 /// Bytes that streams take, and that they have reserved with max_bytes.
 struct Usage {
   int64_t memory = 0;
@@ -86,7 +94,8 @@ struct Context {
         timers(its_timers),
         random(seed),
         settings(std::move(its_settings)),
-        outbox(its_host) {
+        outbox(its_host),
+        cache(its_timers, settings.cache_bytes) {
     if (disk != nullptr) journal.emplace(*disk, random.Next(), settings.journal_file_bytes);
   }
 
@@ -96,23 +105,36 @@ struct Context {
   base::Random random;
   Settings settings;
   Outbox outbox;
+  StreamCache cache;
   std::optional<store::Journal> journal;  // with a disk
   std::string disk_failure;               // why the disk refuses writes; empty: it takes them
   absl::flat_hash_map<uint64_t, Handler> handlers;  // by subscription
   WorkList<Consumer> ready;                         // that may have something to deliver
   WorkList<Consumer> idle_consumers;                // whose inactive threshold may have passed
-  WorkList<Consumer> push_consumers;
+  WorkList<Consumer> unchecked_consumers;           // whose subscribers may have changed
+  // By their deliver subjects.
+  absl::node_hash_map<AccountId, subject::FilterTree<Consumer*>> push_consumers;
   // With changes that are not in a file yet.
   WorkList<StreamStorage> changed_streams;
-  WorkList<StreamStorage> failed_streams;  // the disk has refused them
-  WorkList<Consumer> urgent_consumers;     // a client waits until they are stored
-  WorkList<Consumer> changed_consumers;    // the others
-  size_t backup_bytes = 0;                 // of removed messages that running backups keep
+  WorkList<StreamStorage> failed_streams;    // the disk has refused them
+  WorkList<Consumer> urgent_consumers;       // a client waits until they are stored
+  WorkList<Consumer> changed_consumers;      // the others
+  WorkList<Consumer> logged_consumers;       // whose checkpoints end with changes
+  WorkList<StreamStorage> unsynced_streams;  // written since their last Sync()
+  WorkList<StreamStorage> untidy_streams;    // whose files may waste space
+  bool has_changes_format = false;           // the store is known to have format 2
+  size_t backup_bytes = 0;                   // of removed messages that running backups keep
   std::vector<std::unique_ptr<Task>> tasks;
-  WorkList<StreamSources> copying_streams;  // mirrors, and those with sources
+  WorkList<StreamJobs> busy_streams;        // with unfinished jobs
+  WorkList<StreamSources> settled_streams;  // with news for those that copy them
+  WorkList<StreamSources> copying_streams;  // whose origins may have news
+  /// Counts the messages and consumers that were visited. Long jobs divide their work by it.
+  uint64_t steps = 0;
   OfflineStreams offline;
-  Usage usage;                // of all accounts
-  size_t streams = 0;         // of all accounts
+  Usage usage;         // of all accounts
+  size_t streams = 0;  // of all accounts
+  size_t consumers = 0;
+  uint64_t messages = 0;
   size_t atomic_batches = 0;  // open ones, of all streams
   size_t fast_batches = 0;
 
@@ -137,6 +159,20 @@ struct Context {
   uint64_t unchecked_bytes_ = 0;
   bool has_room_ = true;
 };
+
+/// A share of the turn, which begins with the construction.
+class Slice {
+ public:
+  explicit Slice(const Context& context) : steps_(context.steps), end_(steps_ + kSliceSteps) {}
+  bool has_room() const { return steps_ < end_; }
+
+ private:
+  const uint64_t& steps_;
+  const uint64_t end_;
+};
+
+/// The steps that it takes to read or copy a message.
+constexpr uint64_t StepsFor(size_t bytes) { return 1 + bytes / 512; }
 
 /// A subscription of JetStream's own, for as long as this lives.
 class Inlet {

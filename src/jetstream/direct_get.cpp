@@ -132,7 +132,8 @@ void DirectGet::AnswerMulti(const GetRequest& request, std::string_view reply) {
     --up_to;
   }
   if (up_to == 0) up_to = log.state().last_sequence;
-  const std::vector<uint64_t> found = log.LastOfEach(request.multi_last, up_to);
+  const std::vector<uint64_t> found =
+      log.LastOfEach(store::SubjectFilter(request.multi_last), up_to, kResultsMax + 1);
   if (found.size() > kResultsMax) return Status(reply, "413 Too Many Results");
   if (found.empty()) return Status(reply, "404 No Results");
   const int64_t bytes_max =

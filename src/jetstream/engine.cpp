@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <chrono>
 #include <optional>
 #include <utility>
 
@@ -11,6 +10,7 @@
 #include "jetstream/stream_files.h"
 #include "jetstream/stream_info.h"
 #include "json/writer.h"
+#include "store/store_format.h"
 
 namespace martlet::jetstream {
 
@@ -135,14 +135,38 @@ void Engine::ForEachStream(Each&& each) const {
   }
 }
 
+void Engine::OnInterestChanged(AccountId account, std::string_view filter) {
+  const auto found = context_.push_consumers.find(account);
+  if (found == context_.push_consumers.end()) return;
+  found->second.ForEachOverlapping(filter, [&](Consumer* consumer) {
+    consumer->WantInterestCheck();
+    return true;
+  });
+  if (!context_.unchecked_consumers.empty()) context_.host.WantWork();
+}
+
 void Engine::CheckInterest() {
-  if (!std::exchange(interest_changed_, false)) return;
-  context_.push_consumers.ForEach([](Consumer& consumer) { consumer.CheckInterest(); });
+  constexpr uint64_t kCheckSteps = 4;
+  if (context_.unchecked_consumers.empty() && std::exchange(interest_changed_, false)) {
+    for (const auto& [account, consumers] : context_.push_consumers)
+      OnInterestChanged(account, ">");
+  }
+  const Slice slice(context_);
+  context_.unchecked_consumers.DrainWhile([&](Consumer& consumer) {
+    context_.steps += kCheckSteps;
+    consumer.CheckInterest();
+    return slice.has_room();
+  });
 }
 
 void Engine::DeleteInactive() {
-  context_.idle_consumers.Drain([](Consumer& consumer) {
-    if (consumer.CheckInactive()) consumer.stream().consumers().Delete(consumer);
+  constexpr uint64_t kDeleteSteps = 128;
+  const Slice slice(context_);
+  context_.idle_consumers.DrainWhile([&](Consumer& consumer) {
+    const bool is_inactive = consumer.CheckInactive();
+    context_.steps += is_inactive ? kDeleteSteps : 1;
+    if (is_inactive && consumer.stream().consumers().Delete(consumer)) consumer.RetryInactive();
+    return slice.has_room();
   });
 }
 
@@ -152,7 +176,7 @@ void Engine::DeleteInactive() {
 void Engine::Load() {
   if (context_.disk == nullptr) return;
   loader_.LoadAll();
-  OnSyncTimer();
+  housekeeper_.Start();
 }
 
 // Takes the place of all answers of a turn that could not be stored.
@@ -165,19 +189,22 @@ std::string Engine::StoreFailure() const {
   return body;
 }
 
-// For streams that are not synced with each answer.
-void Engine::OnSyncTimer() {
-  constexpr std::chrono::minutes kUsual{2};
-  const std::chrono::nanoseconds own = context_.settings.options.sync_interval;
-  const auto interval = std::chrono::duration_cast<std::chrono::milliseconds>(
-      own.count() == 0 ? std::chrono::nanoseconds(kUsual) : own);
-  ForEachStream([](Stream& stream) { stream.storage().Sync(); });
-  context_.timers.Arm(sync_timer_, std::max<uint64_t>(static_cast<uint64_t>(interval.count()), 1));
-}
-
 void Engine::Deliver() {
   constexpr size_t kMessagesInTurn = 256;  // of one consumer; then the next one has its turn
-  context_.ready.Drain([](Consumer& consumer) { consumer.Deliver(kMessagesInTurn); });
+  const Slice slice(context_);
+  context_.ready.DrainWhile([&](Consumer& consumer) {
+    ++context_.steps;
+    consumer.Deliver(kMessagesInTurn);
+    return slice.has_room();
+  });
+}
+
+void Engine::ContinueJobs() {
+  const Slice slice(context_);
+  context_.busy_streams.DrainWhile([&](StreamJobs& jobs) {
+    jobs.Continue(slice);
+    return slice.has_room();
+  });
 }
 
 // Returns whether any of them has more to do.
@@ -193,8 +220,11 @@ bool Engine::ContinueTasks() {
 
 // Only what is stored is copied, and the copies are stored in the next turn.
 void Engine::CopySources() {
-  context_.copying_streams.ForEach([&](StreamSources& sources) {
-    if (sources.Step()) context_.host.WantWork();
+  context_.settled_streams.Drain([](StreamSources& origin) { origin.WakeFollowers(); });
+  const Slice slice(context_);
+  context_.copying_streams.DrainWhile([&](StreamSources& sources) {
+    sources.Step();
+    return slice.has_room();
   });
 }
 
@@ -203,16 +233,22 @@ void Engine::Work() {
   HandleMessages();
   CheckInterest();
   DeleteInactive();
+  ContinueJobs();
   const bool stored = committer_.Commit();
   context_.outbox.Open(stored ? std::string() : StoreFailure());
   Deliver();
   const bool tasks_go_on = ContinueTasks();
   context_.outbox.Close();
   CopySources();
+  context_.cache.Trim();
   // Deliveries may change streams as well, but nobody waits for that.
-  if (!context_.changed_streams.empty() || !context_.urgent_consumers.empty())
+  if (!context_.changed_streams.empty() || !context_.urgent_consumers.empty() ||
+      !context_.busy_streams.empty() || !context_.idle_consumers.empty() ||
+      !context_.unchecked_consumers.empty() || interest_changed_) {
     context_.host.WantWork();
+  }
   committer_.SaveLater();
+  housekeeper_.Watch();
   if (context_.ready.empty() && !tasks_go_on) return;
   // Who cannot take more now is not helped by asking all the time.
   context_.host.IsCongested() ? context_.timers.Arm(retry_timer_, 1) : context_.host.WantWork();
@@ -230,25 +266,28 @@ void Engine::Stop() {
 }
 
 void Engine::Flush() {
-  committer_.Close();
-  ForEachStream([](Stream& stream) { stream.storage().Sync(); });
+  const bool closed = committer_.Close();
+  housekeeper_.SyncAll();
+  // No checkpoint ends with changes now, so earlier releases can open the store again.
+  if (closed && context_.disk != nullptr && !loader_.has_unloaded()) {
+    context_.has_changes_format = false;
+    (void)store::SetFormat(*context_.disk, store::kFormatPlain);
+  }
 }
 
 Statistics Engine::Count() const {
   Statistics all;
   all.usage = context_.usage;
+  all.streams = context_.streams;
+  all.consumers = context_.consumers;
+  all.messages = context_.messages;
+  all.bytes = static_cast<uint64_t>(all.usage.memory + all.usage.store);
   for (const auto& [account_name, api] : accounts_) {
     const Account* const account = &api->account();
     if (!account->enabled()) continue;
     ++all.accounts;
     all.requests += account->requests;
     all.errors += account->errors;
-    all.streams += account->streams().size();
-    for (const auto& [name, stream] : account->streams()) {
-      all.consumers += stream->consumers().size();
-      all.messages += stream->log().state().messages;
-      all.bytes += stream->log().state().bytes;
-    }
   }
   return all;
 }

@@ -15,6 +15,7 @@
 #include "jetstream/committer.h"
 #include "jetstream/context.h"
 #include "jetstream/host.h"
+#include "jetstream/housekeeper.h"
 #include "jetstream/settings.h"
 #include "jetstream/stream_loader.h"
 #include "json/writer.h"
@@ -73,8 +74,13 @@ class Engine {
   void Load();
   /// A message for a subscription that the host was asked for.
   void Take(uint64_t subscription, const Incoming& message);
-  /// Clients have subscribed or unsubscribed.
-  void OnInterestChanged() { interest_changed_ = true; }
+  /// A client has subscribed to this filter, or unsubscribed.
+  void OnInterestChanged(AccountId account, std::string_view filter);
+  /// The same for any number of unknown filters.
+  void OnInterestChanged() {
+    interest_changed_ = true;
+    context_.host.WantWork();
+  }
   /// Handles the messages that have arrived. Asks the host for another turn if work remains.
   void Work();
   /// Sends a final status to the clients that wait for messages.
@@ -86,6 +92,8 @@ class Engine {
   size_t offline_streams() const { return context_.offline.size(); }
   bool disk_fails() const { return !context_.disk_failure.empty(); }
   Statistics Count() const;
+  /// See Context::steps.
+  uint64_t steps() const { return context_.steps; }
   /// Null unless it has JetStream.
   Account* FindAccount(std::string_view name) const;
   /// An array with the details of each account for /jsz.
@@ -111,21 +119,21 @@ class Engine {
   void HandleMessages();
   void DeleteInactive();
   std::string StoreFailure() const;
-  void OnSyncTimer();
   void CheckInterest();
   void Deliver();
+  void ContinueJobs();
   bool ContinueTasks();
   void CopySources();
 
   Context context_;
   Committer committer_{context_};
+  Housekeeper housekeeper_{context_};
   std::map<std::string, std::unique_ptr<AccountApi>, std::less<>> accounts_;
   StreamLoader loader_{context_, [this](std::string_view name) { return FindAccount(name); }};
   std::vector<Item> items_;
   std::string text_;
   bool interest_changed_ = false;
   base::Timer retry_timer_ = base::Timer::Bind<&Engine::OnRetry>(this);
-  base::Timer sync_timer_ = base::Timer::Bind<&Engine::OnSyncTimer>(this);
 
   void OnRetry() { context_.host.WantWork(); }
 };

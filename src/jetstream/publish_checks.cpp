@@ -138,7 +138,7 @@ ApiError PublishChecks::CheckRoom(std::string_view subject, std::string_view hea
                                   std::string_view body, bool rollup) const {
   if (config_.discard != Discard::kNew) return {};
   const store::Subject* const known = log_.subjects().Find(subject);
-  uint64_t of_subject = known == nullptr ? 0 : known->messages;
+  uint64_t of_subject = known == nullptr ? 0 : known->messages();
   uint64_t messages = log_.state().messages;
   uint64_t bytes = log_.state().bytes;
   if (trial_ != nullptr) {
@@ -161,7 +161,7 @@ ApiError PublishChecks::CheckRoom(std::string_view subject, std::string_view hea
     return {};
   }
   store::StoredMessage oldest;
-  const bool makes_room = replaces && known != nullptr && log_.Read(known->first, oldest) &&
+  const bool makes_room = replaces && known != nullptr && log_.Read(known->first(), oldest) &&
                           log_.SizeOf(oldest.subject, oldest.headers, oldest.body) >= size;
   return makes_room ? ApiError() : StoreFailed("maximum bytes exceeded");
 }

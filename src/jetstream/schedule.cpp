@@ -205,10 +205,15 @@ void Schedules::Set(const std::string& subject, Entry entry) {
   due_.emplace(entry.due_ns, subject);
 }
 
-void Schedules::Remove(const std::string& subject) {
+const Schedules::Entry* Schedules::Find(std::string_view subject) const {
+  const auto known = entries_.find(subject);
+  return known == entries_.end() ? nullptr : &known->second;
+}
+
+void Schedules::Remove(std::string_view subject) {
   const auto known = entries_.find(subject);
   if (known == entries_.end()) return;
-  due_.erase({known->second.due_ns, subject});
+  due_.erase({known->second.due_ns, known->first});
   entries_.erase(known);
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -34,14 +35,15 @@ class Schedules {
   };
 
   void Set(const std::string& subject, Entry entry);
-  void Remove(const std::string& subject);
+  void Remove(std::string_view subject);
+  /// Null if there is none.
+  const Entry* Find(std::string_view subject) const;
   /// INT64_MAX: there is none.
   int64_t next_due_ns() const { return due_.empty() ? INT64_MAX : due_.begin()->first; }
   const std::string& next_subject() const { return due_.begin()->second; }
-  const Entry& Of(const std::string& subject) const { return entries_.at(subject); }
 
  private:
-  std::map<std::string, Entry> entries_;
+  std::map<std::string, Entry, std::less<>> entries_;
   std::set<std::pair<int64_t, std::string>> due_;
 };
 

@@ -27,6 +27,7 @@ struct Settings {
   int64_t max_pending_bytes = int64_t{64} << 20;
   size_t block_bytes = store::BlockFiles::kBlockBytes;
   size_t journal_file_bytes = store::Journal::kFileBytes;
+  size_t cache_bytes = size_t{64} << 20;  // for the messages of all streams in files
 
   /// Whether changes are synced before they are acknowledged, rather than at an interval.
   bool syncs_always() const { return options.sync_interval.count() == 0; }

@@ -59,7 +59,7 @@ SourceFeed::SourceFeed(Stream& target, const StreamSource& source, std::string c
 
 void SourceFeed::Wait() { context_.ArmAt(retry_timer_, context_.now() + kRetryNs); }
 
-void SourceFeed::OnRetry() { context_.host.WantWork(); }
+void SourceFeed::OnRetry() { target_.sources().Wake(); }
 
 uint64_t SourceFeed::FirstWanted(const Stream& origin) const {
   const store::MessageLog& log = origin.log();
@@ -101,8 +101,12 @@ void SourceFeed::Acknowledge(Stream& origin) {
 void SourceFeed::Leave() {
   Stream* const origin = target_.account().Find(source_.name);
   if (origin == nullptr) return;
-  if (Consumer* const consumer = origin->consumers().Find(consumer_)) {
-    origin->consumers().Delete(*consumer);
+  Consumer* const consumer = origin->consumers().Find(consumer_);
+  if (consumer == nullptr) return;
+  if (const ApiError error = origin->consumers().Delete(*consumer)) {
+    context_.host.Report(base::LogLevel::kError, "JetStream cannot delete consumer '" + consumer_ +
+                                                     "' of '" + origin->Label() +
+                                                     "': " + error.text);
   }
 }
 
@@ -110,8 +114,7 @@ bool SourceFeed::Step() {
   if (is_waiting()) return false;
   Stream* const origin = target_.account().Find(source_.name);
   if (origin == nullptr) {
-    error_ = target_.account().CheckOnline(source_.name);
-    if (!error_) error_ = StreamNotFound();
+    error_ = {};
     origin_created_ns_ = 0;
     return false;
   }
@@ -162,6 +165,7 @@ ApiError SourceFeed::CopySome(Stream& origin, bool& more) {
       break;
     }
     bytes += message.headers.size() + message.body.size();
+    context_.steps += 2 * StepsFor(message.body.size());
     next_ = at + 1;
     last_copy_ = target_.log().state().last_sequence;
     more = true;
@@ -191,7 +195,9 @@ void SourceFeed::WriteInfo(json::Writer& json) const {
   json.Member("lag", attached ? origin->log().Count(filter_, next_) : 0);
   json.OptionalMember("seq", position());
   json.Member("active", attached ? silence : -1);
-  if (error_) WriteError(error_, json);
+  ApiError error = origin == nullptr ? target_.account().CheckOnline(source_.name) : error_;
+  if (origin == nullptr && !error) error = StreamNotFound();
+  if (error) WriteError(error, json);
   json.OptionalMember("filter_subject", source_.filter);
   if (!source_.transforms.empty()) {
     json.Key("subject_transforms");

@@ -24,6 +24,7 @@ Stream::Stream(Account& account, StreamConfig config, std::unique_ptr<StreamFile
 
 Stream::~Stream() {
   --context_.streams;
+  context_.messages -= counted_messages_;
   account_.AddUsage(config_.storage, -static_cast<int64_t>(counted_bytes_));
 }
 
@@ -42,14 +43,18 @@ void Stream::Configure() {
 
 void Stream::Update(StreamConfig config) {
   const Retention before = config_.retention;
+  const int64_t history = config_.max_messages_per_subject;
   config_ = std::move(config);
   Configure();
-  retention_.EnforceAllLimits();
-  ReportUsage();
+  retention_.EnforceAllLimits(history != config_.max_messages_per_subject);
   expiry_.Arm();
-  if (config_.retention != before && config_.retention == Retention::kInterest) {
-    retention_.DropUnneeded();
-  }
+  if (config_.retention != before) OnInterestLost({}, 1);
+}
+
+void Stream::OnDeleted() {
+  consumers_.DeleteAll();
+  jobs_.Cancel();
+  sources_.Leave();
 }
 
 std::string Stream::Load() {
@@ -71,11 +76,12 @@ std::string Stream::TakeOver(const std::vector<ConsumerRecord>& consumers) {
   if (reads.failed()) return context_.disk->error();
   if (std::string error = consumers_.Load(consumers); !error.empty()) return error;
   // Only now is it known which messages are needed.
-  retention_.EnforceAllLimits();
-  if (config_.retention != Retention::kLimits) retention_.DropUnneeded();
+  retention_.EnforceAllLimits(true);
+  if (config_.retention != Retention::kLimits) retention_.DropUnneeded({}, 1);
+  jobs_.Finish();
   ReportUsage();
   expiry_.Arm();
-  log_.CloseReader();
+  storage_.OnLoaded();
   return {};
 }
 
@@ -115,8 +121,10 @@ uint64_t Stream::Append(std::string_view subject, std::string_view headers, std:
   const uint64_t sequence = log_.Append(subject, headers, body, time_ns);
   storage_.Change();
   expiry_.Add(sequence, time_ns, ttl_seconds);
-  const store::Subject& stored = *log_.subjects().Find(subject);
-  for (const auto& [name, consumer] : consumers_) consumer->OnStored(sequence, stored);
+  consumers_.ForEachWanting(subject, [&](Consumer& consumer) {
+    consumer.OnStored(sequence, subject);
+    return true;
+  });
   scheduler_.OnStored(subject, headers, sequence, time_ns);
   retention_.OnStored(subject);
   ReportUsage();
@@ -133,12 +141,22 @@ void Stream::SkipTo(uint64_t sequence, int64_t time_ns) {
 bool Stream::Remove(uint64_t sequence, bool lasting) {
   const store::Subject* const subject = log_.SubjectOf(sequence);
   if (subject == nullptr) return false;
-  for (const auto& [name, consumer] : consumers_) consumer->OnRemoved(sequence, *subject);
-  for (StreamBackup* const backup : backups_) backup->OnRemoved(*this, sequence);
-  log_.Remove(sequence, lasting);
-  storage_.Change();
-  ReportUsage();
+  consumers_.ForEachWanting(subject->text(), [&](Consumer& consumer) {
+    consumer.OnRemoved(sequence, subject->text());
+    return true;
+  });
+  Erase(sequence, subject->text(), lasting);
   return true;
+}
+
+void Stream::Erase(uint64_t sequence, std::string_view subject, bool lasting) {
+  ++context_.steps;
+  for (StreamBackup* const backup : backups_) backup->OnRemoved(*this, sequence);
+  expiry_.OnRemoved(sequence);
+  scheduler_.OnRemoved(subject, sequence);
+  log_.Remove(sequence, lasting);
+  storage_.NoteRemoval();
+  ReportUsage();
 }
 
 bool Stream::DropDamaged(uint64_t sequence) {
@@ -155,36 +173,32 @@ bool Stream::DropDamaged(uint64_t sequence) {
   return true;
 }
 
-uint64_t Stream::Purge(const PurgeRequest& request) {
-  if (request.below == 1) return 0;
-  const store::SubjectFilter filter({request.filter});
-  const uint64_t first = log_.state().first_sequence;
-  uint64_t matching = log_.Count(filter, first);
-  uint64_t purged = 0;
-  if (filter.all() && request.keep == 0 && backups_.empty()) {
-    purged = log_.RemoveBelow(request.below == 0 ? log_.state().last_sequence + 1 : request.below);
-  } else {
-    for (uint64_t at = log_.Next(filter, first);
-         at != 0 && matching > request.keep && (request.below == 0 || at < request.below);
-         at = log_.Next(filter, at + 1), --matching) {
-      for (StreamBackup* const backup : backups_) backup->OnRemoved(*this, at);
-      log_.Remove(at);
-      ++purged;
-    }
-  }
-  storage_.Change();
-  ReportUsage();
-  if (purged > 0) {
-    for (const auto& [name, consumer] : consumers_) consumer->OnPurged(log_.state().first_sequence);
-  }
-  return purged;
+void Stream::PurgeOne(uint64_t sequence) {
+  const std::string_view subject = log_.SubjectOf(sequence)->text();
+  consumers_.OnPurging(sequence, subject);
+  Erase(sequence, subject, true);
 }
 
-void Stream::OnInterestChanged() {
-  if (config_.retention == Retention::kInterest) retention_.DropUnneeded();
+bool Stream::PurgeAll() {
+  if (!backups_.empty()) return false;
+  log_.RemoveBelow(log_.state().last_sequence + 1);
+  expiry_.Clear();
+  scheduler_.Clear();
+  consumers_.OnEmptied();
+  storage_.NoteRemoval();
+  ReportUsage();
+  return true;
+}
+
+void Stream::EndPurge() { consumers_.OnPurged(log_.state().first_sequence); }
+
+void Stream::OnInterestLost(store::SubjectFilter filter, uint64_t from) {
+  if (config_.retention == Retention::kInterest) retention_.DropUnneeded(std::move(filter), from);
 }
 
 void Stream::ReportUsage() {
+  context_.messages += log_.state().messages - counted_messages_;
+  counted_messages_ = log_.state().messages;
   const uint64_t bytes = log_.state().bytes;
   if (bytes == counted_bytes_) return;
   account_.AddUsage(config_.storage, static_cast<int64_t>(bytes - counted_bytes_));

@@ -16,6 +16,8 @@
 #include "jetstream/stream_expiry.h"
 #include "jetstream/stream_files.h"
 #include "jetstream/stream_intake.h"
+#include "jetstream/stream_jobs.h"
+#include "jetstream/stream_purge.h"
 #include "jetstream/stream_retention.h"
 #include "jetstream/stream_scheduler.h"
 #include "jetstream/stream_sources.h"
@@ -27,21 +29,6 @@ namespace martlet::jetstream {
 
 class Account;
 class StreamBackup;
-
-/// The messages that STREAM.PURGE removes.
-struct PurgeRequest {
-  using IsObject = void;
-  std::string filter;
-  uint64_t below = 0;  // a sequence
-  uint64_t keep = 0;   // the newest ones
-
-  template <class F, class Self>
-  static void Fields(F& field, Self& self) {
-    field("filter", self.filter);
-    field("seq", self.below);
-    field("keep", self.keep);
-  }
-};
 
 /// Adds and removes messages, and tells each of its parts that must know. The parts decide which
 /// messages come and go:
@@ -74,6 +61,7 @@ class Stream {
 
   StreamStorage& storage() { return storage_; }
   const StreamStorage& storage() const { return storage_; }
+  StreamJobs& jobs() { return jobs_; }
   ConsumerSet& consumers() { return consumers_; }
   const ConsumerSet& consumers() const { return consumers_; }
   StreamSources& sources() { return sources_; }
@@ -86,6 +74,8 @@ class Stream {
   std::string TakeOver(const std::vector<ConsumerRecord>& consumers);
   /// The configuration is complete, checked, and may take the place of the present one.
   void Update(StreamConfig config);
+  /// Its files have gone: ends its consumers, jobs and sources.
+  void OnDeleted();
 
   /// Whether the message waits for a disk that has refused it.
   bool IsHidden(uint64_t sequence) const {
@@ -100,8 +90,12 @@ class Stream {
   void SkipTo(uint64_t sequence, int64_t time_ns);
   /// Drops a message that exists but cannot be read. Returns false if there is none.
   bool DropDamaged(uint64_t sequence);
-  /// Returns the number of messages that have gone.
-  uint64_t Purge(const PurgeRequest& request);
+  /// For StreamPurge: each removal, or that of all messages, and then the end of a series. Unlike
+  /// Remove() they tell no client of a pending message.
+  void PurgeOne(uint64_t sequence);
+  /// Returns false, and does nothing, if a backup needs to see each message.
+  bool PurgeAll();
+  void EndPurge();
   /// False if there is no such message. `lasting`: see store::MessageLog.
   bool Remove(uint64_t sequence, bool lasting = true);
 
@@ -112,24 +106,27 @@ class Stream {
   // For its consumers.
   /// The consumer needs the message no longer.
   void OnAcknowledged(uint64_t sequence) { retention_.OnAcknowledged(sequence); }
-  /// A consumer has gone, moved or changed its filters: an interest stream drops what nobody needs.
-  void OnInterestChanged();
+  /// A consumer no longer wants these messages: an interest stream drops those that nobody needs.
+  void OnInterestLost(store::SubjectFilter filter, uint64_t from);
 
  private:
   void Configure();
   void Recall();
   void ReportUsage();
+  void Erase(uint64_t sequence, std::string_view subject, bool lasting);
 
   Account& account_;
   Context& context_;
   StreamConfig config_;
   const int64_t created_ns_;
-  uint64_t counted_bytes_ = 0;          // as the account knows them
+  uint64_t counted_bytes_ = 0;  // as the account knows them
+  uint64_t counted_messages_ = 0;
   std::vector<StreamBackup*> backups_;  // that are on their way
 
   // The constructor of a part may use only the members above it.
   StreamStorage storage_;
   store::MessageLog& log_ = storage_.log();
+  StreamJobs jobs_{context_};
   ConsumerSet consumers_{*this};
   StreamRetention retention_{*this};
   StreamWriter writer_{*this};

@@ -19,8 +19,22 @@ void StreamExpiry::Add(uint64_t sequence, int64_t time_ns, int64_t ttl_seconds) 
   if (config_.max_age_ns > 0) WakeBy(After(time_ns, config_.max_age_ns));
   if (ttl_seconds <= 0 || ttl_seconds > kNever / kSecondNs) return;
   const int64_t due = After(time_ns, ttl_seconds * kSecondNs);
+  OnRemoved(sequence);
   expiries_.emplace(due, sequence);
+  times_.emplace(sequence, due);
   WakeBy(due);
+}
+
+void StreamExpiry::OnRemoved(uint64_t sequence) {
+  const auto found = times_.find(sequence);
+  if (found == times_.end()) return;
+  expiries_.erase({found->second, sequence});
+  times_.erase(found);
+}
+
+void StreamExpiry::Clear() {
+  expiries_.clear();
+  times_.clear();
 }
 
 void StreamExpiry::Arm() {
@@ -41,19 +55,27 @@ void StreamExpiry::WakeBy(int64_t due_ns) {
 
 void StreamExpiry::OnTimer() {
   const int64_t now = context_.now();
-  WakeBy(ExpireByAge(now));
-  WakeBy(ExpireByTtl(now));
+  const int64_t by_age = ExpireByAge(now);
+  const int64_t due = std::min(by_age, ExpireByTtl(now));
+  if (due > now) {
+    WakeBy(due);
+  } else {
+    context_.ArmAt(timer_, due_ns_ = now);
+  }
   context_.host.WantWork();
 }
 
 int64_t StreamExpiry::ExpireByAge(int64_t now_ns) {
   if (config_.max_age_ns <= 0) return kNever;
   const store::SubjectFilter all;
+  const Slice slice(context_);
   store::StoredMessage message;
   for (uint64_t at = log_.Next(all, std::max(log_.state().first_sequence, ageless_below_)); at != 0;
        at = log_.Next(all, at + 1)) {
     ageless_below_ = at;
+    if (!slice.has_room()) return now_ns;
     if (stream_.Read(at, message)) {
+      context_.steps += StepsFor(message.body.size());
       const int64_t due = After(message.time_ns, config_.max_age_ns);
       if (due > now_ns) return due;
       if (ReadTtl(HeaderOf(message.headers, "Nats-TTL")) == kNeverExpires) continue;
@@ -65,12 +87,13 @@ int64_t StreamExpiry::ExpireByAge(int64_t now_ns) {
 }
 
 int64_t StreamExpiry::ExpireByTtl(int64_t now_ns) {
+  const Slice slice(context_);
   while (!expiries_.empty()) {
-    const auto first = expiries_.begin();
-    if (first->first > now_ns) return first->first;
-    Expire(first->second);
-    if (log_.Has(first->second)) return now_ns + kReadRetryNs;
-    expiries_.erase(first);
+    const auto [due, sequence] = *expiries_.begin();
+    if (due > now_ns || !slice.has_room()) return due;
+    Expire(sequence);
+    if (log_.Has(sequence)) return now_ns + kReadRetryNs;
+    OnRemoved(sequence);
   }
   return kNever;
 }
@@ -78,9 +101,10 @@ int64_t StreamExpiry::ExpireByTtl(int64_t now_ns) {
 void StreamExpiry::Expire(uint64_t sequence) {
   store::StoredMessage message;
   if (!stream_.Read(sequence, message)) return;
+  context_.steps += StepsFor(message.body.size());
   const std::string subject(message.subject);
   const bool leaves_marker = config_.marker_ttl_ns > 0 &&
-                             log_.subjects().Find(subject)->messages == 1 &&
+                             log_.subjects().Find(subject)->messages() == 1 &&
                              HeaderOf(message.headers, "Nats-Marker-Reason").empty() &&
                              HeaderOf(message.headers, "KV-Operation") != "PURGE";
   stream_.Remove(sequence);

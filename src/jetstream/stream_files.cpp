@@ -1,34 +1,72 @@
 #include "jetstream/stream_files.h"
 
 #include <algorithm>
+#include <array>
+#include <map>
 
 #include "json/writer.h"
 #include "s2/crc32c.h"
+#include "store/trash.h"
 
 namespace martlet::jetstream {
 namespace {
 
 constexpr const char* kStreams = "streams";
-constexpr const char* kDeleted = "deleted";  // on their way out
+constexpr const char* kDeleted = store::kTrashDirectory;
 constexpr std::string_view kConsumerPrefix = "consumer-";
 constexpr const char* kUnfinished = "unfinished";
 
-// What stays is tried again at the next start.
-void RemoveAll(store::Disk& disk, const std::string& directory) {
-  const auto names = disk.ReadDirectory(directory);
-  if (!names) return;
-  for (const std::string& name : *names) {
-    std::string path = directory;
-    disk.Remove(path.append("/").append(name));
+// A list of a record, in which each row begins with the sequence of a message.
+template <class Number, size_t kColumns>
+class Rows {
+ public:
+  void Add(const std::vector<Number>& list) {
+    for (size_t at = 0; at + kColumns <= list.size(); at += kColumns) {
+      std::copy_n(&list[at], kColumns, rows_[static_cast<uint64_t>(list[at])].begin());
+    }
   }
-  disk.Remove(directory);
-}
+  void Replace(const std::vector<uint64_t>& sequences, const std::vector<Number>& list) {
+    for (const uint64_t sequence : sequences) rows_.erase(sequence);
+    Add(list);
+  }
+  std::vector<Number> List() const {
+    std::vector<Number> list;
+    for (const auto& [sequence, row] : rows_) list.insert(list.end(), row.begin(), row.end());
+    return list;
+  }
+
+ private:
+  std::map<uint64_t, std::array<Number, kColumns>> rows_;
+};
 
 bool HasMarker(const std::vector<std::string>& names) {
   return std::find(names.begin(), names.end(), kUnfinished) != names.end();
 }
 
 }  // namespace
+
+bool ReadConsumer(std::string_view text, const std::vector<std::string>& changes,
+                  ConsumerRecord& record) {
+  if (!ReadFields(text, {.strict = false}, record).empty()) return false;
+  if (changes.empty()) return true;
+  Rows<int64_t, 3> pending;
+  Rows<uint64_t, 2> redelivered;
+  pending.Add(record.pending);
+  redelivered.Add(record.redelivered);
+  for (const std::string& one : changes) {
+    ConsumerChange change;
+    if (!ReadFields(one, {.strict = false}, change).empty()) return false;
+    record.next = change.next;
+    record.delivered = std::move(change.delivered);
+    record.floor = std::move(change.floor);
+    pending.Replace(change.messages, change.pending);
+    redelivered.Replace(change.messages, change.redelivered);
+  }
+  record.pending = pending.List();
+  record.redelivered = redelivered.List();
+  std::erase_if(record.selected, [&](uint64_t sequence) { return sequence < record.next; });
+  return true;
+}
 
 std::optional<std::vector<std::string>> StreamFiles::ListIds(store::Disk& disk) {
   auto ids = disk.ReadDirectory(kStreams);
@@ -44,7 +82,7 @@ std::optional<std::vector<std::string>> StreamFiles::ListIds(store::Disk& disk) 
 
 void StreamFiles::RemoveRemains(store::Disk& disk) {
   if (const auto ids = disk.ReadDirectory(kDeleted)) {
-    for (const std::string& id : *ids) RemoveAll(disk, std::string(kDeleted) + "/" + id);
+    for (const std::string& id : *ids) disk.Discard(std::string(kDeleted) + "/" + id);
   }
   if (const auto ids = disk.ReadDirectory(kStreams)) {
     for (const std::string& id : *ids) {
@@ -102,7 +140,7 @@ bool StreamFiles::Remove() {
   const std::string away = std::string(kDeleted) + "/" + id_;
   if (!disk_.MakeDirectory(kDeleted) || !disk_.Rename(Path(), away)) return disk_.IsMissing(Path());
   // If a crash can undo the rename, the stream must come back whole.
-  if (disk_.SyncDirectory(kStreams)) RemoveAll(disk_, away);
+  if (disk_.SyncDirectory(kStreams)) disk_.Discard(away);
   return true;
 }
 

@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -59,6 +60,32 @@ struct ConsumerRecord {
     field("redelivered", self.redelivered);
   }
 };
+
+/// What has changed in a consumer since the text of its checkpoint, or the change before. The
+/// members mean what those of the record do.
+struct ConsumerChange {
+  using IsObject = void;
+  uint64_t next = 0;
+  std::vector<uint64_t> delivered;
+  std::vector<uint64_t> floor;
+  std::vector<uint64_t> messages;  // of these, only what the next two members say holds now
+  std::vector<int64_t> pending;
+  std::vector<uint64_t> redelivered;
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("next", self.next);
+    field("delivered", self.delivered);
+    field("floor", self.floor);
+    field("messages", self.messages);
+    field("pending", self.pending);
+    field("redelivered", self.redelivered);
+  }
+};
+
+/// Reads the text of a consumer's checkpoint and applies its changes. False: one is not valid.
+bool ReadConsumer(std::string_view text, const std::vector<std::string>& changes,
+                  ConsumerRecord& record);
 
 /// The directory of a stream: `streams/<id>` with its checkpoint `stream`, the files of its log,
 /// and a checkpoint `consumer-<id>` for each consumer. Names that users choose never become paths.

@@ -39,7 +39,7 @@ void WriteStreamState(const Stream& stream, json::Writer& json, bool with_remove
     json.BeginObject();
     size_t number = 0;
     log.subjects().ForEachMatching(subjects_filter, [&](const store::Subject& subject) {
-      if (number++ >= offset) json.Member(subject.text(), subject.messages);
+      if (number++ >= offset) json.Member(subject.text(), subject.messages());
       return number < offset + kSubjectsInAnswer;
     });
     json.EndObject();
@@ -79,6 +79,7 @@ void WriteStreamInfo(const Stream& stream, json::Writer& json, bool stamped, boo
 }
 
 size_t CountSubjects(const Stream& stream, std::string_view filter) {
+  if (filter == ">") return stream.log().subjects().size();
   size_t count = 0;
   stream.log().subjects().ForEachMatching(filter, [&](const store::Subject&) {
     ++count;

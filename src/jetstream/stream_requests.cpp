@@ -2,6 +2,8 @@
 #include <algorithm>
 #include <optional>
 
+#include <absl/strings/escaping.h>
+
 #include "base/go_text.h"
 #include "jetstream/api.h"
 #include "jetstream/rfc3339.h"
@@ -61,21 +63,7 @@ struct DeleteRequest {
 };
 
 std::string Base64(std::string_view bytes) {
-  constexpr std::string_view kLetters =
-      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-  std::string out;
-  out.reserve((bytes.size() + 2) / 3 * 4);
-  for (size_t at = 0; at < bytes.size(); at += 3) {
-    const size_t count = std::min<size_t>(3, bytes.size() - at);
-    uint32_t group = 0;
-    for (size_t i = 0; i < 3; ++i) {
-      group = group << 8U | (i < count ? static_cast<uint8_t>(bytes[at + i]) : 0U);
-    }
-    for (size_t i = 0; i < 4; ++i) {
-      out += i <= count ? kLetters[group >> (18 - 6 * i) & 63U] : '=';
-    }
-  }
-  return out;
+  return absl::Base64Escape({bytes.data(), bytes.size()});
 }
 
 // A configuration, or the error. An update without a name is told what a name is.
@@ -99,8 +87,10 @@ std::vector<std::string_view> Matching(const Account& account, const std::string
            });
   };
   std::vector<std::string_view> found;
-  for (const auto& [name, stream] : account.streams()) {
-    if (matches(stream->config().subjects)) found.emplace_back(name);
+  if (subject.empty()) {
+    for (const auto& [name, stream] : account.streams()) found.emplace_back(name);
+  } else {
+    found = account.NamesFor(subject);
   }
   const auto online = std::ssize(found);
   for (const OfflineStream* const stream : account.context().offline.Of(account.name())) {
@@ -174,14 +164,12 @@ void WriteLimits(const AccountLimits& limits, json::Writer& json) {
 void AccountInfo(const ApiRequest& request, ApiAnswer& answer) {
   const Account& account = request.account;
   json::Writer& json = answer.json();
-  size_t consumers = 0;
-  for (const auto& [name, stream] : account.streams()) consumers += stream->consumers().size();
   json.Member("memory", account.usage().memory);
   json.Member("storage", account.usage().store);
   json.Member("reserved_memory", account.usage().reserved_memory);
   json.Member("reserved_storage", account.usage().reserved_store);
   json.Member("streams", account.streams().size());
-  json.Member("consumers", consumers);
+  json.Member("consumers", account.consumers);
   WriteLimits(account.limits(), json);
   json.OptionalMember("domain", account.context().settings.options.domain);
   json.Key("api");
@@ -240,8 +228,10 @@ void ListStreams(const ApiRequest& request, ApiAnswer& answer) {
   const bool read = !request.HasObject() || ReadBody(request, answer, page);
   std::vector<std::string_view> found =
       read ? Matching(request.account, page.subject) : std::vector<std::string_view>();
-  std::erase_if(found,
-                [&](std::string_view name) { return request.account.Find(name) == nullptr; });
+  if (request.account.context().offline.size() > 0) {
+    std::erase_if(found,
+                  [&](std::string_view name) { return request.account.Find(name) == nullptr; });
+  }
   const size_t offset = WritePage(page, found.size(), read ? kStreamsMax : 0, json);
   json.Key("streams");
   if (!read) return json.Null();
@@ -285,7 +275,6 @@ void DeleteStream(const ApiRequest& request, ApiAnswer& answer) {
 
 void PurgeStream(const ApiRequest& request, ApiAnswer& answer) {
   PurgeRequest purge;
-  uint64_t purged = 0;
   const auto perform = [&] {
     if (request.HasObject() && !ReadBody(request, answer, purge)) return;
     if (purge.below > 0 && purge.keep > 0) return answer.Fail(BadRequest());
@@ -297,11 +286,20 @@ void PurgeStream(const ApiRequest& request, ApiAnswer& answer) {
     if (stream->config().deny_purge) {
       return answer.Fail({10110, "stream purge not permitted", 500});
     }
-    purged = stream->Purge(purge);
-    answer.json().Member("success", true);
+    answer.set_deferred();
+    const Incoming& message = request.message;
+    PurgeInSlices(
+        *stream, purge,
+        [&account = request.account, subject = std::string(message.subject),
+         reply = std::string(message.reply), body = std::string(message.body)](uint64_t purged) {
+          ApiAnswer result("stream_purge");
+          result.json().Member("success", true);
+          result.json().Member("purged", purged);
+          SendAnswer(account, {account.id(), subject, reply, {}, body}, result);
+        });
   };
   perform();
-  answer.json().Member("purged", purged);
+  answer.json().Member("purged", 0);
 }
 
 void GetMessage(const ApiRequest& request, ApiAnswer& answer) {

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstdint>
-#include <string>
 #include <string_view>
 
 #include "jetstream/consumer_set.h"
@@ -26,21 +25,26 @@ class StreamRetention {
 
   /// Enforces the limits after a new message on this subject.
   void OnStored(std::string_view subject);
-  /// The same for all subjects, after a start or an update.
-  void EnforceAllLimits();
+  /// The same after a start or an update, as a job. `per_subject`: also for each subject.
+  void EnforceAllLimits(bool per_subject);
   /// Removes the message if no consumer needs it, unless the policy is `limits`.
   void OnAcknowledged(uint64_t sequence);
-  /// The same for all messages.
-  void DropUnneeded();
+  /// The same for the messages of a filter, as a job.
+  void DropUnneeded(store::SubjectFilter filter, uint64_t from);
 
  private:
-  void EnforceSubjectLimit(const std::string& subject);
-  void EnforceLimits();
+  class LimitsJob;
+  class SweepJob;
+
+  /// Both remove the oldest message that is over a limit. False: there is none.
+  bool RemoveExcessOf(std::string_view subject);
+  bool RemoveExcess();
 
   Stream& stream_;
   const StreamConfig& config_;
   const store::MessageLog& log_;
   const ConsumerSet& consumers_;
+  size_t limits_jobs_ = 0;
 };
 
 }  // namespace martlet::jetstream

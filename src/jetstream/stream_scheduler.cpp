@@ -43,9 +43,12 @@ void StreamScheduler::Arm() {
 }
 
 void StreamScheduler::OnTimer() {
-  while (schedules_.next_due_ns() <= context_.now()) {
+  constexpr uint64_t kFiringSteps = 16;
+  const Slice slice(context_);
+  while (schedules_.next_due_ns() <= context_.now() && slice.has_room()) {
+    context_.steps += kFiringSteps;
     const std::string subject = schedules_.next_subject();
-    const Schedules::Entry entry = schedules_.Of(subject);
+    const Schedules::Entry entry = *schedules_.Find(subject);
     const int64_t again = Fire(subject, entry);
     schedules_.Remove(subject);
     if (again != INT64_MAX) schedules_.Set(subject, {entry.sequence, again});
@@ -67,6 +70,7 @@ int64_t StreamScheduler::Fire(const std::string& subject, const Schedules::Entry
   const std::string_view source = HeaderOf(schedule, "Nats-Schedule-Source");
   const uint64_t sampled = source.empty() ? 0 : log_.Last(source);
   if (sampled != 0 && !log_.Read(sampled, message)) return now + kSecondNs;
+  context_.steps += StepsFor(message.body.size());
   const std::string body(message.body);
   std::string headers(message.headers);
   for (const std::string_view prefix : {"Nats-Schedule", "Nats-Expected-"}) {

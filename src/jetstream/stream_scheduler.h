@@ -31,6 +31,13 @@ class StreamScheduler {
   /// Call it for each new message, and for each stored one after a start.
   void OnStored(std::string_view subject, std::string_view headers, uint64_t sequence,
                 int64_t time_ns);
+  void OnRemoved(std::string_view subject, uint64_t sequence) {
+    const Schedules::Entry* const entry =
+        config_.allow_schedules ? schedules_.Find(subject) : nullptr;
+    if (entry != nullptr && entry->sequence == sequence) schedules_.Remove(subject);
+  }
+  /// All messages were removed.
+  void Clear() { schedules_ = {}; }
 
  private:
   void Arm();

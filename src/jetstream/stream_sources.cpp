@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <utility>
 
+#include "jetstream/account.h"
 #include "jetstream/headers.h"
 #include "jetstream/stream.h"
 #include "store/subject_filter.h"
@@ -16,7 +17,17 @@ StreamSources::StreamSources(Stream& stream, StreamWriter& writer)
       config_(stream.config()),
       log_(stream.storage().log()),
       positions_(stream.storage().positions()),
-      writer_(writer) {}
+      writer_(writer),
+      followers_(stream.account().followers()) {}
+
+void StreamSources::Unfollow() {
+  for (const Followers::iterator entry : std::exchange(following_, {})) followers_.erase(entry);
+}
+
+void StreamSources::WakeFollowers() const {
+  const auto [begin, end] = followers_.equal_range(config_.name);
+  for (auto at = begin; at != end; ++at) at->second->Wake();
+}
 
 void StreamSources::Configure() {
   std::vector<std::unique_ptr<SourceFeed>> before = std::exchange(feeds_, {});
@@ -47,8 +58,12 @@ void StreamSources::Configure() {
   for (const std::unique_ptr<SourceFeed>& feed : before) {
     if (feed != nullptr) feed->Leave();
   }
+  Unfollow();
   if (feeds_.empty()) return copying_.Unlink();
-  context_.copying_streams.Add(copying_);
+  for (const std::unique_ptr<SourceFeed>& feed : feeds_) {
+    following_.push_back(followers_.emplace(feed->source().name, this));
+  }
+  Wake();
   log_.KeepOrder();
 }
 
@@ -75,12 +90,13 @@ std::string StreamSources::Recover() {
   return {};
 }
 
-bool StreamSources::Step() {
-  if (stream_.storage().failed()) return false;
+void StreamSources::Step() {
+  if (stream_.storage().failed()) return;
   if (is_mirror_ && !feeds_.front()->is_waiting() && !log_.CutBack()) feeds_.front()->Wait();
-  bool more = false;
-  for (const std::unique_ptr<SourceFeed>& feed : feeds_) more |= feed->Step();
-  return more;
+  context_.steps += feeds_.size();
+  for (const std::unique_ptr<SourceFeed>& feed : feeds_) {
+    if (feed->Step()) Wake();
+  }
 }
 
 void StreamSources::Leave() {

@@ -1,6 +1,8 @@
 // The mirror or the sources of a stream.
 #pragma once
 
+#include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -23,10 +25,14 @@ class Stream;
 ///
 /// Ownership:  its stream's.
 /// Thread:     that of the engine.
-/// Invariants: it is in Context::copying_streams exactly while it has feeds.
+/// Invariants: each feed has an entry among the followers of the account, by which its origin wakes
+///             it. Nothing else gives it a turn.
 class StreamSources {
  public:
+  using Followers = std::multimap<std::string, StreamSources*, std::less<>>;
+
   StreamSources(Stream& stream, StreamWriter& writer);
+  ~StreamSources() { Unfollow(); }
   StreamSources(const StreamSources&) = delete;
   StreamSources& operator=(const StreamSources&) = delete;
 
@@ -37,8 +43,16 @@ class StreamSources {
   /// After a start: removes copies behind a gap in the log, and finds where to continue.
   /// Returns an empty text, or why the positions cannot be read.
   std::string Recover();
-  /// Takes some messages of other streams. Returns whether there may be more.
-  bool Step();
+  /// Asks for a Step().
+  void Wake() {
+    if (!feeds_.empty() && context_.copying_streams.Add(copying_)) context_.host.WantWork();
+  }
+  /// Takes some messages of other streams, and asks for another step if there may be more.
+  void Step();
+  /// Wakes the streams that copy this one.
+  void WakeFollowers() const;
+  /// The same at the end of the turn, because changes of this stream can no longer get lost.
+  void OnSettled() { context_.settled_streams.Add(settled_); }
   /// No other stream needs to know of this one any more.
   void Leave();
   /// Stores a message of another stream. A mirror gives it the same sequence and time. `subject`
@@ -49,6 +63,8 @@ class StreamSources {
   void WriteInfo(json::Writer& json) const;
 
  private:
+  void Unfollow();
+
   Stream& stream_;
   Context& context_;
   const StreamConfig& config_;
@@ -56,6 +72,9 @@ class StreamSources {
   SourcePositions& positions_;
   StreamWriter& writer_;
   WorkList<StreamSources>::Entry copying_{*this};
+  WorkList<StreamSources>::Entry settled_{*this};
+  Followers& followers_;
+  std::vector<Followers::iterator> following_;
   std::vector<std::unique_ptr<SourceFeed>> feeds_;  // one for a mirror, or one for each source
   bool is_mirror_ = false;                          // what they are for
 };

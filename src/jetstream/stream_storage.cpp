@@ -24,7 +24,21 @@ StreamStorage::StreamStorage(Stream& stream, std::unique_ptr<StreamFiles> files,
                     std::max<uint64_t>(config_.first_sequence, 1))),
       log_(*own_log_),
       positions_(files_ == nullptr ? std::nullopt : std::optional(files_->Sources())) {
-  if (files_ != nullptr) log_.UseJournal(*context_.journal);
+  if (files_ == nullptr) return;
+  log_.UseJournal(*context_.journal);
+  log_.set_on_read([this] { NoteCacheUse(); });
+}
+
+void StreamStorage::Change() {
+  if (files_ == nullptr) return stream_.sources().OnSettled();
+  context_.changed_streams.Add(changed_);
+}
+
+void StreamStorage::OnLoaded() {
+  if (files_ == nullptr) return;
+  log_.DropCache();
+  context_.unsynced_streams.Add(unsynced_);
+  context_.untidy_streams.Add(untidy_);
 }
 
 bool StreamStorage::Load() {
@@ -72,26 +86,51 @@ void StreamStorage::NoteLost(uint64_t sequence, uint64_t bytes) {
 }
 
 bool StreamStorage::CommitUnsynced() {
-  return Conclude(positions_.Prepare(log_, false) ? log_.Commit(false) : log_.Apply(false));
+  const bool sync = std::exchange(wants_sync_, false);
+  return Conclude(positions_.Prepare(log_, sync) ? log_.Commit(sync) : log_.Apply(false));
 }
 
 void StreamStorage::Sync() {
   if (files_ == nullptr) return;
-  log_.CloseReader();
+  NoteCacheUse();  // so that its files get closed
   if (is_journaled() || (positions_.Prepare(log_, true) && log_.Commit(true))) {
     log_.SaveReached();
   } else {
     context_.host.Report(base::LogLevel::kError, "JetStream cannot sync '" + stream_.Label() +
                                                      "': " + context_.disk->error());
+    context_.unsynced_streams.Add(unsynced_);
   }
+}
+
+bool StreamStorage::Reclaim(bool goes_on) {
+  if (!goes_on) {
+    const store::LogState before = std::exchange(reclaimed_at_, log_.state());
+    // A new block takes room before it frees any.
+    const bool idle = before.last_sequence == reclaimed_at_.last_sequence &&
+                      before.messages == reclaimed_at_.messages && !failed() &&
+                      context_.HasDiskRoom();
+    if (!idle) context_.untidy_streams.Add(untidy_);
+    log_.FindWaste(idle);
+  }
+  if (failed() || !log_.is_untidy()) return false;
+  wants_sync_ = true;
+  Change();
+  return true;
 }
 
 bool StreamStorage::Conclude(bool stored) {
   changed_.Unlink();
-  if (stored) positions_.OnCommitted();
+  context_.unsynced_streams.Add(unsynced_);
+  NoteCacheUse();
+  if (stored) {
+    positions_.OnCommitted();
+    stream_.sources().OnSettled();
+  }
   if (failed() == !stored) return stored;
   if (stored) {
     failed_.Unlink();
+    context_.untidy_streams.Add(untidy_);
+    stream_.sources().Wake();
     for (const auto& [name, consumer] : stream_.consumers()) consumer->WantDelivery();
   } else {
     context_.failed_streams.Add(failed_);

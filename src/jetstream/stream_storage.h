@@ -50,6 +50,8 @@ class StreamStorage {
 
   /// Reads the log from its files and reports damage. Once, after a start.
   bool Load();
+  /// The whole stream is loaded.
+  void OnLoaded();
   /// Puts the configuration where a start finds it.
   bool Save(const StreamConfig& config);
   bool RemoveFiles();
@@ -61,8 +63,11 @@ class StreamStorage {
   void NoteLost(uint64_t sequence, uint64_t bytes);
 
   /// Asks for a commit at the end of the turn.
-  void Change() {
-    if (files_ != nullptr) context_.changed_streams.Add(changed_);
+  void Change();
+  /// The same after a removal.
+  void NoteRemoval() {
+    Change();
+    if (files_ != nullptr) context_.untidy_streams.Add(untidy_);
   }
   /// The steps of a commit through the journal: see store::MessageLog. If Apply() fails the new
   /// messages stay hidden, and no others are taken, until a later commit succeeds.
@@ -73,8 +78,15 @@ class StreamStorage {
   bool CommitUnsynced();
   void Sync();
 
+  /// Asks for commits until the files waste no space. Returns whether it has asked for one; the
+  /// stream should then be visited again soon, with `goes_on`. It stays in Context::untidy_streams
+  /// until it was found idle.
+  bool Reclaim(bool goes_on);
+  WorkList<StreamStorage>::Entry& reclaiming() { return reclaiming_; }
+
  private:
   bool Conclude(bool stored);
+  void NoteCacheUse() { context_.cache.Use(cached_); }
 
   Stream& stream_;
   Context& context_;
@@ -85,6 +97,12 @@ class StreamStorage {
   SourcePositions positions_;
   WorkList<StreamStorage>::Entry changed_{*this};  // since the last commit
   WorkList<StreamStorage>::Entry failed_{*this};
+  WorkList<StreamStorage>::Entry unsynced_{*this};
+  WorkList<StreamStorage>::Entry untidy_{*this};
+  WorkList<StreamStorage>::Entry reclaiming_{*this};
+  StreamCache::Entry cached_{context_.cache, log_};
+  store::LogState reclaimed_at_;  // the state at the last Reclaim()
+  bool wants_sync_ = false;       // for the next commit
   store::LoadReport damage_;
   int64_t unreadable_logged_ns_ = 0;
 };

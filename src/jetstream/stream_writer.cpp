@@ -41,6 +41,19 @@ void StreamWriter::Configure() {
   }
 }
 
+void StreamWriter::RecallId(std::string_view id, uint64_t sequence, int64_t time_ns) {
+  duplicates_.Add(id, sequence, time_ns);
+  if (!id_timer_.armed()) context_.ArmAt(id_timer_, duplicates_.next_expiry_ns());
+}
+
+// Only returns memory, so it need not be punctual.
+void StreamWriter::OnIdTimer() {
+  const int64_t now = context_.now();
+  duplicates_.Expire(now, kSliceSteps);
+  const int64_t next = duplicates_.next_expiry_ns();
+  if (next != kNever) context_.ArmAt(id_timer_, next <= now ? now : After(next, kSecondNs));
+}
+
 std::string StreamWriter::StoredSubject(std::string_view subject) {
   if (transform_) {
     if (auto mapped = transform_->Apply(subject, context_.random)) return *std::move(mapped);
@@ -98,7 +111,7 @@ ApiError StreamWriter::Store(std::string& headers, std::string_view subject, std
 
   const auto remember = [&] {
     last_id_ = id;
-    if (!id.empty() && config_.duplicate_window_ns > 0) duplicates_.Add(id, sequence, now);
+    if (!id.empty() && config_.duplicate_window_ns > 0) RecallId(id, sequence, now);
   };
   if (mirrored) stream_.SkipTo(original->sequence - 1, now);
   if (config_.retention == Retention::kInterest && !stream_.consumers().HasInterest(subject)) {
@@ -124,8 +137,7 @@ ApiError StreamWriter::Store(std::string& headers, std::string_view subject, std
   RollUp(rollup, subject, 1);
   if (config_.allow_rollup && !config_.deny_purge &&
       HeaderOf(headers, "Nats-Schedule-Next") == "purge") {
-    stream_.Purge(
-        {.filter = std::string(HeaderOf(headers, "Nats-Scheduler")), .below = 0, .keep = 0});
+    PurgeNow(stream_, {.filter = std::string(HeaderOf(headers, "Nats-Scheduler"))});
   }
   if (republish_) RepublishMessage(subject, headers, body, sequence, now, previous);
   return {};
@@ -240,7 +252,7 @@ std::optional<int64_t> StreamWriter::ChooseTtl(std::string& headers) const {
 void StreamWriter::RollUp(Rollup rollup, std::string_view subject, uint64_t keep) {
   if (rollup == Rollup::kNone) return;
   const std::string_view filter = rollup == Rollup::kSubject ? subject : std::string_view();
-  stream_.Purge({.filter = std::string(filter), .below = 0, .keep = keep});
+  PurgeNow(stream_, {.filter = std::string(filter), .below = 0, .keep = keep});
 }
 
 void StreamWriter::RepublishMessage(std::string_view subject, std::string_view headers,

@@ -34,10 +34,8 @@ class StreamWriter {
 
   /// Follows the stream's current configuration, and warns of settings that have no effect.
   void Configure();
-  /// After a start: a stored message within the duplicate window has this id.
-  void RecallId(std::string_view id, uint64_t sequence, int64_t time_ns) {
-    duplicates_.Add(id, sequence, time_ns);
-  }
+  /// A stored message within the duplicate window has this id.
+  void RecallId(std::string_view id, uint64_t sequence, int64_t time_ns);
   /// After a start: the id of the last message.
   void RecallLastId(std::string_view id) { last_id_ = id; }
 
@@ -68,6 +66,7 @@ class StreamWriter {
   void RollUp(Rollup rollup, std::string_view subject, uint64_t keep);
   void RepublishMessage(std::string_view subject, std::string_view headers, std::string_view body,
                         uint64_t sequence, int64_t time_ns, uint64_t previous);
+  void OnIdTimer();
   int64_t staged_bytes() const { return static_cast<int64_t>(trial_ ? trial_->bytes : 0); }
 
   Stream& stream_;
@@ -80,6 +79,7 @@ class StreamWriter {
   bool stores_batch_ = false;        // that has passed its trial
   std::optional<SubjectTransform> transform_;
   std::optional<SubjectTransform> republish_;
+  base::Timer id_timer_ = base::Timer::Bind<&StreamWriter::OnIdTimer>(this);
 };
 
 }  // namespace martlet::jetstream

@@ -23,6 +23,7 @@ class WorkList {
     T& owner_;
   };
 
+  /// Not during a visit.
   bool empty() { return list_.First() == nullptr; }
   /// Returns false if it was listed already.
   bool Add(Entry& entry) {
@@ -35,12 +36,31 @@ class WorkList {
   /// object. Those that it adds wait for the next call.
   template <class Visit>
   void Drain(Visit&& visit) {
+    DrainWhile([&](T& object) {
+      visit(object);
+      return true;
+    });
+  }
+  /// The same until `visit` returns false. The rest stay in front of those that it has added.
+  template <class Visit>
+  void DrainWhile(Visit&& visit) {
     Walk(false, visit);
   }
-  /// The same, but the objects stay listed.
+  /// As Drain(), but the objects stay listed.
   template <class Visit>
   void ForEach(Visit&& visit) {
-    Walk(true, visit);
+    auto all = [&](T& object) {
+      visit(object);
+      return true;
+    };
+    Walk(true, all);
+  }
+  /// Moves all objects of another list to the end of this one.
+  void TakeFrom(WorkList& other) {
+    while (base::ListNode* const node = other.list_.First()) {
+      node->Unlink();
+      list_.PushBack(*node);
+    }
   }
   /// Empties the list, for work in several steps during which no object is destroyed.
   std::vector<T*> TakeAll() {
@@ -52,19 +72,16 @@ class WorkList {
  private:
   template <class Visit>
   void Walk(bool keep, Visit& visit) {
-    while (base::ListNode* const node = list_.First()) {
-      node->Unlink();
-      unvisited_.PushBack(*node);
-    }
-    while (base::ListNode* const node = unvisited_.First()) {
+    base::ListNode end;
+    list_.PushBack(end);
+    for (base::ListNode* node = list_.First(); node != &end; node = list_.First()) {
       node->Unlink();
       if (keep) list_.PushBack(*node);
-      visit(static_cast<Entry*>(node)->owner_);
+      if (!visit(static_cast<Entry*>(node)->owner_)) return;
     }
   }
 
   base::LinkedList list_;
-  base::LinkedList unvisited_;  // empty outside Walk()
 };
 
 }  // namespace martlet::jetstream

@@ -156,42 +156,50 @@ bool BlockFiles::Replace(uint64_t block, std::string_view text) {
 // Its content is another one from now on, or none.
 void BlockFiles::Close(uint64_t block) {
   if (read_block_ == block) read_block_ = 0;
-  if (read_block_ == 0) read_file_.reset();
+  readers_.erase(block);
   open_.erase(block);
 }
 
 bool BlockFiles::Remove(uint64_t block) {
   Close(block);
-  return disk_.Remove(SummaryPathOf(block)) && disk_.Remove(PathOf(block));
+  return disk_.Remove(SummaryPathOf(block)) && disk_.Discard(PathOf(block));
 }
 
-void BlockFiles::CloseReader() {
+void BlockFiles::CloseIdle() {
   read_block_ = 0;
-  read_file_.reset();
+  readers_.clear();
   std::string().swap(read_);
+  std::erase_if(open_, [](const auto& open) { return !open.second.lasting; });
 }
 
 std::string_view BlockFiles::Read(uint64_t block, uint64_t offset, size_t bytes) {
-  constexpr size_t kAhead = size_t{256} << 10;  // for those who read on and on
-  constexpr size_t kAlone = size_t{4} << 10;
-  const bool known = block == read_block_;
-  if (!known || offset < read_offset_ || offset + bytes > read_offset_ + read_.size()) {
-    const bool goes_on = known ? offset >= read_offset_ && offset <= read_offset_ + read_.size()
-                               : block > read_block_ && offset < kAlone;
-    if (!known) read_file_ = disk_.Open(PathOf(block), Disk::Mode::kExisting);
-    read_block_ = 0;
-    // A bad sector may lie in what is read ahead.
-    read_refused_ =
-        read_file_ == nullptr
-            ? !disk_.IsMissing(PathOf(block))
-            : !read_file_->Read(offset, std::max(bytes, goes_on ? kAhead : kAlone), read_) &&
-                  !read_file_->Read(offset, bytes, read_);
-    if (read_refused_) ++read_errors_;
-    if (read_refused_ || read_file_ == nullptr) return {};
-    read_block_ = block;
-    read_offset_ = offset;
-  }
+  const bool buffered = block == read_block_ && offset >= read_offset_ &&
+                        offset + bytes <= read_offset_ + read_.size();
+  if (!buffered && !Fill(block, offset, bytes)) return {};
   return std::string_view(read_).substr(offset - read_offset_, bytes);
+}
+
+bool BlockFiles::Fill(uint64_t block, uint64_t offset, size_t bytes) {
+  constexpr size_t kAheadMax = size_t{256} << 10;
+  // Reading ahead grows while it is of use, so that a lone get reads only its record.
+  const bool goes_on = block == read_block_
+                           ? offset >= read_offset_ && offset <= read_offset_ + 2 * read_.size()
+                           : block > read_block_ && offset < kPageBytes;
+  const size_t wanted = std::max(bytes, goes_on ? std::min(8 * read_.size(), kAheadMax) : 0);
+  if (readers_.size() == kOpenMax && !readers_.contains(block)) readers_.erase(readers_.begin());
+  std::unique_ptr<File>& file = readers_[block];
+  if (file == nullptr) file = disk_.Open(PathOf(block), Disk::Mode::kExisting);
+  // A bad sector may lie in what is read ahead.
+  read_refused_ = file == nullptr
+                      ? !disk_.IsMissing(PathOf(block))
+                      : !file->Read(offset, wanted, read_) && !file->Read(offset, bytes, read_);
+  if (read_refused_) ++read_errors_;
+  const bool filled = !read_refused_ && file != nullptr;
+  if (!filled) readers_.erase(block);
+  read_block_ = filled ? block : 0;
+  read_offset_ = offset;
+  if (on_read_) on_read_();
+  return filled;
 }
 
 }  // namespace martlet::store

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -72,8 +73,11 @@ class BlockFiles {
   bool read_refused() const { return read_refused_; }
   /// How many calls of Read() were refused.
   uint64_t read_errors() const { return read_errors_; }
-  /// Gives up the file and the buffer of the last Read().
-  void CloseReader();
+  /// It is called after each Read() that went to the disk.
+  void set_on_read(std::function<void()> on_read) { on_read_ = std::move(on_read); }
+  size_t buffer_bytes() const { return read_.capacity(); }
+  /// Frees the buffer of Read(), and closes the files that need no Sync().
+  void CloseIdle();
 
  private:
   struct Open {
@@ -86,6 +90,7 @@ class BlockFiles {
   std::string SummaryPathOf(uint64_t block) const;
   bool Release(uint64_t block);
   void Close(uint64_t block);
+  bool Fill(uint64_t block, uint64_t offset, size_t bytes);
 
   Disk& disk_;
   const std::string directory_;
@@ -95,8 +100,9 @@ class BlockFiles {
   std::map<uint64_t, Open> open_;  // written to since the last Sync(), and the last one
   bool new_names_ = false;
 
+  std::map<uint64_t, std::unique_ptr<File>> readers_;  // kOpenMax at most
+  std::function<void()> on_read_;
   // What was read last.
-  std::unique_ptr<File> read_file_;
   uint64_t read_block_ = 0;  // 0: none
   uint64_t read_offset_ = 0;
   std::string read_;

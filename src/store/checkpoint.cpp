@@ -7,15 +7,37 @@
 #include "store/journal.h"
 
 namespace martlet::store {
+namespace {
 
-// Little endian. The text stands behind it; what follows the text is of an older one.
+// Little endian. The change stands behind it.
+struct ChangeHead {
+  uint32_t checksum = 0;  // CRC-32C of the rest, seeded with the previous checksum
+  uint32_t bytes = 0;
+};
+
+std::vector<std::string> ReadChanges(std::string_view rest, uint32_t seed) {
+  std::vector<std::string> changes;
+  for (ChangeHead head; rest.size() >= sizeof head; seed = head.checksum) {
+    std::memcpy(&head, rest.data(), sizeof head);
+    if (head.bytes == 0 || head.bytes > rest.size() - sizeof head) break;
+    const std::string_view whole = rest.substr(0, sizeof head + head.bytes);
+    if (s2::ExtendCrc32c(seed, whole.substr(sizeof head.checksum)) != head.checksum) break;
+    changes.emplace_back(whole.substr(sizeof head));
+    rest.remove_prefix(whole.size());
+  }
+  return changes;
+}
+
+}  // namespace
+
+// Little endian. The text stands behind it, then its changes, then the remains of an older one.
 struct Checkpoint::Head {
   uint32_t checksum = 0;  // CRC-32C of all that follows it
   uint32_t bytes = 0;     // of the text
   uint64_t number = 0;
 };
 
-bool Checkpoint::Load(std::string& text) {
+bool Checkpoint::Load(std::string& text, std::vector<std::string>* changes) {
   constexpr size_t kBytesMax = size_t{1} << 30U;
   bool found = false;
   read_error_.clear();
@@ -40,6 +62,9 @@ bool Checkpoint::Load(std::string& text) {
     number_ = head.number;
     synced_ = copy;
     text = all.substr(sizeof head, head.bytes);
+    if (changes != nullptr) {
+      *changes = ReadChanges(std::string_view(all).substr(sizeof head + head.bytes), head.checksum);
+    }
   }
   return found && !refused();
 }
@@ -50,7 +75,44 @@ std::string Checkpoint::Encode(std::string_view text) {
   all += text;
   head.checksum = s2::ExtendCrc32c(0, std::string_view(all).substr(sizeof head.checksum));
   std::memcpy(all.data(), &head.checksum, sizeof head.checksum);
+  tail_ = {};
+  encoded_ = {
+      .copy = spare(), .text_bytes = all.size(), .offset = all.size(), .checksum = head.checksum};
   return all;
+}
+
+std::string Checkpoint::EncodeChange(std::string_view change) {
+  ChangeHead head = {.bytes = static_cast<uint32_t>(change.size())};
+  std::string all(reinterpret_cast<const char*>(&head), sizeof head);
+  all += change;
+  encoded_ = std::exchange(tail_, {});
+  encoded_.checksum =
+      s2::ExtendCrc32c(encoded_.checksum, std::string_view(all).substr(sizeof head.checksum));
+  encoded_.offset += all.size();
+  std::memcpy(all.data(), &encoded_.checksum, sizeof head.checksum);
+  return all;
+}
+
+bool Checkpoint::WriteEncoded(std::string_view bytes) {
+  const uint64_t offset = encoded_.offset - bytes.size();
+  const std::unique_ptr<File> file =
+      offset == 0 ? OpenSpare() : disk_.Open(PathOf(encoded_.copy), Disk::Mode::kExisting);
+  if (file == nullptr || !file->Write(offset, bytes)) return false;
+  tail_ = encoded_;
+  return true;
+}
+
+bool Checkpoint::TakesChange(bool journaled) const {
+  constexpr uint64_t kShortBytes = uint64_t{8} << 10;
+  return tail_.text_bytes > kShortBytes && tail_.offset < 2 * tail_.text_bytes &&
+         tail_.journaled == journaled;
+}
+
+bool Checkpoint::SaveChange(std::string_view change) { return WriteEncoded(EncodeChange(change)); }
+
+void Checkpoint::StageChange(std::string_view change) {
+  staged_ = EncodeChange(change);
+  journal_->Add(PathOf(encoded_.copy), encoded_.offset - staged_.size(), staged_, true);
 }
 
 std::unique_ptr<File> Checkpoint::OpenSpare() {
@@ -68,10 +130,11 @@ bool Checkpoint::NameSpare() {
 }
 
 bool Checkpoint::Save(std::string_view text, bool sync) {
-  if (sync && journal_ != nullptr && !journal_->Release(PathOf(spare()))) return false;
+  tail_ = {};
+  if (!sync) return WriteEncoded(Encode(text));
+  if (journal_ != nullptr && !journal_->Release(PathOf(spare()))) return false;
   const std::unique_ptr<File> file = OpenSpare();
   if (file == nullptr || !file->Write(0, Encode(text))) return false;
-  if (!sync) return true;
   if (!file->Sync() || !NameSpare()) return false;
   synced_ = spare();
   return true;
@@ -83,22 +146,30 @@ bool Checkpoint::SaveTwice(std::string_view text) {
 }
 
 bool Checkpoint::Stage(std::string_view text, Journal& journal) {
+  tail_ = {};
   if (refused() || (!exists_[spare()] && OpenSpare() == nullptr) || !NameSpare()) return false;
   journal_ = &journal;
   staged_ = Encode(text);
+  encoded_.journaled = true;
   journal.Add(PathOf(spare()), 0, staged_, true);
   return true;
 }
 
 bool Checkpoint::Apply() {
-  const std::unique_ptr<File> file = OpenSpare();
-  if (file == nullptr || !file->Write(0, std::exchange(staged_, {}))) return false;
-  synced_ = spare();
+  if (!WriteEncoded(std::exchange(staged_, {}))) return false;
+  synced_ = tail_.copy;
   return true;
 }
 
 // The older text goes first, so that a failure cannot bring it back.
-bool Checkpoint::Remove() { return disk_.Remove(PathOf(spare())) && disk_.Remove(PathOf(synced_)); }
+bool Checkpoint::Remove() {
+  tail_ = {};
+  for (const int copy : {spare(), synced_}) {
+    if (!disk_.Remove(PathOf(copy))) return false;
+    exists_[copy] = named_[copy] = false;
+  }
+  return true;
+}
 
 std::string_view Checkpoint::NameOf(std::string_view file) {
   if (!file.ends_with(".a") && !file.ends_with(".b")) return {};

@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "store/disk.h"
 
@@ -15,7 +16,10 @@ namespace martlet::store {
 class Journal;
 
 /// There are two files, each with a number and a checksum. The newest one that was synced is never
-/// written to.
+/// overwritten.
+///
+/// A long text can be followed by changes, so that a small change costs a small write. What they
+/// mean is up to the caller. They need store format 2.
 ///
 /// Thread: one.
 class Checkpoint {
@@ -24,7 +28,7 @@ class Checkpoint {
   Checkpoint(Disk& disk, std::string path) : disk_(disk), path_(std::move(path)) {}
 
   /// Returns the newest text that is whole. False: there is none, or it is refused().
-  bool Load(std::string& text);
+  bool Load(std::string& text, std::vector<std::string>* changes = nullptr);
   /// Whether Load() found a file that it could not read from the disk. Its `text` then is that of
   /// the other file, which may be outdated, and nothing can be saved.
   bool refused() const { return !read_error_.empty(); }
@@ -43,15 +47,32 @@ class Checkpoint {
   bool Apply();
   bool Remove();
 
+  /// Whether a change may be added instead of saving the whole text. It is false for a short text,
+  /// once the changes are as long as the text, after Load(), and after a failure.
+  bool TakesChange(bool journaled) const;
+  /// As Save() without a sync, and as Stage(). REQUIRES: TakesChange().
+  bool SaveChange(std::string_view change);
+  void StageChange(std::string_view change);
+
   /// The path of a checkpoint, if the name in a directory is that of one of its files.
   static std::string_view NameOf(std::string_view file);
 
  private:
   struct Head;
+  // The end of what this object has written last.
+  struct Tail {
+    int copy = 0;
+    uint64_t text_bytes = 0;  // 0: unknown
+    uint64_t offset = 0;
+    uint32_t checksum = 0;  // seeds the next change's, which rejects leftovers of older texts
+    bool journaled = false;
+  };
 
   std::string PathOf(int copy) const { return path_ + (copy == 0 ? ".a" : ".b"); }
   int spare() const { return 1 - synced_; }
   std::string Encode(std::string_view text);
+  std::string EncodeChange(std::string_view change);
+  bool WriteEncoded(std::string_view bytes);
   std::unique_ptr<File> OpenSpare();
   bool NameSpare();
 
@@ -59,6 +80,8 @@ class Checkpoint {
   const std::string path_;
   Journal* journal_ = nullptr;  // may have changes of the files
   std::string staged_;
+  Tail tail_;
+  Tail encoded_;  // becomes the tail when it is written
   std::string read_error_;
   uint64_t number_ = 0;
   int synced_ = 1;  // the copy that stays

@@ -52,6 +52,15 @@ class Disk {
   virtual bool Rename(const std::string& from, const std::string& to) = 0;
   /// A file or an empty directory. It is no error if there is none.
   virtual bool Remove(const std::string& path) = 0;
+  /// Remove() for a large file, or a directory with files. Only the name has to go before it
+  /// returns; freeing the space can take long, and may follow in the background.
+  virtual bool Discard(const std::string& path) {
+    // What cannot be listed is a file, or fails below.
+    for (const std::string& name : ReadDirectory(path).value_or(std::vector<std::string>())) {
+      Remove(std::string(path).append("/").append(name));
+    }
+    return Remove(path);
+  }
   /// The names in a directory. The list is empty if it is certain that there is no such directory.
   virtual std::optional<std::vector<std::string>> ReadDirectory(const std::string& path) = 0;
   /// Begins to sync these files in the background; missing ones are skipped. REQUIRES: FinishSync()

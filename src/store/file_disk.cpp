@@ -25,6 +25,7 @@
 #include "base/go_text.h"
 #include "base/guest.h"
 #include "store/foreign_files.h"
+#include "store/store_format.h"
 
 namespace martlet::store {
 namespace {
@@ -36,8 +37,6 @@ constexpr mode_t kFileMode = 0640;
 
 constexpr const char* kImported = "imported";
 constexpr const char* kReserve = "reserve";
-constexpr const char* kFormatFile = "format";
-constexpr std::string_view kFormat = "1\n";
 
 // With those above it, and so that they outlive the machine. Returns 0 or errno.
 int MakeLasting(const fs::path& directory) {
@@ -128,16 +127,20 @@ class FileDisk::OpenFile final : public File {
   bool Read(uint64_t offset, size_t bytes, std::string& out) override {
     const int fd = Acquire();
     if (fd < 0) return false;
-    struct stat status;
-    if (::fstat(fd, &status) != 0) return Fail("stat");
-    const auto size = static_cast<uint64_t>(status.st_size);
-    out.resize(std::min<uint64_t>(bytes, size - std::min(size, offset)));
+    // Callers that want a whole file ask for more than any has.
+    if (constexpr size_t kSmallBytes = size_t{1} << 20; bytes > kSmallBytes) {
+      struct stat status;
+      if (::fstat(fd, &status) != 0) return Fail("stat");
+      const auto size = static_cast<uint64_t>(status.st_size);
+      bytes = std::min<uint64_t>(bytes, size - std::min(size, offset));
+    }
+    out.resize(bytes);
     for (size_t at = 0; at < out.size();) {
       const ssize_t read =
           ::pread(fd, out.data() + at, out.size() - at, static_cast<off_t>(offset + at));
       if (read < 0 && errno == EINTR) continue;
       if (read < 0) return Fail("read");
-      if (read == 0) out.resize(at);  // somebody has shortened it
+      if (read == 0) out.resize(at);
       at += static_cast<size_t>(read);
     }
     return true;
@@ -239,10 +242,10 @@ absl::Status FileDisk::CheckFormat(const std::string& root) {
   if (!ReadIfPresent(kFormatFile, kBytesMax, text)) {
     return absl::UnavailableError("cannot read " + root + ": " + error());
   }
-  if (text == kFormat) return absl::OkStatus();
+  if (text == kFormatPlain || text == kFormatWithChanges) return absl::OkStatus();
   // The first format is the default, so a crash or a full disk may take the file.
   if (text.find_first_not_of('\0') == text.npos) {
-    if (const auto file = Open(kFormatFile, Mode::kNew)) (void)file->Write(0, kFormat);
+    if (const auto file = Open(kFormatFile, Mode::kNew)) (void)file->Write(0, kFormatPlain);
     return absl::OkStatus();
   }
   return absl::FailedPreconditionError(root + " has format " +
@@ -365,6 +368,11 @@ bool FileDisk::Remove(const std::string& path) {
   if (::unlinkat(directory_.get(), path.c_str(), 0) == 0 || errno == ENOENT) return true;
   return (errno == EISDIR && ::unlinkat(directory_.get(), path.c_str(), AT_REMOVEDIR) == 0) ||
          Fail("remove", path);
+}
+
+// A rename needs room in the directory, which a full disk may not have.
+bool FileDisk::Discard(const std::string& path) {
+  return MayWrite("remove", path) && (trash_.Take(path) || Disk::Discard(path));
 }
 
 std::optional<std::vector<std::string>> FileDisk::ReadDirectory(const std::string& path) {

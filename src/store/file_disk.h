@@ -17,6 +17,7 @@
 #include "store/descriptor_reserve.h"
 #include "store/disk.h"
 #include "store/file_cache.h"
+#include "store/trash.h"
 
 namespace martlet::store {
 
@@ -52,6 +53,7 @@ class FileDisk final : public Disk {
   bool SyncDirectory(const std::string& path) override;
   bool Rename(const std::string& from, const std::string& to) override;
   bool Remove(const std::string& path) override;
+  bool Discard(const std::string& path) override;
   std::optional<std::vector<std::string>> ReadDirectory(const std::string& path) override;
   void StartSync(std::vector<std::string> paths) override;
   bool FinishSync() override;
@@ -77,6 +79,7 @@ class FileDisk final : public Disk {
   const base::UniqueFd lock_;
   DescriptorReserve descriptors_;
   FileCache cache_;
+  Trash trash_{directory_.get(), descriptors_};
   std::string error_;
   int error_number_ = 0;
   DurableWrite durable_write_;

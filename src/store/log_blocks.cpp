@@ -60,6 +60,23 @@ bool LogBlocks::Advance(Place& place) const {
   return false;
 }
 
+LogBlocks::Place LogBlocks::Behind(uint64_t sequence) const {
+  const size_t at = BlockOf(sequence);
+  const LogBlock& block = *blocks_[at];
+  return {at, sequence == UINT64_MAX ? block.entries.size() : block.EntryFrom(sequence + 1)};
+}
+
+bool LogBlocks::Retreat(Place& place) const {
+  for (;;) {
+    const std::vector<LogEntry>& entries = blocks_[place.block]->entries;
+    while (place.entry > 0) {
+      if (entries[--place.entry].subject != 0) return true;
+    }
+    if (place.block == 0) return false;
+    place.entry = blocks_[--place.block]->entries.size();
+  }
+}
+
 uint64_t LogBlocks::SequenceAt(const Place& place) const {
   const LogBlock& block = *blocks_[place.block];
   return block.first + block.entries[place.entry].sequence;
@@ -116,7 +133,7 @@ bool LogBlocks::RemoveDoomed() {
 }
 
 bool LogBlocks::IsSparse(const LogBlock& block, uint64_t first_sequence) const {
-  if (block.bytes() <= PartBytes() || block.live_bytes >= block.bytes() / 2) return false;
+  if (!IsWasteful(block, in_memory() ? kPageBytes : PartBytes() / 2)) return false;
   if (&block != blocks_.front().get()) return true;
   // Where only the oldest messages go, the whole block will soon.
   const size_t left = block.entries.size() - block.EntryFrom(first_sequence);

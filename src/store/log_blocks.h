@@ -1,6 +1,7 @@
 // The blocks of a log.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -88,6 +89,10 @@ class LogBlocks {
   Place From(uint64_t sequence) const;
   /// Moves to the next message. False: there is none.
   bool Advance(Place& place) const;
+  /// The place behind all messages up to a sequence. REQUIRES: there is a block.
+  Place Behind(uint64_t sequence) const;
+  /// Moves to the previous message. False: there is none.
+  bool Retreat(Place& place) const;
   uint64_t SequenceAt(const Place& place) const;
   /// Valid until the next read or change. Empty if the disk has lost it.
   std::string_view RecordOf(const LogBlock& block, const LogEntry& entry) const;
@@ -106,7 +111,11 @@ class LogBlocks {
   /// Call it after a sync. False: the files may be back after a crash, and remain doomed.
   bool RemoveDoomed();
 
-  /// Whether Compact() is worth it. `first_sequence` is that of the log.
+  /// Whether Compact() would save more than half of the block, and more than `slack` bytes.
+  static bool IsWasteful(const LogBlock& block, uint64_t slack = kPageBytes) {
+    return block.bytes() - block.live_bytes > std::max(block.live_bytes, slack);
+  }
+  /// Whether that is worth it at once. `first_sequence` is that of the log.
   bool IsSparse(const LogBlock& block, uint64_t first_sequence) const;
   /// Moves the records that are left together. On damage or a disk error the block stays as it is.
   void Compact(LogBlock& block);
@@ -114,7 +123,7 @@ class LogBlocks {
   void Release(LogBlock& block);
 
  private:
-  // Smaller blocks are not compacted, and so much of the last one stays in memory for readers.
+  // Smaller files can wait for their compaction. So much of the last block stays in memory.
   size_t PartBytes() const { return BlockBytes() / 16; }
 
   BlockFiles* const files_;

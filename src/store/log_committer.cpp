@@ -22,7 +22,7 @@ void LogCommitter::OnBlockStarted() {
   std::erase(changed_, blocks_.back().first);
   if (blocks_.size() < 2) return;
   LogBlock& full = blocks_[blocks_.size() - 2];
-  if (!full.changed) blocks_.Release(full);
+  if (!full.changed) NoteWritten(full);
   full_.push_back(full.first);
 }
 
@@ -46,7 +46,9 @@ void LogCommitter::SaveReached() {
 bool LogCommitter::Commit(bool sync) {
   constexpr size_t kUntidyMax = 16;  // files that wait for a sync
   if (files_ == nullptr) return true;
-  sync |= blocks_.doomed() + full_.size() + sparse_.size() > kUntidyMax;
+  // No mark tells of the removals in a dropped block, so a kill would undo them while its file is
+  // there. And that may only go after a sync.
+  sync |= blocks_.doomed() > 0 || full_.size() + sparse_.size() + empty_.size() > kUntidyMax;
   return Conclude(WriteChanges(), sync) && (!sync || TidyUp());
 }
 
@@ -107,24 +109,40 @@ void LogCommitter::NoteWritten(LogBlock& block) {
   block.written = block.bytes();
   block.changed = block.lasting = false;
   blocks_.Release(block);
-  if (&block != &blocks_.back() &&
-      (block.messages == 0 || blocks_.IsSparse(block, state().first_sequence))) {
+  if (&block == &blocks_.back()) return;
+  if (block.messages == 0) {
+    empty_.push_back(block.first);
+  } else if (blocks_.IsSparse(block, state().first_sequence)) {
     sparse_.insert(block.first);
+  }
+}
+
+void LogCommitter::FindWaste(bool with_first) {
+  for (size_t at = 0; at + 1 < blocks_.size(); ++at) {
+    const LogBlock& block = blocks_[at];
+    if (block.messages == 0) {
+      empty_.push_back(block.first);
+    } else if ((at > 0 || with_first) && LogBlocks::IsWasteful(block)) {
+      sparse_.insert(block.first);
+    }
   }
 }
 
 // After a sync: what is removed or moved now is not needed for anything that could still be lost.
 bool LogCommitter::TidyUp() {
-  // One at a time: others wait.
-  if (!sparse_.empty()) {
-    LogBlock* const block = blocks_.Find(sparse_.extract(sparse_.begin()).value());
-    if (block != nullptr && block != &blocks_.back()) {
-      if (block->messages == 0) {
-        blocks_.Drop(blocks_.BlockOf(block->first));
-      } else if (blocks_.IsSparse(*block, state().first_sequence)) {
-        blocks_.Compact(*block);
-      }
-    }
+  const auto find_full = [&](uint64_t first) {
+    LogBlock* const block = blocks_.Find(first);
+    return block == nullptr || block == &blocks_.back() ? nullptr : block;
+  };
+  for (const uint64_t first : std::exchange(empty_, {})) {
+    const LogBlock* const block = find_full(first);
+    if (block != nullptr && block->messages == 0) blocks_.Drop(blocks_.BlockOf(first));
+  }
+  while (!sparse_.empty()) {
+    LogBlock* const block = find_full(sparse_.extract(sparse_.begin()).value());
+    if (block == nullptr) continue;
+    blocks_.Compact(*block);
+    break;  // one at a time: others wait
   }
   for (const uint64_t full : std::exchange(full_, {})) {
     const size_t at = blocks_.BlockOf(full);

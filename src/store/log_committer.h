@@ -37,6 +37,8 @@ class LogCommitter {
   /// The changes have an atomic batch, or a removal that a crash must not keep without its cause,
   /// such as the new value of a key.
   void RequireJournal() { needs_journal_ = true; }
+  /// Lists the full blocks that waste space for TidyUp(); the first only `with_first`.
+  void FindWaste(bool with_first);
   /// Call it before appending. Returns whether nothing was appended since the last sync.
   bool TakeSynced() { return std::exchange(is_synced_, false); }
   /// The blocks after this one were dropped.
@@ -51,6 +53,7 @@ class LogCommitter {
   bool TidyUp();
   void SaveReached();
   uint64_t committed() const { return committed_; }
+  bool is_untidy() const { return blocks_.doomed() + sparse_.size() + empty_.size() > 0; }
 
  private:
   const LogState& state() const { return index_.state(); }
@@ -67,6 +70,7 @@ class LogCommitter {
   uint64_t reached_ = 0;           // as SaveReached() has noted it
   std::vector<uint64_t> changed_;  // blocks, by their first sequences
   std::set<uint64_t> sparse_;      // blocks that may be worth a compaction
+  std::vector<uint64_t> empty_;    // blocks without messages
   std::vector<uint64_t> full_;     // blocks without a summary
   bool needs_journal_ = false;
   bool is_synced_ = true;

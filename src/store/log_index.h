@@ -1,16 +1,14 @@
-// Which messages a log has, by sequence, subject and time.
+// Which messages a log has, by sequence and subject.
 #pragma once
 
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <string>
 #include <string_view>
 #include <vector>
 
 #include "store/log_blocks.h"
 #include "store/record.h"
-#include "store/subject_filter.h"
 #include "store/subjects.h"
 
 namespace martlet::store {
@@ -60,6 +58,9 @@ class LogIndex {
     return Remove(sequence, [](const LogBlock&) {});
   }
 
+  /// Removes all messages and drops their blocks. REQUIRES: the last file has no message.
+  void Clear();
+
   /// Raises the last sequence and the last time to at least these.
   void Reach(uint64_t sequence, int64_t time_ns = INT64_MIN) {
     state_.last_sequence = std::max(state_.last_sequence, sequence);
@@ -80,11 +81,6 @@ class LogIndex {
   bool HasHeaders(uint64_t sequence) const;
   const Subject* SubjectOf(uint64_t sequence) const;
   int64_t FirstTime() const;
-  uint64_t Next(const SubjectFilter& filter, uint64_t from) const;
-  uint64_t Last(std::string_view filter, uint64_t up_to) const;
-  std::vector<uint64_t> LastOfEach(const std::vector<std::string>& filters, uint64_t up_to) const;
-  uint64_t Count(const SubjectFilter& filter, uint64_t from) const;
-  uint64_t FromTime(int64_t time_ns) const;
   std::vector<uint64_t> RemovedSequences() const;
 
  private:
@@ -95,11 +91,8 @@ class LogIndex {
                         (entry.subject & LogEntry::kHasHeaders) != 0);
   }
   LogBlock* Erase(uint64_t sequence);
-  void Forget(Subject& subject, uint64_t sequence);
   void MoveFirst();
   const LogEntry* Find(uint64_t sequence, const LogBlock** of = nullptr) const;
-  uint64_t NextOf(const Subject& subject, uint64_t from) const;
-  uint64_t LastOf(const Subject& subject, uint64_t up_to) const;
 
   LogBlocks& blocks_;
   LogState state_;

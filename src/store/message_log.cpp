@@ -116,20 +116,48 @@ bool MessageLog::Remove(uint64_t sequence, bool lasting) {
       committer_.OnChanged(block, lasting);
       committer_.RequireJournal();
     } else if (block.messages == 0) {
-      block.FreeRecords();
+      blocks_.Drop(blocks_.BlockOf(block.first));
     } else if (blocks_.IsSparse(block, state().first_sequence)) {
       blocks_.Compact(block);
     }
   });
 }
 
-uint64_t MessageLog::RemoveBelow(uint64_t sequence) {
-  uint64_t removed = 0;
-  while (state().messages > 0 && state().first_sequence < sequence) {
-    Remove(state().first_sequence);
-    ++removed;
+void MessageLog::RemoveBelow(uint64_t sequence) {
+  // A few marks are cheaper than a new file, and an open batch has to stay in its block.
+  constexpr uint64_t kFewMessages = 1024;
+  if (sequence <= state().last_sequence || batch_left_ > 0 ||
+      (blocks_.size() <= 1 && state().messages <= kFewMessages)) {
+    while (state().messages > 0 && state().first_sequence < sequence)
+      Remove(state().first_sequence);
+    return;
   }
-  return removed;
+  if (files_ != nullptr && !blocks_.back().entries.empty()) StartBlock();
+  index_.Clear();
+}
+
+void MessageLog::FindWaste(bool idle) {
+  if (files_ == nullptr || torn_ || blocks_.empty()) return;
+  // Only a full block can be compacted. The slack keeps a slow queue from changing files often.
+  const LogBlock& last = blocks_.back();
+  if (idle && last.first <= state().last_sequence &&
+      LogBlocks::IsWasteful(last, blocks_.BlockBytes() / 64)) {
+    StartBlock();
+  }
+  committer_.FindWaste(idle);
+}
+
+size_t MessageLog::CachedBytes() const {
+  if (files_ == nullptr) return 0;
+  return files_->buffer_bytes() + (blocks_.empty() ? 0 : blocks_.back().records.capacity());
+}
+
+void MessageLog::DropCache() {
+  if (files_ == nullptr) return;
+  files_->CloseIdle();
+  if (blocks_.empty() || blocks_.back().changed) return;
+  blocks_.back().begin = blocks_.back().bytes();
+  blocks_.back().FreeRecords();
 }
 
 bool MessageLog::CutBack() {

@@ -3,10 +3,12 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "store/block_files.h"
@@ -14,6 +16,7 @@
 #include "store/log_committer.h"
 #include "store/log_index.h"
 #include "store/log_recovery.h"
+#include "store/log_search.h"
 #include "store/record.h"
 #include "store/subject_filter.h"
 #include "store/subjects.h"
@@ -30,8 +33,8 @@ namespace martlet::store {
 /// On disk, each block is one file. Changes accumulate until Commit(). Removals are marked in the
 /// block's file, so each file fully describes its messages. Only the newest are in memory.
 ///
-/// This class decides which records go into which block. LogBlocks holds them, LogIndex finds them,
-/// LogCommitter writes them, and RecoverLog() reads them back.
+/// This class decides which records go into which block. LogBlocks holds them, LogIndex and
+/// LogSearch find them, LogCommitter writes them, and RecoverLog() reads them back.
 ///
 /// Thread:   one.
 /// Lifetime: views of messages are valid until the next one is read or changed.
@@ -57,6 +60,11 @@ class MessageLog {
   bool Apply(bool durable) { return committer_.Apply(durable); }
   /// Removes, summarizes and compacts files. False: removed messages may be back after a crash.
   bool TidyUp() { return committer_.TidyUp(); }
+  /// Whether TidyUp() has space to reclaim.
+  bool is_untidy() const { return committer_.is_untidy(); }
+  /// Looks for space that commits leave alone: in small blocks, and in those of an earlier run. An
+  /// `idle` log also gives up that of its first and last block. Commit afterwards if is_untidy().
+  void FindWaste(bool idle);
   /// Records the last committed sequence outside the blocks. Call it occasionally, after a sync.
   void SaveReached();
   /// The last sequence of the last successful Commit().
@@ -100,8 +108,8 @@ class MessageLog {
   /// Returns false if there is no such message. Without `lasting` it may reappear after a machine
   /// crash; use that for removals that are decided again after a restart.
   bool Remove(uint64_t sequence, bool lasting = true);
-  /// Removes all below a sequence. Returns their number.
-  uint64_t RemoveBelow(uint64_t sequence);
+  /// Removes all below a sequence. If that is all of them, it mostly does not visit them.
+  void RemoveBelow(uint64_t sequence);
 
   /// Finds nothing for sequence 0, a removed message or a future one, or if Has() reports a message
   /// that the disk has lost.
@@ -115,33 +123,41 @@ class MessageLog {
   bool read_refused() const { return files_ != nullptr && files_->read_refused(); }
   /// The number of such failures. See ReadCheck.
   uint64_t read_errors() const { return files_ == nullptr ? 0 : files_->read_errors(); }
-  /// Frees the file and the buffer that reading has taken.
-  void CloseReader() {
-    if (files_ != nullptr) files_->CloseReader();
-  }
+  /// The memory with copies of what the files have, and a call for whenever a read may add to it.
+  size_t CachedBytes() const;
+  void set_on_read(std::function<void()> on_read) { files_->set_on_read(std::move(on_read)); }
+  /// Frees that memory, and closes the files that need no sync.
+  void DropCache();
   /// Known without reading it.
   bool HasHeaders(uint64_t sequence) const { return index_.HasHeaders(sequence); }
 
   /// The first message from a sequence on that the filter wants. 0: there is none.
   uint64_t Next(const SubjectFilter& filter, uint64_t from) const {
-    return index_.Next(filter, from);
+    return search_.Next(filter, from);
+  }
+  /// Replaces `found` with the first `limit` of them, which is cheaper than one by one.
+  void Collect(const SubjectFilter& filter, uint64_t from, size_t limit,
+               std::vector<uint64_t>& found) const {
+    search_.Collect(filter, from, limit, found);
   }
   /// The last message up to a sequence on a subject or filter. 0: there is none.
   uint64_t Last(std::string_view filter, uint64_t up_to = UINT64_MAX) const {
-    return index_.Last(filter, up_to);
+    return search_.Last(filter, up_to);
   }
-  /// The last message up to a sequence of each subject that matches one of the filters, in order.
-  std::vector<uint64_t> LastOfEach(const std::vector<std::string>& filters,
-                                   uint64_t up_to = UINT64_MAX) const {
-    return index_.LastOfEach(filters, up_to);
+  /// The last message up to a sequence of each wanted subject, in order. It stops at `limit`.
+  std::vector<uint64_t> LastOfEach(const SubjectFilter& filter, uint64_t up_to = UINT64_MAX,
+                                   size_t limit = SIZE_MAX) const {
+    return search_.LastOfEach(filter, up_to, limit);
   }
   /// The number of messages from a sequence on.
   uint64_t Count(const SubjectFilter& filter, uint64_t from) const {
-    return index_.Count(filter, from);
+    return search_.Count(filter, from);
   }
   /// The first message that is not older. If there is none, the sequence behind the last. After a
   /// read error it may be an older one.
-  uint64_t FromTime(int64_t time_ns) const { return index_.FromTime(time_ns); }
+  uint64_t FromTime(int64_t time_ns) const { return search_.FromTime(time_ns); }
+  /// How many messages and subjects all searches have looked at.
+  uint64_t search_steps() const { return search_.steps(); }
 
   /// Gaps between the first message and the last.
   uint64_t removed() const {
@@ -161,6 +177,7 @@ class MessageLog {
   const std::unique_ptr<BlockFiles> files_;  // null: in memory
   LogBlocks blocks_;
   LogIndex index_;
+  LogSearch search_{blocks_, index_};
   LogCommitter committer_;
   uint64_t batch_left_ = 0;   // of a batch, which stays in one block
   bool needs_block_ = false;  // the end of the last block cannot be trusted

@@ -1,73 +1,114 @@
 #include "store/subjects.h"
 
-#include <algorithm>
-#include <cstring>
-#include <new>
-#include <utility>
+#include <string>
 
 #include "subject/subject.h"
 
 namespace martlet::store {
+namespace {
 
-Subject* Subjects::Find(std::string_view text) const {
-  if (latest_ != nullptr && latest_->text() == text) return latest_;
-  const auto found = by_text_.find(text);
-  if (found == by_text_.end()) return nullptr;
-  return latest_ = *found;
-}
-
-Subject& Subjects::Take(std::string_view text) {
-  if (latest_ != nullptr && latest_->text() == text) return *latest_;
-  const auto place = by_text_.lower_bound(text);
-  if (place != by_text_.end() && (*place)->text() == text) return *(latest_ = *place);
-  auto* const subject = new (::operator new(sizeof(Subject) + text.size())) Subject;
-  subject->text_bytes = static_cast<uint32_t>(text.size());
-  std::memcpy(reinterpret_cast<char*>(subject + 1), text.data(), text.size());
-  subject->serial = ++serials_;
-  if (free_ids_.empty()) {
-    subject->id = static_cast<uint32_t>(by_id_.size());
-    by_id_.push_back(subject);
-  } else {
-    subject->id = free_ids_.back();
-    free_ids_.pop_back();
-    by_id_[subject->id] = subject;
-  }
-  by_text_.insert(place, subject);
-  return *(latest_ = subject);
-}
-
-void Subjects::Erase(Subject& subject) {
-  by_text_.erase(&subject);
-  by_id_[subject.id] = nullptr;
-  free_ids_.push_back(subject.id);
-  if (latest_ == &subject) latest_ = nullptr;
-  subject.~Subject();
-  ::operator delete(&subject);
-}
-
-void Subjects::Clear() {
-  by_text_.clear();
-  for (Subject* const subject : std::exchange(by_id_, {nullptr})) {
-    if (subject == nullptr) continue;
-    subject->~Subject();
-    ::operator delete(subject);
-  }
-  free_ids_.clear();
-  latest_ = nullptr;
-}
-
-std::string_view Subjects::LiteralPrefix(std::string_view filter) {
+// What all subjects of a filter with wildcards begin with.
+std::string_view LiteralPrefix(std::string_view filter) {
   size_t end = 0;
   subject::ForEachToken(filter, [&](std::string_view token) {
     if (token == "*" || token == ">") return false;
-    end = static_cast<size_t>(token.data() + token.size() - filter.data());
+    end += token.size() + 1;
     return true;
   });
   return filter.substr(0, end);
 }
 
-bool Subjects::Matches(std::string_view filter, std::string_view subject) {
-  return filter.empty() || filter == subject || subject::Matches(filter, subject);
+// The lowest text above all that begin with `prefix`, which ends with a dot.
+std::string Behind(std::string_view prefix) {
+  std::string text(prefix);
+  ++text.back();
+  return text;
+}
+
+// `text` does not match. Returns the lowest later text that can, or nothing if any can.
+std::string NextCandidate(std::string_view filter, std::string_view text) {
+  for (size_t at = 0;;) {
+    const size_t filter_dot = filter.find('.');
+    const size_t dot = text.find('.', at);
+    const std::string_view wanted = filter.substr(0, filter_dot);
+    const bool is_last = filter_dot == filter.npos;
+    if (wanted != "*" && (is_last || wanted != text.substr(at, dot - at))) {
+      std::string candidate(text.substr(0, at));
+      candidate.append(wanted).append(is_last ? "" : ".");
+      if (candidate > text) return candidate;
+      return at == 0 ? std::string() : Behind(text.substr(0, at));
+    }
+    if (dot == text.npos) return {};
+    if (is_last) return Behind(text.substr(0, dot + 1));
+    filter.remove_prefix(filter_dot + 1);
+    at = dot + 1;
+  }
+}
+
+}  // namespace
+
+const Subject* Subjects::Find(std::string_view text) const {
+  if (IsLatest(text)) return &pool_[latest_];
+  const auto found = by_text_.find(text);
+  return found == by_text_.end() ? nullptr : &pool_[latest_ = *found];
+}
+
+uint32_t Subjects::AddMessage(std::string_view text, uint64_t sequence) {
+  if (!IsLatest(text)) {
+    const auto place = by_text_.lower_bound(text);
+    const bool known = place != by_text_.end() && pool_[*place].text() == text;
+    latest_ = known ? *place : *by_text_.insert(place, pool_.New(text));
+  }
+  pool_.AddMessage(latest_, sequence);
+  return latest_;
+}
+
+void Subjects::RemoveMessage(uint32_t id, uint64_t sequence) {
+  if (pool_[id].messages() > 1) return pool_.RemoveMessage(id, sequence);
+  by_text_.erase(by_text_.find(id));
+  pool_.Delete(id);
+  if (latest_ == id) latest_ = 0;
+}
+
+void Subjects::Clear() {
+  by_text_.clear();
+  pool_.Clear();
+  latest_ = 0;
+}
+
+bool Subjects::ForEachMatching(std::string_view filter, uint64_t& budget, Visit visit) const {
+  constexpr int kMissesBeforeSeek = 8;  // a seek costs about as much as that many steps
+  if (filter.empty()) filter = ">";
+  if (!subject::HasWildcard(filter)) {
+    if (budget == 0) return false;
+    --budget;
+    if (const Subject* const subject = Find(filter)) visit(*subject);
+    return true;
+  }
+  const std::string_view prefix = LiteralPrefix(filter);
+  int misses = 0;
+  for (auto at = by_text_.lower_bound(prefix); at != by_text_.end();) {
+    if (budget == 0) return false;
+    --budget;
+    const Subject& subject = pool_[*at];
+    ++at;
+    if (!subject.text().starts_with(prefix)) break;
+    if (subject::Matches(filter, subject.text())) {
+      if (!visit(subject)) break;
+      misses = 0;
+    } else if (++misses == kMissesBeforeSeek) {
+      misses = 0;
+      const std::string next = NextCandidate(filter, subject.text());
+      if (!next.empty()) at = by_text_.lower_bound(std::string_view(next));
+    }
+  }
+  return true;
+}
+
+void Subjects::ForEachFrom(std::string_view text, Visit visit) const {
+  for (auto at = by_text_.lower_bound(text); at != by_text_.end(); ++at) {
+    if (!visit(pool_[*at])) return;
+  }
 }
 
 }  // namespace martlet::store

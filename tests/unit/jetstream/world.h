@@ -25,7 +25,7 @@ class World final : public Host {
     std::string body;
   };
 
-  /// Of `sizes` those of the files count.
+  /// Of `sizes` those of the files and the cache count.
   explicit World(store::Disk* disk, Settings sizes = {}) : disk_(disk), sizes_(std::move(sizes)) {
     Start();
   }
@@ -43,7 +43,8 @@ class World final : public Host {
                                                             .max_store_bytes = int64_t{1} << 40},
                                                 .server_name = "w",
                                                 .block_bytes = sizes_.block_bytes,
-                                                .journal_file_bytes = sizes_.journal_file_bytes});
+                                                .journal_file_bytes = sizes_.journal_file_bytes,
+                                                .cache_bytes = sizes_.cache_bytes});
     const AccountLimits unlimited;
     engine_->SetAccounts({{subject::kGlobalAccount, "$G", &unlimited}});
     engine_->Load();
@@ -113,6 +114,7 @@ class World final : public Host {
   int64_t now_ns = int64_t{1'800'000'000} * kSecondNs;
   bool loops_back = false;  // the engine's messages reach its own subscriptions, as in the server
   bool congested = false;
+  uint64_t calls = 0;  // for the time and for subscribers
 
  private:
   void WorkIfWanted() {
@@ -131,12 +133,16 @@ class World final : public Host {
   }
   bool IsWanted(AccountId /*account*/, std::string_view /*subject*/, Audience /*audience*/,
                 std::string_view /*group*/) override {
+    ++calls;
     return listening_;
   }
   bool IsCongested() override { return congested; }
   void WantWork() override { wants_work_ = true; }
   void Report(base::LogLevel /*level*/, const std::string& line) override { log.push_back(line); }
-  int64_t Now() override { return now_ns; }
+  int64_t Now() override {
+    ++calls;
+    return now_ns;
+  }
 
   store::Disk* const disk_;
   const Settings sizes_;

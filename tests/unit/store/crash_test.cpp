@@ -3,6 +3,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include <gtest/gtest.h>
 
@@ -118,9 +119,11 @@ TEST(Crash, KeepsWhatWasCommitted) {
         } else if (what == 9) {
           ASSERT_EQ(log->Skip(1), ++newest.last);
         } else if (what == 10 && random.Below(6) == 0) {
-          log->RemoveBelow(newest.last);
-          newest.messages.erase(newest.messages.begin(), newest.messages.lower_bound(newest.last));
+          const uint64_t below = newest.last + random.Below(2);
+          log->RemoveBelow(below);
+          newest.messages.erase(newest.messages.begin(), newest.messages.lower_bound(below));
         } else {
+          if (random.Below(3) == 0) log->FindWaste(true);
           ASSERT_TRUE(commit());
           committed = newest;
         }
@@ -231,6 +234,40 @@ TEST(Crash, ALogTakesAtMostAFewTimesItsMessages) {
     ASSERT_TRUE(log->Commit(true));
   }
   EXPECT_LT(disk.bytes(), 4 * log->state().bytes + 16 * kBlockBytes);
+}
+
+// The text is a number, and each change is the next one.
+TEST(Crash, ACheckpointKeepsItsCommittedChanges) {
+  for (uint64_t seed = 1; seed <= Rounds(300U); ++seed) {
+    SimulatedDisk disk(seed);
+    base::Random random(seed);
+    int committed = 0;
+    int saved = 0;
+    for (int start = 0; start < 4; ++start) {
+      ASSERT_TRUE(Journal::Recover(disk));
+      Journal journal(disk, random.Next(), 8 * kPageBytes);
+      Checkpoint checkpoint(disk, "d/c");
+      std::string text;
+      std::vector<std::string> changes;
+      int found = checkpoint.Load(text, &changes) ? std::stoi(text) : 0;
+      for (const std::string& change : changes) ASSERT_EQ(std::stoi(change), ++found) << seed;
+      ASSERT_GE(found, committed) << seed;
+      ASSERT_LE(found, saved) << seed;
+      committed = saved = found;
+      disk.FailAfter(random.Below(150));
+      while (!disk.is_dead()) {
+        text = std::to_string(++saved);
+        if (checkpoint.TakesChange(true)) {
+          checkpoint.StageChange(text + std::string(size_t{1000} * random.Below(2), ' '));
+        } else if (!checkpoint.Stage(text + std::string(9000, ' '), journal)) {
+          continue;
+        }
+        if (journal.Commit() && checkpoint.Apply()) committed = saved;
+      }
+      disk.Crash();
+      disk.Heal();
+    }
+  }
 }
 
 TEST(Crash, ACheckpointIsOldOrNew) {

@@ -2,6 +2,7 @@
 test('store', executable('store_test',
   ['crash_test.cpp',
    'file_cache_test.cpp',
+   'log_search_test.cpp',
    'message_log_test.cpp'],
   dependencies: [tests_precompiled_dep, store_dep, gtest_dep],
   override_options: test_options),

@@ -66,7 +66,6 @@ TEST(MessageLog, AnswersLikeAList) {
   }
 }
 
-// Above Subject::kListedMax messages a subject knows only its ends, and has to search for new ones.
 TEST(MessageLog, KnowsTheEndsOfASubjectThatShrinks) {
   const SubjectFilter wanted(std::vector<std::string>{"a"});
   for (uint64_t seed = 1; seed <= 20; ++seed) {
@@ -74,7 +73,7 @@ TEST(MessageLog, KnowsTheEndsOfASubjectThatShrinks) {
     MessageLog log;
     uint64_t first = 1;
     uint64_t last = 0;
-    while (last < 2 * Subject::kListedMax) last = log.Append("a", "", "x", 1);
+    while (last < 600) last = log.Append("a", "", "x", 1);
     while (first < last) {
       ASSERT_TRUE(log.Remove(random.Below(2) == 0 ? first++ : last--));
       ASSERT_EQ(log.Next(wanted, 1), first);

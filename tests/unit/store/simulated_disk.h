@@ -42,6 +42,7 @@ class SimulatedDisk final : public Disk {
   bool is_dead() const { return calls_left_ == 0; }
   int64_t calls() const { return calls_; }
   int64_t syncs() const { return syncs_; }
+  uint64_t written() const { return written_; }
 
   /// Replaces all files by copies of those of another disk, synced or not as they are there.
   void CopyFiles(const SimulatedDisk& other) {
@@ -214,6 +215,7 @@ class SimulatedDisk final : public Disk {
       const uint64_t end = offset + bytes.size();
       if (end - std::min<uint64_t>(end, content_->text.size()) > disk_.FreeBytes()) return false;
       Content::Put(content_->text, offset, bytes);
+      disk_.written_ += bytes.size();
       content_->writes.emplace_back(offset, bytes);
       return true;
     }
@@ -256,6 +258,7 @@ class SimulatedDisk final : public Disk {
   int64_t calls_ = 0;
   int64_t once_at_ = -1;
   int64_t syncs_ = 0;
+  uint64_t written_ = 0;
   uint64_t capacity_ = UINT64_MAX;
   bool opens_ = true;
   Fault fault_;

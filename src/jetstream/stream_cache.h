@@ -1,0 +1,59 @@
+// One budget for what all streams keep in memory of their files.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+#include "base/linked_list.h"
+#include "base/timer_wheel.h"
+#include "store/message_log.h"
+
+namespace martlet::jetstream {
+
+/// Has logs drop their newest messages, read buffers and open files: the least recently used ones
+/// when the budget is exceeded, and any after kIdleMs without use.
+///
+/// Thread: that of the engine.
+/// Bound:  the budget, plus what one turn reads and writes: a view of a message must outlive the
+///         use of other logs, so nothing is dropped before Trim().
+class StreamCache {
+ public:
+  static constexpr uint64_t kIdleMs = 5000;
+
+  class Entry : public base::ListNode {
+   public:
+    Entry(StreamCache& cache, store::MessageLog& log) : cache_(cache), log_(log) {}
+    ~Entry() { cache_.bytes_ -= bytes_; }
+    Entry(const Entry&) = delete;
+    Entry& operator=(const Entry&) = delete;
+
+   private:
+    friend StreamCache;
+    StreamCache& cache_;
+    store::MessageLog& log_;
+    size_t bytes_ = 0;
+    uint64_t used_ms_ = 0;
+  };
+
+  StreamCache(base::TimerWheel& timers, size_t budget_bytes)
+      : timers_(timers), budget_bytes_(budget_bytes) {}
+
+  size_t bytes() const { return bytes_; }
+  /// The log has been read or written.
+  void Use(Entry& entry);
+  /// Call it when no view of a message is held.
+  void Trim();
+
+ private:
+  Entry* Oldest() { return static_cast<Entry*>(entries_.First()); }
+  void Drop(Entry& entry);
+  void OnTimer();
+
+  base::TimerWheel& timers_;
+  const size_t budget_bytes_;
+  size_t bytes_ = 0;
+  base::LinkedList entries_;  // the least recently used one first
+  base::Timer timer_ = base::Timer::Bind<&StreamCache::OnTimer>(this);
+};
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,34 @@
+// Removes the oldest messages of a stream, or of some of its subjects.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+
+namespace martlet::jetstream {
+
+class Stream;
+
+/// The messages that STREAM.PURGE removes.
+struct PurgeRequest {
+  using IsObject = void;
+  std::string filter;
+  uint64_t below = 0;  // a sequence
+  uint64_t keep = 0;   // the newest ones
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("filter", self.filter);
+    field("seq", self.below);
+    field("keep", self.keep);
+  }
+};
+
+/// As a job of the stream, which leaves later messages alone. `done` gets the number of removed
+/// messages, perhaps before this returns. It is not called if the stream is closed first.
+void PurgeInSlices(Stream& stream, const PurgeRequest& request, std::function<void(uint64_t)> done);
+
+/// For a purge that has to be committed together with the message that asks for it.
+void PurgeNow(Stream& stream, const PurgeRequest& request);
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,48 @@
+// One subject of a log.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include <absl/functional/function_ref.h>
+
+#include "store/sequence_set.h"
+
+namespace martlet::store {
+
+/// A subject and the sequences of its messages. Queries return 0 for "none".
+///
+/// Ownership: a SubjectPool's, which puts its text directly behind it. It is packed, because a
+///            bucket has millions.
+class [[gnu::packed]] Subject {
+ public:
+  std::string_view text() const { return {reinterpret_cast<const char*>(this + 1), text_bytes_}; }
+  uint64_t messages() const { return many_ ? set_->size() : only_ != 0 ? 1 : 0; }
+  uint64_t first() const { return many_ ? set_->first() : only_; }
+  uint64_t last() const { return many_ ? set_->last() : only_; }
+
+  uint64_t LastUpTo(uint64_t up_to) const {
+    return many_ ? set_->LastUpTo(up_to) : only_ <= up_to ? only_ : 0;
+  }
+  uint64_t CountFrom(uint64_t from) const {
+    return many_ ? set_->CountFrom(from) : only_ >= from ? 1 : 0;
+  }
+  /// In order, until `each` returns false.
+  void ForEachFrom(uint64_t from, absl::FunctionRef<bool(uint64_t)> each) const {
+    if (many_) return set_->ForEachFrom(from, each);
+    if (only_ >= from) each(only_);
+  }
+
+ private:
+  friend class SubjectPool;
+
+  union [[gnu::packed]] {
+    uint64_t only_ = 0;  // in a free slot: the next free one
+    SequenceSet* set_;
+  };
+  uint32_t text_bytes_ : 31 = 0;
+  uint32_t many_ : 1 = 0;
+};
+static_assert(sizeof(Subject) == 12);
+
+}  // namespace martlet::store

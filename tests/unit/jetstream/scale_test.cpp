@@ -1,0 +1,179 @@
+// Cost follows the work. These tests count steps and bytes, never time.
+#include <algorithm>
+#include <cstdint>
+#include <functional>
+#include <string>
+
+#include "one_stream.h"
+
+namespace martlet::jetstream {
+namespace {
+
+using testing::HasSubstr;
+
+class Scale : public OneStream {
+ protected:
+  const store::MessageLog& log() { return world().engine().FindAccount("$G")->Find("S")->log(); }
+  uint64_t Steps() { return world().engine().steps() + log().search_steps() + world().calls; }
+  uint64_t StepsOf(const std::function<void()>& job) {
+    const uint64_t before = Steps();
+    job();
+    return Steps() - before;
+  }
+  void Load(int messages, int subjects, const std::string& headers = "") {
+    for (int i = 0; i < messages; ++i) {
+      world().Publish("s." + std::to_string(i % subjects), "x", {}, headers);
+    }
+    world().Work();
+  }
+  // Runs timers and turns until all is done. Returns the most messages that went in one step.
+  uint64_t LargestRemoval() {
+    uint64_t largest = 0;
+    for (int quiet = 0; quiet < 100;) {
+      const uint64_t before = Stored();
+      world().wants_work() ? world().Turn() : world().Advance(kMillisecondNs);
+      largest = std::max(largest, before - Stored());
+      quiet = before == Stored() ? quiet + 1 : 0;
+    }
+    return largest;
+  }
+
+  static constexpr int kLong = 3 * kSliceSteps;
+};
+
+TEST_F(Scale, RequestsCostTheSameBesideTenTimesTheConsumersAndStreams) {
+  PutStream("CREATE", R"(,"retention":"interest","allow_rollup_hdrs":true,"allow_direct":true)");
+  int siblings = 0;
+  const auto steps_beside = [&](int wanted) {
+    for (; siblings < wanted; ++siblings) {
+      const std::string n = std::to_string(siblings);
+      TryConsumer(R"(,"filter_subject":"s.)" + n + R"(","deliver_subject":"d.)" + n + "\"",
+                  "c" + n);
+      Api("STREAM.CREATE.O" + n, R"({"name":"O)" + n + R"(","storage":"memory"})");
+      Api("STREAM.CREATE.M" + n,
+          R"({"name":"M)" + n + R"(","storage":"memory","mirror":{"name":"O)" + n + "\"}}");
+    }
+    Load(10 * siblings, siblings);
+    world().sent.clear();
+    return StepsOf([&] {
+      PutConsumer(R"(,"filter_subject":"s.a")");
+      Fill("aaa");
+      Fill("a", "Nats-Rollup: sub");
+      Fill("aa");
+      EXPECT_THAT(Pull("2"), testing::Not(testing::IsEmpty()));
+      world().engine().OnInterestChanged(subject::kGlobalAccount, "unrelated.*");
+      EXPECT_THAT(Api("STREAM.PURGE.S", R"({"filter":"s.a","keep":2})"), HasSubstr("\"purged\":1"));
+      EXPECT_THAT(Api("STREAM.NAMES", R"({"subject":"s.a"})"), HasSubstr("[\"S\"]"));
+      EXPECT_THAT(Api("CONSUMER.DELETE.S.c"), HasSubstr("true"));
+      EXPECT_THAT(Api("DIRECT.GET.S.s.a"), HasSubstr("404"));
+    });
+  };
+  const uint64_t few = steps_beside(15);
+  EXPECT_EQ(steps_beside(150), few);
+}
+
+TEST_F(Scale, APurgeOfEverythingVisitsNoMessage) {
+  PutStream("CREATE");
+  PutConsumer();
+  Load(5000, 50);
+  EXPECT_LT(StepsOf([&] { EXPECT_THAT(Api("STREAM.PURGE.S"), HasSubstr("\"purged\":5000")); }),
+            50U);
+  EXPECT_THAT(ConsumerInfo(), HasSubstr("\"num_pending\":0"));
+  disk().Crash();
+  Restart();
+  EXPECT_EQ(Stored(), 0U);
+  EXPECT_EQ(world().Ask("s.a", "x"), R"({"stream":"S","seq":5001})");
+}
+
+TEST_F(Scale, ALongPurgeLetsOthersInAndSparesTheirMessages) {
+  PutStream("CREATE");
+  PutConsumer();
+  Load(kLong, 7);
+  world().Publish("$JS.API.STREAM.PURGE.S", R"({"filter":"s.*","keep":3})", "purged");
+  world().Turn();
+  world().Publish("s.a", "x", "ack");
+  world().Turn();
+  EXPECT_EQ(world().TakeSent("ack").size(), 1U);
+  EXPECT_TRUE(world().TakeSent("purged").empty());
+  EXPECT_LE(LargestRemoval(), kSliceSteps);
+  EXPECT_THAT(world().TakeSent("purged").at(0).body, HasSubstr(std::to_string(kLong - 3)));
+  EXPECT_THAT(ConsumerInfo(), HasSubstr("\"num_pending\":4"));
+}
+
+TEST_F(Scale, APurgeIsAnsweredIfItsStreamIsDeleted) {
+  PutStream("CREATE", R"(,"storage":"memory")");
+  Load(kLong, 7);
+  world().Publish("$JS.API.STREAM.PURGE.S", R"({"filter":"s.*"})", "purged");
+  Api("STREAM.DELETE.S");
+  EXPECT_EQ(world().TakeSent("purged").size(), 1U);
+}
+
+TEST_F(Scale, LoweredLimitsAreEnforcedInSlices) {
+  PutStream("CREATE", R"(,"storage":"memory")");
+  Load(kLong, 7);
+  world().Publish("$JS.API.STREAM.UPDATE.S",
+                  R"({"name":"S","subjects":["s.*"],"storage":"memory","max_msgs_per_subject":2,
+                      "max_msgs":10})");
+  EXPECT_LE(LargestRemoval(), 2 * kSliceSteps);
+  EXPECT_EQ(Stored(), 10U);
+  EXPECT_EQ(log().subjects().size(), 7U);
+}
+
+TEST_F(Scale, MessagesExpireInSlices) {
+  PutStream("CREATE", R"(,"storage":"memory","max_age":1000000000)");
+  Load(kLong, 7);
+  world().now_ns += kSecondNs;
+  EXPECT_LE(LargestRemoval(), kSliceSteps);
+  EXPECT_EQ(Stored(), 0U);
+}
+
+TEST_F(Scale, TheBacklogOfADeletedConsumerGoesInSlices) {
+  PutStream("CREATE", R"(,"storage":"memory","retention":"interest")");
+  PutConsumer();
+  TryConsumer(R"(,"filter_subject":"s.0")", "other");
+  Load(kLong, 3);
+  world().Publish("$JS.API.CONSUMER.DELETE.S.c", "");
+  EXPECT_LE(LargestRemoval(), 2 * kSliceSteps);
+  EXPECT_EQ(Stored(), kSliceSteps);
+}
+
+TEST_F(Scale, AConfirmedAckWritesLittleBesideManyPendingOnes) {
+  PutStream("CREATE");
+  PutConsumer(R"(,"max_ack_pending":-1)");
+  Load(5000, 1);
+  Pull("5000");
+  Ack(1);
+  const uint64_t before = disk().written();
+  for (size_t i = 2; i <= 20; ++i) Ack(i);
+  EXPECT_LT(disk().written() - before, 2U << 20);  // mostly the zeros ahead of the journal
+  std::string format;
+  ASSERT_TRUE(disk().ReadIfPresent("format", 9, format));
+  EXPECT_EQ(format, "2\n");
+  disk().Crash();
+  Restart();
+  EXPECT_THAT(ConsumerInfo(), HasSubstr("\"num_ack_pending\":4980"));
+  Ack(21);
+  world().engine().Stop();
+  ASSERT_TRUE(disk().ReadIfPresent("format", 9, format));
+  EXPECT_EQ(format, "1\n");
+  for (const std::string& file : disk().Files()) {
+    if (file.find("consumer-") == file.npos) continue;
+    store::Checkpoint checkpoint(disk(), std::string(store::Checkpoint::NameOf(file)));
+    std::string text;
+    std::vector<std::string> changes;
+    ASSERT_TRUE(checkpoint.Load(text, &changes));
+    EXPECT_TRUE(changes.empty());
+  }
+}
+
+TEST_F(Scale, ARetryCostsNothingForOtherPendingMessages) {
+  PutStream("CREATE", R"(,"storage":"memory")");
+  PutConsumer(R"(,"max_ack_pending":-1)");
+  Load(3000, 1);
+  Pull("3001");
+  Ack(7, "-NAK 1s");
+  EXPECT_LT(StepsOf([&] { EXPECT_EQ(Delivered(1100), "x"); }), 50U);
+}
+
+}  // namespace
+}  // namespace martlet::jetstream
