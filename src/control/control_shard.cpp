@@ -488,7 +488,7 @@ void ControlShard::OnRecord(std::span<const char> record) {
       if (watchdog_.OnPulse()) notifier_.Send("WATCHDOG=1");
       return;
     case RecordKind::kSnapshot:
-      return inquiries_->OnPiece();
+      return inquiries_->OnPiece(*delivery::DecodePlain<shard::SnapshotRecord>(record).piece);
     case RecordKind::kCheckPassword:
       return passwords_->Ask(delivery::DecodePlain<session::CheckPasswordRecord>(record));
     case RecordKind::kLayerTask:

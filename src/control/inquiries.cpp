@@ -14,6 +14,7 @@ namespace martlet::control {
 namespace {
 
 constexpr char kTooMuch[] = "the monitor is busy, try again later\n";
+constexpr char kStreamsStalled[] = "JetStream does not answer, its disk may hang\n";
 
 template <class... Cases>
 struct Overloaded : Cases... {
@@ -55,7 +56,9 @@ Inquiries::Inquiries(shard::Shared& shared, io::Loop& loop, base::TimerWheel& ti
 void Inquiries::Close() {
   closed_ = true;
   pace_.Disarm();
-  work_.clear();
+  streams_timeout_.Disarm();
+  clients_.work.clear();
+  streams_.work.clear();
 }
 
 void Inquiries::ShowConfig(const session::ServerSettings& settings, std::string digest) {
@@ -84,7 +87,7 @@ void Inquiries::Ask(Asker& asker, std::string_view path_and_query) {
 void Inquiries::Answer(Asker& asker, monitor::Wish& wish) {
   const unsigned shards = shared_.interconnect.shards();
   // Not in the midst of an inquiry: its times are to agree with each other.
-  if (work_.empty()) unix_times_.Update(base::UnixNanoseconds(), loop_.Now());
+  if (clients_.work.empty()) unix_times_.Update(base::UnixNanoseconds(), loop_.Now());
   std::visit(
       Overloaded{
           [&](http::Response& answer) { asker.Respond(std::move(answer)); },
@@ -127,8 +130,9 @@ void Inquiries::Answer(Asker& asker, monitor::Wish& wish) {
 void Inquiries::AnswerWithStreams(Asker& asker, const monitor::StreamQuestion& question,
                                   bool needs_them, monitor::StreamsInquiry::Page page) {
   if (!needs_them || !settings_->options.jetstream.enabled) return asker.Respond(page(Look()));
-  Begin(asker, std::make_unique<monitor::StreamsInquiry>(question, shared_.placement.open_shards(),
-                                                         std::move(page)));
+  Begin(streams_, asker,
+        std::make_unique<monitor::StreamsInquiry>(question, shared_.placement.open_shards(),
+                                                  std::move(page)));
 }
 
 monitor::StreamTotals Inquiries::Streams() const {
@@ -152,52 +156,70 @@ monitor::StreamTotals Inquiries::Streams() const {
           .store_dir = jetstream_.store_dir + "/martlet"};
 }
 
-void Inquiries::Begin(Asker& asker, std::unique_ptr<monitor::Inquiry> inquiry) {
-  if (work_.size() >= kInquiriesMax || answer_bytes_ > kAnswerBytesMax) {
+void Inquiries::Begin(Queue& queue, Asker& asker, std::unique_ptr<monitor::Inquiry> inquiry) {
+  if (queue.work.size() >= kInquiriesMax || answer_bytes_ > kAnswerBytesMax) {
     return asker.Respond(http::TextResponse(503, kTooMuch));
   }
-  work_.push_back({&asker, std::move(inquiry)});
-  AskNext();
+  if (&queue == &streams_ && queue.piece_is_out && !streams_timeout_.armed()) {
+    return asker.Respond(http::TextResponse(503, kStreamsStalled));
+  }
+  queue.work.push_back({&asker, std::move(inquiry)});
+  AskNext(queue);
 }
 
 /// Goes on with the front of the work, unless a shard is at it.
-void Inquiries::AskNext() {
-  while (!piece_is_out_ && !work_.empty()) {
-    if (work_.front().asker == nullptr) {
-      work_.pop_front();
+void Inquiries::AskNext(Queue& queue) {
+  while (!queue.piece_is_out && !queue.work.empty()) {
+    if (queue.work.front().asker == nullptr) {
+      queue.work.pop_front();
       continue;
     }
-    if (const std::optional<unsigned> shard = work_.front().inquiry->Next(piece_)) {
-      asked_shard_ = *shard;
-      piece_is_out_ = true;
-      if (piece_.first) return SendPiece();
+    if (const std::optional<unsigned> shard = queue.work.front().inquiry->Next(queue.piece)) {
+      queue.asked_shard = *shard;
+      queue.piece_is_out = true;
+      if (&queue == &streams_) timers_.Arm(streams_timeout_, kStreamsTimeoutMs);
+      if (&queue == &streams_ || queue.piece.first) return SendPiece(queue);
       return timers_.Arm(pace_, 1);
     }
-    const Work done = std::move(work_.front());
-    work_.pop_front();
+    const Work done = std::move(queue.work.front());
+    queue.work.pop_front();
     done.asker->Respond(done.inquiry->Answer(Look()));
   }
 }
 
-void Inquiries::SendPiece() {
-  outbox_.SendPlain(asked_shard_, shard::SnapshotRecord{.piece = &piece_});
+void Inquiries::SendPiece(Queue& queue) {
+  outbox_.SendPlain(queue.asked_shard, shard::SnapshotRecord{.piece = &queue.piece});
 }
 
-void Inquiries::OnPiece() {
-  DCHECK(piece_is_out_);
-  piece_is_out_ = false;
+void Inquiries::OnPiece(const monitor::Piece& piece) {
+  Queue& queue = &piece == &streams_.piece ? streams_ : clients_;
+  DCHECK(queue.piece_is_out);
+  queue.piece_is_out = false;
+  if (&queue == &streams_) streams_timeout_.Disarm();
   if (closed_) return;
-  const Work& front = work_.front();
-  piece_.ShiftTimes(unix_times_.offset_ns());
-  if (front.asker != nullptr) front.inquiry->Take(piece_);
-  AskNext();
+  const Work& front = queue.work.front();
+  queue.piece.ShiftTimes(unix_times_.offset_ns());
+  if (front.asker != nullptr) front.inquiry->Take(queue.piece);
+  AskNext(queue);
+}
+
+void Inquiries::OnStreamsTimeout() {
+  while (!streams_.work.empty()) {
+    Asker* const asker = std::exchange(streams_.work.back().asker, nullptr);
+    const bool is_front = streams_.work.size() == 1;  // which stays until its piece is back
+    if (!is_front) streams_.work.pop_back();
+    if (asker != nullptr) asker->Respond(http::TextResponse(503, kStreamsStalled));
+    if (is_front) return;
+  }
 }
 
 void Inquiries::Forget(const Asker& asker) {
-  if (work_.empty()) return;
-  // The front one stays until its piece is back; the others make room.
-  if (work_.front().asker == &asker) work_.front().asker = nullptr;
-  std::erase_if(work_, [&](const Work& work) { return work.asker == &asker; });
+  for (std::deque<Work>* const work : {&clients_.work, &streams_.work}) {
+    if (work->empty()) continue;
+    // The front one stays until its piece is back; the others make room.
+    if (work->front().asker == &asker) work->front().asker = nullptr;
+    std::erase_if(*work, [&](const Work& one) { return one.asker == &asker; });
+  }
 }
 
 monitor::Totals Inquiries::Sums() const {

@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/clock.h"
@@ -37,6 +38,8 @@ class Asker {
 /// Answers from counters at once, or carries the pieces of an inquiry to the shards and back. Only
 /// one piece is active at a time, so questions take at most a part of one turn of one shard. The
 /// pieces of an inquiry are a millisecond apart, so that a shard has more time for its clients.
+/// JetStream's shard may hang with its disk, so it has a queue and a piece of its own, and a
+/// timeout.
 ///
 /// Ownership:  borrows the control shard's loop, timers and outbox.
 /// Thread:     the control shard's.
@@ -46,6 +49,7 @@ class Asker {
 class Inquiries {
  public:
   static constexpr size_t kInquiriesMax = 32;
+  static constexpr uint64_t kStreamsTimeoutMs = 5000;
   static constexpr size_t kAnswerBytesMax = size_t{64} << 20;
 
   Inquiries(shard::Shared& shared, io::Loop& loop, base::TimerWheel& timers,
@@ -57,7 +61,7 @@ class Inquiries {
   /// The asker no longer waits for an answer.
   void Forget(const Asker& asker);
   /// A shard has returned the piece.
-  void OnPiece();
+  void OnPiece(const monitor::Piece& piece);
   void Close();
 
   /// The server as it is now.
@@ -84,13 +88,25 @@ class Inquiries {
     std::unique_ptr<monitor::Inquiry> inquiry;
   };
 
+  struct Queue {
+    std::deque<Work> work;
+    monitor::Piece piece;       // while it is out, a shard has it
+    bool piece_is_out = false;  // ... or about to be sent
+    unsigned asked_shard = 0;
+  };
+
   void Answer(Asker& asker, monitor::Wish& wish);
-  void Begin(Asker& asker, std::unique_ptr<monitor::Inquiry> inquiry);
+  void Begin(Asker& asker, std::unique_ptr<monitor::Inquiry> inquiry) {
+    Begin(clients_, asker, std::move(inquiry));
+  }
+  void Begin(Queue& queue, Asker& asker, std::unique_ptr<monitor::Inquiry> inquiry);
   void AnswerWithStreams(Asker& asker, const monitor::StreamQuestion& question, bool needs_them,
                          monitor::StreamsInquiry::Page page);
   monitor::StreamTotals Streams() const;
-  void AskNext();
-  void SendPiece();
+  void AskNext(Queue& queue);
+  void SendPiece(Queue& queue);
+  void OnPace() { SendPiece(clients_); }
+  void OnStreamsTimeout();
   monitor::Totals Sums() const;
   std::vector<monitor::RouteLink> Links() const;
   void LookAtAccounts(monitor::ServerSnapshot& server) const;
@@ -112,11 +128,10 @@ class Inquiries {
   bool closed_ = false;
   size_t answer_bytes_ = 0;
 
-  std::deque<Work> work_;
-  monitor::Piece piece_;       // while it is out, a shard has it
-  bool piece_is_out_ = false;  // ... or about to be sent
-  unsigned asked_shard_ = 0;
-  base::Timer pace_ = base::Timer::Bind<&Inquiries::SendPiece>(this);
+  Queue clients_;
+  Queue streams_;
+  base::Timer pace_ = base::Timer::Bind<&Inquiries::OnPace>(this);
+  base::Timer streams_timeout_ = base::Timer::Bind<&Inquiries::OnStreamsTimeout>(this);
 };
 
 }  // namespace martlet::control

@@ -80,15 +80,15 @@ class Interconnect {
   void set_stream_shard(unsigned shard) {
     stream_shard_.store(uint64_t{1} << shard, std::memory_order_relaxed);
   }
-  /// A route of `shard` has changed the index. True: the shard has to send a RemoteInterestRecord;
-  /// false: its last one is still unread. Pairs with TakeRemoteChange(), after which the receiver
-  /// sees every change that sent no record.
-  bool NoteRemoteChange(unsigned shard) {
+  /// `shard` has changed the index and cannot say where. True: it has to send a
+  /// StreamInterestRecord without a text; false: its last one is still unread. Pairs with
+  /// TakeUntoldInterest(), after which the receiver sees every change that sent no record.
+  bool NoteUntoldInterest(unsigned shard) {
     const uint64_t bit = uint64_t{1} << shard;
-    return (remote_changes_.fetch_or(bit, std::memory_order_acq_rel) & bit) == 0;
+    return (untold_interest_.fetch_or(bit, std::memory_order_acq_rel) & bit) == 0;
   }
-  void TakeRemoteChange(unsigned shard) {
-    remote_changes_.fetch_and(~(uint64_t{1} << shard), std::memory_order_acq_rel);
+  void TakeUntoldInterest(unsigned shard) {
+    untold_interest_.fetch_and(~(uint64_t{1} << shard), std::memory_order_acq_rel);
   }
 
   /// Whether any filter ever had kCrowd subscriptions or more on this shard. If not, nobody has to
@@ -144,7 +144,7 @@ class Interconnect {
   alignas(128) std::atomic<uint64_t> interest_listeners_{0};
   std::atomic<uint64_t> crowded_{0};  // a bit for each shard; written once
   std::atomic<uint64_t> stream_shard_{0};
-  alignas(128) std::atomic<uint64_t> remote_changes_{0};
+  alignas(128) std::atomic<uint64_t> untold_interest_{0};
 };
 
 }  // namespace martlet::delivery

@@ -29,12 +29,31 @@ void Session::DropOutput() {
   if (closing_ && close_reason_ == CloseReason::kSlowConsumerPendingBytes) --core_.slow_outputs;
 }
 
-void Session::PauseForRings() {
+void Session::PauseForRings(bool is_route) {
   if ((waits_ & static_cast<uint8_t>(Wait::kRings)) != 0) return;
-  core_.waiting_for_rings.push_back(this);
+  core_.waiting_for_rings.push_back({this, core_.outbox.deferred(), is_route});
   Pause(Wait::kRings);
 }
 
-void Session::ForgetRings() { std::erase(core_.waiting_for_rings, this); }
+void Session::ForgetRings() {
+  std::erase_if(core_.waiting_for_rings, [&](const auto& wait) { return wait.session == this; });
+}
+
+void ShardCore::FlushOutbox() {
+  const ShardOutbox::Receivers before = outbox.blocked_receivers();
+  if (before == 0) return;
+  outbox.FlushWaiting();
+  const ShardOutbox::Receivers blocked = outbox.blocked_receivers();
+  if (!outbox.WatchStreams(timers.now()) && blocked == before) return;
+  const ShardOutbox::Receivers stalled =
+      outbox.streams_stalled() ? outbox.interconnect().stream_shard() : 0;
+  for (const RingWait& wait : std::exchange(waiting_for_rings, {})) {
+    if ((wait.receivers & blocked & ~(wait.is_route ? stalled : 0)) != 0) {
+      waiting_for_rings.push_back(wait);
+    } else {
+      wait.session->OnRingsFree();
+    }
+  }
+}
 
 }  // namespace martlet::delivery

@@ -50,7 +50,7 @@ struct WriteLimit {
 
 /// Why a session takes no input now.
 enum class Wait : uint8_t {
-  kRings = 1,    // the rings towards other shards are full
+  kRings = 1,    // a ring that it has sent to is full
   kStall = 2,    // a subscriber of its messages is slow
   kControl = 4,  // the control shard has to decide first
   kOthers = 8,   // it has had its share of the turn
@@ -86,7 +86,7 @@ class Session {
   /// It is to be called again when all has been sent, too.
   bool awaits_room() const { return awaits_room_; }
 
-  /// The rings towards other shards have room again.
+  /// The rings that it has waited for have room again.
   void OnRingsFree() { GoOn(Wait::kRings); }
   /// The socket missed the write deadline; `bytes` were in flight.
   void OnWriteDeadline(size_t chunks, size_t bytes);
@@ -203,7 +203,8 @@ class Session {
 
   /// A message did not fit into the ring of another shard. It waits, and so do the operations
   /// behind it, or a PONG would overtake it.
-  void PauseForRings();
+  /// Until the records that the outbox has just deferred are in their rings.
+  void PauseForRings(bool is_route = false);
   /// For a session that ends.
   void ForgetRings();
 

@@ -83,9 +83,17 @@ struct ShardCore {
   static constexpr uint64_t kShareSteps = Shares::kShareSteps;
   Shares shares;
 
-  std::vector<Session*> touched;                      // to be looked at when the turn ends
-  std::vector<Session*> waiting_for_rings;            // paused until the outbox is not blocked
-  absl::flat_hash_map<uint64_t, Recipient*> clients;  // by client id
+  std::vector<Session*> touched;  // to be looked at when the turn ends
+  struct RingWait {
+    Session* session;
+    ShardOutbox::Receivers receivers;
+    bool is_route;
+  };
+  std::vector<RingWait> waiting_for_rings;
+  /// Moves waiting records into their rings, and resumes the sessions that need not wait any
+  /// longer.
+  void FlushOutbox();
+  absl::flat_hash_map<uint64_t, Recipient*> clients;               // by client id
   absl::flat_hash_map<subject::RouteKey, RouteRecipient*> routes;  // the registered ones
 };
 

@@ -28,7 +28,7 @@ enum class RecordKind : uint8_t {
   kInterest,   // the interest of the sending shard's clients has changed
   kBarrier,    // a client asks whether all of that is known to other servers
   kBarrierDone,
-  kRemoteInterest,  // the interest behind the sending shard's routes has changed
+  kStreamInterest,  // for JetStream's shard: the subscribers of a filter have changed
   // The rest is between the shards and the control shard (shard/control_messages.h).
   kAdopt,
   kListen,
@@ -139,10 +139,12 @@ struct InterestRecord {
   subject::Filter* filter = nullptr;
 };
 
-/// For JetStream's shard. One stands for any number of changes: see Interconnect::NoteRemoteChange.
-struct RemoteInterestRecord {
-  RecordKind kind = RecordKind::kRemoteInterest;
+/// For JetStream's shard: the subscribers of a filter have changed. Its text follows. Without a
+/// text it stands for any number of filters: see Interconnect::NoteUntoldInterest.
+struct StreamInterestRecord {
+  RecordKind kind = RecordKind::kStreamInterest;
   uint8_t shard = 0;
+  subject::AccountId account = subject::kGlobalAccount;
 };
 
 /// See Barriers.

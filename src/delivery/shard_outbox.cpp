@@ -1,5 +1,7 @@
 #include "delivery/shard_outbox.h"
 
+#include <cstring>
+
 #include "base/check.h"
 
 namespace martlet::delivery {
@@ -64,9 +66,38 @@ void ShardOutbox::Send(unsigned to, const MessageRecord& record) {
       return;
     }
   }
-  std::string& copy = waiting_[to].emplace_back(bytes, '\0');
+  Defer(to, record);
+}
+
+void ShardOutbox::Defer(unsigned to, const MessageRecord& record) {
+  const bool pauses = !streams_stalled_ || !IsStreams(to) || record.origin != Origin::kRoute;
+  std::string copy(record.EncodedBytes(), '\0');
   record.Encode(copy.data());
-  ++waiting_records_;
+  if (!pauses && stream_bytes_ >= kStalledBytesMax) {
+    dropped_ += record.message.count;
+    return DiscardRecord(copy);
+  }
+  if (IsStreams(to)) stream_bytes_ += copy.size() + BurdenOf(copy);
+  waiting_[to].push_back(std::move(copy));
+  blocked_ |= BitOf(to);
+  if (pauses) deferred_ |= BitOf(to);
+}
+
+void ShardOutbox::TellStreams(subject::AccountId account, std::string_view filter) {
+  constexpr size_t kFilterBytesMax = 256;
+  if (interconnect_.stream_shard() == 0) return;
+  const auto to = static_cast<unsigned>(__builtin_ctzll(interconnect_.stream_shard()));
+  const StreamInterestRecord record = {.shard = static_cast<uint8_t>(self_), .account = account};
+  char* const room = waiting_[to].empty() && filter.size() <= kFilterBytesMax
+                         ? Prepare(to, sizeof record + filter.size(), 0)
+                         : nullptr;
+  if (room != nullptr) {
+    std::memcpy(room, &record, sizeof record);
+    filter.copy(room + sizeof record, filter.size());
+    interconnect_.ring(self_, to).Commit();
+  } else if (interconnect_.NoteUntoldInterest(self_)) {
+    SendPlain(to, record);
+  }
 }
 
 void ShardOutbox::SendBytes(unsigned to, std::span<const char> record) {
@@ -78,11 +109,16 @@ void ShardOutbox::SendBytes(unsigned to, std::span<const char> record) {
     }
   }
   waiting_[to].emplace_back(record.data(), record.size());
-  ++waiting_records_;
+  blocked_ |= BitOf(to);
+  if (IsStreams(to)) {
+    stream_bytes_ += record.size();
+  } else {
+    deferred_ |= BitOf(to);
+  }
 }
 
 void ShardOutbox::FlushWaiting() {
-  if (waiting_records_ == 0) return;
+  if (std::exchange(blocked_, 0) == 0) return;
   for (unsigned to = 0; to < waiting_.size(); ++to) {
     std::deque<std::string>& queue = waiting_[to];
     while (!queue.empty()) {
@@ -91,10 +127,21 @@ void ShardOutbox::FlushWaiting() {
       if (room == nullptr) break;
       record.copy(room, record.size());
       interconnect_.ring(self_, to).Commit();
+      if (IsStreams(to)) {
+        stream_bytes_ -= record.size() + BurdenOf(record);
+        stream_stuck_ms_ = 0;
+        streams_stalled_ = false;
+      }
       queue.pop_front();
-      --waiting_records_;
     }
+    if (!queue.empty()) blocked_ |= BitOf(to);
   }
+}
+
+bool ShardOutbox::WatchStreams(uint64_t now_ms) {
+  if (stream_bytes_ == 0 || streams_stalled_) return false;
+  if (stream_stuck_ms_ == 0) stream_stuck_ms_ = now_ms + 1;
+  return streams_stalled_ = now_ms + 1 >= stream_stuck_ms_ + kStalledMs;
 }
 
 }  // namespace martlet::delivery

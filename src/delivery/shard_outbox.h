@@ -4,6 +4,8 @@
 #include <cstddef>
 #include <deque>
 #include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/fence.h"
@@ -15,9 +17,13 @@ namespace martlet::delivery {
 /// One member's side of the interconnect.
 ///
 /// A record that finds its ring full, or too much work for the receiver on the way, goes to a queue
-/// of this member, in order, and the publisher that sent it is to be paused until blocked() is
-/// over: so the queue holds at most the records of one operation or run for each connection of the
-/// shard, and what other shards send back meanwhile.
+/// of this member, in order. The connection that sent it is to be paused until that queue is empty
+/// (see deferred()): so it holds at most the records of one operation or run for each connection of
+/// the shard, and what other shards send back meanwhile.
+///
+/// JetStream's shard may hang with its disk, and only its publishers may wait for that. A route
+/// also carries other traffic, so once that shard has taken nothing for kStalledMs, messages of
+/// routes queue up without a pause, and beyond kStalledBytesMax they are dropped.
 ///
 /// Thread: its member's, always.
 class ShardOutbox {
@@ -25,6 +31,12 @@ class ShardOutbox {
   /// The burden (see BurdenOf) on its way to one receiver, at most, give or take one message: bytes
   /// of shared payload, or copies for 2 ms.
   static constexpr uint64_t kBurdenMax = uint64_t{4} << 20;
+
+  static constexpr uint64_t kStalledMs = 50;
+  static constexpr size_t kStalledBytesMax = size_t{32} << 20;
+
+  /// A bit for each receiver. With 64 shards, the control shard shares that of shard 0.
+  using Receivers = uint64_t;
 
   ShardOutbox(Interconnect& interconnect, unsigned self);
   ~ShardOutbox();
@@ -36,6 +48,10 @@ class ShardOutbox {
   void SendPlain(unsigned to, const Record& record) {
     SendBytes(to, {reinterpret_cast<const char*>(&record), sizeof record});
   }
+
+  /// Tells JetStream's shard, if there is one, that the subscribers of a filter have changed. What
+  /// does not fit into the ring is merged into one record for all filters.
+  void TellStreams(subject::AccountId account, std::string_view filter);
 
   /// The largest record that is guaranteed to fit eventually.
   size_t record_bytes_max() const { return interconnect_.record_bytes_max(); }
@@ -53,8 +69,19 @@ class ShardOutbox {
 
   /// Moves waiting records into their rings as far as they fit.
   void FlushWaiting();
-  /// True while records wait for room; their publishers must not go on.
-  bool blocked() const { return waiting_records_ != 0; }
+  /// True while records wait for room.
+  bool blocked() const { return blocked_ != 0; }
+  Receivers blocked_receivers() const { return blocked_; }
+  /// The receivers for which records have begun to wait since ClearDeferred(). Their sender must
+  /// not go on.
+  Receivers deferred() const { return deferred_; }
+  void ClearDeferred() { deferred_ = 0; }
+
+  /// Call it after FlushWaiting(). Returns whether streams_stalled() has become true.
+  bool WatchStreams(uint64_t now_ms);
+  bool streams_stalled() const { return streams_stalled_; }
+  /// The number of dropped messages since the last call.
+  uint64_t TakeDropped() { return std::exchange(dropped_, 0); }
 
   /// Before another shard's roster is read; see Interconnect::picks.
   void NotePick(uint64_t filter_class) {
@@ -73,7 +100,7 @@ class ShardOutbox {
       if (to == self_ || !interconnect_.ring(self_, to).Publish()) continue;
       if (interconnect_.TakeSleeper(to)) wake(to);
     }
-    if (picks_ != 0 && !blocked()) {
+    if (picks_ != 0 && (blocked_ & ~interconnect_.stream_shard()) == 0) {
       picks_ = 0;
       interconnect_.picks(self_).store(0, std::memory_order_release);
     }
@@ -116,14 +143,24 @@ class ShardOutbox {
     SharedPayload* payload;
     base::KeptMemory* memory;
   };
+  static Receivers BitOf(unsigned member) { return Receivers{1} << member % 64; }
+  bool IsStreams(unsigned member) const {
+    return member != interconnect_.control() && BitOf(member) == interconnect_.stream_shard();
+  }
   void TakeBackLent();
+  void Defer(unsigned to, const MessageRecord& record);
   void SendBytes(unsigned to, std::span<const char> record);
   char* Prepare(unsigned to, size_t record_bytes, size_t burden);
 
   Interconnect& interconnect_;
   const unsigned self_;
   std::vector<std::deque<std::string>> waiting_;  // by receiver
-  size_t waiting_records_ = 0;
+  Receivers blocked_ = 0;
+  Receivers deferred_ = 0;
+  size_t stream_bytes_ = 0;       // that wait for JetStream's shard, with shared payloads
+  uint64_t stream_stuck_ms_ = 0;  // since when it has taken none of them, plus 1; 0: unknown
+  bool streams_stalled_ = false;
+  uint64_t dropped_ = 0;
   uint64_t picks_ = 0;  // this member's copy of Interconnect::picks
   std::vector<Lent> lent_;
   uint64_t shared_bytes_held_ = 0;

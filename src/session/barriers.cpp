@@ -18,8 +18,10 @@ void Barriers::Begin(const Message& message, const ClientSession& client) {
                      .shards_missing = 0,
                      .routes = 0};
   if (requests_.size() >= kWaitingMax) return Answer(request, false);
+  delivery::Interconnect& interconnect = context_.outbox.interconnect();
   const subject::ShardSet shards =
-      context_.outbox.interconnect().interest_listeners().load(std::memory_order_relaxed);
+      interconnect.interest_listeners().load(std::memory_order_relaxed) &
+      ~interconnect.stream_shard();
   request.shards_missing = static_cast<uint32_t>(__builtin_popcountll(shards));
   if (request.shards_missing == 0) return Answer(request, true);
   const uint64_t id = ++last_id_;

@@ -66,7 +66,7 @@ void ClientPublisher::Publish(const proto::Op& op) {
 }
 
 bool ClientPublisher::MayGoOn() const {
-  return !client_.paused() && !client_.closing() && !context_.outbox.blocked() &&
+  return !client_.paused() && !client_.closing() && context_.outbox.deferred() == 0 &&
          context_.cache.stats().steps <= match_steps_max_;
 }
 

@@ -173,6 +173,7 @@ proto::ParserLimits ClientSession::parser_limits() const {
 
 void ClientSession::Process() {
   proto::Op op;
+  context().outbox.ClearDeferred();
   while (!paused() && !closing()) {
     switch (input_.parser().Next(parser_limits(), op)) {
       case proto::ClientParser::Result::kOp:
@@ -197,13 +198,13 @@ void ClientSession::Execute(const proto::Op& op) {
     case proto::OpKind::kHpub:
       last_input_ns_ = context().now_ns;
       ClientPublisher(*this, input_).Publish(op);
-      if (context().outbox.blocked()) [[unlikely]]
+      if (context().outbox.deferred() != 0) [[unlikely]]
         PauseForRings();
       return;
     case proto::OpKind::kSub:
       last_input_ns_ = context().now_ns;
       if (ClientSubscriber(*this).Subscribe(op, input_.parser().rest()) &&
-          context().outbox.blocked())
+          context().outbox.deferred() != 0)
         PauseForRings();
       return;
     case proto::OpKind::kUnsub:
@@ -240,6 +241,7 @@ void ClientSession::Trace(const proto::Op& op) const {
 void ClientSession::OnPing() {
   // PONG promises that what others published before it came has been put on its way to this client.
   context().drain_inbound();
+  context().outbox.ClearDeferred();  // of others
   if (Logs(LogLevel::kTrace)) Log(LogLevel::kTrace, TraceOut("PONG"));
   SendLine("PONG\r\n");
   if (admission_.connected()) informer_.OnPongSent(*this);

@@ -40,6 +40,10 @@ void LocalInterest::Announce(Filter& filter) {
       context_.outbox.interconnect().interest_listeners().load(std::memory_order_relaxed);
   for (ShardSet left = listeners; left != 0; left &= left - 1) {
     const auto to = static_cast<unsigned>(__builtin_ctzll(left));
+    if (ShardSet{1} << to == context_.outbox.interconnect().stream_shard()) {
+      if (to != context_.shard) context_.outbox.TellStreams(filter.account(), filter.text());
+      continue;
+    }
     subject::SubjectIndex::Pin(filter);
     if (to != context_.shard) {
       context_.outbox.SendPlain(to, InterestRecord{RecordKind::kInterest, &filter});

@@ -1,5 +1,7 @@
 #include "session/remote_interest.h"
 
+#include <string>
+
 #include "base/check.h"
 #include "delivery/accounts.h"
 
@@ -29,7 +31,7 @@ bool RemoteInterest::Add(AccountId account, std::string_view subject, std::strin
   }
   sum.Add(subject, queue, weight);
   set.insert(&index_.AddRemote(shard_, account, subject, queue, route_, weight));
-  NotifyStreams();
+  outbox_.TellStreams(account, subject);
   return true;
 }
 
@@ -49,16 +51,16 @@ void RemoteInterest::Drop(Filter& filter) {
   sum->second.Remove(filter.text(), filter.queue(), filter.weight());
   if (sum->second.filters() == 0) sums_.erase(sum);
   doubtful_.erase(&filter);
-  index_.RemoveRemote(shard_, filter);
-  NotifyStreams();
+  Withdraw(filter);
 }
 
-void RemoteInterest::NotifyStreams() {
-  Interconnect& interconnect = outbox_.interconnect();
-  const subject::ShardSet streams = interconnect.stream_shard();
-  if (streams == 0 || !interconnect.NoteRemoteChange(shard_)) return;
-  outbox_.SendPlain(static_cast<unsigned>(__builtin_ctzll(streams)),
-                    delivery::RemoteInterestRecord{.shard = static_cast<uint8_t>(shard_)});
+// The text is copied first, because the filter may not outlive its removal.
+void RemoteInterest::Withdraw(Filter& filter) {
+  if (outbox_.interconnect().stream_shard() == 0) return index_.RemoveRemote(shard_, filter);
+  const AccountId account = filter.account();
+  const std::string text(filter.text());
+  index_.RemoveRemote(shard_, filter);
+  outbox_.TellStreams(account, text);
 }
 
 size_t RemoteInterest::RemoveDoubtful(AccountId account) {

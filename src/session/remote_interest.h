@@ -57,9 +57,8 @@ class RemoteInterest {
         continue;
       }
       if (!more()) return false;
-      index_.RemoveRemote(shard_, **next_++);  // stays in the table, which is not searched any more
+      Withdraw(**next_++);  // stays in the table, which is not searched any more
       ++withdrawn_;
-      NotifyStreams();
     }
   }
   /// Removes the filters for which `gone(filter)` is true; returns their number.
@@ -130,7 +129,7 @@ class RemoteInterest {
   using Set = base::SpreadSet<subject::Filter*, Hash, Equal>;
   Set& SetOf(std::string_view queue) { return queue.empty() ? plain_ : groups_; }
   void Drop(subject::Filter& filter);
-  void NotifyStreams();
+  void Withdraw(subject::Filter& filter);
 
   subject::SubjectIndex& index_;
   delivery::ShardOutbox& outbox_;

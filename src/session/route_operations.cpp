@@ -59,6 +59,7 @@ proto::RouteParserLimits RouteSession::parser_limits() const {
 
 void RouteSession::Process() {
   RouteOp op;
+  context().outbox.ClearDeferred();
   while (!paused() && !closing() && MayCome()) {
     switch (input_.parser().Next(parser_limits(), op)) {
       case proto::RouteParser::Result::kOp:
@@ -89,8 +90,8 @@ void RouteSession::Execute(const RouteOp& op) {
     case RouteOpKind::kHmsg:
     case RouteOpKind::kLmsg:
       OnMessage(op);
-      if (context().outbox.blocked()) [[unlikely]]
-        PauseForRings();
+      if (context().outbox.deferred() != 0) [[unlikely]]
+        PauseForRings(true);
       return;
     case RouteOpKind::kRoutedSub:
     case RouteOpKind::kRoutedUnsub:
@@ -190,7 +191,7 @@ void RouteSession::OnMessage(const RouteOp& op) {
   });
   // One message for thousands of groups is as much work as a run.
   if (Logs(LogLevel::kTrace) || op.queues.size() > kQueuesOfRunBytesMax) return;
-  while (!paused() && !closing() && !context().outbox.blocked()) {
+  while (!paused() && !closing() && context().outbox.deferred() == 0) {
     const proto::PubRun run = input_.parser().TakeRun(kRoutedRunBytesMax);
     if (run.count == 0) return;
     message.payload = {run.payload, message.payload.size()};

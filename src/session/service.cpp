@@ -29,7 +29,7 @@ Subscription& Service::SubscribePrivately(AccountId account, std::string_view su
 Subscription& Service::Add(AccountId account, std::string_view subject, std::string_view queue,
                            std::string_view sid) {
   Subscription* const subscription = Subscription::Create(recipient_, sid);
-  subscriptions_.push_back(subscription);
+  subscriptions_.insert(subscription);
   context_.index.Add(context_.shard, account, subject, queue, *subscription);
   context_.delivery->queue_members().List(*subscription);
   context_.interest->OnAdded(*subscription->filter);
@@ -37,14 +37,14 @@ Subscription& Service::Add(AccountId account, std::string_view subject, std::str
 }
 
 void Service::Unsubscribe(Subscription& subscription) {
-  std::erase(subscriptions_, &subscription);
+  subscriptions_.erase(&subscription);
   context_.delivery->queue_members().Remove(subscription);
   context_.interest->OnRemoved(context_.index.RemoveAndPin(context_.shard, subscription));
   Subscription::Destroy(&subscription);
 }
 
 void Service::UnsubscribeAll() {
-  while (!subscriptions_.empty()) Unsubscribe(*subscriptions_.back());
+  for (Subscription* const one : std::exchange(subscriptions_, {})) Unsubscribe(*one);
 }
 
 void Service::WantWork() {

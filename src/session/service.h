@@ -3,7 +3,8 @@
 
 #include <string>
 #include <string_view>
-#include <vector>
+
+#include <absl/container/flat_hash_set.h>
 
 #include "delivery/message.h"
 #include "delivery/service_recipient.h"
@@ -59,7 +60,7 @@ class Service : public delivery::MessageHandler {
                   std::string_view headers, std::string_view body);
 
   delivery::ServiceRecipient recipient_;
-  std::vector<Subscription*> subscriptions_;
+  absl::flat_hash_set<Subscription*> subscriptions_;
   bool wants_work_ = false;
   std::string payload_;
   std::string header_size_;

@@ -25,6 +25,7 @@ using delivery::RecordKind;
 constexpr size_t kDrainAll = size_t{1} << 16;
 // So long a shard waits, at most, for another one to make room in a full ring.
 constexpr int64_t kFullRingWaitNs = 100'000;
+constexpr int64_t kStalledRingWaitNs = 2'000'000;
 // How often the load is measured for the placement of connections.
 constexpr uint64_t kMeasureNs = 50'000'000;
 constexpr uint64_t kNanosecondsPerTick = 1'000'000;  // of the timer wheel
@@ -119,6 +120,7 @@ void Shard::Run(const std::function<void()>& begun) {
   Reap();
   stop_timer_.Disarm();
   refusals_timer_.Disarm();
+  drops_timer_.Disarm();
   trimmer_.Stop();
   Tell(RecordKind::kStopped);
   PublishAndWake();
@@ -266,7 +268,11 @@ int64_t Shard::TimeUntilDue() const {
     timeout_ns = static_cast<int64_t>(next_ns - running_.now_ns());
   }
   if (!context_.outbox.blocked()) return timeout_ns;
-  return timeout_ns < 0 ? kFullRingWaitNs : std::min(timeout_ns, kFullRingWaitNs);
+  const bool is_stalled =
+      context_.outbox.streams_stalled() &&
+      context_.outbox.blocked_receivers() == shared_.interconnect.stream_shard();
+  const int64_t wait_ns = is_stalled ? kStalledRingWaitNs : kFullRingWaitNs;
+  return timeout_ns < 0 ? wait_ns : std::min(timeout_ns, wait_ns);
 }
 
 /// Looks for work without sleeping; false when it was in vain. To the others the shard is awake:
@@ -361,13 +367,9 @@ void Shard::OnRecord(std::span<const char> record) {
     case RecordKind::kRouted:
       return delivery_.OnRecord(record);
     case RecordKind::kInterest:
-      interest_.OnRecord(delivery::DecodePlain<delivery::InterestRecord>(record));
-      if (streams_ != nullptr) streams_->OnInterestChanged();
-      return;
-    case RecordKind::kRemoteInterest:
-      shared_.interconnect.TakeRemoteChange(
-          delivery::DecodePlain<delivery::RemoteInterestRecord>(record).shard);
-      return streams_->OnInterestChanged();
+      return interest_.OnRecord(delivery::DecodePlain<delivery::InterestRecord>(record));
+    case RecordKind::kStreamInterest:
+      return streams_->OnInterestChanged(record);
     case RecordKind::kBarrier:
       return barriers_.OnRecord(delivery::DecodePlain<delivery::BarrierRecord>(record));
     case RecordKind::kBarrierDone:
@@ -501,12 +503,9 @@ void Shard::PublishAndWake() {
 }
 
 void Shard::ResumePaused() {
-  if (context_.outbox.blocked()) {
-    context_.outbox.FlushWaiting();
-    if (!context_.outbox.blocked()) {
-      const auto waiting = std::exchange(context_.waiting_for_rings, {});
-      for (delivery::Session* client : waiting) client->OnRingsFree();
-    }
+  if (context_.outbox.blocked()) [[unlikely]] {
+    context_.FlushOutbox();
+    if (!drops_timer_.armed() && context_.outbox.streams_stalled()) ReportDropped();
   }
   if (resume_.empty()) return;
   // Whoever has the most to do waits here, and there may be many of them.
@@ -517,6 +516,15 @@ void Shard::ResumePaused() {
     (*next++)->Resume();
   }
   resume_.insert(resume_.begin(), next, waiting.end());
+}
+
+void Shard::ReportDropped() {
+  constexpr uint64_t kReportMs = 1000;
+  if (context_.outbox.streams_stalled()) context_.timers.Arm(drops_timer_, kReportMs);
+  const uint64_t dropped = context_.outbox.TakeDropped();
+  if (dropped == 0) return;
+  LOG_WARN(context_.log, "JetStream is stalled: dropped %llu messages for it that came over routes",
+           static_cast<unsigned long long>(dropped));
 }
 
 void Shard::SettleTouched() {

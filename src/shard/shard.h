@@ -171,6 +171,7 @@ class Shard {
   void TakeSettings(const SettingsRecord& record);
   void OnStopPatience();
   void ReportRefusedHandshakes();
+  void ReportDropped();
   void TellSettingsTaken();
   void MeasureBusy(uint64_t waited_ns);
   void JudgeSpinning();
@@ -218,6 +219,7 @@ class Shard {
   uint64_t waited_ns_ = 0;  // since measured_since_ns_
   uint64_t measured_since_ns_ = 0;
   base::Timer stop_timer_ = base::Timer::Bind<&Shard::OnStopPatience>(this);
+  base::Timer drops_timer_ = base::Timer::Bind<&Shard::ReportDropped>(this);
   base::Timer refusals_timer_ = base::Timer::Bind<&Shard::ReportRefusedHandshakes>(this);
 };
 

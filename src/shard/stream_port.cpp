@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstring>
 #include <filesystem>
 #include <functional>
 #include <optional>
@@ -251,10 +252,14 @@ void StreamPort::Report(base::LogLevel level, const std::string& line) {
   context_.log.Write(level, line);
 }
 
-void StreamPort::OnInterestChanged() {
+void StreamPort::OnInterestChanged(std::span<const char> record) {
+  delivery::StreamInterestRecord change;
+  std::memcpy(&change, record.data(), sizeof change);
+  const std::string_view filter(record.data() + sizeof change, record.size() - sizeof change);
+  if (filter.empty()) context_.outbox.interconnect().TakeUntoldInterest(change.shard);
   if (engine_ == nullptr) return;
-  engine_->OnInterestChanged();
-  Service::WantWork();
+  filter.empty() ? engine_->OnInterestChanged()
+                 : engine_->OnInterestChanged(change.account, filter);
 }
 
 void StreamPort::OnMessage(const delivery::Subscription& subscription,

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string>
 
 #include <absl/container/flat_hash_map.h>
@@ -47,8 +48,8 @@ class StreamPort final : public session::Service, private jetstream::Host {
   void Place(const cluster::PlaceStreams& place);
   /// Applies the accounts and limits of a reload.
   void OnSettings(const Options& before);
-  /// Clients of any shard have subscribed or unsubscribed.
-  void OnInterestChanged();
+  /// Takes a StreamInterestRecord.
+  void OnInterestChanged(std::span<const char> record);
   /// Notifies the clients that wait for messages of the shutdown.
   void Stop() {
     if (engine_ != nullptr) engine_->Stop();

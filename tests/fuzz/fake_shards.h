@@ -130,13 +130,7 @@ class FakeShard {
     return drained;
   }
   bool ResumePaused() {
-    if (context_.outbox.blocked()) {
-      context_.outbox.FlushWaiting();
-      if (!context_.outbox.blocked()) {
-        const auto waiting = std::exchange(context_.waiting_for_rings, {});
-        for (delivery::Session* client : waiting) client->OnRingsFree();
-      }
-    }
+    context_.FlushOutbox();
     const auto resumed = std::exchange(resume_, {});
     for (FakeConnection* connection : resumed) connection->Resume();
     return !resumed.empty();

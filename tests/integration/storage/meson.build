@@ -1,5 +1,6 @@
 test('saved-stores', python3, args: pytest + [files('test_saved_stores.py')], suite: 'integration', timeout: 300)
 test('offline-streams', python3, args: pytest + [files('test_offline_streams.py')], suite: 'integration', timeout: 300)
+test('stalled-streams', python3, args: pytest + [files('test_stalled_streams.py')], suite: 'integration', timeout: 300)
 
 # A sanitizer must be the first library, and needs descriptors of its own.
 if sanitizer == 'none'

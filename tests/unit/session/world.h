@@ -227,14 +227,7 @@ class World {
       return drained;
     }
     void ResumePaused() {
-      if (context.outbox.blocked()) {
-        context.outbox.FlushWaiting();
-        if (!context.outbox.blocked()) {
-          for (Session* client : std::exchange(context.waiting_for_rings, {})) {
-            client->OnRingsFree();
-          }
-        }
-      }
+      context.FlushOutbox();
       for (Session* session : std::exchange(resume, {})) session->OnResume();
     }
     void SettleTouched() {
