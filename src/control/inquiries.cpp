@@ -85,7 +85,7 @@ void Inquiries::Ask(Asker& asker, std::string_view path_and_query) {
 }
 
 void Inquiries::Answer(Asker& asker, monitor::Wish& wish) {
-  const unsigned shards = shared_.interconnect.shards();
+  const unsigned shards = shared_.placement.open_shards();  // that of JetStream has no connections
   // Not in the midst of an inquiry: its times are to agree with each other.
   if (clients_.work.empty()) unix_times_.Update(base::UnixNanoseconds(), loop_.Now());
   std::visit(
