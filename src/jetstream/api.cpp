@@ -138,6 +138,7 @@ void PerformRequest(Account& account, const Incoming& message) {
   const std::string_view subject = OperationIn(message.subject);
   const Operation* const operation = FindOperation(subject);
   if (operation == nullptr) return;  // as there, nobody answers
+  context.ReadClock();
   ApiAnswer answer(operation->type);
   const ApiRequest request{account,
                            message,

@@ -1,6 +1,8 @@
 #include "jetstream/consumer.h"
 
 #include <algorithm>
+#include <array>
+#include <charconv>
 #include <utility>
 
 #include "base/go_parse.h"
@@ -23,6 +25,19 @@ struct ResetBody {
     field("seq", self.sequence);
   }
 };
+
+template <class... Numbers>
+void AppendTokens(std::string& subject, Numbers... numbers) {
+  constexpr size_t kDigitsMax = 20;
+  std::array<char, sizeof...(numbers) * (1 + kDigitsMax)> text;
+  char* end = text.data();
+  const auto append = [&](auto number) {
+    *end++ = '.';
+    end = std::to_chars(end, end + kDigitsMax, number).ptr;
+  };
+  (append(numbers), ...);
+  subject.append(text.data(), static_cast<size_t>(end - text.data()));
+}
 
 void WritePair(std::string_view name, const SequencePair& pair, int64_t active_ns,
                json::Writer& json) {
@@ -272,10 +287,9 @@ void Consumer::Deliver(size_t messages_max) {
 bool Consumer::Send(const NextDelivery& next) {
   const store::StoredMessage& message = next.message;
   const uint64_t left = cursor_.undelivered() - (next.again ? 0 : 1);
-  const std::string ack = "$JS.ACK." + shared_.scope() + "." + std::to_string(next.deliveries) +
-                          "." + std::to_string(message.sequence) + "." +
-                          std::to_string(acks_.state().delivered().consumer + 1) + "." +
-                          std::to_string(message.time_ns) + "." + std::to_string(left);
+  std::string& ack = context_.text_buffer.assign("$JS.ACK.").append(shared_.scope());
+  AppendTokens(ack, next.deliveries, message.sequence, acks_.state().delivered().consumer + 1,
+               message.time_ns, left);
   std::string headers;
   std::string_view shown_headers = message.headers;
   std::string_view body = message.body;
@@ -287,7 +301,7 @@ bool Consumer::Send(const NextDelivery& next) {
   }
   const auto bytes = static_cast<int64_t>(message.subject.size() + ack.size() +
                                           shown_headers.size() + body.size());
-  std::string subject = config_.deliver_subject;
+  std::string_view subject = config_.deliver_subject;
   std::string completed;  // what the request is told behind its last message
   const int64_t now = context_.now();
   if (const int64_t due = pace_.Due(message, next.again, bytes, now); due > now) {
@@ -297,7 +311,7 @@ bool Consumer::Send(const NextDelivery& next) {
   if (!config_.is_push()) {
     const PullRequest* const request = pull_.NextRequest(bytes);
     if (request == nullptr) return false;
-    subject = request->reply;
+    subject = context_.subject_buffer = request->reply;  // Serve() may end the request
     if (config_.priority_policy == PriorityPolicy::kPinnedClient) {
       if (headers.empty()) headers = message.headers;
       AddHeader(headers, "Nats-Pin-Id", pull_.pin().id());

@@ -12,7 +12,6 @@
 #include "jetstream/advisory.h"
 #include "jetstream/fields.h"
 #include "jetstream/stream.h"
-#include "subject/subject.h"
 
 namespace martlet::jetstream {
 namespace {
@@ -37,12 +36,14 @@ struct AckSubject {
 // `$JS.ACK.<stream>.<consumer>.` and five numbers; the newer form has two more tokens in front of
 // the stream. Source: reference ackReplyInfo.
 AckSubject ReadAckSubject(std::string_view subject) {
-  std::array<std::string_view, 16> tokens;
+  std::array<std::string_view, 11> tokens;
   size_t count = 0;
-  subject::ForEachToken(subject, [&](std::string_view token) {
-    if (count < tokens.size()) tokens[count++] = token;
-    return true;
-  });
+  // Tokens are too short for a search of each dot to pay.
+  for (size_t begin = 0, at = 0; at <= subject.size() && count < tokens.size(); ++at) {
+    if (at < subject.size() && subject[at] != '.') continue;
+    tokens[count++] = subject.substr(begin, at - begin);
+    begin = at + 1;
+  }
   const size_t numbers = count >= 11 ? 6 : 4;
   if (count < numbers + 3) return {};
   const auto number = [&](size_t at) -> uint64_t {

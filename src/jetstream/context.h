@@ -138,7 +138,19 @@ struct Context {
   size_t atomic_batches = 0;  // open ones, of all streams
   size_t fast_batches = 0;
 
-  int64_t now() { return host.Now(); }
+  /// Reused for the subjects and acks that are composed for each message.
+  std::string subject_buffer;
+  std::string text_buffer;
+
+  /// Within a turn, the time of the last ReadClock(): a delivery would read it five times.
+  int64_t now() { return in_turn_ ? now_ns_ : host.Now(); }
+  /// For a time that is stored or shown, and after waiting for the disk.
+  int64_t ReadClock() { return now_ns_ = host.Now(); }
+  void BeginTurn() {
+    in_turn_ = true;
+    ReadClock();
+  }
+  void EndTurn() { in_turn_ = false; }
   /// False when the disk is so full that only deletions are allowed. `bytes` are about to be
   /// written.
   bool HasDiskRoom(uint64_t bytes = 0);
@@ -155,6 +167,8 @@ struct Context {
   }
 
  private:
+  bool in_turn_ = false;
+  int64_t now_ns_ = 0;
   int64_t room_checked_ns_ = 0;
   uint64_t unchecked_bytes_ = 0;
   bool has_room_ = true;

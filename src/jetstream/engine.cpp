@@ -103,29 +103,17 @@ void Engine::Take(uint64_t subscription, const Incoming& message) {
   // Other servers may pass on a reply that ours would have refused.
   const std::string_view reply =
       subject::MaySend(Purpose::kResponse, message.reply) ? message.reply : std::string_view();
-  Item item{.subscription = subscription, .account = message.account, .sizes = {}};
-  size_t part = 0;
-  for (const std::string_view text : {message.subject, reply, message.headers, message.body}) {
-    text_.append(text);
-    item.sizes[part++] = static_cast<uint32_t>(text.size());
-  }
-  items_.push_back(item);
+  input_.Add({subscription, message.account},
+             {message.subject, reply, message.headers, message.body});
 }
 
 void Engine::HandleMessages() {
-  const std::string text = std::exchange(text_, {});
-  std::string_view rest = text;
-  for (const Item& item : std::exchange(items_, {})) {
-    std::array<std::string_view, 4> parts;
-    for (size_t i = 0; i < parts.size(); ++i) {
-      parts[i] = rest.substr(0, item.sizes[i]);
-      rest.remove_prefix(item.sizes[i]);
-    }
-    const auto handler = context_.handlers.find(item.subscription);
-    if (handler == context_.handlers.end()) continue;  // it has gone meanwhile
+  input_.Drain([&](const Destination& to, const std::array<std::string_view, 4>& parts) {
+    const auto handler = context_.handlers.find(to.subscription);
+    if (handler == context_.handlers.end()) return;  // it has gone meanwhile
     const Handler handle = handler->second;
-    handle({item.account, parts[0], parts[1], parts[2], parts[3]});
-  }
+    handle({to.account, parts[0], parts[1], parts[2], parts[3]});
+  });
 }
 
 template <class Each>
@@ -229,18 +217,21 @@ void Engine::CopySources() {
 }
 
 void Engine::Work() {
+  context_.BeginTurn();
   context_.outbox.Collect();
   HandleMessages();
   CheckInterest();
   DeleteInactive();
   ContinueJobs();
   const bool stored = committer_.Commit();
+  context_.ReadClock();
   context_.outbox.Open(stored ? std::string() : StoreFailure());
   Deliver();
   const bool tasks_go_on = ContinueTasks();
   context_.outbox.Close();
   CopySources();
   context_.cache.Trim();
+  context_.EndTurn();
   // Deliveries may change streams as well, but nobody waits for that.
   if (!context_.changed_streams.empty() || !context_.urgent_consumers.empty() ||
       !context_.busy_streams.empty() || !context_.idle_consumers.empty() ||

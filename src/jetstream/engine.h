@@ -16,6 +16,7 @@
 #include "jetstream/context.h"
 #include "jetstream/host.h"
 #include "jetstream/housekeeper.h"
+#include "jetstream/message_queue.h"
 #include "jetstream/settings.h"
 #include "jetstream/stream_loader.h"
 #include "json/writer.h"
@@ -107,10 +108,9 @@ class Engine {
 
  private:
   class AccountApi;
-  struct Item {
+  struct Destination {
     uint64_t subscription;
     AccountId account;
-    uint32_t sizes[4];  // of subject, reply, headers and body
   };
 
   template <class Each>
@@ -130,8 +130,7 @@ class Engine {
   Housekeeper housekeeper_{context_};
   std::map<std::string, std::unique_ptr<AccountApi>, std::less<>> accounts_;
   StreamLoader loader_{context_, [this](std::string_view name) { return FindAccount(name); }};
-  std::vector<Item> items_;
-  std::string text_;
+  MessageQueue<Destination, 4> input_;  // subject, reply, headers and body
   bool interest_changed_ = false;
   base::Timer retry_timer_ = base::Timer::Bind<&Engine::OnRetry>(this);
 

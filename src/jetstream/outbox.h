@@ -2,11 +2,10 @@
 #pragma once
 
 #include <cstdint>
-#include <string>
 #include <string_view>
-#include <vector>
 
 #include "jetstream/host.h"
+#include "jetstream/message_queue.h"
 
 namespace martlet::jetstream {
 
@@ -36,7 +35,6 @@ class Outbox {
   struct Item {
     AccountId account;
     Purpose purpose;
-    uint32_t sizes[5];  // of subject, shown subject, reply, headers and body
   };
 
   bool Publish(Outgoing message);
@@ -45,8 +43,7 @@ class Outbox {
   Host& host_;
   State state_ = State::kBetweenTurns;
   bool clients_only_ = false;
-  std::vector<Item> items_;
-  std::string text_;
+  MessageQueue<Item, 5> held_;  // subject, shown subject, reply, headers and body
 };
 
 }  // namespace martlet::jetstream

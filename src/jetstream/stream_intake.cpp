@@ -167,7 +167,8 @@ void StreamIntake::TellAbandoned(std::string_view id, std::string_view reason) {
 
 void StreamIntake::Acknowledge(std::string_view reply, uint64_t sequence, std::string_view more) {
   if (reply.empty()) return;
-  Send(reply, (ack_prefix_ + std::to_string(sequence)).append(more).append("}"));
+  std::string& ack = context_.text_buffer.assign(ack_prefix_);
+  Send(reply, ack.append(std::to_string(sequence)).append(more) += '}');
 }
 
 void StreamIntake::Refuse(std::string_view reply, const ApiError& error) {

@@ -86,7 +86,7 @@ int64_t StreamScheduler::Fire(const std::string& subject, const Schedules::Entry
   if (!ttl.empty()) AddHeader(headers, "Nats-TTL", ttl);
   const std::string_view rollup = HeaderOf(schedule, "Nats-Schedule-Rollup");
   if (!rollup.empty()) AddHeader(headers, "Nats-Rollup", rollup);
-  const std::string target = writer_.StoredSubject(HeaderOf(schedule, "Nats-Schedule-Target"));
+  const std::string target(writer_.StoredSubject(HeaderOf(schedule, "Nats-Schedule-Target")));
   if (HasWhitespace(target)) return INT64_MAX;  // stored by an earlier release
   uint64_t sequence = 0;
   bool duplicate = false;

@@ -105,7 +105,7 @@ void StreamSources::Leave() {
 
 Copied StreamSources::Copy(const store::StoredMessage& original, std::string_view subject,
                            std::string headers, ApiError& error) {
-  const std::string stored = writer_.StoredSubject(subject);
+  const std::string_view stored = writer_.StoredSubject(subject);
   // What a crash leaves of a turn is in order only within a file.
   if (log_.WouldSplit(stored, headers, original.body)) {
     stream_.storage().Change();

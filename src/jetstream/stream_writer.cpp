@@ -54,11 +54,10 @@ void StreamWriter::OnIdTimer() {
   if (next != kNever) context_.ArmAt(id_timer_, next <= now ? now : After(next, kSecondNs));
 }
 
-std::string StreamWriter::StoredSubject(std::string_view subject) {
-  if (transform_) {
-    if (auto mapped = transform_->Apply(subject, context_.random)) return *std::move(mapped);
-  }
-  return std::string(subject);
+std::string_view StreamWriter::StoredSubject(std::string_view subject) {
+  auto mapped = transform_ ? transform_->Apply(subject, context_.random) : std::nullopt;
+  if (!mapped) return subject;
+  return mapped_ = *std::move(mapped);
 }
 
 ApiError StreamWriter::Store(std::string& headers, std::string_view subject, std::string_view body,
@@ -67,7 +66,7 @@ ApiError StreamWriter::Store(std::string& headers, std::string_view subject, std
   if (ApiError error = CheckStorable(subject, headers, body)) return error;
   const PublishChecks checks(config_, log_, trial_ ? &*trial_ : nullptr);
   const bool mirrored = stream_.sources().is_mirror() && original != nullptr;
-  const int64_t arrived = mirrored ? original->time_ns : context_.now();
+  const int64_t arrived = mirrored ? original->time_ns : context_.ReadClock();
   // The clock may be set back; time in a stream never is.
   const int64_t now = mirrored ? arrived : std::max(arrived, log_.state().last_time_ns);
   std::string_view sent_id;
@@ -148,7 +147,7 @@ ApiError StreamWriter::StoreBatch(std::vector<AtomicBatches::Message>& batch, ui
   trial_.emplace();
   ApiError error;
   for (AtomicBatches::Message& message : batch) {
-    message.subject = StoredSubject(message.subject);
+    message.subject = std::string(StoredSubject(message.subject));
     std::string headers = message.headers;
     error = Store(headers, message.subject, message.body, sequence, duplicate);
     if (error) break;

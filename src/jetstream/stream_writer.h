@@ -39,8 +39,8 @@ class StreamWriter {
   /// After a start: the id of the last message.
   void RecallLastId(std::string_view id) { last_id_ = id; }
 
-  /// The subject after the stream's transform.
-  std::string StoredSubject(std::string_view subject);
+  /// The subject after the stream's transform: the argument, or valid until the next call.
+  std::string_view StoredSubject(std::string_view subject);
   /// `subject` comes from StoredSubject(); `headers` may be changed. A duplicate gets the sequence
   /// of the first message with its id. `original` is a message that was checked before: one of
   /// another stream or of a schedule. Else null.
@@ -75,6 +75,7 @@ class StreamWriter {
   store::MessageLog& log_;
   Duplicates duplicates_;
   std::string last_id_;
+  std::string mapped_;
   std::optional<BatchTrial> trial_;  // while there is one, Store() only checks
   bool stores_batch_ = false;        // that has passed its trial
   std::optional<SubjectTransform> transform_;

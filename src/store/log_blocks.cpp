@@ -25,11 +25,17 @@ size_t LogBlock::EntryFrom(uint64_t sequence) const {
 
 size_t LogBlocks::BlockOf(uint64_t sequence) const {
   if (!blocks_.empty() && sequence >= blocks_.back()->first) return blocks_.size() - 1;
+  // Readers stay in one block for thousands of messages.
+  if (recent_ + 1 < blocks_.size() && blocks_[recent_]->first <= sequence &&
+      sequence < blocks_[recent_ + 1]->first) {
+    return recent_;
+  }
   const auto behind = std::upper_bound(blocks_.begin(), blocks_.end(), sequence,
                                        [](uint64_t wanted, const std::unique_ptr<LogBlock>& block) {
                                          return wanted < block->first;
                                        });
-  return behind == blocks_.begin() ? 0 : static_cast<size_t>(behind - blocks_.begin()) - 1;
+  return recent_ =
+             behind == blocks_.begin() ? 0 : static_cast<size_t>(behind - blocks_.begin()) - 1;
 }
 
 LogBlock* LogBlocks::Find(uint64_t first) const {

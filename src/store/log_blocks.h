@@ -129,6 +129,7 @@ class LogBlocks {
   BlockFiles* const files_;
   std::deque<std::unique_ptr<LogBlock>> blocks_;
   std::vector<uint64_t> doomed_;
+  mutable size_t recent_ = 0;  // a guess for BlockOf()
 };
 
 }  // namespace martlet::store
