@@ -9,10 +9,10 @@
 #include <vector>
 
 #include "jetstream/api_error.h"
+#include "jetstream/backup/stream_draft.h"
 #include "jetstream/context.h"
-#include "jetstream/stream.h"
-#include "jetstream/stream_config.h"
-#include "jetstream/stream_draft.h"
+#include "jetstream/stream/stream.h"
+#include "jetstream/stream/stream_config.h"
 #include "subject/filter_tree.h"
 
 namespace martlet::jetstream {

@@ -3,8 +3,8 @@
 #include <cstdint>
 #include <utility>
 
-#include "jetstream/consumer.h"
-#include "jetstream/stream_storage.h"
+#include "jetstream/consumer/consumer.h"
+#include "jetstream/stream/stream_storage.h"
 
 namespace martlet::jetstream {
 

@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "base/go_text.h"
-#include "jetstream/api.h"
-#include "jetstream/stream_files.h"
-#include "jetstream/stream_info.h"
+#include "jetstream/api/api.h"
+#include "jetstream/api/stream_info.h"
+#include "jetstream/stream/stream_files.h"
 #include "json/writer.h"
 #include "store/store_format.h"
 

@@ -18,7 +18,7 @@
 #include "jetstream/housekeeper.h"
 #include "jetstream/message_queue.h"
 #include "jetstream/settings.h"
-#include "jetstream/stream_loader.h"
+#include "jetstream/stream/stream_loader.h"
 #include "json/writer.h"
 
 namespace martlet::jetstream {

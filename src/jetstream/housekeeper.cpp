@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
-#include "jetstream/stream_storage.h"
+#include "jetstream/stream/stream_storage.h"
 
 namespace martlet::jetstream {
 

@@ -5,7 +5,7 @@
 
 #include "auth/nkey.h"
 #include "delivery/accounts.h"
-#include "jetstream/api.h"
+#include "jetstream/api/api.h"
 #include "jetstream/headers.h"
 #include "json/writer.h"
 

@@ -15,7 +15,7 @@
 #include "base/memory_limit.h"
 #include "delivery/accounts.h"
 #include "delivery/delivery.h"
-#include "jetstream/stream_files.h"
+#include "jetstream/stream/stream_files.h"
 #include "shard/api_relay.h"
 #include "shard/control_messages.h"
 #include "store/checkpoint.h"

@@ -20,9 +20,9 @@
 #include "archive/stream_state.h"
 #include "base/check.h"
 #include "input.h"
-#include "jetstream/backup_reader.h"
-#include "jetstream/block_import.h"
-#include "jetstream/stream_draft.h"
+#include "jetstream/backup/backup_reader.h"
+#include "jetstream/backup/block_import.h"
+#include "jetstream/backup/stream_draft.h"
 #include "s2/writer.h"
 #include "simulated_disk.h"
 

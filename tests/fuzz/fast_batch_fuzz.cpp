@@ -12,7 +12,7 @@
 
 #include "base/check.h"
 #include "input.h"
-#include "jetstream/fast_batches.h"
+#include "jetstream/stream/fast_batches.h"
 
 namespace martlet::jetstream {
 namespace {

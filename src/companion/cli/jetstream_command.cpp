@@ -17,7 +17,7 @@
 #include "companion/cli/log.h"
 #include "companion/cli/verbs.h"
 #include "companion/report/number.h"
-#include "jetstream/store_import.h"
+#include "jetstream/backup/store_import.h"
 #include "store/file_disk.h"
 #include "store/foreign_files.h"
 

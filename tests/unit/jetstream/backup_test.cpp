@@ -11,8 +11,8 @@
 #include "archive/archive_writer.h"
 #include "base/random.h"
 #include "golden.h"
-#include "jetstream/stream_backup.h"
-#include "jetstream/stream_restore.h"
+#include "jetstream/backup/stream_backup.h"
+#include "jetstream/backup/stream_restore.h"
 #include "s2/writer.h"
 #include "world.h"
 

@@ -1,5 +1,5 @@
 // Totals of any size.
-#include "jetstream/counter.h"
+#include "jetstream/stream/counter.h"
 
 #include <cstdint>
 #include <string>

@@ -1,5 +1,5 @@
 // When schedules fire.
-#include "jetstream/schedule.h"
+#include "jetstream/stream/schedule.h"
 
 #include <cstdint>
 #include <string>

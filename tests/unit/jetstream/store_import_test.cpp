@@ -1,5 +1,5 @@
 // The directory of a nats-server becomes ours.
-#include "jetstream/store_import.h"
+#include "jetstream/backup/store_import.h"
 
 #include <cstdint>
 #include <string>

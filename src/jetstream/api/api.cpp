@@ -1,0 +1,185 @@
+#include "jetstream/api/api.h"
+
+#include <algorithm>
+
+#include "base/ascii.h"
+#include "jetstream/advisory.h"
+#include "jetstream/headers.h"
+#include "subject/subject.h"
+
+namespace martlet::jetstream {
+namespace {
+
+constexpr std::string_view kPrefix = "$JS.API.";
+
+struct Operation {
+  std::string_view pattern;  // behind the prefix
+  std::string_view type;     // of the answer, without its common parts
+  Perform perform;           // null: needs a cluster
+  // Members that an answer has even if the request was not looked at.
+  std::string_view always = {};
+};
+
+constexpr std::string_view kPage = R"(,"total":0,"offset":0,"limit":0)";
+constexpr std::string_view kNoNames = R"(,"total":0,"offset":0,"limit":0,"streams":null)";
+constexpr std::string_view kNoStreams = R"(,"total":0,"offset":0,"limit":0,"streams":[])";
+constexpr std::string_view kNoConsumers = R"(,"total":0,"offset":0,"limit":0,"consumers":[])";
+constexpr std::string_view kNoSubject = R"(,"deliver_subject":"")";
+constexpr std::string_view kNothingPurged = R"(,"purged":0)";
+
+constexpr Operation kOperations[] = {
+    {"INFO", "account_info", &AccountInfo},
+    {"STREAM.CREATE.*", "stream_create", &CreateStream},
+    {"STREAM.UPDATE.*", "stream_update", &UpdateStream},
+    {"STREAM.NAMES", "stream_names", &ListStreamNames, kNoNames},
+    {"STREAM.LIST", "stream_list", &ListStreams, kNoStreams},
+    {"STREAM.INFO.*", "stream_info", &StreamInfo, kPage},
+    {"STREAM.DELETE.*", "stream_delete", &DeleteStream},
+    {"STREAM.PURGE.*", "stream_purge", &PurgeStream, kNothingPurged},
+    {"STREAM.SNAPSHOT.*", "stream_snapshot", &BackUpStream},
+    {"STREAM.RESTORE.*", "stream_restore", &RestoreStream, kNoSubject},
+    {"STREAM.MSG.GET.*", "stream_msg_get", &GetMessage},
+    {"STREAM.MSG.DELETE.*", "stream_msg_delete", &DeleteMessage},
+    {"STREAM.LEADER.STEPDOWN.*", "stream_leader_stepdown", nullptr},
+    {"STREAM.PEER.REMOVE.*", "stream_remove_peer", nullptr},
+    {"STREAM.PEER.EVACUATE.*", "stream_evacuate_peer", nullptr},
+    {"STREAM.CANCEL_MOVE.*", "stream_cancel_move", nullptr},
+    {"CONSUMER.CREATE.*", "consumer_create", &CreateConsumer},
+    {"CONSUMER.CREATE.*.>", "consumer_create", &CreateConsumer},
+    {"CONSUMER.DURABLE.CREATE.*.*", "consumer_create", &CreateDurable},
+    {"CONSUMER.NAMES.*", "consumer_names", &ListConsumerNames, kNoConsumers},
+    {"CONSUMER.LIST.*", "consumer_list", &ListConsumers, kNoConsumers},
+    {"CONSUMER.INFO.*.*", "consumer_info", &ConsumerInfo},
+    {"CONSUMER.DELETE.*.*", "consumer_delete", &DeleteConsumer},
+    {"CONSUMER.PAUSE.*.*", "consumer_pause", &PauseConsumer},
+    {"CONSUMER.UNPIN.*.*", "consumer_unpin", &UnpinConsumer},
+    {"CONSUMER.LEADER.STEPDOWN.*.*", "consumer_leader_stepdown", nullptr},
+    {"CONSUMER.PEER.REMOVE.*.*", "consumer_remove_peer", nullptr},
+    {"CONSUMER.PEER.EVACUATE.*.*", "consumer_evacuate_peer", nullptr},
+};
+
+const Operation* FindOperation(std::string_view subject) {
+  const auto* const found =
+      std::find_if(std::begin(kOperations), std::end(kOperations),
+                   [&](const Operation& one) { return subject::Matches(one.pattern, subject); });
+  return found == std::end(kOperations) ? nullptr : found;
+}
+
+// What stands in the places of the wildcards; `>` is one name.
+std::vector<std::string_view> NamesIn(std::string_view pattern, std::string_view subject) {
+  std::vector<std::string_view> names;
+  for (;;) {
+    const size_t pattern_end = pattern.find('.');
+    const size_t end = subject.find('.');
+    const std::string_view token = pattern.substr(0, pattern_end);
+    if (token == ">") names.push_back(subject);
+    if (token == "*") names.push_back(subject.substr(0, end));
+    if (pattern_end == pattern.npos) return names;
+    pattern.remove_prefix(pattern_end + 1);
+    subject.remove_prefix(end + 1);
+  }
+}
+
+// `$JS.<domain>.API.` is the same as `$JS.API.`.
+std::string_view OperationIn(std::string_view subject) {
+  if (subject.starts_with(kPrefix)) return subject.substr(kPrefix.size());
+  const size_t at = subject.find(".API.");
+  return subject.substr(std::min(at, subject.size() - 5) + 5);
+}
+
+void Answer(Context& context, const Incoming& message, std::string_view body) {
+  if (!message.reply.empty()) context.Send(message.account, message.reply, {}, body);
+}
+
+// The first name is always that of a stream. An offline one can only be deleted.
+ApiError CheckOnline(const Operation& operation, const ApiRequest& request) {
+  if (request.names.empty() || operation.perform == &DeleteStream) return {};
+  return request.account.CheckOnline(request.names[0]);
+}
+
+}  // namespace
+
+bool ApiRequest::HasObject() const {
+  const std::string_view text = base::Trim(message.body);
+  return text.starts_with('{') || text.starts_with('[');
+}
+
+bool ApiRequest::IsEmpty() const {
+  if (message.body.empty()) return true;
+  bool has_members = false;
+  const auto read = json::ReadObject(
+      message.body, [&](std::string_view, const json::Value&) { has_members = true; });
+  return read.ok() && *read == json::Kind::kObject && !has_members;
+}
+
+ApiAnswer::ApiAnswer(std::string_view type) {
+  json_.BeginObject();
+  json_.Member("type",
+               std::string_view("io.nats.jetstream.api.v1." + std::string(type) + "_response"));
+}
+
+void ApiAnswer::Fail(const ApiError& error) {
+  failed_ = true;
+  WriteError(error, json_);
+}
+
+void ApiAnswer::Refuse(const ApiError& error, std::string_view always) {
+  Fail(error);
+  body_ += always;
+}
+
+std::string_view ApiAnswer::Finish() {
+  json_.EndObject();
+  return body_;
+}
+
+void PerformRequest(Account& account, const Incoming& message) {
+  Context& context = account.context();
+  const std::string_view subject = OperationIn(message.subject);
+  const Operation* const operation = FindOperation(subject);
+  if (operation == nullptr) return;  // as there, nobody answers
+  context.ReadClock();
+  ApiAnswer answer(operation->type);
+  const ApiRequest request{account,
+                           message,
+                           NamesIn(operation->pattern, subject),
+                           {.strict = context.settings.options.strict}};
+  if (!HasApiLevel(message.headers)) {
+    answer.Refuse({10185, "JetStream minimum api level required", 412}, operation->always);
+  } else if (operation->perform == nullptr) {
+    answer.Refuse({10010, "JetStream clustering support required", 503}, operation->always);
+  } else if (const ApiError offline = CheckOnline(*operation, request)) {
+    answer.Refuse(offline, operation->always);
+  } else {
+    operation->perform(request, answer);
+  }
+  if (!answer.deferred()) SendAnswer(account, message, answer);
+}
+
+void SendAnswer(Account& account, const Incoming& message, ApiAnswer& answer) {
+  Context& context = account.context();
+  const std::string_view body = answer.Finish();
+  if (!answer.silent()) {
+    ++account.requests;
+    if (answer.failed()) ++account.errors;
+    Advise(context, message.account, "ADVISORY.API", "advisory.v1.api_audit",
+           [&](json::Writer& json) {
+             json.Member("server", std::string_view(context.settings.server_name));
+             WriteClient(account.name(), json);
+             json.Member("subject", message.subject);
+             json.OptionalMember("request", message.body);
+             json.Member("response", body);
+           });
+  }
+  Answer(context, message, body);
+}
+
+void RefuseRequest(Context& context, const Incoming& message) {
+  const Operation* const operation = FindOperation(OperationIn(message.subject));
+  if (operation == nullptr) return;
+  ApiAnswer answer(operation->type);
+  answer.Refuse(NotEnabledForAccount(), operation->always);
+  Answer(context, message, answer.Finish());
+}
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,86 @@
+// The requests that move streams out and in.
+#include <memory>
+
+#include "jetstream/api/api.h"
+#include "jetstream/api/stream_info.h"
+#include "jetstream/backup/stream_backup.h"
+#include "jetstream/backup/stream_restore.h"
+#include "subject/reserved.h"
+#include "subject/subject.h"
+
+namespace martlet::jetstream {
+namespace {
+
+struct RestoreRequest {
+  using IsObject = void;
+  StreamConfig config;
+  BackupState state;
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("config", self.config);
+    field("state", self.state);
+  }
+};
+
+}  // namespace
+
+void BackUpStream(const ApiRequest& request, ApiAnswer& answer) {
+  if (request.IsEmpty()) return answer.Fail(BadRequest());
+  Stream* const stream = request.account.Find(request.names[0]);
+  if (stream == nullptr) return answer.Fail(StreamNotFound());
+  BackupRequest wanted;
+  if (const std::string wrong = ReadFields(request.message.body, request.rules, wanted);
+      !wrong.empty()) {
+    return answer.Fail(InvalidJson(wrong));
+  }
+  if (!subject::IsValidLiteral(wanted.deliver_subject) ||
+      subject::IsReservedDestination(wanted.deliver_subject)) {
+    return answer.Fail({10015, "deliver subject not valid"});
+  }
+  Context& context = request.account.context();
+  context.host.Report(
+      base::LogLevel::kInfo,
+      "Starting snapshot for stream '" + request.account.name() + " > " + stream->name() + "'");
+  answer.json().Key("config");
+  WriteFields(stream->config(), answer.json());
+  WriteStreamState(*stream, answer.json());
+  context.tasks.push_back(std::make_unique<StreamBackup>(*stream, wanted));
+}
+
+void RestoreStream(const ApiRequest& request, ApiAnswer& answer) {
+  std::string subject;
+  const auto perform = [&] {
+    if (request.IsEmpty()) return answer.Fail(BadRequest());
+    RestoreRequest wanted;
+    // Not strict, because only a part of the state is read.
+    if (const std::string wrong = ReadFields(request.message.body, {.strict = false}, wanted);
+        !wrong.empty()) {
+      return answer.Fail(InvalidJson(wrong));
+    }
+    StreamConfig& config = wanted.config;
+    if (config.name.empty()) config.name = request.names[0];
+    if (config.name != request.names[0]) {
+      return answer.Fail({10056, "stream name in subject does not match request"});
+    }
+    if (config.name.find_first_of("/\\") != config.name.npos) {
+      return answer.Fail({10128, "Stream name can not contain path separators"});
+    }
+    if (ApiError error = request.account.CheckRestore(config)) return answer.Fail(error);
+    Context& context = request.account.context();
+    context.host.Report(
+        base::LogLevel::kInfo,
+        "Starting restore for stream '" + request.account.name() + " > " + config.name + "'");
+    auto restore = std::make_unique<StreamRestore>(request.account, std::move(config),
+                                                   std::move(wanted.state));
+    if (!restore->Begin()) {
+      return answer.Fail({10062, "restore failed: " + context.disk->error(), 500});
+    }
+    subject = restore->subject();
+    context.tasks.push_back(std::move(restore));
+  };
+  perform();
+  answer.json().Member("deliver_subject", std::string_view(subject));
+}
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,256 @@
+// The requests about consumers.
+#include <algorithm>
+
+#include "base/go_text.h"
+#include "jetstream/api/api.h"
+#include "jetstream/rfc3339.h"
+
+namespace martlet::jetstream {
+namespace {
+
+struct CreateRequest {
+  using IsObject = void;
+  std::string stream;
+  ConsumerConfig config;
+  std::string action;
+  bool pedantic = false;
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("stream_name", self.stream);
+    field("config", self.config);
+    field("action", self.action);
+    field("pedantic", self.pedantic);
+  }
+};
+
+struct OffsetRequest {
+  using IsObject = void;
+  int64_t offset = 0;
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("offset", self.offset);
+  }
+};
+
+struct PauseRequest {
+  using IsObject = void;
+  std::string until;
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("pause_until", self.until);
+  }
+};
+
+struct UnpinRequest {
+  using IsObject = void;
+  std::string group;
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("group", self.group);
+  }
+};
+
+Stream* StreamOf(const ApiRequest& request, ApiAnswer& answer) {
+  Stream* const stream = request.account.Find(request.names[0]);
+  if (stream == nullptr) answer.Fail(StreamNotFound());
+  return stream;
+}
+
+// Null: the answer says why.
+Consumer* ConsumerOf(const ApiRequest& request, ApiAnswer& answer) {
+  Stream* const stream = StreamOf(request, answer);
+  if (stream == nullptr) return nullptr;
+  Consumer* const consumer = stream->consumers().Find(request.names[1]);
+  if (consumer == nullptr) answer.Fail(ConsumerNotFound());
+  return consumer;
+}
+
+// Reads the body and what it must share with the subject.
+bool ReadCreation(const ApiRequest& request, ApiAnswer& answer, CreateRequest& body) {
+  const std::string_view text = request.message.body.empty() ? "{}" : request.message.body;
+  if (std::string wrong = ReadFields(text, request.rules, body); !wrong.empty()) {
+    answer.Fail(InvalidJson(wrong));
+  } else if (!body.action.empty() && body.action != "create" && body.action != "update") {
+    answer.Fail(InvalidJson("unknown consumer action: " + base::GoQuote(body.action)));
+  } else if (body.stream != request.names[0]) {
+    answer.Fail({10056, "stream name in subject does not match request"});
+  } else {
+    return true;
+  }
+  return false;
+}
+
+void Create(const ApiRequest& request, ApiAnswer& answer, CreateRequest& body) {
+  if (body.config.replicas > 1) {
+    return answer.Fail({10074, "replicas > 1 not supported in non-clustered mode", 500});
+  }
+  Stream* const stream = StreamOf(request, answer);
+  if (stream == nullptr) return;
+  Consumer* consumer = nullptr;
+  if (ApiError error =
+          stream->consumers().Take(std::move(body.config), body.action, body.pedantic, consumer)) {
+    return answer.Fail(error);
+  }
+  consumer->WriteInfo(answer.json());
+}
+
+constexpr std::string_view kSeparators = "/\\";
+
+size_t BeginPage(int64_t wanted, size_t total, size_t limit, json::Writer& json) {
+  const size_t offset = std::min(static_cast<size_t>(std::max<int64_t>(wanted, 0)), total);
+  json.Member("total", total);
+  json.Member("offset", offset);
+  json.Member("limit", limit);
+  json.Key("consumers");
+  json.BeginArray();
+  return offset;
+}
+
+// Those of the stream that a request names, by name; the answer has begun with the page.
+template <class Write>
+void ListPage(const ApiRequest& request, ApiAnswer& answer, size_t limit, Write&& write) {
+  OffsetRequest page;
+  json::Writer& json = answer.json();
+  const Stream* stream = nullptr;
+  if (const std::string wrong =
+          request.HasObject() ? ReadFields(request.message.body, request.rules, page) : "";
+      !wrong.empty()) {
+    answer.Fail(InvalidJson(wrong));
+  } else {
+    stream = StreamOf(request, answer);
+  }
+  std::vector<Consumer*> shown;
+  if (stream != nullptr) {
+    for (const auto& [name, consumer] : stream->consumers()) {
+      if (!consumer->config().direct) shown.push_back(consumer.get());
+    }
+  }
+  const size_t offset = BeginPage(stream == nullptr ? 0 : page.offset, shown.size(),
+                                  stream == nullptr ? 0 : limit, json);
+  for (size_t i = offset; i < std::min(shown.size(), offset + limit); ++i) write(*shown[i]);
+  json.EndArray();
+}
+
+}  // namespace
+
+// `CONSUMER.CREATE.<stream>`, or with a name and perhaps the filter behind it.
+void CreateConsumer(const ApiRequest& request, ApiAnswer& answer) {
+  CreateRequest body;
+  if (!ReadCreation(request, answer, body)) return;
+  ConsumerConfig& config = body.config;
+  const std::string_view rest = request.names.size() < 2 ? "" : request.names[1];
+  const std::string_view name = rest.empty() ? config.name : rest.substr(0, rest.find('.'));
+  if (name.find_first_of(kSeparators) != name.npos) {
+    return answer.Fail({10127, "Consumer name can not contain path separators"});
+  }
+  if (rest.empty()) {
+    if (!config.durable.empty()) {
+      return answer.Fail(
+          {10020, "consumer expected to be ephemeral but a durable name was set in request"});
+    }
+    return Create(request, answer, body);
+  }
+  if (!config.durable.empty() && config.durable != name) {
+    return answer.Fail({10017, "consumer name in subject does not match durable name in request"});
+  }
+  config.name = name;
+  const std::string_view filter = name.size() == rest.size() ? "" : rest.substr(name.size() + 1);
+  if (!filter.empty() && !config.filters.empty()) {
+    return answer.Fail(
+        {10137, "consumer with multiple subject filters cannot use subject based API"});
+  }
+  if (!filter.empty() && config.filter != filter) {
+    return answer.Fail(
+        {10131, "Consumer create request did not match filtered subject from create subject"});
+  }
+  Create(request, answer, body);
+}
+
+void CreateDurable(const ApiRequest& request, ApiAnswer& answer) {
+  CreateRequest body;
+  if (!ReadCreation(request, answer, body)) return;
+  if (request.names[1].find_first_of(kSeparators) != request.names[1].npos) {
+    return answer.Fail({10127, "Consumer name can not contain path separators"});
+  }
+  if (body.config.durable.empty()) {
+    return answer.Fail({10018, "consumer expected to be durable but a durable name was not set"});
+  }
+  if (body.config.durable != request.names[1]) {
+    return answer.Fail({10017, "consumer name in subject does not match durable name in request"});
+  }
+  body.config.name = body.config.durable;
+  Create(request, answer, body);
+}
+
+void ListConsumerNames(const ApiRequest& request, ApiAnswer& answer) {
+  ListPage(request, answer, 1024, [&](const Consumer& consumer) {
+    answer.json().Value(std::string_view(consumer.name()));
+  });
+}
+
+void ListConsumers(const ApiRequest& request, ApiAnswer& answer) {
+  ListPage(request, answer, 256, [&](Consumer& consumer) {
+    answer.json().BeginObject();
+    consumer.WriteInfo(answer.json());
+    answer.json().EndObject();
+  });
+}
+
+void ConsumerInfo(const ApiRequest& request, ApiAnswer& answer) {
+  if (!request.IsEmpty()) return answer.Fail({10038, "expected an empty request payload"});
+  if (Consumer* const consumer = ConsumerOf(request, answer)) consumer->WriteInfo(answer.json());
+}
+
+void DeleteConsumer(const ApiRequest& request, ApiAnswer& answer) {
+  if (!request.IsEmpty()) return answer.Fail({10038, "expected an empty request payload"});
+  Consumer* const consumer = ConsumerOf(request, answer);
+  if (consumer == nullptr) return;
+  if (ApiError error = consumer->stream().consumers().Delete(*consumer)) return answer.Fail(error);
+  answer.json().Member("success", true);
+}
+
+void PauseConsumer(const ApiRequest& request, ApiAnswer& answer) {
+  PauseRequest body;
+  Consumer* consumer = nullptr;
+  if (const std::string wrong =
+          request.HasObject() ? ReadFields(request.message.body, request.rules, body) : "";
+      !wrong.empty()) {
+    answer.Fail(InvalidJson(wrong));
+  } else {
+    consumer = ConsumerOf(request, answer);
+  }
+  json::Writer& json = answer.json();
+  const int64_t until =
+      consumer == nullptr || body.until.empty() ? 0 : ParseTime(body.until).value_or(0);
+  if (consumer != nullptr) consumer->Pause(until == 0 ? "" : base::GoTime(until));
+  const bool paused = consumer != nullptr && consumer->paused();
+  json.Member("paused", paused);
+  json.Member("pause_until",
+              std::string_view(until == 0 ? "0001-01-01T00:00:00Z" : base::GoTime(until)));
+  if (paused) {
+    json.Member("pause_remaining", consumer->pause_until_ns() - request.account.context().now());
+  }
+}
+
+void UnpinConsumer(const ApiRequest& request, ApiAnswer& answer) {
+  UnpinRequest body;
+  if (const std::string wrong = ReadFields(request.message.body, request.rules, body);
+      !wrong.empty()) {
+    return answer.Fail(InvalidJson(wrong));
+  }
+  if (body.group.empty()) return answer.Fail(InvalidJson("consumer group not specified"));
+  if (!IsGroupName(body.group)) return answer.Fail(InvalidGroupName());
+  Consumer* const consumer = ConsumerOf(request, answer);
+  if (consumer == nullptr) return;
+  const std::vector<std::string>& groups = consumer->config().priority_groups;
+  if (std::find(groups.begin(), groups.end(), body.group) == groups.end()) {
+    return answer.Fail({10160, "Provided priority group does not exist for this consumer"});
+  }
+  consumer->Unpin(body.group);
+}
+
+}  // namespace martlet::jetstream

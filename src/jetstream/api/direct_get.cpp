@@ -1,0 +1,184 @@
+#include "jetstream/api/direct_get.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/go_text.h"
+#include "jetstream/headers.h"
+#include "jetstream/rfc3339.h"
+#include "jetstream/stream/stream.h"
+
+namespace martlet::jetstream {
+namespace {
+
+constexpr std::string_view kReadFailed = "500 Cannot Read Message";
+constexpr std::string_view kDirectPrefix = "$JS.API.DIRECT.GET.";
+
+bool ExcludesItself(const GetRequest& request) {
+  const bool last = !request.last_by_subject.empty();
+  const bool next = !request.next_by_subject.empty();
+  const bool time = !request.start_time.empty();
+  const bool multi = !request.multi_last.empty();
+  return (request.sequence > 0 && (last || time)) || (time && last) || (last && next) ||
+         (last && (request.batch > 0 || multi)) || (next && multi) ||
+         (request.up_to_sequence > 0 && !request.up_to_time.empty());
+}
+
+}  // namespace
+
+DirectGet::DirectGet(Stream& stream)
+    : stream_(stream),
+      context_(stream.context()),
+      requests_(context_, stream.account_id(), std::string(kDirectPrefix) + stream.name(),
+                Handler::Bind<&DirectGet::OnRequest>(this)),
+      subjects_(context_, stream.account_id(), std::string(kDirectPrefix) + stream.name() + ".>",
+                Handler::Bind<&DirectGet::OnSubject>(this)) {}
+
+void DirectGet::Status(std::string_view reply, std::string_view status) {
+  context_.Send(stream_.account_id(), reply, StatusBlock(status), {});
+}
+
+void DirectGet::OnRequest(const Incoming& message) {
+  if (message.reply.empty()) return;
+  if (!HasApiLevel(message.headers)) return Status(message.reply, "412 Required Api Level");
+  if (message.body.empty()) return Status(message.reply, "408 Empty Request");
+  GetRequest request;
+  if (!ReadFields(message.body, {.strict = false}, request).empty()) {
+    return Status(message.reply, "408 Malformed Request");
+  }
+  if (request.sequence == 0 && request.last_by_subject.empty() && request.next_by_subject.empty() &&
+      request.multi_last.empty() && request.start_time.empty()) {
+    return Status(message.reply, "408 Empty Request");
+  }
+  if (ExcludesItself(request)) return Status(message.reply, "408 Bad Request");
+  if (!request.multi_last.empty()) return AnswerMulti(request, message.reply);
+  request.batch > 0 ? AnswerBatch(request, message.reply) : Answer(request, message.reply);
+}
+
+void DirectGet::OnSubject(const Incoming& message) {
+  if (message.reply.empty()) return;
+  if (!HasApiLevel(message.headers)) return Status(message.reply, "412 Required Api Level");
+  GetRequest request;
+  if (!message.body.empty() && !ReadFields(message.body, {.strict = false}, request).empty()) {
+    return Status(message.reply, "408 Malformed Request");
+  }
+  if (request.sequence != 0 || !request.last_by_subject.empty() ||
+      !request.next_by_subject.empty() || request.batch != 0 || !request.start_time.empty() ||
+      !request.multi_last.empty() || request.up_to_sequence != 0 || !request.up_to_time.empty()) {
+    return Status(message.reply, "408 Bad Request");
+  }
+  request.last_by_subject =
+      std::string(message.subject.substr(kDirectPrefix.size() + stream_.name().size() + 1));
+  Answer(request, message.reply);
+}
+
+void DirectGet::Answer(const GetRequest& request, std::string_view reply) {
+  const store::MessageLog& log = stream_.log();
+  const store::ReadCheck reads(log);
+  uint64_t sequence = request.sequence;
+  if (!request.start_time.empty()) {
+    sequence = log.FromTime(ParseTime(request.start_time).value_or(0));
+  }
+  if (!request.next_by_subject.empty()) {
+    sequence = log.Next(store::SubjectFilter({request.next_by_subject}), sequence);
+  } else if (!request.last_by_subject.empty()) {
+    sequence = log.Last(request.last_by_subject);
+  }
+  store::StoredMessage message;
+  const bool exists = stream_.Read(sequence, message);
+  if (reads.failed()) return Status(reply, kReadFailed);
+  if (!exists) return Status(reply, "404 Message Not Found");
+  Send(reply, message, request.no_headers, false, 0, 0);
+}
+
+void DirectGet::AnswerBatch(const GetRequest& request, std::string_view reply) {
+  const store::MessageLog& log = stream_.log();
+  const store::ReadCheck reads(log);
+  uint64_t from = request.start_time.empty()
+                      ? request.sequence
+                      : log.FromTime(ParseTime(request.start_time).value_or(0));
+  const store::SubjectFilter filter({request.next_by_subject});
+  uint64_t pending = log.Count(filter, from);
+  const int64_t bytes_max =
+      request.max_bytes > 0 ? request.max_bytes : context_.settings.max_pending_bytes;
+  int64_t bytes = 0;
+  uint64_t last = 0;
+  store::StoredMessage message;
+  for (int64_t sent = 0; sent < request.batch && bytes < bytes_max; ++sent) {
+    const uint64_t sequence = log.Next(filter, from);
+    const bool exists = stream_.Read(sequence, message);
+    if (reads.failed()) return Status(reply, kReadFailed);
+    if (!exists) {
+      if (sent == 0) return Status(reply, "404 Message Not Found");
+      break;
+    }
+    Send(reply, message, request.no_headers, true, --pending, last);
+    last = sequence;
+    from = sequence + 1;
+    bytes += static_cast<int64_t>(message.subject.size() + message.payload().size());
+  }
+  EndBatch(reply, pending, last, 0);
+}
+
+void DirectGet::AnswerMulti(const GetRequest& request, std::string_view reply) {
+  constexpr size_t kResultsMax = 1024;
+  const store::MessageLog& log = stream_.log();
+  const store::ReadCheck reads(log);
+  uint64_t up_to = request.up_to_sequence;
+  if (!request.up_to_time.empty()) {
+    up_to = log.FromTime(ParseTime(request.up_to_time).value_or(0));
+    if (reads.failed()) return Status(reply, kReadFailed);
+    if (up_to <= log.state().first_sequence) return Status(reply, "404 No Results");
+    --up_to;
+  }
+  if (up_to == 0) up_to = log.state().last_sequence;
+  const std::vector<uint64_t> found =
+      log.LastOfEach(store::SubjectFilter(request.multi_last), up_to, kResultsMax + 1);
+  if (found.size() > kResultsMax) return Status(reply, "413 Too Many Results");
+  if (found.empty()) return Status(reply, "404 No Results");
+  const int64_t bytes_max =
+      request.max_bytes > 0 ? request.max_bytes : context_.settings.max_pending_bytes;
+  int64_t bytes = 0;
+  int64_t sent = 0;
+  uint64_t last = 0;
+  uint64_t pending = found.size();
+  store::StoredMessage message;
+  for (const uint64_t sequence : found) {
+    if (sequence < request.sequence) continue;
+    const bool exists = stream_.Read(sequence, message);
+    if (reads.failed()) return Status(reply, kReadFailed);
+    if (!exists) continue;
+    Send(reply, message, request.no_headers, true, --pending, last);
+    last = sequence;
+    bytes += static_cast<int64_t>(message.subject.size() + message.payload().size());
+    if (bytes >= bytes_max || (request.batch > 0 && ++sent >= request.batch)) break;
+  }
+  EndBatch(reply, pending, last, up_to);
+}
+
+void DirectGet::Send(std::string_view reply, const store::StoredMessage& message, bool no_headers,
+                     bool is_batch, uint64_t pending, uint64_t previous) {
+  std::string headers;
+  if (!no_headers) {
+    headers = message.headers;
+    AddHeader(headers, "Nats-Stream", stream_.name());
+    AddHeader(headers, "Nats-Subject", message.subject);
+    AddHeader(headers, "Nats-Sequence", message.sequence);
+    AddHeader(headers, "Nats-Time-Stamp", base::GoTime(message.time_ns));
+    if (is_batch) {
+      AddHeader(headers, "Nats-Num-Pending", pending);
+      AddHeader(headers, "Nats-Last-Sequence", previous);
+    }
+  }
+  context_.Send(stream_.account_id(), reply, headers, message.body);
+}
+
+void DirectGet::EndBatch(std::string_view reply, uint64_t pending, uint64_t last, uint64_t up_to) {
+  std::string headers = StatusBlock("204 EOB");
+  AddHeader(headers, "Nats-Num-Pending", pending);
+  AddHeader(headers, "Nats-Last-Sequence", last);
+  if (up_to != 0) AddHeader(headers, "Nats-UpTo-Sequence", up_to);
+  context_.Send(stream_.account_id(), reply, headers, {});
+}
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,364 @@
+// The requests about streams and single messages.
+#include <algorithm>
+#include <optional>
+
+#include <absl/strings/escaping.h>
+
+#include "base/go_text.h"
+#include "jetstream/api/api.h"
+#include "jetstream/api/stream_info.h"
+#include "jetstream/rfc3339.h"
+#include "subject/subject.h"
+
+namespace martlet::jetstream {
+namespace {
+
+struct StreamRequest : StreamConfig {
+  using IsObject = void;
+  bool pedantic = false;
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    StreamConfig::Fields(field, self);
+    field("pedantic", self.pedantic);
+  }
+};
+
+struct PageRequest {
+  using IsObject = void;
+  int64_t offset = 0;
+  std::string subject;
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("offset", self.offset);
+    field("subject", self.subject);
+  }
+};
+
+struct InfoRequest {
+  using IsObject = void;
+  int64_t offset = 0;
+  bool deleted_details = false;
+  std::string subjects_filter;
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("offset", self.offset);
+    field("deleted_details", self.deleted_details);
+    field("subjects_filter", self.subjects_filter);
+  }
+};
+
+struct DeleteRequest {
+  using IsObject = void;
+  uint64_t sequence = 0;
+  bool no_erase = false;
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("seq", self.sequence);
+    field("no_erase", self.no_erase);
+  }
+};
+
+std::string Base64(std::string_view bytes) {
+  return absl::Base64Escape({bytes.data(), bytes.size()});
+}
+
+// A configuration, or the error. An update without a name is told what a name is.
+std::optional<ApiError> ReadConfig(const ApiRequest& request, StreamRequest& config,
+                                   bool is_update) {
+  const std::string_view body = request.message.body.empty() ? "{}" : request.message.body;
+  if (std::string wrong = ReadFields(body, request.rules, config); !wrong.empty()) {
+    return InvalidJson(wrong);
+  }
+  if (config.name != request.names[0] && !(is_update && !IsAssetName(config.name))) {
+    return ApiError{10056, "stream name in subject does not match request"};
+  }
+  return std::nullopt;
+}
+
+// The names of the streams that a page is asked of, in order.
+std::vector<std::string_view> Matching(const Account& account, const std::string& subject) {
+  const auto matches = [&](const std::vector<std::string>& subjects) {
+    return subject.empty() || std::any_of(subjects.begin(), subjects.end(), [&](const auto& own) {
+             return subject::Overlap(own, subject);
+           });
+  };
+  std::vector<std::string_view> found;
+  if (subject.empty()) {
+    for (const auto& [name, stream] : account.streams()) found.emplace_back(name);
+  } else {
+    found = account.NamesFor(subject);
+  }
+  const auto online = std::ssize(found);
+  for (const OfflineStream* const stream : account.context().offline.Of(account.name())) {
+    if (matches(stream->subjects)) found.emplace_back(stream->name);
+  }
+  if (std::ssize(found) > online) std::sort(found.begin(), found.end());
+  return found;
+}
+
+// The streams that a list leaves out, with the reasons.
+void WriteOffline(const Account& account, json::Writer& json) {
+  constexpr size_t kOfflineMax = 256;
+  const OfflineStreams& offline = account.context().offline;
+  std::vector<const OfflineStream*> streams = offline.Of(account.name());
+  for (const OfflineStream* const stream : offline.Of({})) {
+    if (stream->may_have_any_name) streams.push_back(stream);
+  }
+  if (streams.empty()) return;
+  streams.resize(std::min(streams.size(), kOfflineMax));
+  json.Key("missing");
+  json.BeginArray();
+  for (const OfflineStream* const stream : streams) json.Value(std::string_view(stream->Label()));
+  json.EndArray();
+  json.Key("offline");
+  json.BeginObject();
+  for (const OfflineStream* const stream : streams) {
+    json.Member(stream->Label(), std::string_view(stream->reason));
+  }
+  json.EndObject();
+}
+
+size_t WritePage(const PageRequest& page, size_t total, size_t limit, json::Writer& json) {
+  const size_t offset = std::min(static_cast<size_t>(std::max<int64_t>(page.offset, 0)), total);
+  json.Member("total", total);
+  json.Member("offset", offset);
+  json.Member("limit", limit);
+  return offset;
+}
+
+// The stream that a request names. Null: the answer says so.
+Stream* FindStream(const ApiRequest& request, ApiAnswer& answer) {
+  Stream* const stream = request.account.Find(request.names[0]);
+  if (stream == nullptr) answer.Fail(StreamNotFound());
+  return stream;
+}
+
+// False: the answer says why.
+template <class Body>
+bool ReadBody(const ApiRequest& request, ApiAnswer& answer, Body& body) {
+  const std::string wrong = ReadFields(request.message.body, request.rules, body);
+  if (!wrong.empty()) answer.Fail(InvalidJson(wrong));
+  return wrong.empty();
+}
+
+void WriteLimits(const AccountLimits& limits, json::Writer& json) {
+  json.Key("limits");
+  json.BeginObject();
+  json.Member("max_memory", limits.max_memory_bytes);
+  json.Member("max_storage", limits.max_store_bytes);
+  json.Member("max_streams", limits.max_streams);
+  json.Member("max_consumers", limits.max_consumers);
+  json.Member("max_ack_pending", limits.max_ack_pending);
+  json.Member("memory_max_stream_bytes", limits.max_memory_stream_bytes);
+  json.Member("storage_max_stream_bytes", limits.max_store_stream_bytes);
+  json.Member("max_bytes_required", limits.max_bytes_required);
+  json.EndObject();
+}
+
+}  // namespace
+
+void AccountInfo(const ApiRequest& request, ApiAnswer& answer) {
+  const Account& account = request.account;
+  json::Writer& json = answer.json();
+  json.Member("memory", account.usage().memory);
+  json.Member("storage", account.usage().store);
+  json.Member("reserved_memory", account.usage().reserved_memory);
+  json.Member("reserved_storage", account.usage().reserved_store);
+  json.Member("streams", account.streams().size());
+  json.Member("consumers", account.consumers);
+  WriteLimits(account.limits(), json);
+  json.OptionalMember("domain", account.context().settings.options.domain);
+  json.Key("api");
+  json.BeginObject();
+  json.Member("level", kApiLevel);
+  json.Member("total", account.requests);
+  json.Member("errors", account.errors);
+  json.EndObject();
+}
+
+void CreateStream(const ApiRequest& request, ApiAnswer& answer) {
+  StreamRequest config;
+  if (const auto error = ReadConfig(request, config, false)) return answer.Fail(*error);
+  if (config.name.find_first_of("/\\") != std::string::npos) {
+    return answer.Fail({10128, "Stream name can not contain path separators"});
+  }
+  Stream* stream = nullptr;
+  if (ApiError error = request.account.Create(config, config.pedantic, stream)) {
+    return answer.Fail(error);
+  }
+  WriteStreamInfo(*stream, answer.json(), true);
+  answer.json().Member("did_create", true);
+}
+
+void UpdateStream(const ApiRequest& request, ApiAnswer& answer) {
+  StreamRequest config;
+  if (const auto error = ReadConfig(request, config, true)) return answer.Fail(*error);
+  Stream* stream = nullptr;
+  if (ApiError error = request.account.Update(config, config.pedantic, stream)) {
+    return answer.Fail(error);
+  }
+  WriteStreamInfo(*stream, answer.json(), true);
+}
+
+void ListStreamNames(const ApiRequest& request, ApiAnswer& answer) {
+  constexpr size_t kNamesMax = 1024;
+  PageRequest page;
+  json::Writer& json = answer.json();
+  const bool read = !request.HasObject() || ReadBody(request, answer, page);
+  const std::vector<std::string_view> found =
+      read ? Matching(request.account, page.subject) : std::vector<std::string_view>();
+  const size_t offset = WritePage(page, found.size(), read ? kNamesMax : 0, json);
+  json.Key("streams");
+  if (offset == found.size()) return json.Null();
+  json.BeginArray();
+  for (size_t i = offset; i < std::min(found.size(), offset + kNamesMax); ++i) {
+    json.Value(found[i]);
+  }
+  json.EndArray();
+}
+
+void ListStreams(const ApiRequest& request, ApiAnswer& answer) {
+  constexpr size_t kStreamsMax = 256;
+  PageRequest page;
+  json::Writer& json = answer.json();
+  const bool read = !request.HasObject() || ReadBody(request, answer, page);
+  std::vector<std::string_view> found =
+      read ? Matching(request.account, page.subject) : std::vector<std::string_view>();
+  if (request.account.context().offline.size() > 0) {
+    std::erase_if(found,
+                  [&](std::string_view name) { return request.account.Find(name) == nullptr; });
+  }
+  const size_t offset = WritePage(page, found.size(), read ? kStreamsMax : 0, json);
+  json.Key("streams");
+  if (!read) return json.Null();
+  json.BeginArray();
+  for (size_t i = offset; i < std::min(found.size(), offset + kStreamsMax); ++i) {
+    json.BeginObject();
+    WriteStreamInfo(*request.account.Find(found[i]), json, false);
+    json.EndObject();
+  }
+  json.EndArray();
+  if (offset == 0) WriteOffline(request.account, json);
+}
+
+void StreamInfo(const ApiRequest& request, ApiAnswer& answer) {
+  constexpr size_t kSubjectsMax = 100'000;
+  InfoRequest wanted;
+  json::Writer& json = answer.json();
+  const bool read = !request.HasObject() || ReadBody(request, answer, wanted);
+  Stream* const stream = read ? FindStream(request, answer) : nullptr;
+  const size_t subjects = stream == nullptr || wanted.subjects_filter.empty()
+                              ? 0
+                              : CountSubjects(*stream, wanted.subjects_filter);
+  const auto offset = static_cast<size_t>(std::max<int64_t>(wanted.offset, 0));
+  json.Member("total", subjects);
+  json.Member("offset", subjects == 0 ? 0 : offset);
+  json.Member("limit", subjects == 0 ? 0 : kSubjectsMax);
+  if (stream == nullptr) return;
+  WriteStreamInfo(*stream, json, true, wanted.deleted_details,
+                  subjects == 0 ? std::string_view() : wanted.subjects_filter, offset);
+  json.Key("cluster");
+  json.BeginObject();
+  json.Member("leader", std::string_view(request.account.context().settings.server_name));
+  json.EndObject();
+}
+
+void DeleteStream(const ApiRequest& request, ApiAnswer& answer) {
+  if (!request.IsEmpty()) return answer.Fail({10038, "expected an empty request payload"});
+  if (ApiError error = request.account.Delete(request.names[0])) return answer.Fail(error);
+  answer.json().Member("success", true);
+}
+
+void PurgeStream(const ApiRequest& request, ApiAnswer& answer) {
+  PurgeRequest purge;
+  const auto perform = [&] {
+    if (request.HasObject() && !ReadBody(request, answer, purge)) return;
+    if (purge.below > 0 && purge.keep > 0) return answer.Fail(BadRequest());
+    Stream* const stream = FindStream(request, answer);
+    if (stream == nullptr) return;
+    if (stream->config().sealed) {
+      return answer.Fail({10109, "invalid operation on sealed stream"});
+    }
+    if (stream->config().deny_purge) {
+      return answer.Fail({10110, "stream purge not permitted", 500});
+    }
+    answer.set_deferred();
+    const Incoming& message = request.message;
+    PurgeInSlices(
+        *stream, purge,
+        [&account = request.account, subject = std::string(message.subject),
+         reply = std::string(message.reply), body = std::string(message.body)](uint64_t purged) {
+          ApiAnswer result("stream_purge");
+          result.json().Member("success", true);
+          result.json().Member("purged", purged);
+          SendAnswer(account, {account.id(), subject, reply, {}, body}, result);
+        });
+  };
+  perform();
+  answer.json().Member("purged", 0);
+}
+
+void GetMessage(const ApiRequest& request, ApiAnswer& answer) {
+  if (request.IsEmpty()) return answer.Fail(BadRequest());
+  GetRequest wanted;
+  if (!ReadBody(request, answer, wanted)) return;
+  const bool last = !wanted.last_by_subject.empty();
+  const bool next = !wanted.next_by_subject.empty();
+  const bool time = !wanted.start_time.empty();
+  if (wanted.batch > 0 || wanted.max_bytes > 0 || (wanted.sequence > 0 && (last || time)) ||
+      (wanted.sequence == 0 && !last && !next && !time) || (last && (next || time))) {
+    return answer.Fail(BadRequest());
+  }
+  Stream* const stream = FindStream(request, answer);
+  if (stream == nullptr) return;
+  const store::MessageLog& log = stream->log();
+  const store::ReadCheck reads(log);
+  uint64_t sequence =
+      time ? log.FromTime(ParseTime(wanted.start_time).value_or(0)) : wanted.sequence;
+  if (next) sequence = log.Next(store::SubjectFilter({wanted.next_by_subject}), sequence);
+  if (last) sequence = log.Last(wanted.last_by_subject);
+  store::StoredMessage message;
+  const bool found = stream->Read(sequence, message);
+  if (reads.failed()) return answer.Fail(stream->storage().ReadError());
+  if (!found) return answer.Fail({10037, "no message found", 404});
+  answer.set_silent();
+  json::Writer& json = answer.json();
+  json.Key("message");
+  json.BeginObject();
+  json.Member("subject", message.subject);
+  json.Member("seq", message.sequence);
+  if (!wanted.no_headers) json.OptionalMember("hdrs", Base64(message.headers));
+  json.OptionalMember("data", Base64(message.body));
+  json.Member("time", std::string_view(base::GoTime(message.time_ns)));
+  json.EndObject();
+}
+
+void DeleteMessage(const ApiRequest& request, ApiAnswer& answer) {
+  if (request.IsEmpty()) return answer.Fail(BadRequest());
+  DeleteRequest wanted;
+  if (!ReadBody(request, answer, wanted)) return;
+  Stream* const stream = FindStream(request, answer);
+  if (stream == nullptr) return;
+  if (stream->config().sealed) return answer.Fail({10109, "invalid operation on sealed stream"});
+  if (stream->config().deny_delete) {
+    return answer.Fail({10057, "message delete not permitted", 500});
+  }
+  if (stream->config().storage ==
+      Storage::kFile) {  // the reference's two stores answer differently
+    const store::LogState& state = stream->log().state();
+    if (wanted.sequence > state.last_sequence) return answer.Fail({10057, "stream store EOF", 500});
+    if (wanted.sequence < state.first_sequence) {
+      return answer.Fail({10057, "no message found", 500});
+    }
+  }
+  if (!stream->Remove(wanted.sequence)) {
+    return answer.Fail({10043, "sequence " + std::to_string(wanted.sequence) + " not found"});
+  }
+  answer.json().Member("success", true);
+}
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,176 @@
+#include "jetstream/backup/stream_restore.h"
+
+#include <chrono>
+#include <utility>
+
+#include "base/go_text.h"
+#include "jetstream/advisory.h"
+#include "jetstream/api/api.h"
+#include "jetstream/api/stream_info.h"
+#include "jetstream/backup/foreign_stream.h"
+
+namespace martlet::jetstream {
+namespace {
+
+ApiError RestoreFailed(const std::string& why) { return {10062, "restore failed: " + why, 500}; }
+
+// A stream and the origins of its sources are restored in any order, so each looks for the others.
+void AdoptSourcePositions(Account& account, const Stream& restored) {
+  for (const auto& [name, stream] : account.streams()) {
+    SourcePositions& positions = stream->storage().positions();
+    bool changed = false;
+    for (const StreamSource& source : stream->config().sources) {
+      const Stream* const origin = account.Find(source.name);
+      if (origin == nullptr || (origin != &restored && name != restored.name())) continue;
+      changed |= AdoptSourcePosition(source, origin->created_ns(), positions);
+    }
+    if (changed && !positions.Save(stream->log(), true)) {
+      account.context().host.Report(base::LogLevel::kError,
+                                    "JetStream cannot save the positions of '" + stream->Label() +
+                                        "' in its sources: " + account.context().disk->error());
+    }
+  }
+}
+
+}  // namespace
+
+StreamRestore::StreamRestore(Account& account, StreamConfig config, BackupState declared)
+    : account_(account),
+      context_(account.context()),
+      subject_("$JS.SNAPSHOT.RESTORE." + config.name + "." + context_.NewId()),
+      began_ns_(context_.now()),
+      draft_(context_.disk, context_.NewId(), std::move(config)),
+      reader_(draft_, account.name(), static_cast<size_t>(context_.settings.max_payload_bytes),
+              std::move(declared)) {
+  inlet_ = std::make_unique<Inlet>(context_, account_.id(), subject_,
+                                   Handler::Bind<&StreamRestore::OnChunk>(this));
+  Advise(context_, account_.id(), "ADVISORY.STREAM.RESTORE_CREATE." + draft_.config().name,
+         "advisory.v1.restore_create", [&](json::Writer& json) {
+           json.Member("stream", std::string_view(draft_.config().name));
+           WriteClient(account_.name(), json);
+         });
+  Arm();
+}
+
+StreamRestore::~StreamRestore() { account_.AddUsage(draft_.config().storage, -counted_bytes_); }
+
+void StreamRestore::Arm() {
+  constexpr int64_t kStalledNs = 5 * kSecondNs;
+  timed_out_ = false;
+  context_.ArmAt(timer_, context_.now() + kStalledNs);
+}
+
+void StreamRestore::OnTimer() {
+  timed_out_ = true;
+  context_.host.WantWork();
+}
+
+void StreamRestore::OnChunk(const Incoming& message) {
+  waiting_bytes_ += sizeof(Chunk) + message.reply.size() + message.body.size();
+  overrun_ |= waiting_bytes_ > kWaitingBytesMax;
+  if (!overrun_) chunks_.push_back({std::string(message.reply), std::string(message.body)});
+  Arm();
+}
+
+// What is there already counts for the account, so that nobody else takes the room for the rest.
+ApiError StreamRestore::CountUsage() {
+  const Storage storage = draft_.config().storage;
+  const auto bytes = static_cast<int64_t>(draft_.state().bytes);
+  account_.AddUsage(storage, bytes - std::exchange(counted_bytes_, bytes));
+  const JetStreamOptions& server = context_.settings.options;
+  const bool memory = storage == Storage::kMemory;
+  const bool full = memory
+                        ? context_.usage.memory > server.max_memory_bytes
+                        : context_.usage.store > server.max_store_bytes || !context_.HasDiskRoom();
+  if (!full && !account_.IsFull(storage, 0)) return {};
+  return memory ? ApiError{10028, "insufficient memory resources available", 500}
+                : ApiError{10047, "insufficient storage resources available", 500};
+}
+
+// Reads the next part of a chunk.
+ApiError StreamRestore::ReadChunk(Chunk& chunk) {
+  std::string_view rest = std::string_view(chunk.bytes).substr(chunk.read);
+  const absl::Status read = reader_.ReadSome(rest);
+  chunk.read = chunk.bytes.size() - rest.size();
+  if (!read.ok()) return RestoreFailed(std::string(read.message()));
+  if (!draft_.Commit()) return RestoreFailed(context_.disk->error());
+  return CountUsage();
+}
+
+Task::Progress StreamRestore::Continue() {
+  constexpr int kPartsInTurn = 4;
+  const std::string label =
+      std::string("restore for stream '").append(account_.name()).append(" > ") +
+      draft_.config().name;
+  if (overrun_) {
+    Finish(chunks_.empty() ? Chunk() : chunks_.front(), RestoreFailed("too many chunks at once"));
+    return Progress::kDone;
+  }
+  for (int parts = 0; parts < kPartsInTurn && !chunks_.empty(); ++parts) {
+    Chunk& chunk = chunks_.front();
+    if (chunk.reply.empty()) {
+      Finish(chunk, RestoreFailed(label + "' requires reply subject for each chunk"));
+      return Progress::kDone;
+    }
+    if (chunk.bytes.empty()) {
+      Finish(chunk, {});
+      return Progress::kDone;
+    }
+    if (ApiError error = ReadChunk(chunk)) {
+      Finish(chunk, std::move(error));
+      return Progress::kDone;
+    }
+    if (chunk.read < chunk.bytes.size()) continue;
+    received_bytes_ += chunk.bytes.size();
+    waiting_bytes_ -= sizeof(Chunk) + chunk.reply.size() + chunk.bytes.size();
+    context_.Send(account_.id(), chunk.reply, {}, {});
+    chunks_.pop_front();
+    Arm();
+  }
+  if (!chunks_.empty()) return Progress::kMore;
+  if (!timed_out_) return Progress::kWaits;
+  context_.host.Report(base::LogLevel::kWarning, label + "' is stalled");
+  return Progress::kDone;
+}
+
+// The stream is there, or whoever waits hears why not.
+void StreamRestore::Finish(const Chunk& chunk, ApiError error) {
+  const std::string name = draft_.config().name;
+  const std::string label = "stream '" + account_.name() + " > " + name + "'";
+  const std::string took = base::GoDuration(std::chrono::nanoseconds(context_.now() - began_ns_));
+  if (!error) {
+    const absl::Status whole = reader_.End();
+    if (!whole.ok()) error = RestoreFailed(std::string(whole.message()));
+  }
+  for (const std::string& fault : reader_.faults()) {
+    context_.host.Report(base::LogLevel::kWarning,
+                         std::string("Restore of ").append(label).append(": ") + fault);
+  }
+  Stream* stream = nullptr;
+  if (!error) {
+    account_.AddUsage(draft_.config().storage, -std::exchange(counted_bytes_, 0));
+    const int64_t created = reader_.created_ns();
+    error = account_.Adopt(draft_, created == 0 ? context_.now() : created, stream);
+    if (!error) AdoptSourcePositions(account_, *stream);
+  }
+  Advise(context_, account_.id(), "ADVISORY.STREAM.RESTORE_COMPLETE." + name,
+         "advisory.v1.restore_complete", [&](json::Writer& json) {
+           json.Member("stream", std::string_view(name));
+           json.Member("start", std::string_view(base::GoTime(began_ns_)));
+           json.Member("end", std::string_view(base::GoTime(context_.now())));
+           json.Member("bytes", received_bytes_);
+           WriteClient(account_.name(), json);
+         });
+  ApiAnswer answer("stream_create");
+  if (error) {
+    context_.host.Report(base::LogLevel::kWarning,
+                         "Restore failed for " + label + " in " + took + ": " + error.text);
+    answer.Fail(error);
+  } else {
+    context_.host.Report(base::LogLevel::kInfo, "Completed restore for " + label + " in " + took);
+    WriteStreamInfo(*stream, answer.json(), true);
+  }
+  if (!chunk.reply.empty()) context_.Send(account_.id(), chunk.reply, {}, answer.Finish());
+}
+
+}  // namespace martlet::jetstream

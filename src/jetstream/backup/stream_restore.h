@@ -1,0 +1,72 @@
+// Restores a stream from the backup that a client sends.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "base/timer_wheel.h"
+#include "jetstream/account.h"
+#include "jetstream/api_error.h"
+#include "jetstream/backup/backup_reader.h"
+#include "jetstream/backup/stream_draft.h"
+#include "jetstream/context.h"
+
+namespace martlet::jetstream {
+
+/// Takes the chunks of a backup, one in each request, and an empty one at the end. Only then does
+/// the stream become visible. The remains of a failed or stopped restore are removed at once.
+///
+/// Thread: that of the engine.
+/// Bound:  kWaitingBytesMax of chunks that are not read yet; the restore fails if a client sends
+///         more without waiting for answers.
+/// Source: docs/internals/spec/jetstream-cluster-and-store.md section 4.4.
+class StreamRestore final : public Task {
+ public:
+  static constexpr size_t kWaitingBytesMax = size_t{64} << 20U;
+
+  /// `config` was checked by Account::CheckRestore().
+  StreamRestore(Account& account, StreamConfig config, BackupState declared);
+  ~StreamRestore() override;
+
+  /// False: the disk says why.
+  bool Begin() { return draft_.Begin(); }
+  /// Where chunks are to be sent.
+  const std::string& subject() const { return subject_; }
+
+  Progress Continue() override;
+
+ private:
+  struct Chunk {
+    std::string reply;
+    std::string bytes;  // none: it was the last one
+    size_t read = 0;
+  };
+
+  void OnChunk(const Incoming& message);
+  void OnTimer();
+  void Arm();
+  ApiError ReadChunk(Chunk& chunk);
+  ApiError CountUsage();
+  void Finish(const Chunk& chunk, ApiError error);
+
+  Account& account_;
+  Context& context_;
+  const std::string subject_;
+  const int64_t began_ns_;
+  StreamDraft draft_;
+  BackupReader reader_;
+  std::deque<Chunk> chunks_;
+  size_t waiting_bytes_ = 0;
+  uint64_t received_bytes_ = 0;
+  int64_t counted_bytes_ = 0;  // as the account knows them
+  bool timed_out_ = false;
+  bool overrun_ = false;
+  base::Timer timer_ = base::Timer::Bind<&StreamRestore::OnTimer>(this);
+  std::unique_ptr<Inlet> inlet_;
+};
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,132 @@
+#include "jetstream/consumer/ack_state.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace martlet::jetstream {
+
+uint64_t AckState::Redeliveries(uint64_t sequence) const {
+  const auto found = redelivered_.find(sequence);
+  return found == redelivered_.end() ? 0 : found->second;
+}
+
+void AckState::NoteChanged(uint64_t sequence) {
+  constexpr size_t kFew = 256;
+  if (!changed_) return;
+  changed_->push_back(sequence);
+  if (changed_->size() > kFew + pending_.size() + redelivered_.size()) changed_.reset();
+}
+
+uint64_t AckState::Deliver(uint64_t sequence, int64_t now_ns, bool awaits_ack) {
+  const uint64_t delivery = ++delivered_.consumer;
+  delivered_.stream = std::max(delivered_.stream, sequence);
+  if (!awaits_ack) {
+    floor_ = delivered_;
+    return delivery;
+  }
+  pending_.try_emplace(pending_.end(), sequence, Pending{delivery, now_ns})->second.time_ns =
+      now_ns;
+  NoteChanged(sequence);
+  return delivery;
+}
+
+// The floor moves only when the gap behind it closes.
+void AckState::MoveFloor(uint64_t sequence, uint64_t delivery) {
+  if (pending_.empty()) {
+    floor_ = delivered_;
+    return;
+  }
+  if (delivery != floor_.consumer + 1) return;
+  floor_ = {delivery, sequence};
+  const auto next = pending_.upper_bound(sequence);
+  if (next != pending_.end()) floor_ = {next->second.delivery - 1, next->first - 1};
+}
+
+bool AckState::Ack(uint64_t sequence) {
+  Forget(sequence);
+  const auto found = pending_.find(sequence);
+  if (found == pending_.end()) return false;
+  const uint64_t delivery = found->second.delivery;
+  pending_.erase(found);
+  NoteChanged(sequence);
+  MoveFloor(sequence, delivery);
+  return true;
+}
+
+std::vector<uint64_t> AckState::AckAll(uint64_t sequence, uint64_t delivery, bool& changed) {
+  std::vector<uint64_t> others;
+  const auto own = pending_.find(sequence);
+  changed = own != pending_.end() || (delivery > floor_.consumer && sequence > floor_.stream);
+  if (!changed) return others;
+  // The number of a redelivery would put the floor above later messages that are still pending.
+  floor_ = {own == pending_.end() ? delivery : own->second.delivery, sequence};
+  while (!pending_.empty() && pending_.begin()->first <= sequence) {
+    const uint64_t one = pending_.begin()->first;
+    if (one != sequence) others.push_back(one);
+    Forget(one);
+    NoteChanged(one);
+    pending_.erase(pending_.begin());
+  }
+  if (pending_.empty()) floor_ = delivered_;
+  return others;
+}
+
+void AckState::Postpone(uint64_t sequence, int64_t time_ns) {
+  const auto found = pending_.find(sequence);
+  if (found == pending_.end()) return;
+  found->second.time_ns = time_ns;
+  NoteChanged(sequence);
+}
+
+void AckState::GiveUp(uint64_t sequence) {
+  pending_.erase(sequence);
+  NotAgain(sequence);
+  CountAgain(sequence);
+}
+
+void AckState::Forget(uint64_t sequence) {
+  if (redelivered_.erase(sequence) > 0) NoteChanged(sequence);
+  NotAgain(sequence);
+}
+
+void AckState::ForgetBelow(uint64_t sequence) {
+  if (sequence == 0) return;
+  if (delivered_.stream < sequence - 1) delivered_.stream = sequence - 1;
+  if (floor_.stream < sequence - 1) {
+    while (!pending_.empty() && pending_.begin()->first < sequence) {
+      const auto first = pending_.begin();
+      floor_.consumer = std::max(floor_.consumer, first->second.delivery);
+      Forget(first->first);
+      NoteChanged(first->first);
+      pending_.erase(pending_.begin());
+    }
+    floor_.stream = sequence - 1;
+  }
+  while (!redelivered_.empty() && redelivered_.begin()->first < sequence) {
+    Forget(redelivered_.begin()->first);
+  }
+  if (pending_.empty()) floor_ = delivered_;
+}
+
+void AckState::Again(uint64_t sequence) {
+  const uint64_t ticket = again_.empty() ? 0 : again_.rbegin()->first + 1;
+  if (tickets_.emplace(sequence, ticket).second) again_.emplace(ticket, sequence);
+}
+
+void AckState::NotAgain(uint64_t sequence) {
+  const auto found = tickets_.find(sequence);
+  if (found == tickets_.end()) return;
+  again_.erase(found->second);
+  tickets_.erase(found);
+}
+
+void AckState::Restore(SequencePair delivered, SequencePair floor, PendingMap pending,
+                       RedeliveryMap redelivered) {
+  *this = {};
+  delivered_ = delivered;
+  floor_ = floor;
+  pending_ = std::move(pending);
+  redelivered_ = std::move(redelivered);
+}
+
+}  // namespace martlet::jetstream

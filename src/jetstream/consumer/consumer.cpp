@@ -1,0 +1,595 @@
+#include "jetstream/consumer/consumer.h"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <utility>
+
+#include "base/go_parse.h"
+#include "base/go_text.h"
+#include "jetstream/account.h"
+#include "jetstream/fields.h"
+#include "jetstream/headers.h"
+#include "jetstream/rfc3339.h"
+#include "jetstream/stream/stream.h"
+
+namespace martlet::jetstream {
+namespace {
+
+struct ResetBody {
+  using IsObject = void;
+  uint64_t sequence = 0;
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("seq", self.sequence);
+  }
+};
+
+template <class... Numbers>
+void AppendTokens(std::string& subject, Numbers... numbers) {
+  constexpr size_t kDigitsMax = 20;
+  std::array<char, sizeof...(numbers) * (1 + kDigitsMax)> text;
+  char* end = text.data();
+  const auto append = [&](auto number) {
+    *end++ = '.';
+    end = std::to_chars(end, end + kDigitsMax, number).ptr;
+  };
+  (append(numbers), ...);
+  subject.append(text.data(), static_cast<size_t>(end - text.data()));
+}
+
+void WritePair(std::string_view name, const SequencePair& pair, int64_t active_ns,
+               json::Writer& json) {
+  json.Key(name);
+  json.BeginObject();
+  json.Member("consumer_seq", pair.consumer);
+  json.Member("stream_seq", pair.stream);
+  if (active_ns != 0) json.Member("last_active", std::string_view(base::GoTime(active_ns)));
+  json.EndObject();
+}
+
+}  // namespace
+
+Consumer::Consumer(Stream& stream, ConsumerConfig config, std::string name,
+                   std::optional<store::Checkpoint> checkpoint)
+    : stream_(stream),
+      context_(stream.context()),
+      name_(std::move(name)),
+      created_ns_(context_.now()),
+      config_(std::move(config)),
+      checkpoint_(*this, context_, std::move(checkpoint)),
+      cursor_(stream.log(), config_) {
+  cursor_.Start(config_);
+  acks_.Start(cursor_.next() - 1);
+  Begin();
+  shared_.Tell("CREATED", "consumer_action",
+               [](json::Writer& json) { json.Member("action", "create"); });
+}
+
+Consumer::Consumer(Stream& stream, const ConsumerRecord& record,
+                   std::optional<store::Checkpoint> checkpoint)
+    : stream_(stream),
+      context_(stream.context()),
+      name_(record.name),
+      created_ns_(record.created_ns),
+      config_(record.config),
+      checkpoint_(*this, context_, std::move(checkpoint)),
+      cursor_(stream.log(), config_) {
+  cursor_.Restore(record);
+  acks_.Restore(record);
+  Begin();
+  // Clients get a moment to reconnect and acknowledge what became due while the server was down.
+  if (!acks_.state().pending().empty()) {
+    acks_.AwaitAcks(context_.now() + std::min(acks_.AckWaitOf(0), kSecondNs));
+  }
+}
+
+void Consumer::Begin() {
+  const int64_t now = context_.now();
+  purges_ = stream_.consumers().purges();
+  ++context_.consumers;
+  ++stream_.account().consumers;
+  Subscribe();
+  SetIdleLimit();
+  Pause(config_.pause_until);
+  SetRate();
+  if (config_.replay_policy == ReplayPolicy::kOriginal) {
+    pace_.ReplayUpTo(stream_.log().state().last_sequence);
+  }
+  if (config_.is_push()) {
+    ListPush();
+    push_.Start(now);
+    CheckInterest();
+  }
+  shared_.Touch();
+  ArmIdleTimer();
+}
+
+Consumer::~Consumer() {
+  UnlistPush();
+  --context_.consumers;
+  --stream_.account().consumers;
+}
+
+void Consumer::ListPush() {
+  if (!config_.is_push()) return;
+  context_.push_consumers[stream_.account_id()].Add(config_.deliver_subject, this);
+}
+
+void Consumer::UnlistPush() {
+  if (!config_.is_push()) return;
+  context_.push_consumers[stream_.account_id()].Remove(config_.deliver_subject, this);
+}
+
+void Consumer::SetRate() {
+  const int64_t own = stream_.config().max_message_bytes;
+  pace_.SetRate({config_.rate_limit_bps, own > 0 ? own : context_.settings.max_payload_bytes,
+                 context_.now()});
+}
+
+bool Consumer::Save(bool sync) {
+  const bool saved = checkpoint_.Save(sync, [this](bool& change) { return StateText(change); });
+  acks_.TrackChanges(checkpoint_.TakesChange(false));
+  return saved;
+}
+
+bool Consumer::Stage() {
+  const bool staged = checkpoint_.Stage([this](bool& change) { return StateText(change); });
+  acks_.TrackChanges(false);
+  return staged;
+}
+
+bool Consumer::Apply(bool durable) {
+  const bool applied = checkpoint_.Apply(durable);
+  acks_.TrackChanges(checkpoint_.TakesChange(true));
+  return applied;
+}
+
+std::string Consumer::StateText(bool& change) const {
+  std::string text;
+  json::Writer json(text);
+  change = change && acks_.state().changed();
+  if (change) {
+    ConsumerChange record = {.next = cursor_.next()};
+    acks_.Record(record);
+    WriteFields(record, json);
+    return text;
+  }
+  ConsumerRecord record = {.name = name_, .created_ns = created_ns_, .config = config_};
+  cursor_.Record(record);
+  acks_.Record(record);
+  WriteFields(record, json);
+  return text;
+}
+
+void Consumer::Subscribe() {
+  const std::string& own = shared_.scope_v1();
+  const auto add = [&](const std::string& subject, Handler handler) {
+    inlets_.push_back(std::make_unique<Inlet>(context_, stream_.account_id(), subject, handler));
+  };
+  if (config_.ack_policy == AckPolicy::kAll || config_.ack_policy == AckPolicy::kExplicit) {
+    add("$JS.ACK." + own + ".*.*.*.*.*", Handler::Bind<&Consumer::OnAck>(this));
+    add("$JS.ACK." + shared_.scope_v2() + ".*.*.*.*.>", Handler::Bind<&Consumer::OnAck>(this));
+  }
+  if (config_.flow_control) {
+    add("$JS.FC." + own + ".*", Handler::Bind<&Consumer::OnFlow>(this));
+    add("$JS.FC." + shared_.scope_v2() + ".*", Handler::Bind<&Consumer::OnFlow>(this));
+  }
+  add("$JS.API.CONSUMER.MSG.NEXT." + own, Handler::Bind<&PullDelivery::OnNext>(&pull_));
+  add("$JS.API.CONSUMER.RESET." + own, Handler::Bind<&Consumer::OnReset>(this));
+}
+
+// The stream
+// ---------------------------------------------------------------------------------------
+
+void Consumer::OnStored(uint64_t sequence, std::string_view subject) {
+  if (!cursor_.OnStored(sequence, subject)) return;
+  if (config_.is_push() ? push_.bound() : pull_.waiting() > 0) WantDelivery();
+}
+
+void Consumer::OnRemoved(uint64_t sequence, std::string_view subject) {
+  cursor_.OnRemoved(sequence, subject);
+  acks_.OnRemoved(sequence);
+  if (pace_timer_.armed()) WantDelivery();  // it may be the message that is held
+}
+
+void Consumer::OnPurging(uint64_t sequence, std::string_view subject) {
+  cursor_.OnRemoved(sequence, subject);
+  acks_.OnPurging(sequence);
+}
+
+void Consumer::FollowPurges() {
+  const ConsumerSet& set = stream_.consumers();
+  if (std::exchange(purges_, set.purges()) == set.purges()) return;
+  cursor_.OnPurged(set.purged_below());
+  acks_.OnPurged(set.purged_below());
+  if (pace_timer_.armed()) WantDelivery();
+}
+
+// Source: reference needAck.
+bool Consumer::Needs(uint64_t sequence, std::string_view subject) const {
+  if (!cursor_.filter().Matches(subject)) return false;
+  if (sequence > acks_.state().floor().stream &&
+      (config_.ack_policy != AckPolicy::kExplicit || sequence >= cursor_.next() ||
+       acks_.state().IsPending(sequence))) {
+    return true;
+  }
+  return acks_.state().WasRedelivered(sequence);
+}
+
+void Consumer::Pass(uint64_t up_to) {
+  for (uint64_t at = cursor_.NextMatch(); at != 0 && at <= up_to; at = cursor_.NextMatch()) {
+    cursor_.Skip(at);
+    acks_.Pass(at);
+  }
+}
+
+void Consumer::CheckInterest() {
+  if (!config_.is_push() || !push_.CheckInterest()) return;
+  if (push_.bound()) {
+    idle_timer_.Disarm();
+    WantDelivery();
+  } else {
+    shared_.Touch();
+    ArmIdleTimer();
+  }
+}
+
+// Delivery
+// -----------------------------------------------------------------------------------------
+
+Consumer::Found Consumer::FindNext(NextDelivery& next) {
+  if (acks_.FindAgain(next)) return Found::kMessage;
+  if (acks_.state().has_again()) return RetryRead();
+  if (acks_.full()) return Found::kBlocked;
+  next = {};
+  const store::MessageLog& log = stream_.log();
+  while (cursor_.has_selected()) {
+    if (stream_.IsHidden(cursor_.next_selected())) return Found::kNothing;
+    if (log.Read(cursor_.next_selected(), next.message)) return Found::kMessage;
+    if (!stream_.DropDamaged(cursor_.next_selected())) return RetryRead();
+  }
+  while (cursor_.undelivered() > 0) {
+    const uint64_t sequence = cursor_.NextMatch();
+    if (stream_.IsHidden(sequence)) break;
+    if (log.Read(sequence, next.message)) return Found::kMessage;
+    if (!stream_.DropDamaged(sequence)) return RetryRead();
+  }
+  return Found::kNothing;
+}
+
+// Nothing else tells when the disk can be read again.
+Consumer::Found Consumer::RetryRead() {
+  context_.ArmAt(pace_timer_, context_.now() + kReadRetryNs);
+  return Found::kBlocked;
+}
+
+void Consumer::Deliver(size_t messages_max) {
+  Found found = Found::kNothing;
+  pace_timer_.Disarm();
+  FollowPurges();
+  for (size_t sent = 0;; ++sent) {
+    if (paused() || (config_.is_push() ? !push_.bound() || push_.stalls() : pull_.waiting() == 0)) {
+      break;
+    }
+    if (sent == messages_max || context_.host.IsCongested()) return shared_.ContinueDelivery();
+    NextDelivery next;
+    found = FindNext(next);
+    if (found != Found::kMessage) break;
+    context_.steps += StepsFor(next.message.body.size());
+    if (!Send(next)) break;
+  }
+  // Waiting clients learn what has become of their requests.
+  if (!config_.is_push()) pull_.CheckRequests(found != Found::kBlocked && !pace_timer_.armed());
+}
+
+bool Consumer::Send(const NextDelivery& next) {
+  const store::StoredMessage& message = next.message;
+  const uint64_t left = cursor_.undelivered() - (next.again ? 0 : 1);
+  std::string& ack = context_.text_buffer.assign("$JS.ACK.").append(shared_.scope());
+  AppendTokens(ack, next.deliveries, message.sequence, acks_.state().delivered().consumer + 1,
+               message.time_ns, left);
+  std::string headers;
+  std::string_view shown_headers = message.headers;
+  std::string_view body = message.body;
+  if (config_.headers_only) {
+    headers = message.headers;
+    AddHeader(headers, "Nats-Msg-Size", message.body.size());
+    shown_headers = headers;
+    body = {};
+  }
+  const auto bytes = static_cast<int64_t>(message.subject.size() + ack.size() +
+                                          shown_headers.size() + body.size());
+  std::string_view subject = config_.deliver_subject;
+  std::string completed;  // what the request is told behind its last message
+  const int64_t now = context_.now();
+  if (const int64_t due = pace_.Due(message, next.again, bytes, now); due > now) {
+    context_.ArmAt(pace_timer_, due);
+    return false;
+  }
+  if (!config_.is_push()) {
+    const PullRequest* const request = pull_.NextRequest(bytes);
+    if (request == nullptr) return false;
+    subject = context_.subject_buffer = request->reply;  // Serve() may end the request
+    if (config_.priority_policy == PriorityPolicy::kPinnedClient) {
+      if (headers.empty()) headers = message.headers;
+      AddHeader(headers, "Nats-Pin-Id", pull_.pin().id());
+      shown_headers = headers;
+    }
+    completed = pull_.Serve();
+  }
+
+  const uint64_t sequence = message.sequence;
+  const bool awaits_ack = config_.ack_policy != AckPolicy::kNone;
+  if (!next.again) cursor_.Advance(sequence);
+  acks_.OnDelivered(next, now);
+  pace_.OnSent(message, next.again, now);
+
+  const bool delivered = context_.outbox.Send({.account = stream_.account_id(),
+                                               .subject = subject,
+                                               .shown_subject = message.subject,
+                                               .reply = ack,
+                                               .headers = shown_headers,
+                                               .body = body,
+                                               .purpose = Purpose::kDelivery});
+  if (!completed.empty()) shared_.SendHeaders(subject, completed);
+  if (config_.is_push()) {
+    push_.OnSent(bytes, now);
+    if (!delivered) CheckInterest();
+  }
+  if (!awaits_ack) stream_.OnAcknowledged(sequence);
+  return true;
+}
+
+void Consumer::OnAck(const Incoming& message) {
+  if (const auto request = acks_.OnAck(message)) pull_.AddRequest(message.reply, *request);
+}
+
+void Consumer::OnFlow(const Incoming& message) {
+  if (!push_.AnswerFlow(message.subject)) return;
+  checkpoint_.Change();
+  WantDelivery();
+  if (config_.ack_policy != AckPolicy::kFlowControl) return;
+  const auto stream = base::ParseGoInt(HeaderOf(message.headers, "Nats-Last-Stream"));
+  const auto consumer = base::ParseGoInt(HeaderOf(message.headers, "Nats-Last-Consumer"));
+  if (!stream || *stream <= 0) return;
+  acks_.Acknowledge(static_cast<uint64_t>(*stream),
+                    static_cast<uint64_t>(std::max<int64_t>(consumer.value_or(0), 0)), 1);
+}
+
+// Its life
+// -----------------------------------------------------------------------------------------
+
+void Consumer::SetIdleLimit() {
+  int64_t& threshold = config_.inactive_threshold_ns;
+  const int64_t jitter_ns = (100 + context_.random.Below(900)) * kMillisecondNs;
+  if (!is_durable() && (threshold == 0 || threshold == kEphemeralThresholdNs)) {
+    threshold = kEphemeralThresholdNs;
+    idle_limit_ns_ = threshold + jitter_ns;
+  } else {
+    idle_limit_ns_ = threshold == 0 || config_.is_push() ? threshold : After(threshold, jitter_ns);
+  }
+}
+
+void Consumer::ArmIdleTimer() {
+  if (idle_limit_ns_ == 0 || (config_.is_push() && push_.bound())) return idle_timer_.Disarm();
+  context_.ArmAt(idle_timer_, After(shared_.last_active_ns(), idle_limit_ns_));
+}
+
+// The engine decides after the input of the turn, which may be a request for this consumer.
+void Consumer::OnIdleTimer() {
+  context_.idle_consumers.Add(idle_);
+  context_.host.WantWork();
+}
+
+// Source: reference deleteNotActive.
+bool Consumer::CheckInactive() {
+  CheckInterest();
+  if (idle_limit_ns_ == 0 || push_.bound()) return false;
+  if (!config_.is_push()) pull_.CheckRequests(false);
+  const int64_t now = context_.now();
+  int64_t active = pull_.waiting() > 0 ? now : shared_.last_active_ns();
+  // Whoever has pulled messages may be at work on them.
+  if (!config_.is_push() && After(active, idle_limit_ns_) <= now) {
+    active = std::max(active, acks_.LastDue());
+  }
+  const int64_t until = After(active, idle_limit_ns_);
+  if (until > now) context_.ArmAt(idle_timer_, until);
+  return until <= now;
+}
+
+void Consumer::Finish(std::string_view status, bool with_rest) {
+  pull_.Finish(status, with_rest);
+  if (with_rest) return;  // the server stops; the consumer stays
+  shared_.Tell("DELETED", "consumer_action",
+               [](json::Writer& json) { json.Member("action", "delete"); });
+}
+
+void Consumer::Update(ConsumerConfig config) {
+  const bool new_filters = config.AllFilters() != config_.AllFilters();
+  const bool new_subject = config.deliver_subject != config_.deliver_subject;
+  const bool new_rate = config.rate_limit_bps != config_.rate_limit_bps;
+  // A new threshold counts from now; else the update itself could delete the consumer.
+  if (config.inactive_threshold_ns != config_.inactive_threshold_ns) shared_.Touch();
+  config.pause_until = config_.pause_until;
+  FollowPurges();
+  UnlistPush();
+  config_ = std::move(config);
+  ListPush();
+  checkpoint_.ChangeAll();
+  acks_.OnUpdate();
+  if (paused()) TellPause();
+  SetIdleLimit();
+  if (new_rate) SetRate();
+  pull_.OnUpdate();
+  if (new_filters) {
+    store::SubjectFilter before = filter();
+    cursor_.SetFilter(config_);
+    stream_.consumers().OnNewFilter(*this);
+    stream_.OnInterestLost(std::move(before), FirstNeeded());
+  }
+  if (new_subject) {
+    acks_.RedeliverAll();
+    push_.Unbind();
+    shared_.Touch();
+  }
+  CheckInterest();
+  ArmIdleTimer();
+  if (!acks_.state().pending().empty()) acks_.AwaitAcks(context_.now() + 100 * kMillisecondNs);
+  WantDelivery();
+}
+
+void Consumer::Pause(const std::string& until) {
+  const int64_t before = pause_until_ns_;
+  pause_until_ns_ = until.empty() ? 0 : ParseTime(until).value_or(0);
+  config_.pause_until = paused() ? until : "";
+  checkpoint_.ChangeAll();
+  if (pause_until_ns_ == before) return;
+  paused() ? context_.ArmAt(pause_timer_, pause_until_ns_) : pause_timer_.Disarm();
+  TellPause();
+  WantDelivery();
+}
+
+void Consumer::OnPauseTimer() {
+  if (paused()) return context_.ArmAt(pause_timer_, pause_until_ns_);
+  TellPause();
+  WantDelivery();
+}
+
+void Consumer::TellPause() {
+  shared_.Tell("PAUSE", "consumer_pause", [&](json::Writer& json) {
+    json.Member("paused", paused());
+    json.Member("pause_until",
+                std::string_view(pause_until_ns_ == 0 ? "0001-01-01T00:00:00Z"
+                                                      : base::GoTime(pause_until_ns_)));
+  });
+}
+
+std::optional<ApiError> Consumer::Reset(uint64_t sequence, uint64_t& next) {
+  const auto refused = [](const char* why) {
+    return ApiError{10204, std::string("invalid reset: ") + why};
+  };
+  FollowPurges();
+  if (sequence == 0) {
+    sequence = acks_.state().floor().stream + 1;
+  } else if (config_.deliver_policy == DeliverPolicy::kByStartSequence) {
+    if (sequence < config_.start_sequence) return refused("below start seq");
+  } else if (config_.deliver_policy == DeliverPolicy::kByStartTime) {
+    const int64_t start = ParseTime(config_.start_time).value_or(0);
+    if (sequence < stream_.log().FromTime(start)) return refused("below start time");
+  } else if (config_.deliver_policy != DeliverPolicy::kAll) {
+    return refused("not allowed");
+  }
+  checkpoint_.ChangeAll();
+  next = sequence;
+  const uint64_t first_needed = FirstNeeded();
+  cursor_.Reset(config_, sequence);
+  acks_.Start(sequence - 1);
+  stream_.OnInterestLost(filter(), first_needed);
+  WantDelivery();
+  return std::nullopt;
+}
+
+void Consumer::OnReset(const Incoming& message) {
+  if (message.reply.empty()) return;
+  std::string body;
+  json::Writer json(body);
+  json.BeginObject();
+  json.Member("type", "io.nats.jetstream.api.v1.consumer_reset_response");
+  std::optional<ApiError> error;
+  ResetBody request;
+  uint64_t next = 0;
+  if (!HasApiLevel(message.headers)) {
+    error = ApiError{10185, "JetStream minimum api level required", 412};
+  } else if (std::string wrong =
+                 message.body.empty() ? "" : ReadFields(message.body, {.strict = false}, request);
+             !wrong.empty()) {
+    error = InvalidJson(wrong);
+  } else {
+    error = Reset(request.sequence, next);
+  }
+  if (error) {
+    WriteError(*error, json);
+  } else {
+    WriteInfo(json);
+  }
+  json.Member("reset_seq", next);
+  json.EndObject();
+  context_.Send(stream_.account_id(), message.reply, {}, body);
+}
+
+void Consumer::WriteBackup(json::Writer& json) {
+  FollowPurges();
+  ConsumerConfig config = config_;
+  config.name = name_;
+  json.BeginObject();
+  json.Key("config");
+  WriteFields(config, json);
+  json.Key("state");
+  json.BeginObject();
+  WritePair("delivered", acks_.state().delivered(), 0, json);
+  WritePair("ack_floor", acks_.state().floor(), 0, json);
+  if (!acks_.state().pending().empty()) {
+    json.Key("pending");
+    json.BeginObject();
+    for (const auto& [sequence, pending] : acks_.state().pending()) {
+      json.Key(std::to_string(sequence));
+      json.BeginObject();
+      json.Member("Sequence", pending.delivery);
+      json.Member("Timestamp", pending.time_ns);
+      json.EndObject();
+    }
+    json.EndObject();
+  }
+  if (!acks_.state().redeliveries().empty()) {
+    json.Key("redelivered");
+    json.BeginObject();
+    for (const auto& [sequence, times] : acks_.state().redeliveries()) {
+      json.Member(std::to_string(sequence), times);
+    }
+    json.EndObject();
+  }
+  json.EndObject();
+  json.EndObject();
+}
+
+void Consumer::WriteInfo(json::Writer& json) {
+  FollowPurges();
+  if (!config_.is_push()) pull_.CheckRequests(false);
+  CheckInterest();
+  ConsumerConfig shown = config_;
+  shown.metadata = ShownMetadata(std::move(shown.metadata));
+  if (!shown.durable.empty()) shown.name = shown.durable;
+  json.Member("stream_name", std::string_view(stream_.name()));
+  json.Member("name", std::string_view(name_));
+  json.Member("created", std::string_view(base::GoTime(created_ns_)));
+  json.Key("config");
+  WriteFields(shown, json);
+  WritePair("delivered", acks_.state().delivered(), acks_.delivered_at_ns(), json);
+  WritePair("ack_floor", acks_.state().floor(), acks_.acked_at_ns(), json);
+  json.Member("num_ack_pending", acks_.state().pending().size());
+  json.Member("num_redelivered", config_.max_deliver == 1 ? 0 : acks_.state().redelivered());
+  json.Member("num_waiting", config_.is_push() ? 0 : pull_.waiting());
+  json.Member("num_pending", cursor_.undelivered());
+  json.OptionalMember("push_bound", config_.is_push() && push_.bound());
+  if (paused()) {
+    json.Member("paused", true);
+    json.Member("pause_remaining", pause_until_ns_ - context_.now());
+  }
+  if (!config_.priority_groups.empty()) {
+    json.Key("priority_groups");
+    json.BeginArray();
+    json.BeginObject();
+    json.Member("group", std::string_view(config_.priority_groups.front()));
+    json.OptionalMember("pinned_client_id", pull_.pin().id());
+    json.Member("pinned_ts", std::string_view(pull_.pin().pinned_at_ns() == 0
+                                                  ? "0001-01-01T00:00:00Z"
+                                                  : base::GoTime(pull_.pin().pinned_at_ns())));
+    json.EndObject();
+    json.EndArray();
+  }
+  json.Member("ts", std::string_view(base::GoTime(context_.now())));
+}
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,177 @@
+// A consumer: a position in a stream, and the delivery from there.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/timer_wheel.h"
+#include "jetstream/api_error.h"
+#include "jetstream/consumer/consumer_acks.h"
+#include "jetstream/consumer/consumer_checkpoint.h"
+#include "jetstream/consumer/consumer_config.h"
+#include "jetstream/consumer/consumer_context.h"
+#include "jetstream/consumer/consumer_cursor.h"
+#include "jetstream/consumer/delivery_pace.h"
+#include "jetstream/consumer/pull_delivery.h"
+#include "jetstream/consumer/push_delivery.h"
+#include "jetstream/context.h"
+#include "jetstream/stream/stream_files.h"
+#include "json/writer.h"
+#include "store/checkpoint.h"
+#include "store/message_log.h"
+
+namespace martlet::jetstream {
+
+class Stream;
+
+/// Delivers messages of a stream to the subscribers of a subject (push) or on request (pull), and
+/// again if they are not acknowledged.
+///
+/// It only notes that there is something to deliver. Engine::Work() lets all consumers deliver in
+/// turns, when the messages are stored.
+///
+/// It connects its parts: ConsumerAcks or ConsumerCursor names the next message, and PullDelivery
+/// or PushDelivery decides where and when it goes.
+///
+/// Ownership:  its stream's.
+/// Thread:     that of the engine.
+/// Source:     docs/internals/spec/jetstream-consumers.md.
+class Consumer {
+ public:
+  /// `config` is complete and checked. Without a checkpoint it is gone after the next start.
+  Consumer(Stream& stream, ConsumerConfig config, std::string name,
+           std::optional<store::Checkpoint> checkpoint);
+  /// As it was before a start, or elsewhere.
+  Consumer(Stream& stream, const ConsumerRecord& record,
+           std::optional<store::Checkpoint> checkpoint);
+  ~Consumer();
+  Consumer(const Consumer&) = delete;
+  Consumer& operator=(const Consumer&) = delete;
+
+  Stream& stream() const { return stream_; }
+  const std::string& name() const { return name_; }
+  const ConsumerConfig& config() const { return config_; }
+  bool is_durable() const { return !config_.durable.empty(); }
+  const store::SubjectFilter& filter() const { return cursor_.filter(); }
+
+  /// The first message that it may still need.
+  uint64_t FirstNeeded() const { return acks_.FirstOpen(); }
+  /// Whether it must hear of removed messages that its filter does not match.
+  bool HasStrays() const { return !filter().all() && acks_.HasStrays(); }
+
+  /// The configuration is complete and checked, and may take the place of the present one.
+  void Update(ConsumerConfig config);
+  /// The members of an answer about this consumer, behind the type.
+  void WriteInfo(json::Writer& json);
+  /// The object that a backup has for it.
+  void WriteBackup(json::Writer& json);
+  std::optional<ApiError> Reset(uint64_t sequence, uint64_t& next);
+  /// Empty: it continues.
+  void Pause(const std::string& until);
+  bool paused() { return pause_until_ns_ > context_.now(); }
+  int64_t pause_until_ns() const { return pause_until_ns_; }
+  void TellPause();
+  void Unpin(std::string_view group) { pull_.Unpin(group); }
+  /// Sends a final status to the waiting clients.
+  void Finish(std::string_view status, bool with_rest);
+
+  /// False: the disk says why.
+  bool RemoveFiles() { return checkpoint_.RemoveFiles(); }
+  /// Writes its state to its checkpoint. False: the disk says why.
+  bool Save(bool sync);
+  /// The same through the journal: before its commit, and after it.
+  bool Stage();
+  bool Apply(bool durable);
+  /// The next write has all of its state, not only the changes.
+  void WantWholeSave() { checkpoint_.ChangeAll(); }
+  /// Whether its state goes through the journal even if no client waits for it.
+  bool prefers_journal() const { return is_durable() || checkpoint_.TakesChange(true); }
+
+  // From the stream.
+  void WantDelivery() { shared_.WantDelivery(); }
+  void OnStored(uint64_t sequence, std::string_view subject);
+  void OnRemoved(uint64_t sequence, std::string_view subject);
+  /// A purge is about to remove the message, or has removed all. FollowPurges() comes next.
+  void OnPurging(uint64_t sequence, std::string_view subject);
+  WorkList<Consumer>::Entry& purged() { return purged_; }
+  void OnEmptied() { cursor_.OnEmptied(); }
+  /// Moves up to where the last purge has left the stream. A purge calls it only for consumers that
+  /// have lost messages; the others call it themselves before they use their position.
+  void FollowPurges();
+  /// Whether an interest stream has to keep the message for it.
+  bool Needs(uint64_t sequence, std::string_view subject) const;
+  /// Subscriptions of clients have changed.
+  void CheckInterest();
+  /// The same, soon.
+  void WantInterestCheck() { context_.unchecked_consumers.Add(unchecked_); }
+  /// Another stream has copies of all messages up to a sequence: they count as acknowledged.
+  void Pass(uint64_t up_to);
+
+  /// Delivers messages, up to the given number. If there are more, it stays in Context::ready.
+  void Deliver(size_t messages_max);
+  /// Whether its inactive threshold has passed. If not, it sets its timer again.
+  bool CheckInactive();
+  /// It could not be deleted.
+  void RetryInactive() { context_.ArmAt(idle_timer_, context_.now() + kSecondNs); }
+
+ private:
+  enum class Found : uint8_t { kMessage, kNothing, kBlocked };
+
+  void Begin();
+  /// The text for the checkpoint: only the changes if `change`, which it clears if that cannot be.
+  std::string StateText(bool& change) const;
+  void ListPush();
+  void UnlistPush();
+  void Subscribe();
+
+  void SetRate();
+  Found FindNext(NextDelivery& next);
+  Found RetryRead();
+  /// Returns false if no client can take the message now.
+  bool Send(const NextDelivery& next);
+
+  void OnAck(const Incoming& message);
+  void OnFlow(const Incoming& message);
+  void OnReset(const Incoming& message);
+
+  void SetIdleLimit();
+  void ArmIdleTimer();
+  void OnIdleTimer();
+  void OnPauseTimer();
+
+  Stream& stream_;
+  Context& context_;
+  const std::string name_;
+  const int64_t created_ns_;
+  ConsumerConfig config_;
+
+  // Each part borrows only members above it.
+  ConsumerContext shared_{*this, stream_, name_, config_};
+  ConsumerCheckpoint checkpoint_;
+  ConsumerCursor cursor_;
+  ConsumerAcks acks_{shared_, cursor_, checkpoint_};
+  PullDelivery pull_{shared_, cursor_, acks_.state()};
+  PushDelivery push_{shared_, acks_.state()};
+
+  DeliveryPace pace_;
+  WorkList<Consumer>::Entry idle_{*this};
+  WorkList<Consumer>::Entry unchecked_{*this};
+  WorkList<Consumer>::Entry purged_{*this};
+  uint64_t purges_ = 0;  // of the stream, that it has followed
+
+  int64_t pause_until_ns_ = 0;
+  int64_t idle_limit_ns_ = 0;  // 0: it stays
+  base::Timer idle_timer_ = base::Timer::Bind<&Consumer::OnIdleTimer>(this);
+  base::Timer pause_timer_ = base::Timer::Bind<&Consumer::OnPauseTimer>(this);
+  // Ends the wait of a message for its time, or for the disk.
+  base::Timer pace_timer_ = base::Timer::Bind<&Consumer::WantDelivery>(this);
+
+  std::vector<std::unique_ptr<Inlet>> inlets_;
+};
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,152 @@
+// The configuration of a consumer.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "jetstream/api_error.h"
+#include "jetstream/fields.h"
+#include "jetstream/settings.h"
+#include "jetstream/stream/stream_config.h"
+
+namespace martlet::jetstream {
+
+/// The default `inactive_threshold` of a consumer that is not durable.
+inline constexpr int64_t kEphemeralThresholdNs = 5 * kSecondNs;
+
+enum class DeliverPolicy : uint8_t {
+  kAll,
+  kLast,
+  kNew,
+  kByStartSequence,
+  kByStartTime,
+  kLastPerSubject,
+  kUndefined,  // the same as all
+};
+enum class AckPolicy : uint8_t { kNone, kAll, kExplicit, kFlowControl };
+enum class ReplayPolicy : uint8_t { kInstant, kOriginal };
+enum class PriorityPolicy : uint8_t { kNone, kOverflow, kPinnedClient, kPrioritized };
+
+constexpr std::array<std::string_view, 7> NamesOf(DeliverPolicy) {
+  return {"all",      "last", "new", "by_start_sequence", "by_start_time", "last_per_subject",
+          "undefined"};
+}
+constexpr std::array<std::string_view, 4> NamesOf(AckPolicy) {
+  return {"none", "all", "explicit", "flow_control"};
+}
+constexpr std::array<std::string_view, 2> NamesOf(ReplayPolicy) { return {"instant", "original"}; }
+constexpr std::array<std::string_view, 4> NamesOf(PriorityPolicy) {
+  return {"none", "overflow", "pinned_client", "prioritized"};
+}
+
+/// As clients send it, and as answers show it. Times are in nanoseconds.
+///
+/// Source: docs/internals/spec/jetstream-consumers.md section 1.
+struct ConsumerConfig {
+  using IsObject = void;
+  std::string durable;
+  std::string name;
+  std::string description;
+  DeliverPolicy deliver_policy = DeliverPolicy::kAll;
+  uint64_t start_sequence = 0;
+  std::string start_time;  // as it was written
+  AckPolicy ack_policy = AckPolicy::kNone;
+  int64_t ack_wait_ns = 0;
+  int64_t max_deliver = 0;
+  std::vector<int64_t> backoff_ns;
+  std::string filter;
+  std::vector<std::string> filters;
+  ReplayPolicy replay_policy = ReplayPolicy::kInstant;
+  uint64_t rate_limit_bps = 0;
+  std::string sample_frequency;
+  int64_t max_waiting = 0;
+  int64_t max_ack_pending = 0;
+  bool flow_control = false;
+  bool headers_only = false;
+  int64_t max_batch = 0;
+  int64_t max_expires_ns = 0;
+  int64_t max_request_bytes = 0;
+  std::string deliver_subject;
+  std::string deliver_group;
+  int64_t heartbeat_ns = 0;
+  int64_t inactive_threshold_ns = 0;
+  int64_t replicas = 0;
+  bool memory_storage = false;
+  bool direct = false;
+  bool sourcing = false;
+  std::map<std::string, std::string> metadata;
+  std::string pause_until;
+  std::vector<std::string> priority_groups;
+  PriorityPolicy priority_policy = PriorityPolicy::kNone;
+  int64_t priority_timeout_ns = 0;
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field.Optional("durable_name", self.durable);
+    field.Optional("name", self.name);
+    field.Optional("description", self.description);
+    field("deliver_policy", self.deliver_policy);
+    field.Optional("opt_start_seq", self.start_sequence);
+    field.Optional("opt_start_time", self.start_time);
+    field("ack_policy", self.ack_policy);
+    field.Optional("ack_wait", self.ack_wait_ns);
+    field.Optional("max_deliver", self.max_deliver);
+    field.Optional("backoff", self.backoff_ns);
+    field.Optional("filter_subject", self.filter);
+    field.Optional("filter_subjects", self.filters);
+    field("replay_policy", self.replay_policy);
+    field.Optional("rate_limit_bps", self.rate_limit_bps);
+    field.Optional("sample_freq", self.sample_frequency);
+    field.Optional("max_waiting", self.max_waiting);
+    field.Optional("max_ack_pending", self.max_ack_pending);
+    field.Optional("flow_control", self.flow_control);
+    field.Optional("headers_only", self.headers_only);
+    field.Optional("max_batch", self.max_batch);
+    field.Optional("max_expires", self.max_expires_ns);
+    field.Optional("max_bytes", self.max_request_bytes);
+    field.Optional("deliver_subject", self.deliver_subject);
+    field.Optional("deliver_group", self.deliver_group);
+    field.Optional("idle_heartbeat", self.heartbeat_ns);
+    field.Optional("inactive_threshold", self.inactive_threshold_ns);
+    field("num_replicas", self.replicas);
+    field.Optional("mem_storage", self.memory_storage);
+    field.Optional("direct", self.direct);
+    field.Optional("sourcing", self.sourcing);
+    field.Optional("metadata", self.metadata);
+    field.Optional("pause_until", self.pause_until);
+    field.Optional("priority_groups", self.priority_groups);
+    field.Optional("priority_policy", self.priority_policy);
+    field.Optional("priority_timeout", self.priority_timeout_ns);
+  }
+  friend bool operator==(const ConsumerConfig&, const ConsumerConfig&) = default;
+
+  bool is_push() const { return !deliver_subject.empty(); }
+  /// Those that are given, in either of the two ways.
+  std::vector<std::string> AllFilters() const {
+    return filter.empty() ? filters : std::vector<std::string>{filter};
+  }
+};
+
+/// Of a priority group.
+bool IsGroupName(std::string_view name);
+ApiError InvalidGroupName();
+
+/// Fills in defaults. With `pedantic`, corrections are faults. Source: reference
+/// setConsumerConfigDefaults.
+ApiError FillIn(const Settings& settings, const AccountLimits& limits, const StreamConfig& stream,
+                bool pedantic, ConsumerConfig& config);
+
+/// Returns the first fault of a configuration that was filled in. Source: reference
+/// checkConsumerCfg.
+ApiError Check(const Settings& settings, const AccountLimits& limits, const StreamConfig& stream,
+               const ConsumerConfig& config);
+
+/// Why a configuration may not take the place of another one; empty: it may. Of the deliver subject
+/// only the kind is compared. Source: reference checkNewConsumerConfig.
+std::string CheckUpdate(const ConsumerConfig& before, const ConsumerConfig& after);
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,48 @@
+#include "jetstream/consumer/consumer_context.h"
+
+#include "auth/nkey.h"
+#include "jetstream/account.h"
+#include "jetstream/headers.h"
+#include "jetstream/stream/stream.h"
+
+namespace martlet::jetstream {
+
+ConsumerContext::ConsumerContext(Consumer& owner, Stream& stream, const std::string& name,
+                                 const ConsumerConfig& config)
+    : ready_(owner),
+      stream_(stream),
+      context_(stream.context()),
+      name_(name),
+      config_(config),
+      scope_v1_(stream.name() + "." + name),
+      scope_v2_(
+          (context_.settings.options.domain.empty() ? "_" : context_.settings.options.domain) +
+          "." + auth::ShortHash(stream.account().name()) + "." + scope_v1_) {}
+
+AccountId ConsumerContext::account_id() const { return stream_.account_id(); }
+
+const std::string& ConsumerContext::stream_name() const { return stream_.name(); }
+
+void ConsumerContext::SendHeaders(std::string_view subject, std::string_view headers,
+                                  std::string_view reply) const {
+  context_.outbox.Send({.account = account_id(),
+                        .subject = subject,
+                        .reply = reply,
+                        .headers = headers,
+                        .purpose = Purpose::kDelivery});
+}
+
+void ConsumerContext::SendStatus(std::string_view subject, std::string_view status) const {
+  SendHeaders(subject, StatusBlock(status));
+}
+
+void ConsumerContext::SendHeartbeat(std::string_view subject, const SequencePair& delivered,
+                                    std::string_view stalled) const {
+  std::string headers = StatusBlock("100 Idle Heartbeat");
+  AddHeader(headers, "Nats-Last-Consumer", delivered.consumer);
+  AddHeader(headers, "Nats-Last-Stream", delivered.stream);
+  if (!stalled.empty()) AddHeader(headers, "Nats-Consumer-Stalled", stalled);
+  SendHeaders(subject, headers);
+}
+
+}  // namespace martlet::jetstream

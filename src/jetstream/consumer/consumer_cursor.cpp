@@ -1,0 +1,133 @@
+#include "jetstream/consumer/consumer_cursor.h"
+
+#include <algorithm>
+#include <functional>
+#include <string>
+
+#include "jetstream/rfc3339.h"
+
+namespace martlet::jetstream {
+
+// Source: reference selectStartingSeqNo.
+void ConsumerCursor::Start(const ConsumerConfig& config) {
+  const store::LogState& state = log_.state();
+  uint64_t first = 0;
+  switch (config.deliver_policy) {
+    case DeliverPolicy::kAll:
+    case DeliverPolicy::kUndefined:
+      first = state.first_sequence;
+      break;
+    case DeliverPolicy::kLast:
+      first = state.last_sequence;
+      if (!filter_.all()) {
+        first = 0;
+        for (const std::string& one : filter_.filters()) first = std::max(first, log_.Last(one));
+      }
+      break;
+    case DeliverPolicy::kNew:
+      first = state.last_sequence + 1;
+      break;
+    case DeliverPolicy::kByStartSequence:
+      first = config.start_sequence;
+      break;
+    case DeliverPolicy::kByStartTime:
+      first = log_.FromTime(ParseTime(config.start_time).value_or(0));
+      break;
+    case DeliverPolicy::kLastPerSubject:
+      Select(1);
+      first = has_selected() ? next_selected() : resume_ == 0 ? log_.Next(filter_, 1) : 0;
+      if (first == 0) first = state.last_sequence + 1;
+      break;
+  }
+  if (config.deliver_policy != DeliverPolicy::kByStartSequence) {
+    first = std::min(first, state.last_sequence + 1);
+  }
+  next_ = std::max<uint64_t>({first, state.first_sequence, 1});
+  undelivered_ = selected_.empty() ? log_.Count(filter_, next_) : selected_.size();
+}
+
+// No selection is needed where each subject has one message, as in most buckets.
+void ConsumerCursor::Select(uint64_t from) {
+  if (log_.state().messages == log_.subjects().size()) return;
+  selected_ = log_.LastOfEach(filter_);
+  std::erase_if(selected_, [&](uint64_t one) { return one < from; });
+  std::reverse(selected_.begin(), selected_.end());
+  resume_ = log_.state().last_sequence + 1;
+}
+
+void ConsumerCursor::PopSelected() {
+  do {
+    selected_.pop_back();
+  } while (!selected_.empty() && !log_.Has(selected_.back()));
+  if (!selected_.empty()) return;
+  selected_.shrink_to_fit();
+  next_ = std::max(next_, resume_);
+}
+
+uint64_t ConsumerCursor::NextMatch() {
+  constexpr uint64_t kAheadMax = 64;
+  if (undelivered_ == 0) return 0;
+  if (filter_.all()) return log_.Next(filter_, next_);
+  while (!ahead_.empty() && (ahead_.back() < next_ || !log_.Has(ahead_.back()))) ahead_.pop_back();
+  if (ahead_.empty()) {
+    log_.Collect(filter_, next_, std::min(undelivered_, kAheadMax), ahead_);
+    std::reverse(ahead_.begin(), ahead_.end());
+  }
+  return ahead_.empty() ? 0 : ahead_.back();
+}
+
+// Its stream may have lost messages that a machine had not synced when it went down: those to come
+// have their sequences, and are new to the consumer.
+void ConsumerCursor::Restore(const ConsumerRecord& record) {
+  const store::LogState& log = log_.state();
+  next_ = std::min(record.next, std::max(log.last_sequence + 1, record.config.start_sequence));
+  resume_ = std::min(record.resume, log.last_sequence + 1);
+  selected_ = record.selected;
+  Recount();
+}
+
+void ConsumerCursor::Record(ConsumerRecord& record) const {
+  record.next = next_;
+  record.resume = resume_;
+  record.selected = selected_;
+}
+
+void ConsumerCursor::Reset(const ConsumerConfig& config, uint64_t sequence) {
+  next_ = sequence;
+  selected_.clear();
+  resume_ = 0;
+  if (config.deliver_policy == DeliverPolicy::kLastPerSubject) Select(sequence);
+  Recount();
+}
+
+void ConsumerCursor::SetFilter(const ConsumerConfig& config) {
+  filter_ = store::SubjectFilter(config.AllFilters());
+  Recount();
+}
+
+void ConsumerCursor::OnRemoved(uint64_t sequence, std::string_view subject) {
+  if (sequence >= (selected_.empty() ? next_ : resume_)) {
+    if (filter_.Matches(subject)) --undelivered_;
+  } else if (std::binary_search(selected_.begin(), selected_.end(), sequence, std::greater())) {
+    --undelivered_;
+    if (sequence == selected_.back()) PopSelected();
+  }
+}
+
+void ConsumerCursor::OnEmptied() {
+  selected_ = std::vector<uint64_t>();
+  Recount();
+}
+
+// Finds what is left to deliver after the stream or the filters have changed.
+void ConsumerCursor::Recount() {
+  ahead_.clear();
+  std::erase_if(selected_, [&](uint64_t sequence) {
+    const store::Subject* const subject = log_.SubjectOf(sequence);
+    return subject == nullptr || !filter_.Matches(subject->text());
+  });
+  if (selected_.empty()) next_ = std::max(next_, resume_);
+  undelivered_ = selected_.size() + log_.Count(filter_, selected_.empty() ? next_ : resume_);
+}
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,249 @@
+#include "jetstream/consumer/consumer_set.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <utility>
+
+#include "jetstream/account.h"
+#include "jetstream/stream/stream.h"
+#include "store/checkpoint.h"
+#include "subject/subject.h"
+
+namespace martlet::jetstream {
+namespace {
+
+constexpr std::string_view kConsumerDeleted = "409 Consumer Deleted";
+
+ApiError SecondUnfiltered() {
+  return {10099, "multiple non-filtered consumers not allowed on workqueue stream"};
+}
+
+}  // namespace
+
+ConsumerSet::ConsumerSet(Stream& stream)
+    : stream_(stream),
+      context_(stream.context()),
+      config_(stream.config()),
+      files_(stream.storage().files()) {}
+
+Consumer* ConsumerSet::Find(std::string_view name) const {
+  const auto found = consumers_.find(name);
+  return found == consumers_.end() ? nullptr : found->second.get();
+}
+
+bool ConsumerSet::HasInterest(std::string_view subject) const {
+  return !ForEachWanting(
+      subject, [&](const Consumer& consumer) { return !consumer.filter().Matches(subject); });
+}
+
+Consumer& ConsumerSet::Add(std::unique_ptr<Consumer> consumer) {
+  // Two checkpoints may have one name, if the disk once refused to remove the first.
+  const auto [place, is_new] = consumers_.try_emplace(consumer->name(), std::move(consumer));
+  if (is_new) index_.Add(*place->second);
+  return *place->second;
+}
+
+void ConsumerSet::OnNewFilter(Consumer& consumer) {
+  index_.Remove(consumer);
+  index_.Add(consumer);
+}
+
+void ConsumerSet::OnPurging(uint64_t sequence, std::string_view subject) {
+  ForEachWanting(subject, [&](Consumer& consumer) {
+    consumer.OnPurging(sequence, subject);
+    purged_.Add(consumer.purged());
+    return true;
+  });
+}
+
+void ConsumerSet::OnEmptied() {
+  for (const auto& [name, consumer] : consumers_) {
+    consumer->OnEmptied();
+    purged_.Add(consumer->purged());
+  }
+}
+
+void ConsumerSet::OnPurged(uint64_t first) {
+  ++purges_;
+  purged_below_ = first;
+  purged_.Drain([](Consumer& consumer) { consumer.FollowPurges(); });
+}
+
+std::string ConsumerSet::Load(const std::vector<ConsumerRecord>& records) {
+  if (files_ != nullptr) return LoadFiles();
+  for (const ConsumerRecord& record : records) {
+    Add(std::make_unique<Consumer>(stream_, record, std::nullopt));
+  }
+  return {};
+}
+
+// No consumer starts before all are read.
+std::string ConsumerSet::LoadFiles() {
+  const auto ids = files_->Consumers();
+  if (!ids) return context_.disk->error();
+  std::vector<std::pair<ConsumerRecord, store::Checkpoint>> found;
+  for (const std::string& id : *ids) {
+    store::Checkpoint checkpoint = files_->Consumer(id);
+    std::string text;
+    ConsumerRecord record;
+    std::vector<std::string> changes;
+    const bool intact = checkpoint.Load(text, &changes);
+    if (checkpoint.refused()) return checkpoint.read_error();
+    if (intact && ReadConsumer(text, changes, record)) {
+      found.emplace_back(std::move(record), std::move(checkpoint));
+    } else if (config_.retention == Retention::kInterest &&
+               (intact || !files_->IsCrashLeftover(checkpoint))) {
+      return "the consumer in " + checkpoint.path() +
+             ".* is damaged: restore these files, or remove them to give up its messages";
+    } else {
+      context_.host.Report(base::LogLevel::kError, "  Cannot read a consumer of '" +
+                                                       stream_.Label() + "': " + id +
+                                                       " is damaged and stays as it is");
+    }
+  }
+  for (auto& [record, checkpoint] : found) {
+    Add(std::make_unique<Consumer>(stream_, record, std::move(checkpoint)));
+  }
+  return {};
+}
+
+ApiError ConsumerSet::Take(ConsumerConfig config, std::string_view action, bool pedantic,
+                           Consumer*& taken) {
+  const Settings& settings = context_.settings;
+  const AccountLimits& limits = stream_.account().limits();
+  if (ApiError error = FillIn(settings, limits, config_, pedantic, config)) return error;
+  if (ApiError error = Check(settings, limits, config_, config)) return error;
+  const int level = config.ack_policy == AckPolicy::kFlowControl ? 4
+                    : !config.pause_until.empty() || config.priority_policy != PriorityPolicy::kNone
+                        ? 1
+                        : 0;
+  StampMetadata(level, config.metadata);
+  const std::string name = config.durable.empty() ? config.name : config.durable;
+  if (Consumer* const known = name.empty() ? nullptr : Find(name)) {
+    if (action == "create" && !(config == known->config())) {
+      return {10148, "consumer already exists"};
+    }
+    if (ApiError error = Update(*known, name, std::move(config))) return error;
+    taken = known;
+    return {};
+  }
+  if (action == "update") return {10149, "consumer does not exist"};
+  return Create(name, std::move(config), taken);
+}
+
+ApiError ConsumerSet::Update(Consumer& known, const std::string& name, ConsumerConfig config) {
+  if (config_.retention == Retention::kWorkQueue && !IsPartition(name, config)) {
+    if (config.AllFilters().empty()) return SecondUnfiltered();
+    return {10100, "filtered consumer not unique on workqueue stream"};
+  }
+  if (config == known.config()) return {};
+  if (std::string wrong = CheckUpdate(known.config(), config); !wrong.empty()) {
+    return {10012, std::move(wrong), 500};
+  }
+  if (config.deliver_subject != known.config().deliver_subject &&
+      context_.host.IsWanted(stream_.account_id(), known.config().deliver_subject,
+                             Audience::kAnybody, {})) {
+    return {10013, "consumer name already in use"};
+  }
+  known.Update(std::move(config));
+  return {};
+}
+
+ApiError ConsumerSet::Create(const std::string& name, ConsumerConfig config, Consumer*& taken) {
+  if (ApiError error = CheckNew(config)) return error;
+  if (config.durable.size() > kNameBytesMax) {
+    return {10102, "consumer name is too long, maximum allowed is 255"};
+  }
+  if (name.size() > kNameBytesMax) {
+    return {10012, "error creating store for consumer", 500};
+  }
+  const std::string own = name.empty() ? context_.NewId().substr(0, 8) : name;
+  std::optional<store::Checkpoint> checkpoint;
+  if (files_ != nullptr && !config.memory_storage) {
+    checkpoint.emplace(files_->Consumer(StreamFiles::NewConsumerId(context_.NewId())));
+  }
+  const store::ReadCheck reads(stream_.log());  // of the search for a start time
+  taken = &Add(std::make_unique<Consumer>(stream_, std::move(config), own, std::move(checkpoint)));
+  const bool lasting = taken->is_durable();
+  if (!reads.failed() && taken->Save(lasting) &&
+      (!lasting || files_ == nullptr || files_->SyncNames()))
+    return {};
+  ApiError error = {10012, "error creating store for consumer: " + context_.disk->error(), 500};
+  (void)taken->RemoveFiles();
+  Erase(*std::exchange(taken, nullptr));
+  return error;
+}
+
+ApiError ConsumerSet::CheckNew(const ConsumerConfig& config) const {
+  int64_t consumers_max = config_.max_consumers;
+  const int64_t account_max = stream_.account().limits().max_consumers;
+  if (consumers_max <= 0 || (account_max > 0 && account_max < consumers_max)) {
+    consumers_max = account_max;
+  }
+  constexpr int64_t kDefaultMax = 1000;
+  if (consumers_max <= 0) {
+    const int64_t server_max = context_.settings.options.max_consumers;
+    consumers_max = server_max == 0 ? kDefaultMax : server_max;
+  }
+  if (consumers_max > 0 && static_cast<int64_t>(consumers_.size()) >= consumers_max) {
+    return {10026, "maximum consumers limit reached"};
+  }
+  if (config_.retention != Retention::kWorkQueue || config.direct) return {};
+  if (config.ack_policy != AckPolicy::kExplicit && config.ack_policy != AckPolicy::kFlowControl) {
+    return {10098, "workqueue stream requires explicit ack"};
+  }
+  if (config.deliver_policy != DeliverPolicy::kAll) {
+    return {10101, "consumer must be deliver all on workqueue stream"};
+  }
+  if (!consumers_.empty() && config.AllFilters().empty()) return SecondUnfiltered();
+  if (!IsPartition({}, config)) {
+    return {10100, "filtered consumer not unique on workqueue stream"};
+  }
+  return {};
+}
+
+// Whether no other consumer of a work queue wants any of the same messages.
+bool ConsumerSet::IsPartition(std::string_view own_name, const ConsumerConfig& config) const {
+  std::vector<std::string> filters = config.AllFilters();
+  if (filters.empty()) filters.emplace_back(">");
+  return std::all_of(filters.begin(), filters.end(), [&](const std::string& filter) {
+    return index_.ForEachOverlapping(filter, [&](const Consumer& other) {
+      const std::vector<std::string>& taken = other.filter().filters();
+      return other.name() == own_name ||
+             (!other.filter().all() &&
+              std::none_of(taken.begin(), taken.end(),
+                           [&](const auto& its) { return subject::Overlap(filter, its); }));
+    });
+  });
+}
+
+ApiError ConsumerSet::Delete(Consumer& consumer) {
+  if (!consumer.RemoveFiles() ||
+      (files_ != nullptr && consumer.is_durable() && !files_->SyncNames())) {
+    consumer.WantWholeSave();
+    return {10051, context_.disk->error(), 500};
+  }
+  Erase(consumer);
+  return {};
+}
+
+void ConsumerSet::Erase(Consumer& consumer) {
+  consumer.Finish(kConsumerDeleted, false);
+  store::SubjectFilter filter = consumer.filter();
+  const uint64_t first_needed = consumer.FirstNeeded();
+  index_.Remove(consumer);
+  consumers_.erase(consumers_.find(consumer.name()));
+  stream_.OnInterestLost(std::move(filter), first_needed);
+  stream_.sources().WakeFollowers();  // it may have been theirs
+}
+
+void ConsumerSet::DeleteAll() {
+  for (const auto& [name, consumer] : consumers_) {
+    consumer->Finish(kConsumerDeleted, false);
+    index_.Remove(*consumer);
+  }
+  consumers_.clear();
+}
+
+}  // namespace martlet::jetstream

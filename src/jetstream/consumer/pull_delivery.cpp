@@ -1,0 +1,255 @@
+#include "jetstream/consumer/pull_delivery.h"
+
+#include <algorithm>
+#include <chrono>
+#include <limits>
+#include <utility>
+#include <vector>
+
+#include "base/go_text.h"
+#include "jetstream/headers.h"
+#include "jetstream/stream/stream.h"
+
+namespace martlet::jetstream {
+
+PullDelivery::PullDelivery(ConsumerContext& consumer, const ConsumerCursor& cursor,
+                           const AckState& acks)
+    : consumer_(consumer),
+      context_(consumer.context()),
+      config_(consumer.config()),
+      cursor_(cursor),
+      acks_(acks),
+      requests_(static_cast<size_t>(std::max<int64_t>(config_.max_waiting, 1)),
+                config_.priority_policy == PriorityPolicy::kPrioritized),
+      pin_(consumer) {}
+
+void PullDelivery::OnUpdate() {
+  if (config_.priority_policy != PriorityPolicy::kPinnedClient) pin_.Forget();
+  requests_.SetByPriority(config_.priority_policy == PriorityPolicy::kPrioritized);
+}
+
+void PullDelivery::OnNext(const Incoming& message) {
+  if (message.reply.empty()) return;
+  if (config_.is_push()) return consumer_.SendStatus(message.reply, "409 Consumer is push based");
+  if (!HasApiLevel(message.headers))
+    return consumer_.SendStatus(message.reply, "412 Required Api Level");
+  AddRequest(message.reply, message.body);
+}
+
+bool PullDelivery::Refuses(const PullRequest& request, std::string& status) {
+  const auto refuse = [&](std::string why) {
+    status = std::move(why);
+    return true;
+  };
+  if (config_.max_batch > 0 && request.messages > config_.max_batch) {
+    return refuse("409 Exceeded MaxRequestBatch of " + std::to_string(config_.max_batch));
+  }
+  if (config_.max_expires_ns > 0 && request.expires_ns != 0 &&
+      request.expires_ns > After(context_.now(), config_.max_expires_ns)) {
+    return refuse("409 Exceeded MaxRequestExpires of " +
+                  base::GoDuration(std::chrono::nanoseconds(config_.max_expires_ns)));
+  }
+  if (config_.max_request_bytes > 0 && request.bytes > config_.max_request_bytes) {
+    return refuse("409 Exceeded MaxRequestMaxBytes of " +
+                  std::to_string(config_.max_request_bytes));
+  }
+  if (!request.is_object) return false;
+  const PriorityPolicy policy = config_.priority_policy;
+  const std::string bad = "400 Bad Request - ";
+  if ((request.min_pending != 0 || request.min_ack_pending != 0) &&
+      policy != PriorityPolicy::kOverflow) {
+    return refuse(bad + "Not a Overflow Priority consumer");
+  }
+  if (!request.pin.empty() && policy != PriorityPolicy::kPinnedClient) {
+    return refuse(bad + "Not a Pinned Client Priority consumer");
+  }
+  if (request.priority < 0 || request.priority > 9) {
+    return refuse(bad + "Priority must be between 0 and 9");
+  }
+  if (policy == PriorityPolicy::kNone) return false;
+  if (request.group.empty()) return refuse(bad + "Priority Group missing");
+  const std::vector<std::string>& groups = config_.priority_groups;
+  if (std::find(groups.begin(), groups.end(), request.group) == groups.end()) {
+    return refuse(bad + "Invalid Priority Group");
+  }
+  if (!pin_.id().empty() && !request.pin.empty() && request.pin != pin_.id()) {
+    return refuse("423 Nats-Pin-Id mismatch");
+  }
+  return false;
+}
+
+void PullDelivery::AddRequest(std::string_view reply, std::string_view text) {
+  if (config_.is_push()) return consumer_.SendStatus(reply, "409 Consumer is push based");
+  PullRequest request{.reply = std::string(reply)};
+  if (const std::string wrong = ReadPullRequest(text, context_.now(), request); !wrong.empty()) {
+    return consumer_.SendStatus(reply, "400 Bad Request - " + wrong);
+  }
+  std::string status;
+  if (Refuses(request, status)) return consumer_.SendStatus(reply, status);
+  if (pin_.Matches(request)) pin_.Renew();
+  consumer_.Touch();
+  if (requests_.full()) CheckRequests(false);
+  if (request.no_wait) {
+    const uint64_t there = cursor_.undelivered() + acks_.again();
+    if (there == 0 && request.expires_ns == 0)
+      return consumer_.SendStatus(reply, "404 No Messages");
+    if (there > 0) {
+      CheckRequests(false);
+      int64_t wanted = 0;
+      // The list has no other way to look at all of it.
+      requests_.RemoveIf([&](const PullRequest& other) {
+        wanted += std::clamp<int64_t>(other.messages, 0, std::numeric_limits<int32_t>::max());
+        return false;
+      });
+      if (static_cast<int64_t>(there) < wanted)
+        return consumer_.SendStatus(reply, "408 Requests Pending");
+    }
+  }
+  if (requests_.full()) {
+    // Whoever waits for heartbeats notices by himself, and does not ask again at once.
+    if (request.heartbeat_ns == 0) consumer_.SendStatus(reply, "409 Exceeded MaxWaiting");
+    return;
+  }
+  requests_.Add(std::move(request));
+  consumer_.WantDelivery();
+}
+
+// Whether the first request may have messages of a pinned client.
+bool PullDelivery::ServesPin(PullRequest& request, bool& cycles, bool& assigned) {
+  if (config_.priority_policy != PriorityPolicy::kPinnedClient) return true;
+  if (pin_.id().empty() && request.pin.empty()) {
+    pin_.Pin(request);
+    assigned = true;
+    return true;
+  }
+  if (pin_.Matches(request)) return true;
+  if (request.pin.empty()) {
+    cycles = true;
+    return false;
+  }
+  SendStatusWithRest(request, "423 Nats-Wrong-Pin-Id");
+  requests_.Pop();
+  return false;
+}
+
+// Source: reference nextWaiting.
+const PullRequest* PullDelivery::NextRequest(int64_t bytes) {
+  size_t cycled = 0;
+  while (!requests_.empty() && cycled < requests_.size()) {
+    PullRequest& request = requests_.front();
+    if (request.expires_ns != 0 && request.expires_ns <= context_.now()) {
+      TimeOut(request);
+      requests_.Pop();
+      continue;
+    }
+    bool cycles = false;
+    bool assigned = false;
+    if (!ServesPin(request, cycles, assigned)) {
+      if (cycles) {
+        requests_.Cycle();
+        ++cycled;
+      }
+      continue;
+    }
+    const bool has_minimum = request.min_pending > 0 || request.min_ack_pending > 0;
+    const auto undelivered = static_cast<int64_t>(cursor_.undelivered());
+    const auto pending = static_cast<int64_t>(acks_.pending().size());
+    if (config_.priority_policy == PriorityPolicy::kOverflow && has_minimum &&
+        !(request.min_pending > 0 && request.min_pending <= undelivered) &&
+        !(request.min_ack_pending > 0 && request.min_ack_pending <= pending)) {
+      requests_.Cycle();
+      ++cycled;
+      continue;
+    }
+    if (request.bytes > 0) {
+      if (bytes > request.bytes) {
+        SendStatusWithRest(request, "409 Message Size Exceeds MaxBytes");
+        if (assigned) pin_.Forget();
+        requests_.Pop();
+        continue;
+      }
+      request.bytes -= bytes;
+      if (request.bytes == 0) request.messages = 1;
+    }
+    if (context_.host.IsWanted(consumer_.stream().account_id(), request.reply, Audience::kAnybody,
+                               {})) {
+      return &request;
+    }
+    if (assigned) pin_.Forget();
+    requests_.Pop();
+  }
+  return nullptr;
+}
+
+std::string PullDelivery::Serve() {
+  PullRequest& request = requests_.front();
+  std::string completed;
+  if (request.heartbeat_ns > 0) {
+    request.next_heartbeat_ns = After(context_.now(), request.heartbeat_ns);
+  }
+  if (request.messages <= 1 && request.bytes > 0) {
+    PullRequest last = request;
+    last.messages = 0;
+    completed = "NATS/1.0 409 Batch Completed\r\n" + last.Rest() + "\r\n";
+  }
+  requests_.Serve();
+  return completed;
+}
+
+// Source: reference processWaiting.
+void PullDelivery::CheckRequests(bool at_end) {
+  const int64_t now = context_.now();
+  int64_t due = std::numeric_limits<int64_t>::max();
+  requests_.RemoveIf([&](PullRequest& request) {
+    const bool expired = request.expires_ns != 0 && request.expires_ns <= now;
+    if (expired) {
+      TimeOut(request);
+      return true;
+    }
+    if (at_end && request.no_wait && (request.expires_ns == 0 || request.delivered > 0)) {
+      consumer_.SendStatus(request.reply, "404 No Messages");
+      return true;
+    }
+    if (!context_.host.IsWanted(consumer_.stream().account_id(), request.reply, Audience::kAnybody,
+                                {})) {
+      return true;
+    }
+    if (request.next_heartbeat_ns != 0) {
+      if (request.next_heartbeat_ns <= now) {
+        consumer_.SendHeartbeat(request.reply, acks_.delivered(), {});
+        request.next_heartbeat_ns = After(now, request.heartbeat_ns);
+      }
+      due = std::min(due, request.next_heartbeat_ns);
+    }
+    if (request.expires_ns != 0) due = std::min(due, request.expires_ns);
+    return false;
+  });
+  if (due == std::numeric_limits<int64_t>::max()) return request_timer_.Disarm();
+  context_.ArmAt(request_timer_, due);
+}
+
+// The client was there until now, and needs a moment to send its next request.
+void PullDelivery::TimeOut(const PullRequest& request) {
+  SendStatusWithRest(request, "408 Request Timeout");
+  consumer_.Touch();
+}
+
+// Only a delivery can tell whether a request with `no_wait` has got all that there is.
+void PullDelivery::OnRequestTimer() {
+  CheckRequests(false);
+  consumer_.WantDelivery();
+}
+
+void PullDelivery::Finish(std::string_view status, bool with_rest) {
+  requests_.RemoveIf([&](const PullRequest& request) {
+    with_rest ? SendStatusWithRest(request, status) : consumer_.SendStatus(request.reply, status);
+    return true;
+  });
+}
+
+void PullDelivery::SendStatusWithRest(const PullRequest& request, std::string_view status) {
+  const std::string headers = "NATS/1.0 " + std::string(status) + "\r\n" + request.Rest() + "\r\n";
+  consumer_.SendHeaders(request.reply, headers);
+}
+
+}  // namespace martlet::jetstream

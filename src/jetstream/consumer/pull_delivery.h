@@ -1,0 +1,73 @@
+// Delivery on request: the pull side of a consumer.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "base/timer_wheel.h"
+#include "jetstream/consumer/ack_state.h"
+#include "jetstream/consumer/consumer_config.h"
+#include "jetstream/consumer/consumer_context.h"
+#include "jetstream/consumer/consumer_cursor.h"
+#include "jetstream/consumer/pinned_client.h"
+#include "jetstream/consumer/pull_requests.h"
+#include "jetstream/context.h"
+
+namespace martlet::jetstream {
+
+/// Admits pull requests, keeps them alive with heartbeats, ends them with a status, and chooses the
+/// one that gets the next message. In a push consumer it refuses all requests.
+///
+/// Ownership:  its consumer's.
+/// Thread:     that of the engine.
+/// Bound:      max_waiting requests; further ones are refused.
+/// Source:     docs/internals/spec/jetstream-consumers.md section 4.
+class PullDelivery {
+ public:
+  PullDelivery(ConsumerContext& consumer, const ConsumerCursor& cursor, const AckState& acks);
+
+  /// The number of waiting requests.
+  size_t waiting() const { return requests_.size(); }
+  const PinnedClient& pin() const { return pin_; }
+  void Unpin(std::string_view group) { pin_.Unpin(group); }
+  /// Follows the priority policy of a new configuration.
+  void OnUpdate();
+
+  /// Handles a message on `$JS.API.CONSUMER.MSG.NEXT`.
+  void OnNext(const Incoming& message);
+  /// Queues the request in `text`, or refuses it.
+  void AddRequest(std::string_view reply, std::string_view text);
+
+  /// Returns the request that gets the next message and charges it the bytes, or null if none can
+  /// take it. Call Serve() next; the request is valid until then.
+  const PullRequest* NextRequest(int64_t bytes);
+  /// Counts the message for that request. Returns the headers of a status that must follow the
+  /// message, or an empty text.
+  std::string Serve();
+
+  /// Ends expired and abandoned requests, and sends the heartbeats that are due. `at_end`: nothing
+  /// is left to deliver, which also ends requests with `no_wait`.
+  void CheckRequests(bool at_end);
+  /// Ends all requests. `with_rest`: the status says how many messages and bytes were still wanted.
+  void Finish(std::string_view status, bool with_rest);
+
+ private:
+  bool Refuses(const PullRequest& request, std::string& status);
+  bool ServesPin(PullRequest& request, bool& cycles, bool& assigned);
+  void SendStatusWithRest(const PullRequest& request, std::string_view status);
+  void TimeOut(const PullRequest& request);
+  void OnRequestTimer();
+
+  ConsumerContext& consumer_;
+  Context& context_;
+  const ConsumerConfig& config_;
+  const ConsumerCursor& cursor_;
+  const AckState& acks_;
+  PullRequests requests_;
+  PinnedClient pin_;
+  base::Timer request_timer_ = base::Timer::Bind<&PullDelivery::OnRequestTimer>(this);
+};
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,109 @@
+#include "jetstream/consumer/pull_requests.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/ascii.h"
+#include "base/go_parse.h"
+#include "jetstream/deadline.h"
+#include "jetstream/fields.h"
+
+namespace martlet::jetstream {
+namespace {
+
+struct RequestBody {
+  using IsObject = void;
+  int64_t expires = 0;
+  int64_t batch = 0;
+  int64_t max_bytes = 0;
+  bool no_wait = false;
+  int64_t heartbeat = 0;
+  std::string group;
+  int64_t min_pending = 0;
+  int64_t min_ack_pending = 0;
+  std::string id;
+  int64_t priority = 0;
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("expires", self.expires);
+    field("batch", self.batch);
+    field("max_bytes", self.max_bytes);
+    field("no_wait", self.no_wait);
+    field("idle_heartbeat", self.heartbeat);
+    field("group", self.group);
+    field("min_pending", self.min_pending);
+    field("min_ack_pending", self.min_ack_pending);
+    field("id", self.id);
+    field("priority", self.priority);
+  }
+};
+
+}  // namespace
+
+std::string PullRequest::Rest() const {
+  return "Nats-Pending-Messages: " + std::to_string(messages) +
+         "\r\nNats-Pending-Bytes: " + std::to_string(bytes) + "\r\n";
+}
+
+std::string ReadPullRequest(std::string_view text, int64_t now_ns, PullRequest& request) {
+  text = base::Trim(text);
+  if (!text.starts_with('{')) {
+    if (const auto number = base::ParseGoInt(text)) request.messages = *number;
+    return {};
+  }
+  RequestBody body;
+  if (std::string wrong = ReadFields(text, {.strict = false}, body); !wrong.empty()) return wrong;
+  if (body.heartbeat > 0) {
+    if (body.heartbeat > body.expires / 2) return "heartbeat value too large";
+    request.heartbeat_ns = body.heartbeat;
+    request.next_heartbeat_ns = After(now_ns, body.heartbeat);
+  }
+  request.messages = body.batch;
+  request.bytes = body.max_bytes;
+  request.no_wait = body.no_wait;
+  if (body.expires != 0) request.expires_ns = After(now_ns, body.expires);
+  request.is_object = true;
+  request.group = std::move(body.group);
+  request.pin = std::move(body.id);
+  request.min_pending = body.min_pending;
+  request.min_ack_pending = body.min_ack_pending;
+  request.priority = body.priority;
+  return {};
+}
+
+void PullRequests::Add(PullRequest request) {
+  std::list<PullRequest> one;
+  one.push_back(std::move(request));
+  Place(one);
+}
+
+void PullRequests::SetByPriority(bool by_priority) {
+  by_priority_ = by_priority;
+  if (!by_priority) return;
+  requests_.sort(
+      [](const PullRequest& a, const PullRequest& b) { return a.priority < b.priority; });
+}
+
+void PullRequests::Place(std::list<PullRequest>& one) {
+  auto before = requests_.end();
+  if (by_priority_) {
+    const int64_t priority = one.front().priority;
+    before = std::find_if(requests_.begin(), requests_.end(),
+                          [&](const PullRequest& other) { return other.priority > priority; });
+  }
+  requests_.splice(before, one);
+}
+
+bool PullRequests::Serve() {
+  PullRequest& request = requests_.front();
+  ++request.delivered;
+  if (request.messages > 0) --request.messages;
+  std::list<PullRequest> served;
+  served.splice(served.end(), requests_, requests_.begin());
+  if (served.front().messages <= 0) return true;
+  Place(served);
+  return false;
+}
+
+}  // namespace martlet::jetstream

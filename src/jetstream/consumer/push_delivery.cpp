@@ -1,0 +1,64 @@
+#include "jetstream/consumer/push_delivery.h"
+
+#include <cstddef>
+#include <string>
+#include <utility>
+
+#include "jetstream/headers.h"
+#include "jetstream/stream/stream.h"
+
+namespace martlet::jetstream {
+
+void PushDelivery::Start(int64_t now_ns) {
+  if (config_.flow_control) flow_ = FlowWindow::Started();
+  if (config_.heartbeat_ns <= 0) return;
+  next_heartbeat_ns_ = After(now_ns, config_.heartbeat_ns);
+  context_.ArmAt(heartbeat_timer_, next_heartbeat_ns_);
+}
+
+bool PushDelivery::CheckInterest() {
+  const std::string& group = config_.deliver_group;
+  // A stored or restored consumer may have a subject that a new one is refused.
+  const bool wanted =
+      !subject::IsReservedDestination(config_.deliver_subject) &&
+      context_.host.IsWanted(consumer_.stream().account_id(), config_.deliver_subject,
+                             group.empty() ? Audience::kPlain : Audience::kGroup, group);
+  return std::exchange(bound_, wanted) != wanted;
+}
+
+void PushDelivery::OnSent(int64_t bytes, int64_t now_ns) {
+  if (config_.ack_policy == AckPolicy::kFlowControl && config_.heartbeat_ns > kSecondNs) {
+    context_.ArmAt(burst_timer_, now_ns + kSecondNs);
+  }
+  next_heartbeat_ns_ = After(now_ns, config_.heartbeat_ns);
+  const bool flow_acks = config_.ack_policy == AckPolicy::kFlowControl &&
+                         acks_.pending().size() >= static_cast<size_t>(config_.max_ack_pending);
+  if (flow_.Sent(bytes, flow_acks)) AskForFlow();
+}
+
+void PushDelivery::AskForFlow() {
+  flow_.Ask("$JS.FC." + consumer_.scope() + "." + context_.NewId().substr(0, 4));
+  consumer_.SendHeaders(config_.deliver_subject, StatusBlock("100 FlowControl Request"),
+                        flow_.request());
+}
+
+void PushDelivery::AskForAcks() {
+  if (bound_ && config_.ack_policy == AckPolicy::kFlowControl && !acks_.pending().empty() &&
+      flow_.request().empty()) {
+    AskForFlow();
+  }
+}
+
+void PushDelivery::OnHeartbeatTimer() {
+  const int64_t now = context_.now();
+  if (next_heartbeat_ns_ <= now) {
+    if (bound_) {
+      consumer_.SendHeartbeat(config_.deliver_subject, acks_.delivered(), flow_.request());
+      AskForAcks();
+    }
+    next_heartbeat_ns_ = After(now, config_.heartbeat_ns);
+  }
+  context_.ArmAt(heartbeat_timer_, next_heartbeat_ns_);
+}
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,198 @@
+#include "jetstream/sources/source_rules.h"
+
+#include <algorithm>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/go_text.h"
+#include "config/transform.h"
+#include "subject/subject.h"
+
+namespace martlet::jetstream {
+namespace {
+
+constexpr std::string_view kApiPrefix = "$JS.API";
+
+// Errors that mirrors and sources have with numbers of their own.
+struct SourceFaults {
+  const char* what;
+  int filter_and_transforms;
+  int transform_source;
+  int transform;
+  int overlap;
+};
+constexpr SourceFaults kMirrorFaults = {"mirror", 10150, 10151, 10154, 10152};
+constexpr SourceFaults kSourceFaults = {"source", 10144, 10145, 10146, 10147};
+
+// What excludes a mirror.
+ApiError CheckMirrorOptions(const StreamConfig& config) {
+  const std::string about = "stream mirrors can not also ";
+  if (config.first_sequence > 0) {
+    return {10143, "stream mirrors can not have first sequence configured"};
+  }
+  if (!config.subjects.empty()) return {10034, "stream mirrors can not contain subjects"};
+  if (!config.sources.empty()) return {10031, about + "contain other sources"};
+  if (config.allow_counter) return {10173, about + "calculate counters"};
+  if (config.allow_atomic) return {10198, about + "use atomic publishing"};
+  if (config.allow_batched) return {10209, about + "use batch publishing"};
+  if (config.allow_schedules) return {10186, about + "schedule messages"};
+  if (config.marker_ttl_ns > 0) {
+    return InvalidStream("subject delete markers forbidden on mirrors");
+  }
+  return {};
+}
+
+ApiError CheckFilters(const StreamSource& source, const SourceFaults& faults) {
+  const std::string what = faults.what;
+  if (!source.filter.empty() && !source.transforms.empty()) {
+    return {faults.filter_and_transforms,
+            what + " with multiple subject transforms cannot also have a single subject filter"};
+  }
+  for (size_t i = 0; i < source.transforms.size(); ++i) {
+    const SubjectMapping& mapping = source.transforms[i];
+    if (!mapping.source.empty() && !IsFilterSubject(mapping.source)) {
+      return {faults.transform_source,
+              what + " transform source: invalid subject " + mapping.source};
+    }
+    const std::string wrong = config::CheckMapping(mapping.source, mapping.destination);
+    if (!wrong.empty())
+      return {faults.transform, std::string(what).append(" transform: ").append(wrong)};
+    for (size_t other = 0; other < source.transforms.size(); ++other) {
+      const std::string& its = source.transforms[other].source;
+      // A message must not be wanted twice.
+      if (other != i && subject::Overlap(mapping.source.empty() ? ">" : mapping.source,
+                                         its.empty() ? ">" : its)) {
+        return {faults.overlap, &faults == &kMirrorFaults ? "mirror subject filters can not overlap"
+                                                          : "source filters can not overlap"};
+      }
+    }
+  }
+  if (source.filter.empty() || IsFilterSubject(source.filter)) return {};
+  if (&faults == &kMirrorFaults) {
+    return {10049, "subject filter '" + source.filter + "' for the mirror invalid subject", 500};
+  }
+  return {faults.transform_source, "source transform source: invalid subject " + source.filter};
+}
+
+// Streams of other accounts and domains.
+ApiError CheckExternal(const Settings& settings, const StreamSource& source) {
+  if (source.consumer) {
+    return InvalidStream("consumers for mirrors and sources are not supported yet");
+  }
+  if (!source.external) return {};
+  const std::string& api = source.external->api_prefix;
+  const std::string& domain = settings.options.domain;
+  if (!domain.empty() && api == "$JS." + domain + ".API") return {};  // this very server
+  if (!api.empty() && !subject::IsValidLiteral(api)) {
+    return InvalidStream("stream external api prefix " + base::GoQuote(api) +
+                         " must be a valid subject without wildcards");
+  }
+  if (subject::IsValidFilter(api) && subject::Overlap(api, kApiPrefix)) {
+    return {10021, "stream external api prefix " + api + " must not overlap with " +
+                       std::string(kApiPrefix)};
+  }
+  return InvalidStream("mirrors and sources of other accounts and domains are not supported yet");
+}
+
+ApiError CheckMirror(const Settings& settings, const FindConfig& find, bool pedantic,
+                     StreamConfig& config) {
+  if (ApiError error = CheckMirrorOptions(config)) return error;
+  const StreamSource& mirror = *config.mirror;
+  if (ApiError error = CheckFilters(mirror, kMirrorFaults)) return error;
+  if (!IsAssetName(mirror.name)) return {10142, "mirrored stream name is invalid"};
+  if (ApiError error = CheckExternal(settings, mirror)) return error;
+  const StreamConfig* const origin = find(mirror.name);
+  if (origin == nullptr) return {};
+  if (config.max_message_bytes > 0 && origin->max_message_bytes > 0 &&
+      config.max_message_bytes < origin->max_message_bytes) {
+    return {10030, "stream mirror must have max message size >= source"};
+  }
+  if (pedantic && config.mirror_direct != origin->allow_direct) {
+    return Pedantic("origin stream has direct get set, mirror has it disabled");
+  }
+  config.mirror_direct = origin->allow_direct;
+  return {};
+}
+
+ApiError CheckEachSource(const Settings& settings, const FindConfig& find,
+                         const StreamConfig& config) {
+  if (!config.sources.empty() && config.allow_schedules) {
+    return {10187, "stream source can not also schedule messages"};
+  }
+  std::set<std::string> keys;
+  for (const StreamSource& source : config.sources) {
+    if (!IsAssetName(source.name)) return {10141, "sourced stream name is invalid"};
+    if (!keys.insert(source.Key()).second) {
+      return {10140, "duplicate source configuration detected"};
+    }
+    if (ApiError error = CheckFilters(source, kSourceFaults)) return error;
+    if (ApiError error = CheckExternal(settings, source)) return error;
+    const StreamConfig* const origin = find(source.name);
+    if (origin != nullptr && config.max_message_bytes > 0 && origin->max_message_bytes > 0 &&
+        config.max_message_bytes < origin->max_message_bytes) {
+      return {10046, "stream source must have max message size >= target"};
+    }
+  }
+  return {};
+}
+
+// Whether messages could come back to where they were. A filter that nothing in the stream matches
+// by its subjects ends the circle.
+bool HasCycle(const FindConfig& find, const StreamConfig& config) {
+  std::vector<const StreamConfig*> ahead = {&config};
+  std::set<std::string> seen;
+  for (size_t at = 0; at < ahead.size(); ++at) {
+    const StreamConfig& here = *ahead[at];
+    seen.insert(here.name);
+    const auto visit = [&](const std::string& name, const std::string& filter) {
+      if (seen.contains(name)) {
+        return filter.empty() || std::any_of(here.subjects.begin(), here.subjects.end(),
+                                             [&](const std::string& subject) {
+                                               return subject::Overlap(subject, filter);
+                                             });
+      }
+      if (const StreamConfig* const next = find(name)) ahead.push_back(next);
+      return false;
+    };
+    for (const StreamSource& source : here.sources) {
+      if (visit(source.name, source.filter)) return true;
+    }
+    if (here.mirror && visit(here.mirror->name, {})) return true;
+  }
+  return false;
+}
+
+}  // namespace
+
+std::string StreamSource::Key() const {
+  std::string sources;
+  std::string destinations;
+  const auto or_all = [](const std::string& subject) { return subject.empty() ? ">" : subject; };
+  for (const SubjectMapping& mapping : transforms) {
+    if (!sources.empty()) {
+      sources += '\f';
+      destinations += '\f';
+    }
+    sources += or_all(mapping.source);
+    destinations += or_all(mapping.destination);
+  }
+  if (transforms.empty()) {
+    sources = or_all(filter);
+    destinations = ">";
+  }
+  return name + " " + sources + " " + destinations;
+}
+
+ApiError CheckSources(const Settings& settings, const FindConfig& find, bool pedantic,
+                      StreamConfig& config) {
+  if (config.mirror) {
+    if (ApiError error = CheckMirror(settings, find, pedantic, config)) return error;
+  }
+  if (ApiError error = CheckEachSource(settings, find, config)) return error;
+  if (HasCycle(find, config)) return InvalidStream("detected cycle");
+  return {};
+}
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,128 @@
+#include "jetstream/sources/stream_sources.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <utility>
+
+#include "jetstream/account.h"
+#include "jetstream/headers.h"
+#include "jetstream/stream/stream.h"
+#include "store/subject_filter.h"
+
+namespace martlet::jetstream {
+
+StreamSources::StreamSources(Stream& stream, StreamWriter& writer)
+    : stream_(stream),
+      context_(stream.context()),
+      config_(stream.config()),
+      log_(stream.storage().log()),
+      positions_(stream.storage().positions()),
+      writer_(writer),
+      followers_(stream.account().followers()) {}
+
+void StreamSources::Unfollow() {
+  for (const Followers::iterator entry : std::exchange(following_, {})) followers_.erase(entry);
+}
+
+void StreamSources::WakeFollowers() const {
+  const auto [begin, end] = followers_.equal_range(config_.name);
+  for (auto at = begin; at != end; ++at) at->second->Wake();
+}
+
+void StreamSources::Configure() {
+  std::vector<std::unique_ptr<SourceFeed>> before = std::exchange(feeds_, {});
+  if (is_mirror_ != config_.mirror.has_value()) {
+    for (const std::unique_ptr<SourceFeed>& feed : before) feed->Leave();
+    before.clear();
+  }
+  is_mirror_ = config_.mirror.has_value();
+  const auto add = [&](const StreamSource& source, const std::string& consumer, auto make) {
+    const auto known = std::find_if(before.begin(), before.end(), [&](const auto& feed) {
+      return feed != nullptr && feed->source() == source && feed->consumer() == consumer;
+    });
+    feeds_.push_back(known == before.end() ? make() : std::move(*known));
+  };
+  if (is_mirror_) {
+    const std::string consumer = SourceConsumerName(stream_, {});
+    add(*config_.mirror, consumer,
+        [&] { return std::make_unique<MirrorFeed>(stream_, *config_.mirror, consumer); });
+  }
+  for (const StreamSource& source : config_.sources) {
+    const std::string key = source.Key();
+    const auto same = std::count_if(config_.sources.begin(), config_.sources.end(),
+                                    [&](const auto& other) { return other.name == source.name; });
+    const std::string consumer = SourceConsumerName(stream_, same > 1 ? key : std::string());
+    add(source, consumer,
+        [&] { return std::make_unique<MergeFeed>(stream_, source, consumer, positions_.Of(key)); });
+  }
+  for (const std::unique_ptr<SourceFeed>& feed : before) {
+    if (feed != nullptr) feed->Leave();
+  }
+  Unfollow();
+  if (feeds_.empty()) return copying_.Unlink();
+  for (const std::unique_ptr<SourceFeed>& feed : feeds_) {
+    following_.push_back(followers_.emplace(feed->source().name, this));
+  }
+  Wake();
+  log_.KeepOrder();
+}
+
+// A crash may have left later copies and taken earlier ones, which would never come again.
+std::string StreamSources::Recover() {
+  const uint64_t whole = log_.torn_behind().value_or(log_.state().last_sequence);
+  if (is_mirror_) {
+    (void)log_.CutBack();
+    return {};
+  }
+  const store::ReadCheck reads(log_);
+  const store::SubjectFilter all;
+  store::StoredMessage message;
+  for (uint64_t at = log_.Next(all, whole + 1); at != 0; at = log_.Next(all, at + 1)) {
+    if (log_.Read(at, message) && !HeaderOf(message.headers, "Nats-Stream-Source").empty()) {
+      stream_.Remove(at);
+    }
+  }
+  if (reads.failed()) return context_.disk->error();
+  // They must not come back beside new copies.
+  if (log_.torn_behind()) (void)log_.Commit(true);
+  log_.AcceptGap();
+  if (!positions_.Load(log_, whole, !config_.sources.empty())) return context_.disk->error();
+  return {};
+}
+
+void StreamSources::Step() {
+  if (stream_.storage().failed()) return;
+  if (is_mirror_ && !feeds_.front()->is_waiting() && !log_.CutBack()) feeds_.front()->Wait();
+  context_.steps += feeds_.size();
+  for (const std::unique_ptr<SourceFeed>& feed : feeds_) {
+    if (feed->Step()) Wake();
+  }
+}
+
+void StreamSources::Leave() {
+  for (const std::unique_ptr<SourceFeed>& feed : feeds_) feed->Leave();
+}
+
+Copied StreamSources::Copy(const store::StoredMessage& original, std::string_view subject,
+                           std::string headers, ApiError& error) {
+  const std::string_view stored = writer_.StoredSubject(subject);
+  // What a crash leaves of a turn is in order only within a file.
+  if (log_.WouldSplit(stored, headers, original.body)) {
+    stream_.storage().Change();
+    return Copied::kLater;
+  }
+  uint64_t sequence = 0;
+  bool duplicate = false;
+  error = writer_.Store(headers, stored, original.body, sequence, duplicate, &original);
+  return error ? Copied::kRefused : duplicate ? Copied::kDuplicate : Copied::kStored;
+}
+
+void StreamSources::WriteInfo(json::Writer& json) const {
+  if (feeds_.empty()) return;
+  json.Key(is_mirror_ ? "mirror" : "sources");
+  if (!is_mirror_) json.BeginArray();
+  for (const std::unique_ptr<SourceFeed>& feed : feeds_) feed->WriteInfo(json);
+  if (!is_mirror_) json.EndArray();
+}
+
+}  // namespace martlet::jetstream

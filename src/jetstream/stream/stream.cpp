@@ -1,0 +1,208 @@
+#include "jetstream/stream/stream.h"
+
+#include <chrono>
+#include <utility>
+
+#include "base/go_text.h"
+#include "jetstream/account.h"
+#include "jetstream/backup/stream_backup.h"
+#include "jetstream/headers.h"
+#include "store/subject_filter.h"
+
+namespace martlet::jetstream {
+
+Stream::Stream(Account& account, StreamConfig config, std::unique_ptr<StreamFiles> files,
+               int64_t created_ns, std::unique_ptr<store::MessageLog> log)
+    : account_(account),
+      context_(account.context()),
+      config_(std::move(config)),
+      created_ns_(created_ns),
+      storage_(*this, std::move(files), std::move(log)) {
+  ++context_.streams;
+  Configure();
+}
+
+Stream::~Stream() {
+  --context_.streams;
+  context_.messages -= counted_messages_;
+  account_.AddUsage(config_.storage, -static_cast<int64_t>(counted_bytes_));
+}
+
+AccountId Stream::account_id() const { return account_.id(); }
+
+std::string Stream::Label() const { return account_.name() + " > " + name(); }
+
+// Follows the configuration, whatever it was before.
+void Stream::Configure() {
+  intake_.Configure();
+  if (config_.allow_direct && !direct_get_) direct_get_.emplace(*this);
+  if (!config_.allow_direct) direct_get_.reset();
+  writer_.Configure();
+  sources_.Configure();
+}
+
+void Stream::Update(StreamConfig config) {
+  const Retention before = config_.retention;
+  const int64_t history = config_.max_messages_per_subject;
+  config_ = std::move(config);
+  Configure();
+  retention_.EnforceAllLimits(history != config_.max_messages_per_subject);
+  expiry_.Arm();
+  if (config_.retention != before) OnInterestLost({}, 1);
+}
+
+void Stream::OnDeleted() {
+  consumers_.DeleteAll();
+  jobs_.Cancel();
+  sources_.Leave();
+}
+
+std::string Stream::Load() {
+  const std::string label = "stream '" + Label() + "'";
+  const int64_t began = context_.now();
+  if (!storage_.Load()) return context_.disk->error();
+  if (std::string error = TakeOver({}); !error.empty()) return error;
+  const std::chrono::nanoseconds took(context_.now() - began);
+  context_.host.Report(base::LogLevel::kInfo,
+                       "  Restored " + std::to_string(log_.state().messages) + " messages for " +
+                           label + " in " + base::GoDuration(took));
+  return {};
+}
+
+std::string Stream::TakeOver(const std::vector<ConsumerRecord>& consumers) {
+  const store::ReadCheck reads(log_);
+  if (std::string error = sources_.Recover(); !error.empty()) return error;
+  Recall();
+  if (reads.failed()) return context_.disk->error();
+  if (std::string error = consumers_.Load(consumers); !error.empty()) return error;
+  // Only now is it known which messages are needed.
+  retention_.EnforceAllLimits(true);
+  if (config_.retention != Retention::kLimits) retention_.DropUnneeded({}, 1);
+  jobs_.Finish();
+  ReportUsage();
+  expiry_.Arm();
+  storage_.OnLoaded();
+  return {};
+}
+
+// What stands in the headers of messages, and is asked for later.
+void Stream::Recall() {
+  const store::SubjectFilter all;
+  const uint64_t recent = log_.FromTime(context_.now() - config_.duplicate_window_ns);
+  const bool ttls =
+      config_.allow_message_ttl || config_.marker_ttl_ns > 0 || config_.allow_schedules;
+  store::StoredMessage message;
+  for (uint64_t at = log_.Next(all, ttls ? log_.state().first_sequence : recent); at != 0;
+       at = log_.Next(all, at + 1)) {
+    if (!config_.allow_schedules && !log_.HasHeaders(at)) continue;
+    if (!log_.Read(at, message)) continue;
+    scheduler_.OnStored(message.subject, message.headers, at, message.time_ns);
+    if (message.headers.empty()) continue;
+    const int64_t ttl =
+        config_.allow_message_ttl ? ReadTtl(HeaderOf(message.headers, "Nats-TTL")).value_or(0) : 0;
+    expiry_.Add(at, message.time_ns, ttl);
+    const std::string id(HeaderOf(message.headers, "Nats-Msg-Id"));
+    if (at >= recent && !id.empty()) writer_.RecallId(id, at, message.time_ns);
+  }
+  if (log_.Read(log_.state().last_sequence, message)) {
+    writer_.RecallLastId(HeaderOf(message.headers, "Nats-Msg-Id"));
+  }
+}
+
+bool Stream::Read(uint64_t sequence, store::StoredMessage& message) {
+  if (IsHidden(sequence)) return false;
+  if (log_.Read(sequence, message)) return true;
+  DropDamaged(sequence);
+  return false;
+}
+
+uint64_t Stream::Append(std::string_view subject, std::string_view headers, std::string_view body,
+                        int64_t time_ns, int64_t ttl_seconds) {
+  const uint64_t sequence = log_.Append(subject, headers, body, time_ns);
+  storage_.Change();
+  expiry_.Add(sequence, time_ns, ttl_seconds);
+  consumers_.ForEachWanting(subject, [&](Consumer& consumer) {
+    consumer.OnStored(sequence, subject);
+    return true;
+  });
+  scheduler_.OnStored(subject, headers, sequence, time_ns);
+  retention_.OnStored(subject);
+  ReportUsage();
+  return sequence;
+}
+
+void Stream::SkipTo(uint64_t sequence, int64_t time_ns) {
+  const uint64_t last = log_.state().last_sequence;
+  if (sequence <= last) return;
+  log_.Skip(time_ns, sequence - last);
+  storage_.Change();
+}
+
+bool Stream::Remove(uint64_t sequence, bool lasting) {
+  const store::Subject* const subject = log_.SubjectOf(sequence);
+  if (subject == nullptr) return false;
+  consumers_.ForEachWanting(subject->text(), [&](Consumer& consumer) {
+    consumer.OnRemoved(sequence, subject->text());
+    return true;
+  });
+  Erase(sequence, subject->text(), lasting);
+  return true;
+}
+
+void Stream::Erase(uint64_t sequence, std::string_view subject, bool lasting) {
+  ++context_.steps;
+  for (StreamBackup* const backup : backups_) backup->OnRemoved(*this, sequence);
+  expiry_.OnRemoved(sequence);
+  scheduler_.OnRemoved(subject, sequence);
+  log_.Remove(sequence, lasting);
+  storage_.NoteRemoval();
+  ReportUsage();
+}
+
+bool Stream::DropDamaged(uint64_t sequence) {
+  const uint64_t bytes = log_.state().bytes;
+  if (log_.Has(sequence) && log_.read_refused()) {
+    storage_.NoteUnreadable(sequence);
+    return false;
+  }
+  if (!Remove(sequence)) return false;
+  storage_.NoteLost(sequence, bytes - log_.state().bytes);
+  context_.host.Report(base::LogLevel::kError, "JetStream has lost message " +
+                                                   std::to_string(sequence) + " of '" + Label() +
+                                                   "': its file is damaged");
+  return true;
+}
+
+void Stream::PurgeOne(uint64_t sequence) {
+  const std::string_view subject = log_.SubjectOf(sequence)->text();
+  consumers_.OnPurging(sequence, subject);
+  Erase(sequence, subject, true);
+}
+
+bool Stream::PurgeAll() {
+  if (!backups_.empty()) return false;
+  log_.RemoveBelow(log_.state().last_sequence + 1);
+  expiry_.Clear();
+  scheduler_.Clear();
+  consumers_.OnEmptied();
+  storage_.NoteRemoval();
+  ReportUsage();
+  return true;
+}
+
+void Stream::EndPurge() { consumers_.OnPurged(log_.state().first_sequence); }
+
+void Stream::OnInterestLost(store::SubjectFilter filter, uint64_t from) {
+  if (config_.retention == Retention::kInterest) retention_.DropUnneeded(std::move(filter), from);
+}
+
+void Stream::ReportUsage() {
+  context_.messages += log_.state().messages - counted_messages_;
+  counted_messages_ = log_.state().messages;
+  const uint64_t bytes = log_.state().bytes;
+  if (bytes == counted_bytes_) return;
+  account_.AddUsage(config_.storage, static_cast<int64_t>(bytes - counted_bytes_));
+  counted_bytes_ = bytes;
+}
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,140 @@
+// A stream: the messages of some subjects, stored under sequence numbers.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "jetstream/api/direct_get.h"
+#include "jetstream/consumer/consumer.h"
+#include "jetstream/consumer/consumer_set.h"
+#include "jetstream/context.h"
+#include "jetstream/sources/stream_sources.h"
+#include "jetstream/stream/stream_config.h"
+#include "jetstream/stream/stream_expiry.h"
+#include "jetstream/stream/stream_files.h"
+#include "jetstream/stream/stream_intake.h"
+#include "jetstream/stream/stream_jobs.h"
+#include "jetstream/stream/stream_purge.h"
+#include "jetstream/stream/stream_retention.h"
+#include "jetstream/stream/stream_scheduler.h"
+#include "jetstream/stream/stream_storage.h"
+#include "jetstream/stream/stream_writer.h"
+#include "store/message_log.h"
+
+namespace martlet::jetstream {
+
+class Account;
+class StreamBackup;
+
+/// Adds and removes messages, and tells each of its parts that must know. The parts decide which
+/// messages come and go:
+///
+///   intake, sources, scheduler --> writer --> Append() --> storage, consumers
+///   retention, expiry ----------------------> Remove() --> storage, consumers, backups
+///
+/// Ownership:  its account's; it owns its parts, which borrow its configuration and its log.
+/// Thread:     that of the engine.
+/// Source:     docs/internals/spec/jetstream-api.md sections 3 and 4.
+class Stream {
+ public:
+  /// `config` is complete and checked. Without `files` all is in memory. Without a `log` it begins
+  /// empty, or with Load().
+  Stream(Account& account, StreamConfig config, std::unique_ptr<StreamFiles> files,
+         int64_t created_ns, std::unique_ptr<store::MessageLog> log = nullptr);
+  ~Stream();
+  Stream(const Stream&) = delete;
+  Stream& operator=(const Stream&) = delete;
+
+  Context& context() const { return context_; }
+  Account& account() const { return account_; }
+  AccountId account_id() const;
+  const std::string& name() const { return config_.name; }
+  const StreamConfig& config() const { return config_; }
+  const store::MessageLog& log() const { return log_; }
+  int64_t created_ns() const { return created_ns_; }
+  /// "account > stream", for the server's log.
+  std::string Label() const;
+
+  StreamStorage& storage() { return storage_; }
+  const StreamStorage& storage() const { return storage_; }
+  StreamJobs& jobs() { return jobs_; }
+  ConsumerSet& consumers() { return consumers_; }
+  const ConsumerSet& consumers() const { return consumers_; }
+  StreamSources& sources() { return sources_; }
+  const StreamSources& sources() const { return sources_; }
+
+  /// Takes messages and consumers from the files. Once, after a start. Returns an empty text, or
+  /// why it cannot read all of them; the stream must not be used then.
+  std::string Load();
+  /// The same for a stream that came with its log. Without files `consumers` are its consumers.
+  std::string TakeOver(const std::vector<ConsumerRecord>& consumers);
+  /// The configuration is complete, checked, and may take the place of the present one.
+  void Update(StreamConfig config);
+  /// Its files have gone: ends its consumers, jobs and sources.
+  void OnDeleted();
+
+  /// Whether the message waits for a disk that has refused it.
+  bool IsHidden(uint64_t sequence) const {
+    return storage_.failed() && sequence > storage_.settled();
+  }
+  /// As the log's, but a message that turns out to be damaged is reported and removed.
+  bool Read(uint64_t sequence, store::StoredMessage& message);
+  /// Adds a message without any check, then enforces the limits. Returns its sequence.
+  uint64_t Append(std::string_view subject, std::string_view headers, std::string_view body,
+                  int64_t time_ns, int64_t ttl_seconds);
+  /// The next message has a sequence behind this one.
+  void SkipTo(uint64_t sequence, int64_t time_ns);
+  /// Drops a message that exists but cannot be read. Returns false if there is none.
+  bool DropDamaged(uint64_t sequence);
+  /// For StreamPurge: each removal, or that of all messages, and then the end of a series. Unlike
+  /// Remove() they tell no client of a pending message.
+  void PurgeOne(uint64_t sequence);
+  /// Returns false, and does nothing, if a backup needs to see each message.
+  bool PurgeAll();
+  void EndPurge();
+  /// False if there is no such message. `lasting`: see store::MessageLog.
+  bool Remove(uint64_t sequence, bool lasting = true);
+
+  /// A backup is notified of each removed message, until it is removed itself.
+  void AddBackup(StreamBackup& backup) { backups_.push_back(&backup); }
+  void RemoveBackup(StreamBackup& backup) { std::erase(backups_, &backup); }
+
+  // For its consumers.
+  /// The consumer needs the message no longer.
+  void OnAcknowledged(uint64_t sequence) { retention_.OnAcknowledged(sequence); }
+  /// A consumer no longer wants these messages: an interest stream drops those that nobody needs.
+  void OnInterestLost(store::SubjectFilter filter, uint64_t from);
+
+ private:
+  void Configure();
+  void Recall();
+  void ReportUsage();
+  void Erase(uint64_t sequence, std::string_view subject, bool lasting);
+
+  Account& account_;
+  Context& context_;
+  StreamConfig config_;
+  const int64_t created_ns_;
+  uint64_t counted_bytes_ = 0;  // as the account knows them
+  uint64_t counted_messages_ = 0;
+  std::vector<StreamBackup*> backups_;  // that are on their way
+
+  // The constructor of a part may use only the members above it.
+  StreamStorage storage_;
+  store::MessageLog& log_ = storage_.log();
+  StreamJobs jobs_{context_};
+  ConsumerSet consumers_{*this};
+  StreamRetention retention_{*this};
+  StreamWriter writer_{*this};
+  StreamIntake intake_{*this, writer_};
+  std::optional<DirectGet> direct_get_;
+  StreamSources sources_{*this, writer_};
+  StreamScheduler scheduler_{*this, writer_};
+  StreamExpiry expiry_{*this};
+};
+
+}  // namespace martlet::jetstream

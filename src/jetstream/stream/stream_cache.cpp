@@ -1,0 +1,38 @@
+#include "jetstream/stream/stream_cache.h"
+
+#include <utility>
+
+namespace martlet::jetstream {
+
+void StreamCache::Use(Entry& entry) {
+  bytes_ -= entry.bytes_;
+  entry.bytes_ = entry.log_.CachedBytes();
+  bytes_ += entry.bytes_;
+  entry.used_ms_ = timers_.now();
+  entry.Unlink();
+  entries_.PushBack(entry);
+  if (!timer_.armed()) timers_.Arm(timer_, kIdleMs);
+}
+
+// What cannot be dropped yet awaits a commit or a sync, which calls Use() again.
+void StreamCache::Drop(Entry& entry) {
+  entry.Unlink();
+  bytes_ -= std::exchange(entry.bytes_, 0);
+  entry.log_.DropCache();
+}
+
+void StreamCache::Trim() {
+  while (bytes_ > budget_bytes_) Drop(*Oldest());
+}
+
+void StreamCache::OnTimer() {
+  constexpr size_t kDropsMax = 256;
+  constexpr uint64_t kCheckMs = 1000;
+  for (size_t drops = 0; Oldest() != nullptr; ++drops) {
+    if (Oldest()->used_ms_ + kIdleMs > timers_.now()) return timers_.Arm(timer_, kCheckMs);
+    if (drops == kDropsMax) return timers_.Arm(timer_, 1);
+    Drop(*Oldest());
+  }
+}
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,174 @@
+#include "jetstream/stream/stream_files.h"
+
+#include <algorithm>
+#include <array>
+#include <map>
+
+#include "json/writer.h"
+#include "s2/crc32c.h"
+#include "store/trash.h"
+
+namespace martlet::jetstream {
+namespace {
+
+constexpr const char* kStreams = "streams";
+constexpr const char* kDeleted = store::kTrashDirectory;
+constexpr std::string_view kConsumerPrefix = "consumer-";
+constexpr const char* kUnfinished = "unfinished";
+
+// A list of a record, in which each row begins with the sequence of a message.
+template <class Number, size_t kColumns>
+class Rows {
+ public:
+  void Add(const std::vector<Number>& list) {
+    for (size_t at = 0; at + kColumns <= list.size(); at += kColumns) {
+      std::copy_n(&list[at], kColumns, rows_[static_cast<uint64_t>(list[at])].begin());
+    }
+  }
+  void Replace(const std::vector<uint64_t>& sequences, const std::vector<Number>& list) {
+    for (const uint64_t sequence : sequences) rows_.erase(sequence);
+    Add(list);
+  }
+  std::vector<Number> List() const {
+    std::vector<Number> list;
+    for (const auto& [sequence, row] : rows_) list.insert(list.end(), row.begin(), row.end());
+    return list;
+  }
+
+ private:
+  std::map<uint64_t, std::array<Number, kColumns>> rows_;
+};
+
+bool HasMarker(const std::vector<std::string>& names) {
+  return std::find(names.begin(), names.end(), kUnfinished) != names.end();
+}
+
+}  // namespace
+
+bool ReadConsumer(std::string_view text, const std::vector<std::string>& changes,
+                  ConsumerRecord& record) {
+  if (!ReadFields(text, {.strict = false}, record).empty()) return false;
+  if (changes.empty()) return true;
+  Rows<int64_t, 3> pending;
+  Rows<uint64_t, 2> redelivered;
+  pending.Add(record.pending);
+  redelivered.Add(record.redelivered);
+  for (const std::string& one : changes) {
+    ConsumerChange change;
+    if (!ReadFields(one, {.strict = false}, change).empty()) return false;
+    record.next = change.next;
+    record.delivered = std::move(change.delivered);
+    record.floor = std::move(change.floor);
+    pending.Replace(change.messages, change.pending);
+    redelivered.Replace(change.messages, change.redelivered);
+  }
+  record.pending = pending.List();
+  record.redelivered = redelivered.List();
+  std::erase_if(record.selected, [&](uint64_t sequence) { return sequence < record.next; });
+  return true;
+}
+
+std::optional<std::vector<std::string>> StreamFiles::ListIds(store::Disk& disk) {
+  auto ids = disk.ReadDirectory(kStreams);
+  if (!ids) return ids;
+  std::erase_if(*ids, [&](const std::string& id) {
+    if (id == "lost+found" || id.starts_with('.')) return true;
+    const auto names = disk.ReadDirectory(StreamFiles(disk, id).Path());
+    return names && (names->empty() || HasMarker(*names));
+  });
+  std::sort(ids->begin(), ids->end());
+  return ids;
+}
+
+void StreamFiles::RemoveRemains(store::Disk& disk) {
+  if (const auto ids = disk.ReadDirectory(kDeleted)) {
+    for (const std::string& id : *ids) disk.Discard(std::string(kDeleted) + "/" + id);
+  }
+  if (const auto ids = disk.ReadDirectory(kStreams)) {
+    for (const std::string& id : *ids) {
+      StreamFiles files(disk, id);
+      const auto names = disk.ReadDirectory(files.Path());
+      if (names && HasMarker(*names)) files.Remove();
+    }
+  }
+}
+
+std::optional<StreamFiles::Stage> StreamFiles::ReadStage() const {
+  const auto names = disk_.ReadDirectory(Path());
+  if (!names) return std::nullopt;
+  if (HasMarker(*names)) return Stage::kUnfinished;
+  const bool created = std::any_of(names->begin(), names->end(), [](const std::string& name) {
+    return name == "stream.b" || name.ends_with(".log") || name.starts_with(kConsumerPrefix);
+  });
+  return created ? Stage::kCreated : Stage::kBegun;
+}
+
+bool StreamFiles::Make() {
+  return disk_.MakeDirectory(kStreams) && disk_.MakeDirectory(kDeleted) &&
+         disk_.MakeDirectory(Path());
+}
+
+bool StreamFiles::MakeUnfinished() {
+  return Make() && disk_.Open(Path() + "/" + kUnfinished, store::Disk::Mode::kNew) != nullptr &&
+         SyncNames();
+}
+
+bool StreamFiles::Finish() { return disk_.Remove(Path() + "/" + kUnfinished) && SyncNames(); }
+
+bool StreamFiles::Save(const StreamRecord& record) {
+  std::string text;
+  json::Writer json(text);
+  WriteFields(record, json);
+  return stream_.SaveTwice(text) && SyncNames() && disk_.SyncDirectory(kStreams) &&
+         disk_.SyncDirectory(".");
+}
+
+std::optional<StreamRecord> StreamFiles::Load() {
+  std::string text;
+  std::optional<StreamRecord> record;
+  if (!stream_.Load(text) && text.empty()) return record;
+  record.emplace();
+  if (!ReadFields(text, {.strict = false}, *record).empty()) record.reset();
+  return record;
+}
+
+std::unique_ptr<store::BlockFiles> StreamFiles::Blocks(size_t block_bytes) const {
+  return std::make_unique<store::BlockFiles>(disk_, Path(), s2::ExtendCrc32c(0, id_), block_bytes);
+}
+
+bool StreamFiles::Remove() {
+  const std::string away = std::string(kDeleted) + "/" + id_;
+  if (!disk_.MakeDirectory(kDeleted) || !disk_.Rename(Path(), away)) return disk_.IsMissing(Path());
+  // If a crash can undo the rename, the stream must come back whole.
+  if (disk_.SyncDirectory(kStreams)) disk_.Discard(away);
+  return true;
+}
+
+bool StreamFiles::IsCrashLeftover(const store::Checkpoint& consumer) const {
+  constexpr size_t kSectorBytes = 512;
+  std::string text;
+  if (consumer.has_both_files() || !disk_.ReadIfPresent(consumer.path() + ".a", UINT32_MAX, text)) {
+    return false;
+  }
+  // A crash drops whole sectors: the file ends at one, or has zeros or an older text in one.
+  for (size_t at = 0; at <= text.size(); at += kSectorBytes) {
+    if (text.find_first_not_of('\0', at) >= at + kSectorBytes) return true;
+  }
+  return text.size() > kSectorBytes && text.find("\"config\"") != text.npos &&
+         text.find("\"durable_name\"") == text.npos;
+}
+
+std::optional<std::vector<std::string>> StreamFiles::Consumers() const {
+  const auto names = disk_.ReadDirectory(Path());
+  if (!names) return std::nullopt;
+  std::vector<std::string> ids;
+  for (const std::string& name : *names) {
+    const std::string_view id = store::Checkpoint::NameOf(name);
+    if (id.starts_with(kConsumerPrefix)) ids.emplace_back(id);
+  }
+  std::sort(ids.begin(), ids.end());
+  ids.erase(std::unique(ids.begin(), ids.end()), ids.end());
+  return ids;
+}
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,149 @@
+// The parts of a stream that survive a restart.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "jetstream/consumer/consumer_config.h"
+#include "jetstream/fields.h"
+#include "jetstream/stream/stream_config.h"
+#include "store/block_files.h"
+#include "store/checkpoint.h"
+#include "store/disk.h"
+
+namespace martlet::jetstream {
+
+struct StreamRecord {
+  using IsObject = void;
+  std::string account;
+  int64_t created_ns = 0;
+  StreamConfig config;
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("account", self.account);
+    field("created", self.created_ns);
+    field("config", self.config);
+  }
+};
+
+/// A consumer with its position.
+struct ConsumerRecord {
+  using IsObject = void;
+  std::string name;
+  int64_t created_ns = 0;
+  ConsumerConfig config;
+  uint64_t next = 0;
+  uint64_t resume = 0;
+  std::vector<uint64_t> selected;
+  std::vector<uint64_t> delivered;    // a consumer's sequence and a stream's
+  std::vector<uint64_t> floor;        // the same
+  std::vector<int64_t> pending;       // for each: its sequence, that of the delivery, and the time
+  std::vector<uint64_t> redelivered;  // for each: its sequence, and how often
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("name", self.name);
+    field("created", self.created_ns);
+    field("config", self.config);
+    field("next", self.next);
+    field("resume", self.resume);
+    field("selected", self.selected);
+    field("delivered", self.delivered);
+    field("floor", self.floor);
+    field("pending", self.pending);
+    field("redelivered", self.redelivered);
+  }
+};
+
+/// What has changed in a consumer since the text of its checkpoint, or the change before. The
+/// members mean what those of the record do.
+struct ConsumerChange {
+  using IsObject = void;
+  uint64_t next = 0;
+  std::vector<uint64_t> delivered;
+  std::vector<uint64_t> floor;
+  std::vector<uint64_t> messages;  // of these, only what the next two members say holds now
+  std::vector<int64_t> pending;
+  std::vector<uint64_t> redelivered;
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("next", self.next);
+    field("delivered", self.delivered);
+    field("floor", self.floor);
+    field("messages", self.messages);
+    field("pending", self.pending);
+    field("redelivered", self.redelivered);
+  }
+};
+
+/// Reads the text of a consumer's checkpoint and applies its changes. False: one is not valid.
+bool ReadConsumer(std::string_view text, const std::vector<std::string>& changes,
+                  ConsumerRecord& record);
+
+/// The directory of a stream: `streams/<id>` with its checkpoint `stream`, the files of its log,
+/// and a checkpoint `consumer-<id>` for each consumer. Names that users choose never become paths.
+/// The file `unfinished` marks a stream that is being filled.
+///
+/// Thread: that of the engine.
+class StreamFiles {
+ public:
+  enum class Stage : uint8_t {
+    kBegun,       // a crash may have interrupted the first Save()
+    kUnfinished,  // before Finish()
+    kCreated,
+  };
+
+  StreamFiles(store::Disk& disk, std::string id)
+      : disk_(disk), id_(std::move(id)), stream_(disk, Path() + "/stream") {}
+
+  /// The ids of the streams, without unfinished ones. Nothing: the disk says why.
+  static std::optional<std::vector<std::string>> ListIds(store::Disk& disk);
+  /// Removes deleted and unfinished streams. REQUIRES: none is being filled.
+  static void RemoveRemains(store::Disk& disk);
+
+  /// False: the disk says why.
+  bool Make();
+  /// The same for a stream that takes long to fill: until Finish() a start removes it.
+  bool MakeUnfinished();
+  bool Finish();
+  bool Save(const StreamRecord& record);
+  /// Returns nothing if it is missing, damaged or unreadable. With a read_error(), a record may be
+  /// outdated.
+  std::optional<StreamRecord> Load();
+  /// Why Load() could not read a file; else empty.
+  const std::string& read_error() const { return stream_.read_error(); }
+  /// Nothing: the disk says why.
+  std::optional<Stage> ReadStage() const;
+  std::unique_ptr<store::BlockFiles> Blocks(
+      size_t block_bytes = store::BlockFiles::kBlockBytes) const;
+  /// All at once, for good.
+  bool Remove();
+
+  /// Nothing: the disk says why.
+  std::optional<std::vector<std::string>> Consumers() const;
+  /// Whether a crash explains that a consumer has no valid checkpoint: it was not created yet, or
+  /// is ephemeral and was never synced. False in case of doubt.
+  bool IsCrashLeftover(const store::Checkpoint& consumer) const;
+  store::Checkpoint Consumer(const std::string& id) const { return {disk_, Path() + "/" + id}; }
+  /// How far the sources are copied.
+  store::Checkpoint Sources() const { return {disk_, Path() + "/sources"}; }
+  static std::string NewConsumerId(const std::string& unique) { return "consumer-" + unique; }
+  /// Call it after consumers were added or removed.
+  bool SyncNames() const { return disk_.SyncDirectory(Path()); }
+  const std::string& id() const { return id_; }
+  std::string Path() const { return "streams/" + id_; }
+
+ private:
+  store::Disk& disk_;
+  const std::string id_;
+  store::Checkpoint stream_;
+};
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,189 @@
+#include "jetstream/stream/stream_intake.h"
+
+#include <algorithm>
+#include <optional>
+#include <variant>
+
+#include "jetstream/advisory.h"
+#include "jetstream/headers.h"
+#include "jetstream/stream/counter.h"
+#include "jetstream/stream/stream.h"
+#include "json/writer.h"
+
+namespace martlet::jetstream {
+namespace {
+
+// With the blank that the reference writes.
+constexpr std::string_view kDuplicateMember = R"(,"duplicate": true)";
+
+std::string BatchMembers(std::string_view id, uint64_t count) {
+  std::string members = R"(,"batch":)";
+  json::AppendQuoted(id, members);
+  return members + R"(,"count":)" + std::to_string(count);
+}
+
+}  // namespace
+
+StreamIntake::StreamIntake(Stream& stream, StreamWriter& writer)
+    : stream_(stream),
+      context_(stream.context()),
+      config_(stream.config()),
+      writer_(writer),
+      atomic_batches_(context_.settings.options, context_.atomic_batches),
+      fast_batches_(context_.settings.options, context_.fast_batches) {
+  json::Writer json(ack_prefix_);
+  json.BeginObject();
+  json.Member("stream", std::string_view(config_.name));
+  json.OptionalMember("domain", context_.settings.options.domain);
+  json.Key("seq");
+}
+
+void StreamIntake::Configure() {
+  if (!config_.allow_atomic) atomic_batches_.Clear();
+  if (!config_.allow_batched) fast_batches_.Clear();
+  std::erase_if(inlets_, [&](const auto& inlet) {
+    return std::find(config_.subjects.begin(), config_.subjects.end(), inlet.first) ==
+           config_.subjects.end();
+  });
+  for (const std::string& subject : config_.subjects) {
+    if (HasWhitespace(subject)) continue;  // stored by an earlier release
+    std::unique_ptr<Inlet>& inlet = inlets_[subject];
+    if (inlet != nullptr) continue;
+    inlet = std::make_unique<Inlet>(context_, stream_.account_id(), subject,
+                                    Handler::Bind<&StreamIntake::OnPublish>(this));
+  }
+}
+
+void StreamIntake::OnPublish(const Incoming& message) {
+  if (message.reply.ends_with(kFastBatchSuffix)) return OnFastBatch(message);
+  if (config_.allow_atomic && !message.headers.empty()) {
+    const std::string_view batch = HeaderOf(message.headers, "Nats-Batch-Id");
+    if (!batch.empty()) return OnAtomicBatch(batch, message);
+  }
+  std::string headers = WithoutStatus(message.headers);
+  uint64_t sequence = 0;
+  bool duplicate = false;
+  const ApiError error = writer_.Store(headers, writer_.StoredSubject(message.subject),
+                                       message.body, sequence, duplicate);
+  if (error) return Refuse(message.reply, error);
+  if (duplicate) return Acknowledge(message.reply, sequence, kDuplicateMember);
+  std::string more;
+  store::StoredMessage stored;
+  if (config_.allow_counter && stream_.log().Read(sequence, stored)) {
+    more = R"(,"val":)";
+    json::AppendQuoted(TotalOf(stored.body), more);
+  }
+  Acknowledge(message.reply, sequence, more);
+}
+
+void StreamIntake::OnAtomicBatch(std::string_view id, const Incoming& message) {
+  AtomicBatches::Outcome outcome = atomic_batches_.Take(id, message, context_.timers.now());
+  ArmBatchTimer();
+  if (!outcome.abandoned.empty()) TellAbandoned(id, outcome.abandoned);
+  if (outcome.error) return Refuse(message.reply, outcome.error);
+  if (outcome.complete.empty()) return Send(message.reply, {});
+  uint64_t last = 0;
+  if (const ApiError error = writer_.StoreBatch(outcome.complete, last)) {
+    return Refuse(message.reply, error);
+  }
+  Acknowledge(message.reply, last, BatchMembers(id, outcome.complete.size()));
+}
+
+void StreamIntake::OnFastBatch(const Incoming& message) {
+  const std::optional<FastBatchRequest> request = ParseFastBatchReply(message.reply);
+  // Pings and commits are refused as well: their acks would cover what the disk has not taken.
+  if (const ApiError error = writer_.CheckWritable(message.headers, message.body)) {
+    if (request && stream_.storage().failed()) fast_batches_.Abandon(request->id);
+    return Refuse(message.reply, error);
+  }
+  if (!config_.allow_batched) return Refuse(message.reply, {10205, "batch publish is disabled"});
+  if (!request) return Refuse(message.reply, {10206, "batch publish pattern is invalid"});
+  const auto store = [&] {
+    FastBatches::StoreResult result;
+    std::string headers = WithoutApiLevel(WithoutStatus(message.headers));
+    result.error = writer_.Store(headers, writer_.StoredSubject(message.subject), message.body,
+                                 result.sequence, result.duplicate);
+    return result;
+  };
+  for (const FastBatches::Response& response :
+       fast_batches_.Take(*request, message.headers, context_.timers.now(), store)) {
+    Respond(message.reply, request->id, response);
+  }
+  ArmBatchTimer();
+}
+
+void StreamIntake::Respond(std::string_view reply, std::string_view id,
+                           const FastBatches::Response& response) {
+  if (const auto* error = std::get_if<ApiError>(&response)) return Refuse(reply, *error);
+  if (const auto* last = std::get_if<FastBatches::FinalAck>(&response)) {
+    const std::string duplicate(last->duplicate ? kDuplicateMember : "");
+    return Acknowledge(reply, last->stream_sequence, duplicate + BatchMembers(id, last->count));
+  }
+  std::string body;
+  json::Writer json(body);
+  json.BeginObject();
+  if (const auto* ack = std::get_if<FastBatches::FlowAck>(&response)) {
+    json.Member("type", "ack");
+    json.Member("seq", ack->sequence);
+    json.Member("msgs", ack->window);
+  } else if (const auto* gap = std::get_if<FastBatches::Gap>(&response)) {
+    json.Member("type", "gap");
+    json.Member("last_seq", gap->expected);
+    json.Member("seq", gap->received);
+  } else if (const auto* failed = std::get_if<FastBatches::MessageError>(&response)) {
+    json.Member("type", "err");
+    json.Member("seq", failed->sequence);
+    WriteError(failed->error, json);
+  }
+  json.EndObject();
+  Send(reply, body);
+}
+
+// All batches have the same timeout, so an armed timer is never too late.
+void StreamIntake::ArmBatchTimer() {
+  if (batch_timer_.armed()) return;
+  const uint64_t due = std::min(atomic_batches_.next_timeout_ms(), fast_batches_.next_timeout_ms());
+  const uint64_t now = context_.timers.now();
+  if (due != UINT64_MAX) context_.timers.Arm(batch_timer_, std::max(due, now + 1) - now);
+}
+
+void StreamIntake::OnBatchTimer() {
+  fast_batches_.Expire(context_.timers.now());
+  for (const std::string& id : atomic_batches_.Expire(context_.timers.now())) {
+    TellAbandoned(id, "timeout");
+    context_.host.WantWork();
+  }
+  ArmBatchTimer();
+}
+
+void StreamIntake::TellAbandoned(std::string_view id, std::string_view reason) {
+  Advise(context_, stream_.account_id(), "ADVISORY.STREAM.BATCH_ABANDONED." + stream_.name(),
+         "advisory.v1.stream_batch_abandoned", [&](json::Writer& json) {
+           json.Member("stream", std::string_view(stream_.name()));
+           json.Member("batch", id);
+           json.Member("reason", reason);
+         });
+}
+
+void StreamIntake::Acknowledge(std::string_view reply, uint64_t sequence, std::string_view more) {
+  if (reply.empty()) return;
+  std::string& ack = context_.text_buffer.assign(ack_prefix_);
+  Send(reply, ack.append(std::to_string(sequence)).append(more) += '}');
+}
+
+void StreamIntake::Refuse(std::string_view reply, const ApiError& error) {
+  std::string body;
+  json::Writer json(body);
+  json.BeginObject();
+  WriteError(error, json);
+  json.Member("stream", std::string_view(stream_.name()));
+  json.Member("seq", 0);
+  json.EndObject();
+  Send(reply, body);
+}
+
+void StreamIntake::Send(std::string_view reply, std::string_view body) {
+  if (!reply.empty() && !config_.no_ack) context_.Send(stream_.account_id(), reply, {}, body);
+}
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,61 @@
+// A stream's conversation with publishers.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "base/timer_wheel.h"
+#include "jetstream/api_error.h"
+#include "jetstream/context.h"
+#include "jetstream/stream/atomic_batches.h"
+#include "jetstream/stream/fast_batches.h"
+#include "jetstream/stream/stream_config.h"
+#include "jetstream/stream/stream_writer.h"
+
+namespace martlet::jetstream {
+
+class Stream;
+
+/// Subscribes to the subjects of a stream, hands messages and complete batches to the writer, and
+/// answers the publishers.
+///
+/// Ownership:  its stream's.
+/// Thread:     that of the engine.
+/// Source:     docs/internals/spec/jetstream-api.md section 4.
+class StreamIntake {
+ public:
+  StreamIntake(Stream& stream, StreamWriter& writer);
+  StreamIntake(const StreamIntake&) = delete;
+  StreamIntake& operator=(const StreamIntake&) = delete;
+
+  /// Follows the stream's current configuration. Subjects that stay keep their subscriptions.
+  void Configure();
+
+ private:
+  void OnPublish(const Incoming& message);
+  void OnAtomicBatch(std::string_view id, const Incoming& message);
+  void OnFastBatch(const Incoming& message);
+  void Respond(std::string_view reply, std::string_view id, const FastBatches::Response& response);
+  void ArmBatchTimer();
+  void OnBatchTimer();
+  void TellAbandoned(std::string_view id, std::string_view reason);
+  /// `more`: JSON members behind the sequence, each with its leading comma.
+  void Acknowledge(std::string_view reply, uint64_t sequence, std::string_view more);
+  void Refuse(std::string_view reply, const ApiError& error);
+  void Send(std::string_view reply, std::string_view body);
+
+  Stream& stream_;
+  Context& context_;
+  const StreamConfig& config_;
+  StreamWriter& writer_;
+  std::string ack_prefix_;  // up to the sequence, so that the names are escaped only once
+  AtomicBatches atomic_batches_;
+  FastBatches fast_batches_;
+  std::map<std::string, std::unique_ptr<Inlet>> inlets_;  // by subject
+  base::Timer batch_timer_ = base::Timer::Bind<&StreamIntake::OnBatchTimer>(this);
+};
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,90 @@
+#include "jetstream/stream/stream_purge.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "jetstream/stream/stream.h"
+
+namespace martlet::jetstream {
+namespace {
+
+class PurgeJob final : public StreamJob {
+ public:
+  PurgeJob(Stream& stream, const PurgeRequest& request, std::function<void(uint64_t)> done)
+      : stream_(stream),
+        log_(stream.log()),
+        filter_({request.filter}),
+        end_(log_.state().last_sequence + 1),
+        keep_(request.keep),
+        done_(std::move(done)) {
+    if (request.below != 0) end_ = std::min(end_, request.below);
+  }
+
+  bool Continue(const Slice& slice) override {
+    const uint64_t before = log_.state().messages;
+    const bool finished = SkipKept(slice) && Remove(slice);
+    if (log_.state().messages < before) stream_.EndPurge();
+    purged_ += before - log_.state().messages;
+    if (finished && done_) done_(purged_);
+    return finished;
+  }
+  void Cancel() override { done_(purged_); }
+
+ private:
+  // Moves the end in front of the messages to keep. Both return false if the slice was too short.
+  bool SkipKept(const Slice& slice) {
+    if (keep_ >= log_.state().messages) end_ = 0;
+    const std::string_view filter = filter_.all() ? std::string_view() : filter_.filters().front();
+    for (; keep_ > 0 && end_ > 0; --keep_) {
+      if (!slice.has_room()) return false;
+      const uint64_t steps = log_.search_steps();
+      end_ = log_.Last(filter, end_ - 1);
+      stream_.context().steps += log_.search_steps() - steps;
+    }
+    return true;
+  }
+
+  bool Remove(const Slice& slice) {
+    constexpr size_t kBatch = 1024;
+    if (filter_.all() && end_ > log_.state().last_sequence && stream_.PurgeAll()) return true;
+    std::vector<uint64_t> found;
+    while (next_ < end_) {
+      const uint64_t steps = log_.search_steps();
+      log_.Collect(filter_, next_, std::min<uint64_t>(kBatch, end_ - next_), found);
+      for (const uint64_t sequence : found) {
+        if (sequence >= end_) return true;
+        if (!slice.has_room()) return false;
+        stream_.PurgeOne(sequence);
+        next_ = sequence + 1;
+      }
+      if (found.size() < kBatch) break;
+      stream_.context().steps += (log_.search_steps() - steps) / 4;
+    }
+    return true;
+  }
+
+  Stream& stream_;
+  const store::MessageLog& log_;
+  const store::SubjectFilter filter_;
+  uint64_t next_ = std::max<uint64_t>(log_.state().first_sequence, 1);
+  uint64_t end_;
+  uint64_t keep_;
+  uint64_t purged_ = 0;
+  const std::function<void(uint64_t)> done_;
+};
+
+}  // namespace
+
+void PurgeInSlices(Stream& stream, const PurgeRequest& request,
+                   std::function<void(uint64_t)> done) {
+  stream.jobs().Start(std::make_unique<PurgeJob>(stream, request, std::move(done)));
+}
+
+void PurgeNow(Stream& stream, const PurgeRequest& request) {
+  PurgeJob job(stream, request, nullptr);
+  while (!job.Continue(Slice(stream.context()))) continue;
+}
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,138 @@
+#include "jetstream/stream/stream_retention.h"
+
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "jetstream/stream/stream.h"
+#include "store/subject_filter.h"
+
+namespace martlet::jetstream {
+
+class StreamRetention::LimitsJob final : public StreamJob {
+ public:
+  LimitsJob(StreamRetention& owner, bool per_subject) : owner_(owner), per_subject_(per_subject) {}
+
+  bool Continue(const Slice& slice) override {
+    while (slice.has_room()) {
+      if (per_subject_) {
+        if (!owner_.RemoveExcessOf(subject_)) per_subject_ = FindSubject(slice);
+      } else if (!owner_.RemoveExcess()) {
+        --owner_.limits_jobs_;
+        return true;
+      }
+    }
+    return false;
+  }
+
+ private:
+  // Moves on to a subject with too many messages, or as far as the slice allows. False: none is
+  // left.
+  bool FindSubject(const Slice& slice) {
+    const int64_t limit = owner_.config_.max_messages_per_subject;
+    const store::Subjects& subjects = owner_.log_.subjects();
+    if (limit <= 0 ||
+        owner_.log_.state().messages - subjects.size() < static_cast<uint64_t>(limit)) {
+      return false;
+    }
+    bool stopped = false;
+    subjects.ForEachFrom(subject_, [&](const store::Subject& subject) {
+      ++owner_.stream_.context().steps;
+      stopped = subject.messages() > static_cast<uint64_t>(limit) || !slice.has_room();
+      if (stopped) subject_ = subject.text();
+      return !stopped;
+    });
+    return stopped;
+  }
+
+  StreamRetention& owner_;
+  bool per_subject_;
+  std::string subject_;  // those before it are within the limit
+};
+
+// A work queue keeps what nobody wants yet.
+class StreamRetention::SweepJob final : public StreamJob {
+ public:
+  SweepJob(StreamRetention& owner, store::SubjectFilter filter, uint64_t from)
+      : owner_(owner), filter_(std::move(filter)), next_(from) {}
+
+  bool Continue(const Slice& slice) override {
+    constexpr size_t kBatch = 1024;
+    const store::MessageLog& log = owner_.log_;
+    std::vector<uint64_t> found;
+    do {
+      log.Collect(filter_, next_, kBatch, found);
+      for (const uint64_t sequence : found) {
+        if (sequence > last_) return true;
+        if (!slice.has_room()) return false;
+        ++owner_.stream_.context().steps;
+        if (owner_.config_.retention == Retention::kInterest ||
+            owner_.consumers_.HasInterest(log.SubjectOf(sequence)->text())) {
+          owner_.OnAcknowledged(sequence);
+        }
+        next_ = sequence + 1;
+      }
+    } while (found.size() == kBatch);
+    return true;
+  }
+
+ private:
+  StreamRetention& owner_;
+  const store::SubjectFilter filter_;
+  uint64_t next_;
+  const uint64_t last_ = owner_.log_.state().last_sequence;
+};
+
+StreamRetention::StreamRetention(Stream& stream)
+    : stream_(stream),
+      config_(stream.config()),
+      log_(stream.log()),
+      consumers_(stream.consumers()) {}
+
+// While a job works off lowered limits, a new message only has to keep the stream from growing.
+void StreamRetention::OnStored(std::string_view subject) {
+  constexpr uint64_t kBesideJob = 16;
+  const uint64_t removals = limits_jobs_ > 0 ? kBesideJob : UINT64_MAX;
+  for (uint64_t i = 0; i < removals && RemoveExcessOf(subject); ++i) continue;
+  for (uint64_t i = 0; i < removals && RemoveExcess(); ++i) continue;
+}
+
+void StreamRetention::EnforceAllLimits(bool per_subject) {
+  ++limits_jobs_;
+  stream_.jobs().Start(std::make_unique<LimitsJob>(*this, per_subject));
+}
+
+bool StreamRetention::RemoveExcessOf(std::string_view subject) {
+  if (config_.max_messages_per_subject <= 0) return false;
+  const store::Subject* const known = log_.subjects().Find(subject);
+  return known != nullptr &&
+         known->messages() > static_cast<uint64_t>(config_.max_messages_per_subject) &&
+         stream_.Remove(known->first(), false);
+}
+
+bool StreamRetention::RemoveExcess() {
+  // Such a stream refuses messages instead, even if an update has lowered its limits.
+  if (config_.discard == Discard::kNew) return false;
+  const store::LogState& state = log_.state();
+  const bool is_over =
+      (config_.max_messages > 0 && state.messages > static_cast<uint64_t>(config_.max_messages)) ||
+      (config_.max_bytes > 0 && state.bytes > static_cast<uint64_t>(config_.max_bytes));
+  return is_over && stream_.Remove(state.first_sequence, false);
+}
+
+void StreamRetention::OnAcknowledged(uint64_t sequence) {
+  if (config_.retention == Retention::kLimits) return;
+  const store::Subject* const subject = log_.SubjectOf(sequence);
+  if (subject == nullptr) return;
+  const bool unneeded = consumers_.ForEachWanting(subject->text(), [&](const Consumer& consumer) {
+    return !consumer.Needs(sequence, subject->text());
+  });
+  if (unneeded) stream_.Remove(sequence, false);
+}
+
+void StreamRetention::DropUnneeded(store::SubjectFilter filter, uint64_t from) {
+  stream_.jobs().Start(std::make_unique<SweepJob>(*this, std::move(filter), from));
+}
+
+}  // namespace martlet::jetstream

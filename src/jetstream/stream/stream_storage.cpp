@@ -1,0 +1,144 @@
+#include "jetstream/stream/stream_storage.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <optional>
+#include <string>
+
+#include "jetstream/account.h"
+#include "jetstream/stream/stream.h"
+
+namespace martlet::jetstream {
+
+StreamStorage::StreamStorage(Stream& stream, std::unique_ptr<StreamFiles> files,
+                             std::unique_ptr<store::MessageLog> log)
+    : stream_(stream),
+      context_(stream.context()),
+      config_(stream.config()),
+      files_(std::move(files)),
+      own_log_(
+          log != nullptr
+              ? std::move(log)
+              : std::make_unique<store::MessageLog>(
+                    files_ == nullptr ? nullptr : files_->Blocks(context_.settings.block_bytes),
+                    std::max<uint64_t>(config_.first_sequence, 1))),
+      log_(*own_log_),
+      positions_(files_ == nullptr ? std::nullopt : std::optional(files_->Sources())) {
+  if (files_ == nullptr) return;
+  log_.UseJournal(*context_.journal);
+  log_.set_on_read([this] { NoteCacheUse(); });
+}
+
+void StreamStorage::Change() {
+  if (files_ == nullptr) return stream_.sources().OnSettled();
+  context_.changed_streams.Add(changed_);
+}
+
+void StreamStorage::OnLoaded() {
+  if (files_ == nullptr) return;
+  log_.DropCache();
+  context_.unsynced_streams.Add(unsynced_);
+  context_.untidy_streams.Add(untidy_);
+}
+
+bool StreamStorage::Load() {
+  const std::string label = "stream '" + stream_.Label() + "'";
+  const store::LoadReport& report = damage_ = log_.Load();
+  if (report.unreadable) return false;
+  if (report.damaged_bytes > 0) {
+    context_.host.Report(base::LogLevel::kWarning, "  Passed over " +
+                                                       std::to_string(report.damaged_bytes) +
+                                                       " damaged bytes in the files of " + label);
+  }
+  if (stream_.sources().is_mirror() && log_.torn_behind()) damage_ = {};  // it copies them again
+  if (!report.lost.empty()) {
+    context_.host.Report(base::LogLevel::kError,
+                         "  Up to " + std::to_string(report.lost.size()) + " messages of " + label +
+                             " are damaged or were being written in a crash, from sequence " +
+                             std::to_string(report.lost.front()) +
+                             " on; the stream's info lists them");
+  }
+  return true;
+}
+
+bool StreamStorage::Save(const StreamConfig& config) {
+  if (files_ == nullptr) return true;
+  // A start looks for copies only behind what the positions know.
+  return (config.sources.empty() || positions_.Save(log_, true)) &&
+         files_->Save({stream_.account().name(), stream_.created_ns(), config});
+}
+
+bool StreamStorage::RemoveFiles() { return files_ == nullptr || files_->Remove(); }
+
+void StreamStorage::NoteUnreadable(uint64_t sequence) {
+  if (std::abs(context_.now() - unreadable_logged_ns_) < 60 * kSecondNs) return;
+  unreadable_logged_ns_ = context_.now();
+  context_.host.Report(base::LogLevel::kError,
+                       "JetStream cannot read message " + std::to_string(sequence) + " of '" +
+                           stream_.Label() +
+                           "', and consumers wait until it can or the message is deleted: " +
+                           context_.disk->error());
+}
+
+void StreamStorage::NoteLost(uint64_t sequence, uint64_t bytes) {
+  damage_.AddLost(sequence, 1);
+  damage_.damaged_bytes += bytes;
+}
+
+bool StreamStorage::CommitUnsynced() {
+  const bool sync = std::exchange(wants_sync_, false);
+  return Conclude(positions_.Prepare(log_, sync) ? log_.Commit(sync) : log_.Apply(false));
+}
+
+void StreamStorage::Sync() {
+  if (files_ == nullptr) return;
+  NoteCacheUse();  // so that its files get closed
+  if (is_journaled() || (positions_.Prepare(log_, true) && log_.Commit(true))) {
+    log_.SaveReached();
+  } else {
+    context_.host.Report(base::LogLevel::kError, "JetStream cannot sync '" + stream_.Label() +
+                                                     "': " + context_.disk->error());
+    context_.unsynced_streams.Add(unsynced_);
+  }
+}
+
+bool StreamStorage::Reclaim(bool goes_on) {
+  if (!goes_on) {
+    const store::LogState before = std::exchange(reclaimed_at_, log_.state());
+    // A new block takes room before it frees any.
+    const bool idle = before.last_sequence == reclaimed_at_.last_sequence &&
+                      before.messages == reclaimed_at_.messages && !failed() &&
+                      context_.HasDiskRoom();
+    if (!idle) context_.untidy_streams.Add(untidy_);
+    log_.FindWaste(idle);
+  }
+  if (failed() || !log_.is_untidy()) return false;
+  wants_sync_ = true;
+  Change();
+  return true;
+}
+
+bool StreamStorage::Conclude(bool stored) {
+  changed_.Unlink();
+  context_.unsynced_streams.Add(unsynced_);
+  NoteCacheUse();
+  if (stored) {
+    positions_.OnCommitted();
+    stream_.sources().OnSettled();
+  }
+  if (failed() == !stored) return stored;
+  if (stored) {
+    failed_.Unlink();
+    context_.untidy_streams.Add(untidy_);
+    stream_.sources().Wake();
+    for (const auto& [name, consumer] : stream_.consumers()) consumer->WantDelivery();
+  } else {
+    context_.failed_streams.Add(failed_);
+    context_.host.Report(
+        base::LogLevel::kError,
+        "JetStream cannot store messages of '" + stream_.Label() + "': " + context_.disk->error());
+  }
+  return stored;
+}
+
+}  // namespace martlet::jetstream
