@@ -79,6 +79,10 @@ REPORTS = [
     Report("Recovery", "Start-up time and memory after `kill -9`, for a bucket with one message per key. One run.",
            "bench/streams/stream_restart.py --server martlet-server --keys --size 16 --messages {count}",
            count=1_000_000),
+    Report("JetStream at scale", "A stream has N messages on N/2 subjects; beside it are N/1000 filtered consumers and "
+           "N/1000 idle streams. Each cell is the server's CPU time for the operation, then the longest wait of a "
+           "publisher to another stream, in milliseconds. Martlet syncs, nats-server does not. One run.",
+           f"bench/streams/stream_scale.py {BOTH} --messages {{count}}", count=1_000_000),
     Report("Noisy neighbours", "The longest round trip of two other clients, and the growth of the server's memory, "
            "while one connection causes much work. One run; without `-k` there are some forty cases.",
            "/usr/bin/python3 -m pytest tests/integration/test_neighbours.py --server martlet-server "
