@@ -82,7 +82,9 @@ class Bystander(threading.Thread):
     def run(self) -> None:
         while True:
             begin = time.monotonic()
-            self.client.put("OTHER.a")
+            self.client.publish("OTHER.a", reply="bystander")
+            if "error" in (ack := self.client.receive().body):
+                raise RuntimeError(ack)
             self.longest = max(self.longest, time.monotonic() - begin)
             if self.done.wait(0.01):
                 return
@@ -92,8 +94,10 @@ def measure(command: str, size: int) -> dict[str, str]:
     cells = {}
     with Server([command], config=CONFIG) as server, StoreClient(server.port) as client, \
             StoreClient(server.port) as other:
-        other.add_stream("OTHER")
-        other.put("OTHER.a")
+        other.send(b"UNSUB 1\r\nSUB bystander 2\r\n")  # both clients begin with the same inbox
+        other.ping()
+        client.add_stream("OTHER")
+        client.put("OTHER.a")
         clock = ~server.pid << 3 | 2  # what clock_getcpuclockid(3) returns
         for name, job in jobs(server, client, size):
             bystander = Bystander(other)

@@ -50,7 +50,7 @@ def test_core_clients_and_monitoring_go_on(server, backend, size):
     count = 10_000_000 // size
     with StoreClient(one.port) as client, StoreClient(one.port) as other, Client(one.port) as writer:
         client.add_stream("S")
-        other.send(b"SUB core 2\r\n")
+        other.send(b"UNSUB 1\r\nSUB core 2\r\n")
         other.ping()
         writing = threading.Thread(target=writer.send, args=(flood(count, size),))
         with stalled(one):
@@ -73,16 +73,19 @@ def test_a_route_goes_on_with_bounded_memory(server_command):
         mesh([host, guest])
         wait_for(lambda: host.json("/jsz")["meta_cluster"].get("leader"), host.log)
         with StoreClient(host.port) as local, StoreClient(guest.port) as remote:
-            local.send(b"SUB core 2\r\n")
-            local.add_stream("S")
+            local.send(b"UNSUB 1\r\nSUB core 2\r\n")  # both clients begin with the same inbox
+            local.ping()
+            wait_for(lambda: remote.request("$JS.API.INFO").body, "the API")
+            remote.add_stream("S")
             wait_for(lambda: remote.request("S.a").body, "the stream's interest")
+            wait_for(lambda: "core" in guest.get("/routez?subs=1").body, "the interest")
             with stalled(host):
                 remote.send(flood(100, 100_000))
                 core_traffic(remote, local)
-            wait_for(lambda: local.count("S") == 101, "the queued messages")
+            wait_for(lambda: remote.count("S") == 101, "the queued messages")
             with stalled(host):
                 remote.send(flood(600, 100_000))
                 core_traffic(remote, local)
                 wait_for(lambda: "JetStream is stalled: dropped" in host.log(), host.log)
             remote.put("S.a")
-            assert 300 < local.count("S") < 600
+            assert 300 < remote.count("S") < 600

@@ -60,7 +60,7 @@ TEST_F(Scale, RequestsCostTheSameBesideTenTimesTheConsumersAndStreams) {
       Fill("aaa");
       Fill("a", "Nats-Rollup: sub");
       Fill("aa");
-      EXPECT_THAT(Pull("2"), testing::Not(testing::IsEmpty()));
+      EXPECT_NE(Pull("2"), "");
       world().engine().OnInterestChanged(subject::kGlobalAccount, "unrelated.*");
       EXPECT_THAT(Api("STREAM.PURGE.S", R"({"filter":"s.a","keep":2})"), HasSubstr("\"purged\":1"));
       EXPECT_THAT(Api("STREAM.NAMES", R"({"subject":"s.a"})"), HasSubstr("[\"S\"]"));
