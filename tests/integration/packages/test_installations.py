@@ -147,6 +147,7 @@ def test_container_steps(root, built):
         root.start(entry_point, *json.loads(settings["CMD"]), user=NOBODY)
         check_pub_sub(4222, 4222)
         root.run("wget", "-q", "--spider", "http://127.0.0.1:8222/healthz")
+        root.run("nc", "-z", "localhost", "4222")
 
     # The arguments, probes and preStop hook of the Helm chart.
     root.run("mkdir", "/etc/nats-config", "/var/run/nats")
