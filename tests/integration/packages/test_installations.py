@@ -12,6 +12,7 @@ import shutil
 
 import pytest
 
+import server_process
 from debian_root import ADDRESS, NOBODY, DebianRoot, bootstrap, private_network, run
 from harness import wait_for
 from smoke_checks import check_pub_sub, check_stream, connect, fill_stream
@@ -250,6 +251,25 @@ class TestUnderSystemd:
                      "AmbientCapabilities=CAP_NET_BIND_SERVICE")
         fill_stream(443)
         system.run("systemctl", "reload", UNIT)
+
+    def test_streams_of_the_reference_move_to_the_service(self, system):
+        reference = server_process.reference_server()
+        if not reference:
+            (pytest.fail if server_process.STRICT else pytest.skip)("no nats-server (tools/install-interop)")
+        self.restart(system, (ROOT / "tools/packaging/martlet.conf").read_text())
+        system.run("systemctl", "stop", UNIT)
+        system.run("rm", "-r", "/var/lib/martlet/nats")
+        system.run("systemctl", "start", UNIT)
+        shutil.copy(reference, system.path("/srv/nats-server"))
+        system.run("install", "-d", "-o", str(NOBODY), "/var/lib/nats")
+        old = system.start("/srv/nats-server", "-p", "4301", "-js", "-sd", "/var/lib/nats", "-P", "/var/lib/nats/pid",
+                           user=NOBODY)
+        fill_stream(4301, "MOVED")
+        system.run("/srv/nats-server", "-sl", "quit=/var/lib/nats/pid")
+        old.wait(60)
+        tutorial = (ROOT / "docs/tutorials/replace-nats-server.md").read_text()
+        system.run("sh", "-ec", tutorial.split("## With the Debian package")[1].split("```")[1])
+        check_stream(name="MOVED")
 
     def test_upgrade_and_removal_keep_data_and_configuration(self, system, built, tmp_path):
         edited = (ROOT / "tools/packaging/martlet.conf").read_text() + "server_name: edited"
