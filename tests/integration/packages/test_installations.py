@@ -141,6 +141,7 @@ def perform_containerfile(root, context):
 
 def test_container_steps(root, built):
     settings = perform_containerfile(root, built("image"))
+    root.path("/etc/hosts").write_text("127.0.0.1 localhost\n")  # as a container engine does
     (entry_point,) = json.loads(settings["ENTRYPOINT"])
     check_serves(root, entry_point, "martlet")
     root.run("/nats-server", "-t", "--config", "nats-server.conf")
@@ -262,9 +263,9 @@ class TestUnderSystemd:
         system.run("systemctl", "start", UNIT)
         shutil.copy(reference, system.path("/srv/nats-server"))
         system.run("install", "-d", "-o", str(NOBODY), "/var/lib/nats")
-        old = system.start("/srv/nats-server", "-p", "4301", "-js", "-sd", "/var/lib/nats", "-P", "/var/lib/nats/pid",
+        old = system.start("/srv/nats-server", "-p", "4302", "-js", "-sd", "/var/lib/nats", "-P", "/var/lib/nats/pid",
                            user=NOBODY)
-        fill_stream(4301, "MOVED")
+        fill_stream(4302, "MOVED")
         system.run("/srv/nats-server", "-sl", "quit=/var/lib/nats/pid")
         old.wait(60)
         tutorial = (ROOT / "docs/tutorials/replace-nats-server.md").read_text()
