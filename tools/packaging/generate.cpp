@@ -69,9 +69,9 @@ std::string ServerManual() {
       ".SH SYNOPSIS\n.B martlet\\-server\n[\\fIoptions\\fR]\n"
       ".SH DESCRIPTION\n"
       "A drop\\-in replacement for nats\\-server: the same protocol, flags, "
-      "configuration and signals. Flags beat the configuration file. One dash and two "
-      "are the same; a value stands behind a blank or an equals sign, and that of a "
-      "switch behind an equals sign only.\n"
+      "configuration and signals. Flags take precedence over the configuration file. "
+      "They begin with one dash or two. A value follows a space or an equals sign; a boolean "
+      "flag takes a value only after an equals sign.\n"
       ".SH OPTIONS\n";
   std::string_view group;
   for (const FlagInfo& flag : ops::AllFlags()) {
@@ -84,15 +84,15 @@ std::string ServerManual() {
   }
   out +=
       ".SH SIGNALS\n"
-      ".TP\n.B HUP\nReads the configuration file again (\\-sl reload). All changes are done, or "
+      ".TP\n.B HUP\nReloads the configuration (\\-sl reload). All changes are applied, or "
       "none. \\-sl reload_wait also waits for the result, and fails if the reload fails.\n"
-      ".TP\n.B USR1\nOpens the log file anew (\\-sl reopen).\n"
-      ".TP\n.B USR2\nLame duck mode: clients are moved away, then the server ends (\\-sl ldm).\n"
-      ".TP\n.B INT, TERM\nEnds the server (\\-sl quit, term).\n"
-      ".SH EXIT STATUS\n0 after a signal, 1 where it could not start.\n"
+      ".TP\n.B USR1\nReopens the log file (\\-sl reopen).\n"
+      ".TP\n.B USR2\nLame duck mode: closes the clients gradually, then exits (\\-sl ldm).\n"
+      ".TP\n.B INT, TERM\nShuts down (\\-sl quit, term).\n"
+      ".SH EXIT STATUS\n0 after a signal, 1 if the server could not start.\n"
       ".SH ENVIRONMENT\n"
-      ".TP\n.B NOTIFY_SOCKET, WATCHDOG_USEC, WATCHDOG_PID\nAs sd_notify(3) has them.\n"
-      "Variables may be used in the configuration file.\n"
+      ".TP\n.B NOTIFY_SOCKET, WATCHDOG_USEC, WATCHDOG_PID\nSee sd_notify(3).\n"
+      ".PP\nThe configuration file can refer to any environment variable.\n"
       ".SH SEE ALSO\n.BR martlet (1),\n.BR martlet.conf (5)\n";
   return out;
 }
@@ -104,13 +104,13 @@ std::string ConfigManual() {
       ".SH NAME\nmartlet.conf \\- configuration of martlet\\-server\n"
       ".SH DESCRIPTION\n"
       "Keys and values, one pair to a line, with =, : or a blank between them; maps in "
-      "{ }, arrays in [ ]; # and // begin a comment; JSON is understood. Sizes are "
+      "{ }, arrays in [ ]; # and // begin a comment; JSON is accepted. Sizes are "
       "integers with k, kb, m, mb, g, gb (kb: 1024 bytes); durations are strings like "
-      "\"2s\" or \"1m30s\". $NAME is a value named before, or a variable of the "
-      "environment; include \"file\" reads another file.\n"
+      "\"2s\" or \"1m30s\". $NAME is an earlier key or an environment "
+      "variable; include \"file\" reads another file.\n"
       ".PP\n"
       "Keys marked with * take effect at a reload, the others when the server starts. "
-      "\\fBmartlet config check\\fR tells what is wrong with a file, \\fBmartlet config "
+      "\\fBmartlet config check\\fR reports the errors in a file, \\fBmartlet config "
       "diff \\-\\-running\\fR what a reload would do.\n";
   std::string block = "-";
   for (const KeyInfo& key : config::AllKeys()) {
