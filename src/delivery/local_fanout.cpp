@@ -6,6 +6,7 @@
 #include "delivery/producer_stall.h"
 #include "delivery/recipient.h"
 #include "delivery/service_recipient.h"
+#include "subject/subject.h"
 
 namespace martlet::delivery {
 
@@ -36,7 +37,8 @@ class LocalFanout::Shared {
   /// Messages to go on with: those that were written, or all when none is.
   uint32_t count() const { return count_; }
   bool Fits(const Subscription& subscription) const {
-    return subscription.client().wishes().headers == headers_ && subscription.sid() == sid_;
+    return subscription.client().wishes().headers == headers_ &&
+           subject::EqualText(subscription.sid(), sid_);
   }
   /// Null when the subscription gets something else.
   const SharedBytes* For(const Subscription& subscription) const {
