@@ -70,10 +70,12 @@ void ShardOutbox::Send(unsigned to, const MessageRecord& record) {
 }
 
 void ShardOutbox::Defer(unsigned to, const MessageRecord& record) {
-  const bool pauses = !streams_stalled_ || !IsStreams(to) || record.origin != Origin::kRoute;
+  const bool is_full = stream_bytes_ >= kStalledBytesMax;
+  const bool pauses = !IsStreams(to) || record.origin != Origin::kRoute ||
+                      streams_ < (is_full ? Streams::kHung : Streams::kStalled);
   std::string copy(record.EncodedBytes(), '\0');
   record.Encode(copy.data());
-  if (!pauses && stream_bytes_ >= kStalledBytesMax) {
+  if (!pauses && is_full) {
     dropped_ += record.message.count;
     return DiscardRecord(copy);
   }
@@ -130,7 +132,7 @@ void ShardOutbox::FlushWaiting() {
       if (IsStreams(to)) {
         stream_bytes_ -= record.size() + BurdenOf(record);
         stream_stuck_ms_ = 0;
-        streams_stalled_ = false;
+        streams_ = Streams::kWorks;
       }
       queue.pop_front();
     }
@@ -139,9 +141,12 @@ void ShardOutbox::FlushWaiting() {
 }
 
 bool ShardOutbox::WatchStreams(uint64_t now_ms) {
-  if (stream_bytes_ == 0 || streams_stalled_) return false;
+  if (stream_bytes_ == 0) return false;
   if (stream_stuck_ms_ == 0) stream_stuck_ms_ = now_ms + 1;
-  return streams_stalled_ = now_ms + 1 >= stream_stuck_ms_ + kStalledMs;
+  const uint64_t stuck_ms = now_ms + 1 - stream_stuck_ms_;
+  const Streams before = streams_;
+  if (stuck_ms >= kStalledMs) streams_ = stuck_ms >= kHungMs ? Streams::kHung : Streams::kStalled;
+  return streams_ != before;
 }
 
 }  // namespace martlet::delivery

@@ -23,7 +23,8 @@ namespace martlet::delivery {
 ///
 /// JetStream's shard may hang with its disk, and only its publishers may wait for that. A route
 /// also carries other traffic, so once that shard has taken nothing for kStalledMs, messages of
-/// routes queue up without a pause, and beyond kStalledBytesMax they are dropped.
+/// routes queue up without a pause. Beyond kStalledBytesMax the route pauses again, because a slow
+/// disk must not cost messages; only after kHungMs are they dropped.
 ///
 /// Thread: its member's, always.
 class ShardOutbox {
@@ -33,6 +34,7 @@ class ShardOutbox {
   static constexpr uint64_t kBurdenMax = uint64_t{4} << 20;
 
   static constexpr uint64_t kStalledMs = 50;
+  static constexpr uint64_t kHungMs = 2000;
   static constexpr size_t kStalledBytesMax = size_t{32} << 20;
 
   /// A bit for each receiver. With 64 shards, the control shard shares that of shard 0.
@@ -77,9 +79,9 @@ class ShardOutbox {
   Receivers deferred() const { return deferred_; }
   void ClearDeferred() { deferred_ = 0; }
 
-  /// Call it after FlushWaiting(). Returns whether streams_stalled() has become true.
+  /// Call it after FlushWaiting(). Returns true when kStalledMs or kHungMs has just passed.
   bool WatchStreams(uint64_t now_ms);
-  bool streams_stalled() const { return streams_stalled_; }
+  bool streams_stalled() const { return streams_ != Streams::kWorks; }
   /// The number of dropped messages since the last call.
   uint64_t TakeDropped() { return std::exchange(dropped_, 0); }
 
@@ -139,6 +141,7 @@ class ShardOutbox {
   unsigned self() const { return self_; }
 
  private:
+  enum class Streams : uint8_t { kWorks, kStalled, kHung };
   struct Lent {
     SharedPayload* payload;
     base::KeptMemory* memory;
@@ -159,7 +162,7 @@ class ShardOutbox {
   Receivers deferred_ = 0;
   size_t stream_bytes_ = 0;       // that wait for JetStream's shard, with shared payloads
   uint64_t stream_stuck_ms_ = 0;  // since when it has taken none of them, plus 1; 0: unknown
-  bool streams_stalled_ = false;
+  Streams streams_ = Streams::kWorks;
   uint64_t dropped_ = 0;
   uint64_t picks_ = 0;  // this member's copy of Interconnect::picks
   std::vector<Lent> lent_;
