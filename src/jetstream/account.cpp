@@ -233,6 +233,7 @@ ApiError Account::Update(StreamConfig config, bool pedantic, Stream*& stream) {
   if (!violated.empty()) return {10069, "change to limits violates consumers: " + violated, 500};
   if (Overlaps(config)) return {10065, "subjects overlap with an existing stream"};
   if (!stream->storage().Save(config)) return CannotStore();
+  stream->jobs().Finish();
   Unlist(*stream);
   stream->Update(std::move(config));
   List(*stream);

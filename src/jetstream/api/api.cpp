@@ -91,6 +91,25 @@ void Answer(Context& context, const Incoming& message, std::string_view body) {
   if (!message.reply.empty()) context.Send(message.account, message.reply, {}, body);
 }
 
+// Also counts the request and publishes its advisory.
+void SendAnswer(Account& account, const Incoming& message, ApiAnswer& answer) {
+  Context& context = account.context();
+  const std::string_view body = answer.Finish();
+  if (!answer.silent()) {
+    ++account.requests;
+    if (answer.failed()) ++account.errors;
+    Advise(context, message.account, "ADVISORY.API", "advisory.v1.api_audit",
+           [&](json::Writer& json) {
+             json.Member("server", std::string_view(context.settings.server_name));
+             WriteClient(account.name(), json);
+             json.Member("subject", message.subject);
+             json.OptionalMember("request", message.body);
+             json.Member("response", body);
+           });
+  }
+  Answer(context, message, body);
+}
+
 // The first name is always that of a stream. An offline one can only be deleted.
 ApiError CheckOnline(const Operation& operation, const ApiRequest& request) {
   if (request.names.empty() || operation.perform == &DeleteStream) return {};
@@ -112,7 +131,22 @@ bool ApiRequest::IsEmpty() const {
   return read.ok() && *read == json::Kind::kObject && !has_members;
 }
 
-ApiAnswer::ApiAnswer(std::string_view type) {
+DeferredAnswer::DeferredAnswer(const ApiRequest& request, ApiAnswer& answer)
+    : account_(&request.account),
+      type_(answer.type_),
+      subject_(request.message.subject),
+      reply_(request.message.reply),
+      body_(request.message.body) {
+  answer.deferred_ = true;
+}
+
+void DeferredAnswer::Send(absl::FunctionRef<void(json::Writer&)> write) const {
+  ApiAnswer answer(type_);
+  write(answer.json());
+  SendAnswer(*account_, {account_->id(), subject_, reply_, {}, body_}, answer);
+}
+
+ApiAnswer::ApiAnswer(std::string_view type) : type_(type) {
   json_.BeginObject();
   json_.Member("type",
                std::string_view("io.nats.jetstream.api.v1." + std::string(type) + "_response"));
@@ -154,24 +188,6 @@ void PerformRequest(Account& account, const Incoming& message) {
     operation->perform(request, answer);
   }
   if (!answer.deferred()) SendAnswer(account, message, answer);
-}
-
-void SendAnswer(Account& account, const Incoming& message, ApiAnswer& answer) {
-  Context& context = account.context();
-  const std::string_view body = answer.Finish();
-  if (!answer.silent()) {
-    ++account.requests;
-    if (answer.failed()) ++account.errors;
-    Advise(context, message.account, "ADVISORY.API", "advisory.v1.api_audit",
-           [&](json::Writer& json) {
-             json.Member("server", std::string_view(context.settings.server_name));
-             WriteClient(account.name(), json);
-             json.Member("subject", message.subject);
-             json.OptionalMember("request", message.body);
-             json.Member("response", body);
-           });
-  }
-  Answer(context, message, body);
 }
 
 void RefuseRequest(Context& context, const Incoming& message) {

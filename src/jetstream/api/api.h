@@ -6,6 +6,8 @@
 #include <string_view>
 #include <vector>
 
+#include <absl/functional/function_ref.h>
+
 #include "jetstream/account.h"
 #include "jetstream/api_error.h"
 #include "jetstream/context.h"
@@ -43,6 +45,7 @@ struct ApiRequest {
 /// An answer in the making: one JSON object that begins with its type.
 class ApiAnswer {
  public:
+  /// `type` is a constant.
   explicit ApiAnswer(std::string_view type);
 
   /// To be called before members that only successful answers have.
@@ -55,11 +58,12 @@ class ApiAnswer {
   /// Not counted, and no audit advisory.
   void set_silent() { silent_ = true; }
   bool silent() const { return silent_; }
-  /// The handler will send another answer in its place, with SendAnswer().
-  void set_deferred() { deferred_ = true; }
   bool deferred() const { return deferred_; }
 
  private:
+  friend class DeferredAnswer;
+
+  const std::string_view type_;
   std::string body_;
   json::Writer json_{body_};
   bool failed_ = false;
@@ -67,13 +71,25 @@ class ApiAnswer {
   bool deferred_ = false;
 };
 
+/// Takes the place of an answer, for a request that succeeds when a job of its stream has ended.
+class DeferredAnswer {
+ public:
+  DeferredAnswer(const ApiRequest& request, ApiAnswer& answer);
+  /// `write` adds the members behind the type.
+  void Send(absl::FunctionRef<void(json::Writer&)> write) const;
+
+ private:
+  Account* account_;
+  std::string_view type_;
+  std::string subject_;
+  std::string reply_;
+  std::string body_;
+};
+
 /// Performs a request and answers it. Source: docs/internals/spec/jetstream-api.md section 1.
 void PerformRequest(Account& account, const Incoming& message);
 
-/// Counts the request, publishes its advisory, and answers it.
-void SendAnswer(Account& account, const Incoming& message, ApiAnswer& answer);
-
-/// As PerformRequest(), where JetStream is off for the account.
+/// The same where JetStream is off for the account.
 void RefuseRequest(Context& context, const Incoming& message);
 
 // The handlers in the table of requests in api.cpp.

@@ -209,8 +209,11 @@ void DeleteConsumer(const ApiRequest& request, ApiAnswer& answer) {
   if (!request.IsEmpty()) return answer.Fail({10038, "expected an empty request payload"});
   Consumer* const consumer = ConsumerOf(request, answer);
   if (consumer == nullptr) return;
-  if (ApiError error = consumer->stream().consumers().Delete(*consumer)) return answer.Fail(error);
-  answer.json().Member("success", true);
+  Stream& stream = consumer->stream();
+  if (ApiError error = stream.consumers().Delete(*consumer)) return answer.Fail(error);
+  stream.jobs().Then([later = DeferredAnswer(request, answer)] {
+    later.Send([](json::Writer& json) { json.Member("success", true); });
+  });
 }
 
 void PauseConsumer(const ApiRequest& request, ApiAnswer& answer) {

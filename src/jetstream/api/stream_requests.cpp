@@ -201,7 +201,9 @@ void UpdateStream(const ApiRequest& request, ApiAnswer& answer) {
   if (ApiError error = request.account.Update(config, config.pedantic, stream)) {
     return answer.Fail(error);
   }
-  WriteStreamInfo(*stream, answer.json(), true);
+  stream->jobs().Then([stream, later = DeferredAnswer(request, answer)] {
+    later.Send([&](json::Writer& json) { WriteStreamInfo(*stream, json, true); });
+  });
 }
 
 void ListStreamNames(const ApiRequest& request, ApiAnswer& answer) {
@@ -286,17 +288,12 @@ void PurgeStream(const ApiRequest& request, ApiAnswer& answer) {
     if (stream->config().deny_purge) {
       return answer.Fail({10110, "stream purge not permitted", 500});
     }
-    answer.set_deferred();
-    const Incoming& message = request.message;
-    PurgeInSlices(
-        *stream, purge,
-        [&account = request.account, subject = std::string(message.subject),
-         reply = std::string(message.reply), body = std::string(message.body)](uint64_t purged) {
-          ApiAnswer result("stream_purge");
-          result.json().Member("success", true);
-          result.json().Member("purged", purged);
-          SendAnswer(account, {account.id(), subject, reply, {}, body}, result);
-        });
+    PurgeInSlices(*stream, purge, [later = DeferredAnswer(request, answer)](uint64_t purged) {
+      later.Send([&](json::Writer& json) {
+        json.Member("success", true);
+        json.Member("purged", purged);
+      });
+    });
   };
   perform();
   answer.json().Member("purged", 0);

@@ -413,6 +413,7 @@ void Consumer::Update(ConsumerConfig config) {
   // A new threshold counts from now; else the update itself could delete the consumer.
   if (config.inactive_threshold_ns != config_.inactive_threshold_ns) shared_.Touch();
   config.pause_until = config_.pause_until;
+  if (new_filters) stream_.jobs().FinishForConsumers();
   FollowPurges();
   UnlistPush();
   config_ = std::move(config);
@@ -481,6 +482,7 @@ std::optional<ApiError> Consumer::Reset(uint64_t sequence, uint64_t& next) {
   } else if (config_.deliver_policy != DeliverPolicy::kAll) {
     return refused("not allowed");
   }
+  stream_.jobs().FinishForConsumers();
   checkpoint_.ChangeAll();
   next = sequence;
   const uint64_t first_needed = FirstNeeded();

@@ -163,6 +163,7 @@ ApiError ConsumerSet::Create(const std::string& name, ConsumerConfig config, Con
   if (files_ != nullptr && !config.memory_storage) {
     checkpoint.emplace(files_->Consumer(StreamFiles::NewConsumerId(context_.NewId())));
   }
+  stream_.jobs().FinishForConsumers();
   const store::ReadCheck reads(stream_.log());  // of the search for a start time
   taken = &Add(std::make_unique<Consumer>(stream_, std::move(config), own, std::move(checkpoint)));
   const bool lasting = taken->is_durable();

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <list>
 #include <memory>
 
@@ -17,6 +18,8 @@ class StreamJob {
   virtual bool Continue(const Slice& slice) = 0;
   /// The stream was deleted before that.
   virtual void Cancel() {}
+  /// Whether it decides by what the consumers need.
+  virtual bool reads_consumers() const { return false; }
 };
 
 /// Gives a job its first slice at once, so that a short one is done before the next request. Longer
@@ -35,8 +38,13 @@ class StreamJobs {
 
   void Start(std::unique_ptr<StreamJob> job);
   void Continue(const Slice& slice);
-  /// Runs all jobs to their ends.
+  /// Calls `done` when the present jobs have ended or are cancelled; at once if there is none.
+  void Then(std::function<void()> done);
+  /// Runs all jobs to their ends. Call it before the configuration changes: the rest of a job must
+  /// not be decided by other rules than its beginning.
   void Finish();
+  /// The same for the jobs that read the consumers, before one of those wants more.
+  void FinishForConsumers();
   void Cancel();
 
  private:

@@ -76,6 +76,7 @@ class StreamRetention::SweepJob final : public StreamJob {
     } while (found.size() == kBatch);
     return true;
   }
+  bool reads_consumers() const override { return true; }
 
  private:
   StreamRetention& owner_;

@@ -137,6 +137,38 @@ TEST_F(Scale, TheBacklogOfADeletedConsumerGoesInSlices) {
   EXPECT_EQ(Stored(), kSliceSteps);
 }
 
+TEST_F(Scale, AnswersWaitForTheirRemovals) {
+  PutStream("CREATE", R"(,"storage":"memory","retention":"interest")");
+  PutConsumer();
+  Load(kLong, 3);
+  EXPECT_THAT(Api("STREAM.UPDATE.S", R"({"name":"S","subjects":["s.*"],"storage":"memory",
+                                         "retention":"interest","max_msgs":9000})"),
+              HasSubstr("\"messages\":9000,"));
+  world().Publish("$JS.API.CONSUMER.DELETE.S.c", "", "deleted");
+  while (world().TakeSent("deleted").empty()) world().Turn();
+  EXPECT_EQ(Stored(), 0U);
+}
+
+TEST_F(Scale, TheNextRequestDoesNotUndoAnUnfinishedRemoval) {
+  const std::string members = R"(,"storage":"memory","retention":"interest")";
+  PutStream("CREATE", members);
+  PutConsumer(R"(,"filter_subject":"s.*")");
+  Load(kLong, 3);
+  world().Publish("$JS.API.CONSUMER.DELETE.S.c", "");
+  PutConsumer(R"(,"filter_subject":"s.*")");
+  EXPECT_EQ(Stored(), 0U);
+  Load(kLong, 3);
+  world().Publish("$JS.API.CONSUMER.CREATE.S.c", R"({"stream_name":"S","config":
+      {"durable_name":"c","ack_policy":"explicit","filter_subject":"s.x"}})");
+  PutConsumer(R"(,"filter_subject":"s.*")");
+  EXPECT_EQ(Stored(), 0U);
+  Load(kLong, 3);
+  world().Publish("$JS.API.STREAM.UPDATE.S",
+                  R"({"name":"S","subjects":["s.*"],"max_msgs":10)" + members + "}");
+  PutStream("UPDATE", members);
+  EXPECT_EQ(Stored(), 10U);
+}
+
 TEST_F(Scale, AConfirmedAckWritesLittleBesideManyPendingOnes) {
   PutStream("CREATE");
   PutConsumer(R"(,"max_ack_pending":-1)");
