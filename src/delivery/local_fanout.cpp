@@ -13,6 +13,15 @@ namespace martlet::delivery {
 using subject::Filter;
 using subject::MatchResult;
 
+namespace {
+
+// Not inlined, or Takes() would save registers for it with every message.
+[[gnu::noinline]] bool IsPermitted(const Subscription& subscription, const Message& message) {
+  return MayReceive(*subscription.client().permissions(), message, subscription.filter->queue());
+}
+
+}  // namespace
+
 /// Written when the first and the last subscription of a list want the same bytes, which is a good
 /// guess for those between; each is asked all the same.
 class LocalFanout::Shared {
@@ -142,8 +151,7 @@ bool LocalFanout::Takes(const Subscription& subscription, const Message& message
   const Recipient& client = subscription.client();
   if (client.closing() || subscription.used_up()) return false;
   if (&client == source.client && !client.wishes().echo) return false;
-  return !NeedsCheck(subscription.checks(), message) ||
-         MayReceive(*client.permissions(), message, subscription.filter->queue());
+  return !NeedsCheck(subscription.checks(), message) || IsPermitted(subscription, message);
 }
 
 bool LocalFanout::MayReachLimit(const Subscription& subscription, const Message& run) const {
