@@ -87,5 +87,6 @@ def test_a_route_goes_on_with_bounded_memory(server_command):
                 remote.send(flood(600, 100_000))
                 core_traffic(remote, local)
                 wait_for(lambda: "JetStream is stalled: dropped" in host.log(), host.log)
+            wait_for(lambda: host.json("/jsz")["messages"] > 300, "JetStream to take the queue")
             remote.put("S.a")
             assert 300 < remote.count("S") < 600
