@@ -19,6 +19,7 @@
 #include "shard/api_relay.h"
 #include "shard/control_messages.h"
 #include "store/checkpoint.h"
+#include "store/foreign_files.h"
 
 namespace martlet::shard {
 namespace {
@@ -78,6 +79,12 @@ absl::StatusOr<std::unique_ptr<store::FileDisk>> OpenStore(const std::string& st
                                                            base::Log& log) {
   absl::StatusOr<std::unique_ptr<store::FileDisk>> disk = store::FileDisk::Open(store_dir);
   if (!disk.ok()) return disk;
+  if (store::IsOnlyForeignMounted(store_dir)) {
+    log.Write(base::LogLevel::kWarning, "Streams are stored in " + store_dir +
+                                            "/martlet, outside the volume at " +
+                                            store::ForeignDirectory(store_dir) + ": mount it at " +
+                                            store_dir + ", or a container will lose them");
+  }
   std::optional<store::ReplayReport> report = store::Journal::Recover(**disk);
   if (!report) report = store::Journal::Recover(**disk);  // a full disk has the reserve now
   if (!report) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <fcntl.h>
 #include <filesystem>
 #include <sys/stat.h>
 #include <system_error>
@@ -61,6 +62,15 @@ absl::StatusOr<std::optional<int64_t>> FindForeignChange(const std::string& stor
     return status;
   }
   return latest;
+}
+
+bool IsOnlyForeignMounted(const std::string& store_dir) {
+  const auto is_mounted = [](const std::string& path) {
+    struct statx status;
+    return ::statx(AT_FDCWD, path.c_str(), 0, 0, &status) == 0 &&
+           (status.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
+  };
+  return is_mounted(ForeignDirectory(store_dir)) && !is_mounted(store_dir + "/martlet");
 }
 
 }  // namespace martlet::store

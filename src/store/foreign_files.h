@@ -16,4 +16,7 @@ std::string ForeignDirectory(const std::string& store_dir);
 /// Fails if a directory that may have streams cannot be read.
 absl::StatusOr<std::optional<int64_t>> FindForeignChange(const std::string& store_dir);
 
+/// Whether a volume is mounted at ForeignDirectory() while none is at our own directory beside it.
+bool IsOnlyForeignMounted(const std::string& store_dir);
+
 }  // namespace martlet::store

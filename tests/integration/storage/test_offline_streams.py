@@ -1,6 +1,7 @@
 """What an operator sees of streams whose files cannot be used."""
 import json
 import pathlib
+import subprocess
 
 import pytest
 
@@ -96,3 +97,13 @@ def test_no_start_without_knowing_what_the_directory_holds(server, tmp_path, pat
     link.symlink_to(link)  # unreadable for root as well
     with pytest.raises(RuntimeError, match="Can't start JetStream: .*too many levels of symbolic links"):
         server("-js", "-sd", tmp_path, config='server_name: a\ncluster { name: c, listen: "127.0.0.1:-1" }')
+
+
+@pytest.mark.parametrize("volume", ["jetstream", "."])
+def test_a_volume_that_would_stay_empty_is_named(server, server_command, tmp_path, volume):
+    if subprocess.run(["unshare", "--mount", "true"], capture_output=True, check=False).returncode:
+        pytest.skip("needs a mount namespace")
+    (tmp_path / "jetstream").mkdir()
+    mounted = ["unshare", "--mount", "sh", "-c", 'mount -t tmpfs none "$0" && exec "$@"', str(tmp_path / volume)]
+    one = server("-js", "-sd", str(tmp_path), command=[*mounted, *server_command])
+    assert ("outside the volume" in one.log()) == (volume == "jetstream")
