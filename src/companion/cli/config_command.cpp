@@ -121,7 +121,7 @@ void PrintPlan(const config::Plan& plan) {
   }
   const std::string refusal = plan.Refusal();
   Print(refusal.empty() ? "a reload does all of it\n"
-                        : "a reload does nothing of it: " + refusal + "\n");
+                        : "a reload would be refused: " + refusal + "\n");
 }
 
 absl::StatusOr<pid_t> PidOf(const std::string& text) {

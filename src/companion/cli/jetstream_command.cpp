@@ -49,11 +49,14 @@ std::string FindUserOf(const fs::path& directory) {
   return {};
 }
 
-// What root has written belongs to whoever the streams belong to, for it is his server that opens
-// it.
-void GiveTo(const fs::path& owner, const fs::path& directory) {
+// The server that opens what root has written runs as the owner of its store_dir, or else as that
+// of the source.
+void GiveTo(const fs::path& source, const fs::path& directory) {
   struct stat status;
-  if (::geteuid() != 0 || ::stat(owner.c_str(), &status) != 0 || status.st_uid == 0) return;
+  const auto has_owner = [&](const fs::path& path) {
+    return ::stat(path.c_str(), &status) == 0 && status.st_uid != 0;
+  };
+  if (::geteuid() != 0 || !(has_owner(directory.parent_path()) || has_owner(source))) return;
   std::error_code error;
   const auto give = [&](const fs::path& path) {
     return ::lchown(path.c_str(), status.st_uid, status.st_gid) == 0;
@@ -178,7 +181,7 @@ void AddJetStreamCommand(CLI::App& app, Program& program) {
   jetstream->require_subcommand(1);
   CLI::App* command = jetstream->add_subcommand(
       "import",
-      "Take over the streams and consumers of a nats-server that has stopped (exit status 0, 1, or "
+      "Import the streams and consumers of a nats-server that has stopped (exit status 0, 1, or "
       "2 after warnings)");
   command
       ->add_option(
