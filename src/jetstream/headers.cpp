@@ -4,6 +4,7 @@
 
 #include "base/ascii.h"
 #include "base/go_parse.h"
+#include "base/go_text.h"
 #include "jetstream/settings.h"
 
 namespace martlet::jetstream {

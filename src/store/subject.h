@@ -17,29 +17,31 @@ namespace martlet::store {
 class [[gnu::packed]] Subject {
  public:
   std::string_view text() const { return {reinterpret_cast<const char*>(this + 1), text_bytes_}; }
-  uint64_t messages() const { return many_ ? set_->size() : only_ != 0 ? 1 : 0; }
-  uint64_t first() const { return many_ ? set_->first() : only_; }
-  uint64_t last() const { return many_ ? set_->last() : only_; }
+  uint64_t messages() const { return many_ ? held_.set->size() : held_.only != 0 ? 1 : 0; }
+  uint64_t first() const { return many_ ? held_.set->first() : held_.only; }
+  uint64_t last() const { return many_ ? held_.set->last() : held_.only; }
 
   uint64_t LastUpTo(uint64_t up_to) const {
-    return many_ ? set_->LastUpTo(up_to) : only_ <= up_to ? only_ : 0;
+    return many_ ? held_.set->LastUpTo(up_to) : held_.only <= up_to ? held_.only : 0;
   }
   uint64_t CountFrom(uint64_t from) const {
-    return many_ ? set_->CountFrom(from) : only_ >= from ? 1 : 0;
+    return many_ ? held_.set->CountFrom(from) : held_.only >= from ? 1 : 0;
   }
   /// In order, until `each` returns false.
   void ForEachFrom(uint64_t from, absl::FunctionRef<bool(uint64_t)> each) const {
-    if (many_) return set_->ForEachFrom(from, each);
-    if (only_ >= from) each(only_);
+    if (many_) return held_.set->ForEachFrom(from, each);
+    if (held_.only >= from) each(held_.only);
   }
 
  private:
   friend class SubjectPool;
 
-  union [[gnu::packed]] {
-    uint64_t only_ = 0;  // in a free slot: the next free one
-    SequenceSet* set_;
+  union [[gnu::packed]] Held {
+    uint64_t only = 0;  // in a free slot: the next free one
+    SequenceSet* set;   // if `many_`
   };
+
+  Held held_;
   uint32_t text_bytes_ : 31 = 0;
   uint32_t many_ : 1 = 0;
 };

@@ -39,7 +39,7 @@ uint32_t SubjectPool::New(std::string_view text) {
   const bool reuses = slab.live < slab.touched;
   const uint32_t id =
       (size_class.open.back() + 1) << kSlotBits | (reuses ? slab.first_free : slab.touched++);
-  if (reuses) slab.first_free = static_cast<uint32_t>(At(id).only_);
+  if (reuses) slab.first_free = static_cast<uint32_t>(At(id).held_.only);
   if (++slab.live == slab.slots) size_class.open.pop_back();
   auto* const subject = new (&At(id)) Subject;
   subject->text_bytes_ = text.size() & INT32_MAX;
@@ -52,7 +52,7 @@ void SubjectPool::Delete(uint32_t id) {
   Slab& slab = slabs_[number];
   const auto found = classes_.find(slab.slot_bytes);
   SizeClass& size_class = found->second;
-  At(id).only_ = slab.first_free;
+  At(id).held_.only = slab.first_free;
   slab.first_free = id % kSlotsMax;
   if (slab.live-- == slab.slots) Open(size_class, number);
   --size_class.subjects;
@@ -70,7 +70,7 @@ void SubjectPool::Clear() {
     for (uint32_t slot = 0; slot < slabs_[number].touched; ++slot) {
       const Subject& subject = At((number + 1) << kSlotBits | slot);
       if (subject.many_ == 0) continue;
-      delete subject.set_;
+      delete subject.held_.set;
       --sets_;
     }
   }
@@ -82,25 +82,25 @@ void SubjectPool::Clear() {
 void SubjectPool::AddMessage(uint32_t id, uint64_t sequence) {
   Subject& subject = At(id);
   if (subject.many_ == 0) {
-    const uint64_t only = subject.only_;
+    const uint64_t only = subject.held_.only;
     if (only == 0) {
-      subject.only_ = sequence;
+      subject.held_.only = sequence;
       return;
     }
-    subject.set_ = new SequenceSet;
+    subject.held_.set = new SequenceSet;
     subject.many_ = 1;
-    subject.set_->Append(only);
+    subject.held_.set->Append(only);
     ++sets_;
   }
-  subject.set_->Append(sequence);
+  subject.held_.set->Append(sequence);
 }
 
 void SubjectPool::RemoveMessage(uint32_t id, uint64_t sequence) {
   Subject& subject = At(id);
-  SequenceSet* const set = subject.set_;
+  SequenceSet* const set = subject.held_.set;
   set->Erase(sequence);
   if (set->size() > 1) return;
-  subject.only_ = set->first();
+  subject.held_.only = set->first();
   subject.many_ = 0;
   delete set;
   --sets_;
