@@ -123,6 +123,9 @@ struct AccountJetStreamOptions {
   friend bool operator==(const AccountJetStreamOptions&, const AccountJetStreamOptions&) = default;
 };
 
+/// The value of `jetstream.cipher`.
+enum class StoreCipher : uint8_t { kChaCha, kAes };
+
 /// The block `jetstream`. The comment of each member names its key.
 struct JetStreamOptions {
   bool enabled = false;           // enabled
@@ -143,6 +146,11 @@ struct JetStreamOptions {
   int64_t max_batches_total = 0;              // limits.batch.max_inflight_total
   int64_t max_batch_messages = 0;             // limits.batch.max_msgs
   std::chrono::nanoseconds batch_timeout{0};  // limits.batch.timeout
+  unsigned shards = 1;                        // shards: the threads that run streams, 1 to 16
+  // Encryption at rest.
+  std::string key;                            // key; empty: nothing is encrypted
+  std::string previous_key;                   // prev_key
+  StoreCipher cipher = StoreCipher::kChaCha;  // cipher
   friend bool operator==(const JetStreamOptions&, const JetStreamOptions&) = default;
 };
 

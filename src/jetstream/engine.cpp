@@ -262,7 +262,7 @@ void Engine::Flush() {
   // No checkpoint ends with changes now, so earlier releases can open the store again.
   if (closed && context_.disk != nullptr && !loader_.has_unloaded()) {
     context_.has_changes_format = false;
-    (void)store::SetFormat(*context_.disk, store::kFormatPlain);
+    (void)store::LowerFormat(*context_.disk);
   }
 }
 

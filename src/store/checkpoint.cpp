@@ -145,9 +145,13 @@ bool Checkpoint::SaveTwice(std::string_view text) {
   return Save(text, true);
 }
 
+bool Checkpoint::PrepareStage() {
+  return !refused() && (exists_[spare()] || OpenSpare() != nullptr) && NameSpare();
+}
+
 bool Checkpoint::Stage(std::string_view text, Journal& journal) {
   tail_ = {};
-  if (refused() || (!exists_[spare()] && OpenSpare() == nullptr) || !NameSpare()) return false;
+  if (!PrepareStage()) return false;
   journal_ = &journal;
   staged_ = Encode(text);
   encoded_.journaled = true;

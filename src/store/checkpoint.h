@@ -44,6 +44,8 @@ class Checkpoint {
   bool SaveTwice(std::string_view text);
   /// Saves through a journal, which outlives this: Stage(), the journal's commit, then Apply().
   bool Stage(std::string_view text, Journal& journal);
+  /// The part of Stage() that uses the disk. After it, Stage() does not wait.
+  bool PrepareStage();
   bool Apply();
   bool Remove();
 

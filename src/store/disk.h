@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -71,6 +72,10 @@ class Disk {
   /// The room for more data.
   virtual uint64_t FreeBytes() = 0;
   virtual std::string error() const = 0;
+  /// The errno that belongs to error(), or 0.
+  virtual int error_number() const { return 0; }
+  /// Calls `change` while no other user of the directory is in this function. Returns its result.
+  virtual bool Exclusively(const std::function<bool()>& change) { return change(); }
 
   /// Reads up to `bytes` from the start of a file. A missing file counts as empty.
   bool ReadIfPresent(const std::string& path, size_t bytes, std::string& out) {

@@ -242,10 +242,10 @@ absl::Status FileDisk::CheckFormat(const std::string& root) {
   if (!ReadIfPresent(kFormatFile, kBytesMax, text)) {
     return absl::UnavailableError("cannot read " + root + ": " + error());
   }
-  if (text == kFormatPlain || text == kFormatWithChanges) return absl::OkStatus();
+  if (ParseFormat(text)) return absl::OkStatus();
   // The first format is the default, so a crash or a full disk may take the file.
   if (text.find_first_not_of('\0') == text.npos) {
-    if (const auto file = Open(kFormatFile, Mode::kNew)) (void)file->Write(0, kFormatPlain);
+    if (const auto file = Open(kFormatFile, Mode::kNew)) (void)file->Write(0, "1\n");
     return absl::OkStatus();
   }
   return absl::FailedPreconditionError(root + " has format " +

@@ -44,8 +44,7 @@ class FileDisk final : public Disk {
   bool NoteImport(int64_t latest_ns);
   /// For the journal. Without one its writes are followed by fdatasync(2).
   void set_durable_write(DurableWrite write) { durable_write_ = std::move(write); }
-  /// The errno that belongs to error().
-  int error_number() const { return error_number_; }
+  int error_number() const override { return error_number_; }
 
   std::unique_ptr<File> Open(const std::string& path, Mode mode) override;
   bool IsMissing(const std::string& path) override;

@@ -81,6 +81,8 @@ class LogIndex {
   bool HasHeaders(uint64_t sequence) const;
   const Subject* SubjectOf(uint64_t sequence) const;
   int64_t FirstTime() const;
+  bool knows_first_time() const { return state_.messages == 0 || timed_ == state_.first_sequence; }
+  int64_t known_first_time() const { return state_.messages == 0 ? 0 : first_time_ns_; }
   std::vector<uint64_t> RemovedSequences() const;
 
  private:

@@ -89,6 +89,9 @@ class MessageLog {
   const LogState& state() const { return index_.state(); }
   /// 0: there is no message.
   int64_t FirstTime() const { return index_.FirstTime(); }
+  /// The same without a read. Unless knows_first_time(), it is that of an earlier first message.
+  int64_t known_first_time() const { return index_.known_first_time(); }
+  bool knows_first_time() const { return index_.knows_first_time(); }
   const Subjects& subjects() const { return index_.subjects(); }
   /// How much such a message adds to the bytes of the state.
   uint64_t SizeOf(std::string_view subject, std::string_view headers, std::string_view body) const {

@@ -4,16 +4,43 @@
 #include <string>
 
 namespace martlet::store {
+namespace {
 
-bool SetFormat(Disk& disk, std::string_view format) {
-  std::string present;
-  if (!disk.ReadIfPresent(kFormatFile, format.size(), present)) return false;
-  if (format == kFormatPlain && present != kFormatWithChanges) return true;
-  // By a rename, because an empty file would count as format 1.
-  const std::string unfinished = std::string(kFormatFile) + ".new";
-  const std::unique_ptr<File> file = disk.Open(unfinished, Disk::Mode::kNew);
-  return file != nullptr && file->Write(0, format) && file->Sync() &&
-         disk.Rename(unfinished, kFormatFile) && disk.SyncDirectory(".");
+// `choose` gets the present format and returns the wanted one.
+template <class Choose>
+bool ChangeFormat(Disk& disk, Choose choose) {
+  constexpr size_t kBytesMax = 16;
+  return disk.Exclusively([&] {
+    std::string text;
+    if (!disk.ReadIfPresent(kFormatFile, kBytesMax, text)) return false;
+    const Format present = ParseFormat(text).value_or(Format::kPlain);
+    const Format wanted = choose(present);
+    // An earlier call may have failed between the rename and the sync.
+    if (wanted == present) return wanted == Format::kPlain || disk.SyncDirectory(".");
+    // By a rename, because an empty file would count as format 1.
+    const std::string unfinished = std::string(kFormatFile) + ".new";
+    const std::unique_ptr<File> file = disk.Open(unfinished, Disk::Mode::kNew);
+    return file != nullptr && file->Write(0, std::to_string(static_cast<int>(wanted)) + "\n") &&
+           file->Sync() && disk.Rename(unfinished, kFormatFile) && disk.SyncDirectory(".");
+  });
+}
+
+}  // namespace
+
+std::optional<Format> ParseFormat(std::string_view text) {
+  if (text.size() != 2 || text[1] != '\n') return std::nullopt;
+  const int number = text[0] - '0';
+  if (number < 1 || number > static_cast<int>(Format::kEncoded)) return std::nullopt;
+  return static_cast<Format>(number);
+}
+
+bool RaiseFormat(Disk& disk, Format format) {
+  return ChangeFormat(disk, [&](Format present) { return present < format ? format : present; });
+}
+
+bool LowerFormat(Disk& disk) {
+  return ChangeFormat(
+      disk, [](Format present) { return present == Format::kEncoded ? present : Format::kPlain; });
 }
 
 }  // namespace martlet::store

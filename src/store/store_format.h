@@ -1,6 +1,8 @@
 // The version number of a store.
 #pragma once
 
+#include <cstdint>
+#include <optional>
 #include <string_view>
 
 #include "store/disk.h"
@@ -8,13 +10,24 @@
 namespace martlet::store {
 
 inline constexpr const char* kFormatFile = "format";
-/// Every release reads it.
-inline constexpr std::string_view kFormatPlain = "1\n";
-/// Checkpoints may be followed by changes, which releases of format 1 would ignore.
-inline constexpr std::string_view kFormatWithChanges = "2\n";
 
-/// Makes it the durable content of kFormatFile. A missing file counts as
-/// kFormatPlain. False: the disk says why.
-bool SetFormat(Disk& disk, std::string_view format);
+/// A release that reads one format reads all lower ones.
+enum class Format : uint8_t {
+  kPlain = 1,     // every release reads it
+  kChanges = 2,   // checkpoints may be followed by changes
+  kJournals = 3,  // there may be several journals
+  kEncoded = 4,   // files may be compressed or encrypted; the store never leaves this format
+};
+
+/// Reads the content of kFormatFile. Nothing: this release does not know it.
+std::optional<Format> ParseFormat(std::string_view text);
+
+/// Makes sure that the store durably has at least this format. Any shard may call it, also for a
+/// format that the store has already. False: the disk says why.
+bool RaiseFormat(Disk& disk, Format format);
+
+/// Returns to kPlain, unless the store has kEncoded. REQUIRES: there is no journal, and no
+/// checkpoint with changes.
+bool LowerFormat(Disk& disk);
 
 }  // namespace martlet::store

@@ -74,7 +74,7 @@ class ConsumerCheckpoint {
     if (needs_whole_ || !TakesChange(journaled)) return false;
     if (context_.has_changes_format) return true;
     return context_.has_changes_format =
-               store::SetFormat(*context_.disk, store::kFormatWithChanges);
+               store::RaiseFormat(*context_.disk, store::Format::kChanges);
   }
   void NoteWrite(bool change) {
     needs_whole_ = false;
