@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <limits>
 
-#include "subject/filter.h"
+#include "config/tuning_keys.h"
 #include "transport/tls_names.h"
 
 namespace martlet::config {
@@ -18,8 +18,7 @@ std::vector<std::string> Adjustments(const Options& options) {
   };
   using Limits = std::numeric_limits<int64_t>;
   const ClusterOptions& cluster = options.cluster;
-  // JetStream has a shard of its own.
-  range("shards", options.shards, 0, subject::kShardsMax - (options.jetstream.enabled ? 1 : 0));
+  range("shards", options.shards, 0, OpenShardsMax(options));
   range("max_traced_msg_len", options.max_traced_msg_len, 0, Limits::max());
   range("cluster.pool_size", cluster.pool_size, Limits::min(), kRoutePoolMax);
   range("cluster.connect_retries", cluster.connect_retries, 0, Limits::max());
@@ -37,6 +36,8 @@ std::vector<std::string> Adjustments(const Options& options) {
   unused(!cluster.routes.empty() && cluster.port == 0, "cluster.routes", "without cluster.port");
   unused(!options.jetstream.store_dir.empty() && !options.jetstream.enabled, "store_dir",
          "while JetStream is off");
+  unused(options.jetstream.cipher != StoreCipher::kChaCha && options.jetstream.key.empty(),
+         "jetstream.cipher", "without a key: nothing is encrypted");
   const std::vector<AccountOptions>& accounts = options.access.accounts;
   unused(!options.jetstream.enabled && std::any_of(accounts.begin(), accounts.end(),
                                                    [](const AccountOptions& account) {

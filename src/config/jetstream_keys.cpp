@@ -6,6 +6,7 @@
 #include "config/keys.h"
 #include "config/reading.h"
 #include "config/show.h"
+#include "config/tuning_keys.h"
 
 namespace martlet::config {
 namespace {
@@ -66,19 +67,26 @@ void CheckParseable(const Entry& entry, Block&) {
   }
 }
 
-// Data is not written in plain text where somebody wants it encrypted.
-void NeedsEncryption(const Entry& entry, JetStream&) {
-  const std::string* key = entry.String();
-  if (key != nullptr && !key->empty()) entry.Needs("encryption of JetStream");
-}
-
-void CheckCipher(const Entry& entry, JetStream&) {
+void ReadCipher(const Entry& entry, JetStream& block) {
   const std::string* name = entry.String();
   if (name == nullptr) return;
   const std::string lower = LowerCase(*name);
-  if (lower != "chacha" && lower != "chachapoly" && lower != "aes") {
+  if (lower == "chacha" || lower == "chachapoly") {
+    block.cipher = StoreCipher::kChaCha;
+  } else if (lower == "aes") {
+    block.cipher = StoreCipher::kAes;
+  } else {
     entry.Error("Unknown cipher type: " + GoQuote(*name));
   }
+}
+
+void ReadStreamShards(const Entry& entry, JetStream& block) {
+  const int64_t* count = entry.Integer();
+  if (count == nullptr) return;
+  if (std::string wrong = CheckStreamShards(*count); !wrong.empty()) {
+    return entry.Error(std::move(wrong));
+  }
+  block.shards = static_cast<unsigned>(*count);
 }
 
 void CheckStoreDir(const Entry& entry, JetStream&) {
@@ -147,6 +155,10 @@ std::string ShowJetStream(const Options& options) {
   const JetStream own = options.jetstream.enabled ? options.jetstream : JetStream();
   return show::Text(own.*kMember);
 }
+template <std::string JetStream::*kMember>
+std::string ShowKey(const Options& options) {
+  return show::Secret(ShowJetStream<kMember>(options));
+}
 
 // clang-format off
 constexpr Key<JetStream> kBatchKeys[] = {
@@ -185,11 +197,11 @@ constexpr Key<JetStream> kTpmKeys[] = {
     {{"encryption_password"}, "string", "", kUnsupported, &ReadOnly<std::string>, ""},
     {{"srk_password"}, "string", "", kUnsupported, &ReadOnly<std::string>, ""},
     {{"pcr"}, "integer", "", kUnsupported, &ReadOnly<int64_t>, ""},
-    {{"cipher"}, "string", "", kUnsupported, &CheckCipher, ""},
+    {{"cipher"}, "string", "", kUnsupported, &ReadCipher, ""},
 };
 void NeedsTpm(const Entry& entry, JetStream& block) {
   CheckInner(entry, block, kTpmKeys, "JetStreamLimits");
-  entry.Needs("encryption of JetStream");
+  entry.Needs("encryption keys in a TPM");
 }
 
 constexpr Key<JetStream> kJetStreamKeys[] = {
@@ -217,12 +229,19 @@ constexpr Key<JetStream> kJetStreamKeys[] = {
      {686, "JetStreamDomain", &ShowJetStream<&JetStream::domain>}},
     {{"limits"}, "map", "", kHot, &ReadServerLimits, "Limits for all accounts",
      {687, "JetStreamLimits", &show::JetStreamLimits, "JetStream limits"}},
-    {{"encryption_key", "key", "ek"}, "string", "", kUnsupported, &NeedsEncryption,
-     "Encryption at rest"},
+    {{"encryption_key", "key", "ek"}, "string", "", kRestart, &Read<&JetStream::key>,
+     "Key for encryption at rest",
+     {.order = 688, .option = "JetStreamKey", .text = &ShowKey<&JetStream::key>, .secret = true}},
     {{"tpm"}, "map", "", kUnsupported, &NeedsTpm, "Encryption key in a TPM"},
-    {{"prev_encryption_key", "prev_key", "prev_ek"}, "string", "", kNoEffect,
-     &ReadOnly<std::string>, "Previous encryption key"},
-    {{"cipher"}, "string", "", kNoEffect, &CheckCipher, "Cipher for encryption at rest"},
+    {{"prev_encryption_key", "prev_key", "prev_ek"}, "string", "", kRestart,
+     &Read<&JetStream::previous_key>, "The key that encryption_key replaces; only together with it",
+     {.order = 689, .option = "JetStreamOldKey", .text = &ShowKey<&JetStream::previous_key>,
+      .secret = true}},
+    {{"cipher"}, "chacha, chachapoly or aes", "chacha", kRestart, &ReadCipher,
+     "Cipher for encryption at rest", {689, "JetStreamCipher", &ShowJetStream<&JetStream::cipher>}},
+    {{"shards"}, "integer, 1 to 16", "1", kRestart, &ReadStreamShards,
+     "Threads that run streams (Martlet only)",
+     {kLast, "JetStreamShards", &ShowJetStream<&JetStream::shards>}},
     {{"extension_hint"}, "string", "", kNoEffect, &ReadOnly<std::string>,
      "Whether a leaf node extends a domain"},
     {{"unique_tag"}, "string", "", kNoEffect, &ReadOnly<std::string>, "Placement of replicas"},

@@ -70,6 +70,12 @@ void DecideIncrease(const Row& row, Change& change) {
                               : "decreasing jetstream max memory and store";
 }
 
+void HideValues(Change& change) {
+  for (std::string* text : {&change.before, &change.after}) {
+    if (!text->empty()) *text = "[REDACTED]";
+  }
+}
+
 }  // namespace
 
 std::string Plan::Refusal() const {
@@ -97,6 +103,7 @@ Plan Compare(const Described& running, const Options& wanted) {
     std::string line = LineOf(row, after);
     plan.changes.push_back(
         {row.key, row.option, row.reload, before->second, std::move(after), std::move(line)});
+    if (row.secret) HideValues(plan.changes.back());
     if (row.reload == kIncreaseOnly) DecideIncrease(row, plan.changes.back());
   }
   return plan;

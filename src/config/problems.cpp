@@ -19,7 +19,7 @@ bool MayHoldSecret(std::string_view line) {
   std::string lower(line);
   for (char& c : lower) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
   for (const std::string_view word :
-       {"pass", "token", "seed", "key", "jwt", "creds", "secret", "$2", "@"}) {
+       {"pass", "token", "seed", "key", "ek", "jwt", "creds", "secret", "$2", "@"}) {
     if (lower.find(word) != lower.npos) return true;
   }
   return false;

@@ -112,6 +112,8 @@ struct Setting {
   /// because the control shard writes it.
   const char* line = nullptr;
   std::string_view name = {};  // empty: that of the key
+  /// A change shows not even a digest, with which a reader of the log could test guesses.
+  bool secret = false;
 };
 /// The order of the keys that only Martlet has: after all others, as they stand in the table.
 inline constexpr int kLast = 10'000;

@@ -537,7 +537,7 @@ constexpr Key<Config> kServerKeys[] = {
      "Format of log lines (Martlet only)",
      {kLast, "LogFormat", &show::Of<&Options::log_format>}},
     {{"shards"}, "integer, 0 to 64", "0", kRestart, &ReadShards,
-     "Threads that serve clients; 0: one per CPU; at most 63 with JetStream (Martlet only)",
+     "Threads that serve clients; 0: one per CPU; at most 64 with jetstream.shards (Martlet only)",
      {kLast, "Shards", &show::Of<&Options::shards>}},
     {{"io_backend"}, "auto, io_uring or epoll", "auto", kRestart, &ReadIoBackend,
      "Kernel interface (Martlet only)",

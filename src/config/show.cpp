@@ -71,6 +71,7 @@ std::string Text(int64_t value) { return std::to_string(value); }
 std::string Text(int32_t value) { return std::to_string(value); }
 std::string Text(uint32_t value) { return std::to_string(value); }
 std::string Text(nanoseconds value) { return base::GoDuration(value); }
+std::string Text(StoreCipher value) { return value == StoreCipher::kAes ? "aes" : "chacha"; }
 std::string Text(IoBackend value) {
   return value == IoBackend::kUring ? "io_uring" : value == IoBackend::kEpoll ? "epoll" : "auto";
 }
@@ -145,15 +146,9 @@ std::string ClusterRest(const Options& options) {
 
 std::string AccessUser(const Options& options) { return options.access.user; }
 std::string NoAuthUser(const Options& options) { return options.access.no_auth_user; }
-// Of secrets it says only whether they are others.
-std::string AccessPassword(const Options& options) {
-  const std::string& password = options.access.password;
-  return password.empty() ? password : DigestOfText(password);
-}
-std::string AccessToken(const Options& options) {
-  const std::string& token = options.access.token;
-  return token.empty() ? token : DigestOfText(token);
-}
+std::string Secret(const std::string& value) { return value.empty() ? value : DigestOfText(value); }
+std::string AccessPassword(const Options& options) { return Secret(options.access.password); }
+std::string AccessToken(const Options& options) { return Secret(options.access.token); }
 std::string JetStreamLimits(const Options& options) {
   const JetStreamOptions& own = options.jetstream;
   return "duplicate_window=" + Text(own.max_duplicate_window) +

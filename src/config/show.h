@@ -21,10 +21,13 @@ std::string Text(std::chrono::nanoseconds value);
 std::string Text(IoBackend value);
 std::string Text(Profile value);
 std::string Text(LogFormat value);
+std::string Text(StoreCipher value);
 std::string Text(const std::vector<std::string>& values);
 std::string Text(const std::map<std::string, std::string>& values);
 /// A size as in the reference's log: "1.50 GB".
 std::string Bytes(int64_t count);
+/// A short digest, which tells only whether two secrets differ; empty for an empty one.
+std::string Secret(const std::string& value);
 
 template <auto kMember>
 std::string Of(const Options& options) {

@@ -31,7 +31,7 @@ std::string UnusableCpus(std::span<const int> cpus, std::span<const int> usable)
 
 std::string WrongShardCount(const Options& options) {
   const size_t count = options.tuning.shard_cpus.size();
-  const size_t most = subject::kShardsMax - (options.jetstream.enabled ? 1 : 0);
+  const size_t most = OpenShardsMax(options);
   const std::string names = "names " + std::to_string(count) + (count == 1 ? " CPU" : " CPUs");
   if (count > most) return names + ", but at most " + std::to_string(most) + " shards can run";
   if (count == 0 || options.shards == 0 || static_cast<size_t>(options.shards) == count) return {};
@@ -53,6 +53,19 @@ std::string PriorityWithoutSleep(const Options& options) {
 }
 
 }  // namespace
+
+std::string CheckStreamShards(int64_t count) {
+  if (count >= 1 && count <= kStreamShardsMax) return {};
+  return "jetstream shards must be 1 to " + std::to_string(kStreamShardsMax);
+}
+
+unsigned StreamShards(const Options& options) {
+  return options.jetstream.enabled ? std::clamp(options.jetstream.shards, 1U, kStreamShardsMax) : 0;
+}
+
+unsigned OpenShardsMax(const Options& options) {
+  return subject::kShardsMax - StreamShards(options);
+}
 
 void ReadTuningKey(TuningKey key, const Entry& entry, Config& config) {
   const std::string* written = entry.Text();

@@ -34,4 +34,13 @@ std::vector<TuningFault> TuningFaults(const Options& options, std::span<const in
 /// Reports each fault at the place of its key in `values`, after all of them were read.
 void CheckTuning(const Map& values, Reading& reading);
 
+inline constexpr unsigned kStreamShardsMax = 16;
+
+/// Returns what is wrong with `count` as `jetstream.shards`, or an empty text.
+std::string CheckStreamShards(int64_t count);
+/// The number of shards that run streams; 0 without JetStream.
+unsigned StreamShards(const Options& options);
+/// How many shards can take connections beside those.
+unsigned OpenShardsMax(const Options& options);
+
 }  // namespace martlet::config

@@ -33,6 +33,12 @@ std::string CheckJetStream(const Options& options) {
   if (domain == "ACK" || domain == "FC" || domain == "SNAPSHOT" || domain == "EVENT") {
     return "invalid domain name: " + GoQuote(domain) + " is reserved";
   }
+  if (std::string wrong = CheckStreamShards(options.jetstream.shards); !wrong.empty()) return wrong;
+  // The reference starts, and writes plain text where somebody wants encryption.
+  if (options.jetstream.enabled && options.jetstream.key.empty() &&
+      !options.jetstream.previous_key.empty()) {
+    return "jetstream prev_key requires key: name the key that replaces it";
+  }
   for (const AccountOptions& account : options.access.accounts) {
     if (options.jetstream.enabled && account.jetstream && account.name == options.system_account) {
       return "Not allowed to enable JetStream on the system account";

@@ -184,7 +184,7 @@ def test_explain_prints_values_as_they_are_written(martlet, file):
 listen: 127.0.0.1:5000
 max_conn: 7
 cluster {port: 6222, routes: ["nats://r:canary@127.0.0.1:1"], authorization {user: r, password: $SECRET}}
-jetstream {max_file: 2GB, prev_key: canary, limits {duplicate_window: "1m"}}
+jetstream {max_file: 2GB, ek: canary2, prev_key: canary, limits {duplicate_window: "1m"}}
 accounts {A {jetstream {mem: 1024KB}, users: [{P: canary, user: 'q"x', pass: $P}]}}
 mqtt {authorization {token: canary}}''')
     code, out = run(*martlet, "config", "explain", path)

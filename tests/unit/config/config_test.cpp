@@ -18,6 +18,42 @@ ReadResult ReadText(const std::string& text) {
 }
 std::string LinesOf(const std::string& text) { return ReadText(text).problems.lines(); }
 
+TEST(ReadConfig, ReadsTheEncryptionKeysUnderAllTheirNames) {
+  for (const std::string name : {"key", "ek", "encryption_key"}) {
+    const Config config =
+        ReadText("jetstream { " + name + ": a, prev_" + name + ": b, cipher: AES }").config;
+    EXPECT_EQ(config.options.jetstream.key, "a");
+    EXPECT_EQ(config.options.jetstream.previous_key, "b");
+    EXPECT_EQ(config.options.jetstream.cipher, StoreCipher::kAes);
+    EXPECT_EQ(Validate(config) + MissingFeatures(config), "");
+    EXPECT_TRUE(config.ignored.empty());
+  }
+}
+
+TEST(ReadConfig, RefusesAPreviousKeyWithoutAKeyAndATpm) {
+  EXPECT_EQ(Validate(ReadText("jetstream { prev_key: a }").config),
+            "jetstream prev_key requires key: name the key that replaces it");
+  EXPECT_NE(MissingFeatures(ReadText("jetstream { tpm { keys_file: a } }").config), "");
+}
+
+TEST(ReadConfig, QuotesNoLineWithAnEncryptionKey) {
+  for (const std::string name : {"key", "ek", "prev_ek"}) {
+    const std::string text = ReadText("jetstream { " + name + ": canary, x: 1 }").problems.text();
+    EXPECT_NE(text, "");
+    EXPECT_EQ(text.find("canary"), text.npos) << text;
+  }
+}
+
+TEST(ReadConfig, TakesOneToSixteenStreamShards) {
+  Config config = ReadText("jetstream { shards: 16 }").config;
+  EXPECT_EQ(config.options.jetstream.shards, 16U);
+  for (const std::string count : {"0", "17", "-1", "4294967297"}) {
+    EXPECT_TRUE(LinesOf("jetstream { shards: " + count + " }").ends_with("must be 1 to 16\n"));
+  }
+  config.options.jetstream.shards = 0;  // as a program that embeds the server can
+  EXPECT_EQ(Validate(config), "jetstream shards must be 1 to 16");
+}
+
 TEST(ReadConfig, FillsTheOptions) {
   const Options options = ReadText(R"(
 listen: "127.0.0.1:4333"

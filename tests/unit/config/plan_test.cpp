@@ -38,6 +38,19 @@ TEST(Plan, TellsOfTheTimeToLogInAsTheReferenceDoes) {
   EXPECT_EQ(plan.changes[0].line, "Reloaded: authorization timeout = 1.5");
 }
 
+TEST(Plan, RefusesAnotherEncryptionKeyWithoutShowingIt) {
+  Options running;
+  running.jetstream = {.enabled = true, .key = "canary1"};
+  Options wanted = running;
+  wanted.jetstream.key = "canary2";
+  EXPECT_EQ(Compare(running, wanted).Refusal(),
+            "config reload not supported for JetStreamKey: old=[REDACTED], new=[REDACTED]");
+  wanted.jetstream = {.enabled = true, .key = "canary1", .previous_key = "canary2"};
+  EXPECT_EQ(Compare(running, wanted).Refusal(),
+            "config reload not supported for JetStreamOldKey: old=, new=[REDACTED]");
+  for (const auto& [key, text] : Describe(wanted)) EXPECT_EQ(text.find("canary"), text.npos) << key;
+}
+
 TEST(Plan, TellsOfSecretsOnlyThatTheyHaveChanged) {
   Options wanted;
   wanted.access = {.user = "u", .password = "canary", .token = "canary"};
