@@ -2,9 +2,9 @@
 //
 // Compared, on messages as a route carries them: a flush compressed and not, and read back, for
 // flushes of 1 KiB, 16 KiB and 1 MiB; our decoder of blocks against Snappy's on the same blocks;
-// the checksum by instruction and by table. Bytes are those before compression. Minds change: if
+// the checksum of records and of a block. Bytes are those before compression. Minds change: if
 // our decoder were slower than Snappy's by more than a third, blocks without repeats should go to
-// Snappy's. The checksum is in three lanes since a single one took a quarter of a read.
+// Snappy's.
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -119,13 +119,13 @@ void BlockBySnappys(benchmark::State& state) {
 }
 BENCHMARK(BlockBySnappys);
 
-void Checksum(benchmark::State& state, uint32_t (*extend)(uint32_t, std::string_view)) {
+void Checksum(benchmark::State& state) {
   const std::string data = Messages(kBlockBytes);
-  for ([[maybe_unused]] auto _ : state) benchmark::DoNotOptimize(extend(0, data));
-  Processed(state, kBlockBytes);
+  const std::string_view part = std::string_view(data).substr(0, state.range(0));
+  for ([[maybe_unused]] auto _ : state) benchmark::DoNotOptimize(ExtendCrc32c(0, part));
+  Processed(state, part.size());
 }
-BENCHMARK_CAPTURE(Checksum, Best, ExtendCrc32c);
-BENCHMARK_CAPTURE(Checksum, ByTable, ExtendCrc32cByTable);
+BENCHMARK(Checksum)->Arg(30)->Arg(200)->Arg(kBlockBytes);
 
 }  // namespace
 }  // namespace martlet::s2

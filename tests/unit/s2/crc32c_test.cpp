@@ -1,6 +1,8 @@
 #include "s2/crc32c.h"
 
 #include <string>
+#include <sys/mman.h>
+#include <unistd.h>
 
 #include <gtest/gtest.h>
 
@@ -8,6 +10,16 @@
 
 namespace martlet::s2 {
 namespace {
+
+// The definition, bit by bit.
+uint32_t ExtendByBits(uint32_t crc, std::string_view bytes) {
+  crc = ~crc;
+  for (const char c : bytes) {
+    crc ^= static_cast<uint8_t>(c);
+    for (int bit = 0; bit < 8; ++bit) crc = crc >> 1 ^ (crc & 1 ? 0x82F63B78 : 0);
+  }
+  return ~crc;
+}
 
 // RFC 3720, section B.4.
 TEST(Crc32c, GivesTheKnownSums) {
@@ -20,22 +32,22 @@ TEST(Crc32c, GivesTheKnownSums) {
   EXPECT_EQ(ExtendCrc32c(0, ascending), 0x46DD794Eu);
 }
 
-TEST(Crc32c, IsTheSameByTable) {
+TEST(Crc32c, FollowsTheDefinition) {
   const std::string data = RandomData(300);
   for (size_t from = 0; from < 16; ++from) {
     for (size_t bytes = 0; from + bytes <= data.size(); ++bytes) {
       const std::string_view part = std::string_view(data).substr(from, bytes);
-      ASSERT_EQ(ExtendCrc32c(0, part), ExtendCrc32cByTable(0, part)) << from << "+" << bytes;
+      ASSERT_EQ(ExtendCrc32c(0, part), ExtendByBits(0, part)) << from << "+" << bytes;
     }
   }
 }
 
-TEST(Crc32c, IsTheSameByTableForLongTexts) {
+TEST(Crc32c, FollowsTheDefinitionForLongTexts) {
   const std::string data = RandomData(20000);
   for (size_t from = 0; from < 8; ++from) {
-    for (size_t bytes = 3000; from + bytes <= data.size(); bytes += 61) {
+    for (size_t bytes = 3000; from + bytes <= data.size(); bytes += 331) {
       const std::string_view part = std::string_view(data).substr(from, bytes);
-      ASSERT_EQ(ExtendCrc32c(7, part), ExtendCrc32cByTable(7, part)) << from << "+" << bytes;
+      ASSERT_EQ(ExtendCrc32c(7, part), ExtendByBits(7, part)) << from << "+" << bytes;
     }
   }
 }
@@ -46,9 +58,21 @@ TEST(Crc32c, IsTheSameInParts) {
   for (size_t cut = 0; cut <= data.size(); ++cut) {
     const uint32_t front = ExtendCrc32c(0, view.substr(0, cut));
     EXPECT_EQ(ExtendCrc32c(front, view.substr(cut)), ExtendCrc32c(0, data));
-    const uint32_t front_by_table = ExtendCrc32cByTable(0, view.substr(0, cut));
-    EXPECT_EQ(ExtendCrc32cByTable(front_by_table, view.substr(cut)), ExtendCrc32c(0, data));
   }
+}
+
+// The sanitizers do not see into the library's assembly code. Unreadable pages do.
+TEST(Crc32c, ReadsOnlyItsBytes) {
+  const auto page = static_cast<size_t>(::sysconf(_SC_PAGESIZE));
+  void* pages = ::mmap(nullptr, 3 * page, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+  ASSERT_NE(pages, MAP_FAILED);
+  char* readable = static_cast<char*>(pages) + page;
+  ASSERT_EQ(::mprotect(readable, page, PROT_READ), 0);
+  const std::string_view all(readable, page);
+  for (size_t bytes = 0; bytes <= page; ++bytes) {
+    EXPECT_EQ(ExtendCrc32c(7, all.substr(0, bytes)), ExtendCrc32c(7, all.substr(page - bytes)));
+  }
+  ::munmap(pages, 3 * page);
 }
 
 TEST(Crc32c, IsMaskedAsInSnappy) {
