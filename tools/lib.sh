@@ -8,12 +8,12 @@ ROOT=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 # folder serves `tools/run` and `tools/test`.
 # shellcheck disable=SC2034  # used by the scripts that source this file
 BUILD_PACKAGES=(ccache curl g++ meson ninja-build pkg-config python3 python3-cryptography python3-pytest
-  libabsl-dev libbenchmark-dev libcli11-dev libcrypt-dev libgmock-dev libgtest-dev libmimalloc-dev libsnappy-dev
-  libmnl-dev libssl-dev liburing-dev rapidjson-dev zlib1g-dev)
+  libabsl-dev libbenchmark-dev libboost-context-dev libcli11-dev libcrypt-dev libgmock-dev libgtest-dev libisal-dev
+  libmimalloc-dev libmnl-dev libsnappy-dev libssl-dev liburing-dev rapidjson-dev zlib1g-dev)
 BUILD_COMMANDS=(c++ meson ninja pkg-config python3)
 # The libraries on any distribution: modules of pkg-config, or headers where some distributions have no module.
-BUILD_LIBRARIES=(absl_flat_hash_map absl_statusor absl_time CLI11 crypt.h libmnl 'liburing >= 2.3' mimalloc.h
-  'openssl >= 3.0' RapidJSON snappy zlib)
+BUILD_LIBRARIES=(absl_flat_hash_map absl_statusor absl_time boost/context/detail/fcontext.hpp CLI11 crypt.h libisal
+  libmnl 'liburing >= 2.3' mimalloc.h 'openssl >= 3.0' RapidJSON snappy zlib)
 TEST_LIBRARIES=(benchmark gmock gtest)
 
 # python_for_tests: the python3 that has pytest and cryptography. Debian's packages are its own interpreter's
@@ -97,7 +97,7 @@ missing_libraries() {
   for name in "$@"; do
     # shellcheck disable=SC2086  # these variables hold several words
     case $name in
-      *.h) ${CXX:-c++} ${CPPFLAGS:-} ${CXXFLAGS:-} -E -x c++ - <<<"#include <$name>" &>/dev/null ;;
+      *.h | *.hpp) ${CXX:-c++} ${CPPFLAGS:-} ${CXXFLAGS:-} -E -x c++ - <<<"#include <$name>" &>/dev/null ;;
       *) pkg-config --exists "$name" ;;
     esac || printf '  %s\n' "$name"
   done

@@ -60,7 +60,8 @@ def listed(name):
 def test_lists_of_dependencies_agree():
     meson = "".join(path.read_text() for path in [ROOT / "meson.build", *ROOT.glob("src/**/meson.build")])
     used = set(re.findall(r"\b(?:dependency|find_library)\('([^']+)'", meson)) - {"threads"}
-    assert used == {name.split()[0].removesuffix(".h") for name in listed("BUILD_LIBRARIES")}
+    assert used == {re.sub(r"boost/(\w+)/.*", r"boost_\1", name.split()[0].removesuffix(".h"))
+                    for name in listed("BUILD_LIBRARIES")}
     source = (ROOT / "tools/packaging/debian/control.in").read_text().split("\n\n")[0]
     for_tests = {f"lib{name}-dev" for name in listed("TEST_LIBRARIES")}
     assert set(re.findall(r"\S+-dev", source)) | for_tests == {
