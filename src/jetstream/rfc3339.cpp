@@ -1,70 +1,48 @@
 #include "jetstream/rfc3339.h"
 
-#include <charconv>
-#include <ctime>
-#include <limits>
+#include <algorithm>
+#include <string>
+
+#include <absl/time/time.h>
 
 #include "base/go_text.h"
 
 namespace martlet::jetstream {
 namespace {
 
-// So many digits and, unless it is 0, the character behind them.
-bool Take(std::string_view& text, size_t digits, char behind, int& out) {
-  if (text.size() < digits + (behind == 0 ? 0 : 1)) return false;
-  for (size_t i = 0; i < digits; ++i) {
-    if (!base::IsDigit(text[i])) return false;
-  }
-  std::from_chars(text.data(), text.data() + digits, out);
-  text.remove_prefix(digits);
-  if (behind == 0) return true;
-  if (text.front() != behind) return false;
-  text.remove_prefix(1);
-  return true;
+// In `form`, a 0 stands for any digit.
+bool HasForm(std::string_view text, std::string_view form) {
+  return std::ranges::equal(text, form, [](char c, char wanted) {
+    return wanted == '0' ? base::IsDigit(c) : c == wanted;
+  });
+}
+
+// Abseil's own offsets end at 23:59, and Go's at 24:60.
+std::optional<absl::Duration> ZoneOffset(std::string_view zone) {
+  if (zone == "Z") return absl::ZeroDuration();
+  if (!HasForm(zone, "+00:00") && !HasForm(zone, "-00:00")) return std::nullopt;
+  const auto number = [zone](size_t at) { return 10 * (zone[at] - '0') + (zone[at + 1] - '0'); };
+  if (number(1) > 24 || number(4) > 60) return std::nullopt;
+  const absl::Duration offset = absl::Hours(number(1)) + absl::Minutes(number(4));
+  return zone.front() == '+' ? offset : -offset;
 }
 
 }  // namespace
 
 std::optional<int64_t> ParseTime(std::string_view text) {
-  tm parts = {};
-  if (!Take(text, 4, '-', parts.tm_year) || !Take(text, 2, '-', parts.tm_mon) ||
-      !Take(text, 2, 'T', parts.tm_mday) || !Take(text, 2, ':', parts.tm_hour) ||
-      !Take(text, 2, ':', parts.tm_min) || !Take(text, 2, 0, parts.tm_sec)) {
+  // Unlike Go, Abseil accepts blanks, other widths, a leap second and "infinite-future".
+  constexpr std::string_view kForm = "0000-00-00T00:00:00";
+  constexpr size_t kSecondsAt = kForm.size() - 2;
+  if (!HasForm(text.substr(0, kForm.size()), kForm) || text[kSecondsAt] > '5') return std::nullopt;
+  const size_t zone_at = text.find_first_not_of(".0123456789", kForm.size());
+  if (zone_at == text.npos) return std::nullopt;
+  const std::optional<absl::Duration> offset = ZoneOffset(text.substr(zone_at));
+  absl::Time time;
+  const std::string local(text.substr(0, zone_at));
+  if (!offset || !absl::ParseTime("%Y-%m-%dT%H:%M:%E*S", local, &time, nullptr)) {
     return std::nullopt;
   }
-  if (parts.tm_mon < 1 || parts.tm_mon > 12 || parts.tm_mday < 1 || parts.tm_mday > 31 ||
-      parts.tm_hour > 23 || parts.tm_min > 59 || parts.tm_sec > 59) {
-    return std::nullopt;
-  }
-  parts.tm_year -= 1900;
-  parts.tm_mon -= 1;
-  int64_t fraction_ns = 0;
-  if (text.starts_with('.')) {
-    text.remove_prefix(1);
-    int64_t unit = 100'000'000;
-    if (text.empty() || !base::IsDigit(text.front())) return std::nullopt;
-    for (; !text.empty() && base::IsDigit(text.front()); text.remove_prefix(1), unit /= 10) {
-      fraction_ns += (text.front() - '0') * unit;
-    }
-  }
-  int64_t offset_seconds = 0;
-  if (text != "Z") {
-    if (text.empty() || (text.front() != '+' && text.front() != '-')) return std::nullopt;
-    const int sign = text.front() == '+' ? 1 : -1;
-    text.remove_prefix(1);
-    int hours = 0;
-    int minutes = 0;
-    if (!Take(text, 2, ':', hours) || !Take(text, 2, 0, minutes) || !text.empty()) {
-      return std::nullopt;
-    }
-    offset_seconds = int64_t{sign} * (int64_t{hours} * 60 + minutes) * 60;
-  }
-  const int64_t seconds = ::timegm(&parts) - offset_seconds;
-  constexpr int64_t kSecond = 1'000'000'000;
-  using Limits = std::numeric_limits<int64_t>;
-  if (seconds >= Limits::max() / kSecond) return Limits::max();
-  if (seconds <= Limits::min() / kSecond) return Limits::min();
-  return seconds * kSecond + fraction_ns;
+  return absl::ToUnixNanos(time - *offset);  // saturates
 }
 
 }  // namespace martlet::jetstream

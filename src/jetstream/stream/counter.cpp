@@ -2,10 +2,15 @@
 
 #include <algorithm>
 #include <map>
+#include <memory>
 #include <utility>
 #include <vector>
 
+#include <openssl/bn.h>
+#include <openssl/crypto.h>
+
 #include "base/ascii.h"
+#include "base/check.h"
 #include "base/go_text.h"
 #include "jetstream/fields.h"
 #include "jetstream/headers.h"
@@ -40,19 +45,50 @@ std::string Normal(bool negative, std::string_view digits) {
   return (negative ? "-" : "") + std::string(digits);
 }
 
-// `sign` 1 adds and -1 subtracts `small`, which has no more digits than `large` and is not greater
-// when it is subtracted.
-std::string Combine(std::string_view large, std::string_view small, int sign) {
-  std::string sum(large.size() + 1, '0');
-  int carry = 0;
-  for (size_t i = 0; i < large.size(); ++i) {
-    const int other = i < small.size() ? small[small.size() - 1 - i] - '0' : 0;
-    const int digit = large[large.size() - 1 - i] - '0' + sign * other + carry;
-    carry = digit > 9 ? 1 : digit < 0 ? -1 : 0;
-    sum[sum.size() - 1 - i] = static_cast<char>('0' + digit - 10 * carry);
+using BigNumber = std::unique_ptr<BIGNUM, decltype(&::BN_free)>;
+
+BigNumber FromDecimal(const std::string& digits) {
+  BIGNUM* number = nullptr;
+  CHECK(::BN_dec2bn(&number, digits.c_str()) != 0);
+  return {number, &::BN_free};
+}
+
+std::string ToDecimal(const BIGNUM& number) {
+  char* text = ::BN_bn2dec(&number);
+  CHECK(text != nullptr);
+  std::string digits = text;
+  OPENSSL_free(text);
+  return digits;
+}
+
+// Removes the last `count` digits, or all that there are, and returns them.
+std::string TakeLast(std::string_view& digits, size_t count) {
+  const size_t rest = digits.size() - std::min(count, digits.size());
+  return std::string(std::exchange(digits, digits.substr(0, rest)).substr(rest));
+}
+
+// Adds or subtracts `small`, which has no more digits than `large` and is not greater when it is
+// subtracted.
+//
+// Conversions from and to decimal take quadratic time, many seconds for a number that fills a
+// message. So long numbers are combined in pieces.
+std::string Combine(std::string_view large, std::string_view small, bool subtract) {
+  constexpr size_t kPieceDigits = 256;
+  std::string result(large.size() + 1, '0');
+  bool carry = false;  // when subtracting, a borrow
+  while (!large.empty()) {
+    const std::string piece = TakeLast(large, kPieceDigits);
+    // A leading 2 keeps the piece positive and its width fixed. It changes if there is a carry.
+    const BigNumber sum = FromDecimal("2" + piece);
+    const BigNumber other = FromDecimal("0" + TakeLast(small, kPieceDigits));
+    CHECK(::BN_add_word(other.get(), carry ? 1 : 0) == 1);
+    CHECK((subtract ? ::BN_sub : ::BN_add)(sum.get(), sum.get(), other.get()) == 1);
+    const std::string digits = ToDecimal(*sum);
+    carry = digits.front() != '2';
+    digits.copy(result.data() + large.size() + 1, piece.size(), 1);
   }
-  sum[0] = static_cast<char>('0' + carry);
-  return sum;
+  if (carry) result.front() = '1';
+  return result;
 }
 
 bool ReadSources(std::string_view text, CounterSources& sources) {
@@ -113,7 +149,7 @@ std::string AddIntegers(std::string_view a, std::string_view b) {
     std::swap(large, small);
     negative = IsNegative(b);
   }
-  return Normal(negative, Combine(large, small, IsNegative(a) == IsNegative(b) ? 1 : -1));
+  return Normal(negative, Combine(large, small, IsNegative(a) != IsNegative(b)));
 }
 
 std::string TotalOf(std::string_view body) {
