@@ -35,11 +35,13 @@ Setup SetupOf(const Options& options, const Cpus& affinity, Tree& tree) {
               .realtime_priority = tuning.realtime_priority,
               .max_connections = std::clamp<int64_t>(options.max_connections, 0, INT32_MAX)};
   if (!setup.placed) {
-    constexpr size_t kShardsMax = 64;
+    constexpr size_t kShardsMax = 64;  // together with those that run streams
+    const size_t for_streams = options.jetstream.enabled ? options.jetstream.shards : 0;
+    const size_t most = kShardsMax - std::min(for_streams, kShardsMax - 1);
     Cpus free = Without(affinity, tuning.control_cpus);
     if (free.empty()) free = affinity;
     const size_t shards = options.shards > 0 ? static_cast<size_t>(options.shards) : free.size();
-    for (size_t i = 0; i < std::min(shards, kShardsMax); ++i)
+    for (size_t i = 0; i < std::min(shards, most); ++i)
       setup.shard_cpus.push_back(free[i % free.size()]);
   }
   if (setup.control_cpus.empty()) {

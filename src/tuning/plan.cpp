@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "subject/filter.h"
+#include "config/tuning_keys.h"
 
 namespace martlet::tuning {
 namespace {
@@ -23,8 +23,13 @@ Cpus GivenOrRest(const Cpus& given, const Cpus& other, const Cpus& all) {
 
 unsigned ShardCount(const Options& options, size_t cpus) {
   const size_t wanted = options.shards > 0 ? static_cast<size_t>(options.shards) : cpus;
-  const size_t most = subject::kShardsMax - (options.jetstream.enabled ? 1 : 0);
-  return static_cast<unsigned>(std::clamp<size_t>(wanted, 1, most));
+  return static_cast<unsigned>(std::clamp<size_t>(wanted, 1, config::OpenShardsMax(options)));
+}
+
+void StopSpinning(const char* why, Plan& plan) {
+  if (plan.profile.spin == shard::SpinMode::kNever) return;
+  plan.profile.spin = shard::SpinMode::kNever;
+  plan.profile.why = why;
 }
 
 void PlanBusyPoll(const TuningOptions& wanted, const Machine& machine, const std::string& crowded,
@@ -78,18 +83,20 @@ Plan MakePlan(const Options& options, const Machine& machine) {
     }
     plan.seats.push_back({.cpu = cpu, .allowed = std::move(allowed), .fixed = fixed});
   }
-  if (options.jetstream.enabled) {
-    plan.seats.push_back(
-        {.cpu = for_control[plan.shards % for_control.size()], .allowed = for_control});
+  // Counting on from the other shards takes first the CPUs that those have left.
+  const unsigned stream_shards = config::StreamShards(options);
+  for (unsigned id = plan.shards; id < plan.shards + stream_shards; ++id) {
+    plan.seats.push_back({.cpu = for_control[id % for_control.size()], .allowed = for_control});
   }
 
-  // JetStream's shard competes with the others unless it has CPUs apart from theirs.
+  // Stream shards compete with the others unless they have CPUs apart from theirs.
   const auto rivals = control_only > 0 ? plan.shards : static_cast<unsigned>(plan.seats.size());
   const shard::CpuShare share = {.cpus = for_shards.size(), .quota = machine.cpu_quota};
   plan.profile = shard::TuningOf(options.profile, rivals, share);
-  if (wanted.realtime_priority != 0 && plan.profile.spin != shard::SpinMode::kNever) {
-    plan.profile.spin = shard::SpinMode::kNever;
-    plan.profile.why = "realtime_priority is set";
+  if (wanted.realtime_priority != 0) StopSpinning("realtime_priority is set", plan);
+  // All shards spin alike, and stream shards that share a CPU would hold each other up.
+  if (control_only > 0 && control_only < stream_shards) {
+    StopSpinning("jetstream.shards exceeds the number of control_cpus", plan);
   }
   PlanBusyPoll(wanted, machine, shard::SharedCpus(rivals, share), plan);
   return plan;

@@ -23,7 +23,7 @@ struct Refusal {
 
 struct Plan {
   unsigned shards = 0;             // that take connections
-  std::vector<shard::Seat> seats;  // of these, and then of JetStream's shard if there is one
+  std::vector<shard::Seat> seats;  // of these, and then of those that run streams
   std::vector<int> control_cpus;   // of all threads without connections; empty: as at start
   size_t cpus = 0;                 // the number that all threads together may use
   shard::Tuning profile;

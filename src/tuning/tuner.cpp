@@ -35,7 +35,7 @@ Tuner::Tuner(const Options& options)
       answers_(plan_.seats.size()) {}
 
 io::LoopOptions Tuner::EnterShard(unsigned id) {
-  if (id >= plan_.shards) return {.backend = backend_};  // JetStream stays on the control CPUs
+  if (id >= plan_.shards) return {.backend = backend_};  // stream shards stay on the control CPUs
   Answers& answers = answers_[id];
   const int pin_error = base::PinThisThread(plan_.seats[id].cpu);
   if (plan_.seats[id].fixed) answers.shard_cpus_error = pin_error;

@@ -37,6 +37,37 @@ TEST(Plan, JetStreamStopsSpinningOnlyIfItSharesTheCpusOfShards) {
   EXPECT_EQ(plan.seats.back().allowed, Cpus{0});
 }
 
+TEST(Plan, StreamShardsTakeFirstTheCpusThatOthersLeave) {
+  const Plan plan =
+      MakePlan({.jetstream = {.enabled = true, .shards = 3}, .shards = 2}, FourCpus());
+  Cpus cpus;
+  for (const shard::Seat& seat : plan.seats) cpus.push_back(seat.cpu);
+  EXPECT_EQ(cpus, (Cpus{0, 1, 2, 3, 0}));
+  EXPECT_EQ(plan.ShardCpus(), (Cpus{0, 1}));
+  EXPECT_EQ(plan.profile.spin, SpinMode::kNever);
+  EXPECT_EQ(MakePlan({.jetstream = {.shards = 3}, .shards = 2}, FourCpus()).seats.size(), 2U);
+}
+
+TEST(Plan, StreamShardsSpreadOverTheControlCpusAndSpinOnlyWithOneEach) {
+  Options options = {.jetstream = {.enabled = true, .shards = 2}};
+  options.tuning.shard_cpus = {1, 2};
+  const Plan plan = MakePlan(options, FourCpus());
+  ASSERT_EQ(plan.seats.size(), 4U);
+  EXPECT_EQ((Cpus{plan.seats[2].cpu, plan.seats[3].cpu}), (Cpus{0, 3}));
+  EXPECT_EQ(plan.seats[3].allowed, (Cpus{0, 3}));
+  EXPECT_FALSE(plan.seats[3].fixed);
+  EXPECT_EQ(plan.profile.spin, SpinMode::kAdaptive);
+  options.jetstream.shards = 3;
+  EXPECT_EQ(MakePlan(options, FourCpus()).profile.spin, SpinMode::kNever);
+}
+
+TEST(Plan, StreamShardsCountTowardsTheLimitOfShards) {
+  const Plan plan =
+      MakePlan({.jetstream = {.enabled = true, .shards = 16}, .shards = 64}, FourCpus());
+  EXPECT_EQ(plan.shards, 48U);
+  EXPECT_EQ(plan.seats.size(), 64U);
+}
+
 TEST(Plan, AShardThatLeavesItsCpuStaysInItsNode) {
   Machine machine = FourCpus();
   machine.nodes = {{0, {0, 2}}, {1, {1, 3}}};
