@@ -10,6 +10,7 @@ import shlex
 import pytest
 
 import server_process
+import store_variation
 
 
 def pytest_addoption(parser):
@@ -32,6 +33,11 @@ def pytest_addoption(parser):
                      help="a client or a server that is not here is a failure (for CI)")
     parser.addoption("--full", action="store_true", help="the sizes and counts of the suite `long`")
     parser.addoption("--part", default="1/1", metavar="I/N", help="every Nth test, beginning with the Ith")
+    store_variation.add_options(parser.addoption)
+
+
+def pytest_configure(config):
+    store_variation.choose(config.option.stream_shards, config.option.store_key)
 
 
 @pytest.hookimpl(trylast=True)  # after -k and -m

@@ -18,6 +18,8 @@ import tempfile
 import threading
 import time
 
+import store_variation
+
 # For whatever must happen at some time. Nothing is judged by it: a machine may stand still for a while.
 PATIENCE_SECONDS = 30.0
 PORTS_PER_PROCESS = 400
@@ -127,8 +129,9 @@ class Server:
         self.command = list(command)
         own = ["-a", "127.0.0.1", "-p", str(port), "--ports_file_dir", self.dir]
         self.args = [] if port is None else own
-        if config is not None:
-            self.configure(config)
+        self.words = [str(word) for word in [*command, *extra]]
+        if store_variation.vary(config, self.words) is not None:
+            self.configure(config or "")
             self.args += ["-c", self.config_path]
         self.args += [str(word).replace("{dir}", self.dir) for word in extra]
         self.port = port if port and port > 0 else None
@@ -142,6 +145,7 @@ class Server:
 
     def configure(self, text):
         """The configuration file, all of it at once, as an editor does."""
+        text = store_variation.vary(text, self.words)
         with open(self.config_path + ".new", "w", encoding="utf-8") as file:
             file.write(text.replace("{dir}", self.dir) + "\n")
         os.rename(self.config_path + ".new", self.config_path)

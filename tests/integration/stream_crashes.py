@@ -4,7 +4,8 @@
     stream_crashes.py --server build/martlet-server [--seconds 3600] [--forget build/tests/integration/forgetful-disk]
 
 Every second or so the server is killed. With --forget its files are in a file system that then forgets what was not
-synced, as a machine does that loses its power; that needs /dev/fuse. The rules:
+synced, as a machine does that loses its power; that needs /dev/fuse. With --stream-shards there are as many
+streams as shards. The rules:
 
 - What was acknowledged is in the stream, once, under the sequence number that was told.
 - A number never stands for another message, nor does one vanish that a consumer has seen.
@@ -25,6 +26,8 @@ import time
 from harness import PATIENCE_SECONDS, Server, expect_delivery, free_port, wait_for
 from server_process import WrongDelivery, fatal
 from test_jetstream import Asker
+
+import store_variation  # isort: skip  (found by harness)
 
 GONE = (EOFError, ConnectionError, TimeoutError, AssertionError)
 PUBLISHERS = 3
@@ -81,8 +84,8 @@ class Worker(threading.Thread):
 class Publisher(Worker):
     """Numbered messages, some at a time; notes the sequence numbers of those that are acknowledged."""
 
-    def __init__(self, port, name, rush):
-        self.rush = rush
+    def __init__(self, port, stream, name, rush):
+        self.stream, self.rush = stream.encode(), rush
         self.name_of_it, self.sent, self.acknowledged = name, 0, {}
         super().__init__(port)
 
@@ -91,7 +94,8 @@ class Publisher(Worker):
         batch = range(self.sent, self.sent + random.choice((1, 10, 60)))
         self.sent = batch.stop
         texts = [f"{self.name_of_it} {number} " + "x" * random.choice((0, 100, 3000)) for number in batch]
-        client.send(b"".join(b"PUB S.%d %b %d\r\n%b\r\n" % (self.name_of_it, client.answers, len(text), text.encode())
+        client.send(b"".join(b"PUB %b.%d %b %d\r\n%b\r\n"
+                             % (self.stream, self.name_of_it, client.answers, len(text), text.encode())
                              for text in texts))
         for text in texts:
             answer = client.answer()
@@ -104,12 +108,14 @@ class Publisher(Worker):
 class Consumer(Worker):
     """Acknowledges most messages, and asks for a confirmation."""
 
-    def __init__(self, port):
+    def __init__(self, port, stream):
+        self.stream = stream.encode()
         self.seen, self.asked, self.confirmed = {}, set(), set()
         super().__init__(port)
 
     def work(self, client):
-        client.send(b'SUB worked.on 2\r\nPUB $JS.API.CONSUMER.MSG.NEXT.S.c worked.on 34\r\n{"batch":50,"expires":200000000  }\r\n')
+        client.send(b'SUB worked.%b 2\r\nPUB $JS.API.CONSUMER.MSG.NEXT.%b.c worked.%b 34\r\n'
+                    b'{"batch":50,"expires":200000000  }\r\n' % ((self.stream,) * 3))
         unconfirmed = collections.deque()
         left = 50
         while left > 0 or unconfirmed:
@@ -132,15 +138,17 @@ class Consumer(Worker):
         client.send(b"UNSUB 2\r\n")
 
 
-def read_all(port):
+def read_all(port, stream):
     """All messages of the stream: sequence to text."""
     messages = {}
     with Asker(port) as client:
-        state = client.ask("$JS.API.STREAM.INFO.S")["state"]
-        client.ask("$JS.API.CONSUMER.CREATE.S.all", {"stream_name": "S", "config": {"name": "all", "ack_policy": "none"}})
+        state = client.ask(f"$JS.API.STREAM.INFO.{stream}")["state"]
+        client.ask(f"$JS.API.CONSUMER.CREATE.{stream}.all",
+                   {"stream_name": stream, "config": {"name": "all", "ack_policy": "none"}})
         client.send(b"SUB pulled 2\r\n")
         while len(messages) < state["messages"]:
-            client.send(b'PUB $JS.API.CONSUMER.MSG.NEXT.S.all pulled 29\r\n{"batch":500,"no_wait":true }\r\n')
+            client.send(b'PUB $JS.API.CONSUMER.MSG.NEXT.%b.all pulled 29\r\n{"batch":500,"no_wait":true }\r\n'
+                        % stream.encode())
             for _ in range(min(500, state["messages"] - len(messages))):
                 message = next_message(client)
                 expect_delivery(message.status is None, f"{message.status} after {len(messages)} messages")
@@ -162,15 +170,41 @@ def check(publishers, consumer, messages):
         last[name] = int(number)
 
 
-def play_round(server, cut_power, seconds, full):
-    """One stream, from its creation to its end. Returns what happened."""
-    with Asker(server.port) as client:
-        client.make_stream()
-        assert "name" in client.ask("$JS.API.CONSUMER.CREATE.S.c", {"stream_name": "S", "config": {
-            "durable_name": "c", "ack_policy": "explicit", "ack_wait": 10**9, "max_ack_pending": 5000}})
+class Stream:
+    """A stream with its clients, from its creation to its end."""
+
+    def __init__(self, port, name, publishers, rush):
+        self.port, self.name = port, name
+        with Asker(port) as client:
+            client.make_stream(name)
+            assert "name" in client.ask(f"$JS.API.CONSUMER.CREATE.{name}.c", {"stream_name": name, "config": {
+                "durable_name": "c", "ack_policy": "explicit", "ack_wait": 10**9, "max_ack_pending": 5000}})
+        self.publishers = [Publisher(port, name, number, rush) for number in range(publishers)]
+        self.consumer = Consumer(port, name)
+
+    def all_done(self):
+        with Asker(self.port) as client:
+            info = client.ask(f"$JS.API.CONSUMER.INFO.{self.name}.c")
+            return self.consumer.failure or info["num_pending"] + info["num_ack_pending"] == 0
+
+    def check_and_delete(self):
+        messages = read_all(self.port, self.name)
+        wait_for(self.all_done, "the delivery of all messages", 4 * PATIENCE_SECONDS)
+        self.consumer.stop()
+        # An acknowledgement may have been stored whose confirmation was lost.
+        missing = messages.keys() - self.consumer.asked
+        expect_delivery(not missing, f"{len(missing)} messages were never delivered, {sorted(missing)[:5]}")
+        check(self.publishers, self.consumer, messages)
+        with Asker(self.port) as client:
+            assert client.ask(f"$JS.API.STREAM.DELETE.{self.name}")["success"]
+
+
+def play_round(server, cut_power, seconds, full, reshard):
+    """Returns the numbers of crashes and of acknowledged messages."""
     rush = threading.Event()
-    publishers = [Publisher(server.port, name, rush) for name in range(PUBLISHERS)]
-    consumer = Consumer(server.port)
+    shards = store_variation.stream_shards()
+    streams = [Stream(server.port, f"S{number}", max(1, PUBLISHERS // shards), rush) for number in range(shards)]
+    publishers = [publisher for stream in streams for publisher in stream.publishers]
     crashes, end = 0, time.monotonic() + seconds
     while time.monotonic() < end:
         life = random.uniform(0.1, 1.9)
@@ -181,25 +215,15 @@ def play_round(server, cut_power, seconds, full):
         server.kill()
         rush.clear()
         cut_power()
+        if reshard:
+            server.configure(f"jetstream {{ shards: {random.randint(1, shards)} }}")
         server.start()
         crashes += 1
     for publisher in publishers:
         publisher.stop()
-    messages = read_all(server.port)
-
-    def all_done():
-        with Asker(server.port) as client:
-            info = client.ask("$JS.API.CONSUMER.INFO.S.c")
-            return consumer.failure or info["num_pending"] + info["num_ack_pending"] == 0
-    wait_for(all_done, "the delivery of all messages", 4 * PATIENCE_SECONDS)
-    consumer.stop()
-    # An acknowledgement may have been stored whose confirmation was lost.
-    missing = messages.keys() - consumer.asked
-    expect_delivery(not missing, f"{len(missing)} messages were never delivered, {sorted(missing)[:5]}")
-    check(publishers, consumer, messages)
-    with Asker(server.port) as client:
-        assert client.ask("$JS.API.STREAM.DELETE.S")["success"]
-    return crashes, sum(len(publisher.acknowledged) for publisher in publishers), len(messages)
+    for stream in streams:
+        stream.check_and_delete()
+    return crashes, sum(len(publisher.acknowledged) for publisher in publishers)
 
 
 class Forgetful:
@@ -226,7 +250,10 @@ def main():
     parser.add_argument("--forget", metavar="PROGRAM", help="forgetful-disk: power cuts instead of kills")
     parser.add_argument("--full", action="store_true", help="publish at full speed all the time")
     parser.add_argument("--seed", type=int, default=random.randrange(10**6), help="of the moments, as far as they repeat")
+    parser.add_argument("--reshard", action="store_true", help="restart with 1 to --stream-shards shards, at random")
+    store_variation.add_options(parser.add_argument)
     args = parser.parse_args()
+    store_variation.choose(args.stream_shards, args.store_key)
     if args.forget and not (os.access("/dev/fuse", os.W_OK) and shutil.which("fusermount3")):
         print("power cuts need /dev/fuse and fusermount3")
         return 77
@@ -239,7 +266,7 @@ def main():
             end = time.monotonic() + args.seconds
             while time.monotonic() < end:
                 done = play_round(server, disk.cut_power if disk else lambda: None,
-                                  min(ROUND_SECONDS, end - time.monotonic()), args.full)
+                                  min(ROUND_SECONDS, end - time.monotonic()), args.full, args.reshard)
                 crashes, acknowledged = crashes + done[0], acknowledged + done[1]
                 print(f"ok    {crashes} {'power cuts' if disk else 'kills'}, {acknowledged} acknowledged, all there",
                       flush=True)

@@ -24,6 +24,7 @@ from server_pool import ServerPool
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "..", "..", "tools"))
 import probe_io_uring  # noqa: E402  (found by the line above)
+import store_variation  # noqa: E402  (found by verdicts)
 
 HALVES = {"both": slice(None), "even": slice(0, None, 2), "odd": slice(1, None, 2)}
 
@@ -73,7 +74,9 @@ def main():
     parser.add_argument("--pending", action="store_true", help="replay the pending ones instead")
     parser.add_argument("--routed", action="store_true", help="connect to a member without the streams")
     verdicts.add_arguments(parser)
+    store_variation.add_options(parser.add_argument)
     options = parser.parse_args()
+    store_variation.choose(options.stream_shards, options.store_key)
 
     folder = os.path.join(HERE, options.folder)
     everything = transcripts(folder)
