@@ -19,8 +19,9 @@ faulty_relay = executable('faulty-relay', 'faulty_relay.cpp', dependencies: thre
 
 # For power cuts: needs libfuse3-dev and /dev/fuse.
 fuse_dep = dependency('fuse3', required: false)
-if fuse_dep.found() and sanitizer == 'none'
-  forgetful_disk = executable('forgetful-disk', 'forgetful_disk.cpp', dependencies: fuse_dep)
+if fuse_dep.found() and sanitizer in ['none', 'thread']
+  forgetful_disk = executable('forgetful-disk', 'forgetful_disk.cpp', dependencies: fuse_dep,
+    override_options: ['b_sanitize=none'])
 endif
 
 # Of the checker alone, no line of the server's: once is enough.
@@ -155,6 +156,18 @@ if is_variable('martlet_server')
       args: [files('stream_crashes.py'), '--server', martlet_server, '--seconds', '60'],
       suite: 'integration', priority: 1, timeout: 600)
   endif
+
+  # The same crashes with several stream shards, and with encryption.
+  sharded = {'shards': ['--stream-shards', '4']}
+  foreach name, words : {'none': sharded + {'key': ['--store-key']}, 'thread': sharded}.get(sanitizer, {})
+    crashes = [files('stream_crashes.py'), '--server', martlet_server, words]
+    test('stream-crashes-' + name, python3,
+      args: [crashes, '--seconds', '12'], suite: 'integration', priority: 1, timeout: 600)
+    if fuse_dep.found()
+      test('power-cuts-' + name, python3,
+        args: [crashes, '--forget', forgetful_disk, '--seconds', '6'], suite: 'integration', timeout: 600)
+    endif
+  endforeach
 
   test('configuration', python3,
     args: pytest + [files('test_configuration.py')] +

@@ -28,11 +28,15 @@ foreach backend, variation : variations
     args: [replay_security, without_time, '--backends', backend, '--half', variation[2]],
     suite: 'transcripts', timeout: 900)
 
-  # Streams; with a sanitizer once.
+  # Streams; with a sanitizer on one backend.
   streams_here = [replay_streams, '--backends', backend, '--shards', backend == 'io_uring' ? '4' : '1']
   if sanitizer == 'none' or backend == 'io_uring'
     test('transcripts_jetstream_' + backend, python3,
       args: [streams_here, without_time], suite: 'transcripts', timeout: 900)
+  endif
+  if backend == 'io_uring' and sanitizer in ['none', 'thread']
+    test('transcripts_jetstream_shards', python3,
+      args: [streams_here, without_time, '--stream-shards', '4'], suite: 'transcripts', timeout: 900)
   endif
   if sanitizer == 'none'
     test('timing-transcripts-jetstream-' + backend, python3,
