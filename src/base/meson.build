@@ -37,3 +37,8 @@ base_lib = static_library('base',
   dependencies: [precompiled_dep, threads_dep, absl_map_dep, absl_status_dep])
 base_dep = declare_dependency(link_with: base_lib, include_directories: [src_inc, public_inc],
   dependencies: [threads_dep, absl_map_dep, absl_status_dep])
+
+# Apart from the rest, so that only what stores streams links Boost.
+context_dep = cxx.find_library('boost_context', has_headers: 'boost/context/detail/fcontext.hpp')
+fiber_lib = static_library('fiber', 'fiber.cpp', dependencies: [base_dep, context_dep])
+fiber_dep = declare_dependency(link_with: fiber_lib, dependencies: [base_dep, context_dep])

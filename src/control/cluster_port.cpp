@@ -278,9 +278,12 @@ struct ClusterPort::Performer {
   void operator()(cluster::Rename& action) const { port.rename_(action.name); }
   void operator()(cluster::MeshStands&) const { port.mesh_stands_(); }
   void operator()(cluster::LogLine& line) const { port.Write(line); }
-  // JetStream's shard is the one behind those with connections.
+  // The stream shards are the ones behind those with connections.
   void operator()(cluster::PlaceStreams& action) const {
-    port.TellShard(port.shared_.placement.open_shards(), std::move(action));
+    for (unsigned shard = port.shared_.placement.open_shards();
+         shard < port.shared_.interconnect.shards(); ++shard) {
+      port.TellShard(shard, action);
+    }
   }
   void operator()(cluster::RelayStreamRequests& action) const { port.TellShard(0, action); }
   template <class OfLink>

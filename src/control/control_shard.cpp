@@ -201,7 +201,8 @@ void ControlShard::LetClientsIn() {
   notifier_.Send(kServing);
 }
 
-// JetStream's shard is left out: it may wait for its disk while all other traffic flows.
+// The stream shards are left out: they may stop reading for their disk while all other traffic
+// flows.
 void ControlShard::RequestPulses() {
   for (unsigned shard = 0; shard < shared_.placement.open_shards(); ++shard) {
     outbox_.SendPlain(shard, shard::NoticeRecord{RecordKind::kPulse, 0});
@@ -319,7 +320,10 @@ void ControlShard::BeginStop() {
   if (embedder_ != nullptr) embedder_->OnStopping();
   // Whoever waits for messages of a stream hears of it before his connection closes.
   if (shared_.placement.open_shards() < shared_.interconnect.shards()) {
-    outbox_.SendPlain(shared_.placement.open_shards(), shard::NoticeRecord{RecordKind::kStop, 0});
+    for (unsigned shard = shared_.placement.open_shards(); shard < shared_.interconnect.shards();
+         ++shard) {
+      outbox_.SendPlain(shard, shard::NoticeRecord{RecordKind::kStop, 0});
+    }
   } else {
     TellAll(RecordKind::kStop);
   }
@@ -333,7 +337,7 @@ void ControlShard::BeginStop() {
 // What clients have left to say to other servers is with the shards that have the routes now.
 void ControlShard::OnClientsGone() {
   const unsigned open = shared_.placement.open_shards();
-  if (++shards_without_clients_ == 1 && open < shared_.interconnect.shards()) {
+  if (++shards_without_clients_ == shared_.interconnect.shards() - open) {
     for (unsigned shard = 0; shard < open; ++shard) {
       outbox_.SendPlain(shard, shard::NoticeRecord{RecordKind::kStop, 0});
     }

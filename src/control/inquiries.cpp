@@ -9,6 +9,7 @@
 #include "base/cpus.h"
 #include "delivery/work.h"
 #include "shard/control_messages.h"
+#include "shard/open_store.h"
 
 namespace martlet::control {
 namespace {
@@ -137,20 +138,21 @@ void Inquiries::AnswerWithStreams(Asker& asker, const monitor::StreamQuestion& q
 
 monitor::StreamTotals Inquiries::Streams() const {
   if (!jetstream_.enabled) return {};
-  const delivery::StreamStats& stats = shared_.stats[shared_.placement.open_shards()]->streams;
-  return {.memory_bytes = stats.memory_bytes.Get(),
-          .store_bytes = stats.store_bytes.Get(),
-          .reserved_memory_bytes = stats.reserved_memory_bytes.Get(),
-          .reserved_store_bytes = stats.reserved_store_bytes.Get(),
-          .accounts = stats.accounts.Get(),
-          .streams = stats.streams.Get(),
-          .consumers = stats.consumers.Get(),
-          .messages = stats.messages.Get(),
-          .bytes = stats.bytes.Get(),
-          .requests = stats.requests.Get(),
-          .errors = stats.errors.Get(),
-          .disk_error = static_cast<int>(stats.disk_error.Get()),
-          .offline = stats.offline.Get(),
+  const jetstream::Statistics stats = shared_.streams->Count();
+  const auto bytes = [](int64_t number) { return static_cast<uint64_t>(number); };
+  return {.memory_bytes = bytes(stats.usage.memory),
+          .store_bytes = bytes(stats.usage.store),
+          .reserved_memory_bytes = bytes(stats.usage.reserved_memory),
+          .reserved_store_bytes = bytes(stats.usage.reserved_store),
+          .accounts = stats.accounts,
+          .streams = stats.streams,
+          .consumers = stats.consumers,
+          .messages = stats.messages,
+          .bytes = stats.bytes,
+          .requests = stats.requests,
+          .errors = stats.errors,
+          .disk_error = stats.disk_error,
+          .offline = stats.offline,
           .max_memory_bytes = jetstream_.max_memory_bytes,
           .max_store_bytes = jetstream_.max_store_bytes,
           .store_dir = jetstream_.store_dir + "/martlet"};

@@ -22,7 +22,7 @@ bool Delivery::Publish(const Message& message, Recipient* publisher, const Match
   if (match.empty()) return false;
   if (!GoesInOne(message, match)) return PublishOneByOne(message, publisher, match);
   const Source source = {publisher, publisher == nullptr ? 0 : publisher->id(), core_.shard,
-                         UINT64_MAX, publisher == nullptr ? Origin::kServer : Origin::kClient};
+                         UINT64_MAX, publisher == nullptr ? own_origin_ : Origin::kClient};
 
   bool delivered = local_.DeliverPlain(match, message, source);
   const ShardSet others = match.plain_shards & ~Only(core_.shard);

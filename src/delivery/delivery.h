@@ -76,6 +76,9 @@ class Delivery {
   QueueMembers& queue_members() { return members_; }
   PickFence& pick_fence() { return fence_; }
 
+  /// The origin of what Publish() gets without a publisher, from now on.
+  void set_own_origin(Origin origin) { own_origin_ = origin; }
+
  private:
   bool PublishOneByOne(const Message& run, Recipient* publisher, const subject::MatchResult& match);
   bool GoesInOne(const Message& message, const subject::MatchResult& match);
@@ -92,6 +95,7 @@ class Delivery {
   PickFence fence_{core_};
   QueueMembers members_{core_, fence_};
   QueueDelivery queues_{core_, local_, shards_, peers_, members_};
+  Origin own_origin_ = Origin::kServer;
 };
 
 }  // namespace martlet::delivery

@@ -75,20 +75,21 @@ class Interconnect {
   ///             not picked, or its shard knows whom to wait for.
   std::atomic<uint64_t>& picks(unsigned shard) { return flags_[shard].picks; }
 
-  /// JetStream's shard as a set: empty without JetStream. Written before there are connections.
-  uint64_t stream_shard() const { return stream_shard_.load(std::memory_order_relaxed); }
-  void set_stream_shard(unsigned shard) {
-    stream_shard_.store(uint64_t{1} << shard, std::memory_order_relaxed);
+  /// The shards that run streams: none without JetStream. Written before there are connections.
+  uint64_t stream_shards() const { return stream_shards_.load(std::memory_order_relaxed); }
+  void AddStreamShard(unsigned shard) {
+    stream_shards_.fetch_or(uint64_t{1} << shard, std::memory_order_relaxed);
   }
-  /// `shard` has changed the index and cannot say where. True: it has to send a
+
+  /// `shard` has changed the index and cannot say where. True: it has to send `to` a
   /// StreamInterestRecord without a text; false: its last one is still unread. Pairs with
   /// TakeUntoldInterest(), after which the receiver sees every change that sent no record.
-  bool NoteUntoldInterest(unsigned shard) {
+  bool NoteUntoldInterest(unsigned shard, unsigned to) {
     const uint64_t bit = uint64_t{1} << shard;
-    return (untold_interest_.fetch_or(bit, std::memory_order_acq_rel) & bit) == 0;
+    return (flags_[to].untold_interest.fetch_or(bit, std::memory_order_acq_rel) & bit) == 0;
   }
-  void TakeUntoldInterest(unsigned shard) {
-    untold_interest_.fetch_and(~(uint64_t{1} << shard), std::memory_order_acq_rel);
+  void TakeUntoldInterest(unsigned shard, unsigned to) {
+    flags_[to].untold_interest.fetch_and(~(uint64_t{1} << shard), std::memory_order_acq_rel);
   }
 
   /// Whether any filter ever had kCrowd subscriptions or more on this shard. If not, nobody has to
@@ -127,6 +128,7 @@ class Interconnect {
   struct alignas(128) Flag {
     std::atomic<int> sleeping{0};
     alignas(128) std::atomic<uint64_t> picks{0};
+    alignas(128) std::atomic<uint64_t> untold_interest{0};
   };
 
   struct alignas(128) Done {
@@ -143,8 +145,7 @@ class Interconnect {
   std::unique_ptr<Backlog[]> backlogs_;
   alignas(128) std::atomic<uint64_t> interest_listeners_{0};
   std::atomic<uint64_t> crowded_{0};  // a bit for each shard; written once
-  std::atomic<uint64_t> stream_shard_{0};
-  alignas(128) std::atomic<uint64_t> untold_interest_{0};
+  std::atomic<uint64_t> stream_shards_{0};
 };
 
 }  // namespace martlet::delivery

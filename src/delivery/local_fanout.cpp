@@ -82,7 +82,7 @@ bool LocalFanout::DeliverTo(Subscription& subscription, const Message& message,
   Recipient& client = subscription.client();
   if (client.is_service()) [[unlikely]] {
     if (!source.rules().reaches_services) return false;
-    static_cast<ServiceRecipient&>(client).handler().OnMessage(subscription, message);
+    static_cast<ServiceRecipient&>(client).handler().OnMessage(subscription, message, source);
     return true;
   }
   if (!Takes(subscription, message, source)) return false;

@@ -9,21 +9,23 @@ namespace martlet::delivery {
 
 class Recipient;
 
-enum class Origin : uint8_t { kClient, kRoute, kServer, kResponse };
+/// kNotForStreams is kServer for the messages of JetStream that no stream may store.
+enum class Origin : uint8_t { kClient, kRoute, kServer, kResponse, kNotForStreams };
 
 /// Clients receive messages of every origin. The rest depends on it.
 struct OriginRules {
   bool reaches_routes;  // members of queue groups on other servers take part in the draw
-  bool can_be_held;     // its publisher waits while a route has no room
+  bool can_be_held;     // its publisher waits while a route or a stream has no room
   bool reaches_services = true;
 };
 
 /// Source: docs/internals/spec/route-protocol.md section 5.3.
-inline constexpr std::array<OriginRules, 4> kOriginRules = {{
+inline constexpr std::array<OriginRules, 5> kOriginRules = {{
     {.reaches_routes = true, .can_be_held = true},                               // kClient
     {.reaches_routes = false, .can_be_held = false},                             // kRoute
     {.reaches_routes = true, .can_be_held = false},                              // kServer
     {.reaches_routes = false, .can_be_held = false, .reaches_services = false},  // kResponse
+    {.reaches_routes = true, .can_be_held = false},                              // kNotForStreams
 }};
 
 /// The publisher of the message that is being delivered.

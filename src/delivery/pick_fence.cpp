@@ -38,7 +38,7 @@ void PickFence::BeginRound() {
   for (subject::ShardSet left = awaited_; left != 0; left &= left - 1) {
     core_.outbox.SendPlain(static_cast<unsigned>(__builtin_ctzll(left)), request);
   }
-  if ((awaited_ & core_.outbox.interconnect().stream_shard()) != 0) {
+  if ((awaited_ & core_.outbox.interconnect().stream_shards()) != 0) {
     core_.timers.Arm(timer_, kStreamTimeoutMs);
   }
 }

@@ -44,7 +44,7 @@ class PickFence {
  private:
   subject::ShardSet Picking(uint64_t classes) const;
   void BeginRound();
-  void OnTimeout() { awaited_ &= ~core_.outbox.interconnect().stream_shard(); }
+  void OnTimeout() { awaited_ &= ~core_.outbox.interconnect().stream_shards(); }
 
   ShardCore& core_;
   uint64_t round_ = 0;

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string_view>
 
+#include "delivery/origin.h"
 #include "delivery/recipient.h"
 
 namespace martlet::delivery {
@@ -12,7 +13,8 @@ namespace martlet::delivery {
 class MessageHandler {
  public:
   /// A message or a run for `subscription`. The views are borrowed until it returns.
-  virtual void OnMessage(const Subscription& subscription, const Message& message) = 0;
+  virtual void OnMessage(const Subscription& subscription, const Message& message,
+                         const Source& source) = 0;
 
  protected:
   ~MessageHandler() = default;

@@ -46,7 +46,7 @@ void ShardCore::FlushOutbox() {
   const ShardOutbox::Receivers blocked = outbox.blocked_receivers();
   if (!outbox.WatchStreams(timers.now()) && blocked == before) return;
   const ShardOutbox::Receivers stalled =
-      outbox.streams_stalled() ? outbox.interconnect().stream_shard() : 0;
+      outbox.streams_stalled() ? outbox.interconnect().stream_shards() : 0;
   for (const RingWait& wait : std::exchange(waiting_for_rings, {})) {
     if ((wait.receivers & blocked & ~(wait.is_route ? stalled : 0)) != 0) {
       waiting_for_rings.push_back(wait);

@@ -28,7 +28,8 @@ enum class RecordKind : uint8_t {
   kInterest,   // the interest of the sending shard's clients has changed
   kBarrier,    // a client asks whether all of that is known to other servers
   kBarrierDone,
-  kStreamInterest,  // for JetStream's shard: the subscribers of a filter have changed
+  kStreamInterest,  // for a stream shard: the subscribers of a filter have changed
+  kStreamCall,      // the same: another one has left it a call
   // The rest is between the shards and the control shard (shard/control_messages.h).
   kAdopt,
   kListen,

@@ -86,9 +86,14 @@ void ShardOutbox::Defer(unsigned to, const MessageRecord& record) {
 }
 
 void ShardOutbox::TellStreams(subject::AccountId account, std::string_view filter) {
+  for (uint64_t left = interconnect_.stream_shards(); left != 0; left &= left - 1) {
+    const auto to = static_cast<unsigned>(__builtin_ctzll(left));
+    if (to != self_) TellStreams(to, account, filter);
+  }
+}
+
+void ShardOutbox::TellStreams(unsigned to, subject::AccountId account, std::string_view filter) {
   constexpr size_t kFilterBytesMax = 256;
-  if (interconnect_.stream_shard() == 0) return;
-  const auto to = static_cast<unsigned>(__builtin_ctzll(interconnect_.stream_shard()));
   const StreamInterestRecord record = {.shard = static_cast<uint8_t>(self_), .account = account};
   char* const room = waiting_[to].empty() && filter.size() <= kFilterBytesMax
                          ? Prepare(to, sizeof record + filter.size(), 0)
@@ -97,7 +102,7 @@ void ShardOutbox::TellStreams(subject::AccountId account, std::string_view filte
     std::memcpy(room, &record, sizeof record);
     filter.copy(room + sizeof record, filter.size());
     interconnect_.ring(self_, to).Commit();
-  } else if (interconnect_.NoteUntoldInterest(self_)) {
+  } else if (interconnect_.NoteUntoldInterest(self_, to)) {
     SendPlain(to, record);
   }
 }

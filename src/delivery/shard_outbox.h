@@ -21,7 +21,7 @@ namespace martlet::delivery {
 /// (see deferred()): so it holds at most the records of one operation or run for each connection of
 /// the shard, and what other shards send back meanwhile.
 ///
-/// JetStream's shard may hang with its disk, and only its publishers may wait for that. A route
+/// A stream shard may stop reading for its disk, and only its publishers may wait for that. A route
 /// also carries other traffic, so once that shard has taken nothing for kStalledMs, messages of
 /// routes queue up without a pause. Beyond kStalledBytesMax the route pauses again, because a slow
 /// disk must not cost messages; only after kHungMs are they dropped.
@@ -51,7 +51,7 @@ class ShardOutbox {
     SendBytes(to, {reinterpret_cast<const char*>(&record), sizeof record});
   }
 
-  /// Tells JetStream's shard, if there is one, that the subscribers of a filter have changed. What
+  /// Tells the other stream shards that the subscribers of a filter have changed. What
   /// does not fit into the ring is merged into one record for all filters.
   void TellStreams(subject::AccountId account, std::string_view filter);
 
@@ -102,7 +102,7 @@ class ShardOutbox {
       if (to == self_ || !interconnect_.ring(self_, to).Publish()) continue;
       if (interconnect_.TakeSleeper(to)) wake(to);
     }
-    if (picks_ != 0 && (blocked_ & ~interconnect_.stream_shard()) == 0) {
+    if (picks_ != 0 && (blocked_ & ~interconnect_.stream_shards()) == 0) {
       picks_ = 0;
       interconnect_.picks(self_).store(0, std::memory_order_release);
     }
@@ -148,9 +148,11 @@ class ShardOutbox {
   };
   static Receivers BitOf(unsigned member) { return Receivers{1} << member % 64; }
   bool IsStreams(unsigned member) const {
-    return member != interconnect_.control() && BitOf(member) == interconnect_.stream_shard();
+    return member != interconnect_.control() &&
+           (BitOf(member) & interconnect_.stream_shards()) != 0;
   }
   void TakeBackLent();
+  void TellStreams(unsigned to, subject::AccountId account, std::string_view filter);
   void Defer(unsigned to, const MessageRecord& record);
   void SendBytes(unsigned to, std::span<const char> record);
   char* Prepare(unsigned to, size_t record_bytes, size_t burden);

@@ -9,23 +9,6 @@
 
 namespace martlet::delivery {
 
-/// JetStream's totals, published by its shard a few times a second.
-struct StreamStats {
-  base::Counter memory_bytes;
-  base::Counter store_bytes;
-  base::Counter reserved_memory_bytes;
-  base::Counter reserved_store_bytes;
-  base::Counter accounts;
-  base::Counter streams;
-  base::Counter consumers;
-  base::Counter messages;
-  base::Counter bytes;
-  base::Counter requests;
-  base::Counter errors;
-  base::Counter disk_error;  // errno, while the disk refuses writes
-  base::Counter offline;     // streams whose files cannot be read
-};
-
 /// Traffic of one shard. Written by it, read by the monitor.
 struct ShardStats {
   // Clients.
@@ -58,8 +41,6 @@ struct ShardStats {
 
   std::array<base::Counter, kLabourNames.size()> long_turns;  // by what they were busy with
   base::Counter longest_turn_ns;                              // of these
-
-  StreamStats streams;
 
   uint64_t all_messages() const {
     return in_messages.Get() + out_messages.Get() + route_in_messages.Get() +

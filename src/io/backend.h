@@ -13,7 +13,7 @@ inline constexpr int64_t kNanosecondsPerMillisecond = 1'000'000;
 inline constexpr int64_t kNanosecondsPerMicrosecond = 1000;
 
 /// What an Operation waits for.
-enum OperationKind : uint8_t { kAccept, kReceive, kPoll, kSend, kConnect };
+enum OperationKind : uint8_t { kAccept, kReceive, kPoll, kSend, kConnect, kFile };
 
 /// Marks `op` as pending.
 inline void Start(Operation& op, uint8_t kind, int fd) {

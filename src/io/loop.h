@@ -79,6 +79,17 @@ struct LoopGrants {
   base::PoolPages pool;
 };
 
+/// A call on a regular file.
+struct FileRequest {
+  enum Kind : uint8_t { kRead, kWrite, kWriteDurably, kSyncData };
+
+  Kind kind = kRead;
+  int fd = -1;
+  uint64_t offset = 0;
+  char* data = nullptr;  // borrowed until the completion
+  size_t bytes = 0;
+};
+
 /// Sends requests to the kernel and passes the results to their operations.
 ///
 /// There is one indirect call for each request to the kernel, and none for a message.
@@ -135,6 +146,10 @@ class Loop {
   /// Completes whenever `fd` is readable (`more` true, the result is the poll mask), until
   /// cancelled. The handler must read all available data.
   virtual void PollReadable(Operation& op, int fd) = 0;
+
+  /// The result is that of the system call, or -errno. Returns false, and starts nothing, if the
+  /// backend has no such requests.
+  virtual bool StartFile(Operation& /*op*/, const FileRequest& /*request*/) { return false; }
 
   /// Ends an operation in flight early. Its last completion has -ECANCELED, or its result if that
   /// came first. Has no effect on an operation that is not in flight.

@@ -1,7 +1,7 @@
 io_lib = static_library('io',
   'buffer_ring.cpp',
-  'durable_writer.cpp',
   'epoll_loop.cpp',
+  'helper_threads.cpp',
   'loop.cpp',
   'napi.cpp',
   'probe.cpp',

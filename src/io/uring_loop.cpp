@@ -158,6 +158,26 @@ void UringLoop::PollReadable(Operation& op, int fd) {
   ArmPoll(op);
 }
 
+bool UringLoop::StartFile(Operation& op, const FileRequest& request) {
+  constexpr size_t kBytesMax = size_t{1} << 30;
+  const auto bytes = static_cast<unsigned>(std::min(request.bytes, kBytesMax));
+  Start(op, kFile, request.fd);
+  io_uring_sqe* sqe = ring_.Next();
+  if (request.kind == FileRequest::kRead) {
+    io_uring_prep_read(sqe, request.fd, request.data, bytes, request.offset);
+  } else if (request.kind == FileRequest::kSyncData) {
+    io_uring_prep_fsync(sqe, request.fd, IORING_FSYNC_DATASYNC);
+  } else {
+    io_uring_prep_write(sqe, request.fd, request.data, bytes, request.offset);
+    if (request.kind == FileRequest::kWriteDurably) sqe->rw_flags = RWF_DSYNC;
+    // Before Linux 6.13 a write to a frozen file system blocks the thread that submits it. The
+    // receive cap is younger than that.
+    if (!ring_.features().receive_cap) sqe->flags |= IOSQE_ASYNC;
+  }
+  SetOwner(sqe, op);
+  return true;
+}
+
 void UringLoop::ArmPoll(Operation& op) {
   io_uring_sqe* sqe = ring_.Next();
   io_uring_prep_poll_multishot(sqe, op.pending().fd, POLLIN);

@@ -40,6 +40,7 @@ class UringLoop final : public Loop {
   void Send(Operation& op, int fd, std::span<const iovec> parts) override;
   void Connect(Operation& op, int fd, const sockaddr* address, socklen_t length) override;
   void PollReadable(Operation& op, int fd) override;
+  bool StartFile(Operation& op, const FileRequest& request) override;
   void Cancel(Operation& op) override;
 
   using Loop::RunCompletions;

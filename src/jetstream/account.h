@@ -1,4 +1,4 @@
-// The streams of an account.
+// The streams of an account on one shard.
 #pragma once
 
 #include <cstdint>
@@ -6,37 +6,36 @@
 #include <memory>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "jetstream/api_error.h"
 #include "jetstream/backup/stream_draft.h"
 #include "jetstream/context.h"
 #include "jetstream/stream/stream.h"
 #include "jetstream/stream/stream_config.h"
-#include "subject/filter_tree.h"
+#include "jetstream/stream_catalog.h"
 
 namespace martlet::jetstream {
 
+/// Creates, updates and deletes streams. Each function that takes a context runs in the turn of the
+/// stream's name.
+///
 /// Ownership:  the engine's, for as long as that lives, so a task may keep a reference.
 /// Thread:     that of the engine.
 class Account {
  public:
   using Streams = std::map<std::string, std::unique_ptr<Stream>, std::less<>>;
 
-  Account(Context& context, AccountId id, std::string name)
-      : context_(context), id_(id), name_(std::move(name)) {}
+  Account(EngineContext& engine, AccountId id, std::string name);
 
-  Context& context() const { return context_; }
+  EngineContext& engine() const { return engine_; }
   AccountId id() const { return id_; }
   const std::string& name() const { return name_; }
   const AccountLimits& limits() const { return limits_; }
-  const Usage& usage() const { return usage_; }
+  /// Knows the streams of all shards.
+  StreamCatalog& catalog() const { return catalog_; }
+  /// Only those of this shard.
   const Streams& streams() const { return streams_; }
   Stream* Find(std::string_view name) const;
-  /// The names of the streams that have a subject of this filter, in order.
-  std::vector<std::string_view> NamesFor(std::string_view filter) const;
-  /// The mirrors and streams with sources, by the names of their origins.
-  StreamSources::Followers& followers() { return followers_; }
   /// An error if that stream is offline, or may be.
   ApiError CheckOnline(std::string_view name) const;
 
@@ -47,53 +46,47 @@ class Account {
     enabled_ = true;
     limits_ = limits;
   }
-  /// Closes all streams. Their files stay. REQUIRES: their changes are committed.
-  void Disable();
+  /// The caller unloads its streams.
+  void Disable() { enabled_ = false; }
 
   /// `config` is as it was sent. If there is such a stream already, it is returned.
-  ApiError Create(StreamConfig config, bool pedantic, Stream*& stream);
+  ApiError Create(Context& context, StreamConfig config, bool pedantic, Stream*& stream);
   ApiError Update(StreamConfig config, bool pedantic, Stream*& stream);
   /// Also deletes an offline stream.
   ApiError Delete(std::string_view name);
   /// Fills in defaults, and returns why no stream may be restored with this configuration.
   ApiError CheckRestore(StreamConfig& config) const;
   /// The draft becomes a stream.
-  ApiError Adopt(StreamDraft& draft, int64_t created_ns, Stream*& stream);
+  ApiError Adopt(Context& context, StreamDraft& draft, int64_t created_ns, Stream*& stream);
   /// Adds a stream from an earlier run. Its name must not be in use. Returns why it cannot be
   /// loaded, or an empty text.
-  std::string Restore(StreamRecord record, std::unique_ptr<StreamFiles> files);
+  std::string Restore(Context& context, StreamRecord record, std::unique_ptr<StreamFiles> files);
+  /// Its files stay.
+  void Unload(Stream& stream);
 
   /// A stream takes more or less than before.
-  void AddUsage(Storage storage, int64_t bytes);
-  /// Whether a message of this size would take the account beyond its limit.
+  void AddUsage(Storage storage, int64_t bytes) {
+    catalog_.Add(storage == Storage::kMemory ? &Totals::memory : &Totals::store, bytes);
+  }
+  /// Whether so many more bytes would take the account beyond its limit.
   bool IsFull(Storage storage, int64_t bytes) const;
 
-  // Of requests to the API.
-  uint64_t requests = 0;
-  uint64_t errors = 0;
-  size_t consumers = 0;
-
  private:
-  ApiError CannotStore() const;
-  Stream& Add(StreamConfig config, std::unique_ptr<StreamFiles> files, int64_t created_ns,
-              std::unique_ptr<store::MessageLog> log = nullptr);
+  StreamCatalog::Limits AllLimits() const { return {limits_, engine_.settings.options}; }
+  /// Also drops the claim of that name.
+  ApiError CannotStore(const std::string& name);
+  Stream& Add(Context& context, StreamConfig config, std::unique_ptr<StreamFiles> files,
+              int64_t created_ns, std::unique_ptr<store::MessageLog> log = nullptr);
   ApiError Complete(bool pedantic, StreamConfig& config) const;
-  void Unload(Stream& stream);
-  ApiError CheckRoom(const StreamConfig& config, int64_t more_bytes, bool is_new) const;
-  bool Overlaps(const StreamConfig& config) const;
-  /// Enters the reservation and the subjects of a stream, or withdraws them.
-  void List(const Stream& stream);
-  void Unlist(const Stream& stream);
-  void Reserve(const StreamConfig& config, int64_t sign);
+  /// The stream is stored with its present configuration.
+  void List(Stream& stream);
 
-  Context& context_;
+  EngineContext& engine_;
   const AccountId id_;
   const std::string name_;
+  StreamCatalog& catalog_;
   bool enabled_ = false;
   AccountLimits limits_;
-  Usage usage_;
-  subject::FilterTree<const Stream*> by_subject_;
-  StreamSources::Followers followers_;
   Streams streams_;
 };
 

@@ -1,38 +1,42 @@
 #include "jetstream/engine.h"
 
-#include <algorithm>
-#include <array>
-#include <optional>
-#include <utility>
+#include <set>
 
-#include "base/go_text.h"
 #include "jetstream/api/api.h"
-#include "jetstream/api/stream_info.h"
+#include "jetstream/consumer/consumer.h"
 #include "jetstream/stream/stream_files.h"
-#include "json/writer.h"
 #include "store/store_format.h"
 
 namespace martlet::jetstream {
+namespace {
+
+void TellShutdown(const Stream& stream) {
+  for (const auto& [name, consumer] : stream.consumers()) {
+    consumer->Finish("409 Server Shutdown", true);
+  }
+}
+
+}  // namespace
 
 // It takes all subjects of the API but those that streams and consumers answer themselves: who asks
 // for one that is not there is told so by "no responders".
 class Engine::AccountApi {
  public:
-  AccountApi(Context& context, AccountId id, const std::string& name)
-      : account_(context, id, name) {}
+  AccountApi(EngineContext& engine, AccountId id, const std::string& name)
+      : account_(engine, id, name) {}
 
   Account& account() { return account_; }
-
   void Subscribe() {
     if (!inlets_.empty()) return;
+    EngineContext& engine = account_.engine();
     std::vector<std::string> prefixes = {"$JS.API."};
-    const std::string& domain = account_.context().settings.options.domain;
+    const std::string& domain = engine.settings.options.domain;
     if (!domain.empty()) prefixes.push_back("$JS." + domain + ".API.");
+    const EngineContext::Receiver receiver = {Handler::Bind<&AccountApi::OnRequest>(this), nullptr};
     for (const std::string& prefix : prefixes) {
       for (const char* const subjects : kApiSubjects) {
-        inlets_.push_back(std::make_unique<Inlet>(account_.context(), account_.id(),
-                                                  prefix + subjects,
-                                                  Handler::Bind<&AccountApi::OnRequest>(this)));
+        inlets_.push_back(
+            std::make_unique<Inlet>(engine, account_.id(), prefix + subjects, receiver));
       }
     }
   }
@@ -40,8 +44,9 @@ class Engine::AccountApi {
 
  private:
   void OnRequest(const Incoming& message) {
-    account_.enabled() ? PerformRequest(account_, message)
-                       : RefuseRequest(account_.context(), message);
+    Context& context = Strands::Current();
+    account_.enabled() ? PerformRequest(account_, context, message)
+                       : RefuseRequest(context, message);
   }
 
   Account account_;
@@ -49,11 +54,19 @@ class Engine::AccountApi {
 };
 
 Engine::Engine(Host& host, base::TimerWheel& timers, store::Disk* disk, uint64_t seed,
-               Settings settings)
-    : context_(host, timers, disk, seed, std::move(settings)) {}
+               Settings settings, Directory& directory, unsigned shard)
+    : context_(host, timers, disk, seed, std::move(settings), directory, shard) {
+  context_.find_account = [this](std::string_view name) {
+    const auto found = accounts_.find(name);
+    return found == accounts_.end() ? nullptr : &found->second->account();
+  };
+}
 
-// Accounts end before the context.
-Engine::~Engine() { context_.tasks.clear(); }
+// Tasks end before the accounts, and those before the strands.
+Engine::~Engine() {
+  strands_.FinishTurns();
+  strands_.ForEach([](Strand& strand) { strand.tasks.clear(); });
+}
 
 void Engine::SetAccounts(const std::vector<AccountSettings>& accounts) {
   std::map<std::string_view, const AccountLimits*> listed;
@@ -61,66 +74,93 @@ void Engine::SetAccounts(const std::vector<AccountSettings>& accounts) {
     listed.emplace(account.name, account.limits);
     std::unique_ptr<AccountApi>& api = accounts_[account.name];
     if (api == nullptr) api = std::make_unique<AccountApi>(context_, account.id, account.name);
+    accounts_by_id_[account.id] = &api->account();
   }
+  std::set<std::string_view> disabled;
+  size_t enabled = 0;
   for (const auto& [name, api] : accounts_) {
     const auto found = listed.find(name);
     found == listed.end() ? api->Unsubscribe() : api->Subscribe();
-    if (found == listed.end() || found->second == nullptr) {
-      Disable(api->account());
-      continue;
+    if (found != listed.end() && found->second != nullptr) {
+      ++enabled;
+      api->account().Enable(*found->second);
+      loader_.LoadClosed(name);
+    } else if (api->account().enabled()) {
+      api->account().Disable();
+      disabled.insert(name);
     }
-    api->account().Enable(*found->second);
-    loader_.LoadClosed(name);
   }
-  context_.host.WantWork();
-}
-
-void Engine::Disable(Account& account) {
-  if (!account.streams().empty()) committer_.Close();
-  for (const auto& [name, stream] : account.streams()) {
-    for (const auto& [consumer_name, consumer] : stream->consumers()) {
-      consumer->Finish("409 Server Shutdown", true);
-    }
-    stream->storage().Sync();
-    const StreamFiles* const files = stream->storage().files();
-    if (files != nullptr) loader_.AddClosed(account.name(), files->id());
-    context_.host.Report(
-        base::LogLevel::kWarning,
-        "Closed stream '" + stream->Label() + "', because its account has no JetStream now; " +
-            (files != nullptr ? "its files stay" : "it was in memory and is gone"));
-  }
-  account.Disable();
-}
-
-Account* Engine::FindAccount(std::string_view name) const {
-  const auto found = accounts_.find(name);
-  if (found == accounts_.end() || !found->second->account().enabled()) return nullptr;
-  return &found->second->account();
-}
-
-void Engine::Take(uint64_t subscription, const Incoming& message) {
-  if (context_.outbox.sends_to_clients_only()) return;
-  // Other servers may pass on a reply that ours would have refused.
-  const std::string_view reply =
-      subject::MaySend(Purpose::kResponse, message.reply) ? message.reply : std::string_view();
-  input_.Add({subscription, message.account},
-             {message.subject, reply, message.headers, message.body});
-}
-
-void Engine::HandleMessages() {
-  input_.Drain([&](const Destination& to, const std::array<std::string_view, 4>& parts) {
-    const auto handler = context_.handlers.find(to.subscription);
-    if (handler == context_.handlers.end()) return;  // it has gone meanwhile
-    const Handler handle = handler->second;
-    handle({to.account, parts[0], parts[1], parts[2], parts[3]});
+  context_.directory.accounts = enabled;
+  if (disabled.empty()) return;
+  // Also those without a stream, which may be about to get one.
+  strands_.ForEach([&](Strand& strand) {
+    if (!disabled.contains(strand.account_name)) return;
+    ++unsettled_;
+    strand.Post([this](Strand& own) {
+      if (own.stream != nullptr) CloseStream(own);
+      --unsettled_;
+    });
   });
 }
 
-template <class Each>
-void Engine::ForEachStream(Each&& each) const {
-  for (const auto& [account, api] : accounts_) {
-    for (const auto& [name, stream] : api->account().streams()) each(*stream);
+// When it is loaded again, it will not know which of its files the journal has changes of.
+void Engine::CloseStream(Strand& strand) {
+  Stream& stream = *strand.stream;
+  Account& account = stream.account();
+  TellShutdown(stream);
+  const StreamFiles* const files = stream.storage().files();
+  if (files != nullptr) {
+    strand.committer().Close();
+    keeper_.Close();
+    loader_.AddClosed(account.name(), {files->id(), stream.name()});
   }
+  context_.host.Report(base::LogLevel::kWarning,
+                       "Closed stream '" + stream.Label() +
+                           "', because its account has no JetStream now; " +
+                           (files != nullptr ? "its files stay" : "it was in memory and is gone"));
+  account.Unload(stream);
+  if (account.enabled()) loader_.LoadClosed(account.name());
+}
+
+Account* Engine::FindAccount(std::string_view name) const {
+  Account* const account = context_.find_account(name);
+  return account != nullptr && account->enabled() ? account : nullptr;
+}
+
+void Engine::Load() {
+  if (context_.disk != nullptr) loader_.LoadAll();
+}
+
+// Null: it is for another shard, or for nobody.
+Strand* Engine::RouteRequest(const Incoming& message) {
+  const std::string& account = accounts_by_id_.at(message.account)->name();
+  const RequestTarget target = TargetOf(message);
+  const unsigned shard = target.is_stream ? context_.directory.ShardOf(account, target.name) : 0;
+  if (target.name.empty() || shard != context_.shard) return nullptr;
+  Strand& strand = strands_.Of(account, target.name);
+  if (target.makes_files) strand.ExpectFiles();
+  return &strand;
+}
+
+bool Engine::Take(uint64_t subscription, const Incoming& message, const Sender& sender) {
+  const auto receiver = context_.receivers.find(subscription);
+  if (context_.sends_to_clients_only || closes_ || receiver == context_.receivers.end())
+    return true;
+  Context* const context = receiver->second.context;
+  Strand* const strand = context != nullptr ? static_cast<Strand*>(context) : RouteRequest(message);
+  if (strand == nullptr) return true;
+  const bool is_behind = strand->queued_bytes() > Strands::kStrandBytesMax ||
+                         (strands_.queued_bytes > Strands::kPauseBytes && strand->uses_disk());
+  if (is_behind) [[unlikely]] {
+    if (sender.connection != 0) {
+      strand->Pause(sender);
+    } else if (sender.may_be_dropped && is_full()) {
+      strand->WantWork();
+      return false;
+    }
+  }
+  strand->Queue(subscription, message);
+  return true;
 }
 
 void Engine::OnInterestChanged(AccountId account, std::string_view filter) {
@@ -130,239 +170,74 @@ void Engine::OnInterestChanged(AccountId account, std::string_view filter) {
     consumer->WantInterestCheck();
     return true;
   });
-  if (!context_.unchecked_consumers.empty()) context_.host.WantWork();
 }
 
-void Engine::CheckInterest() {
-  constexpr uint64_t kCheckSteps = 4;
-  if (context_.unchecked_consumers.empty() && std::exchange(interest_changed_, false)) {
-    for (const auto& [account, consumers] : context_.push_consumers)
-      OnInterestChanged(account, ">");
-  }
-  const Slice slice(context_);
-  context_.unchecked_consumers.DrainWhile([&](Consumer& consumer) {
-    context_.steps += kCheckSteps;
-    consumer.CheckInterest();
-    return slice.has_room();
-  });
-}
-
-void Engine::DeleteInactive() {
-  constexpr uint64_t kDeleteSteps = 128;
-  const Slice slice(context_);
-  context_.idle_consumers.DrainWhile([&](Consumer& consumer) {
-    const bool is_inactive = consumer.CheckInactive();
-    context_.steps += is_inactive ? kDeleteSteps : 1;
-    if (is_inactive && consumer.stream().consumers().Delete(consumer)) consumer.RetryInactive();
-    return slice.has_room();
-  });
-}
-
-// Files
-// --------------------------------------------------------------------------------------------
-
-void Engine::Load() {
-  if (context_.disk == nullptr) return;
-  loader_.LoadAll();
-  housekeeper_.Start();
-}
-
-// Takes the place of all answers of a turn that could not be stored.
-std::string Engine::StoreFailure() const {
-  std::string body;
-  json::Writer json(body);
-  json.BeginObject();
-  WriteError({10077, context_.disk_failure, 503}, json);
-  json.EndObject();
-  return body;
-}
-
-void Engine::Deliver() {
-  constexpr size_t kMessagesInTurn = 256;  // of one consumer; then the next one has its turn
-  const Slice slice(context_);
-  context_.ready.DrainWhile([&](Consumer& consumer) {
-    ++context_.steps;
-    consumer.Deliver(kMessagesInTurn);
-    return slice.has_room();
-  });
-}
-
-void Engine::ContinueJobs() {
-  const Slice slice(context_);
-  context_.busy_streams.DrainWhile([&](StreamJobs& jobs) {
-    jobs.Continue(slice);
-    return slice.has_room();
-  });
-}
-
-// Returns whether any of them has more to do.
-bool Engine::ContinueTasks() {
-  bool more = false;
-  std::erase_if(context_.tasks, [&](const std::unique_ptr<Task>& task) {
-    const Task::Progress progress = task->Continue();
-    more |= progress == Task::Progress::kMore;
-    return progress == Task::Progress::kDone;
-  });
-  return more;
-}
-
-// Only what is stored is copied, and the copies are stored in the next turn.
-void Engine::CopySources() {
-  context_.settled_streams.Drain([](StreamSources& origin) { origin.WakeFollowers(); });
-  const Slice slice(context_);
-  context_.copying_streams.DrainWhile([&](StreamSources& sources) {
-    sources.Step();
-    return slice.has_room();
-  });
+void Engine::OnInterestChanged() {
+  for (const auto& [account, consumers] : context_.push_consumers) OnInterestChanged(account, ">");
 }
 
 void Engine::Work() {
   context_.BeginTurn();
-  context_.outbox.Collect();
-  HandleMessages();
-  CheckInterest();
-  DeleteInactive();
-  ContinueJobs();
-  const bool stored = committer_.Commit();
-  context_.ReadClock();
-  context_.outbox.Open(stored ? std::string() : StoreFailure());
-  Deliver();
-  const bool tasks_go_on = ContinueTasks();
-  context_.outbox.Close();
-  CopySources();
+  for (const Directory::Call& call : context_.directory.TakeCalls(context_.shard)) {
+    if (!closes_) call(context_);
+  }
+  strands_.Run();
   context_.cache.Trim();
   context_.EndTurn();
-  // Deliveries may change streams as well, but nobody waits for that.
-  if (!context_.changed_streams.empty() || !context_.urgent_consumers.empty() ||
-      !context_.busy_streams.empty() || !context_.idle_consumers.empty() ||
-      !context_.unchecked_consumers.empty() || interest_changed_) {
-    context_.host.WantWork();
+}
+
+void Engine::MakeReport(ReportRequest request, std::function<void(Report)> done) {
+  if (closes_) return done({});
+  std::vector<const Account*> accounts;
+  for (const auto& [name, api] : accounts_) {
+    if (api->account().enabled()) accounts.push_back(&api->account());
   }
-  committer_.SaveLater();
-  housekeeper_.Watch();
-  if (context_.ready.empty() && !tasks_go_on) return;
-  // Who cannot take more now is not helped by asking all the time.
-  context_.host.IsCongested() ? context_.timers.Arm(retry_timer_, 1) : context_.host.WantWork();
+  strands_.Of({}, kMonitorStrand)
+      .Post([accounts, request = std::move(request), done = std::move(done)](Strand& strand) {
+        done(jetstream::MakeReport(strand, accounts, request));
+      });
 }
 
 void Engine::Stop() {
-  context_.outbox.Open();
-  ForEachStream([](const Stream& stream) {
-    for (const auto& [name, consumer] : stream.consumers()) {
-      consumer->Finish("409 Server Shutdown", true);
+  strands_.ForEach([&](Strand& strand) {
+    if (strand.stream == nullptr ||
+        (!strand.is_suspended() && strand.stream->consumers().empty())) {
+      return;
     }
+    ++unsettled_;
+    strand.Post([this](Strand& own) {
+      if (own.stream != nullptr) TellShutdown(*own.stream);
+      --unsettled_;
+    });
   });
-  context_.outbox.Close();
-  Flush();
 }
 
-void Engine::Flush() {
-  const bool closed = committer_.Close();
-  housekeeper_.SyncAll();
+void Engine::Close() {
+  if (std::exchange(closes_, true)) return;
+  keeper_.Stop();
+  loader_.Stop();
+  const auto on_closed = [this](bool cleanly) {
+    closed_cleanly_ &= cleanly;
+    if (--unclosed_ > 0) return;
+    CloseJournal();
+    closed_ = true;
+  };
+  strands_.Of({}, kJournalStrand);  // so that there is one
+  strands_.ForEach([&](Strand& strand) {
+    ++unclosed_;
+    strand.Post([on_closed](Strand& own) { own.Close(on_closed); });
+  });
+}
+
+void Engine::CloseJournal() {
+  if (context_.disk == nullptr) return;
+  Directory& directory = context_.directory;
+  const bool cleanly = keeper_.Close() && closed_cleanly_;
   // No checkpoint ends with changes now, so earlier releases can open the store again.
-  if (closed && context_.disk != nullptr && !loader_.has_unloaded()) {
-    context_.has_changes_format = false;
+  if (directory.NoteClosed(cleanly) && directory.closed_streams == 0 &&
+      directory.offline().size() == 0) {
     (void)store::LowerFormat(*context_.disk);
   }
-}
-
-Statistics Engine::Count() const {
-  Statistics all;
-  all.usage = context_.usage;
-  all.streams = context_.streams;
-  all.consumers = context_.consumers;
-  all.messages = context_.messages;
-  all.bytes = static_cast<uint64_t>(all.usage.memory + all.usage.store);
-  for (const auto& [account_name, api] : accounts_) {
-    const Account* const account = &api->account();
-    if (!account->enabled()) continue;
-    ++all.accounts;
-    all.requests += account->requests;
-    all.errors += account->errors;
-  }
-  return all;
-}
-
-void Engine::Write(const Details& details, json::Writer& json) const {
-  // The reference prints limits, and those that are none as the largest number.
-  const auto limit = [](int64_t bytes) { return static_cast<uint64_t>(bytes); };
-  json.BeginArray();
-  for (const auto& [account_name, api] : accounts_) {
-    const Account* const account = &api->account();
-    if (!account->enabled()) continue;
-    if (!details.account.empty() && account->name() != details.account) continue;
-    json.BeginObject();
-    json.Member("name", std::string_view(account->name()));
-    json.Member("id", std::string_view(account->name()));
-    json.Member("memory", account->usage().memory);
-    json.Member("storage", account->usage().store);
-    json.Member("reserved_memory", limit(account->limits().max_memory_bytes));
-    json.Member("reserved_storage", limit(account->limits().max_store_bytes));
-    json.Member("accounts", 0);
-    json.Member("ha_assets", 0);
-    json.Key("api");
-    json.BeginObject();
-    json.Member("level", 0);
-    json.Member("total", account->requests);
-    json.Member("errors", account->errors);
-    json.EndObject();
-    if (details.streams && !account->streams().empty()) {
-      json.Key("stream_detail");
-      json.BeginArray();
-      for (const auto& [name, stream] : account->streams()) {
-        json.BeginObject();
-        json.Member("name", std::string_view(name));
-        json.Member("created", std::string_view(base::GoTime(stream->created_ns())));
-        if (details.config) {
-          json.Key("config");
-          WriteFields(stream->config(), json);
-        }
-        WriteStreamState(*stream, json);
-        stream->sources().WriteInfo(json);
-        if (details.consumers && !stream->consumers().empty()) {
-          json.Key("consumer_detail");
-          json.BeginArray();
-          for (const auto& [consumer_name, consumer] : stream->consumers()) {
-            json.BeginObject();
-            consumer->WriteInfo(json);
-            json.EndObject();
-          }
-          json.EndArray();
-        }
-        json.EndObject();
-      }
-      json.EndArray();
-    }
-    json.EndObject();
-  }
-  json.EndArray();
-}
-
-std::vector<OfflineStream> Engine::FindOffline(const std::string& account,
-                                               const std::string& stream) const {
-  const Account* const owner = FindAccount(account);
-  if (owner != nullptr && owner->Find(stream) != nullptr) return {};
-  std::vector<OfflineStream> found = context_.offline.All();
-  std::erase_if(found, [&](const OfflineStream& one) {
-    return !account.empty() && !one.may_have_any_name &&
-           (one.account != account || (!stream.empty() && one.name != stream));
-  });
-  return found;
-}
-
-std::string Engine::FindMissing(const std::string& account, const std::string& stream,
-                                const std::string& consumer) const {
-  if (account.empty()) return {};
-  const Account* const owner = FindAccount(account);
-  if (owner == nullptr) return "JetStream account \"" + account + "\" not found";
-  if (stream.empty()) return {};
-  const Stream* const found = owner->Find(stream);
-  if (found == nullptr) {
-    return "JetStream stream \"" + stream + "\" not found on account \"" + account + "\"";
-  }
-  if (consumer.empty() || found->consumers().Find(consumer) != nullptr) return {};
-  return "JetStream consumer \"" + consumer + "\" not found for stream \"" + stream +
-         "\" on account \"" + account + "\"";
 }
 
 }  // namespace martlet::jetstream

@@ -1,8 +1,9 @@
-// JetStream: streams and consumers of all accounts.
+// JetStream on one shard: its share of the streams of all accounts.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -12,36 +13,16 @@
 
 #include "base/timer_wheel.h"
 #include "jetstream/account.h"
-#include "jetstream/committer.h"
-#include "jetstream/context.h"
+#include "jetstream/api/monitor_report.h"
+#include "jetstream/directory.h"
+#include "jetstream/engine_context.h"
 #include "jetstream/host.h"
-#include "jetstream/housekeeper.h"
-#include "jetstream/message_queue.h"
+#include "jetstream/journal_keeper.h"
 #include "jetstream/settings.h"
+#include "jetstream/strands.h"
 #include "jetstream/stream/stream_loader.h"
-#include "json/writer.h"
 
 namespace martlet::jetstream {
-
-/// The figures for the monitor. Filled by the engine's thread.
-struct Statistics {
-  Usage usage;
-  size_t accounts = 0;
-  size_t streams = 0;
-  size_t consumers = 0;
-  uint64_t messages = 0;
-  uint64_t bytes = 0;
-  uint64_t requests = 0;
-  uint64_t errors = 0;
-};
-
-/// The level of detail for accounts. If no account is named, all are included.
-struct Details {
-  std::string_view account;
-  bool streams = false;
-  bool consumers = false;
-  bool config = false;
-};
 
 struct AccountSettings {
   AccountId id = subject::kGlobalAccount;
@@ -49,18 +30,22 @@ struct AccountSettings {
   const AccountLimits* limits = nullptr;  // borrowed for the call; null: it has no JetStream
 };
 
-/// Incoming messages are kept until Work(), which handles them in order, sends the answers, and
-/// then lets the consumers deliver. So nothing is answered, and no consumer sees a message, before
-/// it is stored.
+/// Queues each message for its stream, and gives the streams their turns in Work(). No function
+/// waits for the disk, except Load().
+///
+/// All engines of a server hear all requests to the API. The one that has the stream answers; the
+/// first one if the request is about none.
 ///
 /// No socket, no thread, no clock of its own: those are the host's.
 ///
 /// Thread: one.
 class Engine {
  public:
-  /// `seed` is for random numbers. The host, the timers and the disk outlive it. Without a disk all
-  /// streams are in memory. REQUIRES: store::Journal::Recover() has succeeded on the disk.
-  Engine(Host& host, base::TimerWheel& timers, store::Disk* disk, uint64_t seed, Settings settings);
+  /// `seed` is for random numbers. The host, the timers, the disk and the directory outlive it.
+  /// Without a disk all streams are in memory. REQUIRES: store::Journal::Recover() has succeeded.
+  Engine(Host& host, base::TimerWheel& timers, store::Disk* disk, uint64_t seed, Settings settings,
+         Directory& directory, unsigned shard);
+  /// REQUIRES: no stream waits for the disk.
   ~Engine();
   Engine(const Engine&) = delete;
   Engine& operator=(const Engine&) = delete;
@@ -71,70 +56,54 @@ class Engine {
   /// After a reload. The directory, the domain and the sync interval must not have changed.
   void SetSettings(Settings settings) { context_.settings = std::move(settings); }
   const Settings& settings() const { return context_.settings; }
-  /// Takes the streams from the disk. Once, after the first SetAccounts().
+  /// Takes its streams from the disk. Once, after the first SetAccounts().
   void Load();
-  /// A message for a subscription that the host was asked for.
-  void Take(uint64_t subscription, const Incoming& message);
+
+  /// A message for a subscription that the host was asked for. If its stream is far behind, the
+  /// sender is paused. Returns false if it is dropped instead: see Sender::may_be_dropped.
+  bool Take(uint64_t subscription, const Incoming& message, const Sender& sender = {});
+  /// So much is queued that the host should bring no more, unless the disk hangs.
+  bool is_full() const { return strands_.queued_bytes > Strands::kFullBytes; }
   /// A client has subscribed to this filter, or unsubscribed.
   void OnInterestChanged(AccountId account, std::string_view filter);
   /// The same for any number of unknown filters.
-  void OnInterestChanged() {
-    interest_changed_ = true;
-    context_.host.WantWork();
-  }
-  /// Handles the messages that have arrived. Asks the host for another turn if work remains.
+  void OnInterestChanged();
+  /// Asks the host for another call if work remains.
   void Work();
+
   /// Sends a final status to the clients that wait for messages.
   void Stop();
-  /// Syncs everything and removes the journal. Stop() does so too.
-  void Flush();
+  /// Whether the streams have done what SetAccounts() and Stop() have asked of them.
+  bool is_settled() const { return unsettled_ == 0 && !loader_.is_loading(); }
+  /// Ends all work: syncs everything and removes the journal. Call Work() until is_closed().
+  void Close();
+  bool is_closed() const { return closed_; }
 
-  bool has_streams() const { return context_.streams > 0 || loader_.has_unloaded(); }
-  size_t offline_streams() const { return context_.offline.size(); }
-  bool disk_fails() const { return !context_.disk_failure.empty(); }
-  Statistics Count() const;
-  /// See Context::steps.
+  /// Calls `done` in a later Work().
+  void MakeReport(ReportRequest request, std::function<void(Report)> done);
+  /// See EngineContext::steps.
   uint64_t steps() const { return context_.steps; }
   /// Null unless it has JetStream.
   Account* FindAccount(std::string_view name) const;
-  /// An array with the details of each account for /jsz.
-  void Write(const Details& details, json::Writer& json) const;
-  /// The offline streams that these names may refer to. Empty names select all.
-  std::vector<OfflineStream> FindOffline(const std::string& account,
-                                         const std::string& stream) const;
-  /// Returns the error for /healthz, or an empty text if all exist. Empty names are not checked.
-  std::string FindMissing(const std::string& account, const std::string& stream,
-                          const std::string& consumer) const;
 
  private:
   class AccountApi;
-  struct Destination {
-    uint64_t subscription;
-    AccountId account;
-  };
 
-  template <class Each>
-  void ForEachStream(Each&& each) const;
-  void Disable(Account& account);
-  void HandleMessages();
-  void DeleteInactive();
-  std::string StoreFailure() const;
-  void CheckInterest();
-  void Deliver();
-  void ContinueJobs();
-  bool ContinueTasks();
-  void CopySources();
+  Strand* RouteRequest(const Incoming& message);
+  void CloseStream(Strand& strand);
+  void CloseJournal();
 
-  Context context_;
-  Committer committer_{context_};
-  Housekeeper housekeeper_{context_};
+  EngineContext context_;
+  Strands strands_{context_};
+  JournalKeeper keeper_{context_};
   std::map<std::string, std::unique_ptr<AccountApi>, std::less<>> accounts_;
-  StreamLoader loader_{context_, [this](std::string_view name) { return FindAccount(name); }};
-  MessageQueue<Destination, 4> input_;  // subject, reply, headers and body
-  bool interest_changed_ = false;
-  base::Timer retry_timer_ = base::Timer::Bind<&Engine::OnRetry>(this);
-
-  void OnRetry() { context_.host.WantWork(); }
+  absl::flat_hash_map<AccountId, const Account*> accounts_by_id_;
+  StreamLoader loader_{context_};
+  size_t unsettled_ = 0;  // streams that have not followed SetAccounts() or Stop() yet
+  size_t unclosed_ = 0;
+  bool closes_ = false;
+  bool closed_cleanly_ = true;
+  bool closed_ = false;
 };
 
 }  // namespace martlet::jetstream

@@ -25,6 +25,13 @@ struct Outgoing {
   Purpose purpose = Purpose::kResponse;
 };
 
+/// Who has published a message.
+struct Sender {
+  uint64_t connection = 0;  // 0: it cannot be paused, like a route
+  unsigned shard = 0;
+  bool may_be_dropped = false;  // the disk hangs, so nobody should wait for room
+};
+
 /// The kind of subscriber to look for. kExact: one that named the subject without wildcards.
 /// The engine's own subscriptions count only for kAnybodyOrStream.
 enum class Audience : uint8_t { kAnybody, kAnybodyOrStream, kPlain, kExact, kGroup };
@@ -47,6 +54,11 @@ class Host {
   virtual bool IsCongested() = 0;
   /// Engine::Work() has something to do.
   virtual void WantWork() = 0;
+  /// The same for the engine of another stream shard.
+  virtual void WakeShard(unsigned shard) = 0;
+  /// Stops reading from a client, until as many calls of Resume().
+  virtual void Pause(const Sender& sender) = 0;
+  virtual void Resume(const Sender& sender) = 0;
   /// A line for the log.
   virtual void Report(base::LogLevel level, const std::string& line) = 0;
   /// Nanoseconds since 1970.

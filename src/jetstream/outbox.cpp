@@ -2,11 +2,15 @@
 
 #include <array>
 
+#include "jetstream/context.h"
+
 namespace martlet::jetstream {
+
+Outbox::Outbox(Context& context) : context_(context), held_(context.engine.spare_buffers) {}
 
 bool Outbox::Send(const Outgoing& message) {
   if (state_ == State::kOpen) return Publish(message);
-  if (state_ == State::kBetweenTurns) host_.WantWork();
+  if (state_ == State::kBetweenTurns) context_.WantWork();
   held_.Add({message.account, message.purpose},
             {message.subject, message.shown_subject, message.reply, message.headers, message.body});
   return true;
@@ -41,9 +45,9 @@ bool Outbox::Publish(Outgoing message) {
   if (!subject::MaySend(message.purpose, message.subject)) return false;
   // A backup or a transform can give a stored message any subject.
   if (subject::BreaksControlLine(message.shown_subject)) message.shown_subject = {};
-  clients_only_ = !subject::MayStore(message.purpose);
-  const bool delivered = host_.Publish(message);
-  clients_only_ = false;
+  context_.engine.sends_to_clients_only = !subject::MayStore(message.purpose);
+  const bool delivered = context_.host.Publish(message);
+  context_.engine.sends_to_clients_only = false;
   return delivered;
 }
 

@@ -9,21 +9,19 @@
 
 namespace martlet::jetstream {
 
-/// Holds responses and other messages, in order, until all that they speak of is stored. It applies
-/// the rules of subject/reserved.h to each of them.
+struct Context;
+
+/// Holds the responses and other messages, in order, until all that they speak of is stored. It
+/// applies the rules of subject/reserved.h to each of them.
 ///
-/// Thread: that of the engine.
+/// Ownership: its context's.
 class Outbox {
  public:
-  explicit Outbox(Host& host) : host_(host) {}
+  explicit Outbox(Context& context);
 
   /// Returns false if the message is known to have reached nobody.
   bool Send(const Outgoing& message);
-  /// Whether a message is being sent that the engine must ignore if it comes back to one of its own
-  /// subscriptions.
-  bool sends_to_clients_only() const { return clients_only_; }
-
-  /// A turn begins, which will call Open(). Between turns, Send() asks the host for one.
+  /// A turn begins, which will call Open(). Between turns, Send() asks for one.
   void Collect() { state_ = State::kCollecting; }
   /// Sends the collected messages; until Close(), further ones are sent at once. If there is a
   /// refusal, waiting clients get it instead of their responses.
@@ -40,9 +38,8 @@ class Outbox {
   bool Publish(Outgoing message);
   void Refuse(const Outgoing& response, std::string_view refusal);
 
-  Host& host_;
+  Context& context_;
   State state_ = State::kBetweenTurns;
-  bool clients_only_ = false;
   MessageQueue<Item, 5> held_;  // subject, shown subject, reply, headers and body
 };
 

@@ -28,6 +28,7 @@
 #include "ops/pid_file.h"
 #include "ops/ports_file.h"
 #include "ops/signals.h"
+#include "shard/open_store.h"
 #include "store/file_disk.h"
 
 namespace martlet::server {
@@ -252,6 +253,10 @@ int Server::Run() {
                   session::ServerSettings(options_, info_, listeners), plan.profile, *log_);
   if (disk != nullptr && options_.cluster.port != 0) {
     running.shared.streams_wait = !cluster.streams.some;
+  }
+  if (disk != nullptr) {
+    running.shared.streams =
+        std::make_unique<jetstream::Directory>(running.interconnect.shards() - plan.shards);
   }
   running.shared.disk = std::move(disk);
   running.control = std::make_unique<control::ControlShard>(

@@ -21,7 +21,7 @@ void Barriers::Begin(const Message& message, const ClientSession& client) {
   delivery::Interconnect& interconnect = context_.outbox.interconnect();
   const subject::ShardSet shards =
       interconnect.interest_listeners().load(std::memory_order_relaxed) &
-      ~interconnect.stream_shard();
+      ~interconnect.stream_shards();
   request.shards_missing = static_cast<uint32_t>(__builtin_popcountll(shards));
   if (request.shards_missing == 0) return Answer(request, true);
   const uint64_t id = ++last_id_;

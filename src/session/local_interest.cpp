@@ -38,12 +38,13 @@ void LocalInterest::Announce(Filter& filter) {
   base::FullFence();
   const ShardSet listeners =
       context_.outbox.interconnect().interest_listeners().load(std::memory_order_relaxed);
-  for (ShardSet left = listeners; left != 0; left &= left - 1) {
+  // Streams do not care about the subscriptions of other streams.
+  const ShardSet streams = context_.outbox.interconnect().stream_shards();
+  if ((listeners & streams) != 0 && (streams >> context_.shard & 1) == 0) {
+    context_.outbox.TellStreams(filter.account(), filter.text());
+  }
+  for (ShardSet left = listeners & ~streams; left != 0; left &= left - 1) {
     const auto to = static_cast<unsigned>(__builtin_ctzll(left));
-    if (ShardSet{1} << to == context_.outbox.interconnect().stream_shard()) {
-      if (to != context_.shard) context_.outbox.TellStreams(filter.account(), filter.text());
-      continue;
-    }
     subject::SubjectIndex::Pin(filter);
     if (to != context_.shard) {
       context_.outbox.SendPlain(to, InterestRecord{RecordKind::kInterest, &filter});

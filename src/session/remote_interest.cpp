@@ -56,7 +56,7 @@ void RemoteInterest::Drop(Filter& filter) {
 
 // The text is copied first, because the filter may not outlive its removal.
 void RemoteInterest::Withdraw(Filter& filter) {
-  if (outbox_.interconnect().stream_shard() == 0) return index_.RemoveRemote(shard_, filter);
+  if (outbox_.interconnect().stream_shards() == 0) return index_.RemoveRemote(shard_, filter);
   const AccountId account = filter.account();
   const std::string text(filter.text());
   index_.RemoveRemote(shard_, filter);

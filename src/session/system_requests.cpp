@@ -16,7 +16,8 @@ void SystemRequests::Open() {
   Subscribe(account, "$SYS.REQ.ACCOUNT.*.*");
 }
 
-void SystemRequests::OnMessage(const Subscription&, const Message& message) {
+void SystemRequests::OnMessage(const Subscription&, const Message& message,
+                               const delivery::Source&) {
   if (message.reply.empty()) return;
   for (uint32_t i = 0; i < message.count; ++i) {
     std::string_view body = message.payload_line(i);

@@ -35,7 +35,8 @@ class SystemRequests final : public Service {
   void Open();
   void Close() { UnsubscribeAll(); }
 
-  void OnMessage(const Subscription& subscription, const Message& message) override;
+  void OnMessage(const Subscription& subscription, const Message& message,
+                 const delivery::Source& source) override;
   void Work() override;
   void OnAnswer(const SystemRequestRecord& record);
 

@@ -59,7 +59,8 @@ void ApiRelay::Update() {
   }
 }
 
-void ApiRelay::OnMessage(const delivery::Subscription&, const delivery::Message& message) {
+void ApiRelay::OnMessage(const delivery::Subscription&, const delivery::Message& message,
+                         const delivery::Source&) {
   for (uint32_t i = 0; i < message.count; ++i) {
     std::string_view payload = message.payload_line(i);
     payload.remove_suffix(2);

@@ -37,8 +37,8 @@ class ApiRelay final : public session::Service {
   void Update();
   void Close() { UnsubscribeAll(); }
 
-  void OnMessage(const delivery::Subscription& subscription,
-                 const delivery::Message& message) override;
+  void OnMessage(const delivery::Subscription& subscription, const delivery::Message& message,
+                 const delivery::Source& source) override;
   void Work() override;
 
  private:

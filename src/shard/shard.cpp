@@ -81,10 +81,7 @@ Shard::Shard(unsigned id, Seat seat, Shared& shared)
   context_.barriers = &barriers_;
   context_.departures = &departures_;
   context_.drain_inbound = [this] { DrainInbound(); };
-  if (id >= shared.placement.open_shards()) {
-    streams_ = std::make_unique<StreamPort>(context_, *shared.disk);
-    shared.interconnect.set_stream_shard(id);
-  }
+  if (id >= shared.placement.open_shards()) shared.interconnect.AddStreamShard(id);
 }
 
 Shard::~Shard() { DCHECK(connections_.empty()); }
@@ -105,12 +102,19 @@ void Shard::Run(const std::function<void()>& begun) {
   context_.index.reclaimer().Online(id_);
   arrivals_.Open(shared_.steering.get(), busy_poll_ns_ != 0);
   if (id_ == 0) system_requests_.Open();
-  if (streams_ != nullptr && !shared_.streams_wait) streams_->Open();
+  if (const unsigned open = shared_.placement.open_shards(); id_ >= open) {
+    streams_ = std::make_unique<StreamPort>(context_, *loop_, drops_, *shared_.disk,
+                                            *shared_.streams, open);
+    if (!shared_.streams_wait) streams_->Open();
+  }
   if (begun) begun();
   for (;;) {
     Turn();
     // Whoever waits for his departure alone waits no longer: nobody needs the index any more.
-    if (routes_stop_ && connections_.size() == gone_.size() && !is_listening()) break;
+    if (routes_stop_ && connections_.size() == gone_.size() && !is_listening() &&
+        (streams_ == nullptr || streams_->Close())) {
+      break;
+    }
     Wait();
   }
   departures_.Abandon();
@@ -120,7 +124,7 @@ void Shard::Run(const std::function<void()>& begun) {
   Reap();
   stop_timer_.Disarm();
   refusals_timer_.Disarm();
-  drops_timer_.Disarm();
+  drops_.Stop();
   trimmer_.Stop();
   Tell(RecordKind::kStopped);
   PublishAndWake();
@@ -135,8 +139,9 @@ void Shard::Turn() {
   context_.timers.SetNow(running_.now_ms());
   if (stopping_) [[unlikely]]
     TellClientsGone();
-  DrainInbound();
+  if (reads_rings()) DrainInbound();
   loop_->RunCompletions(tuning().budget);
+  if (streams_ != nullptr) streams_->RunCompletions();
   FireTimers();
   ResumePaused();
   if (!context_.services_at_work.empty()) [[unlikely]]
@@ -260,7 +265,7 @@ int64_t Shard::TimeUntilDue() const {
       !departures_.empty() || !context_.services_at_work.empty()) {
     return 0;
   }
-  if (stopping_ && !clients_gone_told_ && clients_.none()) return 0;
+  if (stopping_ && !clients_gone_told_ && clients_.none() && !streams_lag()) return 0;
   int64_t timeout_ns = -1;
   if (const uint64_t next = context_.timers.NextTick(); next != UINT64_MAX) {
     const uint64_t next_ns = next * kNanosecondsPerTick;
@@ -270,7 +275,7 @@ int64_t Shard::TimeUntilDue() const {
   if (!context_.outbox.blocked()) return timeout_ns;
   const bool is_stalled =
       context_.outbox.streams_stalled() &&
-      context_.outbox.blocked_receivers() == shared_.interconnect.stream_shard();
+      (context_.outbox.blocked_receivers() & ~shared_.interconnect.stream_shards()) == 0;
   const int64_t wait_ns = is_stalled ? kStalledRingWaitNs : kFullRingWaitNs;
   return timeout_ns < 0 ? wait_ns : std::min(timeout_ns, wait_ns);
 }
@@ -301,7 +306,7 @@ bool Shard::Spin(uint64_t idle_since_ns, int64_t patience_ns, uint64_t due_ns) {
 void Shard::Sleep(int64_t timeout_ns) {
   delivery::Interconnect& interconnect = shared_.interconnect;
   interconnect.MarkSleeping(id_);
-  loop_->SubmitAndWait(interconnect.HasWork(id_) ? 0 : timeout_ns);
+  loop_->SubmitAndWait(reads_rings() && interconnect.HasWork(id_) ? 0 : timeout_ns);
   interconnect.MarkAwake(id_);
   now_ns_ = loop_->Now();
 }
@@ -370,6 +375,8 @@ void Shard::OnRecord(std::span<const char> record) {
       return interest_.OnRecord(delivery::DecodePlain<delivery::InterestRecord>(record));
     case RecordKind::kStreamInterest:
       return streams_->OnInterestChanged(record);
+    case RecordKind::kStreamCall:
+      return streams_->OnCall();
     case RecordKind::kBarrier:
       return barriers_.OnRecord(delivery::DecodePlain<delivery::BarrierRecord>(record));
     case RecordKind::kBarrierDone:
@@ -505,7 +512,7 @@ void Shard::PublishAndWake() {
 void Shard::ResumePaused() {
   if (context_.outbox.blocked()) [[unlikely]] {
     context_.FlushOutbox();
-    if (!drops_timer_.armed() && context_.outbox.streams_stalled()) ReportDropped();
+    drops_.Watch();
   }
   if (resume_.empty()) return;
   // Whoever has the most to do waits here, and there may be many of them.
@@ -516,15 +523,6 @@ void Shard::ResumePaused() {
     (*next++)->Resume();
   }
   resume_.insert(resume_.begin(), next, waiting.end());
-}
-
-void Shard::ReportDropped() {
-  constexpr uint64_t kReportMs = 1000;
-  if (context_.outbox.streams_stalled()) context_.timers.Arm(drops_timer_, kReportMs);
-  const uint64_t dropped = context_.outbox.TakeDropped();
-  if (dropped == 0) return;
-  LOG_WARN(context_.log, "JetStream is stalled: dropped %llu messages for it that came over routes",
-           static_cast<unsigned long long>(dropped));
 }
 
 void Shard::SettleTouched() {
@@ -574,12 +572,12 @@ void Shard::TakeSettings(const SettingsRecord& record) {
 }
 
 void Shard::TellSettingsTaken() {
-  if (std::exchange(settings_taken_, false)) Tell(RecordKind::kSettingsTaken);
+  if (!streams_lag() && std::exchange(settings_taken_, false)) Tell(RecordKind::kSettingsTaken);
 }
 
 void Shard::AnswerSnapshot(const SnapshotRecord& record) {
-  record.piece->kind == monitor::Piece::Kind::kStreams ? streams_->Answer(*record.piece)
-                                                       : snapshots_.Answer(*record.piece);
+  if (record.piece->kind == monitor::Piece::Kind::kStreams) return streams_->Answer(record);
+  snapshots_.Answer(*record.piece);
   context_.outbox.SendPlain(shared_.interconnect.control(), record);
 }
 
@@ -593,7 +591,7 @@ void Shard::BeginStop() {
 
 // In the turn after the last of them: what they sent to other shards is there by then.
 void Shard::TellClientsGone() {
-  if (clients_gone_told_ || !clients_.none()) return;
+  if (clients_gone_told_ || !clients_.none() || streams_lag()) return;
   clients_gone_told_ = true;
   Tell(RecordKind::kClientsGone);
 }

@@ -31,6 +31,7 @@
 #include "shard/clients.h"
 #include "shard/connection.h"
 #include "shard/control_messages.h"
+#include "shard/drop_report.h"
 #include "shard/listener.h"
 #include "shard/placement.h"
 #include "shard/resource_watch.h"
@@ -60,8 +61,9 @@ struct Shared {
   std::vector<const delivery::ShardStats*> stats;
   /// The limit for all outputs together: max_pending_total.
   uint64_t output_bytes_max = UINT64_MAX;
-  /// Where JetStream keeps its files. Its shard alone uses it.
+  /// Where JetStream keeps its files. Each stream shard uses a share of it.
   std::unique_ptr<store::FileDisk> disk;
+  std::unique_ptr<jetstream::Directory> streams;  // null without JetStream
   /// JetStream begins when the cluster has decided that it is to run here.
   bool streams_wait = false;
 
@@ -149,6 +151,8 @@ class Shard {
   int64_t TimeUntilDue() const;
   bool Spin(uint64_t idle_since_ns, int64_t patience_ns, uint64_t due_ns);
   void Sleep(int64_t timeout_ns);
+  bool reads_rings() const { return streams_ == nullptr || streams_->takes_input(); }
+  bool streams_lag() const { return streams_ != nullptr && streams_->holds_control(); }
   bool PollsCard();
   void PollCard(uint64_t due_ns);
   void OnTaskDone(const LayerTaskRecord& record);
@@ -171,7 +175,6 @@ class Shard {
   void TakeSettings(const SettingsRecord& record);
   void OnStopPatience();
   void ReportRefusedHandshakes();
-  void ReportDropped();
   void TellSettingsTaken();
   void MeasureBusy(uint64_t waited_ns);
   void JudgeSpinning();
@@ -193,7 +196,8 @@ class Shard {
   Snapshots snapshots_;
   session::SystemRequests system_requests_;
   ApiRelay api_relay_;
-  std::unique_ptr<StreamPort> streams_;  // on the shard of JetStream alone
+  std::unique_ptr<StreamPort> streams_;  // only on a stream shard
+  DropReport drops_{context_};
   Trimmer trimmer_;
   Arrivals arrivals_;
   absl::flat_hash_set<Connection*> connections_;  // owned
@@ -219,7 +223,6 @@ class Shard {
   uint64_t waited_ns_ = 0;  // since measured_since_ns_
   uint64_t measured_since_ns_ = 0;
   base::Timer stop_timer_ = base::Timer::Bind<&Shard::OnStopPatience>(this);
-  base::Timer drops_timer_ = base::Timer::Bind<&Shard::ReportDropped>(this);
   base::Timer refusals_timer_ = base::Timer::Bind<&Shard::ReportRefusedHandshakes>(this);
 };
 

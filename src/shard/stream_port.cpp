@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <chrono>
 #include <cstring>
-#include <filesystem>
 #include <functional>
+#include <mutex>
 #include <optional>
 #include <random>
 #include <system_error>
@@ -12,14 +12,11 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "base/memory_limit.h"
 #include "delivery/accounts.h"
 #include "delivery/delivery.h"
-#include "jetstream/stream/stream_files.h"
 #include "shard/api_relay.h"
-#include "shard/control_messages.h"
+#include "shard/open_store.h"
 #include "store/checkpoint.h"
-#include "store/foreign_files.h"
 
 namespace martlet::shard {
 namespace {
@@ -31,126 +28,59 @@ jetstream::Settings SettingsOf(const session::ServerSettings& settings, JetStrea
           .max_pending_bytes = settings.options.max_pending_bytes};
 }
 
-// What cannot be read is not counted, which errs towards a lower limit.
-uint64_t BytesBelow(const std::filesystem::path& directory) {
-  namespace fs = std::filesystem;
-  uint64_t bytes = 0;
-  std::error_code error;
-  for (fs::recursive_directory_iterator at(directory, fs::directory_options::skip_permission_denied,
-                                           error);
-       !error && at != fs::recursive_directory_iterator(); at.increment(error)) {
-    std::error_code no_file;
-    const uint64_t size = at->file_size(no_file);
-    if (!no_file) bytes += size;
-  }
-  return bytes;
-}
-
-// The checkpoint with the name of the server that has the streams of the cluster.
-constexpr char kElsewhere[] = "elsewhere";
-
 }  // namespace
 
-JetStreamOptions Complete(JetStreamOptions options) {
-  std::error_code error;
-  if (options.store_dir.empty()) {
-    options.store_dir = std::filesystem::temp_directory_path(error) / "nats";
-  }
-  if (options.max_memory_bytes < 0) {
-    options.max_memory_bytes = static_cast<int64_t>(base::MemoryLimit() / 4 * 3);
-  }
-  if (options.max_store_bytes < 0) {
-    std::filesystem::path there = options.store_dir;  // it may have to be made
-    while (!std::filesystem::exists(there, error) && there.has_relative_path()) {
-      there = there.parent_path();
-    }
-    const std::filesystem::space_info space =
-        std::filesystem::space(there.empty() ? "." : there, error);
-    // As in the reference, a file system that does not tell its size counts as a large one.
-    constexpr uint64_t kUnknownBytes = uint64_t{1} << 40U;
-    options.max_store_bytes = static_cast<int64_t>(
-        error ? kUnknownBytes
-              : (space.available + BytesBelow(options.store_dir + "/martlet")) / 4 * 3);
-  }
-  return options;
-}
-
-absl::StatusOr<std::unique_ptr<store::FileDisk>> OpenStore(const std::string& store_dir,
-                                                           base::Log& log) {
-  absl::StatusOr<std::unique_ptr<store::FileDisk>> disk = store::FileDisk::Open(store_dir);
-  if (!disk.ok()) return disk;
-  if (store::IsOnlyForeignMounted(store_dir)) {
-    log.Write(base::LogLevel::kWarning, "Streams are stored in " + store_dir +
-                                            "/martlet, outside the volume at " +
-                                            store::ForeignDirectory(store_dir) + ": mount it at " +
-                                            store_dir + ", or a container will lose them");
-  }
-  std::optional<store::ReplayReport> report = store::Journal::Recover(**disk);
-  if (!report) report = store::Journal::Recover(**disk);  // a full disk has the reserve now
-  if (!report) {
-    return absl::UnavailableError("cannot replay the journal in " + store_dir +
-                                  "/martlet: " + (*disk)->error());
-  }
-  if (report->batches > 0) {
-    log.Write(base::LogLevel::kInfo, "JetStream was not shut down; replayed " +
-                                         std::to_string(report->batches) +
-                                         " batches of its journal");
-  }
-  if (report->damaged_batches > 0) {
-    log.Write(base::LogLevel::kError, "JetStream found " + std::to_string(report->damaged_batches) +
-                                          " damaged batches in its journal: check the disk");
-  }
-  return disk;
-}
-
-absl::StatusOr<cluster::StreamsAtStart> ReadStreamsAtStart(store::Disk& disk,
-                                                           const std::string& store_dir) {
-  const auto failed = [&] {
-    return absl::UnavailableError("cannot read " + store_dir + "/martlet: " + disk.error());
-  };
-  jetstream::StreamFiles::RemoveRemains(disk);
-  const auto ids = jetstream::StreamFiles::ListIds(disk);
-  if (!ids) return failed();
-  cluster::StreamsAtStart found = {
-      .enabled = true,
-      .some = !ids->empty(),
-      .elsewhere = {},
-      .record = store_dir + "/martlet/" + kElsewhere + ".*",
-  };
-  store::Checkpoint elsewhere(disk, kElsewhere);
-  if (!elsewhere.Load(found.elsewhere) && elsewhere.refused()) return failed();
-  return found;
-}
-
-StreamPort::StreamPort(session::ShardContext& context, store::FileDisk& disk)
-    : Service(context), disk_(disk) {
-  disk_.set_durable_write(std::bind_front(&StreamPort::WriteJournal, this));
-}
-
-// Other shards have gone on sending since Stop().
-StreamPort::~StreamPort() {
-  if (engine_ != nullptr) engine_->Flush();
-}
+StreamPort::StreamPort(session::ShardContext& context, io::Loop& loop, DropReport& drops,
+                       const store::FileDisk& disk, jetstream::Directory& directory,
+                       unsigned first_shard)
+    : Service(context),
+      first_shard_(first_shard),
+      drops_(drops),
+      directory_(directory),
+      requests_(loop, context.timers, context.log),
+      disk_(disk.Share(directory.shards(), requests_)) {}
 
 void StreamPort::Open() {
-  jetstream::Host& host = *this;
-  std::random_device entropy;
-  const uint64_t seed = std::uniform_int_distribution<uint64_t>()(entropy);
-  engine_ = std::make_unique<jetstream::Engine>(
-      host, context_.timers, &disk_, seed,
-      SettingsOf(*context_.settings, context_.settings->options.jetstream));
-  context_.outbox.interconnect().interest_listeners().fetch_or(
-      subject::ShardSet{1} << context_.shard, std::memory_order_relaxed);
+  const bool is_new = engine_ == nullptr;
+  if (is_new) {
+    jetstream::Host& host = *this;
+    std::random_device entropy;
+    const uint64_t seed = std::uniform_int_distribution<uint64_t>()(entropy);
+    engine_ = std::make_unique<jetstream::Engine>(
+        host, context_.timers, disk_.get(), seed,
+        SettingsOf(*context_.settings, context_.settings->options.jetstream), directory_,
+        context_.shard - first_shard_);
+    context_.outbox.interconnect().interest_listeners().fetch_or(
+        subject::ShardSet{1} << context_.shard, std::memory_order_relaxed);
+  }
+  serves_ = true;
   SetAccounts();
-  engine_->Load();
-  context_.stats.streams.offline.Set(engine_->offline_streams());
-  OnStatsTimer();
-  TellCluster();
+  if (is_new) engine_->Load();
+  Service::WantWork();
+}
+
+void StreamPort::Stop() {
+  if (engine_ == nullptr) return;
+  engine_->Stop();
+  context_.timers.Arm(control_timer_, kControlTimeoutMs);
+}
+
+bool StreamPort::Close() {
+  if (engine_ != nullptr) engine_->Close();
+  return (engine_ == nullptr || engine_->is_closed()) && own_fibers_.busy() == 0;
+}
+
+bool StreamPort::takes_input() {
+  constexpr uint64_t kCheckMs = 100;
+  if (engine_ == nullptr || !engine_->is_full() || requests_.is_hung()) return true;
+  if (!full_timer_.armed()) context_.timers.Arm(full_timer_, kCheckMs);
+  return false;
 }
 
 void StreamPort::SetAccounts() {
   std::vector<jetstream::AccountSettings> accounts;
   for (const StreamAccount& account : StreamAccounts(context_.settings->options)) {
+    if (!serves_) break;
     accounts.push_back({context_.accounts.NumberOf(account.name), account.name, account.limits});
   }
   engine_->SetAccounts(accounts);
@@ -165,94 +95,89 @@ void StreamPort::OnSettings(const Options& before) {
   }
   engine_->SetSettings(SettingsOf(*context_.settings, std::move(options)));
   SetAccounts();
-}
-
-int64_t StreamPort::WriteJournal(int fd, uint64_t offset, std::string_view bytes) {
-  if (writer_ == nullptr) {
-    writer_ =
-        io::DurableWriter::Create(context_.settings->options.io_backend, std::chrono::seconds(1),
-                                  std::bind_front(&StreamPort::OnDiskStall, this));
-  }
-  return writer_->Write(fd, offset, bytes);
-}
-
-void StreamPort::OnDiskStall(bool stalled) {
-  Report(stalled ? base::LogLevel::kWarning : base::LogLevel::kInfo,
-         stalled ? "JetStream has waited 1s for its disk; streams pause until it answers"
-                 : "JetStream's disk answers again");
+  context_.timers.Arm(control_timer_, kControlTimeoutMs);
 }
 
 void StreamPort::Place(const cluster::PlaceStreams& place) {
-  store::Checkpoint elsewhere(disk_, kElsewhere);
-  if (place.remember) {
-    std::string known;
-    if (!elsewhere.Load(known) || known != place.elsewhere) {
-      if (!elsewhere.Save(place.elsewhere, true)) {
-        Report(base::LogLevel::kError,
-               "JetStream cannot record which server has the streams: " + disk_.error());
-      }
-    }
-  } else {
-    elsewhere.Remove();
-  }
+  if (context_.shard == first_shard_) own_fibers_.Start(this, [this, place] { Remember(place); });
   if (place.here) {
-    if (engine_ == nullptr) Open();
-  } else if (engine_ != nullptr && !engine_->has_streams()) {
-    engine_.reset();
+    if (!serves_) Open();
+  } else if (serves_ && !directory_.has_streams()) {
+    serves_ = false;
+    SetAccounts();
   }
 }
 
+void StreamPort::Remember(const cluster::PlaceStreams& place) {
+  const std::lock_guard lock(remembering_);
+  store::Checkpoint elsewhere(*disk_, kElsewhere);
+  std::string known;
+  if (!place.remember) {
+    elsewhere.Remove();
+  } else if ((!elsewhere.Load(known) || known != place.elsewhere) &&
+             !elsewhere.Save(place.elsewhere, true)) {
+    Report(base::LogLevel::kError,
+           "JetStream cannot record which server has the streams: " + disk_->error());
+  }
+}
+
+// Only the first shard tells, so that the last word is the right one.
 void StreamPort::TellCluster() {
   if (context_.settings->options.cluster.port == 0) return;
-  if (std::exchange(told_streams_, engine_->has_streams()) == told_streams_) return;
+  const bool has_streams = directory_.has_streams();
+  const bool is_first = context_.shard == first_shard_;
+  if (directory_.told_streams == has_streams) return;
+  if (!is_first) return WakeShard(0);
+  directory_.told_streams = has_streams;
   context_.outbox.SendPlain(
       context_.outbox.interconnect().control(),
-      RouteEventRecord{.event = new cluster::Event(cluster::OwnStreams{told_streams_})});
+      RouteEventRecord{.event = new cluster::Event(cluster::OwnStreams{has_streams})});
+  Service::WantWork();  // another shard may have changed it meanwhile and seen the old word
 }
 
 void StreamPort::Work() {
-  constexpr uint64_t kStatsMs = 100;
+  own_fibers_.RunReady([] { return true; });
   if (engine_ == nullptr) return;
   engine_->Work();
-  context_.stats.streams.disk_error.Set(
-      engine_->disk_fails() ? static_cast<uint64_t>(disk_.error_number()) : 0);
-  context_.stats.streams.offline.Set(engine_->offline_streams());
   TellCluster();
-  if (!stats_timer_.armed()) context_.timers.Arm(stats_timer_, kStatsMs);
 }
 
-void StreamPort::OnStatsTimer() {
-  const jetstream::Statistics now = engine_ == nullptr ? jetstream::Statistics() : engine_->Count();
-  delivery::StreamStats& told = context_.stats.streams;
-  told.memory_bytes.Set(static_cast<uint64_t>(now.usage.memory));
-  told.store_bytes.Set(static_cast<uint64_t>(now.usage.store));
-  told.reserved_memory_bytes.Set(static_cast<uint64_t>(now.usage.reserved_memory));
-  told.reserved_store_bytes.Set(static_cast<uint64_t>(now.usage.reserved_store));
-  told.accounts.Set(now.accounts);
-  told.streams.Set(now.streams);
-  told.consumers.Set(now.consumers);
-  told.messages.Set(now.messages);
-  told.bytes.Set(now.bytes);
-  told.requests.Set(now.requests);
-  told.errors.Set(now.errors);
+void StreamPort::Answer(const SnapshotRecord& record) {
+  const monitor::StreamQuestion& question = record.piece->stream_question;
+  const auto send = [this, record](jetstream::Report report) {
+    record.piece->ClearAnswer();
+    monitor::StreamAnswer& answer = record.piece->stream_answer;
+    answer.accounts = std::move(report.accounts);
+    answer.missing = std::move(report.missing);
+    for (const jetstream::OfflineStream& stream : report.offline) {
+      answer.offline.push_back({stream.account, stream.name, stream.Describe()});
+    }
+    context_.outbox.SendPlain(context_.outbox.interconnect().control(), record);
+  };
+  if (!serves_) return send({});
+  engine_->MakeReport({.account = question.account,
+                       .stream = question.stream,
+                       .consumer = question.consumer,
+                       .accounts = question.accounts,
+                       .streams = question.streams,
+                       .consumers = question.consumers,
+                       .config = question.config},
+                      send);
 }
 
-void StreamPort::Answer(monitor::Piece& piece) const {
-  piece.ClearAnswer();
-  const monitor::StreamQuestion& question = piece.stream_question;
-  monitor::StreamAnswer& answer = piece.stream_answer;
-  if (engine_ == nullptr) return;
-  answer.missing = engine_->FindMissing(question.account, question.stream, question.consumer);
-  for (const auto& stream : engine_->FindOffline(question.account, question.stream)) {
-    answer.offline.push_back({stream.account, stream.name, stream.Describe()});
-  }
-  if (!question.accounts) return;
-  json::Writer json(answer.accounts);
-  engine_->Write({.account = question.account,
-                  .streams = question.streams,
-                  .consumers = question.consumers,
-                  .config = question.config},
-                 json);
+void StreamPort::WakeShard(unsigned shard) {
+  context_.outbox.SendPlain(first_shard_ + shard,
+                            NoticeRecord{delivery::RecordKind::kStreamCall, context_.shard});
+}
+
+void StreamPort::Pause(const jetstream::Sender& sender) {
+  context_.outbox.SendPlain(sender.shard,
+                            delivery::HoldRecord{delivery::RecordKind::kHold, sender.connection});
+}
+
+void StreamPort::Resume(const jetstream::Sender& sender) {
+  context_.outbox.SendPlain(
+      sender.shard, delivery::HoldRecord{delivery::RecordKind::kRelease, sender.connection});
 }
 
 void StreamPort::Report(base::LogLevel level, const std::string& line) {
@@ -263,26 +188,30 @@ void StreamPort::OnInterestChanged(std::span<const char> record) {
   delivery::StreamInterestRecord change;
   std::memcpy(&change, record.data(), sizeof change);
   const std::string_view filter(record.data() + sizeof change, record.size() - sizeof change);
-  if (filter.empty()) context_.outbox.interconnect().TakeUntoldInterest(change.shard);
+  if (filter.empty())
+    context_.outbox.interconnect().TakeUntoldInterest(change.shard, context_.shard);
   if (engine_ == nullptr) return;
   filter.empty() ? engine_->OnInterestChanged()
                  : engine_->OnInterestChanged(change.account, filter);
 }
 
 void StreamPort::OnMessage(const delivery::Subscription& subscription,
-                           const delivery::Message& message) {
+                           const delivery::Message& message, const delivery::Source& source) {
   const auto number = numbers_.find(&subscription);
-  if (number == numbers_.end()) return;
+  if (number == numbers_.end() || source.origin == delivery::Origin::kNotForStreams) return;
+  const jetstream::Sender sender = {.connection = source.rules().can_be_held ? source.id : 0,
+                                    .shard = source.shard,
+                                    .may_be_dropped = engine_->is_full() && requests_.is_hung()};
   for (uint32_t i = 0; i < message.count; ++i) {
     std::string_view payload = message.payload_line(i);
     payload.remove_suffix(2);
-    engine_->Take(number->second, {.account = message.account,
-                                   .subject = message.subject,
-                                   .reply = message.reply,
-                                   .headers = payload.substr(0, message.header_bytes),
-                                   .body = payload.substr(message.header_bytes)});
+    const jetstream::Incoming incoming = {.account = message.account,
+                                          .subject = message.subject,
+                                          .reply = message.reply,
+                                          .headers = payload.substr(0, message.header_bytes),
+                                          .body = payload.substr(message.header_bytes)};
+    if (!engine_->Take(number->second, incoming, sender)) drops_.Add();
   }
-  Service::WantWork();
 }
 
 uint64_t StreamPort::Subscribe(subject::AccountId account, std::string_view subject) {
@@ -300,6 +229,9 @@ void StreamPort::Unsubscribe(uint64_t subscription) {
 }
 
 bool StreamPort::Publish(const jetstream::Outgoing& message) {
+  context_.delivery->set_own_origin(subject::MayStore(message.purpose)
+                                        ? delivery::Origin::kServer
+                                        : delivery::Origin::kNotForStreams);
   return Service::Publish(message.account, message.subject, message.reply, message.headers,
                           message.body, message.shown_subject);
 }
@@ -307,8 +239,8 @@ bool StreamPort::Publish(const jetstream::Outgoing& message) {
 bool StreamPort::IsWanted(subject::AccountId account, std::string_view subject,
                           jetstream::Audience audience, std::string_view group) {
   const subject::MatchResult& match = context_.cache.Match(account, subject);
-  // This shard has no connections, so its subscribers are streams and the API.
-  const subject::ShardSet others = ~(subject::ShardSet{1} << context_.shard);
+  // Stream shards have no connections, so their subscribers are streams and the API.
+  const subject::ShardSet others = ~context_.outbox.interconnect().stream_shards();
   const bool plain = (match.plain_shards & others) != 0 || !match.remote.empty();
   // A leaving member stays in the index for a moment, but takes no message.
   const auto is_open = [&](const subject::MatchResult::Group& one) {

@@ -1,4 +1,4 @@
-// JetStream on its shard.
+// JetStream on a stream shard.
 #pragma once
 
 #include <cstdint>
@@ -10,39 +10,29 @@
 
 #include "base/timer_wheel.h"
 #include "cluster/events.h"
-#include "io/durable_writer.h"
+#include "io/loop.h"
 #include "jetstream/engine.h"
 #include "jetstream/host.h"
-#include "monitor/snapshot.h"
 #include "session/service.h"
+#include "shard/control_messages.h"
+#include "shard/disk_requests.h"
+#include "shard/drop_report.h"
 #include "store/file_disk.h"
 
 namespace martlet::shard {
 
-/// Fills in the defaults: three quarters of the available space as limits, and `nats` among the
-/// temporary files as the directory. The store's own files count as available, or the limit would
-/// fall with each restart.
-JetStreamOptions Complete(JetStreamOptions options);
-
-/// Opens the directory and replays the journal that a crash has left.
-absl::StatusOr<std::unique_ptr<store::FileDisk>> OpenStore(const std::string& store_dir,
-                                                           base::Log& log);
-
-/// Reads from the directory whether this server or another one in the cluster has streams.
-absl::StatusOr<cluster::StreamsAtStart> ReadStreamsAtStart(store::Disk& disk,
-                                                           const std::string& store_dir);
-
-/// Connects the engine to the index, the delivery and the timers of a shard of its own, which has
-/// no connections. So whatever streams do, and however long a disk takes, clients of other shards
-/// do not wait for it.
+/// Connects an engine to the index, the delivery, the loop and the timers of a shard of its own,
+/// which has no connections. So whatever streams do, and however long a disk takes, clients of
+/// other shards do not wait for it.
 ///
 /// Thread: its shard's.
 class StreamPort final : public session::Service, private jetstream::Host {
  public:
-  StreamPort(session::ShardContext& context, store::FileDisk& disk);
-  ~StreamPort() override;
+  /// `first_shard` is the first of the stream shards. REQUIRES for the destructor: Close() is true.
+  StreamPort(session::ShardContext& context, io::Loop& loop, DropReport& drops,
+             const store::FileDisk& disk, jetstream::Directory& directory, unsigned first_shard);
 
-  /// Returns when all streams of earlier runs are loaded.
+  /// Returns when its streams of earlier runs are loaded.
   void Open();
   /// The cluster has decided where streams are to be.
   void Place(const cluster::PlaceStreams& place);
@@ -51,18 +41,29 @@ class StreamPort final : public session::Service, private jetstream::Host {
   /// Takes a StreamInterestRecord.
   void OnInterestChanged(std::span<const char> record);
   /// Notifies the clients that wait for messages of the shutdown.
-  void Stop() {
-    if (engine_ != nullptr) engine_->Stop();
-  }
+  void Stop();
+  /// Whether the control shard should not hear yet that a reload or Stop() is done. It waits for no
+  /// more than a second.
+  bool holds_control() const { return control_timer_.armed() && !engine_->is_settled(); }
+  /// Begins to close all files. Returns whether that has ended.
+  bool Close();
+  /// Answers a piece of the kind kStreams, in a later turn.
+  void Answer(const SnapshotRecord& record);
+  /// Another stream shard has left a call in the directory.
+  void OnCall() { Service::WantWork(); }
+  /// In each turn.
+  void RunCompletions() { requests_.RunCompletions(); }
+  /// False while the streams are far behind with a disk that works, which pauses all who send to
+  /// this shard. If the disk hangs, what cannot be paused is dropped instead.
+  bool takes_input();
 
-  /// Answers a piece of the kind kStreams.
-  void Answer(monitor::Piece& piece) const;
-
-  void OnMessage(const delivery::Subscription& subscription,
-                 const delivery::Message& message) override;
+  void OnMessage(const delivery::Subscription& subscription, const delivery::Message& message,
+                 const delivery::Source& source) override;
   void Work() override;
 
  private:
+  static constexpr uint64_t kControlTimeoutMs = 1000;
+
   uint64_t Subscribe(subject::AccountId account, std::string_view subject) override;
   void Unsubscribe(uint64_t subscription) override;
   bool Publish(const jetstream::Outgoing& message) override;
@@ -70,23 +71,31 @@ class StreamPort final : public session::Service, private jetstream::Host {
                 std::string_view group) override;
   bool IsCongested() override { return context_.outbox.blocked(); }
   void WantWork() override { Service::WantWork(); }
+  void WakeShard(unsigned shard) override;
+  void Pause(const jetstream::Sender& sender) override;
+  void Resume(const jetstream::Sender& sender) override;
   void Report(base::LogLevel level, const std::string& line) override;
   int64_t Now() override;
 
-  int64_t WriteJournal(int fd, uint64_t offset, std::string_view bytes);
-  void OnDiskStall(bool stalled);
+  void Remember(const cluster::PlaceStreams& place);
   void SetAccounts();
-  void OnStatsTimer();
   void TellCluster();
 
   uint64_t subscriptions_made_ = 0;
   absl::flat_hash_map<uint64_t, delivery::Subscription*> subscriptions_;
   absl::flat_hash_map<const delivery::Subscription*, uint64_t> numbers_;
-  base::Timer stats_timer_ = base::Timer::Bind<&StreamPort::OnStatsTimer>(this);
-  store::FileDisk& disk_;
-  std::unique_ptr<io::DurableWriter> writer_;  // from the journal's first write on
-  bool told_streams_ = false;                  // the cluster knows that there are some
-  std::unique_ptr<jetstream::Engine> engine_;  // null: JetStream does not run here
+  const unsigned first_shard_;
+  DropReport& drops_;
+  jetstream::Directory& directory_;
+  DiskRequests requests_;
+  const std::unique_ptr<store::FileDisk> disk_;
+  base::Fibers own_fibers_{[this] { Service::WantWork(); }};  // for Remember()
+  base::FiberMutex remembering_;
+  // Both only end the shard's sleep.
+  base::Timer control_timer_ = base::Timer::Bind<&StreamPort::OnCall>(this);
+  base::Timer full_timer_ = base::Timer::Bind<&StreamPort::OnCall>(this);
+  bool serves_ = false;                        // JetStream runs on this server
+  std::unique_ptr<jetstream::Engine> engine_;  // null: it never has
 };
 
 }  // namespace martlet::shard

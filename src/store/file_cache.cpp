@@ -1,50 +1,81 @@
 #include "store/file_cache.h"
 
+#include <algorithm>
 #include <cerrno>
 #include <fcntl.h>
-#include <unistd.h>
 
 namespace martlet::store {
 
-int FileCache::Entry::Acquire() {
-  std::list<Entry*>& open = cache_.open_;
-  if (fd_) {
-    open.splice(open.end(), open, position_);
-    return fd_.get();
-  }
-  while (!open.empty() && (open.size() >= cache_.capacity_ || cache_.reserve_.IsLow())) {
-    open.front()->Evict();
-  }
-  base::UniqueFd fd = cache_.reserve_.Open(path_, flags_);
-  if (!fd) return -1;
-  flags_ &= ~(O_CREAT | O_TRUNC);
-  position_ = open.insert(open.end(), this);
-  fd_ = std::move(fd);
-  return fd_.get();
+FileCache::Entry::~Entry() {
+  if (!fd_) return;
+  cache_.open_.erase(position_);
+  cache_.reserve_.Close(std::move(fd_));
 }
 
 bool FileCache::Entry::SetDirect(bool direct) {
-  if (Acquire() < 0 || ::fcntl(fd_.get(), F_SETFL, direct ? O_DIRECT : 0) != 0) return false;
+  if (::fcntl(fd_.get(), F_SETFL, direct ? O_DIRECT : 0) != 0) return false;
   flags_ = direct ? flags_ | O_DIRECT : flags_ & ~O_DIRECT;
   return true;
 }
 
 bool FileCache::Entry::Sync() {
-  errno = std::exchange(sync_error_, 0);
-  if (errno != 0 || Acquire() < 0) return false;
+  const Use use(*this);
+  const int open_error = errno;
+  if (evictions_ != nullptr) {
+    while (evictions_->running > 0) evictions_->waiting.Wait();
+    errno = std::exchange(evictions_, nullptr)->error;
+    if (errno != 0) return false;
+  }
+  errno = open_error;
+  if (use.fd() < 0) return false;
   needs_sync_ = false;
-  return ::fdatasync(fd_.get()) == 0;
+  return cache_.io_->SyncData(use.fd()) == 0;
 }
 
-void FileCache::Entry::Evict() {
-  if (std::exchange(needs_sync_, false) && ::fdatasync(fd_.get()) != 0) sync_error_ = errno;
-  Close();
+void FileCache::Acquire(Entry& entry) {
+  entry.in_use_ = true;
+  if (entry.fd_) return open_.splice(open_.end(), open_, entry.position_);
+  MakeRoom();
+  ++changing_;
+  io_->Call([&] {
+    entry.fd_ = reserve_.Open(entry.path_, entry.flags_);
+    return entry.fd_.get();
+  });
+  --changing_;
+  if (!entry.fd_) return;
+  entry.flags_ &= ~(O_CREAT | O_TRUNC);
+  entry.position_ = open_.insert(open_.end(), &entry);
 }
 
-void FileCache::Entry::Close() {
-  if (!fd_) return;
-  cache_.open_.erase(position_);
-  cache_.reserve_.Close(std::move(fd_));
+void FileCache::Release(Entry& entry) {
+  entry.in_use_ = false;
+  waiting_.WakeOne();
+}
+
+void FileCache::MakeRoom() {
+  for (;;) {
+    const size_t taken = open_.size() + changing_;
+    if (taken == 0 || (taken < capacity_ && !reserve_.IsLow())) return;
+    const auto unused =
+        std::find_if(open_.begin(), open_.end(), [](const Entry* one) { return !one->in_use_; });
+    unused == open_.end() ? waiting_.Wait() : Evict(**unused);
+  }
+}
+
+void FileCache::Evict(Entry& entry) {
+  open_.erase(entry.position_);
+  base::UniqueFd fd = std::move(entry.fd_);
+  if (std::exchange(entry.needs_sync_, false)) {
+    if (entry.evictions_ == nullptr) entry.evictions_ = std::make_shared<Entry::Evictions>();
+    const std::shared_ptr<Entry::Evictions> evictions = entry.evictions_;
+    ++evictions->running;
+    ++changing_;
+    if (io_->SyncData(fd.get()) != 0) evictions->error = errno;
+    --changing_;
+    --evictions->running;
+    evictions->waiting.WakeAll();
+  }
+  reserve_.Close(std::move(fd));
 }
 
 }  // namespace martlet::store

@@ -10,6 +10,8 @@
 #include <fcntl.h>
 #include <filesystem>
 #include <linux/magic.h>
+#include <mutex>
+#include <semaphore>
 #include <string_view>
 #include <sys/file.h>
 #include <sys/resource.h>
@@ -24,8 +26,11 @@
 
 #include "base/go_text.h"
 #include "base/guest.h"
+#include "base/unique_fd.h"
+#include "store/descriptor_reserve.h"
 #include "store/foreign_files.h"
 #include "store/store_format.h"
+#include "store/trash.h"
 
 namespace martlet::store {
 namespace {
@@ -66,78 +71,87 @@ bool HonoursDsync(int fd) {
           system.f_type == BTRFS_SUPER_MAGIC || system.f_type == F2FS_SUPER_MAGIC);
 }
 
+// A dangling link may lead to a volume that is not mounted, so nothing at or below it is missing.
+bool IsMissingAt(int directory, const std::string& path) {
+  struct stat status;
+  if (::fstatat(directory, path.c_str(), &status, AT_SYMLINK_NOFOLLOW) == 0 || errno != ENOENT) {
+    return false;
+  }
+  const std::string parent = fs::path(path).parent_path();
+  return parent.empty() || ::fstatat(directory, parent.c_str(), &status, 0) == 0 ||
+         IsMissingAt(directory, parent);
+}
+
+// Not readdir(3), because closedir(3) would take the descriptor from the reserve.
+int64_t ListNames(int fd, std::vector<std::string>& names) {
+  alignas(dirent64) std::array<char, 2 * kPageBytes> buffer;
+  while (const ssize_t bytes = ::getdents64(fd, buffer.data(), buffer.size() - sizeof(dirent64))) {
+    if (bytes < 0) return -1;
+    for (ssize_t at = 0; at < bytes;) {
+      const auto* const entry = reinterpret_cast<const dirent64*>(buffer.data() + at);
+      const std::string_view name = entry->d_name;
+      if (name != "." && name != "..") names.emplace_back(name);
+      at += entry->d_reclen;
+    }
+  }
+  return 0;
+}
+
 }  // namespace
+
+// What all shares of a directory have in common.
+struct FileDisk::Root {
+  /// Without a lock it is only read.
+  Root(base::UniqueFd its_directory, base::UniqueFd its_lock)
+      : directory(std::move(its_directory)), lock(std::move(its_lock)) {}
+
+  const base::UniqueFd directory;
+  const base::UniqueFd lock;
+  DescriptorReserve descriptors{directory.get(), std::clamp<size_t>(DescriptorLimit() / 16, 4, 16)};
+  Trash trash{directory.get(), descriptors};
+  std::binary_semaphore exclusive{1};  // a mutex could not be taken on a helper thread
+};
 
 class FileDisk::OpenFile final : public File {
  public:
   OpenFile(FileDisk& disk, std::string path, int flags)
       : disk_(disk), entry_(disk.cache_, std::move(path), flags) {}
 
-  /// See FileCache::Entry.
-  int Acquire() {
-    const int fd = entry_.Acquire();
-    if (fd < 0) Fail("open");
-    return fd;
-  }
-
-  bool Write(uint64_t offset, std::string_view bytes) override {
-    const int fd = Acquire();
-    if (fd < 0) return false;
-    entry_.set_needs_sync(true);
-    while (!bytes.empty()) {
-      const ssize_t written = ::pwrite(fd, bytes.data(), bytes.size(), static_cast<off_t>(offset));
-      if (written < 0 && errno == EINTR) continue;
-      if (written <= 0) return Fail("write");
-      bytes.remove_prefix(static_cast<size_t>(written));
-      offset += static_cast<uint64_t>(written);
-    }
-    return IsLinked(fd);
-  }
-
-  bool WriteDurably(uint64_t offset, std::string_view bytes) override {
-    if (!direct_) return Write(offset, bytes) && Sync();
-    const int fd = Acquire();
-    if (fd < 0) return false;
-    bytes = Aligned(bytes);
-    while (!bytes.empty()) {
-      const int64_t written = disk_.durable_write_(fd, offset, bytes);
-      // Some file systems accept the flag and refuse the write.
-      if (written == -EINTR || (written == -EINVAL && direct_ && SetDirect(false))) continue;
-      if (written <= 0) {
-        errno = written == 0 ? EIO : static_cast<int>(-written);
-        return Fail("write");
-      }
-      bytes.remove_prefix(static_cast<size_t>(written));
-      offset += static_cast<uint64_t>(written);
-    }
-    return IsLinked(fd);
-  }
-
-  void StartWriteback() override {
-    (void)::sync_file_range(entry_.Acquire(), 0, 0, SYNC_FILE_RANGE_WRITE);
-  }
-  void SkipSync() override { entry_.set_needs_sync(false); }
-
-  bool SetDirect(bool direct) {
-    if (direct != direct_ && !entry_.SetDirect(direct)) return false;
-    direct_ = direct;
+  bool Open(bool direct) {
+    const FileCache::Use use(entry_);
+    if (use.fd() < 0) return Fail("open");
+    direct_ = direct && disk_.io_->Call([&] { return HonoursDsync(use.fd()); }) != 0 &&
+              entry_.SetDirect(true);
     return true;
   }
 
+  bool Write(uint64_t offset, std::string_view bytes) override {
+    return WriteAll(offset, bytes, false);
+  }
+
+  bool WriteDurably(uint64_t offset, std::string_view bytes) override {
+    return direct_ ? WriteAll(offset, Aligned(bytes), true) : Write(offset, bytes) && Sync();
+  }
+
+  void StartWriteback() override {
+    const FileCache::Use use(entry_);
+    disk_.io_->Call([&] { return ::sync_file_range(use.fd(), 0, 0, SYNC_FILE_RANGE_WRITE); });
+  }
+  void SkipSync() override { entry_.set_needs_sync(false); }
+
   bool Read(uint64_t offset, size_t bytes, std::string& out) override {
-    const int fd = Acquire();
-    if (fd < 0) return false;
+    const FileCache::Use use(entry_);
+    if (use.fd() < 0) return Fail("open");
     // Callers that want a whole file ask for more than any has.
     if (constexpr size_t kSmallBytes = size_t{1} << 20; bytes > kSmallBytes) {
       struct stat status;
-      if (::fstat(fd, &status) != 0) return Fail("stat");
+      if (disk_.io_->Call([&] { return ::fstat(use.fd(), &status); }) != 0) return Fail("stat");
       const auto size = static_cast<uint64_t>(status.st_size);
       bytes = std::min<uint64_t>(bytes, size - std::min(size, offset));
     }
     out.resize(bytes);
     for (size_t at = 0; at < out.size();) {
-      const ssize_t read =
-          ::pread(fd, out.data() + at, out.size() - at, static_cast<off_t>(offset + at));
+      const int64_t read = disk_.io_->Read(use.fd(), offset + at, std::span(out).subspan(at));
       if (read < 0 && errno == EINTR) continue;
       if (read < 0) return Fail("read");
       if (read == 0) out.resize(at);
@@ -150,6 +164,26 @@ class FileDisk::OpenFile final : public File {
 
  private:
   bool Fail(const char* call) { return disk_.Fail(call, entry_.path()); }
+
+  bool WriteAll(uint64_t offset, std::string_view bytes, bool durable) {
+    const FileCache::Use use(entry_);
+    if (use.fd() < 0) return Fail("open");
+    if (!durable) entry_.set_needs_sync(true);
+    while (!bytes.empty()) {
+      const int64_t written = disk_.io_->Write(use.fd(), offset, bytes, durable);
+      if (written < 0 && errno == EINTR) continue;
+      // Some file systems accept the flag and refuse the write.
+      if (written < 0 && errno == EINVAL && direct_ && entry_.SetDirect(false)) {
+        direct_ = false;
+        continue;
+      }
+      if (written == 0) errno = EIO;
+      if (written <= 0) return Fail("write");
+      bytes.remove_prefix(static_cast<size_t>(written));
+      offset += static_cast<uint64_t>(written);
+    }
+    return IsLinked(use.fd());
+  }
 
   // Writes to a file that somebody has removed succeed, and are lost all the same.
   bool IsLinked(int fd) {
@@ -177,11 +211,23 @@ class FileDisk::OpenFile final : public File {
   std::string pages_;  // for direct writes
 };
 
-FileDisk::FileDisk(base::UniqueFd directory, base::UniqueFd lock)
-    : directory_(std::move(directory)),
-      lock_(std::move(lock)),
-      descriptors_(directory_.get(), std::clamp<size_t>(DescriptorLimit() / 16, 4, 16)),
-      cache_(descriptors_, std::clamp<size_t>(DescriptorLimit() / 8, 4, 65536)) {}
+FileDisk::FileDisk(std::shared_ptr<Root> root, unsigned shares)
+    : root_(std::move(root)),
+      directory_(root_->directory.get()),
+      cache_(root_->descriptors,
+             std::max<size_t>(std::clamp<size_t>(DescriptorLimit() / 8, 4, 65536) / shares, 2)) {}
+
+FileDisk::~FileDisk() {
+  if (syncer_.joinable()) syncer_.join();
+}
+
+std::unique_ptr<FileDisk> FileDisk::Share(unsigned shares, FileIo& io) const {
+  std::unique_ptr<FileDisk> disk(new FileDisk(root_, shares));
+  disk->io_ = &io;
+  disk->cache_.set_io(io);
+  disk->serves_ = true;
+  return disk;
+}
 
 absl::StatusOr<std::unique_ptr<FileDisk>> FileDisk::Open(const std::string& store_dir) {
   const absl::StatusOr<std::optional<int64_t>> change = FindForeignChange(store_dir);
@@ -231,7 +277,8 @@ absl::StatusOr<std::unique_ptr<FileDisk>> FileDisk::OpenForImport(const std::str
     return absl::FailedPreconditionError("another server uses " + root.string() +
                                          ": give each its own store_dir");
   }
-  std::unique_ptr<FileDisk> disk(new FileDisk(std::move(directory), std::move(lock)));
+  std::unique_ptr<FileDisk> disk(
+      new FileDisk(std::make_shared<Root>(std::move(directory), std::move(lock)), 1));
   if (absl::Status status = disk->CheckFormat(root.string()); !status.ok()) return status;
   return disk;
 }
@@ -259,7 +306,8 @@ absl::StatusOr<std::unique_ptr<FileDisk>> FileDisk::OpenToRead(const std::string
   if (!fd) {
     return absl::UnavailableError("cannot open " + directory + ": " + base::GoErrno(errno));
   }
-  return std::unique_ptr<FileDisk>(new FileDisk(std::move(fd), base::UniqueFd()));
+  return std::unique_ptr<FileDisk>(
+      new FileDisk(std::make_shared<Root>(std::move(fd), base::UniqueFd()), 1));
 }
 
 bool FileDisk::NoteImport(int64_t latest_ns) {
@@ -278,26 +326,28 @@ std::optional<int64_t> FileDisk::ReadImport() {
 }
 
 bool FileDisk::MayWrite(const char* call, const std::string& path) {
-  if (lock_) return true;
+  if (root_->lock) return true;
   errno = EROFS;
   return Fail(call, path);
 }
 
 bool FileDisk::Fail(const char* call, const std::string& path) {
-  error_number_ = errno;
-  if (errno == ENOSPC || errno == EDQUOT) (void)::unlinkat(directory_.get(), kReserve, 0);
-  error_ = std::string(call) + " " + path + ": " + base::GoErrno(error_number_);
+  const int error = errno;
+  if (error == ENOSPC || error == EDQUOT) {
+    io_->Call([&] { return ::unlinkat(directory_, kReserve, 0); });
+  }
+  errors_[base::Fiber::Current()] = {std::string(call) + " " + path + ": " + base::GoErrno(error),
+                                     error};
   return false;
 }
 
 std::unique_ptr<File> FileDisk::Open(const std::string& path, Mode mode) {
   if (mode != Mode::kExisting && !MayWrite("open", path)) return nullptr;
-  const int flags = (lock_ ? O_RDWR : O_RDONLY) | (mode != Mode::kExisting ? O_CREAT | O_TRUNC : 0);
+  const int flags =
+      (root_->lock ? O_RDWR : O_RDONLY) | (mode != Mode::kExisting ? O_CREAT | O_TRUNC : 0);
   auto file = std::make_unique<OpenFile>(*this, path, flags);
-  const int fd = file->Acquire();
-  if (fd < 0) return nullptr;
-  if (mode == Mode::kJournal && durable_write_ && HonoursDsync(fd)) file->SetDirect(true);
-  if (mode != Mode::kExisting && durable_write_) KeepReserve();
+  if (!file->Open(mode == Mode::kJournal && serves_)) return nullptr;
+  if (mode != Mode::kExisting && serves_) KeepReserve();
   return file;
 }
 
@@ -306,19 +356,24 @@ void FileDisk::KeepReserve() {
   constexpr off_t kBytes = off_t{4} << 20;
   if (!IsMissing(kReserve) || FreeBytes() < 6 * kBytes) return;
   FileCache::Entry file(cache_, kReserve, O_WRONLY | O_CREAT);
-  (void)::fallocate(file.Acquire(), 0, 0, kBytes);
+  const FileCache::Use use(file);
+  io_->Call([&] { return ::fallocate(use.fd(), 0, 0, kBytes); });
 }
 
-// A dangling link may lead to a volume that is not mounted, so nothing at or below it is missing.
 bool FileDisk::IsMissing(const std::string& path) {
-  struct stat status;
-  if (::fstatat(directory_.get(), path.c_str(), &status, AT_SYMLINK_NOFOLLOW) == 0 ||
-      errno != ENOENT) {
-    return false;
-  }
-  const std::string parent = fs::path(path).parent_path();
-  return parent.empty() || ::fstatat(directory_.get(), parent.c_str(), &status, 0) == 0 ||
-         IsMissing(parent);
+  return io_->Call([&] { return IsMissingAt(directory_, path); }) != 0;
+}
+
+// Only one fiber of a thread waits on a helper, so the holder always finds a free one.
+bool FileDisk::Exclusively(const std::function<bool()>& change) {
+  const std::lock_guard lock(exclusive_);
+  io_->Call([&] {
+    root_->exclusive.acquire();
+    return 0;
+  });
+  const bool changed = change();
+  root_->exclusive.release();
+  return changed;
 }
 
 void FileDisk::StartSync(std::vector<std::string> paths) {
@@ -326,84 +381,80 @@ void FileDisk::StartSync(std::vector<std::string> paths) {
     // First all writes begin, so that one commit of the file system serves most of the syncs.
     for (const bool waits : {false, true}) {
       for (const std::string& path : all) {
-        base::UniqueFd fd = descriptors_.Open(path, O_RDWR);
+        base::UniqueFd fd = root_->descriptors.Open(path, O_RDWR);
         if (!waits) {
           (void)::sync_file_range(fd.get(), 0, 0, SYNC_FILE_RANGE_WRITE);
         } else if (fd ? ::fdatasync(fd.get()) != 0 : errno != ENOENT) {
           sync_error_ = errno;
           sync_error_path_ = path;
         }
-        descriptors_.Close(std::move(fd));
+        root_->descriptors.Close(std::move(fd));
       }
     }
   }));
 }
 
 bool FileDisk::FinishSync() {
-  if (syncer_.joinable()) syncer_.join();
+  if (syncer_.joinable()) {
+    io_->Call([&] {
+      syncer_.join();
+      return 0;
+    });
+  }
   errno = std::exchange(sync_error_, 0);
   return errno == 0 || Fail("sync", sync_error_path_);
 }
 
 bool FileDisk::MakeDirectory(const std::string& path) {
   if (!MayWrite("mkdir", path)) return false;
-  return ::mkdirat(directory_.get(), path.c_str(), kDirectoryMode) == 0 || errno == EEXIST ||
-         Fail("mkdir", path);
+  return io_->Call([&] { return ::mkdirat(directory_, path.c_str(), kDirectoryMode); }) == 0 ||
+         errno == EEXIST || Fail("mkdir", path);
 }
 
 bool FileDisk::SyncDirectory(const std::string& path) {
   FileCache::Entry directory(cache_, path, O_RDONLY | O_DIRECTORY);
-  const int fd = directory.Acquire();
-  return (fd >= 0 && ::fsync(fd) == 0) || Fail("sync", path);
+  const FileCache::Use use(directory);
+  return (use.fd() >= 0 && io_->Call([&] { return ::fsync(use.fd()); }) == 0) || Fail("sync", path);
 }
 
 bool FileDisk::Rename(const std::string& from, const std::string& to) {
   if (!MayWrite("rename", from)) return false;
-  return ::renameat(directory_.get(), from.c_str(), directory_.get(), to.c_str()) == 0 ||
-         Fail("rename", from);
+  const auto rename = [&] { return ::renameat(directory_, from.c_str(), directory_, to.c_str()); };
+  return io_->Call(rename) == 0 || Fail("rename", from);
 }
 
 bool FileDisk::Remove(const std::string& path) {
   if (!MayWrite("remove", path)) return false;
-  if (::unlinkat(directory_.get(), path.c_str(), 0) == 0 || errno == ENOENT) return true;
-  return (errno == EISDIR && ::unlinkat(directory_.get(), path.c_str(), AT_REMOVEDIR) == 0) ||
-         Fail("remove", path);
+  const auto remove = [&] {
+    if (::unlinkat(directory_, path.c_str(), 0) == 0 || errno == ENOENT) return 0;
+    return errno == EISDIR ? ::unlinkat(directory_, path.c_str(), AT_REMOVEDIR) : -1;
+  };
+  return io_->Call(remove) == 0 || Fail("remove", path);
 }
 
 // A rename needs room in the directory, which a full disk may not have.
 bool FileDisk::Discard(const std::string& path) {
-  return MayWrite("remove", path) && (trash_.Take(path) || Disk::Discard(path));
+  return MayWrite("remove", path) &&
+         (io_->Call([&] { return root_->trash.Take(path); }) != 0 || Disk::Discard(path));
 }
 
 std::optional<std::vector<std::string>> FileDisk::ReadDirectory(const std::string& path) {
   std::vector<std::string> names;
   FileCache::Entry directory(cache_, path, O_RDONLY | O_DIRECTORY);
-  const int fd = directory.Acquire();
-  if (fd < 0) {
+  const FileCache::Use use(directory);
+  if (use.fd() < 0) {
     Fail("open", path);
-    if (error_number_ == ENOTDIR || IsMissing(path)) return names;
+    if (error_number() == ENOTDIR || IsMissing(path)) return names;
     return std::nullopt;
   }
-  // Not readdir(3), because closedir(3) would take the descriptor from the reserve.
-  alignas(dirent64) std::array<char, 2 * kPageBytes> buffer;
-  while (const ssize_t bytes = ::getdents64(fd, buffer.data(), buffer.size() - sizeof(dirent64))) {
-    if (bytes < 0) {
-      Fail("list", path);
-      return std::nullopt;
-    }
-    for (ssize_t at = 0; at < bytes;) {
-      const auto* const entry = reinterpret_cast<const dirent64*>(buffer.data() + at);
-      const std::string_view name = entry->d_name;
-      if (name != "." && name != "..") names.emplace_back(name);
-      at += entry->d_reclen;
-    }
-  }
-  return names;
+  if (io_->Call([&] { return ListNames(use.fd(), names); }) == 0) return names;
+  Fail("list", path);
+  return std::nullopt;
 }
 
 uint64_t FileDisk::FreeBytes() {
   struct statvfs space;
-  if (::fstatvfs(directory_.get(), &space) != 0) return 0;
+  if (io_->Call([&] { return ::fstatvfs(directory_, &space); }) != 0) return 0;
   if (space.f_blocks == 0) return UINT64_MAX;  // it tells no size, like ramfs and many of FUSE
   return uint64_t{space.f_bavail} * space.f_frsize;
 }

@@ -11,26 +11,23 @@
 #include <utility>
 #include <vector>
 
+#include <absl/container/flat_hash_map.h>
 #include <absl/status/statusor.h>
 
-#include "base/unique_fd.h"
-#include "store/descriptor_reserve.h"
+#include "base/fiber.h"
 #include "store/disk.h"
 #include "store/file_cache.h"
-#include "store/trash.h"
+#include "store/file_io.h"
 
 namespace martlet::store {
 
-/// Plain system calls, which may wait for the disk. Use only on threads that may block.
+/// The real file system. Every call that may wait goes through a FileIo.
 ///
-/// Thread: one at a time.
+/// Thread: one at a time, with any number of fibers; each has its own error().
 /// Bounds: an eighth of RLIMIT_NOFILE for open files, and a reserve of 4 to 16 descriptors.
 class FileDisk final : public Disk {
  public:
-  /// Writes as pwritev2(2) does with RWF_DSYNC. Returns the number of bytes or -errno.
-  using DurableWrite = std::function<int64_t(int fd, uint64_t offset, std::string_view bytes)>;
-
-  ~FileDisk() override { (void)FinishSync(); }
+  ~FileDisk() override;
 
   /// Creates the directory if it is missing, and locks other servers out of it. Fails if
   /// `store_dir` contains nats-server streams that were not imported, because they would appear to
@@ -42,9 +39,9 @@ class FileDisk final : public Disk {
   static absl::StatusOr<std::unique_ptr<FileDisk>> OpenToRead(const std::string& directory);
   /// From now on Open() accepts the streams of nats-server, unless they change after `latest_ns`.
   bool NoteImport(int64_t latest_ns);
-  /// For the journal. Without one its writes are followed by fdatasync(2).
-  void set_durable_write(DurableWrite write) { durable_write_ = std::move(write); }
-  int error_number() const override { return error_number_; }
+  /// Returns the same directory for one of `shares` threads, which divide the open files among
+  /// them. It may outlive this, but not `io`.
+  std::unique_ptr<FileDisk> Share(unsigned shares, FileIo& io) const;
 
   std::unique_ptr<File> Open(const std::string& path, Mode mode) override;
   bool IsMissing(const std::string& path) override;
@@ -57,13 +54,20 @@ class FileDisk final : public Disk {
   void StartSync(std::vector<std::string> paths) override;
   bool FinishSync() override;
   uint64_t FreeBytes() override;
-  std::string error() const override { return error_; }
+  std::string error() const override { return errors_[base::Fiber::Current()].text; }
+  int error_number() const override { return errors_[base::Fiber::Current()].number; }
+  bool Exclusively(const std::function<bool()>& change) override;
 
  private:
   class OpenFile;
 
-  /// Without a lock it is only read.
-  FileDisk(base::UniqueFd directory, base::UniqueFd lock);
+  struct Root;
+  struct Error {
+    std::string text;
+    int number = 0;
+  };
+
+  FileDisk(std::shared_ptr<Root> root, unsigned shares);
 
   void KeepReserve();
   absl::Status CheckFormat(const std::string& root);
@@ -74,15 +78,13 @@ class FileDisk final : public Disk {
   /// Remembers errno. Returns false.
   bool Fail(const char* call, const std::string& path);
 
-  const base::UniqueFd directory_;
-  const base::UniqueFd lock_;
-  DescriptorReserve descriptors_;
+  const std::shared_ptr<Root> root_;
+  const int directory_;
   FileCache cache_;
-  Trash trash_{directory_.get(), descriptors_};
-  std::string error_;
-  int error_number_ = 0;
-  DurableWrite durable_write_;
-
+  FileIo* io_ = &FileIo::Blocking();
+  bool serves_ = false;  // it writes the journal directly, and keeps the reserve
+  mutable absl::flat_hash_map<const base::Fiber*, Error> errors_;
+  base::FiberMutex exclusive_;
   // The two results belong to the thread until it is joined.
   std::thread syncer_;
   int sync_error_ = 0;

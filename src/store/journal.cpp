@@ -3,16 +3,18 @@
 #include <algorithm>
 #include <cstring>
 #include <map>
+#include <mutex>
 #include <utility>
 #include <vector>
 
 #include "s2/crc32c.h"
+#include "store/store_format.h"
 
 namespace martlet::store {
 namespace {
 
 constexpr const char* kJournalDirectory = "journal";
-constexpr const char* kJournalState = "journal/state";
+constexpr std::string_view kShardPrefix = "shard-";
 
 struct JournalState {
   uint64_t secret = 0;
@@ -28,8 +30,8 @@ struct Redo {
 };
 using RedoPlan = std::map<std::string_view, std::vector<Redo>>;  // by path
 
-std::string JournalPath(uint64_t generation) {
-  return generation % 2 == 0 ? "journal/0" : "journal/1";
+std::string JournalPath(const std::string& directory, uint64_t generation) {
+  return directory + (generation % 2 == 0 ? "/0" : "/1");
 }
 
 RedoPlan PlanRedo(const std::vector<FoundBatch>& batches, ReplayReport& report) {
@@ -68,11 +70,12 @@ bool RedoFile(Disk& disk, const std::string& path, const std::vector<Redo>& chan
   return file->Sync();
 }
 
-bool RedoAll(Disk& disk, JournalState state, uint64_t below, ReplayReport& report) {
+bool RedoAll(Disk& disk, const std::string& directory, JournalState state, uint64_t below,
+             ReplayReport& report) {
   std::array<std::string, 2> texts;
   std::vector<FoundBatch> batches;
   for (std::string& text : texts) {
-    const std::string path = JournalPath(state.generation);
+    const std::string path = JournalPath(directory, state.generation);
     const std::unique_ptr<File> file = disk.Open(path, Disk::Mode::kExisting);
     // A torn batch that only the page cache has whole must not be replayed in part.
     if (file == nullptr ? !disk.IsMissing(path) : !file->Sync() || !file->Read(0, SIZE_MAX, text)) {
@@ -91,29 +94,53 @@ bool RedoAll(Disk& disk, JournalState state, uint64_t below, ReplayReport& repor
 
 // Both files end at once, by an empty state: the older one alone would bring back what the newer
 // one has revoked or overwritten.
-bool RemoveJournal(Disk& disk, Checkpoint& state) {
-  if (!state.Save({}, true) || !disk.Remove(JournalPath(0)) || !disk.Remove(JournalPath(1)) ||
-      !disk.SyncDirectory(kJournalDirectory)) {
+bool RemoveJournal(Disk& disk, const std::string& directory, Checkpoint& state) {
+  if (!state.Save({}, true) || !disk.Remove(JournalPath(directory, 0)) ||
+      !disk.Remove(JournalPath(directory, 1)) || !disk.SyncDirectory(directory)) {
     return false;
   }
   state.Remove();
   return true;
 }
 
-}  // namespace
-
-std::optional<ReplayReport> Journal::RecoverBelow(Disk& disk, uint64_t number) {
-  ReplayReport report;
-  if (disk.IsMissing(JournalPath(0)) && disk.IsMissing(JournalPath(1))) return report;
-  Checkpoint checkpoint(disk, kJournalState);
+// Replays the batches below a number.
+bool RecoverOne(Disk& disk, const std::string& directory, uint64_t below, ReplayReport& report) {
+  if (disk.IsMissing(JournalPath(directory, 0)) && disk.IsMissing(JournalPath(directory, 1))) {
+    return true;
+  }
+  Checkpoint checkpoint(disk, directory + "/state");
   std::string text;
   if (!checkpoint.Load(text)) ++report.damaged_batches;
-  if (checkpoint.refused()) return std::nullopt;
+  if (checkpoint.refused()) return false;
   if (JournalState state; text.size() == sizeof state) {
     std::memcpy(&state, text.data(), sizeof state);
-    if (!RedoAll(disk, state, number, report)) return std::nullopt;
+    if (!RedoAll(disk, directory, state, below, report)) return false;
   }
-  if (!RemoveJournal(disk, checkpoint)) return std::nullopt;
+  return RemoveJournal(disk, directory, checkpoint);
+}
+
+std::string DirectoryOf(unsigned shard) {
+  std::string directory = kJournalDirectory;
+  if (shard > 0) directory.append("/").append(kShardPrefix).append(std::to_string(shard));
+  return directory;
+}
+
+}  // namespace
+
+Journal::Journal(Disk& disk, uint64_t seed, size_t file_bytes, unsigned shard)
+    : disk_(disk), random_(seed), file_bytes_(file_bytes), directory_(DirectoryOf(shard)) {}
+
+std::optional<ReplayReport> Journal::Recover(Disk& disk) {
+  ReplayReport report;
+  if (!RecoverOne(disk, kJournalDirectory, UINT64_MAX, report)) return std::nullopt;
+  const auto names = disk.ReadDirectory(kJournalDirectory);
+  if (!names) return std::nullopt;
+  for (const std::string& name : *names) {
+    if (name.starts_with(kShardPrefix) &&
+        !RecoverOne(disk, std::string(kJournalDirectory) + "/" + name, UINT64_MAX, report)) {
+      return std::nullopt;
+    }
+  }
   return report;
 }
 
@@ -124,14 +151,42 @@ void Journal::Add(std::string_view path, uint64_t offset, std::string_view bytes
   urgent_ |= urgent || waiting_.EncodedBytes() > kWaitingBytesMax;
 }
 
-bool Journal::Commit() { return !urgent_ || WriteWaiting(); }
+bool Journal::Commit(absl::FunctionRef<void(bool durable)> apply) {
+  if (!std::exchange(urgent_, false)) {
+    apply(true);
+    return true;
+  }
+  if (group_ == nullptr) group_ = std::make_shared<Group>();
+  const std::shared_ptr<Group> group = group_;
+  ++group->members == 1 ? Lead(*group) : group->followers.Wait();
+  apply(group->durable);
+  if (--unapplied_ == 0) applied_.WakeAll();
+  return group->durable;
+}
 
-bool Journal::Seal() { return (waiting_.empty() || WriteWaiting()) && Write({}); }
+void Journal::Lead(Group& group) {
+  const std::lock_guard lock(writing_lock_);
+  base::Fiber::Yield();  // so that the rest of this turn joins
+  group_ = nullptr;
+  group.durable = WriteWaiting();
+  unapplied_ += group.members;
+  group.followers.WakeAll();
+}
+
+void Journal::AwaitApplied() {
+  while (unapplied_ > 0) applied_.Wait();
+}
+
+bool Journal::Seal() {
+  const std::lock_guard lock(writing_lock_);
+  if (group_ != nullptr) return true;  // the moment is not quiet any more
+  return (waiting_.empty() || WriteWaiting()) && Write({});
+}
 
 bool Journal::WriteWaiting() {
-  const bool written = Write(waiting_);
-  waiting_.Clear();
-  urgent_ = false;
+  std::swap(waiting_, writing_);
+  const bool written = Write(writing_);
+  writing_.Clear();
   return written;
 }
 
@@ -146,7 +201,9 @@ bool Journal::Write(const JournalBatch& batch) {
 bool Journal::TryWrite(const JournalBatch& batch) {
   constexpr uint64_t kAheadMax = uint64_t{512} << 10;
   const size_t bytes = batch.EncodedBytes();
-  if (state_ && !needs_replay_ && (needs_switch_ || !HasRoom(bytes))) needs_replay_ = !Switch();
+  if (state_ && !needs_replay_ && (needs_switch_ || !HasRoom(bytes)) && !Switch()) {
+    needs_replay_ = true;
+  }
   if ((needs_replay_ && !Replay()) || (!state_ && !Begin())) return false;
 
   Half& half = current();
@@ -178,22 +235,28 @@ bool Journal::HasRoom(size_t bytes) {
 bool Journal::Begin() {
   needs_replay_ = true;  // which removes what a failure leaves
   secret_ = random_.Next();
-  state_.emplace(disk_, kJournalState);
-  if (!disk_.MakeDirectory(kJournalDirectory) || !disk_.SyncDirectory(".") || !SaveState(0)) {
+  state_.emplace(disk_, directory_ + "/state");
+  if (!disk_.MakeDirectory(kJournalDirectory) || !disk_.SyncDirectory(".")) return false;
+  if (directory_ != kJournalDirectory &&
+      (!RaiseFormat(disk_, Format::kJournals) || !disk_.MakeDirectory(directory_) ||
+       !disk_.SyncDirectory(kJournalDirectory))) {
     return false;
   }
+  if (!SaveState(0)) return false;
   for (size_t i = 0; i < halves_.size(); ++i) {
-    halves_[i].file = disk_.Open(JournalPath(i), Disk::Mode::kJournal);
+    halves_[i].file = disk_.Open(JournalPath(directory_, i), Disk::Mode::kJournal);
     if (halves_[i].file == nullptr) return false;
   }
-  needs_replay_ = !disk_.SyncDirectory(kJournalDirectory);
+  needs_replay_ = !disk_.SyncDirectory(directory_);
   return !needs_replay_;
 }
 
 bool Journal::Switch() {
   // Both files have failed in a row, perhaps because somebody has removed them.
   if (needs_switch_ && offset_ == 0) return false;
-  if (!disk_.FinishSync() || !SaveState(generation_)) return false;
+  AwaitApplied();
+  // Distrust() may have come meanwhile.
+  if (!disk_.FinishSync() || needs_replay_ || !SaveState(generation_)) return false;
   other().paths.clear();
   disk_.StartSync({current().paths.begin(), current().paths.end()});
   ++generation_;
@@ -207,9 +270,11 @@ bool Journal::SaveState(uint64_t oldest) {
 }
 
 bool Journal::Replay() {
+  AwaitApplied();
   (void)disk_.FinishSync();
   // A batch that failed may be whole in the page cache alone.
-  if (!RecoverBelow(disk_, number_)) return false;
+  ReplayReport report;
+  if (!RecoverOne(disk_, directory_, number_, report)) return false;
   Reset();
   return true;
 }
@@ -222,12 +287,21 @@ void Journal::Reset() {
   sealed_ = true;
 }
 
+bool Journal::Names(const std::string& path) {
+  const std::vector<JournalEntry> entries = writing_.Entries();
+  return current().paths.contains(path) || other().paths.contains(path) ||
+         std::any_of(entries.begin(), entries.end(),
+                     [&](const JournalEntry& entry) { return entry.path == path; });
+}
+
 bool Journal::Release(const std::string& path) {
   waiting_.Drop(path);
+  if (!needs_replay_ && !Names(path)) return true;
+  const std::lock_guard lock(writing_lock_);
   if (needs_replay_) return Replay();
-  if (!current().paths.contains(path) && !other().paths.contains(path)) return true;
+  if (!Names(path)) return true;
   // Only the first sync that meets an error reports it, and that may be the one in the background.
-  needs_replay_ = !RedoFile(disk_, path, {}) || !disk_.FinishSync();
+  if (!RedoFile(disk_, path, {}) || !disk_.FinishSync()) needs_replay_ = true;
   if (needs_replay_) return Replay();
   JournalBatch revocation;
   revocation.Add(path, 0, {});
@@ -237,12 +311,14 @@ bool Journal::Release(const std::string& path) {
 }
 
 bool Journal::Close() {
-  if (!waiting_.empty() && !WriteWaiting()) return false;
+  const std::lock_guard lock(writing_lock_);
+  if (group_ == nullptr && !waiting_.empty() && !WriteWaiting()) return false;
   if (!state_) return true;
-  needs_replay_ |= !disk_.FinishSync();
+  AwaitApplied();
+  bool synced = disk_.FinishSync();
   disk_.StartSync({current().paths.begin(), current().paths.end()});
-  needs_replay_ |= !disk_.FinishSync();
-  needs_replay_ = needs_replay_ || !RemoveJournal(disk_, *state_);
+  synced &= disk_.FinishSync();
+  if (!synced || needs_replay_ || !RemoveJournal(disk_, directory_, *state_)) needs_replay_ = true;
   if (needs_replay_) return Replay();
   Reset();
   return true;

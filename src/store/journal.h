@@ -11,6 +11,9 @@
 #include <string>
 #include <string_view>
 
+#include <absl/functional/function_ref.h>
+
+#include "base/fiber.h"
 #include "base/random.h"
 #include "store/checkpoint.h"
 #include "store/disk.h"
@@ -40,8 +43,14 @@ struct ReplayReport {
 /// Batch n + 1 is written only when batch n is durable. So a broken batch with a successor was
 /// damaged later, and what is left of it counts. One without a successor is torn and never counted.
 ///
-/// Thread:     one.
-/// Invariants: committed changes are written to their files before the next call that writes.
+/// Fibers that commit at about the same time share a batch. The first one writes it, at the end of
+/// the turn or when the batch before it is durable.
+///
+/// Each stream shard has a journal of its own, in `journal/shard-N` unless it is the first. No file
+/// is in two of them, because a start replays and removes all.
+///
+/// Thread:     one, with any number of fibers.
+/// Invariants: committed changes are written to their files before the journal drops them.
 /// Bounds:     two files of `file_bytes`, or of one larger batch; none before the first commit. If
 ///             the background is not done when a file is full, the commit waits.
 /// Errors:     false means that the disk refused and says why. The changes are dropped, but may be
@@ -51,19 +60,23 @@ class Journal {
   static constexpr size_t kFileBytes = size_t{32} << 20;
 
   /// Clients must not be able to guess `seed`. REQUIRES: Recover() has succeeded on this disk.
-  Journal(Disk& disk, uint64_t seed, size_t file_bytes = kFileBytes)
-      : disk_(disk), random_(seed), file_bytes_(file_bytes) {}
+  Journal(Disk& disk, uint64_t seed, size_t file_bytes = kFileBytes, unsigned shard = 0);
   Journal(const Journal&) = delete;
   Journal& operator=(const Journal&) = delete;
 
-  /// Replays what an earlier journal has left, syncs the files and removes that journal. It may be
+  /// Replays what earlier journals have left, syncs the files and removes the journals. It may be
   /// interrupted and repeated. Nothing: the disk refused.
-  static std::optional<ReplayReport> Recover(Disk& disk) { return RecoverBelow(disk, UINT64_MAX); }
+  static std::optional<ReplayReport> Recover(Disk& disk);
 
-  /// Copies a change. One that is not `urgent` may wait for a later batch.
+  /// Copies a change. One that is not `urgent` may wait for a later batch. The fiber must not
+  /// wait for anything between its first Add() and its Commit().
   void Add(std::string_view path, uint64_t offset, std::string_view bytes, bool urgent);
-  /// Makes all changes durable if one of them is urgent.
-  bool Commit();
+  /// Makes the caller's changes durable if one of them is urgent, and then calls `apply` with the
+  /// result. That writes them to their files, and must not use the journal.
+  bool Commit(absl::FunctionRef<void(bool durable)> apply);
+  bool Commit() {
+    return Commit([](bool) {});
+  }
   /// Writes the waiting changes and then an empty batch, so that damage to the last real one cannot
   /// be taken for a torn write. For quiet moments.
   bool Seal();
@@ -75,7 +88,8 @@ class Journal {
   /// A sync of some file has failed. The kernel may call its pages clean now, so the journal writes
   /// its changes again before it drops them.
   void Distrust() { needs_replay_ = true; }
-  /// Syncs all files and removes the journal, so that the next start has nothing to replay.
+  /// Syncs all files and removes the journal, so that the next start has nothing to replay. A later
+  /// commit begins a new one.
   bool Close();
 
  private:
@@ -85,7 +99,16 @@ class Journal {
     std::set<std::string, std::less<>> paths;  // that it has changes of
   };
 
-  static std::optional<ReplayReport> RecoverBelow(Disk& disk, uint64_t number);
+  // The fibers that share a batch. It lives as long as one of them needs it.
+  struct Group {
+    size_t members = 0;
+    bool durable = false;
+    base::FiberQueue followers;
+  };
+
+  void Lead(Group& group);
+  void AwaitApplied();
+  bool Names(const std::string& path);
 
   Half& current() { return halves_[generation_ % 2]; }
   Half& other() { return halves_[(generation_ + 1) % 2]; }
@@ -102,6 +125,8 @@ class Journal {
   Disk& disk_;
   base::Random random_;
   const size_t file_bytes_;
+  const std::string directory_;
+  base::FiberMutex writing_lock_;    // for all that uses the disk
   std::optional<Checkpoint> state_;  // nothing: the journal has no files
   uint64_t secret_ = 0;
   uint64_t generation_ = 0;
@@ -109,6 +134,10 @@ class Journal {
   uint64_t offset_ = 0;  // of the next batch
   std::array<Half, 2> halves_;
   JournalBatch waiting_;
+  JournalBatch writing_;
+  std::shared_ptr<Group> group_;  // of waiting_; null: nobody waits for it
+  size_t unapplied_ = 0;          // fibers whose durable changes are not in their files yet
+  base::FiberQueue applied_;
   std::string encoded_;
   bool urgent_ = false;
   bool sealed_ = true;

@@ -5,6 +5,7 @@ store_lib = static_library('store',
   'descriptor_reserve.cpp',
   'file_cache.cpp',
   'file_disk.cpp',
+  'file_io.cpp',
   'foreign_files.cpp',
   'journal.cpp',
   'journal_batch.cpp',
@@ -23,5 +24,5 @@ store_lib = static_library('store',
   'trash.cpp',
   # One block, so that calls between the parts of a log can be inlined.
   override_options: warm_options + ['unity_size=32'],
-  dependencies: [precompiled_dep, subject_dep, base_dep, s2_dep])
-store_dep = declare_dependency(link_with: store_lib, dependencies: [subject_dep, base_dep, s2_dep])
+  dependencies: [precompiled_dep, subject_dep, fiber_dep, s2_dep])
+store_dep = declare_dependency(link_with: store_lib, dependencies: [subject_dep, fiber_dep, s2_dep])

@@ -24,18 +24,15 @@ Trash::~Trash() {
 }
 
 bool Trash::Take(const std::string& path) {
+  std::unique_lock lock(mutex_);
+  if (waiting_.size() >= kWaitingMax) return false;
   // The time keeps the names apart from those that an earlier run has left.
   if (names_ == 0) names_ = static_cast<uint64_t>(base::UnixNanoseconds());
   std::string name = std::string(kTrashDirectory) + "/" + std::to_string(++names_);
-  {
-    const std::lock_guard lock(mutex_);
-    if (waiting_.size() >= kWaitingMax) return false;
-  }
+  lock.unlock();
   if (::renameat(directory_, path.c_str(), directory_, name.c_str()) != 0) return false;
-  {
-    const std::lock_guard lock(mutex_);
-    waiting_.push_back(std::move(name));
-  }
+  lock.lock();
+  waiting_.push_back(std::move(name));
   changed_.notify_one();
   if (!thread_.joinable()) thread_ = std::thread(base::AsGuest([this] { Run(); }));
   return true;

@@ -18,7 +18,7 @@ inline constexpr const char* kTrashDirectory = "deleted";
 /// Unlinking a file takes time in proportion to its size, and a directory to its files. Renaming
 /// does not, so the caller only moves them into kTrashDirectory and a thread removes them there.
 ///
-/// Thread: one, beside its own, which starts with the first Take().
+/// Thread: any, beside its own, which starts with the first Take().
 /// Bound:  kWaitingMax names; then Take() refuses.
 /// Errors: what cannot be removed, or is not by the time of the destruction, waits for a start.
 class Trash {
@@ -41,8 +41,8 @@ class Trash {
 
   const int directory_;
   DescriptorReserve& descriptors_;
+  std::mutex mutex_;  // for all below
   uint64_t names_ = 0;
-  std::mutex mutex_;  // for the next two
   std::deque<std::string> waiting_;
   bool stops_ = false;
   std::condition_variable changed_;

@@ -228,11 +228,11 @@ class Turns {
       case 5:
         return Restart();
       case 6:
-        world_.engine().SetAccounts({{subject::kGlobalAccount, "$G", nullptr}});
+        world_.SetAccounts({{subject::kGlobalAccount, "$G", nullptr}});
         [[fallthrough]];
       default:
         disk_.Heal();
-        return world_.engine().SetAccounts({{subject::kGlobalAccount, "$G", &limits}});
+        return world_.SetAccounts({{subject::kGlobalAccount, "$G", &limits}});
     }
   }
 
@@ -261,7 +261,7 @@ class Turns {
     const Account& account = *world_.engine().FindAccount("$G");
     const store::LogState& untouched = account.Find("L")->log().state();
     CHECK(untouched.messages == 1 && untouched.last_sequence == 1);
-    const Statistics all = world_.engine().Count();
+    const Statistics all = world_.directory().Count();
     CHECK(all.bytes == static_cast<uint64_t>(all.usage.memory + all.usage.store));
 
     for (const auto& [name, stream] : account.streams()) {

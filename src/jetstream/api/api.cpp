@@ -5,6 +5,7 @@
 #include "base/ascii.h"
 #include "jetstream/advisory.h"
 #include "jetstream/headers.h"
+#include "jetstream/strands.h"
 #include "subject/subject.h"
 
 namespace martlet::jetstream {
@@ -12,7 +13,7 @@ namespace {
 
 constexpr std::string_view kPrefix = "$JS.API.";
 
-struct Operation {
+struct Endpoint {
   std::string_view pattern;  // behind the prefix
   std::string_view type;     // of the answer, without its common parts
   Perform perform;           // null: needs a cluster
@@ -27,7 +28,7 @@ constexpr std::string_view kNoConsumers = R"(,"total":0,"offset":0,"limit":0,"co
 constexpr std::string_view kNoSubject = R"(,"deliver_subject":"")";
 constexpr std::string_view kNothingPurged = R"(,"purged":0)";
 
-constexpr Operation kOperations[] = {
+constexpr Endpoint kEndpoints[] = {
     {"INFO", "account_info", &AccountInfo},
     {"STREAM.CREATE.*", "stream_create", &CreateStream},
     {"STREAM.UPDATE.*", "stream_update", &UpdateStream},
@@ -58,11 +59,11 @@ constexpr Operation kOperations[] = {
     {"CONSUMER.PEER.EVACUATE.*.*", "consumer_evacuate_peer", nullptr},
 };
 
-const Operation* FindOperation(std::string_view subject) {
+const Endpoint* FindEndpoint(std::string_view subject) {
   const auto* const found =
-      std::find_if(std::begin(kOperations), std::end(kOperations),
-                   [&](const Operation& one) { return subject::Matches(one.pattern, subject); });
-  return found == std::end(kOperations) ? nullptr : found;
+      std::find_if(std::begin(kEndpoints), std::end(kEndpoints),
+                   [&](const Endpoint& one) { return subject::Matches(one.pattern, subject); });
+  return found == std::end(kEndpoints) ? nullptr : found;
 }
 
 // What stands in the places of the wildcards; `>` is one name.
@@ -92,12 +93,11 @@ void Answer(Context& context, const Incoming& message, std::string_view body) {
 }
 
 // Also counts the request and publishes its advisory.
-void SendAnswer(Account& account, const Incoming& message, ApiAnswer& answer) {
-  Context& context = account.context();
+void SendAnswer(Account& account, Context& context, const Incoming& message, ApiAnswer& answer) {
   const std::string_view body = answer.Finish();
   if (!answer.silent()) {
-    ++account.requests;
-    if (answer.failed()) ++account.errors;
+    account.catalog().Add(&Totals::requests, 1);
+    if (answer.failed()) account.catalog().Add(&Totals::errors, 1);
     Advise(context, message.account, "ADVISORY.API", "advisory.v1.api_audit",
            [&](json::Writer& json) {
              json.Member("server", std::string_view(context.settings.server_name));
@@ -111,8 +111,8 @@ void SendAnswer(Account& account, const Incoming& message, ApiAnswer& answer) {
 }
 
 // The first name is always that of a stream. An offline one can only be deleted.
-ApiError CheckOnline(const Operation& operation, const ApiRequest& request) {
-  if (request.names.empty() || operation.perform == &DeleteStream) return {};
+ApiError CheckOnline(const Endpoint& endpoint, const ApiRequest& request) {
+  if (request.names.empty() || endpoint.perform == &DeleteStream) return {};
   return request.account.CheckOnline(request.names[0]);
 }
 
@@ -133,6 +133,7 @@ bool ApiRequest::IsEmpty() const {
 
 DeferredAnswer::DeferredAnswer(const ApiRequest& request, ApiAnswer& answer)
     : account_(&request.account),
+      context_(&request.context),
       type_(answer.type_),
       subject_(request.message.subject),
       reply_(request.message.reply),
@@ -143,7 +144,7 @@ DeferredAnswer::DeferredAnswer(const ApiRequest& request, ApiAnswer& answer)
 void DeferredAnswer::Send(absl::FunctionRef<void(json::Writer&)> write) const {
   ApiAnswer answer(type_);
   write(answer.json());
-  SendAnswer(*account_, {account_->id(), subject_, reply_, {}, body_}, answer);
+  SendAnswer(*account_, *context_, {account_->id(), subject_, reply_, {}, body_}, answer);
 }
 
 ApiAnswer::ApiAnswer(std::string_view type) : type_(type) {
@@ -167,34 +168,49 @@ std::string_view ApiAnswer::Finish() {
   return body_;
 }
 
-void PerformRequest(Account& account, const Incoming& message) {
-  Context& context = account.context();
+RequestTarget TargetOf(const Incoming& message) {
   const std::string_view subject = OperationIn(message.subject);
-  const Operation* const operation = FindOperation(subject);
-  if (operation == nullptr) return;  // as there, nobody answers
+  const Endpoint* const endpoint = FindEndpoint(subject);
+  if (endpoint == nullptr) return {};
+  const size_t name_at = endpoint->pattern.find('*');  // after literal tokens only
+  if (name_at == std::string_view::npos) {
+    return {.name = endpoint->perform == &ListStreams ? kListStrand : kAccountStrand};
+  }
+  const std::string_view rest = subject.substr(name_at);
+  const bool creates = endpoint->perform == &CreateStream || endpoint->perform == &RestoreStream;
+  return {.name = rest.substr(0, rest.find('.')),
+          .is_stream = true,
+          .makes_files = creates && message.body.find("\"memory\"") == std::string_view::npos};
+}
+
+void PerformRequest(Account& account, Context& context, const Incoming& message) {
+  const std::string_view subject = OperationIn(message.subject);
+  const Endpoint* const endpoint = FindEndpoint(subject);
+  if (endpoint == nullptr) return;  // as there, nobody answers
   context.ReadClock();
-  ApiAnswer answer(operation->type);
+  ApiAnswer answer(endpoint->type);
   const ApiRequest request{account,
+                           context,
                            message,
-                           NamesIn(operation->pattern, subject),
+                           NamesIn(endpoint->pattern, subject),
                            {.strict = context.settings.options.strict}};
   if (!HasApiLevel(message.headers)) {
-    answer.Refuse({10185, "JetStream minimum api level required", 412}, operation->always);
-  } else if (operation->perform == nullptr) {
-    answer.Refuse({10010, "JetStream clustering support required", 503}, operation->always);
-  } else if (const ApiError offline = CheckOnline(*operation, request)) {
-    answer.Refuse(offline, operation->always);
+    answer.Refuse({10185, "JetStream minimum api level required", 412}, endpoint->always);
+  } else if (endpoint->perform == nullptr) {
+    answer.Refuse({10010, "JetStream clustering support required", 503}, endpoint->always);
+  } else if (const ApiError offline = CheckOnline(*endpoint, request)) {
+    answer.Refuse(offline, endpoint->always);
   } else {
-    operation->perform(request, answer);
+    endpoint->perform(request, answer);
   }
-  if (!answer.deferred()) SendAnswer(account, message, answer);
+  if (!answer.deferred()) SendAnswer(account, context, message, answer);
 }
 
 void RefuseRequest(Context& context, const Incoming& message) {
-  const Operation* const operation = FindOperation(OperationIn(message.subject));
-  if (operation == nullptr) return;
-  ApiAnswer answer(operation->type);
-  answer.Refuse(NotEnabledForAccount(), operation->always);
+  const Endpoint* const endpoint = FindEndpoint(OperationIn(message.subject));
+  if (endpoint == nullptr) return;
+  ApiAnswer answer(endpoint->type);
+  answer.Refuse(NotEnabledForAccount(), endpoint->always);
   Answer(context, message, answer.Finish());
 }
 

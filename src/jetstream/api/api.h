@@ -32,6 +32,7 @@ inline constexpr const char* kApiSubjects[] = {"*",
 
 struct ApiRequest {
   Account& account;
+  Context& context;
   const Incoming& message;
   std::vector<std::string_view> names;  // tokens behind the operation; the last one may be several
   const ReadingRules rules;
@@ -80,14 +81,23 @@ class DeferredAnswer {
 
  private:
   Account* account_;
+  Context* context_;
   std::string_view type_;
   std::string subject_;
   std::string reply_;
   std::string body_;
 };
 
+/// The strand in whose turn a request is performed.
+struct RequestTarget {
+  std::string_view name;     // empty: nobody answers such a request
+  bool is_stream = false;    // else it is one of the reserved names
+  bool makes_files = false;  // probably; it decides only how soon the turn begins
+};
+RequestTarget TargetOf(const Incoming& message);
+
 /// Performs a request and answers it. Source: docs/internals/spec/jetstream-api.md section 1.
-void PerformRequest(Account& account, const Incoming& message);
+void PerformRequest(Account& account, Context& context, const Incoming& message);
 
 /// The same where JetStream is off for the account.
 void RefuseRequest(Context& context, const Incoming& message);

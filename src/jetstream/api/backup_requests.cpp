@@ -38,7 +38,7 @@ void BackUpStream(const ApiRequest& request, ApiAnswer& answer) {
       subject::IsReservedDestination(wanted.deliver_subject)) {
     return answer.Fail({10015, "deliver subject not valid"});
   }
-  Context& context = request.account.context();
+  Context& context = request.context;
   context.host.Report(
       base::LogLevel::kInfo,
       "Starting snapshot for stream '" + request.account.name() + " > " + stream->name() + "'");
@@ -67,11 +67,11 @@ void RestoreStream(const ApiRequest& request, ApiAnswer& answer) {
       return answer.Fail({10128, "Stream name can not contain path separators"});
     }
     if (ApiError error = request.account.CheckRestore(config)) return answer.Fail(error);
-    Context& context = request.account.context();
+    Context& context = request.context;
     context.host.Report(
         base::LogLevel::kInfo,
         "Starting restore for stream '" + request.account.name() + " > " + config.name + "'");
-    auto restore = std::make_unique<StreamRestore>(request.account, std::move(config),
+    auto restore = std::make_unique<StreamRestore>(request.account, context, std::move(config),
                                                    std::move(wanted.state));
     if (!restore->Begin()) {
       return answer.Fail({10062, "restore failed: " + context.disk->error(), 500});

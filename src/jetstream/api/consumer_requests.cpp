@@ -235,7 +235,7 @@ void PauseConsumer(const ApiRequest& request, ApiAnswer& answer) {
   json.Member("pause_until",
               std::string_view(until == 0 ? "0001-01-01T00:00:00Z" : base::GoTime(until)));
   if (paused) {
-    json.Member("pause_remaining", consumer->pause_until_ns() - request.account.context().now());
+    json.Member("pause_remaining", consumer->pause_until_ns() - request.context.now());
   }
 }
 

@@ -1,12 +1,14 @@
 // The requests about streams and single messages.
 #include <algorithm>
 #include <optional>
+#include <span>
 
 #include <absl/strings/escaping.h>
 
 #include "base/go_text.h"
 #include "jetstream/api/api.h"
 #include "jetstream/api/stream_info.h"
+#include "jetstream/api/survey.h"
 #include "jetstream/rfc3339.h"
 #include "subject/subject.h"
 
@@ -80,46 +82,53 @@ std::optional<ApiError> ReadConfig(const ApiRequest& request, StreamRequest& con
 }
 
 // The names of the streams that a page is asked of, in order.
-std::vector<std::string_view> Matching(const Account& account, const std::string& subject) {
+std::vector<std::string> Matching(const Account& account, const std::string& subject) {
   const auto matches = [&](const std::vector<std::string>& subjects) {
     return subject.empty() || std::any_of(subjects.begin(), subjects.end(), [&](const auto& own) {
              return subject::Overlap(own, subject);
            });
   };
-  std::vector<std::string_view> found;
-  if (subject.empty()) {
-    for (const auto& [name, stream] : account.streams()) found.emplace_back(name);
-  } else {
-    found = account.NamesFor(subject);
-  }
+  std::vector<std::string> found = account.catalog().Names(subject);
   const auto online = std::ssize(found);
-  for (const OfflineStream* const stream : account.context().offline.Of(account.name())) {
-    if (matches(stream->subjects)) found.emplace_back(stream->name);
+  for (const OfflineStream& stream : account.engine().directory.offline().Of(account.name())) {
+    if (matches(stream.subjects)) found.push_back(stream.name);
   }
   if (std::ssize(found) > online) std::sort(found.begin(), found.end());
+  found.erase(std::unique(found.begin(), found.end()), found.end());
   return found;
 }
 
 // The streams that a list leaves out, with the reasons.
-void WriteOffline(const Account& account, json::Writer& json) {
+void WriteMissing(const Account& account, std::vector<std::string> silent, bool with_offline,
+                  json::Writer& json) {
   constexpr size_t kOfflineMax = 256;
-  const OfflineStreams& offline = account.context().offline;
-  std::vector<const OfflineStream*> streams = offline.Of(account.name());
-  for (const OfflineStream* const stream : offline.Of({})) {
-    if (stream->may_have_any_name) streams.push_back(stream);
+  const OfflineStreams& offline = account.engine().directory.offline();
+  std::vector<OfflineStream> streams;
+  if (with_offline) {
+    streams = offline.Of(account.name());
+    for (const OfflineStream& stream : offline.Of({})) {
+      if (stream.may_have_any_name) streams.push_back(stream);
+    }
   }
-  if (streams.empty()) return;
   streams.resize(std::min(streams.size(), kOfflineMax));
-  json.Key("missing");
-  json.BeginArray();
-  for (const OfflineStream* const stream : streams) json.Value(std::string_view(stream->Label()));
-  json.EndArray();
+  for (const OfflineStream& stream : streams) silent.push_back(stream.Label());
+  json.OptionalList("missing", silent);
+  if (streams.empty()) return;
   json.Key("offline");
   json.BeginObject();
-  for (const OfflineStream* const stream : streams) {
-    json.Member(stream->Label(), std::string_view(stream->reason));
+  for (const OfflineStream& stream : streams) {
+    json.Member(stream.Label(), std::string_view(stream.reason));
   }
   json.EndObject();
+}
+
+std::string DescribeForList(const Stream& stream) {
+  std::string text;
+  json::Writer json(text);
+  json.BeginObject();
+  WriteStreamInfo(stream, json, false);
+  json.EndObject();
+  return text;
 }
 
 size_t WritePage(const PageRequest& page, size_t total, size_t limit, json::Writer& json) {
@@ -164,19 +173,21 @@ void WriteLimits(const AccountLimits& limits, json::Writer& json) {
 void AccountInfo(const ApiRequest& request, ApiAnswer& answer) {
   const Account& account = request.account;
   json::Writer& json = answer.json();
-  json.Member("memory", account.usage().memory);
-  json.Member("storage", account.usage().store);
-  json.Member("reserved_memory", account.usage().reserved_memory);
-  json.Member("reserved_storage", account.usage().reserved_store);
-  json.Member("streams", account.streams().size());
-  json.Member("consumers", account.consumers);
+  const Totals& totals = account.catalog().totals();
+  const Usage usage = totals.usage();
+  json.Member("memory", usage.memory);
+  json.Member("storage", usage.store);
+  json.Member("reserved_memory", usage.reserved_memory);
+  json.Member("reserved_storage", usage.reserved_store);
+  json.Member("streams", totals.streams.load());
+  json.Member("consumers", totals.consumers.load());
   WriteLimits(account.limits(), json);
-  json.OptionalMember("domain", account.context().settings.options.domain);
+  json.OptionalMember("domain", request.context.settings.options.domain);
   json.Key("api");
   json.BeginObject();
   json.Member("level", kApiLevel);
-  json.Member("total", account.requests);
-  json.Member("errors", account.errors);
+  json.Member("total", totals.requests.load());
+  json.Member("errors", totals.errors.load());
   json.EndObject();
 }
 
@@ -187,7 +198,7 @@ void CreateStream(const ApiRequest& request, ApiAnswer& answer) {
     return answer.Fail({10128, "Stream name can not contain path separators"});
   }
   Stream* stream = nullptr;
-  if (ApiError error = request.account.Create(config, config.pedantic, stream)) {
+  if (ApiError error = request.account.Create(request.context, config, config.pedantic, stream)) {
     return answer.Fail(error);
   }
   WriteStreamInfo(*stream, answer.json(), true);
@@ -211,14 +222,14 @@ void ListStreamNames(const ApiRequest& request, ApiAnswer& answer) {
   PageRequest page;
   json::Writer& json = answer.json();
   const bool read = !request.HasObject() || ReadBody(request, answer, page);
-  const std::vector<std::string_view> found =
-      read ? Matching(request.account, page.subject) : std::vector<std::string_view>();
+  const std::vector<std::string> found =
+      read ? Matching(request.account, page.subject) : std::vector<std::string>();
   const size_t offset = WritePage(page, found.size(), read ? kNamesMax : 0, json);
   json.Key("streams");
   if (offset == found.size()) return json.Null();
   json.BeginArray();
   for (size_t i = offset; i < std::min(found.size(), offset + kNamesMax); ++i) {
-    json.Value(found[i]);
+    json.Value(std::string_view(found[i]));
   }
   json.EndArray();
 }
@@ -228,23 +239,27 @@ void ListStreams(const ApiRequest& request, ApiAnswer& answer) {
   PageRequest page;
   json::Writer& json = answer.json();
   const bool read = !request.HasObject() || ReadBody(request, answer, page);
-  std::vector<std::string_view> found =
-      read ? Matching(request.account, page.subject) : std::vector<std::string_view>();
-  if (request.account.context().offline.size() > 0) {
-    std::erase_if(found,
-                  [&](std::string_view name) { return request.account.Find(name) == nullptr; });
-  }
+  const Account& account = request.account;
+  const std::vector<std::string> found =
+      read ? account.catalog().Names(page.subject) : std::vector<std::string>();
   const size_t offset = WritePage(page, found.size(), read ? kStreamsMax : 0, json);
   json.Key("streams");
   if (!read) return json.Null();
+  const std::span<const std::string> rest = std::span(found).subspan(offset);
+  const std::vector<std::string> names(rest.begin(),
+                                       rest.first(std::min(rest.size(), kStreamsMax)).end());
+  const auto texts = Survey(request.context, account.name(), names, &DescribeForList);
+  std::vector<std::string> silent;
   json.BeginArray();
-  for (size_t i = offset; i < std::min(found.size(), offset + kStreamsMax); ++i) {
-    json.BeginObject();
-    WriteStreamInfo(*request.account.Find(found[i]), json, false);
-    json.EndObject();
+  for (size_t i = 0; i < names.size(); ++i) {
+    if (texts[i]) {
+      json.Json(*texts[i]);
+    } else if (account.catalog().Find(names[i]).config != nullptr) {
+      silent.push_back(names[i]);
+    }
   }
   json.EndArray();
-  if (offset == 0) WriteOffline(request.account, json);
+  WriteMissing(account, std::move(silent), offset == 0, json);
 }
 
 void StreamInfo(const ApiRequest& request, ApiAnswer& answer) {
@@ -265,7 +280,7 @@ void StreamInfo(const ApiRequest& request, ApiAnswer& answer) {
                   subjects == 0 ? std::string_view() : wanted.subjects_filter, offset);
   json.Key("cluster");
   json.BeginObject();
-  json.Member("leader", std::string_view(request.account.context().settings.server_name));
+  json.Member("leader", std::string_view(request.context.settings.server_name));
   json.EndObject();
 }
 

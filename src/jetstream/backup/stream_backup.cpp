@@ -109,29 +109,29 @@ void StreamBackup::Arm(int64_t wait_ns) {
 
 void StreamBackup::OnTimer() {
   timed_out_ = true;
-  context_.host.WantWork();
+  context_.WantWork();
 }
 
 void StreamBackup::OnAck(const Incoming& /*message*/) {
   answered_ = std::min(answered_ + 1, sent_);
-  context_.host.WantWork();
+  context_.WantWork();
 }
 
 void StreamBackup::Release(size_t kept_bytes) {
   kept_bytes_ -= kept_bytes;
-  context_.backup_bytes -= kept_bytes;
+  context_.engine.backup_bytes -= kept_bytes;
 }
 
 void StreamBackup::Fail(std::string why) {
   failure_ = std::move(why);
   kept_.clear();
   Release(kept_bytes_);
-  context_.host.WantWork();
+  context_.WantWork();
 }
 
 void StreamBackup::OnRemoved(const Stream& stream, uint64_t sequence) {
   if (!failure_.empty() || sequence < next_ || sequence > last_ || kept_.contains(sequence)) return;
-  if (kept_bytes_ > kKeptBytesMax || context_.backup_bytes > kAllKeptBytesMax) {
+  if (kept_bytes_ > kKeptBytesMax || context_.engine.backup_bytes > kAllKeptBytesMax) {
     return Fail("too many messages were removed during the backup, try again");
   }
   store::StoredMessage message;
@@ -142,7 +142,7 @@ void StreamBackup::OnRemoved(const Stream& stream, uint64_t sequence) {
   AppendMessage(message, entry);
   const size_t bytes = entry.capacity() + kKeptOverheadBytes;
   kept_bytes_ += bytes;
-  context_.backup_bytes += bytes;
+  context_.engine.backup_bytes += bytes;
 }
 
 // Adds the next message to the archive, or its end.

@@ -8,7 +8,6 @@
 #include <string>
 #include <string_view>
 
-#include "base/timer_wheel.h"
 #include "jetstream/account.h"
 #include "jetstream/context.h"
 #include "jetstream/stream/stream.h"
@@ -98,7 +97,7 @@ class StreamBackup final : public Task {
   std::string packed_;     // the same compressed; from packed_sent_ on it is to be sent
   size_t packed_sent_ = 0;
   s2::Writer writer_;
-  base::Timer timer_ = base::Timer::Bind<&StreamBackup::OnTimer>(this);
+  Timer timer_ = Timer::Bind<&StreamBackup::OnTimer>(this);
   std::unique_ptr<Inlet> acks_;
 };
 

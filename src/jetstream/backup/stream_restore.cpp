@@ -8,35 +8,46 @@
 #include "jetstream/api/api.h"
 #include "jetstream/api/stream_info.h"
 #include "jetstream/backup/foreign_stream.h"
+#include "jetstream/strand.h"
 
 namespace martlet::jetstream {
 namespace {
 
 ApiError RestoreFailed(const std::string& why) { return {10062, "restore failed: " + why, 500}; }
 
+// An empty `origin` stands for all.
+void AdoptPositions(Stream& stream, std::string_view origin) {
+  SourcePositions& positions = stream.storage().positions();
+  bool changed = false;
+  for (const StreamSource& source : stream.config().sources) {
+    if (!origin.empty() && source.name != origin) continue;
+    const StreamCatalog::Listed listed = stream.account().catalog().Find(source.name);
+    if (listed.config != nullptr)
+      changed |= AdoptSourcePosition(source, listed.created_ns, positions);
+  }
+  if (changed && !positions.Save(stream.log(), true)) {
+    stream.context().host.Report(base::LogLevel::kError,
+                                 "JetStream cannot save the positions of '" + stream.Label() +
+                                     "' in its sources: " + stream.context().disk->error());
+  }
+}
+
 // A stream and the origins of its sources are restored in any order, so each looks for the others.
-void AdoptSourcePositions(Account& account, const Stream& restored) {
-  for (const auto& [name, stream] : account.streams()) {
-    SourcePositions& positions = stream->storage().positions();
-    bool changed = false;
-    for (const StreamSource& source : stream->config().sources) {
-      const Stream* const origin = account.Find(source.name);
-      if (origin == nullptr || (origin != &restored && name != restored.name())) continue;
-      changed |= AdoptSourcePosition(source, origin->created_ns(), positions);
-    }
-    if (changed && !positions.Save(stream->log(), true)) {
-      account.context().host.Report(base::LogLevel::kError,
-                                    "JetStream cannot save the positions of '" + stream->Label() +
-                                        "' in its sources: " + account.context().disk->error());
-    }
+void AdoptSourcePositions(Account& account, Stream& restored) {
+  AdoptPositions(restored, {});
+  for (const std::string& name : account.catalog().NamesSourcing(restored.name())) {
+    account.engine().PostTo(account.name(), name, [origin = restored.name()](Strand& follower) {
+      if (follower.stream != nullptr) AdoptPositions(*follower.stream, origin);
+    });
   }
 }
 
 }  // namespace
 
-StreamRestore::StreamRestore(Account& account, StreamConfig config, BackupState declared)
+StreamRestore::StreamRestore(Account& account, Context& context, StreamConfig config,
+                             BackupState declared)
     : account_(account),
-      context_(account.context()),
+      context_(context),
       subject_("$JS.SNAPSHOT.RESTORE." + config.name + "." + context_.NewId()),
       began_ns_(context_.now()),
       draft_(context_.disk, context_.NewId(), std::move(config)),
@@ -62,7 +73,7 @@ void StreamRestore::Arm() {
 
 void StreamRestore::OnTimer() {
   timed_out_ = true;
-  context_.host.WantWork();
+  context_.WantWork();
 }
 
 void StreamRestore::OnChunk(const Incoming& message) {
@@ -79,9 +90,9 @@ ApiError StreamRestore::CountUsage() {
   account_.AddUsage(storage, bytes - std::exchange(counted_bytes_, bytes));
   const JetStreamOptions& server = context_.settings.options;
   const bool memory = storage == Storage::kMemory;
-  const bool full = memory
-                        ? context_.usage.memory > server.max_memory_bytes
-                        : context_.usage.store > server.max_store_bytes || !context_.HasDiskRoom();
+  const Usage usage = context_.engine.directory.totals().usage();
+  const bool full = memory ? usage.memory > server.max_memory_bytes
+                           : usage.store > server.max_store_bytes || !context_.engine.HasDiskRoom();
   if (!full && !account_.IsFull(storage, 0)) return {};
   return memory ? ApiError{10028, "insufficient memory resources available", 500}
                 : ApiError{10047, "insufficient storage resources available", 500};
@@ -150,7 +161,7 @@ void StreamRestore::Finish(const Chunk& chunk, ApiError error) {
   if (!error) {
     account_.AddUsage(draft_.config().storage, -std::exchange(counted_bytes_, 0));
     const int64_t created = reader_.created_ns();
-    error = account_.Adopt(draft_, created == 0 ? context_.now() : created, stream);
+    error = account_.Adopt(context_, draft_, created == 0 ? context_.now() : created, stream);
     if (!error) AdoptSourcePositions(account_, *stream);
   }
   Advise(context_, account_.id(), "ADVISORY.STREAM.RESTORE_COMPLETE." + name,

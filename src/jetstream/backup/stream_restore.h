@@ -8,7 +8,6 @@
 #include <string>
 #include <string_view>
 
-#include "base/timer_wheel.h"
 #include "jetstream/account.h"
 #include "jetstream/api_error.h"
 #include "jetstream/backup/backup_reader.h"
@@ -29,7 +28,7 @@ class StreamRestore final : public Task {
   static constexpr size_t kWaitingBytesMax = size_t{64} << 20U;
 
   /// `config` was checked by Account::CheckRestore().
-  StreamRestore(Account& account, StreamConfig config, BackupState declared);
+  StreamRestore(Account& account, Context& context, StreamConfig config, BackupState declared);
   ~StreamRestore() override;
 
   /// False: the disk says why.
@@ -65,7 +64,7 @@ class StreamRestore final : public Task {
   int64_t counted_bytes_ = 0;  // as the account knows them
   bool timed_out_ = false;
   bool overrun_ = false;
-  base::Timer timer_ = base::Timer::Bind<&StreamRestore::OnTimer>(this);
+  Timer timer_ = Timer::Bind<&StreamRestore::OnTimer>(this);
   std::unique_ptr<Inlet> inlet_;
 };
 

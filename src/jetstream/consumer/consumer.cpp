@@ -88,8 +88,7 @@ Consumer::Consumer(Stream& stream, const ConsumerRecord& record,
 void Consumer::Begin() {
   const int64_t now = context_.now();
   purges_ = stream_.consumers().purges();
-  ++context_.consumers;
-  ++stream_.account().consumers;
+  stream_.account().catalog().Add(&Totals::consumers, 1);
   Subscribe();
   SetIdleLimit();
   Pause(config_.pause_until);
@@ -108,18 +107,17 @@ void Consumer::Begin() {
 
 Consumer::~Consumer() {
   UnlistPush();
-  --context_.consumers;
-  --stream_.account().consumers;
+  stream_.account().catalog().Add(&Totals::consumers, -1);
 }
 
 void Consumer::ListPush() {
   if (!config_.is_push()) return;
-  context_.push_consumers[stream_.account_id()].Add(config_.deliver_subject, this);
+  context_.engine.push_consumers[stream_.account_id()].Add(config_.deliver_subject, this);
 }
 
 void Consumer::UnlistPush() {
   if (!config_.is_push()) return;
-  context_.push_consumers[stream_.account_id()].Remove(config_.deliver_subject, this);
+  context_.engine.push_consumers[stream_.account_id()].Remove(config_.deliver_subject, this);
 }
 
 void Consumer::SetRate() {
@@ -377,11 +375,8 @@ void Consumer::ArmIdleTimer() {
   context_.ArmAt(idle_timer_, After(shared_.last_active_ns(), idle_limit_ns_));
 }
 
-// The engine decides after the input of the turn, which may be a request for this consumer.
-void Consumer::OnIdleTimer() {
-  context_.idle_consumers.Add(idle_);
-  context_.host.WantWork();
-}
+// It is decided after the input of the turn, which may be a request for this consumer.
+void Consumer::OnIdleTimer() { context_.idle_consumers.Add(idle_); }
 
 // Source: reference deleteNotActive.
 bool Consumer::CheckInactive() {
@@ -557,9 +552,12 @@ void Consumer::WriteBackup(json::Writer& json) {
 }
 
 void Consumer::WriteInfo(json::Writer& json) {
-  FollowPurges();
-  if (!config_.is_push()) pull_.CheckRequests(false);
-  CheckInterest();
+  if (!context_.is_suspended()) {
+    FollowPurges();
+    if (!config_.is_push()) pull_.CheckRequests(false);
+    CheckInterest();
+    if (!context_.is_current()) context_.WantWork();  // to save what that has changed
+  }
   ConsumerConfig shown = config_;
   shown.metadata = ShownMetadata(std::move(shown.metadata));
   if (!shown.durable.empty()) shown.name = shown.durable;

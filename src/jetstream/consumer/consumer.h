@@ -9,7 +9,6 @@
 #include <string_view>
 #include <vector>
 
-#include "base/timer_wheel.h"
 #include "jetstream/api_error.h"
 #include "jetstream/consumer/consumer_acks.h"
 #include "jetstream/consumer/consumer_checkpoint.h"
@@ -32,7 +31,7 @@ class Stream;
 /// Delivers messages of a stream to the subscribers of a subject (push) or on request (pull), and
 /// again if they are not acknowledged.
 ///
-/// It only notes that there is something to deliver. Engine::Work() lets all consumers deliver in
+/// It only notes that there is something to deliver. The Strand lets its consumers deliver in
 /// turns, when the messages are stored.
 ///
 /// It connects its parts: ConsumerAcks or ConsumerCursor names the next message, and PullDelivery
@@ -85,6 +84,7 @@ class Consumer {
   /// Writes its state to its checkpoint. False: the disk says why.
   bool Save(bool sync);
   /// The same through the journal: before its commit, and after it.
+  bool PrepareStage() { return checkpoint_.PrepareStage(); }
   bool Stage();
   bool Apply(bool durable);
   /// The next write has all of its state, not only the changes.
@@ -108,7 +108,10 @@ class Consumer {
   /// Subscriptions of clients have changed.
   void CheckInterest();
   /// The same, soon.
-  void WantInterestCheck() { context_.unchecked_consumers.Add(unchecked_); }
+  void WantInterestCheck() {
+    context_.unchecked_consumers.Add(unchecked_);
+    context_.WantWork();
+  }
   /// Another stream has copies of all messages up to a sequence: they count as acknowledged.
   void Pass(uint64_t up_to);
 
@@ -166,10 +169,10 @@ class Consumer {
 
   int64_t pause_until_ns_ = 0;
   int64_t idle_limit_ns_ = 0;  // 0: it stays
-  base::Timer idle_timer_ = base::Timer::Bind<&Consumer::OnIdleTimer>(this);
-  base::Timer pause_timer_ = base::Timer::Bind<&Consumer::OnPauseTimer>(this);
+  Timer idle_timer_ = Timer::Bind<&Consumer::OnIdleTimer>(this);
+  Timer pause_timer_ = Timer::Bind<&Consumer::OnPauseTimer>(this);
   // Ends the wait of a message for its time, or for the disk.
-  base::Timer pace_timer_ = base::Timer::Bind<&Consumer::WantDelivery>(this);
+  Timer pace_timer_ = Timer::Bind<&Consumer::WantDelivery>(this);
 
   std::vector<std::unique_ptr<Inlet>> inlets_;
 };

@@ -8,7 +8,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/timer_wheel.h"
 #include "jetstream/consumer/ack_state.h"
 #include "jetstream/consumer/consumer_checkpoint.h"
 #include "jetstream/consumer/consumer_config.h"
@@ -133,7 +132,7 @@ class ConsumerAcks {
   int64_t delivered_at_ns_ = 0;
   int64_t acked_at_ns_ = 0;
   int64_t ack_due_ns_ = 0;
-  base::Timer ack_timer_ = base::Timer::Bind<&ConsumerAcks::OnAckTimer>(this);
+  Timer ack_timer_ = Timer::Bind<&ConsumerAcks::OnAckTimer>(this);
 };
 
 }  // namespace martlet::jetstream

@@ -46,6 +46,7 @@ class ConsumerCheckpoint {
   bool Save(bool sync, Text&& text) {
     entry_.Unlink();
     if (!file_) return true;
+    if (!sync) RaiseFormat(false);
     bool change = !sync && MayChange(false);
     const std::string state = text(change);
     NoteWrite(change);
@@ -54,7 +55,13 @@ class ConsumerCheckpoint {
                            : file_->Save(state, false));
   }
 
-  /// The same through the journal: before its commit, and after it.
+  /// The same through the journal. Stage() does not wait after PrepareStage(); the journal's commit
+  /// comes next, and then Apply().
+  bool PrepareStage() {
+    if (!file_) return true;
+    RaiseFormat(true);
+    return Conclude(file_->PrepareStage());
+  }
   template <class Text>
   bool Stage(Text&& text) {
     entry_.Unlink();
@@ -63,18 +70,21 @@ class ConsumerCheckpoint {
     const std::string state = text(change);
     NoteWrite(change);
     if (change) file_->StageChange(state);
-    return change || Conclude(file_->Stage(state, *context_.journal));
+    return change || Conclude(file_->Stage(state, *context_.engine.journal));
   }
   bool Apply(bool durable) { return Conclude(durable && (!file_ || file_->Apply())); }
 
   bool RemoveFiles() { return !file_ || file_->Remove(); }
 
  private:
-  bool MayChange(bool journaled) {
-    if (needs_whole_ || !TakesChange(journaled)) return false;
-    if (context_.has_changes_format) return true;
-    return context_.has_changes_format =
-               store::RaiseFormat(*context_.disk, store::Format::kChanges);
+  void RaiseFormat(bool journaled) {
+    if (context_.engine.has_changes_format || needs_whole_ || !TakesChange(journaled)) return;
+    if (store::RaiseFormat(*context_.disk, store::Format::kChanges)) {
+      context_.engine.has_changes_format = true;
+    }
+  }
+  bool MayChange(bool journaled) const {
+    return context_.engine.has_changes_format && !needs_whole_ && TakesChange(journaled);
   }
   void NoteWrite(bool change) {
     needs_whole_ = false;

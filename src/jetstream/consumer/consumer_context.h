@@ -46,7 +46,7 @@ class ConsumerContext {
 
   /// Asks the engine for a turn to deliver, unless the consumer already waits for one.
   void WantDelivery() {
-    if (context_.ready.Add(ready_)) context_.host.WantWork();
+    if (context_.ready.Add(ready_)) context_.WantWork();
   }
   /// The same during the deliveries of a turn, after which the engine decides when to go on.
   void ContinueDelivery() { context_.ready.Add(ready_); }

@@ -236,15 +236,18 @@ void ConsumerSet::Erase(Consumer& consumer) {
   index_.Remove(consumer);
   consumers_.erase(consumers_.find(consumer.name()));
   stream_.OnInterestLost(std::move(filter), first_needed);
-  stream_.sources().WakeFollowers();  // it may have been theirs
+  context_.followers_outdated = true;  // it may have been theirs
 }
 
 void ConsumerSet::DeleteAll() {
-  for (const auto& [name, consumer] : consumers_) {
-    consumer->Finish(kConsumerDeleted, false);
-    index_.Remove(*consumer);
+  constexpr uint64_t kDeleteSteps = 16;
+  for (Slice slice(context_); !consumers_.empty(); slice.YieldIfUsed()) {
+    Consumer& consumer = *consumers_.begin()->second;
+    consumer.Finish(kConsumerDeleted, false);
+    index_.Remove(consumer);
+    consumers_.erase(consumers_.begin());
+    context_.steps += kDeleteSteps;
   }
-  consumers_.clear();
 }
 
 }  // namespace martlet::jetstream

@@ -5,7 +5,6 @@
 #include <string>
 #include <string_view>
 
-#include "base/timer_wheel.h"
 #include "jetstream/consumer/consumer_config.h"
 #include "jetstream/consumer/consumer_context.h"
 #include "jetstream/consumer/pull_requests.h"
@@ -48,7 +47,7 @@ class PinnedClient {
   const ConsumerConfig& config_;
   std::string id_;
   int64_t pinned_at_ns_ = 0;
-  base::Timer timer_ = base::Timer::Bind<&PinnedClient::OnTimeout>(this);
+  Timer timer_ = Timer::Bind<&PinnedClient::OnTimeout>(this);
 };
 
 }  // namespace martlet::jetstream

@@ -6,7 +6,6 @@
 #include <string>
 #include <string_view>
 
-#include "base/timer_wheel.h"
 #include "jetstream/consumer/ack_state.h"
 #include "jetstream/consumer/consumer_config.h"
 #include "jetstream/consumer/consumer_context.h"
@@ -67,7 +66,7 @@ class PullDelivery {
   const AckState& acks_;
   PullRequests requests_;
   PinnedClient pin_;
-  base::Timer request_timer_ = base::Timer::Bind<&PullDelivery::OnRequestTimer>(this);
+  Timer request_timer_ = Timer::Bind<&PullDelivery::OnRequestTimer>(this);
 };
 
 }  // namespace martlet::jetstream

@@ -4,7 +4,6 @@
 #include <cstdint>
 #include <string_view>
 
-#include "base/timer_wheel.h"
 #include "jetstream/consumer/ack_state.h"
 #include "jetstream/consumer/consumer_config.h"
 #include "jetstream/consumer/consumer_context.h"
@@ -58,9 +57,9 @@ class PushDelivery {
   bool bound_ = false;
   FlowWindow flow_;
   int64_t next_heartbeat_ns_ = 0;
-  base::Timer heartbeat_timer_ = base::Timer::Bind<&PushDelivery::OnHeartbeatTimer>(this);
+  Timer heartbeat_timer_ = Timer::Bind<&PushDelivery::OnHeartbeatTimer>(this);
   // With the flow control ack policy, the end of a burst does not wait for a distant heartbeat.
-  base::Timer burst_timer_ = base::Timer::Bind<&PushDelivery::AskForAcks>(this);
+  Timer burst_timer_ = Timer::Bind<&PushDelivery::AskForAcks>(this);
 };
 
 }  // namespace martlet::jetstream

@@ -8,9 +8,8 @@
 #include "auth/nkey.h"
 #include "base/go_text.h"
 #include "jetstream/account.h"
-#include "jetstream/consumer/consumer.h"
 #include "jetstream/headers.h"
-#include "jetstream/rfc3339.h"
+#include "jetstream/strand.h"
 #include "jetstream/stream/stream.h"
 
 namespace martlet::jetstream {
@@ -57,120 +56,76 @@ SourceFeed::SourceFeed(Stream& target, const StreamSource& source, std::string c
   }
 }
 
-void SourceFeed::Wait() { context_.ArmAt(retry_timer_, context_.now() + kRetryNs); }
-
-void SourceFeed::OnRetry() { target_.sources().Wake(); }
-
-uint64_t SourceFeed::FirstWanted(const Stream& origin) const {
-  const store::MessageLog& log = origin.log();
-  uint64_t first = source_.start_sequence;
-  if (first == 0 && !source_.start_time.empty()) {
-    first = log.FromTime(ParseTime(source_.start_time).value_or(0));
-  }
-  return std::max<uint64_t>({first, log.state().first_sequence, 1});
+void SourceFeed::Fetch() {
+  FetchRequest request = {.follower = target_.name(),
+                          .feed = id_,
+                          .consumer = consumer_,
+                          .filter = filter_,
+                          .start_sequence = source_.start_sequence,
+                          .start_time = source_.start_time,
+                          .origin_created_ns = origin_created_ns_,
+                          .next = next_,
+                          .lag = lag_};
+  context_.engine.PostTo(context_.account_name, source_.name,
+                         [request = std::move(request)](Strand& origin) mutable {
+                           origin.followers().Add(std::move(request));
+                         });
 }
 
-ApiError SourceFeed::Attach(Stream& origin) {
-  if (origin.created_ns() != origin_created_ns_) {
-    const store::ReadCheck reads(origin.log());
-    const uint64_t first_wanted = FirstWanted(origin);
-    if (reads.failed()) return origin.storage().ReadError();
-    next_ = Begin(origin, first_wanted);
-    last_copy_ = 0;
-    origin_created_ns_ = origin.created_ns();
-  }
-  if (origin.config().retention == Retention::kLimits) return {};
-  if (origin.consumers().Find(consumer_) != nullptr) return {};
-  ConsumerConfig config;
-  config.durable = consumer_;
-  config.ack_policy = AckPolicy::kExplicit;
-  if (!filter_.all()) config.filters = filter_.filters();
-  config.metadata = {{"_nats.src.stream", target_.name()},
-                     {"_nats.src.acc", target_.account().name()}};
-  Consumer* made = nullptr;
-  return origin.consumers().Take(std::move(config), {}, false, made);
+void SourceFeed::Stop(bool for_good) {
+  context_.engine.PostTo(
+      context_.account_name, source_.name,
+      [follower = target_.name(), id = id_, consumer = for_good ? consumer_ : std::string()](
+          Strand& origin) { origin.followers().Remove(follower, id, consumer); });
 }
 
-// What the turn before has stored.
-void SourceFeed::Acknowledge(Stream& origin) {
-  if (origin.config().retention == Retention::kLimits) return;
-  Consumer* const consumer = origin.consumers().Find(consumer_);
-  if (consumer != nullptr && target_.storage().settled() >= last_copy_) consumer->Pass(next_ - 1);
-}
-
-void SourceFeed::Leave() {
-  Stream* const origin = target_.account().Find(source_.name);
-  if (origin == nullptr) return;
-  Consumer* const consumer = origin->consumers().Find(consumer_);
-  if (consumer == nullptr) return;
-  if (const ApiError error = origin->consumers().Delete(*consumer)) {
-    context_.host.Report(base::LogLevel::kError, "JetStream cannot delete consumer '" + consumer_ +
-                                                     "' of '" + origin->Label() +
-                                                     "': " + error.text);
-  }
-}
-
-bool SourceFeed::Step() {
-  if (is_waiting()) return false;
-  Stream* const origin = target_.account().Find(source_.name);
-  if (origin == nullptr) {
-    error_ = {};
-    origin_created_ns_ = 0;
-    return false;
-  }
-  bool more = false;
-  ApiError error = Attach(*origin);
-  if (!error) {
-    Acknowledge(*origin);
-    error = CopySome(*origin, more);
-  }
+void SourceFeed::OnFetched(FetchReply reply) {
+  reply_ = std::move(reply);
+  stored_bytes_ = 0;
   heard_ns_ = context_.now();
-  if (error) {
-    if (error.text != error_.text) {
-      context_.host.Report(base::LogLevel::kWarning, "Error processing inbound messages of '" +
-                                                         source_.name + "' for '" +
-                                                         target_.account().name() + " > " +
-                                                         target_.name() + "': " + error.text);
-    }
-    Wait();
+  if (reply_.lag.counted_up_to != 0) lag_ = reply_.lag;
+}
+
+void SourceFeed::Wait() {
+  lag_ = {.messages = lag_.messages + reply_.messages};
+  reply_ = {};
+  context_.ArmAt(retry_timer_, context_.now() + kRetryNs);
+}
+
+void SourceFeed::OnRetry() { target_.sources().WantFetch(*this); }
+
+void SourceFeed::Store() {
+  ApiError error = reply_.error;
+  if (!error && reply_.origin_created_ns != origin_created_ns_) {
+    origin_created_ns_ = reply_.origin_created_ns;
+    lag_ = {};
+    if (origin_created_ns_ != 0) next_ = Begin(reply_);
+  } else if (!error && !CopyAll(error)) {
+    return target_.sources().WantStore(*this);
+  }
+  if (error && error.text != error_.text) {
+    context_.host.Report(base::LogLevel::kWarning, "Error processing inbound messages of '" +
+                                                       source_.name + "' for '" + target_.Label() +
+                                                       "': " + error.text);
   }
   error_ = std::move(error);
-  return more;
+  if (error_) return Wait();
+  reply_ = {};
+  target_.sources().WantFetch(*this);
 }
 
-ApiError SourceFeed::CopySome(Stream& origin, bool& more) {
-  constexpr size_t kMessagesInStep = 1024;
-  constexpr size_t kBytesInStep = size_t{4} << 20U;
-  const store::MessageLog& log = origin.log();
-  const uint64_t end = origin.storage().settled();
-  size_t bytes = 0;
-  for (size_t count = 0; next_ <= end; ++count) {
-    if (count >= kMessagesInStep || bytes >= kBytesInStep) break;
-    const uint64_t at = log.Next(filter_, next_);
-    if (at == 0 || at > end) {
-      next_ = end + 1;
-      break;
-    }
-    store::StoredMessage message;
-    if (!log.Read(at, message)) {
-      if (log.read_refused()) return origin.storage().ReadError();
-      origin.DropDamaged(at);
-      continue;
-    }
-    ApiError error;
+bool SourceFeed::CopyAll(ApiError& error) {
+  for (; reply_.messages > 0; --reply_.messages) {
+    const store::StoredMessage message =
+        store::ReadRecord(std::string_view(reply_.records).substr(stored_bytes_));
     const Copied copied = Copy(message, StoredSubject(message.subject), error);
-    if (copied == Copied::kRefused) return error;
-    if (copied == Copied::kLater) {
-      more = true;
-      break;
-    }
-    bytes += message.headers.size() + message.body.size();
-    context_.steps += 2 * StepsFor(message.body.size());
-    next_ = at + 1;
-    last_copy_ = target_.log().state().last_sequence;
-    more = true;
+    if (copied == Copied::kRefused) return true;
+    if (copied == Copied::kLater) return false;
+    context_.steps += StepsFor(message.body.size());
+    stored_bytes_ += store::RecordBytes(message.subject, message.headers, message.body);
+    next_ = message.sequence + 1;
   }
-  return {};
+  return true;
 }
 
 std::string SourceFeed::StoredSubject(std::string_view subject) const {
@@ -182,8 +137,9 @@ std::string SourceFeed::StoredSubject(std::string_view subject) const {
 }
 
 void SourceFeed::WriteInfo(json::Writer& json) const {
-  const Stream* const origin = target_.account().Find(source_.name);
-  const bool attached = origin != nullptr && origin->created_ns() == origin_created_ns_;
+  const StreamCatalog::Listed origin = target_.account().catalog().Find(source_.name);
+  const bool exists = origin.config != nullptr;
+  const bool attached = exists && origin.created_ns == origin_created_ns_;
   // In the reference, the consumer of an idle origin sends a heartbeat each second.
   const int64_t silence = std::clamp<int64_t>(context_.now() - heard_ns_, 1, kSecondNs);
   json.BeginObject();
@@ -192,11 +148,11 @@ void SourceFeed::WriteInfo(json::Writer& json) const {
     json.Key("external");
     WriteFields(*source_.external, json);
   }
-  json.Member("lag", attached ? origin->log().Count(filter_, next_) : 0);
+  json.Member("lag", attached ? lag_.messages + reply_.messages : 0);
   json.OptionalMember("seq", position());
   json.Member("active", attached ? silence : -1);
-  ApiError error = origin == nullptr ? target_.account().CheckOnline(source_.name) : error_;
-  if (origin == nullptr && !error) error = StreamNotFound();
+  ApiError error = !exists ? target_.account().CheckOnline(source_.name) : error_;
+  if (!exists && !error) error = StreamNotFound();
   if (error) WriteError(error, json);
   json.OptionalMember("filter_subject", source_.filter);
   if (!source_.transforms.empty()) {
@@ -211,12 +167,12 @@ void SourceFeed::WriteInfo(json::Writer& json) const {
 // Mirror
 // --------------------------------------------------------------------------------------------
 
-uint64_t MirrorFeed::Begin(const Stream& origin, uint64_t first_wanted) {
+uint64_t MirrorFeed::Begin(const FetchReply& origin) {
   const store::LogState& own = target().log().state();
   const bool is_new = own.messages == 0 && own.first_sequence == 0;
   const uint64_t next =
-      is_new ? first_wanted : std::max(own.last_sequence + 1, origin.log().state().first_sequence);
-  target().SkipTo(next - 1, origin.log().state().last_time_ns);
+      is_new ? origin.first_wanted : std::max(own.last_sequence + 1, origin.first_sequence);
+  target().SkipTo(next - 1, origin.last_time_ns);
   return next;
 }
 
@@ -228,15 +184,12 @@ Copied MirrorFeed::Copy(const store::StoredMessage& message, std::string_view su
 // Sources
 // --------------------------------------------------------------------------------------------
 
-uint64_t MergeFeed::Begin(const Stream& origin, uint64_t first_wanted) {
-  const std::string identity = auth::ShortHash(base::GoTime(origin.created_ns()));
-  if (track_.identity != identity) {
-    // Another stream of that name, with other messages under the same sequences.
-    track_.identity = identity;
-    track_.places.clear();
-  }
+uint64_t MergeFeed::Begin(const FetchReply& origin) {
+  const std::string identity = auth::ShortHash(base::GoTime(origin.origin_created_ns));
+  // Another stream of that name has other messages under the same sequences.
+  if (track_.identity != identity) target().Apply(op::SourcePosition{key_, identity, {}});
   const uint64_t position = track_.position();
-  return position == 0 ? first_wanted : std::max(position + 1, origin.log().state().first_sequence);
+  return position == 0 ? origin.first_wanted : std::max(position + 1, origin.first_sequence);
 }
 
 Copied MergeFeed::Copy(const store::StoredMessage& message, std::string_view subject,
@@ -246,8 +199,10 @@ Copied MergeFeed::Copy(const store::StoredMessage& message, std::string_view sub
             WriteSourceHeader(key_, message.sequence, message.subject, track_.identity));
   const Copied copied = target().sources().Copy(message, subject, std::move(headers), error);
   if (copied == Copied::kStored || copied == Copied::kDuplicate) {
-    track_.unmarked = copied == Copied::kDuplicate;
-    track_.places.push_back({target().log().state().last_sequence, message.sequence});
+    target().Apply(op::SourcePosition{key_,
+                                      track_.identity,
+                                      {target().log().state().last_sequence, message.sequence},
+                                      copied == Copied::kDuplicate});
   }
   return copied;
 }

@@ -49,7 +49,10 @@ class SourcePositions {
   /// False: a read has failed, and the disk says why.
   bool Load(const store::MessageLog& log, uint64_t whole, bool has_sources);
   /// By StreamSource::Key(). Valid as long as this; sources that were removed keep theirs.
-  Track& Of(const std::string& key) { return tracks_[key]; }
+  Track& Of(std::string_view key) {
+    const auto found = tracks_.find(key);
+    return found != tracks_.end() ? found->second : tracks_[std::string(key)];
+  }
 
   /// Before the log is committed. False: the disk says why.
   bool Prepare(const store::MessageLog& log, bool sync);

@@ -15,32 +15,25 @@ StreamSources::StreamSources(Stream& stream, StreamWriter& writer)
     : stream_(stream),
       context_(stream.context()),
       config_(stream.config()),
-      log_(stream.storage().log()),
+      log_(stream.storage().log_to_repair()),
       positions_(stream.storage().positions()),
-      writer_(writer),
-      followers_(stream.account().followers()) {}
-
-void StreamSources::Unfollow() {
-  for (const Followers::iterator entry : std::exchange(following_, {})) followers_.erase(entry);
-}
-
-void StreamSources::WakeFollowers() const {
-  const auto [begin, end] = followers_.equal_range(config_.name);
-  for (auto at = begin; at != end; ++at) at->second->Wake();
-}
+      writer_(writer) {}
 
 void StreamSources::Configure() {
   std::vector<std::unique_ptr<SourceFeed>> before = std::exchange(feeds_, {});
   if (is_mirror_ != config_.mirror.has_value()) {
-    for (const std::unique_ptr<SourceFeed>& feed : before) feed->Leave();
+    for (const std::unique_ptr<SourceFeed>& feed : before) feed->Stop(true);
     before.clear();
   }
   is_mirror_ = config_.mirror.has_value();
+  by_id_.clear();
   const auto add = [&](const StreamSource& source, const std::string& consumer, auto make) {
     const auto known = std::find_if(before.begin(), before.end(), [&](const auto& feed) {
       return feed != nullptr && feed->source() == source && feed->consumer() == consumer;
     });
     feeds_.push_back(known == before.end() ? make() : std::move(*known));
+    by_id_[feeds_.back()->id()] = feeds_.back().get();
+    if (known == before.end()) new_.Add(feeds_.back()->entry());
   };
   if (is_mirror_) {
     const std::string consumer = SourceConsumerName(stream_, {});
@@ -56,15 +49,9 @@ void StreamSources::Configure() {
         [&] { return std::make_unique<MergeFeed>(stream_, source, consumer, positions_.Of(key)); });
   }
   for (const std::unique_ptr<SourceFeed>& feed : before) {
-    if (feed != nullptr) feed->Leave();
+    if (feed != nullptr) feed->Stop(true);
   }
-  Unfollow();
-  if (feeds_.empty()) return copying_.Unlink();
-  for (const std::unique_ptr<SourceFeed>& feed : feeds_) {
-    following_.push_back(followers_.emplace(feed->source().name, this));
-  }
-  Wake();
-  log_.KeepOrder();
+  if (!feeds_.empty()) log_.KeepOrder();
 }
 
 // A crash may have left later copies and taken earlier ones, which would never come again.
@@ -90,17 +77,36 @@ std::string StreamSources::Recover() {
   return {};
 }
 
-void StreamSources::Step() {
-  if (stream_.storage().failed()) return;
-  if (is_mirror_ && !feeds_.front()->is_waiting() && !log_.CutBack()) feeds_.front()->Wait();
-  context_.steps += feeds_.size();
-  for (const std::unique_ptr<SourceFeed>& feed : feeds_) {
-    if (feed->Step()) Wake();
-  }
+void StreamSources::Start() {
+  new_.Drain([](SourceFeed& feed) { feed.Fetch(); });
 }
 
-void StreamSources::Leave() {
-  for (const std::unique_ptr<SourceFeed>& feed : feeds_) feed->Leave();
+void StreamSources::Stop(bool for_good) {
+  by_id_.clear();
+  for (const std::unique_ptr<SourceFeed>& feed : std::exchange(feeds_, {})) feed->Stop(for_good);
+}
+
+void StreamSources::OnFetched(FetchReply reply) {
+  const auto found = by_id_.find(reply.feed);
+  if (found == by_id_.end()) return;
+  found->second->OnFetched(std::move(reply));
+  WantStore(*found->second);
+}
+
+bool StreamSources::has_work() { return !fetched_.empty() && !stream_.storage().failed(); }
+
+void StreamSources::StoreFetched() {
+  if (!has_work()) return;
+  const Slice slice(context_);
+  fetched_.DrainWhile([&](SourceFeed& feed) {
+    ++context_.steps;
+    is_mirror_ && !log_.CutBack() ? feed.Wait() : feed.Store();
+    return slice.has_room();
+  });
+}
+
+void StreamSources::Fetch() {
+  if (!stream_.storage().failed()) idle_.Drain([](SourceFeed& feed) { feed.Fetch(); });
 }
 
 Copied StreamSources::Copy(const store::StoredMessage& original, std::string_view subject,

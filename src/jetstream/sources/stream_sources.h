@@ -2,11 +2,12 @@
 #pragma once
 
 #include <functional>
-#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
+
+#include <absl/container/flat_hash_map.h>
 
 #include "jetstream/api_error.h"
 #include "jetstream/context.h"
@@ -25,14 +26,9 @@ class Stream;
 ///
 /// Ownership:  its stream's.
 /// Thread:     that of the engine.
-/// Invariants: each feed has an entry among the followers of the account, by which its origin wakes
-///             it. Nothing else gives it a turn.
 class StreamSources {
  public:
-  using Followers = std::multimap<std::string, StreamSources*, std::less<>>;
-
   StreamSources(Stream& stream, StreamWriter& writer);
-  ~StreamSources() { Unfollow(); }
   StreamSources(const StreamSources&) = delete;
   StreamSources& operator=(const StreamSources&) = delete;
 
@@ -43,18 +39,20 @@ class StreamSources {
   /// After a start: removes copies behind a gap in the log, and finds where to continue.
   /// Returns an empty text, or why the positions cannot be read.
   std::string Recover();
-  /// Asks for a Step().
-  void Wake() {
-    if (!feeds_.empty() && context_.copying_streams.Add(copying_)) context_.host.WantWork();
-  }
-  /// Takes some messages of other streams, and asks for another step if there may be more.
-  void Step();
-  /// Wakes the streams that copy this one.
-  void WakeFollowers() const;
-  /// The same at the end of the turn, because changes of this stream can no longer get lost.
-  void OnSettled() { context_.settled_streams.Add(settled_); }
-  /// No other stream needs to know of this one any more.
-  void Leave();
+  /// The stream is stored with its present configuration: new feeds begin.
+  void Start();
+  /// The stream is closed, or with `for_good` deleted.
+  void Stop(bool for_good);
+
+  void OnFetched(FetchReply reply);
+  /// In each turn, before the commit and after it.
+  void StoreFetched();
+  void Fetch();
+  bool has_work();
+  // For the feeds.
+  void WantStore(SourceFeed& feed) { fetched_.Add(feed.entry()); }
+  void WantFetch(SourceFeed& feed) { idle_.Add(feed.entry()); }
+
   /// Stores a message of another stream. A mirror gives it the same sequence and time. `subject`
   /// and `headers` may differ from the original's. `error` says why a message is refused.
   Copied Copy(const store::StoredMessage& original, std::string_view subject, std::string headers,
@@ -63,18 +61,16 @@ class StreamSources {
   void WriteInfo(json::Writer& json) const;
 
  private:
-  void Unfollow();
-
   Stream& stream_;
   Context& context_;
   const StreamConfig& config_;
   store::MessageLog& log_;
   SourcePositions& positions_;
   StreamWriter& writer_;
-  WorkList<StreamSources>::Entry copying_{*this};
-  WorkList<StreamSources>::Entry settled_{*this};
-  Followers& followers_;
-  std::vector<Followers::iterator> following_;
+  WorkList<SourceFeed> new_;      // that have not asked yet
+  WorkList<SourceFeed> fetched_;  // with a reply to store
+  WorkList<SourceFeed> idle_;     // that ask again after the next commit
+  absl::flat_hash_map<uint64_t, SourceFeed*> by_id_;
   std::vector<std::unique_ptr<SourceFeed>> feeds_;  // one for a mirror, or one for each source
   bool is_mirror_ = false;                          // what they are for
 };

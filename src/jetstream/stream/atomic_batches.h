@@ -1,6 +1,7 @@
 // Holds the messages of a batch until the last one arrives. They are stored all or none.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -32,7 +33,7 @@ class AtomicBatches {
   };
 
   /// See OpenBatches.
-  AtomicBatches(const JetStreamOptions& options, size_t& in_server)
+  AtomicBatches(const JetStreamOptions& options, std::atomic<size_t>& in_server)
       : options_(options), open_(options, in_server) {}
 
   /// `id` is the batch's, from the headers.

@@ -1,6 +1,7 @@
 // Fast batches: each message is stored at once, and one ack covers many of them.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -71,7 +72,8 @@ class FastBatches {
   };
 
   /// See OpenBatches.
-  FastBatches(const JetStreamOptions& options, size_t& in_server) : open_(options, in_server) {}
+  FastBatches(const JetStreamOptions& options, std::atomic<size_t>& in_server)
+      : open_(options, in_server) {}
 
   /// Calls `store` if the message belongs into the stream. Most messages get no response.
   Responses Take(const FastBatchRequest& request, std::string_view headers, uint64_t now_ms,

@@ -1,8 +1,11 @@
 // The streams that are on disk but could not be loaded.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <map>
+#include <mutex>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <tuple>
@@ -29,27 +32,31 @@ struct OfflineStream {
 /// Keeps the names and subjects of offline streams taken. A new stream in the place of one would
 /// hand out its sequences again.
 ///
-/// Thread:   that of the engine.
-/// Lifetime: pointers are valid until that stream is removed.
+/// Thread: any.
 class OfflineStreams {
  public:
-  size_t size() const { return streams_.size(); }
-  void Add(const OfflineStream& stream) { streams_[KeyOf(stream)] = stream; }
-  void Remove(const OfflineStream& stream) { streams_.erase(KeyOf(stream)); }
+  size_t size() const { return size_; }
+  /// Replaces the one with the same id.
+  void Set(const OfflineStream& stream);
+  void Remove(const std::string& id);
+  bool Has(const std::string& id) const;
 
   std::vector<OfflineStream> All() const;
   /// In the order of their names. An empty `account` selects those that are not identified.
-  std::vector<const OfflineStream*> Of(const std::string& account) const;
-  /// The one with this name, or else one that may have it, or null.
-  const OfflineStream* Find(const std::string& account, std::string_view name) const;
+  std::vector<OfflineStream> Of(const std::string& account) const;
+  /// The one with this name, or else one that may have it.
+  std::optional<OfflineStream> Find(const std::string& account, std::string_view name) const;
   /// The error for a request about a name that Find() finds; else none.
   ApiError Check(const std::string& account, std::string_view name) const;
 
  private:
   using Key = std::tuple<std::string, std::string, std::string>;
-  static Key KeyOf(const OfflineStream& stream) { return {stream.account, stream.name, stream.id}; }
+  void RemoveLocked(const std::string& id);
 
+  mutable std::mutex mutex_;
   std::map<Key, OfflineStream> streams_;
+  std::map<std::string, Key> keys_;  // by id
+  std::atomic<size_t> size_{0};
 };
 
 }  // namespace martlet::jetstream

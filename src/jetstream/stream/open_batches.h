@@ -1,6 +1,7 @@
 // The batches of one stream that have started and not ended.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -29,7 +30,7 @@ template <class Batch>
 class OpenBatches {
  public:
   /// Both are borrowed. `in_server` counts the batches of all streams.
-  OpenBatches(const JetStreamOptions& options, size_t& in_server)
+  OpenBatches(const JetStreamOptions& options, std::atomic<size_t>& in_server)
       : options_(options), in_server_(in_server) {}
   ~OpenBatches() { Clear(); }
   OpenBatches(const OpenBatches&) = delete;
@@ -100,7 +101,7 @@ class OpenBatches {
   };
 
   const JetStreamOptions& options_;
-  size_t& in_server_;
+  std::atomic<size_t>& in_server_;
   std::list<Entry> entries_;  // least recently used first
   std::map<std::string_view, typename std::list<Entry>::iterator> by_id_;
 };

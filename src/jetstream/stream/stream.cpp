@@ -11,20 +11,21 @@
 
 namespace martlet::jetstream {
 
-Stream::Stream(Account& account, StreamConfig config, std::unique_ptr<StreamFiles> files,
-               int64_t created_ns, std::unique_ptr<store::MessageLog> log)
+Stream::Stream(Account& account, Context& context, StreamConfig config,
+               std::unique_ptr<StreamFiles> files, int64_t created_ns,
+               std::unique_ptr<store::MessageLog> log)
     : account_(account),
-      context_(account.context()),
+      context_(context),
       config_(std::move(config)),
       created_ns_(created_ns),
       storage_(*this, std::move(files), std::move(log)) {
-  ++context_.streams;
+  context_.stream = this;
   Configure();
 }
 
 Stream::~Stream() {
-  --context_.streams;
-  context_.messages -= counted_messages_;
+  context_.stream = nullptr;
+  account_.catalog().Add(&Totals::messages, -static_cast<int64_t>(counted_messages_));
   account_.AddUsage(config_.storage, -static_cast<int64_t>(counted_bytes_));
 }
 
@@ -54,7 +55,20 @@ void Stream::Update(StreamConfig config) {
 void Stream::OnDeleted() {
   consumers_.DeleteAll();
   jobs_.Cancel();
-  sources_.Leave();
+  sources_.Stop(true);
+}
+
+void Stream::ContinueWork() {
+  jobs_.Continue(Slice(context_));
+  sources_.StoreFetched();
+  ReportUsage();
+}
+
+void Stream::EndTurn() {
+  sources_.Fetch();
+  ReportUsage();
+  if (context_.wants_first_time) (void)log_.FirstTime();
+  storage_.EndTurn();
 }
 
 std::string Stream::Load() {
@@ -92,8 +106,11 @@ void Stream::Recall() {
   const bool ttls =
       config_.allow_message_ttl || config_.marker_ttl_ns > 0 || config_.allow_schedules;
   store::StoredMessage message;
+  Slice slice(context_);
   for (uint64_t at = log_.Next(all, ttls ? log_.state().first_sequence : recent); at != 0;
        at = log_.Next(all, at + 1)) {
+    slice.YieldIfUsed();
+    ++context_.steps;
     if (!config_.allow_schedules && !log_.HasHeaders(at)) continue;
     if (!log_.Read(at, message)) continue;
     scheduler_.OnStored(message.subject, message.headers, at, message.time_ns);
@@ -118,8 +135,8 @@ bool Stream::Read(uint64_t sequence, store::StoredMessage& message) {
 
 uint64_t Stream::Append(std::string_view subject, std::string_view headers, std::string_view body,
                         int64_t time_ns, int64_t ttl_seconds) {
-  const uint64_t sequence = log_.Append(subject, headers, body, time_ns);
-  storage_.Change();
+  const uint64_t sequence = log_.state().last_sequence + 1;
+  Apply(op::Append{{sequence, time_ns, subject, headers, body}});
   expiry_.Add(sequence, time_ns, ttl_seconds);
   consumers_.ForEachWanting(subject, [&](Consumer& consumer) {
     consumer.OnStored(sequence, subject);
@@ -127,15 +144,11 @@ uint64_t Stream::Append(std::string_view subject, std::string_view headers, std:
   });
   scheduler_.OnStored(subject, headers, sequence, time_ns);
   retention_.OnStored(subject);
-  ReportUsage();
   return sequence;
 }
 
 void Stream::SkipTo(uint64_t sequence, int64_t time_ns) {
-  const uint64_t last = log_.state().last_sequence;
-  if (sequence <= last) return;
-  log_.Skip(time_ns, sequence - last);
-  storage_.Change();
+  if (sequence > log_.state().last_sequence) Apply(op::SkipTo{sequence, time_ns});
 }
 
 bool Stream::Remove(uint64_t sequence, bool lasting) {
@@ -154,9 +167,8 @@ void Stream::Erase(uint64_t sequence, std::string_view subject, bool lasting) {
   for (StreamBackup* const backup : backups_) backup->OnRemoved(*this, sequence);
   expiry_.OnRemoved(sequence);
   scheduler_.OnRemoved(subject, sequence);
-  log_.Remove(sequence, lasting);
+  Apply(op::Remove{sequence, lasting});
   storage_.NoteRemoval();
-  ReportUsage();
 }
 
 bool Stream::DropDamaged(uint64_t sequence) {
@@ -181,12 +193,11 @@ void Stream::PurgeOne(uint64_t sequence) {
 
 bool Stream::PurgeAll() {
   if (!backups_.empty()) return false;
-  log_.RemoveBelow(log_.state().last_sequence + 1);
+  Apply(op::RemoveBelow{log_.state().last_sequence + 1});
   expiry_.Clear();
   scheduler_.Clear();
   consumers_.OnEmptied();
   storage_.NoteRemoval();
-  ReportUsage();
   return true;
 }
 
@@ -197,12 +208,12 @@ void Stream::OnInterestLost(store::SubjectFilter filter, uint64_t from) {
 }
 
 void Stream::ReportUsage() {
-  context_.messages += log_.state().messages - counted_messages_;
-  counted_messages_ = log_.state().messages;
-  const uint64_t bytes = log_.state().bytes;
-  if (bytes == counted_bytes_) return;
-  account_.AddUsage(config_.storage, static_cast<int64_t>(bytes - counted_bytes_));
-  counted_bytes_ = bytes;
+  const store::LogState& state = log_.state();
+  account_.catalog().Add(&Totals::messages,
+                         static_cast<int64_t>(state.messages - counted_messages_));
+  account_.AddUsage(config_.storage, uncounted_bytes());
+  counted_messages_ = state.messages;
+  counted_bytes_ = state.bytes;
 }
 
 }  // namespace martlet::jetstream

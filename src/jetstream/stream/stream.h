@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -33,8 +34,8 @@ class StreamBackup;
 /// Adds and removes messages, and tells each of its parts that must know. The parts decide which
 /// messages come and go:
 ///
-///   intake, sources, scheduler --> writer --> Append() --> storage, consumers
-///   retention, expiry ----------------------> Remove() --> storage, consumers, backups
+///   intake, sources, scheduler --> writer --> Append() --+--> Apply(operation) --> storage
+///   retention, expiry, purges --------------> Remove() --+--> consumers, backups
 ///
 /// Ownership:  its account's; it owns its parts, which borrow its configuration and its log.
 /// Thread:     that of the engine.
@@ -43,8 +44,9 @@ class Stream {
  public:
   /// `config` is complete and checked. Without `files` all is in memory. Without a `log` it begins
   /// empty, or with Load().
-  Stream(Account& account, StreamConfig config, std::unique_ptr<StreamFiles> files,
-         int64_t created_ns, std::unique_ptr<store::MessageLog> log = nullptr);
+  Stream(Account& account, Context& context, StreamConfig config,
+         std::unique_ptr<StreamFiles> files, int64_t created_ns,
+         std::unique_ptr<store::MessageLog> log = nullptr);
   ~Stream();
   Stream(const Stream&) = delete;
   Stream& operator=(const Stream&) = delete;
@@ -76,6 +78,33 @@ class Stream {
   void Update(StreamConfig config);
   /// Its files have gone: ends its consumers, jobs and sources.
   void OnDeleted();
+
+  /// In each turn: before its commit, and at its end.
+  void ContinueWork();
+  void EndTurn();
+  /// Whether it needs another turn.
+  bool has_work() { return !jobs_.empty() || sources_.has_work(); }
+
+  /// The time of the first message; 0: there is none. Outside of its turn it may be outdated.
+  int64_t FirstTime() const {
+    return context_.is_current() ? log_.FirstTime() : log_.known_first_time();
+  }
+  /// By how much it has grown since the totals of its account have heard of it.
+  int64_t uncounted_bytes() const {
+    return static_cast<int64_t>(log_.state().bytes - counted_bytes_);
+  }
+
+  /// Every change of the log and of the source positions comes through here.
+  template <class Op>
+  void Apply(const Op& operation) {
+    if (observer_) [[unlikely]]
+      observer_(operation);
+    storage_.Perform(operation);
+  }
+  /// It sees each operation before that is applied.
+  void set_observer(std::function<void(const Operation&)> observer) {
+    observer_ = std::move(observer);
+  }
 
   /// Whether the message waits for a disk that has refused it.
   bool IsHidden(uint64_t sequence) const {
@@ -121,11 +150,12 @@ class Stream {
   const int64_t created_ns_;
   uint64_t counted_bytes_ = 0;  // as the account knows them
   uint64_t counted_messages_ = 0;
+  std::function<void(const Operation&)> observer_;
   std::vector<StreamBackup*> backups_;  // that are on their way
 
   // The constructor of a part may use only the members above it.
   StreamStorage storage_;
-  store::MessageLog& log_ = storage_.log();
+  const store::MessageLog& log_ = storage_.log();
   StreamJobs jobs_{context_};
   ConsumerSet consumers_{*this};
   StreamRetention retention_{*this};

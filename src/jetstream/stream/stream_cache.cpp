@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "jetstream/context.h"
+
 namespace martlet::jetstream {
 
 void StreamCache::Use(Entry& entry) {
@@ -18,7 +20,8 @@ void StreamCache::Use(Entry& entry) {
 void StreamCache::Drop(Entry& entry) {
   entry.Unlink();
   bytes_ -= std::exchange(entry.bytes_, 0);
-  entry.log_.DropCache();
+  entry.must_drop_ = true;
+  if (!entry.context_.is_suspended()) entry.EndTurn();
 }
 
 void StreamCache::Trim() {

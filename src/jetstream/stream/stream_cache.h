@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <utility>
 
 #include "base/linked_list.h"
 #include "base/timer_wheel.h"
@@ -10,29 +11,38 @@
 
 namespace martlet::jetstream {
 
+struct Context;
+
 /// Has logs drop their newest messages, read buffers and open files: the least recently used ones
 /// when the budget is exceeded, and any after kIdleMs without use.
 ///
 /// Thread: that of the engine.
-/// Bound:  the budget, plus what one turn reads and writes: a view of a message must outlive the
-///         use of other logs, so nothing is dropped before Trim().
+/// Bound:  the budget, plus what the turns that are under way read and write.
 class StreamCache {
  public:
   static constexpr uint64_t kIdleMs = 5000;
 
   class Entry : public base::ListNode {
    public:
-    Entry(StreamCache& cache, store::MessageLog& log) : cache_(cache), log_(log) {}
+    Entry(StreamCache& cache, const Context& context, store::MessageLog& log)
+        : cache_(cache), context_(context), log_(log) {}
     ~Entry() { cache_.bytes_ -= bytes_; }
     Entry(const Entry&) = delete;
     Entry& operator=(const Entry&) = delete;
 
+    /// A stream that was in its turn when it had to drop its cache does so now.
+    void EndTurn() {
+      if (std::exchange(must_drop_, false)) log_.DropCache();
+    }
+
    private:
     friend StreamCache;
     StreamCache& cache_;
+    const Context& context_;
     store::MessageLog& log_;
     size_t bytes_ = 0;
     uint64_t used_ms_ = 0;
+    bool must_drop_ = false;
   };
 
   StreamCache(base::TimerWheel& timers, size_t budget_bytes)
@@ -41,7 +51,7 @@ class StreamCache {
   size_t bytes() const { return bytes_; }
   /// The log has been read or written.
   void Use(Entry& entry);
-  /// Call it when no view of a message is held.
+  /// Call it outside of all turns.
   void Trim();
 
  private:

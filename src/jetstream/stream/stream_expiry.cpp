@@ -62,7 +62,6 @@ void StreamExpiry::OnTimer() {
   } else {
     context_.ArmAt(timer_, due_ns_ = now);
   }
-  context_.host.WantWork();
 }
 
 int64_t StreamExpiry::ExpireByAge(int64_t now_ns) {

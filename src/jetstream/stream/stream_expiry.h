@@ -7,7 +7,6 @@
 #include <absl/container/btree_map.h>
 #include <absl/container/btree_set.h>
 
-#include "base/timer_wheel.h"
 #include "jetstream/context.h"
 #include "jetstream/settings.h"
 #include "jetstream/stream/stream_config.h"
@@ -54,7 +53,7 @@ class StreamExpiry {
   absl::btree_map<uint64_t, int64_t> times_;
   uint64_t ageless_below_ = 0;  // all messages before this one have `Nats-TTL: never`
   int64_t due_ns_ = 0;          // of the timer
-  base::Timer timer_ = base::Timer::Bind<&StreamExpiry::OnTimer>(this);
+  Timer timer_ = Timer::Bind<&StreamExpiry::OnTimer>(this);
 };
 
 }  // namespace martlet::jetstream

@@ -29,8 +29,8 @@ StreamIntake::StreamIntake(Stream& stream, StreamWriter& writer)
       context_(stream.context()),
       config_(stream.config()),
       writer_(writer),
-      atomic_batches_(context_.settings.options, context_.atomic_batches),
-      fast_batches_(context_.settings.options, context_.fast_batches) {
+      atomic_batches_(context_.settings.options, context_.engine.directory.atomic_batches),
+      fast_batches_(context_.settings.options, context_.engine.directory.fast_batches) {
   json::Writer json(ack_prefix_);
   json.BeginObject();
   json.Member("stream", std::string_view(config_.name));
@@ -151,7 +151,6 @@ void StreamIntake::OnBatchTimer() {
   fast_batches_.Expire(context_.timers.now());
   for (const std::string& id : atomic_batches_.Expire(context_.timers.now())) {
     TellAbandoned(id, "timeout");
-    context_.host.WantWork();
   }
   ArmBatchTimer();
 }

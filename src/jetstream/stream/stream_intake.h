@@ -7,7 +7,6 @@
 #include <string>
 #include <string_view>
 
-#include "base/timer_wheel.h"
 #include "jetstream/api_error.h"
 #include "jetstream/context.h"
 #include "jetstream/stream/atomic_batches.h"
@@ -55,7 +54,7 @@ class StreamIntake {
   AtomicBatches atomic_batches_;
   FastBatches fast_batches_;
   std::map<std::string, std::unique_ptr<Inlet>> inlets_;  // by subject
-  base::Timer batch_timer_ = base::Timer::Bind<&StreamIntake::OnBatchTimer>(this);
+  Timer batch_timer_ = Timer::Bind<&StreamIntake::OnBatchTimer>(this);
 };
 
 }  // namespace martlet::jetstream

@@ -29,7 +29,7 @@ void StreamJobs::Then(std::function<void()> done) {
 void StreamJobs::FinishForConsumers() {
   jobs_.remove_if([&](const std::unique_ptr<StreamJob>& job) {
     if (!job->reads_consumers()) return false;
-    while (!job->Continue(Slice(context_))) continue;
+    while (!job->Continue(Slice(context_))) base::Fiber::Yield();
     return true;
   });
 }
@@ -38,17 +38,15 @@ void StreamJobs::Start(std::unique_ptr<StreamJob> job) {
   if (job->Continue(Slice(context_))) return;
   while (jobs_.size() >= kJobsMax) Continue(Slice(context_));
   jobs_.push_back(std::move(job));
-  context_.busy_streams.Add(busy_);
-  context_.host.WantWork();
+  context_.WantWork();
 }
 
 void StreamJobs::Continue(const Slice& slice) {
   while (!jobs_.empty() && jobs_.front()->Continue(slice)) jobs_.pop_front();
-  if (!jobs_.empty()) context_.busy_streams.Add(busy_);
 }
 
 void StreamJobs::Finish() {
-  while (!jobs_.empty()) Continue(Slice(context_));
+  for (Slice slice(context_); !jobs_.empty(); slice.YieldIfUsed()) Continue(slice);
 }
 
 void StreamJobs::Cancel() {

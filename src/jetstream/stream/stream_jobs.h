@@ -36,6 +36,7 @@ class StreamJobs {
   StreamJobs(const StreamJobs&) = delete;
   StreamJobs& operator=(const StreamJobs&) = delete;
 
+  bool empty() const { return jobs_.empty(); }
   void Start(std::unique_ptr<StreamJob> job);
   void Continue(const Slice& slice);
   /// Calls `done` when the present jobs have ended or are cancelled; at once if there is none.
@@ -50,7 +51,6 @@ class StreamJobs {
  private:
   Context& context_;
   std::list<std::unique_ptr<StreamJob>> jobs_;
-  WorkList<StreamJobs>::Entry busy_{*this};
 };
 
 }  // namespace martlet::jetstream

@@ -2,49 +2,85 @@
 
 #include <algorithm>
 #include <memory>
+#include <utility>
 
 #include "jetstream/account.h"
+#include "jetstream/strands.h"
 #include "jetstream/stream/stream_files.h"
 
 namespace martlet::jetstream {
 
 void StreamLoader::LoadAll() {
-  StreamFiles::RemoveRemains(*context_.disk);
-  Load({});
+  Directory& directory = engine_.directory;
+  store::Disk& disk = *engine_.disk;
+  const auto find = [&](Directory::IdsByShard& by_shard) {
+    StreamFiles::RemoveRemains(disk);
+    const auto ids = StreamFiles::ListIds(disk);
+    if (!ids) return KeepOffline({.reason = disk.error(), .may_have_any_name = true}, {});
+    for (const std::string& id : *ids) {
+      const auto record = directory.shards() == 1 ? std::nullopt : StreamFiles(disk, id).Load();
+      by_shard[record ? directory.ShardOf(record->account, record->config.name) : 0].push_back(id);
+    }
+  };
+  for (const std::string& id : directory.TakeIds(engine_.shard, find)) Load(id, nullptr);
+}
+
+void StreamLoader::AddClosed(const std::string& account, Closed stream) {
+  ++engine_.directory.closed_streams;
+  closed_[account].push_back(std::move(stream));
 }
 
 void StreamLoader::LoadClosed(const std::string& account) {
-  if (const auto closed = closed_.extract(account)) {
-    for (const std::string& id : closed.mapped()) Load(id);
+  const auto closed = stopped_ ? decltype(closed_)::node_type() : closed_.extract(account);
+  if (!closed) return;
+  for (const Closed& stream : closed.mapped()) {
+    ++loading_;
+    Strand& strand = engine_.strands->Of(account, stream.name);
+    strand.ExpectFiles();
+    strand.Post([this, id = stream.id](Strand& turn) {
+      Load(id, &turn);
+      --engine_.directory.closed_streams;
+      --loading_;
+    });
   }
 }
 
-void StreamLoader::Load(const std::string& id, const std::string& known_reason) {
+// Its name stays taken until the attempt has ended.
+void StreamLoader::Load(const std::string& id, Context* turn, const std::string& known_reason) {
+  bool moves = false;
   const std::optional<OfflineStream> offline =
-      id.empty() ? TryAll() : TryOne(id, !known_reason.empty());
-  if (!offline) return;
-  context_.offline.Add(*offline);
-  if (offline->reason != known_reason) {
-    context_.host.Report(base::LogLevel::kError,
-                         offline->Describe() + "; it is offline and its files stay as they are");
-  }
-  if (!retry_timer_.armed()) context_.timers.Arm(retry_timer_, retry_ms_);
+      id.empty() ? TryList() : TryOne(id, turn, !known_reason.empty(), moves);
+  if (!offline) return engine_.directory.offline().Remove(id);
+  if (!moves) return KeepOffline(*offline, known_reason);
+  engine_.directory.offline().Set(*offline);
+  engine_.PostTo(offline->account, offline->name,
+                 [stream = *offline](Strand& own) { own.engine.loader->RetryOne(stream, own); });
 }
 
-std::optional<OfflineStream> StreamLoader::TryAll() {
-  const auto ids = StreamFiles::ListIds(*context_.disk);
-  if (!ids) return OfflineStream{.reason = context_.disk->error(), .may_have_any_name = true};
-  for (const std::string& id : *ids) Load(id);
+void StreamLoader::KeepOffline(const OfflineStream& stream, const std::string& known_reason) {
+  engine_.directory.offline().Set(stream);
+  to_retry_.push_back(stream);
+  if (stream.reason != known_reason) {
+    engine_.host.Report(base::LogLevel::kError,
+                        stream.Describe() + "; it is offline and its files stay as they are");
+  }
+  if (!retry_timer_.armed()) engine_.timers.Arm(retry_timer_, retry_ms_);
+}
+
+std::optional<OfflineStream> StreamLoader::TryList() {
+  const auto ids = StreamFiles::ListIds(*engine_.disk);
+  if (!ids) return OfflineStream{.reason = engine_.disk->error(), .may_have_any_name = true};
+  for (const std::string& id : *ids) Load(id, &Strands::Current());
   return std::nullopt;
 }
 
-std::optional<OfflineStream> StreamLoader::TryOne(const std::string& id, bool is_retry) {
-  auto files = std::make_unique<StreamFiles>(*context_.disk, id);
+std::optional<OfflineStream> StreamLoader::TryOne(const std::string& id, Context* turn,
+                                                  bool is_retry, bool& moves) {
+  auto files = std::make_unique<StreamFiles>(*engine_.disk, id);
   std::optional<StreamRecord> record = files->Load();
   const std::optional<StreamFiles::Stage> stage = files->ReadStage();
   if (stage == StreamFiles::Stage::kUnfinished) return std::nullopt;
-  OfflineStream offline = {.id = id,
-                           .reason = stage ? files->read_error() : context_.disk->error()};
+  OfflineStream offline = {.id = id, .reason = stage ? files->read_error() : engine_.disk->error()};
   if (!record) {
     offline.may_have_any_name = !offline.reason.empty();
     if (offline.may_have_any_name) return offline;
@@ -52,52 +88,68 @@ std::optional<OfflineStream> StreamLoader::TryOne(const std::string& id, bool is
     offline.reason = "both copies of its configuration are damaged or missing";
     return offline;
   }
-
   offline.account = record->account;
   offline.name = record->config.name;
   offline.subjects = record->config.subjects;
-  Account* const account = find_account_(offline.account);
-  const OfflineStream* const other = context_.offline.Find(offline.account, offline.name);
+  moves = turn == nullptr
+              ? engine_.directory.ShardOf(offline.account, offline.name) != engine_.shard
+              : turn->account_name != offline.account || turn->name != offline.name;
+  if (moves) {
+    offline.reason = "it is being loaded";
+    return offline;
+  }
+  Account* account = engine_.find_account(offline.account);
+  if (account != nullptr && !account->enabled()) account = nullptr;
+  const auto other = engine_.directory.offline().Find(offline.account, offline.name);
   if (account == nullptr || account->Find(offline.name) != nullptr ||
-      (other != nullptr && other->name == offline.name)) {
-    context_.host.Report(
+      (other && other->name == offline.name && other->id < id)) {
+    engine_.host.Report(
         base::LogLevel::kWarning,
         "Stream '" + offline.name + "' in streams/" + id + " belongs to account '" +
             offline.account + "', which has " +
             (account == nullptr ? "no JetStream now" : "another stream of that name") +
             "; it stays as it is");
-    if (account == nullptr) AddClosed(offline.account, id);
+    if (account == nullptr) AddClosed(offline.account, {id, offline.name});
     return std::nullopt;
   }
   if (!is_retry) {
-    context_.host.Report(base::LogLevel::kInfo, "  Starting restore for stream '" +
-                                                    offline.account + " > " + offline.name + "'");
+    engine_.host.Report(base::LogLevel::kInfo, "  Starting restore for stream '" + offline.account +
+                                                   " > " + offline.name + "'");
   }
-  if (offline.reason.empty())
-    offline.reason = account->Restore(*std::move(record), std::move(files));
+  if (offline.reason.empty()) {
+    Context& context = engine_.strands->Of(offline.account, offline.name);
+    offline.reason = account->Restore(context, *std::move(record), std::move(files));
+  }
   if (offline.reason.empty()) return std::nullopt;
   return offline;
 }
 
 void StreamLoader::Retry() {
   constexpr uint64_t kRetryMaxMs = 30'000;
-  // All other streams wait during an attempt, so attempts get a hundredth of the time at most.
+  if (stopped_) return;
+  retry_ms_ = std::min(2 * retry_ms_, kRetryMaxMs);
+  for (OfflineStream& stream : std::exchange(to_retry_, {})) {
+    Strand& strand = stream.name.empty() ? engine_.strands->Of({}, kLoaderStrand)
+                                         : engine_.strands->Of(stream.account, stream.name);
+    strand.ExpectFiles();
+    strand.Post([this, stream = std::move(stream)](Strand& turn) { RetryOne(stream, turn); });
+  }
+}
+
+void StreamLoader::RetryOne(const OfflineStream& stream, Context& turn) {
+  // Attempts keep the disk and the shard busy, so they get a hundredth of the time at most.
   constexpr int64_t kPauseFactor = 100;
   constexpr int64_t kPauseMaxMs = 3'600'000;
-  const int64_t began = context_.now();
-  for (const OfflineStream& stream : context_.offline.All()) {
-    context_.offline.Remove(stream);
-    Load(stream.id, stream.reason);
+  const OfflineStreams& offline = engine_.directory.offline();
+  if (stopped_ || !offline.Has(stream.id)) return;  // it may have been deleted
+  const int64_t began = engine_.ReadClock();
+  Load(stream.id, &turn, stream.reason);
+  if (offline.size() == 0) retry_ms_ = kFirstRetryMs;
+  const auto pause_ms = static_cast<uint64_t>(std::clamp<int64_t>(
+      (engine_.ReadClock() - began) / kMillisecondNs * kPauseFactor, 0, kPauseMaxMs));
+  if (retry_timer_.armed() && retry_timer_.expires() < engine_.timers.now() + pause_ms) {
+    engine_.timers.Arm(retry_timer_, pause_ms);
   }
-  context_.host.WantWork();
-  if (context_.offline.size() == 0) {
-    retry_ms_ = kFirstRetryMs;
-    return;
-  }
-  retry_ms_ = std::min(2 * retry_ms_, kRetryMaxMs);
-  const int64_t pause_ms =
-      std::clamp<int64_t>((context_.now() - began) / kMillisecondNs * kPauseFactor, 0, kPauseMaxMs);
-  context_.timers.Arm(retry_timer_, std::max(retry_ms_, static_cast<uint64_t>(pause_ms)));
 }
 
 }  // namespace martlet::jetstream

@@ -1,13 +1,11 @@
 // Brings the streams on disk into their accounts.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <optional>
 #include <string>
-#include <string_view>
-#include <utility>
 #include <vector>
 
 #include "base/timer_wheel.h"
@@ -16,41 +14,49 @@
 
 namespace martlet::jetstream {
 
-class Account;
-
-/// A stream is loaded completely or not at all. One that cannot be read goes to Context::offline
-/// and is tried again. One whose account has no JetStream is closed until the account gets it.
+/// Loads the streams of one shard. A stream is loaded completely or not at all. One that cannot be
+/// read is offline and is tried again. One whose account has no JetStream is closed until the
+/// account gets it. Streams whose names cannot be read are the first shard's until they can.
 ///
 /// Thread: that of the engine.
 class StreamLoader {
  public:
-  /// Returns null unless the account has JetStream.
-  using FindAccount = std::function<Account*(std::string_view name)>;
+  struct Closed {
+    std::string id;
+    std::string name;
+  };
 
-  StreamLoader(Context& context, FindAccount find_account)
-      : context_(context), find_account_(std::move(find_account)) {}
+  explicit StreamLoader(EngineContext& engine) : engine_(engine) { engine.loader = this; }
 
-  /// Once, at the start. REQUIRES: there is a disk.
+  /// Once, at the start, outside of any turn. REQUIRES: there is a disk.
   void LoadAll();
-  void AddClosed(const std::string& account, const std::string& id) {
-    closed_[account].push_back(id);
-  }
+  void AddClosed(const std::string& account, Closed stream);
   /// The account has JetStream now.
   void LoadClosed(const std::string& account);
-  bool has_unloaded() const { return !closed_.empty() || context_.offline.size() > 0; }
+  /// Whether streams of LoadClosed() are still on their way.
+  bool is_loading() const { return loading_ > 0; }
+  /// The engine ends: nothing more is loaded.
+  void Stop() { stopped_ = true; }
 
  private:
   static constexpr uint64_t kFirstRetryMs = 1000;
 
-  /// An empty `id` stands for all streams. A failure for the `known_reason` is not logged again.
-  void Load(const std::string& id, const std::string& known_reason = {});
-  std::optional<OfflineStream> TryAll();
-  std::optional<OfflineStream> TryOne(const std::string& id, bool is_retry);
+  /// An empty `id` stands for the list of all streams. `turn` is null during the start. A failure
+  /// for the `known_reason` is not logged again.
+  void Load(const std::string& id, Context* turn, const std::string& known_reason = {});
+  std::optional<OfflineStream> TryList();
+  /// `moves` says that it was not tried, because it needs the turn of its name.
+  std::optional<OfflineStream> TryOne(const std::string& id, Context* turn, bool is_retry,
+                                      bool& moves);
+  void KeepOffline(const OfflineStream& stream, const std::string& known_reason);
   void Retry();
+  void RetryOne(const OfflineStream& stream, Context& turn);
 
-  Context& context_;
-  const FindAccount find_account_;
-  std::map<std::string, std::vector<std::string>> closed_;  // ids, by account
+  EngineContext& engine_;
+  std::map<std::string, std::vector<Closed>> closed_;  // by account
+  std::vector<OfflineStream> to_retry_;
+  size_t loading_ = 0;
+  bool stopped_ = false;
   uint64_t retry_ms_ = kFirstRetryMs;
   base::Timer retry_timer_ = base::Timer::Bind<&StreamLoader::Retry>(this);
 };

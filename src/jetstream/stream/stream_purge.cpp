@@ -84,7 +84,7 @@ void PurgeInSlices(Stream& stream, const PurgeRequest& request,
 
 void PurgeNow(Stream& stream, const PurgeRequest& request) {
   PurgeJob job(stream, request, nullptr);
-  while (!job.Continue(Slice(stream.context()))) continue;
+  while (!job.Continue(Slice(stream.context()))) base::Fiber::Yield();
 }
 
 }  // namespace martlet::jetstream

@@ -54,7 +54,6 @@ void StreamScheduler::OnTimer() {
     if (again != INT64_MAX) schedules_.Set(subject, {entry.sequence, again});
   }
   Arm();
-  context_.host.WantWork();
 }
 
 int64_t StreamScheduler::Fire(const std::string& subject, const Schedules::Entry& entry) {

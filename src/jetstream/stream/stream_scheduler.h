@@ -5,7 +5,6 @@
 #include <string>
 #include <string_view>
 
-#include "base/timer_wheel.h"
 #include "jetstream/context.h"
 #include "jetstream/stream/schedule.h"
 #include "jetstream/stream/stream_config.h"
@@ -51,7 +50,7 @@ class StreamScheduler {
   StreamWriter& writer_;
   Schedules schedules_;
   int64_t armed_for_ns_ = 0;
-  base::Timer timer_ = base::Timer::Bind<&StreamScheduler::OnTimer>(this);
+  Timer timer_ = Timer::Bind<&StreamScheduler::OnTimer>(this);
 };
 
 }  // namespace martlet::jetstream

@@ -25,20 +25,14 @@ StreamStorage::StreamStorage(Stream& stream, std::unique_ptr<StreamFiles> files,
       log_(*own_log_),
       positions_(files_ == nullptr ? std::nullopt : std::optional(files_->Sources())) {
   if (files_ == nullptr) return;
-  log_.UseJournal(*context_.journal);
+  log_.UseJournal(*context_.engine.journal);
   log_.set_on_read([this] { NoteCacheUse(); });
-}
-
-void StreamStorage::Change() {
-  if (files_ == nullptr) return stream_.sources().OnSettled();
-  context_.changed_streams.Add(changed_);
 }
 
 void StreamStorage::OnLoaded() {
   if (files_ == nullptr) return;
   log_.DropCache();
-  context_.unsynced_streams.Add(unsynced_);
-  context_.untidy_streams.Add(untidy_);
+  housekeeper_.OnLoaded();
 }
 
 bool StreamStorage::Load() {
@@ -98,20 +92,11 @@ void StreamStorage::Sync() {
   } else {
     context_.host.Report(base::LogLevel::kError, "JetStream cannot sync '" + stream_.Label() +
                                                      "': " + context_.disk->error());
-    context_.unsynced_streams.Add(unsynced_);
+    housekeeper_.OnWritten();
   }
 }
 
-bool StreamStorage::Reclaim(bool goes_on) {
-  if (!goes_on) {
-    const store::LogState before = std::exchange(reclaimed_at_, log_.state());
-    // A new block takes room before it frees any.
-    const bool idle = before.last_sequence == reclaimed_at_.last_sequence &&
-                      before.messages == reclaimed_at_.messages && !failed() &&
-                      context_.HasDiskRoom();
-    if (!idle) context_.untidy_streams.Add(untidy_);
-    log_.FindWaste(idle);
-  }
+bool StreamStorage::CommitIfUntidy() {
   if (failed() || !log_.is_untidy()) return false;
   wants_sync_ = true;
   Change();
@@ -119,21 +104,15 @@ bool StreamStorage::Reclaim(bool goes_on) {
 }
 
 bool StreamStorage::Conclude(bool stored) {
-  changed_.Unlink();
-  context_.unsynced_streams.Add(unsynced_);
+  changed_ = false;
+  housekeeper_.OnWritten();
   NoteCacheUse();
+  if (stored) positions_.OnCommitted();
+  if (std::exchange(failed_, !stored) == !stored) return stored;
   if (stored) {
-    positions_.OnCommitted();
-    stream_.sources().OnSettled();
-  }
-  if (failed() == !stored) return stored;
-  if (stored) {
-    failed_.Unlink();
-    context_.untidy_streams.Add(untidy_);
-    stream_.sources().Wake();
+    housekeeper_.OnRemoved();
     for (const auto& [name, consumer] : stream_.consumers()) consumer->WantDelivery();
   } else {
-    context_.failed_streams.Add(failed_);
     context_.host.Report(
         base::LogLevel::kError,
         "JetStream cannot store messages of '" + stream_.Label() + "': " + context_.disk->error());

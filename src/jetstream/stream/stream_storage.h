@@ -8,6 +8,8 @@
 #include "jetstream/api_error.h"
 #include "jetstream/context.h"
 #include "jetstream/sources/source_positions.h"
+#include "jetstream/stream/housekeeper.h"
+#include "jetstream/stream/operation.h"
 #include "jetstream/stream/stream_config.h"
 #include "jetstream/stream/stream_files.h"
 #include "store/message_log.h"
@@ -20,8 +22,8 @@ class Stream;
 ///
 /// Ownership:  its stream's.
 /// Thread:     that of the engine.
-/// Errors:     where a function returns false, the disk says why. After a failed commit it is in
-///             Context::failed_streams until a later one succeeds.
+/// Errors:     where a function returns false, the disk says why. After a failed commit it is
+///             failed() until a later one succeeds.
 class StreamStorage {
  public:
   /// Without `files` all is in memory. Without a `log` it begins empty, or with Load().
@@ -30,15 +32,16 @@ class StreamStorage {
   StreamStorage(const StreamStorage&) = delete;
   StreamStorage& operator=(const StreamStorage&) = delete;
 
-  /// Call Change() after changing it.
-  store::MessageLog& log() { return log_; }
+  const store::MessageLog& log() const { return log_; }
+  /// For what a crash has left, which is no operation: another copy of the stream does not have it.
+  store::MessageLog& log_to_repair() { return log_; }
   /// Null if the stream is in memory.
   const StreamFiles* files() const { return files_.get(); }
   SourcePositions& positions() { return positions_; }
   /// Found at the start and since.
   const store::LoadReport& damage() const { return damage_; }
   /// Whether the disk has refused the last commit.
-  bool failed() const { return failed_.linked(); }
+  bool failed() const { return failed_; }
   /// The last message that cannot get lost any more.
   uint64_t settled() const {
     return files_ == nullptr ? log_.state().last_sequence : log_.committed();
@@ -62,13 +65,20 @@ class StreamStorage {
   /// Adds a message to damage().
   void NoteLost(uint64_t sequence, uint64_t bytes);
 
-  /// Asks for a commit at the end of the turn.
-  void Change();
-  /// The same after a removal.
-  void NoteRemoval() {
+  /// Changes the log, and asks for a commit at the end of the turn.
+  template <class Op>
+  void Perform(const Op& operation) {
+    OperationTarget(log_, positions_)(operation);
     Change();
-    if (files_ != nullptr) context_.untidy_streams.Add(untidy_);
   }
+  void Change() { changed_ = files_ != nullptr; }
+  bool is_changed() const { return changed_; }
+  /// The files may waste space now.
+  void NoteRemoval() {
+    if (files_ != nullptr) housekeeper_.OnRemoved();
+  }
+  void EndTurn() { cached_.EndTurn(); }
+
   /// The steps of a commit through the journal: see store::MessageLog. If Apply() fails the new
   /// messages stay hidden, and no others are taken, until a later commit succeeds.
   bool Stage() { return positions_.Prepare(log_, true) && log_.Stage(); }
@@ -78,15 +88,14 @@ class StreamStorage {
   bool CommitUnsynced();
   void Sync();
 
-  /// Asks for commits until the files waste no space. Returns whether it has asked for one; the
-  /// stream should then be visited again soon, with `goes_on`. It stays in Context::untidy_streams
-  /// until it was found idle.
-  bool Reclaim(bool goes_on);
-  WorkList<StreamStorage>::Entry& reclaiming() { return reclaiming_; }
+  /// See store::MessageLog.
+  void FindWaste(bool idle) { log_.FindWaste(idle); }
+  /// Asks for a commit if that would reclaim space. Returns whether it has.
+  bool CommitIfUntidy();
 
  private:
   bool Conclude(bool stored);
-  void NoteCacheUse() { context_.cache.Use(cached_); }
+  void NoteCacheUse() { context_.engine.cache.Use(cached_); }
 
   Stream& stream_;
   Context& context_;
@@ -95,14 +104,11 @@ class StreamStorage {
   const std::unique_ptr<store::MessageLog> own_log_;
   store::MessageLog& log_;
   SourcePositions positions_;
-  WorkList<StreamStorage>::Entry changed_{*this};  // since the last commit
-  WorkList<StreamStorage>::Entry failed_{*this};
-  WorkList<StreamStorage>::Entry unsynced_{*this};
-  WorkList<StreamStorage>::Entry untidy_{*this};
-  WorkList<StreamStorage>::Entry reclaiming_{*this};
-  StreamCache::Entry cached_{context_.cache, log_};
-  store::LogState reclaimed_at_;  // the state at the last Reclaim()
-  bool wants_sync_ = false;       // for the next commit
+  Housekeeper housekeeper_{context_, *this};
+  StreamCache::Entry cached_{context_.engine.cache, context_, log_};
+  bool changed_ = false;  // since the last commit
+  bool failed_ = false;
+  bool wants_sync_ = false;  // for the next commit
   store::LoadReport damage_;
   int64_t unreadable_logged_ns_ = 0;
 };

@@ -35,7 +35,7 @@ void StreamWriter::Configure() {
   }
   duplicates_.set_window(config_.duplicate_window_ns);
   const bool lacks_origin =
-      config_.mirror && stream_.account().Find(config_.mirror->name) == nullptr;
+      config_.mirror && stream_.account().catalog().Find(config_.mirror->name).config == nullptr;
   for (const std::string& ignored : IgnoredSettings(config_, lacks_origin)) {
     context_.host.Report(base::LogLevel::kWarning, "Stream '" + stream_.Label() + "': " + ignored);
   }
@@ -115,14 +115,14 @@ ApiError StreamWriter::Store(std::string& headers, std::string_view subject, std
   if (mirrored) stream_.SkipTo(original->sequence - 1, now);
   if (config_.retention == Retention::kInterest && !stream_.consumers().HasInterest(subject)) {
     if (trial_) return {};
-    sequence = log_.Skip(now);
-    stream_.storage().Change();
+    sequence = log_.state().last_sequence + 1;
+    stream_.SkipTo(sequence, now);
     remember();
     RollUp(rollup, subject, 0);
     return {};
   }
   const auto size = static_cast<int64_t>(log_.SizeOf(subject, headers, body));
-  if (stream_.account().IsFull(config_.storage, size + staged_bytes())) {
+  if (stream_.account().IsFull(config_.storage, size + UncountedBytes())) {
     return {10002, "resource limits exceeded for account"};
   }
   const std::optional<int64_t> ttl_seconds = ChooseTtl(headers);
@@ -161,7 +161,7 @@ ApiError StreamWriter::StoreBatch(std::vector<AtomicBatches::Message>& batch, ui
   trial_.reset();
   if (error) return error;
   const uint64_t before = log_.state().last_sequence;
-  log_.BeginBatch(batch.size(), bytes);
+  stream_.Apply(op::BeginBatch{before + 1, batch.size(), bytes});
   stores_batch_ = true;
   for (AtomicBatches::Message& message : batch) {
     error = Store(message.headers, message.subject, message.body, sequence, duplicate);
@@ -170,9 +170,10 @@ ApiError StreamWriter::StoreBatch(std::vector<AtomicBatches::Message>& batch, ui
   stores_batch_ = false;
   if (!error) return {};
   // A start would take later messages with these sequences for parts of a torn batch.
-  while (log_.state().last_sequence < before + batch.size()) log_.Skip(log_.state().last_time_ns);
+  while (log_.state().last_sequence < before + batch.size()) {
+    stream_.SkipTo(log_.state().last_sequence + 1, log_.state().last_time_ns);
+  }
   for (uint64_t at = before + 1; at <= before + batch.size(); ++at) stream_.Remove(at);
-  stream_.storage().Change();
   return error;
 }
 
@@ -187,7 +188,7 @@ ApiError StreamWriter::CheckStorable(std::string_view subject, std::string_view 
   if (config_.storage == Storage::kFile && log_.SizeOf(subject, headers, body) > kRecordBytesMax) {
     return StoreFailed("message too large");
   }
-  if (stream_.storage().failed()) return StoreFailed(context_.disk_failure);
+  if (stream_.storage().failed()) return StoreFailed(context_.engine.disk_failure);
   if (config_.sealed) return {10109, "invalid operation on sealed stream"};
   if (config_.max_message_bytes >= 0 &&
       headers.size() + body.size() > static_cast<size_t>(config_.max_message_bytes)) {
@@ -221,10 +222,15 @@ ApiError StreamWriter::AddUp(std::string_view subject, std::string& headers,
   return {};
 }
 
+int64_t StreamWriter::UncountedBytes() const {
+  return stream_.uncounted_bytes() + static_cast<int64_t>(trial_ ? trial_->bytes : 0);
+}
+
 bool StreamWriter::IsOverServerLimit() const {
+  const Totals& totals = context_.engine.directory.totals();
   const JetStreamOptions& server = context_.settings.options;
   const bool memory = config_.storage == Storage::kMemory;
-  return (memory ? context_.usage.memory : context_.usage.store) + staged_bytes() >
+  return (memory ? totals.memory : totals.store) + UncountedBytes() >
          (memory ? server.max_memory_bytes : server.max_store_bytes);
 }
 
@@ -232,7 +238,7 @@ bool StreamWriter::IsServerFull(std::string_view subject, std::string_view heade
                                 std::string_view body) {
   const bool has_files = stream_.storage().files() != nullptr;
   return IsOverServerLimit() ||
-         (has_files && !context_.HasDiskRoom(log_.SizeOf(subject, headers, body)));
+         (has_files && !context_.engine.HasDiskRoom(log_.SizeOf(subject, headers, body)));
 }
 
 std::optional<int64_t> StreamWriter::ChooseTtl(std::string& headers) const {

@@ -67,12 +67,13 @@ class StreamWriter {
   void RepublishMessage(std::string_view subject, std::string_view headers, std::string_view body,
                         uint64_t sequence, int64_t time_ns, uint64_t previous);
   void OnIdTimer();
-  int64_t staged_bytes() const { return static_cast<int64_t>(trial_ ? trial_->bytes : 0); }
+  /// What the stream takes, or is about to, beyond what the totals know.
+  int64_t UncountedBytes() const;
 
   Stream& stream_;
   Context& context_;
   const StreamConfig& config_;
-  store::MessageLog& log_;
+  const store::MessageLog& log_;
   Duplicates duplicates_;
   std::string last_id_;
   std::string mapped_;
@@ -80,7 +81,7 @@ class StreamWriter {
   bool stores_batch_ = false;        // that has passed its trial
   std::optional<SubjectTransform> transform_;
   std::optional<SubjectTransform> republish_;
-  base::Timer id_timer_ = base::Timer::Bind<&StreamWriter::OnIdTimer>(this);
+  Timer id_timer_ = Timer::Bind<&StreamWriter::OnIdTimer>(this);
 };
 
 }  // namespace martlet::jetstream

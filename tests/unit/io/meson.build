@@ -7,7 +7,7 @@ fake_kernel_dep = declare_dependency(
 
 io_test = executable('io_test',
   'create_test.cpp',
-  'durable_writer_test.cpp',
+  'helper_threads_test.cpp',
   'fake_kernel_test.cpp',
   'loop_test.cpp',
   'pressure_test.cpp',

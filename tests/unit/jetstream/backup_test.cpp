@@ -220,7 +220,7 @@ TEST(Backup, HasWhatIsReplacedMeanwhile) {
 }
 
 std::string ContentOf(World& world) {
-  const Stream* const stream = world.engine().FindAccount("$G")->Find("ORDERS");
+  const Stream* const stream = world.Find("ORDERS");
   std::string text;
   store::StoredMessage message;
   for (uint64_t at = 1; stream != nullptr && at <= stream->log().state().last_sequence; ++at) {
@@ -295,7 +295,7 @@ TEST(Backup, FailsRatherThanLeaveAGap) {
     FillWithNoise(world, 300);
     for (int i = 0; i < 10; ++i) world.Ask("orders.a", std::string(1'000'000, 'x'));
     world.Start();  // empties the cache
-    size_t& kept = world.engine().FindAccount("$G")->context().backup_bytes;
+    size_t& kept = world.engine().FindAccount("$G")->engine().backup_bytes;
     const size_t by_others = StreamBackup::kAllKeptBytesMax - 10'000;
     kept = by_others;
     const Backup backup = BackUp(world, "ORDERS", R"(,"chunk_size":65536,"window_size":1024)", [&] {
@@ -383,8 +383,8 @@ TEST(Backup, ThatIsWrongIsRefusedAndLeavesNothing) {
     const std::string answer = Restore(world, Packed(one.plain), 100'000);
     EXPECT_TRUE(Has(answer, R"("err_code":10062,"description":"restore failed: )")) << answer;
     EXPECT_TRUE(Has(answer, one.error)) << answer;
-    EXPECT_EQ(world.engine().Count().streams, 0U);
-    EXPECT_EQ(world.engine().Count().usage.store, 0);
+    EXPECT_EQ(world.directory().Count().streams, 0U);
+    EXPECT_EQ(world.directory().Count().usage.store, 0);
     EXPECT_EQ(disk.Files().size(), 0U);
   }
 }
@@ -396,7 +396,7 @@ TEST(Backup, ThatStopsLeavesNothing) {
   const std::string bytes = ReadGolden("backup-2.10.27.s2");
   world.Ask(subject, bytes);
   EXPECT_GT(disk.Files().size(), 0U);
-  EXPECT_EQ(world.engine().Count().streams, 0U);
+  EXPECT_EQ(world.directory().Count().streams, 0U);
   world.Pass(6 * kSecondNs);
   EXPECT_EQ(disk.Files().size(), 0U);
   EXPECT_EQ(world.Ask(subject, ""), "");
@@ -404,7 +404,7 @@ TEST(Backup, ThatStopsLeavesNothing) {
   world.Ask(Begin(world, "ORDERS", kOrdersConfig), bytes);
   disk.Crash();
   world.Start();
-  EXPECT_EQ(world.engine().Count().streams, 0U);
+  EXPECT_EQ(world.directory().Count().streams, 0U);
   EXPECT_EQ(disk.Files().size(), 0U);
   EXPECT_TRUE(Has(Restore(world, bytes), R"("messages":36)"));
 }

@@ -36,7 +36,7 @@ TEST(Durability, OneSyncServesAllStreams) {
   EXPECT_EQ(disk.syncs(), before + 1);
   disk.Crash([] { return false; });
   world.Start();
-  EXPECT_EQ(world.engine().Count().messages, 2U * 26);
+  EXPECT_EQ(world.directory().Count().messages, 2U * 26);
 }
 
 TEST(Durability, AStopLeavesNothingToReplay) {
@@ -44,7 +44,7 @@ TEST(Durability, AStopLeavesNothingToReplay) {
   World world(&disk);
   MakeStream(world);
   world.Ask("s.a", "one");
-  world.engine().Stop();
+  world.Stop();
   disk.Crash([] { return false; });
   world.Start();
   EXPECT_EQ(world.replayed.batches, 0U);
@@ -56,7 +56,7 @@ TEST(Durability, ATruncatedFileGivesNoSequenceAgain) {
   World world(&disk);
   MakeStream(world);
   for (int i = 0; i < 3; ++i) world.Ask("s.a", "x");
-  world.engine().Stop();
+  world.Stop();
   disk.Truncate(disk.Files().front(), 0);
   world.Start();
   EXPECT_NE(world.Ask("$JS.API.STREAM.INFO.S", "").find(R"("lost":{"msgs":[1,2,3])"),
@@ -87,10 +87,10 @@ TEST(Durability, TheRetryOfARefusedMessageIsStoredOnce) {
   disk.FailAfter(0);
   EXPECT_NE(world.Ask("s.a", "x", headers).find("10077"), std::string::npos);
   EXPECT_TRUE(world.TakeSent("copy.s.a").empty());
-  EXPECT_TRUE(world.engine().disk_fails());
+  EXPECT_TRUE(world.directory().Count().disk_error);
   disk.Heal();
   world.Pass(2 * kSecondNs);
-  EXPECT_FALSE(world.engine().disk_fails());
+  EXPECT_FALSE(world.directory().Count().disk_error);
   EXPECT_EQ(world.Ask("s.a", "x", headers), R"({"stream":"S","seq":1,"duplicate": true})");
   disk.Crash();
   world.Start();
@@ -131,8 +131,7 @@ TEST(Durability, TimeInAStreamNeverGoesBack) {
   world.Ask("s.a", "x");
   world.now_ns -= kSecondNs;
   world.Ask("s.a", "x");
-  EXPECT_EQ(world.engine().FindAccount("$G")->Find("S")->log().state().last_time_ns,
-            world.now_ns + kSecondNs);
+  EXPECT_EQ(world.Find("S")->log().state().last_time_ns, world.now_ns + kSecondNs);
 }
 
 TEST(Durability, NobodyHearsOfAMessageWhileTheDiskRefusesIt) {

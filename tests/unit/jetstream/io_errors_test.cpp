@@ -47,18 +47,18 @@ struct FilledStore {
   std::string Create(const std::string& name, const std::string& config) {
     return Api("STREAM.CREATE." + name, R"({"name":")" + name + "\"," + config + "}");
   }
-  Stream* Find(const std::string& name) { return world.engine().FindAccount("$G")->Find(name); }
+  Stream* Find(const std::string& name) { return world.Find(name); }
   std::string PathOf(const std::string& name) { return Find(name)->storage().files()->Path(); }
   void Refuse(const std::string& part) {
     disk.set_fault([part](const std::string& path) { return Includes(path, part); });
   }
   void Restart() {
-    world.engine().Flush();
+    world.Stop();
     world.Start();
     world.Work();
   }
   void StartWithout(const std::string& part) {
-    world.engine().Flush();
+    world.Stop();
     Refuse(part);
     world.Start();
     world.Work();
@@ -91,7 +91,7 @@ void FailEveryCallOfAStart(bool killed, bool all_later_calls) {
   FilledStore saved;
   saved.world.Pass(kSecondNs);
   const std::string expected = saved.Contents();
-  if (!killed) saved.world.engine().Flush();
+  if (!killed) saved.world.Stop();
   FilledStore store;
   int offline_starts = 0;
   for (int failing = 1, calls = 1; calls >= failing - 1; ++failing) {
@@ -111,9 +111,9 @@ void FailEveryCallOfAStart(bool killed, bool all_later_calls) {
     if (replayed) {
       store.world.Start();
       store.world.Work();
-      if (store.world.engine().Count().streams < 6) {
+      if (store.world.directory().Count().streams < 6) {
         ++offline_starts;
-        ASSERT_GT(store.world.engine().offline_streams(), 0U);
+        ASSERT_GT(store.world.directory().Count().offline, 0U);
         ASSERT_TRUE(
             std::any_of(store.world.log.begin(), store.world.log.end(), [](const auto& line) {
               return Includes(line, "could not be recovered: simulated fault");

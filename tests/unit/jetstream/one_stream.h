@@ -34,7 +34,7 @@ class OneStream : public testing::Test {
   }
   std::string ConsumerInfo() { return Api("CONSUMER.INFO.S.c"); }
   uint64_t Stored(const std::string& stream = "S") {
-    return world_.engine().FindAccount("$G")->Find(stream)->log().state().messages;
+    return world_.Find(stream)->log().state().messages;
   }
   // A message for each letter, on the subject of that letter. Its body is its sequence.
   void Fill(const std::string& letters, const std::string& header = "") {

@@ -68,7 +68,7 @@ class Witnesses {
     }
   }
 
-  Stream& Find(const char* name) { return *world.engine().FindAccount("$G")->Find(name); }
+  Stream& Find(const char* name) { return *world.Find(name); }
 
   store::SimulatedDisk disk;
   base::Random random;
@@ -154,7 +154,7 @@ TEST(Promises, HoldOverRandomCrashes) {
       if (has_error) all.disk.FailOnceAfter(all.random.Below(50));
       all.disk.FailAfter(all.random.Below(100));
       for (int turn = 0; turn < 12 && !all.disk.is_dead(); ++turn) all.Turn();
-      if (all.random.Below(4) == 0) all.world.engine().Stop();
+      if (all.random.Below(4) == 0) all.world.Stop();
       has_error || all.random.Below(4) != 0 ? all.disk.Crash() : all.disk.Kill();
       all.disk.Heal();
       if (all.random.Below(4) == 0) {  // once more, during the recovery
@@ -203,7 +203,7 @@ TEST(Promises, DamageCostsOnlyItsRecordsAndIsReported) {
     Witnesses all(3 * seed + 1);
     for (uint64_t i = 0; i < kMessages; ++i) all.world.Ask("L", body);
     all.world.Pass(kSecondNs);
-    if (seed % 2 == 0) all.world.engine().Stop();
+    if (seed % 2 == 0) all.world.Stop();
     if (seed % 2 == 1) all.disk.Crash();
     const std::vector<std::string> files = all.disk.Files();
     const std::string& file = files[all.random.Next() % files.size()];

@@ -14,9 +14,9 @@ using testing::HasSubstr;
 class Reloading : public OneStream {
  protected:
   void Grant(const AccountLimits& limits = {}) {
-    world().engine().SetAccounts({{subject::kGlobalAccount, "$G", &limits}});
+    world().SetAccounts({{subject::kGlobalAccount, "$G", &limits}});
   }
-  void Revoke() { world().engine().SetAccounts({{subject::kGlobalAccount, "$G", nullptr}}); }
+  void Revoke() { world().SetAccounts({{subject::kGlobalAccount, "$G", nullptr}}); }
 };
 
 TEST_F(Reloading, StreamsAndPositionsReturnWithTheirAccountsJetStream) {
@@ -28,8 +28,8 @@ TEST_F(Reloading, StreamsAndPositionsReturnWithTheirAccountsJetStream) {
   Revoke();
   EXPECT_THAT(Api("STREAM.INFO.S"), HasSubstr("10039"));
   EXPECT_EQ(world().Ask("s.a", "lost"), "");
-  EXPECT_EQ(world().engine().Count().usage.reserved_store, 0);
-  EXPECT_TRUE(world().engine().has_streams());
+  EXPECT_EQ(world().directory().Count().usage.reserved_store, 0);
+  EXPECT_TRUE(world().directory().has_streams());
   Grant();
   Fill("d");
   disk().Crash();
@@ -40,7 +40,7 @@ TEST_F(Reloading, StreamsAndPositionsReturnWithTheirAccountsJetStream) {
 TEST_F(Reloading, ARemovedAccountHasNoApiAndKeepsItsFiles) {
   PutStream("CREATE");
   Fill("a");
-  world().engine().SetAccounts({});
+  world().SetAccounts({});
   EXPECT_EQ(Api("INFO"), "");
   Grant();
   EXPECT_EQ(Stored(), 1U);

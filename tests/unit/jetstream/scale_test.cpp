@@ -13,7 +13,7 @@ using testing::HasSubstr;
 
 class Scale : public OneStream {
  protected:
-  const store::MessageLog& log() { return world().engine().FindAccount("$G")->Find("S")->log(); }
+  const store::MessageLog& log() { return world().Find("S")->log(); }
   uint64_t Steps() { return world().engine().steps() + log().search_steps() + world().calls; }
   uint64_t StepsOf(const std::function<void()>& job) {
     const uint64_t before = Steps();
@@ -185,7 +185,7 @@ TEST_F(Scale, AConfirmedAckWritesLittleBesideManyPendingOnes) {
   Restart();
   EXPECT_THAT(ConsumerInfo(), HasSubstr("\"num_ack_pending\":4980"));
   Ack(21);
-  world().engine().Stop();
+  world().Stop();
   ASSERT_TRUE(disk().ReadIfPresent("format", 9, format));
   EXPECT_EQ(format, "1\n");
   for (const std::string& file : disk().Files()) {

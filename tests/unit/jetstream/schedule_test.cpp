@@ -78,14 +78,14 @@ TEST(Schedule, GoesOnAfterAStart) {
             R"({"stream":"S","seq":1})");
   world.Pass(11 * kSecondNs);
   EXPECT_EQ(count(), "hi");
-  const Stream& stream = *world.engine().FindAccount("$G")->Find("S");
+  const Stream& stream = *world.Find("S");
   EXPECT_EQ(stream.log().state().messages, 2u);
   disk.Crash();
   world.Start();
   world.Pass(5 * kSecondNs);
-  EXPECT_EQ(world.engine().FindAccount("$G")->Find("S")->log().state().messages, 2u);
+  EXPECT_EQ(world.Find("S")->log().state().messages, 2u);
   world.Pass(6 * kSecondNs);
-  EXPECT_EQ(world.engine().FindAccount("$G")->Find("S")->log().state().messages, 3u);
+  EXPECT_EQ(world.Find("S")->log().state().messages, 3u);
 }
 
 }  // namespace

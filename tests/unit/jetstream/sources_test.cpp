@@ -19,9 +19,7 @@ void Create(World& world, const std::string& name, const std::string& more) {
   ASSERT_NE(answer.find("\"did_create\":true"), std::string::npos) << answer;
 }
 
-const Stream& Get(World& world, std::string_view name) {
-  return *world.engine().FindAccount("$G")->Find(name);
-}
+const Stream& Get(World& world, std::string_view name) { return *world.Find(name); }
 
 // "sequence subject body" of each message.
 std::vector<std::string> Contents(World& world, std::string_view name) {
@@ -90,7 +88,7 @@ TEST(Mirror, CopiesALargeOriginInSteps) {
   for (int i = 0; i < 5000; ++i) world.Publish("o.a", std::to_string(i));
   world.Work();
   world.Publish("$JS.API.STREAM.CREATE.M", R"({"name":"M","mirror":{"name":"O"}})", "in");
-  world.engine().Work();
+  world.Turn();
   EXPECT_LT(Get(world, "M").log().state().messages, 5000u);
   world.Work();
   EXPECT_EQ(Get(world, "M").log().state().messages, 5000u);
@@ -205,7 +203,7 @@ TEST(Sources, NothingIsLostOrCopiedTwiceByACrash) {
           const std::string subject = which == 0 ? "a" : "b";
           world.Publish(subject, subject + std::to_string(++sent[which]), "r");
           // Copies may still be under way when the machine goes down.
-          random.Below(3) == 0 ? world.engine().Work() : world.Work();
+          random.Below(3) == 0 ? world.Turn() : world.Work();
         }
       }
       // The machine goes down while it writes, and what was not synced is torn.
@@ -214,8 +212,8 @@ TEST(Sources, NothingIsLostOrCopiedTwiceByACrash) {
         for (uint32_t i = random.Below(40); i > 0; --i) {
           world.Publish("a", "a" + std::to_string(++sent[0]) + std::string(random.Below(300), '.'));
         }
-        world.engine().Work();
-        world.engine().Work();
+        world.Turn();
+        world.Turn();
       }
       disk.Crash();
       disk.Heal();

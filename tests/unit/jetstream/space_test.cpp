@@ -34,9 +34,7 @@ class Space : public testing::TestWithParam<const char*> {
   void Idle() {
     for (int i = 0; i < 800; ++i) world_.Pass(10 * kMillisecondNs);
   }
-  const store::MessageLog& log(const std::string& name = "S") {
-    return world_.engine().FindAccount("$G")->Find(name)->log();
-  }
+  const store::MessageLog& log(const std::string& name = "S") { return world_.Find(name)->log(); }
   void ExpectTidy(uint64_t messages) {
     uint64_t bytes = 0;
     for (const std::string& file : disk_.Files()) {

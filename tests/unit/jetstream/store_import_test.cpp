@@ -39,7 +39,7 @@ class Import : public testing::Test {
     CHECK(from_.Open(path, store::Disk::Mode::kNew)->Write(0, text));
   }
   static uint64_t CountIn(World& world, std::string_view stream) {
-    const Stream* const found = world.engine().FindAccount("$G")->Find(stream);
+    const Stream* const found = world.Find(stream);
     return found == nullptr ? 0 : found->log().state().messages;
   }
 
@@ -224,8 +224,8 @@ TEST_F(Import, SaysWhenTheDiskIsFull) {
     to_.Heal();
     World world(&to_);
     // One may be whole although the last sync failed.
-    EXPECT_GE(world.engine().Count().streams, result.streams) << calls;
-    EXPECT_LE(world.engine().Count().streams, result.streams + 1) << calls;
+    EXPECT_GE(world.directory().Count().streams, result.streams) << calls;
+    EXPECT_LE(world.directory().Count().streams, result.streams + 1) << calls;
   }
 }
 

@@ -98,7 +98,7 @@ TEST_F(Timers, AnOverdueRetryComesSoonAfterARestart) {
   Fill("a");
   Pull("1");
   world().Pass(31 * kSecondNs);
-  world().engine().Stop();
+  world().Stop();
   Restart();
   Pull();
   EXPECT_EQ(Delivered(1100), "1");

@@ -143,7 +143,7 @@ TEST(QueueOrder, MembersWithLimitsShareTheMessages) {
 
 TEST(QueueOrder, AnUnsubDoesNotWaitLongForJetStream) {
   World world(2);
-  world.context(0).outbox.interconnect().set_stream_shard(1);
+  world.context(0).outbox.interconnect().AddStreamShard(1);
   Client& member = world.Connect(0);
   member.Feed("SUB a q 1\r\n");
   world.Connect(1).Feed(Pub("a", "x"));

@@ -18,7 +18,7 @@ class Echo final : public Service {
   ~Echo() override { UnsubscribeAll(); }
 
   void Open(std::string_view subject) { Subscribe(subject::kGlobalAccount, subject); }
-  void OnMessage(const Subscription&, const Message& message) override {
+  void OnMessage(const Subscription&, const Message& message, const delivery::Source&) override {
     for (uint32_t i = 0; i < message.count; ++i) {
       std::string_view line = message.payload_line(i);
       line.remove_suffix(2);

@@ -22,7 +22,12 @@ class FileCacheTest : public testing::Test {
   static auto Descriptors() {
     return std::distance(std::filesystem::directory_iterator("/proc/self/fd"), {});
   }
-  void EvictAll() { ASSERT_GE(FileCache::Entry(cache_, "other", kNew).Acquire(), 0); }
+  /// Valid until another file is used.
+  static int Open(FileCache::Entry& file) { return FileCache::Use(file).fd(); }
+  void EvictAll() {
+    FileCache::Entry other(cache_, "other", kNew);
+    ASSERT_GE(Open(other), 0);
+  }
 
   std::string path_ = testing::TempDir() + "martlet-test-XXXXXX";
   base::UniqueFd directory_{::open(::mkdtemp(path_.data()), O_RDONLY)};
@@ -34,30 +39,48 @@ TEST_F(FileCacheTest, FilesShareTheDescriptorsAndKeepTheirContents) {
   const auto before = Descriptors();
   std::deque<FileCache::Entry> files;
   for (char name = 'a'; name <= 'z'; ++name) {
-    ASSERT_EQ(::write(files.emplace_back(cache_, std::string(1, name), kNew).Acquire(), &name, 1),
-              1);
+    ASSERT_EQ(::write(Open(files.emplace_back(cache_, std::string(1, name), kNew)), &name, 1), 1);
   }
   for (FileCache::Entry& file : files) {
     char byte = 0;
-    ASSERT_EQ(::pread(file.Acquire(), &byte, 1, 0), 1);
+    ASSERT_EQ(::pread(Open(file), &byte, 1, 0), 1);
     EXPECT_EQ(byte, file.path()[0]);
   }
   EXPECT_EQ(Descriptors(), before + 1);
 }
 
+TEST_F(FileCacheTest, AFiberWaitsWhileAllDescriptorsAreInUse) {
+  base::Fibers fibers([] {});
+  base::FiberQueue disk;
+  FileCache::Entry first(cache_, "first", kNew);
+  FileCache::Entry second(cache_, "second", kNew);
+  bool opened = false;
+  fibers.Start(this, [&] {
+    const FileCache::Use use(first);
+    disk.Wait();
+    EXPECT_EQ(::write(use.fd(), "x", 1), 1);
+  });
+  fibers.Start(this, [&] { opened = Open(second) >= 0; });
+  EXPECT_FALSE(opened);
+  disk.WakeAll();
+  fibers.RunReady([] { return true; });
+  EXPECT_TRUE(opened);
+  EXPECT_EQ(std::filesystem::file_size(path_ + "/first"), 1U);
+}
+
 TEST_F(FileCacheTest, ARemovedFileIsNotCreatedAgain) {
   FileCache::Entry file(cache_, "file", kNew);
-  ASSERT_GE(file.Acquire(), 0);
+  ASSERT_GE(Open(file), 0);
   EvictAll();
   std::filesystem::remove(path_ + "/file");
-  EXPECT_EQ(file.Acquire(), -1);
+  EXPECT_EQ(Open(file), -1);
 }
 
 TEST_F(FileCacheTest, TheNextSyncReportsAnErrorOfTheEviction) {
   // A pipe cannot be synced. The file that takes its name afterwards can.
   ASSERT_EQ(::mkfifoat(directory_.get(), "file", 0600), 0);
   FileCache::Entry file(cache_, "file", O_RDWR);
-  ASSERT_GE(file.Acquire(), 0);
+  ASSERT_GE(Open(file), 0);
   file.set_needs_sync(true);
   EvictAll();
   std::filesystem::rename(path_ + "/other", path_ + "/file");

@@ -1,0 +1,119 @@
+#include "jetstream/api/monitor_report.h"
+
+#include <algorithm>
+#include <tuple>
+
+#include "base/go_text.h"
+#include "jetstream/api/stream_info.h"
+#include "jetstream/api/survey.h"
+#include "jetstream/consumer/consumer.h"
+#include "json/writer.h"
+
+namespace martlet::jetstream {
+namespace {
+
+std::string DescribeForMonitor(const Stream& stream, const ReportRequest& request) {
+  constexpr uint64_t kConsumerSteps = 16;
+  std::string text;
+  json::Writer json(text);
+  json.BeginObject();
+  json.Member("name", std::string_view(stream.name()));
+  json.Member("created", std::string_view(base::GoTime(stream.created_ns())));
+  if (request.config) {
+    json.Key("config");
+    WriteFields(stream.config(), json);
+  }
+  WriteStreamState(stream, json);
+  stream.sources().WriteInfo(json);
+  if (request.consumers && !stream.consumers().empty()) {
+    json.Key("consumer_detail");
+    json.BeginArray();
+    for (const auto& [name, consumer] : stream.consumers()) {
+      stream.context().steps += kConsumerSteps;
+      json.BeginObject();
+      consumer->WriteInfo(json);
+      json.EndObject();
+    }
+    json.EndArray();
+  }
+  json.EndObject();
+  return text;
+}
+
+void WriteAccount(Context& asker, const Account& account, const ReportRequest& request,
+                  json::Writer& json) {
+  // The reference prints limits, and those that are none as the largest number.
+  const auto limit = [](int64_t bytes) { return static_cast<uint64_t>(bytes); };
+  const Totals& totals = account.catalog().totals();
+  json.BeginObject();
+  json.Member("name", std::string_view(account.name()));
+  json.Member("id", std::string_view(account.name()));
+  json.Member("memory", totals.memory.load());
+  json.Member("storage", totals.store.load());
+  json.Member("reserved_memory", limit(account.limits().max_memory_bytes));
+  json.Member("reserved_storage", limit(account.limits().max_store_bytes));
+  json.Member("accounts", 0);
+  json.Member("ha_assets", 0);
+  json.Key("api");
+  json.BeginObject();
+  json.Member("level", 0);
+  json.Member("total", totals.requests.load());
+  json.Member("errors", totals.errors.load());
+  json.EndObject();
+  if (request.streams && totals.streams > 0) {
+    json.Key("stream_detail");
+    json.BeginArray();
+    const auto describe = [request](Stream& one) { return DescribeForMonitor(one, request); };
+    for (const auto& text : Survey(asker, account.name(), account.catalog().Names({}), describe)) {
+      if (text) json.Json(*text);
+    }
+    json.EndArray();
+  }
+  json.EndObject();
+}
+
+std::string FindMissing(Context& asker, const Account* owner, const ReportRequest& request) {
+  const auto& [account, stream, consumer] =
+      std::tie(request.account, request.stream, request.consumer);
+  if (account.empty()) return {};
+  if (owner == nullptr) return "JetStream account \"" + account + "\" not found";
+  if (stream.empty()) return {};
+  if (owner->catalog().Find(stream).config == nullptr) {
+    return "JetStream stream \"" + stream + "\" not found on account \"" + account + "\"";
+  }
+  const auto has_it = [name = consumer](Stream& one) {
+    return std::string(one.consumers().Find(name) != nullptr ? "yes" : "no");
+  };
+  if (consumer.empty() || Survey(asker, account, {stream}, has_it).front() == "yes") return {};
+  return "JetStream consumer \"" + consumer + "\" not found for stream \"" + stream +
+         "\" on account \"" + account + "\"";
+}
+
+}  // namespace
+
+Report MakeReport(Context& asker, const std::vector<const Account*>& accounts,
+                  const ReportRequest& request) {
+  const auto named = std::find_if(accounts.begin(), accounts.end(), [&](const Account* one) {
+    return one->name() == request.account;
+  });
+  const Account* const owner = named == accounts.end() ? nullptr : *named;
+  Report report = {.missing = FindMissing(asker, owner, request)};
+  if (owner == nullptr || owner->catalog().Find(request.stream).config == nullptr) {
+    report.offline = asker.engine.directory.offline().All();
+    std::erase_if(report.offline, [&](const OfflineStream& one) {
+      return !request.account.empty() && !one.may_have_any_name &&
+             (one.account != request.account ||
+              (!request.stream.empty() && one.name != request.stream));
+    });
+  }
+  if (!request.accounts) return report;
+  json::Writer json(report.accounts);
+  json.BeginArray();
+  for (const Account* const account : accounts) {
+    if (request.account.empty() || account == owner) WriteAccount(asker, *account, request, json);
+  }
+  json.EndArray();
+  return report;
+}
+
+}  // namespace martlet::jetstream

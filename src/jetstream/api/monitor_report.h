@@ -1,0 +1,35 @@
+// What /jsz and /healthz say about single accounts and streams.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "jetstream/account.h"
+#include "jetstream/context.h"
+#include "jetstream/stream/offline_streams.h"
+
+namespace martlet::jetstream {
+
+/// Empty names select all, and are not checked.
+struct ReportRequest {
+  std::string account;
+  std::string stream;
+  std::string consumer;
+  // The level of detail.
+  bool accounts = false;
+  bool streams = false;
+  bool consumers = false;
+  bool config = false;
+};
+
+struct Report {
+  std::string accounts;                // a JSON array
+  std::string missing;                 // the error for /healthz; empty: all that was named exists
+  std::vector<OfflineStream> offline;  // that the names may refer to
+};
+
+/// `accounts` are those with JetStream. It suspends the calling turn: see Survey().
+Report MakeReport(Context& asker, const std::vector<const Account*>& accounts,
+                  const ReportRequest& request);
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,113 @@
+#include "jetstream/api/survey.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "jetstream/account.h"
+#include "jetstream/strands.h"
+
+namespace martlet::jetstream {
+namespace {
+
+using Texts = std::vector<std::optional<std::string>>;
+
+// Suspends the fiber in `queue` until `is_done()` or the timeout.
+class TimedWait {
+ public:
+  explicit TimedWait(base::FiberQueue& queue) : queue_(queue) {}
+
+  template <class IsDone>
+  void Until(base::TimerWheel& timers, uint64_t timeout_ms, IsDone is_done) {
+    timers.Arm(timer_, timeout_ms);
+    while (timer_.armed() && !is_done()) queue_.Wait();
+  }
+
+ private:
+  base::FiberQueue& queue_;
+  base::Timer timer_ = base::Timer::Bind<&base::FiberQueue::WakeAll>(&queue_);
+};
+
+// Streams are looked up again after each wait, because they may go meanwhile.
+Texts DescribeOwn(EngineContext& engine, const std::string& account,
+                  const std::vector<std::string>& names, const Describe& describe) {
+  constexpr uint64_t kFirstTimeTimeoutMs = 100;
+  constexpr uint64_t kStreamSteps = 32;
+  const Account* const owner = engine.find_account(account);
+  if (owner == nullptr) return Texts(names.size());
+  std::vector<std::string> awaited;
+  for (const std::string& name : names) {
+    const Stream* const stream = owner->Find(name);
+    if (stream == nullptr || stream->log().knows_first_time()) continue;
+    stream->context().wants_first_time = true;
+    stream->context().WantWork();
+    awaited.push_back(name);
+  }
+  TimedWait(engine.surveys).Until(engine.timers, kFirstTimeTimeoutMs, [&] {
+    for (; !awaited.empty(); awaited.pop_back()) {
+      const Stream* const stream = owner->Find(awaited.back());
+      if (stream != nullptr && stream->context().wants_first_time) return false;
+    }
+    return true;
+  });
+  Texts texts;
+  Slice slice(engine.steps);
+  for (const std::string& name : names) {
+    slice.YieldIfUsed();
+    engine.steps += kStreamSteps;
+    Stream* const stream = owner->Find(name);
+    texts.push_back(stream == nullptr ? std::nullopt : std::optional(describe(*stream)));
+  }
+  return texts;
+}
+
+// Touched only on the asker's shard.
+struct Replies {
+  std::vector<std::optional<Texts>> by_shard;
+  size_t awaited = 0;
+  base::FiberQueue asker;
+};
+
+}  // namespace
+
+Texts Survey(Context& asker, const std::string& account, const std::vector<std::string>& names,
+             const Describe& describe) {
+  constexpr uint64_t kTimeoutMs = 3000;
+  EngineContext& engine = asker.engine;
+  const Directory& directory = engine.directory;
+  std::vector<std::vector<std::string>> names_by_shard(directory.shards());
+  for (const std::string& name : names) {
+    names_by_shard[directory.ShardOf(account, name)].push_back(name);
+  }
+  const auto replies = std::make_shared<Replies>();
+  replies->by_shard.resize(directory.shards());
+  for (unsigned shard = 0; shard < directory.shards(); ++shard) {
+    if (shard == engine.shard || names_by_shard[shard].empty()) continue;
+    ++replies->awaited;
+    const auto answer = [=, from = engine.shard, own = names_by_shard[shard]](Strand& strand) {
+      strand.engine.Post(
+          from, [replies, shard, texts = DescribeOwn(strand.engine, account, own, describe)](
+                    EngineContext&) mutable {
+            replies->by_shard[shard] = std::move(texts);
+            --replies->awaited;
+            replies->asker.WakeAll();
+          });
+    };
+    engine.Post(shard, [answer](EngineContext& other) {
+      other.strands->Of({}, kSurveyStrand).Post(answer);
+    });
+  }
+  replies->by_shard[engine.shard] =
+      DescribeOwn(engine, account, names_by_shard[engine.shard], describe);
+  TimedWait(replies->asker).Until(engine.timers, kTimeoutMs, [&] { return replies->awaited == 0; });
+  Texts texts;
+  std::vector<size_t> next(directory.shards());
+  for (const std::string& name : names) {
+    const unsigned shard = directory.ShardOf(account, name);
+    std::optional<Texts>& reply = replies->by_shard[shard];
+    texts.push_back(reply ? std::move((*reply)[next[shard]++]) : std::nullopt);
+  }
+  return texts;
+}
+
+}  // namespace martlet::jetstream

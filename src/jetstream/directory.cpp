@@ -1,0 +1,61 @@
+#include "jetstream/directory.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "s2/crc32c.h"
+
+namespace martlet::jetstream {
+
+unsigned Directory::ShardOf(std::string_view account, std::string_view stream) const {
+  if (shards_ == 1) return 0;
+  // A checksum is linear, so names that differ in one digit would fall on few shards without this.
+  constexpr uint64_t kMix = 0x9E3779B97F4A7C15;
+  const uint64_t hash = s2::ExtendCrc32c(s2::ExtendCrc32c(0, account), stream) * kMix;
+  return static_cast<unsigned>((hash >> 32U) * shards_ >> 32U);
+}
+
+StreamCatalog& Directory::CatalogOf(const std::string& account) {
+  const std::lock_guard lock(mutex_);
+  return catalogs_.try_emplace(account, account, mutex_, totals_, offline_).first->second;
+}
+
+Statistics Directory::Count() const {
+  const auto count = [](int64_t number) { return static_cast<uint64_t>(number); };
+  Statistics all = {.usage = totals_.usage(),
+                    .accounts = accounts,
+                    .streams = count(totals_.streams),
+                    .consumers = count(totals_.consumers),
+                    .messages = count(totals_.messages),
+                    .requests = count(totals_.requests),
+                    .errors = count(totals_.errors),
+                    .offline = offline_.size()};
+  all.bytes = count(all.usage.memory + all.usage.store);
+  for (const OfShard& shard : of_shard_) {
+    all.disk_error = std::max(all.disk_error, shard.disk_error.load());
+  }
+  return all;
+}
+
+bool Directory::Post(unsigned shard, Call call) {
+  OfShard& to = of_shard_[shard];
+  const std::lock_guard lock(to.mutex);
+  to.calls.push_back(std::move(call));
+  return !to.has_calls.exchange(true);
+}
+
+std::vector<Directory::Call> Directory::TakeCalls(unsigned shard) {
+  OfShard& own = of_shard_[shard];
+  if (!own.has_calls) return {};
+  const std::lock_guard lock(own.mutex);
+  own.has_calls = false;
+  return std::exchange(own.calls, {});
+}
+
+std::vector<std::string> Directory::TakeIds(unsigned shard,
+                                            const std::function<void(IdsByShard&)>& find) {
+  std::call_once(ids_found_, find, ids_);
+  return std::exchange(ids_[shard], {});
+}
+
+}  // namespace martlet::jetstream

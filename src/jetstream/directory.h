@@ -1,0 +1,102 @@
+// What all stream shards know together.
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <mutex>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "jetstream/stream/offline_streams.h"
+#include "jetstream/stream_catalog.h"
+#include "jetstream/totals.h"
+
+namespace martlet::jetstream {
+
+struct EngineContext;
+
+/// The figures for the monitor.
+struct Statistics {
+  Usage usage;
+  size_t accounts = 0;
+  size_t streams = 0;
+  size_t consumers = 0;
+  uint64_t messages = 0;
+  uint64_t bytes = 0;
+  uint64_t requests = 0;
+  uint64_t errors = 0;
+  size_t offline = 0;
+  int disk_error = 0;  // errno, while the disk refuses writes
+};
+
+/// Says which shard has a stream, keeps the names, subjects and totals of all streams, and carries
+/// the calls that one shard makes to another. No shard touches a stream of another one.
+///
+/// Thread: any. Its locks are never held while waiting, and a published message takes none.
+class Directory {
+ public:
+  static constexpr unsigned kShardsMax = 16;
+  using Call = std::function<void(EngineContext& engine)>;
+
+  explicit Directory(unsigned shards) : shards_(shards) {}
+
+  unsigned shards() const { return shards_; }
+  /// It follows from the names alone, so shards agree without asking each other. Nothing on disk
+  /// depends on it.
+  unsigned ShardOf(std::string_view account, std::string_view stream) const;
+
+  /// Valid as long as this.
+  StreamCatalog& CatalogOf(const std::string& account);
+  Totals& totals() { return totals_; }
+  OfflineStreams& offline() { return offline_; }
+  Statistics Count() const;
+  /// Also those that are offline, or closed with their account.
+  bool has_streams() const { return totals_.streams + closed_streams > 0 || offline_.size() > 0; }
+
+  /// Returns true if the shard has no other call waiting, and so must be woken. Callers bound what
+  /// waits: each has one call under way, or a fixed number for a request that it has performed.
+  bool Post(unsigned shard, Call call);
+  std::vector<Call> TakeCalls(unsigned shard);
+
+  /// The first shard to start fills in the ids of the streams on disk, by shard; others wait for
+  /// it.
+  using IdsByShard = std::array<std::vector<std::string>, kShardsMax>;
+  std::vector<std::string> TakeIds(unsigned shard, const std::function<void(IdsByShard&)>& find);
+
+  /// A shard has closed its files, leaving nothing that needs a later format or not. Returns true
+  /// for the last one if all have.
+  bool NoteClosed(bool cleanly) { return cleanly && ++cleanly_closed_ == shards_; }
+  void set_disk_error(unsigned shard, int error) { of_shard_[shard].disk_error = error; }
+
+  std::atomic<size_t> accounts{0};  // with JetStream
+  std::atomic<int64_t> closed_streams{0};
+  std::atomic<bool> told_streams{false};  // the cluster knows that there are some
+  // Open ones, of all streams.
+  std::atomic<size_t> atomic_batches{0};
+  std::atomic<size_t> fast_batches{0};
+
+ private:
+  struct alignas(128) OfShard {
+    std::atomic<bool> has_calls{false};  // spares each turn the lock
+    std::atomic<int> disk_error{0};
+    std::mutex mutex;
+    std::vector<Call> calls;
+  };
+
+  const unsigned shards_;
+  Totals totals_;
+  OfflineStreams offline_;
+  std::mutex mutex_;  // for all catalogs, because reservations count for the server as well
+  std::map<std::string, StreamCatalog> catalogs_;
+  std::array<OfShard, kShardsMax> of_shard_;
+  std::once_flag ids_found_;
+  IdsByShard ids_;
+  std::atomic<unsigned> cleanly_closed_{0};
+};
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,107 @@
+// The state that the streams of one shard share.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include <absl/container/flat_hash_map.h>
+#include <absl/container/node_hash_map.h>
+
+#include "base/fiber.h"
+#include "base/random.h"
+#include "base/timer_wheel.h"
+#include "jetstream/directory.h"
+#include "jetstream/host.h"
+#include "jetstream/incoming.h"
+#include "jetstream/message_queue.h"
+#include "jetstream/settings.h"
+#include "jetstream/stream/stream_cache.h"
+#include "jetstream/work_list.h"
+#include "store/disk.h"
+#include "store/journal.h"
+#include "subject/filter_tree.h"
+
+namespace martlet::jetstream {
+
+class Account;
+class Consumer;
+struct Context;
+class JournalKeeper;
+class Strand;
+class Strands;
+class StreamLoader;
+
+/// Whatever is in here may change whenever a fiber waits.
+///
+/// Thread: that of the engine.
+struct EngineContext {
+  struct Receiver {
+    Handler handler;
+    Context* context;  // null: the API, whose subjects say which stream is meant
+  };
+
+  EngineContext(Host& its_host, base::TimerWheel& its_timers, store::Disk* its_disk, uint64_t seed,
+                Settings its_settings, Directory& its_directory, unsigned its_shard);
+
+  Host& host;
+  store::Disk* const disk;  // null: all streams are in memory
+  base::TimerWheel& timers;
+  Directory& directory;
+  const unsigned shard;  // among the stream shards
+  base::Random random;
+  Settings settings;
+  StreamCache cache;
+  std::optional<store::Journal> journal;  // with a disk
+  std::string disk_failure;               // why the disk refuses writes; empty: it takes them
+
+  // Parts of the engine, which sets them.
+  Strands* strands = nullptr;
+  JournalKeeper* keeper = nullptr;
+  StreamLoader* loader = nullptr;
+  std::function<Account*(std::string_view name)> find_account;  // also one without JetStream
+
+  absl::flat_hash_map<uint64_t, Receiver> receivers;  // by subscription
+  // By their deliver subjects.
+  absl::node_hash_map<AccountId, subject::FilterTree<Consumer*>> push_consumers;
+  WorkList<Context> runnable;
+  base::FiberQueue surveys;  // that wait for a stream to read its first message
+  MessageBuffers spare_buffers;
+  bool has_changes_format = false;     // the store is known to have format 2
+  bool sends_to_clients_only = false;  // streams must ignore the message that is being published
+  size_t backup_bytes = 0;             // of removed messages that running backups keep
+  uint64_t feeds_made = 0;
+  /// Counts the messages and consumers that were visited. Long jobs divide their work by it.
+  uint64_t steps = 0;
+
+  /// Calls `call` on a stream shard, between the turns of its streams. It must not wait.
+  void Post(unsigned to, Directory::Call call);
+  /// Calls `call` in a turn of the stream with that name, on whichever shard, and also if there is
+  /// no such stream. Calls from one shard keep their order.
+  void PostTo(const std::string& account, const std::string& stream,
+              std::function<void(Strand&)> call);
+
+  /// Within a turn, the time of the last ReadClock(): a delivery would read it five times.
+  int64_t now() { return in_turn_ ? now_ns_ : host.Now(); }
+  int64_t ReadClock() { return now_ns_ = host.Now(); }
+  void BeginTurn() {
+    in_turn_ = true;
+    ReadClock();
+  }
+  void EndTurn() { in_turn_ = false; }
+  /// False when the disk is so full that only deletions are allowed. `bytes` are about to be
+  /// written.
+  bool HasDiskRoom(uint64_t bytes = 0);
+
+ private:
+  bool in_turn_ = false;
+  int64_t now_ns_ = 0;
+  int64_t room_checked_ns_ = 0;
+  uint64_t unchecked_bytes_ = 0;
+  bool has_room_ = true;
+};
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,37 @@
+// A message for JetStream, and what takes it.
+#pragma once
+
+#include <string_view>
+
+#include "jetstream/host.h"
+
+namespace martlet::jetstream {
+
+/// A published message. The views are valid during the call.
+struct Incoming {
+  AccountId account = subject::kGlobalAccount;
+  std::string_view subject;
+  std::string_view reply;
+  std::string_view headers;
+  std::string_view body;
+};
+
+/// A method that takes messages.
+class Handler {
+ public:
+  template <auto Method, class Owner>
+  static Handler Bind(Owner* owner) {
+    return {owner, [](void* self, const Incoming& message) {
+              (static_cast<Owner*>(self)->*Method)(message);
+            }};
+  }
+  void operator()(const Incoming& message) const { call_(owner_, message); }
+
+ private:
+  using Call = void (*)(void* owner, const Incoming& message);
+  Handler(void* owner, Call call) : owner_(owner), call_(call) {}
+  void* owner_;
+  Call call_;
+};
+
+}  // namespace martlet::jetstream

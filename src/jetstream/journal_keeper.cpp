@@ -1,0 +1,65 @@
+#include "jetstream/journal_keeper.h"
+
+#include <cerrno>
+#include <utility>
+
+#include "jetstream/strands.h"
+
+namespace martlet::jetstream {
+
+void JournalKeeper::SealSoon() {
+  constexpr uint64_t kSealMs = 10;
+  if (stopped_ || !engine_.disk_failure.empty() || engine_.journal->sealed()) return;
+  engine_.timers.Arm(timer_, kSealMs);
+}
+
+void JournalKeeper::NoteFailure(WorkList<Committer>::Entry& of) {
+  failed_.Add(of);
+  NoteFailure();
+}
+
+void JournalKeeper::NoteFailure() {
+  std::string error = engine_.disk->error();
+  if (engine_.disk_failure.empty()) {
+    engine_.host.Report(
+        base::LogLevel::kError,
+        "JetStream cannot write to its disk and tries again every second: " + error);
+    timer_.Disarm();
+  }
+  // The members of a batch do not see the error of the one that has written it.
+  if (!error.empty() || engine_.disk_failure.empty()) {
+    engine_.disk_failure = std::move(error);
+    const int number = engine_.disk->error_number();
+    engine_.directory.set_disk_error(engine_.shard, number == 0 ? EIO : number);
+  }
+  if (!timer_.armed() && !stopped_) engine_.timers.Arm(timer_, kRetryMs);
+}
+
+void JournalKeeper::NoteRecovery(WorkList<Committer>::Entry& of) {
+  of.Unlink();
+  if (failed_.empty()) OnTimer();
+}
+
+void JournalKeeper::OnTimer() {
+  if (stopped_ || std::exchange(seal_is_posted_, true)) return;
+  engine_.strands->Of({}, kJournalStrand).Post([this](Strand&) { Seal(); });
+}
+
+void JournalKeeper::Seal() {
+  seal_is_posted_ = false;
+  if (stopped_) return;
+  if (!failed_.empty()) return engine_.timers.Arm(timer_, kRetryMs);
+  if (engine_.disk_failure.empty() && engine_.journal->sealed()) return;
+  if (!engine_.journal->Seal()) return NoteFailure();
+  if (!failed_.empty() || std::exchange(engine_.disk_failure, {}).empty()) return;
+  engine_.directory.set_disk_error(engine_.shard, 0);
+  engine_.host.Report(base::LogLevel::kInfo, "JetStream can write to its disk again");
+}
+
+bool JournalKeeper::Close() {
+  if (engine_.journal->Close()) return engine_.disk_failure.empty();
+  NoteFailure();
+  return false;
+}
+
+}  // namespace martlet::jetstream

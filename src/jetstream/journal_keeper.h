@@ -1,0 +1,49 @@
+// Watches over the journal of a shard, and over the failures of its disk.
+#pragma once
+
+#include <cstdint>
+
+#include "base/timer_wheel.h"
+#include "jetstream/engine_context.h"
+#include "jetstream/work_list.h"
+
+namespace martlet::jetstream {
+
+class Committer;
+
+/// Seals the journal when it has been quiet for a moment. After a failure it sets
+/// EngineContext::disk_failure, until the journal and all streams that have failed can write again.
+///
+/// Thread: that of the engine.
+class JournalKeeper {
+ public:
+  static constexpr uint64_t kRetryMs = 1000;
+
+  explicit JournalKeeper(EngineContext& engine) : engine_(engine) { engine.keeper = this; }
+
+  /// After a commit.
+  void SealSoon();
+  /// On the fiber whose call has failed.
+  void NoteFailure(WorkList<Committer>::Entry& of);
+  void NoteRecovery(WorkList<Committer>::Entry& of);
+  /// On a fiber. Syncs all files and removes the journal. False: that or a commit has failed.
+  bool Close();
+  /// The engine ends: nothing more is written.
+  void Stop() {
+    stopped_ = true;
+    timer_.Disarm();
+  }
+
+ private:
+  void NoteFailure();
+  void OnTimer();
+  void Seal();
+
+  EngineContext& engine_;
+  WorkList<Committer> failed_;
+  bool seal_is_posted_ = false;
+  bool stopped_ = false;
+  base::Timer timer_ = base::Timer::Bind<&JournalKeeper::OnTimer>(this);
+};
+
+}  // namespace martlet::jetstream

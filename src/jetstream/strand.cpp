@@ -1,0 +1,145 @@
+#include "jetstream/strand.h"
+
+#include "jetstream/api_error.h"
+#include "jetstream/consumer/consumer.h"
+#include "jetstream/strands.h"
+#include "jetstream/stream/stream.h"
+#include "json/writer.h"
+
+namespace martlet::jetstream {
+namespace {
+
+// Takes the place of all answers of a turn that could not be stored.
+std::string StoreFailure(const std::string& reason) {
+  std::string body;
+  json::Writer json(body);
+  json.BeginObject();
+  WriteError({10077, reason, 503}, json);
+  json.EndObject();
+  return body;
+}
+
+}  // namespace
+
+void Strand::Queue(uint64_t subscription, const Incoming& message) {
+  // Other servers may pass on a reply that ours would have refused.
+  const std::string_view reply =
+      subject::MaySend(Purpose::kResponse, message.reply) ? message.reply : std::string_view();
+  const size_t before = input_.bytes();
+  input_.Add({subscription, message.account},
+             {message.subject, reply, message.headers, message.body});
+  engine.strands->queued_bytes += input_.bytes() - before;
+  WantWork();
+}
+
+void Strand::Pause(const Sender& sender) {
+  if (paused_.emplace(sender.connection, sender.shard).second) host.Pause(sender);
+}
+
+bool Strand::uses_disk() const {
+  return stream == nullptr ? expects_files_ : stream->storage().files() != nullptr;
+}
+
+void Strand::HandleMessages() {
+  engine.strands->queued_bytes -= input_.bytes();
+  expects_files_ = false;
+  if (!paused_.empty()) {
+    for (const auto& [connection, shard] : std::exchange(paused_, {})) {
+      host.Resume({.connection = connection, .shard = shard});
+    }
+  }
+  Slice slice(*this);
+  input_.Drain([&](const Destination& to, const std::array<std::string_view, 4>& parts) {
+    slice.YieldIfUsed();
+    ++steps;
+    const auto receiver = engine.receivers.find(to.subscription);
+    if (receiver == engine.receivers.end()) return;  // it has gone meanwhile
+    const Handler handle = receiver->second.handler;
+    handle({to.account, parts[0], parts[1], parts[2], parts[3]});
+  });
+}
+
+void Strand::CheckConsumers() {
+  constexpr uint64_t kCheckSteps = 4;
+  constexpr uint64_t kDeleteSteps = 128;
+  const Slice slice(*this);
+  unchecked_consumers.DrainWhile([&](Consumer& consumer) {
+    steps += kCheckSteps;
+    consumer.CheckInterest();
+    return slice.has_room();
+  });
+  idle_consumers.DrainWhile([&](Consumer& consumer) {
+    const bool is_inactive = consumer.CheckInactive();
+    steps += is_inactive ? kDeleteSteps : 1;
+    if (is_inactive && stream->consumers().Delete(consumer)) consumer.RetryInactive();
+    return slice.has_room();
+  });
+}
+
+void Strand::Deliver() {
+  constexpr size_t kMessagesInTurn = 256;  // of one consumer; then the next one has its turn
+  const Slice slice(*this);
+  ready.DrainWhile([&](Consumer& consumer) {
+    ++steps;
+    consumer.Deliver(kMessagesInTurn);
+    return slice.has_room();
+  });
+}
+
+// Returns whether any of them has more to do.
+bool Strand::ContinueTasks() {
+  bool more = false;
+  std::erase_if(tasks, [&](const std::unique_ptr<Task>& task) {
+    const Task::Progress progress = task->Continue();
+    more |= progress == Task::Progress::kMore;
+    return progress == Task::Progress::kDone;
+  });
+  return more;
+}
+
+void Strand::Turn() {
+  in_turn_ = true;
+  outbox.Collect();
+  timers.RunDue();
+  for (const auto& call : std::exchange(calls_, {})) call(*this);
+  HandleMessages();
+  CheckConsumers();
+  if (stream != nullptr) stream->ContinueWork();
+  const bool stored = committer_.Commit();
+  outbox.Open(stored ? std::string() : StoreFailure(engine.disk_failure));
+  wants_work_ = false;
+  Deliver();
+  const bool tasks_go_on = ContinueTasks();
+  outbox.Close();
+  followers_.Serve();
+  if (stream != nullptr) stream->EndTurn();
+  if (std::exchange(wants_first_time, false)) engine.surveys.WakeAll();
+  if (on_closed_) {
+    tasks.clear();
+    closed_ = true;
+    std::exchange(on_closed_, nullptr)(committer_.Close());
+  }
+  EndTurn(tasks_go_on);
+}
+
+void Strand::EndTurn(bool tasks_go_on) {
+  in_turn_ = false;
+  if (closed_) return;
+  committer_.SaveLater();
+  // Deliveries may change the stream as well, but nobody waits for that.
+  if (wants_work_ || !input_.empty() || !calls_.empty() || timers.has_due() ||
+      !idle_consumers.empty() || !unchecked_consumers.empty() || committer_.has_work() ||
+      (stream != nullptr && stream->has_work())) {
+    return WantWork();
+  }
+  if (ready.empty() && !tasks_go_on) return;
+  // Who cannot take more now is not helped by asking all the time.
+  host.IsCongested() ? timers.Arm(retry_timer_, 1) : WantWork();
+}
+
+bool Strand::is_unused() {
+  return !in_turn_ && !runnable_.linked() && stream == nullptr && tasks.empty() &&
+         followers_.empty() && !closed_;
+}
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,85 @@
+// The turn of one stream.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <absl/container/flat_hash_set.h>
+
+#include "jetstream/committer.h"
+#include "jetstream/context.h"
+#include "jetstream/message_queue.h"
+#include "jetstream/sources/followers.h"
+
+namespace martlet::jetstream {
+
+/// Runs all work for one stream name, one turn after the other: timers, calls and messages in their
+/// order, the commit, the answers, and then the deliveries. So nothing is answered, and no consumer
+/// sees a message, before it is stored.
+///
+/// A turn runs on a fiber. While it waits for the disk, other streams go on and its own input
+/// queues up.
+///
+/// Ownership: that of Strands, which deletes it when it has neither a stream nor work.
+/// Thread:    that of the engine.
+class Strand final : public Context {
+ public:
+  Strand(EngineContext& its_engine, std::string its_account, std::string its_name)
+      : Context(its_engine, std::move(its_account), std::move(its_name)) {}
+
+  Followers& followers() { return followers_; }
+  Committer& committer() { return committer_; }
+
+  /// Calls `call` at the start of the next turn, which it asks for.
+  void Post(std::function<void(Strand&)> call) {
+    calls_.push_back(std::move(call));
+    WantWork();
+  }
+  /// Copies a message for the next turn, which it asks for.
+  void Queue(uint64_t subscription, const Incoming& message);
+  size_t queued_bytes() const { return input_.bytes(); }
+  /// The sender waits until the queued messages are handled.
+  void Pause(const Sender& sender);
+  /// Its next turn may have to write, although it has no files yet.
+  void ExpectFiles() { expects_files_ = true; }
+  bool uses_disk() const;
+
+  /// In a turn: makes this the last one. It ends with all files synced, and a call of `done` with
+  /// whether that has worked.
+  void Close(std::function<void(bool)> done) { on_closed_ = std::move(done); }
+  bool is_closed() const { return closed_; }
+
+  /// On a fiber that this owns.
+  void Turn();
+  /// Whether nothing refers to it any more.
+  bool is_unused();
+  WorkList<Context>::Entry& runnable() { return runnable_; }
+
+ private:
+  struct Destination {
+    uint64_t subscription;
+    AccountId account;
+  };
+
+  void HandleMessages();
+  void CheckConsumers();
+  void Deliver();
+  bool ContinueTasks();
+  void EndTurn(bool tasks_go_on);
+
+  Committer committer_{*this};
+  Followers followers_{*this};
+  std::vector<std::function<void(Strand&)>> calls_;
+  MessageQueue<Destination, 4> input_{engine.spare_buffers};   // subject, reply, headers and body
+  absl::flat_hash_set<std::pair<uint64_t, unsigned>> paused_;  // connections and their shards
+  bool expects_files_ = false;
+  std::function<void(bool)> on_closed_;
+  bool closed_ = false;
+  Timer retry_timer_ = Timer::Bind<&Context::WantWork>(static_cast<Context*>(this));
+};
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,159 @@
+#include "jetstream/stream_catalog.h"
+
+#include <algorithm>
+
+#include "subject/subject.h"
+
+namespace martlet::jetstream {
+namespace {
+
+int64_t ReservedBy(const StreamConfig* config) {
+  return config == nullptr ? 0 : std::max<int64_t>(config->max_bytes, 0);
+}
+
+}  // namespace
+
+void StreamCatalog::Add(Totals::Number Totals::*total, int64_t change) {
+  if (change == 0) return;
+  totals_.*total += change;
+  server_.*total += change;
+}
+
+StreamCatalog::Listed StreamCatalog::Find(std::string_view name) const {
+  const std::lock_guard lock(mutex_);
+  const auto found = entries_.find(name);
+  return found == entries_.end() ? Listed() : found->second.listed;
+}
+
+std::vector<std::string> StreamCatalog::Names(std::string_view filter) const {
+  const std::lock_guard lock(mutex_);
+  std::vector<std::string> names;
+  if (filter.empty()) {
+    for (const auto& [name, entry] : entries_) {
+      if (entry.listed.config != nullptr) names.push_back(name);
+    }
+    return names;
+  }
+  by_subject_.ForEachOverlapping(filter, [&](const StreamConfig* config) {
+    if (entries_.at(config->name).listed.config.get() == config) names.push_back(config->name);
+    return true;
+  });
+  std::sort(names.begin(), names.end());
+  names.erase(std::unique(names.begin(), names.end()), names.end());
+  return names;
+}
+
+std::vector<std::string> StreamCatalog::NamesSourcing(std::string_view origin) const {
+  const std::lock_guard lock(mutex_);
+  std::vector<std::string> names;
+  for (const auto& [name, entry] : entries_) {
+    if (entry.listed.config == nullptr) continue;
+    const std::vector<StreamSource>& sources = entry.listed.config->sources;
+    if (std::any_of(sources.begin(), sources.end(),
+                    [&](const StreamSource& source) { return source.name == origin; })) {
+      names.push_back(name);
+    }
+  }
+  return names;
+}
+
+ApiError StreamCatalog::CheckRoom(const StreamConfig& config, const Limits& limits) const {
+  const std::lock_guard lock(mutex_);
+  return CheckRoomLocked(config, limits);
+}
+
+// A stream without a limit reserves nothing, but needs a free byte.
+ApiError StreamCatalog::CheckRoomLocked(const StreamConfig& config, const Limits& limits) const {
+  const auto found = entries_.find(config.name);
+  const StreamConfig* const before =
+      found == entries_.end() ? nullptr : found->second.listed.config.get();
+  const AccountLimits& own = limits.account;
+  if (before == nullptr && own.max_streams > 0 &&
+      static_cast<int64_t>(entries_.size() + offline_.Of(account_).size()) >= own.max_streams) {
+    return {10027, "maximum number of streams reached"};
+  }
+  if (own.max_consumers > 0 && config.max_consumers > own.max_consumers) {
+    return {10026, "maximum consumers limit reached"};
+  }
+  const int64_t wanted =
+      std::max<int64_t>(ReservedBy(&config) - ReservedBy(before), before == nullptr ? 1 : 0);
+  if (wanted == 0) return {};  // a stream may shrink, also after a limit was lowered
+  const bool memory = config.storage == Storage::kMemory;
+  const auto reserved = memory ? &Totals::reserved_memory : &Totals::reserved_store;
+  const int64_t own_max = memory ? own.max_memory_bytes : own.max_store_bytes;
+  const int64_t all_max = memory ? limits.server.max_memory_bytes : limits.server.max_store_bytes;
+  if ((own_max < 0 || wanted <= own_max - totals_.*reserved) &&
+      wanted <= all_max - server_.*reserved) {
+    return {};
+  }
+  return memory ? ApiError{10028, "insufficient memory resources available", 500}
+                : ApiError{10047, "insufficient storage resources available", 500};
+}
+
+bool StreamCatalog::Overlaps(const StreamConfig& config) const {
+  const auto is_own = [&](const StreamConfig* other) { return other->name == config.name; };
+  const std::vector<OfflineStream> offline = offline_.Of(account_);
+  for (const std::string& subject : config.subjects) {
+    if (!by_subject_.ForEachOverlapping(subject, is_own)) return true;
+    for (const OfflineStream& other : offline) {
+      for (const std::string& taken : other.subjects) {
+        if (subject::Overlap(subject, taken)) return true;
+      }
+    }
+  }
+  return false;
+}
+
+template <class Edit>
+void StreamCatalog::Change(const std::string& name, Edit edit) {
+  Entry& entry = entries_[name];
+  const bool was_listed = entry.listed.config != nullptr;
+  Count(entry, -1);
+  edit(entry);
+  Count(entry, 1);
+  Add(&Totals::streams, int64_t{entry.listed.config != nullptr} - int64_t{was_listed});
+  if (entry.listed.config == nullptr && entry.claimed == nullptr) entries_.erase(name);
+}
+
+// Enters the subjects and the reservation of a stream, or withdraws them.
+void StreamCatalog::Count(const Entry& entry, int64_t sign) {
+  int64_t bytes = 0;
+  bool memory = false;
+  for (const StreamConfig* const config : {entry.listed.config.get(), entry.claimed.get()}) {
+    if (config == nullptr) continue;
+    bytes = std::max(bytes, ReservedBy(config));
+    memory = config->storage == Storage::kMemory;
+    for (const std::string& subject : config->subjects) {
+      sign > 0 ? by_subject_.Add(subject, config) : by_subject_.Remove(subject, config);
+    }
+  }
+  Add(memory ? &Totals::reserved_memory : &Totals::reserved_store, sign * bytes);
+}
+
+ApiError StreamCatalog::Claim(const StreamConfig& config, const Limits& limits) {
+  const std::lock_guard lock(mutex_);
+  if (ApiError error = CheckRoomLocked(config, limits)) return error;
+  if (Overlaps(config)) return {10065, "subjects overlap with an existing stream"};
+  Change(config.name,
+         [&](Entry& entry) { entry.claimed = std::make_shared<StreamConfig>(config); });
+  return {};
+}
+
+void StreamCatalog::DropClaim(const std::string& name) {
+  const std::lock_guard lock(mutex_);
+  Change(name, [](Entry& entry) { entry.claimed = nullptr; });
+}
+
+void StreamCatalog::List(const StreamConfig& config, int64_t created_ns) {
+  const std::lock_guard lock(mutex_);
+  Change(config.name, [&](Entry& entry) {
+    entry = {{std::make_shared<StreamConfig>(config), created_ns}, nullptr};
+  });
+}
+
+void StreamCatalog::Unlist(const std::string& name) {
+  const std::lock_guard lock(mutex_);
+  Change(name, [](Entry& entry) { entry = {}; });
+}
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,82 @@
+// The names, subjects and reservations of an account's streams, on all shards.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "jetstream/api_error.h"
+#include "jetstream/settings.h"
+#include "jetstream/stream/offline_streams.h"
+#include "jetstream/stream/stream_config.h"
+#include "jetstream/totals.h"
+#include "subject/filter_tree.h"
+
+namespace martlet::jetstream {
+
+/// A new configuration is claimed before it is written, and listed when it is stored. So two
+/// streams that wait for the disk cannot take the same subjects or room, and others see only what
+/// lasts.
+///
+/// Ownership: the directory's.
+/// Thread:    any; but only the turn of a stream changes its entry.
+class StreamCatalog {
+ public:
+  struct Listed {
+    std::shared_ptr<const StreamConfig> config;  // null: there is no such stream
+    int64_t created_ns = 0;
+  };
+  struct Limits {
+    const AccountLimits& account;
+    const JetStreamOptions& server;
+  };
+
+  StreamCatalog(std::string account, std::mutex& mutex, Totals& server,
+                const OfflineStreams& offline)
+      : account_(std::move(account)), mutex_(mutex), server_(server), offline_(offline) {}
+
+  const Totals& totals() const { return totals_; }
+  /// Changes a total of the account and of the server.
+  void Add(Totals::Number Totals::*total, int64_t change);
+
+  Listed Find(std::string_view name) const;
+  /// Of the streams that have a subject of this filter, in order; of all, if it is empty.
+  std::vector<std::string> Names(std::string_view filter) const;
+  /// Of the streams that have this one among their sources.
+  std::vector<std::string> NamesSourcing(std::string_view origin) const;
+
+  /// Whether the limits allow this configuration, in the place of the listed one if there is one.
+  ApiError CheckRoom(const StreamConfig& config, const Limits& limits) const;
+  /// The same, and whether its subjects are free. If so, it holds both until List() or DropClaim().
+  ApiError Claim(const StreamConfig& config, const Limits& limits);
+  void DropClaim(const std::string& name);
+  void List(const StreamConfig& config, int64_t created_ns);
+  void Unlist(const std::string& name);
+
+ private:
+  struct Entry {
+    Listed listed;
+    std::shared_ptr<const StreamConfig> claimed;
+  };
+
+  ApiError CheckRoomLocked(const StreamConfig& config, const Limits& limits) const;
+  bool Overlaps(const StreamConfig& config) const;
+  template <class Edit>
+  void Change(const std::string& name, Edit edit);
+  void Count(const Entry& entry, int64_t sign);
+
+  const std::string account_;
+  std::mutex& mutex_;
+  Totals& server_;
+  const OfflineStreams& offline_;
+  Totals totals_;
+  std::map<std::string, Entry, std::less<>> entries_;
+  subject::FilterTree<const StreamConfig*> by_subject_;
+};
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,37 @@
+// The sums over the streams of an account or of the server.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+
+namespace martlet::jetstream {
+
+/// Bytes that streams take, and that they have reserved with max_bytes.
+struct Usage {
+  int64_t memory = 0;
+  int64_t store = 0;
+  int64_t reserved_memory = 0;
+  int64_t reserved_store = 0;
+};
+
+/// A stream adds its messages and bytes once in a turn, before it answers. So streams of different
+/// shards can together pass a limit by what each takes in one turn.
+///
+/// Thread: any.
+struct Totals {
+  using Number = std::atomic<int64_t>;
+
+  Usage usage() const { return {memory, store, reserved_memory, reserved_store}; }
+
+  Number memory{0};
+  Number store{0};
+  Number reserved_memory{0};
+  Number reserved_store{0};
+  Number streams{0};
+  Number consumers{0};
+  Number messages{0};
+  Number requests{0};  // to the API
+  Number errors{0};
+};
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,56 @@
+// The system calls of the store as requests and completions.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string_view>
+
+#include "base/linked_list.h"
+#include "base/log.h"
+#include "base/timer_wheel.h"
+#include "io/helper_threads.h"
+#include "io/loop.h"
+#include "store/file_io.h"
+
+namespace martlet::shard {
+
+/// Suspends the calling fiber until its request is complete, and the shard goes on. Reads, writes
+/// and syncs go to the shard's ring; all else, and everything with epoll, to helper threads. What
+/// the page cache has is read at once. Outside of a fiber, as during the start, calls block.
+///
+/// Thread:   its shard's.
+/// Lifetime: no request may be under way when it ends.
+/// Bound:    one request for each fiber.
+class DiskRequests final : public store::FileIo {
+ public:
+  DiskRequests(io::Loop& loop, base::TimerWheel& timers, base::Log& log)
+      : loop_(loop), timers_(timers), log_(log), helpers_(loop.waker()) {}
+
+  /// Once in each turn.
+  void RunCompletions() { helpers_.RunCompletions(); }
+  /// Whether the disk has left a request unanswered for two seconds.
+  bool is_hung();
+
+  int64_t Read(int fd, uint64_t offset, std::span<char> into) override;
+  int64_t Write(int fd, uint64_t offset, std::string_view bytes, bool durable) override;
+  int64_t SyncData(int fd) override;
+  int64_t Call(absl::FunctionRef<int64_t()> calls) override { return Perform(nullptr, calls); }
+
+ private:
+  class Request;
+
+  /// `calls` does the same as `request`, if there is one.
+  int64_t Perform(const io::FileRequest* request, absl::FunctionRef<int64_t()> calls);
+  uint64_t LongestWaitMs();
+  void OnTimer();
+
+  io::Loop& loop_;
+  base::TimerWheel& timers_;
+  base::Log& log_;
+  io::HelperThreads helpers_;
+  base::LinkedList requests_;  // the oldest first
+  bool warned_ = false;
+  base::Timer timer_ = base::Timer::Bind<&DiskRequests::OnTimer>(this);
+};
+
+}  // namespace martlet::shard

@@ -1,0 +1,103 @@
+#include "shard/open_store.h"
+
+#include <filesystem>
+#include <optional>
+
+#include "base/memory_limit.h"
+#include "jetstream/stream/stream_files.h"
+#include "store/checkpoint.h"
+#include "store/foreign_files.h"
+#include "store/journal.h"
+
+namespace martlet::shard {
+namespace {
+
+// What cannot be read is not counted, which errs towards a lower limit.
+uint64_t BytesBelow(const std::filesystem::path& directory) {
+  namespace fs = std::filesystem;
+  uint64_t bytes = 0;
+  std::error_code error;
+  for (fs::recursive_directory_iterator at(directory, fs::directory_options::skip_permission_denied,
+                                           error);
+       !error && at != fs::recursive_directory_iterator(); at.increment(error)) {
+    std::error_code no_file;
+    const uint64_t size = at->file_size(no_file);
+    if (!no_file) bytes += size;
+  }
+  return bytes;
+}
+
+}  // namespace
+
+JetStreamOptions Complete(JetStreamOptions options) {
+  std::error_code error;
+  if (options.store_dir.empty()) {
+    options.store_dir = std::filesystem::temp_directory_path(error) / "nats";
+  }
+  if (options.max_memory_bytes < 0) {
+    options.max_memory_bytes = static_cast<int64_t>(base::MemoryLimit() / 4 * 3);
+  }
+  if (options.max_store_bytes < 0) {
+    std::filesystem::path there = options.store_dir;  // it may have to be made
+    while (!std::filesystem::exists(there, error) && there.has_relative_path()) {
+      there = there.parent_path();
+    }
+    const std::filesystem::space_info space =
+        std::filesystem::space(there.empty() ? "." : there, error);
+    // As in the reference, a file system that does not tell its size counts as a large one.
+    constexpr uint64_t kUnknownBytes = uint64_t{1} << 40U;
+    options.max_store_bytes = static_cast<int64_t>(
+        error ? kUnknownBytes
+              : (space.available + BytesBelow(options.store_dir + "/martlet")) / 4 * 3);
+  }
+  return options;
+}
+
+absl::StatusOr<std::unique_ptr<store::FileDisk>> OpenStore(const std::string& store_dir,
+                                                           base::Log& log) {
+  absl::StatusOr<std::unique_ptr<store::FileDisk>> disk = store::FileDisk::Open(store_dir);
+  if (!disk.ok()) return disk;
+  if (store::IsOnlyForeignMounted(store_dir)) {
+    log.Write(base::LogLevel::kWarning, "Streams are stored in " + store_dir +
+                                            "/martlet, outside the volume at " +
+                                            store::ForeignDirectory(store_dir) + ": mount it at " +
+                                            store_dir + ", or a container will lose them");
+  }
+  std::optional<store::ReplayReport> report = store::Journal::Recover(**disk);
+  if (!report) report = store::Journal::Recover(**disk);  // a full disk has the reserve now
+  if (!report) {
+    return absl::UnavailableError("cannot replay the journal in " + store_dir +
+                                  "/martlet: " + (*disk)->error());
+  }
+  if (report->batches > 0) {
+    log.Write(base::LogLevel::kInfo, "JetStream was not shut down; replayed " +
+                                         std::to_string(report->batches) +
+                                         " batches of its journal");
+  }
+  if (report->damaged_batches > 0) {
+    log.Write(base::LogLevel::kError, "JetStream found " + std::to_string(report->damaged_batches) +
+                                          " damaged batches in its journal: check the disk");
+  }
+  return disk;
+}
+
+absl::StatusOr<cluster::StreamsAtStart> ReadStreamsAtStart(store::Disk& disk,
+                                                           const std::string& store_dir) {
+  const auto failed = [&] {
+    return absl::UnavailableError("cannot read " + store_dir + "/martlet: " + disk.error());
+  };
+  jetstream::StreamFiles::RemoveRemains(disk);
+  const auto ids = jetstream::StreamFiles::ListIds(disk);
+  if (!ids) return failed();
+  cluster::StreamsAtStart found = {
+      .enabled = true,
+      .some = !ids->empty(),
+      .elsewhere = {},
+      .record = store_dir + "/martlet/" + kElsewhere + ".*",
+  };
+  store::Checkpoint elsewhere(disk, kElsewhere);
+  if (!elsewhere.Load(found.elsewhere) && elsewhere.refused()) return failed();
+  return found;
+}
+
+}  // namespace martlet::shard

@@ -1,0 +1,32 @@
+// Opens JetStream's directory before the shards start.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include <absl/status/statusor.h>
+
+#include "base/log.h"
+#include "cluster/events.h"
+#include "martlet/options.h"
+#include "store/file_disk.h"
+
+namespace martlet::shard {
+
+/// The checkpoint with the name of the server that has the streams of the cluster.
+inline constexpr const char* kElsewhere = "elsewhere";
+
+/// Fills in the defaults: three quarters of the available space as limits, and `nats` among the
+/// temporary files as the directory. The store's own files count as available, or the limit would
+/// fall with each restart.
+JetStreamOptions Complete(JetStreamOptions options);
+
+/// Opens the directory and replays the journal that a crash has left.
+absl::StatusOr<std::unique_ptr<store::FileDisk>> OpenStore(const std::string& store_dir,
+                                                           base::Log& log);
+
+/// Reads from the directory whether this server or another one in the cluster has streams.
+absl::StatusOr<cluster::StreamsAtStart> ReadStreamsAtStart(store::Disk& disk,
+                                                           const std::string& store_dir);
+
+}  // namespace martlet::shard

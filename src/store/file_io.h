@@ -1,0 +1,33 @@
+// How the store's system calls reach the kernel.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string_view>
+
+#include <absl/functional/function_ref.h>
+
+namespace martlet::store {
+
+/// Makes each call at once, blocking the thread. A shard derives from it, to send the call off as a
+/// request and suspend only the calling fiber.
+///
+/// Errors: results and errno are those of the system calls.
+class FileIo {
+ public:
+  virtual ~FileIo() = default;
+
+  virtual int64_t Read(int fd, uint64_t offset, std::span<char> into);
+  /// With `durable`, as with RWF_DSYNC.
+  virtual int64_t Write(int fd, uint64_t offset, std::string_view bytes, bool durable);
+  /// fdatasync(2).
+  virtual int64_t SyncData(int fd);
+  /// Any other calls that may wait. They may run on another thread, so `calls` must touch only
+  /// what no other fiber does.
+  virtual int64_t Call(absl::FunctionRef<int64_t()> calls) { return calls(); }
+
+  /// One for any thread.
+  static FileIo& Blocking();
+};
+
+}  // namespace martlet::store
