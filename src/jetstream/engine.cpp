@@ -64,6 +64,8 @@ Engine::Engine(Host& host, base::TimerWheel& timers, store::Disk* disk, uint64_t
 
 // Tasks end before the accounts, and those before the strands.
 Engine::~Engine() {
+  context_.closes = true;
+  context_.surveys.WakeAll();
   strands_.FinishTurns();
   strands_.ForEach([](Strand& strand) { strand.tasks.clear(); });
 }
@@ -144,7 +146,7 @@ Strand* Engine::RouteRequest(const Incoming& message) {
 
 bool Engine::Take(uint64_t subscription, const Incoming& message, const Sender& sender) {
   const auto receiver = context_.receivers.find(subscription);
-  if (context_.sends_to_clients_only || closes_ || receiver == context_.receivers.end())
+  if (context_.sends_to_clients_only || context_.closes || receiver == context_.receivers.end())
     return true;
   Context* const context = receiver->second.context;
   Strand* const strand = context != nullptr ? static_cast<Strand*>(context) : RouteRequest(message);
@@ -179,7 +181,7 @@ void Engine::OnInterestChanged() {
 void Engine::Work() {
   context_.BeginTurn();
   for (const Directory::Call& call : context_.directory.TakeCalls(context_.shard)) {
-    if (!closes_) call(context_);
+    if (!context_.closes) call(context_);
   }
   strands_.Run();
   context_.cache.Trim();
@@ -187,7 +189,7 @@ void Engine::Work() {
 }
 
 void Engine::MakeReport(ReportRequest request, std::function<void(Report)> done) {
-  if (closes_) return done({});
+  if (context_.closes) return done({});
   std::vector<const Account*> accounts;
   for (const auto& [name, api] : accounts_) {
     if (api->account().enabled()) accounts.push_back(&api->account());
@@ -213,9 +215,8 @@ void Engine::Stop() {
 }
 
 void Engine::Close() {
-  if (std::exchange(closes_, true)) return;
-  keeper_.Stop();
-  loader_.Stop();
+  if (std::exchange(context_.closes, true)) return;
+  context_.surveys.WakeAll();
   const auto on_closed = [this](bool cleanly) {
     closed_cleanly_ &= cleanly;
     if (--unclosed_ > 0) return;

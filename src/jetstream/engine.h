@@ -101,7 +101,6 @@ class Engine {
   StreamLoader loader_{context_};
   size_t unsettled_ = 0;  // streams that have not followed SetAccounts() or Stop() yet
   size_t unclosed_ = 0;
-  bool closes_ = false;
   bool closed_cleanly_ = true;
   bool closed_ = false;
 };

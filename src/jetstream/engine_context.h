@@ -68,7 +68,8 @@ struct EngineContext {
   // By their deliver subjects.
   absl::node_hash_map<AccountId, subject::FilterTree<Consumer*>> push_consumers;
   WorkList<Context> runnable;
-  base::FiberQueue surveys;  // that wait for a stream to read its first message
+  base::FiberQueue surveys;  // that wait for a stream or another shard
+  bool closes = false;       // the engine takes no more work
   MessageBuffers spare_buffers;
   bool has_changes_format = false;     // the store is known to have format 2
   bool sends_to_clients_only = false;  // streams must ignore the message that is being published

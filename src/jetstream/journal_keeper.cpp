@@ -9,7 +9,7 @@ namespace martlet::jetstream {
 
 void JournalKeeper::SealSoon() {
   constexpr uint64_t kSealMs = 10;
-  if (stopped_ || !engine_.disk_failure.empty() || engine_.journal->sealed()) return;
+  if (engine_.closes || !engine_.disk_failure.empty() || engine_.journal->sealed()) return;
   engine_.timers.Arm(timer_, kSealMs);
 }
 
@@ -32,7 +32,7 @@ void JournalKeeper::NoteFailure() {
     const int number = engine_.disk->error_number();
     engine_.directory.set_disk_error(engine_.shard, number == 0 ? EIO : number);
   }
-  if (!timer_.armed() && !stopped_) engine_.timers.Arm(timer_, kRetryMs);
+  if (!timer_.armed() && !engine_.closes) engine_.timers.Arm(timer_, kRetryMs);
 }
 
 void JournalKeeper::NoteRecovery(WorkList<Committer>::Entry& of) {
@@ -41,13 +41,13 @@ void JournalKeeper::NoteRecovery(WorkList<Committer>::Entry& of) {
 }
 
 void JournalKeeper::OnTimer() {
-  if (stopped_ || std::exchange(seal_is_posted_, true)) return;
+  if (engine_.closes || std::exchange(seal_is_posted_, true)) return;
   engine_.strands->Of({}, kJournalStrand).Post([this](Strand&) { Seal(); });
 }
 
 void JournalKeeper::Seal() {
   seal_is_posted_ = false;
-  if (stopped_) return;
+  if (engine_.closes) return;
   if (!failed_.empty()) return engine_.timers.Arm(timer_, kRetryMs);
   if (engine_.disk_failure.empty() && engine_.journal->sealed()) return;
   if (!engine_.journal->Seal()) return NoteFailure();

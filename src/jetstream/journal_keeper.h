@@ -28,11 +28,6 @@ class JournalKeeper {
   void NoteRecovery(WorkList<Committer>::Entry& of);
   /// On a fiber. Syncs all files and removes the journal. False: that or a commit has failed.
   bool Close();
-  /// The engine ends: nothing more is written.
-  void Stop() {
-    stopped_ = true;
-    timer_.Disarm();
-  }
 
  private:
   void NoteFailure();
@@ -42,7 +37,6 @@ class JournalKeeper {
   EngineContext& engine_;
   WorkList<Committer> failed_;
   bool seal_is_posted_ = false;
-  bool stopped_ = false;
   base::Timer timer_ = base::Timer::Bind<&JournalKeeper::OnTimer>(this);
 };
 

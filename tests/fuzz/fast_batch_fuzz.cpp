@@ -5,6 +5,7 @@
 //
 // Held to be true, whatever comes: open batches stay within their limit and all time out; a window
 // is never empty; a final ack names a stored message; pings and end markers store nothing.
+#include <atomic>
 #include <cstdint>
 #include <sstream>
 #include <string>
@@ -20,7 +21,7 @@ namespace {
 void Run(const std::string& input) {
   JetStreamOptions options;
   options.max_batches_per_stream = 3;
-  size_t open = 0;
+  std::atomic<size_t> open = 0;
   FastBatches batches(options, open);
   uint64_t now_ms = 0;
   uint64_t stored = 0;

@@ -1,8 +1,9 @@
 #include "jetstream/api/survey.h"
 
-#include <algorithm>
 #include <memory>
 #include <utility>
+
+#include <absl/functional/function_ref.h>
 
 #include "jetstream/account.h"
 #include "jetstream/strands.h"
@@ -12,21 +13,12 @@ namespace {
 
 using Texts = std::vector<std::optional<std::string>>;
 
-// Suspends the fiber in `queue` until `is_done()` or the timeout.
-class TimedWait {
- public:
-  explicit TimedWait(base::FiberQueue& queue) : queue_(queue) {}
-
-  template <class IsDone>
-  void Until(base::TimerWheel& timers, uint64_t timeout_ms, IsDone is_done) {
-    timers.Arm(timer_, timeout_ms);
-    while (timer_.armed() && !is_done()) queue_.Wait();
-  }
-
- private:
-  base::FiberQueue& queue_;
-  base::Timer timer_ = base::Timer::Bind<&base::FiberQueue::WakeAll>(&queue_);
-};
+// Suspends the fiber until `is_done()`, the timeout, or the end of the engine.
+void Await(EngineContext& engine, uint64_t timeout_ms, absl::FunctionRef<bool()> is_done) {
+  base::Timer timer = base::Timer::Bind<&base::FiberQueue::WakeAll>(&engine.surveys);
+  engine.timers.Arm(timer, timeout_ms);
+  while (timer.armed() && !engine.closes && !is_done()) engine.surveys.Wait();
+}
 
 // Streams are looked up again after each wait, because they may go meanwhile.
 Texts DescribeOwn(EngineContext& engine, const std::string& account,
@@ -43,7 +35,7 @@ Texts DescribeOwn(EngineContext& engine, const std::string& account,
     stream->context().WantWork();
     awaited.push_back(name);
   }
-  TimedWait(engine.surveys).Until(engine.timers, kFirstTimeTimeoutMs, [&] {
+  Await(engine, kFirstTimeTimeoutMs, [&] {
     for (; !awaited.empty(); awaited.pop_back()) {
       const Stream* const stream = owner->Find(awaited.back());
       if (stream != nullptr && stream->context().wants_first_time) return false;
@@ -65,7 +57,6 @@ Texts DescribeOwn(EngineContext& engine, const std::string& account,
 struct Replies {
   std::vector<std::optional<Texts>> by_shard;
   size_t awaited = 0;
-  base::FiberQueue asker;
 };
 
 }  // namespace
@@ -87,10 +78,10 @@ Texts Survey(Context& asker, const std::string& account, const std::vector<std::
     const auto answer = [=, from = engine.shard, own = names_by_shard[shard]](Strand& strand) {
       strand.engine.Post(
           from, [replies, shard, texts = DescribeOwn(strand.engine, account, own, describe)](
-                    EngineContext&) mutable {
+                    EngineContext& own_engine) mutable {
             replies->by_shard[shard] = std::move(texts);
             --replies->awaited;
-            replies->asker.WakeAll();
+            own_engine.surveys.WakeAll();
           });
     };
     engine.Post(shard, [answer](EngineContext& other) {
@@ -99,7 +90,7 @@ Texts Survey(Context& asker, const std::string& account, const std::vector<std::
   }
   replies->by_shard[engine.shard] =
       DescribeOwn(engine, account, names_by_shard[engine.shard], describe);
-  TimedWait(replies->asker).Until(engine.timers, kTimeoutMs, [&] { return replies->awaited == 0; });
+  Await(engine, kTimeoutMs, [&] { return replies->awaited == 0; });
   Texts texts;
   std::vector<size_t> next(directory.shards());
   for (const std::string& name : names) {

@@ -31,7 +31,7 @@ void StreamLoader::AddClosed(const std::string& account, Closed stream) {
 }
 
 void StreamLoader::LoadClosed(const std::string& account) {
-  const auto closed = stopped_ ? decltype(closed_)::node_type() : closed_.extract(account);
+  const auto closed = engine_.closes ? decltype(closed_)::node_type() : closed_.extract(account);
   if (!closed) return;
   for (const Closed& stream : closed.mapped()) {
     ++loading_;
@@ -126,7 +126,7 @@ std::optional<OfflineStream> StreamLoader::TryOne(const std::string& id, Context
 
 void StreamLoader::Retry() {
   constexpr uint64_t kRetryMaxMs = 30'000;
-  if (stopped_) return;
+  if (engine_.closes) return;
   retry_ms_ = std::min(2 * retry_ms_, kRetryMaxMs);
   for (OfflineStream& stream : std::exchange(to_retry_, {})) {
     Strand& strand = stream.name.empty() ? engine_.strands->Of({}, kLoaderStrand)
@@ -141,7 +141,7 @@ void StreamLoader::RetryOne(const OfflineStream& stream, Context& turn) {
   constexpr int64_t kPauseFactor = 100;
   constexpr int64_t kPauseMaxMs = 3'600'000;
   const OfflineStreams& offline = engine_.directory.offline();
-  if (stopped_ || !offline.Has(stream.id)) return;  // it may have been deleted
+  if (engine_.closes || !offline.Has(stream.id)) return;  // it may have been deleted
   const int64_t began = engine_.ReadClock();
   Load(stream.id, &turn, stream.reason);
   if (offline.size() == 0) retry_ms_ = kFirstRetryMs;

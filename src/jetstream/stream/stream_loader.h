@@ -35,8 +35,6 @@ class StreamLoader {
   void LoadClosed(const std::string& account);
   /// Whether streams of LoadClosed() are still on their way.
   bool is_loading() const { return loading_ > 0; }
-  /// The engine ends: nothing more is loaded.
-  void Stop() { stopped_ = true; }
 
  private:
   static constexpr uint64_t kFirstRetryMs = 1000;
@@ -56,7 +54,6 @@ class StreamLoader {
   std::map<std::string, std::vector<Closed>> closed_;  // by account
   std::vector<OfflineStream> to_retry_;
   size_t loading_ = 0;
-  bool stopped_ = false;
   uint64_t retry_ms_ = kFirstRetryMs;
   base::Timer retry_timer_ = base::Timer::Bind<&StreamLoader::Retry>(this);
 };

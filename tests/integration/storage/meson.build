@@ -10,3 +10,9 @@ if sanitizer == 'none'
     env: {'MARTLET_FILE_FAULTS': file_faults.full_path()}, depends: file_faults,
     suite: 'integration', priority: 1, timeout: 600)
 endif
+
+if is_variable('forgetful_disk')
+  test('hung-disk', python3, args: pytest + [files('test_hung_disk.py')],
+    env: {'MARTLET_FORGETFUL_DISK': forgetful_disk.full_path()}, depends: forgetful_disk,
+    suite: 'integration', timeout: 300)
+endif

@@ -26,13 +26,15 @@ uint64_t FromEnvironment(const char* name, uint64_t otherwise) {
 
 // Clients of a stream L with a consumer and of a bucket K. They remember what they were told. Files
 // are tiny, so that a few turns switch the journal and compact blocks.
-class Witnesses {
+class Clients {
  public:
-  explicit Witnesses(uint64_t seed)
+  explicit Clients(uint64_t seed, unsigned shards = 1)
       : disk(seed),
         random(seed * 31),
-        world(&disk, {.block_bytes = size_t{2048} << seed % 3,
-                      .journal_file_bytes = 4 * store::kPageBytes}) {
+        world(&disk, {.options = {.shards = shards},
+                      .block_bytes = size_t{2048} << seed % 3,
+                      .journal_file_bytes = 4 * store::kPageBytes}),
+        slow_(shards > 1) {
     world.Ask("$JS.API.STREAM.CREATE.L", R"({"name":"L","allow_direct":true})");
     world.Ask("$JS.API.STREAM.CREATE.K",
               R"({"name":"K","subjects":["K.*"],"max_msgs_per_subject":1})");
@@ -42,7 +44,8 @@ class Witnesses {
 
   void Turn() {
     for (uint32_t i = 1 + random.Below(5); i > 0; --i) Act();
-    world.Work();
+    // New input may find turns that wait for the disk.
+    slow_&& random.Below(2) == 0 ? world.Turn() : world.Work();
     if (random.Below(4) == 0) world.Pass(random.Below(1500) * kMillisecondNs);
     for (const World::Sent& sent : std::exchange(world.sent, {})) Hear(sent);
   }
@@ -132,6 +135,7 @@ class Witnesses {
     ASSERT_EQ(told_.emplace(sequence, body).first->second, body) << "J3: " << sequence;
   }
 
+  const bool slow_;
   uint64_t published_ = 0;
   std::map<char, uint64_t> last_;
   std::map<uint64_t, std::string> told_;       // acknowledged or delivered
@@ -141,20 +145,21 @@ class Witnesses {
   std::set<uint64_t> acknowledged_, confirmed_;
 };
 
-TEST(Promises, HoldOverRandomCrashes) {
+// With several shards, each start has another number of them, and the disk takes its time.
+void CrashRandomly(unsigned shards, uint64_t crashes) {
   constexpr uint64_t kCrashesOfSeed = 10;
   // Seed 4956 found a turn that an error had left half written.
   const uint64_t first = FromEnvironment("MARTLET_SEED", 4940);
-  const uint64_t seeds =
-      FromEnvironment("MARTLET_CRASHES", kSanitized ? 300 : 10'000) / kCrashesOfSeed;
+  const uint64_t seeds = FromEnvironment("MARTLET_CRASHES", crashes) / kCrashesOfSeed;
   for (uint64_t seed = first; seed < first + seeds; ++seed) {
-    Witnesses all(seed);
+    Clients all(seed, shards);
     for (uint64_t crash = 0; crash < kCrashesOfSeed; ++crash) {
       const bool has_error = all.random.Below(4) == 0;
       if (has_error) all.disk.FailOnceAfter(all.random.Below(50));
       all.disk.FailAfter(all.random.Below(100));
       for (int turn = 0; turn < 12 && !all.disk.is_dead(); ++turn) all.Turn();
       if (all.random.Below(4) == 0) all.world.Stop();
+      all.world.Kill();
       has_error || all.random.Below(4) != 0 ? all.disk.Crash() : all.disk.Kill();
       all.disk.Heal();
       if (all.random.Below(4) == 0) {  // once more, during the recovery
@@ -163,13 +168,17 @@ TEST(Promises, HoldOverRandomCrashes) {
         all.disk.Crash();
         all.disk.Heal();
       }
+      if (shards > 1) all.world.set_shards(2 + all.random.Below(shards - 1));
       all.world.Start();
       all.Check();
-      ASSERT_FALSE(HasFailure()) << "seed " << seed << ", crash " << crash
-                                 << (has_error ? ", after an error" : "");
+      ASSERT_FALSE(testing::Test::HasFailure())
+          << "seed " << seed << ", crash " << crash << (has_error ? ", after an error" : "");
     }
   }
 }
+
+TEST(Promises, HoldOverRandomCrashes) { CrashRandomly(1, kSanitized ? 300 : 10'000); }
+TEST(Promises, HoldOverRandomCrashesOnSeveralShards) { CrashRandomly(4, kSanitized ? 200 : 5000); }
 
 // A short script is cut at each call, and the disk keeps each subset of what was not synced. Beyond
 // MARTLET_SECTORS of them the pattern repeats.
@@ -179,7 +188,7 @@ TEST(Promises, HoldAtEveryCallWithEverySubset) {
   for (int64_t calls = 0; was_cut; ++calls) {
     uint64_t unsynced = 0;
     for (uint64_t subset = 0; subset < uint64_t{1} << std::min(bits, unsynced); ++subset) {
-      Witnesses all(3);
+      Clients all(3);
       all.disk.FailAfter(calls);
       for (int turn = 0; turn < 10 && !all.disk.is_dead(); ++turn) all.Turn();
       was_cut = all.disk.is_dead();
@@ -200,7 +209,7 @@ TEST(Promises, DamageCostsOnlyItsRecordsAndIsReported) {
   const std::string body(200, 'x');
   for (uint64_t seed = 1; seed <= Rounds(600U); ++seed) {
     SCOPED_TRACE(seed);
-    Witnesses all(3 * seed + 1);
+    Clients all(3 * seed + 1);
     for (uint64_t i = 0; i < kMessages; ++i) all.world.Ask("L", body);
     all.world.Pass(kSecondNs);
     if (seed % 2 == 0) all.world.Stop();

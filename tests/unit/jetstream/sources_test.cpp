@@ -175,7 +175,7 @@ TEST(Sources, NothingIsLostOrCopiedTwiceByACrash) {
   for (uint64_t seed = 1; seed <= Rounds(300U); ++seed) {
     store::SimulatedDisk disk(seed);
     base::Random random(seed * 17);
-    World world(&disk);
+    World world(&disk, {.options = {.shards = seed % 2 == 0 ? 1U : 4U}});
     Create(world, "A", R"("subjects":["a"])");
     Create(world, "B", R"("subjects":["b"])");
     Create(world, "M", R"("mirror":{"name":"A"})");
@@ -212,9 +212,9 @@ TEST(Sources, NothingIsLostOrCopiedTwiceByACrash) {
         for (uint32_t i = random.Below(40); i > 0; --i) {
           world.Publish("a", "a" + std::to_string(++sent[0]) + std::string(random.Below(300), '.'));
         }
-        world.Turn();
-        world.Turn();
+        for (uint32_t turns = 2 + random.Below(8); turns > 0; --turns) world.Turn();
       }
+      world.Kill();
       disk.Crash();
       disk.Heal();
       world.Start();

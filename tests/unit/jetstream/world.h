@@ -48,6 +48,18 @@ class World {
       shard.engine->Load();
     }
   }
+  /// Turns that are under way run to their ends, but nobody hears of them.
+  void Kill() {
+    const size_t heard = sent.size();
+    const bool looped = std::exchange(loops_back, false);
+    for (Shard& shard : shards_) {
+      if (shard.disk) shard.disk->Hang(nullptr);
+      shard.engine.reset();
+    }
+    shards_.clear();
+    sent.resize(heard);
+    loops_back = looped;
+  }
   /// For the next start.
   void set_shards(unsigned shards) { sizes_.options.shards = shards; }
   /// A clean shutdown. Only Start() may follow.
@@ -198,19 +210,6 @@ class World {
     std::optional<store::DelayedDisk> disk;
     std::optional<Engine> engine;
   };
-
-  // Turns that are under way run to their ends, but nobody hears of them.
-  void Kill() {
-    const size_t heard = sent.size();
-    const bool looped = std::exchange(loops_back, false);
-    for (Shard& shard : shards_) {
-      if (shard.disk) shard.disk->Hang(nullptr);
-      shard.engine.reset();
-    }
-    shards_.clear();
-    sent.resize(heard);
-    loops_back = looped;
-  }
 
   store::Disk* const disk_;
   Settings sizes_;

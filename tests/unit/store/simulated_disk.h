@@ -136,7 +136,8 @@ class SimulatedDisk final : public Disk {
     ++syncs_;
     const std::string prefix = path + "/";
     for (auto& [file, name] : names_) {
-      if (file.starts_with(prefix)) name.synced = name.now;
+      if (path == "." ? file.find('/') == file.npos : file.starts_with(prefix))
+        name.synced = name.now;
     }
     return true;
   }
