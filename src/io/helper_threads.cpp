@@ -2,6 +2,7 @@
 
 #include <system_error>
 
+#include "base/cpus.h"
 #include "base/guest.h"
 #include "io/wake.h"
 
@@ -46,6 +47,7 @@ void HelperThreads::RunCompletions() {
 }
 
 void HelperThreads::Serve() {
+  base::NameThisThread("disk");
   for (;;) {
     std::unique_lock lock(mutex_);
     changed_.wait(lock, [&] { return stops_ || !waiting_.empty(); });

@@ -8,10 +8,16 @@
 namespace martlet::store {
 
 DescriptorReserve::DescriptorReserve(int directory, size_t size)
-    : directory_(directory), size_(size) {
-  placeholders_.reserve(size);
-  while (placeholders_.size() < size) {
-    base::UniqueFd fd(::fcntl(directory, F_DUPFD_CLOEXEC, 0));
+    : directory_(directory) {
+  Grow(size);
+}
+
+void DescriptorReserve::Grow(size_t more) {
+  const std::scoped_lock lock(mutex_);
+  size_ += more;
+  placeholders_.reserve(size_);
+  while (placeholders_.size() < size_) {
+    base::UniqueFd fd(::fcntl(directory_, F_DUPFD_CLOEXEC, 0));
     if (!fd) break;
     placeholders_.push_back(std::move(fd));
   }
@@ -42,9 +48,9 @@ void DescriptorReserve::Close(base::UniqueFd fd) {
   errno = error;
 }
 
-bool DescriptorReserve::IsLow() const {
+bool DescriptorReserve::IsLow(size_t opens) const {
   const std::scoped_lock lock(mutex_);
-  return placeholders_.size() < size_ / 2;
+  return placeholders_.size() < size_ / 2 + opens;
 }
 
 }  // namespace martlet::store

@@ -24,13 +24,14 @@ class DescriptorReserve {
   base::UniqueFd Open(const std::string& path, int flags);
   /// Closes the file, and keeps its descriptor if the reserve is not full. Preserves errno.
   void Close(base::UniqueFd fd);
-  /// Whether more than half of the reserve is used.
-  bool IsLow() const;
+  /// Whether more than half of the reserve is used, or would be if each of `opens` needed it.
+  bool IsLow(size_t opens = 0) const;
+  void Grow(size_t more);
 
  private:
   const int directory_;
-  const size_t size_;
   mutable std::mutex mutex_;
+  size_t size_ = 0;
   std::vector<base::UniqueFd> placeholders_;
 };
 

@@ -42,6 +42,7 @@ void FileCache::Acquire(Entry& entry) {
     return entry.fd_.get();
   });
   --changing_;
+  waiting_.WakeOne();
   if (!entry.fd_) return;
   entry.flags_ &= ~(O_CREAT | O_TRUNC);
   entry.position_ = open_.insert(open_.end(), &entry);
@@ -55,7 +56,11 @@ void FileCache::Release(Entry& entry) {
 void FileCache::MakeRoom() {
   for (;;) {
     const size_t taken = open_.size() + changing_;
-    if (taken == 0 || (taken < capacity_ && !reserve_.IsLow())) return;
+    if (taken == 0 || (taken < capacity_ && !reserve_.IsLow(changing_))) return;
+    if (taken < capacity_ && changing_ > 0) {
+      waiting_.Wait();  // to see whether those have needed the reserve
+      continue;
+    }
     const auto unused =
         std::find_if(open_.begin(), open_.end(), [](const Entry* one) { return !one->in_use_; });
     unused == open_.end() ? waiting_.Wait() : Evict(**unused);

@@ -223,6 +223,7 @@ FileDisk::~FileDisk() {
 
 std::unique_ptr<FileDisk> FileDisk::Share(unsigned shares, FileIo& io) const {
   std::unique_ptr<FileDisk> disk(new FileDisk(root_, shares));
+  if (shares > 1) root_->descriptors.Grow(4);
   disk->io_ = &io;
   disk->cache_.set_io(io);
   disk->serves_ = true;

@@ -24,7 +24,8 @@ namespace martlet::store {
 /// The real file system. Every call that may wait goes through a FileIo.
 ///
 /// Thread: one at a time, with any number of fibers; each has its own error().
-/// Bounds: an eighth of RLIMIT_NOFILE for open files, and a reserve of 4 to 16 descriptors.
+/// Bounds: an eighth of RLIMIT_NOFILE for open files, and a reserve of 4 to 16 descriptors, with
+///         4 more for each of several shares.
 class FileDisk final : public Disk {
  public:
   ~FileDisk() override;

@@ -16,14 +16,16 @@ NAMES = [f"S{i}" for i in range(2 * LIMIT)]
 def put_in_all(client, sequence, body):
     for name in NAMES:
         client.publish(name + ".a", body)
-    for name in NAMES:
-        assert json.loads(client.receive().body) == {"stream": name, "seq": sequence}
+    # Each stream answers when its own commit is done.
+    acks = [json.loads(client.receive().body) for _ in NAMES]
+    assert {ack.get("stream"): ack.get("seq", ack) for ack in acks} == dict.fromkeys(NAMES, sequence)
 
 
-@pytest.mark.parametrize(("io", "sync"), [("io_uring", "always"), ("epoll", "always"), ("io_uring", '"1s"')])
-def test_more_streams_than_descriptors(server, io, sync):
+@pytest.mark.parametrize(("io", "sync", "shards"), [
+    ("io_uring", "always", 1), ("epoll", "always", 1), ("io_uring", '"1s"', 1), ("io_uring", "always", 2)])
+def test_more_streams_than_descriptors(server, io, sync, shards):
     one = server("--shards", "1", "--io_backend", io, limits={resource.RLIMIT_NOFILE: LIMIT},
-                 config=f'jetstream {{ store_dir: "{{dir}}", sync_interval: {sync} }}')
+                 config=f'jetstream {{ store_dir: "{{dir}}", sync_interval: {sync}, shards: {shards} }}')
     with StoreClient(one.port) as client, contextlib.ExitStack() as others:
         for _ in range(LIMIT):
             others.enter_context(socket.create_connection(("127.0.0.1", one.port)))
