@@ -4,8 +4,10 @@
 #include <charconv>
 #include <utility>
 
+#include "store/cipher.h"
 #include "store/journal.h"
 #include "store/record.h"
+#include "store/store_format.h"
 
 namespace martlet::store {
 namespace {
@@ -52,14 +54,27 @@ bool BlockFiles::Load(uint64_t block, std::string& text, uint64_t offset, size_t
 }
 
 // Without it a start takes longer, that is all.
-void BlockFiles::SaveSummary(uint64_t block, std::string_view text) {
+void BlockFiles::SaveSummary(uint64_t block, std::string text) {
+  if (cipher() != nullptr) cipher()->Seal(SummaryPathOf(block), text);
   const std::unique_ptr<File> file = disk_.Open(SummaryPathOf(block), Disk::Mode::kNew);
   if (file != nullptr) (void)file->Write(0, text);
 }
 
 bool BlockFiles::LoadSummary(uint64_t block, std::string& text) {
   const std::unique_ptr<File> file = disk_.Open(SummaryPathOf(block), Disk::Mode::kExisting);
-  return file != nullptr && file->Read(0, UINT32_MAX, text);
+  if (file == nullptr || !file->Read(0, UINT32_MAX, text)) return false;
+  return cipher() == nullptr || cipher()->Open(SummaryPathOf(block), std::exchange(text, {}), text);
+}
+
+bool BlockFiles::RemoveSummaries() {
+  const auto names = disk_.ReadDirectory(directory_);
+  return names && std::all_of(names->begin(), names->end(), [&](const std::string& name) {
+           return !name.ends_with(kSummarySuffix) || disk_.Remove(directory_ + "/" + name);
+         });
+}
+
+bool BlockFiles::AllowFrames() {
+  return allows_frames_ = allows_frames_ || RaiseFormat(disk_, Format::kEncoded);
 }
 
 std::optional<uint64_t> BlockFiles::LoadReached() {
@@ -163,6 +178,11 @@ void BlockFiles::Close(uint64_t block) {
 bool BlockFiles::Remove(uint64_t block) {
   Close(block);
   return disk_.Remove(SummaryPathOf(block)) && disk_.Discard(PathOf(block));
+}
+
+bool BlockFiles::Erase(uint64_t block) {
+  Close(block);
+  return disk_.Remove(SummaryPathOf(block)) && disk_.Remove(PathOf(block));
 }
 
 void BlockFiles::CloseIdle() {

@@ -37,6 +37,10 @@ class BlockFiles {
 
   /// The seed of all checksums in the log.
   uint32_t seed() const { return seed_; }
+  /// Null if the store is not encrypted.
+  Cipher* cipher() const { return disk_.cipher(); }
+  /// Call it before a compressed block is written. False: the disk says why.
+  bool AllowFrames();
   /// Returns the first sequences of all blocks, in order. Removes unfinished files left by a crash.
   /// Nothing: an error.
   std::optional<std::vector<uint64_t>> List();
@@ -44,8 +48,10 @@ class BlockFiles {
   bool Load(uint64_t block, std::string& text, uint64_t offset = 0, size_t bytes = UINT32_MAX);
   /// The summary kept beside a block until the block is replaced or removed. It may be lost, or
   /// describe older contents.
-  void SaveSummary(uint64_t block, std::string_view text);
+  void SaveSummary(uint64_t block, std::string text);
   bool LoadSummary(uint64_t block, std::string& text);
+  /// Also those without a block.
+  bool RemoveSummaries();
 
   /// A sequence known to have been assigned, in case the last block is truncated or lost. It is
   /// written without a sync. 0: none is known. Nothing: an error.
@@ -64,6 +70,8 @@ class BlockFiles {
   /// Replaces the contents atomically and syncs them.
   bool Replace(uint64_t block, std::string_view text);
   bool Remove(uint64_t block);
+  /// The same, but no file has its bytes when this returns, which takes longer.
+  bool Erase(uint64_t block);
   /// So that removed blocks do not come back.
   bool SyncNames();
 
@@ -99,6 +107,7 @@ class BlockFiles {
   Journal* journal_ = nullptr;
   std::map<uint64_t, Open> open_;  // written to since the last Sync(), and the last one
   bool new_names_ = false;
+  bool allows_frames_ = false;
 
   std::map<uint64_t, std::unique_ptr<File>> readers_;  // kOpenMax at most
   std::function<void()> on_read_;

@@ -8,6 +8,7 @@ namespace martlet::store {
 namespace {
 
 // Little endian. Behind it: `begin`, the entries, the sizes of the subjects, and their texts.
+// For a block with frames, `saved_bytes` follows.
 struct SummaryHead {
   uint32_t checksum = 0;  // CRC-32C of all that follows it
   uint32_t entries = 0;
@@ -50,6 +51,7 @@ std::string BlockSummary::Write(uint32_t seed) const {
     Put(&bytes, 1, text);
   }
   for (const std::string_view subject : subjects) text += subject;
+  if (saved_bytes != 0) Put(&saved_bytes, 1, text);
   head.checksum = s2::ExtendCrc32c(seed, std::string_view(text).substr(sizeof head.checksum));
   std::memcpy(text.data(), &head.checksum, sizeof head.checksum);
   return text;
@@ -78,6 +80,9 @@ std::optional<BlockSummary> BlockSummary::Read(std::string_view text, uint32_t s
     if (bytes > text.size()) return std::nullopt;
     summary.subjects.push_back(text.substr(0, bytes));
     text.remove_prefix(bytes);
+  }
+  if (text.size() >= sizeof saved_bytes) {
+    std::memcpy(&summary.saved_bytes, text.data(), sizeof saved_bytes);
   }
   for (const Entry& entry : summary.entries) {
     if (entry.subject >> 1U >= sizes.size()) return std::nullopt;

@@ -26,6 +26,7 @@ struct BlockSummary {
   int64_t last_time_ns = 0;
   std::vector<Entry> entries;
   std::vector<std::string_view> subjects;
+  int64_t saved_bytes = 0;  // see LogBlock; 0 for a block without frames
 
   std::string Write(uint32_t seed) const;
   /// Borrows from `text`. Returns nothing if the text is damaged.

@@ -1,19 +1,76 @@
 #include "store/checkpoint.h"
 
+#include <algorithm>
 #include <cstring>
 #include <memory>
+#include <optional>
 
 #include "s2/crc32c.h"
+#include "store/cipher.h"
 #include "store/journal.h"
 
 namespace martlet::store {
 namespace {
+
+constexpr size_t kCheckpointBytesMax = size_t{1} << 30U;
+
+// Little endian. The text stands behind it, then its changes, then the remains of an older one.
+struct TextHead {
+  static constexpr uint32_t kSealed = uint32_t{1} << 31U;  // the text and its changes
+
+  uint32_t checksum = 0;  // CRC-32C of all that follows it
+  uint32_t bytes = 0;     // of the text, and kSealed
+  uint64_t number = 0;
+};
 
 // Little endian. The change stands behind it.
 struct ChangeHead {
   uint32_t checksum = 0;  // CRC-32C of the rest, seeded with the previous checksum
   uint32_t bytes = 0;
 };
+
+// What one of the two files has.
+struct CheckpointCopy {
+  uint64_t number = 0;
+  bool sealed = false;
+  std::string text;
+  std::vector<std::string> changes;
+};
+
+// Ties a sealed text to its checkpoint and number, and a change to its text.
+std::string SealContext(const std::string& path, uint64_t number, bool change) {
+  return path + (change ? " change " : " text ") + std::to_string(number);
+}
+
+uint32_t SetChecksum(uint32_t seed, std::string& all) {
+  const uint32_t checksum = s2::ExtendCrc32c(seed, std::string_view(all).substr(sizeof checksum));
+  std::memcpy(all.data(), &checksum, sizeof checksum);
+  return checksum;
+}
+
+// These two leave the checksum to the caller.
+std::string TextBytes(Cipher* cipher, const std::string& path, uint64_t number,
+                      std::string_view text) {
+  TextHead head = {.number = number};
+  std::string all(sizeof head, '\0');
+  all += text;
+  if (cipher != nullptr) cipher->Seal(SealContext(path, number, false), all, sizeof head);
+  head.bytes = static_cast<uint32_t>(all.size() - sizeof head);
+  if (cipher != nullptr) head.bytes |= TextHead::kSealed;
+  std::memcpy(all.data(), &head, sizeof head);
+  return all;
+}
+
+std::string ChangeBytes(Cipher* cipher, const std::string& path, uint64_t number,
+                        std::string_view change) {
+  ChangeHead head;
+  std::string all(sizeof head, '\0');
+  all += change;
+  if (cipher != nullptr) cipher->Seal(SealContext(path, number, true), all, sizeof head);
+  head.bytes = static_cast<uint32_t>(all.size() - sizeof head);
+  std::memcpy(all.data(), &head, sizeof head);
+  return all;
+}
 
 std::vector<std::string> ReadChanges(std::string_view rest, uint32_t seed) {
   std::vector<std::string> changes;
@@ -28,68 +85,111 @@ std::vector<std::string> ReadChanges(std::string_view rest, uint32_t seed) {
   return changes;
 }
 
+// Nothing: it is torn or damaged.
+std::optional<CheckpointCopy> ReadCopy(std::string_view all) {
+  TextHead head;
+  if (all.size() < sizeof head) return std::nullopt;
+  std::memcpy(&head, all.data(), sizeof head);
+  const size_t end = sizeof head + (head.bytes & ~TextHead::kSealed);
+  if (end > all.size()) return std::nullopt;
+  const std::string_view whole = all.substr(0, end);
+  if (s2::ExtendCrc32c(0, whole.substr(sizeof head.checksum)) != head.checksum) return std::nullopt;
+  return CheckpointCopy{.number = head.number,
+                        .sealed = (head.bytes & TextHead::kSealed) != 0,
+                        .text = std::string(whole.substr(sizeof head)),
+                        .changes = ReadChanges(all.substr(end), head.checksum)};
+}
+
+bool OpenCopy(Cipher* cipher, const std::string& path, CheckpointCopy& copy) {
+  const auto open = [&](std::string& text, bool change) {
+    return cipher->Open(SealContext(path, copy.number, change), std::exchange(text, {}), text);
+  };
+  return cipher != nullptr && open(copy.text, false) &&
+         std::all_of(copy.changes.begin(), copy.changes.end(),
+                     [&](std::string& change) { return open(change, true); });
+}
+
+std::string SealCopy(Cipher& cipher, const std::string& path, const CheckpointCopy& copy) {
+  std::string all = TextBytes(&cipher, path, copy.number, copy.text);
+  uint32_t checksum = SetChecksum(0, all);
+  for (const std::string& change : copy.changes) {
+    std::string bytes = ChangeBytes(&cipher, path, copy.number, change);
+    checksum = SetChecksum(checksum, bytes);
+    all += bytes;
+  }
+  return all;
+}
+
 }  // namespace
 
-// Little endian. The text stands behind it, then its changes, then the remains of an older one.
-struct Checkpoint::Head {
-  uint32_t checksum = 0;  // CRC-32C of all that follows it
-  uint32_t bytes = 0;     // of the text
-  uint64_t number = 0;
-};
-
 bool Checkpoint::Load(std::string& text, std::vector<std::string>* changes) {
-  constexpr size_t kBytesMax = size_t{1} << 30U;
   bool found = false;
   read_error_.clear();
+  copies_agree_ = false;
   for (int copy = 0; copy < 2; ++copy) {
     if (refused() && disk_.IsMissing(PathOf(copy))) break;  // keeps the disk's error()
     const std::unique_ptr<File> file = disk_.Open(PathOf(copy), Disk::Mode::kExisting);
     exists_[copy] = file != nullptr;
     std::string all;
-    Head head;
     // It may have been written without a sync, and from now on it has to stay.
-    if (file == nullptr || !file->Read(0, kBytesMax, all) || !file->Sync()) {
+    if (file == nullptr || !file->Read(0, kCheckpointBytesMax, all) || !file->Sync()) {
       if (!disk_.IsMissing(PathOf(copy))) read_error_ = disk_.error();
       continue;
     }
-    if (all.size() < sizeof head) continue;
-    std::memcpy(&head, all.data(), sizeof head);
-    if (head.bytes > all.size() - sizeof head || (found && head.number < number_)) continue;
-    const std::string_view checked = std::string_view(all).substr(
-        sizeof head.checksum, sizeof head - sizeof head.checksum + head.bytes);
-    if (s2::ExtendCrc32c(0, checked) != head.checksum) continue;
-    found = true;
-    number_ = head.number;
-    synced_ = copy;
-    text = all.substr(sizeof head, head.bytes);
-    if (changes != nullptr) {
-      *changes = ReadChanges(std::string_view(all).substr(sizeof head + head.bytes), head.checksum);
+    std::optional<CheckpointCopy> read = ReadCopy(all);
+    if (!read) continue;
+    if (read->sealed && !OpenCopy(disk_.cipher(), path_, *read)) {
+      read_error_ = PathOf(copy) + " is encrypted" +
+                    (disk_.cipher() == nullptr ? "" : " with another key, or was moved");
+      continue;
     }
+    copies_agree_ = found && read->text == text;
+    if (found && read->number < number_) continue;
+    found = true;
+    number_ = read->number;
+    synced_ = copy;
+    text = std::move(read->text);
+    if (changes != nullptr) *changes = std::move(read->changes);
   }
   return found && !refused();
 }
 
+// By a rename, which also drops the remains of longer texts.
+bool Checkpoint::Encrypt() {
+  for (int copy = 0; copy < 2; ++copy) {
+    std::string all;
+    if (!disk_.ReadIfPresent(PathOf(copy), kCheckpointBytesMax, all)) return false;
+    if (all.empty()) continue;
+    std::optional<CheckpointCopy> read = ReadCopy(all);
+    if (read && read->sealed && !OpenCopy(disk_.cipher(), path_, *read)) continue;  // not ours
+    // Damaged bytes are kept, encrypted, behind a checksum that stays wrong.
+    all =
+        SealCopy(*disk_.cipher(), path_, read.value_or(CheckpointCopy{.text = all, .changes = {}}));
+    if (!read) all[0] = static_cast<char>(~all[0]);
+    const std::string unfinished = PathOf(copy) + ".new";
+    const std::unique_ptr<File> file = disk_.Open(unfinished, Disk::Mode::kNew);
+    if (file == nullptr || !file->Write(0, all) || !file->Sync() ||
+        !disk_.Rename(unfinished, PathOf(copy))) {
+      return false;
+    }
+  }
+  return true;
+}
+
 std::string Checkpoint::Encode(std::string_view text) {
-  Head head = {.bytes = static_cast<uint32_t>(text.size()), .number = ++number_};
-  std::string all(reinterpret_cast<const char*>(&head), sizeof head);
-  all += text;
-  head.checksum = s2::ExtendCrc32c(0, std::string_view(all).substr(sizeof head.checksum));
-  std::memcpy(all.data(), &head.checksum, sizeof head.checksum);
+  std::string all = TextBytes(disk_.cipher(), path_, ++number_, text);
+  const uint32_t checksum = SetChecksum(0, all);
   tail_ = {};
   encoded_ = {
-      .copy = spare(), .text_bytes = all.size(), .offset = all.size(), .checksum = head.checksum};
+      .copy = spare(), .text_bytes = all.size(), .offset = all.size(), .checksum = checksum};
   return all;
 }
 
 std::string Checkpoint::EncodeChange(std::string_view change) {
-  ChangeHead head = {.bytes = static_cast<uint32_t>(change.size())};
-  std::string all(reinterpret_cast<const char*>(&head), sizeof head);
-  all += change;
+  std::string all = ChangeBytes(disk_.cipher(), path_, number_, change);
   encoded_ = std::exchange(tail_, {});
-  encoded_.checksum =
-      s2::ExtendCrc32c(encoded_.checksum, std::string_view(all).substr(sizeof head.checksum));
+  encoded_.checksum = SetChecksum(encoded_.checksum, all);
   encoded_.offset += all.size();
-  std::memcpy(all.data(), &encoded_.checksum, sizeof head.checksum);
   return all;
 }
 

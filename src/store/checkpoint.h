@@ -21,6 +21,8 @@ class Journal;
 /// A long text can be followed by changes, so that a small change costs a small write. What they
 /// mean is up to the caller. They need store format 2.
 ///
+/// On a disk with a cipher, texts and changes are written encrypted. Plain ones are still read.
+///
 /// Thread: one.
 class Checkpoint {
  public:
@@ -29,13 +31,15 @@ class Checkpoint {
 
   /// Returns the newest text that is whole. False: there is none, or it is refused().
   bool Load(std::string& text, std::vector<std::string>* changes = nullptr);
-  /// Whether Load() found a file that it could not read from the disk. Its `text` then is that of
+  /// Whether Load() found a file that it could not read or decrypt. Its `text` then is that of
   /// the other file, which may be outdated, and nothing can be saved.
   bool refused() const { return !read_error_.empty(); }
   const std::string& read_error() const { return read_error_; }
   /// The second file is made when the first is durable. So if Load() finds both and no text, the
   /// cause is damage and not a crash.
   bool has_both_files() const { return exists_[0] && exists_[1]; }
+  /// Whether Load() found the same text in both files.
+  bool copies_agree() const { return copies_agree_; }
   const std::string& path() const { return path_; }
   /// Without `sync`, a machine crash may lose this text, but not the previous one. The directory
   /// itself is known to be durable.
@@ -48,6 +52,9 @@ class Checkpoint {
   bool PrepareStage();
   bool Apply();
   bool Remove();
+  /// Replaces plain files by encrypted ones with the same meaning, also if they are damaged. The
+  /// directory is not synced. REQUIRES: the disk has a cipher, and the checkpoint is not in use.
+  bool Encrypt();
 
   /// Whether a change may be added instead of saving the whole text. It is false for a short text,
   /// once the changes are as long as the text, after Load(), and after a failure.
@@ -60,7 +67,6 @@ class Checkpoint {
   static std::string_view NameOf(std::string_view file);
 
  private:
-  struct Head;
   // The end of what this object has written last.
   struct Tail {
     int copy = 0;
@@ -87,6 +93,7 @@ class Checkpoint {
   std::string read_error_;
   uint64_t number_ = 0;
   int synced_ = 1;  // the copy that stays
+  bool copies_agree_ = false;
   std::array<bool, 2> exists_{};
   std::array<bool, 2> named_{};  // the directory entry is durable
 };

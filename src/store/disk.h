@@ -8,9 +8,12 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace martlet::store {
+
+class Cipher;
 
 inline constexpr size_t kPageBytes = 4096;
 
@@ -83,6 +86,14 @@ class Disk {
     const std::unique_ptr<File> file = Open(path, Mode::kExisting);
     return file == nullptr ? IsMissing(path) : file->Read(0, bytes, out);
   }
+
+  /// What logs and checkpoints on this disk encrypt with; the disk itself does not. Null: the store
+  /// is not encrypted. See UnlockStore().
+  Cipher* cipher() const { return cipher_.get(); }
+  void set_cipher(std::shared_ptr<Cipher> cipher) { cipher_ = std::move(cipher); }
+
+ private:
+  std::shared_ptr<Cipher> cipher_;  // not unique_ptr, which would need the whole type here
 };
 
 }  // namespace martlet::store

@@ -1,6 +1,7 @@
 #include "store/log_blocks.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 namespace martlet::store {
@@ -88,14 +89,50 @@ uint64_t LogBlocks::SequenceAt(const Place& place) const {
   return block.first + block.entries[place.entry].sequence;
 }
 
+// Entries do not know the size of a frame, but it ends before the next one.
+size_t LogBlocks::StoredBytesMax(const LogBlock& block, const LogEntry& entry) const {
+  if (!block.packed && files_->cipher() == nullptr) return entry.bytes;
+  const size_t bytes_max =
+      std::max<size_t>(entry.bytes, block.packed ? kFrameBytes : 0) + kFrameOverheadMax;
+  if (!block.packed) return std::min<uint64_t>(bytes_max, block.written - entry.offset);
+  const auto next = std::upper_bound(
+      block.entries.begin(), block.entries.end(), entry.offset,
+      [](uint32_t offset, const LogEntry& other) { return offset < other.offset; });
+  const uint64_t end = next == block.entries.end() ? block.written : next->offset;
+  return std::min<uint64_t>(bytes_max, end - entry.offset);
+}
+
 std::string_view LogBlocks::RecordOf(const LogBlock& block, const LogEntry& entry) const {
   if (entry.offset >= block.begin) {
-    return std::string_view(block.records).substr(entry.offset - block.begin, entry.bytes);
+    const std::string_view rest =
+        std::string_view(block.records).substr(entry.offset - block.begin);
+    return rest.substr(0, ReadRecordBytes(rest));
   }
-  const std::string_view record = files_->Read(block.first, entry.offset, entry.bytes);
-  const bool whole = CheckRecord(record, files_->seed()) == entry.bytes &&
-                     ReadRecord(record).sequence == block.first + entry.sequence;
-  return whole ? record : std::string_view();
+  std::string_view record = files_->Read(block.first, entry.offset, StoredBytesMax(block, entry));
+  record = record.substr(0, CheckRecord(record, files_->seed()));
+  if (record.empty()) return record;
+  const bool is_own = ReadRecord(record).sequence == block.first + entry.sequence;
+  const bool fits = ReadMark(record) == Mark::kFrame ? is_own || block.packed
+                                                     : is_own && record.size() == entry.bytes;
+  return fits ? record : std::string_view();
+}
+
+bool LogBlocks::Read(const LogBlock& block, const LogEntry& entry, StoredMessage& message) const {
+  const uint64_t sequence = block.first + entry.sequence;
+  const StoredMessage* found = frame_ == nullptr ? nullptr : frame_->Find(sequence);
+  if (found == nullptr) {
+    const std::string_view record = RecordOf(block, entry);
+    if (record.empty()) return false;
+    if (ReadMark(record) != Mark::kFrame) {
+      message = ReadRecord(record);
+      return true;
+    }
+    if (frame_ == nullptr) frame_ = std::make_unique<Frame>();
+    (void)frame_->Read(record, files_->seed(), files_->cipher());
+    found = frame_->Find(sequence);
+  }
+  if (found != nullptr) message = *found;
+  return found != nullptr;
 }
 
 LogBlock& LogBlocks::Add(uint64_t first) {
@@ -146,24 +183,81 @@ bool LogBlocks::IsSparse(const LogBlock& block, uint64_t first_sequence) const {
   return block.messages < left / 2;
 }
 
-void LogBlocks::Compact(LogBlock& block) {
+// Gives the entry its offset in `records`. False: the message cannot be read.
+bool LogBlocks::CopyMessage(const LogBlock& block, LogEntry& entry, FramePacker* packer,
+                            std::string& records) const {
+  size_t offset = records.size();
+  StoredMessage message;
+  if (packer == nullptr && !block.packed) {
+    records += RecordOf(block, entry);
+    if (records.size() == offset) return false;
+  } else if (!Read(block, entry, message)) {
+    return false;
+  } else if (packer != nullptr) {
+    packer->Add(message, records);
+    offset = records.size();
+  } else if (files_->cipher() != nullptr) {
+    AppendSealed(message, files_->seed(), *files_->cipher(), records);
+  } else {
+    AppendRecord(message, files_->seed(), records);
+  }
+  entry.offset = static_cast<uint32_t>(offset);
+  return true;
+}
+
+// With `end` it scrubs.
+bool LogBlocks::Rewrite(LogBlock& block, const StoredMessage* end) {
+  const size_t mark_bytes = RecordBytes({}, {}, {});
+  const bool is_tail = end != nullptr && &block == &back();
+  std::optional<FramePacker> packer;
   std::string records;
   records.reserve(block.live_bytes);
+  if (is_tail) {
+    AppendMark(Mark::kReached, block.first - 1, 0, files_->seed(), records);
+  } else if (compresses()) {
+    if (!files_->AllowFrames()) return false;
+    packer.emplace(files_->seed(), files_->cipher());
+    records.resize(mark_bytes);
+  }
   std::vector<LogEntry> entries;
   entries.reserve(block.messages);
+  bool damaged = false;
   for (LogEntry entry : block.entries) {
     if (entry.subject == 0) continue;
-    const std::string_view record = RecordOf(block, entry);
-    if (record.empty()) return;  // damage stays where it can be looked at
-    entry.offset = static_cast<uint32_t>(records.size());
-    records += record;
+    if (!CopyMessage(block, entry, packer ? &*packer : nullptr, records)) {
+      // Damage stays where it can be looked at, unless it may be part of what has to go.
+      if (end == nullptr || files_->read_refused()) return false;
+      if (packer) packer->Flush(records);
+      entry.offset = static_cast<uint32_t>(records.size());
+      records.append(mark_bytes, '\xFF');  // so that the loss is still found and reported
+      damaged = true;
+    }
     entries.push_back(entry);
   }
-  if (files_ != nullptr && !files_->Replace(block.first, records)) return;
+  if (is_tail) {
+    AppendMark(Mark::kReached, end->sequence, end->time_ns, files_->seed(), records);
+    AppendMark(Mark::kSynced, end->sequence, end->time_ns, files_->seed(), records);
+  } else if (packer) {
+    packer->Flush(records);
+    // Each version of the file begins differently, so that no summary is taken for another's.
+    std::string mark;
+    AppendMark(Mark::kPacked, entries.size(), static_cast<int64_t>(records.size()), files_->seed(),
+               mark);
+    records.replace(0, mark_bytes, mark);
+  }
+  if (files_ != nullptr && !files_->Replace(block.first, records)) return false;
   block.entries = std::move(entries);
-  if (files_ != nullptr) block.begin = block.written = records.size();
-  block.records.swap(records);
-  if (files_ != nullptr) block.FreeRecords();
+  if (files_ == nullptr) {
+    block.records.swap(records);
+    return true;
+  }
+  block.begin = block.written = records.size();
+  block.FreeRecords();
+  block.damaged |= damaged;
+  block.packed = packer.has_value();
+  const bool has_frames = block.packed || files_->cipher() != nullptr;
+  block.saved_bytes = has_frames ? static_cast<int64_t>(block.live_bytes - records.size()) : 0;
+  return true;
 }
 
 void LogBlocks::Release(LogBlock& block) {

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "store/block_files.h"
+#include "store/frame.h"
 #include "store/record.h"
 
 namespace martlet::store {
@@ -20,8 +21,8 @@ struct LogEntry {
   static constexpr uint32_t kHasHeaders = 1;
 
   uint32_t sequence;  // relative to the block's first
-  uint32_t offset;    // of the record
-  uint32_t bytes;     // of the record
+  uint32_t offset;    // of the record, or of the frame with the message
+  uint32_t bytes;     // of the record, or of the one that the message would have outside a frame
   uint32_t subject;   // its id, shifted, and kHasHeaders; 0: removed
 
   /// For a record in the block that begins with `first`. Its subject has no id yet.
@@ -37,14 +38,18 @@ struct LogBlock {
   std::string records;            // those at the end
   uint64_t begin = 0;             // where `records` begins in the file
   uint64_t written = 0;           // how much of the file has been written
-  uint64_t live_bytes = 0;        // of the records
+  uint64_t live_bytes = 0;        // of the entries
+  int64_t saved_bytes = 0;  // by frames, against plain records; encryption alone makes it negative
   uint32_t messages = 0;
   bool has_file = false;
   bool changed = false;  // since the last commit
   bool lasting = false;  // and one of the changes must be durable
   bool damaged = false;  // the file may have something else
+  bool packed = false;   // it has compressed frames
 
   uint64_t bytes() const { return begin + records.size(); }
+  /// The size that it would have without frames.
+  uint64_t plain_bytes() const { return bytes() + static_cast<uint64_t>(saved_bytes); }
   std::string_view unwritten() const { return std::string_view(records).substr(written - begin); }
   /// The index of the first entry with that sequence or a later one.
   size_t EntryFrom(uint64_t sequence) const;
@@ -94,8 +99,12 @@ class LogBlocks {
   /// Moves to the previous message. False: there is none.
   bool Retreat(Place& place) const;
   uint64_t SequenceAt(const Place& place) const;
-  /// Valid until the next read or change. Empty if the disk has lost it.
-  std::string_view RecordOf(const LogBlock& block, const LogEntry& entry) const;
+  /// The views are valid until the next read or change. False if the disk has lost it.
+  bool Read(const LogBlock& block, const LogEntry& entry, StoredMessage& message) const;
+  /// The memory of the frame that was decoded last.
+  size_t frame_bytes() const { return frame_ == nullptr ? 0 : frame_->buffer_bytes(); }
+  /// Frees it. This is required before a sequence is assigned again.
+  void ForgetFrame() { frame_.reset(); }
 
   /// Appends an empty block.
   LogBlock& Add(uint64_t first);
@@ -113,12 +122,24 @@ class LogBlocks {
 
   /// Whether Compact() would save more than half of the block, and more than `slack` bytes.
   static bool IsWasteful(const LogBlock& block, uint64_t slack = kPageBytes) {
-    return block.bytes() - block.live_bytes > std::max(block.live_bytes, slack);
+    return block.plain_bytes() > block.live_bytes + std::max(block.live_bytes, slack);
   }
   /// Whether that is worth it at once. `first_sequence` is that of the log.
   bool IsSparse(const LogBlock& block, uint64_t first_sequence) const;
-  /// Moves the records that are left together. On damage or a disk error the block stays as it is.
-  void Compact(LogBlock& block);
+  /// Whether full blocks are compressed from now on.
+  void set_compresses(bool compresses) { compresses_ = compresses; }
+  bool compresses() const { return compresses_ && !in_memory(); }
+  /// Whether Compact() would compress this full block for the first time.
+  bool AwaitsPacking(const LogBlock& block) const {
+    return compresses() && !block.packed && !block.damaged && block.messages > 0;
+  }
+  /// Moves the records that are left together, and compresses them if compresses(). On damage or a
+  /// disk error the block stays as it is.
+  void Compact(LogBlock& block) { (void)Rewrite(block, nullptr); }
+  /// Leaves no byte of a removed message in the block's file, and no damaged one. It also works for
+  /// the last block, which needs the log's last sequence and time in `end`. False: the disk says
+  /// why. REQUIRES: the block has no unwritten records.
+  bool Scrub(LogBlock& block, const StoredMessage& end) { return Rewrite(block, &end); }
   /// Frees records that can be read from the file. The block has no unwritten ones.
   void Release(LogBlock& block);
 
@@ -126,10 +147,19 @@ class LogBlocks {
   // Smaller files can wait for their compaction. So much of the last block stays in memory.
   size_t PartBytes() const { return BlockBytes() / 16; }
 
+  /// The record or frame of an entry. Empty if the disk has lost it.
+  std::string_view RecordOf(const LogBlock& block, const LogEntry& entry) const;
+  size_t StoredBytesMax(const LogBlock& block, const LogEntry& entry) const;
+  bool CopyMessage(const LogBlock& block, LogEntry& entry, FramePacker* packer,
+                   std::string& records) const;
+  bool Rewrite(LogBlock& block, const StoredMessage* end);
+
   BlockFiles* const files_;
   std::deque<std::unique_ptr<LogBlock>> blocks_;
   std::vector<uint64_t> doomed_;
   mutable size_t recent_ = 0;  // a guess for BlockOf()
+  mutable std::unique_ptr<Frame> frame_;
+  bool compresses_ = false;
 };
 
 }  // namespace martlet::store

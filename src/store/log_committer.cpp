@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include <absl/container/flat_hash_map.h>
 
@@ -48,7 +49,8 @@ bool LogCommitter::Commit(bool sync) {
   if (files_ == nullptr) return true;
   // No mark tells of the removals in a dropped block, so a kill would undo them while its file is
   // there. And that may only go after a sync.
-  sync |= blocks_.doomed() > 0 || full_.size() + sparse_.size() + empty_.size() > kUntidyMax;
+  sync |= blocks_.doomed() > 0 || scrub_due_ ||
+          full_.size() + sparse_.size() + empty_.size() > kUntidyMax;
   return Conclude(WriteChanges(), sync) && (!sync || TidyUp());
 }
 
@@ -118,11 +120,13 @@ void LogCommitter::NoteWritten(LogBlock& block) {
 }
 
 void LogCommitter::FindWaste(bool with_first) {
+  scrub_due_ = !unscrubbed_.empty();
   for (size_t at = 0; at + 1 < blocks_.size(); ++at) {
     const LogBlock& block = blocks_[at];
     if (block.messages == 0) {
       empty_.push_back(block.first);
-    } else if ((at > 0 || with_first) && LogBlocks::IsWasteful(block)) {
+    } else if (blocks_.AwaitsPacking(block) ||
+               ((at > 0 || with_first) && LogBlocks::IsWasteful(block))) {
       sparse_.insert(block.first);
     }
   }
@@ -138,28 +142,55 @@ bool LogCommitter::TidyUp() {
     const LogBlock* const block = find_full(first);
     if (block != nullptr && block->messages == 0) blocks_.Drop(blocks_.BlockOf(first));
   }
+  if (std::exchange(scrub_due_, false)) Scrub();
   while (!sparse_.empty()) {
     LogBlock* const block = find_full(sparse_.extract(sparse_.begin()).value());
     if (block == nullptr) continue;
     blocks_.Compact(*block);
+    if (block->packed && std::find(full_.begin(), full_.end(), block->first) == full_.end()) {
+      Summarize(*block);
+    }
     break;  // one at a time: others wait
   }
   for (const uint64_t full : std::exchange(full_, {})) {
-    const size_t at = blocks_.BlockOf(full);
-    if (at + 1 < blocks_.size() && blocks_[at].first == full) {
-      Summarize(blocks_[at], blocks_[at + 1].first - 1);
-    }
+    LogBlock* const block = find_full(full);
+    if (block == nullptr) continue;
+    if (blocks_.AwaitsPacking(*block) && !block->changed) blocks_.Compact(*block);
+    Summarize(*block);
   }
   return blocks_.RemoveDoomed();
 }
 
+// A failure is none of the commit: a block with a bad sector would stop all writing for good.
+void LogCommitter::Scrub() {
+  const StoredMessage end = {.sequence = state().last_sequence, .time_ns = state().last_time_ns};
+  for (const uint64_t first : std::exchange(unscrubbed_, {})) {
+    LogBlock* const block = blocks_.Find(first);
+    const bool done =
+        block == nullptr ? files_->Erase(first) : !block->changed && blocks_.Scrub(*block, end);
+    if (!done || !files_->SyncNames()) {
+      unscrubbed_.insert(first);
+    } else if (block != nullptr) {
+      sparse_.erase(first);
+      if (block->packed) full_.push_back(first);  // for a new summary
+    }
+  }
+  blocks_.ForgetFrame();
+}
+
+void LogCommitter::SummarizeAll() {
+  for (size_t at = 0; at + 1 < blocks_.size(); ++at) Summarize(blocks_[at]);
+}
+
 // Not worth it where messages are hardly larger than what is told of them; nor for a block that was
-// compacted, which a later one could be taken for.
-void LogCommitter::Summarize(const LogBlock& block, uint64_t last_sequence) {
+// compacted without compression, which a later one could be taken for.
+void LogCommitter::Summarize(const LogBlock& block) {
   constexpr size_t kWorth = 8;
+  const uint64_t last_sequence = blocks_[blocks_.BlockOf(block.first) + 1].first - 1;
   std::string begin;
   if (block.damaged || !files_->Load(block.first, begin, 0, RecordBytes({}, {}, {})) ||
-      CheckRecord(begin, files_->seed()) == 0 || ReadMark(begin) != Mark::kReached) {
+      CheckRecord(begin, files_->seed()) == 0 ||
+      ReadMark(begin) != (block.packed ? Mark::kPacked : Mark::kReached)) {
     return;
   }
   BlockSummary summary = {.begin = std::string_view(begin).substr(0, BlockSummary::kBeginBytes),
@@ -167,7 +198,8 @@ void LogCommitter::Summarize(const LogBlock& block, uint64_t last_sequence) {
                           .last_sequence = last_sequence,
                           .last_time_ns = 0,
                           .entries = {},
-                          .subjects = {}};
+                          .subjects = {},
+                          .saved_bytes = block.saved_bytes};
   absl::flat_hash_map<uint32_t, uint32_t> places;  // of subjects, by their ids
   size_t bytes = 0;
   for (const LogEntry& entry : block.entries) {

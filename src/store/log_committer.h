@@ -37,6 +37,11 @@ class LogCommitter {
   /// The changes have an atomic batch, or a removal that a crash must not keep without its cause,
   /// such as the new value of a key.
   void RequireJournal() { needs_journal_ = true; }
+  /// The block must not keep the bytes of removed messages beyond the next commit.
+  void RequireScrub(const LogBlock& block) {
+    unscrubbed_.insert(block.first);
+    scrub_due_ = true;
+  }
   /// Lists the full blocks that waste space for TidyUp(); the first only `with_first`.
   void FindWaste(bool with_first);
   /// Call it before appending. Returns whether nothing was appended since the last sync.
@@ -52,8 +57,12 @@ class LogCommitter {
   bool Apply(bool durable);
   bool TidyUp();
   void SaveReached();
+  void SummarizeAll();
+  bool is_erased() const { return unscrubbed_.empty(); }
   uint64_t committed() const { return committed_; }
-  bool is_untidy() const { return blocks_.doomed() + sparse_.size() + empty_.size() > 0; }
+  bool is_untidy() const {
+    return scrub_due_ || blocks_.doomed() + sparse_.size() + empty_.size() > 0;
+  }
 
  private:
   const LogState& state() const { return index_.state(); }
@@ -61,7 +70,8 @@ class LogCommitter {
   bool WriteChanges();
   bool Conclude(bool done, bool sync);
   void NoteWritten(LogBlock& block);
-  void Summarize(const LogBlock& block, uint64_t last_sequence);
+  void Scrub();
+  void Summarize(const LogBlock& block);
 
   BlockFiles* const files_;
   LogBlocks& blocks_;
@@ -72,6 +82,8 @@ class LogCommitter {
   std::set<uint64_t> sparse_;      // blocks that may be worth a compaction
   std::vector<uint64_t> empty_;    // blocks without messages
   std::vector<uint64_t> full_;     // blocks without a summary
+  std::set<uint64_t> unscrubbed_;  // blocks with the bytes of an erased message
+  bool scrub_due_ = false;         // a failed scrub waits for FindWaste(), not for each commit
   bool needs_journal_ = false;
   bool is_synced_ = true;
 };

@@ -81,11 +81,7 @@ const LogEntry* LogIndex::Find(uint64_t sequence, const LogBlock** of) const {
 bool LogIndex::Read(uint64_t sequence, StoredMessage& message) const {
   const LogBlock* block = nullptr;
   const LogEntry* const entry = Find(sequence, &block);
-  if (entry == nullptr) return false;
-  const std::string_view record = blocks_.RecordOf(*block, *entry);
-  if (record.empty()) return false;
-  message = ReadRecord(record);
-  return true;
+  return entry != nullptr && blocks_.Read(*block, *entry, message);
 }
 
 bool LogIndex::HasHeaders(uint64_t sequence) const {

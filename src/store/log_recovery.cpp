@@ -7,10 +7,14 @@
 #include <utility>
 
 #include "store/block_summary.h"
+#include "store/frame.h"
 #include "store/record.h"
 
 namespace martlet::store {
 namespace {
+
+// A message takes at least 8 bytes in a frame, and compression leaves a 22nd of them.
+constexpr uint64_t kPackedMessagesPerByte = 3;
 
 // How many records damaged bytes can have been. `next` is the sequence that was due there.
 uint64_t RecordsAtMost(std::string_view damaged, uint64_t next) {
@@ -43,13 +47,19 @@ class LogRecovery {
   LogBlock& AddLoaded(uint64_t first);
   bool LoadSummarized(uint64_t first, std::string& text);
   void LoadRecords(LogBlock& block, uint64_t offset, std::string_view text);
-  void DropBroken(const std::vector<Batch>& batches);
+  void LoadMessage(LogBlock& block, uint64_t offset, const StoredMessage& message,
+                   uint64_t damaged_bytes);
+  bool LoadFrame(LogBlock& block, uint64_t offset, std::string_view record, uint64_t damaged_bytes);
+  void CountInBatch(uint64_t sequence);
+  void DropBrokenBatches();
 
   BlockFiles& files_;
   LogBlocks& blocks_;
   LogIndex& index_;
   RecoveredLog found_;
-  uint64_t doubtful_ = 0;  // messages that damage behind the last one may hide
+  Frame frame_;
+  std::vector<Batch> batches_;  // of the present block
+  uint64_t doubtful_ = 0;       // messages that damage behind the last one may hide
 };
 
 RecoveredLog LogRecovery::Run() && {
@@ -66,6 +76,7 @@ bool LogRecovery::LoadAll() {
     if (!files_.Load(first, text)) return false;
     LoadRecords(AddLoaded(first), 0, text);
   }
+  if (found_.report.locked) return false;
   const std::optional<uint64_t> reached = files_.LoadReached();
   if (!reached) return false;
   found_.reached = *reached;
@@ -115,6 +126,8 @@ bool LogRecovery::LoadSummarized(uint64_t first, std::string& text) {
   if (has_more && !files_.Load(first, of_file, summary->covered)) return false;
   LogBlock& block = AddLoaded(first);
   block.entries.reserve(summary->entries.size());
+  block.packed = ReadMark(summary->begin) == Mark::kPacked;
+  block.saved_bytes = summary->saved_bytes;
   for (const BlockSummary::Entry& entry : summary->entries) {
     index_.Add(block,
                {.sequence = entry.sequence,
@@ -133,15 +146,11 @@ bool LogRecovery::LoadSummarized(uint64_t first, std::string& text) {
 void LogRecovery::LoadRecords(LogBlock& block, uint64_t offset, std::string_view text) {
   text = text.substr(0, text.find_last_not_of('\0') + 1);  // what a crash has left unwritten
   block.begin = block.written = offset + text.size();
-  std::vector<Batch> batches;
-  const auto count = [&](uint64_t sequence) {
-    if (batches.empty()) return;
-    Batch& batch = batches.back();
-    if (sequence >= batch.first && sequence - batch.first < batch.messages) ++batch.found;
-  };
   uint64_t whole = 0;  // up to here nothing is missing
   const auto check = [&](uint64_t at) {
-    doubtful_ += RecordsAtMost(text.substr(whole, at - whole), state().last_sequence + 1);
+    const std::string_view damaged = text.substr(whole, at - whole);
+    doubtful_ += block.packed ? kPackedMessagesPerByte * damaged.size()
+                              : RecordsAtMost(damaged, state().last_sequence + 1);
     if (at != whole && !found_.torn) {
       found_.torn = {block.first, offset + whole, state().last_sequence, state().last_time_ns};
     }
@@ -157,43 +166,83 @@ void LogRecovery::LoadRecords(LogBlock& block, uint64_t offset, std::string_view
     switch (ReadMark(record)) {
       case Mark::kBatch:
         if (message.sequence <= state().last_sequence) break;  // misplaced
-        batches.push_back({message.sequence, static_cast<uint64_t>(message.time_ns)});
+        batches_.push_back({message.sequence, static_cast<uint64_t>(message.time_ns)});
         break;
       case Mark::kNone:
-        count(message.sequence);
-        if (message.sequence > state().last_sequence && message.sequence >= block.first &&
-            message.sequence - block.first < UINT32_MAX) {
-          const uint64_t gap = message.sequence - state().last_sequence - 1;
-          if (std::exchange(doubtful_, 0) > 0) {
-            found_.report.AddLost(state().last_sequence + 1,
-                                  std::min(gap, 1 + passed / RecordBytes({}, {}, {})));
-          }
-          index_.Add(block, LogEntry::Of(block.first, offset + at, record.size(), message),
-                     message.subject, message.time_ns);
-        }
+        LoadMessage(block, offset + at, message, passed);
+        break;
+      case Mark::kFrame:
+        if (LoadFrame(block, offset + at, record, passed)) break;
+        whole = at;
+        passed += record.size();
         break;
       case Mark::kRemoved:
         index_.Remove(message.sequence);
         break;
       case Mark::kReached:
-        count(message.sequence);
+        CountInBatch(message.sequence);
         index_.Reach(message.sequence, message.time_ns);
         break;
+      case Mark::kPacked:
+        block.packed = true;
+        [[fallthrough]];  // it was written after a sync
       case Mark::kSynced:
         found_.torn.reset();
         break;
     }
   }
   check(text.size());
-  DropBroken(batches);
+  DropBrokenBatches();
   if (state().last_sequence > 0) index_.AlignFirst();
   found_.report.damaged_bytes += passed;
-  found_.needs_block = block.damaged = passed > 0;
+  block.damaged = passed > 0;
+  found_.needs_block = block.damaged || block.packed;
+}
+
+// `damaged_bytes` are those of the whole block.
+void LogRecovery::LoadMessage(LogBlock& block, uint64_t offset, const StoredMessage& message,
+                              uint64_t damaged_bytes) {
+  CountInBatch(message.sequence);
+  if (message.sequence <= state().last_sequence || message.sequence < block.first ||
+      message.sequence - block.first >= UINT32_MAX) {
+    return;
+  }
+  if (std::exchange(doubtful_, 0) > 0) {
+    const uint64_t gap = message.sequence - state().last_sequence - 1;
+    const uint64_t hidden = block.packed ? kPackedMessagesPerByte * damaged_bytes
+                                         : damaged_bytes / RecordBytes({}, {}, {});
+    found_.report.AddLost(state().last_sequence + 1, std::min(gap, 1 + hidden));
+  }
+  const size_t bytes = RecordBytes(message.subject, message.headers, message.body);
+  index_.Add(block, LogEntry::Of(block.first, offset, bytes, message), message.subject,
+             message.time_ns);
+}
+
+// False: it is damage, although its checksum is right.
+bool LogRecovery::LoadFrame(LogBlock& block, uint64_t offset, std::string_view record,
+                            uint64_t damaged_bytes) {
+  const Frame::Result result = frame_.Read(record, files_.seed(), files_.cipher());
+  found_.report.locked |= result == Frame::Result::kLocked;
+  if (result != Frame::Result::kRead) return result == Frame::Result::kLocked;
+  block.packed |= Frame::IsPacked(record);
+  block.saved_bytes -= static_cast<int64_t>(record.size());
+  for (const StoredMessage& message : frame_.messages()) {
+    block.saved_bytes +=
+        static_cast<int64_t>(RecordBytes(message.subject, message.headers, message.body));
+    LoadMessage(block, offset, message, damaged_bytes);
+  }
+  return true;
+}
+
+void LogRecovery::CountInBatch(uint64_t sequence) {
+  if (batches_.empty()) return;
+  Batch& batch = batches_.back();
+  if (sequence >= batch.first && sequence - batch.first < batch.messages) ++batch.found;
 }
 
 // Their sequences stay used up, or others could complete them later.
-void LogRecovery::DropBroken(const std::vector<Batch>& batches) {
-  for (const Batch& batch : batches) {
+void LogRecovery::DropBrokenBatches() {
+  for (const Batch& batch : std::exchange(batches_, {})) {
     if (batch.found == batch.messages) continue;
     const uint64_t end = batch.first + batch.messages;
     for (uint64_t sequence = batch.first; sequence < end; ++sequence) index_.Remove(sequence);

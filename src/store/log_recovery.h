@@ -16,6 +16,7 @@ namespace martlet::store {
 struct LoadReport {
   uint64_t damaged_bytes = 0;  // that belong to no whole record
   bool unreadable = false;     // the disk refused a call and says why; the log is incomplete
+  bool locked = false;         // it is unreadable because a block is encrypted with another key
   std::vector<uint64_t> lost;  // sequences that were there, or may have been; kLostMax at most
 
   static constexpr size_t kLostMax = 10000;

@@ -1,12 +1,15 @@
 store_lib = static_library('store',
+  'block_conversion.cpp',
   'block_files.cpp',
   'block_summary.cpp',
   'checkpoint.cpp',
+  'cipher.cpp',
   'descriptor_reserve.cpp',
   'file_cache.cpp',
   'file_disk.cpp',
   'file_io.cpp',
   'foreign_files.cpp',
+  'frame.cpp',
   'journal.cpp',
   'journal_batch.cpp',
   'log_blocks.cpp',
@@ -18,11 +21,13 @@ store_lib = static_library('store',
   'record.cpp',
   'sequence_set.cpp',
   'store_format.cpp',
+  'store_key.cpp',
   'subject_filter.cpp',
   'subject_pool.cpp',
   'subjects.cpp',
   'trash.cpp',
   # One block, so that calls between the parts of a log can be inlined.
   override_options: warm_options + ['unity_size=32'],
-  dependencies: [precompiled_dep, subject_dep, fiber_dep, s2_dep])
-store_dep = declare_dependency(link_with: store_lib, dependencies: [subject_dep, fiber_dep, s2_dep])
+  dependencies: [precompiled_dep, subject_dep, fiber_dep, s2_dep, openssl_dep])
+store_dep = declare_dependency(link_with: store_lib,
+  dependencies: [subject_dep, fiber_dep, s2_dep, openssl_dep])

@@ -3,6 +3,8 @@
 #include <optional>
 #include <utility>
 
+#include "store/frame.h"
+
 namespace martlet::store {
 
 MessageLog::MessageLog(std::unique_ptr<BlockFiles> files, uint64_t first)
@@ -76,8 +78,13 @@ uint64_t MessageLog::Append(std::string_view subject, std::string_view headers,
   NoteSync(block);
   const StoredMessage message = {state().last_sequence + 1, time_ns, subject, headers, body};
   const uint64_t offset = block.bytes();
-  AppendRecord(message, files_ == nullptr ? std::nullopt : std::optional(files_->seed()),
-               block.records);
+  if (files_ != nullptr && files_->cipher() != nullptr) {
+    AppendSealed(message, files_->seed(), *files_->cipher(), block.records);
+    block.saved_bytes += static_cast<int64_t>(offset + bytes - block.bytes());
+  } else {
+    AppendRecord(message, files_ == nullptr ? std::nullopt : std::optional(files_->seed()),
+                 block.records);
+  }
   index_.Add(block, LogEntry::Of(block.first, offset, bytes, message), subject, time_ns);
   if (files_ != nullptr) committer_.OnChanged(block, true);
   return message.sequence;
@@ -123,6 +130,11 @@ bool MessageLog::Remove(uint64_t sequence, bool lasting) {
   });
 }
 
+void MessageLog::PlanErasure(uint64_t sequence) {
+  if (files_ != nullptr && Has(sequence))
+    committer_.RequireScrub(blocks_[blocks_.BlockOf(sequence)]);
+}
+
 void MessageLog::RemoveBelow(uint64_t sequence) {
   // A few marks are cheaper than a new file, and an open batch has to stay in its block.
   constexpr uint64_t kFewMessages = 1024;
@@ -140,8 +152,9 @@ void MessageLog::FindWaste(bool idle) {
   if (files_ == nullptr || torn_ || blocks_.empty()) return;
   // Only a full block can be compacted. The slack keeps a slow queue from changing files often.
   const LogBlock& last = blocks_.back();
+  const bool is_worth_packing = blocks_.compresses() && last.live_bytes > blocks_.BlockBytes() / 16;
   if (idle && last.first <= state().last_sequence &&
-      LogBlocks::IsWasteful(last, blocks_.BlockBytes() / 64)) {
+      (is_worth_packing || LogBlocks::IsWasteful(last, blocks_.BlockBytes() / 64))) {
     StartBlock();
   }
   committer_.FindWaste(idle);
@@ -149,12 +162,14 @@ void MessageLog::FindWaste(bool idle) {
 
 size_t MessageLog::CachedBytes() const {
   if (files_ == nullptr) return 0;
-  return files_->buffer_bytes() + (blocks_.empty() ? 0 : blocks_.back().records.capacity());
+  return files_->buffer_bytes() + blocks_.frame_bytes() +
+         (blocks_.empty() ? 0 : blocks_.back().records.capacity());
 }
 
 void MessageLog::DropCache() {
   if (files_ == nullptr) return;
   files_->CloseIdle();
+  blocks_.ForgetFrame();
   if (blocks_.empty() || blocks_.back().changed) return;
   blocks_.back().begin = blocks_.back().bytes();
   blocks_.back().FreeRecords();
@@ -163,6 +178,7 @@ void MessageLog::DropCache() {
 bool MessageLog::CutBack() {
   if (!torn_) return true;
   const LogEnd end = *torn_;
+  blocks_.ForgetFrame();
   const SubjectFilter all;
   for (uint64_t at = Next(all, end.sequence + 1); at != 0; at = Next(all, end.sequence + 1)) {
     index_.Remove(at);  // without a mark
@@ -182,7 +198,11 @@ bool MessageLog::CutBack() {
     }
     block.records.clear();
     block.begin = block.written = end.offset;
-    needs_block_ = false;
+    // What the frames of the lost end had saved is unknown, so the rest counts as without waste.
+    if (block.saved_bytes != 0) {
+      block.saved_bytes = static_cast<int64_t>(block.live_bytes - end.offset);
+    }
+    needs_block_ = block.packed && block.first <= end.sequence;
   }
   index_.RewindTo(end.sequence, end.time_ns);
   torn_.reset();

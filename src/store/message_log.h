@@ -31,7 +31,8 @@ namespace martlet::store {
 /// has an index by sequence, and each subject has the positions of its messages.
 ///
 /// On disk, each block is one file. Changes accumulate until Commit(). Removals are marked in the
-/// block's file, so each file fully describes its messages. Only the newest are in memory.
+/// block's file, so each file fully describes its messages. Only the newest are in memory. In an
+/// encrypted store each message is sealed in a frame; compression packs a full block into frames.
 ///
 /// This class decides which records go into which block. LogBlocks holds them, LogIndex and
 /// LogSearch find them, LogCommitter writes them, and RecoverLog() reads them back.
@@ -69,6 +70,11 @@ class MessageLog {
   void SaveReached();
   /// The last sequence of the last successful Commit().
   uint64_t committed() const { return committer_.committed(); }
+
+  /// Whether full blocks are compressed from now on. FindWaste() finds the earlier ones.
+  void set_compresses(bool compresses) { blocks_.set_compresses(compresses); }
+  /// Writes the summaries of all full blocks. REQUIRES: all is synced.
+  void SummarizeAll() { committer_.SummarizeAll(); }
 
   /// For copies of another log. Copying resumes after the last message, so none may follow a lost
   /// one. From now on the log records where each sync ended. Also works before Load().
@@ -111,6 +117,11 @@ class MessageLog {
   /// Returns false if there is no such message. Without `lasting` it may reappear after a machine
   /// crash; use that for removals that are decided again after a restart.
   bool Remove(uint64_t sequence, bool lasting = true);
+  /// Call it before Remove(): the next commit then syncs, and its TidyUp() takes the message's
+  /// bytes out of the log's files. A journal still has them.
+  void PlanErasure(uint64_t sequence);
+  /// Whether that is done. If not after a commit, the disk says why, and FindWaste() tries again.
+  bool is_erased() const { return committer_.is_erased(); }
   /// Removes all below a sequence. If that is all of them, it mostly does not visit them.
   void RemoveBelow(uint64_t sequence);
 

@@ -22,7 +22,8 @@ void Append(RecordHead head, const std::array<std::string_view, 3>& texts,
 
 // The sequences of these never fall within a file.
 bool Advances(std::string_view record) {
-  return ReadMark(record) == Mark::kNone || ReadMark(record) == Mark::kReached;
+  const Mark mark = ReadMark(record);
+  return mark == Mark::kNone || mark == Mark::kReached || mark == Mark::kFrame;
 }
 
 // Keeps the longest subsequence that never falls (patience sorting).
@@ -81,6 +82,12 @@ size_t CheckRecord(std::string_view from, uint32_t seed) {
   if (head.bytes > from.size() || head.bytes < RecordBytes({}, {}, {}) + texts) return 0;
   const std::string_view checked = from.substr(0, head.bytes).substr(sizeof head.checksum);
   return s2::ExtendCrc32c(seed, checked) == head.checksum ? head.bytes : 0;
+}
+
+size_t ReadRecordBytes(std::string_view from) {
+  RecordHead head;
+  std::memcpy(&head, from.data(), sizeof head);
+  return head.bytes;
 }
 
 Mark ReadMark(std::string_view from) {

@@ -31,6 +31,8 @@ enum class Mark : uint32_t {
   kReached = 2,  // this sequence and all before it were assigned
   kBatch = 3,    // an atomic batch starts at this sequence; the time field holds its length
   kSynced = 4,   // a crash could tear only the data after this mark
+  kPacked = 5,   // begins a compressed block; sequence and time hold its messages and its size
+  kFrame = 6,    // has messages from this sequence on, compressed or encrypted; see frame.h
 };
 
 /// Little endian. Followed by subject, headers, body, CR LF.
@@ -53,6 +55,8 @@ void AppendMark(Mark mark, uint64_t sequence, int64_t time_ns, uint32_t seed, st
 size_t CheckRecord(std::string_view from, uint32_t seed);
 /// Reads what AppendRecord wrote. `from` has the whole record.
 StoredMessage ReadRecord(std::string_view from);
+/// The size of the record with which `from` begins.
+size_t ReadRecordBytes(std::string_view from);
 /// kNone: it is a message.
 Mark ReadMark(std::string_view from);
 

@@ -25,6 +25,7 @@ StreamDraft::StreamDraft(store::Disk* disk, const std::string& id, StreamConfig 
   }
   log_ = std::make_unique<store::MessageLog>(files_ == nullptr ? nullptr : files_->Blocks(),
                                              std::max<uint64_t>(config_.first_sequence, 1));
+  log_->set_compresses(config_.compression == Compression::kS2);
 }
 
 StreamDraft::~StreamDraft() {

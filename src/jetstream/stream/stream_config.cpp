@@ -232,7 +232,6 @@ std::vector<std::string> IgnoredSettings(const StreamConfig& config, bool lacks_
   const auto note = [&](bool applies, std::string setting, std::string_view why) {
     if (applies) ignored.push_back(setting.append(" has no effect: ").append(why));
   };
-  note(config.compression != Compression::kNone, "compression", "messages are stored uncompressed");
   note(config.placement.has_value(), "placement", "one server holds all streams");
   note(config.mirror_direct && lacks_origin, "mirror_direct",
        "only the origin answers its direct gets");

@@ -6,6 +6,7 @@
 
 #include "json/writer.h"
 #include "s2/crc32c.h"
+#include "store/block_conversion.h"
 #include "store/trash.h"
 
 namespace martlet::jetstream {
@@ -15,6 +16,7 @@ constexpr const char* kStreams = "streams";
 constexpr const char* kDeleted = store::kTrashDirectory;
 constexpr std::string_view kConsumerPrefix = "consumer-";
 constexpr const char* kUnfinished = "unfinished";
+constexpr const char* kEncrypted = "encrypted";
 
 // A list of a record, in which each row begins with the sequence of a message.
 template <class Number, size_t kColumns>
@@ -103,9 +105,33 @@ std::optional<StreamFiles::Stage> StreamFiles::ReadStage() const {
   return created ? Stage::kCreated : Stage::kBegun;
 }
 
+bool StreamFiles::IsEncrypted() const {
+  return disk_.Open(Path() + "/" + kEncrypted, store::Disk::Mode::kExisting) != nullptr;
+}
+
+bool StreamFiles::NeedsEncryption() const { return disk_.IsMissing(Path() + "/" + kEncrypted); }
+
+bool StreamFiles::MarkEncrypted() {
+  return disk_.Open(Path() + "/" + kEncrypted, store::Disk::Mode::kNew) != nullptr;
+}
+
+bool StreamFiles::Encrypt() {
+  const auto consumers = Consumers();
+  if (!consumers || !store::EncryptBlocks(Blocks())) return false;
+  for (const std::string& id : *consumers) {
+    store::Checkpoint consumer = Consumer(id);
+    std::string text;
+    // Once encrypted, it might no longer be told from damage, which takes a stream offline.
+    const bool is_leftover =
+        !consumer.Load(text) && !consumer.refused() && IsCrashLeftover(consumer);
+    if (!(is_leftover ? consumer.Remove() : consumer.Encrypt())) return false;
+  }
+  return Sources().Encrypt() && stream_.Encrypt() && SyncNames() && MarkEncrypted() && SyncNames();
+}
+
 bool StreamFiles::Make() {
   return disk_.MakeDirectory(kStreams) && disk_.MakeDirectory(kDeleted) &&
-         disk_.MakeDirectory(Path());
+         disk_.MakeDirectory(Path()) && (disk_.cipher() == nullptr || MarkEncrypted());
 }
 
 bool StreamFiles::MakeUnfinished() {
@@ -154,6 +180,8 @@ bool StreamFiles::IsCrashLeftover(const store::Checkpoint& consumer) const {
   for (size_t at = 0; at <= text.size(); at += kSectorBytes) {
     if (text.find_first_not_of('\0', at) >= at + kSectorBytes) return true;
   }
+  // An encrypted text does not show what kind it is, but durable consumers have two files.
+  if (IsEncrypted()) return text.size() > kSectorBytes;
   return text.size() > kSectorBytes && text.find("\"config\"") != text.npos &&
          text.find("\"durable_name\"") == text.npos;
 }

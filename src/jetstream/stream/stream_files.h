@@ -108,6 +108,14 @@ class StreamFiles {
   /// Removes deleted and unfinished streams. REQUIRES: none is being filled.
   static void RemoveRemains(store::Disk& disk);
 
+  /// Whether the stream is known to have only encrypted files.
+  bool IsEncrypted() const;
+  /// Whether the stream is known to lack the mark of that.
+  bool NeedsEncryption() const;
+  /// Encrypts all its files; it may be interrupted and repeated. False: the disk says why.
+  /// REQUIRES: the disk has a cipher, the journal was replayed, and the stream is not loaded.
+  bool Encrypt();
+
   /// False: the disk says why.
   bool Make();
   /// The same for a stream that takes long to fill: until Finish() a start removes it.
@@ -141,6 +149,8 @@ class StreamFiles {
   std::string Path() const { return "streams/" + id_; }
 
  private:
+  bool MarkEncrypted();
+
   store::Disk& disk_;
   const std::string id_;
   store::Checkpoint stream_;

@@ -177,7 +177,6 @@ def test_a_transform_without_destination_keeps_the_subject(any_streams):
 def test_settings_without_effect_are_named_in_the_log(node, client):
     client.stream("PLAIN")
     for setting, config in {
-            "compression": {"compression": "s2"},
             "placement": {"placement": {"tags": ["ssd"]}},
             "republish": {"republish": {"src": "a"}},
             "mirror_direct": {"mirror": {"name": "ABSENT"}, "mirror_direct": True},

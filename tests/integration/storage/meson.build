@@ -1,6 +1,9 @@
 test('saved-stores', python3, args: pytest + [files('test_saved_stores.py')], suite: 'integration', timeout: 300)
 test('offline-streams', python3, args: pytest + [files('test_offline_streams.py')], suite: 'integration', timeout: 300)
 test('stalled-streams', python3, args: pytest + [files('test_stalled_streams.py')], suite: 'integration', timeout: 300)
+test('encoding', python3,
+  args: pytest + [files('test_compression.py', 'test_encryption.py', 'test_secure_delete.py')],
+  suite: 'integration', timeout: 600)
 
 # A sanitizer must be the first library, and needs descriptors of its own.
 if sanitizer == 'none'

@@ -8,24 +8,30 @@
 #include <gtest/gtest.h>
 
 #include "base/random.h"
+#include "encodings.h"
 #include "rounds.h"
 #include "simulated_disk.h"
 #include "store/checkpoint.h"
 #include "store/journal.h"
 #include "store/message_log.h"
+#include "store/store_format.h"
 
 namespace martlet::store {
 namespace {
 
 constexpr size_t kBlockBytes = 2048;
 
-std::unique_ptr<MessageLog> OpenLog(SimulatedDisk& disk, LoadReport* report = nullptr) {
-  auto log = std::make_unique<MessageLog>(std::make_unique<BlockFiles>(disk, "d", 7, kBlockBytes),
-                                          uint64_t{1});
-  const LoadReport loaded = log->Load();
-  if (report != nullptr) *report = loaded;
-  return log;
-}
+class EncodedCrash : public testing::TestWithParam<Encoding> {
+ protected:
+  static std::unique_ptr<MessageLog> OpenLog(SimulatedDisk& disk, LoadReport* report = nullptr) {
+    return GetParam().Open(disk, kBlockBytes, report);
+  }
+};
+
+INSTANTIATE_TEST_SUITE_P(All, EncodedCrash,
+                         testing::Values(kPlainLog, kCompressedLog, kEncryptedLog,
+                                         kCompressedAesLog),
+                         [](const auto& one) { return one.param.name; });
 
 std::string BodyOf(uint64_t sequence) {
   return std::to_string(sequence) + std::string(sequence * 37 % 300, 'x');
@@ -71,7 +77,7 @@ void Compare(const MessageLog& log, const Model& committed, const Model& newest)
   }
 }
 
-TEST(Crash, KeepsWhatWasCommitted) {
+TEST_P(EncodedCrash, KeepsWhatWasCommitted) {
   constexpr uint64_t kCrashes = Rounds(4000);
   for (uint64_t seed = 1; seed <= kCrashes / 4; ++seed) {
     SimulatedDisk disk(seed);
@@ -107,6 +113,7 @@ TEST(Crash, KeepsWhatWasCommitted) {
           ASSERT_EQ(log->Append(subject, "", BodyOf(newest.last), 1), newest.last);
         } else if (what < 9 && newest.last > 0) {
           const uint64_t sequence = 1 + random.Below(static_cast<uint32_t>(newest.last));
+          if (random.Below(8) == 0) log->PlanErasure(sequence);
           ASSERT_EQ(log->Remove(sequence), newest.messages.erase(sequence) > 0);
         } else if (what == 9 && random.Below(2) == 0) {
           const uint64_t count = 2 + random.Below(6);
@@ -128,7 +135,7 @@ TEST(Crash, KeepsWhatWasCommitted) {
           committed = newest;
         }
       }
-      disk.FailAfter(random.Below(12));
+      disk.FailAfter(random.Below(random.Below(2) == 0 ? 12 : 48));
       if (commit()) committed = newest;
       disk.Crash();
       disk.Heal();
@@ -136,7 +143,9 @@ TEST(Crash, KeepsWhatWasCommitted) {
   }
 }
 
-TEST(Crash, LosesOneMessageForOneBit) {
+TEST_P(EncodedCrash, LosesOneRecordForOneBit) {
+  // Here a frame holds a whole block.
+  const uint64_t lost_max = GetParam().compresses ? kBlockBytes / 100 : 1;
   for (uint64_t seed = 1; seed <= Rounds(300U); ++seed) {
     SimulatedDisk disk(seed);
     constexpr uint64_t kMessages = 100;
@@ -145,7 +154,8 @@ TEST(Crash, LosesOneMessageForOneBit) {
       for (uint64_t i = 1; i <= kMessages; ++i) log->Append("s", "", BodyOf(i), 1);
       ASSERT_TRUE(log->Commit(true));
     }
-    const std::vector<std::string> files = disk.Files();
+    std::vector<std::string> files = disk.Files();
+    std::erase(files, kFormatFile);
     disk.Flip(files[seed % files.size()]);
     LoadReport report;
     const std::unique_ptr<MessageLog> log = OpenLog(disk, &report);
@@ -153,7 +163,12 @@ TEST(Crash, LosesOneMessageForOneBit) {
     StoredMessage message;
     uint64_t readable = 0;
     for (uint64_t at = 1; at <= kMessages; ++at) readable += log->Read(at, message) ? 1 : 0;
-    EXPECT_GE(readable, kMessages - 1) << seed;
+    EXPECT_GE(readable, kMessages - lost_max) << seed;
+    // Nothing needs a summary, or the first mark of a block that has one.
+    for (const std::string& file : files) {
+      if (file.ends_with(".sum")) disk.Remove(file);
+    }
+    if (readable == kMessages && report.damaged_bytes == 0) OpenLog(disk, &report);
     EXPECT_TRUE(readable < kMessages || report.damaged_bytes > 0 ||
                 files[seed % files.size()].ends_with(".sum"));
     // The place of a lost one is not given again.
@@ -161,14 +176,17 @@ TEST(Crash, LosesOneMessageForOneBit) {
   }
 }
 
-TEST(Crash, ASummarySaysWhatItsBlockSays) {
+TEST_P(EncodedCrash, ASummarySaysWhatItsBlockSays) {
   for (uint64_t seed = 1; seed <= Rounds(200U); ++seed) {
     SimulatedDisk disk(seed);
     base::Random random(seed);
     {
       const std::unique_ptr<MessageLog> log = OpenLog(disk);
       for (uint32_t i = 1; i <= 200; ++i) {
-        log->Append("s." + std::to_string(random.Below(3)), i % 5 == 0 ? "h" : "", BodyOf(i), i);
+        // Only blocks that stay large get a summary.
+        std::string body = BodyOf(i);
+        for (char& byte : body) byte = static_cast<char>(random.Below(256));
+        log->Append("s." + std::to_string(random.Below(3)), i % 5 == 0 ? "h" : "", body, i);
         if (random.Below(4) == 0) log->Remove(1 + random.Below(i));
         if (random.Below(9) == 0) log->Skip(i);
         ASSERT_TRUE(log->Commit(true));
@@ -202,7 +220,7 @@ TEST(Crash, ASummarySaysWhatItsBlockSays) {
   }
 }
 
-TEST(Crash, AFailedCommitIsForgotten) {
+TEST_P(EncodedCrash, AFailedCommitIsForgotten) {
   for (int64_t calls = 0; calls < 12; ++calls) {
     SimulatedDisk disk(1);
     const std::unique_ptr<MessageLog> log = OpenLog(disk);
@@ -225,7 +243,7 @@ TEST(Crash, AFailedCommitIsForgotten) {
   }
 }
 
-TEST(Crash, ALogTakesAtMostAFewTimesItsMessages) {
+TEST_P(EncodedCrash, ALogTakesAtMostAFewTimesItsMessages) {
   SimulatedDisk disk(1);
   const std::unique_ptr<MessageLog> log = OpenLog(disk);
   for (uint64_t i = 1; i <= (kSanitized ? 1000U : 5000U); ++i) {
@@ -237,10 +255,11 @@ TEST(Crash, ALogTakesAtMostAFewTimesItsMessages) {
 }
 
 // The text is a number, and each change is the next one.
-TEST(Crash, ACheckpointKeepsItsCommittedChanges) {
+TEST_P(EncodedCrash, ACheckpointKeepsItsCommittedChanges) {
   for (uint64_t seed = 1; seed <= Rounds(300U); ++seed) {
     SimulatedDisk disk(seed);
     base::Random random(seed);
+    GetParam().Unlock(disk);
     int committed = 0;
     int saved = 0;
     for (int start = 0; start < 4; ++start) {
@@ -270,10 +289,11 @@ TEST(Crash, ACheckpointKeepsItsCommittedChanges) {
   }
 }
 
-TEST(Crash, ACheckpointIsOldOrNew) {
+TEST_P(EncodedCrash, ACheckpointIsOldOrNew) {
   for (uint64_t seed = 1; seed <= 2000; ++seed) {
     SimulatedDisk disk(seed);
     base::Random random(seed);
+    GetParam().Unlock(disk);
     int synced = -1;
     int saved = -1;
     for (int start = 0; start < 3; ++start) {

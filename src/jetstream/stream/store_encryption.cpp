@@ -1,0 +1,82 @@
+#include "jetstream/stream/store_encryption.h"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include <absl/status/statusor.h>
+
+#include "jetstream/stream/stream_files.h"
+#include "store/store_key.h"
+#include "store/trash.h"
+
+namespace martlet::jetstream {
+namespace {
+
+// Streams that cannot be listed are offline anyway.
+std::vector<std::string> ListedIds(store::Disk& disk) {
+  return StreamFiles::ListIds(disk).value_or(std::vector<std::string>());
+}
+
+bool HasEncryptedStream(store::Disk& disk) {
+  const std::vector<std::string> ids = ListedIds(disk);
+  return std::any_of(ids.begin(), ids.end(),
+                     [&](const std::string& id) { return StreamFiles(disk, id).IsEncrypted(); });
+}
+
+// Deleted and unfinished streams may be plain, so they cannot wait for the background.
+bool EmptyTrash(store::Disk& disk) {
+  StreamFiles::RemoveRemains(disk);
+  const auto names = disk.ReadDirectory(store::kTrashDirectory);
+  return names && std::all_of(names->begin(), names->end(), [&](const std::string& name) {
+           return disk.store::Disk::Discard(std::string(store::kTrashDirectory) + "/" + name);
+         });
+}
+
+}  // namespace
+
+absl::Status UnlockStreams(store::Disk& disk, const JetStreamOptions& options, base::Log& log) {
+  const bool aes = options.cipher == StoreCipher::kAes;
+  const store::KeySettings settings = {
+      .key = options.key,
+      .previous_key = options.previous_key,
+      .algorithm = aes ? store::Algorithm::kAes256Gcm : store::Algorithm::kChaCha20Poly1305};
+  // The second file of the key is written last, and a visit to all streams takes time.
+  const bool lacks_key = disk.IsMissing(std::string(store::kKeyCheckpoint) + ".b") ||
+                         disk.IsMissing(std::string(store::kKeyCheckpoint) + ".a");
+  const absl::StatusOr<store::KeyChange> change =
+      store::UnlockStore(disk, settings, lacks_key && HasEncryptedStream(disk));
+  if (!change.ok()) {
+    return {change.status().code(), "cannot open the store in " + options.store_dir +
+                                        "/martlet: " + std::string(change.status().message())};
+  }
+  if (*change == store::KeyChange::kRewrapped) {
+    log.Write(base::LogLevel::kInfo, "JetStream has changed its key; prev_key can be removed");
+  }
+  return absl::OkStatus();
+}
+
+absl::Status EncryptStreams(store::Disk& disk, base::Log& log) {
+  if (disk.cipher() == nullptr) return absl::OkStatus();
+  if (!EmptyTrash(disk)) {
+    log.Write(base::LogLevel::kWarning,
+              "JetStream cannot remove deleted files, which may not be encrypted: " + disk.error());
+  }
+  std::vector<std::string> ids = ListedIds(disk);
+  std::erase_if(ids,
+                [&](const std::string& id) { return !StreamFiles(disk, id).NeedsEncryption(); });
+  if (ids.empty()) return absl::OkStatus();
+  log.Write(base::LogLevel::kInfo, "JetStream encrypts the files of " + std::to_string(ids.size()) +
+                                       " existing stream" + (ids.size() == 1 ? "" : "s"));
+  for (const std::string& id : ids) {
+    StreamFiles files(disk, id);
+    if (!files.Encrypt()) {
+      return absl::UnavailableError("cannot encrypt " + files.Path() + ": " + disk.error() +
+                                    "; the next start continues");
+    }
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace martlet::jetstream

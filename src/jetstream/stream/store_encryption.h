@@ -1,0 +1,21 @@
+// What a start does about encryption at rest.
+#pragma once
+
+#include <absl/status/status.h>
+
+#include <martlet/options.h>
+
+#include "base/log.h"
+#include "store/disk.h"
+
+namespace martlet::jetstream {
+
+/// Checks the configured key, and gives the disk its cipher. Call it before the journal is
+/// replayed. A wrong or missing key changes nothing.
+absl::Status UnlockStreams(store::Disk& disk, const JetStreamOptions& options, base::Log& log);
+
+/// Encrypts the streams that were written without a key, if the disk has a cipher. Call it after
+/// the journal was replayed, and before any stream is loaded. It may be interrupted and repeated.
+absl::Status EncryptStreams(store::Disk& disk, base::Log& log);
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,62 @@
+// Authenticated encryption of what a store writes.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+
+struct evp_cipher_ctx_st;
+
+namespace martlet::store {
+
+/// Its number is stored in files.
+enum class Algorithm : uint8_t { kChaCha20Poly1305 = 0, kAes256Gcm = 1 };
+
+/// 32 bytes for each algorithm, so that no key is used with both.
+using CipherKey = std::array<unsigned char, 64>;
+
+/// Seals with one algorithm, and opens what either has sealed with the same key.
+///
+/// Nonces count up from a random 96-bit number that each object draws for itself. They depend on
+/// nothing that a crash or a restored backup could repeat, such as sequences or offsets.
+///
+/// Thread: one; Clone() may be called from any. No call uses a disk.
+class Cipher {
+ public:
+  /// What sealing adds: the tag (16 bytes), the nonce (12) and the algorithm (1).
+  static constexpr size_t kSealBytes = 29;
+
+  /// Null if OpenSSL does not offer the algorithm, as in FIPS mode.
+  static std::unique_ptr<Cipher> Create(const CipherKey& key, Algorithm algorithm);
+  ~Cipher();
+  Cipher(const Cipher&) = delete;
+  Cipher& operator=(const Cipher&) = delete;
+
+  /// The same key and algorithm, for another thread.
+  std::unique_ptr<Cipher> Clone() const;
+  Algorithm algorithm() const { return algorithm_; }
+
+  /// Encrypts `text` in place from an offset on, and appends kSealBytes. `context` is not stored,
+  /// but Open() needs the same.
+  void Seal(std::string_view context, std::string& text, size_t from = 0);
+  /// Replaces `text`, which is not part of `sealed`. False: the key or the context is another one,
+  /// or the bytes were changed.
+  bool Open(std::string_view context, std::string_view sealed, std::string& text);
+
+ private:
+  struct FreeContext {
+    void operator()(evp_cipher_ctx_st* context) const;
+  };
+
+  Cipher(const CipherKey& key, Algorithm algorithm);
+
+  CipherKey key_;
+  const Algorithm algorithm_;
+  std::array<std::unique_ptr<evp_cipher_ctx_st, FreeContext>, 2> contexts_;  // by algorithm
+  std::array<unsigned char, 12> nonce_{};                                    // the last one used
+};
+
+}  // namespace martlet::store
