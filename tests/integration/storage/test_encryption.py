@@ -14,7 +14,8 @@ CONSUMER = SECRET + "-consumer"
 
 
 def config(**settings):
-    return 'jetstream { store_dir: "{dir}", %s }' % ", ".join(f'{key}: "{value}"' for key, value in settings.items())
+    settings["store_dir"] = "{dir}"
+    return "jetstream {" + ", ".join(f'{key}: "{value}"' for key, value in settings.items()) + "}"
 
 
 def files(one):
@@ -134,7 +135,7 @@ def test_a_plain_stream_that_is_added_later_is_converted(server):
 
 def test_a_backup_needs_no_key_and_a_restore_is_encrypted(server, nats_cli, tmp_path):
     def nats(target, *words):
-        subprocess.run([nats_cli, "-s", f"127.0.0.1:{target.port}", "stream", *words, tmp_path / "backup"],
+        subprocess.run([*nats_cli, "-s", f"127.0.0.1:{target.port}", "stream", *words, tmp_path / "backup"],
                        check=True, capture_output=True, timeout=60)
 
     one = server(config=config(key="one"))

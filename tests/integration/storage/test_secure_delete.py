@@ -24,7 +24,7 @@ def holders(one, *wanted):
 @pytest.mark.parametrize("compression", ["none", "s2"])
 @pytest.mark.parametrize("sync", ["always", "2m"])
 def test_the_bytes_are_in_no_file(server, compression, sync):
-    one = server(config='jetstream { store_dir: "{dir}", sync_interval: "%s" }' % sync)
+    one = server(config=f'jetstream {{ store_dir: "{{dir}}", sync_interval: "{sync}" }}')
     sizes = [1_000_000] * 4 + [200_000] + [100] * 5 + [1_000_000] * 4 + [100] * 3
     with StoreClient(one.port) as client:
         client.add_stream("S", compression=compression)
