@@ -127,7 +127,7 @@ absl::StatusOr<KeyChange> UnlockStore(Disk& disk, const KeySettings& settings,
   }
 
   SecretKey data_key;
-  const absl::StatusOr<KeyChange> change = FindDataKey(wrapped, settings, data_key);
+  absl::StatusOr<KeyChange> change = FindDataKey(wrapped, settings, data_key);
   if (!change.ok()) return change;
   std::unique_ptr<Cipher> cipher = Cipher::Create(data_key.bytes, settings.algorithm);
   const bool rewraps =

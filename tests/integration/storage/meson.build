@@ -2,7 +2,8 @@ test('saved-stores', python3, args: pytest + [files('test_saved_stores.py')], su
 test('offline-streams', python3, args: pytest + [files('test_offline_streams.py')], suite: 'integration', timeout: 300)
 test('stalled-streams', python3, args: pytest + [files('test_stalled_streams.py')], suite: 'integration', timeout: 300)
 test('encoding', python3,
-  args: pytest + [files('test_compression.py', 'test_encryption.py', 'test_secure_delete.py')],
+  args: pytest + [files('test_compression.py', 'test_encryption.py', 'test_secure_delete.py')] +
+        (get_option('companion') ? ['--martlet', martlet_cli] : []),
   suite: 'integration', timeout: 600)
 
 # A sanitizer must be the first library, and needs descriptors of its own.

@@ -147,3 +147,19 @@ def test_a_backup_needs_no_key_and_a_restore_is_encrypted(server, nats_cli, tmp_
     other.kill()
     assert not revealing(other)
     assert sum(len(data) for name, data in files(other).items() if name.endswith(".log")) < 4 << 20
+
+
+def test_an_import_is_encrypted_by_the_next_start(server, reference_command, martlet):
+    old = server(config=config(), command=reference_command)
+    stored = fill(old, large=12, compression="s2")
+    old.end()
+    one = server(config=config(key="one"))
+    one.end()
+    command = [*martlet, "jetstream", "import", old.dir, "--into", one.dir]
+    subprocess.run(command, check=True, capture_output=True, timeout=60)
+    one.start()
+    assert contents(one)[STREAM]["messages"] == stored[STREAM]["messages"]
+    one.end()
+    assert not revealing(one)
+    again = subprocess.run(command, check=False, capture_output=True, text=True, timeout=60)
+    assert again.returncode == 1 and "has encrypted streams" in again.stderr, again
