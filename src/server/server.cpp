@@ -172,8 +172,7 @@ int Server::Run() {
   std::unique_ptr<store::FileDisk> disk;
   if (options_.jetstream.enabled) {
     const JetStreamOptions jetstream = shard::Complete(options_.jetstream);
-    absl::StatusOr<std::unique_ptr<store::FileDisk>> opened =
-        shard::OpenStore(jetstream.store_dir, *log_);
+    absl::StatusOr<std::unique_ptr<store::FileDisk>> opened = shard::OpenStore(jetstream, *log_);
     if (!opened.ok()) {
       return Fail("Can't start JetStream: " + std::string(opened.status().message()));
     }

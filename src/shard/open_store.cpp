@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "base/memory_limit.h"
+#include "jetstream/stream/store_encryption.h"
 #include "jetstream/stream/stream_files.h"
 #include "store/checkpoint.h"
 #include "store/foreign_files.h"
@@ -53,10 +54,12 @@ JetStreamOptions Complete(JetStreamOptions options) {
   return options;
 }
 
-absl::StatusOr<std::unique_ptr<store::FileDisk>> OpenStore(const std::string& store_dir,
+absl::StatusOr<std::unique_ptr<store::FileDisk>> OpenStore(const JetStreamOptions& options,
                                                            base::Log& log) {
+  const std::string& store_dir = options.store_dir;
   absl::StatusOr<std::unique_ptr<store::FileDisk>> disk = store::FileDisk::Open(store_dir);
   if (!disk.ok()) return disk;
+  if (auto status = jetstream::UnlockStreams(**disk, options, log); !status.ok()) return status;
   if (store::IsOnlyForeignMounted(store_dir)) {
     log.Write(base::LogLevel::kWarning, "Streams are stored in " + store_dir +
                                             "/martlet, outside the volume at " +
@@ -78,6 +81,7 @@ absl::StatusOr<std::unique_ptr<store::FileDisk>> OpenStore(const std::string& st
     log.Write(base::LogLevel::kError, "JetStream found " + std::to_string(report->damaged_batches) +
                                           " damaged batches in its journal: check the disk");
   }
+  if (auto status = jetstream::EncryptStreams(**disk, log); !status.ok()) return status;
   return disk;
 }
 

@@ -22,7 +22,7 @@ inline constexpr const char* kElsewhere = "elsewhere";
 JetStreamOptions Complete(JetStreamOptions options);
 
 /// Opens the directory and replays the journal that a crash has left.
-absl::StatusOr<std::unique_ptr<store::FileDisk>> OpenStore(const std::string& store_dir,
+absl::StatusOr<std::unique_ptr<store::FileDisk>> OpenStore(const JetStreamOptions& options,
                                                            base::Log& log);
 
 /// Reads from the directory whether this server or another one in the cluster has streams.

@@ -30,6 +30,7 @@
 #include "store/descriptor_reserve.h"
 #include "store/foreign_files.h"
 #include "store/store_format.h"
+#include "store/store_key.h"
 #include "store/trash.h"
 
 namespace martlet::store {
@@ -227,6 +228,7 @@ std::unique_ptr<FileDisk> FileDisk::Share(unsigned shares, FileIo& io) const {
   disk->io_ = &io;
   disk->cache_.set_io(io);
   disk->serves_ = true;
+  ShareKey(*this, *disk);
   return disk;
 }
 

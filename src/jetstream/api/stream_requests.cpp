@@ -367,6 +367,7 @@ void DeleteMessage(const ApiRequest& request, ApiAnswer& answer) {
       return answer.Fail({10057, "no message found", 500});
     }
   }
+  if (!wanted.no_erase) stream->Apply(op::Erase{wanted.sequence});
   if (!stream->Remove(wanted.sequence)) {
     return answer.Fail({10043, "sequence " + std::to_string(wanted.sequence) + " not found"});
   }

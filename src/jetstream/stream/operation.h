@@ -36,6 +36,10 @@ struct Remove {
   uint64_t sequence = 0;
   bool lasting = true;  // see store::MessageLog
 };
+/// The removal of this message, which comes next, leaves its bytes in no file.
+struct Erase {
+  uint64_t sequence = 0;
+};
 struct RemoveBelow {
   uint64_t sequence = 0;
 };
@@ -49,8 +53,8 @@ struct SourcePosition {
 
 }  // namespace op
 
-using Operation = std::variant<op::Append, op::BeginBatch, op::SkipTo, op::Remove, op::RemoveBelow,
-                               op::SourcePosition>;
+using Operation = std::variant<op::Append, op::BeginBatch, op::SkipTo, op::Remove, op::Erase,
+                               op::RemoveBelow, op::SourcePosition>;
 
 /// The only way by which a running stream changes its log and its positions.
 class OperationTarget {
@@ -70,6 +74,7 @@ class OperationTarget {
     if (skip.sequence > last()) log_.SkipTo(skip.sequence, skip.time_ns);
   }
   void operator()(const op::Remove& remove) const { log_.Remove(remove.sequence, remove.lasting); }
+  void operator()(const op::Erase& erase) const { log_.PlanErasure(erase.sequence); }
   void operator()(const op::RemoveBelow& remove) const { log_.RemoveBelow(remove.sequence); }
   void operator()(const op::SourcePosition& position) const {
     SourcePositions::Track& track = positions_.Of(position.key);

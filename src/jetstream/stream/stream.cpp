@@ -35,6 +35,7 @@ std::string Stream::Label() const { return account_.name() + " > " + name(); }
 
 // Follows the configuration, whatever it was before.
 void Stream::Configure() {
+  storage_.Configure();
   intake_.Configure();
   if (config_.allow_direct && !direct_get_) direct_get_.emplace(*this);
   if (!config_.allow_direct) direct_get_.reset();
@@ -74,7 +75,10 @@ void Stream::EndTurn() {
 std::string Stream::Load() {
   const std::string label = "stream '" + Label() + "'";
   const int64_t began = context_.now();
-  if (!storage_.Load()) return context_.disk->error();
+  if (!storage_.Load()) {
+    return storage_.damage().locked ? "a block is encrypted with another key, or was changed"
+                                    : context_.disk->error();
+  }
   if (std::string error = TakeOver({}); !error.empty()) return error;
   const std::chrono::nanoseconds took(context_.now() - began);
   context_.host.Report(base::LogLevel::kInfo,

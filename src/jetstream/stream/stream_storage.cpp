@@ -29,6 +29,21 @@ StreamStorage::StreamStorage(Stream& stream, std::unique_ptr<StreamFiles> files,
   log_.set_on_read([this] { NoteCacheUse(); });
 }
 
+void StreamStorage::Configure() {
+  const bool compresses = config_.compression == Compression::kS2;
+  log_.set_compresses(compresses);
+  // The search for waste finds the blocks that were full before.
+  if (compresses && files_ != nullptr && log_.state().messages > 0) housekeeper_.OnRemoved();
+}
+
+// Only the commit of the request fails for it. Later ones go on, and complete it when they can.
+bool StreamStorage::FinishErasure() {
+  const bool awaited = std::exchange(erases_, false);
+  if (!awaited && !has_unerased_) return true;
+  has_unerased_ = !log_.is_erased() || !context_.engine.journal->Close();
+  return !has_unerased_ || !awaited;
+}
+
 void StreamStorage::OnLoaded() {
   if (files_ == nullptr) return;
   log_.DropCache();
@@ -81,7 +96,8 @@ void StreamStorage::NoteLost(uint64_t sequence, uint64_t bytes) {
 
 bool StreamStorage::CommitUnsynced() {
   const bool sync = std::exchange(wants_sync_, false);
-  return Conclude(positions_.Prepare(log_, sync) ? log_.Commit(sync) : log_.Apply(false));
+  return Conclude(positions_.Prepare(log_, sync) ? log_.Commit(sync) : log_.Apply(false)) &&
+         FinishErasure();
 }
 
 void StreamStorage::Sync() {

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <type_traits>
 #include <utility>
 
 #include "jetstream/api_error.h"
@@ -51,6 +52,8 @@ class StreamStorage {
     return context_.settings.syncs_always() && config_.persist_mode != PersistMode::kAsync;
   }
 
+  /// Follows the stream's current configuration.
+  void Configure();
   /// Reads the log from its files and reports damage. Once, after a start.
   bool Load();
   /// The whole stream is loaded.
@@ -69,6 +72,7 @@ class StreamStorage {
   template <class Op>
   void Perform(const Op& operation) {
     OperationTarget(log_, positions_)(operation);
+    if constexpr (std::is_same_v<Op, op::Erase>) erases_ |= !log_.is_erased();
     Change();
   }
   void Change() { changed_ = files_ != nullptr; }
@@ -83,7 +87,7 @@ class StreamStorage {
   /// messages stay hidden, and no others are taken, until a later commit succeeds.
   bool Stage() { return positions_.Prepare(log_, true) && log_.Stage(); }
   bool Apply(bool durable) { return Conclude(log_.Apply(durable)); }
-  bool TidyUp() { return log_.TidyUp(); }
+  bool TidyUp() { return log_.TidyUp() && FinishErasure(); }
   /// Writes what has changed so that it outlives the process, and after Sync() the machine.
   bool CommitUnsynced();
   void Sync();
@@ -95,6 +99,7 @@ class StreamStorage {
 
  private:
   bool Conclude(bool stored);
+  bool FinishErasure();
   void NoteCacheUse() { context_.engine.cache.Use(cached_); }
 
   Stream& stream_;
@@ -108,7 +113,9 @@ class StreamStorage {
   StreamCache::Entry cached_{context_.engine.cache, context_, log_};
   bool changed_ = false;  // since the last commit
   bool failed_ = false;
-  bool wants_sync_ = false;  // for the next commit
+  bool wants_sync_ = false;    // for the next commit
+  bool erases_ = false;        // a client waits for it
+  bool has_unerased_ = false;  // since an erasure that has failed
   store::LoadReport damage_;
   int64_t unreadable_logged_ns_ = 0;
 };
