@@ -164,7 +164,9 @@ void Delivery::OnMessage(const MessageRecord& record) {
   const Message& message = record.message;
   const Source source = {nullptr, record.publisher, record.publisher_shard, record.as_of,
                          record.origin};
-  const MatchResult& match = core_.cache.Match(message.account, message.subject);
+  const MatchResult& match = record.origin == Origin::kStreamResponse
+                                 ? core_.cache.MatchOnce(message.account, message.subject)
+                                 : core_.cache.Match(message.account, message.subject);
   bool delivered = false;
   if (GoesInOne(message, match)) {
     delivered = local_.DeliverPlain(match, message, source);

@@ -9,8 +9,15 @@ namespace martlet::delivery {
 
 class Recipient;
 
-/// kNotForStreams is kServer for the messages of JetStream that no stream may store.
-enum class Origin : uint8_t { kClient, kRoute, kServer, kResponse, kNotForStreams };
+/// The last two are kServer for the messages of JetStream that no stream may store.
+enum class Origin : uint8_t {
+  kClient,
+  kRoute,
+  kServer,
+  kResponse,
+  kStreamResponse,
+  kStreamDelivery
+};
 
 /// Clients receive messages of every origin. The rest depends on it.
 struct OriginRules {
@@ -20,12 +27,13 @@ struct OriginRules {
 };
 
 /// Source: docs/internals/spec/route-protocol.md section 5.3.
-inline constexpr std::array<OriginRules, 5> kOriginRules = {{
+inline constexpr std::array<OriginRules, 6> kOriginRules = {{
     {.reaches_routes = true, .can_be_held = true},                               // kClient
     {.reaches_routes = false, .can_be_held = false},                             // kRoute
     {.reaches_routes = true, .can_be_held = false},                              // kServer
     {.reaches_routes = false, .can_be_held = false, .reaches_services = false},  // kResponse
-    {.reaches_routes = true, .can_be_held = false},                              // kNotForStreams
+    {.reaches_routes = true, .can_be_held = false},                              // kStreamResponse
+    {.reaches_routes = true, .can_be_held = false},                              // kStreamDelivery
 }};
 
 /// The publisher of the message that is being delivered.

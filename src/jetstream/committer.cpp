@@ -89,6 +89,7 @@ void Committer::OnSaveTimer() { due_.TakeFrom(context_.changed_consumers); }
 bool Committer::Close() {
   StreamStorage* const stream = storage();
   if (stream == nullptr) return true;
+  stream->WantWrites();
   context_.logged_consumers.Drain([](Consumer& consumer) { consumer.WantWholeSave(); });
   std::vector<Consumer*> consumers = TakeChanged();
   context_.urgent_consumers.Drain([&](Consumer& consumer) { consumers.push_back(&consumer); });

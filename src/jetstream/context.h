@@ -77,8 +77,9 @@ struct Context {
   /// A survey waits until the stream knows the time of its first message.
   bool wants_first_time = false;
 
-  /// Reused for the subjects and acks that are composed for each message.
-  std::string subject_buffer;
+  /// Of the pull request that has just got a message, and so is known to have a subscriber.
+  std::string served_reply;
+  /// Reused for the acks that are composed for each message.
   std::string text_buffer;
 
   /// Asks for a turn.

@@ -1,6 +1,7 @@
 #include "session/service.h"
 
 #include <algorithm>
+#include <charconv>
 #include <string>
 #include <utility>
 
@@ -60,6 +61,12 @@ bool Service::Publish(AccountId account, std::string_view subject, std::string_v
   return context_.delivery->Publish(message, nullptr);
 }
 
+bool Service::PublishOnce(AccountId account, std::string_view subject, std::string_view reply,
+                          std::string_view headers, std::string_view body) {
+  return context_.delivery->Publish(Compose(account, subject, reply, headers, body), nullptr,
+                                    context_.cache.MatchOnce(account, subject));
+}
+
 void Service::Respond(AccountId account, std::string_view subject, std::string_view reply,
                       std::string_view headers, std::string_view body, bool trusted) {
   context_.delivery->Respond(Compose(account, subject, reply, headers, body), trusted);
@@ -67,16 +74,23 @@ void Service::Respond(AccountId account, std::string_view subject, std::string_v
 
 Message Service::Compose(AccountId account, std::string_view subject, std::string_view reply,
                          std::string_view headers, std::string_view body) {
-  payload_.assign(headers).append(body).append("\r\n");
-  header_size_ = headers.empty() ? "" : std::to_string(headers.size());
-  size_ = std::to_string(headers.size() + body.size());
+  const auto digits = [](std::array<char, 20>& text, size_t number) {
+    return std::string_view(text.data(), std::to_chars(text.begin(), text.end(), number).ptr);
+  };
+  const size_t bytes = headers.size() + body.size();
+  if (payload_.size() < bytes + 2) payload_.resize(bytes + 2);
+  char* const end = std::copy(body.begin(), body.end(),
+                              std::copy(headers.begin(), headers.end(), payload_.data()));
+  end[0] = '\r';
+  end[1] = '\n';
   return {.account = account,
           .subject = subject,
           .reply = reply,
-          .header_size_text = header_size_,
-          .size_text = size_,
+          .header_size_text =
+              headers.empty() ? std::string_view() : digits(header_size_, headers.size()),
+          .size_text = digits(size_, bytes),
           .header_bytes = static_cast<uint32_t>(headers.size()),
-          .payload = std::string_view(payload_).substr(0, payload_.size() - 2)};
+          .payload = {payload_.data(), bytes}};
 }
 
 void DoServiceWork(ShardContext& context) {

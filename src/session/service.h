@@ -1,6 +1,7 @@
 // A part of the server that takes messages as a subscriber does.
 #pragma once
 
+#include <array>
 #include <string>
 #include <string_view>
 
@@ -44,6 +45,9 @@ class Service : public delivery::MessageHandler {
   bool Publish(AccountId account, std::string_view subject, std::string_view reply,
                std::string_view headers, std::string_view body,
                std::string_view shown_subject = {});
+  /// The same for a subject that is used once.
+  bool PublishOnce(AccountId account, std::string_view subject, std::string_view reply,
+                   std::string_view headers, std::string_view body);
   /// Responds to the reply subject of a request; see Delivery::Respond.
   void Respond(AccountId account, std::string_view subject, std::string_view reply,
                std::string_view headers, std::string_view body, bool trusted);
@@ -63,8 +67,8 @@ class Service : public delivery::MessageHandler {
   absl::flat_hash_set<Subscription*> subscriptions_;
   bool wants_work_ = false;
   std::string payload_;
-  std::string header_size_;
-  std::string size_;
+  std::array<char, 20> header_size_{};
+  std::array<char, 20> size_{};
 };
 
 /// Runs the services that asked for Work(). Called once per turn, before output is settled.

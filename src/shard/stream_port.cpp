@@ -198,7 +198,7 @@ void StreamPort::OnInterestChanged(std::span<const char> record) {
 void StreamPort::OnMessage(const delivery::Subscription& subscription,
                            const delivery::Message& message, const delivery::Source& source) {
   const auto number = numbers_.find(&subscription);
-  if (number == numbers_.end() || source.origin == delivery::Origin::kNotForStreams) return;
+  if (number == numbers_.end() || source.origin >= delivery::Origin::kStreamResponse) return;
   const jetstream::Sender sender = {.connection = source.rules().can_be_held ? source.id : 0,
                                     .shard = source.shard,
                                     .may_be_dropped = engine_->is_full() && requests_.is_hung()};
@@ -229,9 +229,14 @@ void StreamPort::Unsubscribe(uint64_t subscription) {
 }
 
 bool StreamPort::Publish(const jetstream::Outgoing& message) {
-  context_.delivery->set_own_origin(subject::MayStore(message.purpose)
-                                        ? delivery::Origin::kServer
-                                        : delivery::Origin::kNotForStreams);
+  using delivery::Origin;
+  if (message.purpose == subject::Purpose::kResponse) {
+    context_.delivery->set_own_origin(Origin::kStreamResponse);
+    return PublishOnce(message.account, message.subject, message.reply, message.headers,
+                       message.body);
+  }
+  context_.delivery->set_own_origin(subject::MayStore(message.purpose) ? Origin::kServer
+                                                                       : Origin::kStreamDelivery);
   return Service::Publish(message.account, message.subject, message.reply, message.headers,
                           message.body, message.shown_subject);
 }

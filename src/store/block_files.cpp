@@ -110,6 +110,14 @@ bool BlockFiles::Stage(uint64_t block, uint64_t offset, std::string_view bytes, 
   return true;
 }
 
+bool BlockFiles::WriteLater(uint64_t block, uint64_t offset, std::string_view bytes) {
+  return journal_->late_writes().Add(PathOf(block), offset, bytes);
+}
+
+void BlockFiles::ForgetLateWrites(uint64_t block) {
+  if (journal_ != nullptr) journal_->late_writes().Forget(PathOf(block));
+}
+
 bool BlockFiles::Adopt(uint64_t block) {
   new_names_ = true;
   const bool synced = Write(block, 0, {}, true) && Sync();
@@ -130,6 +138,7 @@ bool BlockFiles::Write(uint64_t block, uint64_t offset, std::string_view bytes, 
     Close(block);
     return false;
   }
+  ForgetLateWrites(block);
   open.lasting |= lasting;
   if (!open.lasting) open.file->SkipSync();
   return open_.size() <= kOpenMax || Sync();
@@ -177,12 +186,16 @@ void BlockFiles::Close(uint64_t block) {
 
 bool BlockFiles::Remove(uint64_t block) {
   Close(block);
-  return disk_.Remove(SummaryPathOf(block)) && disk_.Discard(PathOf(block));
+  if (!disk_.Remove(SummaryPathOf(block)) || !disk_.Discard(PathOf(block))) return false;
+  ForgetLateWrites(block);
+  return true;
 }
 
 bool BlockFiles::Erase(uint64_t block) {
   Close(block);
-  return disk_.Remove(SummaryPathOf(block)) && disk_.Remove(PathOf(block));
+  if (!disk_.Remove(SummaryPathOf(block)) || !disk_.Remove(PathOf(block))) return false;
+  ForgetLateWrites(block);
+  return true;
 }
 
 void BlockFiles::CloseIdle() {

@@ -62,6 +62,8 @@ class BlockFiles {
   bool Create(uint64_t block);
   /// Adds a coming Write() to the journal.
   bool Stage(uint64_t block, uint64_t offset, std::string_view bytes, bool urgent);
+  /// Leaves a journaled Write() for later, when it must cover these bytes. False: it cannot wait.
+  bool WriteLater(uint64_t block, uint64_t offset, std::string_view bytes);
   /// With `lasting`, the next Sync() also covers this write.
   bool Write(uint64_t block, uint64_t offset, std::string_view bytes, bool lasting);
   /// Syncs a file and its name, which a process that was killed may not have done.
@@ -98,6 +100,7 @@ class BlockFiles {
   std::string SummaryPathOf(uint64_t block) const;
   bool Release(uint64_t block);
   void Close(uint64_t block);
+  void ForgetLateWrites(uint64_t block);
   bool Fill(uint64_t block, uint64_t offset, size_t bytes);
 
   Disk& disk_;

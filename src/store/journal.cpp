@@ -187,6 +187,8 @@ bool Journal::WriteWaiting() {
   std::swap(waiting_, writing_);
   const bool written = Write(writing_);
   writing_.Clear();
+  // Changes that were not urgent count as committed, and now only their files can have them.
+  if (!written) (void)late_writes_.WriteAll(disk_);
   return written;
 }
 
@@ -256,7 +258,10 @@ bool Journal::Switch() {
   if (needs_switch_ && offset_ == 0) return false;
   AwaitApplied();
   // Distrust() may have come meanwhile.
-  if (!disk_.FinishSync() || needs_replay_ || !SaveState(generation_)) return false;
+  if (!late_writes_.WriteAll(disk_) || !disk_.FinishSync() || needs_replay_ ||
+      !SaveState(generation_)) {
+    return false;
+  }
   other().paths.clear();
   disk_.StartSync({current().paths.begin(), current().paths.end()});
   ++generation_;
@@ -296,7 +301,8 @@ bool Journal::Names(const std::string& path) {
 
 bool Journal::Release(const std::string& path) {
   waiting_.Drop(path);
-  if (!needs_replay_ && !Names(path)) return true;
+  late_writes_.Forget(path);
+  if (!needs_replay_ && !late_writes_.is_writing() && !Names(path)) return true;
   const std::lock_guard lock(writing_lock_);
   if (needs_replay_) return Replay();
   if (!Names(path)) return true;
@@ -315,7 +321,8 @@ bool Journal::Close() {
   if (group_ == nullptr && !waiting_.empty() && !WriteWaiting()) return false;
   if (!state_) return true;
   AwaitApplied();
-  bool synced = disk_.FinishSync();
+  bool synced = late_writes_.WriteAll(disk_);
+  synced &= disk_.FinishSync();
   disk_.StartSync({current().paths.begin(), current().paths.end()});
   synced &= disk_.FinishSync();
   if (!synced || needs_replay_ || !RemoveJournal(disk_, directory_, *state_)) needs_replay_ = true;

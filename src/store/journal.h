@@ -18,6 +18,7 @@
 #include "store/checkpoint.h"
 #include "store/disk.h"
 #include "store/journal_batch.h"
+#include "store/late_writes.h"
 
 namespace martlet::store {
 
@@ -77,6 +78,8 @@ class Journal {
   bool Commit() {
     return Commit([](bool) {});
   }
+  /// `apply` may leave its changes here instead.
+  LateWrites& late_writes() { return late_writes_; }
   /// Writes the waiting changes and then an empty batch, so that damage to the last real one cannot
   /// be taken for a torn write. For quiet moments.
   bool Seal();
@@ -135,6 +138,7 @@ class Journal {
   std::array<Half, 2> halves_;
   JournalBatch waiting_;
   JournalBatch writing_;
+  LateWrites late_writes_;
   std::shared_ptr<Group> group_;  // of waiting_; null: nobody waits for it
   size_t unapplied_ = 0;          // fibers whose durable changes are not in their files yet
   base::FiberQueue applied_;

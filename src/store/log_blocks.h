@@ -38,6 +38,7 @@ struct LogBlock {
   std::string records;            // those at the end
   uint64_t begin = 0;             // where `records` begins in the file
   uint64_t written = 0;           // how much of the file has been written
+  uint64_t late_bytes = 0;        // after that: committed, but only the journal has them
   uint64_t live_bytes = 0;        // of the entries
   int64_t saved_bytes = 0;  // by frames, against plain records; encryption alone makes it negative
   uint32_t messages = 0;
@@ -51,6 +52,8 @@ struct LogBlock {
   /// The size that it would have without frames.
   uint64_t plain_bytes() const { return bytes() + static_cast<uint64_t>(saved_bytes); }
   std::string_view unwritten() const { return std::string_view(records).substr(written - begin); }
+  uint64_t committed_bytes() const { return written + late_bytes; }
+  std::string_view uncommitted() const { return unwritten().substr(late_bytes); }
   /// The index of the first entry with that sequence or a later one.
   size_t EntryFrom(uint64_t sequence) const;
   /// Return the memory, which clear() would keep.

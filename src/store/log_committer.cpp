@@ -23,7 +23,7 @@ void LogCommitter::OnBlockStarted() {
   std::erase(changed_, blocks_.back().first);
   if (blocks_.size() < 2) return;
   LogBlock& full = blocks_[blocks_.size() - 2];
-  if (!full.changed) NoteWritten(full);
+  if (!full.changed) NoteWaste(full);
   full_.push_back(full.first);
 }
 
@@ -66,19 +66,64 @@ bool LogCommitter::Stage() {
     LogBlock* const block = blocks_.Find(first);
     if (block == nullptr) continue;
     if (!CreateFile(*block)) return false;
-    bytes += block->unwritten().size();
+    bytes += block->uncommitted().size();
   }
-  if (bytes >= direct_bytes) return true;
+  is_staged_ = bytes < direct_bytes;
+  if (!is_staged_) return true;
   return std::all_of(changed_.begin(), changed_.end(), [&](uint64_t first) {
     LogBlock* const block = blocks_.Find(first);
-    return block == nullptr || files_->Stage(first, block->written, block->unwritten(),
+    return block == nullptr || files_->Stage(first, block->committed_bytes(), block->uncommitted(),
                                              std::exchange(block->lasting, false));
   });
 }
 
-bool LogCommitter::Apply(bool durable) { return Conclude(durable && WriteChanges(), true); }
+bool LogCommitter::Apply(bool durable) {
+  if (std::exchange(is_staged_, false) && durable && PostponeWrites()) {
+    NoteCommitted();
+    is_synced_ = true;
+    return true;
+  }
+  return Conclude(durable && WriteChanges(), true);
+}
+
+bool LogCommitter::PostponeWrites() {
+  if (must_write_) return false;
+  for (const uint64_t first : changed_) {
+    const LogBlock* const block = blocks_.Find(first);
+    if (block == nullptr) continue;
+    late_bytes_ += block->uncommitted().size();
+    if (late_bytes_ > blocks_.BlockBytes() / 16 ||
+        !files_->WriteLater(first, block->committed_bytes(), block->uncommitted())) {
+      return false;
+    }
+  }
+  for (const uint64_t first : changed_) {
+    LogBlock* const block = blocks_.Find(first);
+    if (block == nullptr) continue;
+    block->late_bytes = block->unwritten().size();
+    late_.insert(first);
+  }
+  return true;
+}
+
+// Blocks that have changed since are written with those changes.
+bool LogCommitter::WriteLate() {
+  for (; !late_.empty(); late_.erase(late_.begin())) {
+    LogBlock* const block = blocks_.Find(*late_.begin());
+    if (block == nullptr || block->changed || block->late_bytes == 0) continue;
+    if (!files_->Write(block->first, block->written, block->unwritten(), false)) {
+      must_write_ = true;
+      return false;
+    }
+    block->written += std::exchange(block->late_bytes, 0);
+    blocks_.Release(*block);
+  }
+  late_bytes_ = 0;
+  return true;
+}
 
 bool LogCommitter::WriteChanges() {
+  if (!WriteLate()) return false;
   // The newest first: if a write fails, no removal is in a file without the message that caused it.
   if (needs_journal_) std::sort(changed_.rbegin(), changed_.rend());
   return std::all_of(changed_.begin(), changed_.end(), [&](uint64_t first) {
@@ -95,22 +140,36 @@ bool LogCommitter::Conclude(bool done, bool sync) {
     for (const uint64_t first : changed_) {
       if (LogBlock* const block = blocks_.Find(first)) block->lasting = true;
     }
+    must_write_ = true;
     return false;
   }
   for (const uint64_t first : changed_) {
-    if (LogBlock* const block = blocks_.Find(first)) NoteWritten(*block);
+    LogBlock* const block = blocks_.Find(first);
+    if (block == nullptr) continue;
+    block->written = block->bytes();
+    block->late_bytes = 0;
   }
-  changed_.clear();
-  needs_journal_ = false;
-  committed_ = state().last_sequence;
+  NoteCommitted();
+  must_write_ = false;
   is_synced_ |= sync;
   return true;
 }
 
-void LogCommitter::NoteWritten(LogBlock& block) {
-  block.written = block.bytes();
-  block.changed = block.lasting = false;
-  blocks_.Release(block);
+void LogCommitter::NoteCommitted() {
+  for (const uint64_t first : changed_) {
+    LogBlock* const block = blocks_.Find(first);
+    if (block == nullptr) continue;
+    block->changed = block->lasting = false;
+    NoteWaste(*block);
+  }
+  changed_.clear();
+  needs_journal_ = false;
+  committed_ = state().last_sequence;
+}
+
+// Also frees the records that the file has.
+void LogCommitter::NoteWaste(LogBlock& block) {
+  if (block.late_bytes == 0) blocks_.Release(block);
   if (&block == &blocks_.back()) return;
   if (block.messages == 0) {
     empty_.push_back(block.first);
@@ -134,6 +193,8 @@ void LogCommitter::FindWaste(bool with_first) {
 
 // After a sync: what is removed or moved now is not needed for anything that could still be lost.
 bool LogCommitter::TidyUp() {
+  if (!is_untidy() && full_.empty()) return true;
+  if (!WriteLate() || !files_->Sync()) return false;
   const auto find_full = [&](uint64_t first) {
     LogBlock* const block = blocks_.Find(first);
     return block == nullptr || block == &blocks_.back() ? nullptr : block;

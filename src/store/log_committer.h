@@ -58,6 +58,8 @@ class LogCommitter {
   bool TidyUp();
   void SaveReached();
   void SummarizeAll();
+  bool has_late_writes() const { return !late_.empty(); }
+  void WantWrites() { must_write_ = true; }
   bool is_erased() const { return unscrubbed_.empty(); }
   uint64_t committed() const { return committed_; }
   bool is_untidy() const {
@@ -67,9 +69,12 @@ class LogCommitter {
  private:
   const LogState& state() const { return index_.state(); }
   bool CreateFile(LogBlock& block);
+  bool PostponeWrites();
+  bool WriteLate();
   bool WriteChanges();
   bool Conclude(bool done, bool sync);
-  void NoteWritten(LogBlock& block);
+  void NoteCommitted();
+  void NoteWaste(LogBlock& block);
   void Scrub();
   void Summarize(const LogBlock& block);
 
@@ -79,12 +84,16 @@ class LogCommitter {
   uint64_t committed_;
   uint64_t reached_ = 0;           // as SaveReached() has noted it
   std::vector<uint64_t> changed_;  // blocks, by their first sequences
+  std::set<uint64_t> late_;        // blocks with late_bytes
+  size_t late_bytes_ = 0;
   std::set<uint64_t> sparse_;      // blocks that may be worth a compaction
   std::vector<uint64_t> empty_;    // blocks without messages
   std::vector<uint64_t> full_;     // blocks without a summary
   std::set<uint64_t> unscrubbed_;  // blocks with the bytes of an erased message
   bool scrub_due_ = false;         // a failed scrub waits for FindWaste(), not for each commit
   bool needs_journal_ = false;
+  bool is_staged_ = false;   // the journal has the changes
+  bool must_write_ = false;  // the next commit leaves no late writes
   bool is_synced_ = true;
 };
 

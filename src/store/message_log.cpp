@@ -170,7 +170,7 @@ void MessageLog::DropCache() {
   if (files_ == nullptr) return;
   files_->CloseIdle();
   blocks_.ForgetFrame();
-  if (blocks_.empty() || blocks_.back().changed) return;
+  if (blocks_.empty() || !blocks_.back().unwritten().empty()) return;
   blocks_.back().begin = blocks_.back().bytes();
   blocks_.back().FreeRecords();
 }

@@ -59,6 +59,10 @@ class MessageLog {
   void UseJournal(Journal& journal) { files_->set_journal(journal); }
   bool Stage() { return committer_.Stage(); }
   bool Apply(bool durable) { return committer_.Apply(durable); }
+  /// Apply() may leave small changes to the journal. They are written after WantWrites(), by the
+  /// next commit.
+  bool has_late_writes() const { return committer_.has_late_writes(); }
+  void WantWrites() { committer_.WantWrites(); }
   /// Removes, summarizes and compacts files. False: removed messages may be back after a crash.
   bool TidyUp() { return committer_.TidyUp(); }
   /// Whether TidyUp() has space to reclaim.

@@ -103,6 +103,11 @@ const MatchResult& MatchCache::Miss(AccountId account, std::string_view subject,
   return entry.result;
 }
 
+const MatchResult& MatchCache::MatchOnce(AccountId account, std::string_view subject) {
+  Ask(account, subject, SubjectIndex::HashOf(account, subject), scratch_);
+  return scratch_;
+}
+
 void MatchCache::Ask(AccountId account, std::string_view subject, uint64_t hash,
                      MatchResult& result) {
   ++stats_.misses;

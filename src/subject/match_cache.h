@@ -108,6 +108,9 @@ class MatchCache {
     }
     return Miss(account, subject, hash, set, memo);
   }
+  /// For a subject that will hardly come again, such as that of a response. It does not touch the
+  /// sets, which would cost a cache miss.
+  const MatchResult& MatchOnce(AccountId account, std::string_view subject);
   /// For a caller that knows that account and subject are those of the memo.
   const MatchResult& MatchAgain(AccountId account, std::string_view subject, Memo& memo) {
     if (memo.entry != nullptr && memo.entry->serial == memo.serial &&

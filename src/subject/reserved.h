@@ -5,6 +5,7 @@
 // write to a stream, that the client could not have made itself.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <string_view>
 
@@ -38,6 +39,10 @@ constexpr bool IsReservedReply(std::string_view reply) {
 
 /// Whether it would end a field or a line of the protocol. Subjects from JSON or headers may.
 constexpr bool BreaksControlLine(std::string_view subject) {
+  // A loop that the compiler vectorizes: hardly any subject has such a low byte.
+  unsigned char lowest = UINT8_MAX;
+  for (const char c : subject) lowest = std::min(lowest, static_cast<unsigned char>(c));
+  if (lowest > ' ') return false;
   bool found = false;
   for (const char c : subject) found |= c == ' ' || c == '\t' || c == '\r' || c == '\n';
   return found;

@@ -158,7 +158,8 @@ void DirectGet::AnswerMulti(const GetRequest& request, std::string_view reply) {
 
 void DirectGet::Send(std::string_view reply, const store::StoredMessage& message, bool no_headers,
                      bool is_batch, uint64_t pending, uint64_t previous) {
-  std::string headers;
+  std::string& headers = context_.text_buffer;
+  headers.clear();
   if (!no_headers) {
     headers = message.headers;
     AddHeader(headers, "Nats-Stream", stream_.name());

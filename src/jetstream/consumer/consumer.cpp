@@ -273,7 +273,10 @@ void Consumer::Deliver(size_t messages_max) {
     }
     if (sent == messages_max || context_.host.IsCongested()) return shared_.ContinueDelivery();
     NextDelivery next;
+    const int64_t turn_ns = context_.now();
     found = FindNext(next);
+    // The clock moves if a read has waited, and the client may have gone meanwhile.
+    if (sent == 0 || context_.now() != turn_ns) context_.served_reply.clear();
     if (found != Found::kMessage) break;
     context_.steps += StepsFor(next.message.body.size());
     if (!Send(next)) break;
@@ -309,7 +312,8 @@ bool Consumer::Send(const NextDelivery& next) {
   if (!config_.is_push()) {
     const PullRequest* const request = pull_.NextRequest(bytes);
     if (request == nullptr) return false;
-    subject = context_.subject_buffer = request->reply;  // Serve() may end the request
+    if (context_.served_reply != request->reply) context_.served_reply = request->reply;
+    subject = context_.served_reply;  // Serve() may end the request
     if (config_.priority_policy == PriorityPolicy::kPinnedClient) {
       if (headers.empty()) headers = message.headers;
       AddHeader(headers, "Nats-Pin-Id", pull_.pin().id());

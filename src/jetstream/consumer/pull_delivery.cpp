@@ -171,7 +171,8 @@ const PullRequest* PullDelivery::NextRequest(int64_t bytes) {
       request.bytes -= bytes;
       if (request.bytes == 0) request.messages = 1;
     }
-    if (context_.host.IsWanted(consumer_.stream().account_id(), request.reply, Audience::kAnybody,
+    if (request.reply == context_.served_reply ||
+        context_.host.IsWanted(consumer_.stream().account_id(), request.reply, Audience::kAnybody,
                                {})) {
       return &request;
     }

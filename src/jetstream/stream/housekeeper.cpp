@@ -15,12 +15,18 @@ void Housekeeper::OnLoaded() {
 
 void Housekeeper::OnWritten() {
   constexpr std::chrono::minutes kUsual{2};
+  constexpr uint64_t kWriteMs = 200;
+  if (storage_.log().has_late_writes() && !write_timer_.armed()) {
+    context_.timers.Arm(write_timer_, kWriteMs);
+  }
   if (sync_timer_.armed()) return;
   const std::chrono::nanoseconds own = context_.settings.options.sync_interval;
   const auto interval = std::chrono::duration_cast<std::chrono::milliseconds>(
       own.count() == 0 ? std::chrono::nanoseconds(kUsual) : own);
   context_.timers.Arm(sync_timer_, std::max<uint64_t>(static_cast<uint64_t>(interval.count()), 1));
 }
+
+void Housekeeper::OnWriteTimer() { storage_.WantWrites(); }
 
 void Housekeeper::OnSyncTimer() { storage_.Sync(); }
 

@@ -10,8 +10,8 @@ namespace martlet::jetstream {
 
 class StreamStorage;
 
-/// Syncs a stream within the sync interval after it was written, and reclaims the space of removed
-/// messages, one compaction in each commit.
+/// Writes what a commit has left to the journal, syncs a stream within the sync interval, and
+/// reclaims the space of removed messages, one compaction in each commit.
 ///
 /// Ownership: its storage's.
 class Housekeeper {
@@ -29,6 +29,7 @@ class Housekeeper {
   }
 
  private:
+  void OnWriteTimer();
   void OnSyncTimer();
   void OnReclaimTimer();
   void OnCompactTimer();
@@ -36,6 +37,7 @@ class Housekeeper {
   Context& context_;
   StreamStorage& storage_;
   store::LogState inspected_at_;  // the state at the last search for waste
+  Timer write_timer_ = Timer::Bind<&Housekeeper::OnWriteTimer>(this);
   Timer sync_timer_ = Timer::Bind<&Housekeeper::OnSyncTimer>(this);
   Timer reclaim_timer_ = Timer::Bind<&Housekeeper::OnReclaimTimer>(this);
   Timer compact_timer_ = Timer::Bind<&Housekeeper::OnCompactTimer>(this);

@@ -1,6 +1,8 @@
 #include "jetstream/stream/stream_intake.h"
 
 #include <algorithm>
+#include <array>
+#include <charconv>
 #include <optional>
 #include <variant>
 
@@ -167,7 +169,9 @@ void StreamIntake::TellAbandoned(std::string_view id, std::string_view reason) {
 void StreamIntake::Acknowledge(std::string_view reply, uint64_t sequence, std::string_view more) {
   if (reply.empty()) return;
   std::string& ack = context_.text_buffer.assign(ack_prefix_);
-  Send(reply, ack.append(std::to_string(sequence)).append(more) += '}');
+  std::array<char, 20> digits;
+  ack.append(digits.data(), std::to_chars(digits.begin(), digits.end(), sequence).ptr);
+  Send(reply, ack.append(more) += '}');
 }
 
 void StreamIntake::Refuse(std::string_view reply, const ApiError& error) {

@@ -77,6 +77,12 @@ class StreamStorage {
   }
   void Change() { changed_ = files_ != nullptr; }
   bool is_changed() const { return changed_; }
+  /// Asks for a commit that puts into the files what only the journal has.
+  void WantWrites() {
+    if (!log_.has_late_writes()) return;
+    log_.WantWrites();
+    Change();
+  }
   /// The files may waste space now.
   void NoteRemoval() {
     if (files_ != nullptr) housekeeper_.OnRemoved();
