@@ -45,6 +45,22 @@ class Fiber : private ListNode {
   const void* owner_ = nullptr;
 };
 
+/// Lets a long loop on a fiber give way to the others, once in so many steps.
+class YieldEvery {
+ public:
+  explicit YieldEvery(size_t steps) : steps_(steps), left_(steps) {}
+
+  void Step() {
+    if (--left_ > 0) return;
+    left_ = steps_;
+    Fiber::Yield();
+  }
+
+ private:
+  const size_t steps_;
+  size_t left_;
+};
+
 /// Starts and continues the fibers of one thread.
 ///
 /// Lifetime: all fibers must have ended before it does.

@@ -212,14 +212,17 @@ std::string GoTime(int64_t unix_ns, bool utc) {
     localtime_r(&moment, &parts);
   }
   char buffer[64];
-  std::string text(buffer, strftime(buffer, sizeof buffer, "%Y-%m-%dT%H:%M:%S", &parts));
+  std::string text;
+  text.reserve(sizeof "2006-01-02T15:04:05.999999999+07:00");
+  text.append(buffer, strftime(buffer, sizeof buffer, "%Y-%m-%dT%H:%M:%S", &parts));
   if (fraction != 0) {
-    std::snprintf(buffer, sizeof buffer, ".%09lld", static_cast<long long>(fraction));
-    text += buffer;
+    const size_t dot = text.size();
+    text += std::to_string(kSecond + fraction);  // with its leading zeros
+    text[dot] = '.';
     text.resize(text.find_last_not_of('0') + 1);
   }
   const long offset_minutes = parts.tm_gmtoff / 60;
-  if (offset_minutes == 0) return text + 'Z';
+  if (offset_minutes == 0) return std::move(text) + 'Z';
   const long size = offset_minutes < 0 ? -offset_minutes : offset_minutes;
   std::snprintf(buffer, sizeof buffer, "%c%02ld:%02ld", offset_minutes < 0 ? '-' : '+', size / 60,
                 size % 60);

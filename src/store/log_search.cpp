@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/fiber.h"
 #include "subject/subject.h"
 
 namespace martlet::store {
@@ -9,6 +10,9 @@ namespace {
 
 constexpr uint64_t kFirstBudget = 16;
 constexpr uint64_t kBudgetGrowth = 4;
+// About a millisecond each.
+constexpr size_t kMessagesAtOnce = 16384;
+constexpr size_t kComparisonsAtOnce = 262144;
 
 }  // namespace
 
@@ -20,8 +24,10 @@ bool LogSearch::Scan(const SubjectFilter& filter, Place& place, uint64_t budget,
                      absl::FunctionRef<bool(uint64_t)> visit) const {
   const Subject* previous = nullptr;
   bool matches = true;
+  base::YieldEvery pace(kMessagesAtOnce);
   for (; place.block < blocks_.size(); blocks_.Advance(place)) {
     if (budget-- == 0) return false;
+    pace.Step();
     ++steps_;
     if (!filter.all() && &SubjectAt(place) != previous) {
       previous = &SubjectAt(place);
@@ -113,8 +119,10 @@ uint64_t LogSearch::Last(std::string_view filter, uint64_t up_to) const {
   }
   if (index_.state().messages == 0 || up_to < index_.state().first_sequence) return 0;
   Place place = blocks_.Behind(up_to);
+  base::YieldEvery pace(kMessagesAtOnce);
   for (uint64_t budget = kFirstBudget;; budget *= kBudgetGrowth) {
     for (uint64_t step = 0; step < budget; ++step, ++steps_) {
+      pace.Step();
       if (!blocks_.Retreat(place)) return 0;
       if (filter.empty() || subject::Matches(filter, SubjectAt(place).text())) {
         return blocks_.SequenceAt(place);
@@ -138,7 +146,11 @@ std::vector<uint64_t> LogSearch::LastOfEach(const SubjectFilter& filter, uint64_
     if (const uint64_t last = subject.LastUpTo(up_to); last != 0) found.push_back(last);
     return found.size() < limit;
   });
-  std::sort(found.begin(), found.end());
+  base::YieldEvery pace(kComparisonsAtOnce);
+  std::sort(found.begin(), found.end(), [&](uint64_t a, uint64_t b) {
+    pace.Step();
+    return a < b;
+  });
   return found;
 }
 

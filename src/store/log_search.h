@@ -20,7 +20,7 @@ namespace martlet::store {
 /// a growing budget, which costs a small multiple of the cheaper one.
 ///
 /// Ownership: borrows the blocks and the index, and changes neither.
-/// Thread:    one.
+/// Thread:    one. On a fiber a long search yields, and nobody may change the log meanwhile.
 class LogSearch {
  public:
   LogSearch(const LogBlocks& blocks, const LogIndex& index) : blocks_(blocks), index_(index) {}

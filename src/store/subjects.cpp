@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "base/fiber.h"
 #include "subject/subject.h"
 
 namespace martlet::store {
@@ -78,6 +79,7 @@ void Subjects::Clear() {
 
 bool Subjects::ForEachMatching(std::string_view filter, uint64_t& budget, Visit visit) const {
   constexpr int kMissesBeforeSeek = 8;  // a seek costs about as much as that many steps
+  constexpr size_t kSubjectsAtOnce = 8192;
   if (filter.empty()) filter = ">";
   if (!subject::HasWildcard(filter)) {
     if (budget == 0) return false;
@@ -87,9 +89,11 @@ bool Subjects::ForEachMatching(std::string_view filter, uint64_t& budget, Visit 
   }
   const std::string_view prefix = LiteralPrefix(filter);
   int misses = 0;
+  base::YieldEvery pace(kSubjectsAtOnce);
   for (auto at = by_text_.lower_bound(prefix); at != by_text_.end();) {
     if (budget == 0) return false;
     --budget;
+    pace.Step();
     const Subject& subject = pool_[*at];
     ++at;
     if (!subject.text().starts_with(prefix)) break;

@@ -37,7 +37,7 @@ class Subjects {
   void RemoveMessage(uint32_t id, uint64_t sequence);
   void Clear();
 
-  /// Visits the subjects that match a filter; all, if it is empty.
+  /// Visits the subjects that match a filter; all, if it is empty. On a fiber, a long visit yields.
   void ForEachMatching(std::string_view filter, Visit visit) const {
     uint64_t budget = UINT64_MAX;
     ForEachMatching(filter, budget, visit);

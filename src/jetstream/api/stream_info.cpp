@@ -38,10 +38,7 @@ void WriteStreamState(const Stream& stream, json::Writer& json, bool with_remove
     json.Key("subjects");
     json.BeginObject();
     size_t number = 0;
-    Slice slice(stream.context());
     log.subjects().ForEachMatching(subjects_filter, [&](const store::Subject& subject) {
-      slice.YieldIfUsed();
-      ++stream.context().steps;
       if (number++ >= offset) json.Member(subject.text(), subject.messages());
       return number < offset + kSubjectsInAnswer;
     });
@@ -84,10 +81,7 @@ void WriteStreamInfo(const Stream& stream, json::Writer& json, bool stamped, boo
 size_t CountSubjects(const Stream& stream, std::string_view filter) {
   if (filter == ">") return stream.log().subjects().size();
   size_t count = 0;
-  Slice slice(stream.context());
   stream.log().subjects().ForEachMatching(filter, [&](const store::Subject&) {
-    slice.YieldIfUsed();
-    ++stream.context().steps;
     ++count;
     return true;
   });
