@@ -38,7 +38,7 @@ class Asker {
 /// Answers from counters at once, or carries the pieces of an inquiry to the shards and back. Only
 /// one piece is active at a time, so questions take at most a part of one turn of one shard. The
 /// pieces of an inquiry are a millisecond apart, so that a shard has more time for its clients.
-/// JetStream's shard may hang with its disk, so it has a queue and a piece of its own, and a
+/// The first stream shard may have stopped reading, so it has a queue and a piece of its own, and a
 /// timeout.
 ///
 /// Ownership:  borrows the control shard's loop, timers and outbox.

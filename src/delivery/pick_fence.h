@@ -17,7 +17,7 @@ namespace martlet::delivery {
 /// Bound:  one callback for each paused client, and for each subscription of a broken connection.
 class PickFence {
  public:
-  /// JetStream's shard may be waiting for its disk. After this time it is not waited for, and its
+  /// A stream shard may have stopped reading. After this time it is not waited for, and its
   /// picks may go back to it.
   static constexpr uint64_t kStreamTimeoutMs = 250;
 

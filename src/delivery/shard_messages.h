@@ -140,7 +140,7 @@ struct InterestRecord {
   subject::Filter* filter = nullptr;
 };
 
-/// For JetStream's shard: the subscribers of a filter have changed. Its text follows. Without a
+/// For a stream shard: the subscribers of a filter have changed. Its text follows. Without a
 /// text it stands for any number of filters: see Interconnect::NoteUntoldInterest.
 struct StreamInterestRecord {
   RecordKind kind = RecordKind::kStreamInterest;

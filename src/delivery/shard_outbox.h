@@ -162,7 +162,7 @@ class ShardOutbox {
   std::vector<std::deque<std::string>> waiting_;  // by receiver
   Receivers blocked_ = 0;
   Receivers deferred_ = 0;
-  size_t stream_bytes_ = 0;       // that wait for JetStream's shard, with shared payloads
+  size_t stream_bytes_ = 0;       // that wait for stream shards, with shared payloads
   uint64_t stream_stuck_ms_ = 0;  // since when it has taken none of them, plus 1; 0: unknown
   Streams streams_ = Streams::kWorks;
   uint64_t dropped_ = 0;

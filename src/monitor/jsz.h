@@ -24,7 +24,7 @@ void WriteJetStream(const ServerSnapshot& server, json::Writer& json);
 /// Source: docs/internals/spec/jetstream-api.md section 7; reference Jsz.
 http::Response Jsz(const ServerSnapshot& server);
 
-/// Asks JetStream's shard, for /jsz with details and for /healthz of a stream.
+/// Asks the first stream shard, for /jsz with details and for /healthz of a stream.
 class StreamsInquiry final : public Inquiry {
  public:
   using Page = std::function<http::Response(const ServerSnapshot&)>;

@@ -96,7 +96,7 @@ struct StreamTotals {
   std::string store_dir;  // empty: JetStream is off
 };
 
-/// The question for JetStream's shard.
+/// The question for the stream shards.
 struct StreamQuestion {
   std::string account;    // empty: all
   std::string stream;     // whether it is there; empty: nothing to check
@@ -249,7 +249,7 @@ struct Piece {
     kCache,
     kRoutes,    // registered ones
     kInterest,  // of other servers; any shard knows it
-    kStreams,   // of JetStream's shard
+    kStreams,   // of the stream shards
   };
 
   // The request.

@@ -17,7 +17,7 @@
 
 namespace martlet::session {
 
-/// The interest that came by one route, as filters in the index. JetStream's shard is notified of
+/// The interest that came by one route, as filters in the index. Stream shards are notified of
 /// every change, ahead of the route's next message.
 ///
 /// Ownership:  owned by the route's session, which clears it before destruction.

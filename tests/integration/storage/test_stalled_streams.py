@@ -1,4 +1,4 @@
-"""While JetStream's thread hangs, as with its disk, only those wait who have sent it something."""
+"""While the thread of a stream shard is stopped, only those wait who have sent it something."""
 import contextlib
 import ctypes
 import os
