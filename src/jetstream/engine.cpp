@@ -65,7 +65,7 @@ Engine::Engine(Host& host, base::TimerWheel& timers, store::Disk* disk, uint64_t
 // Tasks end before the accounts, and those before the strands.
 Engine::~Engine() {
   context_.closes = true;
-  context_.surveys.WakeAll();
+  context_.awaiting.WakeAll();
   strands_.FinishTurns();
   strands_.ForEach([](Strand& strand) { strand.tasks.clear(); });
 }
@@ -111,7 +111,8 @@ void Engine::CloseStream(Strand& strand) {
   Account& account = stream.account();
   TellShutdown(stream);
   const StreamFiles* const files = stream.storage().files();
-  if (files != nullptr) {
+  const bool has_files = files != nullptr;
+  if (has_files) {
     strand.committer().Close();
     keeper_.Close();
     loader_.AddClosed(account.name(), {files->id(), stream.name()});
@@ -119,8 +120,10 @@ void Engine::CloseStream(Strand& strand) {
   context_.host.Report(base::LogLevel::kWarning,
                        "Closed stream '" + stream.Label() +
                            "', because its account has no JetStream now; " +
-                           (files != nullptr ? "its files stay" : "it was in memory and is gone"));
+                           (has_files ? "its files stay" : "it was in memory and is gone"));
+  const std::vector<std::string> subjects = stream.config().subjects;
   account.Unload(stream);
+  if (has_files) account.catalog().Hold(strand.name, subjects);
   if (account.enabled()) loader_.LoadClosed(account.name());
 }
 
@@ -161,7 +164,7 @@ bool Engine::Take(uint64_t subscription, const Incoming& message, const Sender& 
       return false;
     }
   }
-  strand->Queue(subscription, message);
+  strand->Queue(subscription, receiver->second.is_publish, message);
   return true;
 }
 
@@ -216,7 +219,7 @@ void Engine::Stop() {
 
 void Engine::Close() {
   if (std::exchange(context_.closes, true)) return;
-  context_.surveys.WakeAll();
+  context_.awaiting.WakeAll();
   const auto on_closed = [this](bool cleanly) {
     closed_cleanly_ &= cleanly;
     if (--unclosed_ > 0) return;

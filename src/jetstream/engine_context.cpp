@@ -33,6 +33,12 @@ void EngineContext::PostTo(const std::string& account, const std::string& stream
        });
 }
 
+void EngineContext::Await(uint64_t timeout_ms, absl::FunctionRef<bool()> is_done) {
+  base::Timer timer = base::Timer::Bind<&base::FiberQueue::WakeAll>(&awaiting);
+  timers.Arm(timer, timeout_ms);
+  while (timer.armed() && !closes && !is_done()) awaiting.Wait();
+}
+
 bool EngineContext::HasDiskRoom(uint64_t bytes) {
   constexpr uint64_t kReservedBytes = uint64_t{16} << 20U;
   constexpr int64_t kCheckedEveryNs = 100'000'000;

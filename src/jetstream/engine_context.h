@@ -10,6 +10,7 @@
 
 #include <absl/container/flat_hash_map.h>
 #include <absl/container/node_hash_map.h>
+#include <absl/functional/function_ref.h>
 
 #include "base/fiber.h"
 #include "base/random.h"
@@ -41,7 +42,8 @@ class StreamLoader;
 struct EngineContext {
   struct Receiver {
     Handler handler;
-    Context* context;  // null: the API, whose subjects say which stream is meant
+    Context* context;         // null: the API, whose subjects say which stream is meant
+    bool is_publish = false;  // one of the subjects of a stream
   };
 
   EngineContext(Host& its_host, base::TimerWheel& its_timers, store::Disk* its_disk, uint64_t seed,
@@ -68,8 +70,8 @@ struct EngineContext {
   // By their deliver subjects.
   absl::node_hash_map<AccountId, subject::FilterTree<Consumer*>> push_consumers;
   WorkList<Context> runnable;
-  base::FiberQueue surveys;  // that wait for a stream or another shard
-  bool closes = false;       // the engine takes no more work
+  base::FiberQueue awaiting;  // see Await()
+  bool closes = false;        // the engine takes no more work
   MessageBuffers spare_buffers;
   bool has_changes_format = false;     // the store is known to have format 2
   bool sends_to_clients_only = false;  // streams must ignore the message that is being published
@@ -84,6 +86,10 @@ struct EngineContext {
   /// no such stream. Calls from one shard keep their order.
   void PostTo(const std::string& account, const std::string& stream,
               std::function<void(Strand&)> call);
+
+  /// Suspends the fiber until `is_done()`, the timeout, or the end of the engine. Whoever may have
+  /// made it true wakes `awaiting`.
+  void Await(uint64_t timeout_ms, absl::FunctionRef<bool()> is_done);
 
   /// Within a turn, the time of the last ReadClock(): a delivery would read it five times.
   int64_t now() { return in_turn_ ? now_ns_ : host.Now(); }

@@ -25,7 +25,10 @@ size_t FindLine(std::string_view headers, std::string_view name) {
 
 // The text may be a user's, and must not start a line of its own.
 void AppendLastLine(std::string_view text, std::string& headers) {
-  for (const char c : text) headers += c == '\r' || c == '\n' ? ' ' : c;
+  const auto at = std::ssize(headers);
+  headers += text;
+  std::transform(headers.begin() + at, headers.end(), headers.begin() + at,
+                 [](char c) { return c == '\r' || c == '\n' ? ' ' : c; });
   headers += "\r\n\r\n";
 }
 

@@ -26,12 +26,10 @@ void JournalKeeper::NoteFailure() {
         "JetStream cannot write to its disk and tries again every second: " + error);
     timer_.Disarm();
   }
-  // The members of a batch do not see the error of the one that has written it.
-  if (!error.empty() || engine_.disk_failure.empty()) {
-    engine_.disk_failure = std::move(error);
-    const int number = engine_.disk->error_number();
-    engine_.directory.set_disk_error(engine_.shard, number == 0 ? EIO : number);
-  }
+  engine_.disk_failure = std::move(error);
+  const int number = engine_.disk->error_number();
+  engine_.directory.set_disk_error(engine_.shard, number == 0 ? EIO : number);
+  batches_at_failure_ = engine_.journal->batches();
   if (!timer_.armed() && !engine_.closes) engine_.timers.Arm(timer_, kRetryMs);
 }
 
@@ -51,7 +49,11 @@ void JournalKeeper::Seal() {
   if (!failed_.empty()) return engine_.timers.Arm(timer_, kRetryMs);
   if (engine_.disk_failure.empty() && engine_.journal->sealed()) return;
   if (!engine_.journal->Seal()) return NoteFailure();
-  if (!failed_.empty() || std::exchange(engine_.disk_failure, {}).empty()) return;
+  if (engine_.disk_failure.empty()) return;
+  if (!failed_.empty() || engine_.journal->batches() == batches_at_failure_) {
+    return engine_.timers.Arm(timer_, kRetryMs);
+  }
+  engine_.disk_failure.clear();
   engine_.directory.set_disk_error(engine_.shard, 0);
   engine_.host.Report(base::LogLevel::kInfo, "JetStream can write to its disk again");
 }

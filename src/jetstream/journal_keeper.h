@@ -36,6 +36,7 @@ class JournalKeeper {
 
   EngineContext& engine_;
   WorkList<Committer> failed_;
+  uint64_t batches_at_failure_ = 0;
   bool seal_is_posted_ = false;
   base::Timer timer_ = base::Timer::Bind<&JournalKeeper::OnTimer>(this);
 };

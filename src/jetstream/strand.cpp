@@ -21,12 +21,12 @@ std::string StoreFailure(const std::string& reason) {
 
 }  // namespace
 
-void Strand::Queue(uint64_t subscription, const Incoming& message) {
+void Strand::Queue(uint64_t subscription, bool is_publish, const Incoming& message) {
   // Other servers may pass on a reply that ours would have refused.
   const std::string_view reply =
       subject::MaySend(Purpose::kResponse, message.reply) ? message.reply : std::string_view();
   const size_t before = input_.bytes();
-  input_.Add({subscription, message.account},
+  input_.Add({subscription, message.account, is_publish},
              {message.subject, reply, message.headers, message.body});
   engine.strands->queued_bytes += input_.bytes() - before;
   WantWork();
@@ -53,9 +53,13 @@ void Strand::HandleMessages() {
     slice.YieldIfUsed();
     ++steps;
     const auto receiver = engine.receivers.find(to.subscription);
-    if (receiver == engine.receivers.end()) return;  // it has gone meanwhile
-    const Handler handle = receiver->second.handler;
-    handle({to.account, parts[0], parts[1], parts[2], parts[3]});
+    const Incoming message = {to.account, parts[0], parts[1], parts[2], parts[3]};
+    if (receiver != engine.receivers.end()) {
+      const Handler handle = receiver->second.handler;
+      handle(message);
+    } else if (to.is_publish && stream != nullptr) {
+      stream->intake().OnLatePublish(message);
+    }
   });
 }
 
@@ -101,7 +105,10 @@ void Strand::Turn() {
   in_turn_ = true;
   outbox.Collect();
   timers.RunDue();
-  for (const auto& call : std::exchange(calls_, {})) call(*this);
+  // One that comes while another waits is still older than some of the input.
+  while (!calls_.empty()) {
+    for (const auto& call : std::exchange(calls_, {})) call(*this);
+  }
   HandleMessages();
   CheckConsumers();
   if (stream != nullptr) stream->ContinueWork();
@@ -113,7 +120,7 @@ void Strand::Turn() {
   outbox.Close();
   followers_.Serve();
   if (stream != nullptr) stream->EndTurn();
-  if (std::exchange(wants_first_time, false)) engine.surveys.WakeAll();
+  if (std::exchange(wants_first_time, false)) engine.awaiting.WakeAll();
   if (on_closed_) {
     tasks.clear();
     closed_ = true;

@@ -40,7 +40,7 @@ class Strand final : public Context {
     WantWork();
   }
   /// Copies a message for the next turn, which it asks for.
-  void Queue(uint64_t subscription, const Incoming& message);
+  void Queue(uint64_t subscription, bool is_publish, const Incoming& message);
   size_t queued_bytes() const { return input_.bytes(); }
   /// The sender waits until the queued messages are handled.
   void Pause(const Sender& sender);
@@ -63,6 +63,7 @@ class Strand final : public Context {
   struct Destination {
     uint64_t subscription;
     AccountId account;
+    bool is_publish;
   };
 
   void HandleMessages();

@@ -139,6 +139,14 @@ ApiError StreamCatalog::Claim(const StreamConfig& config, const Limits& limits) 
   return {};
 }
 
+void StreamCatalog::Hold(const std::string& name, const std::vector<std::string>& subjects) {
+  const auto config = std::make_shared<StreamConfig>();
+  config->name = name;
+  config->subjects = subjects;
+  const std::lock_guard lock(mutex_);
+  Change(name, [&](Entry& entry) { entry.claimed = config; });
+}
+
 void StreamCatalog::DropClaim(const std::string& name) {
   const std::lock_guard lock(mutex_);
   Change(name, [](Entry& entry) { entry.claimed = nullptr; });

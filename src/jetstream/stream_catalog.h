@@ -54,6 +54,8 @@ class StreamCatalog {
   ApiError CheckRoom(const StreamConfig& config, const Limits& limits) const;
   /// The same, and whether its subjects are free. If so, it holds both until List() or DropClaim().
   ApiError Claim(const StreamConfig& config, const Limits& limits);
+  /// Claims name and subjects without a check, for a stream whose files wait to be loaded.
+  void Hold(const std::string& name, const std::vector<std::string>& subjects);
   void DropClaim(const std::string& name);
   void List(const StreamConfig& config, int64_t created_ns);
   void Unlist(const std::string& name);

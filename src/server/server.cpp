@@ -254,10 +254,12 @@ int Server::Run() {
     running.shared.streams_wait = !cluster.streams.some;
   }
   if (disk != nullptr) {
-    running.shared.streams =
-        std::make_unique<jetstream::Directory>(running.interconnect.shards() - plan.shards);
+    const unsigned shards = running.interconnect.shards() - plan.shards;
+    running.shared.streams = std::make_unique<jetstream::Directory>(shards);
+    running.shared.open_disk = [&disk, shards](store::FileIo& io) {
+      return disk->Share(shards, io);
+    };
   }
-  running.shared.disk = std::move(disk);
   running.control = std::make_unique<control::ControlShard>(
       running.shared, control::Reloader(start_.invocation, argv0_, start_.digest, environment_),
       *std::move(signals), std::move(pid_file),

@@ -103,7 +103,7 @@ void Shard::Run(const std::function<void()>& begun) {
   arrivals_.Open(shared_.steering.get(), busy_poll_ns_ != 0);
   if (id_ == 0) system_requests_.Open();
   if (const unsigned open = shared_.placement.open_shards(); id_ >= open) {
-    streams_ = std::make_unique<StreamPort>(context_, *loop_, drops_, *shared_.disk,
+    streams_ = std::make_unique<StreamPort>(context_, *loop_, drops_, shared_.open_disk,
                                             *shared_.streams, open);
     if (!shared_.streams_wait) streams_->Open();
   }

@@ -61,8 +61,7 @@ struct Shared {
   std::vector<const delivery::ShardStats*> stats;
   /// The limit for all outputs together: max_pending_total.
   uint64_t output_bytes_max = UINT64_MAX;
-  /// Where JetStream keeps its files. Each stream shard uses a share of it.
-  std::unique_ptr<store::FileDisk> disk;
+  OpenDisk open_disk;
   std::unique_ptr<jetstream::Directory> streams;  // null without JetStream
   /// JetStream begins when the cluster has decided that it is to run here.
   bool streams_wait = false;

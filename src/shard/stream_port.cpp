@@ -31,14 +31,14 @@ jetstream::Settings SettingsOf(const session::ServerSettings& settings, JetStrea
 }  // namespace
 
 StreamPort::StreamPort(session::ShardContext& context, io::Loop& loop, DropReport& drops,
-                       const store::FileDisk& disk, jetstream::Directory& directory,
+                       const OpenDisk& open_disk, jetstream::Directory& directory,
                        unsigned first_shard)
     : Service(context),
       first_shard_(first_shard),
       drops_(drops),
       directory_(directory),
       requests_(loop, context.timers, context.log),
-      disk_(disk.Share(directory.shards(), requests_)) {}
+      disk_(open_disk(requests_)) {}
 
 void StreamPort::Open() {
   const bool is_new = engine_ == nullptr;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <span>
 #include <string>
@@ -17,9 +18,12 @@
 #include "shard/control_messages.h"
 #include "shard/disk_requests.h"
 #include "shard/drop_report.h"
-#include "store/file_disk.h"
+#include "store/disk.h"
 
 namespace martlet::shard {
+
+/// Gives a stream shard its share of the directory in which JetStream keeps its files.
+using OpenDisk = std::function<std::unique_ptr<store::Disk>(store::FileIo& io)>;
 
 /// Connects an engine to the index, the delivery, the loop and the timers of a shard of its own,
 /// which has no connections. So whatever streams do, and however long a disk takes, clients of
@@ -30,7 +34,7 @@ class StreamPort final : public session::Service, private jetstream::Host {
  public:
   /// `first_shard` is the first of the stream shards. REQUIRES for the destructor: Close() is true.
   StreamPort(session::ShardContext& context, io::Loop& loop, DropReport& drops,
-             const store::FileDisk& disk, jetstream::Directory& directory, unsigned first_shard);
+             const OpenDisk& open_disk, jetstream::Directory& directory, unsigned first_shard);
 
   /// Returns when its streams of earlier runs are loaded.
   void Open();
@@ -88,7 +92,7 @@ class StreamPort final : public session::Service, private jetstream::Host {
   DropReport& drops_;
   jetstream::Directory& directory_;
   DiskRequests requests_;
-  const std::unique_ptr<store::FileDisk> disk_;
+  const std::unique_ptr<store::Disk> disk_;
   base::Fibers own_fibers_{[this] { Service::WantWork(); }};  // for Remember()
   base::FiberMutex remembering_;
   // Both only end the shard's sleep.

@@ -77,6 +77,8 @@ class Disk {
   virtual std::string error() const = 0;
   /// The errno that belongs to error(), or 0.
   virtual int error_number() const { return 0; }
+  /// For a fiber that shares the failure of another one: error() is that of the calling fiber.
+  virtual void SetError(const std::string& /*text*/, int /*number*/) {}
   /// Calls `change` while no other user of the directory is in this function. Returns its result.
   virtual bool Exclusively(const std::function<bool()>& change) { return change(); }
 

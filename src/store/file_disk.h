@@ -57,6 +57,9 @@ class FileDisk final : public Disk {
   uint64_t FreeBytes() override;
   std::string error() const override { return errors_[base::Fiber::Current()].text; }
   int error_number() const override { return errors_[base::Fiber::Current()].number; }
+  void SetError(const std::string& text, int number) override {
+    errors_[base::Fiber::Current()] = {text, number};
+  }
   bool Exclusively(const std::function<bool()>& change) override;
 
  private:

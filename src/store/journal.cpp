@@ -159,6 +159,7 @@ bool Journal::Commit(absl::FunctionRef<void(bool durable)> apply) {
   if (group_ == nullptr) group_ = std::make_shared<Group>();
   const std::shared_ptr<Group> group = group_;
   ++group->members == 1 ? Lead(*group) : group->followers.Wait();
+  if (!group->durable) disk_.SetError(group->error, group->error_number);
   apply(group->durable);
   if (--unapplied_ == 0) applied_.WakeAll();
   return group->durable;
@@ -169,6 +170,10 @@ void Journal::Lead(Group& group) {
   base::Fiber::Yield();  // so that the rest of this turn joins
   group_ = nullptr;
   group.durable = WriteWaiting();
+  if (!group.durable) {
+    group.error = disk_.error();
+    group.error_number = disk_.error_number();
+  }
   unapplied_ += group.members;
   group.followers.WakeAll();
 }
@@ -187,9 +192,13 @@ bool Journal::WriteWaiting() {
   std::swap(waiting_, writing_);
   const bool written = Write(writing_);
   writing_.Clear();
+  if (written) return true;
+  const std::string error = disk_.error();
+  const int error_number = disk_.error_number();
   // Changes that were not urgent count as committed, and now only their files can have them.
-  if (!written) (void)late_writes_.WriteAll(disk_);
-  return written;
+  (void)late_writes_.WriteAll(disk_);
+  disk_.SetError(error, error_number);
+  return false;
 }
 
 // The second try goes to another file.

@@ -81,8 +81,10 @@ class Journal {
   /// `apply` may leave its changes here instead.
   LateWrites& late_writes() { return late_writes_; }
   /// Writes the waiting changes and then an empty batch, so that damage to the last real one cannot
-  /// be taken for a torn write. For quiet moments.
+  /// be taken for a torn write. For quiet moments: it does nothing if a commit waits.
   bool Seal();
+  /// How many batches have become durable.
+  uint64_t batches() const { return number_; }
   bool sealed() const { return sealed_ && waiting_.empty(); }
 
   /// Syncs a file and revokes its changes. Call it before the file is replaced, or overwritten
@@ -106,6 +108,8 @@ class Journal {
   struct Group {
     size_t members = 0;
     bool durable = false;
+    std::string error;
+    int error_number = 0;
     base::FiberQueue followers;
   };
 

@@ -26,6 +26,8 @@ void SetBits(Word& word, Bits bits) {
   word.fetch_or(bits, std::memory_order_release);
 }
 
+uint64_t StartBit(char first) { return uint64_t{1} << static_cast<unsigned char>(first) % 64; }
+
 }  // namespace
 
 SubjectIndex::SubjectIndex(unsigned shards)
@@ -61,7 +63,7 @@ void SubjectIndex::Add(unsigned shard, AccountId account, std::string_view filte
   Shape* shape = nullptr;
   const auto make = [&] {
     // Whatever leads to the filter is there before the filter is.
-    NoteWildcards(account, form);
+    NoteWildcards(account, form, filter.front());
     if (form.kind == FilterKind::kMixed) shape = &AcquireShape(shard, form);
     Filter* made = Filter::Create(pool, identity, shard);
     made->ListForWriter(shard, shards_).Push(subscriber);
@@ -105,16 +107,19 @@ void SubjectIndex::End(unsigned shard, Filter& filter) {
       signposts.Before(filter.key, filter.queue()));
 }
 
-void SubjectIndex::NoteWildcards(AccountId account, const FilterForm& form) {
+void SubjectIndex::NoteWildcards(AccountId account, const FilterForm& form, char first) {
   Hints& hints = hints_[account % kHints];
+  const uint64_t starts = first == '*' || first == '>' ? UINT64_MAX : StartBit(first);
   switch (form.kind) {
     case FilterKind::kLiteral:
       return;
     case FilterKind::kStar:
       return SetBits(hints.stars, DepthBit(form.prefix_tokens));
     case FilterKind::kTail:
+      SetBits(hints.tail_starts, starts);
       return SetBits(hints.tails, DepthBit(form.prefix_tokens));
     case FilterKind::kMixed:
+      SetBits(hints.mixed_starts, starts);
       return SetBits(hints.mixed, 1U << form.level);
   }
 }
@@ -197,7 +202,7 @@ Filter& SubjectIndex::AddRemote(unsigned shard, AccountId account, std::string_v
   const Filter::Identity identity = {
       FilterList::KeyOf(form.hash), account, form.kind, filter, queue, route};
   const auto make = [&] {
-    NoteWildcards(account, form);
+    NoteWildcards(account, form, filter.front());
     if (form.kind == FilterKind::kMixed) AcquireShape(shard, form);
     Filter* made = Filter::Create(own_[shard].pool, identity, shard);
     made->set_weight(weight);
@@ -375,7 +380,11 @@ void SubjectIndex::Match(AccountId account, std::string_view subject, uint64_t h
     const std::string_view prefix = tokens.first(count - 1);
     probes.Add(FilterKind::kStar, StarHash(account, prefix), prefix.size());
   }
-  const uint64_t tails = hints.tails.load(std::memory_order_relaxed);
+  const auto may_start = [&](const std::atomic<uint64_t>& starts) {
+    return (starts.load(std::memory_order_relaxed) & StartBit(subject.front())) != 0;
+  };
+  const uint64_t tails =
+      may_start(hints.tail_starts) ? hints.tails.load(std::memory_order_relaxed) : 0;
   for (uint64_t depths = tails; depths != 0; depths &= depths - 1) {
     auto depth = static_cast<size_t>(__builtin_ctzll(depths));
     const size_t last = depth == kDeep ? count : depth + 1;
@@ -384,8 +393,8 @@ void SubjectIndex::Match(AccountId account, std::string_view subject, uint64_t h
       probes.Add(FilterKind::kTail, TailHash(account, prefix), prefix.size());
     }
   }
-  if (const uint32_t levels = hints.mixed.load(std::memory_order_relaxed); levels != 0) {
-    CollectMixed(account, tokens, levels, subject, probes);
+  if (may_start(hints.mixed_starts)) {
+    CollectMixed(account, tokens, hints.mixed.load(std::memory_order_relaxed), subject, probes);
   }
   probes.Finish();
 }

@@ -162,6 +162,10 @@ class SubjectIndex {
     std::atomic<uint64_t> stars{0};  // bit i: some `prefix.*` has a prefix of i tokens
     std::atomic<uint64_t> tails{0};  // the same for `prefix.>`; bit 63 is for all longer ones
     std::atomic<uint32_t> mixed{0};  // bit l: some shape is listed under l literal tokens
+    // With which bytes those two kinds can begin. JetStream's API has such filters, and without
+    // this every reply subject of its account would be probed for them.
+    std::atomic<uint64_t> tail_starts{0};
+    std::atomic<uint64_t> mixed_starts{0};
   };
   struct alignas(64) Own {
     NodePool pool;
@@ -179,7 +183,7 @@ class SubjectIndex {
                 Discard&& discard, Enter&& enter, Begun&& begun);
   void End(unsigned shard, Filter& filter);
   void Bury(unsigned shard);
-  void NoteWildcards(AccountId account, const FilterForm& form);
+  void NoteWildcards(AccountId account, const FilterForm& form, char first);
   Shape& AcquireShape(unsigned shard, const FilterForm& form);
   void ReleaseShape(unsigned shard, Shape& shape);
   Shape* FindShape(const FilterForm& form) const;

@@ -3,8 +3,6 @@
 #include <memory>
 #include <utility>
 
-#include <absl/functional/function_ref.h>
-
 #include "jetstream/account.h"
 #include "jetstream/strands.h"
 
@@ -12,13 +10,6 @@ namespace martlet::jetstream {
 namespace {
 
 using Texts = std::vector<std::optional<std::string>>;
-
-// Suspends the fiber until `is_done()`, the timeout, or the end of the engine.
-void Await(EngineContext& engine, uint64_t timeout_ms, absl::FunctionRef<bool()> is_done) {
-  base::Timer timer = base::Timer::Bind<&base::FiberQueue::WakeAll>(&engine.surveys);
-  engine.timers.Arm(timer, timeout_ms);
-  while (timer.armed() && !engine.closes && !is_done()) engine.surveys.Wait();
-}
 
 // Streams are looked up again after each wait, because they may go meanwhile.
 Texts DescribeOwn(EngineContext& engine, const std::string& account,
@@ -35,7 +26,7 @@ Texts DescribeOwn(EngineContext& engine, const std::string& account,
     stream->context().WantWork();
     awaited.push_back(name);
   }
-  Await(engine, kFirstTimeTimeoutMs, [&] {
+  engine.Await(kFirstTimeTimeoutMs, [&] {
     for (; !awaited.empty(); awaited.pop_back()) {
       const Stream* const stream = owner->Find(awaited.back());
       if (stream != nullptr && stream->context().wants_first_time) return false;
@@ -81,7 +72,7 @@ Texts Survey(Context& asker, const std::string& account, const std::vector<std::
                     EngineContext& own_engine) mutable {
             replies->by_shard[shard] = std::move(texts);
             --replies->awaited;
-            own_engine.surveys.WakeAll();
+            own_engine.awaiting.WakeAll();
           });
     };
     engine.Post(shard, [answer](EngineContext& other) {
@@ -90,7 +81,7 @@ Texts Survey(Context& asker, const std::string& account, const std::vector<std::
   }
   replies->by_shard[engine.shard] =
       DescribeOwn(engine, account, names_by_shard[engine.shard], describe);
-  Await(engine, kTimeoutMs, [&] { return replies->awaited == 0; });
+  engine.Await(kTimeoutMs, [&] { return replies->awaited == 0; });
   Texts texts;
   std::vector<size_t> next(directory.shards());
   for (const std::string& name : names) {

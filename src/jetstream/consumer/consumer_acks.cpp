@@ -38,11 +38,10 @@ struct AckSubject {
 AckSubject ReadAckSubject(std::string_view subject) {
   std::array<std::string_view, 11> tokens;
   size_t count = 0;
-  // Tokens are too short for a search of each dot to pay.
-  for (size_t begin = 0, at = 0; at <= subject.size() && count < tokens.size(); ++at) {
-    if (at < subject.size() && subject[at] != '.') continue;
-    tokens[count++] = subject.substr(begin, at - begin);
-    begin = at + 1;
+  for (size_t begin = 0; begin <= subject.size() && count < tokens.size();) {
+    const size_t end = std::min(subject.find('.', begin), subject.size());
+    tokens[count++] = {subject.data() + begin, end - begin};
+    begin = end + 1;
   }
   const size_t numbers = count >= 11 ? 6 : 4;
   if (count < numbers + 3) return {};

@@ -72,11 +72,28 @@ void SourceFeed::Fetch() {
                          });
 }
 
-void SourceFeed::Stop(bool for_good) {
-  context_.engine.PostTo(
-      context_.account_name, source_.name,
-      [follower = target_.name(), id = id_, consumer = for_good ? consumer_ : std::string()](
-          Strand& origin) { origin.followers().Remove(follower, id, consumer); });
+void SourceFeed::Stop() {
+  context_.engine.PostTo(context_.account_name, source_.name,
+                         [follower = target_.name(), id = id_](Strand& origin) {
+                           origin.followers().Remove(follower, id, {});
+                         });
+}
+
+void SourceFeed::Leave(const std::shared_ptr<size_t>& awaited) {
+  const StreamCatalog::Listed listed = target_.account().catalog().Find(source_.name);
+  const bool waits = listed.config != nullptr && listed.config->retention != Retention::kLimits &&
+                     source_.name != target_.name();
+  if (waits) ++*awaited;
+  context_.engine.PostTo(context_.account_name, source_.name,
+                         [follower = target_.name(), id = id_, consumer = consumer_, awaited, waits,
+                          shard = context_.engine.shard](Strand& origin) {
+                           origin.followers().Remove(follower, id, consumer);
+                           if (!waits) return;
+                           origin.engine.Post(shard, [awaited](EngineContext& own) {
+                             --*awaited;
+                             own.awaiting.WakeAll();
+                           });
+                         });
 }
 
 void SourceFeed::OnFetched(FetchReply reply) {

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -59,8 +60,11 @@ class SourceFeed {
   void Store();
   /// Drops the reply, and fetches again after two seconds.
   void Wait();
-  /// It fetches no more. With `for_good`, the origin needs no consumer for it either.
-  void Stop(bool for_good);
+  /// It fetches no more.
+  void Stop();
+  /// The same, and the origin needs no consumer for it either. `awaited` counts the origins that
+  /// have not confirmed that.
+  void Leave(const std::shared_ptr<size_t>& awaited);
 
   /// The members of an object `mirror` or `sources`.
   void WriteInfo(json::Writer& json) const;

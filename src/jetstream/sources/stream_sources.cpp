@@ -21,15 +21,13 @@ StreamSources::StreamSources(Stream& stream, StreamWriter& writer)
 
 void StreamSources::Configure() {
   std::vector<std::unique_ptr<SourceFeed>> before = std::exchange(feeds_, {});
-  if (is_mirror_ != config_.mirror.has_value()) {
-    for (const std::unique_ptr<SourceFeed>& feed : before) feed->Stop(true);
-    before.clear();
-  }
+  const bool same_kind = is_mirror_ == config_.mirror.has_value();
   is_mirror_ = config_.mirror.has_value();
   by_id_.clear();
   const auto add = [&](const StreamSource& source, const std::string& consumer, auto make) {
     const auto known = std::find_if(before.begin(), before.end(), [&](const auto& feed) {
-      return feed != nullptr && feed->source() == source && feed->consumer() == consumer;
+      return same_kind && feed != nullptr && feed->source() == source &&
+             feed->consumer() == consumer;
     });
     feeds_.push_back(known == before.end() ? make() : std::move(*known));
     by_id_[feeds_.back()->id()] = feeds_.back().get();
@@ -48,10 +46,9 @@ void StreamSources::Configure() {
     add(source, consumer,
         [&] { return std::make_unique<MergeFeed>(stream_, source, consumer, positions_.Of(key)); });
   }
-  for (const std::unique_ptr<SourceFeed>& feed : before) {
-    if (feed != nullptr) feed->Stop(true);
-  }
   if (!feeds_.empty()) log_.KeepOrder();
+  std::erase(before, nullptr);
+  Leave(std::move(before));
 }
 
 // A crash may have left later copies and taken earlier ones, which would never come again.
@@ -83,7 +80,18 @@ void StreamSources::Start() {
 
 void StreamSources::Stop(bool for_good) {
   by_id_.clear();
-  for (const std::unique_ptr<SourceFeed>& feed : std::exchange(feeds_, {})) feed->Stop(for_good);
+  if (for_good) return Leave(std::exchange(feeds_, {}));
+  for (const std::unique_ptr<SourceFeed>& feed : std::exchange(feeds_, {})) feed->Stop();
+}
+
+// A kill before an origin has deleted its consumer leaves that for good, so the answer waits for
+// it. But not for a disk that hangs, or for an origin that waits for this stream.
+void StreamSources::Leave(std::vector<std::unique_ptr<SourceFeed>> feeds) {
+  constexpr uint64_t kTimeoutMs = 1000;
+  if (feeds.empty()) return;
+  const auto awaited = std::make_shared<size_t>(0);
+  for (const std::unique_ptr<SourceFeed>& feed : std::exchange(feeds, {})) feed->Leave(awaited);
+  context_.engine.Await(kTimeoutMs, [&] { return *awaited == 0; });
 }
 
 void StreamSources::OnFetched(FetchReply reply) {

@@ -61,6 +61,8 @@ class StreamSources {
   void WriteInfo(json::Writer& json) const;
 
  private:
+  void Leave(std::vector<std::unique_ptr<SourceFeed>> feeds);
+
   Stream& stream_;
   Context& context_;
   const StreamConfig& config_;

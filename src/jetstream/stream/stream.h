@@ -63,6 +63,7 @@ class Stream {
 
   StreamStorage& storage() { return storage_; }
   const StreamStorage& storage() const { return storage_; }
+  StreamIntake& intake() { return intake_; }
   StreamJobs& jobs() { return jobs_; }
   ConsumerSet& consumers() { return consumers_; }
   const ConsumerSet& consumers() const { return consumers_; }

@@ -11,6 +11,7 @@
 #include "jetstream/stream/counter.h"
 #include "jetstream/stream/stream.h"
 #include "json/writer.h"
+#include "subject/subject.h"
 
 namespace martlet::jetstream {
 namespace {
@@ -43,16 +44,25 @@ StreamIntake::StreamIntake(Stream& stream, StreamWriter& writer)
 void StreamIntake::Configure() {
   if (!config_.allow_atomic) atomic_batches_.Clear();
   if (!config_.allow_batched) fast_batches_.Clear();
-  std::erase_if(inlets_, [&](const auto& inlet) {
-    return std::find(config_.subjects.begin(), config_.subjects.end(), inlet.first) ==
-           config_.subjects.end();
-  });
   for (const std::string& subject : config_.subjects) {
     if (HasWhitespace(subject)) continue;  // stored by an earlier release
     std::unique_ptr<Inlet>& inlet = inlets_[subject];
     if (inlet != nullptr) continue;
-    inlet = std::make_unique<Inlet>(context_, stream_.account_id(), subject,
-                                    Handler::Bind<&StreamIntake::OnPublish>(this));
+    inlet = std::make_unique<Inlet>(
+        context_.engine, stream_.account_id(), subject,
+        EngineContext::Receiver{Handler::Bind<&StreamIntake::OnPublish>(this), &context_, true});
+  }
+  // Afterwards, so that a subject of both configurations is never without a subscriber.
+  std::erase_if(inlets_, [&](const auto& inlet) {
+    return std::find(config_.subjects.begin(), config_.subjects.end(), inlet.first) ==
+           config_.subjects.end();
+  });
+}
+
+void StreamIntake::OnLatePublish(const Incoming& message) {
+  if (std::any_of(config_.subjects.begin(), config_.subjects.end(),
+                  [&](const std::string& own) { return subject::Matches(own, message.subject); })) {
+    OnPublish(message);
   }
 }
 

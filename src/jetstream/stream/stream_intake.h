@@ -32,6 +32,8 @@ class StreamIntake {
 
   /// Follows the stream's current configuration. Subjects that stay keep their subscriptions.
   void Configure();
+  /// A message whose subscription an update has ended while it was queued.
+  void OnLatePublish(const Incoming& message);
 
  private:
   void OnPublish(const Incoming& message);

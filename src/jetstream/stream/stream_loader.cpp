@@ -39,6 +39,9 @@ void StreamLoader::LoadClosed(const std::string& account) {
     strand.ExpectFiles();
     strand.Post([this, id = stream.id](Strand& turn) {
       Load(id, &turn);
+      if (engine_.find_account(turn.account_name)->enabled()) {
+        engine_.directory.CatalogOf(turn.account_name).DropClaim(turn.name);
+      }
       --engine_.directory.closed_streams;
       --loading_;
     });
@@ -109,7 +112,9 @@ std::optional<OfflineStream> StreamLoader::TryOne(const std::string& id, Context
             offline.account + "', which has " +
             (account == nullptr ? "no JetStream now" : "another stream of that name") +
             "; it stays as it is");
-    if (account == nullptr) AddClosed(offline.account, {id, offline.name});
+    if (account != nullptr) return std::nullopt;
+    AddClosed(offline.account, {id, offline.name});
+    engine_.directory.CatalogOf(offline.account).Hold(offline.name, offline.subjects);
     return std::nullopt;
   }
   if (!is_retry) {

@@ -5,7 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "../store/simulated_disk.h"
+#include "simulated_disk.h"
 #include "world.h"
 
 namespace martlet::jetstream {
@@ -148,6 +148,50 @@ TEST_P(HungDisk, MoreStreamsWaitThanThereAreFibers) {
   EXPECT_THAT(world().Ask("M", "second"), HasSubstr(R"("seq":2)"));
   Heal();
   EXPECT_EQ(world().directory().Count().streams, streams + 3);
+}
+
+TEST_P(HungDisk, ANewMirrorMissesNothingWhileItsOriginWaits) {
+  world().Ask("$JS.API.STREAM.CREATE.O",
+              R"({"name":"O","subjects":["o.*"],"retention":"interest"})");
+  HangAll();
+  for (const std::string name : {"a", "b"}) {
+    world().Ask("$JS.API.STREAM.CREATE." + name,
+                R"({"storage":"memory","name":")" + name +
+                    R"(","mirror":{"name":"O","filter_subject":"o.)" + name + "\"}}");
+  }
+  world().Ask("o.b", "x");
+  Heal();
+  EXPECT_EQ(world().Find("b")->log().state().messages, 1U);
+
+  HangAll();
+  world().Publish("$JS.API.STREAM.DELETE.b", "", "deleted");
+  world().Work();
+  EXPECT_TRUE(world().TakeSent("deleted").empty()) << "its consumer is still on the disk";
+  Heal();
+  EXPECT_EQ(world().TakeSent("deleted").size(), 1U);
+  EXPECT_EQ(world().Find("O")->consumers().size(), 1U);
+}
+
+TEST_P(HungDisk, AnUpdateKeepsTheMessagesThatItsNewSubjectsTake) {
+  world().Ask("$JS.API.STREAM.CREATE.U", R"({"name":"U","subjects":["u.a","v"]})");
+  HangAll();
+  world().Ask("$JS.API.STREAM.UPDATE.U", R"({"name":"U","subjects":["u.*"]})");
+  world().Ask("u.a", "kept");
+  world().Ask("v", "not wanted any more");
+  Heal();
+  EXPECT_EQ(world().Find("U")->log().state().messages, 1U);
+}
+
+TEST_P(HungDisk, AStreamThatIsBeingLoadedHoldsItsSubjects) {
+  const AccountLimits unlimited;
+  world().SetAccounts({{subject::kGlobalAccount, "$G", nullptr}});
+  HangAll();
+  world().SetAccounts({{subject::kGlobalAccount, "$G", &unlimited}});
+  EXPECT_THAT(
+      world().Ask("$JS.API.STREAM.CREATE.N", R"({"name":"N","subjects":["F"],"storage":"memory"})"),
+      HasSubstr("10065"));
+  Heal();
+  EXPECT_THAT(world().Ask("F", "second"), HasSubstr(R"("seq":2)"));
 }
 
 TEST_P(HungDisk, AnAccountLosesAndRegainsJetStreamMeanwhile) {

@@ -5,9 +5,9 @@
 
 #include <gtest/gtest.h>
 
-#include "../store/simulated_disk.h"
 #include "base/random.h"
 #include "rounds.h"
+#include "simulated_disk.h"
 #include "world.h"
 
 namespace martlet::jetstream {

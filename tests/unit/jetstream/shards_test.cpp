@@ -5,7 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "../store/simulated_disk.h"
+#include "simulated_disk.h"
 #include "store/store_format.h"
 #include "world.h"
 

@@ -10,8 +10,8 @@
 #include <string_view>
 #include <vector>
 
-#include "../store/delayed_disk.h"
 #include "base/timer_wheel.h"
+#include "delayed_disk.h"
 #include "jetstream/engine.h"
 #include "jetstream/host.h"
 #include "simulated_disk.h"

@@ -36,15 +36,21 @@ inline std::string Numbers(size_t bytes) {
   return text;
 }
 
+/// The shards for JetStream, behind the others.
+struct StreamShards {
+  unsigned count = 0;
+  OpenDisk open_disk;
+};
+
 /// What a server has beside its control shard. Its threads are those of the kernel, by their
 /// numbers as members.
 class FakeServer {
  public:
-  explicit FakeServer(unsigned count, const Options& options = {})
+  explicit FakeServer(unsigned open, const Options& options = {}, const StreamShards& streams = {})
       : log_(OpenLog(options)),
-        index(count),
-        interconnect(count, size_t{1} << 20),
-        placement(count),
+        index(open + streams.count),
+        interconnect(open + streams.count, size_t{1} << 20),
+        placement(open + streams.count, open),
         settings(WithLog(options), Info()),
         shared{index,
                interconnect,
@@ -58,9 +64,12 @@ class FakeServer {
                kernel.now_ns(),
                {},
                {}},
-        shards(count),
+        shards(open + streams.count),
         listener(io::FakeKernel::Listen()),
         listen_fd(listener.get()) {
+    const unsigned count = open + streams.count;
+    if (streams.count > 0) shared.streams = std::make_unique<jetstream::Directory>(streams.count);
+    shared.open_disk = streams.open_disk;
     shared.stats.resize(count);
     for (unsigned id = 0; id < count; ++id) {
       shared.wakers.push_back({.ring_fd = -1, .event_fd = static_cast<int>(id)});
@@ -142,9 +151,10 @@ class FakeServer {
 /// The same, where the test plays the control shard.
 class Shards : public FakeServer {
  public:
-  explicit Shards(unsigned count, const Options& options = {})
-      : FakeServer(count, options), outbox_(interconnect, interconnect.control()) {
-    TellAll(ListenRecord{delivery::RecordKind::kListen, listen_fd});
+  explicit Shards(unsigned count, const Options& options = {}, const StreamShards& streams = {})
+      : FakeServer(count, options, streams), outbox_(interconnect, interconnect.control()) {
+    for (unsigned id = 0; id < count; ++id)
+      Tell(id, ListenRecord{delivery::RecordKind::kListen, listen_fd});
     kernel.Settle();
   }
   ~Shards() {

@@ -5,6 +5,7 @@ test('shard', executable('shard_test',
    'connection_close_test.cpp',
    'connection_input_test.cpp',
    'connection_output_test.cpp',
+   'hung_disk_test.cpp',
    'idle_detector_test.cpp',
    'layer_test.cpp',
    'listener_test.cpp',
@@ -17,8 +18,8 @@ test('shard', executable('shard_test',
    'steering_test.cpp',
    'tuning_test.cpp',
    'turn_watch_test.cpp'],
-  # ../session: its shards without threads; ../base: its directory for logs
-  include_directories: include_directories('../session', '../base'),
+  # ../session: its shards without threads; ../base: its directory for logs; ../store: its disks
+  include_directories: include_directories('../session', '../base', '../store'),
   dependencies: [tests_precompiled_dep, shard_dep, fake_kernel_dep, gtest_dep],
   override_options: test_options),
   suite: 'unit', protocol: 'gtest')
