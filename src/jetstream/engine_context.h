@@ -77,6 +77,7 @@ struct EngineContext {
   bool sends_to_clients_only = false;  // streams must ignore the message that is being published
   size_t backup_bytes = 0;             // of removed messages that running backups keep
   uint64_t feeds_made = 0;
+  uint64_t short_surveys_until_ms = 0;
   /// Counts the messages and consumers that were visited. Long jobs divide their work by it.
   uint64_t steps = 0;
 

@@ -14,12 +14,13 @@ struct Usage {
   int64_t reserved_store = 0;
 };
 
-/// A stream adds its messages and bytes once in a turn, before it answers. So streams of different
-/// shards can together pass a limit by what each takes in one turn.
+/// A stream adds its messages and bytes before it answers, and after each kUncountedBytesMax. So
+/// streams that write at the same time can each pass a limit by that much, and one message.
 ///
 /// Thread: any.
 struct Totals {
   using Number = std::atomic<int64_t>;
+  static constexpr int64_t kUncountedBytesMax = 16 << 10;
 
   Usage usage() const { return {memory, store, reserved_memory, reserved_store}; }
 

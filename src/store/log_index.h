@@ -61,6 +61,11 @@ class LogIndex {
   /// Removes all messages and drops their blocks. REQUIRES: the last file has no message.
   void Clear();
 
+  /// Spares FirstTime() its read.
+  void SetFirstTime(int64_t time_ns) {
+    timed_ = state_.first_sequence;
+    first_time_ns_ = time_ns;
+  }
   /// Raises the last sequence and the last time to at least these.
   void Reach(uint64_t sequence, int64_t time_ns = INT64_MIN) {
     state_.last_sequence = std::max(state_.last_sequence, sequence);

@@ -177,6 +177,7 @@ void LogRecovery::LoadRecords(LogBlock& block, uint64_t offset, std::string_view
         passed += record.size();
         break;
       case Mark::kRemoved:
+        if (message.time_ns == 1) found_.unerased.push_back(block.first);
         index_.Remove(message.sequence);
         break;
       case Mark::kReached:

@@ -34,9 +34,10 @@ struct LogEnd {
 /// What a log must know to continue after its files were read.
 struct RecoveredLog {
   LoadReport report;
-  std::optional<LogEnd> torn;  // before the first gap since the last known sync
-  uint64_t reached = 0;        // see BlockFiles::LoadReached()
-  bool needs_block = false;    // the end of the last block cannot be trusted
+  std::optional<LogEnd> torn;      // before the first gap since the last known sync
+  uint64_t reached = 0;            // see BlockFiles::LoadReached()
+  std::vector<uint64_t> unerased;  // blocks with the bytes of a message that was to be erased
+  bool needs_block = false;        // the end of the last block cannot be trusted
 };
 
 /// Fills `blocks` and `index`, which are empty, and syncs the newest files. Damage is no error:

@@ -16,6 +16,9 @@ MessageLog::MessageLog(std::unique_ptr<BlockFiles> files, uint64_t first)
 LoadReport MessageLog::Load() {
   RecoveredLog found = RecoverLog(*files_, blocks_, index_);
   committer_.OnLoaded(found.reached);
+  for (const uint64_t first : found.unerased) {
+    if (const LogBlock* const block = blocks_.Find(first)) committer_.RequireScrub(*block);
+  }
   needs_block_ = found.needs_block;
   if (keeps_order_) torn_ = found.torn;
   return std::move(found.report);
@@ -86,6 +89,7 @@ uint64_t MessageLog::Append(std::string_view subject, std::string_view headers,
                  block.records);
   }
   index_.Add(block, LogEntry::Of(block.first, offset, bytes, message), subject, time_ns);
+  if (state().messages == 1) index_.SetFirstTime(time_ns);
   if (files_ != nullptr) committer_.OnChanged(block, true);
   return message.sequence;
 }
@@ -119,7 +123,8 @@ void MessageLog::SkipTo(uint64_t sequence, int64_t time_ns) {
 bool MessageLog::Remove(uint64_t sequence, bool lasting) {
   return index_.Remove(sequence, [&](LogBlock& block) {
     if (files_ != nullptr) {
-      AppendMark(Mark::kRemoved, sequence, 0, files_->seed(), block.records);
+      AppendMark(Mark::kRemoved, sequence, sequence == to_erase_ ? 1 : 0, files_->seed(),
+                 block.records);
       committer_.OnChanged(block, lasting);
       committer_.RequireJournal();
     } else if (block.messages == 0) {
@@ -131,8 +136,9 @@ bool MessageLog::Remove(uint64_t sequence, bool lasting) {
 }
 
 void MessageLog::PlanErasure(uint64_t sequence) {
-  if (files_ != nullptr && Has(sequence))
-    committer_.RequireScrub(blocks_[blocks_.BlockOf(sequence)]);
+  if (files_ == nullptr || !Has(sequence)) return;
+  to_erase_ = sequence;
+  committer_.RequireScrub(blocks_[blocks_.BlockOf(sequence)]);
 }
 
 void MessageLog::RemoveBelow(uint64_t sequence) {

@@ -200,6 +200,7 @@ class MessageLog {
   uint64_t batch_left_ = 0;   // of a batch, which stays in one block
   bool needs_block_ = false;  // the end of the last block cannot be trusted
   bool keeps_order_ = false;
+  uint64_t to_erase_ = 0;  // see PlanErasure()
   std::optional<LogEnd> torn_;
 };
 

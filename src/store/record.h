@@ -27,7 +27,7 @@ struct StoredMessage {
 /// The meaning of a record without a subject.
 enum class Mark : uint32_t {
   kNone = 0,
-  kRemoved = 1,  // the message with this sequence has gone
+  kRemoved = 1,  // the message with this sequence has gone; a time of 1 asks to erase it
   kReached = 2,  // this sequence and all before it were assigned
   kBatch = 3,    // an atomic batch starts at this sequence; the time field holds its length
   kSynced = 4,   // a crash could tear only the data after this mark

@@ -14,7 +14,10 @@ using Texts = std::vector<std::optional<std::string>>;
 // Streams are looked up again after each wait, because they may go meanwhile.
 Texts DescribeOwn(EngineContext& engine, const std::string& account,
                   const std::vector<std::string>& names, const Describe& describe) {
-  constexpr uint64_t kFirstTimeTimeoutMs = 100;
+  // While the disk hangs, not every survey should wait for so long.
+  constexpr uint64_t kTimeoutMs = 1000;
+  constexpr uint64_t kShortTimeoutMs = 10;
+  constexpr uint64_t kShortForMs = 5000;
   constexpr uint64_t kStreamSteps = 32;
   const Account* const owner = engine.find_account(account);
   if (owner == nullptr) return Texts(names.size());
@@ -26,13 +29,15 @@ Texts DescribeOwn(EngineContext& engine, const std::string& account,
     stream->context().WantWork();
     awaited.push_back(name);
   }
-  engine.Await(kFirstTimeTimeoutMs, [&] {
-    for (; !awaited.empty(); awaited.pop_back()) {
-      const Stream* const stream = owner->Find(awaited.back());
-      if (stream != nullptr && stream->context().wants_first_time) return false;
-    }
-    return true;
-  });
+  engine.Await(engine.timers.now() < engine.short_surveys_until_ms ? kShortTimeoutMs : kTimeoutMs,
+               [&] {
+                 for (; !awaited.empty(); awaited.pop_back()) {
+                   const Stream* const stream = owner->Find(awaited.back());
+                   if (stream != nullptr && stream->context().wants_first_time) return false;
+                 }
+                 return true;
+               });
+  if (!awaited.empty()) engine.short_surveys_until_ms = engine.timers.now() + kShortForMs;
   Texts texts;
   Slice slice(engine.steps);
   for (const std::string& name : names) {

@@ -99,6 +99,7 @@ std::string Stream::TakeOver(const std::vector<ConsumerRecord>& consumers) {
   jobs_.Finish();
   ReportUsage();
   expiry_.Arm();
+  (void)log_.FirstTime();  // for lists, which cannot wait for a read
   storage_.OnLoaded();
   return {};
 }
@@ -148,6 +149,7 @@ uint64_t Stream::Append(std::string_view subject, std::string_view headers, std:
   });
   scheduler_.OnStored(subject, headers, sequence, time_ns);
   retention_.OnStored(subject);
+  if (uncounted_bytes() > Totals::kUncountedBytesMax) ReportUsage();
   return sequence;
 }
 

@@ -85,6 +85,8 @@ TEST_P(HungDisk, AColdReadHoldsUpNoOtherStream) {
 }
 
 TEST_P(HungDisk, ListsAndReportsAnswerAfterAShortWait) {
+  world().Ask("F", "second");
+  world().Ask("$JS.API.STREAM.MSG.DELETE.F", R"({"seq":1})");  // so its first time must be read
   HangAll();
   world().Publish("F", "waits");
   world().Publish("$JS.API.STREAM.CREATE.H", R"({"name":"H"})");
@@ -95,7 +97,7 @@ TEST_P(HungDisk, ListsAndReportsAnswerAfterAShortWait) {
                               [&](Report done) { report = std::move(done); });
   world().Publish("$JS.API.STREAM.LIST", "", "list");
   world().Work();
-  for (int surveys = 0; surveys < 2; ++surveys) world().Pass(100 * kMillisecondNs);
+  for (int surveys = 0; surveys < 2; ++surveys) world().Pass(kSecondNs);
   const std::string list = world().TakeSent("list").at(0).body;
   for (const std::string name : {"F", "G", "M"}) {
     EXPECT_THAT(list, HasSubstr(R"("name":")" + name));

@@ -61,6 +61,17 @@ TEST_F(StreamShards, LimitsCountAllShards) {
   EXPECT_EQ(world().directory().Count().usage.store, 3000);
 }
 
+TEST_F(StreamShards, StreamsThatWriteAtOnceHardlyPassALimit) {
+  const AccountLimits small = {.max_store_bytes = 1'000'000};
+  world().SetAccounts({{subject::kGlobalAccount, "$G", &small}});
+  CreateAll();
+  for (int i = 0; i < 900 * kStreams; ++i)
+    world().Publish(NameOf(i % kStreams), std::string(1000, 'x'));
+  world().Work();
+  EXPECT_LE(world().directory().Count().usage.store,
+            small.max_store_bytes + kStreams * Totals::kUncountedBytesMax);
+}
+
 TEST_F(StreamShards, AListHasAllStreamsInOrder) {
   CreateAll();
   for (int i = 0; i < kStreams; ++i) world().Ask(NameOf(i), "x");

@@ -1,6 +1,8 @@
 // Space and memory return without further writes, and removed messages do not.
+#include <algorithm>
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -99,6 +101,29 @@ TEST_P(Space, AKillBringsNoRemovedMessageBack) {
     world().Start();
     EXPECT_EQ(log().state().messages, left) << request;
   }
+}
+
+TEST_P(Space, AFailedErasureIsCompletedAfterARestart) {
+  const auto is_in_a_file = [&] {
+    const std::vector<std::string> files = disk().Files();
+    return std::any_of(files.begin(), files.end(), [&](const std::string& file) {
+      std::string text;
+      return disk().ReadIfPresent(file, SIZE_MAX, text) && text.find("secret") != std::string::npos;
+    });
+  };
+  Create("S");
+  world().Ask("S.a", "secret");
+  Fill(3, 1);
+  disk().set_fault([](const std::string& path) { return path.ends_with(".new"); });
+  EXPECT_THAT(world().Ask("$JS.API.STREAM.MSG.DELETE.S", R"({"seq":1})"),
+              testing::HasSubstr("10077"));
+  disk().Crash();
+  disk().Heal();
+  world().Start();
+  ASSERT_TRUE(is_in_a_file());
+  Idle();
+  EXPECT_FALSE(is_in_a_file());
+  EXPECT_EQ(log().state().messages, 3U);
 }
 
 TEST_P(Space, AllStreamsShareOneCacheAndIdleOnesLeaveIt) {

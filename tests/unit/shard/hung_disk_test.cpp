@@ -87,7 +87,7 @@ TEST_P(ShardsOnAHungDisk, TheMonitorAndAReloadAreAnswered) {
   piece.kind = monitor::Piece::Kind::kStreams;
   piece.stream_question = {.accounts = true, .streams = true};
   shards().Tell(1, SnapshotRecord{.piece = &piece});
-  shards().kernel.Advance(200);
+  shards().kernel.Advance(1100);
   EXPECT_EQ(Told(RecordKind::kSnapshot), 1U);
   EXPECT_NE(piece.stream_answer.accounts.find(R"("name":"F")"), std::string::npos);
   shards().TellAll(SettingsRecord{.settings = &shards().settings});
