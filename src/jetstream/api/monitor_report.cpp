@@ -110,7 +110,8 @@ Report MakeReport(Context& asker, const std::vector<const Account*>& accounts,
   json::Writer json(report.accounts);
   json.BeginArray();
   for (const Account* const account : accounts) {
-    if (request.account.empty() || account == owner) WriteAccount(asker, *account, request, json);
+    if (request.account.empty() || account->name() == request.account)
+      WriteAccount(asker, *account, request, json);
   }
   json.EndArray();
   return report;
