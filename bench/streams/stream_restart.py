@@ -20,7 +20,7 @@ def fill(server, args):
             client.send(b"".join(b"PUB S.key.%d%b" % (i, end) for i in range(first, first + 10_000)) if args.keys
                         else (b"PUB S.x" + end) * 10_000)
             client.send(b"PONG\r\n")
-            client.ask("$JS.API.INFO")
+            client.ask("$JS.API.STREAM.INFO.S")  # answered when the stream has stored them
 
 
 def evict(directory):
