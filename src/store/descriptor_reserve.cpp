@@ -7,8 +7,7 @@
 
 namespace martlet::store {
 
-DescriptorReserve::DescriptorReserve(int directory, size_t size)
-    : directory_(directory) {
+DescriptorReserve::DescriptorReserve(int directory, size_t size) : directory_(directory) {
   Grow(size);
 }
 
