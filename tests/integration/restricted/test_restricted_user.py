@@ -83,8 +83,10 @@ def drain(guest):
     """All that the guest has received when JetStream has handled what it sent, and what followed from that."""
     received = b""
     for _ in range(3):
-        guest.send(publish("$JS.API.INFO", "guest"))
-        received += guest.until(b"MSG guest 1 ")
+        # Only requests for the same stream are answered in order, and so are those for the account.
+        for subject in ("$JS.API.CONSUMER.INFO.OWN.c", "$JS.API.INFO"):
+            guest.send(publish(subject, "guest"))
+            received += guest.until(b"MSG guest 1 ")
     return received
 
 
