@@ -5,6 +5,7 @@
 #include <cstring>
 #include <sys/uio.h>
 
+#include "base/varint.h"
 #include "s2/crc32c.h"
 #include "s2/reader.h"
 
@@ -33,28 +34,13 @@ class FrameContext {
   std::array<char, sizeof(uint32_t) + kContentOffset - kBegin> bytes_{};
 };
 
-void PutVarint(uint64_t value, std::string& out) {
-  for (; value >= 0x80; value >>= 7U) out.push_back(static_cast<char>(value | 0x80U));
-  out.push_back(static_cast<char>(value));
-}
-
-bool TakeVarint(std::string_view& from, uint64_t& value) {
-  value = 0;
-  for (unsigned shift = 0; shift < 64 && !from.empty(); shift += 7) {
-    const auto byte = static_cast<uint8_t>(from.front());
-    from.remove_prefix(1);
-    value |= uint64_t{byte & 0x7FU} << shift;
-    if (byte < 0x80) return true;
-  }
-  return false;
-}
-
 // Differences and no checksum, because the head of a record hardly compresses. Times wrap around.
 void PutMessage(const StoredMessage& message, const StoredMessage& previous, std::string& out) {
-  PutVarint(message.sequence - previous.sequence, out);
-  PutVarint(static_cast<uint64_t>(message.time_ns) - static_cast<uint64_t>(previous.time_ns), out);
+  base::AppendUvarint(message.sequence - previous.sequence, out);
+  base::AppendUvarint(
+      static_cast<uint64_t>(message.time_ns) - static_cast<uint64_t>(previous.time_ns), out);
   const std::array texts = {message.subject, message.headers, message.body};
-  for (const std::string_view text : texts) PutVarint(text.size(), out);
+  for (const std::string_view text : texts) base::AppendUvarint(text.size(), out);
   for (const std::string_view text : texts) out.append(text);
   out.append("\r\n");
 }
@@ -157,9 +143,9 @@ bool Frame::Parse(StoredMessage message) {
     uint64_t sequence = 0;
     uint64_t time = 0;
     std::array<uint64_t, 3> sizes{};
-    if (!TakeVarint(rest, sequence) || !TakeVarint(rest, time)) return false;
+    if (!base::TakeUvarint(rest, sequence) || !base::TakeUvarint(rest, time)) return false;
     for (uint64_t& size : sizes) {
-      if (!TakeVarint(rest, size)) return false;
+      if (!base::TakeUvarint(rest, size)) return false;
     }
     if ((sequence == 0) != messages_.empty() || sequence > UINT64_MAX - message.sequence) {
       return false;
