@@ -44,16 +44,12 @@ class WorkList {
   /// The same until `visit` returns false. The rest stay in front of those that it has added.
   template <class Visit>
   void DrainWhile(Visit&& visit) {
-    Walk(false, visit);
-  }
-  /// As Drain(), but the objects stay listed.
-  template <class Visit>
-  void ForEach(Visit&& visit) {
-    auto all = [&](T& object) {
-      visit(object);
-      return true;
-    };
-    Walk(true, all);
+    base::ListNode end;
+    list_.PushBack(end);
+    for (base::ListNode* node = list_.First(); node != &end; node = list_.First()) {
+      node->Unlink();
+      if (!visit(static_cast<Entry*>(node)->owner_)) return;
+    }
   }
   /// Moves all objects of another list to the end of this one.
   void TakeFrom(WorkList& other) {
@@ -70,17 +66,6 @@ class WorkList {
   }
 
  private:
-  template <class Visit>
-  void Walk(bool keep, Visit& visit) {
-    base::ListNode end;
-    list_.PushBack(end);
-    for (base::ListNode* node = list_.First(); node != &end; node = list_.First()) {
-      node->Unlink();
-      if (keep) list_.PushBack(*node);
-      if (!visit(static_cast<Entry*>(node)->owner_)) return;
-    }
-  }
-
   base::LinkedList list_;
 };
 

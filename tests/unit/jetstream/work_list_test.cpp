@@ -2,6 +2,7 @@
 
 #include <memory>
 #include <string>
+#include <vector>
 
 #include <gtest/gtest.h>
 
@@ -35,9 +36,8 @@ TEST(WorkList, AVisitMayDestroyAndAddObjects) {
     b.reset();
     list.Add(a.entry);
   });
-  list.ForEach([&](Job& job) { visited += job.name; });
-  EXPECT_EQ(visited, "aca");
-  EXPECT_EQ(list.TakeAll().size(), 1U);
+  EXPECT_EQ(visited, "ac");
+  EXPECT_EQ(list.TakeAll(), std::vector{&a});
   EXPECT_TRUE(list.empty());
 }
 
