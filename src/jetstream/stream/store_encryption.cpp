@@ -1,8 +1,8 @@
 #include "jetstream/stream/store_encryption.h"
 
 #include <algorithm>
-#include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <absl/status/statusor.h>
@@ -14,15 +14,27 @@
 namespace martlet::jetstream {
 namespace {
 
-// Streams that cannot be listed are offline anyway.
-std::vector<std::string> ListedIds(store::Disk& disk) {
-  return StreamFiles::ListIds(disk).value_or(std::vector<std::string>());
+absl::StatusOr<std::vector<std::string>> ListIds(store::Disk& disk) {
+  auto ids = StreamFiles::ListIds(disk);
+  if (!ids) return absl::UnavailableError("cannot list the streams: " + disk.error());
+  return *std::move(ids);
 }
 
-bool HasEncryptedStream(store::Disk& disk) {
-  const std::vector<std::string> ids = ListedIds(disk);
-  return std::any_of(ids.begin(), ids.end(),
+absl::StatusOr<bool> HasEncryptedStream(store::Disk& disk) {
+  const auto ids = ListIds(disk);
+  if (!ids.ok()) return ids.status();
+  return std::any_of(ids->begin(), ids->end(),
                      [&](const std::string& id) { return StreamFiles(disk, id).IsEncrypted(); });
+}
+
+// A stream that cannot be read goes offline, and must not keep the others from starting.
+bool IsPlain(const StreamFiles& files, const store::Disk& disk, base::Log& log) {
+  if (files.IsEncrypted()) return false;
+  const std::string error = disk.error();
+  if (files.NeedsEncryption()) return true;
+  log.Write(base::LogLevel::kWarning,
+            "JetStream cannot tell whether " + files.Path() + " is encrypted: " + error);
+  return false;
 }
 
 // Deleted and unfinished streams may be plain, so they cannot wait for the background.
@@ -45,8 +57,11 @@ absl::Status UnlockStreams(store::Disk& disk, const JetStreamOptions& options, b
   // The second file of the key is written last, and a visit to all streams takes time.
   const bool lacks_key = disk.IsMissing(std::string(store::kKeyCheckpoint) + ".b") ||
                          disk.IsMissing(std::string(store::kKeyCheckpoint) + ".a");
+  const absl::StatusOr<bool> has_encrypted = lacks_key ? HasEncryptedStream(disk) : false;
+  // A new data key must not take the place of a lost one. Without a key none is made.
+  if (!has_encrypted.ok() && !options.key.empty()) return has_encrypted.status();
   const absl::StatusOr<store::KeyChange> change =
-      store::UnlockStore(disk, settings, lacks_key && HasEncryptedStream(disk));
+      store::UnlockStore(disk, settings, has_encrypted.value_or(false));
   if (!change.ok()) {
     return {change.status().code(), "cannot open the store in " + options.store_dir +
                                         "/martlet: " + std::string(change.status().message())};
@@ -63,9 +78,11 @@ absl::Status EncryptStreams(store::Disk& disk, base::Log& log) {
     log.Write(base::LogLevel::kWarning,
               "JetStream cannot remove deleted files, which may not be encrypted: " + disk.error());
   }
-  std::vector<std::string> ids = ListedIds(disk);
+  auto listed = ListIds(disk);
+  if (!listed.ok()) return listed.status();
+  std::vector<std::string>& ids = *listed;
   std::erase_if(ids,
-                [&](const std::string& id) { return !StreamFiles(disk, id).NeedsEncryption(); });
+                [&](const std::string& id) { return !IsPlain(StreamFiles(disk, id), disk, log); });
   if (ids.empty()) return absl::OkStatus();
   log.Write(base::LogLevel::kInfo, "JetStream encrypts the files of " + std::to_string(ids.size()) +
                                        " existing stream" + (ids.size() == 1 ? "" : "s"));

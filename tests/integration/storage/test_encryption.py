@@ -86,6 +86,42 @@ def test_a_wrong_or_missing_key_changes_nothing(server):
     assert contents(one) == stored
 
 
+@pytest.mark.parametrize("settings", [{}, {"key": "one"}], ids=["plain", "encrypted"])
+def test_a_key_is_refused_while_the_streams_cannot_be_listed(server, settings):
+    one = server(config=config(**settings))
+    stored = fill(one)
+    one.end()
+    streams = pathlib.Path(one.dir, "martlet/streams")
+    away = streams.rename(f"{one.dir}/away")
+    streams.symlink_to(streams.name)  # a loop, which root cannot read either
+    expect_refusal(one, config(key="one"), "cannot list the streams")
+    streams.unlink()
+    away.rename(streams)
+    one.start()
+    assert contents(one) == stored
+    one.end()
+    assert not revealing(one)
+
+
+def test_an_unreadable_stream_is_reported_and_converted_later(server):
+    one = server(config=config())
+    stored = fill(one)
+    one.end()
+    stream = min(pathlib.Path(one.dir, "martlet/streams").iterdir())
+    away = stream.rename(f"{one.dir}/away")
+    stream.symlink_to(stream.name)
+    one.configure(config(key="one"))
+    one.start()
+    assert f"cannot tell whether streams/{stream.name} is encrypted" in one.log(since_start=True)
+    one.end()
+    stream.unlink()
+    away.rename(stream)
+    one.start()
+    assert contents(one) == stored
+    one.end()
+    assert not revealing(one)
+
+
 def test_another_key_and_cipher(server):
     one = server(config=config(key="one"))
     fill(one)
