@@ -160,7 +160,7 @@ bool Engine::Take(uint64_t subscription, const Incoming& message, const Sender& 
     if (sender.connection != 0) {
       strand->Pause(sender);
     } else if (sender.may_be_dropped && is_full()) {
-      strand->WantWork();
+      strand->WantWork();  // a strand that was made for this request is freed by its turn
       return false;
     }
   }

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "config/tuning_keys.h"
 #include "delivery/accounts.h"
 #include "delivery/delivery.h"
 #include "shard/api_relay.h"
@@ -20,6 +21,8 @@
 
 namespace martlet::shard {
 namespace {
+
+static_assert(config::kStreamShardsMax <= jetstream::Directory::kShardsMax);
 
 jetstream::Settings SettingsOf(const session::ServerSettings& settings, JetStreamOptions options) {
   return {.options = Complete(std::move(options)),
@@ -198,6 +201,7 @@ void StreamPort::OnInterestChanged(std::span<const char> record) {
 void StreamPort::OnMessage(const delivery::Subscription& subscription,
                            const delivery::Message& message, const delivery::Source& source) {
   const auto number = numbers_.find(&subscription);
+  // An engine ignores its own responses and deliveries, but cannot tell those of other shards.
   if (number == numbers_.end() || source.origin >= delivery::Origin::kStreamResponse) return;
   const jetstream::Sender sender = {.connection = source.rules().can_be_held ? source.id : 0,
                                     .shard = source.shard,
