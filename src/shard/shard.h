@@ -42,7 +42,6 @@
 #include "shard/trimmer.h"
 #include "shard/tuning.h"
 #include "shard/turn_watch.h"
-#include "store/file_disk.h"
 
 namespace martlet::shard {
 
@@ -139,44 +138,53 @@ class Shard {
  private:
   // The time that clients get at shutdown to read their last bytes.
   static constexpr uint64_t kStopPatienceMs = 800;
+  static constexpr uint64_t kNanosecondsPerTick = 1'000'000;  // of the timer wheel
 
-  void Turn();
-  void FireTimers();
-  void WatchTurn();
-  void ReportTurn(const TurnWatch::LongTurn& turn);
-  TurnWatch::Clocks Clocks() const;
-  void ChooseReceiveCap();
-  void Wait();
-  int64_t TimeUntilDue() const;
-  bool Spin(uint64_t idle_since_ns, int64_t patience_ns, uint64_t due_ns);
-  void Sleep(int64_t timeout_ns);
   bool reads_rings() const { return streams_ == nullptr || streams_->takes_input(); }
   bool streams_lag() const { return streams_ != nullptr && streams_->holds_control(); }
-  bool PollsCard();
-  void PollCard(uint64_t due_ns);
-  void OnTaskDone(const LayerTaskRecord& record);
-  void DrainInbound();
-  void OnRecord(std::span<const char> record);
-  void Perform(const RouteActionRecord& record);
-  void Listen(const ListenRecord& record);
-  void StopListening();
   bool is_listening() const { return listener_.open() || websocket_listener_.open(); }
-  void Adopt(const AdoptRecord& record);
-  void AdoptRoute(const AdoptRouteRecord& record);
-  void AnswerSnapshot(const SnapshotRecord& record);
+
+  // shard.cpp
+  void Turn();
+  void FireTimers();
+  void ChooseReceiveCap();
   void PublishAndWake();
   void ResumePaused();
   void SettleTouched();
   void Reap();
+
+  // shard_wait.cpp
+  void Wait();
+  int64_t TimeUntilDue() const;
+  bool Spin(uint64_t idle_since_ns, int64_t patience_ns, uint64_t due_ns);
+  void Sleep(int64_t timeout_ns);
+  bool PollsCard();
+  void PollCard(uint64_t due_ns);
+  void MeasureBusy(uint64_t waited_ns);
+  void JudgeSpinning();
+  void WatchTurn();
+  TurnWatch::Clocks Clocks() const;
+  void ReportTurn(const TurnWatch::LongTurn& turn);
+
+  // shard_admission.cpp
+  void Listen(const ListenRecord& record);
+  void StopListening();
+  void Adopt(const AdoptRecord& record);
+  void ReportRefusedHandshakes();
+  void AdoptRoute(const AdoptRouteRecord& record);
+
+  // shard_records.cpp
+  void DrainInbound();
+  void OnRecord(std::span<const char> record);
+  void Perform(const RouteActionRecord& record);
+  void OnTaskDone(const LayerTaskRecord& record);
+  void TakeSettings(const SettingsRecord& record);
+  void TellSettingsTaken();
+  void AnswerSnapshot(const SnapshotRecord& record);
   void BeginStop();
   void TellClientsGone();
   void StopRoutes();
-  void TakeSettings(const SettingsRecord& record);
   void OnStopPatience();
-  void ReportRefusedHandshakes();
-  void TellSettingsTaken();
-  void MeasureBusy(uint64_t waited_ns);
-  void JudgeSpinning();
   void Tell(delivery::RecordKind kind);
 
   const unsigned id_;

@@ -1,0 +1,176 @@
+// What a shard does with the records of other shards and the requests of the control shard.
+#include <memory>
+#include <utility>
+
+#include "base/check.h"
+#include "shard/route_connection.h"
+#include "shard/shard.h"
+
+namespace martlet::shard {
+namespace {
+
+using delivery::Labour;
+using delivery::RecordKind;
+
+// More records than fit into a ring: draining takes everything that was there when it began.
+constexpr size_t kDrainAll = size_t{1} << 16;
+
+}  // namespace
+
+void Shard::DrainInbound() {
+  // A record's handler may close a session, which drains, too: its caller is already at it.
+  if (std::exchange(draining_, true)) return;
+  context_.outbox.Drain(kDrainAll, [this](std::span<const char> record) { OnRecord(record); });
+  draining_ = false;
+}
+
+void Shard::OnRecord(std::span<const char> record) {
+  switch (delivery::KindOf(record)) {
+    case RecordKind::kMessage:
+    case RecordKind::kQueuePick:
+    case RecordKind::kBounce:
+    case RecordKind::kOrphan:
+    case RecordKind::kFence:
+    case RecordKind::kStall:
+    case RecordKind::kHold:
+    case RecordKind::kRelease:
+    case RecordKind::kRouted:
+      return delivery_.OnRecord(record);
+    case RecordKind::kInterest:
+      return interest_.OnRecord(delivery::DecodePlain<delivery::InterestRecord>(record));
+    case RecordKind::kStreamInterest:
+      return streams_->OnInterestChanged(record);
+    case RecordKind::kStreamCall:
+      return streams_->OnCall();
+    case RecordKind::kBarrier:
+      return barriers_.OnRecord(delivery::DecodePlain<delivery::BarrierRecord>(record));
+    case RecordKind::kBarrierDone:
+      return barriers_.OnRecord(delivery::DecodePlain<delivery::BarrierDoneRecord>(record));
+    case RecordKind::kAdoptRoute:
+      return AdoptRoute(delivery::DecodePlain<AdoptRouteRecord>(record));
+    case RecordKind::kRouteAction:
+      if (delivery::DecodePlain<RouteActionRecord>(record).link == 0) {
+        return Perform(delivery::DecodePlain<RouteActionRecord>(record));
+      }
+      return Measured(Labour::kRoutes,
+                      [&] { routes_.Perform(delivery::DecodePlain<RouteActionRecord>(record)); });
+    case RecordKind::kAdopt:
+      return Adopt(delivery::DecodePlain<AdoptRecord>(record));
+    case RecordKind::kListen:
+      return Listen(delivery::DecodePlain<ListenRecord>(record));
+    case RecordKind::kStopListening:
+      return StopListening();
+    case RecordKind::kLameDuck:
+      return clients_.SendLameDuckInfo();
+    case RecordKind::kCloseOne:
+      return clients_.CloseOne();
+    case RecordKind::kStop:
+      return BeginStop();
+    case RecordKind::kStopRoutes:
+      return StopRoutes();
+    case RecordKind::kSettings:
+      return TakeSettings(delivery::DecodePlain<SettingsRecord>(record));
+    case RecordKind::kCloseSurplus:
+      return clients_.CloseSurplus(delivery::DecodePlain<CloseSurplusRecord>(record).count);
+    case RecordKind::kPasswordChecked:
+      return clients_.OnPasswordChecked(
+          delivery::DecodePlain<session::PasswordCheckedRecord>(record));
+    case RecordKind::kSystemRequest:
+      return system_requests_.OnAnswer(delivery::DecodePlain<session::SystemRequestRecord>(record));
+    case RecordKind::kLayerTask:
+      return OnTaskDone(delivery::DecodePlain<LayerTaskRecord>(record));
+    case RecordKind::kPulse:
+      return Tell(RecordKind::kPulse);
+    case RecordKind::kSnapshot:
+      return Measured(Labour::kMonitor,
+                      [&] { AnswerSnapshot(delivery::DecodePlain<SnapshotRecord>(record)); });
+    case RecordKind::kListenerClosed:
+    case RecordKind::kClientsGone:
+    case RecordKind::kStopped:
+    case RecordKind::kSettingsTaken:
+    case RecordKind::kRouteEvent:
+    case RecordKind::kCheckPassword:
+      break;
+  }
+  CHECK(false);
+}
+
+// What belongs to no route.
+void Shard::Perform(const RouteActionRecord& record) {
+  const std::unique_ptr<const cluster::Action> action(record.action);
+  if (const auto* place = std::get_if<cluster::PlaceStreams>(action.get())) {
+    streams_->Place(*place);
+  } else {
+    api_relay_.Set(std::get<cluster::RelayStreamRequests>(*action).on);
+  }
+}
+
+// The control shard has the threads.
+void Shard::Offload(Connection& connection, std::shared_ptr<transport::Layer::Task> task) {
+  offloaded_.emplace(++last_task_, &connection);
+  context_.outbox.SendPlain(
+      shared_.interconnect.control(),
+      LayerTaskRecord{.shard = id_,
+                      .number = last_task_,
+                      .task = new std::shared_ptr<transport::Layer::Task>(std::move(task))});
+}
+
+void Shard::OnTaskDone(const LayerTaskRecord& record) {
+  const std::unique_ptr<std::shared_ptr<transport::Layer::Task>> task(record.task);
+  const auto found = offloaded_.extract(record.number);
+  if (!found.empty()) found.mapped()->FinishTask(**task);
+}
+
+// Sessions look at the settings whenever they need them, so that nothing has to be told to each.
+// What handles a record may be in the midst of an operation that looks at the old ones: they are
+// let go of when the turn ends.
+void Shard::TakeSettings(const SettingsRecord& record) {
+  const session::ServerSettings& before = context_.ExchangeSettings(*record.settings);
+  settings_taken_ = true;
+  for (const auto& [key, route] : context_.routes)
+    session::AsRoute(*route).interest().OnPermissions(before.options.cluster);
+  routes_.OnSettings(before.options.cluster);
+  clients_.OnSettings(before, record.tell_clients);
+  api_relay_.Update();
+  if (streams_ != nullptr) streams_->OnSettings(before.options);
+}
+
+void Shard::TellSettingsTaken() {
+  if (!streams_lag() && std::exchange(settings_taken_, false)) Tell(RecordKind::kSettingsTaken);
+}
+
+void Shard::AnswerSnapshot(const SnapshotRecord& record) {
+  if (record.piece->kind == monitor::Piece::Kind::kStreams) return streams_->Answer(record);
+  snapshots_.Answer(*record.piece);
+  context_.outbox.SendPlain(shared_.interconnect.control(), record);
+}
+
+void Shard::BeginStop() {
+  if (std::exchange(stopping_, true)) return;
+  if (streams_ != nullptr) streams_->Stop();
+  if (is_listening()) StopListening();
+  clients_.CloseAll();
+  context_.timers.Arm(stop_timer_, kStopPatienceMs);
+}
+
+// In the turn after the last of them: what they sent to other shards is there by then.
+void Shard::TellClientsGone() {
+  if (clients_gone_told_ || !clients_.none() || streams_lag()) return;
+  clients_gone_told_ = true;
+  Tell(RecordKind::kClientsGone);
+}
+
+void Shard::StopRoutes() {
+  routes_stop_ = true;
+  routes_.CloseAll();
+}
+
+void Shard::OnStopPatience() {
+  for (Connection* connection : connections_) connection->Abort();
+}
+
+void Shard::Tell(RecordKind kind) {
+  context_.outbox.SendPlain(shared_.interconnect.control(), NoticeRecord{kind, id_});
+}
+
+}  // namespace martlet::shard
