@@ -4,6 +4,7 @@
 
 #include "base/net_address.h"
 #include "shard/client_connection.h"
+#include "shard/route_connection.h"
 #include "shard/shard.h"
 
 namespace martlet::shard {
