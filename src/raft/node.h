@@ -1,0 +1,97 @@
+// All Raft groups of a server.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "raft/group.h"
+#include "raft/types.h"
+#include "store/disk.h"
+
+namespace martlet::raft {
+
+/// False in a build with `-Dreplication=disabled`; no Node may be made then.
+bool IsAvailable();
+
+struct GroupOptions {
+  GroupId id = 0;
+  MemberId self = 0;
+  /// The owner's last checkpoint. The first members of a group begin at index 1 and term 1 with the
+  /// same list; later ones at index 0 without members.
+  Position start;
+  bool in_memory = false;  // nothing of it is written, so `self` must be new after each start
+  /// Something that the group tells has changed. It may call the group, but not Close() it.
+  std::function<void()> on_change;
+};
+
+/// The services that a node needs.
+class Surroundings {
+ public:
+  virtual ~Surroundings() = default;
+
+  /// Returns false if the frame is dropped, because there is no route or it is full.
+  virtual bool Send(ServerId to, std::string_view frame) = 0;
+  /// What another node has given to SendNote(). The bytes are borrowed.
+  virtual void OnNote(ServerId from, std::string_view note) = 0;
+  /// Node::Flush() has something to do.
+  virtual void WantFlush() = 0;
+  /// Node::Write() has something to do.
+  virtual void WantWrite() = 0;
+};
+
+/// Gives the groups their ticks, one frame for each peer and flush, and one durable write for all.
+///
+/// Thread: one. Load() and Write() wait for the disk, and all else may be called meanwhile.
+class Node {
+ public:
+  static constexpr uint64_t kTickMs = 100;
+
+  struct Counters {
+    uint64_t malformed_frames = 0;
+    uint64_t foreign_frames = 0;  // of another cluster, or for another store
+    uint64_t stale_messages = 0;  // for a group or member that is not here
+    uint64_t unsent_frames = 0;
+    uint64_t writes = 0;
+  };
+
+  /// Without a disk all groups are in memory.
+  Node(Surroundings& surroundings, store::Disk* disk, uint64_t cluster, ServerId self,
+       uint64_t seed);
+  ~Node();
+
+  /// Reads the log. Once, before all else. False: the disk refused, and says why.
+  bool Load();
+  /// Never null. If the log of this member is damaged or does not fit `start`, the group has a
+  /// failure(). REQUIRES: no group with that id is open.
+  Group& Open(GroupOptions options);
+  /// With `forget` the member is gone for good, and its part of the log may go too.
+  void Close(Group& group, bool forget);
+  /// Forgets the members in the log that are not open, except those of these groups.
+  void ForgetAllBut(const std::vector<GroupId>& groups);
+
+  void OnFrame(std::string_view frame);
+  /// For the layer above. Notes keep their order, and may be lost.
+  void SendNote(ServerId to, std::string_view note);
+  /// Milliseconds since the last valid frame from a server, in ticks; UINT64_MAX: there was none.
+  uint64_t SilentMs(ServerId server) const;
+  /// These get a frame at least every second tick, even an empty one.
+  void SetServers(std::vector<ServerId> servers);
+
+  void Tick();
+  /// Handles what the groups have ready, sends the frames and calls `on_change`.
+  void Flush();
+  /// One durable write of all that waits. On one fiber at a time. After a failure the node asks
+  /// again a second later.
+  void Write();
+  bool has_writes() const;
+  /// Why the log takes no writes, also after two seconds without an answer; empty: it does.
+  const std::string& disk_failure() const;
+  const Counters& counters() const;
+};
+
+}  // namespace martlet::raft
