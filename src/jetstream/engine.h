@@ -59,6 +59,17 @@ class Engine {
   /// Takes its streams from the disk. Once, after the first SetAccounts().
   void Load();
 
+  /// From now on the cluster places and replicates the streams, also those that are here already.
+  /// Once: before Load() if the store is a member's, else at any time. REQUIRES: one shard, and
+  /// raft::IsAvailable().
+  void Join(const Membership& membership);
+  /// The other members that there is a route to.
+  void SetServers(std::vector<uint64_t> servers);
+  /// What another server has given to Host::SendFrame(). The bytes are not trusted.
+  void OnFrame(std::string_view frame);
+  /// For lame duck mode: lets other servers lead from now on.
+  void HandOver();
+
   /// A message for a subscription that the host was asked for. If its stream is far behind, the
   /// sender is paused. Returns false if it is dropped instead: see Sender::may_be_dropped.
   bool Take(uint64_t subscription, const Incoming& message, const Sender& sender = {});

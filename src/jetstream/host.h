@@ -36,6 +36,15 @@ struct Sender {
 /// The engine's own subscriptions count only for kAnybodyOrStream.
 enum class Audience : uint8_t { kAnybody, kAnybodyOrStream, kPlain, kExact, kGroup };
 
+inline constexpr std::string_view kNotClustered = "replicas > 1 not supported in non-clustered mode";
+
+/// Of a server in a cluster with replicated streams. Its store keeps both ids for good.
+struct Membership {
+  uint64_t cluster = 0;
+  uint64_t server = 0;  // a raft::ServerId
+  bool founds = false;  // it begins as the only member, and the others join it
+};
+
 /// Thread: that of the engine.
 class Host {
  public:
@@ -63,6 +72,16 @@ class Host {
   virtual void Report(base::LogLevel level, const std::string& line) = 0;
   /// Nanoseconds since 1970.
   virtual int64_t Now() = 0;
+
+  // For a server in a cluster.
+  /// To the Engine::OnFrame() of the server with that store. False: it is dropped, because there is
+  /// no route or that is full.
+  virtual bool SendFrame(uint64_t /*server*/, std::string_view /*frame*/) { return false; }
+  /// A client asks for replicas before Engine::Join(). Returns an empty text if that call is to be
+  /// expected soon, else why not.
+  virtual std::string WantCluster() { return std::string(kNotClustered); }
+  /// The first state of the cluster is durable: Membership::founds must not be true again.
+  virtual void OnFounded() {}
 };
 
 }  // namespace martlet::jetstream

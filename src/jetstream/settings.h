@@ -3,12 +3,15 @@
 
 #include <chrono>
 #include <cstdint>
+#include <optional>
 #include <string>
+#include <vector>
 
 #include <martlet/options.h>
 
 #include "store/block_files.h"
 #include "store/journal.h"
+#include "subject/account.h"
 
 namespace martlet::jetstream {
 
@@ -23,6 +26,10 @@ inline constexpr int kApiLevel = 5;
 struct Settings {
   JetStreamOptions options;
   std::string server_name;
+  std::string cluster_name = {};
+  std::vector<std::string> server_tags = {};
+  std::optional<subject::AccountId> system_account = {};
+  std::string system_account_name = {};
   int64_t max_payload_bytes = 1 << 20;
   int64_t max_pending_bytes = int64_t{64} << 20;
   size_t block_bytes = store::BlockFiles::kBlockBytes;

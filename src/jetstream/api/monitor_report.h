@@ -20,12 +20,17 @@ struct ReportRequest {
   bool streams = false;
   bool consumers = false;
   bool config = false;
+  bool raft = false;  // Report::raft_groups
 };
 
 struct Report {
   std::string accounts;                // a JSON array
   std::string missing;                 // the error for /healthz; empty: all that was named exists
   std::vector<OfflineStream> offline;  // that the names may refer to
+  // After Engine::Join().
+  std::string meta_error = {};    // for /healthz; empty: it follows a meta leader and is current
+  std::string meta_cluster = {};  // the JSON object of that name in /jsz
+  std::string raft_groups = {};   // the JSON object of /raftz
 };
 
 /// `accounts` are those with JetStream. It suspends the calling turn: see Survey().
