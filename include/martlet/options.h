@@ -147,6 +147,10 @@ struct JetStreamOptions {
   int64_t max_batch_messages = 0;             // limits.batch.max_msgs
   std::chrono::nanoseconds batch_timeout{0};  // limits.batch.timeout
   unsigned shards = 1;                        // shards: the threads that run streams, 1 to 16
+  // In a cluster.
+  std::string unique_tag;      // unique_tag; replicas differ in the server tag that starts so
+  int64_t max_ha_assets = 0;   // limits.max_ha_assets, per server; 0: none
+  bool replica_reads = false;  // replica_reads: any replica answers direct gets
   // Encryption at rest.
   std::string key;                            // key; empty: nothing is encrypted
   std::string previous_key;                   // prev_key
