@@ -30,7 +30,7 @@ bool ChangeFormat(Disk& disk, Choose choose) {
 std::optional<Format> ParseFormat(std::string_view text) {
   if (text.size() != 2 || text[1] != '\n') return std::nullopt;
   const int number = text[0] - '0';
-  if (number < 1 || number > static_cast<int>(Format::kEncoded)) return std::nullopt;
+  if (number < 1 || number > static_cast<int>(Format::kMember)) return std::nullopt;
   return static_cast<Format>(number);
 }
 
@@ -40,7 +40,7 @@ bool RaiseFormat(Disk& disk, Format format) {
 
 bool LowerFormat(Disk& disk) {
   return ChangeFormat(
-      disk, [](Format present) { return present == Format::kEncoded ? present : Format::kPlain; });
+      disk, [](Format present) { return present >= Format::kEncoded ? present : Format::kPlain; });
 }
 
 }  // namespace martlet::store

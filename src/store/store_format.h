@@ -16,7 +16,8 @@ enum class Format : uint8_t {
   kPlain = 1,     // every release reads it
   kChanges = 2,   // checkpoints may be followed by changes
   kJournals = 3,  // there may be several journals
-  kEncoded = 4,   // files may be compressed or encrypted; the store never leaves this format
+  kEncoded = 4,   // files may be compressed or encrypted; the store never goes below this format
+  kMember = 5,    // it has joined a cluster or promised to; for good, and it includes kEncoded
 };
 
 /// Reads the content of kFormatFile. Nothing: this release does not know it.
@@ -26,7 +27,7 @@ std::optional<Format> ParseFormat(std::string_view text);
 /// format that the store has already. False: the disk says why.
 bool RaiseFormat(Disk& disk, Format format);
 
-/// Returns to kPlain, unless the store has kEncoded. REQUIRES: there is no journal, and no
+/// Returns to kPlain, unless the store has kEncoded or more. REQUIRES: there is no journal, and no
 /// checkpoint with changes.
 bool LowerFormat(Disk& disk);
 
