@@ -1,4 +1,5 @@
 // The keys of JetStream, of the server and of accounts.
+#include "base/ascii.h"
 #include "base/go_parse.h"
 #include "base/go_text.h"
 #include "config/account_reading.h"
@@ -87,6 +88,12 @@ void ReadStreamShards(const Entry& entry, JetStream& block) {
     return entry.Error(std::move(wrong));
   }
   block.shards = static_cast<unsigned>(*count);
+}
+
+// Like server tags, it is compared in lower case.
+void ReadUniqueTag(const Entry& entry, JetStream& block) {
+  if (const std::string* tag = entry.String())
+    block.unique_tag = LowerCase(base::Trim(*tag, " \t\r\n"));
 }
 
 void CheckStoreDir(const Entry& entry, JetStream&) {
@@ -178,8 +185,8 @@ void ReadBatchLimits(const Entry& entry, JetStream& block) {
 constexpr Key<JetStream> kServerLimitKeys[] = {
     {{"max_ack_pending"}, "integer", "no limit", kHot, &Read<&JetStream::max_ack_pending>,
      "Highest max_ack_pending of a consumer"},
-    {{"max_ha_assets"}, "integer", "", kNoEffect, &ReadOnly<int64_t>,
-     "Number of replicated streams and consumers"},
+    {{"max_ha_assets"}, "integer", "no limit", kHot, &Read<&JetStream::max_ha_assets>,
+     "Most replicated streams that are placed on this server"},
     {{"max_request_batch"}, "integer", "no limit", kHot, &Read<&JetStream::max_request_batch>,
      "Highest max_batch of a consumer"},
     {{"default_max_consumers"}, "integer", "1000", kHot, &Read<&JetStream::max_consumers>,
@@ -240,11 +247,17 @@ constexpr Key<JetStream> kJetStreamKeys[] = {
     {{"cipher"}, "chacha, chachapoly or aes", "chacha", kRestart, &ReadCipher,
      "Cipher for encryption at rest", {689, "JetStreamCipher", &ShowJetStream<&JetStream::cipher>}},
     {{"shards"}, "integer, 1 to 16", "1", kRestart, &ReadStreamShards,
-     "Threads that run streams (Martlet only)",
+     "Threads that run streams; 1 in a cluster (Martlet only)",
      {kLast, "JetStreamShards", &ShowJetStream<&JetStream::shards>}},
     {{"extension_hint"}, "string", "", kNoEffect, &ReadOnly<std::string>,
      "Whether a leaf node extends a domain"},
-    {{"unique_tag"}, "string", "", kNoEffect, &ReadOnly<std::string>, "Placement of replicas"},
+    {{"unique_tag"}, "string", "", kRestart, &ReadUniqueTag,
+     "The replicas of a stream differ in the server tag that starts with this text",
+     {689, "JetStreamUniqueTag", &ShowJetStream<&JetStream::unique_tag>}},
+    {{"replica_reads"}, "boolean", "false", kHot, &Read<&JetStream::replica_reads>,
+     "Any replica answers direct gets, which may then be stale (Martlet only)",
+     {kLast, "JetStreamReplicaReads", &ShowJetStream<&JetStream::replica_reads>,
+      "JetStream replica_reads = %"}},
     {{"max_outstanding_catchup"}, "size", "", kNoEffect, &CheckOwnSize,
      "Bytes in flight to lagging replicas"},
     {{"max_buffered_size"}, "size", "", kNoEffect, &CheckOwnSize, "Bytes queued for a stream"},

@@ -153,6 +153,7 @@ std::string JetStreamLimits(const Options& options) {
   const JetStreamOptions& own = options.jetstream;
   return "duplicate_window=" + Text(own.max_duplicate_window) +
          " max_ack_pending=" + Text(own.max_ack_pending) +
+         " max_ha_assets=" + Text(own.max_ha_assets) +
          " max_request_batch=" + Text(own.max_request_batch) +
          " default_max_consumers=" + Text(own.max_consumers) +
          " batch={max_inflight_per_stream=" + Text(own.max_batches_per_stream) +
