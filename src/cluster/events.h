@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <variant>
 #include <vector>
@@ -10,6 +11,7 @@
 #include "base/log_line.h"
 #include "base/url.h"
 #include "cluster/compression.h"
+#include "cluster/store_record.h"
 #include "proto/close_reason.h"
 #include "proto/route_info.h"
 
@@ -31,15 +33,22 @@ struct Endpoint {
 /// The state of this server's JetStream at the start. Later changes come as OwnStreams.
 struct StreamsAtStart {
   bool enabled = false;
-  bool some = false;      // there are streams
-  std::string elsewhere;  // the server that had the cluster's streams last; empty: none is known
-  std::string record;     // the files that say so
+  bool some = false;           // there are streams
+  std::string elsewhere = {};  // the single holder that had streams last; empty: none is known
+  StoreRecord store = {};
+  bool replicates = false;  // the build has replication
+  uint64_t entropy = 0;
+  // For the log: where `elsewhere` and `store` are kept.
+  std::string elsewhere_files = {};
+  std::string record_files = {};
 };
 
 /// Where the streams of the cluster are, as far as this server's JetStream is concerned.
 struct StreamHostView {
-  bool decided = true;    // false: for a moment after the start
+  bool decided = true;    // false: until a cluster is founded or a single holder is known
+  bool member = false;    // of a replicated cluster
   std::string elsewhere;  // the other server that has them; empty: none, or JetStream is off
+  std::string conflict;   // empty: the servers agree
 };
 
 /// All settings that affect the behaviour of a server in its cluster. A reload replaces them.
@@ -77,6 +86,7 @@ struct Settings {
   /// Accounts with their own connections. They include the system account, "$SYS" by default,
   /// unless pool_size is below 1.
   std::vector<std::string> pinned_accounts;
+  std::string system_account;
   CompressionSettings compression;
   std::vector<std::string> accounts;  // the existing accounts; empty: all names
   bool awaits_mesh = false;           // MeshStands is expected; only at the start
@@ -149,9 +159,16 @@ struct LinkClosed {
 struct OwnStreams {
   bool any = false;
 };
+/// The record of the last SaveStoreRecord is durable.
+struct StoreRecordSaved {};
+/// The single holder is asked for replicas.
+struct ReplicasWanted {
+  bool lasting = false;  // by its stored streams, not by a client who can ask again
+};
 
 using Event = std::variant<Resolved, Dialed, DialFailed, Accepted, ConnectCame, PasswordChecked,
-                           InfoCame, ErrorCame, PongCame, RoundTrip, LinkClosed, OwnStreams>;
+                           InfoCame, ErrorCame, PongCame, RoundTrip, LinkClosed, OwnStreams,
+                           StoreRecordSaved, ReplicasWanted>;
 
 // Actions ----------------------------------------------------------------------------------------
 
@@ -259,6 +276,29 @@ struct PlaceStreams {
   std::string elsewhere;  // the server that runs it instead
   bool remember = false;  // after a restart, too, that it has the streams; else forget others
 };
+/// Make this durable, however long it takes, and answer with StoreRecordSaved.
+struct SaveStoreRecord {
+  StoreRecord record;
+};
+/// Run JetStream here as a member. Not for a store that was one at the start.
+struct JoinCluster {
+  StoreRecord record;
+};
+/// The connection that carries frames to another member.
+struct MemberRoute {
+  StoreId store = 0;
+  LinkId link = 0;
+  unsigned shard = 0;  // that has the link; the caller fills it in
+  friend bool operator==(const MemberRoute&, const MemberRoute&) = default;
+};
+/// What a running engine needs to know about the routes. Sent when it changes.
+struct StreamRoutes {
+  std::vector<MemberRoute> members = {};  // by store
+  /// While servers disagree: the engine ignores the messages of all other routes.
+  std::optional<std::vector<LinkId>> only_from = {};
+  std::string obstacle = {};  // why ReplicasWanted would found no cluster; empty: it would
+  friend bool operator==(const StreamRoutes&, const StreamRoutes&) = default;
+};
 
 /// Clients here may ask for the JetStream of nats-servers, which take requests in the system
 /// account only; or there are no such servers any more.
@@ -268,6 +308,7 @@ struct RelayStreamRequests {
 
 using Action = std::variant<Resolve, Connect, Abandon, CheckPassword, Send, Proceed, CompressOutput,
                             DecompressInput, Register, Reassign, Close, RefuseRoutes, TellClients,
-                            LogLine, Rename, MeshStands, PlaceStreams, RelayStreamRequests>;
+                            LogLine, Rename, MeshStands, PlaceStreams, SaveStoreRecord, JoinCluster,
+                            StreamRoutes, RelayStreamRequests>;
 
 }  // namespace martlet::cluster

@@ -48,6 +48,7 @@ class MeshCore {
   /// Returns the previous settings.
   Settings ReplaceSettings(Settings settings) {
     settings.jetstream = settings_.jetstream;
+    settings.streams = settings_.streams;
     return std::exchange(settings_, std::move(settings));
   }
   void SetName(const std::string& name, bool dynamic);

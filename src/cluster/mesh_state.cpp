@@ -46,7 +46,7 @@ Mesh::State::State(Settings settings, uint64_t seed)
       handshake_(core_, closer_, name_, compression_, lost_, missing_),
       isolation_(core_, closer_, lost_),
       readiness_(core_, repair_),
-      stream_host_(core_, closer_) {}
+      stream_host_(core_) {}
 
 void Mesh::State::Start() {
   const Settings& settings = core_.settings();
@@ -122,7 +122,10 @@ void Mesh::State::On(const InfoCame& event) {
 void Mesh::State::OnFirstInfo(Link& link, const proto::RouteInfo& info) {
   if (wrong_port_.Detect(link, info)) return;
   const bool known = handshake_.OnInfo(link, info);
-  if (link.dialled && !link.peer_id.empty()) readiness_.OnReached(link);
+  if (link.dialled && !link.peer_id.empty()) {
+    readiness_.OnReached(link);
+    stream_host_.OnReached(link);
+  }
   if (!known) return;
   if (core_.apart() && !link.wanted_there) return isolation_.Refuse(link);
   Admit(link);
@@ -133,7 +136,9 @@ void Mesh::State::OnLaterInfo(Link& link, const proto::RouteInfo& info) {
   if (!info.route_acc_add_reqid.empty()) return accounts_.OnInfo(link, info);
   if (info.martlet_members != 0) return audit_.OnSum(link, info);
   if (!info.martlet_compression.empty()) return compression_.OnChange(link, info);
-  if (!info.martlet_streams.empty()) return stream_host_.OnInfo(link, info);
+  if (!info.martlet_streams.empty() || !info.martlet_notice.empty()) {
+    return stream_host_.OnInfo(link, info);
+  }
   if (!info.gateway.empty()) {
     return core_.Say(LogLevel::kError, "Received information about gateway " +
                                            base::GoQuote(info.gateway) + " from " + link.peer_id +
@@ -247,7 +252,6 @@ void Mesh::State::OnUp(Link& link) {
     if (!link.forward) core_.Ping(link);
   }
   repair_.Check(peer);
-  if (first) stream_host_.OnUp(link);  // which may close it again
 }
 
 // Timers -----------------------------------------------------------------------------------------

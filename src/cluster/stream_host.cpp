@@ -3,207 +3,215 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/go_text.h"
+#include "cluster/stream_conflict.h"
 
 namespace martlet::cluster {
 namespace {
 
-using base::GoQuote;
 using base::LogLevel;
+using Verdict = Founding::Verdict;
 
 // A configured route is up within that time if its server is there.
 constexpr uint64_t kDecisionMs = 2000;
-// A nats-server that was refused tries again every second.
-constexpr uint64_t kRepeatErrorMs = 60'000;
+// Servers that are started together need no warning about each other.
+constexpr uint64_t kQuietMs = 1000;
 
 }  // namespace
 
+StreamHost::StreamHost(MeshCore& core)
+    : core_(core),
+      at_start_(core.settings().streams),
+      neighbours_(core),
+      founding_(at_start_.store, at_start_.entropy) {}
+
 void StreamHost::Start() {
-  const StreamsAtStart& own = core_.settings().streams;
-  if (!own.enabled) return;
-  some_ = own.some;
+  if (!at_start_.enabled) return;
+  some_ = at_start_.some;
+  if (founding_.verdict() == Verdict::kMember) return BeMember();
   if (some_) return BeHere();
-  if (own.elsewhere.empty()) {
-    role_ = Role::kUndecided;
-    decides_at_ms_ = core_.now_ms() + kDecisionMs;
-    return;
-  }
+  if (at_start_.elsewhere.empty()) return BeUndecided();
   role_ = Role::kElsewhere;
-  elsewhere_ = {.name = own.elsewhere, .some = true, .martlet = true};
+  elsewhere_ = at_start_.elsewhere;
+  some_elsewhere_ = true;
   core_.Say(LogLevel::kWarning,
-            "JetStream waits for server " + own.elsewhere +
+            "JetStream waits for server " + elsewhere_ +
                 ", which has the streams of this cluster. If it is gone for good, remove " +
-                own.record + " and start again");
+                at_start_.elsewhere_files + " and start again");
 }
 
 StreamHostView StreamHost::view() const {
   return {.decided = role_ != Role::kUndecided,
-          .elsewhere = role_ == Role::kElsewhere ? elsewhere_.name : std::string()};
+          .member = role_ == Role::kMember,
+          .elsewhere = role_ == Role::kElsewhere ? elsewhere_ : std::string(),
+          .conflict = conflict_};
 }
 
-// What others say ---------------------------------------------------------------------------------
-
-void StreamHost::OnUp(Link& link) {
-  const bool martlet = link.info.martlet_checks != 0;
-  if (martlet && role_ == Role::kHere) core_.SendTo(link, OwnNotice());
-  // A nats-server has what its cluster has.
-  if (!martlet && link.info.jetstream) Take(link, {link.peer_name, true, false});
+uint64_t StreamHost::NextTimer() const {
+  if (core_.stopped()) return UINT64_MAX;
+  return std::min({role_ == Role::kUndecided ? decides_at_ms_ : UINT64_MAX, logs_at_ms_,
+                   founding_.NextTimer()});
 }
 
-void StreamHost::OnInfo(Link& link, const proto::RouteInfo& info) {
-  if (info.martlet_streams == proto::kStreamsNone) {
-    claims_.erase(link.peer_id);
-    return;
-  }
-  Take(link, {link.peer_name, info.martlet_streams == proto::kStreamsSome, true});
+void StreamHost::OnOwnStreams(bool any) {
+  if (role_ == Role::kMember) return;
+  some_ = any;
+  if (any && role_ != Role::kHere) BeHere();  // it was created just before the server stood aside
 }
 
-void StreamHost::Take(Link& link, const Claim& claim) {
-  if (claim.some && RefuseSecond(link.peer_id, claim)) return;
-  claims_[link.peer_id] = claim;
-}
-
-/// Whether there are streams already, of this server or another one.
-bool StreamHost::RefuseSecond(const std::string& id, const Claim& claim) {
-  if (role_ == Role::kHere && some_) {
-    Refuse(id, claim, core_.settings().server_name);
-    return true;
-  }
-  for (const auto& [other, held] : claims_) {
-    if (other == id || !held.some || (!held.martlet && !claim.martlet)) continue;
-    Refuse(id, claim, held.name);
-    return true;
-  }
-  return false;
-}
-
-void StreamHost::Refuse(const std::string& id, const Claim& claim, const std::string& with) {
-  const Peer* const peer = core_.peers().Find(id);
-  if (peer == nullptr) return;
-  const std::string text =
-      "Both " + GoQuote(with) + " and " + GoQuote(claim.name) +
-      " have streams, and a cluster can only have them on one server. Move those of one to the "
-      "other (nats stream backup, nats stream restore), and delete them there. "
-      "A nats-server cluster with JetStream cannot be replaced one server at a time: see Replacing "
-      "a JetStream cluster in the manual";
-  const bool repeated = refused_ == claim.name && core_.now_ms() < refused_ms_ + kRepeatErrorMs;
-  if (!repeated) {
-    refused_ = claim.name;
-    refused_ms_ = core_.now_ms();
-  }
-  bool first = true;
-  for (const LinkId link_id : peer->Links()) {
-    Link& link = core_.links().at(link_id);
-    if (std::exchange(first, false)) {
-      link.redials_seldom = true;
-      core_.SendError(link, text);
-      if (!repeated) core_.Say(LogLevel::kError, link, text);
-    } else {
-      link.no_redial = true;
-    }
-    closer_.Close(link, proto::CloseReason::kStreamsConflict);
-  }
+void StreamHost::OnRecordSaved() {
+  founding_.OnSaved();
+  const StoreRecord& record = founding_.record();
+  if (record.cluster == 0 || role_ == Role::kMember) return;
+  core_.Say(LogLevel::kInfo, std::string(record.founds ? "JetStream founds" : "JetStream joins") +
+                                 " the replicated cluster " + std::to_string(record.cluster) +
+                                 " as store " + std::to_string(record.store));
+  core_.Do(JoinCluster{record});
+  BeMember();
 }
 
 void StreamHost::Check() {
   if (core_.stopped()) return;
-  std::erase_if(claims_, [&](const auto& one) {
-    const Peer* const peer = core_.peers().Find(one.first);
-    return peer == nullptr || !peer->known();
-  });
-  const bool relays = std::any_of(claims_.begin(), claims_.end(),
-                                  [](const auto& one) { return !one.second.martlet; });
-  if (std::exchange(relays_, relays) != relays) core_.Do(RelayStreamRequests{.on = relays});
+  neighbours_.Update();
+  if (role_ == Role::kOff) return Relay();
+  // Each depends on the other: the verdict lets a holder start, and a remembered one is in the
+  // notice.
+  StepFounding();
   Judge();
+  StepFounding();
+  Relay();
+  TellEngine();
+  neighbours_.Tell(role_ != Role::kHere ? Claim::kNone
+                   : some_              ? Claim::kSome
+                                        : Claim::kReady,
+                   founding_.notice());
+  LogWaiting();
 }
 
-// What follows from it ----------------------------------------------------------------------------
+void StreamHost::StepFounding() {
+  const Settings& settings = core_.settings();
+  const bool remembers = role_ == Role::kElsewhere && some_elsewhere_;
+  founding_.Step({.id = settings.server_id,
+                  .name = settings.server_name,
+                  .replicates = at_start_.replicates,
+                  .named = settings.server_name != settings.server_id,
+                  .has_streams = some_,
+                  .awaits = remembers ? elsewhere_ : std::string(),
+                  .routes = neighbours_.ListedRoutes()},
+                 neighbours_.ForFounding(), core_.now_ms());
+  if (auto record = founding_.TakeUnsaved()) core_.Do(SaveStoreRecord{*std::move(record)});
+}
 
-/// The one that is to have the streams, of all others: who has some, else the first by its id.
-StreamHost::Claims::const_iterator StreamHost::First() const {
-  const auto with_streams =
-      std::find_if(claims_.begin(), claims_.end(), [](const auto& one) { return one.second.some; });
-  return with_streams != claims_.end() ? with_streams : claims_.begin();
+// The single holder -------------------------------------------------------------------------------
+
+/// The one that is to have the streams, of all others: who has some or is a member, else the first
+/// by its id.
+const StreamNeighbours::Others::value_type* StreamHost::FirstHolder() const {
+  const StreamNeighbours::Others::value_type* first = nullptr;
+  for (const auto& one : neighbours_.all()) {
+    if (one.second.claim == Claim::kNone) continue;
+    if (one.second.claim == Claim::kSome || one.second.cluster() != 0) return &one;
+    if (first == nullptr) first = &one;
+  }
+  return first;
 }
 
 void StreamHost::Judge() {
-  const auto other = First();
-  const bool none = other == claims_.end();
-  switch (role_) {
-    case Role::kOff:
-      return;
-    case Role::kHere:
-      if (some_ || none) return;
-      if (other->second.some || other->first < core_.settings().server_id) {
-        StandAside(other->second);
-      }
-      return;
-    case Role::kUndecided:
-      if (!none) return StandAside(other->second);
-      if (core_.now_ms() >= decides_at_ms_) BeHere();
-      return;
-    case Role::kElsewhere:
-      if (!none) {
-        const Claim& claim = other->second;
-        const bool same_name = claim.name == elsewhere_.name;
-        if (same_name && claim.some == elsewhere_.some) return;
-        // Somebody who has not heard of the streams yet is not who has them.
-        if (claim.some || same_name || !elsewhere_.some) StandAside(claim);
-        return;
-      }
-      if (elsewhere_.some) return;  // they come back with it
-      role_ = Role::kUndecided;
-      decides_at_ms_ = core_.now_ms() + kDecisionMs;
+  if (role_ == Role::kMember || some_) return;
+  if (const auto* const first = FirstHolder()) {
+    const auto& [id, other] = *first;
+    const bool some = other.claim == Claim::kSome;
+    const bool is_first = some || other.cluster() != 0;
+    if (role_ == Role::kHere && !is_first && id > core_.settings().server_id) return;
+    if (role_ == Role::kElsewhere) {
+      const bool same_name = other.name == elsewhere_;
+      if (same_name && some == some_elsewhere_) return;
+      // Somebody who has not heard of the streams yet is not who has them.
+      if (!is_first && !same_name && some_elsewhere_) return;
+    }
+    return StandAside(other.name, some);
   }
+  // Streams come back with their server.
+  if (role_ == Role::kElsewhere && !some_elsewhere_) BeUndecided();
+  if (role_ != Role::kUndecided) return;
+  if (founding_.verdict() != Verdict::kSingleHolder) return BeUndecided();
+  decides_at_ms_ = std::min(decides_at_ms_, core_.now_ms() + kDecisionMs);
+  if (core_.now_ms() >= decides_at_ms_) BeHere();
+}
+
+void StreamHost::BeUndecided() {
+  role_ = Role::kUndecided;
+  decides_at_ms_ = UINT64_MAX;
 }
 
 void StreamHost::BeHere() {
   role_ = Role::kHere;
   core_.set_jetstream(true);
   core_.Do(PlaceStreams{.here = true, .elsewhere = {}, .remember = false});
-  TellAll();
 }
 
-void StreamHost::StandAside(const Claim& other) {
-  const bool new_name = role_ != Role::kElsewhere || other.name != elsewhere_.name;
-  const bool was_here = std::exchange(role_, Role::kElsewhere) == Role::kHere;
-  elsewhere_ = other;
+void StreamHost::BeMember() {
+  role_ = Role::kMember;
+  core_.set_jetstream(true);
+}
+
+void StreamHost::StandAside(const std::string& name, bool some) {
+  const bool new_name = role_ != Role::kElsewhere || name != elsewhere_;
+  role_ = Role::kElsewhere;
+  elsewhere_ = name;
+  some_elsewhere_ = some;
   core_.set_jetstream(false);
-  core_.Do(PlaceStreams{.here = false, .elsewhere = other.name, .remember = other.some});
-  if (new_name) {
-    core_.Say(LogLevel::kWarning, "JetStream runs on server " + other.name +
-                                      " of this cluster, and clients reach it from here; this "
-                                      "server keeps no streams");
-  }
-  if (was_here) TellAll();
+  core_.Do(PlaceStreams{.here = false, .elsewhere = name, .remember = some});
+  if (!new_name) return;
+  core_.Say(LogLevel::kWarning, "JetStream runs on server " + name +
+                                    " of this cluster, and clients reach it from here; this "
+                                    "server keeps no streams");
 }
 
-void StreamHost::OnOwnStreams(bool any) {
-  some_ = any;
-  if (any && role_ != Role::kHere) BeHere();  // it was created just before the server stood aside
-  TellAll();
-  if (!any) return;
-  for (const auto& [id, claim] : Claims(claims_)) {
-    if (!claim.some) continue;
-    Refuse(id, claim, core_.settings().server_name);
-    claims_.erase(id);
-  }
+// What follows from it ----------------------------------------------------------------------------
+
+void StreamHost::Relay() {
+  const bool relays = role_ != Role::kMember && role_ != Role::kHere &&
+                      std::ranges::any_of(neighbours_.all(), [](const auto& one) {
+                        return one.second.kind == Neighbour::Kind::kForeign;
+                      });
+  if (std::exchange(relays_, relays) != relays) core_.Do(RelayStreamRequests{.on = relays});
 }
 
-std::string StreamHost::OwnNotice() const {
-  std::string line;
-  proto::WriteStreamsNotice(role_ != Role::kHere ? proto::kStreamsNone
-                            : some_              ? proto::kStreamsSome
-                                                 : proto::kStreamsReady,
-                            line);
-  return line;
+void StreamHost::TellEngine() {
+  std::string conflict =
+      StreamConflict(core_.settings().server_name, founding_.notice(), neighbours_.all());
+  if (conflict != conflict_) {
+    conflict_ = std::move(conflict);
+    conflict_.empty() ? core_.Say(LogLevel::kInfo, "The servers agree about JetStream again")
+                      : core_.Say(LogLevel::kError, conflict_);
+  }
+  if (role_ != Role::kMember && role_ != Role::kHere) return;
+  StreamRoutes routes = {.members = neighbours_.MemberRoutes(founding_.record()),
+                         .obstacle = founding_.obstacle()};
+  if (!conflict_.empty()) routes.only_from = neighbours_.MemberLinks(founding_.record());
+  if (routes == told_engine_) return;
+  told_engine_ = routes;
+  core_.Do(std::move(routes));
 }
 
-void StreamHost::TellAll() {
-  for (const auto& [id, peer] : core_.peers().all()) {
-    const Link* const link = core_.links().Find(peer.AnyLink());
-    if (link != nullptr && link->info.martlet_checks != 0) core_.SendTo(*link, OwnNotice());
+void StreamHost::LogWaiting() {
+  const std::string& obstacle = founding_.obstacle();
+  const bool waits =
+      founding_.is_stuck() || (role_ == Role::kUndecided && founding_.verdict() == Verdict::kWait);
+  if (!waits || obstacle.empty() || obstacle == logged_obstacle_) {
+    logs_at_ms_ = UINT64_MAX;
+    return;
   }
+  logs_at_ms_ = std::min(logs_at_ms_, core_.now_ms() + kQuietMs);
+  if (core_.now_ms() < logs_at_ms_) return;
+  logs_at_ms_ = UINT64_MAX;
+  logged_obstacle_ = obstacle;
+  std::string text = "JetStream waits for its cluster: " + obstacle;
+  if (founding_.is_stuck()) {
+    text +=
+        ". If its store is gone for good, remove " + at_start_.record_files + " and start again";
+  }
+  core_.Say(LogLevel::kWarning, std::move(text));
 }
 
 }  // namespace martlet::cluster

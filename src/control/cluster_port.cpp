@@ -278,18 +278,25 @@ struct ClusterPort::Performer {
   void operator()(cluster::Rename& action) const { port.rename_(action.name); }
   void operator()(cluster::MeshStands&) const { port.mesh_stands_(); }
   void operator()(cluster::LogLine& line) const { port.Write(line); }
-  // The stream shards are the ones behind those with connections.
-  void operator()(cluster::PlaceStreams& action) const {
-    for (unsigned shard = port.shared_.placement.open_shards();
-         shard < port.shared_.interconnect.shards(); ++shard) {
-      port.TellShard(shard, action);
+  void operator()(cluster::PlaceStreams& action) const { TellStreams(std::move(action)); }
+  void operator()(cluster::SaveStoreRecord& action) const { TellStreams(std::move(action)); }
+  void operator()(cluster::JoinCluster& action) const { TellStreams(std::move(action)); }
+  void operator()(cluster::StreamRoutes& action) const {
+    for (cluster::MemberRoute& route : action.members) {
+      if (const Links::Link* const link = port.links_.Find(route.link)) route.shard = link->shard;
     }
+    TellStreams(std::move(action));
   }
   void operator()(cluster::RelayStreamRequests& action) const { port.TellShard(0, action); }
   template <class OfLink>
   void operator()(OfLink& action) const {
     const cluster::LinkId link = action.link;
     port.Forward(link, std::move(action));
+  }
+
+  // A cluster has one stream shard, behind those with connections.
+  void TellStreams(cluster::Action action) const {
+    port.TellShard(port.shared_.placement.open_shards(), std::move(action));
   }
 };
 

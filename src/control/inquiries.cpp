@@ -99,15 +99,23 @@ void Inquiries::Answer(Asker& asker, monitor::Wish& wish) {
           },
           [&](monitor::HealthzQuery& query) {
             const monitor::StreamQuestion question = query.question;
-            const bool needs_streams =
-                !question.account.empty() || (query.checks_streams && Streams().offline > 0);
+            const bool needs_streams = !question.account.empty() ||
+                                       (query.checks_cluster && IsMember()) ||
+                                       (query.checks_streams && Streams().offline > 0);
             AnswerWithStreams(asker, question, needs_streams,
                               [query = std::move(query)](const monitor::ServerSnapshot& server) {
                                 return monitor::Healthz(query, server);
                               });
           },
           [&](monitor::JszQuery& query) {
-            AnswerWithStreams(asker, query.question, query.question.accounts, &monitor::Jsz);
+            AnswerWithStreams(asker, query.question, query.question.accounts || IsMember(),
+                              &monitor::Jsz);
+          },
+          [&](monitor::RaftzQuery& query) {
+            AnswerWithStreams(asker, query.question, IsMember(),
+                              [query](const monitor::ServerSnapshot& server) {
+                                return monitor::Raftz(query, server);
+                              });
           },
           [&](monitor::ConnzQuery& query) {
             const int64_t now_ns = unix_times_.Of(loop_.Now());
@@ -134,6 +142,10 @@ void Inquiries::AnswerWithStreams(Asker& asker, const monitor::StreamQuestion& q
   Begin(streams_, asker,
         std::make_unique<monitor::StreamsInquiry>(question, shared_.placement.open_shards(),
                                                   std::move(page)));
+}
+
+bool Inquiries::IsMember() const {
+  return cluster_ != nullptr && cluster_->mesh().stream_host().member;
 }
 
 monitor::StreamTotals Inquiries::Streams() const {
@@ -308,7 +320,9 @@ monitor::ServerSnapshot Inquiries::Look() {
                .remotes = mesh.remotes(),
                .member_differences = mesh.member_differences(),
                .streams_decided = streams.decided,
-               .streams_elsewhere = std::move(streams.elsewhere)};
+               .streams_elsewhere = std::move(streams.elsewhere),
+               .streams_replicated = streams.member,
+               .streams_conflict = std::move(streams.conflict)};
   }
   monitor::ServerSnapshot server = {
       .options = settings_->options,

@@ -102,6 +102,7 @@ class Inquiries {
   void Begin(Queue& queue, Asker& asker, std::unique_ptr<monitor::Inquiry> inquiry);
   void AnswerWithStreams(Asker& asker, const monitor::StreamQuestion& question, bool needs_them,
                          monitor::StreamsInquiry::Page page);
+  bool IsMember() const;
   monitor::StreamTotals Streams() const;
   void AskNext(Queue& queue);
   void SendPiece(Queue& queue);

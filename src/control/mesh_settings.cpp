@@ -64,6 +64,7 @@ cluster::Settings SettingsOf(const session::ServerSettings& server, const std::s
   settings.exports = ListsOf(from.exports);
   settings.pool_size = from.pool_size;
   if (from.pool_size >= 1) settings.pinned_accounts = from.pinned_accounts;
+  settings.system_account = options.system_account;
   settings.compression.mode =
       cluster::ParseCompression(from.compression).value_or(cluster::CompressionMode::kAccept);
   settings.compression.rtt_thresholds = from.rtt_thresholds;

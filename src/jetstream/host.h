@@ -36,7 +36,8 @@ struct Sender {
 /// The engine's own subscriptions count only for kAnybodyOrStream.
 enum class Audience : uint8_t { kAnybody, kAnybodyOrStream, kPlain, kExact, kGroup };
 
-inline constexpr std::string_view kNotClustered = "replicas > 1 not supported in non-clustered mode";
+inline constexpr std::string_view kNotClustered =
+    "replicas > 1 not supported in non-clustered mode";
 
 /// Of a server in a cluster with replicated streams. Its store keeps both ids for good.
 struct Membership {

@@ -55,12 +55,14 @@ Asked AskJsz(Query& query) {
   return {*std::move(read), "/jsz"};
 }
 
+Asked AskRaftz(Query& query) { return {ReadRaftz(query), "/raftz"}; }
+
 struct Endpoint {
   std::string_view path;
   std::string_view label;  // on the page of links; empty: not there
   Asked (*ask)(Query& query);
 };
-constexpr std::array<Endpoint, 10> kEndpoints = {{
+constexpr std::array<Endpoint, 11> kEndpoints = {{
     {"/", "", &AskRoot},
     {"/varz", "General", &AskVarz},
     {"/connz", "Connections", &AskConnz},
@@ -70,6 +72,7 @@ constexpr std::array<Endpoint, 10> kEndpoints = {{
     {"/accountz", "Accounts", &AskAccountz},
     {"/accstatz", "Account Stats", &AskAccstatz},
     {"/jsz", "JetStream", &AskJsz},
+    {"/raftz", "Raft Groups", &AskRaftz},
     {"/healthz", "Health Probe", &AskHealthz},
 }};
 

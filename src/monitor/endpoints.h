@@ -11,6 +11,7 @@
 #include "monitor/connz.h"
 #include "monitor/jsz.h"
 #include "monitor/pages.h"
+#include "monitor/raftz.h"
 #include "monitor/routez.h"
 #include "monitor/subsz.h"
 
@@ -20,8 +21,9 @@ struct RootQuery {};
 struct VarzQuery {};
 
 /// The parsed request, or a http::Response if the path is unknown or a parameter is invalid.
-using Wish = std::variant<http::Response, RootQuery, VarzQuery, RoutezQuery, HealthzQuery,
-                          ConnzQuery, SubszQuery, AccountzQuery, AccstatzQuery, JszQuery>;
+using Wish =
+    std::variant<http::Response, RootQuery, VarzQuery, RoutezQuery, HealthzQuery, ConnzQuery,
+                 SubszQuery, AccountzQuery, AccstatzQuery, JszQuery, RaftzQuery>;
 
 struct Asked {
   Wish wish;

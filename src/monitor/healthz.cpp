@@ -50,15 +50,27 @@ http::Response OfflineStreams(bool details, const std::vector<OfflineStream>& st
   return http::JsonResponse(std::move(body), 503);
 }
 
+// Empty: there is none.
+std::string_view ClusterError(const ServerSnapshot& server) {
+  if (!server.cluster) return {};
+  if (!server.cluster->streams_conflict.empty()) return server.cluster->streams_conflict;
+  // In the reference's words for a cluster that has not elected anybody yet.
+  if (!server.cluster->streams_decided) {
+    return "JetStream has not established contact with a meta leader";
+  }
+  if (server.stream_details == nullptr) return {};
+  return server.stream_details->meta_error;
+}
+
 }  // namespace
 
 std::optional<HealthzQuery> ReadHealthz(Query& query) {
   // In the reference's order: the first that is wrong is told.
   HealthzQuery out;
   for (const std::string_view name : {"js-enabled", "js-enabled-only", "js-server-only"}) {
-    if (query.Bool(name)) out.checks_streams = false;
+    if (query.Bool(name)) out.checks_cluster = false;
   }
-  (void)query.Bool("js-meta-only");
+  out.checks_streams = !query.Bool("js-meta-only") && out.checks_cluster;
   out.details = query.Bool("details");
   if (!query.error().empty()) return std::nullopt;
   out.question = {.account = std::string(query.Text("account")),
@@ -86,6 +98,9 @@ http::Response Healthz(const HealthzQuery& query, const ServerSnapshot& server) 
         query.details, 503, "JETSTREAM",
         "JetStream cannot write to its disk: " + base::GoErrno(server.streams.disk_error));
   }
+  if (const std::string_view error = ClusterError(server); query.checks_cluster && !error.empty()) {
+    return Unhealthy(query.details, 503, "JETSTREAM", error);
+  }
   if (query.checks_streams && server.stream_details != nullptr &&
       !server.stream_details->offline.empty()) {
     return OfflineStreams(query.details, server.stream_details->offline);
@@ -94,11 +109,6 @@ http::Response Healthz(const HealthzQuery& query, const ServerSnapshot& server) 
     return Unhealthy(query.details, 404, "STREAM_NOT_FOUND", server.stream_details->missing);
   }
   if (!server.cluster) return http::JsonResponse(R"({"status":"ok"})");
-  // In the reference's words for a cluster that has not elected anybody yet.
-  if (!server.cluster->streams_decided) {
-    return Unhealthy(query.details, 503, "JETSTREAM",
-                     "JetStream has not established contact with a meta leader");
-  }
   std::string body;
   json::Writer json(body);
   json.BeginObject();

@@ -92,7 +92,10 @@ http::Response Jsz(const ServerSnapshot& server) {
     json.Key("account_details");
     json.Json(server.stream_details->accounts);
   }
-  if (on && server.cluster) {
+  if (server.stream_details != nullptr && !server.stream_details->meta_cluster.empty()) {
+    json.Key("meta_cluster");
+    json.Json(server.stream_details->meta_cluster);
+  } else if (on && server.cluster && !server.cluster->streams_replicated) {
     const std::string& elsewhere = server.cluster->streams_elsewhere;
     json.Key("meta_cluster");
     json.BeginObject();

@@ -18,7 +18,8 @@ http::Response Varz(const ServerSnapshot& server);
 struct HealthzQuery {
   bool details = false;
   StreamQuestion question;     // what has to be there
-  bool checks_streams = true;  // false for liveness and readiness probes
+  bool checks_cluster = true;  // false for liveness and readiness probes
+  bool checks_streams = true;  // false for those too, and with js-meta-only
 };
 /// Returns nothing if a parameter is invalid; query.error() has the reason.
 std::optional<HealthzQuery> ReadHealthz(Query& query);

@@ -71,9 +71,11 @@ struct ClusterSnapshot {
   uint64_t routes = 0;
   uint64_t remotes = 0;
   uint64_t member_differences = 0;
-  // Where the streams are, if JetStream is on. Not decided for a moment after the start.
+  // Where the streams are, if JetStream is on. Not decided while a new cluster waits.
   bool streams_decided = true;
-  std::string streams_elsewhere;  // the other server that has them
+  std::string streams_elsewhere;      // the other server that has them
+  bool streams_replicated = false;    // this server is a member
+  std::string streams_conflict = {};  // how the servers disagree; empty: they do not
 };
 
 /// Recent totals of JetStream.
@@ -105,6 +107,7 @@ struct StreamQuestion {
   bool streams = false;   // and of its streams
   bool consumers = false;
   bool config = false;  // of the streams
+  bool raft = false;
 };
 struct OfflineStream {
   std::string account;  // empty if unknown, like `stream`
@@ -115,6 +118,10 @@ struct StreamAnswer {
   std::string accounts;                // a JSON array
   std::string missing;                 // what was asked for and is not there
   std::vector<OfflineStream> offline;  // among those asked for
+  // Of a member.
+  std::string meta_error = {};    // empty: it follows a meta leader and is current
+  std::string meta_cluster = {};  // a JSON object, like `raft_groups`
+  std::string raft_groups = {};
 };
 
 /// What became of one option of docs/tuning.md.

@@ -47,9 +47,23 @@ std::string ParameterOf(std::string_view name, const json::Value& value) {
   if (name == "state") {
     return text == "1" ? "state=closed" : text == "2" ? "state=any" : "state=open";
   }
-  constexpr std::array<std::string_view, 12> kSame = {
-      "sort", "auth",    "offset", "limit",           "cid",           "user", "acc",
-      "test", "details", "unused", "js-enabled-only", "js-server-only"};
+  constexpr std::array<std::string_view, 17> kSame = {"sort",
+                                                      "auth",
+                                                      "offset",
+                                                      "limit",
+                                                      "cid",
+                                                      "user",
+                                                      "acc",
+                                                      "test",
+                                                      "details",
+                                                      "unused",
+                                                      "js-enabled-only",
+                                                      "js-server-only",
+                                                      "js-meta-only",
+                                                      "group",
+                                                      "accounts",
+                                                      "streams",
+                                                      "config"};
   const bool known = std::find(kSame.begin(), kSame.end(), name) != kSame.end();
   return known ? std::string(name) + "=" + Escaped(text) : "";
 }
@@ -98,7 +112,7 @@ SystemTarget TargetOf(std::string_view subject) {
 }
 
 std::string PathOf(const SystemTarget& target, std::string_view options) {
-  constexpr std::array<std::pair<std::string_view, std::string_view>, 8> kPaths = {{
+  constexpr std::array<std::pair<std::string_view, std::string_view>, 9> kPaths = {{
       {"VARZ", "/varz"},
       {"CONNZ", "/connz"},
       {"ROUTEZ", "/routez"},
@@ -107,6 +121,7 @@ std::string PathOf(const SystemTarget& target, std::string_view options) {
       {"ACCOUNTZ", "/accountz"},
       {"ACCSTATZ", "/accstatz"},
       {"JSZ", "/jsz"},
+      {"RAFTZ", "/raftz"},
   }};
   for (const auto& [what, path] : kPaths) {
     if (what != target.what) continue;

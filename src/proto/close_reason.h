@@ -38,7 +38,6 @@ enum class CloseReason : uint8_t {
   kProxyNotTrusted,
   kProxyRequired,
   // Not in the reference.
-  kStreamsConflict,
 };
 
 constexpr std::string_view Name(CloseReason reason) {
@@ -97,8 +96,6 @@ constexpr std::string_view Name(CloseReason reason) {
       return "Proxy Not Trusted";
     case CloseReason::kProxyRequired:
       return "Proxy Required";
-    case CloseReason::kStreamsConflict:
-      return "JetStream Conflict";
   }
   return "Client Closed";
 }

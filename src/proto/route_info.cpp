@@ -74,6 +74,7 @@ void WriteInfo(const RouteInfo& info, Of of, std::string_view end, std::string& 
     json.OptionalMember("martlet_checks", info.martlet_checks);
     json.OptionalMember("martlet_configured", info.martlet_configured);
     json.OptionalMember("martlet_apart", info.martlet_apart);
+    json.OptionalMember("martlet_store", info.martlet_store);
   }
   json.EndObject();
   out += end;
@@ -115,6 +116,15 @@ void WriteStreamsNotice(std::string_view streams, std::string& out) {
   json::Writer json(out);
   json.BeginObject();
   json.Member("martlet_streams", streams);
+  json.EndObject();
+  out += "\r\n";
+}
+
+void WriteStoreNotice(const std::vector<std::string>& words, std::string& out) {
+  out += "INFO ";
+  json::Writer json(out);
+  json.BeginObject();
+  json.OptionalList("martlet_notice", words);
   json.EndObject();
   out += "\r\n";
 }

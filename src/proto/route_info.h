@@ -80,6 +80,11 @@ struct RouteInfo {
   /// Not in the reference: whether the sender runs JetStream for its cluster, never combined with
   /// other members. One of the words below. Empty: no change.
   std::string martlet_streams;
+  /// Not in the reference: whether the sender has JetStream, and so sends and takes
+  /// `martlet_notice`. One of the words below. Empty: its version knows no replication.
+  std::string martlet_store;
+  /// Not in the reference: a cluster::StoreNotice, never combined with other members.
+  std::vector<std::string> martlet_notice;
   friend bool operator==(const RouteInfo&, const RouteInfo&) = default;
 };
 
@@ -87,6 +92,13 @@ struct RouteInfo {
 inline constexpr std::string_view kStreamsNone = "none";
 inline constexpr std::string_view kStreamsReady = "ready";
 inline constexpr std::string_view kStreamsSome = "some";
+
+inline constexpr std::string_view kStoreAbsent = "absent";
+inline constexpr std::string_view kStorePresent = "present";
+
+/// A frame of replication is a PUB to this subject. No message of a client crosses a route as a
+/// PUB, and servers that know no frames ignore it.
+inline constexpr std::string_view kFrameSubject = "$FRAME";
 
 /// The present version of `martlet_checks`. A different kind of sums needs a new number.
 inline constexpr int64_t kMartletChecks = 1;
@@ -122,6 +134,8 @@ void WriteMembersCheck(int64_t members, std::string_view sum, std::string& out);
 void WriteCompressionChange(std::string_view mode, bool compresses, bool asks, std::string& out);
 /// Appends the INFO line with `martlet_streams`. ReadRouteInfo() reads it.
 void WriteStreamsNotice(std::string_view streams, std::string& out);
+/// Appends the INFO line with `martlet_notice`. ReadRouteInfo() reads it.
+void WriteStoreNotice(const std::vector<std::string>& words, std::string& out);
 /// Appends the INFO line.
 void WriteInterestCheck(const InterestCheck& check, std::string& out);
 /// Reads the argument of any INFO. It is an InterestCheck only if `account` or `replay` is set.

@@ -89,6 +89,8 @@ constexpr Member<RouteInfo> kInfoMembers[] = {
     {"martlet_compresses", kInfo, &RouteInfo::martlet_compresses},
     {"martlet_asks", kInfo, &RouteInfo::martlet_asks},
     {"martlet_streams", kInfo, &RouteInfo::martlet_streams},
+    {"martlet_store", kInfo, &RouteInfo::martlet_store},
+    {"martlet_notice", kInfo, &RouteInfo::martlet_notice},
 };
 
 constexpr Member<InterestCheck> kCheckMembers[] = {

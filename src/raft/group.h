@@ -52,7 +52,8 @@ class Group {
   bool Propose(Change change, MemberId member);
 
   bool has_next() const;
-  /// The next committed entry. A change of members takes effect with this call. REQUIRES: has_next().
+  /// The next committed entry. A change of members takes effect with this call. REQUIRES:
+  /// has_next().
   std::shared_ptr<const Entry> Next();
   /// The owner has made its state durable up to `position`, and will open the group there.
   void Checkpointed(const Position& position);

@@ -177,13 +177,12 @@ int Server::Run() {
       return Fail("Can't start JetStream: " + std::string(opened.status().message()));
     }
     disk = *std::move(opened);
-    if (options_.cluster.port != 0) {
-      auto streams = shard::ReadStreamsAtStart(*disk, jetstream.store_dir);
-      if (!streams.ok()) {
-        return Fail("Can't start JetStream: " + std::string(streams.status().message()));
-      }
-      cluster.streams = *std::move(streams);
+    auto streams =
+        shard::ReadStreamsAtStart(*disk, jetstream.store_dir, options_.cluster.port != 0);
+    if (!streams.ok()) {
+      return Fail("Can't start JetStream: " + std::string(streams.status().message()));
     }
+    cluster.streams = *std::move(streams);
     LogJetStream(jetstream);
   }
   ops::PidFile pid_file;
@@ -251,7 +250,9 @@ int Server::Run() {
   Running running(static_cast<unsigned>(plan.seats.size()), plan.shards,
                   session::ServerSettings(options_, info_, listeners), plan.profile, *log_);
   if (disk != nullptr && options_.cluster.port != 0) {
-    running.shared.streams_wait = !cluster.streams.some;
+    running.shared.streams_wait = !cluster.streams.some && cluster.streams.store.cluster == 0;
+    running.shared.store_record = cluster.streams.store;
+    running.shared.frame_lanes = std::vector<shard::FrameLanes>(plan.shards);
   }
   if (disk != nullptr) {
     const unsigned shards = running.interconnect.shards() - plan.shards;

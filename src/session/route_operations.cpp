@@ -81,7 +81,8 @@ void RouteSession::Execute(const RouteOp& op) {
     const bool secret = op.kind == RouteOpKind::kConnect;
     Log(LogLevel::kTrace,
         TraceIn(proto::VerbOf(op.kind), secret ? proto::RedactConnect(op.argument) : op.argument));
-    if (!op.payload.empty()) {
+    // Frames hold the stored messages of all accounts.
+    if (!op.payload.empty() && op.kind != RouteOpKind::kPub) {
       Log(LogLevel::kTrace, "<<- MSG_PAYLOAD: [" + GoQuote(op.payload) + "]");
     }
   }
@@ -110,6 +111,9 @@ void RouteSession::Execute(const RouteOp& op) {
     case RouteOpKind::kErr:
       host_.OnRouteError(op.argument);  // the mesh logs it
       return Close(CloseReason::kParseError);
+    case RouteOpKind::kPub:
+      if (registered_ && op.subject == proto::kFrameSubject) host_.OnRouteFrame(op.payload);
+      return;
     default:
       return;  // without effect on a route
   }

@@ -1,5 +1,7 @@
 #include "session/route_session.h"
 
+#include <array>
+#include <charconv>
 #include <string>
 #include <utility>
 
@@ -145,6 +147,17 @@ void RouteSession::ReleaseHeld() {
   for (const auto& [publisher, shard] : std::exchange(held_, {})) {
     context().delivery->ReleasePublisher(publisher, shard);
   }
+}
+
+bool RouteSession::SendFrame(std::string_view frame) {
+  if (closing() || !frames_.Admit(frame.size(), sent_bytes(), pending_bytes())) return false;
+  std::array<char, 20> digits;
+  const char* const end = std::to_chars(digits.begin(), digits.end(), frame.size()).ptr;
+  const std::string_view parts[] = {
+      "PUB ", proto::kFrameSubject, " ", {digits.data(), end}, "\r\n", frame, "\r\n"};
+  for (const std::string_view part : parts) out().Append(part);
+  Touch();
+  return true;
 }
 
 void RouteSession::SendLine(std::string_view line) {

@@ -13,6 +13,7 @@
 #include "proto/route_info.h"
 #include "proto/route_parser.h"
 #include "session/awaited_pongs.h"
+#include "session/frame_backlog.h"
 #include "session/heartbeat.h"
 #include "session/intake.h"
 #include "session/peer.h"
@@ -31,6 +32,8 @@ class RouteHost {
   virtual void OnRouteInfo(proto::RouteInfo info) = 0;
   virtual void OnRouteError(std::string_view text) = 0;
   virtual void OnRoutePong() = 0;
+  /// A frame of replication, from a registered route. The bytes are borrowed.
+  virtual void OnRouteFrame(std::string_view /*frame*/) {}
   virtual void OnRouteRoundTrip(uint64_t ns) = 0;
 
  protected:
@@ -89,6 +92,8 @@ class RouteSession final : public delivery::RouteRecipient {
   /// Called by its RouteInterest: answers the requests that were waiting for this.
   void OnPeerKnowsAll();
 
+  /// For the peer's OnRouteFrame(). False: too many wait, and it is dropped.
+  bool SendFrame(std::string_view frame);
   void SendLine(std::string_view line);
   void SendError(std::string_view text);
 
@@ -145,6 +150,7 @@ class RouteSession final : public delivery::RouteRecipient {
   bool connect_came_ = false;
   bool reports_round_trip_ = false;
 
+  FrameBacklog frames_;
   Heartbeat heartbeat_;
   AwaitedPongs awaited_pongs_;  // asked by a barrier, or (0) the control shard
   // When the peer knows everything.

@@ -2,10 +2,13 @@
 
 #include <filesystem>
 #include <optional>
+#include <random>
 
 #include "base/memory_limit.h"
 #include "jetstream/stream/store_encryption.h"
 #include "jetstream/stream/stream_files.h"
+#include "raft/node.h"
+#include "shard/member_files.h"
 #include "store/checkpoint.h"
 #include "store/foreign_files.h"
 #include "store/journal.h"
@@ -86,19 +89,39 @@ absl::StatusOr<std::unique_ptr<store::FileDisk>> OpenStore(const JetStreamOption
 }
 
 absl::StatusOr<cluster::StreamsAtStart> ReadStreamsAtStart(store::Disk& disk,
-                                                           const std::string& store_dir) {
+                                                           const std::string& store_dir,
+                                                           bool is_clustered) {
+  const std::string root = store_dir + "/martlet";
   const auto failed = [&] {
-    return absl::UnavailableError("cannot read " + store_dir + "/martlet: " + disk.error());
+    return absl::UnavailableError("cannot read " + root + ": " + disk.error());
   };
+  std::random_device entropy;
+  cluster::StreamsAtStart found;
+  found.enabled = true;
+  found.replicates = raft::IsAvailable();
+  found.entropy = std::uniform_int_distribution<uint64_t>()(entropy);
+  found.elsewhere_files = root + "/" + kElsewhere + ".*";
+  found.record_files = root + "/" + kMemberRecord + ".*";
+  absl::StatusOr<cluster::StoreRecord> record = ReadStoreRecord(disk, root);
+  if (!record.ok()) return record.status();
+  found.store = *std::move(record);
+  if (found.store.cluster != 0) {
+    const std::string is = root + " belongs to a member of a replicated cluster, ";
+    if (!is_clustered) {
+      return absl::FailedPreconditionError(
+          is + "but the configuration has no cluster block: add it, or choose another store_dir");
+    }
+    if (!found.replicates) {
+      return absl::FailedPreconditionError(
+          is + "but this server is built without replication: start one that has it");
+    }
+    return found;
+  }
+  if (!is_clustered) return found;
   jetstream::StreamFiles::RemoveRemains(disk);
   const auto ids = jetstream::StreamFiles::ListIds(disk);
   if (!ids) return failed();
-  cluster::StreamsAtStart found = {
-      .enabled = true,
-      .some = !ids->empty(),
-      .elsewhere = {},
-      .record = store_dir + "/martlet/" + kElsewhere + ".*",
-  };
+  found.some = !ids->empty();
   store::Checkpoint elsewhere(disk, kElsewhere);
   if (!elsewhere.Load(found.elsewhere) && elsewhere.refused()) return failed();
   return found;

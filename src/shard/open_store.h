@@ -13,9 +13,6 @@
 
 namespace martlet::shard {
 
-/// The checkpoint with the name of the server that has the streams of the cluster.
-inline constexpr const char* kElsewhere = "elsewhere";
-
 /// Fills in the defaults: three quarters of the available space as limits, and `nats` among the
 /// temporary files as the directory. The store's own files count as available, or the limit would
 /// fall with each restart.
@@ -25,8 +22,10 @@ JetStreamOptions Complete(JetStreamOptions options);
 absl::StatusOr<std::unique_ptr<store::FileDisk>> OpenStore(const JetStreamOptions& options,
                                                            base::Log& log);
 
-/// Reads from the directory whether this server or another one in the cluster has streams.
+/// Reads from the directory what this server is in its cluster. Fails for the store of a member if
+/// this server cannot be one.
 absl::StatusOr<cluster::StreamsAtStart> ReadStreamsAtStart(store::Disk& disk,
-                                                           const std::string& store_dir);
+                                                           const std::string& store_dir,
+                                                           bool is_clustered);
 
 }  // namespace martlet::shard

@@ -91,6 +91,10 @@ void RouteConnection::OnRouteError(std::string_view text) {
 
 void RouteConnection::OnRoutePong() { Tell(cluster::PongCame{link()}); }
 
+void RouteConnection::OnRouteFrame(std::string_view frame) {
+  shard_.routes().OnFrame(link(), frame);
+}
+
 void RouteConnection::OnRouteRoundTrip(uint64_t ns) {
   Tell(cluster::RoundTrip{link(), std::chrono::nanoseconds(ns)});
 }

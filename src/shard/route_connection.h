@@ -30,6 +30,7 @@ class RouteConnection final : public Connection,
   void OnRouteInfo(proto::RouteInfo info) override;
   void OnRouteError(std::string_view text) override;
   void OnRoutePong() override;
+  void OnRouteFrame(std::string_view frame) override;
   void OnRouteRoundTrip(uint64_t ns) override;
 
   bool OnHandshake() override;

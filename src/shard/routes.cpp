@@ -118,6 +118,18 @@ void Routes::Perform(const RouteActionRecord& record) {
   std::visit(Performer{found->second->route()}, *action);
 }
 
+void Routes::SendFrames() {
+  frames_->outbound.Drain([this](cluster::LinkId link, std::string_view frame) {
+    const auto found = links_.find(link);
+    if (found != links_.end() && found->second->route().SendFrame(frame)) return;
+    frames_->inbound.Push(link, {}, {});
+  });
+}
+
+void Routes::OnFrame(cluster::LinkId link, std::string_view frame) {
+  if (frames_ != nullptr && !frame.empty()) frames_->inbound.Push(link, {}, frame);
+}
+
 void Routes::Tell(cluster::Event event) {
   shard_.context().outbox.SendPlain(
       shard_.context().outbox.interconnect().control(),

@@ -37,7 +37,7 @@ Shard::Shard(unsigned id, Seat seat, Shared& shared)
       departures_(context_),
       output_watch_(context_),
       clients_(context_),
-      routes_(*this),
+      routes_(*this, id < shared.frame_lanes.size() ? &shared.frame_lanes[id] : nullptr),
       listener_(*this, false),
       websocket_listener_(*this, true),
       snapshots_(context_, ClosedMax(shared)),
@@ -76,8 +76,9 @@ void Shard::Run(const std::function<void()>& begun) {
   if (id_ == 0) system_requests_.Open();
   if (const unsigned open = shared_.placement.open_shards(); id_ >= open) {
     streams_ = std::make_unique<StreamPort>(context_, *loop_, drops_, shared_.open_disk,
-                                            *shared_.streams, open);
-    if (!shared_.streams_wait) streams_->Open();
+                                            *shared_.streams, open, shared_.frame_lanes,
+                                            [this](unsigned shard) { WakeIfAsleep(shard); });
+    if (!shared_.streams_wait) streams_->Open(shared_.store_record);
   }
   if (begun) begun();
   for (;;) {
@@ -111,11 +112,16 @@ void Shard::Turn() {
   context_.timers.SetNow(running_.now_ms());
   if (stopping_) [[unlikely]]
     TellClientsGone();
+  if (streams_ != nullptr && streams_->is_clustered()) {
+    DrainControl();
+    streams_->TakeFrames();
+  }
   if (reads_rings()) DrainInbound();
   loop_->RunCompletions(tuning().budget);
   if (streams_ != nullptr) streams_->RunCompletions();
   FireTimers();
   ResumePaused();
+  if (routes_.has_frames()) routes_.SendFrames();
   if (!context_.services_at_work.empty()) [[unlikely]]
     session::DoServiceWork(context_);
   if (!departures_.empty()) {
@@ -150,6 +156,12 @@ void Shard::ChooseReceiveCap() {
 
 void Shard::PublishAndWake() {
   context_.outbox.Publish([this](unsigned member) { loop_->Wake(shared_.wakers[member]); });
+  if (streams_ != nullptr) streams_->PublishFrames();
+  if (routes_.PublishFrames()) WakeIfAsleep(shared_.placement.open_shards());
+}
+
+void Shard::WakeIfAsleep(unsigned member) {
+  if (shared_.interconnect.TakeSleeper(member)) loop_->Wake(shared_.wakers[member]);
 }
 
 void Shard::ResumePaused() {

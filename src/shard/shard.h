@@ -64,6 +64,9 @@ struct Shared {
   std::unique_ptr<jetstream::Directory> streams;  // null without JetStream
   /// JetStream begins when the cluster has decided that it is to run here.
   bool streams_wait = false;
+  cluster::StoreRecord store_record = {};  // at the start
+  /// By shard with connections; empty unless JetStream runs in a cluster.
+  std::vector<FrameLanes> frame_lanes = {};
 
   // Set before the first shard runs, and only if there are tuning options.
   std::unique_ptr<Steering> steering;  // null: connections are placed by load
@@ -142,6 +145,9 @@ class Shard {
 
   bool reads_rings() const { return streams_ == nullptr || streams_->takes_input(); }
   bool streams_lag() const { return streams_ != nullptr && streams_->holds_control(); }
+  bool has_frames() const {
+    return streams_ != nullptr ? streams_->has_frames() : routes_.has_frames();
+  }
   bool is_listening() const { return listener_.open() || websocket_listener_.open(); }
 
   // shard.cpp
@@ -149,12 +155,14 @@ class Shard {
   void FireTimers();
   void ChooseReceiveCap();
   void PublishAndWake();
+  void WakeIfAsleep(unsigned member);
   void ResumePaused();
   void SettleTouched();
   void Reap();
 
   // shard_wait.cpp
   void Wait();
+  bool HasInput() const;
   int64_t TimeUntilDue() const;
   bool Spin(uint64_t idle_since_ns, int64_t patience_ns, uint64_t due_ns);
   void Sleep(int64_t timeout_ns);
@@ -175,6 +183,7 @@ class Shard {
 
   // shard_records.cpp
   void DrainInbound();
+  void DrainControl();
   void OnRecord(std::span<const char> record);
   void Perform(const RouteActionRecord& record);
   void OnTaskDone(const LayerTaskRecord& record);

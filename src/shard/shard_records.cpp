@@ -24,6 +24,19 @@ void Shard::DrainInbound() {
   draining_ = false;
 }
 
+// For the stream shard of a cluster. It needs to know the routes even while it takes no messages,
+// and before it takes those of a route that it must not listen to.
+void Shard::DrainControl() {
+  base::ByteRing& ring = shared_.interconnect.ring(shared_.interconnect.control(), id_);
+  draining_ = true;
+  for (auto record = ring.Front(); record.data() != nullptr; record = ring.Front()) {
+    OnRecord(record);
+    ring.Pop(record);
+    ring.Release();
+  }
+  draining_ = false;
+}
+
 void Shard::OnRecord(std::span<const char> record) {
   switch (delivery::KindOf(record)) {
     case RecordKind::kMessage:
@@ -61,7 +74,7 @@ void Shard::OnRecord(std::span<const char> record) {
     case RecordKind::kStopListening:
       return StopListening();
     case RecordKind::kLameDuck:
-      return clients_.SendLameDuckInfo();
+      return streams_ != nullptr ? streams_->HandOver() : clients_.SendLameDuckInfo();
     case RecordKind::kCloseOne:
       return clients_.CloseOne();
     case RecordKind::kStop:
@@ -98,10 +111,10 @@ void Shard::OnRecord(std::span<const char> record) {
 // What belongs to no route.
 void Shard::Perform(const RouteActionRecord& record) {
   const std::unique_ptr<const cluster::Action> action(record.action);
-  if (const auto* place = std::get_if<cluster::PlaceStreams>(action.get())) {
-    streams_->Place(*place);
+  if (const auto* relay = std::get_if<cluster::RelayStreamRequests>(action.get())) {
+    api_relay_.Set(relay->on);
   } else {
-    api_relay_.Set(std::get<cluster::RelayStreamRequests>(*action).on);
+    streams_->Perform(*action);
   }
 }
 

@@ -53,6 +53,14 @@ void Shard::Wait() {
   MeasureBusy(now_ns_ - idle_since);
 }
 
+/// From other threads.
+bool Shard::HasInput() const {
+  delivery::Interconnect& interconnect = shared_.interconnect;
+  if (has_frames()) return true;
+  if (reads_rings()) return interconnect.HasWork(id_);
+  return streams_->is_clustered() && interconnect.ring(interconnect.control(), id_).HasWork();
+}
+
 /// 0: at once; negative: nothing is due.
 int64_t Shard::TimeUntilDue() const {
   if (!resume_.empty() || !settle_.empty() || !context_.touched.empty() || interest_.busy() ||
@@ -84,7 +92,7 @@ bool Shard::Spin(uint64_t idle_since_ns, int64_t patience_ns, uint64_t due_ns) {
   loop_->SubmitAndWait(0);
   for (;;) {
     for (int looks = 0; looks < kLooksPerClock; ++looks) {
-      const bool rings = shared_.interconnect.HasWork(id_);
+      const bool rings = HasInput();
       if (rings || loop_->Poll()) {
         loop_->SubmitAndWait(0);
         now_ns_ = loop_->Now();
@@ -100,7 +108,7 @@ bool Shard::Spin(uint64_t idle_since_ns, int64_t patience_ns, uint64_t due_ns) {
 void Shard::Sleep(int64_t timeout_ns) {
   delivery::Interconnect& interconnect = shared_.interconnect;
   interconnect.MarkSleeping(id_);
-  loop_->SubmitAndWait(reads_rings() && interconnect.HasWork(id_) ? 0 : timeout_ns);
+  loop_->SubmitAndWait(HasInput() ? 0 : timeout_ns);
   interconnect.MarkAwake(id_);
   now_ns_ = loop_->Now();
 }
@@ -116,7 +124,7 @@ bool Shard::PollsCard() {
 void Shard::PollCard(uint64_t due_ns) {
   do {
     Sleep(static_cast<int64_t>(std::min(busy_poll_ns_, due_ns - now_ns_)));
-    if (now_ns_ >= due_ns || shared_.interconnect.HasWork(id_) || loop_->Poll()) return;
+    if (now_ns_ >= due_ns || HasInput() || loop_->Poll()) return;
   } while (loop_->is_uring());
   // After a poll in vain, epoll forgets the queue until its next packet arrives.
   Spin(now_ns_, SpinPolicy::kForever, due_ns);

@@ -4,7 +4,6 @@
 #include <chrono>
 #include <cstring>
 #include <functional>
-#include <mutex>
 #include <optional>
 #include <random>
 #include <system_error>
@@ -15,54 +14,78 @@
 #include "config/tuning_keys.h"
 #include "delivery/accounts.h"
 #include "delivery/delivery.h"
+#include "raft/types.h"
 #include "shard/api_relay.h"
 #include "shard/open_store.h"
-#include "store/checkpoint.h"
 
 namespace martlet::shard {
 namespace {
 
 static_assert(config::kStreamShardsMax <= jetstream::Directory::kShardsMax);
 
-jetstream::Settings SettingsOf(const session::ServerSettings& settings, JetStreamOptions options) {
-  return {.options = Complete(std::move(options)),
-          .server_name = settings.info.server_name,
-          .max_payload_bytes = settings.options.max_payload_bytes,
-          .max_pending_bytes = settings.options.max_pending_bytes};
+static_assert(cluster::kStoreIdMax == raft::kServerIdMax);
+
+uint64_t DrawSeed() {
+  std::random_device entropy;
+  return std::uniform_int_distribution<uint64_t>()(entropy);
 }
 
 }  // namespace
 
 StreamPort::StreamPort(session::ShardContext& context, io::Loop& loop, DropReport& drops,
                        const OpenDisk& open_disk, jetstream::Directory& directory,
-                       unsigned first_shard)
+                       unsigned first_shard, std::span<FrameLanes> lanes,
+                       std::function<void(unsigned shard)> wake)
     : Service(context),
       first_shard_(first_shard),
       drops_(drops),
       directory_(directory),
       requests_(loop, context.timers, context.log),
-      disk_(open_disk(requests_)) {}
+      disk_(open_disk(requests_)),
+      is_clustered_(!lanes.empty()),
+      files_(disk_.get(), context.timers, context.log, [this] { Service::WantWork(); }),
+      frames_(lanes, DrawSeed(), std::move(wake)),
+      routes_{.obstacle = "the other servers have not answered yet"} {}
 
-void StreamPort::Open() {
+jetstream::Settings StreamPort::SettingsWith(JetStreamOptions options) {
+  const session::ServerSettings& server = *context_.settings;
+  jetstream::Settings settings = {.options = Complete(std::move(options)),
+                                  .server_name = server.info.server_name,
+                                  .cluster_name = server.info.cluster,
+                                  .server_tags = server.options.server_tags,
+                                  .system_account_name = server.options.system_account,
+                                  .max_payload_bytes = server.options.max_payload_bytes,
+                                  .max_pending_bytes = server.options.max_pending_bytes};
+  if (!settings.system_account_name.empty()) {
+    settings.system_account = context_.accounts.NumberOf(settings.system_account_name);
+  }
+  return settings;
+}
+
+void StreamPort::Open(const cluster::StoreRecord& record) {
   const bool is_new = engine_ == nullptr;
   if (is_new) {
     jetstream::Host& host = *this;
-    std::random_device entropy;
-    const uint64_t seed = std::uniform_int_distribution<uint64_t>()(entropy);
-    engine_ = std::make_unique<jetstream::Engine>(
-        host, context_.timers, disk_.get(), seed,
-        SettingsOf(*context_.settings, context_.settings->options.jetstream), directory_,
-        context_.shard - first_shard_);
+    engine_ =
+        std::make_unique<jetstream::Engine>(host, context_.timers, disk_.get(), DrawSeed(),
+                                            SettingsWith(context_.settings->options.jetstream),
+                                            directory_, context_.shard - first_shard_);
     context_.outbox.interconnect().interest_listeners().fetch_or(
         subject::ShardSet{1} << context_.shard, std::memory_order_relaxed);
+    is_loading_ = true;
   }
   serves_ = true;
   SetAccounts();
+  if (record.cluster != 0) {
+    membership_ = record;
+    engine_->Join({.cluster = record.cluster, .server = record.store, .founds = record.founds});
+  }
   if (is_new) engine_->Load();
   Service::WantWork();
 }
 
 void StreamPort::Stop() {
+  is_stopping_ = true;
   if (engine_ == nullptr) return;
   engine_->Stop();
   context_.timers.Arm(control_timer_, kControlTimeoutMs);
@@ -70,7 +93,7 @@ void StreamPort::Stop() {
 
 bool StreamPort::Close() {
   if (engine_ != nullptr) engine_->Close();
-  return (engine_ == nullptr || engine_->is_closed()) && own_fibers_.busy() == 0;
+  return (engine_ == nullptr || engine_->is_closed()) && files_.is_idle();
 }
 
 bool StreamPort::takes_input() {
@@ -96,13 +119,26 @@ void StreamPort::OnSettings(const Options& before) {
   if (options.max_store_bytes == before.jetstream.max_store_bytes) {
     options.max_store_bytes = engine_->settings().options.max_store_bytes;
   }
-  engine_->SetSettings(SettingsOf(*context_.settings, std::move(options)));
+  engine_->SetSettings(SettingsWith(std::move(options)));
   SetAccounts();
   context_.timers.Arm(control_timer_, kControlTimeoutMs);
 }
 
+// The cluster -------------------------------------------------------------------------------------
+
+void StreamPort::Perform(const cluster::Action& action) {
+  if (const auto* routes = std::get_if<cluster::StreamRoutes>(&action)) return SetRoutes(*routes);
+  if (is_stopping_) return;
+  if (const auto* place = std::get_if<cluster::PlaceStreams>(&action)) return Place(*place);
+  if (const auto* save = std::get_if<cluster::SaveStoreRecord>(&action)) {
+    return files_.Save(save->record, [this] { Tell(cluster::StoreRecordSaved{}); });
+  }
+  files_.RememberHolder({});
+  Open(std::get<cluster::JoinCluster>(action).record);
+}
+
 void StreamPort::Place(const cluster::PlaceStreams& place) {
-  if (context_.shard == first_shard_) own_fibers_.Start(this, [this, place] { Remember(place); });
+  files_.RememberHolder(place.remember ? place.elsewhere : std::string());
   if (place.here) {
     if (!serves_) Open();
   } else if (serves_ && !directory_.has_streams()) {
@@ -111,37 +147,65 @@ void StreamPort::Place(const cluster::PlaceStreams& place) {
   }
 }
 
-void StreamPort::Remember(const cluster::PlaceStreams& place) {
-  const std::lock_guard lock(remembering_);
-  store::Checkpoint elsewhere(*disk_, kElsewhere);
-  std::string known;
-  if (!place.remember) {
-    elsewhere.Remove();
-  } else if ((!elsewhere.Load(known) || known != place.elsewhere) &&
-             !elsewhere.Save(place.elsewhere, true)) {
-    Report(base::LogLevel::kError,
-           "JetStream cannot record which server has the streams: " + disk_->error());
-  }
+void StreamPort::SetRoutes(const cluster::StreamRoutes& routes) {
+  routes_ = routes;
+  const std::vector<uint64_t> before = frames_.Servers();
+  frames_.SetRoutes(routes.members);
+  if (membership_.cluster == 0 || frames_.Servers() == before) return;
+  engine_->SetServers(frames_.Servers());
 }
 
-// Only the first shard tells, so that the last word is the right one.
-void StreamPort::TellCluster() {
-  if (context_.settings->options.cluster.port == 0) return;
-  const bool has_streams = directory_.has_streams();
-  const bool is_first = context_.shard == first_shard_;
-  if (directory_.told_streams == has_streams) return;
-  if (!is_first) return WakeShard(0);
-  directory_.told_streams = has_streams;
-  context_.outbox.SendPlain(
-      context_.outbox.interconnect().control(),
-      RouteEventRecord{.event = new cluster::Event(cluster::OwnStreams{has_streams})});
-  Service::WantWork();  // another shard may have changed it meanwhile and seen the old word
+// Another JetStream on the same routes gets requests and acknowledgements for streams and consumers
+// of the same names.
+bool StreamPort::Hears(const delivery::Source& source) const {
+  return !routes_.only_from || source.origin != delivery::Origin::kRoute ||
+         std::ranges::count(*routes_.only_from, source.id) > 0;
 }
+
+void StreamPort::TakeFrames() {
+  frames_.Receive(context_.timers.now(), [this](std::string_view frame) {
+    if (membership_.cluster != 0) engine_->OnFrame(frame);
+  });
+}
+
+bool StreamPort::SendFrame(uint64_t server, std::string_view frame) {
+  return frames_.Send(server, frame, context_.timers.now());
+}
+
+std::string StreamPort::WantCluster() {
+  if (!is_clustered_) return std::string(jetstream::kNotClustered);
+  Tell(cluster::ReplicasWanted{.lasting = is_loading_});
+  return routes_.obstacle.empty() ? "" : "replicas > 1 not available yet: " + routes_.obstacle;
+}
+
+void StreamPort::OnFounded() {
+  if (std::exchange(membership_.founds, false)) files_.Save(membership_, [] {});
+}
+
+void StreamPort::HandOver() {
+  if (membership_.cluster != 0) engine_->HandOver();
+}
+
+void StreamPort::TellCluster() {
+  if (!is_clustered_ || membership_.cluster != 0) return;
+  const bool has_streams = directory_.has_streams();
+  if (directory_.told_streams == has_streams) return;
+  directory_.told_streams = has_streams;
+  Tell(cluster::OwnStreams{has_streams});
+}
+
+void StreamPort::Tell(cluster::Event event) {
+  context_.outbox.SendPlain(context_.outbox.interconnect().control(),
+                            RouteEventRecord{.event = new cluster::Event(std::move(event))});
+}
+
+// The engine --------------------------------------------------------------------------------------
 
 void StreamPort::Work() {
-  own_fibers_.RunReady([] { return true; });
+  files_.Work();
   if (engine_ == nullptr) return;
   engine_->Work();
+  if (is_loading_) is_loading_ = !engine_->is_settled();
   TellCluster();
 }
 
@@ -152,6 +216,9 @@ void StreamPort::Answer(const SnapshotRecord& record) {
     monitor::StreamAnswer& answer = record.piece->stream_answer;
     answer.accounts = std::move(report.accounts);
     answer.missing = std::move(report.missing);
+    answer.meta_error = std::move(report.meta_error);
+    answer.meta_cluster = std::move(report.meta_cluster);
+    answer.raft_groups = std::move(report.raft_groups);
     for (const jetstream::OfflineStream& stream : report.offline) {
       answer.offline.push_back({stream.account, stream.name, stream.Describe()});
     }
@@ -164,7 +231,8 @@ void StreamPort::Answer(const SnapshotRecord& record) {
                        .accounts = question.accounts,
                        .streams = question.streams,
                        .consumers = question.consumers,
-                       .config = question.config},
+                       .config = question.config,
+                       .raft = question.raft},
                       send);
 }
 
@@ -203,6 +271,7 @@ void StreamPort::OnMessage(const delivery::Subscription& subscription,
   const auto number = numbers_.find(&subscription);
   // An engine ignores its own responses and deliveries, but cannot tell those of other shards.
   if (number == numbers_.end() || source.origin >= delivery::Origin::kStreamResponse) return;
+  if (!Hears(source)) return;
   const jetstream::Sender sender = {.connection = source.rules().can_be_held ? source.id : 0,
                                     .shard = source.shard,
                                     .may_be_dropped = engine_->is_full() && requests_.is_hung()};

@@ -18,6 +18,8 @@
 #include "shard/control_messages.h"
 #include "shard/disk_requests.h"
 #include "shard/drop_report.h"
+#include "shard/frame_port.h"
+#include "shard/member_files.h"
 #include "store/disk.h"
 
 namespace martlet::shard {
@@ -32,14 +34,18 @@ using OpenDisk = std::function<std::unique_ptr<store::Disk>(store::FileIo& io)>;
 /// Thread: its shard's.
 class StreamPort final : public session::Service, private jetstream::Host {
  public:
-  /// `first_shard` is the first of the stream shards. REQUIRES for the destructor: Close() is true.
+  /// `first_shard` is the first of the stream shards. `lanes` and `wake` are as for a FramePort.
+  /// REQUIRES for the destructor: Close() is true.
   StreamPort(session::ShardContext& context, io::Loop& loop, DropReport& drops,
-             const OpenDisk& open_disk, jetstream::Directory& directory, unsigned first_shard);
+             const OpenDisk& open_disk, jetstream::Directory& directory, unsigned first_shard,
+             std::span<FrameLanes> lanes, std::function<void(unsigned shard)> wake);
 
-  /// Returns when its streams of earlier runs are loaded.
-  void Open();
-  /// The cluster has decided where streams are to be.
-  void Place(const cluster::PlaceStreams& place);
+  /// Returns when its streams of earlier runs are loaded. It joins the cluster of `record`, if any.
+  void Open(const cluster::StoreRecord& record = {});
+  /// One of the mesh's actions for JetStream.
+  void Perform(const cluster::Action& action);
+  /// Lame duck mode begins.
+  void HandOver();
   /// Applies the accounts and limits of a reload.
   void OnSettings(const Options& before);
   /// Takes a StreamInterestRecord.
@@ -61,6 +67,12 @@ class StreamPort final : public session::Service, private jetstream::Host {
   /// this shard. If the disk hangs, what cannot be paused is dropped instead.
   bool takes_input();
 
+  bool is_clustered() const { return is_clustered_; }
+  bool has_frames() const { return frames_.HasWork(); }
+  /// In each turn, also while it takes no other input.
+  void TakeFrames();
+  void PublishFrames() { frames_.Publish(); }
+
   void OnMessage(const delivery::Subscription& subscription, const delivery::Message& message,
                  const delivery::Source& source) override;
   void Work() override;
@@ -80,8 +92,15 @@ class StreamPort final : public session::Service, private jetstream::Host {
   void Resume(const jetstream::Sender& sender) override;
   void Report(base::LogLevel level, const std::string& line) override;
   int64_t Now() override;
+  bool SendFrame(uint64_t server, std::string_view frame) override;
+  std::string WantCluster() override;
+  void OnFounded() override;
 
-  void Remember(const cluster::PlaceStreams& place);
+  void Place(const cluster::PlaceStreams& place);
+  void SetRoutes(const cluster::StreamRoutes& routes);
+  bool Hears(const delivery::Source& source) const;
+  jetstream::Settings SettingsWith(JetStreamOptions options);
+  void Tell(cluster::Event event);
   void SetAccounts();
   void TellCluster();
 
@@ -93,8 +112,13 @@ class StreamPort final : public session::Service, private jetstream::Host {
   jetstream::Directory& directory_;
   DiskRequests requests_;
   const std::unique_ptr<store::Disk> disk_;
-  base::Fibers own_fibers_{[this] { Service::WantWork(); }};  // for Remember()
-  base::FiberMutex remembering_;
+  const bool is_clustered_;
+  MemberFiles files_;
+  FramePort frames_;
+  cluster::StoreRecord membership_;  // once the engine has joined
+  cluster::StreamRoutes routes_;
+  bool is_stopping_ = false;
+  bool is_loading_ = false;  // the engine has not been settled yet
   // Both only end the shard's sleep.
   base::Timer control_timer_ = base::Timer::Bind<&StreamPort::OnCall>(this);
   base::Timer full_timer_ = base::Timer::Bind<&StreamPort::OnCall>(this);

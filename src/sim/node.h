@@ -128,6 +128,9 @@ class Node final : public Network::Host {
   void Do(const cluster::Rename&) {}
   void Do(const cluster::MeshStands&) {}
   void Do(const cluster::PlaceStreams&) {}
+  void Do(const cluster::SaveStoreRecord&) {}
+  void Do(const cluster::JoinCluster&) {}
+  void Do(const cluster::StreamRoutes&) {}
   void Do(const cluster::RelayStreamRequests&) {}
   void Do(const cluster::CheckPassword&) {}  // no server has a hashed password
 

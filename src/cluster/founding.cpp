@@ -1,0 +1,291 @@
+#include "cluster/founding.h"
+
+#include <algorithm>
+#include <tuple>
+
+#include <absl/strings/str_join.h>
+
+#include "base/random.h"
+
+namespace martlet::cluster {
+namespace {
+
+using Kind = Neighbour::Kind;
+using Neighbours = std::span<const Neighbour>;
+
+// Safety rests on none of these times. Within the first two, gossip brings in the servers that are
+// up, and those may know of streams or of a cluster.
+constexpr uint64_t kSettleMs = 100;
+constexpr uint64_t kSettleIncompleteMs = 300;
+// Lets the lowest id ask first, and the next one take over if that does not.
+constexpr uint64_t kRankMs = 100;
+// An address in one of several lists may be stale for good, and then nobody can found.
+constexpr uint64_t kDifferentListsMs = 10'000;
+
+// Two members would stop whenever one of them does.
+constexpr size_t kUnaskedMembersMin = 3;
+
+template <class Predicate>
+const Neighbour* FirstOf(Neighbours servers, Predicate&& predicate) {
+  const auto found = std::ranges::find_if(servers, predicate);
+  return found == servers.end() ? nullptr : &*found;
+}
+
+bool IsSilent(const Neighbour& server) {
+  return server.kind == Kind::kStore && server.notice == nullptr;
+}
+
+bool CannotJoin(const Neighbour& server) {
+  return server.kind == Kind::kOld || server.kind == Kind::kForeign ||
+         (server.notice != nullptr && !server.notice->replicates);
+}
+
+// Such a server does not become a member unless a client asks for replicas.
+bool PrefersSingleHolder(const Neighbour& server) {
+  const StoreNotice* const notice = server.notice;
+  return CannotJoin(server) ||
+         (notice != nullptr && (!notice->named || notice->has_streams || !notice->awaits.empty()));
+}
+
+bool Anybody(const Neighbour&) { return true; }
+
+size_t CountAble(Neighbours servers) {
+  return static_cast<size_t>(std::ranges::count_if(servers, &Neighbour::replicates));
+}
+
+// Only servers with a store can refuse a second founder. So unless somebody has asked for replicas,
+// those that the lists name must have one.
+bool IsQuorum(const Census& census, bool wanted, const Census::Agrees& agrees) {
+  return census.IsMajority(agrees) ||
+         (census.IsEverybody(agrees) && (wanted || census.are_listed_able()));
+}
+
+bool IsNewCluster(Neighbours servers, const Census& census) {
+  const size_t able = CountAble(servers);
+  return FirstOf(servers, PrefersSingleHolder) == nullptr && able > 1 &&
+         able + census.missing().size() >= kUnaskedMembersMin && IsQuorum(census, false, Anybody);
+}
+
+auto RankOf(const StoreNotice& notice) { return std::tuple(!notice.wanted, notice.store); }
+
+const Neighbour* BestCandidate(Neighbours others) {
+  const Neighbour* best = nullptr;
+  for (const Neighbour& server : others) {
+    if (!server.replicates() || !server.notice->asks) continue;
+    if (best == nullptr || RankOf(*server.notice) < RankOf(*best->notice)) best = &server;
+  }
+  return best;
+}
+
+// A server that remembers a single holder which is not here. Without names it could not be
+// recognized when it returns.
+const Neighbour* AwaitsAbsentHolder(Neighbours servers) {
+  if (!servers.front().notice->named) return nullptr;
+  return FirstOf(servers, [&](const Neighbour& server) {
+    if (server.notice == nullptr || server.notice->awaits.empty()) return false;
+    const auto is_it = [&](const Neighbour& one) { return one.name == server.notice->awaits; };
+    return FirstOf(servers, is_it) == nullptr;
+  });
+}
+
+}  // namespace
+
+Founding::Founding(StoreRecord record, uint64_t entropy) : record_(std::move(record)) {
+  base::Random random(entropy);
+  if (record_.store == 0) record_.store = random.Next() % kStoreIdMax + 1;
+  cluster_to_found_ = std::max<uint64_t>(random.Next(), 1);
+  if (record_.cluster != 0) verdict_ = Verdict::kMember;
+}
+
+void Founding::Want(bool lasting) {
+  wanted_ = true;
+  wish_lasts_ |= lasting;
+}
+
+void Founding::Step(const Own& own, std::span<const Neighbour> others, uint64_t now_ms) {
+  next_ms_ = UINT64_MAX;
+  Announce(own);
+  if (saving_ || record_.cluster != 0) return;
+  std::vector<Neighbour> servers = {{own.id, own.name, Kind::kStore, &notice_}};
+  servers.insert(servers.end(), others.begin(), others.end());
+  Decide(servers, now_ms);
+  Announce(own);
+}
+
+void Founding::Decide(Servers servers, uint64_t now_ms) {
+  is_stuck_ = false;
+  if (Join(servers) || Release(servers)) return;
+  const Census census(servers);
+  obstacle_ = Obstacle(servers, census);
+  const bool is_heard = FirstOf(servers, IsSilent) == nullptr;
+  if (!obstacle_.empty() && !wish_lasts_) wanted_ = false;
+  const bool is_new = IsNewCluster(servers, census);
+  verdict_ = is_new || !is_heard || record_.grant.candidate != 0
+                 ? Verdict::kWait
+                 : WithoutFounding(servers, census, now_ms);
+
+  const bool could_found = obstacle_.empty() && is_heard && (wanted_ || is_new);
+  const Neighbour* const other = BestCandidate(servers.subspan(1));
+  const bool yields = other != nullptr && (!could_found || (!asks_ && !wanted_) ||
+                                           RankOf(*other->notice) < RankOf(notice_));
+  if (could_found && !yields && record_.grant.candidate == 0) {
+    return Campaign(servers, census, now_ms);
+  }
+  asks_ = false;
+  could_found_since_ms_ = UINT64_MAX;
+  if (yields && record_.grant.candidate == 0 && GrantTo(*other, servers)) verdict_ = Verdict::kWait;
+}
+
+// True: there is a member, so nothing is founded here.
+bool Founding::Join(Servers servers) {
+  const auto cluster_of = [](const Neighbour& server) {
+    return server.notice == nullptr ? 0 : server.notice->cluster;
+  };
+  const Neighbour* const member =
+      FirstOf(servers, [&](const Neighbour& server) { return cluster_of(server) != 0; });
+  if (member == nullptr) return false;
+  const uint64_t cluster = cluster_of(*member);
+  const Neighbour* const stranger = FirstOf(servers, [&](const Neighbour& server) {
+    return cluster_of(server) != 0 && cluster_of(server) != cluster;
+  });
+  asks_ = false;
+  could_found_since_ms_ = UINT64_MAX;
+  verdict_ = Verdict::kWait;
+  obstacle_.clear();
+  if (!notice_.replicates) {
+    obstacle_ = "this server is built without replication";
+  } else if (stranger != nullptr) {
+    obstacle_ = "servers " + std::string(member->name) + " and " + std::string(stranger->name) +
+                " are members of different clusters";
+  } else {
+    Save({.store = record_.store, .cluster = cluster, .round = record_.round});
+  }
+  return true;
+}
+
+// A notice may be that of an earlier process, so only one that has left the round behind counts.
+bool Founding::Release(Servers servers) {
+  const Grant& grant = record_.grant;
+  const auto has_withdrawn = [&](const Neighbour& server) {
+    const StoreNotice* const notice = server.notice;
+    return notice != nullptr && notice->store == grant.candidate &&
+           (notice->round > grant.round || (notice->round == grant.round && !notice->asks));
+  };
+  if (FirstOf(servers, has_withdrawn) == nullptr) return false;
+  Save({.store = record_.store, .round = record_.round});
+  return true;
+}
+
+bool Founding::GrantTo(const Neighbour& candidate, Servers servers) {
+  const StoreNotice& theirs = *candidate.notice;
+  if (FirstOf(servers, theirs.wanted ? CannotJoin : PrefersSingleHolder) != nullptr) return false;
+  if (theirs.store == record_.store) return false;  // a copy of this store
+  Save({.store = record_.store,
+        .round = record_.round,
+        .grant = {theirs.store, theirs.round},
+        .candidate_name = std::string(candidate.name)});
+  return true;
+}
+
+void Founding::Campaign(Servers servers, const Census& census, uint64_t now_ms) {
+  if (!asks_) {
+    const auto rank = std::ranges::count_if(servers, [&](const Neighbour& server) {
+      return server.replicates() && server.notice->store < record_.store;
+    });
+    const uint64_t delay_ms = (census.missing().empty() ? kSettleMs : kSettleIncompleteMs) +
+                              kRankMs * static_cast<uint64_t>(rank);
+    if (!wanted_ && !IsDue(could_found_since_ms_, delay_ms, now_ms)) return;
+    return Save({.store = record_.store, .round = record_.round + 1});
+  }
+  const auto agrees = [&](const Neighbour& server) {
+    return &server == &servers.front() ||
+           server.notice->grant == Grant{record_.store, record_.round};
+  };
+  // Even if this server alone is the majority of its list, it founds nothing alone.
+  const auto seconds = [&](const Neighbour& server) {
+    return server.replicates() && agrees(server);
+  };
+  if (FirstOf(servers.subspan(1), seconds) == nullptr || !IsQuorum(census, wanted_, agrees)) return;
+  Save({.store = record_.store,
+        .cluster = cluster_to_found_,
+        .founds = true,
+        .round = record_.round});
+}
+
+Founding::Verdict Founding::WithoutFounding(Servers servers, const Census& census,
+                                            uint64_t now_ms) {
+  if (census.is_shared() || census.missing().empty()) lists_differ_since_ms_ = UINT64_MAX;
+  if (AwaitsAbsentHolder(servers) != nullptr) return Verdict::kWait;
+  const bool is_single =
+      FirstOf(servers, PrefersSingleHolder) != nullptr || census.missing().empty() ||
+      census.is_majority_up() ||
+      (!census.is_shared() && IsDue(lists_differ_since_ms_, kDifferentListsMs, now_ms));
+  return is_single ? Verdict::kSingleHolder : Verdict::kWait;
+}
+
+std::string Founding::Obstacle(Servers servers, const Census& census) {
+  if (!notice_.replicates) return "this server is built without replication";
+  if (const Neighbour* const server = FirstOf(servers, CannotJoin)) {
+    return "server " + std::string(server->name) +
+           (server->kind == Kind::kOld       ? " runs an earlier version: upgrade it first"
+            : server->kind == Kind::kForeign ? " is a nats-server with JetStream"
+                                             : " is built without replication");
+  }
+  if (const Neighbour* const server = AwaitsAbsentHolder(servers)) {
+    return "server " + server->notice->awaits + " has the streams and is not connected, as " +
+           std::string(server->name) + " remembers";
+  }
+  const auto is_candidate = [&](const Neighbour& server) {
+    return server.notice != nullptr && server.notice->store == record_.grant.candidate;
+  };
+  is_stuck_ = record_.grant.candidate != 0 && FirstOf(servers, is_candidate) == nullptr;
+  if (is_stuck_) {
+    return "server " + record_.candidate_name + " began to found the cluster and is not connected";
+  }
+  if (!IsQuorum(census, true, Anybody)) {
+    return "no answer from " + absl::StrJoin(census.missing(), ", ") +
+           (census.is_shared() ? " (a majority of the routes must be up, with JetStream)"
+                               : " (the servers have different routes, so all must be up)");
+  }
+  return CountAble(servers) > 1 ? "" : "no other server with JetStream is connected";
+}
+
+bool Founding::IsDue(uint64_t& since_ms, uint64_t delay_ms, uint64_t now_ms) {
+  since_ms = std::min(since_ms, now_ms);
+  if (now_ms >= since_ms + delay_ms) return true;
+  next_ms_ = std::min(next_ms_, since_ms + delay_ms);
+  return false;
+}
+
+void Founding::Save(StoreRecord record) { saving_ = unsaved_ = std::move(record); }
+
+void Founding::OnSaved() {
+  if (!saving_) return;
+  asks_ = saving_->round > record_.round;
+  record_ = *std::exchange(saving_, std::nullopt);
+  if (record_.cluster == 0) return;
+  verdict_ = Verdict::kMember;
+  obstacle_.clear();
+}
+
+void Founding::Announce(const Own& own) {
+  StoreNotice next = {.sequence = notice_.sequence,
+                      .store = record_.store,
+                      .cluster = record_.cluster,
+                      .replicates = own.replicates};
+  if (record_.cluster == 0) {
+    next.named = own.named;
+    next.has_streams = own.has_streams;
+    next.awaits = own.awaits;
+    next.round = record_.round;
+    next.asks = asks_;
+    next.wanted = wanted_;
+    next.grant = record_.grant;
+    next.routes = own.routes;
+  }
+  if (next == notice_) return;
+  ++next.sequence;
+  notice_ = std::move(next);
+}
+
+}  // namespace martlet::cluster

@@ -1,0 +1,108 @@
+#include "cluster/store_record.h"
+
+#include <charconv>
+#include <utility>
+
+namespace martlet::cluster {
+namespace {
+
+constexpr size_t kListedRoutesMax = 1024;
+
+std::pair<std::string_view, std::string_view> SplitAt(std::string_view text, char mark) {
+  const size_t at = text.find(mark);
+  return {text.substr(0, at), at == text.npos ? std::string_view() : text.substr(at + 1)};
+}
+
+bool ReadNumber(std::string_view text, uint64_t& number) {
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  return error == std::errc() && end == text.data() + text.size();
+}
+
+bool ReadFlag(std::string_view text, bool& flag) {
+  flag = text == "1";
+  return flag || text == "0";
+}
+
+bool ReadNoticeWord(std::string_view key, std::string_view value, StoreNotice& notice) {
+  if (key == "sequence") return ReadNumber(value, notice.sequence);
+  if (key == "store") return ReadNumber(value, notice.store);
+  if (key == "cluster") return ReadNumber(value, notice.cluster);
+  if (key == "replicates") return ReadFlag(value, notice.replicates);
+  if (key == "named") return ReadFlag(value, notice.named);
+  if (key == "streams") return ReadFlag(value, notice.has_streams);
+  if (key == "round") return ReadNumber(value, notice.round);
+  if (key == "asks") return ReadFlag(value, notice.asks);
+  if (key == "wanted") return ReadFlag(value, notice.wanted);
+  if (key == "candidate") return ReadNumber(value, notice.grant.candidate);
+  if (key == "candidate_round") return ReadNumber(value, notice.grant.round);
+  if (key == "awaits") notice.awaits = value;
+  if (key == "route") {
+    const auto [address, server_id] = SplitAt(value, ' ');
+    notice.routes.push_back({std::string(address), std::string(server_id)});
+  }
+  return notice.routes.size() <= kListedRoutesMax;
+}
+
+}  // namespace
+
+// The name is last, because it may contain anything.
+std::string EncodeStoreRecord(const StoreRecord& record) {
+  std::string text;
+  for (const uint64_t number : {record.store, record.cluster, uint64_t{record.founds}, record.round,
+                                record.grant.candidate, record.grant.round}) {
+    text += std::to_string(number) + ' ';
+  }
+  return text + record.candidate_name;
+}
+
+std::optional<StoreRecord> DecodeStoreRecord(std::string_view text) {
+  StoreRecord record;
+  uint64_t founds = 0;
+  for (uint64_t* const number : {&record.store, &record.cluster, &founds, &record.round,
+                                 &record.grant.candidate, &record.grant.round}) {
+    const auto [word, rest] = SplitAt(text, ' ');
+    if (!ReadNumber(word, *number)) return std::nullopt;
+    text = rest;
+  }
+  if (record.store == 0 || record.store > kStoreIdMax || founds > 1) return std::nullopt;
+  record.founds = founds == 1;
+  record.candidate_name = text;
+  return record;
+}
+
+std::vector<std::string> EncodeStoreNotice(const StoreNotice& notice) {
+  const std::pair<std::string_view, uint64_t> numbers[] = {
+      {"sequence", notice.sequence},
+      {"store", notice.store},
+      {"cluster", notice.cluster},
+      {"replicates", notice.replicates},
+      {"named", notice.named},
+      {"streams", notice.has_streams},
+      {"round", notice.round},
+      {"asks", notice.asks},
+      {"wanted", notice.wanted},
+      {"candidate", notice.grant.candidate},
+      {"candidate_round", notice.grant.round},
+  };
+  std::vector<std::string> words;
+  for (const auto& [key, number] : numbers) {
+    if (number != 0) words.push_back(std::string(key) + '=' + std::to_string(number));
+  }
+  if (!notice.awaits.empty()) words.push_back("awaits=" + notice.awaits);
+  for (const ListedRoute& route : notice.routes) {
+    words.push_back("route=" + route.address + ' ' + route.server_id);
+  }
+  return words;
+}
+
+std::optional<StoreNotice> DecodeStoreNotice(const std::vector<std::string>& words) {
+  StoreNotice notice;
+  for (const std::string& word : words) {
+    const auto [key, value] = SplitAt(word, '=');
+    if (!ReadNoticeWord(key, value, notice)) return std::nullopt;
+  }
+  if (notice.store == 0 || notice.store > kStoreIdMax) return std::nullopt;
+  return notice;
+}
+
+}  // namespace martlet::cluster

@@ -1,0 +1,168 @@
+#include "cluster/stream_neighbours.h"
+
+#include <utility>
+
+#include <absl/strings/ascii.h>
+
+#include "cluster/route_url.h"
+
+namespace martlet::cluster {
+namespace {
+
+using Claim = StreamNeighbours::Claim;
+
+Neighbour::Kind KindOf(const proto::RouteInfo& info) {
+  using enum Neighbour::Kind;
+  if (info.martlet_checks == 0) return info.jetstream ? kForeign : kPlain;
+  if (info.martlet_store.empty()) return kOld;
+  return info.martlet_store == proto::kStoreAbsent ? kPlain : kStore;
+}
+
+std::string_view WordOf(Claim claim) {
+  return claim == Claim::kSome    ? proto::kStreamsSome
+         : claim == Claim::kReady ? proto::kStreamsReady
+                                  : proto::kStreamsNone;
+}
+
+// An earlier version closes its routes when it knows of two servers with streams. Any claim makes
+// it stand aside, so members only say that they are ready, as does a second holder.
+Claim ClaimFor(const StreamNeighbours::Other& other, Claim own, bool is_member) {
+  const bool is_old = other.kind == Neighbour::Kind::kOld;
+  if (is_member) {
+    return is_old || (other.notice && !other.notice->replicates) ? Claim::kReady : Claim::kNone;
+  }
+  const bool may_have_streams = other.claim_is_due || other.claim == Claim::kSome;
+  return is_old && may_have_streams && own == Claim::kSome ? Claim::kReady : own;
+}
+
+bool IsFellow(const StreamNeighbours::Other& other, const StoreRecord& own) {
+  return own.cluster != 0 && other.cluster() == own.cluster && other.notice->store != own.store;
+}
+
+}  // namespace
+
+void StreamNeighbours::OnReached(const Link& link) {
+  if (core_.dialer().IsConfigured(link.url)) reached_[link.url.host] = link.peer_id;
+}
+
+StreamNeighbours::Other& StreamNeighbours::Add(const Peer& peer) {
+  const auto [at, is_new] = others_.try_emplace(peer.id);
+  Other& other = at->second;
+  if (!is_new) return other;
+  const Link& link = core_.links().at(peer.AnyLink());
+  other.name = link.peer_name;
+  other.kind = KindOf(link.info);
+  other.martlet = link.info.martlet_checks != 0;
+  other.claim_is_due = other.martlet && link.info.jetstream;
+  if (other.kind == Neighbour::Kind::kForeign) other.claim = Claim::kSome;
+  return other;
+}
+
+void StreamNeighbours::OnInfo(const Link& link, const proto::RouteInfo& info) {
+  const Peer* const peer = core_.peers().Find(link.peer_id);
+  if (peer == nullptr || !peer->known()) return;
+  Other& other = Add(*peer);
+  if (!info.martlet_streams.empty()) {
+    other.claim_is_due = false;
+    other.claim = info.martlet_streams == proto::kStreamsNone   ? Claim::kNone
+                  : info.martlet_streams == proto::kStreamsSome ? Claim::kSome
+                                                                : Claim::kReady;
+    return;
+  }
+  std::optional<StoreNotice> notice = DecodeStoreNotice(info.martlet_notice);
+  if (!notice || other.kind != Neighbour::Kind::kStore) return;
+  // After a change of connections, an earlier notice can arrive later.
+  if (!other.notice || notice->sequence > other.notice->sequence) other.notice = std::move(notice);
+}
+
+void StreamNeighbours::Update() {
+  std::erase_if(others_, [&](const auto& one) {
+    const Peer* const peer = core_.peers().Find(one.first);
+    return peer == nullptr || !peer->known();
+  });
+  for (const auto& [id, peer] : core_.peers().all()) {
+    if (peer.known()) Add(peer);
+  }
+}
+
+void StreamNeighbours::Tell(Claim claim, const StoreNotice& notice) {
+  for (auto& [id, other] : others_) {
+    if (!other.martlet) continue;
+    const Link& link = core_.links().at(core_.peers().Find(id)->AnyLink());
+    const LinkId before = std::exchange(other.told_on, link.id);
+    const bool repeats = before != 0 && before != link.id;
+    std::string lines;
+    if (other.kind == Neighbour::Kind::kStore &&
+        (std::exchange(other.told_sequence, notice.sequence) != notice.sequence || repeats)) {
+      proto::WriteStoreNotice(EncodeStoreNotice(notice), lines);
+      core_.SendTo(link, std::exchange(lines, {}));
+    }
+    const Claim word = ClaimFor(other, claim, notice.cluster != 0);
+    if (std::exchange(other.told_claim, word) != word || repeats) {
+      proto::WriteStreamsNotice(WordOf(word), lines);
+      core_.SendTo(link, std::move(lines));
+    }
+  }
+}
+
+std::vector<Neighbour> StreamNeighbours::ForFounding() const {
+  std::vector<Neighbour> neighbours;
+  neighbours.reserve(others_.size());
+  for (const auto& [id, other] : others_) {
+    neighbours.push_back({id, other.name, other.kind, other.notice ? &*other.notice : nullptr});
+  }
+  return neighbours;
+}
+
+std::vector<ListedRoute> StreamNeighbours::ListedRoutes() const {
+  std::vector<ListedRoute> routes;
+  for (const base::Url& url : core_.settings().routes) {
+    routes.push_back({absl::AsciiStrToLower(url.host), DestinationOf(url)});
+  }
+  return routes;
+}
+
+std::string StreamNeighbours::DestinationOf(const base::Url& url) const {
+  const std::string& own = core_.settings().server_id;
+  const auto reached = reached_.find(url.host);
+  if (reached != reached_.end() && (reached->second == own || others_.contains(reached->second))) {
+    return reached->second;
+  }
+  if (core_.dialer().LeadsHere(url)) return own;
+  // It has connected by itself, and the next attempt from here may be a second away.
+  for (const auto& [id, peer] : core_.peers().all()) {
+    if (peer.known() && LeadsTo(url, peer.info)) return id;
+  }
+  return {};
+}
+
+std::vector<MemberRoute> StreamNeighbours::MemberRoutes(const StoreRecord& own) const {
+  std::map<StoreId, const Peer*> newest;  // a route to the last process of a store may linger
+  for (const auto& [id, other] : others_) {
+    if (!IsFellow(other, own)) continue;
+    const Peer* const peer = core_.peers().Find(id);
+    const Peer*& known = newest[other.notice->store];
+    if (known == nullptr || known->since_ms < peer->since_ms) known = peer;
+  }
+  std::vector<MemberRoute> routes;
+  for (const auto& [store, peer] : newest) {
+    // On the connection of the system account, frames do not queue behind messages of clients.
+    const auto dedicated = peer->dedicated.find(core_.settings().system_account);
+    routes.push_back(
+        {.store = store,
+         .link = dedicated != peer->dedicated.end() ? dedicated->second : peer->AnyLink()});
+  }
+  return routes;
+}
+
+std::vector<LinkId> StreamNeighbours::MemberLinks(const StoreRecord& own) const {
+  std::vector<LinkId> links;
+  for (const auto& [id, other] : others_) {
+    if (!IsFellow(other, own)) continue;
+    const std::vector<LinkId> its = core_.peers().Find(id)->Links();
+    links.insert(links.end(), its.begin(), its.end());
+  }
+  return links;
+}
+
+}  // namespace martlet::cluster

@@ -1,0 +1,63 @@
+// The stream shard's end of the frames between servers.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include <absl/container/flat_hash_map.h>
+#include <absl/functional/function_ref.h>
+
+#include "cluster/events.h"
+#include "shard/frame_lane.h"
+
+namespace martlet::shard {
+
+/// Passes each frame to the shard that has the route to its server. A frame has a number in front,
+/// because the route may change: one that is overtaken then is dropped, so that the order holds.
+///
+/// Thread: the stream shard's.
+class FramePort {
+ public:
+  static constexpr size_t kFrameBytesMax = size_t{512} << 10;
+
+  /// `lanes` are borrowed, by shard. `run` is a random number for this process. `wake` is called
+  /// for a shard that has got frames.
+  FramePort(std::span<FrameLanes> lanes, uint64_t run, std::function<void(unsigned shard)> wake)
+      : lanes_(lanes), stamp_{run, 0}, wake_(std::move(wake)) {}
+
+  void SetRoutes(const std::vector<cluster::MemberRoute>& routes);
+  /// The stores that there are routes to, in ascending order.
+  std::vector<uint64_t> Servers() const;
+
+  /// False: it is dropped. A full route is noticed a moment later, and refuses frames briefly.
+  bool Send(uint64_t server, std::string_view frame, uint64_t now_ms);
+  /// At the end of a turn.
+  void Publish();
+
+  bool HasWork() const;
+  void Receive(uint64_t now_ms, absl::FunctionRef<void(std::string_view frame)> take);
+
+ private:
+  struct Stamp {
+    uint64_t run;
+    uint64_t number;
+  };
+  struct Path {
+    cluster::MemberRoute route;
+    uint64_t full_until_ms = 0;
+  };
+
+  bool IsInOrder(const Stamp& stamp);
+
+  const std::span<FrameLanes> lanes_;
+  Stamp stamp_;
+  const std::function<void(unsigned shard)> wake_;
+  std::vector<Path> paths_;
+  size_t unpublished_bytes_ = 0;
+  absl::flat_hash_map<uint64_t, uint64_t> last_numbers_;  // by the run of the sender
+};
+
+}  // namespace martlet::shard
