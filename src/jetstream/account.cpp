@@ -4,9 +4,14 @@
 #include <utility>
 
 #include "jetstream/advisory.h"
+#include "jetstream/replication/cluster.h"
 
 namespace martlet::jetstream {
 namespace {
+
+ApiError NotClustered() { return {kNotClusteredError, std::string(kNotClustered), 500}; }
+
+}  // namespace
 
 void TellAction(const Stream& stream, std::string_view event, std::string_view action) {
   Advise(stream.context(), stream.account_id(),
@@ -17,13 +22,15 @@ void TellAction(const Stream& stream, std::string_view event, std::string_view a
          });
 }
 
-}  // namespace
-
 Account::Account(EngineContext& engine, AccountId id, std::string name)
     : engine_(engine),
       id_(id),
       name_(std::move(name)),
       catalog_(engine.directory.CatalogOf(name_)) {}
+
+StreamCatalog& Account::listing() const {
+  return engine_.cluster != nullptr ? engine_.cluster->state().CatalogOf(name_) : catalog_;
+}
 
 Stream* Account::Find(std::string_view name) const {
   const auto found = streams_.find(name);
@@ -40,32 +47,36 @@ void Account::List(Stream& stream) {
   catalog_.List(stream.config(), stream.created_ns());
   stream.context().followers_outdated = true;
   stream.sources().Start();
+  if (engine_.cluster != nullptr && stream.context().replica == nullptr) {
+    engine_.cluster->WantRegistration({name_, stream.name()});
+  }
 }
 
-// Checks and completes a configuration.
 ApiError Account::Complete(bool pedantic, StreamConfig& config) const {
   std::vector<std::shared_ptr<const StreamConfig>> found;
   const auto find = [&](std::string_view name) {
-    return found.emplace_back(catalog_.Find(name).config).get();
+    return found.emplace_back(listing().Find(name).config).get();
   };
   return Normalize(engine_.settings, limits_, find, pedantic, config);
 }
 
-ApiError Account::Create(Context& context, StreamConfig config, bool pedantic, Stream*& stream) {
+ApiError Account::CheckNew(bool pedantic, StreamConfig& config) const {
   if (config.sealed) {
     return InvalidStream("stream configuration for create can not be sealed");
   }
   if (config.mirror_direct && !config.mirror) {
     return InvalidStream("stream has no mirror but does have mirror direct");
   }
-  if (ApiError error = Complete(pedantic, config)) return error;
-  if (config.replicas > 1) {
-    return {10074, "replicas > 1 not supported in non-clustered mode", 500};
-  }
+  return Complete(pedantic, config);
+}
+
+ApiError Account::Create(Context& context, StreamConfig config, bool pedantic, Stream*& stream) {
+  if (ApiError error = CheckNew(pedantic, config)) return error;
+  if (config.replicas > 1) return NotClustered();
   stream = Find(config.name);
   if (stream != nullptr) {
     if (stream->config() == config) return {};
-    return {10058, "stream name already in use with a different configuration"};
+    return NameInUse();
   }
   if (ApiError error = catalog_.Claim(config, AllLimits())) return error;
   std::unique_ptr<StreamFiles> files;
@@ -91,7 +102,7 @@ ApiError Account::CannotStore(const std::string& name) {
 }
 
 Stream& Account::Add(Context& context, StreamConfig config, std::unique_ptr<StreamFiles> files,
-                     int64_t created_ns, std::unique_ptr<store::MessageLog> log) {
+                     int64_t created_ns, std::shared_ptr<store::MessageLog> log) {
   auto stream = std::make_unique<Stream>(*this, context, std::move(config), std::move(files),
                                          created_ns, std::move(log));
   const std::string& name = stream->name();
@@ -113,17 +124,34 @@ std::string Account::Restore(Context& context, StreamRecord record,
   return error;
 }
 
+std::string Account::Lead(Context& context, StreamRecord record, std::shared_ptr<store::MessageLog> log) {
+  Stream& stream = Add(context, std::move(record.config), nullptr, record.created_ns, std::move(log));
+  stream.storage().positions().Restore(record.replica->sources);
+  std::string error = stream.TakeOver(record.replica->consumers);
+  if (error.empty()) List(stream);
+  return error;
+}
+
 ApiError Account::CheckRestore(StreamConfig& config) const {
   if (!enabled_) return NotEnabledForAccount();
   if (ApiError error = CheckOnline(config.name)) return error;
   if (ApiError error = Complete(false, config)) return error;
-  if (config.replicas > 1) {
-    return {10074, "replicas > 1 not supported in non-clustered mode", 500};
-  }
-  if (Find(config.name) != nullptr) {
+  if (config.replicas > 1 && engine_.cluster == nullptr) return NotClustered();
+  if (catalog_.Find(config.name).config != nullptr || listing().Find(config.name).config != nullptr) {
     return {10130, "stream name already in use, cannot restore"};
   }
+  if (engine_.cluster != nullptr) {
+    if (ApiError error = CheckRoomInCluster(config)) return error;
+  }
   return catalog_.CheckRoom(config, AllLimits());
+}
+
+// The limits of servers are for the placement to check.
+ApiError Account::CheckRoomInCluster(const StreamConfig& config) const {
+  const JetStreamOptions unlimited = {.max_memory_bytes = INT64_MAX, .max_store_bytes = INT64_MAX};
+  ApiError error = listing().Claim(config, {limits_, unlimited});
+  if (!error) listing().DropClaim(config.name);
+  return error;
 }
 
 ApiError Account::Adopt(Context& context, StreamDraft& draft, int64_t created_ns, Stream*& stream) {
@@ -148,19 +176,11 @@ ApiError Account::Update(StreamConfig config, bool pedantic, Stream*& stream) {
   if (stream == nullptr) return StreamNotFound();
   const StreamConfig& before = stream->config();
   if (ApiError error = Complete(pedantic, config)) return error;
+  if (config.replicas > 1) return NotClustered();
   if (ApiError error = CheckUpdate(before, config)) return error;
   if (ApiError error = catalog_.CheckRoom(config, AllLimits())) return error;
-  std::string violated;
-  for (const auto& [name, consumer] : stream->consumers()) {
-    const ConsumerLimits& limits = config.consumer_limits;
-    const ConsumerConfig& own = consumer->config();
-    if ((limits.inactive_threshold_ns > 0 &&
-         own.inactive_threshold_ns > limits.inactive_threshold_ns) ||
-        (limits.max_ack_pending > 0 && own.max_ack_pending > limits.max_ack_pending)) {
-      violated += (violated.empty() ? "" : ", ") + name;
-    }
-  }
-  if (!violated.empty()) return {10069, "change to limits violates consumers: " + violated, 500};
+  const std::string violated = stream->consumers().Violating(config.consumer_limits);
+  if (!violated.empty()) return LimitsViolated(violated);
   if (ApiError error = catalog_.Claim(config, AllLimits())) return error;
   if (!stream->storage().Save(config)) return CannotStore(config.name);
   stream->jobs().Finish();
@@ -192,7 +212,7 @@ bool Account::IsFull(Storage storage, int64_t bytes) const {
   const bool memory = storage == Storage::kMemory;
   const int64_t limit = memory ? limits_.max_memory_bytes : limits_.max_store_bytes;
   return limit >= 0 &&
-         (memory ? catalog_.totals().memory : catalog_.totals().store) + bytes > limit;
+         (memory ? catalog_.totals().memory + remote_.memory : catalog_.totals().store + remote_.store) + bytes > limit;
 }
 
 }  // namespace martlet::jetstream

@@ -33,6 +33,9 @@ class Account {
   const AccountLimits& limits() const { return limits_; }
   /// Knows the streams of all shards.
   StreamCatalog& catalog() const { return catalog_; }
+  /// The same, or in a cluster the streams of all servers. Only its totals differ from catalog()'s
+  /// in meaning: they are reservations, not usage.
+  StreamCatalog& listing() const;
   /// Only those of this shard.
   const Streams& streams() const { return streams_; }
   Stream* Find(std::string_view name) const;
@@ -49,6 +52,12 @@ class Account {
   /// The caller unloads its streams.
   void Disable() { enabled_ = false; }
 
+  /// Fills in defaults, and returns the first fault.
+  ApiError Complete(bool pedantic, StreamConfig& config) const;
+  /// The same for a stream that is to be created.
+  ApiError CheckNew(bool pedantic, StreamConfig& config) const;
+  /// Whether its subjects are free, and the account's limits allow it, among all streams of a cluster.
+  ApiError CheckRoomInCluster(const StreamConfig& config) const;
   /// `config` is as it was sent. If there is such a stream already, it is returned.
   ApiError Create(Context& context, StreamConfig config, bool pedantic, Stream*& stream);
   ApiError Update(StreamConfig config, bool pedantic, Stream*& stream);
@@ -61,6 +70,11 @@ class Account {
   /// Adds a stream from an earlier run. Its name must not be in use. Returns why it cannot be
   /// loaded, or an empty text.
   std::string Restore(Context& context, StreamRecord record, std::unique_ptr<StreamFiles> files);
+  /// Runs the stream of a replica that has become the leader. If it returns an error, the caller
+  /// must Unload() it.
+  std::string Lead(Context& context, StreamRecord record, std::shared_ptr<store::MessageLog> log);
+  /// The stream is stored with its present configuration.
+  void List(Stream& stream);
   /// Its files stay.
   void Unload(Stream& stream);
 
@@ -68,6 +82,8 @@ class Account {
   void AddUsage(Storage storage, int64_t bytes) {
     catalog_.Add(storage == Storage::kMemory ? &Totals::memory : &Totals::store, bytes);
   }
+  /// What its replicas on other servers take.
+  void set_remote_usage(const Usage& usage) { remote_ = usage; }
   /// Whether so many more bytes would take the account beyond its limit.
   bool IsFull(Storage storage, int64_t bytes) const;
 
@@ -76,10 +92,7 @@ class Account {
   /// Also drops the claim of that name.
   ApiError CannotStore(const std::string& name);
   Stream& Add(Context& context, StreamConfig config, std::unique_ptr<StreamFiles> files,
-              int64_t created_ns, std::unique_ptr<store::MessageLog> log = nullptr);
-  ApiError Complete(bool pedantic, StreamConfig& config) const;
-  /// The stream is stored with its present configuration.
-  void List(Stream& stream);
+              int64_t created_ns, std::shared_ptr<store::MessageLog> log = nullptr);
 
   EngineContext& engine_;
   const AccountId id_;
@@ -87,7 +100,11 @@ class Account {
   StreamCatalog& catalog_;
   bool enabled_ = false;
   AccountLimits limits_;
+  Usage remote_;
   Streams streams_;
 };
+
+/// The advisory that a stream was created, updated or deleted.
+void TellAction(const Stream& stream, std::string_view event, std::string_view action);
 
 }  // namespace martlet::jetstream

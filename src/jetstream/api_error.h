@@ -19,11 +19,18 @@ struct ApiError {
   explicit operator bool() const { return number != 0; }
 };
 
+/// A request needs replicas, and this server is not in a cluster that has them.
+inline constexpr int kNotClusteredError = 10074;
+
 // Those that several parts of the API use.
 ApiError BadRequest();
 ApiError NotEnabledForAccount();
 ApiError StreamNotFound();
 ApiError ConsumerNotFound();
+ApiError NameInUse();
+ApiError LimitsViolated(const std::string& consumers);
+/// There is no leader, or it has changed during the request.
+ApiError NoCluster();
 ApiError InvalidJson(std::string_view why);
 /// "stream name can not...": an invalid configuration, with a text of its own.
 ApiError InvalidStream(std::string text);

@@ -21,6 +21,7 @@
 namespace martlet::jetstream {
 
 class Consumer;
+class Replica;
 class Stream;
 
 /// Work for many turns, of which it does a piece in each.
@@ -63,6 +64,7 @@ struct Context {
   Timers timers{*this, engine.timers};
   Outbox outbox{*this};
   Stream* stream = nullptr;
+  Replica* replica = nullptr;  // in a cluster; the stream is there while this leads
   std::vector<std::unique_ptr<Task>> tasks;
 
   WorkList<Consumer> ready;                // that may have something to deliver

@@ -4,6 +4,8 @@
 
 #include "jetstream/api/api.h"
 #include "jetstream/consumer/consumer.h"
+#include "jetstream/replication/cluster.h"
+#include "jetstream/replication/replica.h"
 #include "jetstream/stream/stream_files.h"
 #include "store/store_format.h"
 
@@ -45,6 +47,9 @@ class Engine::AccountApi {
  private:
   void OnRequest(const Incoming& message) {
     Context& context = Strands::Current();
+    if (Cluster* const cluster = account_.engine().cluster) {
+      return cluster->router().Perform(account_, context, message);
+    }
     account_.enabled() ? PerformRequest(account_, context, message)
                        : RefuseRequest(context, message);
   }
@@ -66,9 +71,48 @@ Engine::Engine(Host& host, base::TimerWheel& timers, store::Disk* disk, uint64_t
 Engine::~Engine() {
   context_.closes = true;
   context_.awaiting.WakeAll();
+  if (cluster_ != nullptr) cluster_->Close();
   strands_.FinishTurns();
-  strands_.ForEach([](Strand& strand) { strand.tasks.clear(); });
+  strands_.ForEach([](Strand& strand) {
+    strand.tasks.clear();
+    strand.DropReplica();
+  });
 }
+
+void Engine::SetSettings(Settings settings) {
+  context_.settings = std::move(settings);
+  if (cluster_ != nullptr) cluster_->OnSettings();
+}
+
+void Engine::Join(const Membership& membership) {
+  cluster_ = std::make_unique<Cluster>(context_, membership);
+  if (!is_loaded_) return;
+  cluster_->WantMetaWork();
+  for (const auto& [account, api] : accounts_) {
+    for (const auto& [name, stream] : api->account().streams()) {
+      cluster_->WantRegistration({account, name});
+    }
+  }
+}
+
+void Engine::SetServers(std::vector<uint64_t> servers) {
+  if (cluster_ != nullptr) cluster_->SetServers(std::move(servers));
+}
+
+void Engine::OnFrame(std::string_view frame) {
+  if (cluster_ != nullptr) cluster_->OnFrame(frame);
+}
+
+void Engine::HandOver() {
+  if (cluster_ != nullptr) cluster_->HandOver();
+}
+
+bool Engine::is_settled() const {
+  return unsettled_ == 0 && !loader_.is_loading() &&
+         (!stops_ || cluster_ == nullptr || cluster_->has_handed_over());
+}
+
+bool Engine::is_closed() const { return closed_ && (cluster_ == nullptr || cluster_->is_idle()); }
 
 void Engine::SetAccounts(const std::vector<AccountSettings>& accounts) {
   std::map<std::string_view, const AccountLimits*> listed;
@@ -93,13 +137,14 @@ void Engine::SetAccounts(const std::vector<AccountSettings>& accounts) {
     }
   }
   context_.directory.accounts = enabled;
+  if (cluster_ != nullptr) cluster_->OnSettings();
   if (disabled.empty()) return;
   // Also those without a stream, which may be about to get one.
   strands_.ForEach([&](Strand& strand) {
     if (!disabled.contains(strand.account_name)) return;
     ++unsettled_;
     strand.Post([this](Strand& own) {
-      if (own.stream != nullptr) CloseStream(own);
+      if (own.stream != nullptr && own.replica == nullptr) CloseStream(own);
       --unsettled_;
     });
   });
@@ -133,11 +178,28 @@ Account* Engine::FindAccount(std::string_view name) const {
 }
 
 void Engine::Load() {
+  is_loaded_ = true;
+  if (cluster_ != nullptr) cluster_->Start();
   if (context_.disk != nullptr) loader_.LoadAll();
+  cluster_ != nullptr ? cluster_->OnLoaded() : WantReplicas();
+}
+
+// An import leaves streams that should have replicas. The other servers may not be there yet.
+void Engine::WantReplicas() {
+  constexpr uint64_t kRetryMs = 1000;
+  if (cluster_ != nullptr || context_.closes) return;
+  for (const auto& [account, api] : accounts_) {
+    for (const auto& [name, stream] : api->account().streams()) {
+      if (stream->config().replicas <= 1) continue;
+      if (context_.host.WantCluster() != kNotClustered) context_.timers.Arm(replicas_timer_, kRetryMs);
+      return;
+    }
+  }
 }
 
 // Null: it is for another shard, or for nobody.
 Strand* Engine::RouteRequest(const Incoming& message) {
+  if (cluster_ != nullptr) return cluster_->router().Route(*accounts_by_id_.at(message.account), message);
   const std::string& account = accounts_by_id_.at(message.account)->name();
   const RequestTarget target = TargetOf(message);
   const unsigned shard = target.is_stream ? context_.directory.ShardOf(account, target.name) : 0;
@@ -186,7 +248,9 @@ void Engine::Work() {
   for (const Directory::Call& call : context_.directory.TakeCalls(context_.shard)) {
     if (!context_.closes) call(context_);
   }
+  if (cluster_ != nullptr) cluster_->Work();
   strands_.Run();
+  if (cluster_ != nullptr) cluster_->Work();
   context_.cache.Trim();
   context_.EndTurn();
 }
@@ -204,6 +268,8 @@ void Engine::MakeReport(ReportRequest request, std::function<void(Report)> done)
 }
 
 void Engine::Stop() {
+  stops_ = true;
+  HandOver();
   strands_.ForEach([&](Strand& strand) {
     if (strand.stream == nullptr ||
         (!strand.is_suspended() && strand.stream->consumers().empty())) {
@@ -226,6 +292,10 @@ void Engine::Close() {
     CloseJournal();
     closed_ = true;
   };
+  if (cluster_ != nullptr) {
+    cluster_->Close();
+    strands_.Of({}, kMetaStrand).Post([this](Strand&) { cluster_->meta().Save(); });
+  }
   strands_.Of({}, kJournalStrand);  // so that there is one
   strands_.ForEach([&](Strand& strand) {
     ++unclosed_;

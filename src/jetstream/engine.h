@@ -54,7 +54,7 @@ class Engine {
   /// any more, keeps its files; one that gains JetStream gets the streams that Load() has found.
   void SetAccounts(const std::vector<AccountSettings>& accounts);
   /// After a reload. The directory, the domain and the sync interval must not have changed.
-  void SetSettings(Settings settings) { context_.settings = std::move(settings); }
+  void SetSettings(Settings settings);
   const Settings& settings() const { return context_.settings; }
   /// Takes its streams from the disk. Once, after the first SetAccounts().
   void Load();
@@ -85,10 +85,10 @@ class Engine {
   /// Sends a final status to the clients that wait for messages.
   void Stop();
   /// Whether the streams have done what SetAccounts() and Stop() have asked of them.
-  bool is_settled() const { return unsettled_ == 0 && !loader_.is_loading(); }
+  bool is_settled() const;
   /// Ends all work: syncs everything and removes the journal. Call Work() until is_closed().
   void Close();
-  bool is_closed() const { return closed_; }
+  bool is_closed() const;
 
   /// Calls `done` in a later Work().
   void MakeReport(ReportRequest request, std::function<void(Report)> done);
@@ -103,13 +103,18 @@ class Engine {
   Strand* RouteRequest(const Incoming& message);
   void CloseStream(Strand& strand);
   void CloseJournal();
+  void WantReplicas();
 
   EngineContext context_;
   Strands strands_{context_};
   JournalKeeper keeper_{context_};
   std::map<std::string, std::unique_ptr<AccountApi>, std::less<>> accounts_;
-  absl::flat_hash_map<AccountId, const Account*> accounts_by_id_;
+  absl::flat_hash_map<AccountId, Account*> accounts_by_id_;
   StreamLoader loader_{context_};
+  std::unique_ptr<Cluster> cluster_;
+  base::Timer replicas_timer_ = base::Timer::Bind<&Engine::WantReplicas>(this);
+  bool is_loaded_ = false;
+  bool stops_ = false;
   size_t unsettled_ = 0;  // streams that have not followed SetAccounts() or Stop() yet
   size_t unclosed_ = 0;
   bool closed_cleanly_ = true;

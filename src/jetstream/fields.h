@@ -49,6 +49,8 @@ class FieldWriter {
   void Optional(std::string_view name, const T& value) {
     if constexpr (HasFields<T>) {
       (*this)(name, value);
+    } else if constexpr (requires { value.has_value(); }) {
+      if (value) (*this)(name, value);
     } else {
       if (!(value == T())) (*this)(name, value);
     }

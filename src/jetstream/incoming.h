@@ -25,6 +25,12 @@ class Handler {
               (static_cast<Owner*>(self)->*Method)(message);
             }};
   }
+  template <auto Function, class Owner>
+  static Handler BindFunction(Owner* owner) {
+    return {owner, [](void* self, const Incoming& message) {
+              Function(*static_cast<Owner*>(self), message);
+            }};
+  }
   void operator()(const Incoming& message) const { call_(owner_, message); }
 
  private:

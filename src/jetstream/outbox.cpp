@@ -11,12 +11,19 @@ Outbox::Outbox(Context& context) : context_(context), held_(context.engine.spare
 bool Outbox::Send(const Outgoing& message) {
   if (state_ == State::kOpen) return Publish(message);
   if (state_ == State::kBetweenTurns) context_.WantWork();
+  has_responses_ |= message.purpose == Purpose::kResponse;
   held_.Add({message.account, message.purpose},
             {message.subject, message.shown_subject, message.reply, message.headers, message.body});
   return true;
 }
 
+void Outbox::Discard() {
+  has_responses_ = false;
+  held_.Drain([](const Item&, const std::array<std::string_view, 5>&) {});
+}
+
 void Outbox::Open(std::string_view refusal) {
+  has_responses_ = false;
   state_ = State::kOpen;
   // What is published may come back as a message to a stream, but not in here.
   held_.Drain([&](const Item& item, const std::array<std::string_view, 5>& parts) {

@@ -26,6 +26,10 @@ class Outbox {
   /// Sends the collected messages; until Close(), further ones are sent at once. If there is a
   /// refusal, waiting clients get it instead of their responses.
   void Open(std::string_view refusal = {});
+  /// Drops the collected messages.
+  void Discard();
+  /// Whether one of them answers a request.
+  bool has_responses() const { return has_responses_; }
   void Close() { state_ = State::kBetweenTurns; }
 
  private:
@@ -40,6 +44,7 @@ class Outbox {
 
   Context& context_;
   State state_ = State::kBetweenTurns;
+  bool has_responses_ = false;
   MessageQueue<Item, 5> held_;  // subject, shown subject, reply, headers and body
 };
 

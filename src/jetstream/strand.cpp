@@ -2,6 +2,7 @@
 
 #include "jetstream/api_error.h"
 #include "jetstream/consumer/consumer.h"
+#include "jetstream/replication/replica.h"
 #include "jetstream/strands.h"
 #include "jetstream/stream/stream.h"
 #include "json/writer.h"
@@ -21,6 +22,18 @@ std::string StoreFailure(const std::string& reason) {
 
 }  // namespace
 
+Strand::Strand(EngineContext& its_engine, std::string its_account, std::string its_name)
+    : Context(its_engine, std::move(its_account), std::move(its_name)) {}
+
+Strand::~Strand() = default;
+
+void Strand::SetReplica(std::unique_ptr<Replica> its_replica) {
+  own_replica_ = std::move(its_replica);
+  replica = own_replica_.get();
+}
+
+void Strand::DropReplica() { SetReplica(nullptr); }
+
 void Strand::Queue(uint64_t subscription, bool is_publish, const Incoming& message) {
   // Other servers may pass on a reply that ours would have refused.
   const std::string_view reply =
@@ -37,6 +50,7 @@ void Strand::Pause(const Sender& sender) {
 }
 
 bool Strand::uses_disk() const {
+  if (replica != nullptr) return replica->store().files() != nullptr;
   return stream == nullptr ? expects_files_ : stream->storage().files() != nullptr;
 }
 
@@ -57,10 +71,30 @@ void Strand::HandleMessages() {
     if (receiver != engine.receivers.end()) {
       const Handler handle = receiver->second.handler;
       handle(message);
-    } else if (to.is_publish && stream != nullptr) {
-      stream->intake().OnLatePublish(message);
+    } else {
+      HandleLate(to, message);
+    }
+    if (replica != nullptr && replica->is_full()) {
+      CommitReplica();
+      outbox.Collect();
     }
   });
+}
+
+// Its subscription has ended since it was queued.
+void Strand::HandleLate(const Destination& to, const Incoming& message) {
+  if (stream != nullptr) {
+    if (to.is_publish) stream->intake().OnLatePublish(message);
+  } else if (replica != nullptr && !message.reply.empty()) {
+    // As if it had come a moment later, so that the client tries again at once.
+    Send(to.account, message.reply, "NATS/1.0 503\r\n\r\n", {});
+  }
+}
+
+void Strand::CommitReplica() {
+  replica->Commit();
+  outbox.Open();
+  replica->AfterCommit();
 }
 
 void Strand::CheckConsumers() {
@@ -104,7 +138,9 @@ bool Strand::ContinueTasks() {
 void Strand::Turn() {
   in_turn_ = true;
   outbox.Collect();
+  if (replica != nullptr) replica->BeginTurn();
   timers.RunDue();
+  for (const auto& call : std::exchange(next_calls_, {})) call(*this);
   // One that comes while another waits is still older than some of the input.
   while (!calls_.empty()) {
     for (const auto& call : std::exchange(calls_, {})) call(*this);
@@ -112,19 +148,26 @@ void Strand::Turn() {
   HandleMessages();
   CheckConsumers();
   if (stream != nullptr) stream->ContinueWork();
-  const bool stored = committer_.Commit();
-  outbox.Open(stored ? std::string() : StoreFailure(engine.disk_failure));
-  wants_work_ = false;
-  Deliver();
+  if (replica != nullptr) {
+    Deliver();
+    CommitReplica();
+    wants_work_ = false;
+  } else {
+    const bool stored = committer_.Commit();
+    outbox.Open(stored ? std::string() : StoreFailure(engine.disk_failure));
+    wants_work_ = false;
+    Deliver();
+  }
   const bool tasks_go_on = ContinueTasks();
   outbox.Close();
   followers_.Serve();
   if (stream != nullptr) stream->EndTurn();
+  if (replica != nullptr) replica->EndTurn();
   if (std::exchange(wants_first_time, false)) engine.awaiting.WakeAll();
   if (on_closed_) {
     tasks.clear();
     closed_ = true;
-    std::exchange(on_closed_, nullptr)(committer_.Close());
+    std::exchange(on_closed_, nullptr)(replica != nullptr ? replica->Close() : committer_.Close());
   }
   EndTurn(tasks_go_on);
 }
@@ -132,11 +175,11 @@ void Strand::Turn() {
 void Strand::EndTurn(bool tasks_go_on) {
   in_turn_ = false;
   if (closed_) return;
-  committer_.SaveLater();
+  if (replica == nullptr) committer_.SaveLater();
   // Deliveries may change the stream as well, but nobody waits for that.
-  if (wants_work_ || !input_.empty() || !calls_.empty() || timers.has_due() ||
+  if (wants_work_ || !input_.empty() || !calls_.empty() || !next_calls_.empty() || timers.has_due() ||
       !idle_consumers.empty() || !unchecked_consumers.empty() || committer_.has_work() ||
-      (stream != nullptr && stream->has_work())) {
+      (stream != nullptr && stream->has_work()) || (replica != nullptr && replica->has_work())) {
     return WantWork();
   }
   if (ready.empty() && !tasks_go_on) return;
@@ -145,7 +188,7 @@ void Strand::EndTurn(bool tasks_go_on) {
 }
 
 bool Strand::is_unused() {
-  return !in_turn_ && !runnable_.linked() && stream == nullptr && tasks.empty() &&
+  return !in_turn_ && !runnable_.linked() && stream == nullptr && replica == nullptr && !stays_ && tasks.empty() &&
          followers_.empty() && !closed_;
 }
 

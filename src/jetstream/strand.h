@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -19,7 +20,7 @@ namespace martlet::jetstream {
 
 /// Runs all work for one stream name, one turn after the other: timers, calls and messages in their
 /// order, the commit, the answers, and then the deliveries. So nothing is answered, and no consumer
-/// sees a message, before it is stored.
+/// sees a message, before it is stored. A replica commits the deliveries together with the rest.
 ///
 /// A turn runs on a fiber. While it waits for the disk, other streams go on and its own input
 /// queues up.
@@ -28,8 +29,8 @@ namespace martlet::jetstream {
 /// Thread:    that of the engine.
 class Strand final : public Context {
  public:
-  Strand(EngineContext& its_engine, std::string its_account, std::string its_name)
-      : Context(its_engine, std::move(its_account), std::move(its_name)) {}
+  Strand(EngineContext& its_engine, std::string its_account, std::string its_name);
+  ~Strand();
 
   Followers& followers() { return followers_; }
   Committer& committer() { return committer_; }
@@ -39,6 +40,17 @@ class Strand final : public Context {
     calls_.push_back(std::move(call));
     WantWork();
   }
+  /// The same, but never in the present turn: for work that may post itself again.
+  void PostForNextTurn(std::function<void(Strand&)> call) {
+    next_calls_.push_back(std::move(call));
+    WantWork();
+  }
+  size_t posted_calls() const { return calls_.size(); }
+  /// It is never unused.
+  void Stay() { stays_ = true; }
+  void SetReplica(std::unique_ptr<Replica> its_replica);
+  /// REQUIRES: it does not lead, or the engine ends.
+  void DropReplica();
   /// Copies a message for the next turn, which it asks for.
   void Queue(uint64_t subscription, bool is_publish, const Incoming& message);
   size_t queued_bytes() const { return input_.bytes(); }
@@ -67,6 +79,8 @@ class Strand final : public Context {
   };
 
   void HandleMessages();
+  void HandleLate(const Destination& to, const Incoming& message);
+  void CommitReplica();
   void CheckConsumers();
   void Deliver();
   bool ContinueTasks();
@@ -75,11 +89,14 @@ class Strand final : public Context {
   Committer committer_{*this};
   Followers followers_{*this};
   std::vector<std::function<void(Strand&)>> calls_;
+  std::vector<std::function<void(Strand&)>> next_calls_;
+  std::unique_ptr<Replica> own_replica_;
   MessageQueue<Destination, 4> input_{engine.spare_buffers};   // subject, reply, headers and body
   absl::flat_hash_set<std::pair<uint64_t, unsigned>> paused_;  // connections and their shards
   bool expects_files_ = false;
   std::function<void(bool)> on_closed_;
   bool closed_ = false;
+  bool stays_ = false;
   Timer retry_timer_ = Timer::Bind<&Context::WantWork>(static_cast<Context*>(this));
 };
 

@@ -22,6 +22,7 @@ inline constexpr std::string_view kSurveyStrand = " survey";
 inline constexpr std::string_view kMonitorStrand = " monitor";
 inline constexpr std::string_view kJournalStrand = " journal";
 inline constexpr std::string_view kLoaderStrand = " loader";
+inline constexpr std::string_view kMetaStrand = " meta";
 
 /// Owns the strands and their fibers.
 ///

@@ -5,13 +5,13 @@
 #include "subject/subject.h"
 
 namespace martlet::jetstream {
-namespace {
 
-int64_t ReservedBy(const StreamConfig* config) {
-  return config == nullptr ? 0 : std::max<int64_t>(config->max_bytes, 0);
+int64_t StreamCatalog::ReservedBy(const StreamConfig* config) const {
+  constexpr int64_t kBytesMax = int64_t{1} << 56;  // more than any server has
+  if (config == nullptr || config->max_bytes <= 0) return 0;
+  if (scope_ == Scope::kServer) return config->max_bytes;
+  return std::min(config->max_bytes, kBytesMax) * std::clamp<int64_t>(config->replicas, 1, 5);
 }
-
-}  // namespace
 
 void StreamCatalog::Add(Totals::Number Totals::*total, int64_t change) {
   if (change == 0) return;

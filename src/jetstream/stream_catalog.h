@@ -36,9 +36,12 @@ class StreamCatalog {
     const JetStreamOptions& server;
   };
 
+  /// In a cluster a stream reserves its bytes once for each replica.
+  enum class Scope : uint8_t { kServer, kCluster };
+
   StreamCatalog(std::string account, std::mutex& mutex, Totals& server,
-                const OfflineStreams& offline)
-      : account_(std::move(account)), mutex_(mutex), server_(server), offline_(offline) {}
+                const OfflineStreams& offline, Scope scope = Scope::kServer)
+      : account_(std::move(account)), mutex_(mutex), server_(server), offline_(offline), scope_(scope) {}
 
   const Totals& totals() const { return totals_; }
   /// Changes a total of the account and of the server.
@@ -67,6 +70,7 @@ class StreamCatalog {
   };
 
   ApiError CheckRoomLocked(const StreamConfig& config, const Limits& limits) const;
+  int64_t ReservedBy(const StreamConfig* config) const;
   bool Overlaps(const StreamConfig& config) const;
   template <class Edit>
   void Change(const std::string& name, Edit edit);
@@ -76,6 +80,7 @@ class StreamCatalog {
   std::mutex& mutex_;
   Totals& server_;
   const OfflineStreams& offline_;
+  const Scope scope_;
   Totals totals_;
   std::map<std::string, Entry, std::less<>> entries_;
   subject::FilterTree<const StreamConfig*> by_subject_;

@@ -13,10 +13,15 @@ namespace {
 
 constexpr std::string_view kPrefix = "$JS.API.";
 
+constexpr unsigned kRepeats = 1;  // see RequestTarget
+constexpr unsigned kNeedsCluster = 2;
+
 struct Endpoint {
   std::string_view pattern;  // behind the prefix
   std::string_view type;     // of the answer, without its common parts
-  Perform perform;           // null: needs a cluster
+  Perform perform;
+  Scope scope;
+  unsigned traits = 0;
   // Members that an answer has even if the request was not looked at.
   std::string_view always = {};
 };
@@ -29,34 +34,35 @@ constexpr std::string_view kNoSubject = R"(,"deliver_subject":"")";
 constexpr std::string_view kNothingPurged = R"(,"purged":0)";
 
 constexpr Endpoint kEndpoints[] = {
-    {"INFO", "account_info", &AccountInfo},
-    {"STREAM.CREATE.*", "stream_create", &CreateStream},
-    {"STREAM.UPDATE.*", "stream_update", &UpdateStream},
-    {"STREAM.NAMES", "stream_names", &ListStreamNames, kNoNames},
-    {"STREAM.LIST", "stream_list", &ListStreams, kNoStreams},
-    {"STREAM.INFO.*", "stream_info", &StreamInfo, kPage},
-    {"STREAM.DELETE.*", "stream_delete", &DeleteStream},
-    {"STREAM.PURGE.*", "stream_purge", &PurgeStream, kNothingPurged},
-    {"STREAM.SNAPSHOT.*", "stream_snapshot", &BackUpStream},
-    {"STREAM.RESTORE.*", "stream_restore", &RestoreStream, kNoSubject},
-    {"STREAM.MSG.GET.*", "stream_msg_get", &GetMessage},
-    {"STREAM.MSG.DELETE.*", "stream_msg_delete", &DeleteMessage},
-    {"STREAM.LEADER.STEPDOWN.*", "stream_leader_stepdown", nullptr},
-    {"STREAM.PEER.REMOVE.*", "stream_remove_peer", nullptr},
-    {"STREAM.PEER.EVACUATE.*", "stream_evacuate_peer", nullptr},
-    {"STREAM.CANCEL_MOVE.*", "stream_cancel_move", nullptr},
-    {"CONSUMER.CREATE.*", "consumer_create", &CreateConsumer},
-    {"CONSUMER.CREATE.*.>", "consumer_create", &CreateConsumer},
-    {"CONSUMER.DURABLE.CREATE.*.*", "consumer_create", &CreateDurable},
-    {"CONSUMER.NAMES.*", "consumer_names", &ListConsumerNames, kNoConsumers},
-    {"CONSUMER.LIST.*", "consumer_list", &ListConsumers, kNoConsumers},
-    {"CONSUMER.INFO.*.*", "consumer_info", &ConsumerInfo},
-    {"CONSUMER.DELETE.*.*", "consumer_delete", &DeleteConsumer},
-    {"CONSUMER.PAUSE.*.*", "consumer_pause", &PauseConsumer},
-    {"CONSUMER.UNPIN.*.*", "consumer_unpin", &UnpinConsumer},
-    {"CONSUMER.LEADER.STEPDOWN.*.*", "consumer_leader_stepdown", nullptr},
-    {"CONSUMER.PEER.REMOVE.*.*", "consumer_remove_peer", nullptr},
-    {"CONSUMER.PEER.EVACUATE.*.*", "consumer_evacuate_peer", nullptr},
+    {"INFO", "account_info", &AccountInfo, Scope::kAccount, kRepeats},
+    {"STREAM.CREATE.*", "stream_create", &CreateStream, Scope::kChange, kRepeats},
+    {"STREAM.UPDATE.*", "stream_update", &UpdateStream, Scope::kChange},
+    {"STREAM.NAMES", "stream_names", &ListStreamNames, Scope::kAccount, kRepeats, kNoNames},
+    {"STREAM.LIST", "stream_list", &ListStreams, Scope::kAccount, kRepeats, kNoStreams},
+    {"STREAM.INFO.*", "stream_info", &StreamInfo, Scope::kStream, kRepeats, kPage},
+    {"STREAM.DELETE.*", "stream_delete", &DeleteStream, Scope::kChange},
+    {"STREAM.PURGE.*", "stream_purge", &PurgeStream, Scope::kStream, 0, kNothingPurged},
+    {"STREAM.SNAPSHOT.*", "stream_snapshot", &BackUpStream, Scope::kStream},
+    {"STREAM.RESTORE.*", "stream_restore", &RestoreStream, Scope::kRestore, 0, kNoSubject},
+    {"STREAM.MSG.GET.*", "stream_msg_get", &GetMessage, Scope::kStream, kRepeats},
+    {"STREAM.MSG.DELETE.*", "stream_msg_delete", &DeleteMessage, Scope::kStream},
+    {"STREAM.LEADER.STEPDOWN.*", "stream_leader_stepdown", &StepDown, Scope::kStream, kNeedsCluster},
+    {"STREAM.PEER.REMOVE.*", "stream_remove_peer", &RemovePeer, Scope::kChange, kNeedsCluster},
+    {"STREAM.PEER.EVACUATE.*", "stream_evacuate_peer", &RemovePeer, Scope::kChange, kNeedsCluster},
+    {"STREAM.CANCEL_MOVE.*", "stream_cancel_move", &CancelStreamMove, Scope::kChange, kNeedsCluster},
+    {"STREAM.RESCUE.*", "stream_rescue", &RescueStream, Scope::kChange, kNeedsCluster},
+    {"CONSUMER.CREATE.*", "consumer_create", &CreateConsumer, Scope::kStream, kRepeats},
+    {"CONSUMER.CREATE.*.>", "consumer_create", &CreateConsumer, Scope::kStream, kRepeats},
+    {"CONSUMER.DURABLE.CREATE.*.*", "consumer_create", &CreateDurable, Scope::kStream, kRepeats},
+    {"CONSUMER.NAMES.*", "consumer_names", &ListConsumerNames, Scope::kStream, kRepeats, kNoConsumers},
+    {"CONSUMER.LIST.*", "consumer_list", &ListConsumers, Scope::kStream, kRepeats, kNoConsumers},
+    {"CONSUMER.INFO.*.*", "consumer_info", &ConsumerInfo, Scope::kStream, kRepeats},
+    {"CONSUMER.DELETE.*.*", "consumer_delete", &DeleteConsumer, Scope::kStream},
+    {"CONSUMER.PAUSE.*.*", "consumer_pause", &PauseConsumer, Scope::kStream},
+    {"CONSUMER.UNPIN.*.*", "consumer_unpin", &UnpinConsumer, Scope::kStream},
+    {"CONSUMER.LEADER.STEPDOWN.*.*", "consumer_leader_stepdown", &StepDown, Scope::kStream, kNeedsCluster},
+    {"CONSUMER.PEER.REMOVE.*.*", "consumer_remove_peer", &RemoveConsumerPeer, Scope::kChange, kNeedsCluster},
+    {"CONSUMER.PEER.EVACUATE.*.*", "consumer_evacuate_peer", &RemoveConsumerPeer, Scope::kChange, kNeedsCluster},
 };
 
 const Endpoint* FindEndpoint(std::string_view subject) {
@@ -92,7 +98,14 @@ void Answer(Context& context, const Incoming& message, std::string_view body) {
   if (!message.reply.empty()) context.Send(message.account, message.reply, {}, body);
 }
 
-// Also counts the request and publishes its advisory.
+// The first name is always that of a stream. An offline one can only be deleted.
+ApiError CheckOnline(const Endpoint& endpoint, const ApiRequest& request) {
+  if (request.names.empty() || endpoint.perform == &DeleteStream || request.context.engine.cluster != nullptr) return {};
+  return request.account.CheckOnline(request.names[0]);
+}
+
+}  // namespace
+
 void SendAnswer(Account& account, Context& context, const Incoming& message, ApiAnswer& answer) {
   const std::string_view body = answer.Finish();
   if (!answer.silent()) {
@@ -109,14 +122,6 @@ void SendAnswer(Account& account, Context& context, const Incoming& message, Api
   }
   Answer(context, message, body);
 }
-
-// The first name is always that of a stream. An offline one can only be deleted.
-ApiError CheckOnline(const Endpoint& endpoint, const ApiRequest& request) {
-  if (request.names.empty() || endpoint.perform == &DeleteStream) return {};
-  return request.account.CheckOnline(request.names[0]);
-}
-
-}  // namespace
 
 bool ApiRequest::HasObject() const {
   const std::string_view text = base::Trim(message.body);
@@ -173,17 +178,21 @@ RequestTarget TargetOf(const Incoming& message) {
   const Endpoint* const endpoint = FindEndpoint(subject);
   if (endpoint == nullptr) return {};
   const size_t name_at = endpoint->pattern.find('*');  // after literal tokens only
-  if (name_at == std::string_view::npos) {
-    return {.name = endpoint->perform == &ListStreams ? kListStrand : kAccountStrand};
-  }
+  RequestTarget target = {.name = endpoint->perform == &ListStreams ? kListStrand : kAccountStrand,
+                          .type = endpoint->type,
+                          .scope = endpoint->scope,
+                          .repeats = (endpoint->traits & kRepeats) != 0,
+                          .steps_down = endpoint->perform == &StepDown};
+  if (name_at == std::string_view::npos) return target;
   const std::string_view rest = subject.substr(name_at);
   const bool creates = endpoint->perform == &CreateStream || endpoint->perform == &RestoreStream;
-  return {.name = rest.substr(0, rest.find('.')),
-          .is_stream = true,
-          .makes_files = creates && message.body.find("\"memory\"") == std::string_view::npos};
+  target.name = rest.substr(0, rest.find('.'));
+  target.is_stream = true;
+  target.makes_files = creates && message.body.find("\"memory\"") == std::string_view::npos;
+  return target;
 }
 
-void PerformRequest(Account& account, Context& context, const Incoming& message) {
+void PerformRequest(Account& account, Context& context, const Incoming& message, const ApiError& refusal) {
   const std::string_view subject = OperationIn(message.subject);
   const Endpoint* const endpoint = FindEndpoint(subject);
   if (endpoint == nullptr) return;  // as there, nobody answers
@@ -196,7 +205,9 @@ void PerformRequest(Account& account, Context& context, const Incoming& message)
                            {.strict = context.settings.options.strict}};
   if (!HasApiLevel(message.headers)) {
     answer.Refuse({10185, "JetStream minimum api level required", 412}, endpoint->always);
-  } else if (endpoint->perform == nullptr) {
+  } else if (refusal) {
+    answer.Refuse(refusal, endpoint->always);
+  } else if ((endpoint->traits & kNeedsCluster) != 0 && context.engine.cluster == nullptr) {
     answer.Refuse({10010, "JetStream clustering support required", 503}, endpoint->always);
   } else if (const ApiError offline = CheckOnline(*endpoint, request)) {
     answer.Refuse(offline, endpoint->always);

@@ -59,6 +59,8 @@ class ApiAnswer {
   /// Not counted, and no audit advisory.
   void set_silent() { silent_ = true; }
   bool silent() const { return silent_; }
+  /// Another server or a later turn answers.
+  void Defer() { deferred_ = true; }
   bool deferred() const { return deferred_; }
 
  private:
@@ -88,16 +90,31 @@ class DeferredAnswer {
   std::string body_;
 };
 
+/// Who performs a request in a cluster.
+enum class Scope : uint8_t {
+  kStream,   // the leader of the stream that it names
+  kAccount,  // the meta leader, which only reads
+  kChange,   // the meta leader, in order with its other changes
+  kRestore,  // the meta leader, which has the stream until that is placed
+};
+
 /// The strand in whose turn a request is performed.
 struct RequestTarget {
   std::string_view name;     // empty: nobody answers such a request
   bool is_stream = false;    // else it is one of the reserved names
   bool makes_files = false;  // probably; it decides only how soon the turn begins
+  std::string_view type = {};  // of its answer
+  Scope scope = Scope::kStream;
+  bool repeats = false;  // performing it twice does no harm
+  bool steps_down = false;
 };
 RequestTarget TargetOf(const Incoming& message);
 
 /// Performs a request and answers it. Source: docs/internals/spec/jetstream-api.md section 1.
-void PerformRequest(Account& account, Context& context, const Incoming& message);
+/// With a `refusal` it only answers that.
+void PerformRequest(Account& account, Context& context, const Incoming& message, const ApiError& refusal = {});
+/// Also counts the request and publishes its advisory.
+void SendAnswer(Account& account, Context& context, const Incoming& message, ApiAnswer& answer);
 
 /// The same where JetStream is off for the account.
 void RefuseRequest(Context& context, const Incoming& message);
@@ -124,5 +141,11 @@ void ConsumerInfo(const ApiRequest& request, ApiAnswer& answer);
 void DeleteConsumer(const ApiRequest& request, ApiAnswer& answer);
 void PauseConsumer(const ApiRequest& request, ApiAnswer& answer);
 void UnpinConsumer(const ApiRequest& request, ApiAnswer& answer);
+// Only in a cluster.
+void StepDown(const ApiRequest& request, ApiAnswer& answer);
+void RemovePeer(const ApiRequest& request, ApiAnswer& answer);
+void RemoveConsumerPeer(const ApiRequest& request, ApiAnswer& answer);
+void CancelStreamMove(const ApiRequest& request, ApiAnswer& answer);
+void RescueStream(const ApiRequest& request, ApiAnswer& answer);
 
 }  // namespace martlet::jetstream

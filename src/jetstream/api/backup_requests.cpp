@@ -2,6 +2,7 @@
 #include <memory>
 
 #include "jetstream/api/api.h"
+#include "jetstream/api/cluster_requests.h"
 #include "jetstream/api/stream_info.h"
 #include "jetstream/backup/stream_backup.h"
 #include "jetstream/backup/stream_restore.h"
@@ -66,7 +67,7 @@ void RestoreStream(const ApiRequest& request, ApiAnswer& answer) {
     if (config.name.find_first_of("/\\") != config.name.npos) {
       return answer.Fail({10128, "Stream name can not contain path separators"});
     }
-    if (ApiError error = request.account.CheckRestore(config)) return answer.Fail(error);
+    if (ApiError error = request.account.CheckRestore(config)) return FailOrAwaitCluster(request, error, answer);
     Context& context = request.context;
     context.host.Report(
         base::LogLevel::kInfo,

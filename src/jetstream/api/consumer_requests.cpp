@@ -85,8 +85,8 @@ bool ReadCreation(const ApiRequest& request, ApiAnswer& answer, CreateRequest& b
 }
 
 void Create(const ApiRequest& request, ApiAnswer& answer, CreateRequest& body) {
-  if (body.config.replicas > 1) {
-    return answer.Fail({10074, "replicas > 1 not supported in non-clustered mode", 500});
+  if (body.config.replicas > 1 && request.context.engine.cluster == nullptr) {
+    return answer.Fail({kNotClusteredError, std::string(kNotClustered), 500});
   }
   Stream* const stream = StreamOf(request, answer);
   if (stream == nullptr) return;

@@ -7,6 +7,9 @@
 #include "jetstream/api/stream_info.h"
 #include "jetstream/api/survey.h"
 #include "jetstream/consumer/consumer.h"
+#include "jetstream/replication/cluster.h"
+#include "jetstream/replication/cluster_info.h"
+#include "jetstream/replication/replica.h"
 #include "json/writer.h"
 
 namespace martlet::jetstream {
@@ -24,6 +27,8 @@ std::string DescribeForMonitor(const Stream& stream, const ReportRequest& reques
     WriteFields(stream.config(), json);
   }
   WriteStreamState(stream, json);
+  const Context& context = stream.context();
+  if (context.replica != nullptr) WriteClusterInfo(*context.engine.cluster, *context.replica, json);
   stream.sources().WriteInfo(json);
   if (request.consumers && !stream.consumers().empty()) {
     json.Key("consumer_detail");
@@ -38,6 +43,11 @@ std::string DescribeForMonitor(const Stream& stream, const ReportRequest& reques
   }
   json.EndObject();
   return text;
+}
+
+const Replica* FindReplica(const Account& account, const std::string& name) {
+  const Cluster* const cluster = account.engine().cluster;
+  return cluster == nullptr ? nullptr : cluster->Find({account.name(), name});
 }
 
 void WriteAccount(Context& asker, const Account& account, const ReportRequest& request,
@@ -64,8 +74,17 @@ void WriteAccount(Context& asker, const Account& account, const ReportRequest& r
     json.Key("stream_detail");
     json.BeginArray();
     const auto describe = [request](Stream& one) { return DescribeForMonitor(one, request); };
-    for (const auto& text : Survey(asker, account.name(), account.catalog().Names({}), describe)) {
-      if (text) json.Json(*text);
+    const std::vector<std::string> names = account.catalog().Names({});
+    const auto texts = Survey(asker, account.name(), names, describe);
+    for (size_t i = 0; i < names.size(); ++i) {
+      if (texts[i]) {
+        json.Json(*texts[i]);
+      } else if (const Replica* const replica = FindReplica(account, names[i])) {
+        json.BeginObject();
+        json.Member("name", std::string_view(names[i]));
+        WriteReplicaInfo(*asker.engine.cluster, *replica, request.config, json);
+        json.EndObject();
+      }
     }
     json.EndArray();
   }
@@ -84,6 +103,8 @@ std::string FindMissing(Context& asker, const Account* owner, const ReportReques
   const auto has_it = [name = consumer](Stream& one) {
     return std::string(one.consumers().Find(name) != nullptr ? "yes" : "no");
   };
+  const Replica* const replica = FindReplica(*owner, stream);
+  if (replica != nullptr && replica->store().HasConsumer(consumer)) return {};
   if (consumer.empty() || Survey(asker, account, {stream}, has_it).front() == "yes") return {};
   return "JetStream consumer \"" + consumer + "\" not found for stream \"" + stream +
          "\" on account \"" + account + "\"";
@@ -106,6 +127,7 @@ Report MakeReport(Context& asker, const std::vector<const Account*>& accounts,
               (!request.stream.empty() && one.name != request.stream));
     });
   }
+  if (Cluster* const cluster = asker.engine.cluster) AddToReport(*cluster, request, report);
   if (!request.accounts) return report;
   json::Writer json(report.accounts);
   json.BeginArray();

@@ -6,6 +6,7 @@
 
 #include "base/go_text.h"
 #include "jetstream/fields.h"
+#include "jetstream/replication/cluster_info.h"
 #include "jetstream/stream/stream.h"
 
 namespace martlet::jetstream {
@@ -18,22 +19,33 @@ std::string TimeOrZero(int64_t time_ns) {
   return time_ns == 0 ? std::string(kZeroTime) : base::GoTime(time_ns);
 }
 
-}  // namespace
-
-void WriteStreamState(const Stream& stream, json::Writer& json, bool with_removed,
-                      std::string_view subjects_filter, size_t offset) {
-  const store::MessageLog& log = stream.log();
-  const store::LoadReport& damage = stream.storage().damage();
+void BeginState(const store::MessageLog& log, int64_t first_time_ns, json::Writer& json) {
   const store::LogState& state = log.state();
   json.Key("state");
   json.BeginObject();
   json.Member("messages", state.messages);
   json.Member("bytes", state.bytes);
   json.Member("first_seq", state.first_sequence);
-  json.Member("first_ts", std::string_view(TimeOrZero(stream.FirstTime())));
+  json.Member("first_ts", std::string_view(TimeOrZero(first_time_ns)));
   json.Member("last_seq", state.last_sequence);
   json.Member("last_ts", std::string_view(TimeOrZero(state.last_time_ns)));
   json.OptionalMember("num_subjects", log.subjects().size());
+}
+
+}  // namespace
+
+void WriteLogState(const store::MessageLog& log, size_t consumers, json::Writer& json) {
+  BeginState(log, log.known_first_time(), json);
+  json.OptionalMember("num_deleted", log.removed());
+  json.Member("consumer_count", consumers);
+  json.EndObject();
+}
+
+void WriteStreamState(const Stream& stream, json::Writer& json, bool with_removed,
+                      std::string_view subjects_filter, size_t offset) {
+  const store::MessageLog& log = stream.log();
+  const store::LoadReport& damage = stream.storage().damage();
+  BeginState(log, stream.FirstTime(), json);
   if (!subjects_filter.empty()) {
     json.Key("subjects");
     json.BeginObject();
@@ -74,8 +86,19 @@ void WriteStreamInfo(const Stream& stream, json::Writer& json, bool stamped, boo
   json.Member("created", std::string_view(base::GoTime(stream.created_ns())));
   WriteStreamState(stream, json, with_removed, subjects_filter, offset);
   json.OptionalMember("domain", stream.context().settings.options.domain);
+  const Context& context = stream.context();
+  if (context.replica != nullptr) WriteClusterInfo(*context.engine.cluster, *context.replica, json);
   stream.sources().WriteInfo(json);
   json.Member("ts", std::string_view(base::GoTime(stream.context().now())));
+}
+
+std::string DescribeForList(const Stream& stream) {
+  std::string text;
+  json::Writer json(text);
+  json.BeginObject();
+  WriteStreamInfo(stream, json, false);
+  json.EndObject();
+  return text;
 }
 
 size_t CountSubjects(const Stream& stream, std::string_view filter) {

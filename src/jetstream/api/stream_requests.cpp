@@ -7,8 +7,10 @@
 
 #include "base/go_text.h"
 #include "jetstream/api/api.h"
+#include "jetstream/api/cluster_requests.h"
 #include "jetstream/api/stream_info.h"
 #include "jetstream/api/survey.h"
+#include "jetstream/replication/cluster.h"
 #include "jetstream/rfc3339.h"
 #include "subject/subject.h"
 
@@ -88,7 +90,7 @@ std::vector<std::string> Matching(const Account& account, const std::string& sub
              return subject::Overlap(own, subject);
            });
   };
-  std::vector<std::string> found = account.catalog().Names(subject);
+  std::vector<std::string> found = account.listing().Names(subject);
   const auto online = std::ssize(found);
   for (const OfflineStream& stream : account.engine().directory.offline().Of(account.name())) {
     if (matches(stream.subjects)) found.push_back(stream.name);
@@ -120,15 +122,6 @@ void WriteMissing(const Account& account, std::vector<std::string> silent, bool 
     json.Member(stream.Label(), std::string_view(stream.reason));
   }
   json.EndObject();
-}
-
-std::string DescribeForList(const Stream& stream) {
-  std::string text;
-  json::Writer json(text);
-  json.BeginObject();
-  WriteStreamInfo(stream, json, false);
-  json.EndObject();
-  return text;
 }
 
 size_t WritePage(const PageRequest& page, size_t total, size_t limit, json::Writer& json) {
@@ -173,21 +166,23 @@ void WriteLimits(const AccountLimits& limits, json::Writer& json) {
 void AccountInfo(const ApiRequest& request, ApiAnswer& answer) {
   const Account& account = request.account;
   json::Writer& json = answer.json();
-  const Totals& totals = account.catalog().totals();
-  const Usage usage = totals.usage();
+  Cluster* const cluster = request.context.engine.cluster;
+  const Totals& totals = account.listing().totals();
+  const note::AccountUsage usage =
+      cluster != nullptr ? cluster->questions().Usage(account.name()) : note::AccountUsage::Of(account.name(), totals);
   json.Member("memory", usage.memory);
   json.Member("storage", usage.store);
-  json.Member("reserved_memory", usage.reserved_memory);
-  json.Member("reserved_storage", usage.reserved_store);
+  json.Member("reserved_memory", totals.reserved_memory.load());
+  json.Member("reserved_storage", totals.reserved_store.load());
   json.Member("streams", totals.streams.load());
-  json.Member("consumers", totals.consumers.load());
+  json.Member("consumers", usage.consumers);
   WriteLimits(account.limits(), json);
   json.OptionalMember("domain", request.context.settings.options.domain);
   json.Key("api");
   json.BeginObject();
   json.Member("level", kApiLevel);
-  json.Member("total", totals.requests.load());
-  json.Member("errors", totals.errors.load());
+  json.Member("total", usage.requests);
+  json.Member("errors", usage.errors);
   json.EndObject();
 }
 
@@ -197,9 +192,10 @@ void CreateStream(const ApiRequest& request, ApiAnswer& answer) {
   if (config.name.find_first_of("/\\") != std::string::npos) {
     return answer.Fail({10128, "Stream name can not contain path separators"});
   }
+  if (request.context.engine.cluster != nullptr) return CreateInCluster(request, config, config.pedantic, answer);
   Stream* stream = nullptr;
   if (ApiError error = request.account.Create(request.context, config, config.pedantic, stream)) {
-    return answer.Fail(error);
+    return FailOrAwaitCluster(request, error, answer);
   }
   WriteStreamInfo(*stream, answer.json(), true);
   answer.json().Member("did_create", true);
@@ -208,9 +204,10 @@ void CreateStream(const ApiRequest& request, ApiAnswer& answer) {
 void UpdateStream(const ApiRequest& request, ApiAnswer& answer) {
   StreamRequest config;
   if (const auto error = ReadConfig(request, config, true)) return answer.Fail(*error);
+  if (request.context.engine.cluster != nullptr) return UpdateInCluster(request, config, config.pedantic, answer);
   Stream* stream = nullptr;
   if (ApiError error = request.account.Update(config, config.pedantic, stream)) {
-    return answer.Fail(error);
+    return FailOrAwaitCluster(request, error, answer);
   }
   stream->jobs().Then([stream, later = DeferredAnswer(request, answer)] {
     later.Send([&](json::Writer& json) { WriteStreamInfo(*stream, json, true); });
@@ -241,20 +238,21 @@ void ListStreams(const ApiRequest& request, ApiAnswer& answer) {
   const bool read = !request.HasObject() || ReadBody(request, answer, page);
   const Account& account = request.account;
   const std::vector<std::string> found =
-      read ? account.catalog().Names(page.subject) : std::vector<std::string>();
+      read ? account.listing().Names(page.subject) : std::vector<std::string>();
   const size_t offset = WritePage(page, found.size(), read ? kStreamsMax : 0, json);
   json.Key("streams");
   if (!read) return json.Null();
   const std::span<const std::string> rest = std::span(found).subspan(offset);
   const std::vector<std::string> names(rest.begin(),
                                        rest.first(std::min(rest.size(), kStreamsMax)).end());
-  const auto texts = Survey(request.context, account.name(), names, &DescribeForList);
+  Cluster* const cluster = request.context.engine.cluster;
+  const auto texts = cluster != nullptr ? cluster->questions().Describe(account.name(), names) : Survey(request.context, account.name(), names, &DescribeForList);
   std::vector<std::string> silent;
   json.BeginArray();
   for (size_t i = 0; i < names.size(); ++i) {
     if (texts[i]) {
       json.Json(*texts[i]);
-    } else if (account.catalog().Find(names[i]).config != nullptr) {
+    } else if (account.listing().Find(names[i]).config != nullptr) {
       silent.push_back(names[i]);
     }
   }
@@ -278,6 +276,7 @@ void StreamInfo(const ApiRequest& request, ApiAnswer& answer) {
   if (stream == nullptr) return;
   WriteStreamInfo(*stream, json, true, wanted.deleted_details,
                   subjects == 0 ? std::string_view() : wanted.subjects_filter, offset);
+  if (request.context.replica != nullptr) return;
   json.Key("cluster");
   json.BeginObject();
   json.Member("leader", std::string_view(request.context.settings.server_name));
@@ -286,6 +285,7 @@ void StreamInfo(const ApiRequest& request, ApiAnswer& answer) {
 
 void DeleteStream(const ApiRequest& request, ApiAnswer& answer) {
   if (!request.IsEmpty()) return answer.Fail({10038, "expected an empty request payload"});
+  if (request.context.engine.cluster != nullptr) return DeleteInCluster(request, answer);
   if (ApiError error = request.account.Delete(request.names[0])) return answer.Fail(error);
   answer.json().Member("success", true);
 }

@@ -21,9 +21,16 @@ void AdoptPositions(Stream& stream, std::string_view origin) {
   bool changed = false;
   for (const StreamSource& source : stream.config().sources) {
     if (!origin.empty() && source.name != origin) continue;
-    const StreamCatalog::Listed listed = stream.account().catalog().Find(source.name);
+    const StreamCatalog::Listed listed = stream.account().listing().Find(source.name);
     if (listed.config != nullptr)
       changed |= AdoptSourcePosition(source, listed.created_ns, positions);
+  }
+  if (changed && stream.context().replica != nullptr) {
+    for (const SourceRecord& one : positions.Records()) {
+      const size_t size = one.places.size();
+      if (size < 2) continue;
+      stream.Apply(op::SourcePosition{one.key, one.identity, {one.places[size - 2], one.places[size - 1]}});
+    }
   }
   if (changed && !positions.Save(stream.log(), true)) {
     stream.context().host.Report(base::LogLevel::kError,

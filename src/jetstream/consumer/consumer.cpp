@@ -39,16 +39,6 @@ void AppendTokens(std::string& subject, Numbers... numbers) {
   subject.append(text.data(), static_cast<size_t>(end - text.data()));
 }
 
-void WritePair(std::string_view name, const SequencePair& pair, int64_t active_ns,
-               json::Writer& json) {
-  json.Key(name);
-  json.BeginObject();
-  json.Member("consumer_seq", pair.consumer);
-  json.Member("stream_seq", pair.stream);
-  if (active_ns != 0) json.Member("last_active", std::string_view(base::GoTime(active_ns)));
-  json.EndObject();
-}
-
 }  // namespace
 
 Consumer::Consumer(Stream& stream, ConsumerConfig config, std::string name,
@@ -148,17 +138,33 @@ std::string Consumer::StateText(bool& change) const {
   std::string text;
   json::Writer json(text);
   change = change && acks_.state().changed();
-  if (change) {
-    ConsumerChange record = {.next = cursor_.next()};
-    acks_.Record(record);
-    WriteFields(record, json);
-    return text;
-  }
+  change ? WriteFields(Change(), json) : WriteFields(Record(), json);
+  return text;
+}
+
+ConsumerRecord Consumer::Record() const {
   ConsumerRecord record = {.name = name_, .created_ns = created_ns_, .config = config_};
   cursor_.Record(record);
   acks_.Record(record);
-  WriteFields(record, json);
-  return text;
+  return record;
+}
+
+ConsumerChange Consumer::Change() const {
+  ConsumerChange change = {.next = cursor_.next()};
+  acks_.Record(change);
+  return change;
+}
+
+std::optional<ConsumerChange> Consumer::TakeChange() {
+  if (checkpoint_.TakeNeedsWhole() || !acks_.state().changed()) return std::nullopt;
+  ConsumerChange change = Change();
+  acks_.TrackChanges(true);
+  return change;
+}
+
+ConsumerRecord Consumer::TakeRecord() {
+  acks_.TrackChanges(true);
+  return Record();
 }
 
 void Consumer::Subscribe() {
@@ -518,82 +524,6 @@ void Consumer::OnReset(const Incoming& message) {
   json.Member("reset_seq", next);
   json.EndObject();
   context_.Send(stream_.account_id(), message.reply, {}, body);
-}
-
-void Consumer::WriteBackup(json::Writer& json) {
-  FollowPurges();
-  ConsumerConfig config = config_;
-  config.name = name_;
-  json.BeginObject();
-  json.Key("config");
-  WriteFields(config, json);
-  json.Key("state");
-  json.BeginObject();
-  WritePair("delivered", acks_.state().delivered(), 0, json);
-  WritePair("ack_floor", acks_.state().floor(), 0, json);
-  if (!acks_.state().pending().empty()) {
-    json.Key("pending");
-    json.BeginObject();
-    for (const auto& [sequence, pending] : acks_.state().pending()) {
-      json.Key(std::to_string(sequence));
-      json.BeginObject();
-      json.Member("Sequence", pending.delivery);
-      json.Member("Timestamp", pending.time_ns);
-      json.EndObject();
-    }
-    json.EndObject();
-  }
-  if (!acks_.state().redeliveries().empty()) {
-    json.Key("redelivered");
-    json.BeginObject();
-    for (const auto& [sequence, times] : acks_.state().redeliveries()) {
-      json.Member(std::to_string(sequence), times);
-    }
-    json.EndObject();
-  }
-  json.EndObject();
-  json.EndObject();
-}
-
-void Consumer::WriteInfo(json::Writer& json) {
-  if (!context_.is_suspended()) {
-    FollowPurges();
-    if (!config_.is_push()) pull_.CheckRequests(false);
-    CheckInterest();
-    if (!context_.is_current()) context_.WantWork();  // to save what that has changed
-  }
-  ConsumerConfig shown = config_;
-  shown.metadata = ShownMetadata(std::move(shown.metadata));
-  if (!shown.durable.empty()) shown.name = shown.durable;
-  json.Member("stream_name", std::string_view(stream_.name()));
-  json.Member("name", std::string_view(name_));
-  json.Member("created", std::string_view(base::GoTime(created_ns_)));
-  json.Key("config");
-  WriteFields(shown, json);
-  WritePair("delivered", acks_.state().delivered(), acks_.delivered_at_ns(), json);
-  WritePair("ack_floor", acks_.state().floor(), acks_.acked_at_ns(), json);
-  json.Member("num_ack_pending", acks_.state().pending().size());
-  json.Member("num_redelivered", config_.max_deliver == 1 ? 0 : acks_.state().redelivered());
-  json.Member("num_waiting", config_.is_push() ? 0 : pull_.waiting());
-  json.Member("num_pending", cursor_.undelivered());
-  json.OptionalMember("push_bound", config_.is_push() && push_.bound());
-  if (paused()) {
-    json.Member("paused", true);
-    json.Member("pause_remaining", pause_until_ns_ - context_.now());
-  }
-  if (!config_.priority_groups.empty()) {
-    json.Key("priority_groups");
-    json.BeginArray();
-    json.BeginObject();
-    json.Member("group", std::string_view(config_.priority_groups.front()));
-    json.OptionalMember("pinned_client_id", pull_.pin().id());
-    json.Member("pinned_ts", std::string_view(pull_.pin().pinned_at_ns() == 0
-                                                  ? "0001-01-01T00:00:00Z"
-                                                  : base::GoTime(pull_.pin().pinned_at_ns())));
-    json.EndObject();
-    json.EndArray();
-  }
-  json.Member("ts", std::string_view(base::GoTime(context_.now())));
 }
 
 }  // namespace martlet::jetstream

@@ -92,6 +92,12 @@ class Consumer {
   /// Whether its state goes through the journal even if no client waits for it.
   bool prefers_journal() const { return is_durable() || checkpoint_.TakesChange(true); }
 
+  ConsumerRecord Record() const;
+  /// For a replica: what has changed since the last call of either. Nothing: it takes the record.
+  std::optional<ConsumerChange> TakeChange();
+  ConsumerRecord TakeRecord();
+  WorkList<Consumer>::Entry& changed() { return checkpoint_.entry(); }
+
   // From the stream.
   void WantDelivery() { shared_.WantDelivery(); }
   void OnStored(uint64_t sequence, std::string_view subject);
@@ -128,6 +134,7 @@ class Consumer {
   void Begin();
   /// The text for the checkpoint: only the changes if `change`, which it clears if that cannot be.
   std::string StateText(bool& change) const;
+  ConsumerChange Change() const;
   void ListPush();
   void UnlistPush();
   void Subscribe();

@@ -28,7 +28,7 @@ class ConsumerCheckpoint {
 
   /// Notes that the state has changed. `urgent`: a client waits until it is written.
   void Change(bool urgent = false) {
-    if (!file_) return;
+    if (!file_ && context_.replica == nullptr) return;
     if (urgent) entry_.Unlink();
     (urgent ? context_.urgent_consumers : context_.changed_consumers).Add(entry_);
   }
@@ -44,8 +44,8 @@ class ConsumerCheckpoint {
   /// the changes would do; it leaves that true if it returns only those.
   template <class Text>
   bool Save(bool sync, Text&& text) {
-    entry_.Unlink();
     if (!file_) return true;
+    entry_.Unlink();
     if (!sync) RaiseFormat(false);
     bool change = !sync && MayChange(false);
     const std::string state = text(change);
@@ -73,6 +73,10 @@ class ConsumerCheckpoint {
     return change || Conclude(file_->Stage(state, *context_.engine.journal));
   }
   bool Apply(bool durable) { return Conclude(durable && (!file_ || file_->Apply())); }
+
+  // For a replica, which takes the listed consumers itself.
+  WorkList<Consumer>::Entry& entry() { return entry_; }
+  bool TakeNeedsWhole() { return std::exchange(needs_whole_, false); }
 
   bool RemoveFiles() { return !file_ || file_->Remove(); }
 

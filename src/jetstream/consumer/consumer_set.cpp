@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "jetstream/account.h"
+#include "jetstream/replication/replica.h"
 #include "jetstream/stream/stream.h"
 #include "store/checkpoint.h"
 #include "subject/subject.h"
@@ -35,6 +36,19 @@ Consumer* ConsumerSet::Find(std::string_view name) const {
 bool ConsumerSet::HasInterest(std::string_view subject) const {
   return !ForEachWanting(
       subject, [&](const Consumer& consumer) { return !consumer.filter().Matches(subject); });
+}
+
+std::string ConsumerSet::Violating(const ConsumerLimits& limits) const {
+  std::string names;
+  for (const auto& [name, consumer] : consumers_) {
+    const ConsumerConfig& own = consumer->config();
+    if ((limits.inactive_threshold_ns > 0 &&
+         own.inactive_threshold_ns > limits.inactive_threshold_ns) ||
+        (limits.max_ack_pending > 0 && own.max_ack_pending > limits.max_ack_pending)) {
+      names += (names.empty() ? "" : ", ") + name;
+    }
+  }
+  return names;
 }
 
 Consumer& ConsumerSet::Add(std::unique_ptr<Consumer> consumer) {
@@ -231,6 +245,7 @@ ApiError ConsumerSet::Delete(Consumer& consumer) {
 
 void ConsumerSet::Erase(Consumer& consumer) {
   consumer.Finish(kConsumerDeleted, false);
+  if (context_.replica != nullptr) context_.replica->OnConsumerDeleted(consumer.name());
   store::SubjectFilter filter = consumer.filter();
   const uint64_t first_needed = consumer.FirstNeeded();
   index_.Remove(consumer);

@@ -48,6 +48,8 @@ class ConsumerSet {
   bool ForEachWanting(std::string_view subject, Visit&& visit) const {
     return empty() || index_.ForEachWanting(subject, context_.steps, visit);
   }
+  /// The names of those that exceed the limits, with commas.
+  std::string Violating(const ConsumerLimits& limits) const;
   void OnNewFilter(Consumer& consumer);
 
   /// A purge is about to remove a message, or has removed all; then OnPurged() ends the series.

@@ -26,6 +26,8 @@ struct FetchRequest {
   int64_t origin_created_ns = 0;  // of the stream that the rest is about; 0: none is known
   uint64_t next = 0;              // all before it are stored by the follower
   Lag lag;
+  uint64_t round = 0;   // the same for a request that is repeated
+  uint64_t server = 0;  // in a cluster: of the follower
 };
 
 struct FetchReply {
@@ -42,6 +44,7 @@ struct FetchReply {
   std::string records;  // as store::AppendRecord() writes them
   uint64_t messages = 0;
   Lag lag;  // behind these
+  uint64_t round = 0;
 };
 
 }  // namespace martlet::jetstream

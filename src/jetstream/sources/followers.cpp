@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "jetstream/consumer/consumer.h"
+#include "jetstream/replication/cluster.h"
 #include "jetstream/rfc3339.h"
 #include "jetstream/strand.h"
 #include "jetstream/stream/stream.h"
@@ -111,8 +112,8 @@ void Followers::Read(FetchRequest& request, FetchReply& reply) {
     } else if (log.read_refused()) {
       if (reply.messages == 0) reply.error = origin.storage().ReadError();
       break;
-    } else {
-      origin.DropDamaged(at);
+    } else if (!origin.DropDamaged(at)) {
+      break;
     }
   }
   reply.lag = request.lag = CountLag(request, reply.messages);
@@ -134,6 +135,11 @@ Lag Followers::CountLag(const FetchRequest& request, uint64_t sent) const {
 
 void Followers::Send(const FetchRequest& request, FetchReply reply) {
   reply.feed = request.feed;
+  reply.round = request.round;
+  if (request.server != 0) {
+    return context_.engine.cluster->Send(
+        request.server, note::Fetched{{context_.account_name, request.follower}, std::move(reply)});
+  }
   context_.engine.PostTo(context_.account_name, request.follower,
                          [reply = std::move(reply)](Strand& follower) mutable {
                            if (follower.stream == nullptr) return;

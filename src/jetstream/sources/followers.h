@@ -27,6 +27,8 @@ class Followers {
   void Add(FetchRequest request);
   /// The feed has ended. Unless `consumer` is empty, so has the need for its consumer.
   void Remove(const std::string& follower, uint64_t feed, const std::string& consumer);
+  /// Another server has the stream now, and gets the requests when they are repeated.
+  void Clear() { waiting_.clear(); }
   /// After the commit of each turn.
   void Serve();
 

@@ -9,6 +9,7 @@
 #include "base/go_text.h"
 #include "jetstream/account.h"
 #include "jetstream/headers.h"
+#include "jetstream/replication/cluster.h"
 #include "jetstream/strand.h"
 #include "jetstream/stream/stream.h"
 
@@ -65,14 +66,30 @@ void SourceFeed::Fetch() {
                           .start_time = source_.start_time,
                           .origin_created_ns = origin_created_ns_,
                           .next = next_,
-                          .lag = lag_};
+                          .lag = lag_,
+                          .round = round_};
+  if (Cluster* const cluster = context_.engine.cluster) {
+    // The note may be lost, and the origin may get another leader.
+    context_.ArmAt(retry_timer_, context_.now() + kSecondNs);
+    return cluster->SendFetch({{context_.account_name, source_.name}, std::move(request)});
+  }
   context_.engine.PostTo(context_.account_name, source_.name,
                          [request = std::move(request)](Strand& origin) mutable {
                            origin.followers().Add(std::move(request));
                          });
 }
 
+bool SourceFeed::SendEnd(const std::string& consumer) {
+  Cluster* const cluster = context_.engine.cluster;
+  if (cluster == nullptr) return false;
+  cluster->SendFetch({.origin = {context_.account_name, source_.name},
+                      .request = {.follower = target_.name(), .feed = id_, .consumer = consumer},
+                      .ends = true});
+  return true;
+}
+
 void SourceFeed::Stop() {
+  if (SendEnd({})) return;
   context_.engine.PostTo(context_.account_name, source_.name,
                          [follower = target_.name(), id = id_](Strand& origin) {
                            origin.followers().Remove(follower, id, {});
@@ -80,6 +97,7 @@ void SourceFeed::Stop() {
 }
 
 void SourceFeed::Leave(const std::shared_ptr<size_t>& awaited) {
+  if (SendEnd(consumer_)) return;
   const StreamCatalog::Listed listed = target_.account().catalog().Find(source_.name);
   const bool waits = listed.config != nullptr && listed.config->retention != Retention::kLimits &&
                      source_.name != target_.name();
@@ -96,11 +114,16 @@ void SourceFeed::Leave(const std::shared_ptr<size_t>& awaited) {
                          });
 }
 
-void SourceFeed::OnFetched(FetchReply reply) {
+bool SourceFeed::OnFetched(FetchReply reply) {
+  if (reply.round != round_) return false;
+  ++round_;
+  retry_timer_.Disarm();
+  entry_.Unlink();
   reply_ = std::move(reply);
   stored_bytes_ = 0;
   heard_ns_ = context_.now();
   if (reply_.lag.counted_up_to != 0) lag_ = reply_.lag;
+  return true;
 }
 
 void SourceFeed::Wait() {
@@ -154,7 +177,7 @@ std::string SourceFeed::StoredSubject(std::string_view subject) const {
 }
 
 void SourceFeed::WriteInfo(json::Writer& json) const {
-  const StreamCatalog::Listed origin = target_.account().catalog().Find(source_.name);
+  const StreamCatalog::Listed origin = target_.account().listing().Find(source_.name);
   const bool exists = origin.config != nullptr;
   const bool attached = exists && origin.created_ns == origin_created_ns_;
   // In the reference, the consumer of an idle origin sends a heartbeat each second.

@@ -55,7 +55,8 @@ class SourceFeed {
   WorkList<SourceFeed>::Entry& entry() { return entry_; }
 
   void Fetch();
-  void OnFetched(FetchReply reply);
+  /// Returns false for a second reply to one request.
+  bool OnFetched(FetchReply reply);
   /// Stores what the reply has, and lists itself for its next step.
   void Store();
   /// Drops the reply, and fetches again after two seconds.
@@ -84,6 +85,8 @@ class SourceFeed {
   bool CopyAll(ApiError& error);
   std::string StoredSubject(std::string_view subject) const;
   void OnRetry();
+  /// In a cluster. Returns false without one.
+  bool SendEnd(const std::string& consumer);
 
   Stream& target_;
   Context& context_;
@@ -94,6 +97,7 @@ class SourceFeed {
   store::SubjectFilter filter_;
   int64_t origin_created_ns_ = 0;  // of the stream that it reads; 0: none
   uint64_t next_ = 1;
+  uint64_t round_ = 0;
   Lag lag_;  // without the messages of the reply
   FetchReply reply_;
   size_t stored_bytes_ = 0;  // of its records

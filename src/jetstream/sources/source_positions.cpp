@@ -11,24 +11,10 @@
 namespace martlet::jetstream {
 namespace {
 
-struct TrackRecord {
-  using IsObject = void;
-  std::string key;
-  std::string identity;
-  std::vector<uint64_t> places;  // for each: the copy and the original
-
-  template <class F, class Self>
-  static void Fields(F& field, Self& self) {
-    field("key", self.key);
-    field("identity", self.identity);
-    field("places", self.places);
-  }
-};
-
 struct PositionsRecord {
   using IsObject = void;
   uint64_t checked = 0;
-  std::vector<TrackRecord> tracks;
+  std::vector<SourceRecord> tracks;
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
@@ -62,13 +48,7 @@ bool SourcePositions::Load(const store::MessageLog& log, uint64_t whole, bool ha
   } else if (checkpoint_->refused() || !has_sources) {
     return !checkpoint_->refused();
   }
-  for (const TrackRecord& one : record.tracks) {
-    Track& track = tracks_[one.key];
-    track.identity = one.identity;
-    for (size_t i = 0; i + 1 < one.places.size() && one.places[i] <= whole; i += 2) {
-      track.places = {{one.places[i], one.places[i + 1]}};
-    }
-  }
+  Restore(record.tracks, whole);
   // A log that has lost more than its last turn can only be looked through as a whole.
   const uint64_t known = record.checked <= log.state().last_sequence ? record.checked : 0;
   const store::ReadCheck reads(log);
@@ -89,17 +69,31 @@ bool SourcePositions::Load(const store::MessageLog& log, uint64_t whole, bool ha
   return true;
 }
 
-bool SourcePositions::Save(const store::MessageLog& log, bool sync) {
-  if (!checkpoint_) return true;
-  PositionsRecord record = {.checked = log.state().last_sequence, .tracks = {}};
+void SourcePositions::Restore(const std::vector<SourceRecord>& records, uint64_t whole) {
+  for (auto& [key, track] : tracks_) track = {};
+  for (const SourceRecord& one : records) {
+    Track& track = tracks_[one.key];
+    track.identity = one.identity;
+    for (size_t i = 0; i + 1 < one.places.size() && one.places[i] <= whole; i += 2) {
+      track.places = {{one.places[i], one.places[i + 1]}};
+    }
+  }
+}
+
+std::vector<SourceRecord> SourcePositions::Records() const {
+  std::vector<SourceRecord> records;
   for (const auto& [key, track] : tracks_) {
-    TrackRecord& one = record.tracks.emplace_back();
-    one.key = key;
-    one.identity = track.identity;
+    SourceRecord& one = records.emplace_back(SourceRecord{key, track.identity, {}});
     for (const Place& place : track.places) {
       one.places.insert(one.places.end(), {place.copy, place.original});
     }
   }
+  return records;
+}
+
+bool SourcePositions::Save(const store::MessageLog& log, bool sync) {
+  if (!checkpoint_) return true;
+  const PositionsRecord record = {.checked = log.state().last_sequence, .tracks = Records()};
   std::string text;
   json::Writer json(text);
   WriteFields(record, json);

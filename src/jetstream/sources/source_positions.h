@@ -14,6 +14,21 @@
 
 namespace martlet::jetstream {
 
+/// A track as it is stored.
+struct SourceRecord {
+  using IsObject = void;
+  std::string key;
+  std::string identity;
+  std::vector<uint64_t> places;  // for each: the copy and the original
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("key", self.key);
+    field("identity", self.identity);
+    field("places", self.places);
+  }
+};
+
 /// Each copy names its origin in the header `Nats-Stream-Source`, so after a start the last copy
 /// from each source shows where to continue. If that copy is removed, a checkpoint keeps the
 /// position. The checkpoint is written before the log.
@@ -48,6 +63,9 @@ class SourcePositions {
   /// of earlier ones.
   /// False: a read has failed, and the disk says why.
   bool Load(const store::MessageLog& log, uint64_t whole, bool has_sources);
+  /// Takes the last place of each track that is not behind `whole`.
+  void Restore(const std::vector<SourceRecord>& records, uint64_t whole = UINT64_MAX);
+  std::vector<SourceRecord> Records() const;
   /// By StreamSource::Key(). Valid as long as this; sources that were removed keep theirs.
   Track& Of(std::string_view key) {
     const auto found = tracks_.find(key);

@@ -96,9 +96,7 @@ void StreamSources::Leave(std::vector<std::unique_ptr<SourceFeed>> feeds) {
 
 void StreamSources::OnFetched(FetchReply reply) {
   const auto found = by_id_.find(reply.feed);
-  if (found == by_id_.end()) return;
-  found->second->OnFetched(std::move(reply));
-  WantStore(*found->second);
+  if (found != by_id_.end() && found->second->OnFetched(std::move(reply))) WantStore(*found->second);
 }
 
 bool StreamSources::has_work() { return !fetched_.empty() && !stream_.storage().failed(); }
@@ -121,7 +119,7 @@ Copied StreamSources::Copy(const store::StoredMessage& original, std::string_vie
                            std::string headers, ApiError& error) {
   const std::string_view stored = writer_.StoredSubject(subject);
   // What a crash leaves of a turn is in order only within a file.
-  if (log_.WouldSplit(stored, headers, original.body)) {
+  if (context_.replica == nullptr && log_.WouldSplit(stored, headers, original.body)) {
     stream_.storage().Change();
     return Copied::kLater;
   }

@@ -7,13 +7,14 @@
 #include "jetstream/account.h"
 #include "jetstream/backup/stream_backup.h"
 #include "jetstream/headers.h"
+#include "jetstream/replication/replica.h"
 #include "store/subject_filter.h"
 
 namespace martlet::jetstream {
 
 Stream::Stream(Account& account, Context& context, StreamConfig config,
                std::unique_ptr<StreamFiles> files, int64_t created_ns,
-               std::unique_ptr<store::MessageLog> log)
+               std::shared_ptr<store::MessageLog> log)
     : account_(account),
       context_(context),
       config_(std::move(config)),
@@ -32,6 +33,8 @@ Stream::~Stream() {
 AccountId Stream::account_id() const { return account_.id(); }
 
 std::string Stream::Label() const { return account_.name() + " > " + name(); }
+
+void Stream::Replicate(const Operation& operation) { context_.replica->OnOperation(operation); }
 
 // Follows the configuration, whatever it was before.
 void Stream::Configure() {
@@ -89,7 +92,8 @@ std::string Stream::Load() {
 
 std::string Stream::TakeOver(const std::vector<ConsumerRecord>& consumers) {
   const store::ReadCheck reads(log_);
-  if (std::string error = sources_.Recover(); !error.empty()) return error;
+  // A replica brings the positions in its sources with it.
+  if (std::string error = context_.replica == nullptr ? sources_.Recover() : ""; !error.empty()) return error;
   Recall();
   if (reads.failed()) return context_.disk->error();
   if (std::string error = consumers_.Load(consumers); !error.empty()) return error;
@@ -173,7 +177,8 @@ void Stream::Erase(uint64_t sequence, std::string_view subject, bool lasting) {
   for (StreamBackup* const backup : backups_) backup->OnRemoved(*this, sequence);
   expiry_.OnRemoved(sequence);
   scheduler_.OnRemoved(subject, sequence);
-  Apply(op::Remove{sequence, lasting});
+  // Replicas compare their totals, so nothing may come back on one of them.
+  Apply(op::Remove{sequence, lasting || context_.replica != nullptr});
   storage_.NoteRemoval();
 }
 
@@ -183,6 +188,7 @@ bool Stream::DropDamaged(uint64_t sequence) {
     storage_.NoteUnreadable(sequence);
     return false;
   }
+  if (log_.Has(sequence) && context_.replica != nullptr && context_.replica->RepairsDamage(sequence)) return false;
   if (!Remove(sequence)) return false;
   storage_.NoteLost(sequence, bytes - log_.state().bytes);
   context_.host.Report(base::LogLevel::kError, "JetStream has lost message " +
@@ -198,7 +204,7 @@ void Stream::PurgeOne(uint64_t sequence) {
 }
 
 bool Stream::PurgeAll() {
-  if (!backups_.empty()) return false;
+  if (!backups_.empty() || (context_.replica != nullptr && config_.storage == Storage::kMemory)) return false;
   Apply(op::RemoveBelow{log_.state().last_sequence + 1});
   expiry_.Clear();
   scheduler_.Clear();

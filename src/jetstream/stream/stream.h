@@ -46,7 +46,7 @@ class Stream {
   /// empty, or with Load().
   Stream(Account& account, Context& context, StreamConfig config,
          std::unique_ptr<StreamFiles> files, int64_t created_ns,
-         std::unique_ptr<store::MessageLog> log = nullptr);
+         std::shared_ptr<store::MessageLog> log = nullptr);
   ~Stream();
   Stream(const Stream&) = delete;
   Stream& operator=(const Stream&) = delete;
@@ -100,6 +100,7 @@ class Stream {
   void Apply(const Op& operation) {
     if (observer_) [[unlikely]]
       observer_(operation);
+    if (context_.replica != nullptr) Replicate(operation);
     storage_.Perform(operation);
   }
   /// It sees each operation before that is applied.
@@ -123,7 +124,7 @@ class Stream {
   /// For StreamPurge: each removal, or that of all messages, and then the end of a series. Unlike
   /// Remove() they tell no client of a pending message.
   void PurgeOne(uint64_t sequence);
-  /// Returns false, and does nothing, if a backup needs to see each message.
+  /// Returns false, and does nothing, if a backup or an undo needs to see each message.
   bool PurgeAll();
   void EndPurge();
   /// False if there is no such message. `lasting`: see store::MessageLog.
@@ -140,6 +141,7 @@ class Stream {
   void OnInterestLost(store::SubjectFilter filter, uint64_t from);
 
  private:
+  void Replicate(const Operation& operation);
   void Configure();
   void Recall();
   void ReportUsage();

@@ -227,12 +227,12 @@ int RequiredApiLevel(const StreamConfig& config) {
 
 }  // namespace
 
-std::vector<std::string> IgnoredSettings(const StreamConfig& config, bool lacks_origin) {
+std::vector<std::string> IgnoredSettings(const StreamConfig& config, bool lacks_origin, bool is_placed) {
   std::vector<std::string> ignored;
   const auto note = [&](bool applies, std::string setting, std::string_view why) {
     if (applies) ignored.push_back(setting.append(" has no effect: ").append(why));
   };
-  note(config.placement.has_value(), "placement", "one server holds all streams");
+  note(config.placement && !is_placed, "placement", "one server holds all streams");
   note(config.mirror_direct && lacks_origin, "mirror_direct",
        "only the origin answers its direct gets");
   note(config.republish && config.republish->destination.empty(), "republish", "it has no dest");
@@ -303,9 +303,6 @@ ApiError CheckUpdate(const StreamConfig& before, StreamConfig& after) {
   const auto refused = [](const std::string& what) {
     return InvalidStream("stream configuration update can not " + what);
   };
-  if (after.replicas > 1) {
-    return {10074, "replicas > 1 not supported in non-clustered mode", 500};
-  }
   // Without it the stream is promoted.
   if (after.mirror && after.mirror != before.mirror) {
     return {10055, "stream mirror configuration can not be updated"};

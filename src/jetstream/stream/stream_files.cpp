@@ -1,9 +1,8 @@
 #include "jetstream/stream/stream_files.h"
 
 #include <algorithm>
-#include <array>
-#include <map>
 
+#include "jetstream/consumer/consumer_state.h"
 #include "json/writer.h"
 #include "s2/crc32c.h"
 #include "store/block_conversion.h"
@@ -18,28 +17,12 @@ constexpr std::string_view kConsumerPrefix = "consumer-";
 constexpr const char* kUnfinished = "unfinished";
 constexpr const char* kEncrypted = "encrypted";
 
-// A list of a record, in which each row begins with the sequence of a message.
-template <class Number, size_t kColumns>
-class Rows {
- public:
-  void Add(const std::vector<Number>& list) {
-    for (size_t at = 0; at + kColumns <= list.size(); at += kColumns) {
-      std::copy_n(&list[at], kColumns, rows_[static_cast<uint64_t>(list[at])].begin());
-    }
-  }
-  void Replace(const std::vector<uint64_t>& sequences, const std::vector<Number>& list) {
-    for (const uint64_t sequence : sequences) rows_.erase(sequence);
-    Add(list);
-  }
-  std::vector<Number> List() const {
-    std::vector<Number> list;
-    for (const auto& [sequence, row] : rows_) list.insert(list.end(), row.begin(), row.end());
-    return list;
-  }
-
- private:
-  std::map<uint64_t, std::array<Number, kColumns>> rows_;
-};
+std::string TextOf(const StreamRecord& record) {
+  std::string text;
+  json::Writer json(text);
+  WriteFields(record, json);
+  return text;
+}
 
 bool HasMarker(const std::vector<std::string>& names) {
   return std::find(names.begin(), names.end(), kUnfinished) != names.end();
@@ -51,22 +34,13 @@ bool ReadConsumer(std::string_view text, const std::vector<std::string>& changes
                   ConsumerRecord& record) {
   if (!ReadFields(text, {.strict = false}, record).empty()) return false;
   if (changes.empty()) return true;
-  Rows<int64_t, 3> pending;
-  Rows<uint64_t, 2> redelivered;
-  pending.Add(record.pending);
-  redelivered.Add(record.redelivered);
+  ConsumerState state(std::exchange(record, {}));
   for (const std::string& one : changes) {
     ConsumerChange change;
     if (!ReadFields(one, {.strict = false}, change).empty()) return false;
-    record.next = change.next;
-    record.delivered = std::move(change.delivered);
-    record.floor = std::move(change.floor);
-    pending.Replace(change.messages, change.pending);
-    redelivered.Replace(change.messages, change.redelivered);
+    state.Apply(change);
   }
-  record.pending = pending.List();
-  record.redelivered = redelivered.List();
-  std::erase_if(record.selected, [&](uint64_t sequence) { return sequence < record.next; });
+  record = state.Record();
   return true;
 }
 
@@ -142,11 +116,15 @@ bool StreamFiles::MakeUnfinished() {
 bool StreamFiles::Finish() { return disk_.Remove(Path() + "/" + kUnfinished) && SyncNames(); }
 
 bool StreamFiles::Save(const StreamRecord& record) {
-  std::string text;
-  json::Writer json(text);
-  WriteFields(record, json);
-  return stream_.SaveTwice(text) && SyncNames() && disk_.SyncDirectory(kStreams) &&
+  return stream_.SaveTwice(TextOf(record)) && SyncNames() && disk_.SyncDirectory(kStreams) &&
          disk_.SyncDirectory(".");
+}
+
+bool StreamFiles::SaveOnce(const StreamRecord& record) { return stream_.Save(TextOf(record), true); }
+
+void StreamFiles::RemovePlainParts() {
+  for (const std::string& id : Consumers().value_or(std::vector<std::string>())) Consumer(id).Remove();
+  Sources().Remove();
 }
 
 std::optional<StreamRecord> StreamFiles::Load() {

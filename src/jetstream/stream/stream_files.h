@@ -9,79 +9,12 @@
 #include <utility>
 #include <vector>
 
-#include "jetstream/consumer/consumer_config.h"
-#include "jetstream/fields.h"
-#include "jetstream/stream/stream_config.h"
+#include "jetstream/stream/records.h"
 #include "store/block_files.h"
 #include "store/checkpoint.h"
 #include "store/disk.h"
 
 namespace martlet::jetstream {
-
-struct StreamRecord {
-  using IsObject = void;
-  std::string account;
-  int64_t created_ns = 0;
-  StreamConfig config;
-
-  template <class F, class Self>
-  static void Fields(F& field, Self& self) {
-    field("account", self.account);
-    field("created", self.created_ns);
-    field("config", self.config);
-  }
-};
-
-/// A consumer with its position.
-struct ConsumerRecord {
-  using IsObject = void;
-  std::string name;
-  int64_t created_ns = 0;
-  ConsumerConfig config;
-  uint64_t next = 0;
-  uint64_t resume = 0;
-  std::vector<uint64_t> selected;
-  std::vector<uint64_t> delivered;    // a consumer's sequence and a stream's
-  std::vector<uint64_t> floor;        // the same
-  std::vector<int64_t> pending;       // for each: its sequence, that of the delivery, and the time
-  std::vector<uint64_t> redelivered;  // for each: its sequence, and how often
-
-  template <class F, class Self>
-  static void Fields(F& field, Self& self) {
-    field("name", self.name);
-    field("created", self.created_ns);
-    field("config", self.config);
-    field("next", self.next);
-    field("resume", self.resume);
-    field("selected", self.selected);
-    field("delivered", self.delivered);
-    field("floor", self.floor);
-    field("pending", self.pending);
-    field("redelivered", self.redelivered);
-  }
-};
-
-/// What has changed in a consumer since the text of its checkpoint, or the change before. The
-/// members mean what those of the record do.
-struct ConsumerChange {
-  using IsObject = void;
-  uint64_t next = 0;
-  std::vector<uint64_t> delivered;
-  std::vector<uint64_t> floor;
-  std::vector<uint64_t> messages;  // of these, only what the next two members say holds now
-  std::vector<int64_t> pending;
-  std::vector<uint64_t> redelivered;
-
-  template <class F, class Self>
-  static void Fields(F& field, Self& self) {
-    field("next", self.next);
-    field("delivered", self.delivered);
-    field("floor", self.floor);
-    field("messages", self.messages);
-    field("pending", self.pending);
-    field("redelivered", self.redelivered);
-  }
-};
 
 /// Reads the text of a consumer's checkpoint and applies its changes. False: one is not valid.
 bool ReadConsumer(std::string_view text, const std::vector<std::string>& changes,
@@ -122,6 +55,10 @@ class StreamFiles {
   bool MakeUnfinished();
   bool Finish();
   bool Save(const StreamRecord& record);
+  /// With one sync instead of five. Damage to one file then brings back the record before.
+  bool SaveOnce(const StreamRecord& record);
+  /// Removes the checkpoints whose content a replica has in its record, as far as the disk allows.
+  void RemovePlainParts();
   /// Returns nothing if it is missing, damaged or unreadable. With a read_error(), a record may be
   /// outdated.
   std::optional<StreamRecord> Load();

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "jetstream/account.h"
+#include "jetstream/replication/replica_sync.h"
 #include "jetstream/strands.h"
 #include "jetstream/stream/stream_files.h"
 
@@ -101,10 +102,18 @@ std::optional<OfflineStream> StreamLoader::TryOne(const std::string& id, Context
     offline.reason = "it is being loaded";
     return offline;
   }
+  if (record->replica) {
+    if (engine_.cluster == nullptr) offline.reason = "it is a replica, and this server is in no cluster";
+    if (offline.reason.empty()) {
+      offline.reason = LoadReplica(*engine_.cluster, engine_.strands->Of(offline.account, offline.name),
+                                   *std::move(record), std::move(files));
+    }
+    return offline.reason.empty() ? std::nullopt : std::optional(offline);
+  }
   Account* account = engine_.find_account(offline.account);
   if (account != nullptr && !account->enabled()) account = nullptr;
   const auto other = engine_.directory.offline().Find(offline.account, offline.name);
-  if (account == nullptr || account->Find(offline.name) != nullptr ||
+  if (account == nullptr || account->catalog().Find(offline.name).config != nullptr ||
       (other && other->name == offline.name && other->id < id)) {
     engine_.host.Report(
         base::LogLevel::kWarning,

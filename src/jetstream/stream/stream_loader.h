@@ -33,6 +33,8 @@ class StreamLoader {
   void AddClosed(const std::string& account, Closed stream);
   /// The account has JetStream now.
   void LoadClosed(const std::string& account);
+  /// A stream that was loaded is offline until its files can be read again.
+  void RetryLater(const OfflineStream& stream) { KeepOffline(stream, {}); }
   /// Whether streams of LoadClosed() are still on their way.
   bool is_loading() const { return loading_ > 0; }
 

@@ -11,7 +11,7 @@
 namespace martlet::jetstream {
 
 StreamStorage::StreamStorage(Stream& stream, std::unique_ptr<StreamFiles> files,
-                             std::unique_ptr<store::MessageLog> log)
+                             std::shared_ptr<store::MessageLog> log)
     : stream_(stream),
       context_(stream.context()),
       config_(stream.config()),
@@ -19,7 +19,7 @@ StreamStorage::StreamStorage(Stream& stream, std::unique_ptr<StreamFiles> files,
       own_log_(
           log != nullptr
               ? std::move(log)
-              : std::make_unique<store::MessageLog>(
+              : std::make_shared<store::MessageLog>(
                     files_ == nullptr ? nullptr : files_->Blocks(context_.settings.block_bytes),
                     std::max<uint64_t>(config_.first_sequence, 1))),
       log_(*own_log_),

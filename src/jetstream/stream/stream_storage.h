@@ -29,14 +29,16 @@ class StreamStorage {
  public:
   /// Without `files` all is in memory. Without a `log` it begins empty, or with Load().
   StreamStorage(Stream& stream, std::unique_ptr<StreamFiles> files,
-                std::unique_ptr<store::MessageLog> log);
+                std::shared_ptr<store::MessageLog> log);
   StreamStorage(const StreamStorage&) = delete;
   StreamStorage& operator=(const StreamStorage&) = delete;
 
   const store::MessageLog& log() const { return log_; }
   /// For what a crash has left, which is no operation: another copy of the stream does not have it.
   store::MessageLog& log_to_repair() { return log_; }
-  /// Null if the stream is in memory.
+  /// For a replica that takes the log over.
+  std::shared_ptr<store::MessageLog> shared_log() const { return own_log_; }
+  /// Null if the stream is in memory, or its replica keeps the files.
   const StreamFiles* files() const { return files_.get(); }
   SourcePositions& positions() { return positions_; }
   /// Found at the start and since.
@@ -87,7 +89,10 @@ class StreamStorage {
   void NoteRemoval() {
     if (files_ != nullptr) housekeeper_.OnRemoved();
   }
-  void EndTurn() { cached_.EndTurn(); }
+  void EndTurn() {
+    if (files_ == nullptr) positions_.OnCommitted();
+    cached_.EndTurn();
+  }
 
   /// The steps of a commit through the journal: see store::MessageLog. If Apply() fails the new
   /// messages stay hidden, and no others are taken, until a later commit succeeds.
@@ -112,7 +117,7 @@ class StreamStorage {
   Context& context_;
   const StreamConfig& config_;
   const std::unique_ptr<StreamFiles> files_;
-  const std::unique_ptr<store::MessageLog> own_log_;
+  const std::shared_ptr<store::MessageLog> own_log_;
   store::MessageLog& log_;
   SourcePositions positions_;
   Housekeeper housekeeper_{context_, *this};

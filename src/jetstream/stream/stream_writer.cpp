@@ -35,8 +35,8 @@ void StreamWriter::Configure() {
   }
   duplicates_.set_window(config_.duplicate_window_ns);
   const bool lacks_origin =
-      config_.mirror && stream_.account().catalog().Find(config_.mirror->name).config == nullptr;
-  for (const std::string& ignored : IgnoredSettings(config_, lacks_origin)) {
+      config_.mirror && stream_.account().listing().Find(config_.mirror->name).config == nullptr;
+  for (const std::string& ignored : IgnoredSettings(config_, lacks_origin, context_.engine.cluster != nullptr)) {
     context_.host.Report(base::LogLevel::kWarning, "Stream '" + stream_.Label() + "': " + ignored);
   }
 }
@@ -236,7 +236,7 @@ bool StreamWriter::IsOverServerLimit() const {
 
 bool StreamWriter::IsServerFull(std::string_view subject, std::string_view headers,
                                 std::string_view body) {
-  const bool has_files = stream_.storage().files() != nullptr;
+  const bool has_files = config_.storage == Storage::kFile && context_.disk != nullptr;
   return IsOverServerLimit() ||
          (has_files && !context_.engine.HasDiskRoom(log_.SizeOf(subject, headers, body)));
 }

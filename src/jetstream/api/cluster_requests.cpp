@@ -1,0 +1,283 @@
+#include "jetstream/api/cluster_requests.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <absl/strings/match.h>
+
+#include "base/go_text.h"
+#include "jetstream/api/stream_info.h"
+#include "jetstream/replication/cluster.h"
+#include "jetstream/replication/cluster_info.h"
+#include "jetstream/replication/replica.h"
+#include "jetstream/replication/wire.h"
+
+namespace martlet::jetstream {
+namespace {
+
+struct PeerRequest {
+  using IsObject = void;
+  std::string peer;
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("peer", self.peer);
+  }
+};
+
+StreamKey KeyOf(const ApiRequest& request) {
+  return {request.account.name(), std::string(request.names[0])};
+}
+
+// Null: the answer says so.
+std::shared_ptr<const Assignment> FindAssignment(const ApiRequest& request, ApiAnswer& answer) {
+  auto stream = request.context.engine.cluster->state().Find(KeyOf(request));
+  if (stream == nullptr) answer.Fail(StreamNotFound());
+  return stream;
+}
+
+void Conclude(const ApiError& error, ApiAnswer& answer) {
+  error ? answer.Fail(error) : answer.json().Member("success", true);
+}
+
+void LeaveToLeader(const ApiRequest& request, const Assignment& stream, ApiAnswer& answer) {
+  Cluster& cluster = *request.context.engine.cluster;
+  const std::vector<ServerId> servers = stream.Servers();
+  if (std::ranges::none_of(servers, [&](ServerId id) { return cluster.IsOnline(id); })) {
+    return answer.Fail({10118, "stream is offline", 500});
+  }
+  note::Request copy = CopyOf(request.account, request.message);
+  copy.config_version = stream.config_version;
+  copy.is_first = stream.revision == 0;
+  for (const ServerId server : servers) cluster.Send(server, copy);
+  answer.Defer();
+}
+
+ApiError CheckConsumers(Cluster& cluster, const Assignment& stream) {
+  if (stream.config.consumer_limits == ConsumerLimits()) return {};
+  const note::Question question = {.kind = note::Question::Kind::kCheckUpdate,
+                                   .account = stream.key.account,
+                                   .names = {stream.key.name},
+                                   .text = ToWire(stream.config)};
+  for (const auto& [server, texts] : cluster.questions().Ask(stream.Servers(), question)) {
+    if (!texts.empty() && !texts.front().empty()) return LimitsViolated(texts.front());
+  }
+  return {};
+}
+
+}  // namespace
+
+ApiError Assign(Cluster& cluster, Assignment stream) {
+  stream.changed_ns = cluster.engine().now();
+  return cluster.meta().Propose({.streams = {std::move(stream)}}) ? ApiError() : NoCluster();
+}
+
+void CreateInCluster(const ApiRequest& request, StreamConfig config, bool pedantic, ApiAnswer& answer) {
+  Cluster& cluster = *request.context.engine.cluster;
+  if (ApiError error = request.account.CheckNew(pedantic, config)) return answer.Fail(error);
+  if (const auto present = cluster.state().Find(KeyOf(request))) {
+    if (present->config != config) return answer.Fail(NameInUse());
+    return LeaveToLeader(request, *present, answer);
+  }
+  Assignment stream = {.key = KeyOf(request), .created_ns = request.context.now(), .config = std::move(config)};
+  ApiError error = request.account.CheckRoomInCluster(stream.config);
+  if (!error) error = cluster.meta_leader().MakePlacer().Found(stream, cluster.meta_leader().NewGroupId());
+  if (!error) error = Assign(cluster, stream);
+  error ? answer.Fail(error) : LeaveToLeader(request, stream, answer);
+}
+
+void UpdateInCluster(const ApiRequest& request, StreamConfig config, bool pedantic, ApiAnswer& answer) {
+  Cluster& cluster = *request.context.engine.cluster;
+  if (!IsAssetName(config.name)) return answer.Fail(request.account.Complete(pedantic, config));
+  const auto before = FindAssignment(request, answer);
+  if (before == nullptr) return;
+  ApiError error = request.account.Complete(pedantic, config);
+  if (!error) error = CheckUpdate(before->config, config);
+  if (!error) error = request.account.CheckRoomInCluster(config);
+  if (error) return answer.Fail(error);
+  const bool moves = config.placement != before->config.placement;
+  const bool scales = config.replicas != before->config.replicas;
+  if (moves && scales && config.placement) {
+    return answer.Fail({10123, "can not move and scale a stream in a single update"});
+  }
+  Assignment stream = *before;
+  stream.config = std::move(config);
+  ++stream.config_version;
+  error = CheckConsumers(cluster, stream);
+  if (!error && (moves || scales || stream.config.max_bytes > before->config.max_bytes)) {
+    error = cluster.meta_leader().MakePlacer().Place(stream);
+  }
+  if (!error) error = Assign(cluster, stream);
+  error ? answer.Fail(error) : LeaveToLeader(request, stream, answer);
+}
+
+void DeleteInCluster(const ApiRequest& request, ApiAnswer& answer) {
+  Cluster& cluster = *request.context.engine.cluster;
+  const auto stream = FindAssignment(request, answer);
+  if (stream == nullptr) return;
+  if (!cluster.meta().Propose({.removed_streams = {stream->key}})) return answer.Fail(NoCluster());
+  // Until then its leader would go on answering.
+  cluster.questions().Ask(stream->Servers(), {.kind = note::Question::Kind::kDeleted,
+                                              .account = stream->key.account,
+                                              .names = {stream->key.name},
+                                              .revision = cluster.state().revision()});
+  Conclude({}, answer);
+}
+
+void FailOrAwaitCluster(const ApiRequest& request, const ApiError& error, ApiAnswer& answer) {
+  constexpr uint64_t kTimeoutMs = 4000;
+  if (error.number != kNotClusteredError) return answer.Fail(error);
+  EngineContext& engine = request.context.engine;
+  if (std::string why = engine.cluster != nullptr ? "" : engine.host.WantCluster(); !why.empty()) {
+    return answer.Fail({kNotClusteredError, std::move(why), 500});
+  }
+  engine.Await(kTimeoutMs, [&] { return engine.cluster != nullptr; });
+  if (engine.cluster == nullptr) return answer.Fail(NoCluster());
+  engine.cluster->router().Keep(request.account, request.message);
+  answer.Defer();
+}
+
+void AnswerPerformed(Stream& stream, note::Request request) {
+  stream.jobs().Then([&stream, request = std::move(request)] {
+    const bool creates = request.subject.find(".STREAM.CREATE.") != std::string::npos;
+    // A creation that is repeated has changed nothing.
+    if (!creates) {
+      TellAction(stream, "UPDATED", "modify");
+    } else if (request.is_first) {
+      TellAction(stream, "CREATED", "create");
+    }
+    ApiAnswer answer(creates ? "stream_create" : "stream_update");
+    WriteStreamInfo(stream, answer.json(), true);
+    if (creates) answer.json().Member("did_create", true);
+    SendAnswer(stream.account(), stream.context(), ViewOf(stream.account(), request), answer);
+  });
+}
+
+void RefusePerformed(Cluster& cluster, Context& context, const std::string& error) {
+  for (const note::Request& request :
+       cluster.router().TakePerformed({context.account_name, context.name}, UINT64_MAX)) {
+    Account& account = *context.engine.find_account(context.account_name);
+    PerformRequest(account, context, ViewOf(account, request), {10049, error, 500});
+  }
+}
+
+void AnswerWithoutLeader(Account& account, Context& context, const Incoming& message) {
+  Cluster& cluster = *context.engine.cluster;
+  const RequestTarget target = TargetOf(message);
+  const Replica* const replica = cluster.Find({account.name(), std::string(target.name)});
+  if (target.type != "stream_info" || replica == nullptr || !account.enabled()) {
+    return PerformRequest(account, context, message, NoCluster());
+  }
+  ApiAnswer answer(target.type);
+  for (const char* const name : {"total", "offset", "limit"}) answer.json().Member(name, 0);
+  WriteReplicaInfo(cluster, *replica, true, answer.json());
+  answer.json().Member("ts", std::string_view(base::GoTime(context.now())));
+  SendAnswer(account, context, message, answer);
+}
+
+ApiError Successors(Cluster& cluster, const StepDownRequest& request, std::vector<ServerId>& servers) {
+  const Placement wanted = request.placement.value_or(Placement());
+  const auto refused = [](const std::string& why) {
+    return ApiError{10005, "no suitable peers for placement: " + why};
+  };
+  if (!wanted.cluster.empty() && wanted.cluster != cluster.engine().settings.cluster_name) {
+    return refused("no replacement peer connected");
+  }
+  if (!wanted.preferred.empty()) {
+    const ServerRecord* const server = cluster.state().FindServer(wanted.preferred);
+    if (server == nullptr) return refused("preferred server " + base::GoQuote(wanted.preferred) + " not known");
+    if (server->id() == cluster.self()) {
+      return refused("preferred server " + base::GoQuote(wanted.preferred) + " is already leader");
+    }
+  }
+  for (const auto& [id, server] : cluster.state().servers()) {
+    const auto has_tag = [&tags = server.tags](const std::string& tag) {
+      return std::ranges::any_of(tags, [&](const auto& own) { return absl::EqualsIgnoreCase(own, tag); });
+    };
+    const bool is_named = wanted.preferred.empty() || server.name == wanted.preferred ||
+                          PeerId(server.name) == wanted.preferred;
+    if (id != cluster.self() && is_named && std::ranges::all_of(wanted.tags, has_tag)) {
+      servers.insert(servers.begin() + cluster.engine().random.Below(static_cast<uint32_t>(servers.size()) + 1), id);
+    }
+  }
+  return {};
+}
+
+// A consumer is in the group of its stream, so both move together.
+void StepDown(const ApiRequest& request, ApiAnswer& answer) {
+  StepDownRequest wanted;
+  if (const std::string wrong =
+          request.HasObject() ? ReadFields(request.message.body, request.rules, wanted) : "";
+      !wrong.empty()) {
+    return answer.Fail(InvalidJson(wrong));
+  }
+  Replica* const replica = request.context.replica;
+  if (replica == nullptr) return answer.Fail(NoCluster());
+  if (request.names.size() > 1 && request.context.stream->consumers().Find(request.names[1]) == nullptr) {
+    return answer.Fail(ConsumerNotFound());
+  }
+  std::vector<ServerId> servers;
+  if (ApiError error = Successors(*request.context.engine.cluster, wanted, servers)) {
+    return answer.Fail(error);
+  }
+  const bool has_begun = std::ranges::any_of(servers, [&](auto id) { return replica->HandOver(id); });
+  const bool is_alone = replica->store().config().replicas <= 1 && !wanted.placement;
+  Conclude(has_begun || is_alone
+               ? ApiError()
+               : ApiError{10005, "no suitable peers for placement: no replacement peer connected"},
+           answer);
+}
+
+// Also for an evacuation: a peer that works keeps its replica until the new one is current.
+void RemovePeer(const ApiRequest& request, ApiAnswer& answer) {
+  Cluster& cluster = *request.context.engine.cluster;
+  if (request.IsEmpty()) return answer.Fail(BadRequest());
+  PeerRequest wanted;
+  if (const std::string wrong = ReadFields(request.message.body, request.rules, wanted); !wrong.empty()) {
+    return answer.Fail(InvalidJson(wrong));
+  }
+  if (wanted.peer.empty()) return answer.Fail(BadRequest());
+  const auto before = FindAssignment(request, answer);
+  if (before == nullptr) return;
+  const auto peer = std::ranges::find_if(before->peers, [&](const Peer& one) {
+    const std::string name = cluster.state().NameOf(one.server());
+    return name == wanted.peer || PeerId(name) == wanted.peer;
+  });
+  if (peer == before->peers.end()) return answer.Fail({10040, "peer not a member"});
+  Assignment stream = *before;
+  if (cluster.meta_leader().MakePlacer().Place(stream, peer->server())) {
+    return answer.Fail({10075, "peer remap failed", 503});
+  }
+  Conclude(Assign(cluster, std::move(stream)), answer);
+}
+
+void RemoveConsumerPeer(const ApiRequest& request, ApiAnswer& answer) {
+  if (FindAssignment(request, answer) == nullptr) return;
+  answer.Fail({10075, "peer remap failed: a consumer has the peers of its stream", 503});
+}
+
+ApiError CancelMove(Cluster& cluster, const StreamKey& key) {
+  const auto before = cluster.state().Find(key);
+  if (before == nullptr) return StreamNotFound();
+  if (before->leaving.empty() || before->former.empty()) return {10129, "stream move not in progress"};
+  Assignment stream = *before;
+  if (!Placer::Undo(stream)) return {10129, "stream move not in progress"};
+  ++stream.config_version;
+  return Assign(cluster, std::move(stream));
+}
+
+void CancelStreamMove(const ApiRequest& request, ApiAnswer& answer) {
+  Conclude(CancelMove(*request.context.engine.cluster, KeyOf(request)), answer);
+}
+
+void RescueStream(const ApiRequest& request, ApiAnswer& answer) {
+  Cluster& cluster = *request.context.engine.cluster;
+  if (!request.IsEmpty()) return answer.Fail({10038, "expected an empty request payload"});
+  const auto before = FindAssignment(request, answer);
+  if (before == nullptr) return;
+  Assignment stream = *before;
+  const ApiError error = cluster.meta_leader().Rescue(stream, false);
+  Conclude(error ? error : Assign(cluster, std::move(stream)), answer);
+}
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,47 @@
+// The requests that change which streams a cluster has, and where.
+#pragma once
+
+#include <string>
+
+#include "jetstream/api/api.h"
+#include "jetstream/replication/meta_state.h"
+#include "jetstream/replication/notes.h"
+
+namespace martlet::jetstream {
+
+class Cluster;
+
+// These three run on the meta leader. `config` is as it was sent.
+void CreateInCluster(const ApiRequest& request, StreamConfig config, bool pedantic, ApiAnswer& answer);
+void UpdateInCluster(const ApiRequest& request, StreamConfig config, bool pedantic, ApiAnswer& answer);
+void DeleteInCluster(const ApiRequest& request, ApiAnswer& answer);
+
+/// Where one server holds all streams, the first request for replicas founds the cluster, and is kept
+/// for its meta leader. Any other error is the answer.
+void FailOrAwaitCluster(const ApiRequest& request, const ApiError& error, ApiAnswer& answer);
+
+/// On the stream's leader, which has the configuration now.
+void AnswerPerformed(Stream& stream, note::Request request);
+/// On its only server, which cannot make its files.
+void RefusePerformed(Cluster& cluster, Context& context, const std::string& error);
+/// A replica answers a request for its info; all else gets NoCluster().
+void AnswerWithoutLeader(Account& account, Context& context, const Incoming& message);
+
+/// Commits the assignment. It fails with NoCluster().
+ApiError Assign(Cluster& cluster, Assignment stream);
+/// Makes the peers that a stream has had before a move its peers again.
+ApiError CancelMove(Cluster& cluster, const StreamKey& key);
+
+struct StepDownRequest {
+  using IsObject = void;
+  std::optional<Placement> placement;
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field.Optional("placement", self.placement);
+  }
+};
+/// The servers that a step-down may choose; all if it does not say.
+ApiError Successors(Cluster& cluster, const StepDownRequest& request, std::vector<ServerId>& servers);
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,192 @@
+#include "jetstream/api/system_requests.h"
+
+#include <algorithm>
+#include <string>
+#include <tuple>
+#include <utility>
+
+#include <absl/strings/str_split.h>
+
+#include "jetstream/advisory.h"
+#include "jetstream/api/cluster_requests.h"
+#include "jetstream/replication/cluster.h"
+#include "jetstream/strands.h"
+#include "subject/subject.h"
+
+namespace martlet::jetstream {
+namespace {
+
+// The members of all these requests.
+struct SystemBody : StepDownRequest {
+  using IsObject = void;
+  std::string peer;
+  std::string peer_id;
+  std::string server;
+  std::vector<std::string> tags;
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    StepDownRequest::Fields(field, self);
+    field("peer", self.peer);
+    field("peer_id", self.peer_id);
+    field("server", self.server);
+    field("tags", self.tags);
+  }
+};
+
+struct SystemRequest {
+  Cluster& cluster;
+  std::vector<std::string> tokens;  // of the subject
+  SystemBody body;
+  json::Writer& json;
+
+  StreamKey key() const { return {tokens[tokens.size() - 2], tokens.back()}; }
+};
+
+ApiError NotAMember() { return {10044, "server is not a member of the cluster"}; }
+
+ApiError StepDownMeta(SystemRequest& request) {
+  std::vector<ServerId> servers;
+  if (ApiError error = Successors(request.cluster, request.body, servers)) return error;
+  for (const ServerId id : servers) {
+    if (!request.cluster.CanLead(id, 0)) continue;
+    if (request.cluster.meta().group().HandOver(request.cluster.state().FindServer(id)->member)) return {};
+  }
+  return {10005, "no suitable peers for placement: no replacement peer connected"};
+}
+
+// The meta leader removes it when its replicas have moved, or at once if it is offline.
+ApiError RemoveServer(SystemRequest& request) {
+  Cluster& cluster = request.cluster;
+  const SystemBody& body = request.body;
+  const std::string& name = body.peer_id.empty() ? body.peer : body.peer_id;
+  if (name.empty()) return BadRequest();
+  const ServerRecord* const found = cluster.state().FindServer(name);
+  if (found == nullptr || found->removed_ns != 0) return NotAMember();
+  const auto& servers = cluster.state().servers();
+  if (std::ranges::all_of(servers, [&](const auto& one) { return &one.second == found || one.second.evacuates; })) {
+    return {10075, "peer remap failed: it is the last server", 503};
+  }
+  ServerRecord server = *found;
+  server.evacuates = true;
+  MetaChange change = {.servers = {server}};
+  Placer placer = cluster.meta_leader().MakePlacer();
+  placer.SetServer(server);
+  for (const auto& [key, before] : cluster.state().streams()) {
+    if (before->On(server.id()) == nullptr) continue;
+    Assignment stream = *before;
+    stream.changed_ns = cluster.engine().now();
+    if (placer.Place(stream, server.id())) Placer::Dismiss(stream, server.id());
+    change.streams.push_back(std::move(stream));
+  }
+  if (!cluster.meta().Propose(std::move(change))) return NoCluster();
+  cluster.WantMetaWork();
+  const Settings& settings = cluster.engine().settings;
+  Advise(Strands::Current(), *settings.system_account, "ADVISORY.SERVER.REMOVED",
+         "advisory.v1.server_removed", [&](json::Writer& json) {
+           json.Member("server", std::string_view(server.name));
+           json.Member("server_id", std::string_view(PeerId(server.name)));
+           json.Member("cluster", std::string_view(settings.cluster_name));
+         });
+  return {};
+}
+
+ApiError MoveStream(SystemRequest& request) {
+  Cluster& cluster = request.cluster;
+  const auto before = cluster.state().Find(request.key());
+  if (before == nullptr || before->peers.empty()) return StreamNotFound();
+  ServerId from = before->peers.front().server();
+  if (!request.body.server.empty()) {
+    const ServerRecord* const server = cluster.state().FindServer(request.body.server);
+    if (server == nullptr) return NotAMember();
+    from = server->id();
+    if (before->On(from) == nullptr) return {10040, "peer not a member"};
+  }
+  if (!before->leaving.empty()) return {10124, "stream move already in progress"};
+  Assignment stream = *before;
+  if (ApiError error = cluster.meta_leader().MakePlacer().Place(stream, from, request.body.tags)) {
+    return error;
+  }
+  return Assign(cluster, std::move(stream));
+}
+
+ApiError CancelMoveOf(SystemRequest& request) { return CancelMove(request.cluster, request.key()); }
+
+ApiError PurgeAccount(SystemRequest& request) {
+  MetaChange change;
+  for (const auto& [key, stream] : request.cluster.state().streams()) {
+    if (key.account == request.tokens.back()) change.removed_streams.push_back(key);
+  }
+  if (!change.empty() && !request.cluster.meta().Propose(std::move(change))) return NoCluster();
+  request.json.Member("initiated", true);
+  return {};
+}
+
+// All servers hear it. The one with the latest state begins anew, and the others join it.
+ApiError RescueMeta(SystemRequest& request) {
+  Cluster& cluster = request.cluster;
+  request.json.Member("server", std::string_view(cluster.engine().settings.server_name));
+  if (cluster.meta().leader() != 0) return {10009, "the meta group has a leader and needs no rescue", 500};
+  const auto rank = [&](ServerId id) {
+    const note::Status* const status = cluster.StatusOf(id);
+    return status == nullptr ? std::tuple<GroupId, uint64_t, ServerId>()
+                             : std::tuple(status->meta_group, status->meta_revision, id);
+  };
+  request.json.Member("prev_quorum", cluster.meta().group().applied().members.voters.size() / 2 + 1);
+  request.json.Member("new_quorum", 1);
+  if (std::ranges::max(cluster.OnlineServers(), {}, rank) != cluster.self()) return {};
+  cluster.engine().host.Report(base::LogLevel::kWarning,
+                               "JetStream begins a new meta group, as an operator has asked");
+  if (!cluster.meta().Rescue()) return {10009, cluster.engine().disk->error(), 500};
+  cluster.SyncAll();
+  return {};
+}
+
+struct SystemEndpoint {
+  std::string_view subject;
+  std::string_view type;
+  ApiError (*perform)(SystemRequest& request);
+};
+
+constexpr SystemEndpoint kSystemEndpoints[] = {
+    {"$JS.API.META.LEADER.STEPDOWN", "meta_leader_stepdown", &StepDownMeta},
+    {"$JS.API.META.RESCUE", "meta_rescue", &RescueMeta},
+    {"$JS.API.SERVER.REMOVE", "meta_server_remove", &RemoveServer},
+    {"$JS.API.SERVER.EVACUATE", "meta_server_evacuate", &RemoveServer},
+    {"$JS.API.ACCOUNT.PURGE.*", "account_purge", &PurgeAccount},
+    {"$JS.API.ACCOUNT.STREAM.MOVE.*.*", "stream_update", &MoveStream},
+    {"$JS.API.ACCOUNT.STREAM.CANCEL_MOVE.*.*", "stream_cancel_move", &CancelMoveOf},
+};
+
+void OnSystemRequest(Cluster& cluster, const Incoming& message) {
+  const auto* const endpoint = std::ranges::find_if(
+      kSystemEndpoints, [&](const auto& one) { return subject::Matches(one.subject, message.subject); });
+  if (endpoint == std::end(kSystemEndpoints)) return;
+  const bool is_for_all = endpoint->perform == &RescueMeta;
+  if (!is_for_all && cluster.meta().leader() != 0 && !cluster.meta().group().is_leader()) return;
+  ApiAnswer answer(endpoint->type);
+  SystemRequest request = {cluster, absl::StrSplit(std::string(message.subject), '.'), {}, answer.json()};
+  const std::string wrong =
+      message.body.empty() ? "" : ReadFields(message.body, {.strict = false}, request.body);
+  const ApiError error = !wrong.empty()                          ? InvalidJson(wrong)
+                         : is_for_all || cluster.meta().Confirm() ? endpoint->perform(request)
+                                                                  : NoCluster();
+  error ? answer.Fail(error) : answer.json().Member("success", true);
+  if (!message.reply.empty()) Strands::Current().Send(message.account, message.reply, {}, answer.Finish());
+}
+
+}  // namespace
+
+std::vector<std::unique_ptr<Inlet>> SubscribeSystemRequests(Cluster& cluster) {
+  std::vector<std::unique_ptr<Inlet>> inlets;
+  EngineContext& engine = cluster.engine();
+  if (!engine.settings.system_account) return inlets;
+  for (const SystemEndpoint& endpoint : kSystemEndpoints) {
+    inlets.push_back(std::make_unique<Inlet>(engine.strands->Of({}, kMetaStrand),
+                                             *engine.settings.system_account, endpoint.subject,
+                                             Handler::BindFunction<&OnSystemRequest>(&cluster)));
+  }
+  return inlets;
+}
+
+}  // namespace martlet::jetstream

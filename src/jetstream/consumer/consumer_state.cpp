@@ -1,0 +1,51 @@
+#include "jetstream/consumer/consumer_state.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <utility>
+#include <vector>
+
+namespace martlet::jetstream {
+namespace {
+
+template <class Number, size_t kColumns>
+void AddRows(const std::vector<Number>& list,
+             absl::btree_map<uint64_t, std::array<Number, kColumns>>& rows) {
+  for (size_t at = 0; at + kColumns <= list.size(); at += kColumns) {
+    std::copy_n(&list[at], kColumns, rows[static_cast<uint64_t>(list[at])].begin());
+  }
+}
+
+template <class Rows, class Number>
+void ListRows(const Rows& rows, std::vector<Number>& list) {
+  for (const auto& [sequence, row] : rows) list.insert(list.end(), row.begin(), row.end());
+}
+
+}  // namespace
+
+ConsumerState::ConsumerState(ConsumerRecord record) : head_(std::move(record)) {
+  AddRows(std::exchange(head_.pending, {}), pending_);
+  AddRows(std::exchange(head_.redelivered, {}), redelivered_);
+}
+
+void ConsumerState::Apply(const ConsumerChange& change) {
+  head_.next = change.next;
+  head_.delivered = change.delivered;
+  head_.floor = change.floor;
+  for (const uint64_t sequence : change.messages) {
+    pending_.erase(sequence);
+    redelivered_.erase(sequence);
+  }
+  AddRows(change.pending, pending_);
+  AddRows(change.redelivered, redelivered_);
+}
+
+ConsumerRecord ConsumerState::Record() const {
+  ConsumerRecord record = head_;
+  ListRows(pending_, record.pending);
+  ListRows(redelivered_, record.redelivered);
+  std::erase_if(record.selected, [&](uint64_t sequence) { return sequence < record.next; });
+  return record;
+}
+
+}  // namespace martlet::jetstream

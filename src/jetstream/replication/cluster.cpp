@@ -1,0 +1,268 @@
+// The node, its ticks, and the replicas on this server.
+#include "jetstream/replication/cluster.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "jetstream/account.h"
+#include "jetstream/api/system_requests.h"
+#include "jetstream/replication/cluster_info.h"
+#include "jetstream/replication/replica.h"
+#include "jetstream/replication/replica_sync.h"
+#include "jetstream/strands.h"
+
+namespace martlet::jetstream {
+
+Cluster::Cluster(EngineContext& engine, const Membership& membership)
+    : engine_(engine), membership_(membership), run_(engine.random.Next()) {
+  engine_.cluster = this;
+  // A feed of one server must not be taken for that of another, or of an earlier run.
+  engine_.feeds_made = engine_.random.Next() >> 1U;
+  engine_.strands->Of({}, kMetaStrand).Stay();
+  engine_.timers.Arm(tick_timer_, raft::Node::kTickMs);
+}
+
+Cluster::~Cluster() {
+  while (writer_.has_ready()) writer_.RunReady([] { return true; });
+  engine_.cluster = nullptr;
+}
+
+void Cluster::Start() {
+  raft::Surroundings& surroundings = *this;
+  node_.emplace(surroundings, engine_.disk, membership_.cluster, self(), engine_.random.Next());
+  if (!node_->Load() || !meta_.Start(membership_.founds)) {
+    return ReportOnce({}, "JetStream cannot join its cluster and tries again: " + engine_.disk->error());
+  }
+  is_started_ = true;
+  OnSettings();
+  UpdateServers();
+  WantFlush();
+}
+
+// The log of a stream that is offline must stay, and nobody knows which that is.
+void Cluster::OnLoaded() {
+  if (is_started_ && engine_.directory.offline().size() == 0) node_->ForgetAllBut({});
+}
+
+void Cluster::OnSettings() {
+  if (!is_started_) return;
+  status_is_outdated_ = true;
+  if (system_inlets_.empty()) system_inlets_ = SubscribeSystemRequests(*this);
+  for (const auto& [key, replica] : replicas_) replica->Poke();
+}
+
+void Cluster::OnFrame(std::string_view frame) {
+  if (is_started_ && !engine_.closes) node_->OnFrame(frame);
+}
+
+void Cluster::WantFlush() {
+  wants_flush_ = true;
+  engine_.host.WantWork();
+}
+
+void Cluster::Work() {
+  writer_.RunReady([] { return true; });
+  if (!is_started_ || engine_.closes) return;
+  DispatchOwnNotes();
+  if (std::exchange(status_is_outdated_, false)) SendStatus();
+  if (std::exchange(wants_flush_, false)) node_->Flush();
+  if (wants_write_ && writer_.busy() == 0) {
+    wants_write_ = false;
+    writer_.Start(this, [this] {
+      node_->Write();
+      WantFlush();
+    });
+  }
+  if (std::exchange(wants_retry_, false)) router_.Retry();
+}
+
+void Cluster::OnTick() {
+  constexpr uint64_t kStatusTicks = 5;
+  constexpr uint64_t kStartTicks = 10;
+  if (engine_.closes) return;
+  engine_.timers.Arm(tick_timer_, raft::Node::kTickMs);
+  ++ticks_;
+  if (!is_started_) {
+    router_.Retry();
+    if (ticks_ % kStartTicks == 0) WantMetaWork();
+    return;
+  }
+  node_->Tick();
+  OfferCopySlot();
+  wants_retry_ = true;
+  WantFlush();
+  WantMetaWork();
+  // Some of those that are awaited may have gone offline.
+  engine_.awaiting.WakeAll();
+  if (ticks_ % kStatusTicks != 0) return;
+  status_is_outdated_ = true;
+  CountRemoteUsage();
+  SyncWaiting();
+}
+
+void Cluster::WantMetaWork() {
+  if (engine_.closes || std::exchange(has_meta_work_, true)) return;
+  engine_.strands->Of({}, kMetaStrand).PostForNextTurn([this](Strand&) { WorkOnMeta(); });
+}
+
+void Cluster::WorkOnMeta() {
+  has_meta_work_ = false;
+  if (engine_.closes) return;
+  if (!is_started_) Start();
+  if (!is_started_) return;
+  const MemberId member = meta_.group().self();
+  meta_.Work();
+  meta_leader_.Work();
+  status_is_outdated_ |= member != meta_.group().self();
+  const bool is_current = meta_.is_current();
+  if (!std::exchange(was_current_, is_current) && is_current) SyncWaiting();
+  wants_retry_ = true;
+}
+
+void Cluster::OnMetaChanged(const std::vector<StreamKey>& streams, bool has_servers) {
+  if (has_servers) UpdateServers();
+  for (const StreamKey& key : streams) {
+    const auto assignment = state().Find(key);
+    if (replicas_.contains(key) || unsynced_.contains(key) || unregistered_.contains(key) ||
+        (assignment != nullptr && assignment->On(self()) != nullptr)) {
+      WantSync(key);
+    }
+  }
+}
+
+void Cluster::OnMetaLeader() {
+  status_is_outdated_ = true;
+  if (meta_.leads()) {
+    engine_.host.Report(base::LogLevel::kInfo, "Self is new JetStream cluster metadata leader");
+    AdviseMetaLeader(*this);
+  } else if (const note::Status* const status = StatusOf(meta_.leader())) {
+    engine_.host.Report(base::LogLevel::kInfo, "JetStream cluster new metadata leader: " +
+                                                   status->server.name + "/" +
+                                                   engine_.settings.cluster_name);
+  }
+}
+
+void Cluster::HandOver() {
+  if (std::exchange(hands_over_, true) || !is_started_) return;
+  status_is_outdated_ = true;
+  for (const auto& [key, replica] : replicas_) replica->Poke();
+  WantMetaWork();
+}
+
+bool Cluster::has_handed_over() const {
+  if (!is_started_) return true;
+  const raft::Group& meta = meta_.group();
+  return leading_.empty() && (!meta.is_leader() || meta.applied().members.voters.size() <= 1);
+}
+
+void Cluster::Close() {
+  meta_.WakeWaiting();
+  for (const auto& [key, replica] : replicas_) replica->Poke();
+}
+
+Replica* Cluster::Find(const StreamKey& key) const {
+  const auto found = replicas_.find(key);
+  return found == replicas_.end() ? nullptr : found->second;
+}
+
+void Cluster::Add(Replica& replica) { replicas_[replica.key()] = &replica; }
+
+void Cluster::Remove(Replica& replica) {
+  replicas_.erase(replica.key());
+  leading_.erase(&replica);
+  unfit_.erase(replica.group().id());
+}
+
+void Cluster::OnLeaderChanged(const Replica& replica) {
+  if (replica.group().is_leader() && replica.group().applied().members.voters.size() > 1) {
+    leading_.insert(&replica);
+  } else {
+    leading_.erase(&replica);
+  }
+  wants_retry_ = true;
+  engine_.host.WantWork();
+}
+
+void Cluster::SetFit(GroupId group, bool is_fit) {
+  if (is_fit) {
+    unfit_.erase(group);
+  } else {
+    unfit_.insert(group);
+  }
+}
+
+bool Cluster::TakeCopySlot(Replica& replica) {
+  if (copies_ < kCopiesMax) {
+    ++copies_;
+    replica.awaits_copy().Unlink();
+    return true;
+  }
+  awaiting_copy_.Add(replica.awaits_copy());
+  return false;
+}
+
+// The next one may not need it any more, so each tick calls for another as well.
+void Cluster::ReleaseCopySlot() {
+  --copies_;
+  OfferCopySlot();
+}
+
+void Cluster::OfferCopySlot() {
+  if (engine_.closes || copies_ >= kCopiesMax) return;
+  size_t offers = kCopiesMax - copies_;
+  awaiting_copy_.DrainWhile([&](Replica& replica) {
+    replica.Poke();
+    return --offers > 0;
+  });
+}
+
+void Cluster::WantSync(const StreamKey& key, bool later) {
+  if (later) {
+    unsynced_.insert(key);
+  } else if (!engine_.closes && syncing_.insert(key).second) {
+    Strand& strand = engine_.strands->Of(key.account, key.name);
+    const auto assignment = state().Find(key);
+    if (assignment != nullptr && !assignment->in_memory()) strand.ExpectFiles();
+    strand.PostForNextTurn([this](Strand& turn) { Sync(turn); });
+  }
+}
+
+void Cluster::WantRegistration(const StreamKey& key) {
+  unregistered_.insert(key);
+  status_is_outdated_ = true;
+  WantSync(key);
+}
+
+void Cluster::Sync(Strand& strand) {
+  const StreamKey key = {strand.account_name, strand.name};
+  syncing_.erase(key);
+  unsynced_.erase(key);
+  if (engine_.closes) return;
+  const Synced synced = is_started_ ? SyncReplica(*this, strand) : Synced::kUnregistered;
+  if (synced == Synced::kDone) {
+    reported_.erase(key);
+  } else {
+    unsynced_.insert(key);
+  }
+  if (synced != Synced::kUnregistered && unregistered_.erase(key) > 0 && unregistered_.empty()) {
+    status_is_outdated_ = true;
+  }
+}
+
+void Cluster::SyncWaiting() {
+  if (!meta_.is_current()) return;
+  for (const StreamKey& key : std::exchange(unsynced_, {})) WantSync(key);
+}
+
+void Cluster::SyncAll() {
+  for (const auto& [key, replica] : replicas_) WantSync(key);
+  for (const auto& [key, stream] : state().streams()) {
+    if (stream->On(self()) != nullptr) WantSync(key);
+  }
+}
+
+void Cluster::ReportOnce(const StreamKey& key, const std::string& line) {
+  if (std::exchange(reported_[key], line) != line) engine_.host.Report(base::LogLevel::kError, line);
+}
+
+}  // namespace martlet::jetstream

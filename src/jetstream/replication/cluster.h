@@ -1,0 +1,174 @@
+// JetStream's part in a cluster with replicated streams.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/fiber.h"
+#include "base/timer_wheel.h"
+#include "jetstream/engine_context.h"
+#include "jetstream/replication/meta_group.h"
+#include "jetstream/replication/meta_leader.h"
+#include "jetstream/replication/notes.h"
+#include "jetstream/replication/questions.h"
+#include "jetstream/replication/request_router.h"
+#include "raft/node.h"
+
+namespace martlet::jetstream {
+
+class Replica;
+
+/// Runs the Raft node, knows which servers are there, and carries notes between the parts of
+/// replication on this server and on the others.
+///
+/// Ownership: the engine's. It outlives the replicas.
+/// Thread:    that of the engine.
+class Cluster final : private raft::Surroundings {
+ public:
+  /// Copies of streams that this server fetches at a time.
+  static constexpr size_t kCopiesMax = 4;
+
+  Cluster(EngineContext& engine, const Membership& membership);
+  ~Cluster() override;
+
+  EngineContext& engine() const { return engine_; }
+  ServerId self() const { return membership_.server; }
+  /// Another one after each start.
+  uint64_t run() const { return run_; }
+  raft::Node& node() { return *node_; }
+  MetaGroup& meta() { return meta_; }
+  MetaState& state() { return meta_.state(); }
+  MetaLeader& meta_leader() { return meta_leader_; }
+  RequestRouter& router() { return router_; }
+  Questions& questions() { return questions_; }
+
+  // For the engine.
+  /// Reads the log and the meta state, and waits for the disk. After a failure it tries again itself.
+  void Start();
+  bool is_started() const { return is_started_; }
+  /// The streams of earlier runs are loaded.
+  void OnLoaded();
+  void SetServers(std::vector<ServerId> servers);
+  void OnFrame(std::string_view frame);
+  /// Before and after the turns.
+  void Work();
+  /// Accounts or settings have changed.
+  void OnSettings();
+  void HandOver();
+  bool hands_over() const { return hands_over_; }
+  /// Whether it leads no group that another server could.
+  bool has_handed_over() const;
+  /// Ends all waits; the engine closes.
+  void Close();
+  bool is_idle() const { return writer_.busy() == 0; }
+
+  // The servers.
+  bool IsOnline(ServerId server) const;
+  /// With this one.
+  std::vector<ServerId> OnlineServers() const;
+  /// Those that a route has come up to within the last seconds.
+  std::vector<ServerId> Newcomers() const;
+  /// Null if it was not heard of.
+  const note::Status* StatusOf(ServerId server) const;
+  /// As far as it has told; `group` may be 0.
+  bool CanLead(ServerId server, GroupId group) const;
+  note::AccountUsage OwnUsage(const std::string& account) const;
+  uint64_t malformed_notes() const { return malformed_notes_; }
+
+  /// Also to this server, in a later Work().
+  void Send(ServerId to, Note note);
+  void SendToMetaLeader(Note note);
+  /// To all replicas of the origin.
+  void SendFetch(note::Fetch fetch);
+  /// An error, unless it was the last one about that stream.
+  void ReportOnce(const StreamKey& key, const std::string& line);
+
+  // The replicas on this server.
+  const std::map<StreamKey, Replica*>& replicas() const { return replicas_; }
+  Replica* Find(const StreamKey& key) const;
+  void Add(Replica& replica);
+  void Remove(Replica& replica);
+  void OnLeaderChanged(const Replica& replica);
+  void SetFit(GroupId group, bool is_fit);
+  /// False: the replica is poked when there is one.
+  bool TakeCopySlot(Replica& replica);
+  void ReleaseCopySlot();
+  /// Arranges for SyncReplica(): at once, or with `later` within half a second.
+  void WantSync(const StreamKey& key, bool later = false);
+  /// The same for a stream that is no replica yet.
+  void WantRegistration(const StreamKey& key);
+  void SyncAll();
+
+  // For the meta group.
+  void WantMetaWork();
+  void OnMetaChanged(const std::vector<StreamKey>& streams, bool has_servers);
+  void OnMetaLeader();
+
+ private:
+  struct Dispatcher;
+
+  bool Send(ServerId to, std::string_view frame) override { return engine_.host.SendFrame(to, frame); }
+  void OnNote(ServerId from, std::string_view bytes) override;
+  void WantFlush() override;
+  void WantWrite() override {
+    wants_write_ = true;
+    engine_.host.WantWork();
+  }
+
+  void OnTick();
+  void DispatchOwnNotes();
+  void OfferCopySlot();
+  void WorkOnMeta();
+  void Sync(Strand& strand);
+  void SyncWaiting();
+  void UpdateServers();
+  void SendStatus();
+  void OnStatus(ServerId from, note::Status status);
+  void CountRemoteUsage();
+
+  EngineContext& engine_;
+  const Membership membership_;
+  const uint64_t run_;
+  std::optional<raft::Node> node_;
+  base::Fibers writer_{[this] { engine_.host.WantWork(); }};
+  MetaGroup meta_{*this};
+  MetaLeader meta_leader_{*this};
+  RequestRouter router_{*this};
+  Questions questions_{*this};
+  std::vector<std::unique_ptr<Inlet>> system_inlets_;
+  base::Timer tick_timer_ = base::Timer::Bind<&Cluster::OnTick>(this);
+  uint64_t ticks_ = 0;
+  bool is_started_ = false;
+  bool wants_flush_ = false;
+  bool wants_write_ = false;
+  bool wants_retry_ = false;
+  bool has_meta_work_ = false;
+  bool was_current_ = false;
+  bool hands_over_ = false;
+
+  std::map<ServerId, uint64_t> reachable_;  // since when
+  std::map<ServerId, note::Status> statuses_;
+  bool status_is_outdated_ = true;
+  std::set<std::string> remotely_used_;  // accounts
+  std::vector<Note> own_notes_;
+  uint64_t malformed_notes_ = 0;
+
+  std::map<StreamKey, Replica*> replicas_;
+  std::set<const Replica*> leading_;  // groups with other voters
+  std::set<GroupId> unfit_;
+  std::set<StreamKey> syncing_;       // a call is posted
+  std::set<StreamKey> unsynced_;      // to be tried again
+  std::set<StreamKey> unregistered_;  // some of these two
+  std::map<StreamKey, std::string> reported_;
+  size_t copies_ = 0;
+  WorkList<Replica> awaiting_copy_;
+};
+
+}  // namespace martlet::jetstream

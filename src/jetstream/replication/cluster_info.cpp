@@ -1,0 +1,328 @@
+#include "jetstream/replication/cluster_info.h"
+
+#include <algorithm>
+#include <chrono>
+#include <map>
+
+#include "auth/nkey.h"
+#include "base/go_text.h"
+#include "jetstream/account.h"
+#include "jetstream/advisory.h"
+#include "jetstream/api/monitor_report.h"
+#include "jetstream/api/stream_info.h"
+#include "jetstream/replication/cluster.h"
+#include "jetstream/replication/member_steps.h"
+#include "jetstream/replication/replica.h"
+#include "jetstream/strands.h"
+
+namespace martlet::jetstream {
+namespace {
+
+constexpr std::string_view kMetaGroupName = "_meta_";
+
+std::string GroupName(const Replica& replica) {
+  const StreamConfig& config = replica.store().config();
+  return "S-R" + std::to_string(config.replicas) + (config.storage == Storage::kMemory ? "M-" : "F-") +
+         auth::ShortHash(std::to_string(replica.group().id()));
+}
+
+std::string OwnOrOtherName(Cluster& cluster, ServerId server) {
+  if (server == cluster.self()) return cluster.engine().settings.server_name;
+  const note::Status* const status = cluster.StatusOf(server);
+  return status != nullptr ? status->server.name : cluster.state().NameOf(server);
+}
+
+std::string LeaderName(Cluster& cluster, const raft::Group& group) {
+  const ServerId leader = raft::ServerOf(group.leader());
+  return leader != 0 && cluster.IsOnline(leader) ? OwnOrOtherName(cluster, leader) : "";
+}
+
+// The member `replicas`, by name. Only a leader knows how far the others are.
+void WriteMembers(Cluster& cluster, const raft::Group& group, const std::vector<MemberId>& members,
+                  bool with_leader, json::Writer& json) {
+  std::multimap<std::string, MemberId> by_name;
+  for (const MemberId member : members) {
+    const ServerId server = raft::ServerOf(member);
+    if (with_leader || member != group.leader() || !cluster.IsOnline(server)) {
+      by_name.emplace(OwnOrOtherName(cluster, server), member);
+    }
+  }
+  if (by_name.empty()) return;
+  const std::vector<raft::Group::Peer> peers = group.Peers();
+  json.Key("replicas");
+  json.BeginArray();
+  for (const auto& [name, member] : by_name) {
+    const ServerId server = raft::ServerOf(member);
+    const auto peer = std::ranges::find(peers, member, &raft::Group::Peer::id);
+    const bool is_self = member == group.self();
+    const bool is_current = is_self ? group.leader() != 0
+                                    : peer != peers.end() && peer->votes &&
+                                          IsCurrent(*peer, group.committed()) &&
+                                          cluster.CanLead(server, group.id());
+    const uint64_t silent_ms = is_self ? UINT64_MAX : cluster.node().SilentMs(server);
+    json.BeginObject();
+    json.Member("name", std::string_view(name));
+    json.Member("current", is_current);
+    json.OptionalMember("offline", !cluster.IsOnline(server));
+    // Tools take 0 for a server that was never heard of.
+    json.Member("active", silent_ms == UINT64_MAX ? 0 : std::max<uint64_t>(silent_ms, 1) * kMillisecondNs);
+    if (peer != peers.end() && !is_current) {
+      json.OptionalMember("lag", group.committed() - std::min(peer->matched, group.committed()));
+    }
+    json.Member("peer", std::string_view(PeerId(name)));
+    json.EndObject();
+  }
+  json.EndArray();
+}
+
+std::vector<MemberId> MembersOf(Cluster& cluster, const Replica& replica) {
+  const auto assignment = cluster.state().Find(replica.key());
+  if (assignment == nullptr) return replica.group().applied().members.voters;
+  std::vector<MemberId> members = assignment->Wanted();
+  for (const Peer& peer : assignment->leaving) members.push_back(peer.member);
+  return members;
+}
+
+void WriteDesired(Cluster& cluster, const Assignment& assignment, json::Writer& json) {
+  json.Key("desired");
+  json.BeginObject();
+  json.Member("created", std::string_view(base::GoTime(assignment.changed_ns)));
+  json.OptionalMember("name", cluster.engine().settings.cluster_name);
+  json.Key("replicas");
+  json.BeginArray();
+  for (const Peer& peer : assignment.peers) {
+    const std::string name = OwnOrOtherName(cluster, peer.server());
+    json.BeginObject();
+    json.Member("name", std::string_view(name));
+    json.OptionalMember("offline", !cluster.IsOnline(peer.server()));
+    json.Member("peer", std::string_view(PeerId(name)));
+    json.EndObject();
+  }
+  json.EndArray();
+  json.EndObject();
+}
+
+void Tell(Cluster& cluster, const Replica& replica, const std::string& event, const char* type,
+          std::string_view consumer) {
+  const Account* const account = cluster.engine().find_account(replica.key().account);
+  if (account == nullptr) return;
+  std::string subject = "ADVISORY." + event + "." + replica.key().name;
+  if (!consumer.empty()) subject.append(".").append(consumer);
+  Advise(replica.strand(), account->id(), subject, type, [&](json::Writer& json) {
+    json.Member("stream", std::string_view(replica.key().name));
+    json.OptionalMember("consumer", consumer);
+    json.OptionalMember("leader", LeaderName(cluster, replica.group()));
+    WriteMembers(cluster, replica.group(), MembersOf(cluster, replica), true, json);
+  });
+}
+
+std::vector<MemberId> MetaMembers(Cluster& cluster) {
+  std::vector<MemberId> members;
+  for (const auto& [id, server] : cluster.state().servers()) {
+    if (server.removed_ns == 0) members.push_back(server.member);
+  }
+  return members;
+}
+
+std::string DescribeMeta(Cluster& cluster) {
+  const raft::Group& group = cluster.meta().group();
+  const std::vector<MemberId> members = MetaMembers(cluster);
+  const std::string leader = LeaderName(cluster, group);
+  std::string text;
+  json::Writer json(text);
+  json.BeginObject();
+  json.OptionalMember("name", cluster.engine().settings.cluster_name);
+  json.OptionalMember("leader", leader);
+  if (!leader.empty()) json.Member("peer", std::string_view(PeerId(leader)));
+  if (group.is_leader()) WriteMembers(cluster, group, members, false, json);
+  json.Member("cluster_size", members.size());
+  json.Member("quorum_needed", group.applied().members.voters.size() / 2 + 1);
+  json.Member("pending", group.committed() - std::min(group.applied().index, group.committed()));
+  const raft::Node::Counters& counters = cluster.node().counters();
+  json.Key("dropped_frames");
+  json.BeginObject();
+  json.Member("malformed", counters.malformed_frames + cluster.malformed_notes());
+  json.Member("foreign", counters.foreign_frames);
+  json.Member("stale", counters.stale_messages);
+  json.Member("unsent", counters.unsent_frames);
+  json.EndObject();
+  json.EndObject();
+  return text;
+}
+
+void WriteRaftGroup(Cluster& cluster, const raft::Group& group, json::Writer& json) {
+  const size_t voters = group.applied().members.voters.size();
+  const std::string leader = LeaderName(cluster, group);
+  json.BeginObject();
+  json.Member("id", std::string_view(PeerId(cluster.engine().settings.server_name)));
+  json.Member("state", !group.failure().empty() ? "CLOSED" : group.is_leader() ? "LEADER" : "FOLLOWER");
+  json.Member("size", voters);
+  json.Member("quorum_needed", voters / 2 + 1);
+  json.Member("committed", group.committed());
+  json.Member("applied", group.applied().index);
+  json.OptionalMember("catching_up", group.needs_copy());
+  if (!leader.empty()) json.Member("leader", std::string_view(PeerId(leader)));
+  json.Member("ever_had_leader", group.applied().term > 1);
+  json.Member("term", group.term());
+  json.Member("pterm", group.applied().term);
+  json.Member("pindex", group.last_index());
+  json.Key("peers");
+  json.BeginObject();
+  const std::vector<raft::Group::Peer> peers = group.Peers();
+  for (const auto* const list : {&group.applied().members.voters, &group.applied().members.learners}) {
+    for (const MemberId member : *list) {
+      if (member == group.self()) continue;
+      const std::string name = OwnOrOtherName(cluster, raft::ServerOf(member));
+      const auto peer = std::ranges::find(peers, member, &raft::Group::Peer::id);
+      json.Key(PeerId(name));
+      json.BeginObject();
+      json.Member("name", std::string_view(name));
+      json.Member("known", true);
+      if (peer != peers.end() && peer->silent_ms != UINT64_MAX) {
+        json.OptionalMember("last_replicated_index", peer->matched);
+        json.Member("last_seen",
+                    std::string_view(base::GoDuration(std::chrono::milliseconds(peer->silent_ms))));
+      }
+      json.EndObject();
+    }
+  }
+  json.EndObject();
+  json.EndObject();
+}
+
+// As in the reference, a request without an account is about the system account.
+std::string DescribeRaftGroups(Cluster& cluster, const std::string& wanted) {
+  const std::string& system = cluster.engine().settings.system_account_name;
+  const std::string& account = wanted.empty() ? system : wanted;
+  std::string text;
+  json::Writer json(text);
+  json.BeginObject();
+  json.Key(account);
+  json.BeginObject();
+  if (account == system) {
+    json.Key(kMetaGroupName);
+    WriteRaftGroup(cluster, cluster.meta().group(), json);
+  }
+  for (auto at = cluster.replicas().lower_bound({account, {}});
+       at != cluster.replicas().end() && at->first.account == account; ++at) {
+    json.Key(GroupName(*at->second));
+    WriteRaftGroup(cluster, at->second->group(), json);
+  }
+  json.EndObject();
+  json.EndObject();
+  return text;
+}
+
+std::string MetaError(Cluster& cluster) {
+  const MetaGroup& meta = cluster.meta();
+  if (!cluster.is_started()) return "JetStream cannot read the log of its cluster";
+  if (!cluster.node().disk_failure().empty()) {
+    return "JetStream cannot write to its disk: " + cluster.node().disk_failure();
+  }
+  if (meta.leader() == 0) return "JetStream has not established contact with a meta leader";
+  const ServerRecord* const own = cluster.state().FindServer(cluster.self());
+  const std::vector<MemberId>& voters = meta.group().applied().members.voters;
+  const bool has_place = voters.size() >= MetaLeader::kVotersMax ||
+                         std::ranges::binary_search(voters, meta.group().self());
+  if (!meta.is_current() || own == nullptr || own->run != cluster.run() || !has_place) {
+    return "JetStream is not current with the meta leader";
+  }
+  return {};
+}
+
+// Empty if the stream could do without another server as far as this one is concerned.
+std::string ReplicaError(Cluster& cluster, const Assignment& assignment, const Peer& peer) {
+  const Replica* const replica = cluster.Find(assignment.key);
+  if (replica == nullptr) return "stream not found";
+  if (std::string why = replica->Unfitness(); !why.empty()) return "its replica " + why;
+  const raft::Group& group = replica->group();
+  if (LeaderName(cluster, group).empty()) return "group has no leader";
+  const bool votes = std::ranges::binary_search(group.applied().members.voters, peer.member);
+  const bool has_caught_up = group.applied().term == group.term();
+  return votes && has_caught_up && group.self() == peer.member ? "" : "group node unhealthy";
+}
+
+}  // namespace
+
+void WriteClusterInfo(Cluster& cluster, const Replica& replica, json::Writer& json) {
+  const raft::Group& group = replica.group();
+  const Settings& settings = cluster.engine().settings;
+  const std::vector<MemberId> members = MembersOf(cluster, replica);
+  json.Key("cluster");
+  json.BeginObject();
+  json.OptionalMember("name", settings.cluster_name);
+  if (members.size() > 1) json.Member("raft_group", std::string_view(GroupName(replica)));
+  json.OptionalMember("leader", LeaderName(cluster, group));
+  if (members.size() > 1) {
+    if (replica.leads()) {
+      json.Member("leader_since", std::string_view(base::GoTime(replica.leads_since_ns())));
+    }
+    json.Member("system_account", true);
+    json.OptionalMember("traffic_account", settings.system_account_name);
+    WriteMembers(cluster, group, members, false, json);
+  }
+  const auto assignment = cluster.state().Find(replica.key());
+  if (assignment != nullptr &&
+      (!assignment->leaving.empty() || assignment->Wanted() != group.applied().members.voters)) {
+    WriteDesired(cluster, *assignment, json);
+  }
+  json.EndObject();
+}
+
+void WriteReplicaInfo(Cluster& cluster, const Replica& replica, bool with_config, json::Writer& json) {
+  const ReplicaStore& store = replica.store();
+  if (with_config) {
+    json.Key("config");
+    WriteFields(store.config(), json);
+  }
+  json.Member("created", std::string_view(base::GoTime(store.created_ns())));
+  WriteLogState(*store.log(), store.consumers(), json);
+  WriteClusterInfo(cluster, replica, json);
+}
+
+void AdviseLeader(Cluster& cluster, const Replica& replica) {
+  if (replica.store().config().replicas <= 1) return;
+  Tell(cluster, replica, "STREAM.LEADER_ELECTED", "advisory.v1.stream_leader_elected", {});
+  for (const auto& [name, consumer] : replica.strand().stream->consumers()) {
+    if (!consumer->is_durable()) continue;
+    Tell(cluster, replica, "CONSUMER.LEADER_ELECTED", "advisory.v1.consumer_leader_elected", name);
+  }
+}
+
+void AdviseQuorumLost(Cluster& cluster, const Replica& replica) {
+  Tell(cluster, replica, "STREAM.QUORUM_LOST", "advisory.v1.stream_quorum_lost", {});
+}
+
+void AdviseMetaLeader(Cluster& cluster) {
+  const Settings& settings = cluster.engine().settings;
+  if (!settings.system_account) return;
+  Advise(Strands::Current(), *settings.system_account, "ADVISORY.DOMAIN.LEADER_ELECTED",
+         "advisory.v1.domain_leader_elected", [&](json::Writer& json) {
+           json.Member("leader", std::string_view(PeerId(settings.server_name)));
+           WriteMembers(cluster, cluster.meta().group(), MetaMembers(cluster), true, json);
+           json.Member("cluster", std::string_view(settings.cluster_name));
+           json.OptionalMember("domain", settings.options.domain);
+         });
+}
+
+void AddToReport(Cluster& cluster, const ReportRequest& request, Report& report) {
+  constexpr size_t kUnhealthyMax = 1024;
+  report.meta_error = MetaError(cluster);
+  if (!cluster.is_started()) return;
+  report.meta_cluster = DescribeMeta(cluster);
+  if (request.raft) report.raft_groups = DescribeRaftGroups(cluster, request.account);
+  for (const auto& [key, assignment] : cluster.state().streams()) {
+    if (report.offline.size() >= kUnhealthyMax) return;
+    const auto peer = std::ranges::find(assignment->peers, cluster.self(), &Peer::server);
+    if (peer == assignment->peers.end() || (!request.account.empty() && request.account != key.account) ||
+        (!request.stream.empty() && request.stream != key.name)) {
+      continue;
+    }
+    std::string error = ReplicaError(cluster, *assignment, *peer);
+    if (error.empty()) continue;
+    report.offline.push_back(
+        {.account = key.account, .name = key.name, .reason = std::move(error), .is_replica = true});
+  }
+}
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,30 @@
+// What answers, advisories and the monitor say about groups and their members.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "jetstream/stream/offline_streams.h"
+#include "json/writer.h"
+
+namespace martlet::jetstream {
+
+class Cluster;
+class Replica;
+struct Report;
+struct ReportRequest;
+
+/// The member `cluster` of a stream or one of its consumers.
+/// Source: docs/internals/spec/jetstream-cluster-and-store.md section 7.2.
+void WriteClusterInfo(Cluster& cluster, const Replica& replica, json::Writer& json);
+/// The members of a stream's info, from a replica that does not lead.
+void WriteReplicaInfo(Cluster& cluster, const Replica& replica, bool with_config, json::Writer& json);
+
+void AdviseLeader(Cluster& cluster, const Replica& replica);
+void AdviseQuorumLost(Cluster& cluster, const Replica& replica);
+void AdviseMetaLeader(Cluster& cluster);
+
+/// Adds the meta group, and the replicas here that are not healthy.
+void AddToReport(Cluster& cluster, const ReportRequest& request, Report& report);
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,219 @@
+// The other servers of a cluster, and the notes that pass between them.
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+#include "jetstream/account.h"
+#include "jetstream/replication/cluster.h"
+#include "jetstream/replication/replica.h"
+#include "jetstream/strands.h"
+
+namespace martlet::jetstream {
+
+struct Cluster::Dispatcher {
+  void operator()(note::Status& status) const { cluster.OnStatus(from, std::move(status)); }
+  void operator()(note::Members& report) const { cluster.meta_leader_.Add(from, std::move(report)); }
+  void operator()(note::Lost& report) const { cluster.meta_leader_.Add(from, std::move(report)); }
+  void operator()(note::Register& report) const { cluster.meta_leader_.Add(from, std::move(report)); }
+  void operator()(note::Request& request) const { cluster.router_.OnRequest(std::move(request)); }
+  void operator()(note::Question& one) const { cluster.questions_.OnQuestion(from, std::move(one)); }
+  void operator()(note::Answer& one) const { cluster.questions_.OnAnswer(from, std::move(one)); }
+  void operator()(const note::CopyRequest& request) const {
+    if (request.key.name.empty()) return cluster.meta_.OnCopyRequest(from, request);
+    if (Replica* const replica = cluster.Find(request.key)) replica->OnCopyRequest(from, request);
+  }
+  void operator()(note::Copy& copy) const {
+    if (Replica* const replica = cluster.Find(copy.key)) replica->OnCopy(std::move(copy));
+  }
+  void operator()(note::MetaCopy& copy) const {
+    cluster.meta_.OnCopy(std::move(copy));
+    cluster.WantMetaWork();
+  }
+  void operator()(note::Fetch& fetch) const {
+    fetch.request.server = from;
+    fetch.request.filter = store::SubjectFilter(std::move(fetch.filters));
+    PostTo(fetch.origin, [ends = fetch.ends, request = std::move(fetch.request)](Strand& origin) {
+      if (origin.stream == nullptr) return;
+      ends ? origin.followers().Remove(request.follower, request.feed, request.consumer)
+           : origin.followers().Add(request);
+    });
+  }
+  void operator()(note::Fetched& fetched) const {
+    PostTo(fetched.follower, [reply = std::move(fetched.reply)](Strand& follower) mutable {
+      if (follower.stream != nullptr) follower.stream->sources().OnFetched(std::move(reply));
+    });
+  }
+
+  // Only if the stream runs here. Senders repeat their notes, also while its disk hangs.
+  void PostTo(const StreamKey& key, std::function<void(Strand&)> call) const {
+    constexpr size_t kCallsMax = 4096;
+    const Account* const account = cluster.engine_.find_account(key.account);
+    if (account == nullptr || account->Find(key.name) == nullptr) return;
+    Strand& strand = cluster.engine_.strands->Of(key.account, key.name);
+    if (strand.posted_calls() < kCallsMax) strand.Post(std::move(call));
+  }
+
+  Cluster& cluster;
+  ServerId from;
+};
+
+void Cluster::OnNote(ServerId from, std::string_view bytes) {
+  std::optional<Note> note = ReadNote(bytes);
+  if (note) {
+    std::visit(Dispatcher{*this, from}, *note);
+  } else {
+    ++malformed_notes_;
+  }
+}
+
+void Cluster::DispatchOwnNotes() {
+  for (Note& note : std::exchange(own_notes_, {})) std::visit(Dispatcher{*this, self()}, note);
+}
+
+void Cluster::Send(ServerId to, Note note) {
+  if (!is_started_ || to == 0) return;
+  if (to != self()) return node_->SendNote(to, WriteNote(note));
+  own_notes_.push_back(std::move(note));
+  engine_.host.WantWork();
+}
+
+void Cluster::SendToMetaLeader(Note note) { Send(meta_.leader(), std::move(note)); }
+
+void Cluster::SendFetch(note::Fetch fetch) {
+  fetch.filters = fetch.request.filter.filters();
+  const Account* const account = engine_.find_account(fetch.origin.account);
+  if (account != nullptr && account->Find(fetch.origin.name) != nullptr) {
+    return Send(self(), std::move(fetch));
+  }
+  const auto assignment = state().Find(fetch.origin);
+  if (assignment == nullptr) return;
+  for (const ServerId server : assignment->Servers()) Send(server, fetch);
+}
+
+void Cluster::SetServers(std::vector<ServerId> servers) {
+  std::map<ServerId, uint64_t> reachable;
+  for (const ServerId server : servers) {
+    const auto known = reachable_.find(server);
+    reachable[server] = known != reachable_.end() ? known->second : engine_.timers.now();
+  }
+  reachable.erase(self());
+  reachable_ = std::move(reachable);
+  std::erase_if(statuses_, [&](const auto& one) {
+    return one.first != self() && !reachable_.contains(one.first) &&
+           state().FindServer(one.first) == nullptr;
+  });
+  if (is_started_) UpdateServers();
+  engine_.awaiting.WakeAll();
+}
+
+void Cluster::UpdateServers() {
+  std::set<ServerId> servers;
+  for (const auto& [id, since] : reachable_) servers.insert(id);
+  for (const auto& [id, server] : state().servers()) servers.insert(id);
+  servers.erase(self());
+  node_->SetServers({servers.begin(), servers.end()});
+  status_is_outdated_ = true;
+  WantFlush();
+}
+
+bool Cluster::IsOnline(ServerId server) const {
+  constexpr uint64_t kSilentMs = 1000;
+  return server == self() ||
+         (is_started_ && reachable_.contains(server) && node_->SilentMs(server) < kSilentMs);
+}
+
+std::vector<ServerId> Cluster::OnlineServers() const {
+  std::vector<ServerId> servers = {self()};
+  for (const auto& [id, since] : reachable_) {
+    if (IsOnline(id)) servers.push_back(id);
+  }
+  return servers;
+}
+
+std::vector<ServerId> Cluster::Newcomers() const {
+  constexpr uint64_t kNewMs = 3000;
+  std::vector<ServerId> servers;
+  for (const auto& [id, since] : reachable_) {
+    if (engine_.timers.now() < since + kNewMs) servers.push_back(id);
+  }
+  return servers;
+}
+
+const note::Status* Cluster::StatusOf(ServerId server) const {
+  const auto found = statuses_.find(server);
+  return found == statuses_.end() ? nullptr : &found->second;
+}
+
+bool Cluster::CanLead(ServerId server, GroupId group) const {
+  const note::Status* const status = StatusOf(server);
+  return status != nullptr && IsOnline(server) && !status->hands_over &&
+         !std::ranges::binary_search(status->unfit, group);
+}
+
+note::AccountUsage Cluster::OwnUsage(const std::string& account) const {
+  if (engine_.find_account(account) == nullptr) return {account};
+  return note::AccountUsage::Of(account, engine_.directory.CatalogOf(account).totals());
+}
+
+void Cluster::SendStatus() {
+  const Settings& settings = engine_.settings;
+  note::Status status = {.server = {.member = meta_.group().self(),
+                                    .run = run_,
+                                    .name = settings.server_name,
+                                    .tags = settings.server_tags,
+                                    .max_memory_bytes = settings.options.max_memory_bytes,
+                                    .max_store_bytes = settings.options.max_store_bytes},
+                         .meta_group = meta_.group().id(),
+                         .meta_revision = meta_.has_state() ? state().revision() : 0,
+                         .hands_over = hands_over_ || !node_->disk_failure().empty(),
+                         .has_unregistered = !unregistered_.empty(),
+                         .unfit = {unfit_.begin(), unfit_.end()}};
+  for (auto at = replicas_.begin(); at != replicas_.end();
+       at = replicas_.lower_bound({at->first.account + '\0', {}})) {
+    status.usage.push_back(OwnUsage(at->first.account));
+  }
+  const std::string bytes = WriteNote(status);
+  for (const auto& [id, since] : reachable_) node_->SendNote(id, bytes);
+  status.usage.clear();
+  OnStatus(self(), std::move(status));
+}
+
+void Cluster::OnStatus(ServerId from, note::Status status) {
+  if (status.server.id() != from || (from != self() && !reachable_.contains(from))) return;
+  const auto [place, is_new] = statuses_.try_emplace(from);
+  const note::Status before = std::exchange(place->second, std::move(status));
+  const note::Status& now = place->second;
+  meta_.OnGroupSeen(now.meta_group);
+  if (!is_new && before.server == now.server && before.has_unregistered == now.has_unregistered) return;
+  WantMetaWork();
+  if (from == self() || before.server.run == now.server.run) return;
+  status_is_outdated_ = true;
+  engine_.host.WantWork();
+  if (is_new) return;
+  // It has started again, and others have taken over what it led.
+  for (const auto& [key, replica] : replicas_) {
+    const auto assignment = replica->leads() ? state().Find(key) : nullptr;
+    if (assignment != nullptr && !assignment->peers.empty() &&
+        assignment->peers.front().server() == from) {
+      replica->Rebalance();
+    }
+  }
+}
+
+void Cluster::CountRemoteUsage() {
+  std::map<std::string, note::AccountUsage> sums;
+  for (const std::string& account : std::exchange(remotely_used_, {})) sums[account];
+  for (const auto& [id, status] : statuses_) {
+    if (!IsOnline(id)) continue;
+    for (const note::AccountUsage& usage : status.usage) {
+      if (engine_.find_account(usage.account) == nullptr) continue;
+      sums[usage.account].Add(usage);
+      remotely_used_.insert(usage.account);
+    }
+  }
+  for (const auto& [account, sum] : sums) {
+    engine_.find_account(account)->set_remote_usage({.memory = sum.memory, .store = sum.store});
+  }
+}
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,53 @@
+// What one turn of a stream's leader has changed, as the bytes of a Raft entry. Pure.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "jetstream/stream/operation.h"
+#include "jetstream/stream/stream_config.h"
+#include "jetstream/stream/records.h"
+
+namespace martlet::jetstream {
+
+/// A series of changes, each a tag and its values as in wire.h. A change that a release does not
+/// know stops its replica, so a new tag may be used only when all members know it.
+class EntryWriter {
+ public:
+  bool empty() const { return bytes_.empty(); }
+  size_t size() const { return bytes_.size(); }
+
+  void Add(const Operation& operation);
+  void AddConfig(uint64_t version, const StreamConfig& config);
+  void AddConsumer(const ConsumerRecord& consumer);
+  void AddChange(std::string_view consumer, const ConsumerChange& change);
+  void AddDeletion(std::string_view consumer);
+  /// Ends an entry, so that a replica notices if it differs.
+  void AddTotals(const LogTotals& totals);
+  /// Leaves it empty.
+  std::string Take() { return std::exchange(bytes_, {}); }
+
+ private:
+  std::string bytes_;
+};
+
+class EntryReader {
+ public:
+  virtual ~EntryReader() = default;
+
+  /// Calls the other functions for each change. False: it has stopped at one that is malformed.
+  bool Read(std::string_view entry);
+
+ private:
+  virtual void OnOperation(const Operation& operation) = 0;
+  virtual void OnConfig(uint64_t version, StreamConfig config) = 0;
+  virtual void OnConsumer(ConsumerRecord consumer) = 0;
+  virtual void OnChange(std::string_view consumer, const ConsumerChange& change) = 0;
+  virtual void OnDeletion(std::string_view consumer) = 0;
+  virtual void OnTotals(const LogTotals& totals) = 0;
+};
+
+}  // namespace martlet::jetstream

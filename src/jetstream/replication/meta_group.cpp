@@ -1,0 +1,242 @@
+#include "jetstream/replication/meta_group.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "jetstream/replication/cluster.h"
+#include "jetstream/replication/wire.h"
+
+namespace martlet::jetstream {
+namespace {
+
+// A rescue raises the upper half and draws the lower one. The groups of streams have the top bit.
+constexpr GroupId kFirstMetaGroup = 1;
+
+}  // namespace
+
+MetaGroup::MetaGroup(Cluster& cluster) : cluster_(cluster), engine_(cluster.engine()) {}
+
+bool MetaGroup::Start(bool founds) {
+  std::string text;
+  note::MetaCopy saved;
+  if (engine_.disk != nullptr) {
+    checkpoint_.emplace(*engine_.disk, "meta");
+    if (checkpoint_->Load(text) && ReadFields(text, {.strict = false}, saved).empty()) {
+      state_.Apply(std::move(saved.state));
+      Open(saved.member);
+      if (founds) engine_.host.OnFounded();
+      return true;
+    }
+    if (checkpoint_->refused()) return false;
+    if (checkpoint_->has_both_files()) {
+      engine_.host.Report(base::LogLevel::kError,
+                          "JetStream finds its copy of the cluster's state damaged, and asks the "
+                          "other servers for theirs");
+      founds = false;
+    }
+  }
+  MemberRecord member = NewMember(kFirstMetaGroup);
+  if (founds) member.set_position({1, 1, {{member.id}, {}}});
+  if (!Become(member)) return false;
+  if (founds) engine_.host.OnFounded();
+  return true;
+}
+
+// Nobody can issue its number before it is a member, so that is random.
+MemberRecord MetaGroup::NewMember(GroupId group) const {
+  const uint32_t number = 1 + engine_.random.Below((1U << raft::kMemberNumberBits) - 1);
+  return {.group = group, .id = raft::MemberOf(cluster_.self(), number)};
+}
+
+bool MetaGroup::Write(const MemberRecord& member, const MetaChange& state, bool twice) {
+  constexpr uint64_t kRetryMs = 1000;
+  if (!checkpoint_) return true;
+  std::string text;
+  json::Writer json(text);
+  json.BeginObject();
+  FieldWriter field(json);
+  field("member", member);
+  field("state", state);
+  json.EndObject();
+  if (twice ? checkpoint_->SaveTwice(text) && engine_.disk->SyncDirectory(".")
+            : checkpoint_->Save(text, true)) {
+    return true;
+  }
+  saves_not_before_ = engine_.timers.now() + kRetryMs;
+  cluster_.ReportOnce({}, "JetStream cannot save the state of the cluster: " + engine_.disk->error());
+  return false;
+}
+
+bool MetaGroup::Become(const MemberRecord& member) {
+  if (!Write(member, state_.Whole(), true)) return false;
+  if (group_ != nullptr) cluster_.node().Close(*group_, true);
+  Open(member);
+  waiting_.WakeAll();
+  return true;
+}
+
+void MetaGroup::Open(const MemberRecord& member) {
+  saved_index_ = member.index;
+  is_malformed_ = false;
+  OnGroupSeen(member.group);
+  group_ = &cluster_.node().Open({.id = member.group,
+                                  .self = member.id,
+                                  .start = member.position(),
+                                  .in_memory = !checkpoint_,
+                                  .on_change = [this] {
+                                    waiting_.WakeAll();
+                                    cluster_.WantMetaWork();
+                                  }});
+  cluster_.WantMetaWork();
+}
+
+bool MetaGroup::LeadsIn(uint64_t term) const {
+  return leads() && group_->term() == term && !engine_.closes;
+}
+
+bool MetaGroup::leads() const {
+  return group_ != nullptr && group_->is_leader() && group_->applied().term == group_->term() &&
+         !is_malformed_;
+}
+
+ServerId MetaGroup::leader() const {
+  const ServerId server = group_ == nullptr ? 0 : raft::ServerOf(group_->leader());
+  return server != 0 && cluster_.IsOnline(server) ? server : 0;
+}
+
+bool MetaGroup::is_current() const {
+  if (leads()) return true;
+  const note::Status* const status = cluster_.StatusOf(leader());
+  return status != nullptr && has_state() && !is_malformed_ && !group_->needs_copy() &&
+         group_->applied().term == group_->term() && state_.revision() >= status->meta_revision;
+}
+
+void MetaGroup::Work() {
+  constexpr size_t kEntriesInCheckpoint = 256;  // at least; more where the state is large
+  const bool may_save = engine_.timers.now() >= saves_not_before_;
+  if (!group_->failure().empty() || latest_group_ > group_->id()) {
+    if (!group_->failure().empty()) {
+      cluster_.ReportOnce({}, "JetStream has lost its log of the meta group, and joins it again: " +
+                                  group_->failure());
+    }
+    const bool is_alone = group_->applied().members.voters == std::vector{group_->self()};
+    if (may_save) is_alone && latest_group_ == group_->id() ? Rescue() : Become(NewMember(latest_group_));
+    return;
+  }
+  ApplyCommitted();
+  if (may_save) ContinueCopy();
+  const uint64_t unsaved = group_->applied().index - std::min(saved_index_, group_->applied().index);
+  if (may_save && (group_->wants_checkpoint() ||
+                   unsaved > std::max(kEntriesInCheckpoint, state_.streams().size()))) {
+    Save();
+  }
+  group_->SetEligible(!is_malformed_ &&
+                      (!cluster_.hands_over() || group_->applied().members.voters.size() <= 1));
+  const MemberId leader = group_->leader();
+  if (leader != 0 && (leads() || !group_->is_leader()) && std::exchange(known_leader_, leader) != leader) {
+    cluster_.OnMetaLeader();
+  }
+}
+
+bool MetaGroup::Save() {
+  if (!has_state() || is_malformed_) return true;
+  MemberRecord member = {.group = group_->id(), .id = group_->self()};
+  member.set_position(group_->applied());
+  if (member.index != saved_index_ && !Write(member, state_.Whole(), false)) return false;
+  saved_index_ = member.index;
+  group_->Checkpointed(member.position());
+  return true;
+}
+
+void MetaGroup::Apply(MetaChange change) {
+  std::vector<StreamKey> changed = change.removed_streams;
+  for (const Assignment& stream : change.streams) changed.push_back(stream.key);
+  const bool has_servers = !change.servers.empty() || !change.removed_servers.empty();
+  state_.Apply(std::move(change));
+  cluster_.OnMetaChanged(changed, has_servers);
+}
+
+void MetaGroup::ApplyCommitted() {
+  while (group_->has_next() && !is_malformed_) {
+    const std::shared_ptr<const raft::Entry> entry = group_->Next();
+    if (entry->kind != raft::Entry::Kind::kData || entry->data.empty()) continue;
+    MetaChange change;
+    is_malformed_ = !FromWire(entry->data, change);
+    if (is_malformed_) {
+      cluster_.ReportOnce({}, "JetStream cannot read an entry of the meta group");
+    } else {
+      Apply(std::move(change));
+    }
+  }
+}
+
+bool MetaGroup::Propose(MetaChange change) {
+  const uint64_t term = group_->term();
+  if (!LeadsIn(term)) return false;
+  change.revision = state_.revision() + 1;
+  for (Assignment& stream : change.streams) stream.revision = change.revision;
+  const uint64_t index = group_->Propose(ToWire(change));
+  if (index == 0) return false;
+  for (; LeadsIn(term); waiting_.Wait()) {
+    ApplyCommitted();
+    if (group_->applied().index < index) continue;
+    group_->BeginRead();  // tells the others now, who may have a replica to make
+    return true;
+  }
+  return false;
+}
+
+bool MetaGroup::Confirm() {
+  if (!leads()) return false;
+  const GroupId id = group_->id();
+  const uint64_t term = group_->term();
+  const uint64_t round = group_->BeginRead();
+  if (round == 0) return false;
+  for (; group_->id() == id && LeadsIn(term); waiting_.Wait()) {
+    if (group_->confirmed_read() >= round) return true;
+  }
+  return false;
+}
+
+bool MetaGroup::Rescue() {
+  constexpr uint64_t kForgottenMembers = 1000;  // that the lost entries may have issued
+  ApplyCommitted();
+  MetaChange whole = state_.Whole();
+  for (Assignment& stream : whole.streams) stream.members_made += kForgottenMembers;
+  MemberRecord member = NewMember(((latest_group_ >> 32U) + 1) << 32U | engine_.random.Below(UINT32_MAX));
+  member.set_position({1, 1, {{member.id}, {}}});
+  Apply(std::move(whole));
+  return Become(member);
+}
+
+void MetaGroup::OnCopyRequest(ServerId from, const note::CopyRequest& request) {
+  const raft::Members& members = group_->applied().members;
+  if (!leads() || (!std::ranges::binary_search(members.voters, request.member) &&
+                   !std::ranges::binary_search(members.learners, request.member))) {
+    return;
+  }
+  note::MetaCopy copy = {{.group = group_->id(), .id = request.member}, state_.Whole()};
+  copy.member.set_position(group_->applied());
+  cluster_.Send(from, std::move(copy));
+}
+
+void MetaGroup::ContinueCopy() {
+  constexpr uint64_t kTimeoutMs = 1000;
+  std::optional<note::MetaCopy> copy = std::exchange(copy_, std::nullopt);
+  if (!group_->needs_copy()) return;
+  if (copy && copy->member.group == group_->id() && copy->member.id == group_->self() &&
+      copy->member.index >= std::max<uint64_t>(group_->applied().index, 1)) {
+    if (!Write(copy->member, copy->state, false)) return;
+    saved_index_ = copy->member.index;
+    group_->Install(copy->member.position());
+    group_->Checkpointed(copy->member.position());
+    asks_not_before_ = 0;
+    Apply(state_.Towards(std::move(copy->state)));
+    return cluster_.SyncAll();
+  }
+  if (engine_.timers.now() < asks_not_before_ || leader() == 0) return;
+  asks_not_before_ = engine_.timers.now() + kTimeoutMs;
+  cluster_.Send(leader(), note::CopyRequest{.key = {}, .member = group_->self()});
+}
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,83 @@
+// This server's member of the meta group.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "base/fiber.h"
+#include "jetstream/context.h"
+#include "jetstream/replication/meta_state.h"
+#include "jetstream/replication/notes.h"
+#include "raft/group.h"
+#include "store/checkpoint.h"
+
+namespace martlet::jetstream {
+
+class Cluster;
+
+/// Keeps the meta state: applies the entries, saves it as the checkpoint `meta`, and copies it from
+/// the leader where the log does not reach.
+///
+/// Ownership: the cluster's.
+/// Thread:    that of the engine. What may wait runs in the turn of the meta strand, except Confirm().
+class MetaGroup {
+ public:
+  explicit MetaGroup(Cluster& cluster);
+
+  /// False: the disk says why. All else REQUIRES that it has succeeded.
+  bool Start(bool founds);
+  MetaState& state() { return state_; }
+  raft::Group& group() const { return *group_; }
+  /// Whether the state is one that this group has committed, however long ago.
+  bool has_state() const { return group_ != nullptr && group_->applied().index > 0; }
+  /// Whether it has applied all that a leader has said is committed.
+  bool is_current() const;
+  /// Whether it is the leader, and has applied all that earlier ones have committed.
+  bool leads() const;
+  /// 0: it knows none that is online.
+  ServerId leader() const;
+
+  /// Does what is due.
+  void Work();
+  /// Waits until the change is applied. False: it does not lead any more, and the outcome is unknown.
+  bool Propose(MetaChange change);
+  /// Waits until a majority confirms that it leads. From any fiber.
+  bool Confirm();
+  void WakeWaiting() { waiting_.WakeAll(); }
+  bool Save();
+
+  /// Begins a new group with itself as the only voter, and its state as it is.
+  bool Rescue();
+  /// A server has said which group it is in. The latest rescue wins.
+  void OnGroupSeen(GroupId id) { latest_group_ = std::max(latest_group_, id); }
+  void OnCopyRequest(ServerId from, const note::CopyRequest& request);
+  void OnCopy(note::MetaCopy copy) { copy_ = std::move(copy); }
+
+ private:
+  bool LeadsIn(uint64_t term) const;
+  bool Write(const MemberRecord& member, const MetaChange& state, bool twice);
+  MemberRecord NewMember(GroupId group) const;
+  /// Saves the member, and then opens it.
+  bool Become(const MemberRecord& member);
+  void Open(const MemberRecord& member);
+  void Apply(MetaChange change);
+  void ApplyCommitted();
+  void ContinueCopy();
+
+  Cluster& cluster_;
+  EngineContext& engine_;
+  MetaState state_;
+  std::optional<store::Checkpoint> checkpoint_;  // with a disk
+  raft::Group* group_ = nullptr;
+  base::FiberQueue waiting_;
+  GroupId latest_group_ = 0;
+  MemberId known_leader_ = 0;
+  bool is_malformed_ = false;  // an entry was
+  uint64_t saved_index_ = 0;
+  uint64_t saves_not_before_ = 0;
+  uint64_t asks_not_before_ = 0;
+  std::optional<note::MetaCopy> copy_;
+};
+
+}  // namespace martlet::jetstream

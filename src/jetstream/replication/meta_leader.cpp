@@ -1,0 +1,322 @@
+#include "jetstream/replication/meta_leader.h"
+
+#include <algorithm>
+#include <tuple>
+
+#include "jetstream/replication/cluster.h"
+#include "jetstream/replication/member_steps.h"
+#include "jetstream/replication/wire.h"
+
+namespace martlet::jetstream {
+
+// One change in the making. Later decisions see the earlier ones.
+class MetaLeader::Draft {
+ public:
+  Draft(const MetaState& state, Placer its_placer) : placer(std::move(its_placer)), state_(state) {}
+
+  /// Null if there is none.
+  const Assignment* Find(const StreamKey& key) const {
+    const auto found = changed_.find(key);
+    return found != changed_.end() ? &found->second : state_.Find(key).get();
+  }
+  void Put(Assignment stream) {
+    const Assignment* const before = Find(stream.key);
+    if (before != nullptr && *before == stream) return;
+    StreamKey key = stream.key;
+    changed_.insert_or_assign(std::move(key), std::move(stream));
+  }
+  /// `edit` gets a copy of each stream that `selects`.
+  template <class Selects, class Edit>
+  void EditAll(Selects selects, Edit edit) {
+    for (const auto& [key, committed] : state_.streams()) {
+      if (!selects(*Find(key))) continue;
+      Assignment stream = *Find(key);
+      edit(stream);
+      Put(std::move(stream));
+    }
+  }
+  void SetServer(const ServerRecord& server) {
+    placer.SetServer(server);
+    change_.servers.push_back(server);
+  }
+  void RemoveServer(ServerId id) {
+    placer.RemoveServer(id);
+    change_.removed_servers.push_back(id);
+  }
+  bool has_servers() const { return !change_.servers.empty() || !change_.removed_servers.empty(); }
+  MetaChange Finish() && {
+    for (auto& [key, stream] : changed_) change_.streams.push_back(std::move(stream));
+    return std::move(change_);
+  }
+
+  Placer placer;
+
+ private:
+  const MetaState& state_;
+  MetaChange change_;
+  std::map<StreamKey, Assignment> changed_;
+};
+
+void MetaLeader::Add(ServerId from, Report report) {
+  if (!cluster_.meta().leads() || reports_.size() >= kNotesMax) return;
+  reports_.emplace_back(from, std::move(report));
+  cluster_.WantMetaWork();
+}
+
+Placer MetaLeader::MakePlacer() const {
+  const Settings& settings = cluster_.engine().settings;
+  std::set<ServerId> online;
+  for (const auto& [id, server] : cluster_.state().servers()) {
+    if (cluster_.CanLead(id, 0)) online.insert(id);
+  }
+  return {cluster_.state(),
+          {settings.cluster_name, settings.options.unique_tag, settings.options.max_ha_assets},
+          std::move(online)};
+}
+
+GroupId MetaLeader::NewGroupId() const { return cluster_.engine().random.Next() | GroupId{1} << 63U; }
+
+void MetaLeader::Work() {
+  if (!cluster_.meta().leads()) return reports_.clear();
+  Draft draft(cluster_.state(), MakePlacer());
+  FollowServers(draft);
+  // A report may need the record of its server, which must be the present one.
+  if (!draft.has_servers()) {
+    for (const auto& one : std::exchange(reports_, {})) {
+      std::visit([&](const auto& report) { Take(one.first, report, draft); }, one.second);
+    }
+  }
+  MetaChange change = std::move(draft).Finish();
+  if (!change.empty()) {
+    if (!cluster_.meta().Propose(std::move(change))) return;
+    cluster_.WantMetaWork();
+  }
+  FollowMembers();
+  RescueStranded();
+}
+
+bool MetaLeader::is_settled() const {
+  const raft::Members& members = cluster_.meta().group().applied().members;
+  const auto is_entered = [&](ServerId id) {
+    const note::Status* const status = cluster_.StatusOf(id);
+    const ServerRecord* const record = cluster_.state().FindServer(id);
+    if (status == nullptr || record == nullptr) return false;
+    const bool votes = members.voters.size() >= kVotersMax ||
+                       std::ranges::binary_search(members.voters, record->member);
+    return record->removed_ns != 0 ||
+           (record->run == status->server.run && !status->has_unregistered && votes);
+  };
+  return is_entered(cluster_.self()) && std::ranges::all_of(cluster_.Newcomers(), is_entered);
+}
+
+// One server in a change, so that each decision sees a committed list.
+void MetaLeader::FollowServers(Draft& draft) {
+  constexpr int64_t kStaysOutNs = 300 * kSecondNs;
+  const MetaState& state = cluster_.state();
+  for (const ServerId id : cluster_.OnlineServers()) {
+    if (const note::Status* const status = cluster_.StatusOf(id)) Enter(*status, draft);
+    if (draft.has_servers()) return;
+  }
+  const int64_t now_ns = cluster_.engine().now();
+  for (const auto& [id, server] : state.servers()) {
+    const bool is_online = cluster_.IsOnline(id);
+    if (server.removed_ns != 0) {
+      if (now_ns - server.removed_ns > kStaysOutNs) draft.RemoveServer(id);
+    } else if (server.evacuates && (!is_online || state.LoadOf(id).streams == 0)) {
+      ServerRecord removed = server;
+      removed.removed_ns = now_ns;
+      draft.SetServer(removed);
+    } else if (!is_online) {
+      for (const auto& [other_id, other] : state.servers()) {
+        if (other.name != server.name || other.evacuates || !cluster_.IsOnline(other_id)) continue;
+        return Replace(id, other_id, draft);
+      }
+    }
+    if (draft.has_servers()) return;
+  }
+}
+
+void MetaLeader::Enter(const note::Status& status, Draft& draft) {
+  if (status.meta_group != cluster_.meta().group().id()) return;
+  ServerRecord server = status.server;
+  const ServerId id = server.id();
+  const ServerRecord* const before = cluster_.state().FindServer(id);
+  server.evacuates = before != nullptr && before->evacuates;
+  server.removed_ns = before != nullptr ? before->removed_ns : 0;
+  if (before != nullptr && *before == server) return;
+  draft.SetServer(server);
+  const auto is_forgotten = [&](const Assignment& stream) {
+    const Peer* const peer = stream.On(id);
+    return stream.in_memory() && peer != nullptr && peer->run != server.run;
+  };
+  draft.EditAll(is_forgotten, [&](Assignment& stream) {
+    draft.placer.Renew(stream, id, id);
+    if (stream.Survivors().empty()) draft.placer.Reseed(stream, NewGroupId(), 0);
+  });
+  const auto lacks_peers = [](const Assignment& stream) {
+    return std::ssize(stream.peers) < stream.config.replicas;
+  };
+  draft.EditAll(lacks_peers, [&](Assignment& stream) { draft.placer.FillUp(stream); });
+}
+
+// A server has come back under its name with an empty store.
+void MetaLeader::Replace(ServerId lost, ServerId now, Draft& draft) {
+  const std::string name = cluster_.state().NameOf(lost);
+  cluster_.engine().host.Report(base::LogLevel::kWarning,
+                                "JetStream server " + name + " has a new store, and gets its "
+                                "replicas again");
+  draft.RemoveServer(lost);
+  const auto is_there = [&](const Assignment& stream) { return stream.On(lost) != nullptr; };
+  draft.EditAll(is_there, [&](Assignment& stream) {
+    Assignment renewed = stream;
+    draft.placer.Renew(renewed, lost, now);
+    if (renewed.in_memory() && renewed.Survivors().empty()) {
+      draft.placer.Reseed(renewed, NewGroupId(), 0);
+    }
+    if (renewed.in_memory() || !renewed.has_lost_quorum()) {
+      stream = std::move(renewed);
+      return;
+    }
+    // The volume may only have failed to mount.
+    cluster_.engine().host.Report(
+        base::LogLevel::kError,
+        "JetStream stream '" + stream.key.Label() + "' needs the former store of " + name +
+            ". If that is gone, send $JS.API.STREAM.RESCUE." + stream.key.name +
+            " to go on with what is left, or delete the stream");
+  });
+}
+
+void MetaLeader::Take(ServerId /*from*/, const note::Members& members, Draft& draft) {
+  const Assignment* const before = draft.Find(members.key);
+  if (before == nullptr || before->revision != members.revision ||
+      before != cluster_.state().Find(members.key).get()) {
+    return;
+  }
+  const auto has = [](const std::vector<MemberId>& list, const Peer& peer) {
+    return std::ranges::count(list, peer.member) > 0;
+  };
+  Assignment stream = *before;
+  stream.voters = members.voters;
+  for (Peer& peer : stream.peers) peer.started |= has(members.started, peer);
+  std::erase_if(stream.leaving, [&](const Peer& peer) {
+    return !has(members.voters, peer) && !has(members.learners, peer);
+  });
+  draft.Put(std::move(stream));
+}
+
+void MetaLeader::Take(ServerId from, const note::Lost& lost, Draft& draft) {
+  const Assignment* const before = draft.Find(lost.key);
+  const Peer* const peer = before == nullptr ? nullptr : before->On(from);
+  if (peer == nullptr || peer->member != lost.member) return;
+  Assignment stream = *before;
+  if (stream.voters == std::vector{lost.member}) {
+    // No other replica has more. Without files it waits for them, or for a rescue.
+    if (!lost.has_messages && !stream.in_memory()) return;
+    draft.placer.Reseed(stream, NewGroupId(), lost.has_messages ? from : 0);
+  } else if (std::ranges::find(stream.peers, from, &Peer::server) != stream.peers.end()) {
+    draft.placer.Renew(stream, from, from);
+  }
+  draft.Put(std::move(stream));
+}
+
+void MetaLeader::Take(ServerId from, const note::Register& stream, Draft& draft) {
+  Assignment added = {.key = {stream.account, stream.config.name},
+                      .created_ns = stream.created_ns,
+                      .config = stream.config};
+  const ServerRecord* const server = cluster_.state().FindServer(from);
+  if (server == nullptr || !IsAssetName(added.key.name) || draft.Find(added.key) != nullptr ||
+      !std::ranges::all_of(added.config.subjects, &IsFilterSubject)) {
+    return;
+  }
+  added.config.replicas = std::clamp<int64_t>(added.config.replicas, 1, kVotersMax);
+  added.peers = {{.member = raft::MemberOf(from, 0)}};
+  draft.placer.Reseed(added, NewGroupId(), from);
+  if (draft.placer.Place(added)) draft.placer.FillUp(added);
+  draft.Put(std::move(added));
+}
+
+ApiError MetaLeader::Rescue(Assignment& stream, bool of_survivors) {
+  const auto answers = cluster_.questions().Ask(stream.Servers(),
+                                                {.kind = note::Question::Kind::kProgress,
+                                                 .account = stream.key.account,
+                                                 .names = {stream.key.name}});
+  for (const MemberId member : stream.Survivors()) {
+    if (of_survivors && !answers.contains(raft::ServerOf(member))) return NoCluster();
+  }
+  ServerId seed = 0;
+  note::Progress best;
+  for (const auto& [server, texts] : answers) {
+    note::Progress one;
+    if (texts.empty() || texts.front().empty() || !FromWire(texts.front(), one)) continue;
+    if (one.has_leader) return {10009, "the stream has a leader and needs no rescue", 500};
+    const auto rank = [](const note::Progress& of) {
+      return std::tuple(of.is_whole, of.last_sequence, of.index);
+    };
+    if (seed != 0 && rank(one) <= rank(best)) continue;
+    seed = server;
+    best = one;
+  }
+  Placer placer = MakePlacer();
+  if (!of_survivors) {
+    std::erase_if(stream.peers, [&](const Peer& peer) { return !answers.contains(peer.server()); });
+    stream.leaving.clear();
+    placer.FillUp(stream);
+    if (stream.peers.empty()) return {10005, "no suitable peers for placement"};
+  }
+  placer.Reseed(stream, NewGroupId(), seed);
+  cluster_.engine().host.Report(
+      base::LogLevel::kWarning,
+      "JetStream stream '" + stream.key.Label() + "' has lost its quorum, and goes on " +
+          (seed == 0 ? "empty"
+                     : "from sequence " + std::to_string(best.last_sequence) + " on " +
+                           cluster_.state().NameOf(seed)));
+  return {};
+}
+
+void MetaLeader::RescueStranded() {
+  constexpr uint64_t kEveryMs = 1000;
+  constexpr size_t kStreamsMax = 256;
+  const MetaState& state = cluster_.state();
+  if (state.stranded().empty() || cluster_.engine().timers.now() < rescues_not_before_) return;
+  MetaChange change;
+  for (const StreamKey& key : state.stranded()) {
+    Assignment stream = *state.Find(key);
+    const auto is_online = [&](MemberId id) { return cluster_.IsOnline(raft::ServerOf(id)); };
+    if (!std::ranges::all_of(stream.Survivors(), is_online) || Rescue(stream, true)) continue;
+    change.streams.push_back(std::move(stream));
+    if (change.streams.size() == kStreamsMax) break;
+  }
+  if (change.empty()) {
+    rescues_not_before_ = cluster_.engine().timers.now() + kEveryMs;
+  } else {
+    cluster_.meta().Propose(std::move(change));
+  }
+}
+
+// Those that vote go on voting, so that no server's absence changes the members.
+raft::Members MetaLeader::WantedMembers() const {
+  const raft::Members& present = cluster_.meta().group().applied().members;
+  raft::Members wanted;
+  for (const auto& [id, server] : cluster_.state().servers()) {
+    if (server.removed_ns != 0) continue;
+    const bool votes = std::ranges::binary_search(present.voters, server.member);
+    (votes ? wanted.voters : wanted.learners).push_back(server.member);
+  }
+  std::erase_if(wanted.learners, [&](MemberId member) {
+    if (wanted.voters.size() >= kVotersMax || !cluster_.IsOnline(raft::ServerOf(member))) return false;
+    wanted.voters.push_back(member);
+    return true;
+  });
+  return wanted;
+}
+
+void MetaLeader::FollowMembers() {
+  raft::Group& group = cluster_.meta().group();
+  const ServerRecord* const own = cluster_.state().FindServer(cluster_.self());
+  if (!cluster_.meta().leads() || own == nullptr || own->member != group.self()) return;
+  const MemberStep step = NextMemberStep(group.self(), group.Peers(), group.committed(), WantedMembers());
+  if (step.kind == MemberStep::Kind::kChange) group.Propose(step.change, step.member);
+  if (step.kind == MemberStep::Kind::kHandOver) group.HandOver(step.member);
+}
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,211 @@
+// What the meta group agrees on: the servers, and which of them keep each stream. Pure.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "jetstream/stream/offline_streams.h"
+#include "jetstream/stream/stream_config.h"
+#include "jetstream/stream_catalog.h"
+#include "jetstream/totals.h"
+#include "raft/types.h"
+
+namespace martlet::jetstream {
+
+using raft::GroupId;
+using raft::MemberId;
+using raft::ServerId;
+
+struct StreamKey {
+  using IsObject = void;
+  std::string account;
+  std::string name;
+
+  std::string Label() const { return account + " > " + name; }
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("account", self.account);
+    field("name", self.name);
+  }
+  friend auto operator<=>(const StreamKey&, const StreamKey&) = default;
+};
+
+struct ServerRecord {
+  using IsObject = void;
+  MemberId member = 0;  // in the meta group
+  uint64_t run = 0;     // random for each start
+  std::string name;
+  std::vector<std::string> tags;
+  int64_t max_memory_bytes = 0;
+  int64_t max_store_bytes = 0;
+  bool evacuates = false;  // it is removed when it has no replica any more
+  int64_t removed_ns = 0;  // the record stays for a while, to keep the server out
+
+  ServerId id() const { return raft::ServerOf(member); }
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("member", self.member);
+    field("run", self.run);
+    field("name", self.name);
+    field("tags", self.tags);
+    field("max_memory", self.max_memory_bytes);
+    field("max_store", self.max_store_bytes);
+    field("evacuates", self.evacuates);
+    field("removed", self.removed_ns);
+  }
+  friend bool operator==(const ServerRecord&, const ServerRecord&) = default;
+};
+
+struct Peer {
+  using IsObject = void;
+  MemberId member = 0;
+  uint64_t run = 0;      // of its server; a member in memory exists only in that run
+  bool started = false;  // so a server that finds no files has lost them
+
+  ServerId server() const { return raft::ServerOf(member); }
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("member", self.member);
+    field("run", self.run);
+    field("started", self.started);
+  }
+  friend bool operator==(const Peer&, const Peer&) = default;
+};
+
+/// A stream, and the members that its group is to have. The leader of that group gets there step by
+/// step, and reports what it has reached.
+struct Assignment {
+  using IsObject = void;
+  StreamKey key;
+  int64_t created_ns = 0;  // tells it from an earlier stream of the name
+  StreamConfig config;
+  uint64_t config_version = 1;
+  GroupId group = 0;            // another one after a rescue
+  std::vector<MemberId> first;  // the members that the group begins with, sorted
+  bool seeded = false;          // the only first member brings the messages
+  std::vector<Peer> peers;      // the first one should lead
+  std::vector<Peer> leaving;    // they keep their replicas until the group has removed them
+  std::vector<MemberId> voters;  // as last reported
+  uint64_t members_made = 0;
+  uint64_t revision = 0;  // of the meta state, when this was last changed
+  int64_t changed_ns = 0;  // by the last request
+  // Before the move that is under way, so that it can be cancelled.
+  std::vector<ServerId> former = {};
+  std::optional<Placement> former_placement = {};
+
+  bool in_memory() const { return config.storage == Storage::kMemory; }
+  /// Among peers and leaving; null: it has no replica.
+  const Peer* On(ServerId server) const;
+  std::vector<ServerId> Servers() const;
+  /// The members of `peers`, sorted.
+  std::vector<MemberId> Wanted() const;
+  /// The voters that have not lost their state.
+  std::vector<MemberId> Survivors() const;
+  bool has_lost_quorum() const { return 2 * Survivors().size() <= voters.size(); }
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("key", self.key);
+    field("created", self.created_ns);
+    field("config", self.config);
+    field("config_version", self.config_version);
+    field("group", self.group);
+    field("first", self.first);
+    field("seeded", self.seeded);
+    field("peers", self.peers);
+    field("leaving", self.leaving);
+    field("voters", self.voters);
+    field("members_made", self.members_made);
+    field("revision", self.revision);
+    field("changed", self.changed_ns);
+    field("former", self.former);
+    field.Optional("former_placement", self.former_placement);
+  }
+  friend bool operator==(const Assignment&, const Assignment&) = default;
+};
+
+/// An entry of the meta group. It holds results, so applying it decides nothing. The whole state is
+/// the change that leads to it from an empty one.
+struct MetaChange {
+  using IsObject = void;
+  uint64_t revision = 0;
+  std::vector<ServerRecord> servers = {};
+  std::vector<ServerId> removed_servers = {};
+  std::vector<Assignment> streams = {};
+  std::vector<StreamKey> removed_streams = {};
+
+  bool empty() const {
+    return servers.empty() && removed_servers.empty() && streams.empty() && removed_streams.empty();
+  }
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("revision", self.revision);
+    field("servers", self.servers);
+    field("removed_servers", self.removed_servers);
+    field("streams", self.streams);
+    field("removed_streams", self.removed_streams);
+  }
+};
+
+/// What is assigned to one server.
+struct ServerLoad {
+  int64_t streams = 0;
+  int64_t replicated = 0;
+  int64_t first_peer = 0;
+  int64_t reserved_memory = 0;
+  int64_t reserved_store = 0;
+};
+
+class MetaState {
+ public:
+  /// An assignment never changes, so it may be held while a fiber waits.
+  using Streams = std::map<StreamKey, std::shared_ptr<const Assignment>>;
+
+  uint64_t revision() const { return revision_; }
+  const std::map<ServerId, ServerRecord>& servers() const { return servers_; }
+  const Streams& streams() const { return streams_; }
+  /// Null if there is none, here and in the next three.
+  std::shared_ptr<const Assignment> Find(const StreamKey& key) const;
+  const ServerRecord* FindServer(ServerId id) const;
+  /// By its name or its PeerId().
+  const ServerRecord* FindServer(std::string_view name) const;
+  std::string NameOf(ServerId id) const;
+  ServerLoad LoadOf(ServerId id) const;
+  /// Streams in memory that so many servers have forgotten that they cannot elect a leader.
+  const std::set<StreamKey>& stranded() const { return stranded_; }
+  /// The names, subjects and reservations of the whole cluster.
+  StreamCatalog& CatalogOf(const std::string& account);
+
+  void Apply(MetaChange change);
+  MetaChange Whole() const;
+  /// The change from this state to another whole one.
+  MetaChange Towards(MetaChange whole) const;
+
+ private:
+  void Remove(const StreamKey& key);
+  void Count(const Assignment& stream, int64_t sign);
+
+  uint64_t revision_ = 0;
+  std::map<ServerId, ServerRecord> servers_;
+  Streams streams_;
+  std::map<ServerId, ServerLoad> loads_;
+  std::set<StreamKey> stranded_;
+  // What a catalog needs.
+  std::mutex mutex_;
+  Totals totals_;
+  OfflineStreams none_offline_;
+  std::map<std::string, StreamCatalog> catalogs_;
+};
+
+/// What answers show as `peer`. Source: reference getHash.
+std::string PeerId(std::string_view server_name);
+
+}  // namespace martlet::jetstream

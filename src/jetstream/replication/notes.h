@@ -1,0 +1,314 @@
+// What the servers of a cluster tell each other besides the messages of Raft. Pure.
+//
+// Any note may be lost, so whoever needs one repeats it.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <variant>
+#include <vector>
+
+#include "jetstream/deadline.h"
+#include "jetstream/replication/meta_state.h"
+#include "jetstream/sources/fetch.h"
+#include "jetstream/stream/stream_files.h"
+
+namespace martlet::jetstream {
+namespace note {
+
+struct AccountUsage {
+  using IsObject = void;
+  std::string account;
+  int64_t memory = 0;
+  int64_t store = 0;
+  int64_t consumers = 0;
+  int64_t requests = 0;
+  int64_t errors = 0;
+
+  static AccountUsage Of(const std::string& account, const Totals& totals) {
+    return {account, totals.memory, totals.store, totals.consumers, totals.requests, totals.errors};
+  }
+  void Add(const AccountUsage& other) {
+    memory = After(memory, other.memory);
+    store = After(store, other.store);
+    consumers = After(consumers, other.consumers);
+    requests = After(requests, other.requests);
+    errors = After(errors, other.errors);
+  }
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("account", self.account);
+    field("memory", self.memory);
+    field("store", self.store);
+    field("consumers", self.consumers);
+    field("requests", self.requests);
+    field("errors", self.errors);
+  }
+};
+
+/// To all, twice a second. The meta leader enters a server by it.
+struct Status {
+  using IsObject = void;
+  ServerRecord server;
+  GroupId meta_group = 0;
+  uint64_t meta_revision = 0;
+  bool hands_over = false;          // it is about to stop
+  bool has_unregistered = false;    // streams that the meta group does not know yet
+  std::vector<GroupId> unfit = {};  // its members that cannot lead
+  std::vector<AccountUsage> usage = {};
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("server", self.server);
+    field("meta_group", self.meta_group);
+    field("meta_revision", self.meta_revision);
+    field("hands_over", self.hands_over);
+    field("has_unregistered", self.has_unregistered);
+    field("unfit", self.unfit);
+    field("usage", self.usage);
+  }
+};
+
+/// From the leader of a stream to the meta leader: the members that its group has now.
+struct Members {
+  using IsObject = void;
+  StreamKey key;
+  uint64_t revision = 0;  // of the assignment that it follows
+  std::vector<MemberId> voters = {};
+  std::vector<MemberId> learners = {};
+  std::vector<MemberId> started = {};
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("key", self.key);
+    field("revision", self.revision);
+    field("voters", self.voters);
+    field("learners", self.learners);
+    field("started", self.started);
+  }
+};
+
+/// To the meta leader: this member has lost its log or its files.
+struct Lost {
+  using IsObject = void;
+  StreamKey key;
+  MemberId member = 0;
+  bool has_messages = false;
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("key", self.key);
+    field("member", self.member);
+    field("has_messages", self.has_messages);
+  }
+};
+
+/// To the meta leader: a stream from before the cluster, an import or a restore.
+struct Register {
+  using IsObject = void;
+  std::string account;
+  int64_t created_ns = 0;
+  StreamConfig config;
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("account", self.account);
+    field("created", self.created_ns);
+    field("config", self.config);
+  }
+};
+
+/// A client's request, for the server that is to answer it.
+struct Request {
+  using IsObject = void;
+  std::string account;
+  std::string subject;
+  std::string reply;
+  std::string headers;
+  std::string body;
+  uint64_t config_version = 0;  // not 0: the meta group has performed it, with this result
+  bool is_first = false;        // it has created the stream
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("account", self.account);
+    field("subject", self.subject);
+    field("reply", self.reply);
+    field("headers", self.headers);
+    field("body", self.body);
+    field("config_version", self.config_version);
+    field("is_first", self.is_first);
+  }
+};
+
+/// The answer has one text for each name, unless the kind says otherwise; empty ones say nothing.
+struct Question {
+  enum class Kind : uint8_t {
+    kDescribe,     // the JSON of the streams that the server leads
+    kUsage,        // one AccountUsage
+    kProgress,     // a Progress of each replica
+    kCheckUpdate,  // the consumers that violate the configuration in `text`
+    kDeleted,      // no text; it comes when the server has no replica from before that `revision`
+  };
+  using IsObject = void;
+  uint64_t token = 0;
+  Kind kind = Kind::kDescribe;
+  std::string account = {};
+  std::vector<std::string> names = {};
+  std::string text = {};
+  uint64_t revision = 0;
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("token", self.token);
+    field("kind", self.kind);
+    field("account", self.account);
+    field("names", self.names);
+    field("text", self.text);
+    field("revision", self.revision);
+  }
+};
+
+struct Answer {
+  using IsObject = void;
+  uint64_t token = 0;
+  std::vector<std::string> texts = {};
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("token", self.token);
+    field("texts", self.texts);
+  }
+};
+
+struct Progress {
+  using IsObject = void;
+  bool has_leader = false;
+  bool is_whole = false;
+  uint64_t last_sequence = 0;
+  uint64_t index = 0;
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("has_leader", self.has_leader);
+    field("is_whole", self.is_whole);
+    field("last_sequence", self.last_sequence);
+    field("index", self.index);
+  }
+};
+
+/// To a leader, from a member that needs its state. An empty key means the meta group.
+struct CopyRequest {
+  using IsObject = void;
+  StreamKey key;
+  MemberId member = 0;
+  uint64_t token = 0;
+  uint64_t next = 0;  // the first sequence that it lacks
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("key", self.key);
+    field("member", self.member);
+    field("token", self.token);
+    field("next", self.next);
+  }
+};
+
+/// The last one of a copy has the rest of the state, as of the same entry as its messages.
+struct Copy {
+  using IsObject = void;
+  StreamKey key;
+  uint64_t token = 0;
+  uint64_t index = 0;  // that the leader has applied
+  std::string messages = {};  // as in an entry
+  std::optional<StreamRecord> rest = {};
+  std::vector<uint64_t> ranges = {};  // of the messages that exist: first and last of each
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("key", self.key);
+    field("token", self.token);
+    field("index", self.index);
+    field("messages", self.messages);
+    field("rest", self.rest);
+    field("ranges", self.ranges);
+  }
+};
+
+/// Also the checkpoint of the meta group.
+struct MetaCopy {
+  using IsObject = void;
+  MemberRecord member;
+  MetaChange state;
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("member", self.member);
+    field("state", self.state);
+  }
+};
+
+/// From a mirror or a stream with sources to all replicas of the origin, whose leader takes it.
+struct Fetch {
+  using IsObject = void;
+  StreamKey origin;
+  FetchRequest request;
+  std::vector<std::string> filters = {};
+  bool ends = false;  // see Followers::Remove()
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("origin", self.origin);
+    field("follower", self.request.follower);
+    field("feed", self.request.feed);
+    field("round", self.request.round);
+    field("consumer", self.request.consumer);
+    field("start_sequence", self.request.start_sequence);
+    field("start_time", self.request.start_time);
+    field("origin_created", self.request.origin_created_ns);
+    field("next", self.request.next);
+    field("lag", self.request.lag.messages);
+    field("lag_up_to", self.request.lag.counted_up_to);
+    field("filters", self.filters);
+    field("ends", self.ends);
+  }
+};
+
+struct Fetched {
+  using IsObject = void;
+  StreamKey follower;
+  FetchReply reply;
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("follower", self.follower);
+    field("feed", self.reply.feed);
+    field("round", self.reply.round);
+    field("error", self.reply.error.number);
+    field("error_text", self.reply.error.text);
+    field("error_code", self.reply.error.code);
+    field("origin_created", self.reply.origin_created_ns);
+    field("first_sequence", self.reply.first_sequence);
+    field("first_wanted", self.reply.first_wanted);
+    field("last_time", self.reply.last_time_ns);
+    field("records", self.reply.records);
+    field("messages", self.reply.messages);
+    field("lag", self.reply.lag.messages);
+    field("lag_up_to", self.reply.lag.counted_up_to);
+  }
+};
+
+}  // namespace note
+
+/// The index of each kind is its first byte, so new ones go to the end.
+using Note = std::variant<note::Status, note::Members, note::Lost, note::Register, note::Request,
+                          note::Question, note::Answer, note::CopyRequest, note::Copy,
+                          note::MetaCopy, note::Fetch, note::Fetched>;
+
+std::string WriteNote(const Note& note);
+/// Nothing: it is malformed, or of a kind that this release does not know.
+std::optional<Note> ReadNote(std::string_view bytes);
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,124 @@
+#include "jetstream/replication/questions.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "jetstream/account.h"
+#include "jetstream/api/stream_info.h"
+#include "jetstream/api/survey.h"
+#include "jetstream/replication/cluster.h"
+#include "jetstream/replication/replica.h"
+#include "jetstream/replication/wire.h"
+#include "jetstream/strands.h"
+
+namespace martlet::jetstream {
+
+Questions::Answers Questions::Ask(const std::vector<ServerId>& servers, note::Question question) {
+  constexpr uint64_t kTimeoutMs = 2000;
+  EngineContext& engine = cluster_.engine();
+  question.token = engine.random.Next();
+  const Answers& answers = open_[question.token];
+  for (const ServerId server : servers) {
+    if (cluster_.IsOnline(server)) cluster_.Send(server, question);
+  }
+  engine.Await(kTimeoutMs, [&] {
+    return std::ranges::all_of(
+        servers, [&](ServerId one) { return answers.contains(one) || !cluster_.IsOnline(one); });
+  });
+  return std::move(open_.extract(question.token).mapped());
+}
+
+void Questions::OnAnswer(ServerId from, note::Answer answer) {
+  const auto found = open_.find(answer.token);
+  if (found == open_.end()) return;
+  found->second[from] = std::move(answer.texts);
+  cluster_.engine().awaiting.WakeAll();
+}
+
+std::vector<std::optional<std::string>> Questions::Describe(const std::string& account,
+                                                            const std::vector<std::string>& names) {
+  std::set<ServerId> servers;
+  for (const std::string& name : names) {
+    const auto stream = cluster_.state().Find({account, name});
+    if (stream == nullptr) continue;
+    for (const ServerId server : stream->Servers()) servers.insert(server);
+  }
+  std::vector<std::optional<std::string>> found(names.size());
+  for (auto& [server, texts] :
+       Ask({servers.begin(), servers.end()}, {.account = account, .names = names})) {
+    for (size_t i = 0; i < std::min(texts.size(), found.size()); ++i) {
+      if (!texts[i].empty()) found[i] = std::move(texts[i]);
+    }
+  }
+  return found;
+}
+
+note::AccountUsage Questions::Usage(const std::string& account) {
+  note::AccountUsage sum;
+  for (const auto& [server, texts] :
+       Ask(cluster_.OnlineServers(), {.kind = note::Question::Kind::kUsage, .account = account})) {
+    note::AccountUsage one;
+    if (!texts.empty() && FromWire(texts.front(), one)) sum.Add(one);
+  }
+  return sum;
+}
+
+void Questions::OnQuestion(ServerId from, note::Question question) {
+  if (queued_ >= kQuestionsMax) return;
+  ++queued_;
+  cluster_.engine()
+      .strands->Of({}, kSurveyStrand)
+      .Post([this, from, question = std::move(question)](Strand& turn) {
+        cluster_.Send(from, note::Answer{question.token, Answer(turn, question)});
+        --queued_;
+      });
+}
+
+std::vector<std::string> Questions::Answer(Context& turn, const note::Question& question) {
+  constexpr uint64_t kDeletionMs = 1000;
+  using Kind = note::Question::Kind;
+  std::vector<std::string> texts;
+  if (question.kind == Kind::kUsage) return {ToWire(cluster_.OwnUsage(question.account))};
+  if (question.kind == Kind::kDescribe) {
+    for (auto& text : Survey(turn, question.account, question.names, &DescribeForList)) {
+      texts.push_back(std::move(text).value_or(""));
+    }
+    return texts;
+  }
+  if (question.kind == Kind::kDeleted) {
+    turn.engine.Await(kDeletionMs, [&] {
+      return std::ranges::none_of(question.names, [&](const std::string& name) {
+        const Replica* const replica = cluster_.Find({question.account, name});
+        return replica != nullptr && replica->store().head().revision < question.revision;
+      });
+    });
+    return texts;
+  }
+  for (const std::string& name : question.names) {
+    texts.push_back(AnswerFor({question.account, name}, question));
+  }
+  return texts;
+}
+
+std::string Questions::AnswerFor(const StreamKey& key, const note::Question& question) {
+  const Replica* const replica = cluster_.Find(key);
+  if (replica == nullptr) return {};
+  if (question.kind == note::Question::Kind::kProgress) {
+    const ReplicaStore& store = replica->store();
+    const ServerId leader = raft::ServerOf(replica->group().leader());
+    return ToWire(note::Progress{.has_leader = leader != 0 && cluster_.IsOnline(leader),
+                                 .is_whole = !store.head().damaged && store.head().totals.last_sequence > 0,
+                                 .last_sequence = store.head().totals.last_sequence,
+                                 .index = replica->group().applied().index});
+  }
+  StreamConfig config;
+  const Stream* const stream = replica->strand().stream;
+  if (question.kind != note::Question::Kind::kCheckUpdate || stream == nullptr ||
+      !FromWire(question.text, config)) {
+    return {};
+  }
+  return stream->consumers().Violating(config.consumer_limits);
+}
+
+}  // namespace martlet::jetstream

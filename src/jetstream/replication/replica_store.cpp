@@ -1,0 +1,268 @@
+#include "jetstream/replication/replica_store.h"
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+#include "store/log_cut.h"
+#include "store/subject_filter.h"
+
+namespace martlet::jetstream {
+namespace {
+
+// Sequences in between were removed, or are lost, which the totals then show.
+void AppendBehindGap(const store::StoredMessage& message, store::MessageLog& log) {
+  const store::LogState& state = log.state();
+  if (message.sequence <= state.last_sequence) return;
+  if (message.sequence > state.last_sequence + 1) log.SkipTo(message.sequence - 1, state.last_time_ns);
+  log.Append(message.subject, message.headers, message.body, message.time_ns);
+}
+
+}  // namespace
+
+ReplicaStore::ReplicaStore(Context& context, StreamRecord record, std::unique_ptr<StreamFiles> files,
+                           std::shared_ptr<store::MessageLog> log)
+    : context_(context), files_(std::move(files)) {
+  SetRest(std::move(record));
+  written_ = head_.totals;
+  SetLog(log != nullptr ? std::move(log) : NewLog());
+}
+
+ReplicaStore::~ReplicaStore() { CountUsage(false); }
+
+void ReplicaStore::SetRest(StreamRecord record) {
+  config_ = std::move(record.config);
+  config_.name = context_.name;
+  created_ns_ = record.created_ns;
+  head_ = std::move(record.replica).value_or(ReplicaRecord());
+  consumers_.clear();
+  for (ConsumerRecord& consumer : std::exchange(head_.consumers, {})) {
+    std::string name = consumer.name;
+    consumers_.insert_or_assign(std::move(name), ConsumerState(std::move(consumer)));
+  }
+  positions_.Restore(std::exchange(head_.sources, {}));
+}
+
+StreamRecord ReplicaStore::Record() const {
+  StreamRecord record = {context_.account_name, created_ns_, config_, head_};
+  for (const auto& [name, consumer] : consumers_) {
+    record.replica->consumers.push_back(consumer.Record());
+  }
+  record.replica->sources = positions_.Records();
+  return record;
+}
+
+std::shared_ptr<store::MessageLog> ReplicaStore::NewLog() const {
+  return std::make_shared<store::MessageLog>(
+      files_ == nullptr ? nullptr : files_->Blocks(context_.settings.block_bytes),
+      std::max<uint64_t>(config_.first_sequence, 1));
+}
+
+void ReplicaStore::SetLog(std::shared_ptr<store::MessageLog> log) {
+  cached_.reset();
+  log_ = std::move(log);
+  if (files_ == nullptr) return;
+  log_->set_compresses(config_.compression == Compression::kS2);
+  cached_.emplace(context_.engine.cache, context_, *log_);
+  log_->set_on_read([this] { context_.engine.cache.Use(*cached_); });
+}
+
+void ReplicaStore::Reach(const LogTotals& totals) {
+  if (totals.last_sequence > log_->state().last_sequence) {
+    log_->SkipTo(totals.last_sequence, totals.last_time_ns);
+  }
+}
+
+bool ReplicaStore::Load() {
+  SetLog(NewLog());
+  is_loaded_ = store::CutLog(*files_->Blocks(), written_.last_sequence) && !log_->Load().unreadable;
+  if (!is_loaded_) return false;
+  Reach(written_);
+  for (const auto& entry : unwritten_) ApplyPart(entry->data, Part::kLog);
+  (void)log_->FirstTime();
+  log_->DropCache();
+  return true;
+}
+
+bool ReplicaStore::ApplyPart(std::string_view entry, Part part) {
+  part_ = part;
+  slice_.emplace(context_);
+  return Read(entry);
+}
+
+bool ReplicaStore::Apply(std::shared_ptr<const raft::Entry> entry, bool is_own) {
+  constexpr size_t kEntryBytes = 128;
+  const bool is_valid = ApplyPart(entry->data, is_own ? Part::kAllButLog : Part::kAll);
+  positions_.OnCommitted();
+  undo_.clear();
+  if (files_ == nullptr) return is_valid;
+  unwritten_bytes_ += entry->data.size() + kEntryBytes;
+  unsaved_bytes_ += entry->data.size() + kEntryBytes;
+  unwritten_.push_back(std::move(entry));
+  return is_valid;
+}
+
+void ReplicaStore::OnOperation(const Operation& operation) {
+  if (std::holds_alternative<op::SourcePosition>(operation) ? part_ == Part::kLog
+                                                            : part_ == Part::kAllButLog) {
+    return;
+  }
+  ++context_.steps;
+  slice_->YieldIfUsed();
+  if (const auto* const append = std::get_if<op::Append>(&operation)) {
+    return AppendBehindGap(append->message, *log_);
+  }
+  std::visit(OperationTarget(*log_, positions_), operation);
+}
+
+void ReplicaStore::OnConfig(uint64_t version, StreamConfig config) {
+  if (part_ == Part::kLog || version <= head_.config_version) return;
+  head_.config_version = version;
+  config.name = context_.name;
+  config.storage = config_.storage;
+  config_ = std::move(config);
+  log_->set_compresses(config_.compression == Compression::kS2);
+}
+
+void ReplicaStore::OnConsumer(ConsumerRecord consumer) {
+  if (part_ == Part::kLog) return;
+  std::string name = consumer.name;
+  consumers_.insert_or_assign(std::move(name), ConsumerState(std::move(consumer)));
+}
+
+void ReplicaStore::OnChange(std::string_view consumer, const ConsumerChange& change) {
+  const auto found = consumers_.find(consumer);
+  if (part_ != Part::kLog && found != consumers_.end()) found->second.Apply(change);
+}
+
+void ReplicaStore::OnDeletion(std::string_view consumer) {
+  const auto found = consumers_.find(consumer);
+  if (part_ != Part::kLog && found != consumers_.end()) consumers_.erase(found);
+}
+
+void ReplicaStore::OnTotals(const LogTotals& totals) {
+  if (part_ != Part::kLog) head_.totals = totals;
+}
+
+bool ReplicaStore::wants_write() const {
+  constexpr size_t kBytesMax = size_t{256} << 10;
+  return unwritten_bytes_ > kBytesMax || !log_->is_erased();
+}
+
+bool ReplicaStore::CommitLog(bool sync) {
+  if (files_ == nullptr) return true;
+  const bool done = log_->Commit(sync);
+  context_.engine.cache.Use(*cached_);
+  if (!done) return false;
+  written_ = LogTotals::Of(log_->state());
+  unwritten_.clear();
+  unwritten_bytes_ = 0;
+  return true;
+}
+
+bool ReplicaStore::Write() { return CommitLog(false); }
+
+bool ReplicaStore::Save(bool twice) {
+  if (files_ == nullptr) return true;
+  if (!CommitLog(true)) return false;
+  const StreamRecord record = Record();
+  if (!(twice ? files_->Save(record) : files_->SaveOnce(record))) return false;
+  unsaved_bytes_ = 0;
+  unwritten_.shrink_to_fit();
+  return true;
+}
+
+bool ReplicaStore::Tidy(bool idle) {
+  if (files_ == nullptr) return false;
+  if (!log_->is_untidy()) log_->FindWaste(idle && context_.engine.HasDiskRoom());
+  return log_->is_untidy() && CommitLog(true) && log_->is_untidy();
+}
+
+void ReplicaStore::KeepForUndo(uint64_t sequence) {
+  store::StoredMessage message;
+  if (files_ != nullptr || sequence > head_.totals.last_sequence || !log_->Read(sequence, message)) return;
+  store::AppendRecord(message, std::nullopt, undo_[sequence]);
+}
+
+bool ReplicaStore::RollBack() {
+  if (files_ != nullptr) return Load();
+  RebuildInMemory();
+  return true;
+}
+
+// A log takes messages only at its end.
+void ReplicaStore::RebuildInMemory() {
+  const std::shared_ptr<store::MessageLog> before = log_;
+  SetLog(NewLog());
+  const auto restore_below = [&](uint64_t end) {
+    for (; !undo_.empty() && undo_.begin()->first < end; undo_.erase(undo_.begin())) {
+      AppendBehindGap(store::ReadRecord(undo_.begin()->second), *log_);
+    }
+  };
+  const store::SubjectFilter all;
+  store::StoredMessage message;
+  Slice slice(context_);
+  for (uint64_t at = before->Next(all, 1); at != 0 && at <= head_.totals.last_sequence;
+       at = before->Next(all, at + 1)) {
+    restore_below(at);
+    if (before->Read(at, message)) AppendBehindGap(message, *log_);
+    context_.steps += StepsFor(message.body.size());
+    slice.YieldIfUsed();
+  }
+  restore_below(UINT64_MAX);
+  Reach(head_.totals);
+}
+
+bool ReplicaStore::AddCopied(std::string_view messages) { return ApplyPart(messages, Part::kLog); }
+
+void ReplicaStore::Complete(StreamRecord rest, const std::vector<uint64_t>& ranges) {
+  rest.config.storage = config_.storage;
+  SetRest(std::move(rest));
+  log_->set_compresses(config_.compression == Compression::kS2);
+  Reach(head_.totals);
+  const store::SubjectFilter all;
+  Slice slice(context_);
+  const auto remove = [&](uint64_t from, uint64_t end) {
+    for (uint64_t at = log_->Next(all, from); at != 0 && at < end; at = log_->Next(all, at + 1)) {
+      log_->Remove(at);
+      ++context_.steps;
+      slice.YieldIfUsed();
+    }
+  };
+  uint64_t from = 1;
+  for (size_t i = 0; i + 1 < ranges.size(); i += 2) {
+    remove(std::exchange(from, ranges[i + 1] + 1), ranges[i]);
+  }
+  remove(from, UINT64_MAX);
+}
+
+std::vector<uint64_t> ReplicaStore::Ranges() const {
+  const store::LogState& state = log_->state();
+  if (state.messages == 0) return {};
+  if (log_->removed() == 0) return {state.first_sequence, state.last_sequence};
+  std::vector<uint64_t> ranges;
+  const store::SubjectFilter all;
+  Slice slice(context_);
+  for (uint64_t at = log_->Next(all, 1); at != 0; at = log_->Next(all, at + 1)) {
+    if (!ranges.empty() && ranges.back() + 1 == at) {
+      ranges.back() = at;
+    } else {
+      ranges.insert(ranges.end(), {at, at});
+    }
+    ++context_.steps;
+    slice.YieldIfUsed();
+  }
+  return ranges;
+}
+
+void ReplicaStore::CountUsage(bool counts) {
+  const store::LogState now = counts ? log_->state() : store::LogState();
+  if (now.messages == counted_.messages && now.bytes == counted_.bytes) return;
+  StreamCatalog& catalog = context_.engine.directory.CatalogOf(context_.account_name);
+  catalog.Add(&Totals::messages, static_cast<int64_t>(now.messages - counted_.messages));
+  catalog.Add(config_.storage == Storage::kMemory ? &Totals::memory : &Totals::store,
+              static_cast<int64_t>(now.bytes - counted_.bytes));
+  counted_ = now;
+}
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,127 @@
+// The committed state of one replica of a stream, in memory and in its files.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "jetstream/consumer/consumer_state.h"
+#include "jetstream/context.h"
+#include "jetstream/replication/entry.h"
+#include "jetstream/sources/source_positions.h"
+#include "jetstream/stream/stream_files.h"
+#include "raft/types.h"
+#include "store/message_log.h"
+
+namespace martlet::jetstream {
+
+/// Applies entries without a clock or a limit. The Raft log has made them durable, so blocks are
+/// written without a sync, and a checkpoint records from time to time which entry they have reached.
+/// A start cuts the blocks back to that, and the later entries are applied again.
+///
+/// A leader changes the log in memory before its entry is committed. Nothing of that reaches a file,
+/// and RollBack() undoes it.
+///
+/// Ownership: its replica's; a leader's Stream shares the log.
+/// Errors:    where a function returns false, the disk says why.
+class ReplicaStore final : private EntryReader {
+ public:
+  /// Without `files` all is in memory. Without a `log` it begins empty, or with Load().
+  ReplicaStore(Context& context, StreamRecord record, std::unique_ptr<StreamFiles> files,
+               std::shared_ptr<store::MessageLog> log = nullptr);
+  ~ReplicaStore() override;
+  ReplicaStore(const ReplicaStore&) = delete;
+  ReplicaStore& operator=(const ReplicaStore&) = delete;
+
+  const StreamConfig& config() const { return config_; }
+  int64_t created_ns() const { return created_ns_; }
+  /// Without the consumers and the sources. Changes last from the next Save() on.
+  ReplicaRecord& head() { return head_; }
+  const ReplicaRecord& head() const { return head_; }
+  const std::shared_ptr<store::MessageLog>& log() const { return log_; }
+  StreamFiles* files() const { return files_.get(); }
+  size_t consumers() const { return consumers_.size(); }
+  bool HasConsumer(std::string_view name) const { return consumers_.contains(name); }
+  StreamRecord Record() const;
+  /// False after a failed Load() or RollBack(); only Load() may be called then.
+  bool is_loaded() const { return is_loaded_; }
+  /// Whether the log is what the last entry has said that it should be.
+  bool has_expected_totals() const { return head_.totals.Match(log_->state()); }
+  /// What was applied since the last Save().
+  uint64_t unsaved_bytes() const { return unsaved_bytes_; }
+  /// Whether Write() should not wait for the next Save().
+  bool wants_write() const;
+
+  bool Load();
+  /// `is_own`: the log has its operations already. False: it is malformed, and applied in part.
+  bool Apply(std::shared_ptr<const raft::Entry> entry, bool is_own);
+  bool Write();
+  /// A checkpoint. With `twice` no damage to one file brings back the one before, as is needed for
+  /// another member id.
+  bool Save(bool twice);
+  /// Frees space, a piece in each call. Returns whether more is to do.
+  bool Tidy(bool idle);
+
+  /// Call it before each removal that is not committed yet.
+  void KeepForUndo(uint64_t sequence);
+  bool RollBack();
+
+  /// For a copy of the leader's state: messages, and at last all else. The first returns false if
+  /// they are malformed.
+  bool AddCopied(std::string_view messages);
+  void Complete(StreamRecord rest, const std::vector<uint64_t>& ranges);
+  /// The ranges of the messages that exist, for Complete().
+  std::vector<uint64_t> Ranges() const;
+
+  /// The totals of the account count the log, except while a Stream does.
+  void CountUsage(bool counts);
+  void EndTurn() {
+    if (cached_) cached_->EndTurn();
+  }
+
+ private:
+  enum class Part : uint8_t { kAll, kLog, kAllButLog };
+
+  void OnOperation(const Operation& operation) override;
+  void OnConfig(uint64_t version, StreamConfig config) override;
+  void OnConsumer(ConsumerRecord consumer) override;
+  void OnChange(std::string_view consumer, const ConsumerChange& change) override;
+  void OnDeletion(std::string_view consumer) override;
+  void OnTotals(const LogTotals& totals) override;
+
+  bool ApplyPart(std::string_view entry, Part part);
+  void SetRest(StreamRecord record);
+  std::shared_ptr<store::MessageLog> NewLog() const;
+  void SetLog(std::shared_ptr<store::MessageLog> log);
+  void Reach(const LogTotals& totals);
+  void RebuildInMemory();
+  bool CommitLog(bool sync);
+
+  Context& context_;
+  StreamConfig config_;
+  int64_t created_ns_ = 0;
+  ReplicaRecord head_;
+  std::map<std::string, ConsumerState, std::less<>> consumers_;
+  SourcePositions positions_{std::nullopt};
+  const std::unique_ptr<StreamFiles> files_;
+  std::shared_ptr<store::MessageLog> log_;
+  std::optional<StreamCache::Entry> cached_;
+  bool is_loaded_ = true;
+  Part part_ = Part::kAll;  // of the entry that is being read
+  std::optional<Slice> slice_;
+
+  LogTotals written_;                                          // what the blocks have
+  std::vector<std::shared_ptr<const raft::Entry>> unwritten_;  // applied since
+  size_t unwritten_bytes_ = 0;
+  uint64_t unsaved_bytes_ = 0;
+  // In memory: the records of the messages that uncommitted operations have removed.
+  std::map<uint64_t, std::string> undo_;
+  store::LogState counted_;
+};
+
+}  // namespace martlet::jetstream

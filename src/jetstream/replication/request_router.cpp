@@ -1,0 +1,191 @@
+#include "jetstream/replication/request_router.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "jetstream/api/cluster_requests.h"
+#include "jetstream/replication/cluster.h"
+#include "jetstream/replication/replica.h"
+#include "jetstream/strands.h"
+
+namespace martlet::jetstream {
+namespace {
+
+size_t BytesOf(const note::Request& request) {
+  return sizeof request + request.subject.size() + request.headers.size() + request.body.size();
+}
+
+}  // namespace
+
+note::Request CopyOf(const Account& account, const Incoming& message) {
+  return {account.name(), std::string(message.subject), std::string(message.reply),
+          std::string(message.headers), std::string(message.body)};
+}
+
+Incoming ViewOf(const Account& account, const note::Request& request) {
+  return {account.id(), request.subject, request.reply, request.headers, request.body};
+}
+
+RequestRouter::Decision RequestRouter::Decide(const Account& account, const RequestTarget& target,
+                                              bool is_late) const {
+  if (!account.enabled() || !target.is_stream || target.scope != Scope::kStream) {
+    return DecideForMeta(target, is_late);
+  }
+  return DecideForStream({account.name(), std::string(target.name)}, target, is_late);
+}
+
+RequestRouter::Decision RequestRouter::DecideForMeta(const RequestTarget& target, bool is_late) const {
+  const MetaGroup& meta = cluster_.meta();
+  if (meta.leads()) {
+    if (!is_late && !cluster_.meta_leader().is_settled()) return {Action::kWait, cluster_.self()};
+    if (target.scope == Scope::kChange) return {Action::kPerform, 0, kMetaStrand};
+    const bool stays = !target.is_stream || target.scope == Scope::kRestore;
+    return {Action::kPerform, 0, stays ? target.name : kAccountStrand};
+  }
+  if (meta.leader() != 0 && meta.leader() != cluster_.self()) return {Action::kLeave, meta.leader()};
+  return {is_late ? Action::kRefuse : Action::kWait};
+}
+
+RequestRouter::Decision RequestRouter::DecideForStream(const StreamKey& key,
+                                                       const RequestTarget& target,
+                                                       bool is_late) const {
+  if (cluster_.engine().find_account(key.account)->Find(key.name) != nullptr) {
+    return {Action::kPerform, 0, target.name};
+  }
+  const auto assignment = cluster_.state().Find(key);
+  if (assignment == nullptr) return DecideForMeta(target, is_late);
+  const Replica* const replica = cluster_.Find(key);
+  const ServerId leader = replica == nullptr ? 0 : raft::ServerOf(replica->group().leader());
+  if (leader != 0 && leader != cluster_.self() && cluster_.IsOnline(leader)) {
+    return {Action::kLeave, leader};
+  }
+  const std::vector<ServerId> servers = assignment->Servers();
+  const auto speaker = std::ranges::find_if(servers, [&](auto id) { return cluster_.IsOnline(id); });
+  if (speaker == servers.end()) {
+    // One server says so, unless there is none to agree on.
+    const Decision decision = DecideForMeta(target, is_late);
+    return decision.action == Action::kPerform ? Decision{Action::kRefuse} : decision;
+  }
+  if (assignment->On(cluster_.self()) == nullptr) return {Action::kLeave};
+  if (!is_late) return {Action::kWait};
+  return {*speaker == cluster_.self() || leader == cluster_.self() ? Action::kRefuse : Action::kLeave};
+}
+
+Strand& RequestRouter::StrandOf(const Account& account, const RequestTarget& target,
+                                const Decision& decision) {
+  Strands& strands = *cluster_.engine().strands;
+  if (decision.strand == kMetaStrand) return strands.Of({}, kMetaStrand);
+  Strand& strand = strands.Of(account.name(), decision.strand);
+  if (target.scope == Scope::kRestore && target.makes_files) strand.ExpectFiles();
+  return strand;
+}
+
+Strand* RequestRouter::Route(Account& account, const Incoming& message) {
+  const RequestTarget target = TargetOf(message);
+  if (target.name.empty()) return nullptr;
+  if (target.steps_down) {
+    Replica* const replica = cluster_.Find({account.name(), std::string(target.name)});
+    if (replica != nullptr) replica->StayPut();
+  }
+  const Decision decision = Decide(account, target, false);
+  if (decision.action == Action::kPerform) return &StrandOf(account, target, decision);
+  if (decision.action == Action::kLeave) return nullptr;
+  const Replica* const replica = cluster_.Find({account.name(), std::string(target.name)});
+  const bool is_own = decision.leader == cluster_.self() ||
+                      (target.scope == Scope::kStream && replica != nullptr && replica->group().is_leader());
+  Keep({CopyOf(account, message), cluster_.engine().timers.now() + kKeepMs, is_own});
+  if (decision.action == Action::kRefuse) Retry();
+  return nullptr;
+}
+
+void RequestRouter::Perform(Account& account, Context& context, const Incoming& message) {
+  const RequestTarget target = TargetOf(message);
+  const bool is_for_stream = target.scope == Scope::kStream && context.name == target.name;
+  if (is_for_stream ? context.stream == nullptr : !cluster_.meta().Confirm()) {
+    return Keep(account, message);
+  }
+  if (!account.enabled()) return RefuseRequest(context, message);
+  if (is_for_stream || target.scope != Scope::kStream) return PerformRequest(account, context, message);
+  if (cluster_.state().Find({account.name(), std::string(target.name)}) == nullptr) {
+    return PerformRequest(account, context, message, StreamNotFound());
+  }
+  if (target.repeats) Keep(account, message);
+}
+
+void RequestRouter::Keep(const Account& account, const Incoming& message) {
+  Keep({CopyOf(account, message), cluster_.engine().timers.now() + kKeepMs, true});
+}
+
+void RequestRouter::Keep(Kept kept) {
+  if (kept_bytes_ + BytesOf(kept.request) > kKeptBytesMax) return;
+  if (!subject::MaySend(Purpose::kResponse, kept.request.reply)) kept.request.reply.clear();
+  kept_bytes_ += BytesOf(kept.request);
+  kept_.push_back(std::move(kept));
+}
+
+void RequestRouter::Retry() {
+  const uint64_t now = cluster_.engine().timers.now();
+  for (Kept& kept : std::exchange(kept_, {})) {
+    kept_bytes_ -= BytesOf(kept.request);
+    if (!Dispatch(kept)) Keep(std::move(kept));
+  }
+  std::erase_if(performed_, [&](const auto& one) { return one.second.back().until <= now; });
+}
+
+bool RequestRouter::Dispatch(Kept& kept) {
+  Account* const account = cluster_.engine().find_account(kept.request.account);
+  if (account == nullptr) return true;
+  const RequestTarget target = TargetOf(ViewOf(*account, kept.request));
+  if (target.name.empty()) return true;
+  Decision decision = Decide(*account, target, cluster_.engine().timers.now() >= kept.until);
+  if (decision.action == Action::kWait) return false;
+  if (decision.action == Action::kLeave && (!kept.is_own || (target.repeats && decision.leader != 0))) {
+    if (kept.is_own) cluster_.Send(decision.leader, std::move(kept.request));
+    return true;
+  }
+  // A leader that this server did not know of may have performed it.
+  const bool performs = decision.action == Action::kPerform && (kept.is_own || target.repeats);
+  if (!performs) decision.strand = kAccountStrand;
+  StrandOf(*account, target, decision)
+      .Post([this, account, performs, request = std::move(kept.request)](Strand& turn) {
+        const Incoming message = ViewOf(*account, request);
+        performs ? Perform(*account, turn, message) : AnswerWithoutLeader(*account, turn, message);
+      });
+  return true;
+}
+
+void RequestRouter::OnRequest(note::Request request) {
+  constexpr uint64_t kPerformedMs = 10'000;
+  constexpr size_t kPerformedMax = 64;  // for one stream
+  const uint64_t now = cluster_.engine().timers.now();
+  const Account* const account = cluster_.engine().find_account(request.account);
+  if (account == nullptr || !subject::IsStreamApi(request.subject)) return;
+  if (request.config_version == 0) {
+    Keep({std::move(request), now + kKeepMs, false});
+    return Retry();
+  }
+  const StreamKey key = {request.account, std::string(TargetOf(ViewOf(*account, request)).name)};
+  std::vector<Kept>& waiting = performed_[key];
+  if (waiting.size() == kPerformedMax) waiting.erase(waiting.begin());
+  waiting.push_back({std::move(request), now + kPerformedMs});
+  if (Replica* const replica = cluster_.Find(key)) replica->Poke();
+}
+
+std::vector<note::Request> RequestRouter::TakePerformed(const StreamKey& key, uint64_t config_version) {
+  std::vector<note::Request> requests;
+  const auto found = performed_.empty() ? performed_.end() : performed_.find(key);
+  if (found == performed_.end()) return requests;
+  std::erase_if(found->second, [&](Kept& kept) {
+    if (kept.request.config_version > config_version) return false;
+    requests.push_back(std::move(kept.request));
+    return true;
+  });
+  if (found->second.empty()) performed_.erase(found);
+  return requests;
+}
+
+void RequestRouter::DropPerformed(const StreamKey& key) {
+  if (!performed_.empty()) performed_.erase(key);
+}
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,78 @@
+// Which server of a cluster answers a request to the API.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <vector>
+
+#include "jetstream/api/api.h"
+#include "jetstream/replication/notes.h"
+
+namespace martlet::jetstream {
+
+class Cluster;
+class Strand;
+
+/// All servers hear each request. The leader of the stream answers it, or the meta leader if it is
+/// about the set of streams or names none that exists. A server that knows no such leader keeps the
+/// request through an election, and then says that JetStream is unavailable.
+///
+/// Ownership: the cluster's.
+/// Thread:    that of the engine.
+/// Bound:     kKeptBytesMax of requests wait; more are dropped.
+class RequestRouter {
+ public:
+  static constexpr uint64_t kKeepMs = 1500;
+  static constexpr size_t kKeptBytesMax = size_t{16} << 20;
+
+  explicit RequestRouter(Cluster& cluster) : cluster_(cluster) {}
+
+  /// The strand that is to get the request; null: none.
+  Strand* Route(Account& account, const Incoming& message);
+  /// In the turn of that strand, by when this server may not lead any more.
+  void Perform(Account& account, Context& context, const Incoming& message);
+  /// For a request that no server can have performed yet.
+  void Keep(const Account& account, const Incoming& message);
+  /// A leader may have changed, or time has passed.
+  void Retry();
+
+  void OnRequest(note::Request request);
+  /// The creations and updates that the meta group has performed, and that the leader of the stream
+  /// answers when it has reached that version.
+  std::vector<note::Request> TakePerformed(const StreamKey& key, uint64_t config_version);
+  void DropPerformed(const StreamKey& key);
+
+ private:
+  enum class Action : uint8_t { kPerform, kLeave, kWait, kRefuse };
+  struct Decision {
+    Action action;
+    ServerId leader = 0;         // for kLeave; 0: unknown
+    std::string_view strand = {};  // for kPerform
+  };
+  struct Kept {
+    note::Request request;
+    uint64_t until = 0;
+    bool is_own = false;  // the others have left it to this server
+  };
+
+  Decision Decide(const Account& account, const RequestTarget& target, bool is_late) const;
+  Decision DecideForMeta(const RequestTarget& target, bool is_late) const;
+  Decision DecideForStream(const StreamKey& key, const RequestTarget& target, bool is_late) const;
+  Strand& StrandOf(const Account& account, const RequestTarget& target, const Decision& decision);
+  void Keep(Kept kept);
+  /// False: it waits on.
+  bool Dispatch(Kept& kept);
+
+  Cluster& cluster_;
+  std::deque<Kept> kept_;
+  size_t kept_bytes_ = 0;
+  std::map<StreamKey, std::vector<Kept>> performed_;
+};
+
+note::Request CopyOf(const Account& account, const Incoming& message);
+/// It borrows from the request.
+Incoming ViewOf(const Account& account, const note::Request& request);
+
+}  // namespace martlet::jetstream

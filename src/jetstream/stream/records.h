@@ -1,0 +1,162 @@
+// What is stored of a stream besides its messages. Pure.
+//
+// Checkpoints have the members by name. Entries and notes have them by position, so new ones go to
+// the end of Fields().
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "jetstream/consumer/consumer_config.h"
+#include "jetstream/fields.h"
+#include "jetstream/sources/source_positions.h"
+#include "jetstream/stream/stream_config.h"
+#include "raft/types.h"
+#include "store/log_index.h"
+
+namespace martlet::jetstream {
+
+/// A consumer with its position.
+struct ConsumerRecord {
+  using IsObject = void;
+  std::string name;
+  int64_t created_ns = 0;
+  ConsumerConfig config;
+  uint64_t next = 0;
+  uint64_t resume = 0;
+  std::vector<uint64_t> selected;
+  std::vector<uint64_t> delivered;    // a consumer's sequence and a stream's
+  std::vector<uint64_t> floor;        // the same
+  std::vector<int64_t> pending;       // for each: its sequence, that of the delivery, and the time
+  std::vector<uint64_t> redelivered;  // for each: its sequence, and how often
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("name", self.name);
+    field("created", self.created_ns);
+    field("config", self.config);
+    field("next", self.next);
+    field("resume", self.resume);
+    field("selected", self.selected);
+    field("delivered", self.delivered);
+    field("floor", self.floor);
+    field("pending", self.pending);
+    field("redelivered", self.redelivered);
+  }
+};
+
+/// What has changed in a consumer since the text of its checkpoint, or the change before. The
+/// members mean what those of the record do.
+struct ConsumerChange {
+  using IsObject = void;
+  uint64_t next = 0;
+  std::vector<uint64_t> delivered;
+  std::vector<uint64_t> floor;
+  std::vector<uint64_t> messages;  // of these, only what the next two members say holds now
+  std::vector<int64_t> pending;
+  std::vector<uint64_t> redelivered;
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("next", self.next);
+    field("delivered", self.delivered);
+    field("floor", self.floor);
+    field("messages", self.messages);
+    field("pending", self.pending);
+    field("redelivered", self.redelivered);
+  }
+};
+
+/// What the log of a replica must have after an entry.
+struct LogTotals {
+  using IsObject = void;
+  uint64_t messages = 0;
+  uint64_t bytes = 0;
+  uint64_t last_sequence = 0;
+  int64_t last_time_ns = 0;
+
+  static LogTotals Of(const store::LogState& log) {
+    return {log.messages, log.bytes, log.last_sequence, log.last_time_ns};
+  }
+  bool Match(const store::LogState& log) const {
+    return messages == log.messages && bytes == log.bytes && last_sequence == log.last_sequence;
+  }
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("messages", self.messages);
+    field("bytes", self.bytes);
+    field("last_sequence", self.last_sequence);
+    field("last_time", self.last_time_ns);
+  }
+};
+
+/// A member of a Raft group, and the last entry that its state includes.
+struct MemberRecord {
+  using IsObject = void;
+  raft::GroupId group = 0;
+  raft::MemberId id = 0;
+  uint64_t index = 0;
+  uint64_t term = 0;
+  std::vector<raft::MemberId> voters = {};
+  std::vector<raft::MemberId> learners = {};
+
+  raft::Position position() const { return {index, term, {voters, learners}}; }
+  void set_position(const raft::Position& at) {
+    *this = {group, id, at.index, at.term, at.members.voters, at.members.learners};
+  }
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("group", self.group);
+    field("id", self.id);
+    field("index", self.index);
+    field("term", self.term);
+    field("voters", self.voters);
+    field("learners", self.learners);
+  }
+};
+
+/// All state of a replica besides its messages and its configuration, as of one entry.
+struct ReplicaRecord {
+  using IsObject = void;
+  MemberRecord member = {};
+  // The meta state that has named this member. No earlier one may remove it.
+  raft::GroupId meta_group = 0;
+  uint64_t revision = 0;
+  uint64_t config_version = 1;
+  bool damaged = false;  // its messages must be copied from a peer
+  LogTotals totals = {};
+  std::vector<ConsumerRecord> consumers = {};
+  std::vector<SourceRecord> sources = {};
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("member", self.member);
+    field("meta_group", self.meta_group);
+    field("revision", self.revision);
+    field("config_version", self.config_version);
+    field("damaged", self.damaged);
+    field("totals", self.totals);
+    field("consumers", self.consumers);
+    field("sources", self.sources);
+  }
+};
+
+struct StreamRecord {
+  using IsObject = void;
+  std::string account;
+  int64_t created_ns = 0;
+  StreamConfig config;
+  std::optional<ReplicaRecord> replica = {};
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("account", self.account);
+    field("created", self.created_ns);
+    field("config", self.config);
+    field.Optional("replica", self.replica);
+  }
+};
+
+}  // namespace martlet::jetstream
