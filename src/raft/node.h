@@ -4,16 +4,22 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "base/random.h"
 #include "raft/group.h"
+#include "raft/tuning.h"
 #include "raft/types.h"
 #include "store/disk.h"
 
 namespace martlet::raft {
+
+class Link;
+class SharedLog;
 
 /// False in a build with `-Dreplication=disabled`; no Node may be made then.
 bool IsAvailable();
@@ -59,17 +65,22 @@ class Node {
     uint64_t writes = 0;
   };
 
-  /// Without a disk all groups are in memory.
+  /// Without a disk all groups are in memory. `seed` must differ from start to start, and clients
+  /// must not be able to guess it.
   Node(Surroundings& surroundings, store::Disk* disk, uint64_t cluster, ServerId self,
-       uint64_t seed);
+       uint64_t seed, const Tuning& tuning = {});
+  /// REQUIRES: no Write() is under way.
   ~Node();
+  Node(const Node&) = delete;
+  Node& operator=(const Node&) = delete;
 
   /// Reads the log. Once, before all else. False: the disk refused, and says why.
   bool Load();
   /// Never null. If the log of this member is damaged or does not fit `start`, the group has a
   /// failure(). REQUIRES: no group with that id is open.
   Group& Open(GroupOptions options);
-  /// With `forget` the member is gone for good, and its part of the log may go too.
+  /// With `forget` the member is gone for good, and its part of the log may go too. Without, it
+  /// can be opened again before the next Load() only at its last applied(), or later.
   void Close(Group& group, bool forget);
   /// Forgets the members in the log that are not open, except those of these groups.
   void ForgetAllBut(const std::vector<GroupId>& groups);
@@ -92,6 +103,46 @@ class Node {
   /// Why the log takes no writes, also after two seconds without an answer; empty: it does.
   const std::string& disk_failure() const;
   const Counters& counters() const;
+
+ private:
+  friend class Group;
+
+  Group* FindGroup(GroupId id);
+  Link& LinkTo(ServerId server);
+  const Link* FindLink(ServerId server) const;
+  uint64_t SilentTicks(ServerId server) const;
+  bool KeepsAlive(ServerId server) const;
+  bool HasRoomFor(ServerId server);
+  void Deliver(ServerId from, Record& record, bool current);
+  void OnServerEvent(ServerId server, uint64_t silent_ticks);
+  void Post(Message message);
+  void AskForFlush();
+  void SendFrames();
+  void LimitKeptEntries();
+  void TakeNewsOfLog();
+  void SetDiskFailure(std::string why);
+
+  Surroundings& surroundings_;
+  store::Disk* const disk_;
+  const uint64_t cluster_;
+  const ServerId self_;
+  const Tuning tuning_;
+  base::Random random_;
+  const std::unique_ptr<SharedLog> log_;  // null without a disk
+  std::map<ServerId, std::unique_ptr<Link>> links_;
+  std::map<GroupId, std::unique_ptr<Group>> groups_;
+  std::vector<Group*> ticked_;
+  std::vector<GroupId> changed_;
+  std::string frame_;
+  std::string disk_failure_;
+  Counters counters_;
+  uint64_t now_ = 0;  // in ticks
+  uint64_t kept_bytes_ = 0;
+  uint64_t unanswered_ticks_ = 0;  // of the disk
+  uint64_t retry_at_ = 0;
+  bool writing_ = false;
+  bool asked_for_flush_ = false;
+  bool asked_for_write_ = false;
 };
 
 }  // namespace martlet::raft

@@ -1,0 +1,64 @@
+// What nodes send each other, as bytes. Pure.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <variant>
+#include <vector>
+
+#include "raft/core.h"
+#include "raft/member_log.h"
+#include "raft/types.h"
+
+namespace martlet::raft {
+
+struct Message {
+  GroupId group = 0;
+  PlainMessage plain;
+  /// From a leader: all members have the entries up to here. From others: their durable commit.
+  uint64_t mark = 0;
+  bool rests = false;  // a heartbeat offers to rest, and its answer agrees
+  bool unfit = false;  // the sender would refuse a hand-over
+  std::vector<EntryPtr> entries;
+};
+
+/// A part of a record that is too long for a frame.
+struct Piece {
+  uint64_t record = 0;  // its number
+  uint64_t total = 0;
+  uint64_t offset = 0;
+  std::string_view bytes;
+};
+
+/// The text is a note.
+using Record = std::variant<Message, std::string_view, Piece>;
+
+struct FrameHead {
+  static constexpr size_t kBytes = 49;
+
+  uint64_t cluster = 0;
+  ServerId from = 0;
+  ServerId to = 0;
+  uint64_t start = 0;  // drawn when the sender starts; the two counts begin again
+  uint64_t number = 0;
+  uint32_t wakes = 0;  // how many kWake it has sent, so that the loss of one shows
+};
+
+/// A record takes at most this, besides its entries or bytes.
+inline constexpr size_t kRecordHeadBytesMax = 160;
+
+void AppendMessage(const Message& message, std::string& out);
+void AppendNote(std::string_view note, std::string& out);
+void AppendPiece(const Piece& piece, std::string& out);
+/// Fills in the first FrameHead::kBytes of a frame, which its records follow.
+void FinishFrame(const FrameHead& head, std::string& frame);
+
+/// Nothing: it is short, damaged, or of another version.
+std::optional<FrameHead> ParseHead(std::string_view frame);
+/// Accepts any text. The views point into it. Nothing: a record is malformed or impossible.
+std::optional<std::vector<Record>> ParseRecords(std::string_view text);
+
+}  // namespace martlet::raft

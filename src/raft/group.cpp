@@ -1,0 +1,368 @@
+// What the owner of a group calls.
+#include "raft/group.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/check.h"
+#include "raft/node.h"
+#include "raft/shared_log.h"
+
+namespace martlet::raft {
+namespace {
+
+constexpr uint64_t kAppendBytes = uint64_t{256} << 10;
+constexpr size_t kAppendsInFlight = 256;
+
+void DescribeEntry(const void* log, uint64_t index, PlainEntry* out) {
+  const EntryRange& entries = static_cast<const MemberLog*>(log)->entries;
+  out->term = entries.TermAt(index);
+  if (index == entries.base()) return;
+  const Entry& entry = *entries.At(index);
+  out->bytes = WeightOf(entry);
+  out->changes_members = entry.kind == Entry::Kind::kMembers;
+}
+
+// A copy may replace entries, but no committed ones.
+bool Contradicts(const MemberLog& log, const Position& position) {
+  return position.index <= std::min(log.commit, log.entries.last()) && log.term != 0 &&
+         !log.entries.Has(position.index, position.term);
+}
+
+}  // namespace
+
+Group::Group(Node& node, GroupOptions options, std::shared_ptr<MemberLog> log)
+    : node_(node),
+      log_(std::move(log)),
+      on_change_(std::move(options.on_change)),
+      in_memory_(options.in_memory),
+      core_(MartletRaftNew()),
+      applied_(std::move(options.start)) {}
+
+Group::~Group() { MartletRaftFree(core_); }
+
+void Group::Begin() {
+  log_->open = true;
+  if (log_->lost && Follows(Rule::kRetireLostMember)) return Fail("its log is damaged");
+  if (applied_.index < log_->entries.base() || Contradicts(*log_, applied_)) {
+    return Fail("its log does not continue its checkpoint");
+  }
+  log_->StartAt(applied_);
+  StartCore();
+  Wake();
+  Settle();
+}
+
+void Group::StartCore() {
+  if (Follows(Rule::kCommitOfCheckpoint)) log_->commit = std::max(log_->commit, applied_.index);
+  const Members& members = applied_.members;
+  const CoreSettings settings{.id = self(),
+                              .term = log_->term,
+                              .vote = log_->vote,
+                              .commit = log_->commit,
+                              .persisted = log_->persisted,
+                              .voters = members.voters.data(),
+                              .voter_count = members.voters.size(),
+                              .learners = members.learners.data(),
+                              .learner_count = members.learners.size(),
+                              .log = log_.get(),
+                              .describe = DescribeEntry,
+                              .heartbeat_ticks = kHeartbeatTicks,
+                              .election_ticks_min = kElectionTicksMin,
+                              .election_ticks_max = kElectionTicksMax,
+                              .append_bytes = kAppendBytes,
+                              .appends_in_flight = kAppendsInFlight,
+                              .reads_by_lease = !Follows(Rule::kReadByQuorum)};
+  core_persisted_ = log_->persisted;
+  ListOthers();
+  Run({.action = CoreAction::kStart, .settings = &settings});
+}
+
+void Group::ListOthers() {
+  std::vector<Other> others;
+  for (const bool votes : {true, false}) {
+    for (const MemberId member : votes ? applied_.members.voters : applied_.members.learners) {
+      if (member == self()) continue;
+      const Other* known = Find(member);
+      others.push_back(known == nullptr ? Other{member} : *known);
+      others.back().votes = votes;
+    }
+  }
+  others_ = std::move(others);
+}
+
+Group::Other* Group::Find(MemberId member) {
+  const auto found = std::ranges::find(others_, member, &Other::id);
+  return found == others_.end() ? nullptr : &*found;
+}
+
+bool Group::Follows(Rule rule) const { return node_.tuning_.broken != rule; }
+GroupId Group::id() const { return log_->group; }
+MemberId Group::self() const { return log_->id; }
+uint64_t Group::term() const { return status_.term; }
+MemberId Group::leader() const { return status_.leader; }
+bool Group::is_leader() const { return status_.role == CoreStatus::Role::kLeader; }
+uint64_t Group::last_index() const { return log_->entries.last(); }
+uint64_t Group::committed() const { return status_.commit; }
+const Position& Group::applied() const { return applied_; }
+const std::string& Group::failure() const { return failure_; }
+uint64_t Group::confirmed_read() const { return confirmed_read_; }
+bool Group::needs_copy() const { return copy_index_ != 0; }
+
+bool Group::IsVoter() const { return std::ranges::binary_search(applied_.members.voters, self()); }
+
+bool Group::IsFit() const {
+  return eligible_ && !needs_copy() &&
+         (in_memory_ || node_.disk_failure().empty() || !Follows(Rule::kWatchDisk));
+}
+
+// raft-rs panics if it wins with entries that are not durable.
+bool Group::MayCampaign() const {
+  return !failed() && IsVoter() && IsFit() && core_persisted_ == last_index();
+}
+
+std::vector<Group::Peer> Group::Peers() const {
+  std::vector<Peer> peers;
+  if (!is_leader()) return peers;
+  for (const Other& other : others_) {
+    const uint64_t ticks = SilentTicks(other);
+    peers.push_back({other.id, other.votes, other.matched,
+                     ticks == kNever ? UINT64_MAX : ticks * Node::kTickMs});
+  }
+  return peers;
+}
+
+uint64_t Group::Propose(std::string data) {
+  if (!is_leader() || status_.successor != 0 || data.size() > kPayloadBytesMax) return 0;
+  Wake();
+  const uint64_t index = last_index() + 1;
+  Run({CoreAction::kPropose},
+      {std::make_shared<const Entry>(Entry{index, term(), Entry::Kind::kData, std::move(data)})});
+  Settle();
+  return last_index() == index ? index : 0;
+}
+
+bool Group::Propose(Change change, MemberId member) {
+  if (!is_leader() || status_.successor != 0 || status_.pending_change > applied_.index) {
+    return false;
+  }
+  // Two changes that leaders of different terms propose need not have a majority in common.
+  if (log_->entries.TermAt(committed()) != term()) return false;
+  const MemberChange wanted{change, member};
+  Members members = applied_.members;
+  if ((member == self() && Follows(Rule::kRemovedLeader)) || !wanted.ApplyTo(members)) return false;
+  Wake();
+  const uint64_t index = last_index() + 1;
+  Run({.action = CoreAction::kProposeChange,
+       .number = static_cast<uint64_t>(change),
+       .member = member},
+      {std::make_shared<const Entry>(
+          Entry{index, term(), Entry::Kind::kMembers, wanted.Encode()})});
+  Settle();
+  return last_index() == index;
+}
+
+bool Group::has_next() const {
+  if (failed() || applied_.index >= std::min(committed(), core_persisted_)) return false;
+  const Entry& next = *log_->entries.At(applied_.index + 1);
+  return next.kind == Entry::Kind::kData || MayApply(next);
+}
+
+bool Group::MayApply(const Entry& change) const {
+  if (log_->durable_commit < change.index && Follows(Rule::kDurableChange)) return false;
+  const MemberChange parsed = *MemberChange::Parse(change.data);
+  if (!is_leader() || parsed.change != Change::kRemove || !Follows(Rule::kRemovalWaits))
+    return true;
+  // The owner may now close the removed voter, so the rest must be able to elect without it.
+  Members members = applied_.members;
+  if (!parsed.ApplyTo(members) || members.voters == applied_.members.voters) return true;
+  size_t knowing = parsed.member == self() ? 0 : 1;
+  for (const Other& other : others_) {
+    knowing += other.votes && other.id != parsed.member && other.durable_commit >= change.index;
+  }
+  return knowing > members.voters.size() / 2;
+}
+
+std::shared_ptr<const Entry> Group::Next() {
+  CHECK(has_next());
+  EntryPtr entry = log_->entries.At(applied_.index + 1);
+  log_->applied = applied_.index = entry->index;
+  applied_.term = entry->term;
+  if (entry->kind == Entry::Kind::kMembers) {
+    ApplyChange(*entry);
+    Settle();
+  } else {
+    Trim();
+    told_.has_next = has_next();
+    if (wants_checkpoint()) Tell();
+  }
+  return entry;
+}
+
+void Group::ApplyChange(const Entry& entry) {
+  const MemberChange change = *MemberChange::Parse(entry.data);
+  if (!change.ApplyTo(applied_.members)) return;
+  Wake();
+  if (!IsVoter() && status_.role != CoreStatus::Role::kFollower && Follows(Rule::kRemovedLeader)) {
+    // This spares the others their timeout, if the successor has every entry.
+    HandOver();
+    Run({CoreAction::kFollow});
+  }
+  ListOthers();
+  Run({.action = CoreAction::kApplyChange,
+       .number = static_cast<uint64_t>(change.change),
+       .member = change.member});
+}
+
+void Group::Checkpointed(const Position& position) {
+  if (failed()) return;
+  log_->checkpoint = std::max(log_->checkpoint, std::min(position.index, applied_.index));
+  log_->pressed = told_.wants_checkpoint = false;
+  if (!in_memory_) node_.log_->NoteCheckpoint();
+}
+
+bool Group::wants_checkpoint() const {
+  return !failed() && log_->pressed && applied_.index > log_->checkpoint;
+}
+
+uint64_t Group::BeginRead() {
+  if (!is_leader() || log_->entries.TermAt(committed()) != term()) return 0;
+  Wake();
+  Run({CoreAction::kRead, ++read_});
+  Settle();
+  return failed() ? 0 : read_;
+}
+
+void Group::Install(const Position& position) {
+  CHECK(position.index >= applied_.index);
+  if (failed()) return;
+  if (Contradicts(*log_, position)) return Fail("a copy contradicts its log");
+  if (position.index == applied_.index) return Checkpointed(position);
+  const MemberId known_leader = is_leader() || position.term > term() ? 0 : leader();
+  applied_ = position;
+  log_->StartAt(position);
+  Checkpointed(position);
+  copy_index_ = 0;
+  NoteChange(true);
+  // raft-rs takes no snapshot that is within its log, so it starts again, as after Open().
+  StartCore();
+  Wake();
+  if (known_leader != 0) {
+    // The answer tells the leader where to go on.
+    Step({.from = known_leader,
+          .to = self(),
+          .term = term(),
+          .index = position.index,
+          .log_term = position.term,
+          .kind = MessageKind::kAppend});
+  }
+  Settle();
+}
+
+void Group::Retain(uint64_t index) {
+  retained_ = index;
+  Trim();
+}
+
+void Group::Campaign() {
+  if (is_leader() || !MayCampaign()) return;
+  Wake();
+  Run({CoreAction::kCampaign});
+  Settle();
+}
+
+const Group::Other* Group::BestSuccessor() const {
+  const Other* best = nullptr;
+  for (const Other& other : others_) {
+    if (!other.votes || other.unfit || SilentTicks(other) >= kElectionTicksMin) continue;
+    const auto rank = [&](const Other& it) {
+      return std::pair(SilentTicks(it) < kMissedTicks, it.matched);
+    };
+    if (best == nullptr || rank(other) > rank(*best)) best = &other;
+  }
+  return best;
+}
+
+bool Group::HandOver(MemberId to) {
+  const Other* successor = to == 0 ? BestSuccessor() : Find(to);
+  if (!is_leader() || successor == nullptr || !successor->votes) return false;
+  Wake();
+  Run({.action = CoreAction::kHandOver, .member = successor->id});
+  Tell();
+  return !failed();
+}
+
+void Group::SetEligible(bool eligible) {
+  if (std::exchange(eligible_, eligible) != eligible) OnFitnessChange();
+}
+
+void Group::Fail(std::string why) {
+  RevokeRest();
+  failure_ = std::move(why);
+  status_ = {.term = status_.term, .commit = status_.commit};
+  held_.clear();
+  copy_index_ = 0;
+  rests_ = true;
+  Tell();
+}
+
+// Ends every call that has run raft-rs, and every write.
+void Group::Settle() {
+  if (failed()) return;
+  OnDurable();
+  if (!is_leader() && applied_.members.voters.size() == 1 && MayCampaign()) {
+    Run({CoreAction::kCampaign});
+    Wake();
+    OnDurable();
+  }
+  if (failed()) return;
+  Trim();
+  TellCommit();
+  Tell();
+}
+
+void Group::Trim() {
+  if (failed()) return;
+  const EntryRange& entries = log_->entries;
+  if (is_leader()) {
+    matched_by_all_ = last_index();
+    for (const Other& other : others_) matched_by_all_ = std::min(matched_by_all_, other.matched);
+  }
+  uint64_t through = std::min(matched_by_all_, retained_ == 0 ? kNever : retained_);
+  through = std::clamp(through, entries.base(), applied_.index);
+  // The oldest entry does not count, or a long one would be gone as soon as it is applied.
+  while (through < applied_.index &&
+         entries.Weight(through + 1, applied_.index) > node_.tuning_.group_kept_bytes) {
+    ++through;
+  }
+  DropThrough(through);
+  if (node_.kept_bytes_ > node_.tuning_.node_kept_bytes) node_.AskForFlush();
+}
+
+void Group::DropThrough(uint64_t index) {
+  log_->entries.DropThrough(index);
+  node_.kept_bytes_ -= kept_bytes_;
+  kept_bytes_ = log_->entries.Weight(log_->entries.base(), applied_.index);
+  node_.kept_bytes_ += kept_bytes_;
+}
+
+void Group::Tell() {
+  Told told{term(),
+            leader(),
+            status_.successor,
+            last_index(),
+            committed(),
+            std::min(committed(), core_persisted_),
+            confirmed_read_,
+            0,
+            has_next(),
+            needs_copy(),
+            wants_checkpoint(),
+            failed()};
+  for (const Other& other : others_) told.learned += other.votes ? 0 : other.matched;
+  if (std::exchange(told_, told) == told || std::exchange(changed_, true)) return;
+  node_.changed_.push_back(id());
+  node_.AskForFlush();
+}
+
+}  // namespace martlet::raft

@@ -1,0 +1,170 @@
+#include "raft/link.h"
+
+#include <algorithm>
+
+namespace martlet::raft {
+namespace {
+
+// A record in pieces is given up after so long without progress.
+constexpr uint64_t kSendPatienceTicks = 20;
+constexpr uint64_t kJoinPatienceTicks = 50;
+constexpr uint64_t kBulkWeightMax = uint64_t{256} << 20;
+
+bool IsSameAppend(const Message& one, const Message& other) {
+  return one.group == other.group && one.plain.to == other.plain.to &&
+         one.plain.term == other.plain.term && one.plain.index == other.plain.index &&
+         one.plain.count == other.plain.count;
+}
+
+}  // namespace
+
+void Link::Add(Message message) {
+  if (message.plain.kind != MessageKind::kAppend) {
+    if (message.plain.kind == MessageKind::kWake) ++head_.wakes;
+    urgent_.push_back(std::move(message));
+    return;
+  }
+  uint64_t weight = kRecordHeadBytesMax;
+  for (const EntryPtr& entry : message.entries) weight += WeightOf(*entry);
+  // A leader repeats its probe with every heartbeat.
+  if (weight > frame_bytes_ && IsWaiting(message)) return;
+  Queue({std::move(message), {}, weight});
+}
+
+bool Link::IsWaiting(const Message& append) const {
+  return (long_ && IsSameAppend(long_->message, append)) ||
+         std::ranges::any_of(bulk_,
+                             [&](const Bulk& it) { return IsSameAppend(it.message, append); });
+}
+
+void Link::AddNote(std::string_view note) {
+  if (note.size() > kPayloadBytesMax) return;
+  Bulk bulk;
+  AppendNote(note, bulk.note);
+  bulk.weight = bulk.note.size();
+  Queue(std::move(bulk));
+}
+
+void Link::Queue(Bulk bulk) {
+  if (blocked_ && bulk_weight_ > kBulkWeightMax) return;
+  bulk_weight_ += bulk.weight;
+  bulk_.push_back(std::move(bulk));
+}
+
+void Link::AddCommit(Message message) {
+  const GroupId group = message.group;
+  commits_[group] = std::move(message);
+}
+
+void Link::Tick(uint64_t now) {
+  blocked_ = false;
+  due_ |= !commits_.empty() || (kept_alive_ && now - sent_ >= kHeartbeatTicks);
+  if (!joined_.empty() && now - joined_at_ > kJoinPatienceTicks) std::string().swap(joined_);
+}
+
+// Returns how many bytes of the long record it has added.
+uint64_t Link::Fill(uint64_t now, std::string& frame, Dropped& carried) {
+  const auto fits = [&](uint64_t bytes) { return frame.size() + bytes <= frame_bytes_; };
+  for (; !urgent_.empty() && fits(kRecordHeadBytesMax); urgent_.pop_front()) {
+    AppendMessage(urgent_.front(), frame);
+  }
+  while (!blocked_ && !long_ && !bulk_.empty()) {
+    Bulk& bulk = bulk_.front();
+    if (FrameHead::kBytes + bulk.weight > frame_bytes_) {
+      long_ = Long{std::move(bulk.message), std::move(bulk.note), 0, now};
+      ++long_number_;
+      if (long_->bytes.empty()) AppendMessage(long_->message, long_->bytes);
+      long_->message.entries.clear();
+    } else if (!fits(bulk.weight)) {
+      return 0;
+    } else if (bulk.note.empty()) {
+      AppendMessage(bulk.message, frame);
+      carried.emplace_back(bulk.message.group, bulk.message.plain.to);
+    } else {
+      frame += bulk.note;
+    }
+    bulk_weight_ -= bulk.weight;
+    bulk_.pop_front();
+  }
+  if (long_ && !blocked_) {
+    if (!fits(kRecordHeadBytesMax + 1)) return 0;
+    const std::string_view bytes =
+        std::string_view(long_->bytes)
+            .substr(long_->sent, frame_bytes_ - frame.size() - kRecordHeadBytesMax);
+    AppendPiece({long_number_, long_->bytes.size(), long_->sent, bytes}, frame);
+    return bytes.size();
+  }
+  // Behind the appends, because a member ignores the commit of an entry that it lacks.
+  for (; !commits_.empty() && fits(kRecordHeadBytesMax); commits_.erase(commits_.begin())) {
+    AppendMessage(commits_.begin()->second, frame);
+  }
+  return 0;
+}
+
+bool Link::Flush(uint64_t now, std::string& frame, absl::FunctionRef<bool(std::string_view)> send,
+                 Dropped& dropped) {
+  while (has_frame()) {
+    const size_t dropped_before = dropped.size();
+    frame.assign(FrameHead::kBytes, '\0');
+    const uint64_t piece_bytes = Fill(now, frame, dropped);
+    ++head_.number;
+    FinishFrame(head_, frame);
+    sent_ = now;
+    due_ = !commits_.empty();
+    if (!send(frame)) {
+      due_ = false;
+      urgent_.clear();
+      commits_.clear();
+      blocked_ = long_ && now - long_->moved < kSendPatienceTicks;
+      if (!blocked_) DropBulk(dropped);
+      return false;
+    }
+    dropped.resize(dropped_before);
+    if (piece_bytes == 0) continue;
+    long_->sent += piece_bytes;
+    long_->moved = now;
+    if (long_->sent == long_->bytes.size()) long_.reset();
+  }
+  return true;
+}
+
+void Link::DropBulk(Dropped& dropped) {
+  if (long_ && long_->message.plain.count > 0) {
+    dropped.emplace_back(long_->message.group, long_->message.plain.to);
+  }
+  for (const Bulk& bulk : bulk_) {
+    if (bulk.note.empty()) dropped.emplace_back(bulk.message.group, bulk.message.plain.to);
+  }
+  long_.reset();
+  bulk_.clear();
+  bulk_weight_ = 0;
+}
+
+Link::Arrival Link::Arrive(const FrameHead& head, uint32_t wakes, uint64_t now) {
+  Arrival arrival;
+  arrival.returned = Silence(now) >= kMissedTicks;
+  arrival.restarted = heard_ != kNever && head.start != newest_.start;
+  arrival.current = heard_ == kNever || arrival.restarted || head.number > newest_.number;
+  if (!arrival.current) return arrival;
+  arrival.lost_wake = head.wakes != newest_.wakes + wakes;
+  if (arrival.restarted) joined_.clear();
+  newest_ = head;
+  return arrival;
+}
+
+std::optional<std::string> Link::Join(const Piece& piece, uint64_t now) {
+  if (piece.offset == 0) {
+    joined_.clear();
+    joining_ = {piece.record, piece.total};
+  }
+  if (piece.record != joining_.record || piece.total != joining_.total ||
+      piece.offset != joined_.size()) {
+    return std::nullopt;
+  }
+  joined_ += piece.bytes;
+  joined_at_ = now;
+  if (joined_.size() < piece.total) return std::nullopt;
+  return std::exchange(joined_, {});
+}
+
+}  // namespace martlet::raft

@@ -1,0 +1,72 @@
+// The files of the shared log, as bytes. Pure.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "raft/member_log.h"
+#include "store/cipher.h"
+
+namespace martlet::raft {
+
+/// The vote of a member, and the entries that replace all behind `after`.
+struct LogRecord {
+  GroupId group = 0;
+  MemberId member = 0;
+  uint64_t term = 0;
+  MemberId vote = 0;
+  uint64_t commit = 0;
+  uint64_t after = 0;
+  uint64_t after_term = 0;
+  std::vector<EntryPtr> entries;
+
+  uint64_t last() const { return after + entries.size(); }
+  uint64_t last_term() const { return entries.empty() ? after_term : entries.back()->term; }
+};
+
+/// Where a batch lies. Its checksum covers this, so it rejects misdirected writes, and entries that
+/// imitate a batch.
+struct BatchPlace {
+  uint64_t secret = 0;
+  uint64_t segment = 0;
+  uint64_t offset = 0;
+};
+
+struct LogBatch {
+  uint64_t number = 0;
+  uint64_t bytes = 0;     // in the file: whole pages
+  bool readable = false;  // false: it is whole, but has another key or a later format
+  std::vector<LogRecord> records;
+};
+
+/// Replaces `out` with whole pages. `cipher` may be null.
+void EncodeBatch(uint64_t number, const std::vector<LogRecord>& records, const BatchPlace& place,
+                 store::Cipher* cipher, std::string& out);
+/// Accepts any file. Nothing: no whole batch begins at that place.
+std::optional<LogBatch> DecodeBatch(std::string_view file, const BatchPlace& place,
+                                    store::Cipher* cipher);
+
+/// What must be known to notice that something is missing, and who has lost it.
+struct LogState {
+  struct Member {
+    GroupId group = 0;
+    MemberId id = 0;
+    bool lost = false;
+  };
+
+  static std::optional<LogState> Parse(std::string_view text);
+  std::string Encode() const;
+
+  uint64_t secret = 0;
+  uint64_t first_segment = 1;
+  uint64_t next_segment = 1;
+  uint64_t first_batch = 1;      // of the first segment
+  bool members_unknown = false;  // an earlier list was lost
+  std::vector<Member> members;
+};
+
+}  // namespace martlet::raft

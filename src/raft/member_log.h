@@ -1,0 +1,116 @@
+// The log and the vote of one member, in memory.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "raft/bytes.h"
+#include "raft/types.h"
+
+namespace martlet::raft {
+
+using EntryPtr = std::shared_ptr<const Entry>;
+
+/// The data of an entry of kind kMembers.
+struct MemberChange {
+  Change change = Change::kAddLearner;
+  MemberId member = 0;
+
+  static std::optional<MemberChange> Parse(std::string_view data);
+  std::string Encode() const;
+  /// False, and no change: it makes no sense for these members, or removes the last voter.
+  bool ApplyTo(Members& members) const;
+};
+
+/// What an entry counts against limits. It is more than its encoding takes.
+inline uint64_t WeightOf(const Entry& entry) { return entry.data.size() + 128; }
+/// Frames and files encode entries alike, without their indexes.
+void AppendEntry(const Entry& entry, std::string& out);
+/// Takes `count` entries that follow `index`. Their terms must rise from `term` to at most
+/// `term_max`.
+std::vector<EntryPtr> TakeEntries(FieldReader& reader, uint64_t count, uint64_t index,
+                                  uint64_t term, uint64_t term_max);
+
+/// Entries with consecutive indexes behind a base, of which only index and term are known.
+class EntryRange {
+ public:
+  uint64_t base() const { return base_; }
+  uint64_t last() const { return base_ + slots_.size(); }
+  /// REQUIRES: base() < index <= last().
+  const EntryPtr& At(uint64_t index) const { return slots_[index - base_ - 1].entry; }
+  /// REQUIRES: base() <= index <= last().
+  uint64_t TermAt(uint64_t index) const { return index == base_ ? base_term_ : At(index)->term; }
+  bool Has(uint64_t index, uint64_t term) const {
+    return index >= base_ && index <= last() && TermAt(index) == term;
+  }
+  /// Of the entries behind `after`, up to `through`. REQUIRES: both are from base() to last().
+  uint64_t Weight(uint64_t after, uint64_t through) const { return Sum(through) - Sum(after); }
+
+  void Append(EntryPtr entry);
+  void DropBehind(uint64_t index);
+  void DropThrough(uint64_t index);
+  void Reset(uint64_t index, uint64_t term);
+
+ private:
+  struct Slot {
+    EntryPtr entry;
+    uint64_t sum = 0;  // of the weights up to here
+  };
+
+  uint64_t Sum(uint64_t index) const {
+    return index == base_ ? base_sum_ : slots_[index - base_ - 1].sum;
+  }
+
+  std::deque<Slot> slots_;
+  uint64_t base_ = 0;
+  uint64_t base_term_ = 0;
+  uint64_t base_sum_ = 0;
+};
+
+/// What a group changes and the shared log writes. It outlives a group that is closed.
+///
+/// Invariant: entries.base() <= applied <= persisted <= entries.last().
+struct MemberLog {
+  /// The entries up to `last` that this segment holds and no later one replaces.
+  struct Span {
+    uint64_t segment = 0;
+    uint64_t last = 0;
+  };
+
+  /// Continues from a durable state of the owner. Entries behind it stay if they follow from it.
+  void StartAt(const Position& position);
+  /// Makes room for entries from `index` on.
+  void CutAt(uint64_t index);
+
+  GroupId group = 0;
+  MemberId id = 0;
+  uint64_t term = 0;
+  MemberId vote = 0;
+  uint64_t commit = 0;
+  EntryRange entries;
+  uint64_t applied = 0;
+  uint64_t checkpoint = 0;
+
+  uint64_t version = 0;        // counts the changes that must become durable
+  uint64_t vital_version = 0;  // the last one before which nothing at all may be sent
+  uint64_t durable_version = 0;
+  uint64_t durable_commit = 0;
+  uint64_t persisted = 0;  // the entries up to here are durable
+  uint64_t written = 0;    // the next record repeats no entry up to here
+
+  std::vector<Span> spans;
+  uint64_t vote_segment = 0;  // has its newest record; 0: none has
+  bool open = false;
+  bool queued = false;     // for the next write
+  bool listed = false;     // in the state file
+  bool lost = false;       // the log was damaged while it was listed
+  bool forgotten = false;  // or never to be written
+  bool pressed = false;    // its entries keep a segment that must go
+};
+
+}  // namespace martlet::raft

@@ -1,0 +1,37 @@
+replication = get_option('replication')
+cargo = find_program('cargo', required: replication)
+# Without it a crate would run a protoc that it brings along.
+protoc = find_program('protoc', required: replication)
+has_replication = cargo.found() and protoc.found()
+
+if has_replication
+  # No option of Meson reaches this library, so all build folders of a tree share cargo's.
+  cargo_folder = get_option('cargo_target_dir')
+  raft_core = custom_target('raft_core',
+    output: 'libmartlet_raft.a',
+    command: [files('rust/build.sh'), cargo, protoc, meson.project_source_root() / cargo_folder, '@OUTPUT@'],
+    depend_files: ['rust/Cargo.lock', 'rust/Cargo.toml', 'rust/src/lib.rs', 'rust/src/log_view.rs',
+                   'rust/src/plain.rs'])
+  # Most of the archive is never called.
+  raft_core_dep = declare_dependency(link_with: raft_core, link_args: '-Wl,--gc-sections',
+    dependencies: [threads_dep, cxx.find_library('dl', required: false)])
+else
+  raft_core_dep = declare_dependency()
+endif
+
+raft_lib = static_library('raft',
+  'core.cpp',
+  'frame.cpp',
+  'group.cpp',
+  'group_messages.cpp',
+  'group_ticks.cpp',
+  'link.cpp',
+  'log_batch.cpp',
+  'member_log.cpp',
+  'node.cpp',
+  'shared_log.cpp',
+  'shared_log_load.cpp',
+  cpp_args: has_replication ? [] : ['-DMARTLET_WITHOUT_REPLICATION'],
+  override_options: warm_options,
+  dependencies: [precompiled_dep, store_dep, raft_core_dep])
+raft_dep = declare_dependency(link_with: raft_lib, dependencies: [store_dep, raft_core_dep])

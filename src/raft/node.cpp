@@ -1,0 +1,292 @@
+#include "raft/node.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/check.h"
+#include "raft/link.h"
+#include "raft/shared_log.h"
+
+namespace martlet::raft {
+namespace {
+
+constexpr uint64_t kDiskPatienceTicks = 20;
+constexpr uint64_t kDiskRetryTicks = 10;
+constexpr size_t kLinksMax = 1024;
+constexpr uint64_t kLinkUnusedTicks = 600;
+
+}  // namespace
+
+Node::Node(Surroundings& surroundings, store::Disk* disk, uint64_t cluster, ServerId self,
+           uint64_t seed, const Tuning& tuning)
+    : surroundings_(surroundings),
+      disk_(disk),
+      cluster_(cluster),
+      self_(self),
+      tuning_(tuning),
+      random_(seed),
+      log_(disk == nullptr ? nullptr
+                           : std::make_unique<SharedLog>(*disk, tuning_, random_.Next())) {
+  CHECK(IsAvailable());
+}
+
+Node::~Node() = default;
+
+bool Node::Load() { return log_ == nullptr || log_->Load(); }
+
+Group& Node::Open(GroupOptions options) {
+  CHECK(!groups_.contains(options.id));
+  options.in_memory |= log_ == nullptr;
+  auto log = options.in_memory ? std::make_shared<MemberLog>(MemberLog{options.id, options.self})
+                               : log_->Open(options.id, options.self, options.start.index > 0);
+  std::unique_ptr<Group>& group = groups_[options.id];
+  group = std::make_unique<Group>(*this, std::move(options), std::move(log));
+  group->Begin();
+  return *group;
+}
+
+void Node::Close(Group& group, bool forget) {
+  group.RevokeRest();
+  group.log_->open = false;
+  if (forget && !group.in_memory_) log_->Forget(*group.log_);
+  kept_bytes_ -= group.kept_bytes_;
+  if (group.ticked_) std::erase(ticked_, &group);
+  groups_.erase(group.id());
+  AskForFlush();
+}
+
+void Node::ForgetAllBut(const std::vector<GroupId>& groups) {
+  if (log_ != nullptr) log_->ForgetAllBut(groups);
+  AskForFlush();
+}
+
+Group* Node::FindGroup(GroupId id) {
+  const auto found = groups_.find(id);
+  return found == groups_.end() ? nullptr : found->second.get();
+}
+
+Link& Node::LinkTo(ServerId server) {
+  std::unique_ptr<Link>& link = links_[server];
+  if (link == nullptr) {
+    // The generator can be undone, so a frame shows only a mixture of two of its numbers.
+    const uint64_t half = random_.Next();
+    link = std::make_unique<Link>(FrameHead{cluster_, self_, server, half ^ random_.Next()},
+                                  tuning_.frame_bytes);
+  }
+  return *link;
+}
+
+const Link* Node::FindLink(ServerId server) const {
+  const auto found = links_.find(server);
+  return found == links_.end() ? nullptr : found->second.get();
+}
+
+uint64_t Node::SilentTicks(ServerId server) const {
+  const Link* link = FindLink(server);
+  return link == nullptr ? kNever : link->Silence(now_);
+}
+
+uint64_t Node::SilentMs(ServerId server) const {
+  const uint64_t ticks = SilentTicks(server);
+  return ticks == kNever ? UINT64_MAX : ticks * kTickMs;
+}
+
+bool Node::KeepsAlive(ServerId server) const {
+  const Link* link = FindLink(server);
+  return link != nullptr && link->kept_alive();
+}
+
+void Node::SetServers(std::vector<ServerId> servers) {
+  std::erase(servers, self_);
+  std::ranges::sort(servers);
+  for (const ServerId server : servers) LinkTo(server);
+  for (const auto& [server, link] : links_) {
+    link->set_kept_alive(std::ranges::binary_search(servers, server));
+  }
+}
+
+bool Node::HasRoomFor(ServerId server) {
+  if (links_.size() < kLinksMax || links_.contains(server)) return true;
+  std::erase_if(links_, [&](const auto& it) {
+    return !it.second->kept_alive() && it.second->Silence(now_) > kLinkUnusedTicks;
+  });
+  return links_.size() < kLinksMax;
+}
+
+void Node::OnFrame(std::string_view frame) {
+  const std::optional<FrameHead> head = ParseHead(frame);
+  if (head && (head->cluster != cluster_ || head->to != self_ || head->from == self_ ||
+               !HasRoomFor(head->from))) {
+    ++counters_.foreign_frames;
+    return;
+  }
+  auto records = head ? ParseRecords(frame.substr(FrameHead::kBytes)) : std::nullopt;
+  if (!records) {
+    ++counters_.malformed_frames;
+    return;
+  }
+  const auto wakes = std::ranges::count_if(*records, [](const Record& record) {
+    const auto* message = std::get_if<Message>(&record);
+    return message != nullptr && message->plain.kind == MessageKind::kWake;
+  });
+  Link& link = LinkTo(head->from);
+  const Link::Arrival arrival = link.Arrive(*head, static_cast<uint32_t>(wakes), now_);
+  if (arrival.restarted || arrival.returned || arrival.lost_wake) {
+    OnServerEvent(head->from, arrival.restarted ? kMissedTicks : 0);
+  }
+  link.set_heard(now_);
+  for (Record& record : *records) Deliver(head->from, record, arrival.current);
+}
+
+void Node::Deliver(ServerId from, Record& record, bool current) {
+  if (auto* message = std::get_if<Message>(&record)) {
+    // A later frame may have revoked it.
+    message->rests &= current;
+    Group* group = FindGroup(message->group);
+    if (group == nullptr || ServerOf(message->plain.from) != from || !group->Receive(*message)) {
+      ++counters_.stale_messages;
+    }
+  } else if (!current) {
+    ++counters_.stale_messages;
+  } else if (const auto* note = std::get_if<std::string_view>(&record)) {
+    surroundings_.OnNote(from, *note);
+  } else if (const auto joined = LinkTo(from).Join(std::get<Piece>(record), now_)) {
+    auto records = ParseRecords(*joined);
+    if (records && records->size() == 1 && !std::holds_alternative<Piece>(records->front())) {
+      Deliver(from, records->front(), true);
+    } else {
+      ++counters_.malformed_frames;
+    }
+  }
+}
+
+void Node::OnServerEvent(ServerId server, uint64_t silent_ticks) {
+  for (const auto& [id, group] : groups_) group->OnServerEvent(server, silent_ticks);
+}
+
+void Node::SendNote(ServerId to, std::string_view note) {
+  LinkTo(to).AddNote(note);
+  AskForFlush();
+}
+
+void Node::Post(Message message) {
+  const ServerId to = ServerOf(message.plain.to);
+  // That is an earlier member of this server.
+  if (to == self_) return;
+  if (message.plain.kind == MessageKind::kCommit) return LinkTo(to).AddCommit(std::move(message));
+  LinkTo(to).Add(std::move(message));
+  AskForFlush();
+}
+
+void Node::AskForFlush() {
+  if (!std::exchange(asked_for_flush_, true)) surroundings_.WantFlush();
+}
+
+void Node::Tick() {
+  ++now_;
+  if (log_ != nullptr) {
+    unanswered_ticks_ = writing_ || has_writes() ? unanswered_ticks_ + 1 : 0;
+    if (unanswered_ticks_ >= kDiskPatienceTicks && disk_failure_.empty()) {
+      SetDiskFailure("the disk has not answered for two seconds");
+    }
+    log_->Tick();
+    TakeNewsOfLog();
+  }
+  // No group wakes another, so the list stays as it is meanwhile.
+  for (Group* group : ticked_) {
+    if (!group->rests_) group->Tick();
+  }
+  std::erase_if(ticked_, [](Group* group) {
+    group->ticked_ = !group->rests_;
+    return group->rests_;
+  });
+  bool has_frames = false;
+  for (const auto& [server, link] : links_) {
+    if (link->Silence(now_) == kMissedTicks) OnServerEvent(server, kMissedTicks);
+    link->Tick(now_);
+    has_frames |= link->has_frame();
+  }
+  if (has_frames || has_writes()) AskForFlush();
+}
+
+void Node::Flush() {
+  // What the owners do in `on_change` leaves with this flush.
+  asked_for_flush_ = true;
+  if (kept_bytes_ > tuning_.node_kept_bytes) LimitKeptEntries();
+  for (const GroupId id : std::exchange(changed_, {})) {
+    Group* group = FindGroup(id);
+    if (group != nullptr && std::exchange(group->changed_, false) && group->on_change_) {
+      group->on_change_();
+    }
+  }
+  asked_for_flush_ = false;
+  SendFrames();
+  if (!changed_.empty()) AskForFlush();
+  if (!writing_ && has_writes() && !std::exchange(asked_for_write_, true)) {
+    surroundings_.WantWrite();
+  }
+}
+
+void Node::SendFrames() {
+  Link::Dropped dropped;
+  for (const auto& it : links_) {
+    const auto send = [&](std::string_view frame) { return surroundings_.Send(it.first, frame); };
+    if (!it.second->Flush(now_, frame_, send, dropped)) ++counters_.unsent_frames;
+  }
+  for (const auto& [id, member] : dropped) {
+    if (Group* group = FindGroup(id)) group->OnUnreachable(member);
+  }
+}
+
+// The groups that keep most give way, so that a member which is only a moment behind needs no copy.
+void Node::LimitKeptEntries() {
+  std::vector<Group*> keepers;
+  for (const auto& [id, group] : groups_) {
+    if (group->kept_bytes_ > 0) keepers.push_back(group.get());
+  }
+  std::ranges::sort(keepers, std::greater(),
+                    [](const Group* group) { return std::pair(group->kept_bytes_, group->id()); });
+  for (Group* group : keepers) {
+    if (kept_bytes_ <= tuning_.node_kept_bytes / 8 * 7) break;
+    group->DropThrough(group->applied().index);
+  }
+}
+
+bool Node::has_writes() const { return log_ != nullptr && now_ >= retry_at_ && log_->has_writes(); }
+
+void Node::Write() {
+  CHECK(!writing_);
+  asked_for_write_ = false;
+  if (log_ == nullptr || !log_->has_writes()) return;
+  writing_ = true;
+  const bool written = log_->Write();
+  writing_ = false;
+  ++counters_.writes;
+  unanswered_ticks_ = 0;
+  retry_at_ = written ? 0 : now_ + kDiskRetryTicks;
+  std::string why = written ? "" : disk_->error();
+  if (!written && why.empty()) why = "the disk has refused a write";
+  SetDiskFailure(std::move(why));
+  TakeNewsOfLog();
+  if (has_writes()) AskForFlush();
+}
+
+void Node::TakeNewsOfLog() {
+  for (const GroupId id : log_->TakeNews()) {
+    if (Group* group = FindGroup(id)) group->Settle();
+  }
+}
+
+void Node::SetDiskFailure(std::string why) {
+  const bool differs = why.empty() != disk_failure_.empty();
+  disk_failure_ = std::move(why);
+  if (!differs) return;
+  for (const auto& [id, group] : groups_) {
+    if (!group->in_memory_) group->OnFitnessChange();
+  }
+}
+
+const std::string& Node::disk_failure() const { return disk_failure_; }
+const Node::Counters& Node::counters() const { return counters_; }
+
+}  // namespace martlet::raft

@@ -1,0 +1,299 @@
+#include "raft/shared_log.h"
+
+#include <algorithm>
+
+namespace martlet::raft {
+namespace {
+
+// An empty batch then shows that the last real one was whole.
+constexpr uint64_t kSealTicks = 10;
+constexpr uint64_t kDrainTicks = 100;
+constexpr uint64_t kZerosAheadMax = uint64_t{512} << 10;
+constexpr size_t kEncodedBytesKept = size_t{8} << 20;
+
+// Returns the oldest segment with an entry that the next start needs, or kNever.
+uint64_t FirstNeededSegment(const MemberLog& member) {
+  for (const MemberLog::Span& span : member.spans) {
+    if (span.last > member.checkpoint) return span.segment;
+  }
+  return kNever;
+}
+
+LogRecord NextRecord(const MemberLog& member) {
+  const EntryRange& entries = member.entries;
+  const uint64_t after = std::max(member.written, entries.base());
+  LogRecord record{member.group,  member.id, member.term,          member.vote,
+                   member.commit, after,     entries.TermAt(after)};
+  record.entries.reserve(entries.last() - after);
+  for (uint64_t index = after + 1; index <= entries.last(); ++index) {
+    record.entries.push_back(entries.At(index));
+  }
+  return record;
+}
+
+}  // namespace
+
+SharedLog::SharedLog(store::Disk& disk, const Tuning& tuning, uint64_t secret)
+    : disk_(disk), tuning_(tuning), state_file_(disk, "raft/state"), secret_(secret) {}
+
+std::string SharedLog::PathOf(uint64_t segment) {
+  return "raft/" + std::to_string(segment) + ".log";
+}
+
+SharedLog::MemberPtr& SharedLog::Add(GroupId group, MemberId id) {
+  MemberPtr& member = members_[{group, id}];
+  member = std::make_shared<MemberLog>(MemberLog{.group = group, .id = id});
+  return member;
+}
+
+SharedLog::MemberPtr SharedLog::Open(GroupId group, MemberId id, bool has_state) {
+  if (const auto found = members_.find({group, id}); found != members_.end()) return found->second;
+  const MemberPtr& member = Add(group, id);
+  if (members_unknown_ && has_state) member->lost = member->listed = state_changed_ = true;
+  return member;
+}
+
+void SharedLog::Forget(MemberLog& member) {
+  if (std::exchange(member.forgotten, true)) return;
+  state_changed_ |= member.listed;
+  may_free_ = true;
+  members_.erase({member.group, member.id});
+}
+
+void SharedLog::ForgetAllBut(const std::vector<GroupId>& groups) {
+  const std::set<GroupId> spared(groups.begin(), groups.end());
+  std::vector<MemberPtr> gone;
+  std::set<GroupId> unopened = spared;
+  for (const auto& [key, member] : members_) {
+    if (!member->open && !spared.contains(member->group)) gone.push_back(member);
+    unopened.erase(member->group);
+  }
+  for (const MemberPtr& member : gone) Forget(*member);
+  // Now every member from before the loss of the list has been opened, or never will be.
+  if (members_unknown_ && unopened.empty()) {
+    members_unknown_ = false;
+    state_changed_ = true;
+  }
+}
+
+void SharedLog::Queue(const MemberPtr& member) {
+  quiet_ticks_ = 0;
+  Enqueue(member);
+}
+
+void SharedLog::Enqueue(const MemberPtr& member) {
+  if (!std::exchange(member->queued, true)) queue_.push_back(member);
+}
+
+void SharedLog::Tick() {
+  ++quiet_ticks_;
+  if (!writing_ && quiet_ticks_ >= kSealTicks) {
+    wants_batch_ |= !sealed_;
+    std::string().swap(encoded_);
+  }
+  if (quiet_ticks_ == kDrainTicks) {
+    uint64_t bytes = 0;
+    for (const Segment& segment : segments_) bytes += segment.bytes;
+    if (bytes > tuning_.idle_log_bytes || segments_.size() > 2) {
+      drain_below_ = next_segment_;
+      wants_batch_ = wants_segment_ = true;
+    }
+  }
+  review_due_ |= std::exchange(may_free_, false) && segments_.size() > 1;
+  if (review_due_ && !writing_) Review();
+}
+
+bool SharedLog::has_writes() const {
+  return !queue_.empty() || state_changed_ || wants_batch_ ||
+         (!segments_.empty() && segments_.front().number < free_below_);
+}
+
+bool SharedLog::Write() {
+  writing_ = true;
+  const bool written = WriteQueued() && FreeSegments();
+  writing_ = false;
+  if (review_due_) Review();
+  return written;
+}
+
+bool SharedLog::WriteQueued() {
+  if (!has_directory_) {
+    has_directory_ = disk_.MakeDirectory("raft") && disk_.SyncDirectory(".") && SaveState();
+    if (!has_directory_) return false;
+  }
+  if (queue_.empty() && !wants_batch_) return true;
+  if (file_ == nullptr || wants_segment_ || segments_.back().bytes >= tuning_.segment_bytes) {
+    if (!BeginSegment()) return false;
+  }
+
+  std::vector<MemberPtr> members = std::exchange(queue_, {});
+  std::erase_if(members, [](const MemberPtr& member) { return member->forgotten; });
+  std::vector<LogRecord> records;
+  std::vector<uint64_t> versions;
+  for (const MemberPtr& member : members) {
+    records.push_back(NextRecord(*member));
+    versions.push_back(member->version);
+    member->written = member->entries.last();
+    member->queued = false;
+    state_changed_ |= !std::exchange(member->listed, true);
+  }
+  // The state names a segment and a member before they have anything to lose.
+  const bool durable = (!state_changed_ || SaveState()) && WriteBatch(records);
+  for (size_t i = 0; i < members.size(); ++i) {
+    MemberLog& member = *members[i];
+    const LogRecord& record = records[i];
+    if (!durable) {
+      member.written = std::min(member.written, record.after);
+      Enqueue(members[i]);
+      continue;
+    }
+    NoteRecord(member, record, segments_.back().number);
+    member.durable_version = versions[i];
+    member.durable_commit = std::max(member.durable_commit, record.commit);
+    // Another leader may have replaced these entries during the write.
+    if (member.entries.Has(record.last(), record.last_term())) {
+      member.persisted = std::max(member.persisted, record.last());
+    }
+    news_.push_back(member.group);
+  }
+  return durable;
+}
+
+void SharedLog::NoteRecord(MemberLog& member, const LogRecord& record, uint64_t segment) {
+  member.vote_segment = segment;
+  for (MemberLog::Span& span : member.spans) span.last = std::min(span.last, record.after);
+  std::erase_if(member.spans, [&](const auto& span) { return span.last <= member.checkpoint; });
+  if (record.entries.empty()) return;
+  if (member.spans.empty() || member.spans.back().segment != segment) {
+    member.spans.push_back({segment});
+  }
+  member.spans.back().last = record.last();
+}
+
+bool SharedLog::WriteBatch(const std::vector<LogRecord>& records) {
+  Segment& segment = segments_.back();
+  EncodeBatch(next_batch_, records, {secret_, segment.number, segment.bytes}, disk_.cipher(),
+              encoded_);
+  const uint64_t end = segment.bytes + encoded_.size();
+  // A write that leaves the size of its file alone takes half the time, so zeros go ahead.
+  if (end > file_bytes_ && end < tuning_.segment_bytes && encoded_.size() < kZerosAheadMax / 8) {
+    encoded_.resize(encoded_.size() + std::min(end, kZerosAheadMax));
+  }
+  const bool durable = file_->WriteDurably(segment.bytes, encoded_);
+  file_bytes_ = std::max(file_bytes_, segment.bytes + encoded_.size());
+  if (encoded_.capacity() > kEncodedBytesKept) std::string().swap(encoded_);
+  if (!durable) {
+    wants_segment_ = true;
+    return false;
+  }
+  segment.bytes = end;
+  ++next_batch_;
+  sealed_ = records.empty();
+  wants_batch_ = wants_segment_;
+  may_free_ = true;
+  return true;
+}
+
+bool SharedLog::BeginSegment() {
+  // A disk that keeps failing gets no new file for each try.
+  if (file_ != nullptr && segments_.back().bytes == 0) {
+    wants_segment_ = false;
+    return true;
+  }
+  const uint64_t number = next_segment_;
+  auto file = disk_.Open(PathOf(number), store::Disk::Mode::kJournal);
+  if (file == nullptr || !disk_.SyncDirectory("raft")) return false;
+  if (disk_.FreeBytes() < tuning_.log_bytes) drain_below_ = number;
+  leftovers_.erase(number);
+  file_ = std::move(file);
+  file_bytes_ = 0;
+  segments_.push_back({next_segment_++, next_batch_, 0});
+  state_changed_ = true;
+  wants_segment_ = false;
+  return true;
+}
+
+bool SharedLog::SaveState() {
+  LogState state{secret_, next_segment_, next_segment_, next_batch_, members_unknown_};
+  if (!segments_.empty()) {
+    state.first_segment = segments_.front().number;
+    state.first_batch = segments_.front().first_batch;
+  }
+  for (const auto& [key, member] : members_) {
+    if (member->listed) state.members.push_back({member->group, member->id, member->lost});
+  }
+  state_changed_ = false;
+  const bool saved = state_file_.SaveTwice(state.Encode());
+  state_changed_ |= !saved;
+  return saved;
+}
+
+// Returns the first segment that may stay.
+uint64_t SharedLog::PressedBelow() const {
+  // Entries that are not applied would only move from segment to segment.
+  uint64_t room = tuning_.log_bytes;
+  for (const auto& [key, member] : members_) {
+    room += 2 * member->entries.Weight(member->applied, member->entries.last());
+  }
+  uint64_t first = segments_.back().number;
+  uint64_t bytes = 0;
+  for (auto at = segments_.rbegin(); at != segments_.rend(); ++at) {
+    bytes += at->bytes;
+    if (bytes > room || at->number < drain_below_) break;
+    first = at->number;
+  }
+  return first;
+}
+
+// Finds the segments that can go, and moves forward what keeps those that must.
+void SharedLog::Review() {
+  review_due_ = false;
+  // Until this start has written a batch, the last one of the previous start may not be durable.
+  if (file_ == nullptr || segments_.back().bytes == 0) return;
+  const uint64_t pressed_below = PressedBelow();
+  uint64_t first_needed = segments_.back().number;
+  for (const auto& [key, member] : members_) {
+    const uint64_t needed = FirstNeededSegment(*member);
+    first_needed = std::min(first_needed, needed);
+    const bool was_pressed = std::exchange(member->pressed, needed < pressed_below);
+    if (!member->pressed) continue;
+    if (!was_pressed) news_.push_back(member->group);
+    const bool awaits_checkpoint = member->open && member->applied > member->checkpoint;
+    if (!awaits_checkpoint && member->entries.base() <= member->checkpoint) {
+      member->written = std::min(member->written, member->checkpoint);
+      Enqueue(member);
+    }
+  }
+  free_below_ = first_needed;
+  for (const auto& [key, member] : members_) {
+    if (member->vote_segment == 0 || member->vote_segment >= first_needed) continue;
+    free_below_ = std::min(free_below_, member->vote_segment);
+    Enqueue(member);
+  }
+}
+
+bool SharedLog::FreeSegments() {
+  std::vector<uint64_t> freed;
+  for (; !segments_.empty() && segments_.front().number < free_below_; segments_.pop_front()) {
+    freed.push_back(segments_.front().number);
+    state_changed_ = true;
+  }
+  if (!state_changed_) return true;
+  // A damaged log stays for an operator until its members are gone.
+  const bool keeps_leftovers =
+      members_unknown_ || std::ranges::any_of(members_, [](auto& it) { return it.second->lost; });
+  if (!SaveState()) {
+    leftovers_.insert(freed.begin(), freed.end());
+    return false;
+  }
+  if (!keeps_leftovers) {
+    freed.insert(freed.end(), leftovers_.begin(), leftovers_.end());
+    leftovers_.clear();
+  }
+  for (const uint64_t number : freed) {
+    if (!disk_.Discard(PathOf(number))) leftovers_.insert(number);
+  }
+  return true;
+}
+
+}  // namespace martlet::raft

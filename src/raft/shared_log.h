@@ -1,0 +1,106 @@
+// The durable log that all groups of a node share.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "raft/log_batch.h"
+#include "raft/member_log.h"
+#include "raft/tuning.h"
+#include "store/checkpoint.h"
+#include "store/disk.h"
+
+namespace martlet::raft {
+
+/// Makes the changes of any number of members durable with one write. Only Load() reads.
+///
+/// Batch n + 1 is written only when batch n is durable. So a broken batch with a successor was
+/// damaged later, and one without is torn. After a start or a failure the last batch may be visible
+/// without being durable, so a new segment repeats its number and its changes.
+///
+/// Ownership: its node's.
+/// Thread:    one. Load() and Write() wait for the disk; all else may be called meanwhile.
+/// Errors:    false means that the disk refused and says why. The changes wait for the next write.
+class SharedLog {
+ public:
+  using MemberPtr = std::shared_ptr<MemberLog>;
+
+  SharedLog(store::Disk& disk, const Tuning& tuning, uint64_t secret);
+
+  bool Load();
+  /// What is known of that member, which may be nothing. `has_state`: its owner has.
+  MemberPtr Open(GroupId group, MemberId id, bool has_state);
+  void Forget(MemberLog& member);
+  /// Spares those that are open.
+  void ForgetAllBut(const std::vector<GroupId>& groups);
+  /// The member has changed.
+  void Queue(const MemberPtr& member);
+  /// A checkpoint may have made segments unnecessary.
+  void NoteCheckpoint() { may_free_ = true; }
+
+  void Tick();
+  bool has_writes() const;
+  bool Write();
+  /// The groups whose members have become more durable or `pressed` since the last call.
+  std::vector<GroupId> TakeNews() { return std::exchange(news_, {}); }
+
+ private:
+  struct Segment {
+    uint64_t number = 0;
+    uint64_t first_batch = 0;
+    uint64_t bytes = 0;
+  };
+  struct Replay;
+
+  static std::string PathOf(uint64_t segment);
+  static void NoteRecord(MemberLog& member, const LogRecord& record, uint64_t segment);
+
+  bool LoadSegment(uint64_t number, Replay& replay);
+  void ReplayRecord(const LogRecord& record, uint64_t segment, Replay& replay);
+  void GiveUpSegments();
+  MemberPtr& Add(GroupId group, MemberId id);
+
+  void Enqueue(const MemberPtr& member);
+  bool WriteQueued();
+  bool WriteBatch(const std::vector<LogRecord>& records);
+  bool BeginSegment();
+  bool SaveState();
+  void Review();
+  uint64_t PressedBelow() const;
+  bool FreeSegments();
+
+  store::Disk& disk_;
+  const Tuning& tuning_;
+  store::Checkpoint state_file_;
+  uint64_t secret_;
+  std::map<std::pair<GroupId, MemberId>, MemberPtr> members_;
+  std::vector<MemberPtr> queue_;
+  std::vector<GroupId> news_;
+  std::deque<Segment> segments_;
+  std::set<uint64_t> leftovers_;       // files that are no part of the log
+  std::unique_ptr<store::File> file_;  // of the last segment; null: the next batch begins one
+  uint64_t file_bytes_ = 0;            // with the zeros ahead
+  uint64_t next_segment_ = 1;
+  uint64_t next_batch_ = 1;
+  uint64_t free_below_ = 0;   // no member needs the segments before this one
+  uint64_t drain_below_ = 0;  // these must go, however small the log is
+  uint64_t quiet_ticks_ = 0;
+  std::string encoded_;
+  bool has_directory_ = false;
+  bool state_changed_ = false;
+  bool members_unknown_ = false;
+  bool sealed_ = true;  // the last batch is empty
+  bool wants_batch_ = false;
+  bool wants_segment_ = false;
+  bool may_free_ = false;
+  bool review_due_ = false;
+  bool writing_ = false;
+};
+
+}  // namespace martlet::raft

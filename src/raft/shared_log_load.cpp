@@ -1,0 +1,131 @@
+// How the shared log is read at a start.
+#include <algorithm>
+#include <charconv>
+
+#include "raft/shared_log.h"
+
+namespace martlet::raft {
+
+struct SharedLog::Replay {
+  bool damaged = false;
+  bool any_batch = false;
+  /// The members of the last batch, and where their records begin.
+  std::vector<std::pair<MemberPtr, uint64_t>> newest;
+};
+
+bool SharedLog::Load() {
+  const auto names = disk_.ReadDirectory("raft");
+  if (!names) return false;
+  for (const std::string& name : *names) {
+    uint64_t number = 0;
+    std::from_chars(name.data(), name.data() + name.size(), number);
+    if ("raft/" + name == PathOf(number)) leftovers_.insert(number);
+  }
+  std::string text;
+  const bool found = state_file_.Load(text);
+  if (state_file_.refused()) {
+    disk_.SetError(state_file_.read_error(), 0);
+    return false;
+  }
+  if (!found) {
+    // The state is durable before the first segment is made.
+    members_unknown_ = state_file_.has_both_files() || !leftovers_.empty();
+    if (members_unknown_) GiveUpSegments();
+    return true;
+  }
+  const std::optional<LogState> state = LogState::Parse(text);
+  if (!state) {
+    disk_.SetError("raft/state was written by a later version", 0);
+    return false;
+  }
+  secret_ = state->secret;
+  next_segment_ = state->next_segment;
+  next_batch_ = state->first_batch;
+  members_unknown_ = state->members_unknown;
+  for (const LogState::Member& listed : state->members) {
+    MemberLog& member = *Add(listed.group, listed.id);
+    member.listed = true;
+    member.lost = listed.lost;
+  }
+
+  Replay replay;
+  for (uint64_t number = state->first_segment; number < next_segment_ && !replay.damaged;
+       ++number) {
+    replay.damaged = !leftovers_.contains(number);
+    if (!replay.damaged && !LoadSegment(number, replay)) return false;
+  }
+  if (replay.damaged) {
+    GiveUpSegments();
+    return true;
+  }
+  for (const Segment& segment : segments_) leftovers_.erase(segment.number);
+  for (const auto& [key, member] : members_) {
+    member->applied = member->checkpoint = member->entries.base();
+    member->persisted = member->written = member->entries.last();
+    member->durable_commit = member->commit;
+  }
+  if (replay.any_batch) --next_batch_;
+  for (const auto& [member, after] : replay.newest) {
+    member->persisted = member->written = after;
+    member->durable_commit = 0;
+    member->vital_version = ++member->version;
+    Enqueue(member);
+  }
+  may_free_ = true;
+  return true;
+}
+
+bool SharedLog::LoadSegment(uint64_t number, Replay& replay) {
+  std::string text;
+  const auto file = disk_.Open(PathOf(number), store::Disk::Mode::kExisting);
+  if (file == nullptr || !file->Read(0, SIZE_MAX / 2, text)) return false;
+  Segment& segment = segments_.emplace_back(Segment{number, next_batch_, text.size()});
+  BatchPlace place{secret_, number, 0};
+  while (const std::optional<LogBatch> batch = DecodeBatch(text, place, disk_.cipher())) {
+    if (!batch->readable) {
+      disk_.SetError(PathOf(number) + " has another key, or was written by a later version", 0);
+      return false;
+    }
+    const bool repeats = place.offset == 0 && batch->number + 1 == next_batch_;
+    if (batch->number != next_batch_ && !repeats) break;
+    if (place.offset == 0) segment.first_batch = batch->number;
+    next_batch_ = batch->number + 1;
+    replay.any_batch = true;
+    replay.newest.clear();
+    for (const LogRecord& record : batch->records) ReplayRecord(record, number, replay);
+    place.offset += batch->bytes;
+  }
+  for (; place.offset < text.size() && !replay.damaged; place.offset += store::kPageBytes) {
+    replay.damaged = DecodeBatch(text, place, disk_.cipher()).has_value();
+  }
+  return true;
+}
+
+void SharedLog::ReplayRecord(const LogRecord& record, uint64_t segment, Replay& replay) {
+  const auto found = members_.find({record.group, record.member});
+  if (found == members_.end() || found->second->lost) return;
+  MemberLog& member = *found->second;
+  member.term = record.term;
+  member.vote = record.vote;
+  member.commit = record.commit;
+  if (member.entries.Has(record.after, record.after_term)) {
+    member.entries.DropBehind(record.after);
+  } else {
+    member.entries.Reset(record.after, record.after_term);
+  }
+  for (const EntryPtr& entry : record.entries) member.entries.Append(entry);
+  NoteRecord(member, record, segment);
+  replay.newest.emplace_back(found->second, record.after);
+}
+
+// What is missing may have been a vote of any member.
+void SharedLog::GiveUpSegments() {
+  for (auto& [key, member] : members_) {
+    *member = MemberLog{.group = key.first, .id = key.second, .listed = true, .lost = true};
+  }
+  segments_.clear();
+  if (!leftovers_.empty()) next_segment_ = std::max(next_segment_, *leftovers_.rbegin() + 1);
+  state_changed_ = true;
+}
+
+}  // namespace martlet::raft
