@@ -124,8 +124,10 @@ std::string Account::Restore(Context& context, StreamRecord record,
   return error;
 }
 
-std::string Account::Lead(Context& context, StreamRecord record, std::shared_ptr<store::MessageLog> log) {
-  Stream& stream = Add(context, std::move(record.config), nullptr, record.created_ns, std::move(log));
+std::string Account::Lead(Context& context, StreamRecord record,
+                          std::shared_ptr<store::MessageLog> log) {
+  Stream& stream =
+      Add(context, std::move(record.config), nullptr, record.created_ns, std::move(log));
   stream.storage().positions().Restore(record.replica->sources);
   std::string error = stream.TakeOver(record.replica->consumers);
   if (error.empty()) List(stream);
@@ -137,7 +139,8 @@ ApiError Account::CheckRestore(StreamConfig& config) const {
   if (ApiError error = CheckOnline(config.name)) return error;
   if (ApiError error = Complete(false, config)) return error;
   if (config.replicas > 1 && engine_.cluster == nullptr) return NotClustered();
-  if (catalog_.Find(config.name).config != nullptr || listing().Find(config.name).config != nullptr) {
+  if (catalog_.Find(config.name).config != nullptr ||
+      listing().Find(config.name).config != nullptr) {
     return {10130, "stream name already in use, cannot restore"};
   }
   if (engine_.cluster != nullptr) {
@@ -211,8 +214,10 @@ ApiError Account::Delete(std::string_view name) {
 bool Account::IsFull(Storage storage, int64_t bytes) const {
   const bool memory = storage == Storage::kMemory;
   const int64_t limit = memory ? limits_.max_memory_bytes : limits_.max_store_bytes;
-  return limit >= 0 &&
-         (memory ? catalog_.totals().memory + remote_.memory : catalog_.totals().store + remote_.store) + bytes > limit;
+  return limit >= 0 && (memory ? catalog_.totals().memory + remote_.memory
+                               : catalog_.totals().store + remote_.store) +
+                               bytes >
+                           limit;
 }
 
 }  // namespace martlet::jetstream

@@ -56,7 +56,8 @@ class Account {
   ApiError Complete(bool pedantic, StreamConfig& config) const;
   /// The same for a stream that is to be created.
   ApiError CheckNew(bool pedantic, StreamConfig& config) const;
-  /// Whether its subjects are free, and the account's limits allow it, among all streams of a cluster.
+  /// Whether its subjects are free, and the account's limits allow it, among all streams of a
+  /// cluster.
   ApiError CheckRoomInCluster(const StreamConfig& config) const;
   /// `config` is as it was sent. If there is such a stream already, it is returned.
   ApiError Create(Context& context, StreamConfig config, bool pedantic, Stream*& stream);

@@ -15,7 +15,9 @@ ApiError StoreFailed(std::string text) { return {10077, std::move(text), 503}; }
 
 ApiError Pedantic(std::string_view text) { return {10157, "pedantic mode: " + std::string(text)}; }
 
-ApiError NameInUse() { return {10058, "stream name already in use with a different configuration"}; }
+ApiError NameInUse() {
+  return {10058, "stream name already in use with a different configuration"};
+}
 ApiError LimitsViolated(const std::string& consumers) {
   return {10069, "change to limits violates consumers: " + consumers, 500};
 }

@@ -191,7 +191,8 @@ void Engine::WantReplicas() {
   for (const auto& [account, api] : accounts_) {
     for (const auto& [name, stream] : api->account().streams()) {
       if (stream->config().replicas <= 1) continue;
-      if (context_.host.WantCluster() != kNotClustered) context_.timers.Arm(replicas_timer_, kRetryMs);
+      if (context_.host.WantCluster() != kNotClustered)
+        context_.timers.Arm(replicas_timer_, kRetryMs);
       return;
     }
   }
@@ -199,7 +200,8 @@ void Engine::WantReplicas() {
 
 // Null: it is for another shard, or for nobody.
 Strand* Engine::RouteRequest(const Incoming& message) {
-  if (cluster_ != nullptr) return cluster_->router().Route(*accounts_by_id_.at(message.account), message);
+  if (cluster_ != nullptr)
+    return cluster_->router().Route(*accounts_by_id_.at(message.account), message);
   const std::string& account = accounts_by_id_.at(message.account)->name();
   const RequestTarget target = TargetOf(message);
   const unsigned shard = target.is_stream ? context_.directory.ShardOf(account, target.name) : 0;

@@ -65,7 +65,7 @@ struct EngineContext {
   Strands* strands = nullptr;
   JournalKeeper* keeper = nullptr;
   StreamLoader* loader = nullptr;
-  Cluster* cluster = nullptr;  // null: streams are not replicated
+  Cluster* cluster = nullptr;                                   // null: streams are not replicated
   std::function<Account*(std::string_view name)> find_account;  // also one without JetStream
 
   absl::flat_hash_map<uint64_t, Receiver> receivers;  // by subscription

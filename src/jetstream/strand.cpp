@@ -177,9 +177,10 @@ void Strand::EndTurn(bool tasks_go_on) {
   if (closed_) return;
   if (replica == nullptr) committer_.SaveLater();
   // Deliveries may change the stream as well, but nobody waits for that.
-  if (wants_work_ || !input_.empty() || !calls_.empty() || !next_calls_.empty() || timers.has_due() ||
-      !idle_consumers.empty() || !unchecked_consumers.empty() || committer_.has_work() ||
-      (stream != nullptr && stream->has_work()) || (replica != nullptr && replica->has_work())) {
+  if (wants_work_ || !input_.empty() || !calls_.empty() || !next_calls_.empty() ||
+      timers.has_due() || !idle_consumers.empty() || !unchecked_consumers.empty() ||
+      committer_.has_work() || (stream != nullptr && stream->has_work()) ||
+      (replica != nullptr && replica->has_work())) {
     return WantWork();
   }
   if (ready.empty() && !tasks_go_on) return;
@@ -188,8 +189,8 @@ void Strand::EndTurn(bool tasks_go_on) {
 }
 
 bool Strand::is_unused() {
-  return !in_turn_ && !runnable_.linked() && stream == nullptr && replica == nullptr && !stays_ && tasks.empty() &&
-         followers_.empty() && !closed_;
+  return !in_turn_ && !runnable_.linked() && stream == nullptr && replica == nullptr && !stays_ &&
+         tasks.empty() && followers_.empty() && !closed_;
 }
 
 }  // namespace martlet::jetstream

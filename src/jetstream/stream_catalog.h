@@ -41,7 +41,11 @@ class StreamCatalog {
 
   StreamCatalog(std::string account, std::mutex& mutex, Totals& server,
                 const OfflineStreams& offline, Scope scope = Scope::kServer)
-      : account_(std::move(account)), mutex_(mutex), server_(server), offline_(offline), scope_(scope) {}
+      : account_(std::move(account)),
+        mutex_(mutex),
+        server_(server),
+        offline_(offline),
+        scope_(scope) {}
 
   const Totals& totals() const { return totals_; }
   /// Changes a total of the account and of the server.

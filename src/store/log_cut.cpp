@@ -25,7 +25,8 @@ bool CutLog(BlockFiles& files, uint64_t last) {
     if (ReadMark(record) == Mark::kPacked) return true;
     if (ReadRecord(record).sequence <= last) kept += record;
   }
-  const bool is_same = text.starts_with(kept) && text.find_first_not_of('\0', kept.size()) == text.npos;
+  const bool is_same =
+      text.starts_with(kept) && text.find_first_not_of('\0', kept.size()) == text.npos;
   return is_same || files.Replace(blocks->back(), kept);
 }
 

@@ -46,23 +46,29 @@ constexpr Endpoint kEndpoints[] = {
     {"STREAM.RESTORE.*", "stream_restore", &RestoreStream, Scope::kRestore, 0, kNoSubject},
     {"STREAM.MSG.GET.*", "stream_msg_get", &GetMessage, Scope::kStream, kRepeats},
     {"STREAM.MSG.DELETE.*", "stream_msg_delete", &DeleteMessage, Scope::kStream},
-    {"STREAM.LEADER.STEPDOWN.*", "stream_leader_stepdown", &StepDown, Scope::kStream, kNeedsCluster},
+    {"STREAM.LEADER.STEPDOWN.*", "stream_leader_stepdown", &StepDown, Scope::kStream,
+     kNeedsCluster},
     {"STREAM.PEER.REMOVE.*", "stream_remove_peer", &RemovePeer, Scope::kChange, kNeedsCluster},
     {"STREAM.PEER.EVACUATE.*", "stream_evacuate_peer", &RemovePeer, Scope::kChange, kNeedsCluster},
-    {"STREAM.CANCEL_MOVE.*", "stream_cancel_move", &CancelStreamMove, Scope::kChange, kNeedsCluster},
+    {"STREAM.CANCEL_MOVE.*", "stream_cancel_move", &CancelStreamMove, Scope::kChange,
+     kNeedsCluster},
     {"STREAM.RESCUE.*", "stream_rescue", &RescueStream, Scope::kChange, kNeedsCluster},
     {"CONSUMER.CREATE.*", "consumer_create", &CreateConsumer, Scope::kStream, kRepeats},
     {"CONSUMER.CREATE.*.>", "consumer_create", &CreateConsumer, Scope::kStream, kRepeats},
     {"CONSUMER.DURABLE.CREATE.*.*", "consumer_create", &CreateDurable, Scope::kStream, kRepeats},
-    {"CONSUMER.NAMES.*", "consumer_names", &ListConsumerNames, Scope::kStream, kRepeats, kNoConsumers},
+    {"CONSUMER.NAMES.*", "consumer_names", &ListConsumerNames, Scope::kStream, kRepeats,
+     kNoConsumers},
     {"CONSUMER.LIST.*", "consumer_list", &ListConsumers, Scope::kStream, kRepeats, kNoConsumers},
     {"CONSUMER.INFO.*.*", "consumer_info", &ConsumerInfo, Scope::kStream, kRepeats},
     {"CONSUMER.DELETE.*.*", "consumer_delete", &DeleteConsumer, Scope::kStream},
     {"CONSUMER.PAUSE.*.*", "consumer_pause", &PauseConsumer, Scope::kStream},
     {"CONSUMER.UNPIN.*.*", "consumer_unpin", &UnpinConsumer, Scope::kStream},
-    {"CONSUMER.LEADER.STEPDOWN.*.*", "consumer_leader_stepdown", &StepDown, Scope::kStream, kNeedsCluster},
-    {"CONSUMER.PEER.REMOVE.*.*", "consumer_remove_peer", &RemoveConsumerPeer, Scope::kChange, kNeedsCluster},
-    {"CONSUMER.PEER.EVACUATE.*.*", "consumer_evacuate_peer", &RemoveConsumerPeer, Scope::kChange, kNeedsCluster},
+    {"CONSUMER.LEADER.STEPDOWN.*.*", "consumer_leader_stepdown", &StepDown, Scope::kStream,
+     kNeedsCluster},
+    {"CONSUMER.PEER.REMOVE.*.*", "consumer_remove_peer", &RemoveConsumerPeer, Scope::kChange,
+     kNeedsCluster},
+    {"CONSUMER.PEER.EVACUATE.*.*", "consumer_evacuate_peer", &RemoveConsumerPeer, Scope::kChange,
+     kNeedsCluster},
 };
 
 const Endpoint* FindEndpoint(std::string_view subject) {
@@ -100,7 +106,9 @@ void Answer(Context& context, const Incoming& message, std::string_view body) {
 
 // The first name is always that of a stream. An offline one can only be deleted.
 ApiError CheckOnline(const Endpoint& endpoint, const ApiRequest& request) {
-  if (request.names.empty() || endpoint.perform == &DeleteStream || request.context.engine.cluster != nullptr) return {};
+  if (request.names.empty() || endpoint.perform == &DeleteStream ||
+      request.context.engine.cluster != nullptr)
+    return {};
   return request.account.CheckOnline(request.names[0]);
 }
 
@@ -192,7 +200,8 @@ RequestTarget TargetOf(const Incoming& message) {
   return target;
 }
 
-void PerformRequest(Account& account, Context& context, const Incoming& message, const ApiError& refusal) {
+void PerformRequest(Account& account, Context& context, const Incoming& message,
+                    const ApiError& refusal) {
   const std::string_view subject = OperationIn(message.subject);
   const Endpoint* const endpoint = FindEndpoint(subject);
   if (endpoint == nullptr) return;  // as there, nobody answers

@@ -100,9 +100,9 @@ enum class Scope : uint8_t {
 
 /// The strand in whose turn a request is performed.
 struct RequestTarget {
-  std::string_view name;     // empty: nobody answers such a request
-  bool is_stream = false;    // else it is one of the reserved names
-  bool makes_files = false;  // probably; it decides only how soon the turn begins
+  std::string_view name;       // empty: nobody answers such a request
+  bool is_stream = false;      // else it is one of the reserved names
+  bool makes_files = false;    // probably; it decides only how soon the turn begins
   std::string_view type = {};  // of its answer
   Scope scope = Scope::kStream;
   bool repeats = false;  // performing it twice does no harm
@@ -112,7 +112,8 @@ RequestTarget TargetOf(const Incoming& message);
 
 /// Performs a request and answers it. Source: docs/internals/spec/jetstream-api.md section 1.
 /// With a `refusal` it only answers that.
-void PerformRequest(Account& account, Context& context, const Incoming& message, const ApiError& refusal = {});
+void PerformRequest(Account& account, Context& context, const Incoming& message,
+                    const ApiError& refusal = {});
 /// Also counts the request and publishes its advisory.
 void SendAnswer(Account& account, Context& context, const Incoming& message, ApiAnswer& answer);
 

@@ -67,7 +67,8 @@ void RestoreStream(const ApiRequest& request, ApiAnswer& answer) {
     if (config.name.find_first_of("/\\") != config.name.npos) {
       return answer.Fail({10128, "Stream name can not contain path separators"});
     }
-    if (ApiError error = request.account.CheckRestore(config)) return FailOrAwaitCluster(request, error, answer);
+    if (ApiError error = request.account.CheckRestore(config))
+      return FailOrAwaitCluster(request, error, answer);
     Context& context = request.context;
     context.host.Report(
         base::LogLevel::kInfo,

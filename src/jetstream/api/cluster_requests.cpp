@@ -72,21 +72,25 @@ ApiError Assign(Cluster& cluster, Assignment stream) {
   return cluster.meta().Propose({.streams = {std::move(stream)}}) ? ApiError() : NoCluster();
 }
 
-void CreateInCluster(const ApiRequest& request, StreamConfig config, bool pedantic, ApiAnswer& answer) {
+void CreateInCluster(const ApiRequest& request, StreamConfig config, bool pedantic,
+                     ApiAnswer& answer) {
   Cluster& cluster = *request.context.engine.cluster;
   if (ApiError error = request.account.CheckNew(pedantic, config)) return answer.Fail(error);
   if (const auto present = cluster.state().Find(KeyOf(request))) {
     if (present->config != config) return answer.Fail(NameInUse());
     return LeaveToLeader(request, *present, answer);
   }
-  Assignment stream = {.key = KeyOf(request), .created_ns = request.context.now(), .config = std::move(config)};
+  Assignment stream = {
+      .key = KeyOf(request), .created_ns = request.context.now(), .config = std::move(config)};
   ApiError error = request.account.CheckRoomInCluster(stream.config);
-  if (!error) error = cluster.meta_leader().MakePlacer().Found(stream, cluster.meta_leader().NewGroupId());
+  if (!error)
+    error = cluster.meta_leader().MakePlacer().Found(stream, cluster.meta_leader().NewGroupId());
   if (!error) error = Assign(cluster, stream);
   error ? answer.Fail(error) : LeaveToLeader(request, stream, answer);
 }
 
-void UpdateInCluster(const ApiRequest& request, StreamConfig config, bool pedantic, ApiAnswer& answer) {
+void UpdateInCluster(const ApiRequest& request, StreamConfig config, bool pedantic,
+                     ApiAnswer& answer) {
   Cluster& cluster = *request.context.engine.cluster;
   if (!IsAssetName(config.name)) return answer.Fail(request.account.Complete(pedantic, config));
   const auto before = FindAssignment(request, answer);
@@ -175,7 +179,8 @@ void AnswerWithoutLeader(Account& account, Context& context, const Incoming& mes
   SendAnswer(account, context, message, answer);
 }
 
-ApiError Successors(Cluster& cluster, const StepDownRequest& request, std::vector<ServerId>& servers) {
+ApiError Successors(Cluster& cluster, const StepDownRequest& request,
+                    std::vector<ServerId>& servers) {
   const Placement wanted = request.placement.value_or(Placement());
   const auto refused = [](const std::string& why) {
     return ApiError{10005, "no suitable peers for placement: " + why};
@@ -185,19 +190,23 @@ ApiError Successors(Cluster& cluster, const StepDownRequest& request, std::vecto
   }
   if (!wanted.preferred.empty()) {
     const ServerRecord* const server = cluster.state().FindServer(wanted.preferred);
-    if (server == nullptr) return refused("preferred server " + base::GoQuote(wanted.preferred) + " not known");
+    if (server == nullptr)
+      return refused("preferred server " + base::GoQuote(wanted.preferred) + " not known");
     if (server->id() == cluster.self()) {
       return refused("preferred server " + base::GoQuote(wanted.preferred) + " is already leader");
     }
   }
   for (const auto& [id, server] : cluster.state().servers()) {
     const auto has_tag = [&tags = server.tags](const std::string& tag) {
-      return std::ranges::any_of(tags, [&](const auto& own) { return absl::EqualsIgnoreCase(own, tag); });
+      return std::ranges::any_of(tags,
+                                 [&](const auto& own) { return absl::EqualsIgnoreCase(own, tag); });
     };
     const bool is_named = wanted.preferred.empty() || server.name == wanted.preferred ||
                           PeerId(server.name) == wanted.preferred;
     if (id != cluster.self() && is_named && std::ranges::all_of(wanted.tags, has_tag)) {
-      servers.insert(servers.begin() + cluster.engine().random.Below(static_cast<uint32_t>(servers.size()) + 1), id);
+      servers.insert(servers.begin() +
+                         cluster.engine().random.Below(static_cast<uint32_t>(servers.size()) + 1),
+                     id);
     }
   }
   return {};
@@ -213,14 +222,16 @@ void StepDown(const ApiRequest& request, ApiAnswer& answer) {
   }
   Replica* const replica = request.context.replica;
   if (replica == nullptr) return answer.Fail(NoCluster());
-  if (request.names.size() > 1 && request.context.stream->consumers().Find(request.names[1]) == nullptr) {
+  if (request.names.size() > 1 &&
+      request.context.stream->consumers().Find(request.names[1]) == nullptr) {
     return answer.Fail(ConsumerNotFound());
   }
   std::vector<ServerId> servers;
   if (ApiError error = Successors(*request.context.engine.cluster, wanted, servers)) {
     return answer.Fail(error);
   }
-  const bool has_begun = std::ranges::any_of(servers, [&](auto id) { return replica->HandOver(id); });
+  const bool has_begun =
+      std::ranges::any_of(servers, [&](auto id) { return replica->HandOver(id); });
   const bool is_alone = replica->store().config().replicas <= 1 && !wanted.placement;
   Conclude(has_begun || is_alone
                ? ApiError()
@@ -233,7 +244,8 @@ void RemovePeer(const ApiRequest& request, ApiAnswer& answer) {
   Cluster& cluster = *request.context.engine.cluster;
   if (request.IsEmpty()) return answer.Fail(BadRequest());
   PeerRequest wanted;
-  if (const std::string wrong = ReadFields(request.message.body, request.rules, wanted); !wrong.empty()) {
+  if (const std::string wrong = ReadFields(request.message.body, request.rules, wanted);
+      !wrong.empty()) {
     return answer.Fail(InvalidJson(wrong));
   }
   if (wanted.peer.empty()) return answer.Fail(BadRequest());
@@ -259,7 +271,8 @@ void RemoveConsumerPeer(const ApiRequest& request, ApiAnswer& answer) {
 ApiError CancelMove(Cluster& cluster, const StreamKey& key) {
   const auto before = cluster.state().Find(key);
   if (before == nullptr) return StreamNotFound();
-  if (before->leaving.empty() || before->former.empty()) return {10129, "stream move not in progress"};
+  if (before->leaving.empty() || before->former.empty())
+    return {10129, "stream move not in progress"};
   Assignment stream = *before;
   if (!Placer::Undo(stream)) return {10129, "stream move not in progress"};
   ++stream.config_version;

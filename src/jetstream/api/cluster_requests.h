@@ -12,12 +12,14 @@ namespace martlet::jetstream {
 class Cluster;
 
 // These three run on the meta leader. `config` is as it was sent.
-void CreateInCluster(const ApiRequest& request, StreamConfig config, bool pedantic, ApiAnswer& answer);
-void UpdateInCluster(const ApiRequest& request, StreamConfig config, bool pedantic, ApiAnswer& answer);
+void CreateInCluster(const ApiRequest& request, StreamConfig config, bool pedantic,
+                     ApiAnswer& answer);
+void UpdateInCluster(const ApiRequest& request, StreamConfig config, bool pedantic,
+                     ApiAnswer& answer);
 void DeleteInCluster(const ApiRequest& request, ApiAnswer& answer);
 
-/// Where one server holds all streams, the first request for replicas founds the cluster, and is kept
-/// for its meta leader. Any other error is the answer.
+/// Where one server holds all streams, the first request for replicas founds the cluster, and is
+/// kept for its meta leader. Any other error is the answer.
 void FailOrAwaitCluster(const ApiRequest& request, const ApiError& error, ApiAnswer& answer);
 
 /// On the stream's leader, which has the configuration now.
@@ -42,6 +44,7 @@ struct StepDownRequest {
   }
 };
 /// The servers that a step-down may choose; all if it does not say.
-ApiError Successors(Cluster& cluster, const StepDownRequest& request, std::vector<ServerId>& servers);
+ApiError Successors(Cluster& cluster, const StepDownRequest& request,
+                    std::vector<ServerId>& servers);
 
 }  // namespace martlet::jetstream

@@ -168,8 +168,9 @@ void AccountInfo(const ApiRequest& request, ApiAnswer& answer) {
   json::Writer& json = answer.json();
   Cluster* const cluster = request.context.engine.cluster;
   const Totals& totals = account.listing().totals();
-  const note::AccountUsage usage =
-      cluster != nullptr ? cluster->questions().Usage(account.name()) : note::AccountUsage::Of(account.name(), totals);
+  const note::AccountUsage usage = cluster != nullptr
+                                       ? cluster->questions().Usage(account.name())
+                                       : note::AccountUsage::Of(account.name(), totals);
   json.Member("memory", usage.memory);
   json.Member("storage", usage.store);
   json.Member("reserved_memory", totals.reserved_memory.load());
@@ -192,7 +193,8 @@ void CreateStream(const ApiRequest& request, ApiAnswer& answer) {
   if (config.name.find_first_of("/\\") != std::string::npos) {
     return answer.Fail({10128, "Stream name can not contain path separators"});
   }
-  if (request.context.engine.cluster != nullptr) return CreateInCluster(request, config, config.pedantic, answer);
+  if (request.context.engine.cluster != nullptr)
+    return CreateInCluster(request, config, config.pedantic, answer);
   Stream* stream = nullptr;
   if (ApiError error = request.account.Create(request.context, config, config.pedantic, stream)) {
     return FailOrAwaitCluster(request, error, answer);
@@ -204,7 +206,8 @@ void CreateStream(const ApiRequest& request, ApiAnswer& answer) {
 void UpdateStream(const ApiRequest& request, ApiAnswer& answer) {
   StreamRequest config;
   if (const auto error = ReadConfig(request, config, true)) return answer.Fail(*error);
-  if (request.context.engine.cluster != nullptr) return UpdateInCluster(request, config, config.pedantic, answer);
+  if (request.context.engine.cluster != nullptr)
+    return UpdateInCluster(request, config, config.pedantic, answer);
   Stream* stream = nullptr;
   if (ApiError error = request.account.Update(config, config.pedantic, stream)) {
     return FailOrAwaitCluster(request, error, answer);
@@ -246,7 +249,9 @@ void ListStreams(const ApiRequest& request, ApiAnswer& answer) {
   const std::vector<std::string> names(rest.begin(),
                                        rest.first(std::min(rest.size(), kStreamsMax)).end());
   Cluster* const cluster = request.context.engine.cluster;
-  const auto texts = cluster != nullptr ? cluster->questions().Describe(account.name(), names) : Survey(request.context, account.name(), names, &DescribeForList);
+  const auto texts = cluster != nullptr
+                         ? cluster->questions().Describe(account.name(), names)
+                         : Survey(request.context, account.name(), names, &DescribeForList);
   std::vector<std::string> silent;
   json.BeginArray();
   for (size_t i = 0; i < names.size(); ++i) {

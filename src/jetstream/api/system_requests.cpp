@@ -50,7 +50,8 @@ ApiError StepDownMeta(SystemRequest& request) {
   if (ApiError error = Successors(request.cluster, request.body, servers)) return error;
   for (const ServerId id : servers) {
     if (!request.cluster.CanLead(id, 0)) continue;
-    if (request.cluster.meta().group().HandOver(request.cluster.state().FindServer(id)->member)) return {};
+    if (request.cluster.meta().group().HandOver(request.cluster.state().FindServer(id)->member))
+      return {};
   }
   return {10005, "no suitable peers for placement: no replacement peer connected"};
 }
@@ -64,7 +65,8 @@ ApiError RemoveServer(SystemRequest& request) {
   const ServerRecord* const found = cluster.state().FindServer(name);
   if (found == nullptr || found->removed_ns != 0) return NotAMember();
   const auto& servers = cluster.state().servers();
-  if (std::ranges::all_of(servers, [&](const auto& one) { return &one.second == found || one.second.evacuates; })) {
+  if (std::ranges::all_of(
+          servers, [&](const auto& one) { return &one.second == found || one.second.evacuates; })) {
     return {10075, "peer remap failed: it is the last server", 503};
   }
   ServerRecord server = *found;
@@ -126,13 +128,15 @@ ApiError PurgeAccount(SystemRequest& request) {
 ApiError RescueMeta(SystemRequest& request) {
   Cluster& cluster = request.cluster;
   request.json.Member("server", std::string_view(cluster.engine().settings.server_name));
-  if (cluster.meta().leader() != 0) return {10009, "the meta group has a leader and needs no rescue", 500};
+  if (cluster.meta().leader() != 0)
+    return {10009, "the meta group has a leader and needs no rescue", 500};
   const auto rank = [&](ServerId id) {
     const note::Status* const status = cluster.StatusOf(id);
     return status == nullptr ? std::tuple<GroupId, uint64_t, ServerId>()
                              : std::tuple(status->meta_group, status->meta_revision, id);
   };
-  request.json.Member("prev_quorum", cluster.meta().group().applied().members.voters.size() / 2 + 1);
+  request.json.Member("prev_quorum",
+                      cluster.meta().group().applied().members.voters.size() / 2 + 1);
   request.json.Member("new_quorum", 1);
   if (std::ranges::max(cluster.OnlineServers(), {}, rank) != cluster.self()) return {};
   cluster.engine().host.Report(base::LogLevel::kWarning,
@@ -159,20 +163,23 @@ constexpr SystemEndpoint kSystemEndpoints[] = {
 };
 
 void OnSystemRequest(Cluster& cluster, const Incoming& message) {
-  const auto* const endpoint = std::ranges::find_if(
-      kSystemEndpoints, [&](const auto& one) { return subject::Matches(one.subject, message.subject); });
+  const auto* const endpoint = std::ranges::find_if(kSystemEndpoints, [&](const auto& one) {
+    return subject::Matches(one.subject, message.subject);
+  });
   if (endpoint == std::end(kSystemEndpoints)) return;
   const bool is_for_all = endpoint->perform == &RescueMeta;
   if (!is_for_all && cluster.meta().leader() != 0 && !cluster.meta().group().is_leader()) return;
   ApiAnswer answer(endpoint->type);
-  SystemRequest request = {cluster, absl::StrSplit(std::string(message.subject), '.'), {}, answer.json()};
+  SystemRequest request = {
+      cluster, absl::StrSplit(std::string(message.subject), '.'), {}, answer.json()};
   const std::string wrong =
       message.body.empty() ? "" : ReadFields(message.body, {.strict = false}, request.body);
-  const ApiError error = !wrong.empty()                          ? InvalidJson(wrong)
+  const ApiError error = !wrong.empty()                           ? InvalidJson(wrong)
                          : is_for_all || cluster.meta().Confirm() ? endpoint->perform(request)
                                                                   : NoCluster();
   error ? answer.Fail(error) : answer.json().Member("success", true);
-  if (!message.reply.empty()) Strands::Current().Send(message.account, message.reply, {}, answer.Finish());
+  if (!message.reply.empty())
+    Strands::Current().Send(message.account, message.reply, {}, answer.Finish());
 }
 
 }  // namespace

@@ -29,7 +29,8 @@ void AdoptPositions(Stream& stream, std::string_view origin) {
     for (const SourceRecord& one : positions.Records()) {
       const size_t size = one.places.size();
       if (size < 2) continue;
-      stream.Apply(op::SourcePosition{one.key, one.identity, {one.places[size - 2], one.places[size - 1]}});
+      stream.Apply(
+          op::SourcePosition{one.key, one.identity, {one.places[size - 2], one.places[size - 1]}});
     }
   }
   if (changed && !positions.Save(stream.log(), true)) {

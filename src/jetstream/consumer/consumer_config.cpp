@@ -289,8 +289,8 @@ ApiError Check(const Settings& settings, const AccountLimits& limits, const Stre
     return {10126, "consumer config replica count exceeds parent stream"};
   }
   if (config.replicas < 0) return {10133, "replicas count cannot be negative"};
-  if (stream.retention != Retention::kLimits && config.replicas != 0 && config.replicas != stream.replicas &&
-      !config.durable.empty()) {
+  if (stream.retention != Retention::kLimits && config.replicas != 0 &&
+      config.replicas != stream.replicas && !config.durable.empty()) {
     return {10134, "consumer config replicas must match interest retention stream's replicas"};
   }
   if (std::any_of(config.backoff_ns.begin(), config.backoff_ns.end(),

@@ -80,7 +80,8 @@ void Consumer::WriteInfo(json::Writer& json) {
   json.Member("num_redelivered", config_.max_deliver == 1 ? 0 : acks_.state().redelivered());
   json.Member("num_waiting", config_.is_push() ? 0 : pull_.waiting());
   json.Member("num_pending", cursor_.undelivered());
-  if (context_.replica != nullptr) WriteClusterInfo(*context_.engine.cluster, *context_.replica, json);
+  if (context_.replica != nullptr)
+    WriteClusterInfo(*context_.engine.cluster, *context_.replica, json);
   json.OptionalMember("push_bound", config_.is_push() && push_.bound());
   if (paused()) {
     json.Member("paused", true);

@@ -31,7 +31,8 @@ void Cluster::Start() {
   raft::Surroundings& surroundings = *this;
   node_.emplace(surroundings, engine_.disk, membership_.cluster, self(), engine_.random.Next());
   if (!node_->Load() || !meta_.Start(membership_.founds)) {
-    return ReportOnce({}, "JetStream cannot join its cluster and tries again: " + engine_.disk->error());
+    return ReportOnce(
+        {}, "JetStream cannot join its cluster and tries again: " + engine_.disk->error());
   }
   is_started_ = true;
   OnSettings();
@@ -136,9 +137,9 @@ void Cluster::OnMetaLeader() {
     engine_.host.Report(base::LogLevel::kInfo, "Self is new JetStream cluster metadata leader");
     AdviseMetaLeader(*this);
   } else if (const note::Status* const status = StatusOf(meta_.leader())) {
-    engine_.host.Report(base::LogLevel::kInfo, "JetStream cluster new metadata leader: " +
-                                                   status->server.name + "/" +
-                                                   engine_.settings.cluster_name);
+    engine_.host.Report(base::LogLevel::kInfo,
+                        "JetStream cluster new metadata leader: " + status->server.name + "/" +
+                            engine_.settings.cluster_name);
   }
 }
 
@@ -262,7 +263,8 @@ void Cluster::SyncAll() {
 }
 
 void Cluster::ReportOnce(const StreamKey& key, const std::string& line) {
-  if (std::exchange(reported_[key], line) != line) engine_.host.Report(base::LogLevel::kError, line);
+  if (std::exchange(reported_[key], line) != line)
+    engine_.host.Report(base::LogLevel::kError, line);
 }
 
 }  // namespace martlet::jetstream

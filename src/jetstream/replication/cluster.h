@@ -50,7 +50,8 @@ class Cluster final : private raft::Surroundings {
   Questions& questions() { return questions_; }
 
   // For the engine.
-  /// Reads the log and the meta state, and waits for the disk. After a failure it tries again itself.
+  /// Reads the log and the meta state, and waits for the disk. After a failure it tries again
+  /// itself.
   void Start();
   bool is_started() const { return is_started_; }
   /// The streams of earlier runs are loaded.
@@ -114,7 +115,9 @@ class Cluster final : private raft::Surroundings {
  private:
   struct Dispatcher;
 
-  bool Send(ServerId to, std::string_view frame) override { return engine_.host.SendFrame(to, frame); }
+  bool Send(ServerId to, std::string_view frame) override {
+    return engine_.host.SendFrame(to, frame);
+  }
   void OnNote(ServerId from, std::string_view bytes) override;
   void WantFlush() override;
   void WantWrite() override {

@@ -22,7 +22,8 @@ constexpr std::string_view kMetaGroupName = "_meta_";
 
 std::string GroupName(const Replica& replica) {
   const StreamConfig& config = replica.store().config();
-  return "S-R" + std::to_string(config.replicas) + (config.storage == Storage::kMemory ? "M-" : "F-") +
+  return "S-R" + std::to_string(config.replicas) +
+         (config.storage == Storage::kMemory ? "M-" : "F-") +
          auth::ShortHash(std::to_string(replica.group().id()));
 }
 
@@ -65,7 +66,8 @@ void WriteMembers(Cluster& cluster, const raft::Group& group, const std::vector<
     json.Member("current", is_current);
     json.OptionalMember("offline", !cluster.IsOnline(server));
     // Tools take 0 for a server that was never heard of.
-    json.Member("active", silent_ms == UINT64_MAX ? 0 : std::max<uint64_t>(silent_ms, 1) * kMillisecondNs);
+    json.Member("active",
+                silent_ms == UINT64_MAX ? 0 : std::max<uint64_t>(silent_ms, 1) * kMillisecondNs);
     if (peer != peers.end() && !is_current) {
       json.OptionalMember("lag", group.committed() - std::min(peer->matched, group.committed()));
     }
@@ -155,7 +157,9 @@ void WriteRaftGroup(Cluster& cluster, const raft::Group& group, json::Writer& js
   const std::string leader = LeaderName(cluster, group);
   json.BeginObject();
   json.Member("id", std::string_view(PeerId(cluster.engine().settings.server_name)));
-  json.Member("state", !group.failure().empty() ? "CLOSED" : group.is_leader() ? "LEADER" : "FOLLOWER");
+  json.Member("state", !group.failure().empty() ? "CLOSED"
+                       : group.is_leader()      ? "LEADER"
+                                                : "FOLLOWER");
   json.Member("size", voters);
   json.Member("quorum_needed", voters / 2 + 1);
   json.Member("committed", group.committed());
@@ -169,7 +173,8 @@ void WriteRaftGroup(Cluster& cluster, const raft::Group& group, json::Writer& js
   json.Key("peers");
   json.BeginObject();
   const std::vector<raft::Group::Peer> peers = group.Peers();
-  for (const auto* const list : {&group.applied().members.voters, &group.applied().members.learners}) {
+  for (const auto* const list :
+       {&group.applied().members.voters, &group.applied().members.learners}) {
     for (const MemberId member : *list) {
       if (member == group.self()) continue;
       const std::string name = OwnOrOtherName(cluster, raft::ServerOf(member));
@@ -269,7 +274,8 @@ void WriteClusterInfo(Cluster& cluster, const Replica& replica, json::Writer& js
   json.EndObject();
 }
 
-void WriteReplicaInfo(Cluster& cluster, const Replica& replica, bool with_config, json::Writer& json) {
+void WriteReplicaInfo(Cluster& cluster, const Replica& replica, bool with_config,
+                      json::Writer& json) {
   const ReplicaStore& store = replica.store();
   if (with_config) {
     json.Key("config");
@@ -314,7 +320,8 @@ void AddToReport(Cluster& cluster, const ReportRequest& request, Report& report)
   for (const auto& [key, assignment] : cluster.state().streams()) {
     if (report.offline.size() >= kUnhealthyMax) return;
     const auto peer = std::ranges::find(assignment->peers, cluster.self(), &Peer::server);
-    if (peer == assignment->peers.end() || (!request.account.empty() && request.account != key.account) ||
+    if (peer == assignment->peers.end() ||
+        (!request.account.empty() && request.account != key.account) ||
         (!request.stream.empty() && request.stream != key.name)) {
       continue;
     }

@@ -18,7 +18,8 @@ struct ReportRequest;
 /// Source: docs/internals/spec/jetstream-cluster-and-store.md section 7.2.
 void WriteClusterInfo(Cluster& cluster, const Replica& replica, json::Writer& json);
 /// The members of a stream's info, from a replica that does not lead.
-void WriteReplicaInfo(Cluster& cluster, const Replica& replica, bool with_config, json::Writer& json);
+void WriteReplicaInfo(Cluster& cluster, const Replica& replica, bool with_config,
+                      json::Writer& json);
 
 void AdviseLeader(Cluster& cluster, const Replica& replica);
 void AdviseQuorumLost(Cluster& cluster, const Replica& replica);

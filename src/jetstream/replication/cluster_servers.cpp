@@ -12,11 +12,17 @@ namespace martlet::jetstream {
 
 struct Cluster::Dispatcher {
   void operator()(note::Status& status) const { cluster.OnStatus(from, std::move(status)); }
-  void operator()(note::Members& report) const { cluster.meta_leader_.Add(from, std::move(report)); }
+  void operator()(note::Members& report) const {
+    cluster.meta_leader_.Add(from, std::move(report));
+  }
   void operator()(note::Lost& report) const { cluster.meta_leader_.Add(from, std::move(report)); }
-  void operator()(note::Register& report) const { cluster.meta_leader_.Add(from, std::move(report)); }
+  void operator()(note::Register& report) const {
+    cluster.meta_leader_.Add(from, std::move(report));
+  }
   void operator()(note::Request& request) const { cluster.router_.OnRequest(std::move(request)); }
-  void operator()(note::Question& one) const { cluster.questions_.OnQuestion(from, std::move(one)); }
+  void operator()(note::Question& one) const {
+    cluster.questions_.OnQuestion(from, std::move(one));
+  }
   void operator()(note::Answer& one) const { cluster.questions_.OnAnswer(from, std::move(one)); }
   void operator()(const note::CopyRequest& request) const {
     if (request.key.name.empty()) return cluster.meta_.OnCopyRequest(from, request);
@@ -184,7 +190,8 @@ void Cluster::OnStatus(ServerId from, note::Status status) {
   const note::Status before = std::exchange(place->second, std::move(status));
   const note::Status& now = place->second;
   meta_.OnGroupSeen(now.meta_group);
-  if (!is_new && before.server == now.server && before.has_unregistered == now.has_unregistered) return;
+  if (!is_new && before.server == now.server && before.has_unregistered == now.has_unregistered)
+    return;
   WantMetaWork();
   if (from == self() || before.server.run == now.server.run) return;
   status_is_outdated_ = true;

@@ -30,10 +30,14 @@ struct OperationWriter {
   }
   // A batch is within one entry, which is atomic anyway.
   void operator()(const op::BeginBatch& /*batch*/) {}
-  void operator()(const op::SkipTo& skip) { wire.WriteAll(Tag::kSkipTo, skip.sequence, skip.time_ns); }
+  void operator()(const op::SkipTo& skip) {
+    wire.WriteAll(Tag::kSkipTo, skip.sequence, skip.time_ns);
+  }
   void operator()(const op::Remove& remove) { wire.WriteAll(Tag::kRemove, remove.sequence); }
   void operator()(const op::Erase& erase) { wire.WriteAll(Tag::kErase, erase.sequence); }
-  void operator()(const op::RemoveBelow& below) { wire.WriteAll(Tag::kRemoveBelow, below.sequence); }
+  void operator()(const op::RemoveBelow& below) {
+    wire.WriteAll(Tag::kRemoveBelow, below.sequence);
+  }
   void operator()(const op::SourcePosition& position) {
     wire.WriteAll(Tag::kSourcePosition, position.key, position.identity, position.place.copy,
                   position.place.original);

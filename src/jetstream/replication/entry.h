@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "jetstream/stream/operation.h"
-#include "jetstream/stream/stream_config.h"
 #include "jetstream/stream/records.h"
+#include "jetstream/stream/stream_config.h"
 
 namespace martlet::jetstream {
 

@@ -14,7 +14,9 @@ MemberStep NextMemberStep(raft::MemberId self, const std::vector<raft::Group::Pe
                           uint64_t committed, const raft::Members& wanted) {
   using Kind = MemberStep::Kind;
   using Member = raft::Group::Peer;
-  const auto should_vote = [&](raft::MemberId id) { return std::ranges::count(wanted.voters, id) > 0; };
+  const auto should_vote = [&](raft::MemberId id) {
+    return std::ranges::count(wanted.voters, id) > 0;
+  };
   const auto is_wanted = [&](raft::MemberId id) {
     return should_vote(id) || std::ranges::count(wanted.learners, id) > 0;
   };
@@ -45,15 +47,16 @@ MemberStep NextMemberStep(raft::MemberId self, const std::vector<raft::Group::Pe
   bool waits = !all_vote;
   for (const Member& peer : peers) {
     if (is_wanted(peer.id)) continue;
-    const bool may_go = is_online(peer) ? all_vote && 2 * (online - 1) > voters - 1
-                                        : 2 * online > voters;
+    const bool may_go =
+        is_online(peer) ? all_vote && 2 * (online - 1) > voters - 1 : 2 * online > voters;
     if (may_go) return {Kind::kChange, raft::Change::kRemove, peer.id};
     waits = true;
   }
   if (waits) return {Kind::kWait};
   if (is_wanted(self)) return {};
   for (const Member& peer : peers) {
-    if (peer.votes && IsCurrent(peer, committed)) return {.kind = Kind::kHandOver, .member = peer.id};
+    if (peer.votes && IsCurrent(peer, committed))
+      return {.kind = Kind::kHandOver, .member = peer.id};
   }
   return {Kind::kWait};
 }

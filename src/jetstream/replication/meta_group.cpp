@@ -63,7 +63,8 @@ bool MetaGroup::Write(const MemberRecord& member, const MetaChange& state, bool 
     return true;
   }
   saves_not_before_ = engine_.timers.now() + kRetryMs;
-  cluster_.ReportOnce({}, "JetStream cannot save the state of the cluster: " + engine_.disk->error());
+  cluster_.ReportOnce({},
+                      "JetStream cannot save the state of the cluster: " + engine_.disk->error());
   return false;
 }
 
@@ -120,12 +121,14 @@ void MetaGroup::Work() {
                                   group_->failure());
     }
     const bool is_alone = group_->applied().members.voters == std::vector{group_->self()};
-    if (may_save) is_alone && latest_group_ == group_->id() ? Rescue() : Become(NewMember(latest_group_));
+    if (may_save)
+      is_alone&& latest_group_ == group_->id() ? Rescue() : Become(NewMember(latest_group_));
     return;
   }
   ApplyCommitted();
   if (may_save) ContinueCopy();
-  const uint64_t unsaved = group_->applied().index - std::min(saved_index_, group_->applied().index);
+  const uint64_t unsaved =
+      group_->applied().index - std::min(saved_index_, group_->applied().index);
   if (may_save && (group_->wants_checkpoint() ||
                    unsaved > std::max(kEntriesInCheckpoint, state_.streams().size()))) {
     Save();
@@ -133,7 +136,8 @@ void MetaGroup::Work() {
   group_->SetEligible(!is_malformed_ &&
                       (!cluster_.hands_over() || group_->applied().members.voters.size() <= 1));
   const MemberId leader = group_->leader();
-  if (leader != 0 && (leads() || !group_->is_leader()) && std::exchange(known_leader_, leader) != leader) {
+  if (leader != 0 && (leads() || !group_->is_leader()) &&
+      std::exchange(known_leader_, leader) != leader) {
     cluster_.OnMetaLeader();
   }
 }
@@ -203,7 +207,8 @@ bool MetaGroup::Rescue() {
   ApplyCommitted();
   MetaChange whole = state_.Whole();
   for (Assignment& stream : whole.streams) stream.members_made += kForgottenMembers;
-  MemberRecord member = NewMember(((latest_group_ >> 32U) + 1) << 32U | engine_.random.Below(UINT32_MAX));
+  MemberRecord member =
+      NewMember(((latest_group_ >> 32U) + 1) << 32U | engine_.random.Below(UINT32_MAX));
   member.set_position({1, 1, {{member.id}, {}}});
   Apply(std::move(whole));
   return Become(member);

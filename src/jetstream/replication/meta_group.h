@@ -20,7 +20,8 @@ class Cluster;
 /// the leader where the log does not reach.
 ///
 /// Ownership: the cluster's.
-/// Thread:    that of the engine. What may wait runs in the turn of the meta strand, except Confirm().
+/// Thread:    that of the engine. What may wait runs in the turn of the meta strand, except
+/// Confirm().
 class MetaGroup {
  public:
   explicit MetaGroup(Cluster& cluster);
@@ -40,7 +41,8 @@ class MetaGroup {
 
   /// Does what is due.
   void Work();
-  /// Waits until the change is applied. False: it does not lead any more, and the outcome is unknown.
+  /// Waits until the change is applied. False: it does not lead any more, and the outcome is
+  /// unknown.
   bool Propose(MetaChange change);
   /// Waits until a majority confirms that it leads. From any fiber.
   bool Confirm();

@@ -74,7 +74,9 @@ Placer MetaLeader::MakePlacer() const {
           std::move(online)};
 }
 
-GroupId MetaLeader::NewGroupId() const { return cluster_.engine().random.Next() | GroupId{1} << 63U; }
+GroupId MetaLeader::NewGroupId() const {
+  return cluster_.engine().random.Next() | GroupId{1} << 63U;
+}
 
 void MetaLeader::Work() {
   if (!cluster_.meta().leads()) return reports_.clear();
@@ -162,9 +164,9 @@ void MetaLeader::Enter(const note::Status& status, Draft& draft) {
 // A server has come back under its name with an empty store.
 void MetaLeader::Replace(ServerId lost, ServerId now, Draft& draft) {
   const std::string name = cluster_.state().NameOf(lost);
-  cluster_.engine().host.Report(base::LogLevel::kWarning,
-                                "JetStream server " + name + " has a new store, and gets its "
-                                "replicas again");
+  cluster_.engine().host.Report(base::LogLevel::kWarning, "JetStream server " + name +
+                                                              " has a new store, and gets its "
+                                                              "replicas again");
   draft.RemoveServer(lost);
   const auto is_there = [&](const Assignment& stream) { return stream.On(lost) != nullptr; };
   draft.EditAll(is_there, [&](Assignment& stream) {
@@ -236,10 +238,10 @@ void MetaLeader::Take(ServerId from, const note::Register& stream, Draft& draft)
 }
 
 ApiError MetaLeader::Rescue(Assignment& stream, bool of_survivors) {
-  const auto answers = cluster_.questions().Ask(stream.Servers(),
-                                                {.kind = note::Question::Kind::kProgress,
-                                                 .account = stream.key.account,
-                                                 .names = {stream.key.name}});
+  const auto answers =
+      cluster_.questions().Ask(stream.Servers(), {.kind = note::Question::Kind::kProgress,
+                                                  .account = stream.key.account,
+                                                  .names = {stream.key.name}});
   for (const MemberId member : stream.Survivors()) {
     if (of_survivors && !answers.contains(raft::ServerOf(member))) return NoCluster();
   }
@@ -303,7 +305,8 @@ raft::Members MetaLeader::WantedMembers() const {
     (votes ? wanted.voters : wanted.learners).push_back(server.member);
   }
   std::erase_if(wanted.learners, [&](MemberId member) {
-    if (wanted.voters.size() >= kVotersMax || !cluster_.IsOnline(raft::ServerOf(member))) return false;
+    if (wanted.voters.size() >= kVotersMax || !cluster_.IsOnline(raft::ServerOf(member)))
+      return false;
     wanted.voters.push_back(member);
     return true;
   });
@@ -314,7 +317,8 @@ void MetaLeader::FollowMembers() {
   raft::Group& group = cluster_.meta().group();
   const ServerRecord* const own = cluster_.state().FindServer(cluster_.self());
   if (!cluster_.meta().leads() || own == nullptr || own->member != group.self()) return;
-  const MemberStep step = NextMemberStep(group.self(), group.Peers(), group.committed(), WantedMembers());
+  const MemberStep step =
+      NextMemberStep(group.self(), group.Peers(), group.committed(), WantedMembers());
   if (step.kind == MemberStep::Kind::kChange) group.Propose(step.change, step.member);
   if (step.kind == MemberStep::Kind::kHandOver) group.HandOver(step.member);
 }

@@ -88,14 +88,14 @@ struct Assignment {
   int64_t created_ns = 0;  // tells it from an earlier stream of the name
   StreamConfig config;
   uint64_t config_version = 1;
-  GroupId group = 0;            // another one after a rescue
-  std::vector<MemberId> first;  // the members that the group begins with, sorted
-  bool seeded = false;          // the only first member brings the messages
-  std::vector<Peer> peers;      // the first one should lead
-  std::vector<Peer> leaving;    // they keep their replicas until the group has removed them
+  GroupId group = 0;             // another one after a rescue
+  std::vector<MemberId> first;   // the members that the group begins with, sorted
+  bool seeded = false;           // the only first member brings the messages
+  std::vector<Peer> peers;       // the first one should lead
+  std::vector<Peer> leaving;     // they keep their replicas until the group has removed them
   std::vector<MemberId> voters;  // as last reported
   uint64_t members_made = 0;
-  uint64_t revision = 0;  // of the meta state, when this was last changed
+  uint64_t revision = 0;   // of the meta state, when this was last changed
   int64_t changed_ns = 0;  // by the last request
   // Before the move that is under way, so that it can be cancelled.
   std::vector<ServerId> former = {};

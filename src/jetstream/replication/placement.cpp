@@ -90,7 +90,8 @@ std::string Placer::Objection(const Assignment& stream, const ServerRecord& serv
     if (own.empty() || std::ranges::any_of(chosen, is_same)) return "server tag not unique";
   }
   const auto before = state_.Find(stream.key);
-  const bool grows = !has_it || before == nullptr || stream.config.max_bytes > before->config.max_bytes;
+  const bool grows =
+      !has_it || before == nullptr || stream.config.max_bytes > before->config.max_bytes;
   if (grows && FreeBytes(stream, server) < std::max<int64_t>(stream.config.max_bytes, 1)) {
     return "insufficient storage";
   }

@@ -41,7 +41,8 @@ class Placer {
   static void Dismiss(Assignment& stream, ServerId server);
   /// Returns to the peers before a move. False: one of them has left already.
   static bool Undo(Assignment& stream);
-  /// The replica on one server is lost. A new member takes its place, on the same server or another.
+  /// The replica on one server is lost. A new member takes its place, on the same server or
+  /// another.
   void Renew(Assignment& stream, ServerId lost, ServerId now) const;
   /// Begins another group, with the messages that `seed` has; 0: without any.
   void Reseed(Assignment& stream, GroupId group, ServerId seed) const;

@@ -107,10 +107,11 @@ std::string Questions::AnswerFor(const StreamKey& key, const note::Question& que
   if (question.kind == note::Question::Kind::kProgress) {
     const ReplicaStore& store = replica->store();
     const ServerId leader = raft::ServerOf(replica->group().leader());
-    return ToWire(note::Progress{.has_leader = leader != 0 && cluster_.IsOnline(leader),
-                                 .is_whole = !store.head().damaged && store.head().totals.last_sequence > 0,
-                                 .last_sequence = store.head().totals.last_sequence,
-                                 .index = replica->group().applied().index});
+    return ToWire(
+        note::Progress{.has_leader = leader != 0 && cluster_.IsOnline(leader),
+                       .is_whole = !store.head().damaged && store.head().totals.last_sequence > 0,
+                       .last_sequence = store.head().totals.last_sequence,
+                       .index = replica->group().applied().index});
   }
   StreamConfig config;
   const Stream* const stream = replica->strand().stream;

@@ -28,8 +28,9 @@ class Strand;
 ///   messages, acks, deliveries --> operations --> entry --> majority --> answers and deliveries
 ///
 /// The turn waits for that entry, and input that arrives meanwhile makes the next one. So a Stream
-/// decides as it does on a single server, with all earlier decisions in its log. A leader that loses
-/// its office during the wait drops its answers, because the outcome is unknown, and rolls back.
+/// decides as it does on a single server, with all earlier decisions in its log. A leader that
+/// loses its office during the wait drops its answers, because the outcome is unknown, and rolls
+/// back.
 ///
 /// Ownership: its strand's.
 /// Thread:    that of the engine. What may wait runs in the turn of its strand.
@@ -174,8 +175,8 @@ class Replica {
   uint64_t config_version_ = 0;  // of its Stream
   bool follows_config_ = false;  // the assignment may have a newer one
   EntryWriter entry_;
-  bool is_uncommitted_ = false;     // the log has changes that no committed entry has
-  WorkList<Consumer> lazy_;         // changed, and nobody waits for that
+  bool is_uncommitted_ = false;  // the log has changes that no committed entry has
+  WorkList<Consumer> lazy_;      // changed, and nobody waits for that
   std::optional<ServerId> hands_over_to_;
   uint64_t handed_over_term_ = 0;
   uint64_t members_changed_at_ = 0;

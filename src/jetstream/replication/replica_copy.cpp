@@ -125,7 +125,8 @@ bool Replica::BeginCopy() {
     }
   }
   copying_->draft = std::make_unique<ReplicaStore>(
-      strand_, StreamRecord{key_.account, store_->created_ns(), store_->config()}, std::move(files));
+      strand_, StreamRecord{key_.account, store_->created_ns(), store_->config()},
+      std::move(files));
   return true;
 }
 

@@ -20,7 +20,8 @@ bool Replica::StillLeads() const {
 
 void Replica::TryToLead() {
   // Only an entry of its own term shows that it has applied all that was ever committed.
-  if (!group_->is_leader() || group_->applied().term != group_->term() || group_->has_next()) return;
+  if (!group_->is_leader() || group_->applied().term != group_->term() || group_->has_next())
+    return;
   if (group_->term() == handed_over_term_ && now() < leads_not_before_) {
     follow_at_ = std::min(follow_at_, leads_not_before_);
     return;
@@ -32,9 +33,9 @@ void Replica::TryToLead() {
   ReplicaRecord& head = store_->head();
   if (std::exchange(head.damaged, false)) {
     const LogTotals left = LogTotals::Of(store_->log()->state());
-    Report(base::LogLevel::kError,
-           "is damaged and has no sound replica; it goes on with " + std::to_string(left.messages) +
-               " of " + std::to_string(head.totals.messages) + " messages");
+    Report(base::LogLevel::kError, "is damaged and has no sound replica; it goes on with " +
+                                       std::to_string(left.messages) + " of " +
+                                       std::to_string(head.totals.messages) + " messages");
     entry_.AddTotals(head.totals = left);
   }
   store_->CountUsage(false);
@@ -111,8 +112,8 @@ void Replica::Commit() {
   if (!leads()) return;
   if (StillLeads()) {
     AddConsumers();
-    const bool holds = !entry_.empty() ? Replicate()
-                                       : !strand_.outbox.has_responses() || ConfirmLeadership();
+    const bool holds =
+        !entry_.empty() ? Replicate() : !strand_.outbox.has_responses() || ConfirmLeadership();
     if (holds) return;
   }
   Resign();
@@ -174,7 +175,8 @@ void Replica::FollowMembers() {
   constexpr uint64_t kFirstPauseMs = 10;
   members_at_ = kNever;
   const auto assignment = cluster_.state().Find(key_);
-  if (assignment == nullptr || assignment->group != group_->id() || assignment->peers.empty()) return;
+  if (assignment == nullptr || assignment->group != group_->id() || assignment->peers.empty())
+    return;
   const std::vector<raft::Group::Peer> peers = group_->Peers();
   const MemberStep step =
       NextMemberStep(group_->self(), peers, group_->committed(), {assignment->Wanted(), {}});
@@ -225,7 +227,8 @@ void Replica::ReportMembers(const Assignment& assignment,
 
 MemberId Replica::Successor(ServerId wanted) const {
   const auto assignment = cluster_.state().Find(key_);
-  const std::vector<MemberId> stay = assignment != nullptr ? assignment->Wanted() : std::vector<MemberId>();
+  const std::vector<MemberId> stay =
+      assignment != nullptr ? assignment->Wanted() : std::vector<MemberId>();
   std::vector<MemberId> fit;
   for (const raft::Group::Peer& peer : group_->Peers()) {
     const ServerId server = raft::ServerOf(peer.id);

@@ -14,13 +14,15 @@ namespace {
 void AppendBehindGap(const store::StoredMessage& message, store::MessageLog& log) {
   const store::LogState& state = log.state();
   if (message.sequence <= state.last_sequence) return;
-  if (message.sequence > state.last_sequence + 1) log.SkipTo(message.sequence - 1, state.last_time_ns);
+  if (message.sequence > state.last_sequence + 1)
+    log.SkipTo(message.sequence - 1, state.last_time_ns);
   log.Append(message.subject, message.headers, message.body, message.time_ns);
 }
 
 }  // namespace
 
-ReplicaStore::ReplicaStore(Context& context, StreamRecord record, std::unique_ptr<StreamFiles> files,
+ReplicaStore::ReplicaStore(Context& context, StreamRecord record,
+                           std::unique_ptr<StreamFiles> files,
                            std::shared_ptr<store::MessageLog> log)
     : context_(context), files_(std::move(files)) {
   SetRest(std::move(record));
@@ -180,7 +182,8 @@ bool ReplicaStore::Tidy(bool idle) {
 
 void ReplicaStore::KeepForUndo(uint64_t sequence) {
   store::StoredMessage message;
-  if (files_ != nullptr || sequence > head_.totals.last_sequence || !log_->Read(sequence, message)) return;
+  if (files_ != nullptr || sequence > head_.totals.last_sequence || !log_->Read(sequence, message))
+    return;
   store::AppendRecord(message, std::nullopt, undo_[sequence]);
 }
 

@@ -21,11 +21,11 @@
 namespace martlet::jetstream {
 
 /// Applies entries without a clock or a limit. The Raft log has made them durable, so blocks are
-/// written without a sync, and a checkpoint records from time to time which entry they have reached.
-/// A start cuts the blocks back to that, and the later entries are applied again.
+/// written without a sync, and a checkpoint records from time to time which entry they have
+/// reached. A start cuts the blocks back to that, and the later entries are applied again.
 ///
-/// A leader changes the log in memory before its entry is committed. Nothing of that reaches a file,
-/// and RollBack() undoes it.
+/// A leader changes the log in memory before its entry is committed. Nothing of that reaches a
+/// file, and RollBack() undoes it.
 ///
 /// Ownership: its replica's; a leader's Stream shares the log.
 /// Errors:    where a function returns false, the disk says why.

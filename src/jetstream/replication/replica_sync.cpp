@@ -10,6 +10,7 @@
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/replica.h"
 #include "jetstream/strand.h"
+#include "jetstream/stream/stream_loader.h"
 
 namespace martlet::jetstream {
 namespace {
@@ -46,7 +47,8 @@ class ReplicaSync {
     // An older state may list a member that this server has removed since, and must not run again.
     if (!cluster_.meta().is_current()) return Later();
     if (strand_.stream != nullptr) {
-      if (assignment_ == nullptr) return Register(strand_.stream->config(), strand_.stream->created_ns());
+      if (assignment_ == nullptr)
+        return Register(strand_.stream->config(), strand_.stream->created_ns());
       if (IsSeed() && assignment_->created_ns == strand_.stream->created_ns()) return Adopt();
       SetAside(strand_);
     }
@@ -91,7 +93,8 @@ class ReplicaSync {
     if (is_rescued ? meta_group < head.meta_group : cluster_.state().revision() < head.revision) {
       return Synced::kLater;
     }
-    const bool is_same = assignment_ != nullptr && assignment_->created_ns == replica.store().created_ns();
+    const bool is_same =
+        assignment_ != nullptr && assignment_->created_ns == replica.store().created_ns();
     // A rescued meta group may have forgotten what its predecessor decided last.
     if (is_rescued && assignment_ == nullptr) {
       if (replica.leads()) Register(replica.store().config(), replica.store().created_ns());
@@ -134,7 +137,8 @@ class ReplicaSync {
     const auto offline = strand_.engine.directory.offline().Find(key_.account, key_.name);
     if (offline) return Synced::kLater;
     if (IsSeed() || peer_->started) {
-      cluster_.ReportOnce(key_, "JetStream finds no files for its replica of '" + key_.Label() + "'");
+      cluster_.ReportOnce(key_,
+                          "JetStream finds no files for its replica of '" + key_.Label() + "'");
       cluster_.SendToMetaLeader(note::Lost{key_, peer_->member, false});
       return Synced::kLater;
     }
@@ -192,7 +196,8 @@ class ReplicaSync {
     Unload(stream);
     strand_.SetReplica(std::make_unique<Replica>(
         cluster_, strand_,
-        std::make_unique<ReplicaStore>(strand_, std::move(record), std::move(files), std::move(log))));
+        std::make_unique<ReplicaStore>(strand_, std::move(record), std::move(files),
+                                       std::move(log))));
     return Synced::kDone;
   }
 

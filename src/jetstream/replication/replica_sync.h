@@ -17,8 +17,8 @@ enum class Synced : uint8_t {
   kUnregistered  // the same, and the meta group does not know the stream yet
 };
 
-/// In the turn of the strand. Files are removed only for a meta state that is known to be later than
-/// the one that has made them.
+/// In the turn of the strand. Files are removed only for a meta state that is known to be later
+/// than the one that has made them.
 Synced SyncReplica(Cluster& cluster, Strand& strand);
 
 /// A replica from an earlier run. Returns why it cannot be loaded, or an empty text.

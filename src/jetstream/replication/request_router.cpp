@@ -34,7 +34,8 @@ RequestRouter::Decision RequestRouter::Decide(const Account& account, const Requ
   return DecideForStream({account.name(), std::string(target.name)}, target, is_late);
 }
 
-RequestRouter::Decision RequestRouter::DecideForMeta(const RequestTarget& target, bool is_late) const {
+RequestRouter::Decision RequestRouter::DecideForMeta(const RequestTarget& target,
+                                                     bool is_late) const {
   const MetaGroup& meta = cluster_.meta();
   if (meta.leads()) {
     if (!is_late && !cluster_.meta_leader().is_settled()) return {Action::kWait, cluster_.self()};
@@ -42,7 +43,8 @@ RequestRouter::Decision RequestRouter::DecideForMeta(const RequestTarget& target
     const bool stays = !target.is_stream || target.scope == Scope::kRestore;
     return {Action::kPerform, 0, stays ? target.name : kAccountStrand};
   }
-  if (meta.leader() != 0 && meta.leader() != cluster_.self()) return {Action::kLeave, meta.leader()};
+  if (meta.leader() != 0 && meta.leader() != cluster_.self())
+    return {Action::kLeave, meta.leader()};
   return {is_late ? Action::kRefuse : Action::kWait};
 }
 
@@ -60,7 +62,8 @@ RequestRouter::Decision RequestRouter::DecideForStream(const StreamKey& key,
     return {Action::kLeave, leader};
   }
   const std::vector<ServerId> servers = assignment->Servers();
-  const auto speaker = std::ranges::find_if(servers, [&](auto id) { return cluster_.IsOnline(id); });
+  const auto speaker =
+      std::ranges::find_if(servers, [&](auto id) { return cluster_.IsOnline(id); });
   if (speaker == servers.end()) {
     // One server says so, unless there is none to agree on.
     const Decision decision = DecideForMeta(target, is_late);
@@ -68,7 +71,8 @@ RequestRouter::Decision RequestRouter::DecideForStream(const StreamKey& key,
   }
   if (assignment->On(cluster_.self()) == nullptr) return {Action::kLeave};
   if (!is_late) return {Action::kWait};
-  return {*speaker == cluster_.self() || leader == cluster_.self() ? Action::kRefuse : Action::kLeave};
+  return {*speaker == cluster_.self() || leader == cluster_.self() ? Action::kRefuse
+                                                                   : Action::kLeave};
 }
 
 Strand& RequestRouter::StrandOf(const Account& account, const RequestTarget& target,
@@ -91,8 +95,9 @@ Strand* RequestRouter::Route(Account& account, const Incoming& message) {
   if (decision.action == Action::kPerform) return &StrandOf(account, target, decision);
   if (decision.action == Action::kLeave) return nullptr;
   const Replica* const replica = cluster_.Find({account.name(), std::string(target.name)});
-  const bool is_own = decision.leader == cluster_.self() ||
-                      (target.scope == Scope::kStream && replica != nullptr && replica->group().is_leader());
+  const bool is_own =
+      decision.leader == cluster_.self() ||
+      (target.scope == Scope::kStream && replica != nullptr && replica->group().is_leader());
   Keep({CopyOf(account, message), cluster_.engine().timers.now() + kKeepMs, is_own});
   if (decision.action == Action::kRefuse) Retry();
   return nullptr;
@@ -105,7 +110,8 @@ void RequestRouter::Perform(Account& account, Context& context, const Incoming& 
     return Keep(account, message);
   }
   if (!account.enabled()) return RefuseRequest(context, message);
-  if (is_for_stream || target.scope != Scope::kStream) return PerformRequest(account, context, message);
+  if (is_for_stream || target.scope != Scope::kStream)
+    return PerformRequest(account, context, message);
   if (cluster_.state().Find({account.name(), std::string(target.name)}) == nullptr) {
     return PerformRequest(account, context, message, StreamNotFound());
   }
@@ -139,7 +145,8 @@ bool RequestRouter::Dispatch(Kept& kept) {
   if (target.name.empty()) return true;
   Decision decision = Decide(*account, target, cluster_.engine().timers.now() >= kept.until);
   if (decision.action == Action::kWait) return false;
-  if (decision.action == Action::kLeave && (!kept.is_own || (target.repeats && decision.leader != 0))) {
+  if (decision.action == Action::kLeave &&
+      (!kept.is_own || (target.repeats && decision.leader != 0))) {
     if (kept.is_own) cluster_.Send(decision.leader, std::move(kept.request));
     return true;
   }
@@ -171,7 +178,8 @@ void RequestRouter::OnRequest(note::Request request) {
   if (Replica* const replica = cluster_.Find(key)) replica->Poke();
 }
 
-std::vector<note::Request> RequestRouter::TakePerformed(const StreamKey& key, uint64_t config_version) {
+std::vector<note::Request> RequestRouter::TakePerformed(const StreamKey& key,
+                                                        uint64_t config_version) {
   std::vector<note::Request> requests;
   const auto found = performed_.empty() ? performed_.end() : performed_.find(key);
   if (found == performed_.end()) return requests;

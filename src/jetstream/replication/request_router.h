@@ -48,7 +48,7 @@ class RequestRouter {
   enum class Action : uint8_t { kPerform, kLeave, kWait, kRefuse };
   struct Decision {
     Action action;
-    ServerId leader = 0;         // for kLeave; 0: unknown
+    ServerId leader = 0;           // for kLeave; 0: unknown
     std::string_view strand = {};  // for kPerform
   };
   struct Kept {

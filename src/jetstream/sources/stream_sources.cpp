@@ -96,7 +96,8 @@ void StreamSources::Leave(std::vector<std::unique_ptr<SourceFeed>> feeds) {
 
 void StreamSources::OnFetched(FetchReply reply) {
   const auto found = by_id_.find(reply.feed);
-  if (found != by_id_.end() && found->second->OnFetched(std::move(reply))) WantStore(*found->second);
+  if (found != by_id_.end() && found->second->OnFetched(std::move(reply)))
+    WantStore(*found->second);
 }
 
 bool StreamSources::has_work() { return !fetched_.empty() && !stream_.storage().failed(); }

@@ -4,7 +4,8 @@ namespace martlet::jetstream {
 
 std::string OfflineStream::Describe() const {
   const std::string label = name.empty() ? "in " + Label() : "'" + account + " > " + name + "'";
-  return "JetStream stream " + label + (is_replica ? " is not current: " : " could not be recovered: ") + reason;
+  return "JetStream stream " + label +
+         (is_replica ? " is not current: " : " could not be recovered: ") + reason;
 }
 
 void OfflineStreams::Set(const OfflineStream& stream) {

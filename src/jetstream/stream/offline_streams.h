@@ -22,7 +22,7 @@ struct OfflineStream {
   std::vector<std::string> subjects;
   std::string reason;
   bool may_have_any_name = false;  // the name is unknown, but a later attempt can find it
-  bool is_replica = false;  // it is loaded, but not healthy
+  bool is_replica = false;         // it is loaded, but not healthy
 
   /// Its name, or else its directory.
   std::string Label() const { return name.empty() ? "streams/" + id : name; }

@@ -93,7 +93,8 @@ std::string Stream::Load() {
 std::string Stream::TakeOver(const std::vector<ConsumerRecord>& consumers) {
   const store::ReadCheck reads(log_);
   // A replica brings the positions in its sources with it.
-  if (std::string error = context_.replica == nullptr ? sources_.Recover() : ""; !error.empty()) return error;
+  if (std::string error = context_.replica == nullptr ? sources_.Recover() : ""; !error.empty())
+    return error;
   Recall();
   if (reads.failed()) return context_.disk->error();
   if (std::string error = consumers_.Load(consumers); !error.empty()) return error;
@@ -188,7 +189,9 @@ bool Stream::DropDamaged(uint64_t sequence) {
     storage_.NoteUnreadable(sequence);
     return false;
   }
-  if (log_.Has(sequence) && context_.replica != nullptr && context_.replica->RepairsDamage(sequence)) return false;
+  if (log_.Has(sequence) && context_.replica != nullptr &&
+      context_.replica->RepairsDamage(sequence))
+    return false;
   if (!Remove(sequence)) return false;
   storage_.NoteLost(sequence, bytes - log_.state().bytes);
   context_.host.Report(base::LogLevel::kError, "JetStream has lost message " +
@@ -204,7 +207,8 @@ void Stream::PurgeOne(uint64_t sequence) {
 }
 
 bool Stream::PurgeAll() {
-  if (!backups_.empty() || (context_.replica != nullptr && config_.storage == Storage::kMemory)) return false;
+  if (!backups_.empty() || (context_.replica != nullptr && config_.storage == Storage::kMemory))
+    return false;
   Apply(op::RemoveBelow{log_.state().last_sequence + 1});
   expiry_.Clear();
   scheduler_.Clear();

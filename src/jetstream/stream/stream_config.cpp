@@ -227,7 +227,8 @@ int RequiredApiLevel(const StreamConfig& config) {
 
 }  // namespace
 
-std::vector<std::string> IgnoredSettings(const StreamConfig& config, bool lacks_origin, bool is_placed) {
+std::vector<std::string> IgnoredSettings(const StreamConfig& config, bool lacks_origin,
+                                         bool is_placed) {
   std::vector<std::string> ignored;
   const auto note = [&](bool applies, std::string setting, std::string_view why) {
     if (applies) ignored.push_back(setting.append(" has no effect: ").append(why));

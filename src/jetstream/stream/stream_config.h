@@ -244,7 +244,8 @@ ApiError CheckUpdate(const StreamConfig& before, StreamConfig& after);
 
 /// One sentence for each setting that is accepted for compatibility but has no effect.
 /// `lacks_origin`: the stream mirrors one that does not exist. `is_placed`: by a cluster.
-std::vector<std::string> IgnoredSettings(const StreamConfig& config, bool lacks_origin, bool is_placed = false);
+std::vector<std::string> IgnoredSettings(const StreamConfig& config, bool lacks_origin,
+                                         bool is_placed = false);
 
 /// A subject from JSON or from a header has not passed the protocol parser. Whitespace in it would
 /// add arguments or lines to what clients and routes receive.

@@ -120,10 +120,13 @@ bool StreamFiles::Save(const StreamRecord& record) {
          disk_.SyncDirectory(".");
 }
 
-bool StreamFiles::SaveOnce(const StreamRecord& record) { return stream_.Save(TextOf(record), true); }
+bool StreamFiles::SaveOnce(const StreamRecord& record) {
+  return stream_.Save(TextOf(record), true);
+}
 
 void StreamFiles::RemovePlainParts() {
-  for (const std::string& id : Consumers().value_or(std::vector<std::string>())) Consumer(id).Remove();
+  for (const std::string& id : Consumers().value_or(std::vector<std::string>()))
+    Consumer(id).Remove();
   Sources().Remove();
 }
 

@@ -103,10 +103,12 @@ std::optional<OfflineStream> StreamLoader::TryOne(const std::string& id, Context
     return offline;
   }
   if (record->replica) {
-    if (engine_.cluster == nullptr) offline.reason = "it is a replica, and this server is in no cluster";
+    if (engine_.cluster == nullptr)
+      offline.reason = "it is a replica, and this server is in no cluster";
     if (offline.reason.empty()) {
-      offline.reason = LoadReplica(*engine_.cluster, engine_.strands->Of(offline.account, offline.name),
-                                   *std::move(record), std::move(files));
+      offline.reason =
+          LoadReplica(*engine_.cluster, engine_.strands->Of(offline.account, offline.name),
+                      *std::move(record), std::move(files));
     }
     return offline.reason.empty() ? std::nullopt : std::optional(offline);
   }

@@ -36,7 +36,8 @@ void StreamWriter::Configure() {
   duplicates_.set_window(config_.duplicate_window_ns);
   const bool lacks_origin =
       config_.mirror && stream_.account().listing().Find(config_.mirror->name).config == nullptr;
-  for (const std::string& ignored : IgnoredSettings(config_, lacks_origin, context_.engine.cluster != nullptr)) {
+  for (const std::string& ignored :
+       IgnoredSettings(config_, lacks_origin, context_.engine.cluster != nullptr)) {
     context_.host.Report(base::LogLevel::kWarning, "Stream '" + stream_.Label() + "': " + ignored);
   }
 }
