@@ -242,6 +242,11 @@ struct Reassign {
   proto::SubjectLists exports;  // the peer's
   std::vector<std::string> without;
 };
+/// Send no requests or acknowledgements of JetStream on this link, or send them again.
+struct WithholdJetStream {
+  LinkId link = 0;
+  bool on = false;
+};
 /// Close the link after its pending output has been sent, if `reason` permits that.
 struct Close {
   LinkId link = 0;
@@ -307,8 +312,8 @@ struct RelayStreamRequests {
 };
 
 using Action = std::variant<Resolve, Connect, Abandon, CheckPassword, Send, Proceed, CompressOutput,
-                            DecompressInput, Register, Reassign, Close, RefuseRoutes, TellClients,
-                            LogLine, Rename, MeshStands, PlaceStreams, SaveStoreRecord, JoinCluster,
-                            StreamRoutes, RelayStreamRequests>;
+                            DecompressInput, Register, Reassign, WithholdJetStream, Close,
+                            RefuseRoutes, TellClients, LogLine, Rename, MeshStands, PlaceStreams,
+                            SaveStoreRecord, JoinCluster, StreamRoutes, RelayStreamRequests>;
 
 }  // namespace martlet::cluster

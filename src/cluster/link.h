@@ -69,6 +69,7 @@ struct Link {
   std::string_view port_of;  // the purpose of the port that was dialled; empty: servers
   int64_t slot = -1;
   bool no_pool = false;
+  bool withholds_jetstream = false;
   bool answered = false;  // a PONG has arrived since it is up
   // To be done when a PONG shows that the peer has accepted this server:
   bool dial_next = false;  // connect for the next slot of its pool

@@ -185,7 +185,9 @@ void StreamHost::TellEngine() {
     conflict_.empty() ? core_.Say(LogLevel::kInfo, "The servers agree about JetStream again")
                       : core_.Say(LogLevel::kError, conflict_);
   }
-  if (role_ != Role::kMember && role_ != Role::kHere) return;
+  const bool serves = role_ == Role::kMember || role_ == Role::kHere;
+  neighbours_.Withhold(serves && !conflict_.empty());
+  if (!serves) return;
   StreamRoutes routes = {.members = neighbours_.MemberRoutes(founding_.record()),
                          .obstacle = founding_.obstacle()};
   if (!conflict_.empty()) routes.only_from = neighbours_.MemberLinks(founding_.record());

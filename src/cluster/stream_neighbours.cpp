@@ -105,6 +105,18 @@ void StreamNeighbours::Tell(Claim claim, const StoreNotice& notice) {
   }
 }
 
+void StreamNeighbours::Withhold(bool in_conflict) {
+  if (!std::exchange(withholds_, in_conflict) && !in_conflict) return;
+  for (const auto& [id, other] : others_) {
+    const bool on =
+        in_conflict && other.kind != Neighbour::Kind::kStore && other.claim != Claim::kNone;
+    for (const LinkId link : core_.peers().Find(id)->Links()) {
+      if (std::exchange(core_.links().at(link).withholds_jetstream, on) == on) continue;
+      core_.Do(WithholdJetStream{.link = link, .on = on});
+    }
+  }
+}
+
 std::vector<Neighbour> StreamNeighbours::ForFounding() const {
   std::vector<Neighbour> neighbours;
   neighbours.reserve(others_.size());

@@ -48,6 +48,8 @@ class StreamNeighbours {
   /// Follows the peers of the mesh.
   void Update();
   void Tell(Claim claim, const StoreNotice& notice);
+  /// Keeps messages for JetStream from the servers that claim it and would not ignore them.
+  void Withhold(bool in_conflict);
 
   const Others& all() const { return others_; }
   /// Valid until the next change.
@@ -64,6 +66,7 @@ class StreamNeighbours {
 
   MeshCore& core_;
   Others others_;
+  bool withholds_ = false;
   std::map<std::string, std::string> reached_;  // server ids by configured address
 };
 

@@ -10,6 +10,8 @@ namespace martlet::delivery {
 using base::LogLevel;
 
 void RouteRecipient::Deliver(const Message& message, std::string_view queues) {
+  if (withholds_jetstream_ && message.subject.starts_with("$JS.")) [[unlikely]]
+    return;
   const std::string_view account = accounts_.NameInLine(message.account);
   AppendRouteMessage(message, account, queues, takes_headers_, out());
   const uint64_t bytes = message.count * message.payload.size();

@@ -104,6 +104,9 @@ struct Routes::Performer {
     route.interest().OnPeerPermissions(std::move(wish.exports));
     route.Reassign(std::move(wish.account), wish.slot, wish.pool_size, wish.without);
   }
+  void operator()(const cluster::WithholdJetStream& wish) const {
+    route.set_withholds_jetstream(wish.on);
+  }
   void operator()(const cluster::Close& close) const { route.Close(close.reason); }
   template <class Other>
   void operator()(const Other&) const {

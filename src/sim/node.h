@@ -129,6 +129,7 @@ class Node final : public Network::Host {
   void Do(const cluster::MeshStands&) {}
   void Do(const cluster::PlaceStreams&) {}
   void Do(const cluster::SaveStoreRecord&) {}
+  void Do(const cluster::WithholdJetStream&) {}
   void Do(const cluster::JoinCluster&) {}
   void Do(const cluster::StreamRoutes&) {}
   void Do(const cluster::RelayStreamRequests&) {}
