@@ -22,6 +22,8 @@ void WriteConfig(const ServerSnapshot& server, json::Writer& json) {
     json.OptionalMember("sync_always", options.sync_interval.count() == 0);
   }
   json.OptionalMember("domain", options.domain);
+  json.OptionalMember("unique_tag", options.unique_tag);
+  json.OptionalMember("replica_reads", options.replica_reads);
   json.OptionalMember("strict", options.enabled && options.strict);
   json.EndObject();
 }
@@ -84,6 +86,12 @@ http::Response Jsz(const ServerSnapshot& server) {
   json.Member("now", base::GoTime(server.now_ns));
   json.OptionalMember("disabled", !on);
   WriteConfig(server, json);
+  if (const int64_t most = server.options.jetstream.max_ha_assets; most > 0) {
+    json.Key("limits");
+    json.BeginObject();
+    json.Member("max_ha_assets", most);
+    json.EndObject();
+  }
   json.Member("streams", server.streams.streams);
   json.Member("consumers", server.streams.consumers);
   json.Member("messages", server.streams.messages);
