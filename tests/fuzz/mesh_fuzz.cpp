@@ -6,6 +6,8 @@
 //   a           somebody connects             d  f        a dial succeeds, fails
 //   r TEXT      a name is known to be TEXT    t DIGIT     time passes: 4 ms, 16, ... 18 minutes
 //   s DIGIT     this server has streams now, or none
+//   w DIGIT     replicas are wanted, for good or not
+//   S           the record of the store is saved
 //   C DIGIT JSON  I DIGIT JSON  P DIGIT  E DIGIT TEXT  X DIGIT    CONNECT, INFO, PONG, -ERR, the
 //   end k DIGIT BIT   the check of a password is done                 R BYTE    reload    l   lame
 //   duck
@@ -58,6 +60,7 @@ Settings SettingsOf(uint8_t bits) {
   settings.no_advertise = (bits & 128) != 0;
   settings.awaits_mesh = settings.no_advertise;
   settings.streams.enabled = (bits & 64) != 0;
+  settings.streams.replicates = true;
   return settings;
 }
 
@@ -89,6 +92,11 @@ class Driver {
         return PerformAll();
       case 's':
         return Give(OwnStreams{.any = DigitOf(line) != 0});
+      case 'w':
+        return Give(ReplicasWanted{.lasting = DigitOf(line) != 0});
+      case 'S':
+        if (std::exchange(is_saving_, false)) Give(StoreRecordSaved{});
+        return;
       case 'l':
         mesh_.EnterLameDuck(actions_);
         return PerformAll();
@@ -258,11 +266,18 @@ class Driver {
   void Perform(const Rename& wish) { CHECK(!wish.name.empty()); }
   void Perform(const MeshStands&) { CHECK(!std::exchange(stands_, true)); }
   void Perform(const PlaceStreams& wish) { CHECK(!wish.here || wish.elsewhere.empty()); }
+  void Perform(const SaveStoreRecord&) { CHECK(!std::exchange(is_saving_, true)); }
+  void Perform(const WithholdJetStream& wish) { CHECK(wish.link != 0); }
+  void Perform(const JoinCluster& wish) { CHECK(wish.record.cluster != 0 && !is_saving_); }
+  void Perform(const StreamRoutes& wish) {
+    for (const MemberRoute& route : wish.members) CHECK(route.link != 0);
+  }
   void Perform(const RelayStreamRequests& wish) {
     CHECK(std::exchange(relays_, wish.on) != wish.on);
   }
 
   Mesh mesh_;
+  bool is_saving_ = false;
   Mesh::Actions actions_;
   uint64_t now_ms_ = 1000;
   LinkId last_link_ = 0;

@@ -27,6 +27,7 @@ fuzz_targets = [
   ['s2_round_trip', s2_dep],
   ['sealed_files', store_dep],
   ['server_info', proto_dep],
+  ['store_record', cluster_dep],
   ['url', base_dep],
   ['websocket_frames', transport_dep],
   ['websocket_upgrade', transport_dep],

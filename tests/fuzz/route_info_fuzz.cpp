@@ -41,6 +41,11 @@ void CheckInfo(std::string_view text) {
   CHECK(notice.ok());
   CHECK(notice->martlet_streams == std::exchange(info->martlet_streams, {}));
   line.clear();
+  WriteStoreNotice(info->martlet_notice, line);
+  const auto words = ReadRouteInfo(Argument(line));
+  CHECK(words.ok());
+  CHECK(words->martlet_notice == std::exchange(info->martlet_notice, {}));
+  line.clear();
   WriteRouteInfo(*info, line);
   const auto again = ReadRouteInfo(Argument(line));
   CHECK(again.ok());
@@ -49,6 +54,7 @@ void CheckInfo(std::string_view text) {
   WriteGossip(*info, gossip);
   auto of_another = *info;
   of_another.martlet_checks = 0;
+  of_another.martlet_store.clear();
   line.clear();
   WriteRouteInfo(of_another, line);
   CHECK(std::string(Argument(gossip)) + " " == Argument(line));

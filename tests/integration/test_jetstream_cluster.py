@@ -1,11 +1,19 @@
-"""JetStream in clusters: one member has it, and clients reach it from every other one."""
+"""JetStream in clusters: the single holder, founding, the upgrade from one to the other, and disagreements.
+
+MARTLET_EARLIER_SERVER names a martlet-server from before replication, for the tests of the upgrade.
+"""
 import argparse
+import contextlib
 import os
+import pathlib
 import re
+import shutil
+import subprocess
+import urllib.error
 
 import pytest
 
-from cluster import Configured, find_kinds, mesh, own_kind
+from cluster import Configured, arrives, find_kinds, mesh, own_kind, subscribe
 from harness import expect_delivery, free_port, wait_for
 from test_jetstream import Asker
 
@@ -103,20 +111,27 @@ def test_the_other_has_the_streams(own):
 
 
 def test_neither_of_two_vanishes(own):
-    """Both have streams: there is no route, a line on each side says what to do, and both serve their clients."""
+    """Both have streams: core messages cross, the log says what to do, and each serves only its own clients."""
     with Configured(own, "A", top=STORE) as one, Configured(own, "B", top=STORE) as two:
         for node in (one, two):
             serves(node)
             with Asker(node.port) as client:
-                client.make_stream("OF_" + node.name)
+                client.make_stream()
         two.reload(routes=[one.route_port])
-        for node in (one, two):
-            wait_for(lambda node=node: "have streams, and a cluster can only have them on one server" in node.log(),
-                     node.log)
-        wait_for(lambda: not one.peers() and not two.peers(), "the end of the routes")
-        for node in (one, two):
-            with Asker(node.port) as client:
-                assert client.ask("$JS.API.STREAM.NAMES")["streams"] == ["OF_" + node.name]
+        check_split(one, two, "have streams, and no replicated cluster is founded")
+
+
+def check_split(one, two, text):
+    """Both have a stream S. What a client of `one` does to it leaves that of `two` alone."""
+    wait_for(lambda: text in one.log(), one.log)
+    assert [health(one, query) for query in ("", "js-enabled-only=1", "js-server-only=1")] == [503, 200, 200]
+    with one.client() as publisher, two.client() as subscriber, Asker(one.port) as client:
+        subscribe(subscriber, "plain", 1)
+        arrives(publisher, subscriber, "plain")
+        assert client.ask("$JS.API.STREAM.DELETE.S")["success"]
+        arrives(publisher, subscriber, "plain")
+    with Asker(two.port) as client:
+        assert client.ask("$JS.API.STREAM.INFO.S")["config"]["name"] == "S"
 
 
 def test_nats_servers_keep_their_streams(own, other):
@@ -153,3 +168,193 @@ def test_nats_servers_keep_their_streams(own, other):
                 client.line() if head.startswith(b"MSG") else client.until(b"\r\n\r\n\r\n")
                 return head.startswith(b"MSG S.x 2 $JS.ACK.S.c.1.")
             wait_for(pulled, "a message")
+
+
+# Replicated clusters ---------------------------------------------------------------------------------------------
+
+
+def health(node, query=""):
+    try:
+        return 200 if node.json("/healthz?" + query)["status"] == "ok" else 503
+    except urllib.error.HTTPError as error:
+        return error.code
+
+
+def healthy(nodes):
+    mesh(nodes)
+    for node in nodes:
+        wait_for(lambda node=node: health(node) == 200, lambda node=node: node.log()[-3000:])
+
+
+def store_of(node):
+    return pathlib.Path(node.dir, "js/martlet")
+
+
+def is_member(node):
+    return (store_of(node) / "format").read_text() == "5\n"
+
+
+def accepted(node, subject, body):
+    """Asks until the answer is no error: leaders and interest take a moment."""
+    answers = [None]
+
+    def ask():
+        with Asker(node.port) as client, contextlib.suppress(TimeoutError):
+            client.timeout = 3
+            answers.append(client.ask(subject, body))
+        return answers[-1] is not None and "error" not in answers[-1]
+    wait_for(ask, lambda: f"{subject}: {answers[-1]}")
+    return answers[-1]
+
+
+def declare(node, verb="CREATE", replicas=1):
+    return accepted(node, f"$JS.API.STREAM.{verb}.S", {"name": "S", "subjects": ["S.>"], "num_replicas": replicas})
+
+
+@pytest.fixture
+def replicates(own):
+    """Skips the test in a build without replication, where a server does not wait for its routes."""
+    with Configured(own, "A", routes=[free_port()], top=STORE) as one:
+        wait_for(lambda: "JetStream waits for its cluster" in one.log() or health(one) == 200, one.log)
+        if health(one) == 200:
+            pytest.skip("built without replication")
+
+
+@pytest.fixture
+def start(own, replicates):
+    """Starts server A, B or C of a cluster with one list of routes."""
+    ports = {name: free_port() for name in "ABC"}
+    with contextlib.ExitStack() as stack:
+        def one(name, kind=own, top="", lines=""):
+            return stack.enter_context(Configured(kind, name, routes=list(ports.values()), route_port=ports[name],
+                                                  top=STORE + "\n" + top, lines=lines))
+        yield one
+
+
+@pytest.fixture
+def earlier():
+    if "MARTLET_EARLIER_SERVER" not in os.environ:
+        pytest.skip("MARTLET_EARLIER_SERVER is not set")
+    return own_kind(os.environ["MARTLET_EARLIER_SERVER"])
+
+
+def test_a_majority_founds_and_the_rest_joins(start):
+    one = start("A")
+    wait_for(lambda: "JetStream waits for its cluster: no answer from 127.0.0.1:" in one.log(), one.log)
+    assert [health(one, query) for query in ("", "js-enabled-only=1", "js-server-only=1")] == [503, 200, 200]
+    with Asker(one.port) as client:
+        assert client.ask("$JS.API.INFO") is None
+    two = start("B")
+    healthy([one, two])
+    declare(two)
+    nodes = [one, two, start("C")]
+    healthy(nodes)
+    assert all(map(is_member, nodes))
+    assert sum("JetStream founds" in node.log() for node in nodes) == 1
+    wait_for(lambda: len({leader(node) for node in nodes}) == 1, "one meta leader")
+    assert "_meta_" in one.json("/raftz")["$SYS"]
+
+
+@pytest.mark.parametrize("top, lines", [
+    ("max_payload: 70000", ""),
+    ("no_sys_acc: true", ""),
+    ("", "pool_size: -1, compression: s2_fast"),
+    ("", 'permissions { import: ["S.>", "$JS.>", answers], export: ["S.>", "$JS.>", answers] }'),
+])
+def test_frames_cross_any_route_unseen(start, top, lines):
+    nodes = [start(name, top=top, lines=lines) for name in "ABC"]
+    healthy(nodes)
+    declare(nodes[0], replicas=3)
+    accepted(nodes[1], "S.x", b"first")
+    with nodes[2].client() as listener, Asker(nodes[1].port) as client:
+        subscribe(listener, ">", 1)
+        client.send(b"PUB S.x answers 60000\r\n%b\r\n" % (b"x" * 60000) * 100)
+        assert [client.answer()["seq"] for _ in range(100)] == list(range(2, 102))
+        listener.send(b"PING\r\n")
+        assert b"$FRAME" not in listener.until(b"PONG\r\n")
+
+
+def test_a_wiped_member_joins_again(start):
+    nodes = [start(name) for name in "ABC"]
+    healthy(nodes)
+    nodes[0].end()
+    shutil.rmtree(store_of(nodes[0]))
+    nodes[0].start()
+    healthy(nodes)
+    assert "JetStream joins" in nodes[0].log(since_start=True)
+
+
+def test_a_member_does_not_start_without_its_cluster(start, own):
+    nodes = [start(name) for name in "AB"]
+    healthy(nodes)
+    nodes[0].end()
+    ended = subprocess.run([own.command, "-js", "-sd", store_of(nodes[0]).parent, "-a", "127.0.0.1", "-p", "-1"],
+                           capture_output=True, text=True, timeout=30)
+    assert ended.returncode == 1 and "the configuration has no cluster block" in ended.stderr
+
+
+def test_a_request_for_replicas_founds(own, replicates):
+    """Two servers keep a single holder until then."""
+    with Configured(own, "A", top=STORE) as one, Configured(own, "B", routes=[one.route_port], top=STORE) as two:
+        healthy([one, two])
+        declare(two)
+        accepted(two, "S.x", b"kept")
+        assert not is_member(one) and not is_member(two)
+        assert declare(two, "UPDATE", replicas=2)["state"]["messages"] == 1
+        healthy([one, two])
+        assert is_member(one) and is_member(two)
+
+
+def test_two_clusters_keep_their_routes_and_their_streams(start, own):
+    nodes = [start(name) for name in "AB"]
+    ports = [free_port() for _ in range(3)]
+    with Configured(own, "D", routes=ports, route_port=ports[0], top=STORE) as one, \
+            Configured(own, "E", routes=ports, route_port=ports[1], top=STORE) as two:
+        for pair in nodes, [one, two]:
+            healthy(pair)
+            declare(pair[0])
+        two.reload(routes=[*ports, nodes[0].route_port, nodes[1].route_port])
+        one.reload(routes=two.routes)
+        for node in (*nodes, one, two):
+            wait_for(lambda node=node: "different JetStream clusters" in node.log(), node.log)
+        mesh([*nodes, one, two])
+        check_split(nodes[0], one, "different JetStream clusters")
+
+
+def restart_as(node, kind):
+    node.end()
+    node.command = [kind.command, *kind.flags]
+    node.start()
+
+
+def test_an_earlier_cluster_upgrades_and_rolls_back_until_it_has_replicas(start, own, earlier):
+    nodes = [start(name, earlier) for name in "ABC"]
+    healthy(nodes)
+    declare(nodes[0])
+    accepted(nodes[0], "S.x", b"kept")
+    holder = next(node for node in nodes if node.name == leader(nodes[0]))
+    order = [holder, *(node for node in nodes if node is not holder)]
+    for node in order[:2]:
+        restart_as(node, own)
+        healthy(nodes)
+    with Asker(holder.port) as client:
+        error = client.ask("$JS.API.STREAM.UPDATE.S", {"name": "S", "subjects": ["S.>"], "num_replicas": 3})["error"]
+        assert f"server {order[2].name} runs an earlier version" in error["description"]
+    for node, kind in (order[2], own), (holder, earlier), (holder, own):
+        restart_as(node, kind)
+        healthy(nodes)
+        assert not any(map(is_member, nodes))
+    assert declare(order[1], "UPDATE", replicas=3)["state"]["messages"] == 1
+    healthy(nodes)
+    assert all(map(is_member, nodes))
+
+
+def test_an_earlier_server_with_streams_beside_members(start, earlier):
+    nodes = [start(name) for name in "AB"]
+    healthy(nodes)
+    declare(nodes[0])
+    with Configured(earlier, "D", top=STORE) as old:
+        declare(old)
+        old.reload(routes=[node.route_port for node in nodes])
+        mesh([*nodes, old])
+        check_split(nodes[0], old, "runs a JetStream of its own beside the replicated cluster")

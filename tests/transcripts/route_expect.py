@@ -9,6 +9,7 @@ Intended differences, which are not looked at:
            jetstream, domain, xkey      not there
            martlet_checks               Martlet's own: it takes checks of interest
            martlet_configured           Martlet's own: it has dialled a route of its configuration
+           martlet_store                Martlet's own: whether it has JetStream
            compression, gossip_mode     where the transcript's server is 2.9.10 or 2.10.27, which
                                         do not know (all of) them
            route_pool_size              in what 2.9.10 passes on: it drops what it does not know
@@ -40,7 +41,7 @@ from route_martlet import Failure
 
 IGNORED = {b"INFO": {"version", "go", "git_commit", "nonce", "proto", "lnoc", "lnocu", "ln",
                      "jetstream", "domain", "xkey", "martlet_checks",
-                     "martlet_configured"},
+                     "martlet_configured", "martlet_store"},
            b"CONNECT": {"lnoc", "ln"}}
 NOT_KNOWN = {"2.9.10": {"compression", "gossip_mode"}, "2.10.27": {"gossip_mode"},
              "0.0.1": {"compression", "gossip_mode"}}

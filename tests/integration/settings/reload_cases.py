@@ -237,7 +237,8 @@ CASES = {
         "cipher": (None, "aes", "JetStreamCipher", "key: a"),
         "shards": (None, 2, "JetStreamShards"),
         "extension_hint": "no_extend",
-        "unique_tag": "az",
+        "unique_tag": (None, "az", "JetStreamUniqueTag"),
+        "replica_reads": (None, True, p.varz("jetstream", "config", "replica_reads")),
         "max_outstanding_catchup": "1MB",
         "max_buffered_size": "1MB",
         "max_buffered_msgs": 5,
@@ -250,7 +251,7 @@ CASES = {
     },
     "jetstream.limits": {
         "max_ack_pending": (None, 5, p.new_consumers(max_ack_pending=6)),
-        "max_ha_assets": 5,
+        "max_ha_assets": (None, 5, lambda server: server.json("/jsz").get("limits")),
         "max_request_batch": (None, 5, p.new_consumers(max_batch=6)),
         "default_max_consumers": (1, -1, p.new_consumers()),
         "duplicate_window": (None, '"1s"', p.new_stream(duplicate_window=5 * 10**9)),

@@ -54,7 +54,8 @@ TEST(Handshake, DialsAPlainPeer) {
             "INFO {\"server_id\":\"ID_A\",\"server_name\":\"A\",\"version\":\"2.15.1\",\"proto\":2,"
             "\"go\":\"c++20\",\"host\":\"127.0.0.1\",\"port\":21101,\"headers\":true,"
             "\"max_payload\":1048576,\"cluster\":\"C1\",\"connect_urls\":[\"127.0.0.1:21001\"],"
-            "\"compression\":\"off\",\"martlet_checks\":1,\"martlet_configured\":true} \r\n");
+            "\"compression\":\"off\",\"martlet_checks\":1,\"martlet_configured\":true,"
+            "\"martlet_store\":\"absent\"} \r\n");
   b.Hear(1, InfoOf("B", R"("compression":"off")"));
   EXPECT_EQ(b.TakeActions(),
             (Lines{"#1 register ID_B all", "clients 127.0.0.1:21001 127.0.0.1:21002"}));

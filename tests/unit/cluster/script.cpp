@@ -44,6 +44,7 @@ std::string ShownInfo(const proto::RouteInfo& info) {
            (info.martlet_asks ? ", and yours?" : "");
   }
   if (!info.martlet_streams.empty()) return "INFO streams=" + info.martlet_streams;
+  if (!info.martlet_notice.empty()) return "INFO notice";
   std::string text = "INFO";
   if (info.server_id != "ID_A") text += " of " + info.server_id;
   if (!info.compression.empty()) text += " " + info.compression;
@@ -109,6 +110,19 @@ std::string Shown(const Action& action) {
           [](const MeshStands&) { return std::string("mesh stands"); },
           [](const RelayStreamRequests& a) {
             return std::string("stream requests ") + (a.on ? "go to nats-servers" : "stay");
+          },
+          [](const SaveStoreRecord& a) {
+            return "save cluster " + std::to_string(a.record.cluster);
+          },
+          [&](const WithholdJetStream& a) { return of(a.link) + (a.on ? "withhold" : "pass on"); },
+          [](const JoinCluster& a) { return "join cluster " + std::to_string(a.record.cluster); },
+          [&](const StreamRoutes& a) {
+            std::string text = "engine";
+            for (const MemberRoute& route : a.members) {
+              text += " " + of(route.link) + "to " + std::to_string(route.store);
+            }
+            return a.only_from ? text + " hears " + std::to_string(a.only_from->size()) + " links"
+                               : text;
           },
           [](const PlaceStreams& a) {
             if (a.here) return std::string("streams here");

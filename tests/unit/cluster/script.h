@@ -61,6 +61,7 @@ class Script {
   void RoundTripIs(LinkId link, std::chrono::nanoseconds time);
   /// This server has streams now, or none any more.
   void SetStreams(bool any) { Give(OwnStreams{any}); }
+  void RecordIsSaved() { Give(StoreRecordSaved{}); }
   void Reload(const Settings& settings);
   void LameDuck();
   void Stop();

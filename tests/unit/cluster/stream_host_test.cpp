@@ -1,5 +1,4 @@
-// One server of a cluster has the streams.
-#include <algorithm>
+// The single holder, members, and their disagreements, as the mesh handles them.
 #include <string>
 
 #include <gtest/gtest.h>
@@ -10,6 +9,7 @@ namespace martlet::cluster {
 namespace {
 
 constexpr char kChecksField[] = R"("martlet_checks":1)";
+constexpr char kStoreFields[] = R"("martlet_checks":1,"martlet_store":"present")";
 constexpr char kReady[] = R"(INFO {"martlet_streams":"ready"})";
 constexpr char kSome[] = R"(INFO {"martlet_streams":"some"})";
 constexpr char kNone[] = R"(INFO {"martlet_streams":"none"})";
@@ -22,7 +22,8 @@ Settings With(const StreamsAtStart& streams) {
   Settings settings = Plain();
   settings.streams = streams;
   settings.streams.enabled = true;
-  settings.streams.record = "/js/elsewhere.*";
+  settings.streams.replicates = true;
+  settings.streams.elsewhere_files = "/js/elsewhere.*";
   return settings;
 }
 
@@ -48,7 +49,7 @@ Lines OfStreams(const Lines& lines) {
 
 TEST(StreamHost, WithStreamsItServesFromTheStart) {
   Server a({.some = true});
-  EXPECT_EQ(a.Take(), Lines{"streams here"});
+  EXPECT_EQ(a.Take(), (Lines{"streams here", "engine"}));
   EXPECT_TRUE(a.mesh().stream_host().decided);
   AcceptFrom(a, 1, "B", kChecksField);
   EXPECT_EQ(OfStreams(a.Take()), Lines{"#1 > INFO streams=some"});
@@ -60,7 +61,7 @@ TEST(StreamHost, WithoutStreamsItWaitsWhetherSomebodyHasThem) {
   EXPECT_EQ(a.Take(), Lines{});
   EXPECT_FALSE(a.mesh().stream_host().decided);
   a.Pass(1);
-  EXPECT_EQ(a.Take(), Lines{"streams here"});
+  EXPECT_EQ(a.Take(), (Lines{"streams here", "engine"}));
   AcceptFrom(a, 1, "B", kChecksField);
   EXPECT_EQ(OfStreams(a.Take()), Lines{"#1 > INFO streams=ready"});
   a.SetStreams(true);
@@ -111,39 +112,51 @@ TEST(StreamHost, ANatsServerWithJetStreamHasTheStreams) {
   Server a;
   AcceptFrom(a, 1, "B", R"("jetstream":true)");
   EXPECT_EQ(OfStreams(a.Take()),
-            (Lines{"stream requests go to nats-servers", "streams on B, remembered", kOnB}));
+            (Lines{"streams on B, remembered", kOnB, "stream requests go to nats-servers"}));
   AcceptFrom(a, 2, "D", R"("jetstream":true)");  // its cluster replicates them
   EXPECT_EQ(OfStreams(a.Take()), Lines{});
 }
 
-TEST(StreamHost, WhereTwoHaveStreamsThereIsNoRoute) {
-  Server a({.some = true});
-  AcceptFrom(a, 1, "B", kChecksField);
-  const std::string text =
-      "Both \"A\" and \"B\" have streams, and a cluster can only have them on one server. Move "
-      "those "
-      "of one to the other (nats stream backup, nats stream restore), and delete them there. "
-      "A nats-server cluster with JetStream cannot be replaced one server at a time: see Replacing "
-      "a JetStream cluster in the manual";
-  EXPECT_EQ(a.HearAndTake(1, kSome),
-            (Lines{"#1 > -ERR '" + text + "'", "[ERR] #1 - " + text, "#1 close JetStream Conflict",
-                   "clients 127.0.0.1:21001",
-                   "[INF] #1 - Router connection closed: JetStream Conflict - Remote: B"}));
-  // A nats-server tries again at once. It is told again, the log is not.
-  AcceptFrom(a, 2, "B", R"("jetstream":true)");
-  Lines lines = a.Take();
-  EXPECT_EQ(OfStreams(lines).front(), "#2 > -ERR '" + text + "'");
-  EXPECT_EQ(std::count(lines.begin(), lines.end(), "[ERR] #2 - " + text), 0);
+std::string NoticeOf(const StoreNotice& notice) {
+  std::string line;
+  proto::WriteStoreNotice(EncodeStoreNotice(notice), line);
+  return line.substr(0, line.size() - 2);
 }
 
-TEST(StreamHost, AServerWithoutJetStreamJoinsNoTwoThatHaveStreams) {
+std::string OfMember(StoreId store, uint64_t cluster) {
+  return NoticeOf({.sequence = 1, .store = store, .cluster = cluster, .replicates = true});
+}
+
+TEST(StreamHost, TwoWithStreamsKeepTheirRouteAndIgnoreEachOther) {
+  Server a({.some = true});
+  AcceptFrom(a, 1, "B", kStoreFields);
+  a.Take();
+  a.Hear(1, kSome);
+  const std::string conflict = a.mesh().stream_host().conflict;
+  EXPECT_TRUE(conflict.starts_with(R"(Both "A" and "B" have streams)")) << conflict;
+  EXPECT_EQ(a.Take(), (Lines{"[ERR] " + conflict, "engine hears 0 links"}));
+  EXPECT_EQ(a.HearAndTake(1, kNone),
+            (Lines{"[INF] The servers agree about JetStream again", "engine"}));
+}
+
+TEST(StreamHost, AnOldHolderHearsNothingThatMakesItCloseTheRoute) {
+  Server a({.some = true});
+  a.Take();
+  AcceptFrom(a, 1, "B", std::string(kChecksField) + R"(,"jetstream":true)");
+  EXPECT_EQ(OfStreams(a.Take()), Lines{"#1 > INFO streams=ready"});
+  a.Hear(1, kSome);
+  EXPECT_EQ(a.TakeActions(), (Lines{"#1 withhold", "engine hears 0 links"}));
+  EXPECT_EQ(a.HearAndTake(1, kReady).back(), "#1 > INFO streams=some");
+}
+
+TEST(StreamHost, AServerWithoutJetStreamIgnoresTwoThatHaveStreams) {
   Script a(Plain());
   AcceptFrom(a, 1, "B", kChecksField);
   a.Hear(1, kSome);
   AcceptFrom(a, 2, "C", kChecksField);
   a.Take();
   a.Hear(2, kSome);
-  EXPECT_EQ(OfStreams(a.TakeActions()).back(), "#2 close JetStream Conflict");
+  EXPECT_EQ(a.Take(), Lines{});
 }
 
 TEST(StreamHost, AStreamThatWasMadeMeanwhileStays) {
@@ -152,9 +165,50 @@ TEST(StreamHost, AStreamThatWasMadeMeanwhileStays) {
   AcceptFrom(a, 1, "B", kChecksField);
   EXPECT_EQ(a.HearAndTake(1, kSome).front(), "streams on B, remembered");
   a.SetStreams(true);
-  const Lines lines = a.TakeActions();
-  EXPECT_EQ(lines.front(), "streams here");
-  EXPECT_EQ(OfStreams(lines).back(), "#1 close JetStream Conflict");
+  EXPECT_EQ(a.TakeActions(), (Lines{"streams here", "#1 withhold", "engine hears 0 links",
+                                    "#1 > INFO streams=ready"}));
+}
+
+TEST(StreamHost, ItJoinsAMemberOnceThatIsDurable) {
+  Server a;
+  AcceptFrom(a, 1, "B", kStoreFields);
+  EXPECT_EQ(a.HearAndTake(1, OfMember(2, 9)), Lines{"save cluster 9"});
+  a.RecordIsSaved();
+  EXPECT_EQ(a.TakeActions(), (Lines{"join cluster 9", "engine #1 to 2", "#1 > INFO notice"}));
+  EXPECT_TRUE(a.mesh().stream_host().member);
+  a.Closed(1, proto::CloseReason::kClientClosed);
+  EXPECT_EQ(a.TakeActions().front(), "engine");
+}
+
+TEST(StreamHost, MembersHearOnlyEachOtherBesideAnotherCluster) {
+  Server a({.store = {.store = 1, .cluster = 9}});
+  AcceptFrom(a, 1, "B", kStoreFields);
+  a.Hear(1, OfMember(2, 9));
+  AcceptFrom(a, 2, "C", kStoreFields);
+  a.Take();
+  a.Hear(2, OfMember(3, 8));
+  EXPECT_EQ(a.TakeActions(), Lines{"engine #1 to 2 hears 1 links"});
+  EXPECT_TRUE(a.mesh().stream_host().conflict.starts_with(R"("A" and "C" are members of diff)"));
+}
+
+TEST(StreamHost, AMemberMakesAnOldServerStandAside) {
+  Server a({.store = {.store = 1, .cluster = 9}});
+  AcceptFrom(a, 1, "B", kChecksField);
+  EXPECT_EQ(OfStreams(a.Take()), Lines{"#1 > INFO streams=ready"});
+  EXPECT_EQ(a.mesh().stream_host().conflict, "");
+  a.Hear(1, kSome);
+  EXPECT_TRUE(a.mesh().stream_host().conflict.starts_with(R"("B" runs a JetStream of its own)"));
+}
+
+TEST(StreamHost, ANewClusterNamesWhomItWaitsFor) {
+  Script a(WithRoute(With({})));
+  a.Start();
+  a.Take();
+  a.Pass(60'000);
+  EXPECT_EQ(OfStreams(a.Take()),
+            Lines{"[WRN] JetStream waits for its cluster: no answer from 127.0.0.1:21102 (a "
+                  "majority of the routes must be up, with JetStream)"});
+  EXPECT_FALSE(a.mesh().stream_host().decided);
 }
 
 TEST(StreamHost, ItRemembersWhoHasThem) {

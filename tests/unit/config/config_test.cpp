@@ -54,6 +54,19 @@ TEST(ReadConfig, TakesOneToSixteenStreamShards) {
   EXPECT_EQ(Validate(config), "jetstream shards must be 1 to 16");
 }
 
+TEST(ReadConfig, TakesTheOptionsOfReplication) {
+  Config config = ReadText(R"(
+cluster { port: 6222 }
+jetstream { unique_tag: " AZ:", replica_reads: true, limits { max_ha_assets: 5 } })")
+                      .config;
+  EXPECT_EQ(config.options.jetstream.unique_tag, "az:");
+  EXPECT_TRUE(config.options.jetstream.replica_reads);
+  EXPECT_EQ(config.options.jetstream.max_ha_assets, 5);
+  EXPECT_EQ(Validate(config), "");
+  config.options.jetstream.shards = 2;
+  EXPECT_TRUE(Validate(config).starts_with("jetstream shards must be 1 in a cluster"));
+}
+
 TEST(ReadConfig, FillsTheOptions) {
   const Options options = ReadText(R"(
 listen: "127.0.0.1:4333"

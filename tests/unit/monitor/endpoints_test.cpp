@@ -36,7 +36,8 @@ TEST(Endpoints, EachHasItsPath) {
   EXPECT_TRUE(Is<SubszQuery>(Ask("", "/subscriptionsz")));
   EXPECT_TRUE(Is<HealthzQuery>(Ask("", "/healthz")));
   EXPECT_TRUE(Is<JszQuery>(Ask("", "/jsz")));
-  for (const std::string_view path : {"/varz/", "/Varz", "/varzx", "/raftz"}) {
+  EXPECT_TRUE(Is<RaftzQuery>(Ask("", "/raftz")));
+  for (const std::string_view path : {"/varz/", "/Varz", "/varzx", "/leafz"}) {
     EXPECT_TRUE(IsNotFound(Ask("", path))) << path;
   }
 }

@@ -8,6 +8,7 @@
 #include <gtest/gtest.h>
 
 #include "monitor/go_values.h"
+#include "monitor/raftz.h"
 #include "sample_server.h"
 
 namespace martlet::monitor {
@@ -257,6 +258,45 @@ TEST(Healthz, AServerThatTakesNobodyInIsNotHealthy) {
   EXPECT_EQ(Health("details=1", false).body,
             R"({"status":"error","errors":[{"type":"CONNECTION",)"
             R"("error":"failed to be ready for connections after 1ms: server"}]})");
+}
+
+TEST(Healthz, ProbesIgnoreTheClusterAndMetaOnlyIgnoresStreams) {
+  SampleServer sample;
+  ServerSnapshot server = sample.Look();
+  StreamAnswer answer = {.accounts = {}, .missing = {}, .offline = {{"A", "S", "not current"}}};
+  server.cluster.emplace();
+  server.stream_details = &answer;
+  const auto statuses = [&] {
+    std::vector<int> all;
+    for (const char* text : {"", "js-meta-only=1", "js-server-only=1", "js-enabled-only=1"}) {
+      Query query(text);
+      all.push_back(Healthz(*ReadHealthz(query), server).status);
+    }
+    return all;
+  };
+  EXPECT_EQ(statuses(), (std::vector{503, 200, 200, 200}));
+  answer = {.accounts = {}, .missing = {}, .offline = {}, .meta_error = "no leader"};
+  EXPECT_EQ(statuses(), (std::vector{503, 503, 200, 200}));
+  answer = {};
+  server.cluster->streams_conflict = "two clusters";
+  EXPECT_EQ(statuses(), (std::vector{503, 503, 200, 200}));
+}
+
+TEST(Raftz, SelectsByAccountAndGroup) {
+  SampleServer sample;
+  ServerSnapshot server = sample.Look();
+  StreamAnswer answer;
+  answer.raft_groups = R"({"$SYS":{"_meta_":{"term":1}},"A":{"S-1":{"term":2},"S-2":{"term":3}}})";
+  server.stream_details = &answer;
+  const auto page = [&](std::string_view text) {
+    Query query(text);
+    std::string body = Raftz(ReadRaftz(query), server).body;
+    std::erase_if(body, [](char c) { return c == ' ' || c == '\n'; });
+    return body;
+  };
+  EXPECT_EQ(page(""), answer.raft_groups);
+  EXPECT_EQ(page("acc=A&group=S-2"), R"({"A":{"S-2":{"term":3}}})");
+  EXPECT_EQ(page("acc=B"), "{}");
 }
 
 TEST(GoValues, UptimeAndRoundTrip) {

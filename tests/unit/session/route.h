@@ -29,6 +29,7 @@ class Route final : public FakeConnection, public RouteHost {
     session.Proceed();
   }
   void OnRouteError(std::string_view text) override { events += "error " + std::string(text); }
+  void OnRouteFrame(std::string_view frame) override { events += "frame " + std::string(frame); }
   void OnRoutePong() override { events += "pong "; }
   void OnRouteRoundTrip(uint64_t) override { events += "rtt "; }
 

@@ -67,6 +67,46 @@ TEST_F(RouteTest, TellsFirstAndLastPlainSubscription) {
   EXPECT_EQ(route.Take(), "RS- $G foo\r\n");
 }
 
+TEST_F(RouteTest, FramesAndMessagesOfClientsNeverMix) {
+  Use(1);
+  Route& route = Join(0);
+  Client& client = world->Connect(0);
+  client.Feed("SUB > 1\r\n");
+  Tell();
+  route.Take();
+  client.Take();
+  route.Feed("PUB $FRAME 2\r\nhi\r\nPUB other 2\r\nno\r\nRS+ $G >\r\n");
+  Tell();
+  EXPECT_EQ(route.events, "frame hi");
+  EXPECT_EQ(client.Take(), "");
+  EXPECT_TRUE(route.session.SendFrame("ho"));
+  client.Feed("PUB $FRAME 2\r\nno\r\n");
+  EXPECT_EQ(route.Take(), "PUB $FRAME 2\r\nho\r\nRMSG $G $FRAME 2\r\nno\r\n");
+  route.Feed("RMSG $G $FRAME 2\r\nno\r\n");
+  EXPECT_EQ(route.events, "frame hi");
+}
+
+TEST_F(RouteTest, AFullRouteDropsFramesAndStays) {
+  Use(1);
+  Route& route = Join(0);
+  const std::string frame(size_t{512} << 10, 'x');
+  int taken = 0;
+  while (route.session.SendFrame(frame)) ++taken;
+  EXPECT_EQ(taken, 32);
+  route.Take();
+  EXPECT_TRUE(route.session.SendFrame(frame));
+}
+
+TEST_F(RouteTest, AnotherJetStreamGetsOnlyCoreMessages) {
+  Use(1);
+  Route& route = Join(0);
+  route.Feed("RS+ $G >\r\n");
+  route.session.set_withholds_jetstream(true);
+  Tell();
+  world->Connect(0).Feed("PUB $JS.API.STREAM.DELETE.S 0\r\n\r\nPUB a 0\r\n\r\n");
+  EXPECT_EQ(route.Take(), "RMSG $G a 0\r\n\r\n");
+}
+
 TEST_F(RouteTest, AGroupIsServedWhateverItsWeight) {
   Use(1);
   Route& route = Join(0);

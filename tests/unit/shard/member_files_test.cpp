@@ -1,0 +1,67 @@
+// The record of a member, and the format that it needs.
+#include "shard/member_files.h"
+
+#include <string>
+
+#include <gtest/gtest.h>
+
+#include "log_directory.h"
+#include "shard/open_store.h"
+#include "simulated_disk.h"
+#include "store/store_format.h"
+
+namespace martlet::shard {
+namespace {
+
+class MemberFilesTest : public testing::Test {
+ protected:
+  bool Save(const cluster::StoreRecord& record) {
+    bool done = false;
+    files_.Save(record, [&] { done = true; });
+    timers_.Advance(timers_.now() + 1);
+    return done;
+  }
+  std::string Format() {
+    std::string text;
+    EXPECT_TRUE(disk_.ReadIfPresent(store::kFormatFile, 16, text));
+    return text;
+  }
+
+  store::SimulatedDisk disk_{1};
+  base::TimerWheel timers_{0};
+  base::LogDirectory directory_;
+  const std::unique_ptr<base::Log> log_ = *base::Log::Open({.file = directory_ / "log"});
+  MemberFiles files_{&disk_, timers_, *log_, [] {}};
+};
+
+TEST_F(MemberFilesTest, AGrantRaisesTheFormatForGood) {
+  ASSERT_TRUE(Save({.store = 1, .round = 1}));
+  EXPECT_EQ(Format(), "");
+  const cluster::StoreRecord record = {.store = 1, .grant = {2, 3}, .candidate_name = "a b"};
+  ASSERT_TRUE(Save(record));
+  EXPECT_EQ(*ReadStoreRecord(disk_, "root"), record);
+  EXPECT_TRUE(store::RaiseFormat(disk_, store::Format::kEncoded));
+  EXPECT_TRUE(store::LowerFormat(disk_));
+  EXPECT_EQ(Format(), "5\n");
+}
+
+TEST_F(MemberFilesTest, ADamagedRecordIsNotABlankOne) {
+  EXPECT_EQ(*ReadStoreRecord(disk_, "root"), cluster::StoreRecord());
+  ASSERT_TRUE(Save({.store = 1, .cluster = 2}));
+  const auto damage = [&](const char* name) {
+    ASSERT_TRUE(disk_.Open(name, store::Disk::Mode::kNew)->Write(0, "damage"));
+  };
+  damage("member.a");
+  EXPECT_EQ(ReadStoreRecord(disk_, "root")->cluster, 2U);
+  damage("member.a");
+  damage("member.b");
+  EXPECT_TRUE(absl::IsDataLoss(ReadStoreRecord(disk_, "root").status()));
+}
+
+TEST_F(MemberFilesTest, AMemberNeedsAClusterBlock) {
+  ASSERT_TRUE(Save({.store = 1, .cluster = 2}));
+  EXPECT_TRUE(absl::IsFailedPrecondition(ReadStreamsAtStart(disk_, "dir", false).status()));
+}
+
+}  // namespace
+}  // namespace martlet::shard
