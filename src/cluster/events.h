@@ -162,9 +162,7 @@ struct OwnStreams {
 /// The record of the last SaveStoreRecord is durable.
 struct StoreRecordSaved {};
 /// The single holder is asked for replicas.
-struct ReplicasWanted {
-  bool lasting = false;  // by its stored streams, not by a client who can ask again
-};
+struct ReplicasWanted {};
 
 using Event = std::variant<Resolved, Dialed, DialFailed, Accepted, ConnectCame, PasswordChecked,
                            InfoCame, ErrorCame, PongCame, RoundTrip, LinkClosed, OwnStreams,

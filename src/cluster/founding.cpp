@@ -97,11 +97,6 @@ Founding::Founding(StoreRecord record, uint64_t entropy) : record_(std::move(rec
   if (record_.cluster != 0) verdict_ = Verdict::kMember;
 }
 
-void Founding::Want(bool lasting) {
-  wanted_ = true;
-  wish_lasts_ |= lasting;
-}
-
 void Founding::Step(const Own& own, std::span<const Neighbour> others, uint64_t now_ms) {
   next_ms_ = UINT64_MAX;
   Announce(own);
@@ -118,7 +113,7 @@ void Founding::Decide(Servers servers, uint64_t now_ms) {
   const Census census(servers);
   obstacle_ = Obstacle(servers, census);
   const bool is_heard = FirstOf(servers, IsSilent) == nullptr;
-  if (!obstacle_.empty() && !wish_lasts_) wanted_ = false;
+  if (!obstacle_.empty()) wanted_ = false;
   const bool is_new = IsNewCluster(servers, census);
   verdict_ = is_new || !is_heard || record_.grant.candidate != 0
                  ? Verdict::kWait

@@ -43,8 +43,8 @@ class Founding {
   /// Call it after any change, and at NextTimer().
   void Step(const Own& own, std::span<const Neighbour> others, uint64_t now_ms);
   uint64_t NextTimer() const { return next_ms_; }
-  /// A client wants replicas. A `lasting` wish outlives an obstacle().
-  void Want(bool lasting);
+  /// A client wants replicas. An obstacle() ends the wish.
+  void Want() { wanted_ = true; }
 
   /// A record to make durable, once. Nothing changes until OnSaved().
   std::optional<StoreRecord> TakeUnsaved() { return std::exchange(unsaved_, std::nullopt); }
@@ -82,7 +82,6 @@ class Founding {
   bool is_stuck_ = false;
   bool asks_ = false;
   bool wanted_ = false;
-  bool wish_lasts_ = false;
   // UINT64_MAX: it is not so.
   uint64_t could_found_since_ms_ = UINT64_MAX;
   uint64_t lists_differ_since_ms_ = UINT64_MAX;

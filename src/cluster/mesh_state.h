@@ -59,7 +59,7 @@ class Mesh::State {
   void On(const LinkClosed& event);
   void On(const OwnStreams& event) { stream_host_.OnOwnStreams(event.any); }
   void On(const StoreRecordSaved&) { stream_host_.OnRecordSaved(); }
-  void On(const ReplicasWanted& event) { stream_host_.OnReplicasWanted(event.lasting); }
+  void On(const ReplicasWanted&) { stream_host_.OnReplicasWanted(); }
 
   const MembershipAudit& audit() const { return audit_; }
   const StreamHost& stream_host() const { return stream_host_; }

@@ -32,7 +32,7 @@ class StreamHost {
   /// This server has its first stream, or has deleted its last.
   void OnOwnStreams(bool any);
   void OnRecordSaved();
-  void OnReplicasWanted(bool lasting) { founding_.Want(lasting); }
+  void OnReplicasWanted() { founding_.Want(); }
   void OnReached(const Link& link) { neighbours_.OnReached(link); }
   /// A Martlet says what it has.
   void OnInfo(const Link& link, const proto::RouteInfo& info) { neighbours_.OnInfo(link, info); }

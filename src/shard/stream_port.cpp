@@ -72,7 +72,6 @@ void StreamPort::Open(const cluster::StoreRecord& record) {
                                             directory_, context_.shard - first_shard_);
     context_.outbox.interconnect().interest_listeners().fetch_or(
         subject::ShardSet{1} << context_.shard, std::memory_order_relaxed);
-    is_loading_ = true;
   }
   serves_ = true;
   SetAccounts();
@@ -174,8 +173,9 @@ bool StreamPort::SendFrame(uint64_t server, std::string_view frame) {
 
 std::string StreamPort::WantCluster() {
   if (!is_clustered_) return std::string(jetstream::kNotClustered);
-  Tell(cluster::ReplicasWanted{.lasting = is_loading_});
-  return routes_.obstacle.empty() ? "" : "replicas > 1 not available yet: " + routes_.obstacle;
+  if (!routes_.obstacle.empty()) return "replicas > 1 not available: " + routes_.obstacle;
+  Tell(cluster::ReplicasWanted{});
+  return {};
 }
 
 void StreamPort::OnFounded() {
@@ -205,7 +205,6 @@ void StreamPort::Work() {
   files_.Work();
   if (engine_ == nullptr) return;
   engine_->Work();
-  if (is_loading_) is_loading_ = !engine_->is_settled();
   TellCluster();
 }
 

@@ -118,7 +118,6 @@ class StreamPort final : public session::Service, private jetstream::Host {
   cluster::StoreRecord membership_;  // once the engine has joined
   cluster::StreamRoutes routes_;
   bool is_stopping_ = false;
-  bool is_loading_ = false;  // the engine has not been settled yet
   // Both only end the shard's sleep.
   base::Timer control_timer_ = base::Timer::Bind<&StreamPort::OnCall>(this);
   base::Timer full_timer_ = base::Timer::Bind<&StreamPort::OnCall>(this);

@@ -6,7 +6,7 @@
 //   a           somebody connects             d  f        a dial succeeds, fails
 //   r TEXT      a name is known to be TEXT    t DIGIT     time passes: 4 ms, 16, ... 18 minutes
 //   s DIGIT     this server has streams now, or none
-//   w DIGIT     replicas are wanted, for good or not
+//   w           replicas are wanted
 //   S           the record of the store is saved
 //   C DIGIT JSON  I DIGIT JSON  P DIGIT  E DIGIT TEXT  X DIGIT    CONNECT, INFO, PONG, -ERR, the
 //   end k DIGIT BIT   the check of a password is done                 R BYTE    reload    l   lame
@@ -93,7 +93,7 @@ class Driver {
       case 's':
         return Give(OwnStreams{.any = DigitOf(line) != 0});
       case 'w':
-        return Give(ReplicasWanted{.lasting = DigitOf(line) != 0});
+        return Give(ReplicasWanted{});
       case 'S':
         if (std::exchange(is_saving_, false)) Give(StoreRecordSaved{});
         return;

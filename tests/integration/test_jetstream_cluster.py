@@ -9,7 +9,6 @@ import pathlib
 import re
 import shutil
 import subprocess
-import urllib.error
 
 import pytest
 
@@ -174,10 +173,7 @@ def test_nats_servers_keep_their_streams(own, other):
 
 
 def health(node, query=""):
-    try:
-        return 200 if node.json("/healthz?" + query)["status"] == "ok" else 503
-    except urllib.error.HTTPError as error:
-        return error.code
+    return node.get("/healthz?" + query).status
 
 
 def healthy(nodes):

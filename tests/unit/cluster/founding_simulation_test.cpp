@@ -194,7 +194,7 @@ class FoundingWorld {
       Write(server);
       if (flaw_ != Flaw::kSavedTooEarly) founding.OnSaved();
     }
-    if (server.has_streams && OneIn(5)) founding.Want(OneIn(10));
+    if (server.has_streams && OneIn(5)) founding.Want();
     founding.Step(OwnOf(i), others, now_ms_);
     if (std::optional<StoreRecord> record = founding.TakeUnsaved()) {
       server.writing = std::move(record);

@@ -111,7 +111,7 @@ TEST_F(FoundingTest, WithDifferentListsAllMustAnswer) {
 
 TEST_F(FoundingTest, WithoutRoutesItIsASingleHolderAndFoundsNothing) {
   list_ = "";
-  founding_.Want(false);
+  founding_.Want();
   Pass(60'000);
   EXPECT_EQ(founding_.verdict(), Verdict::kSingleHolder);
   EXPECT_EQ(founding_.obstacle(), "no other server with JetStream is connected");
@@ -123,7 +123,7 @@ TEST_F(FoundingTest, TwoServersWithJetStreamFoundOnlyForReplicas) {
   Pass(60'000);
   EXPECT_EQ(founding_.verdict(), Verdict::kSingleHolder);
   EXPECT_FALSE(founding_.notice().asks);
-  founding_.Want(false);
+  founding_.Want();
   Pass(0);
   GrantOf("b");
   Pass(0);
@@ -144,21 +144,12 @@ TEST_F(FoundingTest, AWishThatAnOldServerRefusedIsForgotten) {
   own_.has_streams = true;
   Meet("b");
   Meet("c", Neighbour::Kind::kOld);
-  founding_.Want(false);
+  founding_.Want();
   Pass(1000);
   EXPECT_EQ(founding_.obstacle(), "server c runs an earlier version: upgrade it first");
   Meet("c");
   Pass(1000);
   EXPECT_FALSE(founding_.notice().asks);
-}
-
-TEST_F(FoundingTest, AWishOfStoredStreamsLasts) {
-  own_.has_streams = true;
-  founding_.Want(true);
-  Pass(1000);
-  Meet("b");
-  Pass(0);
-  EXPECT_TRUE(founding_.notice().asks);
 }
 
 TEST_F(FoundingTest, BesideOneWhoRemembersAHolderItWaits) {
