@@ -28,6 +28,9 @@ if get_option('pure_tests')
   subdir('delivery')
   subdir('session')
   subdir('store')
+  if has_replication
+    subdir('raft')
+  endif
   subdir('archive')
   subdir('jetstream')
   subdir('companion/measure')
