@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "auth/nkey.h"
-
 namespace martlet::jetstream {
 
 void Timer::OnDue() {
@@ -26,7 +24,7 @@ void Context::ArmAt(Timer& timer, int64_t at_ns) {
   timers.Arm(timer, static_cast<uint64_t>((wait_ns + kMillisecondNs - 1) / kMillisecondNs));
 }
 
-std::string Context::NewId() { return auth::NewNuid(); }
+std::string Context::NewId() { return host.NewId(); }
 
 Inlet::Inlet(EngineContext& engine, AccountId account, std::string_view subject,
              EngineContext::Receiver receiver)
@@ -34,7 +32,8 @@ Inlet::Inlet(EngineContext& engine, AccountId account, std::string_view subject,
   // A stored stream may have such a subject. Nobody can publish to it, and a route would misread
   // it.
   if (subject::BreaksControlLine(subject)) return;
-  subscription_ = engine.host.Subscribe(account, subject);
+  subscription_ = receiver.is_shared ? engine.host.SubscribeInGroup(account, subject)
+                                     : engine.host.Subscribe(account, subject);
   engine.receivers.emplace(subscription_, receiver);
 }
 

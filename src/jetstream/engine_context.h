@@ -45,6 +45,7 @@ struct EngineContext {
     Handler handler;
     Context* context;         // null: the API, whose subjects say which stream is meant
     bool is_publish = false;  // one of the subjects of a stream
+    bool is_shared = false;   // see Host::SubscribeInGroup()
   };
 
   EngineContext(Host& its_host, base::TimerWheel& its_timers, store::Disk* its_disk, uint64_t seed,

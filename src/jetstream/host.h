@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "auth/nkey.h"
 #include "base/log_line.h"
 #include "subject/account.h"
 #include "subject/reserved.h"
@@ -73,8 +74,14 @@ class Host {
   virtual void Report(base::LogLevel level, const std::string& line) = 0;
   /// Nanoseconds since 1970.
   virtual int64_t Now() = 0;
+  /// 22 characters that no other call returns.
+  virtual std::string NewId() { return auth::NewNuid(); }
 
   // For a server in a cluster.
+  /// As Subscribe(), but of all servers that have called it only one gets each message.
+  virtual uint64_t SubscribeInGroup(AccountId account, std::string_view subject) {
+    return Subscribe(account, subject);
+  }
   /// To the Engine::OnFrame() of the server with that store. False: it is dropped, because there is
   /// no route or that is full.
   virtual bool SendFrame(uint64_t /*server*/, std::string_view /*frame*/) { return false; }

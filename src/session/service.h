@@ -37,6 +37,11 @@ class Service : public delivery::MessageHandler {
   Subscription& Subscribe(AccountId account, std::string_view subject, std::string_view sid = "1");
   /// The same, but other servers are not told. It takes one copy of each message from here.
   Subscription& SubscribePrivately(AccountId account, std::string_view subject);
+  /// As a member of a queue group.
+  Subscription& SubscribeInGroup(AccountId account, std::string_view subject,
+                                 std::string_view queue) {
+    return Add(account, subject, queue, "1");
+  }
   void Unsubscribe(Subscription& subscription);
   void UnsubscribeAll();
   void WantWork();

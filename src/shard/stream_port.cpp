@@ -287,7 +287,15 @@ void StreamPort::OnMessage(const delivery::Subscription& subscription,
 }
 
 uint64_t StreamPort::Subscribe(subject::AccountId account, std::string_view subject) {
-  delivery::Subscription& subscription = Service::Subscribe(account, subject);
+  return Number(Service::Subscribe(account, subject));
+}
+
+// The name is the reference's.
+uint64_t StreamPort::SubscribeInGroup(subject::AccountId account, std::string_view subject) {
+  return Number(Service::SubscribeInGroup(account, subject, "_sys_"));
+}
+
+uint64_t StreamPort::Number(delivery::Subscription& subscription) {
   subscriptions_.emplace(++subscriptions_made_, &subscription);
   numbers_.emplace(&subscription, subscriptions_made_);
   return subscriptions_made_;

@@ -81,6 +81,8 @@ class StreamPort final : public session::Service, private jetstream::Host {
   static constexpr uint64_t kControlTimeoutMs = 1000;
 
   uint64_t Subscribe(subject::AccountId account, std::string_view subject) override;
+  uint64_t SubscribeInGroup(subject::AccountId account, std::string_view subject) override;
+  uint64_t Number(delivery::Subscription& subscription);
   void Unsubscribe(uint64_t subscription) override;
   bool Publish(const jetstream::Outgoing& message) override;
   bool IsWanted(subject::AccountId account, std::string_view subject, jetstream::Audience audience,

@@ -30,9 +30,11 @@ if get_option('pure_tests')
   subdir('store')
   if has_replication
     subdir('raft')
+    subdir('replication')
   endif
   subdir('archive')
   subdir('jetstream')
+
   subdir('companion/measure')
   subdir('companion/client')
   if get_option('companion')

@@ -5,6 +5,7 @@
 
 #include "base/go_text.h"
 #include "jetstream/headers.h"
+#include "jetstream/replication/replica.h"
 #include "jetstream/rfc3339.h"
 #include "jetstream/stream/stream.h"
 
@@ -26,16 +27,31 @@ bool ExcludesItself(const GetRequest& request) {
 
 }  // namespace
 
-DirectGet::DirectGet(Stream& stream)
-    : stream_(stream),
-      context_(stream.context()),
-      requests_(context_, stream.account_id(), std::string(kDirectPrefix) + stream.name(),
-                Handler::Bind<&DirectGet::OnRequest>(this)),
-      subjects_(context_, stream.account_id(), std::string(kDirectPrefix) + stream.name() + ".>",
-                Handler::Bind<&DirectGet::OnSubject>(this)) {}
+DirectGet::DirectGet(Context& context, AccountId account)
+    : context_(context),
+      account_(account),
+      requests_(context.engine, account, std::string(kDirectPrefix) + context.name,
+                ReceiverOf(Handler::Bind<&DirectGet::OnRequest>(this))),
+      subjects_(context.engine, account, std::string(kDirectPrefix) + context.name + ".>",
+                ReceiverOf(Handler::Bind<&DirectGet::OnSubject>(this))) {}
+
+EngineContext::Receiver DirectGet::ReceiverOf(Handler handler) {
+  return {.handler = handler,
+          .context = &context_,
+          .is_shared = context_.replica != nullptr && context_.settings.options.replica_reads};
+}
+
+const store::MessageLog& DirectGet::log() const {
+  return context_.stream != nullptr ? context_.stream->log() : *context_.replica->store().log();
+}
+
+bool DirectGet::Read(uint64_t sequence, store::StoredMessage& message) {
+  return context_.stream != nullptr ? context_.stream->Read(sequence, message)
+                                    : context_.replica->Read(sequence, message);
+}
 
 void DirectGet::Status(std::string_view reply, std::string_view status) {
-  context_.Send(stream_.account_id(), reply, StatusBlock(status), {});
+  context_.Send(account_, reply, StatusBlock(status), {});
 }
 
 void DirectGet::OnRequest(const Incoming& message) {
@@ -68,12 +84,12 @@ void DirectGet::OnSubject(const Incoming& message) {
     return Status(message.reply, "408 Bad Request");
   }
   request.last_by_subject =
-      std::string(message.subject.substr(kDirectPrefix.size() + stream_.name().size() + 1));
+      std::string(message.subject.substr(kDirectPrefix.size() + context_.name.size() + 1));
   Answer(request, message.reply);
 }
 
 void DirectGet::Answer(const GetRequest& request, std::string_view reply) {
-  const store::MessageLog& log = stream_.log();
+  const store::MessageLog& log = this->log();
   const store::ReadCheck reads(log);
   uint64_t sequence = request.sequence;
   if (!request.start_time.empty()) {
@@ -85,14 +101,14 @@ void DirectGet::Answer(const GetRequest& request, std::string_view reply) {
     sequence = log.Last(request.last_by_subject);
   }
   store::StoredMessage message;
-  const bool exists = stream_.Read(sequence, message);
+  const bool exists = Read(sequence, message);
   if (reads.failed()) return Status(reply, kReadFailed);
   if (!exists) return Status(reply, "404 Message Not Found");
   Send(reply, message, request.no_headers, false, 0, 0);
 }
 
 void DirectGet::AnswerBatch(const GetRequest& request, std::string_view reply) {
-  const store::MessageLog& log = stream_.log();
+  const store::MessageLog& log = this->log();
   const store::ReadCheck reads(log);
   uint64_t from = request.start_time.empty()
                       ? request.sequence
@@ -106,7 +122,7 @@ void DirectGet::AnswerBatch(const GetRequest& request, std::string_view reply) {
   store::StoredMessage message;
   for (int64_t sent = 0; sent < request.batch && bytes < bytes_max; ++sent) {
     const uint64_t sequence = log.Next(filter, from);
-    const bool exists = stream_.Read(sequence, message);
+    const bool exists = Read(sequence, message);
     if (reads.failed()) return Status(reply, kReadFailed);
     if (!exists) {
       if (sent == 0) return Status(reply, "404 Message Not Found");
@@ -122,7 +138,7 @@ void DirectGet::AnswerBatch(const GetRequest& request, std::string_view reply) {
 
 void DirectGet::AnswerMulti(const GetRequest& request, std::string_view reply) {
   constexpr size_t kResultsMax = 1024;
-  const store::MessageLog& log = stream_.log();
+  const store::MessageLog& log = this->log();
   const store::ReadCheck reads(log);
   uint64_t up_to = request.up_to_sequence;
   if (!request.up_to_time.empty()) {
@@ -145,7 +161,7 @@ void DirectGet::AnswerMulti(const GetRequest& request, std::string_view reply) {
   store::StoredMessage message;
   for (const uint64_t sequence : found) {
     if (sequence < request.sequence) continue;
-    const bool exists = stream_.Read(sequence, message);
+    const bool exists = Read(sequence, message);
     if (reads.failed()) return Status(reply, kReadFailed);
     if (!exists) continue;
     Send(reply, message, request.no_headers, true, --pending, last);
@@ -162,7 +178,7 @@ void DirectGet::Send(std::string_view reply, const store::StoredMessage& message
   headers.clear();
   if (!no_headers) {
     headers = message.headers;
-    AddHeader(headers, "Nats-Stream", stream_.name());
+    AddHeader(headers, "Nats-Stream", context_.name);
     AddHeader(headers, "Nats-Subject", message.subject);
     AddHeader(headers, "Nats-Sequence", message.sequence);
     AddHeader(headers, "Nats-Time-Stamp", base::GoTime(message.time_ns));
@@ -171,7 +187,7 @@ void DirectGet::Send(std::string_view reply, const store::StoredMessage& message
       AddHeader(headers, "Nats-Last-Sequence", previous);
     }
   }
-  context_.Send(stream_.account_id(), reply, headers, message.body);
+  context_.Send(account_, reply, headers, message.body);
 }
 
 void DirectGet::EndBatch(std::string_view reply, uint64_t pending, uint64_t last, uint64_t up_to) {
@@ -179,7 +195,7 @@ void DirectGet::EndBatch(std::string_view reply, uint64_t pending, uint64_t last
   AddHeader(headers, "Nats-Num-Pending", pending);
   AddHeader(headers, "Nats-Last-Sequence", last);
   if (up_to != 0) AddHeader(headers, "Nats-UpTo-Sequence", up_to);
-  context_.Send(stream_.account_id(), reply, headers, {});
+  context_.Send(account_, reply, headers, {});
 }
 
 }  // namespace martlet::jetstream

@@ -12,8 +12,6 @@
 
 namespace martlet::jetstream {
 
-class Stream;
-
 /// The parameters of STREAM.MSG.GET and DIRECT.GET.
 struct GetRequest {
   using IsObject = void;
@@ -48,9 +46,13 @@ struct GetRequest {
 /// Source: docs/internals/spec/jetstream-api.md section 5.
 class DirectGet {
  public:
-  explicit DirectGet(Stream& stream);
+  /// It reads the stream of the context, or if there is none its replica.
+  DirectGet(Context& context, AccountId account);
 
  private:
+  const store::MessageLog& log() const;
+  bool Read(uint64_t sequence, store::StoredMessage& message);
+  EngineContext::Receiver ReceiverOf(Handler handler);
   void OnRequest(const Incoming& message);
   void OnSubject(const Incoming& message);
   void Answer(const GetRequest& request, std::string_view reply);
@@ -62,8 +64,8 @@ class DirectGet {
             bool is_batch, uint64_t pending, uint64_t previous);
   void EndBatch(std::string_view reply, uint64_t pending, uint64_t last, uint64_t up_to);
 
-  Stream& stream_;
   Context& context_;
+  const AccountId account_;
   Inlet requests_;
   Inlet subjects_;
 };

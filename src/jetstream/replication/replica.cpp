@@ -106,7 +106,25 @@ void Replica::BeginTurn() {
   poked_ = false;
   if (leads() && !StillLeads()) return Resign();
   leads() ? ApplyCommitted() : Follow();
-  if (leads()) FollowConfig();
+  leads() ? FollowConfig() : OfferReads();
+}
+
+// A member that has lost touch would fall behind without a bound.
+void Replica::OfferReads() {
+  if (!strand_.settings.options.replica_reads || !store_->config().allow_direct ||
+      group_->leader() == 0 || group_->is_leader() || group_->applied().term != group_->term() ||
+      store_->head().damaged || cluster_.hands_over() || !Unfitness().empty()) {
+    direct_get_.reset();
+  } else if (!direct_get_) {
+    direct_get_.emplace(strand_, strand_.engine.find_account(key_.account)->id());
+  }
+}
+
+bool Replica::Read(uint64_t sequence, store::StoredMessage& message) {
+  const store::MessageLog& log = *store_->log();
+  if (log.Read(sequence, message)) return true;
+  has_misread_ |= log.Has(sequence) && !log.read_refused() && RepairsDamage(sequence);
+  return false;
 }
 
 void Replica::Follow() {
@@ -293,6 +311,7 @@ bool Replica::Rejoin(ReplicaRecord head) {
     return false;
   }
   install_.reset();
+  direct_get_.reset();
   cluster_.SetFit(group_->id(), true);
   cluster_.node().Close(*group_, true);
   OpenGroup();

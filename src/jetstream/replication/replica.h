@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/fiber.h"
+#include "jetstream/api/direct_get.h"
 #include "jetstream/context.h"
 #include "jetstream/replication/entry.h"
 #include "jetstream/replication/meta_state.h"
@@ -72,6 +73,9 @@ class Replica {
   /// Returns false if no other member can help, and the message must be given up.
   bool RepairsDamage(uint64_t sequence);
 
+  /// For a direct get on a follower. After damage the turn answers nothing.
+  bool Read(uint64_t sequence, store::StoredMessage& message);
+
   // From the cluster.
   /// Its assignment may have changed.
   void OnAssignment(GroupId meta_group);
@@ -118,6 +122,7 @@ class Replica {
   void CheckTotals();
   void NoteDamage(const std::string& what);
   void WatchLeader();
+  void OfferReads();
   void KeepFiles();
   bool Save();
   /// Returns `done`.
@@ -169,6 +174,9 @@ class Replica {
   bool is_malformed_ = false;  // an entry was
   std::string disk_failure_;
   store::LogState tidied_at_;
+
+  std::optional<DirectGet> direct_get_;  // of a follower, with `replica_reads`
+  bool has_misread_ = false;
 
   uint64_t leading_term_ = 0;
   int64_t leads_since_ns_ = 0;

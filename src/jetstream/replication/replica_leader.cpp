@@ -39,6 +39,7 @@ void Replica::TryToLead() {
     entry_.AddTotals(head.totals = left);
   }
   store_->CountUsage(false);
+  direct_get_.reset();
   leading_term_ = term;
   leads_since_ns_ = strand_.ReadClock();
   config_version_ = head.config_version;
@@ -109,6 +110,7 @@ void Replica::AddConsumers() {
 }
 
 void Replica::Commit() {
+  if (std::exchange(has_misread_, false)) strand_.outbox.Discard();
   if (!leads()) return;
   if (StillLeads()) {
     AddConsumers();
@@ -127,11 +129,16 @@ bool Replica::Replicate() {
   is_uncommitted_ = true;  // which also spares it a turn for the commit
   for (;; waiting_.Wait()) {
     ApplyCommitted(index);
-    if (!is_uncommitted_) return true;
-    if (!StillLeads()) break;
+    if (!is_uncommitted_) break;
+    if (StillLeads()) continue;
+    is_uncommitted_ = changes_log;
+    return false;
   }
-  is_uncommitted_ = changes_log;
-  return false;
+  // Followers that answer reads should not learn of the commit only with the next tick.
+  if (changes_log && strand_.settings.options.replica_reads && store_->config().allow_direct) {
+    group_->BeginRead();
+  }
+  return true;
 }
 
 // Another leader may have been elected, and have changed what the answers say.

@@ -40,7 +40,7 @@ void Stream::Replicate(const Operation& operation) { context_.replica->OnOperati
 void Stream::Configure() {
   storage_.Configure();
   intake_.Configure();
-  if (config_.allow_direct && !direct_get_) direct_get_.emplace(*this);
+  if (config_.allow_direct && !direct_get_) direct_get_.emplace(context_, account_id());
   if (!config_.allow_direct) direct_get_.reset();
   writer_.Configure();
   sources_.Configure();

@@ -1,0 +1,329 @@
+#include "cluster_world.h"
+
+#include <algorithm>
+#include <charconv>
+#include <utility>
+
+#include "jetstream/headers.h"
+#include "jetstream/replication/cluster_info.h"
+#include "subject/subject.h"
+
+namespace martlet::jetstream {
+namespace {
+
+constexpr uint64_t kClusterId = 99;
+
+uint64_t LeadingNumber(std::string_view text) {
+  uint64_t number = 0;
+  std::from_chars(text.data(), text.data() + text.size(), number);
+  return number;
+}
+
+}  // namespace
+
+uint64_t ClusterWorld::Reply::Number(std::string_view name) const {
+  const std::string key = "\"" + std::string(name) + "\":";
+  const size_t at = body.find(key);
+  return at == std::string::npos ? 0
+                                 : LeadingNumber(std::string_view(body).substr(at + key.size()));
+}
+
+uint64_t ClusterWorld::Reply::HeaderNumber(std::string_view name) const {
+  return LeadingNumber(HeaderOf(headers, name));
+}
+
+ClusterWorld::Server::Server(ClusterWorld& world, size_t index)
+    : name("n" + std::to_string(index)), world_(world), index_(index), founds_(index == 0) {
+  settings = {.options = {.enabled = true,
+                          .max_memory_bytes = int64_t{1} << 40,
+                          .max_store_bytes = int64_t{1} << 40},
+              .server_name = name,
+              .cluster_name = "C",
+              .system_account = kSystemAccount,
+              .system_account_name = "SYS",
+              .block_bytes = 2048,
+              .journal_file_bytes = 64 << 10};
+  Wipe();
+}
+
+void ClusterWorld::Server::Wipe() {
+  disk = std::make_unique<store::SimulatedDisk>(world_.random.Next());
+  id = 1 + world_.random.Next() % raft::kServerIdMax;
+}
+
+void ClusterWorld::Server::Start() {
+  Report(base::LogLevel::kInfo, "starts");
+  (void)store::Journal::Recover(*disk);
+  timers_.emplace(world_.now_);
+  directory_.emplace(1);
+  delayed_.emplace(*disk, 0, false);
+  engine_.emplace(*this, *timers_, &*delayed_, world_.random.Next(), settings, *directory_, 0);
+  if (joins) engine_->Join({kClusterId, id, founds_});
+  const AccountLimits unlimited;
+  engine_->SetAccounts({{subject::kGlobalAccount, "$G", &unlimited}});
+  engine_->Load();
+  paused_until_ = hung_until_ = 0;
+  stops_at_ = UINT64_MAX;
+  disk_goes_on_at_ = world_.now_;
+  world_.TellRoutes();
+}
+
+void ClusterWorld::Server::Kill(bool power) {
+  if (!is_up()) return;
+  Report(base::LogLevel::kInfo, power ? "ends" : "loses its power");
+  is_dying_ = true;
+  disk->FailAfter(0);
+  delayed_->Hang(nullptr);
+  engine_.reset();
+  power ? disk->Kill() : disk->Crash();
+  disk->Heal();
+  input_.clear();
+  is_dying_ = false;
+  world_.TellRoutes();
+}
+
+void ClusterWorld::Server::Stop() {
+  if (!is_up() || stops_at_ != UINT64_MAX) return;
+  stops_at_ = world_.now_ + 1000;
+  Deliver(index_, [this] { engine_->Stop(); });
+}
+
+Replica* ClusterWorld::Server::Find(const std::string& stream) {
+  return is_up() && joins ? cluster().Find({"$G", stream}) : nullptr;
+}
+
+std::string ClusterWorld::Server::Complaint() {
+  if (!is_up() || !joins) return {};
+  jetstream::Report report;
+  AddToReport(cluster(), {}, report);
+  if (!report.meta_error.empty()) return name + ": " + report.meta_error;
+  return report.offline.empty() ? "" : name + ": " + report.offline.front().Describe();
+}
+
+uint64_t ClusterWorld::Server::Subscribe(AccountId account, std::string_view subject) {
+  subscriptions_[++world_.numbers_] = {account, std::string(subject)};
+  return world_.numbers_;
+}
+
+bool ClusterWorld::Server::Publish(const Outgoing& message) {
+  const auto open = world_.open_.find(message.subject);
+  if (is_dying_ || open == world_.open_.end()) return false;
+  if (world_.routes_[index_][open->second.via] != Route::kUp) return true;
+  world_.At(world_.now_ + 1,
+            [this, inbox = open->first,
+             reply = Reply{std::string(message.reply), std::string(message.headers),
+                           std::string(message.body)}] { world_.Answer(inbox, reply); });
+  return true;
+}
+
+bool ClusterWorld::Server::IsWanted(AccountId /*account*/, std::string_view subject,
+                                    Audience /*audience*/, std::string_view /*group*/) {
+  return world_.open_.contains(subject);
+}
+
+void ClusterWorld::Server::Report(base::LogLevel /*level*/, const std::string& line) {
+  if (!is_dying_) world_.log += std::to_string(world_.now_) + " " + name + " " + line + "\n";
+}
+
+// The clocks of the servers differ.
+int64_t ClusterWorld::Server::Now() {
+  return int64_t{1'800'000'000} * kSecondNs +
+         static_cast<int64_t>(world_.now_ + 30 * index_) * kMillisecondNs;
+}
+
+std::string ClusterWorld::Server::NewId() { return std::to_string(world_.random.Next()); }
+
+bool ClusterWorld::Server::SendFrame(uint64_t server, std::string_view frame) {
+  const auto to = std::ranges::find(world_.servers, server, &Server::id);
+  if (is_dying_ || to == world_.servers.end() || !to->is_up()) return false;
+  const Route route = world_.routes_[index_][to->index_];
+  if (route != Route::kUp) return route == Route::kSilent;
+  if (world_.random.Below(100) < world_.lost_frames_in_100) return true;
+  to->Deliver(index_, [&peer = *to, bytes = std::string(frame)] { peer.engine_->OnFrame(bytes); });
+  return true;
+}
+
+void ClusterWorld::Server::Deliver(size_t from, std::function<void()> call) {
+  uint64_t& last = last_input_at_[from];
+  last = std::max(last, world_.now_ + 1 + world_.random.Below(2));
+  input_.emplace(last, std::move(call));
+}
+
+uint64_t ClusterWorld::Server::Run() {
+  const uint64_t now = world_.now_;
+  if (!is_up()) return UINT64_MAX;
+  if (now < paused_until_) return paused_until_;
+  timers_->SetNow(now);
+  while (!input_.empty() && input_.begin()->first <= now) input_.extract(input_.begin()).mapped()();
+  timers_->Advance(now);
+  if (disk_goes_on_at_ <= now) {
+    disk_goes_on_at_ = UINT64_MAX;
+    delayed_->Hang([this](const std::string& /*path*/) {
+      if (world_.now_ >= hung_until_ && world_.random.Below(3) != 0) return false;
+      disk_goes_on_at_ = std::max(world_.now_ + 1, hung_until_);
+      return true;
+    });
+  }
+  const bool stops = stops_at_ != UINT64_MAX;
+  if (stops && input_.empty() && (engine_->is_settled() || now >= stops_at_)) engine_->Close();
+  // A turn that yields asks for more work, but time must pass as well.
+  for (int turns = 0; turns < 64 && std::exchange(wants_work_, false); ++turns) engine_->Work();
+  if (stops && engine_->is_closed()) {
+    Kill(true);
+    return UINT64_MAX;
+  }
+  if (wants_work_ || stops) return now + 1;
+  return std::min(
+      {timers_->NextTick(), disk_goes_on_at_, input_.empty() ? UINT64_MAX : input_.begin()->first});
+}
+
+ClusterWorld::ClusterWorld(uint64_t seed, size_t count)
+    : random(seed), routes_(count, std::vector(count, Route::kUp)) {
+  for (size_t i = 0; i < count; ++i) servers.emplace_back(*this, i);
+}
+
+ClusterWorld::~ClusterWorld() {
+  for (Server& server : servers) server.Kill(true);
+}
+
+void ClusterWorld::Pass(uint64_t ms) {
+  for (const uint64_t end = now_ + ms; now_ < end;) {
+    while (!calls_.empty() && calls_.begin()->first <= now_)
+      calls_.extract(calls_.begin()).mapped()();
+    uint64_t next = end;
+    for (Server& server : servers) next = std::min(next, server.Run());
+    for (const Server& server : servers) {
+      if (server.input_.empty()) continue;
+      next = std::min(next, std::max(server.input_.begin()->first, server.paused_until_));
+    }
+    if (!calls_.empty()) next = std::min(next, calls_.begin()->first);
+    now_ = std::max(next, now_ + 1);
+  }
+}
+
+bool ClusterWorld::Await(const std::function<bool()>& condition, uint64_t timeout_ms) {
+  const uint64_t end = now_ + timeout_ms;
+  for (uint64_t step = 1; !condition(); step = std::min<uint64_t>(step + 1, 100)) {
+    if (now_ >= end) return false;
+    Pass(step);
+  }
+  return true;
+}
+
+std::string ClusterWorld::Complaint() {
+  for (Server& server : servers) {
+    if (std::string complaint = server.Complaint(); !complaint.empty()) return complaint;
+  }
+  return {};
+}
+
+bool ClusterWorld::StartAll() {
+  return Await([&] {
+    bool all_run = true;
+    for (Server& server : servers) {
+      if (!server.is_up()) server.Start();
+      all_run &= server.stops_at_ == UINT64_MAX &&
+                 now_ >= std::max(server.paused_until_, server.hung_until_);
+    }
+    return all_run && Complaint().empty();
+  });
+}
+
+void ClusterWorld::Cut(size_t from, size_t to, bool noticed) {
+  routes_[from][to] = noticed ? Route::kDown : Route::kSilent;
+  if (noticed) routes_[to][from] = Route::kDown;
+  TellRoutes();
+}
+
+void ClusterWorld::Reconnect() {
+  for (std::vector<Route>& row : routes_) std::ranges::fill(row, Route::kUp);
+  TellRoutes();
+}
+
+void ClusterWorld::TellRoutes() {
+  for (Server& server : servers) {
+    if (!server.is_up()) continue;
+    std::vector<uint64_t> others;
+    for (const Server& other : servers) {
+      if (&other != &server && other.is_up() &&
+          routes_[server.index_][other.index_] != Route::kDown) {
+        others.push_back(other.id);
+      }
+    }
+    server.Deliver(server.index_, [&server, others] { server.engine_->SetServers(others); });
+  }
+}
+
+void ClusterWorld::Answer(const std::string& inbox, const std::optional<Reply>& reply) {
+  const auto open = open_.extract(inbox);
+  if (open) open.mapped().on_reply(reply);
+}
+
+void ClusterWorld::Request(size_t via, const std::string& subject, const std::string& body,
+                           const std::string& headers, uint64_t timeout_ms, OnReply on_reply,
+                           AccountId account) {
+  const std::string inbox = "_INBOX." + std::to_string(++numbers_);
+  open_[inbox] = {via, std::move(on_reply)};
+  bool has_responder = false;
+  for (Server& server : servers) {
+    const Route route = routes_[via][server.index_];
+    if (!server.is_up() || !servers[via].is_up() || route == Route::kDown) continue;
+    for (const auto& [number, filter] : server.subscriptions_) {
+      if (filter.first != account || !subject::Matches(filter.second, subject)) continue;
+      has_responder = true;
+      if (route != Route::kUp) continue;
+      server.Deliver(via, [=, &server, subscription = number] {
+        server.engine_->Take(subscription, {account, subject, inbox, headers, body});
+      });
+    }
+  }
+  if (has_responder) return At(now_ + timeout_ms, [this, inbox] { Answer(inbox, std::nullopt); });
+  At(now_ + 1, [this, inbox] { Answer(inbox, Reply{.headers = "NATS/1.0 503\r\n\r\n"}); });
+}
+
+ClusterWorld::Reply ClusterWorld::Ask(const std::string& subject, const std::string& body,
+                                      const std::string& headers, AccountId account) {
+  std::optional<Reply> answer;
+  const auto via = std::ranges::find_if(servers, &Server::is_up);
+  Request(
+      via->index_, subject, body, headers, 5000,
+      [&](const std::optional<Reply>& reply) { answer = reply.value_or(Reply()); }, account);
+  Await([&] { return answer.has_value(); });
+  return answer.value_or(Reply());
+}
+
+ClusterWorld::Server* ClusterWorld::LeaderOf(const std::string& stream) {
+  for (Server& server : servers) {
+    const Replica* const replica = server.Find(stream);
+    if (replica != nullptr && replica->leads()) return &server;
+  }
+  return nullptr;
+}
+
+std::string ContentOf(const Replica& replica) {
+  StreamRecord record = replica.store().Record();
+  record.replica = {.config_version = record.replica->config_version,
+                    .totals = record.replica->totals,
+                    .consumers = record.replica->consumers,
+                    .sources = record.replica->sources};
+  std::string text;
+  json::Writer json(text);
+  WriteFields(record, json);
+  const store::MessageLog& log = *replica.store().log();
+  text += " first " + std::to_string(log.state().first_sequence) + " last " +
+          std::to_string(log.state().last_sequence);
+  const store::SubjectFilter all;
+  for (uint64_t at = log.Next(all, 1); at != 0; at = log.Next(all, at + 1)) {
+    store::StoredMessage message;
+    text += "\n" + std::to_string(at) + " ";
+    if (!log.Read(at, message)) {
+      text += "?";
+      continue;
+    }
+    text.append(message.subject).append(" ").append(std::to_string(message.time_ns));
+    text.append(" ").append(message.headers).append(message.body);
+  }
+  return text;
+}
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,167 @@
+// Whole engines with their Raft library, on simulated time, disks and routes.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/random.h"
+#include "base/timer_wheel.h"
+#include "delayed_disk.h"
+#include "jetstream/engine.h"
+#include "jetstream/replication/cluster.h"
+#include "jetstream/replication/replica.h"
+#include "simulated_disk.h"
+
+namespace martlet::jetstream {
+
+/// Time counts in milliseconds. All that happens follows from the seed.
+class ClusterWorld {
+ public:
+  static constexpr AccountId kSystemAccount = 7;
+
+  struct Reply {
+    std::string reply;
+    std::string headers;
+    std::string body;
+
+    /// The first number behind that member's name; 0 if there is none.
+    uint64_t Number(std::string_view name) const;
+    bool Has(std::string_view text) const { return body.find(text) != std::string::npos; }
+    /// Of a direct get.
+    uint64_t HeaderNumber(std::string_view name) const;
+  };
+  /// Nothing: a timeout. A request without responders gets the status 503.
+  using OnReply = std::function<void(const std::optional<Reply>&)>;
+
+  class Server final : public Host {
+   public:
+    Server(ClusterWorld& world, size_t index);
+
+    void Start();
+    /// Without `power` the disk loses any part of what was not synced.
+    void Kill(bool power);
+    /// Hands over, closes the files and ends. It takes simulated time.
+    void Stop();
+    /// REQUIRES: it is down.
+    void Wipe();
+    bool is_up() const { return engine_.has_value(); }
+    /// Neither timers nor input reach it until then.
+    void PauseUntil(uint64_t time) { paused_until_ = time; }
+    void HangDiskUntil(uint64_t time) { hung_until_ = time; }
+
+    Engine& engine() { return *engine_; }
+    Cluster& cluster() { return *engine_->FindAccount("$G")->engine().cluster; }
+    /// Null if it has none, or is down.
+    Replica* Find(const std::string& stream);
+    /// What /healthz would complain of; empty: nothing.
+    std::string Complaint();
+
+    const std::string name;
+    std::unique_ptr<store::SimulatedDisk> disk;
+    Settings settings;
+    ServerId id = 0;
+    bool joins = true;  // false: it starts as a single server
+
+   private:
+    friend ClusterWorld;
+
+    uint64_t Subscribe(AccountId account, std::string_view subject) override;
+    void Unsubscribe(uint64_t subscription) override { subscriptions_.erase(subscription); }
+    bool Publish(const Outgoing& message) override;
+    bool IsWanted(AccountId account, std::string_view subject, Audience audience,
+                  std::string_view group) override;
+    bool IsCongested() override { return false; }
+    void WantWork() override { wants_work_ = true; }
+    void WakeShard(unsigned /*shard*/) override {}
+    void Pause(const Sender& /*sender*/) override {}
+    void Resume(const Sender& /*sender*/) override {}
+    void Report(base::LogLevel level, const std::string& line) override;
+    int64_t Now() override;
+    std::string NewId() override;
+    bool SendFrame(uint64_t server, std::string_view frame) override;
+    void OnFounded() override { founds_ = false; }
+
+    /// Does all that is due. Returns when it must run again.
+    uint64_t Run();
+    /// Calls `call` in Run(), after the delay of a route, and in order.
+    void Deliver(size_t from, std::function<void()> call);
+
+    ClusterWorld& world_;
+    const size_t index_;
+    bool founds_;
+    std::optional<base::TimerWheel> timers_;
+    std::optional<Directory> directory_;
+    std::optional<store::DelayedDisk> delayed_;
+    std::optional<Engine> engine_;
+    std::map<uint64_t, std::pair<AccountId, std::string>> subscriptions_;
+    std::multimap<uint64_t, std::function<void()>> input_;
+    std::map<size_t, uint64_t> last_input_at_;  // by sender
+    uint64_t paused_until_ = 0;
+    uint64_t hung_until_ = 0;
+    uint64_t disk_goes_on_at_ = UINT64_MAX;
+    uint64_t stops_at_ = UINT64_MAX;
+    bool wants_work_ = false;
+    bool is_dying_ = false;
+  };
+
+  /// The servers are not started. The first one founds the cluster.
+  ClusterWorld(uint64_t seed, size_t count);
+  ~ClusterWorld();
+
+  uint64_t now() const { return now_; }
+  void Pass(uint64_t ms);
+  /// Returns whether it has become true in time.
+  bool Await(const std::function<bool()>& condition, uint64_t timeout_ms = 60'000);
+  void At(uint64_t time, std::function<void()> call) { calls_.emplace(time, std::move(call)); }
+  /// Of all servers that are up; empty: none.
+  std::string Complaint();
+  /// Starts those that are down, and waits until nobody complains.
+  bool StartAll();
+
+  /// Nothing passes from one server to the other. With `noticed` their route is down too.
+  void Cut(size_t from, size_t to, bool noticed);
+  void Reconnect();
+
+  /// From a client of that server.
+  void Request(size_t via, const std::string& subject, const std::string& body,
+               const std::string& headers, uint64_t timeout_ms, OnReply on_reply,
+               AccountId account = subject::kGlobalAccount);
+  /// The same from the first server that is up, letting time pass. Empty after a timeout.
+  Reply Ask(const std::string& subject, const std::string& body = {},
+            const std::string& headers = {}, AccountId account = subject::kGlobalAccount);
+  /// Null if it has none.
+  Server* LeaderOf(const std::string& stream);
+
+  base::Random random;
+  std::deque<Server> servers;
+  uint32_t lost_frames_in_100 = 0;
+  std::string log;
+
+ private:
+  enum class Route : uint8_t { kUp, kSilent, kDown };
+
+  void TellRoutes();
+  void Answer(const std::string& inbox, const std::optional<Reply>& reply);
+
+  uint64_t now_ = 1;
+  uint64_t numbers_ = 0;
+  std::multimap<uint64_t, std::function<void()>> calls_;
+  std::vector<std::vector<Route>> routes_;
+  struct Open {
+    size_t via;
+    OnReply on_reply;
+  };
+  std::map<std::string, Open, std::less<>> open_;  // by inbox
+};
+
+/// All that must be equal in the replicas of a stream. A message that cannot be read shows as "?".
+std::string ContentOf(const Replica& replica);
+
+}  // namespace martlet::jetstream
