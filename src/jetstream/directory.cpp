@@ -25,7 +25,7 @@ Statistics Directory::Count() const {
   Statistics all = {.usage = totals_.usage(),
                     .accounts = accounts,
                     .streams = count(totals_.streams),
-                    .consumers = count(totals_.consumers),
+                    .consumers = count(totals_.consumers + totals_.followed_consumers),
                     .messages = count(totals_.messages),
                     .requests = count(totals_.requests),
                     .errors = count(totals_.errors),

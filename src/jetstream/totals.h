@@ -30,6 +30,7 @@ struct Totals {
   Number reserved_store{0};
   Number streams{0};
   Number consumers{0};
+  Number followed_consumers{0};  // of replicas that do not lead
   Number messages{0};
   Number requests{0};  // to the API
   Number errors{0};

@@ -34,7 +34,6 @@ if get_option('pure_tests')
   endif
   subdir('archive')
   subdir('jetstream')
-
   subdir('companion/measure')
   subdir('companion/client')
   if get_option('companion')

@@ -83,6 +83,7 @@ void WriteAccount(Context& asker, const Account& account, const ReportRequest& r
         json.BeginObject();
         json.Member("name", std::string_view(names[i]));
         WriteReplicaInfo(*asker.engine.cluster, *replica, request.config, json);
+        if (request.consumers) WriteReplicaConsumers(*asker.engine.cluster, *replica, json);
         json.EndObject();
       }
     }

@@ -286,6 +286,38 @@ void WriteReplicaInfo(Cluster& cluster, const Replica& replica, bool with_config
   WriteClusterInfo(cluster, replica, json);
 }
 
+void WriteReplicaConsumers(Cluster& cluster, const Replica& replica, json::Writer& json) {
+  if (replica.store().consumers() == 0) return;
+  const StreamRecord record = replica.store().Record();
+  json.Key("consumer_detail");
+  json.BeginArray();
+  for (const ConsumerRecord& consumer : record.replica->consumers) {
+    const auto write_pair = [&](std::string_view name, const std::vector<uint64_t>& pair) {
+      json.Key(name);
+      json.BeginObject();
+      json.Member("consumer_seq", pair.size() == 2 ? pair[0] : 0);
+      json.Member("stream_seq", pair.size() == 2 ? pair[1] : 0);
+      json.EndObject();
+    };
+    json.BeginObject();
+    json.Member("stream_name", std::string_view(replica.key().name));
+    json.Member("name", std::string_view(consumer.name));
+    json.Member("created", std::string_view(base::GoTime(consumer.created_ns)));
+    json.Key("config");
+    WriteFields(consumer.config, json);
+    write_pair("delivered", consumer.delivered);
+    write_pair("ack_floor", consumer.floor);
+    json.Member("num_ack_pending", consumer.pending.size() / 3);
+    json.Member("num_redelivered", consumer.redelivered.size() / 2);
+    // As in the reference, only the leader counts these.
+    json.Member("num_waiting", 0);
+    json.Member("num_pending", 0);
+    WriteClusterInfo(cluster, replica, json);
+    json.EndObject();
+  }
+  json.EndArray();
+}
+
 void AdviseLeader(Cluster& cluster, const Replica& replica) {
   if (replica.store().config().replicas <= 1) return;
   Tell(cluster, replica, "STREAM.LEADER_ELECTED", "advisory.v1.stream_leader_elected", {});
@@ -325,6 +357,8 @@ void AddToReport(Cluster& cluster, const ReportRequest& request, Report& report)
         (!request.stream.empty() && request.stream != key.name)) {
       continue;
     }
+    const Account* const account = cluster.engine().find_account(key.account);
+    if (account == nullptr || !account->enabled()) continue;
     std::string error = ReplicaError(cluster, *assignment, *peer);
     if (error.empty()) continue;
     report.offline.push_back(

@@ -20,6 +20,8 @@ void WriteClusterInfo(Cluster& cluster, const Replica& replica, json::Writer& js
 /// The members of a stream's info, from a replica that does not lead.
 void WriteReplicaInfo(Cluster& cluster, const Replica& replica, bool with_config,
                       json::Writer& json);
+/// The member `consumer_detail` of such a replica in /jsz.
+void WriteReplicaConsumers(Cluster& cluster, const Replica& replica, json::Writer& json);
 
 void AdviseLeader(Cluster& cluster, const Replica& replica);
 void AdviseQuorumLost(Cluster& cluster, const Replica& replica);

@@ -171,6 +171,7 @@ void Cluster::SendStatus() {
                                     .max_store_bytes = settings.options.max_store_bytes},
                          .meta_group = meta_.group().id(),
                          .meta_revision = meta_.has_state() ? state().revision() : 0,
+                         .uptime_ms = ticks_ * raft::Node::kTickMs,
                          .hands_over = hands_over_ || !node_->disk_failure().empty(),
                          .has_unregistered = !unregistered_.empty(),
                          .unfit = {unfit_.begin(), unfit_.end()}};
@@ -196,15 +197,7 @@ void Cluster::OnStatus(ServerId from, note::Status status) {
   if (from == self() || before.server.run == now.server.run) return;
   status_is_outdated_ = true;
   engine_.host.WantWork();
-  if (is_new) return;
-  // It has started again, and others have taken over what it led.
-  for (const auto& [key, replica] : replicas_) {
-    const auto assignment = replica->leads() ? state().Find(key) : nullptr;
-    if (assignment != nullptr && !assignment->peers.empty() &&
-        assignment->peers.front().server() == from) {
-      replica->Rebalance();
-    }
-  }
+  for (const auto& [key, replica] : replicas_) replica->Rebalance();
 }
 
 void Cluster::CountRemoteUsage() {

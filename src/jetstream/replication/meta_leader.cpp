@@ -153,7 +153,7 @@ void MetaLeader::Enter(const note::Status& status, Draft& draft) {
   };
   draft.EditAll(is_forgotten, [&](Assignment& stream) {
     draft.placer.Renew(stream, id, id);
-    if (stream.Survivors().empty()) draft.placer.Reseed(stream, NewGroupId(), 0);
+    if (stream.Servers().size() == 1) draft.placer.Reseed(stream, NewGroupId(), 0);
   });
   const auto lacks_peers = [](const Assignment& stream) {
     return std::ssize(stream.peers) < stream.config.replicas;
@@ -172,7 +172,7 @@ void MetaLeader::Replace(ServerId lost, ServerId now, Draft& draft) {
   draft.EditAll(is_there, [&](Assignment& stream) {
     Assignment renewed = stream;
     draft.placer.Renew(renewed, lost, now);
-    if (renewed.in_memory() && renewed.Survivors().empty()) {
+    if (renewed.in_memory() && renewed.Servers().size() == 1) {
       draft.placer.Reseed(renewed, NewGroupId(), 0);
     }
     if (renewed.in_memory() || !renewed.has_lost_quorum()) {
@@ -199,6 +199,15 @@ void MetaLeader::Take(ServerId /*from*/, const note::Members& members, Draft& dr
   };
   Assignment stream = *before;
   stream.voters = members.voters;
+  if (members.is_stalled) {
+    // The last leader has not lived to report its last change.
+    const auto is_online = [&](ServerId id) { return cluster_.IsOnline(id); };
+    if (!before->has_lost_quorum() && stream.has_lost_quorum() &&
+        std::ranges::all_of(stream.Servers(), is_online)) {
+      draft.Put(std::move(stream));
+    }
+    return;
+  }
   for (Peer& peer : stream.peers) peer.started |= has(members.started, peer);
   std::erase_if(stream.leaving, [&](const Peer& peer) {
     return !has(members.voters, peer) && !has(members.learners, peer);

@@ -54,6 +54,7 @@ struct Status {
   ServerRecord server;
   GroupId meta_group = 0;
   uint64_t meta_revision = 0;
+  uint64_t uptime_ms = 0;
   bool hands_over = false;          // it is about to stop
   bool has_unregistered = false;    // streams that the meta group does not know yet
   std::vector<GroupId> unfit = {};  // its members that cannot lead
@@ -64,6 +65,7 @@ struct Status {
     field("server", self.server);
     field("meta_group", self.meta_group);
     field("meta_revision", self.meta_revision);
+    field("uptime", self.uptime_ms);
     field("hands_over", self.hands_over);
     field("has_unregistered", self.has_unregistered);
     field("unfit", self.unfit);
@@ -79,6 +81,7 @@ struct Members {
   std::vector<MemberId> voters = {};
   std::vector<MemberId> learners = {};
   std::vector<MemberId> started = {};
+  bool is_stalled = false;  // from a member in memory that has no leader: the voters that it knows
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
@@ -87,6 +90,7 @@ struct Members {
     field("voters", self.voters);
     field("learners", self.learners);
     field("started", self.started);
+    field("is_stalled", self.is_stalled);
   }
 };
 

@@ -203,6 +203,7 @@ void Replica::WatchLeader() {
     follow_at_ = std::min(follow_at_, now() + kRetryMs);
   }
   if (group_->is_leader()) return;
+  if (store_->files() == nullptr) ReportStall();
   if (now() < campaigns_until_) {
     // Asking for votes again would void those that are being written.
     if (group_->term() <= 1) group_->Campaign();
@@ -214,6 +215,19 @@ void Replica::WatchLeader() {
                         "JetStream cluster stream '" + key_.Label() + "' has NO quorum, stalled");
     AdviseQuorumLost(cluster_, *this);
   }
+}
+
+void Replica::ReportStall() {
+  constexpr uint64_t kStalledMs = 3000;
+  follow_at_ = std::min(follow_at_, now() + kRetryMs);
+  const auto assignment = cluster_.state().Find(key_);
+  const std::vector<MemberId>& voters = group_->applied().members.voters;
+  if (now() < leaderless_since_ + kStalledMs || assignment == nullptr || voters.empty() ||
+      assignment->group != group_->id() || assignment->voters == voters) {
+    return;
+  }
+  cluster_.SendToMetaLeader(note::Members{
+      .key = key_, .revision = assignment->revision, .voters = voters, .is_stalled = true});
 }
 
 void Replica::AfterCommit() {

@@ -86,9 +86,10 @@ class Replica {
   bool Remove(bool stream_is_deleted);
   /// Soon, to the member on that server; 0: to any. Returns false if there is none that could lead.
   bool HandOver(ServerId to);
-  /// Hands over to the first peer as soon as that can lead, unless StayPut() is called before.
+  /// If it leads and the first peer has started lately, it hands over as soon as that can lead.
   void Rebalance();
-  void StayPut() { rebalance_until_ = 0; }
+  /// An operator has chosen the leader, which holds until the first peer starts again.
+  void StayPut();
   void OnCopyRequest(ServerId from, const note::CopyRequest& request);
   void OnCopy(note::Copy copy);
   WorkList<Replica>::Entry& awaits_copy() { return awaits_copy_; }
@@ -122,6 +123,7 @@ class Replica {
   void CheckTotals();
   void NoteDamage(const std::string& what);
   void WatchLeader();
+  void ReportStall();
   void OfferReads();
   void KeepFiles();
   bool Save();
@@ -142,6 +144,8 @@ class Replica {
   /// 0: there is none.
   MemberId Successor(ServerId wanted) const;
   void TryHandOver();
+  /// Null if there is none, or it was not heard of.
+  const note::Status* FirstPeer() const;
 
   // Copies of the whole state: replica_copy.cpp.
   void ServeCopies();
@@ -189,7 +193,9 @@ class Replica {
   uint64_t handed_over_term_ = 0;
   uint64_t members_changed_at_ = 0;
   uint64_t members_pause_ms_ = 0;
+  uint64_t rebalance_from_ = 0;
   uint64_t rebalance_until_ = 0;
+  uint64_t stays_for_run_ = 0;  // of the first peer
   std::vector<std::pair<ServerId, note::CopyRequest>> copy_requests_;
 
   std::optional<Copying> copying_;

@@ -57,6 +57,7 @@ void Replica::TryToLead() {
   }
   AdviseLeader(cluster_, *this);
   OnAssignment(head.meta_group);
+  Rebalance();
   cluster_.OnLeaderChanged(*this);
 }
 
@@ -197,7 +198,7 @@ void Replica::FollowMembers() {
   // An outdated assignment would undo what a later one has asked for.
   if (!cluster_.meta().is_current()) return;
   if (is_settled) {
-    if (HandOver(assignment->peers.front().server())) StayPut();
+    if (now() >= rebalance_from_) HandOver(assignment->peers.front().server());
   } else if (step.kind == MemberStep::Kind::kChange) {
     group_->Propose(step.change, step.member);
   } else if (step.kind == MemberStep::Kind::kHandOver) {
@@ -269,12 +270,30 @@ void Replica::TryHandOver() {
   Resign();
 }
 
+const note::Status* Replica::FirstPeer() const {
+  const auto assignment = cluster_.state().Find(key_);
+  if (assignment == nullptr || assignment->peers.empty()) return nullptr;
+  return cluster_.StatusOf(assignment->peers.front().server());
+}
+
 void Replica::Rebalance() {
-  constexpr uint64_t kWithinMs = 120'000;
+  constexpr uint64_t kLatelyMs = 60'000;
+  constexpr uint64_t kCatchUpMs = 600'000;
   constexpr uint32_t kSpreadMs = 2000;
-  rebalance_until_ = now() + kWithinMs;
-  members_at_ = now() + kSpreadMs + strand_.random.Below(kSpreadMs);
+  const note::Status* const first = leads() ? FirstPeer() : nullptr;
+  if (first == nullptr || first->server.id() == cluster_.self() || first->uptime_ms > kLatelyMs ||
+      first->server.run == stays_for_run_) {
+    return;
+  }
+  rebalance_from_ = now() + kSpreadMs + strand_.random.Below(kSpreadMs);
+  rebalance_until_ = now() + kCatchUpMs;
+  members_at_ = std::min(members_at_, rebalance_from_);
   Poke();
+}
+
+void Replica::StayPut() {
+  rebalance_until_ = 0;
+  if (const note::Status* const first = FirstPeer()) stays_for_run_ = first->server.run;
 }
 
 }  // namespace martlet::jetstream

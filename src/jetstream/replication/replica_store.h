@@ -122,6 +122,7 @@ class ReplicaStore final : private EntryReader {
   // In memory: the records of the messages that uncommitted operations have removed.
   std::map<uint64_t, std::string> undo_;
   store::LogState counted_;
+  size_t counted_consumers_ = 0;
 };
 
 }  // namespace martlet::jetstream
