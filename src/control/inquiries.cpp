@@ -109,7 +109,9 @@ void Inquiries::Answer(Asker& asker, monitor::Wish& wish) {
           },
           [&](monitor::JszQuery& query) {
             AnswerWithStreams(asker, query.question, query.question.accounts || IsMember(),
-                              &monitor::Jsz);
+                              [query](const monitor::ServerSnapshot& server) {
+                                return monitor::Jsz(query, server);
+                              });
           },
           [&](monitor::RaftzQuery& query) {
             AnswerWithStreams(asker, query.question, IsMember(),

@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "monitor/jsz.h"
 #include "monitor/system_requests.h"
 
 namespace martlet::control {
@@ -14,6 +15,7 @@ class SystemDesk::Question final : public Asker {
 
   void Respond(http::Response response) override {
     const auto self = desk_.questions_.extract(this);  // it ends with this call
+    if (response.body == monitor::kNotLeader) return;
     desk_.Answer(std::move(request_),
                  monitor::Enveloped(desk_.inquiries_.Look(), response, ++desk_.sequence_));
   }

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/go_text.h"
+#include "json/reader.h"
 #include "monitor/go_values.h"
 
 namespace martlet::monitor {
@@ -43,6 +44,22 @@ void WriteStats(const StreamTotals& totals, bool on, json::Writer& json) {
   json.EndObject();
 }
 
+// Of the meta group, or the one server that runs JetStream.
+bool IsLeader(const ServerSnapshot& server) {
+  if (!server.options.jetstream.enabled) return false;
+  if (!server.cluster) return true;
+  if (!server.cluster->streams_replicated) {
+    return server.cluster->streams_decided && server.cluster->streams_elsewhere.empty();
+  }
+  if (server.stream_details == nullptr) return false;
+  bool leads = false;
+  (void)json::ReadObject(server.stream_details->meta_cluster,
+                         [&](std::string_view name, const json::Value& value) {
+                           if (name == "leader") leads = value.text == server.info.server_name;
+                         });
+  return leads;
+}
+
 }  // namespace
 
 std::optional<JszQuery> ReadJsz(Query& query) {
@@ -50,9 +67,9 @@ std::optional<JszQuery> ReadJsz(Query& query) {
   out.question.consumers = query.Bool("consumers");
   out.question.streams = query.Bool("streams") || out.question.consumers;
   out.question.accounts = query.Bool("accounts") || out.question.streams;
+  out.leader_only = query.Bool("leader-only");
   out.question.config = query.Bool("config");
-  for (const std::string_view name :
-       {"direct-consumers", "leader-only", "stream-leader-only", "raft"}) {
+  for (const std::string_view name : {"direct-consumers", "stream-leader-only", "raft"}) {
     (void)query.Bool(name);
   }
   (void)query.Int("offset");
@@ -76,7 +93,9 @@ void WriteJetStream(const ServerSnapshot& server, json::Writer& json) {
   json.EndObject();
 }
 
-http::Response Jsz(const ServerSnapshot& server) {
+http::Response Jsz(const JszQuery& query, const ServerSnapshot& server) {
+  if (query.leader_only && !IsLeader(server))
+    return http::TextResponse(400, std::string(kNotLeader));
   const bool on = server.options.jetstream.enabled;
   std::string body;
   json::Writer json(body, json::Writer::Layout::kIndented);

@@ -4,6 +4,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "json/writer.h"
@@ -14,7 +15,11 @@ namespace martlet::monitor {
 
 struct JszQuery {
   StreamQuestion question;
+  bool leader_only = false;
 };
+/// The text of the error with `leader_only`. Through the system account, nothing is sent instead.
+inline constexpr std::string_view kNotLeader = "not leader";
+
 /// Returns nothing if a parameter is invalid; query.error() has the reason.
 std::optional<JszQuery> ReadJsz(Query& query);
 
@@ -22,7 +27,7 @@ std::optional<JszQuery> ReadJsz(Query& query);
 void WriteJetStream(const ServerSnapshot& server, json::Writer& json);
 
 /// Source: docs/internals/spec/jetstream-api.md section 7; reference Jsz.
-http::Response Jsz(const ServerSnapshot& server);
+http::Response Jsz(const JszQuery& query, const ServerSnapshot& server);
 
 /// Asks the first stream shard, for /jsz with details and for /healthz of a stream.
 class StreamsInquiry final : public Inquiry {

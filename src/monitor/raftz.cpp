@@ -11,7 +11,7 @@ namespace martlet::monitor {
 RaftzQuery ReadRaftz(Query& query) {
   RaftzQuery out;
   out.question.raft = true;
-  out.account = query.Text("acc");
+  out.question.account = query.Text("acc");
   out.group = query.Text("group");
   return out;
 }
@@ -20,7 +20,6 @@ http::Response Raftz(const RaftzQuery& query, const ServerSnapshot& server) {
   std::string body;
   json::Writer json(body, json::Writer::Layout::kIndented);
   const auto write_account = [&](std::string_view account, const json::Value& groups) {
-    if (!query.account.empty() && account != query.account) return;
     bool is_open = false;
     (void)json::ReadObject(groups.text, [&](std::string_view name, const json::Value& group) {
       if (!query.group.empty() && name != query.group) return;

@@ -11,12 +11,12 @@ namespace martlet::monitor {
 
 struct RaftzQuery {
   StreamQuestion question;
-  std::string account;  // empty: all
-  std::string group;    // the same
+  std::string group;  // empty: all
 };
 RaftzQuery ReadRaftz(Query& query);
 
-/// The Raft groups of this server, by account and name. Source: reference Raftz.
+/// The Raft groups of one account on this server, by default the system account's.
+/// Source: reference Raftz.
 http::Response Raftz(const RaftzQuery& query, const ServerSnapshot& server);
 
 }  // namespace martlet::monitor

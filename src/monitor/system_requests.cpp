@@ -37,9 +37,14 @@ std::string Escaped(std::string_view text) {
 }
 
 // The parameter of the monitoring port for a member of the options.
-std::string ParameterOf(std::string_view name, const json::Value& value) {
+std::string ParameterOf(std::string_view path, std::string_view name, const json::Value& value) {
   const std::string text =
       value.kind == json::Kind::kBool ? (value.boolean ? "1" : "0") : std::string(value.text);
+  if (path == "/healthz" && (name == "account" || name == "stream" || name == "consumer")) {
+    return std::string(name) + "=" + Escaped(text);
+  }
+  if (path == "/jsz" && name == "consumer") return "consumers=" + Escaped(text);
+  if (name == "leader_only") return "leader-only=" + Escaped(text);
   if (name == "subscriptions") return "subs=" + text;
   if (name == "subscriptions_detail") return value.boolean ? "subs=detail" : "";
   if (name == "account") return "acc=" + Escaped(text);
@@ -125,13 +130,14 @@ std::string PathOf(const SystemTarget& target, std::string_view options) {
   }};
   for (const auto& [what, path] : kPaths) {
     if (what != target.what) continue;
+    const std::string_view endpoint = path;
     std::string query;
     const auto add = [&query](const std::string& parameter) {
       if (!parameter.empty()) query += (query.empty() ? "?" : "&") + parameter;
     };
     if (!target.account.empty()) add("acc=" + Escaped(target.account));
     (void)json::ReadObject(options, [&](std::string_view name, const json::Value& value) {
-      add(ParameterOf(name, value));
+      add(ParameterOf(endpoint, name, value));
     });
     return std::string(path) + query;
   }

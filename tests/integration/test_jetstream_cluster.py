@@ -248,6 +248,7 @@ def test_a_majority_founds_and_the_rest_joins(start):
     assert all(map(is_member, nodes))
     assert sum("JetStream founds" in node.log() for node in nodes) == 1
     wait_for(lambda: len({leader(node) for node in nodes}) == 1, "one meta leader")
+    wait_for(lambda: sorted(node.get("/jsz?leader-only=1").status for node in nodes) == [200, 400, 400], "the leader")
     assert "_meta_" in one.json("/raftz")["$SYS"]
 
 

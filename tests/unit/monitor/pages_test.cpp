@@ -282,7 +282,7 @@ TEST(Healthz, ProbesIgnoreTheClusterAndMetaOnlyIgnoresStreams) {
   EXPECT_EQ(statuses(), (std::vector{503, 503, 200, 200}));
 }
 
-TEST(Raftz, SelectsByAccountAndGroup) {
+TEST(Raftz, SelectsAGroup) {
   SampleServer sample;
   ServerSnapshot server = sample.Look();
   StreamAnswer answer;
@@ -296,7 +296,7 @@ TEST(Raftz, SelectsByAccountAndGroup) {
   };
   EXPECT_EQ(page(""), answer.raft_groups);
   EXPECT_EQ(page("acc=A&group=S-2"), R"({"A":{"S-2":{"term":3}}})");
-  EXPECT_EQ(page("acc=B"), "{}");
+  EXPECT_EQ(page("group=none"), "{}");
 }
 
 TEST(GoValues, UptimeAndRoundTrip) {

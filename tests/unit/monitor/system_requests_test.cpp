@@ -20,6 +20,13 @@ TEST(SystemRequests, LeadToTheEndpointWithTheSameAnswer) {
   EXPECT_EQ(Path("$SYS.REQ.SERVER.NID.CONNZ",
                  R"({"auth":true,"limit":5,"state":2,"user":"a&b","subscriptions_detail":true})"),
             "/connz?auth=1&limit=5&state=any&user=a%26b&subs=detail");
+  EXPECT_EQ(Path("$SYS.REQ.SERVER.PING.JSZ", R"({"consumer":true,"leader_only":true})"),
+            "/jsz?consumers=1&leader-only=1");
+  EXPECT_EQ(
+      Path("$SYS.REQ.SERVER.PING.HEALTHZ", R"({"account":"A","stream":"S","js-meta-only":true})"),
+      "/healthz?account=A&stream=S&js-meta-only=1");
+  EXPECT_EQ(Path("$SYS.REQ.SERVER.PING.RAFTZ", R"({"account":"A","group":"g"})"),
+            "/raftz?acc=A&group=g");
   EXPECT_EQ(Path("$SYS.REQ.ACCOUNT.A.CONNZ"), "/connz?acc=A");
   EXPECT_EQ(Path("$SYS.REQ.ACCOUNT.PING.STATZ"), "/accstatz");
   EXPECT_EQ(Path("$SYS.REQ.SERVER.PING.NOPE"), "");
