@@ -255,4 +255,5 @@ subdir('publishing')
 subdir('restricted')
 subdir('settings')
 subdir('storage')
+subdir('replication')  # after storage, whose fault library it uses
 subdir('tls')

@@ -1,0 +1,13 @@
+# Clusters of real servers. They mostly wait for elections, so each file is a program of its own.
+if is_variable('martlet_server') and has_replication
+  faults = is_variable('file_faults') ? [file_faults] : []
+  faults_env = is_variable('file_faults') ? {'MARTLET_FILE_FAULTS': file_faults.full_path()} : {}
+  foreach backend : ['io_uring', 'epoll']
+    foreach name : ['cluster_reports', 'placement', 'recovery', 'replicated_consumers', 'replicated_streams',
+                    'with_other_features']
+      test('replication-' + name.replace('replicated_', '').replace('_', '-') + '-' + backend, python3,
+        args: pytest + ['--backends', backend, files('test_' + name + '.py')],
+        env: faults_env, depends: faults, suite: 'integration', timeout: 900)
+    endforeach
+  endforeach
+endif

@@ -1,0 +1,202 @@
+"""Members that were away, have lost their store or have a bad disk, and clusters that have lost a majority."""
+import errno
+import os
+import pathlib
+import shutil
+
+import pytest
+
+from harness import wait_for
+from replicated import Member, flip_byte
+from roaming_client import error_code
+
+
+@pytest.mark.parametrize("storage", ["file", "memory"])
+def test_a_member_catches_up_on_more_than_the_log_keeps(three, storage):
+    app = three.app
+    app.add_stream("S", storage=storage)
+    app.add_consumer("S", "c")
+    sent = app.fill("S", 5)
+    away = three.followers("S")[0]
+    away.kill()
+    sent |= app.fill("S", 80, size=512 * 1024)
+    app.ack(*app.pull("S", "c", 4))
+    for sequence in (2, 40):
+        app.change("STREAM.MSG.DELETE.S", seq=sequence)
+        del sent[sequence]
+    with three.load("S") as acked:
+        three.revive()
+        three.lead_on("S", away)
+    three.check_copy("S", sent | acked)
+    assert app.consumer("S", "c")["ack_floor"]["stream_seq"] == 4
+
+
+def test_each_member_in_turn_comes_back_with_an_empty_store(new_cluster):
+    cluster = new_cluster()
+    cluster.app.add_stream("S")
+    cluster.app.add_consumer("S", "c")
+    sent = cluster.app.fill("S", 20)
+    cluster.app.ack(*cluster.app.pull("S", "c", 7))
+    with cluster.load("S") as acked:
+        for member in cluster.members:
+            member.wipe()
+            cluster.revive()
+            cluster.peers("S")
+    cluster.check_copies("S", sent | acked)
+    assert cluster.app.pull("S", "c", 1)[0].sequence == 8
+    assert cluster.meta_leader().json("/jsz")["meta_cluster"]["cluster_size"] == 3
+
+
+@pytest.mark.parametrize("damage", ["flipped", "truncated", "deleted"])
+def test_a_damaged_block_is_repaired_from_a_peer(three, damage):
+    three.app.add_stream("S")
+    sent = three.app.fill("S", 40, size=256 * 1024)
+    victim = three.followers("S")[0]
+    victim.end()
+    blocks = sorted(victim.store.glob("martlet/streams/*/*.log"))
+    assert len(blocks) > 1
+    if damage == "flipped":
+        flip_byte(blocks[0], blocks[0].stat().st_size // 2)
+    elif damage == "truncated":
+        os.truncate(blocks[0], blocks[0].stat().st_size // 2)
+    else:
+        blocks[0].unlink()
+    three.revive()
+    # Damage in an old block is found when a client reads it.
+    three.lead_on("S", victim)
+    three.check_copy("S", sent)
+    victim.wait_for_log("is repaired")
+    three.lead_on("S", victim)
+    three.check_copy("S", sent)
+
+
+@pytest.mark.parametrize("end", [Member.end, Member.kill])
+def test_a_restart_of_all_keeps_files_and_empties_memory(three, end):
+    app = three.app
+    streams = {"F3": (3, "file"), "F1": (1, "file"), "M3": (3, "memory"), "M1": (1, "memory")}
+    sent = {}
+    for name, (replicas, storage) in streams.items():
+        app.add_stream(name, replicas, storage=storage)
+        app.add_consumer(name, "c")
+        sent[name] = app.fill(name, 5)
+        app.ack(*app.pull(name, "c", 2))
+    for member in three.members:
+        member.process.terminate() if end is Member.end else member.process.kill()
+    for member in three.members:
+        member.wait()
+    three.revive()
+    for name in ("F3", "F1"):
+        three.check_copies(name, sent[name] | app.fill(name, 1))
+        assert app.pull(name, "c", 1)[0].sequence == 3
+    for name in ("M3", "M1"):
+        assert app.count(name) == 0
+        three.check_copies(name, app.fill(name, 1))
+
+
+def test_a_memory_stream_outlives_a_rolling_restart(three):
+    app = three.app
+    app.add_stream("M", storage="memory")
+    app.add_stream("SINGLE", 1, storage="memory")
+    app.add_consumer("M", "c")
+    sent = app.fill("M", 5)
+    app.fill("SINGLE", 5)
+    app.ack(*app.pull("M", "c", 2))
+    with three.load("M") as acked:
+        three.restart_in_turn()
+    three.check_copies("M", sent | acked)
+    assert app.pull("M", "c", 1)[0].sequence == 3
+    three.check_copy("SINGLE", app.fill("SINGLE", 1))
+
+
+def test_a_minority_acknowledges_nothing_and_says_so(three):
+    three.app.add_stream("S")
+    sent = three.app.fill("S", 3)
+    survivor = three.leader("S")
+    client = three.client(survivor)
+    advisories = client.subscribe("$JS.EVENT.ADVISORY.STREAM.QUORUM_LOST.S")
+    for member in three.others(survivor):
+        member.kill()
+    ack = client.send("S.a", "alone", {"Nats-Msg-Id": "alone"})
+    assert client.next(advisories).json()["stream"] == "S"
+    assert all(one.status or "error" in one.json() for one in client.queues[ack])
+    assert survivor.get("/healthz").status == 503
+    assert survivor.get("/healthz?js-server-only=true").status == 200
+    assert error_code(client.once("$JS.API.STREAM.CREATE.T", {"name": "T"}).json()) == 10008
+    group = client.once("$JS.API.STREAM.INFO.S").json()["cluster"]
+    assert "leader" not in group and [one["name"] for one in group["replicas"]] == ["n1", "n2", "n3"]
+    three.revive()
+    assert client.put("S.a", "alone", {"Nats-Msg-Id": "alone"}) == 4
+    three.check_copies("S", sent | {4: b"alone"})
+
+
+def test_the_last_server_is_rescued(new_cluster):
+    cluster = new_cluster()
+    app, survivor = cluster.app, cluster.members[0]
+    app.add_stream("S")
+    app.add_consumer("S", "c")
+    sent = app.fill("S", 5)
+    app.ack(*app.pull("S", "c", 2))
+    cluster.lead_on("S", survivor)
+    assert error_code(cluster.system.try_api("META.RESCUE")) == 10009
+    assert error_code(app.try_api("STREAM.RESCUE.S")) == 10009
+    for member in cluster.others(survivor):
+        member.wipe()
+    wait_for(lambda: "error" not in cluster.system.try_api("META.RESCUE"), "the rescue of the meta group")
+    assert app.api("STREAM.NAMES")["streams"] == ["S"]
+    wait_for(lambda: "error" not in app.try_api("STREAM.RESCUE.S"), "the rescue of the stream")
+    sent |= app.fill("S", 2)
+    assert list(sent) == list(range(1, 8))
+    assert app.pull("S", "c", 1)[0].sequence == 3
+    cluster.revive()
+    assert cluster.peers("S") == cluster.members
+    cluster.check_copies("S", sent)
+
+
+@pytest.mark.parametrize("way_out", ["rescue", "former store"])
+def test_a_stream_whose_majority_is_wiped_waits(new_cluster, way_out):
+    cluster = new_cluster(5)
+    app = cluster.app
+    app.add_stream("S")
+    sent = app.fill("S", 5)
+    first, second = cluster.followers("S")
+    for member in (first, second):
+        member.kill()
+    shutil.copytree(second.store, second.dir + "/former")
+    for member in (first, second):
+        member.wipe()
+        member.start()
+    wait_for(lambda: any("$JS.API.STREAM.RESCUE.S" in member.log() for member in cluster.members), "the advice")
+    wait_for(lambda: "leader" not in app.try_api("STREAM.INFO.S").get("cluster", {"leader": ""}), "no leader")
+    if way_out == "rescue":
+        assert app.change("STREAM.RESCUE.S")["success"]
+    else:
+        second.wipe()
+        os.rename(second.dir + "/former", second.store)
+        second.start()
+    sent |= app.fill("S", 1)
+    assert list(sent) == list(range(1, 7))
+    cluster.check_copies("S", sent)
+    cluster.wait_until_healthy()
+
+
+@pytest.mark.parametrize("error", [errno.ENOSPC, errno.EIO], ids=errno.errorcode.get)
+def test_a_bad_disk_affects_only_its_member(new_cluster, error):
+    library = os.environ.get("MARTLET_FILE_FAULTS") or pytest.skip("no fault library (MARTLET_FILE_FAULTS)")
+    faults = {"LD_PRELOAD": library, "FAULT_ROOT": "{dir}/store", "FAULT_ERRNO": str(error)}
+    cluster = new_cluster([{}, {}, {"env": faults}])
+    victim = cluster.members[2]
+    switch = pathlib.Path(f"{victim.store}.broken")
+    cluster.app.add_stream("S")
+    cluster.lead_on("S", victim)
+    with cluster.load("S") as acked:
+        switch.touch()
+        wait_for(lambda: cluster.leader("S") is not victim, "another leader")
+        wait_for(lambda: victim.get("/healthz").status == 503, "the probe fails")
+    cluster.app.add_stream("NEW")
+    later = cluster.client(victim).fill("NEW", 3)
+    cluster.check_copy("S", acked)
+    assert [member.get("/healthz").status for member in cluster.others(victim)] == [200, 200]
+    switch.unlink()
+    cluster.wait_until_healthy()
+    cluster.check_copies("S", acked)
+    cluster.check_copies("NEW", later)
