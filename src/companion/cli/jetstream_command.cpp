@@ -29,6 +29,7 @@ namespace fs = std::filesystem;
 struct ImportFlags {
   std::vector<std::string> from;
   std::string into;
+  bool keeps_replicas = false;
 };
 
 // A process that has a file open below the directory; empty: none, or none that we may look at.
@@ -152,7 +153,9 @@ absl::StatusOr<int> Import(const ImportFlags& flags) {
   const auto print = [](base::LogLevel level, const std::string& line) {
     Print((level == base::LogLevel::kInfo ? "" : "warning: ") + report::Printable(line) + "\n");
   };
-  jetstream::StoreImport importer(disks, **to, print);
+  using Replicas = jetstream::StoreImport::Replicas;
+  jetstream::StoreImport importer(disks, **to, print,
+                                  flags.keeps_replicas ? Replicas::kKeep : Replicas::kOne);
   const jetstream::StoreImport::Result result = importer.Run();
   const absl::Status status = result.error.empty() ? FinishImport(sources, into, **to)
                                                    : absl::UnavailableError(result.error);
@@ -162,9 +165,9 @@ absl::StatusOr<int> Import(const ImportFlags& flags) {
     return absl::Status(status.code(), "nothing was imported: " + std::string(status.message()));
   if (IsClusterMember(sources.front())) {
     Print(
-        "note: Martlet keeps all streams of a cluster on one member. Import the directories of all "
-        "members with one command, on that member only; on the others, move the jetstream "
-        "directory away. Memory streams are not in these files. See 'Replacing a JetStream "
+        "note: import the directories of all members with one command, on one member only; on the "
+        "others, move the jetstream directory away. With --keep-replicas, that member copies the "
+        "streams to the others. Memory streams are not in these files. See 'Replacing a JetStream "
         "cluster' in the manual\n");
   }
   Print("taken over: streams " + std::to_string(result.streams) + ", messages " +
@@ -192,6 +195,8 @@ void AddJetStreamCommand(CLI::App& app, Program& program) {
       ->add_option("--into", flags->into,
                    "The store_dir of martlet-server, if it is not the first DIR")
       ->type_name("DIR");
+  command->add_flag("--keep-replicas", flags->keeps_replicas,
+                    "For a cluster: keep the replica counts, instead of reducing them to one");
   command->callback([&program, flags] { program.run = [flags] { return Import(*flags); }; });
 }
 

@@ -69,8 +69,9 @@ bool HasRemovedBehind(const store::MessageLog& log, uint64_t sequence) {
 StoreImport::StoreImport(store::Disk& from, store::Disk& to, Report report)
     : StoreImport(std::vector{&from}, to, report) {}
 
-StoreImport::StoreImport(std::vector<store::Disk*> from, store::Disk& to, Report report)
-    : from_(std::move(from)), to_(to), report_(report) {}
+StoreImport::StoreImport(std::vector<store::Disk*> from, store::Disk& to, Report report,
+                         Replicas replicas)
+    : from_(std::move(from)), to_(to), report_(report), replicas_(replicas) {}
 
 std::string StoreImport::Line(const Source& source, const std::string& what) {
   return WithoutControls("stream '" + source.account + " > " + source.name + "': " + what);
@@ -171,8 +172,12 @@ void StoreImport::ImportStream(const Source& source) {
   ++result_.streams;
   result_.consumers += draft.consumers().size();
   result_.messages += draft.state().messages;
-  report_(base::LogLevel::kInfo, Line(source, Counted(draft.state().messages, "message") + ", " +
-                                                  Counted(draft.consumers().size(), "consumer")));
+  std::string counts = Counted(draft.state().messages, "message") + ", " +
+                       Counted(draft.consumers().size(), "consumer");
+  if (const int64_t replicas = draft.config().replicas; replicas > 1) {
+    counts += ", " + std::to_string(replicas) + " replicas";
+  }
+  report_(base::LogLevel::kInfo, Line(source, counts));
 }
 
 std::optional<ForeignStream> StoreImport::ReadStream(const Source& source,
@@ -206,15 +211,17 @@ std::optional<ForeignStream> StoreImport::ReadStream(const Source& source,
 
 // Also fills in what older servers did not know.
 void StoreImport::CheckConfig(const Source& source, StreamConfig& config) {
-  if (config.replicas > 1) {
-    Warn(source, "had " + std::to_string(config.replicas) + " replicas, and has one now");
-    if (std::cmp_less(source.replicas.size(), config.replicas)) {
-      Warn(source,
-           "lacks any messages and consumers that only other members have: name their directories "
-           "too");
-    }
+  if (std::cmp_less(source.replicas.size(), config.replicas)) {
+    Warn(source,
+         "lacks any messages and consumers that only other members have: name their directories "
+         "too");
+  }
+  if (config.replicas > 1 && replicas_ == Replicas::kOne) {
+    Warn(source, "had " + std::to_string(config.replicas) +
+                     " replicas, and has one now: for a cluster, import with --keep-replicas");
     config.replicas = 1;
   }
+  // nats-server has no files for memory streams, so this only overrides an edited configuration.
   config.storage = Storage::kFile;
   StreamConfig complete = config;
   // Origins of mirrors may be imported later.

@@ -35,6 +35,9 @@ class StoreImport {
  public:
   using Report = absl::FunctionRef<void(base::LogLevel level, const std::string& line)>;
 
+  /// With kKeep, a server that starts in a cluster copies each stream to as many members as it had.
+  enum class Replicas : uint8_t { kOne, kKeep };
+
   struct Result {
     size_t streams = 0;  // taken over now
     size_t consumers = 0;
@@ -46,7 +49,8 @@ class StoreImport {
   /// `from` is its `store_dir`, which is only read. A stream that `to` has already stays as it is
   /// there. All are borrowed.
   StoreImport(store::Disk& from, store::Disk& to, Report report);
-  StoreImport(std::vector<store::Disk*> from, store::Disk& to, Report report);
+  StoreImport(std::vector<store::Disk*> from, store::Disk& to, Report report,
+              Replicas replicas = Replicas::kOne);
 
   Result Run();
   /// Removes everything that Run() has written.
@@ -80,6 +84,7 @@ class StoreImport {
   const std::vector<store::Disk*> from_;
   store::Disk& to_;
   const Report report_;
+  const Replicas replicas_;
   Result result_;
   std::vector<Source> sources_;
   std::set<std::pair<std::string, std::string>> known_;  // accounts and names

@@ -215,6 +215,29 @@ TEST_F(Import, TakesTheMostAdvancedReplica) {
   EXPECT_NE(info.find(R"("num_pending":2,)"), info.npos) << info;
 }
 
+TEST_F(Import, KeepsReplicaCountsOnlyOnRequest) {
+  Replace(kOrders + "/meta.inf", R"({"name":"ORDERS","subjects":["orders.>"],"num_replicas":3})");
+  Replace(kOrders + "/obs/pull/meta.inf",
+          R"({"durable_name":"pull","ack_policy":"explicit","num_replicas":3})");
+  for (const auto replicas : {StoreImport::Replicas::kOne, StoreImport::Replicas::kKeep}) {
+    const bool keeps = replicas == StoreImport::Replicas::kKeep;
+    to_ = store::SimulatedDisk(2);
+    std::string lines;
+    const auto report = [&](base::LogLevel, const std::string& line) { lines += line + "\n"; };
+    EXPECT_EQ(StoreImport({&from_}, to_, report, replicas).Run().messages, 136U);
+    EXPECT_EQ(lines.find("has one now") == lines.npos, keeps) << lines;
+    EXPECT_NE(lines.find("name their directories too"), lines.npos) << lines;
+    World world(&to_);
+    for (const char* const subject :
+         {"$JS.API.STREAM.INFO.ORDERS", "$JS.API.CONSUMER.INFO.ORDERS.pull"}) {
+      const std::string info = world.Ask(subject, "");
+      EXPECT_NE(info.find(keeps ? R"("num_replicas":3)" : R"("num_replicas":1)"), info.npos)
+          << info;
+    }
+    EXPECT_EQ(world.Ask("orders.new", "x"), R"({"stream":"ORDERS","seq":41})");
+  }
+}
+
 TEST_F(Import, SaysWhenTheDiskIsFull) {
   for (int64_t calls = 0; calls < 40; calls += 3) {
     to_ = store::SimulatedDisk(2);
