@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A short tour: messaging on one server, a restart in a cluster, and a stream that survives kill -9.
+"""A short tour: messaging on one server, a restart in a cluster, and streams that survive kill -9.
 
 Exits 0 when everything arrived as it should, 1 with the server's log otherwise. Standard library
 only; the client in here is the least that the tour needs.
@@ -14,11 +14,14 @@ import socket
 import sys
 import tempfile
 import time
+import uuid
 
 from demo_server import WAIT_SECONDS, Server, port_of, wait_until
 
 ORDERS = 100
 JOBS = 300
+RETRY_SECONDS = 0.5
+NO_LEADER = 10008  # an error code of JetStream
 HERE = os.path.dirname(os.path.abspath(__file__))
 SERVER = os.path.join(HERE, "..", "build", "martlet-server")
 
@@ -243,6 +246,63 @@ def show_crash(start, store):
     print("   after the restart, %d of %d messages read back unchanged" % (len(stored), ORDERS))
 
 
+def ask_leader(port, subject, text="", message_id=None):
+    """The JSON reply. A request is repeated while a leader is being elected; an id makes that safe for a publish."""
+    header = "NATS/1.0\r\n%s\r\n" % ("Nats-Msg-Id: %s\r\n" % message_id if message_id else "")
+    inbox = "_INBOX." + uuid.uuid4().hex
+    deadline = time.monotonic() + WAIT_SECONDS
+    while time.monotonic() < deadline:
+        client = Client(port)
+        with client.socket, client.stream, contextlib.suppress(socket.timeout):
+            client.subscribe(inbox, 1)
+            client.send("HPUB %s %s %d %d\r\n%s" % (subject, inbox, len(header), len(header + text), header + text))
+            client.socket.settimeout(RETRY_SECONDS)
+            reply = json.loads(client.receive().body or "{}")  # a 503 status has no body
+            if reply and reply.get("error", {}).get("err_code") != NO_LEADER:
+                return reply
+        time.sleep(0.05)
+    raise DemoError("no answer to " + subject)
+
+
+def show_failover(start, folder):
+    print("\n8. Failover. A stream with three replicas acknowledges a message when two servers have synced it.")
+    servers = {}
+    for name in "ABC":
+        seed = ("--routes", "nats://127.0.0.1:%d" % servers["A"].ports["cluster"]) if servers else ()
+        servers[name] = start("-n", name, "-m", "-1", "-js", "-sd", os.path.join(folder, name),
+                              "--cluster_name", "streams", "--cluster", "nats://127.0.0.1:-1", *seed)
+    wait_until(lambda: all(len(server.peers()) == 2 for server in servers.values()), "a full mesh")
+    config = json.dumps({"name": "ORDERS", "subjects": ["orders"], "num_replicas": 3})
+    created = ask_leader(servers["A"].port, "$JS.API.STREAM.CREATE.ORDERS", config)
+    if "built without replication" in created.get("error", {}).get("description", ""):
+        print("   skipped: this server is built without replication")
+        return
+    expect("error" not in created, "the reply %s" % created)
+    leader = created["cluster"]["leader"]
+    port = next(server.port for name, server in servers.items() if name != leader)
+
+    def ask(subject, text="", message_id=None):
+        reply = ask_leader(port, subject, text, message_id)
+        expect("error" not in reply, "the reply %s" % reply)
+        return reply
+
+    texts = ["order %d" % number for number in range(ORDERS)]
+    stored = {ask("orders", text, text)["seq"]: text for text in texts[:ORDERS // 2]}
+    servers[leader].process.kill()
+    killed = time.monotonic()
+    print("   %d messages acknowledged, then kill -9 of the leader %s" % (len(stored), leader))
+    stored[ask("orders", texts[len(stored)], texts[len(stored)])["seq"]] = texts[len(stored)]
+    pause = time.monotonic() - killed
+    info = ask("$JS.API.STREAM.INFO.ORDERS")
+    print("   %s leads now; the publisher waited %.1f s" % (info["cluster"]["leader"], pause))
+    stored.update({ask("orders", text, text)["seq"]: text for text in texts[len(stored):]})
+    expect(list(stored) == list(range(1, ORDERS + 1)), "every message is stored once")
+    for sequence, text in stored.items():
+        message = ask("$JS.API.STREAM.MSG.GET.ORDERS", json.dumps({"seq": sequence}))["message"]
+        expect(base64.b64decode(message["data"]).decode() == text, "message %d is unchanged" % sequence)
+    print("   the two servers that are left have all %d messages, none twice" % len(stored))
+
+
 def tour(program, arguments, log):
     with tempfile.TemporaryDirectory(prefix="martlet-demo-") as folder, contextlib.ExitStack() as running:
         def start(*flags):
@@ -259,6 +319,7 @@ def tour(program, arguments, log):
         show_no_responders(port)
         show_cluster(start)
         show_crash(start, folder)
+        show_failover(start, folder)
     print("\nAll servers are stopped. ./tools/run starts one on port 4222.")
 
 

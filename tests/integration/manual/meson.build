@@ -3,6 +3,7 @@ if sanitizer == 'none' and get_option('companion')
   foreach suite, cases : {'integration': 'not reference', 'interop': 'reference'}
     test('manual-' + suite, python3,
       args: pytest + ['--martlet', martlet_cli, '-k', cases, files('test_results_page.py', 'test_tutorials.py')],
+      env: has_replication ? {} : {'MARTLET_WITHOUT_REPLICATION': '1'},
       suite: suite, timeout: 600)
   endforeach
 endif

@@ -10,6 +10,9 @@ import server_process
 from tutorial_shell import ROOT, follow
 
 TUTORIALS = {page.stem: page.read_text() for page in sorted((ROOT / "docs/tutorials").iterdir())}
+HAS_REPLICATION = "MARTLET_WITHOUT_REPLICATION" not in os.environ
+needs_replication = pytest.mark.skipif(not HAS_REPLICATION, reason="the server is built without replication")
+UPGRADE_WITHOUT_STREAMS, _ = TUTORIALS["upgrade"].split("## With replicated streams")
 
 
 def required(program, name):
@@ -29,17 +32,24 @@ def with_reference(programs):
             "nats-server": [required(server_process.reference_server(), "nats-server (tools/install-interop)")]}
 
 
-@pytest.mark.parametrize("name", [name for name in TUTORIALS if name != "replace-nats-server"])
+@pytest.mark.parametrize("name", [name for name in TUTORIALS if name not in ("replace-nats-server", "upgrade")])
 def test_tutorial(name, programs, tmp_path):
     follow(TUTORIALS[name], tmp_path, programs)
 
 
+def test_upgrading(programs, tmp_path):
+    follow(TUTORIALS["upgrade"] if HAS_REPLICATION else UPGRADE_WITHOUT_STREAMS, tmp_path, programs)
+    if not HAS_REPLICATION:
+        pytest.skip("the part with streams needs a server that is built with replication")
+
+
+@needs_replication
 def test_replacing_the_reference_with_streams(with_reference, tmp_path):
     follow(TUTORIALS["replace-nats-server"], tmp_path, with_reference)
 
 
 def test_rolling_from_the_reference_and_back(with_reference, tmp_path):
-    folder = follow(TUTORIALS["upgrade"], tmp_path, with_reference, OLD="nats-server")
+    folder = follow(UPGRADE_WITHOUT_STREAMS, tmp_path, with_reference, OLD="nats-server")
     for name in "abc":
         log = (folder / f"{name}.log").read_text()
         assert log.count("Entering lame duck mode") == 2 and log.count("Profile: balanced") == 1
@@ -55,5 +65,6 @@ def test_demo(server_command):
     demo = subprocess.run([sys.executable, ROOT / "tools/demo.py", "--server", server_command[0], "--",
                            *server_command[1:]], capture_output=True, text=True, check=False)
     assert demo.returncode == 0, demo.stdout + demo.stderr
-    for line in ("B has routes to A and C", "reconnected to", "100 of 100 messages"):
+    failover = "have all 100 messages, none twice" if HAS_REPLICATION else "built without replication"
+    for line in ("B has routes to A and C", "reconnected to", "100 of 100 messages", failover):
         assert line in demo.stdout
