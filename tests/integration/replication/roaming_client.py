@@ -177,10 +177,13 @@ class RoamingClient:
         return persist(lambda: self.answer(self.send(subject, body, headers)))
 
     def ask(self, subject, body=b"", headers=None):
-        """The first answer in JSON that comes from a leader."""
+        """The first answer in JSON that comes from a leader. A late answer to an earlier attempt counts too."""
+        reply = f"{self.inbox}.{next(self.numbers)}"
+
         def attempt():
             try:
-                answer = self.answer(self.send(subject, body, headers)).json()
+                self.publish(subject, body, headers, reply)
+                answer = self.answer(reply).json()
             except Unanswered as why:
                 raise Unanswered(f"{subject}: {why}") from why
             if error_code(answer) == NO_LEADER:

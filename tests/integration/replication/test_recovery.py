@@ -7,7 +7,7 @@ import shutil
 import pytest
 
 from harness import wait_for
-from replicated import Member, flip_byte
+from replicated import Member, accounts, flip_byte
 from roaming_client import error_code
 
 
@@ -45,6 +45,23 @@ def test_each_member_in_turn_comes_back_with_an_empty_store(new_cluster):
     cluster.check_copies("S", sent | acked)
     assert cluster.app.pull("S", "c", 1)[0].sequence == 8
     assert cluster.meta_leader().json("/jsz")["meta_cluster"]["cluster_size"] == 3
+
+
+def test_a_server_with_a_new_name_replaces_a_removed_one(new_cluster):
+    cluster = new_cluster()
+    cluster.app.add_stream("S")
+    sent = cluster.app.fill("S", 5)
+    lost = cluster.members[2]
+    lost.wipe()
+    cluster.meta_leader()
+    cluster.system.change("SERVER.REMOVE", peer=lost.name)
+    wait_for(lambda: len(cluster.app.info("S")["cluster"]["replicas"]) == 1, "two replicas")
+    sent |= cluster.app.fill("S", 5)
+    lost.name, lost.base = "new", lost.base.replace("server_name: n3", "server_name: new")
+    lost.configure(lost.base + accounts())
+    cluster.revive()
+    assert cluster.peers("S") == cluster.members
+    cluster.check_copies("S", sent)
 
 
 @pytest.mark.parametrize("damage", ["flipped", "truncated", "deleted"])
