@@ -221,7 +221,7 @@ class Cluster:
                     (sequence, body), = client.fill(stream, 1).items()
                     expect_delivery(sequence > max(acked, default=0), f"sequence {sequence} is acknowledged again")
                     acked[sequence] = body
-            except Exception as why:  # raised again in the test's thread
+            except Exception as why:  # noqa: BLE001  (raised again in the test's thread)
                 failures.append(why)
 
         def progress():

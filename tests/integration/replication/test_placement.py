@@ -93,6 +93,14 @@ def test_a_removed_peer_is_replaced(five, whom):
     check_all(five, sent | acked)
 
 
+def test_removing_the_only_peer_moves_the_stream(three):
+    sent = with_consumer(three, 1)
+    before = three.leader("S")
+    three.app.change("STREAM.PEER.REMOVE.S", peer=before.name)
+    wait_for(lambda: before not in three.peers("S"), "the move")
+    check_all(three, sent)
+
+
 def test_a_peer_stays_if_no_server_is_free(three):
     sent = with_consumer(three, 3)
     assert error_code(three.app.try_api("STREAM.PEER.REMOVE.S", peer="n1")) == 10075
