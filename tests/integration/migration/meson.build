@@ -3,8 +3,10 @@ if is_variable('martlet_server') and get_option('companion') and sanitizer != 't
   migration_args = pytest + ['--martlet', martlet_cli,
                              files('test_cluster_migration.py', 'test_import_errors.py', 'test_random_stores.py',
                                    'test_source_positions.py')]
-  test('migration', python3, args: migration_args, suite: 'integration', timeout: 600)
+  migration_env = has_replication ? {} : {'MARTLET_WITHOUT_REPLICATION': '1'}
+  test('migration', python3, args: migration_args, env: migration_env, suite: 'integration', timeout: 600)
   if sanitizer == 'none'
-    test('long-migration', python3, args: migration_args + ['--full'], suite: 'long', timeout: 14400)
+    test('long-migration', python3, args: migration_args + ['--full'], env: migration_env,
+      suite: 'long', timeout: 14400)
   endif
 endif

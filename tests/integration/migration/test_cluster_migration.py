@@ -39,7 +39,25 @@ def replicas_agree(members):
     return all(len(seen) == 1 for seen in states.values())
 
 
-def test_cluster_is_replaced(server, server_command, martlet, nats_cli, release, seed, tmp_path):
+def groups(client):
+    """For each stream, its number of replicas and how many of them are current."""
+    found = {}
+    for info in (client.ask("$JS.API.STREAM.LIST") or {}).get("streams") or []:
+        group = info.get("cluster", {})
+        current = sum(replica["current"] for replica in group.get("replicas", [])) + ("leader" in group)
+        found[info["config"]["name"]] = (info["config"]["num_replicas"], 0 if "desired" in group else current)
+    return found
+
+
+def leader(member, stream):
+    """From the monitoring port, because a request to a dead leader is not answered."""
+    streams = member.json("/jsz?streams=true")["account_details"][0]["stream_detail"]
+    return next(one["cluster"].get("leader") for one in streams if one["name"] == stream)
+
+
+@pytest.mark.skipif("MARTLET_WITHOUT_REPLICATION" in os.environ, reason="the server is built without replication")
+@pytest.mark.parametrize("importer_starts", ["first", "last"])
+def test_cluster_is_replaced(server, server_command, martlet, nats_cli, release, seed, importer_starts, tmp_path):
     def nats(member, *words):
         subprocess.run([*nats_cli, "-s", f"nats://127.0.0.1:{member.port}", *words, "--no-progress"], check=True,
                        timeout=60, env={**os.environ, "HOME": str(tmp_path)})
@@ -64,6 +82,7 @@ def test_cluster_is_replaced(server, server_command, martlet, nats_cli, release,
         work = store.remaining_work(client)
         wait_for(lambda: replicas_agree(members), "equal replicas")
         messages = store.messages(client)
+        counts = {name: (count, count) for name, (count, _) in groups(client).items()}
     for member in members:
         member.end(30)
 
@@ -72,25 +91,40 @@ def test_cluster_is_replaced(server, server_command, martlet, nats_cli, release,
     assert "Replacing a JetStream cluster" in alone.stdout
     with Mover(server("-js", "-sd", tmp_path / "alone").port) as client:
         assert api(client, "CONSUMER.NAMES.EVENTS")["consumers"] == ["all", "one"]
-        assert api(client, "STREAM.INFO.EVENTS")["state"]["messages"] == len(messages["EVENTS"][1])
+        info = api(client, "STREAM.INFO.EVENTS")
+        assert (info["state"]["messages"], info["config"]["num_replicas"]) == (len(messages["EVENTS"][1]), 1)
 
-    done = run_import(martlet, *map(store_dir, members))
-    assert done.returncode == 2 and "name their directories too" not in done.stdout, done
+    done = run_import(martlet, "--keep-replicas", *map(store_dir, members))
+    assert done.returncode in (0, 2) and "name their directories too" not in done.stdout, done
+    assert "has one now" not in done.stdout and "2 consumers, 3 replicas" in done.stdout
     for member in members:
         member.command = server_command
         if member is not members[0]:
             with pytest.raises(RuntimeError, match="Replacing a JetStream cluster"):
                 member.start()
             os.rename(os.path.join(store_dir(member), "jetstream"), os.path.join(member.dir, "before"))
+    for member in members if importer_starts == "first" else members[::-1]:
+        if member is members[0] and importer_starts == "last":
+            wait_for(lambda: members[1].json("/jsz").get("meta_cluster", {}).get("leader"), "a cluster without it")
         member.start()
-    for member in members:
-        wait_for(lambda one=member: one.json("/jsz")["meta_cluster"].get("leader") == "a", member.log)
-        with Mover(member.port) as client:
-            wait_for(lambda: client.ask("$JS.API.INFO"), "JetStream")
-            assert store.messages(client) == messages
-    nats(members[0], "backup", "restore", "stream", str(tmp_path / "cache"), "--replicas", "1")
     with Mover(members[2].port) as client:
+        wait_for(lambda: groups(client) == counts, lambda: f"{counts}, not {groups(client)}")
+    for member in members:
+        with Mover(member.port) as client:
+            assert store.messages(client) == messages
+    nats(members[0], "backup", "restore", "stream", str(tmp_path / "cache"))
+
+    # The other members must now have all that was replicated.
+    with Mover(members[2].port) as client:
+        wait_for(lambda: groups(client)["CACHE"] == (3, 3), lambda: groups(client))
+        members[0].kill()
+        for name in ("R0", "R1", "R2"):
+            del store.streams[name], messages[name]
+        for name in [*messages, "CACHE"]:
+            wait_for(lambda name=name: leader(members[2], name) in ("b", "c"), f"a new leader of {name}")
+        assert store.messages(client) == messages
         assert api(client, "CONSUMER.INFO.CACHE.c")["num_pending"] == 1
         assert api(client, "CONSUMER.NAMES.CAPPED")["consumers"] == ["r0", "r1", "r2"]
+        assert api(client, "CONSUMER.INFO.JOBS.worker")["config"]["num_replicas"] == 3
         found = store.remaining_work(client)
     assert {name: sorted(left) for name, left in found.items()} == {name: sorted(left) for name, left in work.items()}
