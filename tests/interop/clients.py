@@ -311,6 +311,13 @@ class Reference:
         go_build(b, "github.com/nats-io/nats-server/v2", b.out / "nats-server")
 
 
+class Histories(Reference):
+    """Records histories with nats.go and checks them with Porcupine."""
+
+    def steps(self, b):
+        go_build(b, ".", b.out / "histories")
+
+
 CLIENTS = {
     "cli": CliClient,
     "go": GoClient,
@@ -320,7 +327,7 @@ CLIENTS = {
     "java": JavaClient,
     "c": CClient,
 }
-BUILT_ONLY = {"reference": Reference, "reference-2.10.27": Reference}
+BUILT_ONLY = {"reference": Reference, "reference-2.10.27": Reference, "histories": Histories}
 
 
 @contextlib.contextmanager

@@ -31,7 +31,7 @@ def built_client(request):
     """Returns the client of clients.py with this name, ready to run; skips the test if it cannot be built here."""
     def build(name):
         cache = pathlib.Path(interop_cache())
-        client = libraries.CLIENTS[name](name, cache)
+        client = (libraries.CLIENTS | libraries.BUILT_ONLY)[name](name, cache)
         try:
             with libraries.locked(cache):
                 client.prepare(not request.config.option.no_build)
@@ -42,3 +42,9 @@ def built_client(request):
         return client
 
     return build
+
+
+@pytest.fixture
+def histories(built_client):
+    """The program that records and checks histories."""
+    return built_client("histories").builder.out / "histories"
