@@ -115,6 +115,11 @@ class NetworkLab:
     def path(self, number):
         return "/run/netns/" + self.names[number]
 
+    def beside(self):
+        """Like inside(), for the bridge: a client there reaches every node, and deafen() spares it."""
+        self._in(self.names[0], f"addr replace {address(254)}/{NETMASK} dev br0")
+        return self.inside(0)
+
     @contextlib.contextmanager
     def inside(self, number):
         """The calling thread is in the namespace of the node, for sockets that it makes."""

@@ -8,6 +8,7 @@ endforeach
 foreach name : [
   'browser',
   'cluster_guides',
+  'history_checker',
   'same_access',
   'same_streams',
   'secure_clients',
@@ -18,6 +19,14 @@ foreach name : [
     args: pytest + ['-m', 'not timing', files('test_' + name + '.py')],
     suite: 'interop', timeout: 600)
 endforeach
+
+# Replicated streams under faults. The seed chooses the io backend.
+if is_variable('forgetful_disk') and has_replication
+  histories = pytest + [files('test_histories.py'), '--forgetful-disk', forgetful_disk]
+  test('histories', python3, args: histories, suite: 'interop', priority: 1, timeout: 900)
+  test('long-histories', python3, args: histories + ['--full'], env: {'MARTLET_STRICT': '1'},
+    suite: 'long', is_parallel: false, timeout: 14400)
+endif
 
 # What a walk loses depends on how soon its clients get a CPU to reconnect.
 test('timing-upgrade-walk', python3,
