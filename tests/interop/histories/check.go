@@ -115,6 +115,9 @@ func check(history []operation) verdict {
 			messages[op.Position] = append(messages[op.Position], op)
 		case deliver:
 			messages[op.Position] = append(messages[op.Position], op)
+			// A log keeps what it has, so this read fits at its return if it fits at all. Otherwise the
+			// messages of a batch would be concurrent, and Porcupine would try all their subsets.
+			op.Call = op.Return
 			fallthrough
 		default:
 			objects[op.Object] = append(objects[op.Object], op)

@@ -23,8 +23,8 @@ const (
 	logObject    = "log"
 	consumerName = "reader"
 	timeout      = time.Second // of one request under faults
-	keyPace      = 60 * time.Millisecond
-	logPace      = 120 * time.Millisecond
+	keyPace      = 100 * time.Millisecond
+	logPace      = 200 * time.Millisecond
 	activeKeys   = 3
 	// A key can be created only once, so a new one replaces the oldest after this many operations.
 	operationsPerKey = 300
