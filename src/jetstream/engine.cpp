@@ -217,7 +217,8 @@ bool Engine::Take(uint64_t subscription, const Incoming& message, const Sender& 
     return true;
   Context* const context = receiver->second.context;
   Strand* const strand = context != nullptr ? static_cast<Strand*>(context) : RouteRequest(message);
-  if (strand == nullptr) return true;
+  if (strand == nullptr || (strand->replica != nullptr && strand->replica->is_replaced()))
+    return true;
   const bool is_behind = strand->queued_bytes() > Strands::kStrandBytesMax ||
                          (strands_.queued_bytes > Strands::kPauseBytes && strand->uses_disk());
   if (is_behind) [[unlikely]] {

@@ -82,6 +82,8 @@ class Host {
   virtual uint64_t SubscribeInGroup(AccountId account, std::string_view subject) {
     return Subscribe(account, subject);
   }
+  /// Whether a call of the disk has had no answer for long.
+  virtual bool IsDiskHung() { return false; }
   /// To the Engine::OnFrame() of the server with that store. False: it is dropped, because there is
   /// no route or that is full.
   virtual bool SendFrame(uint64_t /*server*/, std::string_view /*frame*/) { return false; }

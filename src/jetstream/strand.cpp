@@ -49,6 +49,12 @@ void Strand::Pause(const Sender& sender) {
   if (paused_.emplace(sender.connection, sender.shard).second) host.Pause(sender);
 }
 
+void Strand::ResumeSenders() {
+  for (const auto& [connection, shard] : std::exchange(paused_, {})) {
+    host.Resume({.connection = connection, .shard = shard});
+  }
+}
+
 bool Strand::uses_disk() const {
   if (replica != nullptr) return replica->store().files() != nullptr;
   return stream == nullptr ? expects_files_ : stream->storage().files() != nullptr;
@@ -57,11 +63,7 @@ bool Strand::uses_disk() const {
 void Strand::HandleMessages() {
   engine.strands->queued_bytes -= input_.bytes();
   expects_files_ = false;
-  if (!paused_.empty()) {
-    for (const auto& [connection, shard] : std::exchange(paused_, {})) {
-      host.Resume({.connection = connection, .shard = shard});
-    }
-  }
+  if (!paused_.empty()) ResumeSenders();
   Slice slice(*this);
   input_.Drain([&](const Destination& to, const std::array<std::string_view, 4>& parts) {
     slice.YieldIfUsed();

@@ -56,6 +56,7 @@ class Strand final : public Context {
   size_t queued_bytes() const { return input_.bytes(); }
   /// The sender waits until the queued messages are handled.
   void Pause(const Sender& sender);
+  void ResumeSenders();
   /// Its next turn may have to write, although it has no files yet.
   void ExpectFiles() { expects_files_ = true; }
   bool uses_disk() const;

@@ -88,6 +88,7 @@ class StreamPort final : public session::Service, private jetstream::Host {
   bool IsWanted(subject::AccountId account, std::string_view subject, jetstream::Audience audience,
                 std::string_view group) override;
   bool IsCongested() override { return context_.outbox.blocked(); }
+  bool IsDiskHung() override { return requests_.is_hung(); }
   void WantWork() override { Service::WantWork(); }
   void WakeShard(unsigned shard) override;
   void Pause(const jetstream::Sender& sender) override;

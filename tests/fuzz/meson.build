@@ -18,6 +18,7 @@ fuzz_targets = [
   ['journal', store_dep],
   ['mesh', cluster_dep],
   ['message_log', store_dep],
+  ['notes', jetstream_dep],
   ['message_parser', proto_dep],
   ['proxy_header', transport_dep],
   ['route_info', proto_dep],

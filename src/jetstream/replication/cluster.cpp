@@ -19,7 +19,8 @@ Cluster::Cluster(EngineContext& engine, const Membership& membership)
   // A feed of one server must not be taken for that of another, or of an earlier run.
   engine_.feeds_made = engine_.random.Next() >> 1U;
   engine_.strands->Of({}, kMetaStrand).Stay();
-  engine_.timers.Arm(tick_timer_, raft::Node::kTickMs);
+  // Servers that tick together would often split their votes.
+  engine_.timers.Arm(tick_timer_, 1 + engine_.random.Below(raft::Node::kTickMs));
 }
 
 Cluster::~Cluster() {
@@ -89,6 +90,7 @@ void Cluster::OnTick() {
     return;
   }
   node_->Tick();
+  WatchDisk();
   OfferCopySlot();
   wants_retry_ = true;
   WantFlush();
@@ -99,6 +101,18 @@ void Cluster::OnTick() {
   status_is_outdated_ = true;
   CountRemoteUsage();
   SyncWaiting();
+}
+
+// Turns that wait for the disk cannot give up their groups themselves.
+void Cluster::WatchDisk() {
+  const bool before = std::exchange(disk_hangs_, engine_.host.IsDiskHung());
+  if (disk_hangs_ == before) return;
+  status_is_outdated_ = true;
+  meta_.UpdateEligibility();
+  for (const auto& [key, replica] : replicas_) {
+    replica->UpdateEligibility();
+    if (before) replica->Poke();
+  }
 }
 
 void Cluster::WantMetaWork() {
@@ -225,6 +239,7 @@ void Cluster::WantSync(const StreamKey& key, bool later) {
     const auto assignment = state().Find(key);
     if (assignment != nullptr && !assignment->in_memory()) strand.ExpectFiles();
     strand.PostForNextTurn([this](Strand& turn) { Sync(turn); });
+    if (strand.replica != nullptr) strand.replica->Poke();  // its turn may wait in vain
   }
 }
 

@@ -68,6 +68,8 @@ class Cluster final : private raft::Surroundings {
   bool has_handed_over() const;
   /// Ends all waits; the engine closes.
   void Close();
+  /// The node notices that only while it writes.
+  bool disk_hangs() const { return disk_hangs_; }
   bool is_idle() const { return writer_.busy() == 0; }
 
   // The servers.
@@ -126,6 +128,7 @@ class Cluster final : private raft::Surroundings {
   }
 
   void OnTick();
+  void WatchDisk();
   void DispatchOwnNotes();
   void OfferCopySlot();
   void WorkOnMeta();
@@ -148,6 +151,7 @@ class Cluster final : private raft::Surroundings {
   std::vector<std::unique_ptr<Inlet>> system_inlets_;
   base::Timer tick_timer_ = base::Timer::Bind<&Cluster::OnTick>(this);
   uint64_t ticks_ = 0;
+  bool disk_hangs_ = false;
   bool is_started_ = false;
   bool wants_flush_ = false;
   bool wants_write_ = false;

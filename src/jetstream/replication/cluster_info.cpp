@@ -224,6 +224,7 @@ std::string MetaError(Cluster& cluster) {
   if (!cluster.node().disk_failure().empty()) {
     return "JetStream cannot write to its disk: " + cluster.node().disk_failure();
   }
+  if (cluster.disk_hangs()) return "JetStream waits for its disk";
   if (meta.leader() == 0) return "JetStream has not established contact with a meta leader";
   const ServerRecord* const own = cluster.state().FindServer(cluster.self());
   const std::vector<MemberId>& voters = meta.group().applied().members.voters;
@@ -241,7 +242,7 @@ std::string ReplicaError(Cluster& cluster, const Assignment& assignment, const P
   if (replica == nullptr) return "stream not found";
   if (std::string why = replica->Unfitness(); !why.empty()) return "its replica " + why;
   const raft::Group& group = replica->group();
-  if (LeaderName(cluster, group).empty()) return "group has no leader";
+  if (LeaderName(cluster, group).empty() || replica->is_stuck()) return "group has no leader";
   const bool votes = std::ranges::binary_search(group.applied().members.voters, peer.member);
   const bool has_caught_up = group.applied().term == group.term();
   return votes && has_caught_up && group.self() == peer.member ? "" : "group node unhealthy";

@@ -163,18 +163,19 @@ note::AccountUsage Cluster::OwnUsage(const std::string& account) const {
 
 void Cluster::SendStatus() {
   const Settings& settings = engine_.settings;
-  note::Status status = {.server = {.member = meta_.group().self(),
-                                    .run = run_,
-                                    .name = settings.server_name,
-                                    .tags = settings.server_tags,
-                                    .max_memory_bytes = settings.options.max_memory_bytes,
-                                    .max_store_bytes = settings.options.max_store_bytes},
-                         .meta_group = meta_.group().id(),
-                         .meta_revision = meta_.has_state() ? state().revision() : 0,
-                         .uptime_ms = ticks_ * raft::Node::kTickMs,
-                         .hands_over = hands_over_ || !node_->disk_failure().empty(),
-                         .has_unregistered = !unregistered_.empty(),
-                         .unfit = {unfit_.begin(), unfit_.end()}};
+  note::Status status = {
+      .server = {.member = meta_.group().self(),
+                 .run = run_,
+                 .name = settings.server_name,
+                 .tags = settings.server_tags,
+                 .max_memory_bytes = settings.options.max_memory_bytes,
+                 .max_store_bytes = settings.options.max_store_bytes},
+      .meta_group = meta_.group().id(),
+      .meta_revision = meta_.has_state() ? state().revision() : 0,
+      .uptime_ms = ticks_ * raft::Node::kTickMs,
+      .hands_over = hands_over_ || disk_hangs() || !node_->disk_failure().empty(),
+      .has_unregistered = !unregistered_.empty(),
+      .unfit = {unfit_.begin(), unfit_.end()}};
   for (auto at = replicas_.begin(); at != replicas_.end();
        at = replicas_.lower_bound({at->first.account + '\0', {}})) {
     status.usage.push_back(OwnUsage(at->first.account));

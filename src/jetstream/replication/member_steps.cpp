@@ -44,15 +44,18 @@ MemberStep NextMemberStep(raft::MemberId self, const std::vector<raft::Group::Pe
       all_vote = false;
     }
   }
-  bool waits = !all_vote;
+  // The one that is silent for the longest goes first: it may be about to count as offline.
+  const Member* next = nullptr;
   for (const Member& peer : peers) {
-    if (is_wanted(peer.id)) continue;
-    const bool may_go =
-        is_online(peer) ? all_vote && 2 * (online - 1) > voters - 1 : 2 * online > voters;
-    if (may_go) return {Kind::kChange, raft::Change::kRemove, peer.id};
-    waits = true;
+    if (!is_wanted(peer.id) && (next == nullptr || peer.silent_ms > next->silent_ms)) next = &peer;
   }
-  if (waits) return {Kind::kWait};
+  if (next != nullptr) {
+    const bool may_go =
+        is_online(*next) ? all_vote && 2 * (online - 1) > voters - 1 : 2 * online > voters;
+    return may_go ? MemberStep{Kind::kChange, raft::Change::kRemove, next->id}
+                  : MemberStep{Kind::kWait};
+  }
+  if (!all_vote) return {Kind::kWait};
   if (is_wanted(self)) return {};
   for (const Member& peer : peers) {
     if (peer.votes && IsCurrent(peer, committed))

@@ -133,13 +133,18 @@ void MetaGroup::Work() {
                    unsaved > std::max(kEntriesInCheckpoint, state_.streams().size()))) {
     Save();
   }
-  group_->SetEligible(!is_malformed_ &&
-                      (!cluster_.hands_over() || group_->applied().members.voters.size() <= 1));
+  UpdateEligibility();
   const MemberId leader = group_->leader();
   if (leader != 0 && (leads() || !group_->is_leader()) &&
       std::exchange(known_leader_, leader) != leader) {
     cluster_.OnMetaLeader();
   }
+}
+
+void MetaGroup::UpdateEligibility() {
+  const bool is_alone = group_->applied().members.voters.size() <= 1;
+  group_->SetEligible(!is_malformed_ &&
+                      (is_alone || (!cluster_.hands_over() && !cluster_.disk_hangs())));
 }
 
 bool MetaGroup::Save() {

@@ -46,6 +46,7 @@ class MetaGroup {
   bool Propose(MetaChange change);
   /// Waits until a majority confirms that it leads. From any fiber.
   bool Confirm();
+  void UpdateEligibility();
   void WakeWaiting() { waiting_.WakeAll(); }
   bool Save();
 

@@ -66,7 +66,7 @@ void MetaLeader::Add(ServerId from, Report report) {
 Placer MetaLeader::MakePlacer() const {
   const Settings& settings = cluster_.engine().settings;
   std::set<ServerId> online;
-  for (const auto& [id, server] : cluster_.state().servers()) {
+  for (const ServerId id : cluster_.OnlineServers()) {
     if (cluster_.CanLead(id, 0)) online.insert(id);
   }
   return {cluster_.state(),
@@ -114,6 +114,7 @@ bool MetaLeader::is_settled() const {
 // One server in a change, so that each decision sees a committed list.
 void MetaLeader::FollowServers(Draft& draft) {
   constexpr int64_t kStaysOutNs = 300 * kSecondNs;
+  constexpr uint64_t kFillEveryMs = 1000;
   const MetaState& state = cluster_.state();
   for (const ServerId id : cluster_.OnlineServers()) {
     if (const note::Status* const status = cluster_.StatusOf(id)) Enter(*status, draft);
@@ -136,6 +137,14 @@ void MetaLeader::FollowServers(Draft& draft) {
     }
     if (draft.has_servers()) return;
   }
+  // A server may have become suitable in many ways.
+  if (state.incomplete().empty() || cluster_.engine().timers.now() < fills_not_before_) return;
+  fills_not_before_ = cluster_.engine().timers.now() + kFillEveryMs;
+  for (const StreamKey& key : state.incomplete()) {
+    Assignment stream = *state.Find(key);
+    draft.placer.FillUp(stream);
+    draft.Put(std::move(stream));
+  }
 }
 
 void MetaLeader::Enter(const note::Status& status, Draft& draft) {
@@ -155,10 +164,7 @@ void MetaLeader::Enter(const note::Status& status, Draft& draft) {
     draft.placer.Renew(stream, id, id);
     if (stream.Servers().size() == 1) draft.placer.Reseed(stream, NewGroupId(), 0);
   });
-  const auto lacks_peers = [](const Assignment& stream) {
-    return std::ssize(stream.peers) < stream.config.replicas;
-  };
-  draft.EditAll(lacks_peers, [&](Assignment& stream) { draft.placer.FillUp(stream); });
+  fills_not_before_ = 0;
 }
 
 // A server has come back under its name with an empty store.
@@ -254,12 +260,18 @@ ApiError MetaLeader::Rescue(Assignment& stream, bool of_survivors) {
   for (const MemberId member : stream.Survivors()) {
     if (of_survivors && !answers.contains(raft::ServerOf(member))) return NoCluster();
   }
-  ServerId seed = 0;
-  note::Progress best;
+  std::map<ServerId, note::Progress> replicas;
   for (const auto& [server, texts] : answers) {
     note::Progress one;
-    if (texts.empty() || texts.front().empty() || !FromWire(texts.front(), one)) continue;
-    if (one.has_leader) return {10009, "the stream has a leader and needs no rescue", 500};
+    if (!texts.empty() && FromWire(texts.front(), one)) replicas[server] = one;
+  }
+  ServerId seed = 0;
+  note::Progress best;
+  for (const auto& [server, one] : replicas) {
+    const auto leader = replicas.find(one.leader);
+    if (one.leader != 0 && (leader == replicas.end() || !leader->second.is_stuck)) {
+      return {10009, "the stream has a leader and needs no rescue", 500};
+    }
     const auto rank = [](const note::Progress& of) {
       return std::tuple(of.is_whole, of.last_sequence, of.index);
     };

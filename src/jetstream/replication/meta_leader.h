@@ -57,6 +57,7 @@ class MetaLeader {
 
   Cluster& cluster_;
   std::vector<std::pair<ServerId, Report>> reports_;
+  uint64_t fills_not_before_ = 0;
   uint64_t rescues_not_before_ = 0;
 };
 

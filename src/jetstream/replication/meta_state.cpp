@@ -86,6 +86,7 @@ void MetaState::Apply(MetaChange change) {
     Count(stream, 1);
     CatalogOf(stream.key.account).List(stream.config, stream.created_ns);
     if (stream.in_memory() && stream.has_lost_quorum()) stranded_.insert(stream.key);
+    if (std::ssize(stream.peers) < stream.config.replicas) incomplete_.insert(stream.key);
     std::shared_ptr<const Assignment>& place = streams_[stream.key];
     place = std::make_shared<Assignment>(std::move(stream));
   }
@@ -97,6 +98,7 @@ void MetaState::Remove(const StreamKey& key) {
   Count(*removed.mapped(), -1);
   CatalogOf(key.account).Unlist(key.name);
   stranded_.erase(key);
+  incomplete_.erase(key);
 }
 
 void MetaState::Count(const Assignment& stream, int64_t sign) {

@@ -181,6 +181,8 @@ class MetaState {
   ServerLoad LoadOf(ServerId id) const;
   /// Streams in memory that so many servers have forgotten that they cannot elect a leader.
   const std::set<StreamKey>& stranded() const { return stranded_; }
+  /// Streams with fewer peers than replicas.
+  const std::set<StreamKey>& incomplete() const { return incomplete_; }
   /// The names, subjects and reservations of the whole cluster.
   StreamCatalog& CatalogOf(const std::string& account);
 
@@ -198,6 +200,7 @@ class MetaState {
   Streams streams_;
   std::map<ServerId, ServerLoad> loads_;
   std::set<StreamKey> stranded_;
+  std::set<StreamKey> incomplete_;
   // What a catalog needs.
   std::mutex mutex_;
   Totals totals_;

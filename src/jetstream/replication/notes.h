@@ -189,14 +189,16 @@ struct Answer {
 
 struct Progress {
   using IsObject = void;
-  bool has_leader = false;
+  ServerId leader = 0;
+  bool is_stuck = false;  // see Replica::is_stuck()
   bool is_whole = false;
   uint64_t last_sequence = 0;
   uint64_t index = 0;
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
-    field("has_leader", self.has_leader);
+    field("leader", self.leader);
+    field("is_stuck", self.is_stuck);
     field("is_whole", self.is_whole);
     field("last_sequence", self.last_sequence);
     field("index", self.index);

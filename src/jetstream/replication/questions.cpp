@@ -108,7 +108,8 @@ std::string Questions::AnswerFor(const StreamKey& key, const note::Question& que
     const ReplicaStore& store = replica->store();
     const ServerId leader = raft::ServerOf(replica->group().leader());
     return ToWire(
-        note::Progress{.has_leader = leader != 0 && cluster_.IsOnline(leader),
+        note::Progress{.leader = cluster_.IsOnline(leader) ? leader : 0,
+                       .is_stuck = replica->is_stuck(),
                        .is_whole = !store.head().damaged && store.head().totals.last_sequence > 0,
                        .last_sequence = store.head().totals.last_sequence,
                        .index = replica->group().applied().index});

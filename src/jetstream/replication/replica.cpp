@@ -45,6 +45,7 @@ void Replica::OpenGroup() {
                                   .on_change = [this] { OnGroupChanged(); }});
   trusted_from_ = group_->last_index();
   known_leader_ = 0;
+  blocked_since_ = kNever;
   damaged_since_ = leaderless_since_ = now();
   is_malformed_ = false;
   // A new group need not wait for an election timeout.
@@ -66,10 +67,13 @@ void Replica::OnGroupChanged() {
   // Followers apply many entries in one turn: nobody waits for them.
   constexpr uint64_t kApplyMs = 20;
   waiting_.WakeAll();
+  const bool is_blocked = group_->committed() > group_->applied().index && !group_->has_next();
+  blocked_since_ = is_blocked ? std::min(blocked_since_, now()) : kNever;
   const MemberId leader = group_->leader();
   if (std::exchange(known_leader_, leader) != leader) {
     leaderless_since_ = now();
     cluster_.OnLeaderChanged(*this);
+    if (is_replaced()) strand_.ResumeSenders();
     return Poke();
   }
   const bool is_idle_leader = group_->is_leader() && !leads();
@@ -84,10 +88,18 @@ void Replica::OnGroupChanged() {
   strand_.timers.Arm(timer_, kApplyMs);
 }
 
+bool Replica::is_stuck() const {
+  constexpr uint64_t kStuckMs = 3000;
+  return blocked_since_ != kNever && now() >= blocked_since_ + kStuckMs && group_->is_leader() &&
+         !group_->has_next() && has_other_voters();
+}
+
 std::string Replica::Unfitness() const {
   if (!group_->failure().empty()) return "has lost its log: " + group_->failure();
   if (is_malformed_) return "has an entry that this release cannot read";
   if (!disk_failure_.empty()) return "cannot use its files: " + disk_failure_;
+  if (cluster_.disk_hangs() && store_->files() != nullptr && has_other_voters())
+    return "waits for its disk";
   if (store_->head().damaged && has_other_voters() && !accepts_loss_) return "is being repaired";
   if (group_->needs_copy() || install_ || group_->applied().index == 0) return "is not current";
   const Account* const account = strand_.engine.find_account(key_.account);
@@ -146,6 +158,7 @@ void Replica::Follow() {
 void Replica::ApplyCommitted(uint64_t own) {
   while (group_->has_next() && !is_malformed_ && (leads() ? StillLeads() : disk_failure_.empty())) {
     std::shared_ptr<const raft::Entry> entry = group_->Next();
+    blocked_since_ = group_->committed() > entry->index ? now() : kNever;
     if (entry->kind == raft::Entry::Kind::kMembers) {
       members_at_ = members_changed_at_ = now();
       members_pause_ms_ = 0;

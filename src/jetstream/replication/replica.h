@@ -49,7 +49,11 @@ class Replica {
   const raft::Group& group() const { return *group_; }
   /// Whether its Stream runs.
   bool leads() const { return leading_term_ != 0; }
+  /// Another member has taken over while its turn waits for the disk, and gets all messages too.
+  bool is_replaced() const { return leads() && !group_->is_leader(); }
   int64_t leads_since_ns() const { return leads_since_ns_; }
+  /// Whether a removal has been committed for seconds, and the remaining voters lack a majority.
+  bool is_stuck() const;
   /// Why it could not lead; empty: it could.
   std::string Unfitness() const;
 
@@ -77,6 +81,7 @@ class Replica {
   bool Read(uint64_t sequence, store::StoredMessage& message);
 
   // From the cluster.
+  void UpdateEligibility();
   /// Its assignment may have changed.
   void OnAssignment(GroupId meta_group);
   /// Becomes another member, or one of another group. False: the disk says why.
@@ -113,7 +118,6 @@ class Replica {
   void OnTimer() { timer_at_ = kNever; }
   void OpenGroup();
   void OnGroupChanged();
-  void UpdateEligibility();
   void Report(base::LogLevel level, const std::string& text) const;
 
   // As a follower, and for its files: replica.cpp.
@@ -169,6 +173,7 @@ class Replica {
 
   MemberId known_leader_ = 0;
   uint64_t leaderless_since_ = 0;
+  uint64_t blocked_since_ = kNever;  // an entry is committed, and may not be applied yet
   bool told_quorum_lost_ = false;
   uint64_t campaigns_until_ = 0;
   /// Before this entry the files may hold later removals, so the totals need not match.

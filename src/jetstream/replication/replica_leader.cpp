@@ -15,7 +15,7 @@ namespace martlet::jetstream {
 bool Replica::StillLeads() const {
   return group_->is_leader() && group_->term() == leading_term_ && group_->failure().empty() &&
          !strand_.engine.closes && disk_failure_.empty() && !store_->head().damaged &&
-         strand_.stream->account().enabled();
+         !is_stuck() && strand_.stream->account().enabled();
 }
 
 void Replica::TryToLead() {
@@ -27,7 +27,7 @@ void Replica::TryToLead() {
     return;
   }
   if (!store_->has_expected_totals()) NoteDamage("differs from what its group has committed");
-  if (!Unfitness().empty()) return;
+  if (!Unfitness().empty() || is_stuck()) return;
   const uint64_t term = group_->term();
   EndCopy();
   ReplicaRecord& head = store_->head();

@@ -51,12 +51,13 @@ RequestRouter::Decision RequestRouter::DecideForMeta(const RequestTarget& target
 RequestRouter::Decision RequestRouter::DecideForStream(const StreamKey& key,
                                                        const RequestTarget& target,
                                                        bool is_late) const {
-  if (cluster_.engine().find_account(key.account)->Find(key.name) != nullptr) {
+  const Replica* const replica = cluster_.Find(key);
+  if (cluster_.engine().find_account(key.account)->Find(key.name) != nullptr &&
+      (replica == nullptr || !replica->is_replaced())) {
     return {Action::kPerform, 0, target.name};
   }
   const auto assignment = cluster_.state().Find(key);
   if (assignment == nullptr) return DecideForMeta(target, is_late);
-  const Replica* const replica = cluster_.Find(key);
   const ServerId leader = replica == nullptr ? 0 : raft::ServerOf(replica->group().leader());
   if (leader != 0 && leader != cluster_.self() && cluster_.IsOnline(leader)) {
     return {Action::kLeave, leader};

@@ -158,8 +158,10 @@ uint64_t ClusterWorld::Server::Run() {
   timers_->Advance(now);
   if (disk_goes_on_at_ <= now) {
     disk_goes_on_at_ = UINT64_MAX;
+    waits_since_ = kNoTime;
     delayed_->Hang([this](const std::string& /*path*/) {
       if (world_.now_ >= hung_until_ && world_.random.Below(3) != 0) return false;
+      waits_since_ = std::min(waits_since_, world_.now_);
       disk_goes_on_at_ = std::max(world_.now_ + 1, hung_until_);
       return true;
     });
@@ -295,7 +297,7 @@ ClusterWorld::Reply ClusterWorld::Ask(const std::string& subject, const std::str
 ClusterWorld::Server* ClusterWorld::LeaderOf(const std::string& stream) {
   for (Server& server : servers) {
     const Replica* const replica = server.Find(stream);
-    if (replica != nullptr && replica->leads()) return &server;
+    if (replica != nullptr && replica->leads() && !replica->is_replaced()) return &server;
   }
   return nullptr;
 }

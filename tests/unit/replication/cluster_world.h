@@ -72,6 +72,8 @@ class ClusterWorld {
    private:
     friend ClusterWorld;
 
+    static constexpr uint64_t kNoTime = UINT64_MAX / 2;
+
     uint64_t Subscribe(AccountId account, std::string_view subject) override;
     void Unsubscribe(uint64_t subscription) override { subscriptions_.erase(subscription); }
     bool Publish(const Outgoing& message) override;
@@ -86,6 +88,9 @@ class ClusterWorld {
     int64_t Now() override;
     std::string NewId() override;
     bool SendFrame(uint64_t server, std::string_view frame) override;
+    bool IsDiskHung() override {
+      return world_.now_ < hung_until_ && world_.now_ > waits_since_ + 2000;
+    }
     void OnFounded() override { founds_ = false; }
 
     /// Does all that is due. Returns when it must run again.
@@ -105,6 +110,7 @@ class ClusterWorld {
     std::map<size_t, uint64_t> last_input_at_;  // by sender
     uint64_t paused_until_ = 0;
     uint64_t hung_until_ = 0;
+    uint64_t waits_since_ = kNoTime;  // for the disk
     uint64_t disk_goes_on_at_ = UINT64_MAX;
     uint64_t stops_at_ = UINT64_MAX;
     bool wants_work_ = false;

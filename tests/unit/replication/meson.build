@@ -2,6 +2,8 @@
 replication_test = executable('replication_test',
   ['clients.cpp',
    'cluster_world.cpp',
+   'decisions_test.cpp',
+   'scenarios_test.cpp',
    'simulation_test.cpp'],
   include_directories: include_directories('../store'),
   dependencies: [tests_precompiled_dep, jetstream_dep, gtest_dep],

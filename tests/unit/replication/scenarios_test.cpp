@@ -1,0 +1,254 @@
+// Single situations in a simulated cluster, which random faults reach seldom or cannot judge.
+#include <algorithm>
+#include <string>
+
+#include <gtest/gtest.h>
+
+#include "cluster_world.h"
+
+namespace martlet::jetstream {
+namespace {
+
+class Scenario : public testing::Test {
+ protected:
+  using Server = ClusterWorld::Server;
+
+  void TearDown() override {
+    if (HasFailure()) ADD_FAILURE() << world_.log;
+  }
+  void Create(const std::string& members = R"("num_replicas":3)") {
+    ASSERT_TRUE(world_.StartAll());
+    ASSERT_TRUE(world_.Ask("$JS.API.STREAM.CREATE.S", Config(members)).Has("did_create"));
+    world_.Pass(1000);
+  }
+  static std::string Config(const std::string& members) {
+    return R"({"name":"S","subjects":["s.*"],)" + members + "}";
+  }
+  uint64_t Publish(const std::string& body, const std::string& subject = "s.a") {
+    return world_.Ask(subject, body).Number("seq");
+  }
+  Server& Leader() {
+    EXPECT_TRUE(world_.Await([&] { return world_.LeaderOf("S") != nullptr; }));
+    Server* const leader = world_.LeaderOf("S");
+    return leader != nullptr ? *leader : world_.servers.front();
+  }
+  Server& Follower() { return world_.servers[(IndexOf(Leader()) + 1) % 3]; }
+  static size_t IndexOf(const Server& server) {
+    return static_cast<size_t>(server.name.back() - '0');
+  }
+  void Isolate(const Server& server) {
+    for (size_t other = 0; other < 3; ++other) {
+      if (other == IndexOf(server)) continue;
+      world_.Cut(IndexOf(server), other, false);
+      world_.Cut(other, IndexOf(server), false);
+    }
+  }
+  bool BecomeEqual() {
+    return world_.Await([&] {
+      const Server* const leader = world_.LeaderOf("S");
+      return leader != nullptr && world_.Complaint().empty() &&
+             std::ranges::all_of(world_.servers, [&](Server& one) {
+               const Replica* const replica = one.Find("S");
+               return replica != nullptr && ContentOf(*replica) == ContentOf(*Leader().Find("S"));
+             });
+    });
+  }
+  uint64_t Messages() { return world_.Ask("$JS.API.STREAM.INFO.S").Number("messages"); }
+  static std::string FirstBlock(const Server& server) {
+    const std::vector<std::string> files = server.disk->Files();
+    return *std::ranges::find_if(files, [](const auto& path) {
+      return path.starts_with("streams/") && path.ends_with(".log");
+    });
+  }
+  void Stop(Server& server) {
+    server.Stop();
+    ASSERT_TRUE(world_.Await([&] { return !server.is_up(); }));
+  }
+
+  ClusterWorld world_{1, 3};
+};
+
+class EachStorage : public Scenario, public testing::WithParamInterface<std::string> {};
+INSTANTIATE_TEST_SUITE_P(Scenario, EachStorage, testing::Values("file", "memory"));
+
+TEST_P(EachStorage, ADeposedLeaderUndoesWhatItCouldNotCommit) {
+  Create(R"("num_replicas":3,"max_msgs_per_subject":1,"storage":")" + GetParam() + "\"");
+  for (const char* const subject : {"s.a", "s.b", "s.c"}) Publish("kept", subject);
+  Server& old = Leader();
+  const std::string before = ContentOf(*old.Find("S"));
+  Isolate(old);
+  bool is_answered = false;
+  const auto note = [&](const auto& reply) { is_answered |= reply && !reply->body.empty(); };
+  world_.Request(IndexOf(old), "s.b", "lost", {}, 5000, note);
+  world_.Pass(5000);
+  EXPECT_FALSE(is_answered);
+  EXPECT_EQ(ContentOf(*old.Find("S")), before);
+  world_.Reconnect();
+  ASSERT_TRUE(BecomeEqual());
+  EXPECT_EQ(Publish("next", "s.d"), 4);
+  EXPECT_TRUE(BecomeEqual());
+  EXPECT_EQ(world_.log.find("is copied from a peer"), std::string::npos);
+}
+
+TEST_P(EachStorage, AMemberThatMissesMoreThanTheLogKeepsGetsACopy) {
+  Create(R"("num_replicas":3,"max_msgs_per_subject":3,"storage":")" + GetParam() + "\"");
+  for (const char* const subject : {"s.a", "s.b", "s.c"}) Publish("old", subject);
+  Server& absent = world_.servers[IndexOf(Leader()) == 2 ? 1 : 2];
+  Isolate(absent);
+  world_.Pass(3000);
+  for (int i = 0; i < 40; ++i) ASSERT_NE(Publish(std::string(1 << 20, 'x'), "s.b"), 0);
+  world_.Reconnect();
+  EXPECT_TRUE(BecomeEqual());
+  EXPECT_EQ(Messages(), 5);
+}
+
+TEST_F(Scenario, ALeaderWithoutAMajorityAnswersNoRead) {
+  Create();
+  Publish("one");
+  Server& old = Leader();
+  Isolate(old);
+  std::string answer;
+  world_.Request(IndexOf(old), "$JS.API.STREAM.MSG.GET.S", R"({"seq":1})", {}, 5000,
+                 [&](const auto& reply) { answer = reply ? reply->body : "timeout"; });
+  world_.Pass(6000);
+  EXPECT_EQ(answer.find("\"message\""), std::string::npos) << answer;
+}
+
+TEST_F(Scenario, DamageThatAReadFindsIsRepairedAndNeverReportedAsAbsence) {
+  Create();
+  for (int i = 0; i < 30; ++i) Publish(std::string(600, 'x'));
+  world_.Pass(30'000);
+  Server& old = Leader();
+  old.disk->Spoil(FirstBlock(old), false);
+  for (int sequence = 1; sequence <= 30; ++sequence) {
+    ASSERT_TRUE(world_.Await([&] {
+      const auto reply =
+          world_.Ask("$JS.API.STREAM.MSG.GET.S", R"({"seq":)" + std::to_string(sequence) + "}");
+      EXPECT_FALSE(reply.Has("no message found"));
+      return reply.Has("\"message\"");
+    }));
+  }
+  EXPECT_TRUE(BecomeEqual());
+  EXPECT_NE(world_.log.find(old.name + " JetStream stream '$G > S' is repaired"),
+            std::string::npos);
+  EXPECT_EQ(Messages(), 30);
+}
+
+TEST_F(Scenario, WhereAllReplicasAreDamagedTheRestIsServed) {
+  Create();
+  for (int i = 0; i < 30; ++i) Publish(std::string(600, 'x'));
+  world_.Pass(1000);
+  for (Server& server : world_.servers) Stop(server);
+  for (Server& server : world_.servers) server.disk->Remove(FirstBlock(server));
+  ASSERT_TRUE(world_.StartAll());
+  ASSERT_TRUE(BecomeEqual());
+  EXPECT_EQ(Messages(), 27);
+  EXPECT_EQ(Publish("next"), 31);
+  EXPECT_NE(world_.log.find("goes on with 27 of 30 messages"), std::string::npos);
+}
+
+TEST_F(Scenario, ALeaderWhoseDiskHangsIsReplaced) {
+  Create();
+  Server& old = Leader();
+  old.HangDiskUntil(world_.now() + 20'000);
+  EXPECT_TRUE(world_.Await([&] { return Publish("x") != 0; }, 12'000));
+  EXPECT_NE(&Leader(), &old);
+  world_.Pass(20'000);
+  EXPECT_TRUE(BecomeEqual());
+}
+
+TEST_F(Scenario, TheOnlyReplicaSurvivesAStartWithoutItsVolume) {
+  Create(R"("num_replicas":1)");
+  Publish("one");
+  Server& holder = Leader();
+  Stop(holder);
+  auto volume = std::move(holder.disk);
+  const ServerId id = holder.id;
+  holder.Wipe();
+  holder.Start();
+  world_.Pass(10'000);
+  EXPECT_EQ(world_.Ask("$JS.API.STREAM.INFO.S").Number("err_code"), 10008);
+  Stop(holder);
+  holder.disk = std::move(volume);
+  holder.id = id;
+  ASSERT_TRUE(world_.StartAll());
+  EXPECT_EQ(Publish("two"), 2);
+}
+
+TEST_F(Scenario, AStreamThatIsDeletedDuringAnAbsenceStaysDeleted) {
+  Create();
+  Publish("old");
+  Server& absent = world_.servers[2];
+  absent.Kill(true);
+  world_.Pass(3000);
+  ASSERT_TRUE(world_.Ask("$JS.API.STREAM.DELETE.S").Has("success"));
+  ASSERT_TRUE(
+      world_.Ask("$JS.API.STREAM.CREATE.S", Config(R"("num_replicas":3)")).Has("did_create"));
+  EXPECT_EQ(Publish("new"), 1);
+  ASSERT_TRUE(world_.StartAll());
+  ASSERT_TRUE(BecomeEqual());
+  EXPECT_TRUE(ContentOf(*absent.Find("S")).ends_with("new"));
+  EXPECT_EQ(absent.disk->ReadDirectory("streams")->size(), 1);
+}
+
+TEST_F(Scenario, ALeaderWithAnOldMetaStateKeepsTheNewLimits) {
+  Create(R"("num_replicas":3,"max_msgs":2)");
+  ASSERT_FALSE(world_.Ask("$JS.API.STREAM.UPDATE.S", Config(R"("num_replicas":3,"max_msgs":9)"))
+                   .Has("error"));
+  for (int i = 0; i < 9; ++i) Publish("x");
+  for (Server& server : world_.servers) server.Kill(false);
+  ASSERT_TRUE(world_.StartAll());
+  EXPECT_EQ(Messages(), 9);
+}
+
+// Each call of the disk is the last one once.
+TEST(Adoption, APowerCutAtAnyStepLosesNeitherMessagesNorPositions) {
+  for (int64_t calls = 0; calls < 60; ++calls) {
+    ClusterWorld world(static_cast<uint64_t>(calls), 3);
+    ClusterWorld::Server& holder = world.servers.front();
+    holder.joins = false;
+    holder.Start();
+    world.Ask("$JS.API.STREAM.CREATE.S", R"({"name":"S"})");
+    for (const char* const body : {"one", "two", "three"}) world.Ask("S", body);
+    world.Ask("$JS.API.CONSUMER.CREATE.S.c",
+              R"({"stream_name":"S","config":{"durable_name":"c","ack_policy":"explicit"}})");
+    world.Ask(world.Ask("$JS.API.CONSUMER.MSG.NEXT.S.c").reply, "+ACK");
+    holder.Kill(true);
+    holder.joins = true;
+    for (ClusterWorld::Server& server : world.servers) server.Start();
+    holder.disk->FailAfter(calls);
+    world.Pass(1500);
+    holder.Kill(false);
+    ASSERT_TRUE(world.StartAll()) << world.log;
+    ASSERT_TRUE(world.Await([&] { return world.LeaderOf("S") != nullptr; })) << world.log;
+    ASSERT_FALSE(
+        world.Ask("$JS.API.STREAM.UPDATE.S", R"({"name":"S","num_replicas":3})").Has("error"));
+    world.Pass(2000);
+    ASSERT_EQ(world.Complaint(), "") << world.Ask("$JS.API.STREAM.INFO.S").body;
+    holder.Kill(false);
+    ASSERT_TRUE(world.Await([&] { return world.LeaderOf("S") != nullptr; })) << world.log;
+    EXPECT_EQ(world.Ask("$JS.API.CONSUMER.MSG.NEXT.S.c").body, "two") << calls << "\n" << world.log;
+    EXPECT_EQ(world.Ask("S", "four").Number("seq"), 4) << calls;
+  }
+}
+
+TEST_F(Scenario, IdleStreamsCostNoSteps) {
+  ASSERT_TRUE(world_.StartAll());
+  const auto steps_in_a_minute = [&] {
+    world_.Pass(30'000);
+    const uint64_t before = world_.servers[1].engine().steps();
+    world_.Pass(60'000);
+    return world_.servers[1].engine().steps() - before;
+  };
+  const uint64_t without = steps_in_a_minute();
+  for (int i = 0; i < 200; ++i) {
+    const std::string name = "S" + std::to_string(i);
+    ASSERT_TRUE(
+        world_.Ask("$JS.API.STREAM.CREATE." + name, R"({"num_replicas":3,"name":")" + name + "\"}")
+            .Has("did_create"));
+  }
+  EXPECT_LE(steps_in_a_minute(), without + without / 10);
+}
+
+}  // namespace
+}  // namespace martlet::jetstream
