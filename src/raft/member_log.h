@@ -106,11 +106,11 @@ struct MemberLog {
   std::vector<Span> spans;
   uint64_t vote_segment = 0;  // has its newest record; 0: none has
   bool open = false;
-  bool queued = false;     // for the next write
-  bool listed = false;     // in the state file
-  bool lost = false;       // the log was damaged while it was listed
-  bool forgotten = false;  // or never to be written
-  bool pressed = false;    // its entries keep a segment that must go
+  bool queued = false;  // for the next write
+  bool listed = false;  // in the state file
+  bool lost = false;    // the log was damaged while it was listed
+  bool forgotten = false;
+  bool pressed = false;  // its entries keep a segment that must go
 };
 
 }  // namespace martlet::raft

@@ -223,9 +223,9 @@ bool SharedLog::SaveState() {
     if (member->listed) state.members.push_back({member->group, member->id, member->lost});
   }
   state_changed_ = false;
-  const bool saved = state_file_.SaveTwice(state.Encode());
-  state_changed_ |= !saved;
-  return saved;
+  state_saved_ = state_file_.SaveTwice(state.Encode());
+  state_changed_ |= !state_saved_;
+  return state_saved_;
 }
 
 // Returns the first segment that may stay.
@@ -278,15 +278,14 @@ bool SharedLog::FreeSegments() {
     freed.push_back(segments_.front().number);
     state_changed_ = true;
   }
-  if (!state_changed_) return true;
-  // A damaged log stays for an operator until its members are gone.
-  const bool keeps_leftovers =
-      members_unknown_ || std::ranges::any_of(members_, [](auto& it) { return it.second->lost; });
-  if (!SaveState()) {
+  if (state_changed_ && !SaveState()) {
     leftovers_.insert(freed.begin(), freed.end());
     return false;
   }
-  if (!keeps_leftovers) {
+  // A damaged log stays for an operator until its members are gone.
+  const auto is_lost = [](const auto& it) { return it.second->lost; };
+  if (std::exchange(state_saved_, false) && !leftovers_.empty() && !members_unknown_ &&
+      std::ranges::none_of(members_, is_lost)) {
     freed.insert(freed.end(), leftovers_.begin(), leftovers_.end());
     leftovers_.clear();
   }

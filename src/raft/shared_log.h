@@ -94,6 +94,7 @@ class SharedLog {
   std::string encoded_;
   bool has_directory_ = false;
   bool state_changed_ = false;
+  bool state_saved_ = false;  // since the last look at the leftovers
   bool members_unknown_ = false;
   bool sealed_ = true;  // the last batch is empty
   bool wants_batch_ = false;

@@ -28,8 +28,8 @@ if get_option('pure_tests')
   subdir('delivery')
   subdir('session')
   subdir('store')
+  subdir('raft')
   if has_replication
-    subdir('raft')
     subdir('replication')
   endif
   subdir('archive')

@@ -1,7 +1,8 @@
 # Tests of src/raft; sources by hand, in alphabetical order.
-test('raft', executable('raft_test',
+raft_test = executable('raft_test',
   ['chaos.cpp',
    'chaos_test.cpp',
+   'core_test.cpp',
    'frames_test.cpp',
    'group_test.cpp',
    'log_test.cpp',
@@ -10,5 +11,8 @@ test('raft', executable('raft_test',
    'world.cpp'],
   include_directories: '../store',
   dependencies: [tests_precompiled_dep, raft_dep, gtest_dep],
-  override_options: test_options),
-  suite: 'unit', protocol: 'gtest', timeout: 300)
+  build_by_default: has_replication,
+  override_options: test_options)
+if has_replication
+  test('raft', raft_test, suite: 'unit', protocol: 'gtest', timeout: 300)
+endif

@@ -27,8 +27,10 @@ Server::Server(World& world, ServerId server_id)
 void Server::NoteDurable(const std::string& path, uint64_t offset) {
   std::string text;
   if (!secret_) {
-    disk.files.set_cipher(disk.cipher() == nullptr ? nullptr : disk.cipher()->Clone());
-    store::Checkpoint(disk.files, "raft/state").Load(text);
+    store::SimulatedDisk healthy(1);
+    healthy.CopyFiles(disk.files);
+    healthy.set_cipher(disk.cipher() == nullptr ? nullptr : disk.cipher()->Clone());
+    store::Checkpoint(healthy, "raft/state").Load(text);
     secret_ = LogState::Parse(text).value().secret;
   }
   disk.files.Open(path, store::Disk::Mode::kExisting)->Read(0, SIZE_MAX / 2, text);
