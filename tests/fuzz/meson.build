@@ -20,6 +20,7 @@ fuzz_targets = [
   ['message_log', store_dep],
   ['message_parser', proto_dep],
   ['proxy_header', transport_dep],
+  ['raft_frames', raft_dep],
   ['route_info', proto_dep],
   ['route_parser', proto_dep],
   ['s2_block', s2_dep],
