@@ -16,6 +16,15 @@ BUILD_LIBRARIES=(absl_flat_hash_map absl_statusor absl_time boost/context/detail
   libmnl 'liburing >= 2.3' mimalloc.h 'openssl >= 3.0' RapidJSON snappy zlib)
 TEST_LIBRARIES=(benchmark gmock gtest)
 
+# Debian's names of the Rust tools. In Debian 12 only those that build its browsers are new enough.
+# shellcheck disable=SC2034  # used by the scripts that source this file
+if grep -qsx VERSION_CODENAME=bookworm /etc/os-release; then
+  CARGO_PACKAGE=cargo-web RUSTFMT_PACKAGE=rustfmt-web CLIPPY_PACKAGE=rust-web-clippy
+else
+  CARGO_PACKAGE=cargo RUSTFMT_PACKAGE=rustfmt CLIPPY_PACKAGE=rust-clippy
+fi
+RUST_MANIFEST=$ROOT/src/raft/rust/Cargo.toml
+
 # python_for_tests: the python3 that has pytest and cryptography. Debian's packages are its own interpreter's
 # alone, and that may not be the first on PATH.
 python_for_tests() {
@@ -91,6 +100,33 @@ need_commands() {
 Please install them."
 }
 
+has_cargo() {
+  local minor
+  minor=$(cargo --version 2>/dev/null | cut -d. -f2)
+  [ "${minor:-0}" -ge 85 ]
+}
+
+# find_rust: whether replication can be built. Installs Debian's tools where there are none, and downloads the
+# crates. An older cargo is left alone, because Debian's newer one would remove it.
+find_rust() {
+  local packages=()
+  command -v cargo >/dev/null || packages+=("$CARGO_PACKAGE")
+  command -v protoc >/dev/null || packages+=(protobuf-compiler)
+  if [ ${#packages[@]} -gt 0 ] && has_apt; then (need_packages "${packages[@]}") || return 1; fi
+  has_cargo && [[ $(protoc --version 2>/dev/null) == "libprotoc 3."* ]] &&
+    cargo fetch --quiet --locked --manifest-path "$RUST_MANIFEST"
+}
+
+RUST_NEEDS="cargo 1.85 or later (Debian: $CARGO_PACKAGE), protoc 3 (protobuf-compiler), and access to crates.io"
+need_rust() { find_rust || die "Replication needs $RUST_NEEDS."; }
+
+# need_cargo_command COMMAND PACKAGE: a cargo from rustup has its own, which Debian's package would not match.
+need_cargo_command() {
+  need_rust
+  cargo "$1" --version &>/dev/null || [ "$(command -v cargo)" != /usr/bin/cargo ] || need_packages "$2"
+  cargo "$1" --version >/dev/null || die "cargo $1 is missing. Please install it."
+}
+
 # missing_libraries NAME...: prints those that are not installed, one on each line.
 missing_libraries() {
   local name
@@ -103,9 +139,9 @@ missing_libraries() {
   done
 }
 
-# configure_without_apt: configures the folder `build` with the libraries that the user has installed.
+# configure_without_apt [OPTION...]: configures the folder `build` with the libraries that the user has installed.
 configure_without_apt() {
-  local missing options=(--wrap-mode=nofallback)
+  local missing options=(--wrap-mode=nofallback "$@")
   [ -z "$(missing_libraries "${TEST_LIBRARIES[@]}")" ] || options+=(-Dtests=false -Dbenchmarks=false)
   # Meson decides, because it also finds libraries through CMake. But it names only the first that is missing.
   (configure_release build "${options[@]}") && return
@@ -136,7 +172,13 @@ build_release_server() {
   if [ ! -x "$ROOT/build/martlet-server" ]; then
     say "Building the server. The first time takes some two minutes on two CPUs that have nothing else to do."
   fi
-  if has_apt; then configure_release build; else configure_without_apt; fi
+  local options=()
+  if [ ! -f "$ROOT/build/build.ninja" ] && ! find_rust; then
+    say "Building without replicated streams. They need $RUST_NEEDS.
+To add them later: meson configure build -Dreplication=enabled"
+    options+=(-Dreplication=disabled)
+  fi
+  if has_apt; then configure_release build "${options[@]}"; else configure_without_apt "${options[@]}"; fi
   local -x GLIBC_TUNABLES=$COMPILER_TUNABLES
   if [ -t 1 ]; then
     ninja -C "$ROOT/build" martlet-server >&2

@@ -65,10 +65,12 @@ def capture(command):
     return subprocess.run(command, cwd=ROOT, stdout=subprocess.PIPE, text=True, check=True).stdout
 
 
-def configure(stage, run_it):
+def configure(stage, run_it, strict):
     """Makes the build folder what the stage wants; False when meson refuses."""
     directory = os.path.join(ROOT, stage.directory)
     wanted = dict(stage.options, tests="true")
+    if strict:
+        wanted["replication"] = "enabled"
     compiler = compiler_of(stage)
     if "clang" in capture(shlex.split(compiler or "c++") + ["--version"]):  # has one runtime anyway, and does not know the flags
         wanted.pop("cpp_link_args", None)
@@ -148,7 +150,7 @@ class Build:
         directory = self.stage.directory
         # Benchmarks and the like are built only where their warnings count.
         target = "all" if self.options.werror and self.stage.name == "release" else "meson-test-prereq"
-        if not configure(self.stage, self._run):
+        if not configure(self.stage, self._run, self.options.strict):
             self.result.fail("meson could not configure " + directory)
         elif self._run(["ninja", "-C", directory, target]):
             self.result.fail("the build in %s failed" % directory)

@@ -1,8 +1,15 @@
 replication = get_option('replication')
-cargo = find_program('cargo', required: replication)
-# Without it a crate would run a protoc that it brings along.
-protoc = find_program('protoc', required: replication)
+cargo = find_program('cargo', version: '>=1.85', required: replication)
+# Without it, a crate would run a protoc that it brings along. The crate takes no other major version.
+protoc = find_program('protoc', version: ['>=3.1', '<4'], required: replication)
 has_replication = cargo.found() and protoc.found()
+if has_replication
+  has_replication = run_command(cargo, 'fetch', '--locked', '--manifest-path', files('rust/Cargo.toml'),
+    check: replication.enabled()).returncode() == 0
+endif
+if replication.auto() and not has_replication
+  warning('Streams cannot be replicated: that needs cargo 1.85, protoc 3 and the crates of src/raft/rust')
+endif
 
 if has_replication
   # No option of Meson reaches this library, so all build folders of a tree share cargo's.
@@ -14,7 +21,7 @@ if has_replication
                    'rust/src/plain.rs'])
   # Most of the archive is never called.
   raft_core_dep = declare_dependency(link_with: raft_core, link_args: '-Wl,--gc-sections',
-    dependencies: [threads_dep, cxx.find_library('dl', required: false)])
+    dependencies: threads_dep)
 else
   raft_core_dep = declare_dependency()
 endif
