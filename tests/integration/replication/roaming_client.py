@@ -171,6 +171,7 @@ class RoamingClient:
 
     def once(self, subject, body=b"", headers=None):
         """For requests that must not be repeated."""
+        persist(self.flush)  # the server may have gone since the last request
         return self.answer(self.send(subject, body, headers), PATIENCE_SECONDS)
 
     def request(self, subject, body=b"", headers=None):
