@@ -190,12 +190,14 @@ def test_a_domain_has_both_prefixes(new_cluster):
     assert cluster.app.consumer("S", "c")["ack_floor"]["stream_seq"] == 3
 
 
-def test_a_stream_among_a_thousand_idle_ones(new_cluster):
+def test_a_stream_among_a_thousand_idle_ones(new_cluster, full):
+    """Without --full most of them are in memory, because making and deleting their files takes longest."""
     cluster = new_cluster()
     app = cluster.app
     idle = [f"IDLE{number}" for number in range(1000)]
     for at in range(0, len(idle), 50):
-        queues = [app.send("$JS.API.STREAM.CREATE." + name, {"name": name, "num_replicas": 3})
+        storage = "file" if full or at < 100 else "memory"
+        queues = [app.send("$JS.API.STREAM.CREATE." + name, {"name": name, "num_replicas": 3, "storage": storage})
                   for name in idle[at:at + 50]]
         assert [app.answer(queue, PATIENCE_SECONDS).json()["config"]["name"] for queue in queues] == idle[at:at + 50]
     app.add_stream("S")
