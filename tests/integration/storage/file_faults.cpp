@@ -64,6 +64,8 @@ INTERCEPT(ssize_t, pread64, (int fd, void* out, size_t bytes, off_t at), (fd, ou
           Fails("read", fd))
 INTERCEPT(ssize_t, pwrite64, (int fd, const void* in, size_t bytes, off_t at), (fd, in, bytes, at),
           Fails("write", fd))
+INTERCEPT(ssize_t, pwritev64v2, (int fd, const void* pieces, int count, off_t at, int flags),
+          (fd, pieces, count, at, flags), Fails("write", fd))
 INTERCEPT(ssize_t, getdents64, (int fd, void* out, size_t bytes), (fd, out, bytes),
           Fails("list", fd))
 INTERCEPT(int, fsync, (int fd), (fd), Fails("sync", fd))
