@@ -136,7 +136,6 @@ def test_a_restricted_user_works_across_leaders_and_no_further(new_cluster):
                  "$JS.API.STREAM.RESCUE.OWN"]
     for subject in forbidden:
         guest.send(subject)
-    guest.publish("OWN.a", reply="LEDGER.a")
     guest.put("OWN.a")
     assert all(any(f'Permissions Violation for Publish to "{one}"' in error for error in guest.errors)
                for one in forbidden)
@@ -150,6 +149,30 @@ def test_a_restricted_user_works_across_leaders_and_no_further(new_cluster):
     app.add_stream("LATER")
     assert app.api("STREAM.NAMES")["streams"] == ["LATER", "LEDGER", "OWN"]
     assert cluster.meta_leader() is meta_leader and meta_leader.json("/jsz")["meta_cluster"]["cluster_size"] == 3
+
+
+@pytest.mark.parametrize("kind", ["acknowledgement", "direct get", "pull", "push"])
+def test_no_stream_stores_what_another_server_sends_to_clients(three, kind):
+    """Otherwise a reply or deliver subject would let a user write to a stream without permission."""
+    app = three.app
+    app.add_stream("OWN", allow_direct=True)
+    app.add_stream("LEDGER")
+    app.add_consumer("OWN", "c")
+    app.put("OWN.a", "forged")
+    three.lead_on("OWN", three.members[0])
+    three.lead_on("LEDGER", three.members[1])
+    # This subscriber shows when the message has arrived on the server that leads LEDGER.
+    witness = three.client(three.members[1])
+    sid = witness.subscribe("LEDGER.a")
+    assert witness.once("$SYS.REQ.MARTLET.BARRIER").json()["complete"]
+    if kind == "push":
+        app.add_consumer("OWN", "push", deliver_subject="LEDGER.a")
+    else:
+        subject, body = {"acknowledgement": ("OWN.a", ""), "direct get": ("$JS.API.DIRECT.GET.OWN", {"seq": 1}),
+                         "pull": ("$JS.API.CONSUMER.MSG.NEXT.OWN.c", "1")}[kind]
+        app.publish(subject, body, reply="LEDGER.a")
+    witness.next(sid)
+    assert witness.put("LEDGER.b") == 1
 
 
 def test_members_encrypt_with_keys_of_their_own(new_cluster):
