@@ -10,6 +10,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstdint>
+#include <fcntl.h>
 #include <fuse3/fuse.h>
 #include <map>
 #include <memory>
@@ -82,11 +83,15 @@ class Disk {
     });
   }
 
-  static void Write(Node& file, std::string_view bytes, size_t offset) {
+  static void Write(Node& file, std::string_view bytes, size_t offset, bool is_synced) {
     if (file.bytes.size() < offset + bytes.size()) file.bytes.resize(offset + bytes.size());
     file.bytes.replace(offset, bytes.size(), bytes);
     for (size_t page = offset / kPageBytes; page * kPageBytes < offset + bytes.size(); ++page) {
-      file.unsynced_pages.insert(page);
+      if (is_synced) {
+        KeepPage(file, page);
+      } else {
+        file.unsynced_pages.insert(page);
+      }
     }
   }
 
@@ -243,7 +248,9 @@ int Read(const char*, char* out, size_t bytes, off_t offset, fuse_file_info* inf
 }
 
 int Write(const char*, const char* from, size_t bytes, off_t offset, fuse_file_info* info) {
-  Disk::Write(*Opened(info), {from, bytes}, static_cast<size_t>(offset));
+  // With direct_io the kernel sends no fsync after such a write. O_SYNC includes this bit.
+  const bool is_synced = (info->flags & O_DSYNC) != 0;
+  Disk::Write(*Opened(info), {from, bytes}, static_cast<size_t>(offset), is_synced);
   return static_cast<int>(bytes);
 }
 
