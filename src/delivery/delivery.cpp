@@ -80,23 +80,27 @@ bool Delivery::GoesInOne(const Message& message, const MatchResult& match) {
 // processInboundRoutedMsg.
 void Delivery::PublishRouted(const Message& message, std::string_view queues, uint64_t route,
                              const MatchResult& match) {
+  Source source = {.client = nullptr, .id = route, .shard = core_.shard, .origin = Origin::kRoute};
+  if (queues.starts_with(kForClientsOnly) &&
+      (queues.size() == kForClientsOnly.size() || queues[kForClientsOnly.size()] == ' ')) {
+    queues.remove_prefix(std::min(queues.size(), kForClientsOnly.size() + 1));
+    source.origin = Origin::kRoutedResponse;
+  }
   const bool in_one = message.count == 1 || (queues.empty() && local_.RunGoesInOneToPlain(match));
-  if (in_one) return PublishRoutedOne(message, queues, route, match);
-  if (match.plain.empty() && SpreadRouted(message, queues, route, match)) return;
+  if (in_one) return PublishRoutedOne(message, queues, source, match);
+  if (match.plain.empty() && SpreadRouted(message, queues, source, match)) return;
   for (uint32_t i = 0; i < message.count; ++i) {
     // A delivery may end subscriptions, so each message looks anew.
-    PublishRoutedOne(message.Part(i, 1), queues, route,
+    PublishRoutedOne(message.Part(i, 1), queues, source,
                      core_.cache.Match(message.account, message.subject));
   }
 }
 
 // A run for one group and nobody else.
-bool Delivery::SpreadRouted(const Message& run, std::string_view queues, uint64_t route,
+bool Delivery::SpreadRouted(const Message& run, std::string_view queues, const Source& source,
                             const MatchResult& match) {
   const std::string_view name = proto::TakeQueue(queues);
   if (!proto::TakeQueue(queues).empty()) return false;
-  const Source source = {
-      .client = nullptr, .id = route, .shard = core_.shard, .origin = Origin::kRoute};
   const MatchResult::Group* group = match.FindGroup(name);
   if (group == nullptr) return false;
   const bool done = queues_.Spread(*group, run, source, false);
@@ -104,10 +108,8 @@ bool Delivery::SpreadRouted(const Message& run, std::string_view queues, uint64_
   return done;
 }
 
-void Delivery::PublishRoutedOne(const Message& message, std::string_view queues, uint64_t route,
+void Delivery::PublishRoutedOne(const Message& message, std::string_view queues, const Source& source,
                                 const MatchResult& match) {
-  const Source source = {
-      .client = nullptr, .id = route, .shard = core_.shard, .origin = Origin::kRoute};
   bool delivered = local_.DeliverPlain(match, message, source);
   const ShardSet others = match.plain_shards & ~Only(core_.shard);
   if (others != 0) {

@@ -82,9 +82,9 @@ class Delivery {
  private:
   bool PublishOneByOne(const Message& run, Recipient* publisher, const subject::MatchResult& match);
   bool GoesInOne(const Message& message, const subject::MatchResult& match);
-  bool SpreadRouted(const Message& run, std::string_view queues, uint64_t route,
+  bool SpreadRouted(const Message& run, std::string_view queues, const Source& source,
                     const subject::MatchResult& match);
-  void PublishRoutedOne(const Message& message, std::string_view queues, uint64_t route,
+  void PublishRoutedOne(const Message& message, std::string_view queues, const Source& source,
                         const subject::MatchResult& match);
   void OnMessage(const MessageRecord& record);
 

@@ -4,20 +4,31 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <string_view>
 
 namespace martlet::delivery {
 
 class Recipient;
 
-/// The last two are kServer for the messages of JetStream that no stream may store.
+/// The last three are kServer and kRoute for the messages of JetStream that no stream may store.
 enum class Origin : uint8_t {
   kClient,
   kRoute,
   kServer,
   kResponse,
   kStreamResponse,
-  kStreamDelivery
+  kStreamDelivery,
+  kRoutedResponse
 };
+
+constexpr bool IsForClientsOnly(Origin origin) { return origin >= Origin::kStreamResponse; }
+constexpr bool IsRouted(Origin origin) {
+  return origin == Origin::kRoute || origin == Origin::kRoutedResponse;
+}
+
+/// Between Martlets such a message has this in front of its queue groups. No list names a group
+/// twice, so no client can imitate it, and a release that does not know it finds no such group.
+inline constexpr std::string_view kForClientsOnly = "! !";
 
 /// Clients receive messages of every origin. The rest depends on it.
 struct OriginRules {
@@ -27,13 +38,14 @@ struct OriginRules {
 };
 
 /// Source: docs/internals/spec/route-protocol.md section 5.3.
-inline constexpr std::array<OriginRules, 6> kOriginRules = {{
+inline constexpr std::array<OriginRules, 7> kOriginRules = {{
     {.reaches_routes = true, .can_be_held = true},                               // kClient
     {.reaches_routes = false, .can_be_held = false},                             // kRoute
     {.reaches_routes = true, .can_be_held = false},                              // kServer
     {.reaches_routes = false, .can_be_held = false, .reaches_services = false},  // kResponse
     {.reaches_routes = true, .can_be_held = false},                              // kStreamResponse
     {.reaches_routes = true, .can_be_held = false},                              // kStreamDelivery
+    {.reaches_routes = false, .can_be_held = false},  // kRoutedResponse
 }};
 
 /// The publisher of the message that is being delivered.

@@ -215,7 +215,7 @@ void QueueDelivery::OnBounce(const MessageRecord& record) {
     if (DeliverOneToGroup(*group, record.message, source, record.tried)) {
       return peers_.SendToTargets(record.message, source);
     }
-    if (source.origin == Origin::kRoute && peers_.PassOn(*group, record.message, source)) return;
+    if (IsRouted(source.origin) && peers_.PassOn(*group, record.message, source)) return;
   }
   core_.stats.lost_interest.Add();
   if (publisher != nullptr && !publisher->closing()) {

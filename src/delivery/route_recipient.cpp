@@ -2,7 +2,10 @@
 
 #include <string>
 
+#include <absl/container/inlined_vector.h>
+
 #include "delivery/message_writer.h"
+#include "delivery/origin.h"
 #include "delivery/protocol_trace.h"
 
 namespace martlet::delivery {
@@ -23,6 +26,15 @@ void RouteRecipient::Deliver(const Message& message, std::string_view queues) {
         TraceOut("RMSG " + std::string(account) + " " + std::string(message.subject)));
   }
   Touch();
+}
+
+void RouteRecipient::DeliverToClients(const Message& message, std::string_view queues) {
+  if (!is_martlet_) return Deliver(message, queues);
+  if (queues.empty()) return Deliver(message, kForClientsOnly);
+  absl::InlinedVector<char, 128> all(kForClientsOnly.begin(), kForClientsOnly.end());
+  all.push_back(' ');
+  all.insert(all.end(), queues.begin(), queues.end());
+  Deliver(message, {all.data(), all.size()});
 }
 
 }  // namespace martlet::delivery

@@ -27,6 +27,9 @@ class RouteRecipient : public Session {
   /// A message or a run for the server behind it; `queues` are the groups that are to get it there.
   void Deliver(const Message& message, std::string_view queues);
 
+  /// The same for a message that no stream may store.
+  void DeliverToClients(const Message& message, std::string_view queues);
+
   /// While the peer runs a JetStream that is at odds with the one here, it gets no messages to
   /// `$JS.>`: it would apply them to its own streams of the same names.
   void set_withholds_jetstream(bool withholds) { withholds_jetstream_ = withholds; }
@@ -53,6 +56,7 @@ class RouteRecipient : public Session {
   Outbound& out() { return compressed_output_.in_front_of(outbound()); }
 
   bool takes_headers_ = false;  // the peer
+  bool is_martlet_ = false;
   bool withholds_jetstream_ = false;
   CarriedAccounts accounts_;
   S2Output compressed_output_;

@@ -71,7 +71,7 @@ void ShardOutbox::Send(unsigned to, const MessageRecord& record) {
 
 void ShardOutbox::Defer(unsigned to, const MessageRecord& record) {
   const bool is_full = stream_bytes_ >= kStalledBytesMax;
-  const bool pauses = !IsStreams(to) || record.origin != Origin::kRoute ||
+  const bool pauses = !IsStreams(to) || !IsRouted(record.origin) ||
                       streams_ < (is_full ? Streams::kHung : Streams::kStalled);
   std::string copy(record.EncodedBytes(), '\0');
   record.Encode(copy.data());

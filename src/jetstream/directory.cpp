@@ -20,6 +20,11 @@ StreamCatalog& Directory::CatalogOf(const std::string& account) {
   return catalogs_.try_emplace(account, account, mutex_, totals_, offline_).first->second;
 }
 
+void Directory::set_meta(std::string meta) {
+  const std::lock_guard lock(meta_mutex_);
+  meta_ = std::move(meta);
+}
+
 Statistics Directory::Count() const {
   const auto count = [](int64_t number) { return static_cast<uint64_t>(number); };
   Statistics all = {.usage = totals_.usage(),
@@ -34,6 +39,8 @@ Statistics Directory::Count() const {
   for (const OfShard& shard : of_shard_) {
     all.disk_error = std::max(all.disk_error, shard.disk_error.load());
   }
+  const std::lock_guard lock(meta_mutex_);
+  all.meta = meta_;
   return all;
 }
 

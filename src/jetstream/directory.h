@@ -32,6 +32,7 @@ struct Statistics {
   uint64_t errors = 0;
   size_t offline = 0;
   int disk_error = 0;  // errno, while the disk refuses writes
+  std::string meta = {};  // in a cluster: a JSON object about the meta group
 };
 
 /// Says which shard has a stream, keeps the names, subjects and totals of all streams, and carries
@@ -71,6 +72,7 @@ class Directory {
   /// A shard has closed its files, leaving nothing that needs a later format or not. Returns true
   /// for the last one if all have.
   bool NoteClosed(bool cleanly) { return cleanly && ++cleanly_closed_ == shards_; }
+  void set_meta(std::string meta);
   void set_disk_error(unsigned shard, int error) { of_shard_[shard].disk_error = error; }
 
   std::atomic<size_t> accounts{0};  // with JetStream
@@ -91,6 +93,8 @@ class Directory {
   const unsigned shards_;
   Totals totals_;
   OfflineStreams offline_;
+  mutable std::mutex meta_mutex_;
+  std::string meta_;
   std::mutex mutex_;  // for all catalogs, because reservations count for the server as well
   std::map<std::string, StreamCatalog> catalogs_;
   std::array<OfShard, kShardsMax> of_shard_;

@@ -85,12 +85,9 @@ void Strand::HandleMessages() {
 
 // Its subscription has ended since it was queued.
 void Strand::HandleLate(const Destination& to, const Incoming& message) {
-  if (stream != nullptr) {
-    if (to.is_publish) stream->intake().OnLatePublish(message);
-  } else if (replica != nullptr && !message.reply.empty()) {
-    // As if it had come a moment later, so that the client tries again at once.
-    Send(to.account, message.reply, "NATS/1.0 503\r\n\r\n", {});
-  }
+  // Between two terms of this replica another leader may have had the message as well.
+  if (!to.is_publish || stream == nullptr || (replica != nullptr && replica->is_newly_elected())) return;
+  stream->intake().OnLatePublish(message);
 }
 
 void Strand::CommitReplica() {

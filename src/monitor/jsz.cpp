@@ -89,6 +89,10 @@ void WriteJetStream(const ServerSnapshot& server, json::Writer& json) {
     json.BeginObject();
     WriteStats(server.streams, true, json);
     json.EndObject();
+    if (!server.streams.meta.empty()) {
+      json.Key("meta");
+      json.Json(server.streams.meta);
+    }
   }
   json.EndObject();
 }

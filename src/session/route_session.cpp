@@ -196,6 +196,7 @@ void RouteSession::Register(RouteRole role) {
   if (closing()) return;
   peer_name_ = std::move(role.peer_name);
   takes_headers_ = role.headers;
+  is_martlet_ = role.checks;
   accounts_.Assign(std::move(role.account), role.slot, role.pool_size, role.without);
   if (!std::exchange(registered_, true)) context().routes.emplace(key_, this);
   interest_.Join(std::move(role.exports), role.checks);

@@ -269,7 +269,7 @@ void StreamPort::OnMessage(const delivery::Subscription& subscription,
                            const delivery::Message& message, const delivery::Source& source) {
   const auto number = numbers_.find(&subscription);
   // An engine ignores its own responses and deliveries, but cannot tell those of other shards.
-  if (number == numbers_.end() || source.origin >= delivery::Origin::kStreamResponse) return;
+  if (number == numbers_.end() || IsForClientsOnly(source.origin)) return;
   if (!Hears(source)) return;
   const jetstream::Sender sender = {.connection = source.rules().can_be_held ? source.id : 0,
                                     .shard = source.shard,

@@ -66,7 +66,10 @@ void Cluster::Work() {
   writer_.RunReady([] { return true; });
   if (!is_started_ || engine_.closes) return;
   DispatchOwnNotes();
-  if (std::exchange(status_is_outdated_, false)) SendStatus();
+  if (std::exchange(status_is_outdated_, false)) {
+    SendStatus();
+    engine_.directory.set_meta(DescribeMeta(*this));
+  }
   if (std::exchange(wants_flush_, false)) node_->Flush();
   if (wants_write_ && writer_.busy() == 0) {
     wants_write_ = false;

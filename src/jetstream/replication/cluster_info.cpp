@@ -126,32 +126,6 @@ std::vector<MemberId> MetaMembers(Cluster& cluster) {
   return members;
 }
 
-std::string DescribeMeta(Cluster& cluster) {
-  const raft::Group& group = cluster.meta().group();
-  const std::vector<MemberId> members = MetaMembers(cluster);
-  const std::string leader = LeaderName(cluster, group);
-  std::string text;
-  json::Writer json(text);
-  json.BeginObject();
-  json.OptionalMember("name", cluster.engine().settings.cluster_name);
-  json.OptionalMember("leader", leader);
-  if (!leader.empty()) json.Member("peer", std::string_view(PeerId(leader)));
-  if (group.is_leader()) WriteMembers(cluster, group, members, false, json);
-  json.Member("cluster_size", members.size());
-  json.Member("quorum_needed", group.applied().members.voters.size() / 2 + 1);
-  json.Member("pending", group.committed() - std::min(group.applied().index, group.committed()));
-  const raft::Node::Counters& counters = cluster.node().counters();
-  json.Key("dropped_frames");
-  json.BeginObject();
-  json.Member("malformed", counters.malformed_frames + cluster.malformed_notes());
-  json.Member("foreign", counters.foreign_frames);
-  json.Member("stale", counters.stale_messages);
-  json.Member("unsent", counters.unsent_frames);
-  json.EndObject();
-  json.EndObject();
-  return text;
-}
-
 void WriteRaftGroup(Cluster& cluster, const raft::Group& group, json::Writer& json) {
   const size_t voters = group.applied().members.voters.size();
   const std::string leader = LeaderName(cluster, group);
@@ -249,6 +223,32 @@ std::string ReplicaError(Cluster& cluster, const Assignment& assignment, const P
 }
 
 }  // namespace
+
+std::string DescribeMeta(Cluster& cluster) {
+  const raft::Group& group = cluster.meta().group();
+  const std::vector<MemberId> members = MetaMembers(cluster);
+  const std::string leader = LeaderName(cluster, group);
+  std::string text;
+  json::Writer json(text);
+  json.BeginObject();
+  json.OptionalMember("name", cluster.engine().settings.cluster_name);
+  json.OptionalMember("leader", leader);
+  if (!leader.empty()) json.Member("peer", std::string_view(PeerId(leader)));
+  if (group.is_leader()) WriteMembers(cluster, group, members, false, json);
+  json.Member("cluster_size", members.size());
+  json.Member("quorum_needed", group.applied().members.voters.size() / 2 + 1);
+  json.Member("pending", group.committed() - std::min(group.applied().index, group.committed()));
+  const raft::Node::Counters& counters = cluster.node().counters();
+  json.Key("dropped_frames");
+  json.BeginObject();
+  json.Member("malformed", counters.malformed_frames + cluster.malformed_notes());
+  json.Member("foreign", counters.foreign_frames);
+  json.Member("stale", counters.stale_messages);
+  json.Member("unsent", counters.unsent_frames);
+  json.EndObject();
+  json.EndObject();
+  return text;
+}
 
 void WriteClusterInfo(Cluster& cluster, const Replica& replica, json::Writer& json) {
   const raft::Group& group = replica.group();

@@ -27,6 +27,8 @@ void AdviseLeader(Cluster& cluster, const Replica& replica);
 void AdviseQuorumLost(Cluster& cluster, const Replica& replica);
 void AdviseMetaLeader(Cluster& cluster);
 
+/// The JSON object about the meta group in /jsz and /varz.
+std::string DescribeMeta(Cluster& cluster);
 /// Adds the meta group, and the replicas here that are not healthy.
 void AddToReport(Cluster& cluster, const ReportRequest& request, Report& report);
 

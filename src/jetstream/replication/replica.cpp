@@ -115,7 +115,7 @@ void Replica::UpdateEligibility() {
 }
 
 void Replica::BeginTurn() {
-  poked_ = false;
+  poked_ = is_newly_elected_ = false;
   if (leads() && !StillLeads()) return Resign();
   leads() ? ApplyCommitted() : Follow();
   leads() ? FollowConfig() : OfferReads();

@@ -51,6 +51,8 @@ class Replica {
   bool leads() const { return leading_term_ != 0; }
   /// Another member has taken over while its turn waits for the disk, and gets all messages too.
   bool is_replaced() const { return leads() && !group_->is_leader(); }
+  /// In this turn, and among others.
+  bool is_newly_elected() const { return is_newly_elected_; }
   int64_t leads_since_ns() const { return leads_since_ns_; }
   /// Whether a removal has been committed for seconds, and the remaining voters lack a majority.
   bool is_stuck() const;
@@ -189,6 +191,7 @@ class Replica {
 
   uint64_t leading_term_ = 0;
   int64_t leads_since_ns_ = 0;
+  bool is_newly_elected_ = false;
   uint64_t config_version_ = 0;  // of its Stream
   bool follows_config_ = false;  // the assignment may have a newer one
   EntryWriter entry_;

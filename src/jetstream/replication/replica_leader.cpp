@@ -41,6 +41,7 @@ void Replica::TryToLead() {
   store_->CountUsage(false);
   direct_get_.reset();
   leading_term_ = term;
+  is_newly_elected_ = has_other_voters();
   leads_since_ns_ = strand_.ReadClock();
   config_version_ = head.config_version;
   told_quorum_lost_ = false;

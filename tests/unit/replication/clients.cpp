@@ -85,6 +85,8 @@ void Clients::Append() {
                      Require(sequence > before, "a later message got " + std::to_string(sequence));
                      NoteMessage(sequence, body);
                      ++successes_;
+                   } else if (reply && !repeats && reply->headers.starts_with("NATS/1.0 503")) {
+                     refused_.insert(body);
                    } else if (world_.random.Below(2) == 0) {
                      in_doubt_.push_back(body);
                    }
@@ -196,6 +198,10 @@ void Clients::Finish() {
   });
   reads_ = false;
   Require(is_done, "the consumer does not finish: " + info.body);
+  // Clients repeat such a message by themselves, without an id.
+  for (const std::string& body : refused_) {
+    Require(!sequences_.contains(body), "a message without responders is stored");
+  }
   for (const auto& [sequence, body] : messages_) {
     Require(delivered_.contains(sequence), std::to_string(sequence) + " was never delivered");
   }

@@ -68,6 +68,7 @@ class Clients {
   std::map<uint64_t, std::string> messages_;  // acknowledged or delivered
   std::map<std::string, uint64_t> sequences_;
   std::vector<std::string> in_doubt_;  // to be repeated with the same id
+  std::set<std::string> refused_;
   std::set<uint64_t> delivered_;
   std::map<uint64_t, uint64_t> confirmed_at_;  // acks of the consumer
   std::map<std::string, Key> keys_;

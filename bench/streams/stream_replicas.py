@@ -1,0 +1,213 @@
+#!/usr/bin/env python3
+"""What three replicas cost, and how long clients wait when a server goes, beside nats-server.
+
+    bench/streams/stream_replicas.py [--server build/martlet-server] [--rounds 3] [--only REGEX]
+
+Three servers run on this machine, anew for each measurement, and the two kinds take turns. A cell is the median of the
+rounds, and the last column the median of their ratios. nats-server has its default, which does not sync.
+tools/install-interop has to run first.
+"""
+import argparse
+import contextlib
+import itertools
+import json
+import os
+import pathlib
+import re
+import signal
+import socket
+import statistics
+import sys
+import threading
+import time
+from collections.abc import Callable, Iterator
+from typing import Any
+
+from stream_bench import nats
+
+from server_process import Server, free_port, nats_command, reference_server  # isort: skip
+
+RETRY_SECONDS = 0.25
+PACE_SECONDS = 0.005
+SETTLE_SECONDS = 120
+
+
+class Client:
+    """One request at a time. When its server ends, it moves to the next."""
+
+    def __init__(self, servers: list[Server]) -> None:
+        self.ports = itertools.cycle([server.port for server in servers])
+        self.socket: socket.socket | None = None
+        self.input = b""
+        self.requests = 0
+
+    def ask(self, subject: str, body: str = "", timeout: float = 2) -> dict[str, Any] | None:
+        """None after a timeout, an error, or without responders."""
+        self.requests += 1
+        try:
+            if self.socket is None:
+                self.socket, self.input = socket.create_connection(("127.0.0.1", next(self.ports))), b""
+                self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                self.socket.sendall(b'CONNECT {"verbose":false,"headers":true,"no_responders":true}\r\n'
+                                    b"SUB in%d.* 1\r\n" % id(self))
+            self.socket.settimeout(timeout)
+            inbox = f"in{id(self)}.{self.requests}"
+            self.socket.sendall(f"PUB {subject} {inbox} {len(body)}\r\n{body}\r\n".encode())
+            while not (found := re.search(rf"MSG {inbox} [^\r]*\r\n([^\r]*)\r\n".encode(), self.input)):
+                if not (data := self.socket.recv(65536)):
+                    raise ConnectionError
+                if b"PING\r\n" in data:
+                    self.socket.sendall(b"PONG\r\n")
+                self.input += data
+        except TimeoutError:
+            return None
+        except OSError:
+            self.socket = None
+            return None
+        self.input = b""
+        answer: dict[str, Any] = json.loads(found[1]) if found[1].startswith(b"{") else {"error": found[1]}
+        return None if "error" in answer else answer
+
+    def insist(self, subject: str, body: str = "", until: Callable[[dict[str, Any]], bool] = bool) -> dict[str, Any]:
+        deadline = time.monotonic() + SETTLE_SECONDS
+        while not ((answer := self.ask(subject, body)) and until(answer)):
+            if time.monotonic() > deadline:
+                sys.exit(f"no good answer to {subject}: {answer}")
+            time.sleep(0.05)
+        return answer
+
+    def create(self, name: str) -> None:
+        self.insist(f"$JS.API.STREAM.CREATE.{name}", json.dumps({"name": name, "num_replicas": 3}))
+
+    def leader(self, name: str) -> int:
+        """The number of its server, as soon as the others are current."""
+        def is_whole(info: dict[str, Any]) -> bool:
+            return sum(one["current"] for one in info["cluster"].get("replicas", [])) == 2
+        return int(self.insist(f"$JS.API.STREAM.INFO.{name}", until=is_whole)["cluster"]["leader"][1:])
+
+
+@contextlib.contextmanager
+def cluster(command: list[str]) -> Iterator[list[Server]]:
+    ports = [free_port() for _ in range(3)]
+    routes = json.dumps([f"nats://127.0.0.1:{port}" for port in ports])
+    with contextlib.ExitStack() as stack:
+        servers = [stack.enter_context(Server(command, port=None, config=(
+            f'server_name: n{number}\nlisten: 127.0.0.1:{free_port()}\njetstream {{ store_dir: "{{dir}}/js" }}\n'
+            "lame_duck_grace_period: 1s\nlame_duck_duration: 30s\n"
+            f"cluster {{ name: C, listen: 127.0.0.1:{port}, routes: {routes} }}\n")))
+            for number, port in enumerate(ports)]
+        client = Client(servers)
+        client.create("S")
+        client.leader("S")
+        yield servers
+
+
+def cpu_seconds(servers: list[Server]) -> float:
+    # What clock_getcpuclockid(3) returns: all threads, in nanoseconds.
+    return sum(time.clock_gettime(~server.pid << 3 | 2) for server in servers)
+
+
+def publish(words: str, messages: int) -> Callable[[list[Server]], list[float]]:
+    """The client is on the leader, or the figure would depend on which server that is."""
+    def measure(servers: list[Server]) -> list[float]:
+        run = nats(f"js pub {words} --create --replicas 3 --size 128 b")
+        run(servers[0], 16)
+        leader = servers[Client(servers).leader("benchstream")]
+        before = cpu_seconds(servers)
+        rate = run(leader, messages)
+        time.sleep(0.2)  # for the followers
+        return [(cpu_seconds(servers) - before) * 1e6 / messages, rate]
+    return measure
+
+
+def longest_gap(servers: list[Server], disturb: Callable[[], None]) -> list[float]:
+    """Between two acknowledgements of a publisher that begins on a follower."""
+    first = (Client(servers).leader("S") + 1) % 3
+    client, acks, done = Client(servers[first:] + servers[:first]), [], threading.Event()
+
+    def work() -> None:
+        while not done.is_set():
+            if client.ask("S", "x" * 128, RETRY_SECONDS):
+                acks.append(time.monotonic())
+            time.sleep(PACE_SECONDS)
+
+    publisher = threading.Thread(target=work, daemon=True)
+    publisher.start()
+    time.sleep(1)
+    disturb()
+    before = len(acks)
+    while len(acks) < before + 20:
+        time.sleep(0.1)
+    done.set()
+    publisher.join()
+    return [max(later - earlier for earlier, later in itertools.pairwise(acks))]
+
+
+def kill_leader(servers: list[Server]) -> list[float]:
+    return longest_gap(servers, lambda: servers[Client(servers).leader("S")].kill())
+
+
+def restart_in_turn(servers: list[Server]) -> list[float]:
+    def restart() -> None:
+        for server in servers:
+            server.signal(signal.SIGUSR2)
+            server.process.wait()
+            server.start()
+            time.sleep(1)
+            Client(servers).leader("S")
+    return longest_gap(servers, restart)
+
+
+def idle(servers: list[Server]) -> list[float]:
+    seconds = 20
+    client = Client(servers)
+    for number in range(1000):
+        client.create(f"I{number}")
+        client.insist(f"I{number}", "x")
+    time.sleep(seconds)
+    before = cpu_seconds(servers)
+    time.sleep(seconds)
+    pages = sum(int(pathlib.Path(f"/proc/{server.pid}/statm").read_text().split()[1]) for server in servers)
+    return [(cpu_seconds(servers) - before) / seconds / 3 * 100, pages * os.sysconf("SC_PAGE_SIZE") / 3 / 2**20]
+
+
+# The rows of each measurement, with their formats.
+MEASUREMENTS: list[tuple[dict[str, str], Callable[[list[Server]], list[float]]]] = [
+    ({"publish, 500 in flight: CPU of all servers": "{:.1f} µs", "publish, 500 in flight: rate": "{:,.0f}/s"},
+     publish("async", 100_000)),
+    ({"publish, one at a time: CPU of all servers": "{:.0f} µs", "publish, one at a time: rate": "{:,.0f}/s"},
+     publish("sync", 2000)),
+    ({"gap after `kill -9` of the leader": "{:.2f} s"}, kill_leader),
+    ({"longest gap in a rolling restart": "{:.2f} s"}, restart_in_turn),
+    ({"1,000 idle streams: CPU of a server": "{:.2f} % of a core", "1,000 idle streams: its memory": "{:.0f} MiB"},
+     idle),
+]
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--server", default="build/martlet-server")
+    parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--only", default="", metavar="REGEX", help="of the names of rows")
+    args = parser.parse_args()
+    if not nats_command() or not reference_server():
+        sys.exit("nats and nats-server are not built; run tools/install-interop")
+    commands = [args.server.split(), [reference_server()]]
+    print("| Three replicas | martlet-server | nats-server | Ratio |\n|---|---|---|---|")
+    for rows, measure in MEASUREMENTS:
+        if not any(re.search(args.only, name) for name in rows):
+            continue
+        figures: list[list[list[float]]] = [[], []]
+        for number in range(args.rounds):
+            for kind in (number % 2, 1 - number % 2):
+                with cluster(commands[kind]) as servers:
+                    figures[kind].append(measure(servers))
+        for column, (name, form) in enumerate(rows.items()):
+            own, other = ([one[column] for one in kind] for kind in figures)
+            ratio = statistics.median(a / b for a, b in zip(own, other, strict=True))
+            print(f"| {name} | {form.format(statistics.median(own))} | {form.format(statistics.median(other))} "
+                  f"| {ratio:.2f} |", flush=True)
+
+
+if __name__ == "__main__":
+    main()
