@@ -109,10 +109,10 @@ has_cargo() {
 # find_rust: whether replication can be built. Installs Debian's tools where there are none, and downloads the
 # crates. An older cargo is left alone, because Debian's newer one would remove it.
 find_rust() {
-  local packages=()
-  command -v cargo >/dev/null || packages+=("$CARGO_PACKAGE")
-  command -v protoc >/dev/null || packages+=(protobuf-compiler)
-  if [ ${#packages[@]} -gt 0 ] && has_apt; then (need_packages "${packages[@]}") || return 1; fi
+  local absent=()
+  command -v cargo >/dev/null || absent+=("$CARGO_PACKAGE")
+  command -v protoc >/dev/null || absent+=(protobuf-compiler)
+  if [ ${#absent[@]} -gt 0 ] && has_apt; then (need_packages "${absent[@]}") || return 1; fi
   has_cargo && [[ $(protoc --version 2>/dev/null) == "libprotoc 3."* ]] &&
     cargo fetch --quiet --locked --manifest-path "$RUST_MANIFEST"
 }
