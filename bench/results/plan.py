@@ -83,6 +83,9 @@ REPORTS = [
            "N/1000 idle streams. Each cell is the server's CPU time for the operation, then the longest wait of a "
            "publisher to another stream, in milliseconds. Martlet syncs, nats-server does not. One run.",
            f"bench/streams/stream_scale.py {BOTH} --messages {{count}}", count=1_000_000),
+    Report("Replicas", "Three servers share the machine with their client, so rates say less than CPU times. Martlet "
+           "syncs on a majority, nats-server does not sync. Messages have 128 bytes. Medians of three rounds.",
+           "bench/streams/stream_replicas.py --server martlet-server"),
     Report("Noisy neighbours", "The longest round trip of two other clients, and the growth of the server's memory, "
            "while one connection causes much work. One run; without `-k` there are some forty cases.",
            "/usr/bin/python3 -m pytest tests/integration/test_neighbours.py --server martlet-server "

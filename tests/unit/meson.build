@@ -30,7 +30,7 @@ if get_option('pure_tests')
   subdir('store')
   subdir('raft')
   if has_replication
-    subdir('replication')
+    subdir('jetstream/replication')
   endif
   subdir('archive')
   subdir('jetstream')

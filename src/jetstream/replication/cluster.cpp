@@ -36,6 +36,10 @@ void Cluster::Start() {
         {}, "JetStream cannot join its cluster and tries again: " + engine_.disk->error());
   }
   is_started_ = true;
+  if (!engine_.settings.syncs_always()) {
+    engine_.host.Report(base::LogLevel::kWarning,
+                        "sync_interval has no effect: a cluster syncs each message");
+  }
   OnSettings();
   UpdateServers();
   WantFlush();

@@ -234,6 +234,8 @@ std::vector<std::string> IgnoredSettings(const StreamConfig& config, bool lacks_
     if (applies) ignored.push_back(setting.append(" has no effect: ").append(why));
   };
   note(config.placement && !is_placed, "placement", "one server holds all streams");
+  note(config.persist_mode == PersistMode::kAsync && is_placed, "persist_mode",
+       "a cluster syncs each message");
   note(config.mirror_direct && lacks_origin, "mirror_direct",
        "only the origin answers its direct gets");
   note(config.republish && config.republish->destination.empty(), "republish", "it has no dest");

@@ -5,7 +5,7 @@ replication_test = executable('replication_test',
    'decisions_test.cpp',
    'scenarios_test.cpp',
    'simulation_test.cpp'],
-  include_directories: include_directories('../store'),
+  include_directories: include_directories('../../store'),
   dependencies: [tests_precompiled_dep, jetstream_dep, gtest_dep],
   override_options: test_options)
 test('replication', replication_test, suite: 'unit', protocol: 'gtest', timeout: 300)
