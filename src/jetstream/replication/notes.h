@@ -227,7 +227,7 @@ struct Copy {
   using IsObject = void;
   StreamKey key;
   uint64_t token = 0;
-  uint64_t index = 0;         // that the leader has applied
+  uint64_t index = 0;         // messages may be missing that entries up to this one remove
   std::string messages = {};  // as in an entry
   std::optional<StreamRecord> rest = {};
   std::vector<uint64_t> ranges = {};  // of the messages that exist: first and last of each

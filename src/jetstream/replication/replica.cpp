@@ -45,7 +45,7 @@ void Replica::OpenGroup() {
                                   .on_change = [this] { OnGroupChanged(); }});
   trusted_from_ = group_->last_index();
   known_leader_ = 0;
-  blocked_since_ = kNever;
+  blocked_since_ = retain_until_ = kNever;
   damaged_since_ = leaderless_since_ = now();
   is_malformed_ = false;
   // A new group need not wait for an election timeout.
@@ -245,9 +245,9 @@ void Replica::ReportStall() {
 
 void Replica::AfterCommit() {
   if (strand_.engine.closes) return;
+  ServeCopies();
+  if (is_uncommitted_) return;
   if (leads()) {
-    ServeCopies();
-    if (is_uncommitted_) return;
     if (now() >= members_at_) FollowMembers();
     TryHandOver();
   }
@@ -302,8 +302,9 @@ void Replica::EndTurn() {
   if (strand_.engine.closes) return;
   store_->CountUsage(!leads() && store_->is_loaded());
   UpdateEligibility();
-  const uint64_t due = leads() ? std::min({save_at_, lazy_at_, members_at_, retain_until_})
-                               : std::min(is_malformed_ ? kNever : save_at_, follow_at_);
+  const uint64_t due =
+      leads() ? std::min({save_at_, lazy_at_, members_at_, retain_until_})
+              : std::min({is_malformed_ ? kNever : save_at_, follow_at_, retain_until_});
   if (due == kNever || (timer_.armed() && timer_at_ <= due)) return;
   timer_at_ = due;
   strand_.timers.Arm(timer_, due - std::min(due, now()));

@@ -14,19 +14,22 @@
 namespace martlet::jetstream {
 
 void Replica::OnCopyRequest(ServerId from, const note::CopyRequest& request) {
-  if (!leads() || raft::ServerOf(request.member) != from) return;
+  if (!group_->is_leader() || raft::ServerOf(request.member) != from) return;
   std::erase_if(copy_requests_, [&](const auto& one) { return one.first == from; });
   copy_requests_.emplace_back(from, request);
   Poke();
 }
 
+// Also before its Stream runs: the first commit of a leader may need the member that copies.
 void Replica::ServeCopies() {
   if (now() >= retain_until_) {
     retain_until_ = kNever;
     group_->Retain(0);
   }
   for (const auto& [server, request] : std::exchange(copy_requests_, {})) {
-    if (!ServeCopy(server, request)) return;
+    if (!group_->is_leader() || !store_->is_loaded() || store_->head().damaged || is_malformed_ ||
+        !ServeCopy(server, request))
+      return;
   }
 }
 
@@ -48,19 +51,25 @@ bool Replica::ServeCopy(ServerId to, const note::CopyRequest& request) {
     store::StoredMessage message;
     if (!log.Read(at, message)) {
       // Its removal, if it comes to that, must be committed first.
-      strand_.stream->DropDamaged(at);
+      if (leads()) {
+        strand_.stream->DropDamaged(at);
+      } else if (!log.read_refused()) {
+        RepairsDamage(at);
+      }
       return false;
     }
     messages.Add(op::Append{message});
     strand_.steps += StepsFor(message.body.size());
     slice.YieldIfUsed();
   }
-  note::Copy copy = {key_, request.token, group_->applied().index, messages.Take()};
+  const uint64_t applied = group_->applied().index;
+  note::Copy copy = {key_, request.token, leads() ? applied : std::max(applied, trusted_from_),
+                     messages.Take()};
   if (at == 0) {
     copy.rest = store_->Record();
     copy.rest->replica->member.set_position(group_->applied());
     copy.ranges = store_->Ranges();
-    if (retain_until_ == kNever) group_->Retain(copy.index);
+    if (retain_until_ == kNever) group_->Retain(applied);
     retain_until_ = now() + kRetainMs;
   }
   cluster_.Send(to, std::move(copy));
@@ -152,7 +161,7 @@ bool Replica::TakeCopy(note::Copy copy) {
   target.Complete(*std::move(copy.rest), copy.ranges);
   if (copying_->draft) {
     StreamFiles* const files = target.files();
-    if (!target.has_expected_totals() ||
+    if ((copy.index == position.index && !target.has_expected_totals()) ||
         !NoteDisk(target.Save(true) && (files == nullptr || files->Finish()))) {
       return false;
     }
@@ -161,6 +170,7 @@ bool Replica::TakeCopy(note::Copy copy) {
     Report(base::LogLevel::kInfo, "is repaired");
   }
   install_ = position;
+  trusted_from_ = copy.index;
   EndCopy();
   return true;
 }
@@ -170,7 +180,6 @@ void Replica::InstallCopy() {
   const raft::Position position = *std::exchange(install_, std::nullopt);
   group_->Install(position);
   if (store_->files() != nullptr) group_->Checkpointed(position);
-  trusted_from_ = position.index;
   Poke();
 }
 

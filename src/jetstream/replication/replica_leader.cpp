@@ -19,8 +19,10 @@ bool Replica::StillLeads() const {
 }
 
 void Replica::TryToLead() {
-  // Only an entry of its own term shows that it has applied all that was ever committed.
-  if (!group_->is_leader() || group_->applied().term != group_->term() || group_->has_next())
+  // Only an entry of its own term shows that it has applied all that was ever committed. And one
+  // that it gave up waiting for may be committed yet.
+  if (!group_->is_leader() || group_->applied().term != group_->term() ||
+      group_->applied().index != group_->last_index())
     return;
   if (group_->term() == handed_over_term_ && now() < leads_not_before_) {
     follow_at_ = std::min(follow_at_, leads_not_before_);
@@ -124,6 +126,7 @@ void Replica::Commit() {
 }
 
 bool Replica::Replicate() {
+  const uint64_t began = now();
   entry_.AddTotals(LogTotals::Of(store_->log()->state()));
   const uint64_t index = group_->Propose(entry_.Take());
   if (index == 0) return false;
@@ -132,7 +135,8 @@ bool Replica::Replicate() {
   for (;; waiting_.Wait()) {
     ApplyCommitted(index);
     if (!is_uncommitted_) break;
-    if (StillLeads()) continue;
+    // The majority may need a member that waits for a copy, which takes a clean log.
+    if (StillLeads() && (copy_requests_.empty() || now() < began + kRetryMs)) continue;
     is_uncommitted_ = changes_log;
     return false;
   }
@@ -168,8 +172,6 @@ void Replica::StopStream() {
   hands_over_to_.reset();
   rebalance_until_ = 0;
   lazy_at_ = kNever;
-  copy_requests_.clear();
-  if (std::exchange(retain_until_, kNever) != kNever) group_->Retain(0);
   Stream& stream = *strand_.stream;
   for (const auto& [name, consumer] : stream.consumers()) {
     consumer->Finish("409 Leadership Change", true);

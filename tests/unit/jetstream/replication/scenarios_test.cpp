@@ -102,6 +102,30 @@ TEST_P(EachStorage, AMemberThatMissesMoreThanTheLogKeepsGetsACopy) {
   EXPECT_EQ(Messages(), 5);
 }
 
+TEST_F(Scenario, AMajorityThatNeedsAMemberWithoutACopyGoesOn) {
+  Create(R"("num_replicas":3,"max_msgs":3)");
+  for (const bool leader_stays : {true, false}) {
+    Server& leader = Leader();
+    Server& absent = Follower();
+    Server& third = world_.servers[3 - IndexOf(leader) - IndexOf(absent)];
+    Isolate(absent);
+    ASSERT_TRUE(world_.Await([&] { return !leader.cluster().IsOnline(absent.id); }));
+    for (int i = 0; i < 40; ++i) {
+      world_.Request(IndexOf(leader), "s.a", std::string(1 << 20, 'x'), {}, 100,
+                     [](const auto&) {});
+      world_.Pass(100);
+    }
+    (leader_stays ? third : leader).Kill(true);
+    world_.Request(IndexOf(leader), "s.a", "waits", {}, 100, [](const auto&) {});
+    world_.Pass(50);
+    world_.Reconnect();
+    EXPECT_TRUE(world_.Await([&] { return Publish("x") != 0; }, 20'000)) << leader_stays;
+    ASSERT_TRUE(world_.StartAll());
+    ASSERT_TRUE(BecomeEqual());
+    world_.Pass(70'000);
+  }
+}
+
 TEST_F(Scenario, ALeaderWithoutAMajorityAnswersNoRead) {
   Create();
   Publish("one");

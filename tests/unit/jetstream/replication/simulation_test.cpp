@@ -10,6 +10,7 @@
 
 #include "clients.h"
 #include "cluster_world.h"
+#include "jetstream/replication/cluster_info.h"
 
 namespace martlet::jetstream {
 namespace {
@@ -37,7 +38,7 @@ class Simulation {
       if (OneIn(3)) Heal();
     }
     Heal();
-    if (!Recover()) return "no recovery: " + world_.Complaint();
+    if (!Recover()) return "no recovery: " + world_.Complaint() + Groups();
     clients_.Finish();
     if (!clients_.fault().empty()) return clients_.fault();
     std::string difference;
@@ -202,6 +203,21 @@ class Simulation {
     }
     world_.Pass(world_.random.Below(1500));
     server.Start();
+  }
+
+  std::string Groups() {
+    std::string text;
+    json::Writer json(text);
+    for (Server& server : world_.servers) {
+      if (!server.is_up()) continue;
+      text += "\n" + server.name + " is store " + std::to_string(server.id) + " ";
+      Report report;
+      AddToReport(server.cluster(), {.account = "$G", .raft = true}, report);
+      text += report.meta_cluster + report.raft_groups;
+    }
+    text += "\n";
+    WriteFields(world_.servers.front().cluster().state().Whole(), json);
+    return text;
   }
 
   std::string Difference() {
