@@ -1,5 +1,6 @@
 #include "jetstream/replication/entry.h"
 
+#include <algorithm>
 #include <variant>
 
 #include "jetstream/backup/stream_draft.h"
@@ -77,6 +78,8 @@ bool ReadOperation(Tag tag, WireReader& wire, Operation& out) {
 }  // namespace
 
 void EntryWriter::Add(const Operation& operation) {
+  constexpr size_t kGuessMax = size_t{64} << 10;
+  if (bytes_.empty()) bytes_.reserve(std::min(last_bytes_, kGuessMax));
   std::visit(OperationWriter{WireWriter(bytes_)}, operation);
 }
 

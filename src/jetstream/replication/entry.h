@@ -28,10 +28,14 @@ class EntryWriter {
   /// Ends an entry, so that a replica notices if it differs.
   void AddTotals(const LogTotals& totals);
   /// Leaves it empty.
-  std::string Take() { return std::exchange(bytes_, {}); }
+  std::string Take() {
+    last_bytes_ = bytes_.size();
+    return std::exchange(bytes_, {});
+  }
 
  private:
   std::string bytes_;
+  size_t last_bytes_ = 0;  // the next entry is probably as long
 };
 
 class EntryReader {

@@ -17,7 +17,7 @@ Replica::Replica(Cluster& cluster, Strand& strand, std::unique_ptr<ReplicaStore>
       key_{strand.account_name, strand.name},
       store_(std::move(store)) {
   cluster_.Add(*this);
-  strand_.engine.directory.CatalogOf(key_.account).List(store_->config(), store_->created_ns());
+  List();
   store_->CountUsage(true);
   OpenGroup();
 }
@@ -33,6 +33,10 @@ uint64_t Replica::now() const { return strand_.timers.now(); }
 
 void Replica::Report(base::LogLevel level, const std::string& text) const {
   strand_.host.Report(level, "JetStream stream '" + key_.Label() + "' " + text);
+}
+
+void Replica::List() {
+  strand_.engine.directory.CatalogOf(key_.account).List(store_->config(), store_->created_ns());
 }
 
 void Replica::OpenGroup() {
@@ -162,6 +166,7 @@ void Replica::ApplyCommitted(uint64_t own) {
     if (entry->kind == raft::Entry::Kind::kMembers) {
       members_at_ = members_changed_at_ = now();
       members_pause_ms_ = 0;
+      cluster_.OnLeaderChanged(*this);
     }
     if (save_at_ == kNever && store_->files() != nullptr) {
       // Long enough that many streams can share a disk, and not all at once.
@@ -170,10 +175,12 @@ void Replica::ApplyCommitted(uint64_t own) {
     }
     if (entry->kind != raft::Entry::Kind::kData || entry->data.empty()) continue;
     const bool is_own = entry->index == own;
+    const uint64_t config_version = store_->head().config_version;
     if (!store_->Apply(std::move(entry), is_own)) {
       is_malformed_ = true;
       Report(base::LogLevel::kError, Unfitness());
     }
+    if (store_->head().config_version != config_version) List();
     if (is_own) is_uncommitted_ = false;
     if (!leads() && store_->wants_write()) NoteDisk(store_->Write());
   }

@@ -118,6 +118,8 @@ class Replica {
   bool has_other_voters() const { return group_->applied().members.voters.size() > 1; }
   // Each turn looks at what is due.
   void OnTimer() { timer_at_ = kNever; }
+  /// Among the streams and reservations of this server.
+  void List();
   void OpenGroup();
   void OnGroupChanged();
   void Report(base::LogLevel level, const std::string& text) const;

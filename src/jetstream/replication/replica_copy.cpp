@@ -169,6 +169,7 @@ bool Replica::TakeCopy(note::Copy copy) {
     std::swap(store_, copying_->draft);
     Report(base::LogLevel::kInfo, "is repaired");
   }
+  List();
   install_ = position;
   trusted_from_ = copy.index;
   EndCopy();

@@ -179,7 +179,7 @@ void Replica::StopStream() {
   strand_.followers().Clear();
   stream.account().Unload(stream);
   (void)entry_.Take();
-  strand_.engine.directory.CatalogOf(key_.account).List(store_->config(), store_->created_ns());
+  List();
 }
 
 void Replica::FollowMembers() {

@@ -119,6 +119,11 @@ class WireReader {
 
  private:
   uint64_t Number() {
+    if (!from_.empty() && static_cast<uint8_t>(from_.front()) < 0x80) {
+      const auto small = static_cast<uint8_t>(from_.front());
+      from_.remove_prefix(1);
+      return small;
+    }
     uint64_t number = 0;
     failed_ |= !base::TakeUvarint(from_, number);
     return failed_ ? 0 : number;
