@@ -10,11 +10,12 @@ JETSTREAM_BLOCK = re.compile(r"^jetstream .*$", re.MULTILINE)
 
 def for_other_member(transcript):
     """The member that greets the clients has no JetStream of its own, so there is no place for replicas."""
-    transcript.items = [(*item, text.replace('"jetstream":true', '"jetstream":"{absent}"'))
-                        for *item, text in transcript.items]
-    transcript.items = [(*item, text.replace("not supported in non-clustered mode",
-                                             "not available: no other server with JetStream is connected"))
-                        for *item, text in transcript.items]
+    def adapted(text):
+        if "api.v1.stream_" in text:
+            text = text.replace("not supported in non-clustered mode",
+                                "not available: no other server with JetStream is connected")
+        return text.replace('"jetstream":true', '"jetstream":"{absent}"')
+    transcript.items = [(*item, adapted(text)) for *item, text in transcript.items]
     return transcript
 
 
