@@ -82,7 +82,7 @@ class Client:
     def leader(self, name: str) -> int:
         """The number of its server, as soon as the others are current."""
         def is_whole(info: dict[str, Any]) -> bool:
-            return sum(one["current"] for one in info["cluster"].get("replicas", [])) == 2
+            return len([one for one in info["cluster"].get("replicas", []) if one["current"]]) == 2
         return int(self.insist(f"$JS.API.STREAM.INFO.{name}", until=is_whole)["cluster"]["leader"][1:])
 
 
@@ -151,7 +151,7 @@ def restart_in_turn(servers: list[Server]) -> list[float]:
     def restart() -> None:
         for server in servers:
             server.signal(signal.SIGUSR2)
-            server.process.wait()
+            server.wait(SETTLE_SECONDS)
             server.start()
             time.sleep(1)
             Client(servers).leader("S")

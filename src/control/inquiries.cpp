@@ -167,6 +167,7 @@ monitor::StreamTotals Inquiries::Streams() const {
           .errors = stats.errors,
           .disk_error = stats.disk_error,
           .offline = stats.offline,
+          .replicated = stats.replicated,
           .meta = stats.meta,
           .max_memory_bytes = jetstream_.max_memory_bytes,
           .max_store_bytes = jetstream_.max_store_bytes,

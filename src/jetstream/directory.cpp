@@ -41,6 +41,7 @@ Statistics Directory::Count() const {
   }
   const std::lock_guard lock(meta_mutex_);
   all.meta = meta_;
+  all.replicated = count(totals_.replicated);
   return all;
 }
 

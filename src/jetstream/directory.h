@@ -31,8 +31,9 @@ struct Statistics {
   uint64_t requests = 0;
   uint64_t errors = 0;
   size_t offline = 0;
-  int disk_error = 0;  // errno, while the disk refuses writes
+  int disk_error = 0;     // errno, while the disk refuses writes
   std::string meta = {};  // in a cluster: a JSON object about the meta group
+  size_t replicated = 0;  // streams
 };
 
 /// Says which shard has a stream, keeps the names, subjects and totals of all streams, and carries

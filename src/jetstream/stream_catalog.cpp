@@ -117,6 +117,8 @@ void StreamCatalog::Change(const std::string& name, Edit edit) {
 
 // Enters the subjects and the reservation of a stream, or withdraws them.
 void StreamCatalog::Count(const Entry& entry, int64_t sign) {
+  if (entry.listed.config != nullptr && entry.listed.config->replicas > 1)
+    Add(&Totals::replicated, sign);
   int64_t bytes = 0;
   bool memory = false;
   for (const StreamConfig* const config : {entry.listed.config.get(), entry.claimed.get()}) {

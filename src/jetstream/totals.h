@@ -29,6 +29,7 @@ struct Totals {
   Number reserved_memory{0};
   Number reserved_store{0};
   Number streams{0};
+  Number replicated{0};  // of these
   Number consumers{0};
   Number followed_consumers{0};  // of replicas that do not lead
   Number messages{0};

@@ -35,7 +35,7 @@ void WriteStats(const StreamTotals& totals, bool on, json::Writer& json) {
   json.Member("reserved_memory", totals.reserved_memory_bytes);
   json.Member("reserved_storage", totals.reserved_store_bytes);
   json.Member("accounts", totals.accounts);
-  json.Member("ha_assets", 0);
+  json.Member("ha_assets", totals.meta.empty() ? 0 : totals.replicated + 1);
   json.Key("api");
   json.BeginObject();
   json.Member("level", on ? kApiLevel : 0);

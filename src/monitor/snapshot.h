@@ -89,11 +89,12 @@ struct StreamTotals {
   uint64_t consumers = 0;
   uint64_t messages = 0;
   uint64_t bytes = 0;
-  uint64_t requests = 0;  // to its API
-  uint64_t errors = 0;    // among the answers
-  int disk_error = 0;     // errno, while the disk refuses writes
-  uint64_t offline = 0;   // streams whose files cannot be read
-  std::string meta = {};  // a JSON object; empty: it is in no cluster with replicas
+  uint64_t requests = 0;    // to its API
+  uint64_t errors = 0;      // among the answers
+  int disk_error = 0;       // errno, while the disk refuses writes
+  uint64_t offline = 0;     // streams whose files cannot be read
+  uint64_t replicated = 0;  // streams
+  std::string meta = {};    // a JSON object; empty: it is in no cluster with replicas
   int64_t max_memory_bytes = 0;
   int64_t max_store_bytes = 0;
   std::string store_dir;  // empty: JetStream is off

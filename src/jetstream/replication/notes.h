@@ -81,7 +81,7 @@ struct Members {
   std::vector<MemberId> voters = {};
   std::vector<MemberId> learners = {};
   std::vector<MemberId> started = {};
-  bool is_stalled = false;  // from a member in memory that has no leader: the voters that it knows
+  bool is_stalled = false;  // from a member in memory that is left alone: the voters that it knows
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {

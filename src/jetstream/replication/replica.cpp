@@ -213,6 +213,9 @@ void Replica::WatchLeader() {
     told_quorum_lost_ = accepts_loss_ = false;
     campaigns_until_ = 0;
     damaged_since_ = now();
+    // A leader that cannot complete this member's removal cannot say so either.
+    const std::vector<MemberId>& voters = group_->applied().members.voters;
+    if (!voters.empty() && !std::ranges::binary_search(voters, group_->self())) ReportStall();
     return cluster_.router().DropPerformed(key_);
   }
   if (store_->head().damaged && !accepts_loss_) {
@@ -223,7 +226,7 @@ void Replica::WatchLeader() {
     follow_at_ = std::min(follow_at_, now() + kRetryMs);
   }
   if (group_->is_leader()) return;
-  if (store_->files() == nullptr) ReportStall();
+  ReportStall();
   if (now() < campaigns_until_) {
     // Asking for votes again would void those that are being written.
     if (group_->term() <= 1) group_->Campaign();
@@ -239,11 +242,13 @@ void Replica::WatchLeader() {
 
 void Replica::ReportStall() {
   constexpr uint64_t kStalledMs = 3000;
+  if (store_->files() != nullptr) return;
   follow_at_ = std::min(follow_at_, now() + kRetryMs);
   const auto assignment = cluster_.state().Find(key_);
   const std::vector<MemberId>& voters = group_->applied().members.voters;
-  if (now() < leaderless_since_ + kStalledMs || assignment == nullptr || voters.empty() ||
-      assignment->group != group_->id() || assignment->voters == voters) {
+  if (now() < std::max(leaderless_since_, members_changed_at_) + kStalledMs ||
+      assignment == nullptr || voters.empty() || assignment->group != group_->id() ||
+      assignment->voters == voters) {
     return;
   }
   cluster_.SendToMetaLeader(note::Members{

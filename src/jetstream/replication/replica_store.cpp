@@ -42,6 +42,7 @@ void ReplicaStore::SetRest(StreamRecord record) {
     std::string name = consumer.name;
     consumers_.insert_or_assign(std::move(name), ConsumerState(std::move(consumer)));
   }
+  positions_.Clear();
   positions_.Restore(std::exchange(head_.sources, {}));
 }
 

@@ -70,7 +70,6 @@ bool SourcePositions::Load(const store::MessageLog& log, uint64_t whole, bool ha
 }
 
 void SourcePositions::Restore(const std::vector<SourceRecord>& records, uint64_t whole) {
-  for (auto& [key, track] : tracks_) track = {};
   for (const SourceRecord& one : records) {
     Track& track = tracks_[one.key];
     track.identity = one.identity;
