@@ -56,14 +56,46 @@ ApiError StepDownMeta(SystemRequest& request) {
   return {10005, "no suitable peers for placement: no replacement peer connected"};
 }
 
+// Null: `error` says why.
+const ServerRecord* NamedServer(const SystemRequest& request, ApiError& error) {
+  const SystemBody& body = request.body;
+  const std::string& name = body.peer_id.empty() ? body.peer : body.peer_id;
+  const ServerRecord* const found = request.cluster.state().FindServer(name);
+  if (!name.empty() && found != nullptr && found->removed_ns == 0) return found;
+  error = name.empty() ? BadRequest() : NotAMember();
+  return nullptr;
+}
+
+// Those that no other server can take stay, or with `dismisses` leave if they are not the last.
+std::vector<Assignment> MoveReplicas(Cluster& cluster, ServerId from, bool dismisses) {
+  std::vector<Assignment> moved;
+  Placer placer = cluster.meta_leader().MakePlacer();
+  for (const auto& [key, before] : cluster.state().streams()) {
+    if (before->On(from) == nullptr) continue;
+    Assignment stream = *before;
+    stream.changed_ns = cluster.engine().now();
+    if (placer.Place(stream, from) && dismisses) Placer::Dismiss(stream, from);
+    if (stream.peers != before->peers) moved.push_back(std::move(stream));
+  }
+  return moved;
+}
+
+ApiError EvacuateServer(SystemRequest& request) {
+  ApiError error;
+  const ServerRecord* const server = NamedServer(request, error);
+  if (server == nullptr) return error;
+  Cluster& cluster = request.cluster;
+  return cluster.meta().Propose({.streams = MoveReplicas(cluster, server->id(), false)})
+             ? error
+             : NoCluster();
+}
+
 // The meta leader removes it when its replicas have moved, or at once if it is offline.
 ApiError RemoveServer(SystemRequest& request) {
   Cluster& cluster = request.cluster;
-  const SystemBody& body = request.body;
-  const std::string& name = body.peer_id.empty() ? body.peer : body.peer_id;
-  if (name.empty()) return BadRequest();
-  const ServerRecord* const found = cluster.state().FindServer(name);
-  if (found == nullptr || found->removed_ns != 0) return NotAMember();
+  ApiError error;
+  const ServerRecord* const found = NamedServer(request, error);
+  if (found == nullptr) return error;
   const auto& servers = cluster.state().servers();
   if (std::ranges::all_of(
           servers, [&](const auto& one) { return &one.second == found || one.second.evacuates; })) {
@@ -71,16 +103,7 @@ ApiError RemoveServer(SystemRequest& request) {
   }
   ServerRecord server = *found;
   server.evacuates = true;
-  MetaChange change = {.servers = {server}};
-  Placer placer = cluster.meta_leader().MakePlacer();
-  placer.SetServer(server);
-  for (const auto& [key, before] : cluster.state().streams()) {
-    if (before->On(server.id()) == nullptr) continue;
-    Assignment stream = *before;
-    stream.changed_ns = cluster.engine().now();
-    if (placer.Place(stream, server.id())) Placer::Dismiss(stream, server.id());
-    change.streams.push_back(std::move(stream));
-  }
+  MetaChange change = {.servers = {server}, .streams = MoveReplicas(cluster, server.id(), true)};
   if (!cluster.meta().Propose(std::move(change))) return NoCluster();
   cluster.WantMetaWork();
   const Settings& settings = cluster.engine().settings;
@@ -156,7 +179,7 @@ constexpr SystemEndpoint kSystemEndpoints[] = {
     {"$JS.API.META.LEADER.STEPDOWN", "meta_leader_stepdown", &StepDownMeta},
     {"$JS.API.META.RESCUE", "meta_rescue", &RescueMeta},
     {"$JS.API.SERVER.REMOVE", "meta_server_remove", &RemoveServer},
-    {"$JS.API.SERVER.EVACUATE", "meta_server_evacuate", &RemoveServer},
+    {"$JS.API.SERVER.EVACUATE", "meta_server_evacuate", &EvacuateServer},
     {"$JS.API.ACCOUNT.PURGE.*", "account_purge", &PurgeAccount},
     {"$JS.API.ACCOUNT.STREAM.MOVE.*.*", "stream_update", &MoveStream},
     {"$JS.API.ACCOUNT.STREAM.CANCEL_MOVE.*.*", "stream_cancel_move", &CancelMoveOf},

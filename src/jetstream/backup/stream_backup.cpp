@@ -213,7 +213,12 @@ Task::Progress StreamBackup::Continue() {
   const bool exact = is_wanted(Audience::kExact);
   if (had_interest_ && !exact) return End("408 No Interest", "no interest");
   had_interest_ = exact;
-  if (!began_ && !exact && !timed_out_) return Progress::kWaits;
+  if (!began_ && !exact && !timed_out_) {
+    // Nothing tells of a subscription, and one on another server arrives after the request.
+    constexpr uint64_t kLookMs = 10;
+    context_.timers.Arm(look_timer_, kLookMs);
+    return Progress::kWaits;
+  }
   if (!std::exchange(began_, true)) {
     if (!is_wanted(Audience::kAnybody)) return End("408 No Interest", "no interest");
     Arm(kAckWaitNs);

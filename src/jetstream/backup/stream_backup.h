@@ -98,6 +98,7 @@ class StreamBackup final : public Task {
   size_t packed_sent_ = 0;
   s2::Writer writer_;
   Timer timer_ = Timer::Bind<&StreamBackup::OnTimer>(this);
+  Timer look_timer_ = Timer::Bind<&Context::WantWork>(&context_);
   std::unique_ptr<Inlet> acks_;
 };
 

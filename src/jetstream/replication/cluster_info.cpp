@@ -20,11 +20,12 @@ namespace {
 
 constexpr std::string_view kMetaGroupName = "_meta_";
 
-std::string GroupName(const Replica& replica) {
+// Tools tell consumers apart by their groups, so each has a name for the one that they share.
+std::string GroupName(const Replica& replica, std::string_view consumer = {}) {
   const StreamConfig& config = replica.store().config();
-  return "S-R" + std::to_string(config.replicas) +
+  return (consumer.empty() ? "S-R" : "C-R") + std::to_string(config.replicas) +
          (config.storage == Storage::kMemory ? "M-" : "F-") +
-         auth::ShortHash(std::to_string(replica.group().id()));
+         auth::ShortHash(std::to_string(replica.group().id()).append(consumer));
 }
 
 std::string OwnOrOtherName(Cluster& cluster, ServerId server) {
@@ -40,11 +41,11 @@ std::string LeaderName(Cluster& cluster, const raft::Group& group) {
 
 // The member `replicas`, by name. Only a leader knows how far the others are.
 void WriteMembers(Cluster& cluster, const raft::Group& group, const std::vector<MemberId>& members,
-                  bool with_leader, json::Writer& json) {
+                  bool with_self, json::Writer& json) {
   std::multimap<std::string, MemberId> by_name;
   for (const MemberId member : members) {
     const ServerId server = raft::ServerOf(member);
-    if (with_leader || member != group.leader() || !cluster.IsOnline(server)) {
+    if (with_self || member != group.self() || LeaderName(cluster, group).empty()) {
       by_name.emplace(OwnOrOtherName(cluster, server), member);
     }
   }
@@ -56,10 +57,11 @@ void WriteMembers(Cluster& cluster, const raft::Group& group, const std::vector<
     const ServerId server = raft::ServerOf(member);
     const auto peer = std::ranges::find(peers, member, &raft::Group::Peer::id);
     const bool is_self = member == group.self();
-    const bool is_current = is_self ? group.leader() != 0
-                                    : peer != peers.end() && peer->votes &&
-                                          IsCurrent(*peer, group.committed()) &&
-                                          cluster.CanLead(server, group.id());
+    const bool is_current = is_self || member == group.leader()
+                                ? !LeaderName(cluster, group).empty()
+                                : peer != peers.end() && peer->votes &&
+                                      IsCurrent(*peer, group.committed()) &&
+                                      cluster.CanLead(server, group.id());
     const uint64_t silent_ms = is_self ? UINT64_MAX : cluster.node().SilentMs(server);
     json.BeginObject();
     json.Member("name", std::string_view(name));
@@ -101,6 +103,13 @@ void WriteDesired(Cluster& cluster, const Assignment& assignment, json::Writer& 
     json.EndObject();
   }
   json.EndArray();
+  if (!assignment.former.empty()) {
+    json.Key("origin");
+    json.BeginObject();
+    json.Member("replicas", assignment.former.size());
+    FieldWriter(json).Optional("placement", assignment.former_placement);
+    json.EndObject();
+  }
   json.EndObject();
 }
 
@@ -250,14 +259,15 @@ std::string DescribeMeta(Cluster& cluster) {
   return text;
 }
 
-void WriteClusterInfo(Cluster& cluster, const Replica& replica, json::Writer& json) {
+void WriteClusterInfo(Cluster& cluster, const Replica& replica, json::Writer& json,
+                      std::string_view consumer) {
   const raft::Group& group = replica.group();
   const Settings& settings = cluster.engine().settings;
   const std::vector<MemberId> members = MembersOf(cluster, replica);
   json.Key("cluster");
   json.BeginObject();
   json.OptionalMember("name", settings.cluster_name);
-  if (members.size() > 1) json.Member("raft_group", std::string_view(GroupName(replica)));
+  if (members.size() > 1) json.Member("raft_group", std::string_view(GroupName(replica, consumer)));
   json.OptionalMember("leader", LeaderName(cluster, group));
   if (members.size() > 1) {
     if (replica.leads()) {
@@ -313,7 +323,7 @@ void WriteReplicaConsumers(Cluster& cluster, const Replica& replica, json::Write
     // As in the reference, only the leader counts these.
     json.Member("num_waiting", 0);
     json.Member("num_pending", 0);
-    WriteClusterInfo(cluster, replica, json);
+    WriteClusterInfo(cluster, replica, json, consumer.name);
     json.EndObject();
   }
   json.EndArray();

@@ -2,9 +2,8 @@
 #pragma once
 
 #include <string>
-#include <vector>
+#include <string_view>
 
-#include "jetstream/stream/offline_streams.h"
 #include "json/writer.h"
 
 namespace martlet::jetstream {
@@ -16,7 +15,8 @@ struct ReportRequest;
 
 /// The member `cluster` of a stream or one of its consumers.
 /// Source: docs/internals/spec/jetstream-cluster-and-store.md section 7.2.
-void WriteClusterInfo(Cluster& cluster, const Replica& replica, json::Writer& json);
+void WriteClusterInfo(Cluster& cluster, const Replica& replica, json::Writer& json,
+                      std::string_view consumer = {});
 /// The members of a stream's info, from a replica that does not lead.
 void WriteReplicaInfo(Cluster& cluster, const Replica& replica, bool with_config,
                       json::Writer& json);

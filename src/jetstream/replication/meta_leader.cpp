@@ -246,6 +246,7 @@ void MetaLeader::Take(ServerId from, const note::Register& stream, Draft& draft)
     return;
   }
   added.config.replicas = std::clamp<int64_t>(added.config.replicas, 1, kVotersMax);
+  added.changed_ns = cluster_.engine().now();
   added.peers = {{.member = raft::MemberOf(from, 0)}};
   draft.placer.Reseed(added, NewGroupId(), from);
   if (draft.placer.Place(added)) draft.placer.FillUp(added);

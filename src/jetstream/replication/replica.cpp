@@ -309,6 +309,16 @@ bool Replica::NoteDisk(bool done) {
   return done;
 }
 
+uint64_t Replica::ForgetOldIds() {
+  constexpr int64_t kLongestNs = 3600 * kSecondNs;
+  RecentIds& ids = store_->recent_ids();
+  if (ids.oldest_ns() == jetstream::kNever) return kNever;
+  const int64_t window_ns = store_->config().duplicate_window_ns;
+  ids.ForgetUpTo(After(strand_.now(), -window_ns));
+  return now() +
+         static_cast<uint64_t>(std::clamp(window_ns, kSecondNs, kLongestNs) / kMillisecondNs);
+}
+
 void Replica::EndTurn() {
   store_->EndTurn();
   if (strand_.engine.closes) return;

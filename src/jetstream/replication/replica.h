@@ -102,7 +102,7 @@ class Replica {
   WorkList<Replica>::Entry& awaits_copy() { return awaits_copy_; }
 
  private:
-  static constexpr size_t kEntryBytes = size_t{1} << 20;
+  static constexpr size_t kEntryBytes = size_t{4} << 20;
   static constexpr uint64_t kNever = UINT64_MAX;
   static constexpr uint64_t kRetryMs = 1000;
 
@@ -134,6 +134,8 @@ class Replica {
   void ReportStall();
   void OfferReads();
   void KeepFiles();
+  /// Returns when it should be called again.
+  uint64_t ForgetOldIds();
   bool Save();
   /// Returns `done`.
   bool NoteDisk(bool done);

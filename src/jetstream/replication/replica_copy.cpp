@@ -35,7 +35,7 @@ void Replica::ServeCopies() {
 
 bool Replica::ServeCopy(ServerId to, const note::CopyRequest& request) {
   // More than a turn takes from publishers, so that the copy gains on them.
-  constexpr size_t kPieceBytes = 3 * kEntryBytes;
+  constexpr size_t kPieceBytes = kEntryBytes + kEntryBytes / 2;
   constexpr uint64_t kRetainMs = 10'000;
   const raft::Members& members = group_->applied().members;
   if (!std::ranges::binary_search(members.voters, request.member) &&

@@ -54,6 +54,10 @@ void Replica::TryToLead() {
     NoteDisk(false);
     return;
   }
+  store_->recent_ids().ForEach([&](const RecentIds::Id& id) {
+    if (!store_->log()->Has(id.sequence))
+      strand_.stream->RecallRemovedId(id.text, id.sequence, id.time_ns);
+  });
   if (has_other_voters()) {
     strand_.host.Report(base::LogLevel::kInfo,
                         "JetStream cluster new stream leader for '" + key_.Label() + "'");

@@ -4,6 +4,7 @@
 #include <utility>
 #include <variant>
 
+#include "jetstream/headers.h"
 #include "store/log_cut.h"
 #include "store/subject_filter.h"
 
@@ -106,15 +107,18 @@ bool ReplicaStore::Apply(std::shared_ptr<const raft::Entry> entry, bool is_own) 
 }
 
 void ReplicaStore::OnOperation(const Operation& operation) {
+  const auto* const append = std::get_if<op::Append>(&operation);
+  if (append != nullptr && part_ != Part::kLog && !append->message.headers.empty()) {
+    const std::string_view id = HeaderOf(append->message.headers, "Nats-Msg-Id");
+    if (!id.empty()) recent_ids_.Add(id, append->message.sequence, append->message.time_ns);
+  }
   if (std::holds_alternative<op::SourcePosition>(operation) ? part_ == Part::kLog
                                                             : part_ == Part::kAllButLog) {
     return;
   }
   ++context_.steps;
   slice_->YieldIfUsed();
-  if (const auto* const append = std::get_if<op::Append>(&operation)) {
-    return AppendBehindGap(append->message, *log_);
-  }
+  if (append != nullptr) return AppendBehindGap(append->message, *log_);
   std::visit(OperationTarget(*log_, positions_), operation);
 }
 

@@ -13,6 +13,7 @@
 #include "jetstream/consumer/consumer_state.h"
 #include "jetstream/context.h"
 #include "jetstream/replication/entry.h"
+#include "jetstream/replication/recent_ids.h"
 #include "jetstream/sources/source_positions.h"
 #include "jetstream/stream/stream_files.h"
 #include "raft/types.h"
@@ -48,6 +49,8 @@ class ReplicaStore final : private EntryReader {
   size_t consumers() const { return consumers_.size(); }
   bool HasConsumer(std::string_view name) const { return consumers_.contains(name); }
   StreamRecord Record() const;
+  /// Of the entries that it has applied in this run.
+  RecentIds& recent_ids() { return recent_ids_; }
   /// False after a failed Load() or RollBack(); only Load() may be called then.
   bool is_loaded() const { return is_loaded_; }
   /// Whether the log is what the last entry has said that it should be.
@@ -108,6 +111,7 @@ class ReplicaStore final : private EntryReader {
   ReplicaRecord head_;
   std::map<std::string, ConsumerState, std::less<>> consumers_;
   SourcePositions positions_{std::nullopt};
+  RecentIds recent_ids_;
   const std::unique_ptr<StreamFiles> files_;
   std::shared_ptr<store::MessageLog> log_;
   std::optional<StreamCache::Entry> cached_;

@@ -75,6 +75,10 @@ class Stream {
   std::string Load();
   /// The same for a stream that came with its log. Without files `consumers` are its consumers.
   std::string TakeOver(const std::vector<ConsumerRecord>& consumers);
+  /// After that: the id of a message that an earlier leader has stored and removed.
+  void RecallRemovedId(std::string_view id, uint64_t sequence, int64_t time_ns) {
+    writer_.RecallId(id, sequence, time_ns);
+  }
   /// The configuration is complete, checked, and may take the place of the present one.
   void Update(StreamConfig config);
   /// Its files have gone: ends its consumers, jobs and sources.

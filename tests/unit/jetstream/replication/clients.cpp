@@ -69,7 +69,7 @@ size_t Clients::AnyServer() {
 void Clients::NoteMessage(uint64_t sequence, const std::string& body) {
   Require(messages_.try_emplace(sequence, body).first->second == body,
           "sequence " + std::to_string(sequence) + " has meant two messages");
-  // A work queue forgets the ids of the messages that it has removed when it gets another leader.
+  // A work queue forgets the ids of the messages that it has removed when a server starts again.
   Require(sequences_.try_emplace(body, sequence).first->second == sequence || plan_.work_queue,
           "message " + body.substr(0, 8) + " is stored twice");
 }

@@ -126,6 +126,20 @@ TEST_F(Scenario, AMajorityThatNeedsAMemberWithoutACopyGoesOn) {
   }
 }
 
+TEST_F(Scenario, ANewLeaderKnowsTheIdOfAMessageThatIsGone) {
+  Create(R"("num_replicas":3,"max_msgs":1)");
+  const std::string id = "NATS/1.0\r\nNats-Msg-Id: job\r\n\r\n";
+  world_.Ask("s.a", "first", id);
+  Publish("second");
+  Leader().Kill(true);
+  Leader();
+  const auto again = world_.Ask("s.a", "first", id);
+  EXPECT_TRUE(again.Has("duplicate")) << again.body;
+  EXPECT_EQ(again.Number("seq"), 1);
+  world_.Pass(121'000);
+  EXPECT_EQ(world_.Ask("s.a", "first", id).Number("seq"), 3);
+}
+
 TEST_F(Scenario, ALeaderWithoutAMajorityAnswersNoRead) {
   Create();
   Publish("one");
