@@ -28,6 +28,7 @@ enum class RecordKind : uint8_t {
   kInterest,   // the interest of the sending shard's clients has changed
   kBarrier,    // a client asks whether all of that is known to other servers
   kBarrierDone,
+  kRouteFence,      // between a stream shard and a shard with routes
   kStreamInterest,  // for a stream shard: the subscribers of a filter have changed
   kStreamCall,      // the same: another one has left it a call
   // The rest is between the shards and the control shard (shard/control_messages.h).
@@ -132,6 +133,22 @@ struct StallRecord {
 struct HoldRecord {
   RecordKind kind = RecordKind::kHold;
   uint64_t publisher = 0;
+};
+
+/// Tells the messages that a route has held back from those that its peer sends from now on. The
+/// answers travel in one ring with those messages.
+struct RouteFenceRecord {
+  enum class Step : uint8_t {
+    kAsk,      // send a PING on each route
+    kAwaited,  // ... done for this one
+    kPassed,   // its PONG has come, or it has closed; for route 0: all are kAwaited
+  };
+
+  RecordKind kind = RecordKind::kRouteFence;
+  Step step = Step::kAsk;
+  unsigned shard = 0;  // of the sender
+  uint64_t fence = 0;
+  uint64_t route = 0;  // its Source::id
 };
 
 /// A pinned filter whose interest has grown or shrunk; the receiver unpins it.

@@ -199,9 +199,9 @@ void Engine::WantReplicas() {
 }
 
 // Null: it is for another shard, or for nobody.
-Strand* Engine::RouteRequest(const Incoming& message) {
+Strand* Engine::RouteRequest(const Incoming& message, const Sender& sender) {
   if (cluster_ != nullptr)
-    return cluster_->router().Route(*accounts_by_id_.at(message.account), message);
+    return cluster_->router().Route(*accounts_by_id_.at(message.account), message, sender);
   const std::string& account = accounts_by_id_.at(message.account)->name();
   const RequestTarget target = TargetOf(message);
   const unsigned shard = target.is_stream ? context_.directory.ShardOf(account, target.name) : 0;
@@ -216,9 +216,14 @@ bool Engine::Take(uint64_t subscription, const Incoming& message, const Sender& 
   if (context_.sends_to_clients_only || context_.closes || receiver == context_.receivers.end())
     return true;
   Context* const context = receiver->second.context;
-  Strand* const strand = context != nullptr ? static_cast<Strand*>(context) : RouteRequest(message);
-  if (strand == nullptr || (strand->replica != nullptr && strand->replica->is_replaced()))
-    return true;
+  Strand* const strand =
+      context != nullptr ? static_cast<Strand*>(context) : RouteRequest(message, sender);
+  if (strand == nullptr) return true;
+  // Silently, because another leader may have stored it.
+  if (const Replica* const replica = strand->replica) {
+    if (replica->is_replaced() || (receiver->second.is_publish && replica->Predates(sender)))
+      return true;
+  }
   const bool is_behind = strand->queued_bytes() > Strands::kStrandBytesMax ||
                          (strands_.queued_bytes > Strands::kPauseBytes && strand->uses_disk());
   if (is_behind) [[unlikely]] {

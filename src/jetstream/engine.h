@@ -100,7 +100,7 @@ class Engine {
  private:
   class AccountApi;
 
-  Strand* RouteRequest(const Incoming& message);
+  Strand* RouteRequest(const Incoming& message, const Sender& sender);
   void CloseStream(Strand& strand);
   void CloseJournal();
   void WantReplicas();

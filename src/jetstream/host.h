@@ -31,6 +31,7 @@ struct Sender {
   uint64_t connection = 0;  // 0: it cannot be paused, like a route
   unsigned shard = 0;
   bool may_be_dropped = false;  // the disk hangs, so nobody should wait for room
+  uint64_t fence = UINT64_MAX;  // it was sent after all Host::FenceRoutes() up to this one
 };
 
 /// The kind of subscriber to look for. kExact: one that named the subject without wildcards.
@@ -82,6 +83,9 @@ class Host {
   virtual uint64_t SubscribeInGroup(AccountId account, std::string_view subject) {
     return Subscribe(account, subject);
   }
+  /// Returns a rising number. Messages that other servers have sent before they hear of this call
+  /// have a lower Sender::fence, however long their routes hold them back.
+  virtual uint64_t FenceRoutes() { return 0; }
   /// Whether a call of the disk has had no answer for long.
   virtual bool IsDiskHung() { return false; }
   /// To the Engine::OnFrame() of the server with that store. False: it is dropped, because there is

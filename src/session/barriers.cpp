@@ -61,7 +61,28 @@ void Barriers::Ask(unsigned origin, uint64_t request, subject::AccountId account
   parts_.emplace(id, part);
 }
 
+void Barriers::OnRecord(const delivery::RouteFenceRecord& record) {
+  for (const auto& [key, route] : context_.routes) {
+    if (route->closing()) continue;
+    delivery::RouteFenceRecord& asked = fences_[++last_id_] = record;
+    asked.route = AsRoute(*route).id();
+    AnswerFence(asked, delivery::RouteFenceRecord::Step::kAwaited);
+    AsRoute(*route).AskPong(last_id_);
+  }
+  AnswerFence(record, delivery::RouteFenceRecord::Step::kPassed);
+}
+
+void Barriers::AnswerFence(delivery::RouteFenceRecord asked,
+                           delivery::RouteFenceRecord::Step step) {
+  asked.step = step;
+  const unsigned to = std::exchange(asked.shard, context_.shard);
+  context_.outbox.SendPlain(to, asked);
+}
+
 void Barriers::OnPong(uint64_t id, bool came) {
+  if (const auto fence = fences_.extract(id)) {
+    return AnswerFence(fence.mapped(), delivery::RouteFenceRecord::Step::kPassed);
+  }
   const auto found = parts_.find(id);
   if (found == parts_.end()) return;
   Part& part = found->second;

@@ -47,6 +47,8 @@ class Barriers {
 
   void OnRecord(const BarrierRecord& record);
   void OnRecord(const BarrierDoneRecord& record);
+  /// A stream shard asks for the same PINGs, and learns of each PONG.
+  void OnRecord(const delivery::RouteFenceRecord& record);
 
   /// From a route of this shard: the PONG has come, or never will.
   void OnPong(uint64_t part, bool came);
@@ -74,6 +76,7 @@ class Barriers {
 
   void Ask(unsigned origin, uint64_t request, subject::AccountId account);
   void PartDone(unsigned origin, uint64_t request, uint32_t routes);
+  void AnswerFence(delivery::RouteFenceRecord asked, delivery::RouteFenceRecord::Step step);
   void Answer(const Request& request, bool complete);
   void OnTimer();
   void ArmTimer();
@@ -82,6 +85,7 @@ class Barriers {
   uint64_t last_id_ = 0;
   absl::flat_hash_map<uint64_t, Request> requests_;
   absl::flat_hash_map<uint64_t, Part> parts_;
+  absl::flat_hash_map<uint64_t, delivery::RouteFenceRecord> fences_;  // as asked, with their routes
   std::deque<Deadline> deadlines_;
   base::Timer timer_ = base::Timer::Bind<&Barriers::OnTimer>(this);
 };

@@ -55,6 +55,10 @@ void Shard::OnRecord(std::span<const char> record) {
       return streams_->OnInterestChanged(record);
     case RecordKind::kStreamCall:
       return streams_->OnCall();
+    case RecordKind::kRouteFence: {
+      const auto fence = delivery::DecodePlain<delivery::RouteFenceRecord>(record);
+      return streams_ != nullptr ? streams_->OnFence(fence) : barriers_.OnRecord(fence);
+    }
     case RecordKind::kBarrier:
       return barriers_.OnRecord(delivery::DecodePlain<delivery::BarrierRecord>(record));
     case RecordKind::kBarrierDone:

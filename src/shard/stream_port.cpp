@@ -1,6 +1,7 @@
 #include "shard/stream_port.h"
 
 #include <algorithm>
+#include <bit>
 #include <chrono>
 #include <cstring>
 #include <functional>
@@ -205,7 +206,25 @@ void StreamPort::Work() {
   files_.Work();
   if (engine_ == nullptr) return;
   engine_->Work();
+  fence_is_new_ = false;
   TellCluster();
+}
+
+// Thousands of elections may end in one turn.
+uint64_t StreamPort::FenceRoutes() {
+  if (std::exchange(fence_is_new_, true)) return last_fence_;
+  ++last_fence_;
+  delivery::Interconnect& interconnect = context_.outbox.interconnect();
+  const subject::ShardSet shards =
+      interconnect.interest_listeners().load(std::memory_order_relaxed) &
+      ~interconnect.stream_shards();
+  for (subject::ShardSet left = shards; left != 0; left &= left - 1) {
+    const auto shard = static_cast<unsigned>(std::countr_zero(left));
+    fences_.Await(shard, last_fence_);
+    context_.outbox.SendPlain(
+        shard, delivery::RouteFenceRecord{.shard = context_.shard, .fence = last_fence_});
+  }
+  return last_fence_;
 }
 
 void StreamPort::Answer(const SnapshotRecord& record) {
@@ -271,9 +290,11 @@ void StreamPort::OnMessage(const delivery::Subscription& subscription,
   // An engine ignores its own responses and deliveries, but cannot tell those of other shards.
   if (number == numbers_.end() || IsForClientsOnly(source.origin)) return;
   if (!Hears(source)) return;
-  const jetstream::Sender sender = {.connection = source.rules().can_be_held ? source.id : 0,
-                                    .shard = source.shard,
-                                    .may_be_dropped = engine_->is_full() && requests_.is_hung()};
+  const jetstream::Sender sender = {
+      .connection = source.rules().can_be_held ? source.id : 0,
+      .shard = source.shard,
+      .may_be_dropped = engine_->is_full() && requests_.is_hung(),
+      .fence = IsRouted(source.origin) ? fences_.Passed(source.shard, source.id) : UINT64_MAX};
   for (uint32_t i = 0; i < message.count; ++i) {
     std::string_view payload = message.payload_line(i);
     payload.remove_suffix(2);

@@ -20,6 +20,7 @@
 #include "shard/drop_report.h"
 #include "shard/frame_port.h"
 #include "shard/member_files.h"
+#include "shard/route_fences.h"
 #include "store/disk.h"
 
 namespace martlet::shard {
@@ -61,6 +62,7 @@ class StreamPort final : public session::Service, private jetstream::Host {
   void Answer(const SnapshotRecord& record);
   /// Another stream shard has left a call in the directory.
   void OnCall() { Service::WantWork(); }
+  void OnFence(const delivery::RouteFenceRecord& record) { fences_.OnRecord(record); }
   /// In each turn.
   void RunCompletions() { requests_.RunCompletions(); }
   /// False while the streams are far behind with a disk that works, which pauses all who send to
@@ -88,6 +90,7 @@ class StreamPort final : public session::Service, private jetstream::Host {
   bool IsWanted(subject::AccountId account, std::string_view subject, jetstream::Audience audience,
                 std::string_view group) override;
   bool IsCongested() override { return context_.outbox.blocked(); }
+  uint64_t FenceRoutes() override;
   bool IsDiskHung() override { return requests_.is_hung(); }
   void WantWork() override { Service::WantWork(); }
   void WakeShard(unsigned shard) override;
@@ -107,6 +110,9 @@ class StreamPort final : public session::Service, private jetstream::Host {
   void SetAccounts();
   void TellCluster();
 
+  RouteFences fences_;
+  uint64_t last_fence_ = 0;
+  bool fence_is_new_ = false;  // made in this Work()
   uint64_t subscriptions_made_ = 0;
   absl::flat_hash_map<uint64_t, delivery::Subscription*> subscriptions_;
   absl::flat_hash_map<const delivery::Subscription*, uint64_t> numbers_;

@@ -42,6 +42,7 @@ class Cluster final : private raft::Surroundings {
   ServerId self() const { return membership_.server; }
   /// Another one after each start.
   uint64_t run() const { return run_; }
+  uint64_t uptime_ms() const { return ticks_ * raft::Node::kTickMs; }
   raft::Node& node() { return *node_; }
   MetaGroup& meta() { return meta_; }
   MetaState& state() { return meta_.state(); }

@@ -243,7 +243,7 @@ std::string DescribeMeta(Cluster& cluster) {
   json.OptionalMember("name", cluster.engine().settings.cluster_name);
   json.OptionalMember("leader", leader);
   if (!leader.empty()) json.Member("peer", std::string_view(PeerId(leader)));
-  if (group.is_leader()) WriteMembers(cluster, group, members, false, json);
+  if (group.is_leader() || leader.empty()) WriteMembers(cluster, group, members, false, json);
   json.Member("cluster_size", members.size());
   json.Member("quorum_needed", group.applied().members.voters.size() / 2 + 1);
   json.Member("pending", group.committed() - std::min(group.applied().index, group.committed()));

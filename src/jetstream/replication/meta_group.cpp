@@ -22,6 +22,8 @@ bool MetaGroup::Start(bool founds) {
   if (engine_.disk != nullptr) {
     checkpoint_.emplace(*engine_.disk, "meta");
     if (checkpoint_->Load(text) && ReadFields(text, {.strict = false}, saved).empty()) {
+      // As in LoadReplica().
+      if (!checkpoint_->copies_agree() && !checkpoint_->Save(text, true)) return false;
       state_.Apply(std::move(saved.state));
       Open(saved.member);
       if (founds) engine_.host.OnFounded();
@@ -80,14 +82,17 @@ void MetaGroup::Open(const MemberRecord& member) {
   saved_index_ = member.index;
   is_malformed_ = false;
   OnGroupSeen(member.group);
-  group_ = &cluster_.node().Open({.id = member.group,
-                                  .self = member.id,
-                                  .start = member.position(),
-                                  .in_memory = !checkpoint_,
-                                  .on_change = [this] {
-                                    waiting_.WakeAll();
-                                    cluster_.WantMetaWork();
-                                  }});
+  group_ =
+      &cluster_.node().Open({.id = member.group,
+                             .self = member.id,
+                             .start = member.position(),
+                             .in_memory = !checkpoint_,
+                             .on_change = [this] {
+                               if (!std::exchange(was_leader_, group_->is_leader()) && was_leader_)
+                                 fence_ = engine_.host.FenceRoutes();
+                               waiting_.WakeAll();
+                               cluster_.WantMetaWork();
+                             }});
   cluster_.WantMetaWork();
 }
 

@@ -39,6 +39,9 @@ class MetaGroup {
   /// 0: it knows none that is online.
   ServerId leader() const;
 
+  /// See Replica::Predates().
+  bool Predates(const Sender& sender) const { return sender.fence < fence_; }
+
   /// Does what is due.
   void Work();
   /// Waits until the change is applied. False: it does not lead any more, and the outcome is
@@ -76,6 +79,8 @@ class MetaGroup {
   base::FiberQueue waiting_;
   GroupId latest_group_ = 0;
   MemberId known_leader_ = 0;
+  uint64_t fence_ = 0;
+  bool was_leader_ = false;
   bool is_malformed_ = false;  // an entry was
   uint64_t saved_index_ = 0;
   uint64_t saves_not_before_ = 0;

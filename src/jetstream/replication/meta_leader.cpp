@@ -214,6 +214,7 @@ void MetaLeader::Take(ServerId /*from*/, const note::Members& members, Draft& dr
     }
     return;
   }
+  stream.durables = members.durables;
   for (Peer& peer : stream.peers) peer.started |= has(members.started, peer);
   std::erase_if(stream.leaving, [&](const Peer& peer) {
     return !has(members.voters, peer) && !has(members.learners, peer);

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "jetstream/consumer/consumer_config.h"
 #include "jetstream/stream/offline_streams.h"
 #include "jetstream/stream/stream_config.h"
 #include "jetstream/stream_catalog.h"
@@ -100,6 +101,8 @@ struct Assignment {
   // Before the move that is under way, so that it can be cancelled.
   std::vector<ServerId> former = {};
   std::optional<Placement> former_placement = {};
+  // Of a stream in memory, which gets them again when it begins empty.
+  std::vector<ConsumerConfig> durables = {};
 
   bool in_memory() const { return config.storage == Storage::kMemory; }
   /// Among peers and leaving; null: it has no replica.
@@ -128,6 +131,7 @@ struct Assignment {
     field("changed", self.changed_ns);
     field("former", self.former);
     field.Optional("former_placement", self.former_placement);
+    field("durables", self.durables);
   }
   friend bool operator==(const Assignment&, const Assignment&) = default;
 };

@@ -82,6 +82,7 @@ struct Members {
   std::vector<MemberId> learners = {};
   std::vector<MemberId> started = {};
   bool is_stalled = false;  // from a member in memory that is left alone: the voters that it knows
+  std::vector<ConsumerConfig> durables = {};
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
@@ -91,6 +92,7 @@ struct Members {
     field("learners", self.learners);
     field("started", self.started);
     field("is_stalled", self.is_stalled);
+    field("durables", self.durables);
   }
 };
 

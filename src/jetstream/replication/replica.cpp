@@ -76,6 +76,9 @@ void Replica::OnGroupChanged() {
   const MemberId leader = group_->leader();
   if (std::exchange(known_leader_, leader) != leader) {
     leaderless_since_ = now();
+    // In its second term a group has had no other leader.
+    if (group_->is_leader() && has_other_voters() && group_->term() > 2)
+      fence_ = strand_.host.FenceRoutes();
     cluster_.OnLeaderChanged(*this);
     if (is_replaced()) strand_.ResumeSenders();
     return Poke();
@@ -324,9 +327,9 @@ void Replica::EndTurn() {
   if (strand_.engine.closes) return;
   store_->CountUsage(!leads() && store_->is_loaded());
   UpdateEligibility();
+  const uint64_t of_role = leads() ? std::min(lazy_at_, members_at_) : follow_at_;
   const uint64_t due =
-      leads() ? std::min({save_at_, lazy_at_, members_at_, retain_until_})
-              : std::min({is_malformed_ ? kNever : save_at_, follow_at_, retain_until_});
+      std::min({of_role, is_malformed_ ? kNever : save_at_, retain_until_, ForgetOldIds()});
   if (due == kNever || (timer_.armed() && timer_at_ <= due)) return;
   timer_at_ = due;
   strand_.timers.Arm(timer_, due - std::min(due, now()));

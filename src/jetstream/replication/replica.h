@@ -53,6 +53,8 @@ class Replica {
   bool is_replaced() const { return leads() && !group_->is_leader(); }
   /// In this turn, and among others.
   bool is_newly_elected() const { return is_newly_elected_; }
+  /// Whether a message may be so old that an earlier leader has had it as well.
+  bool Predates(const Sender& sender) const { return sender.fence < fence_; }
   int64_t leads_since_ns() const { return leads_since_ns_; }
   /// Whether a removal has been committed for seconds, and the remaining voters lack a majority.
   bool is_stuck() const;
@@ -75,7 +77,7 @@ class Replica {
 
   // From its Stream.
   void OnOperation(const Operation& operation);
-  void OnConsumerDeleted(std::string_view name) { entry_.AddDeletion(name); }
+  void OnConsumerDeleted(std::string_view name);
   /// Returns false if no other member can help, and the message must be given up.
   bool RepairsDamage(uint64_t sequence);
 
@@ -150,6 +152,9 @@ class Replica {
   void Resign();
   void StopStream();
   void FollowMembers();
+  /// Empty unless the stream is in memory.
+  std::vector<ConsumerConfig> Durables() const;
+  void OnDurablesChanged();
   void ReportMembers(const Assignment& assignment, const std::vector<raft::Group::Peer>& peers);
   /// 0: there is none.
   MemberId Successor(ServerId wanted) const;
@@ -196,6 +201,7 @@ class Replica {
   uint64_t leading_term_ = 0;
   int64_t leads_since_ns_ = 0;
   bool is_newly_elected_ = false;
+  uint64_t fence_ = 0;           // of its last election
   uint64_t config_version_ = 0;  // of its Stream
   bool follows_config_ = false;  // the assignment may have a newer one
   EntryWriter entry_;

@@ -62,6 +62,15 @@ void Replica::TryToLead() {
     strand_.host.Report(base::LogLevel::kInfo,
                         "JetStream cluster new stream leader for '" + key_.Label() + "'");
   }
+  if (const auto assignment = head.is_blank ? cluster_.state().Find(key_) : nullptr) {
+    for (const ConsumerConfig& config : assignment->durables) {
+      Consumer* consumer = nullptr;
+      if (const ApiError refusal = strand_.stream->consumers().Take(config, {}, false, consumer)) {
+        Report(base::LogLevel::kError,
+               "cannot get its consumer '" + config.durable + "' back: " + refusal.text);
+      }
+    }
+  }
   AdviseLeader(cluster_, *this);
   OnAssignment(head.meta_group);
   Rebalance();
@@ -103,6 +112,7 @@ void Replica::AddConsumers() {
     if (const std::optional<ConsumerChange> change = consumer.TakeChange()) {
       entry_.AddChange(consumer.name(), *change);
     } else {
+      if (consumer.is_durable()) OnDurablesChanged();
       entry_.AddConsumer(consumer.TakeRecord());
     }
   };
@@ -186,6 +196,25 @@ void Replica::StopStream() {
   List();
 }
 
+void Replica::OnConsumerDeleted(std::string_view name) {
+  entry_.AddDeletion(name);
+  OnDurablesChanged();
+}
+
+void Replica::OnDurablesChanged() {
+  constexpr uint64_t kReportMs = 100;
+  if (store_->files() == nullptr) members_at_ = std::min(members_at_, now() + kReportMs);
+}
+
+std::vector<ConsumerConfig> Replica::Durables() const {
+  std::vector<ConsumerConfig> configs;
+  if (store_->files() != nullptr) return configs;
+  for (const auto& [name, consumer] : strand_.stream->consumers()) {
+    if (consumer->is_durable()) configs.push_back(consumer->config());
+  }
+  return configs;
+}
+
 void Replica::FollowMembers() {
   constexpr uint64_t kFirstPauseMs = 10;
   members_at_ = kNever;
@@ -197,7 +226,8 @@ void Replica::FollowMembers() {
       NextMemberStep(group_->self(), peers, group_->committed(), {assignment->Wanted(), {}});
   const bool is_settled = step.kind == MemberStep::Kind::kDone && assignment->leaving.empty() &&
                           assignment->voters == group_->applied().members.voters &&
-                          std::ranges::all_of(assignment->peers, &Peer::started);
+                          std::ranges::all_of(assignment->peers, &Peer::started) &&
+                          assignment->durables == Durables();
   const bool rebalances = now() < rebalance_until_;
   if (is_settled && !rebalances) return;
   members_pause_ms_ = std::clamp(2 * members_pause_ms_, kFirstPauseMs, kRetryMs / 2);
@@ -225,7 +255,9 @@ void Replica::ReportMembers(const Assignment& assignment,
     const bool runs = peer.member == group_->self() || (found != peers.end() && found->matched > 0);
     if (runs && !peer.started) report.started.push_back(peer.member);
   }
-  bool has_news = !report.started.empty() || report.voters != assignment.voters;
+  report.durables = Durables();
+  bool has_news = report.durables != assignment.durables || !report.started.empty() ||
+                  report.voters != assignment.voters;
   for (const Peer& peer : assignment.leaving) {
     if (peer.member == group_->self() ||
         std::ranges::find(peers, peer.member, &raft::Group::Peer::id) != peers.end()) {

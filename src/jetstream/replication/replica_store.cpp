@@ -148,7 +148,9 @@ void ReplicaStore::OnDeletion(std::string_view consumer) {
 }
 
 void ReplicaStore::OnTotals(const LogTotals& totals) {
-  if (part_ != Part::kLog) head_.totals = totals;
+  if (part_ == Part::kLog) return;
+  head_.totals = totals;
+  head_.is_blank = false;
 }
 
 bool ReplicaStore::wants_write() const {

@@ -149,7 +149,7 @@ class ReplicaSync {
     auto store = std::make_unique<ReplicaStore>(
         strand_,
         StreamRecord{key_.account, assignment_->created_ns, assignment_->config,
-                     Named({.config_version = assignment_->config_version})},
+                     Named({.config_version = assignment_->config_version, .is_blank = true})},
         std::move(files));
     store->head().totals = LogTotals::Of(store->log()->state());
     if (store->files() != nullptr && (!store->files()->Make() || !store->Save(true))) {
@@ -235,6 +235,8 @@ std::string LoadReplica(Cluster& cluster, Strand& strand, StreamRecord record,
     if (!is_better) return {};
     strand.DropReplica();
   }
+  // After a failed sync only the page cache has the newer copy, and the log is about to rely on it.
+  if (!files->copies_agree() && !files->SaveOnce(record)) return strand.disk->error();
   auto store = std::make_unique<ReplicaStore>(strand, std::move(record), std::move(files));
   if (!store->Load()) return strand.disk->error();
   if (strand.stream != nullptr) SetAside(strand);

@@ -85,17 +85,18 @@ Strand& RequestRouter::StrandOf(const Account& account, const RequestTarget& tar
   return strand;
 }
 
-Strand* RequestRouter::Route(Account& account, const Incoming& message) {
+Strand* RequestRouter::Route(Account& account, const Incoming& message, const Sender& sender) {
   const RequestTarget target = TargetOf(message);
   if (target.name.empty()) return nullptr;
-  if (target.steps_down) {
-    Replica* const replica = cluster_.Find({account.name(), std::string(target.name)});
-    if (replica != nullptr) replica->StayPut();
-  }
+  Replica* const replica = cluster_.Find({account.name(), std::string(target.name)});
+  if (target.steps_down && replica != nullptr) replica->StayPut();
+  const bool is_old = target.scope == Scope::kStream
+                          ? replica != nullptr && replica->Predates(sender)
+                          : cluster_.meta().Predates(sender);
+  if (is_old && !target.repeats) return nullptr;
   const Decision decision = Decide(account, target, false);
   if (decision.action == Action::kPerform) return &StrandOf(account, target, decision);
   if (decision.action == Action::kLeave) return nullptr;
-  const Replica* const replica = cluster_.Find({account.name(), std::string(target.name)});
   const bool is_own =
       decision.leader == cluster_.self() ||
       (target.scope == Scope::kStream && replica != nullptr && replica->group().is_leader());

@@ -30,7 +30,7 @@ class RequestRouter {
   explicit RequestRouter(Cluster& cluster) : cluster_(cluster) {}
 
   /// The strand that is to get the request; null: none.
-  Strand* Route(Account& account, const Incoming& message);
+  Strand* Route(Account& account, const Incoming& message, const Sender& sender);
   /// In the turn of that strand, by when this server may not lead any more.
   void Perform(Account& account, Context& context, const Incoming& message);
   /// For a request that no server can have performed yet.

@@ -129,6 +129,7 @@ struct ReplicaRecord {
   LogTotals totals = {};
   std::vector<ConsumerRecord> consumers = {};
   std::vector<SourceRecord> sources = {};
+  bool is_blank = false;  // no entry has changed it since it was made
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
@@ -140,6 +141,7 @@ struct ReplicaRecord {
     field("totals", self.totals);
     field("consumers", self.consumers);
     field("sources", self.sources);
+    field("is_blank", self.is_blank);
   }
 };
 

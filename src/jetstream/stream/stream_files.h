@@ -62,6 +62,8 @@ class StreamFiles {
   /// Returns nothing if it is missing, damaged or unreadable. With a read_error(), a record may be
   /// outdated.
   std::optional<StreamRecord> Load();
+  /// Whether Load() found the same record in both copies.
+  bool copies_agree() const { return stream_.copies_agree(); }
   /// Why Load() could not read a file; else empty.
   const std::string& read_error() const { return stream_.read_error(); }
   /// Nothing: the disk says why.

@@ -126,9 +126,12 @@ def test_a_server_leaves_and_its_replicas_move(new_cluster, operation, runs):
     assert error_code(system.try_api("SERVER." + operation, peer="unknown")) == 10044
     with cluster.load("S") as acked:
         assert system.change("SERVER." + operation, peer=leaving.name)["success"]
-        assert system.next(removals).json()["server"] == leaving.name
         for stream in ["S", *singles]:
             wait_for(lambda stream=stream: leaving not in cluster.peers(stream), f"{stream} moves")
+    if operation == "EVACUATE":
+        assert leaving.json("/jsz")["meta_cluster"]["cluster_size"] == 4
+        assert system.change("SERVER.REMOVE", peer=leaving.name)["success"]
+    assert system.next(removals).json()["server"] == leaving.name
     for member in cluster.others(leaving):
         wait_for(lambda member=member: member.json("/jsz")["meta_cluster"]["cluster_size"] == 3, "three servers")
     leaving.kill()

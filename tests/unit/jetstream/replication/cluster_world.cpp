@@ -53,6 +53,7 @@ void ClusterWorld::Server::Wipe() {
 
 void ClusterWorld::Server::Start() {
   Report(base::LogLevel::kInfo, "starts");
+  ++starts_;
   (void)store::Journal::Recover(*disk);
   timers_.emplace(world_.now_);
   directory_.emplace(1);
@@ -141,6 +142,14 @@ bool ClusterWorld::Server::SendFrame(uint64_t server, std::string_view frame) {
   if (world_.random.Below(100) < world_.lost_frames_in_100) return true;
   to->Deliver(index_, [&peer = *to, bytes = std::string(frame)] { peer.engine_->OnFrame(bytes); });
   return true;
+}
+
+void ClusterWorld::Server::Take(const Incoming& message, uint64_t fence) {
+  for (const auto& [number, filter] : subscriptions_) {
+    if (filter.first == message.account && subject::Matches(filter.second, message.subject)) {
+      engine_->Take(number, message, {.fence = fence});
+    }
+  }
 }
 
 void ClusterWorld::Server::Deliver(size_t from, std::function<void()> call) {
@@ -237,7 +246,9 @@ void ClusterWorld::Cut(size_t from, size_t to, bool noticed) {
   TellRoutes();
 }
 
-void ClusterWorld::Reconnect() {
+void ClusterWorld::Reconnect(uint64_t late_ms) {
+  const uint64_t arrival = now_ + late_ms;
+  for (std::function<void()>& call : std::exchange(held_back_, {})) At(arrival, std::move(call));
   for (std::vector<Route>& row : routes_) std::ranges::fill(row, Route::kUp);
   TellRoutes();
 }
@@ -273,10 +284,17 @@ void ClusterWorld::Request(size_t via, const std::string& subject, const std::st
     for (const auto& [number, filter] : server.subscriptions_) {
       if (filter.first != account || !subject::Matches(filter.second, subject)) continue;
       has_responder = true;
-      if (route != Route::kUp) continue;
-      server.Deliver(via, [=, &server, subscription = number] {
-        server.engine_->Take(subscription, {account, subject, inbox, headers, body});
-      });
+      const auto take = [=, &server, fence = server.fences_, run = server.starts_] {
+        if (server.starts_ == run) server.Take({account, subject, inbox, headers, body}, fence);
+      };
+      if (route == Route::kUp) {
+        server.Deliver(via, take);
+      } else {
+        held_back_.emplace_back([&server, via, take] {
+          if (server.is_up()) server.Deliver(via, take);
+        });
+      }
+      break;
     }
   }
   if (has_responder) return At(now_ + timeout_ms, [this, inbox] { Answer(inbox, std::nullopt); });

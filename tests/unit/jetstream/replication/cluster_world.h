@@ -91,8 +91,11 @@ class ClusterWorld {
     bool IsDiskHung() override {
       return world_.now_ < hung_until_ && world_.now_ > waits_since_ + 2000;
     }
+    uint64_t FenceRoutes() override { return ++fences_; }
     void OnFounded() override { founds_ = false; }
 
+    /// To the subscriptions that it has now.
+    void Take(const Incoming& message, uint64_t fence);
     /// Does all that is due. Returns when it must run again.
     uint64_t Run();
     /// Calls `call` in Run(), after the delay of a route, and in order.
@@ -108,6 +111,8 @@ class ClusterWorld {
     std::map<uint64_t, std::pair<AccountId, std::string>> subscriptions_;
     std::multimap<uint64_t, std::function<void()>> input_;
     std::map<size_t, uint64_t> last_input_at_;  // by sender
+    uint64_t starts_ = 0;
+    uint64_t fences_ = 0;
     uint64_t paused_until_ = 0;
     uint64_t hung_until_ = 0;
     uint64_t waits_since_ = kNoTime;  // for the disk
@@ -133,7 +138,8 @@ class ClusterWorld {
 
   /// Nothing passes from one server to the other. With `noticed` their route is down too.
   void Cut(size_t from, size_t to, bool noticed);
-  void Reconnect();
+  /// Messages of clients that silent routes have held back arrive after `late_ms`.
+  void Reconnect(uint64_t late_ms = 0);
 
   /// From a client of that server.
   void Request(size_t via, const std::string& subject, const std::string& body,
@@ -160,6 +166,7 @@ class ClusterWorld {
   uint64_t numbers_ = 0;
   std::multimap<uint64_t, std::function<void()>> calls_;
   std::vector<std::vector<Route>> routes_;
+  std::vector<std::function<void()>> held_back_;
   struct Open {
     size_t via;
     OnReply on_reply;

@@ -140,6 +140,50 @@ TEST_F(Scenario, ANewLeaderKnowsTheIdOfAMessageThatIsGone) {
   EXPECT_EQ(world_.Ask("s.a", "first", id).Number("seq"), 3);
 }
 
+TEST_F(Scenario, APublishThatARouteHasHeldBackIsNotStoredAgain) {
+  Create();
+  Server& old = Leader();
+  Server& via = Follower();
+  Isolate(old);
+  old.PauseUntil(world_.now() + 3000);
+  world_.Pass(2900);
+  uint64_t sequence = 0;
+  world_.Request(IndexOf(via), "s.a", "once", {}, 100,
+                 [&](const auto& reply) { sequence = reply ? reply->Number("seq") : 0; });
+  world_.Pass(1000);
+  ASSERT_EQ(sequence, 1);
+  world_.Reconnect(10'000);
+  ASSERT_TRUE(world_.Await(
+      [&] {
+        world_.Ask("$JS.API.STREAM.LEADER.STEPDOWN.S",
+                   R"({"placement":{"preferred":")" + old.name + R"("}})");
+        return &Leader() == &old;
+      },
+      9000));
+  world_.Pass(10'000);
+  EXPECT_EQ(&Leader(), &old);
+  EXPECT_EQ(Messages(), 1);
+}
+
+TEST_F(Scenario, AMemoryStreamThatBeginsEmptyHasItsDurableConsumers) {
+  Create(R"("num_replicas":3,"storage":"memory","retention":"interest")");
+  for (const std::string name : {"kept", "deleted"}) {
+    world_.Ask("$JS.API.CONSUMER.CREATE.S." + name,
+               R"({"stream_name":"S","config":{"ack_policy":"explicit","durable_name":")" + name +
+                   R"("}})");
+    world_.Pass(1000);
+  }
+  world_.Ask("$JS.API.CONSUMER.DELETE.S.deleted");
+  Publish("lost");
+  world_.Pass(1000);
+  for (Server& server : world_.servers) server.Kill(true);
+  ASSERT_TRUE(world_.StartAll());
+  Leader();
+  EXPECT_EQ(Publish("new"), 1);
+  EXPECT_TRUE(world_.Ask("$JS.API.CONSUMER.NAMES.S").Has(R"(["kept"])"));
+  EXPECT_EQ(world_.Ask("$JS.API.CONSUMER.MSG.NEXT.S.kept").body, "new");
+}
+
 TEST_F(Scenario, ALeaderWithoutAMajorityAnswersNoRead) {
   Create();
   Publish("one");

@@ -81,7 +81,7 @@ class Simulation {
 
   void Heal() {
     Note("heals");
-    world_.Reconnect();
+    world_.Reconnect(world_.random.Below(2000));
     world_.lost_frames_in_100 = 0;
     for (Server& server : world_.servers) {
       server.disk->Heal();
