@@ -80,6 +80,12 @@ void CreateInCluster(const ApiRequest& request, StreamConfig config, bool pedant
     if (present->config != config) return answer.Fail(NameInUse());
     return LeaveToLeader(request, *present, answer);
   }
+  // A new cluster answers with a majority, and the others are probably about to start.
+  constexpr uint64_t kStartMs = 3000;
+  if (std::ssize(cluster.state().servers()) < config.replicas && cluster.uptime_ms() < kStartMs) {
+    cluster.router().Keep(request.account, request.message);
+    return answer.Defer();
+  }
   Assignment stream = {
       .key = KeyOf(request), .created_ns = request.context.now(), .config = std::move(config)};
   ApiError error = request.account.CheckRoomInCluster(stream.config);

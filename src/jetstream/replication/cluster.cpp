@@ -107,6 +107,12 @@ void Cluster::OnTick() {
   if (ticks_ % kStatusTicks != 0) return;
   status_is_outdated_ = true;
   CountRemoteUsage();
+  // Nothing else wakes them.
+  if (std::ranges::any_of(leading_, &Replica::is_stuck)) {
+    for (const auto& [key, replica] : replicas_) {
+      if (replica->is_stuck()) replica->Poke();
+    }
+  }
   SyncWaiting();
 }
 

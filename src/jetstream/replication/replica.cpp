@@ -216,9 +216,6 @@ void Replica::WatchLeader() {
     told_quorum_lost_ = accepts_loss_ = false;
     campaigns_until_ = 0;
     damaged_since_ = now();
-    // A leader that cannot complete this member's removal cannot say so either.
-    const std::vector<MemberId>& voters = group_->applied().members.voters;
-    if (!voters.empty() && !std::ranges::binary_search(voters, group_->self())) ReportStall();
     return cluster_.router().DropPerformed(key_);
   }
   if (store_->head().damaged && !accepts_loss_) {
@@ -228,8 +225,8 @@ void Replica::WatchLeader() {
     accepts_loss_ = now() >= std::max(damaged_since_, leaderless_since_) + kHopelessMs;
     follow_at_ = std::min(follow_at_, now() + kRetryMs);
   }
+  if (!group_->is_leader() || is_stuck()) ReportStall();
   if (group_->is_leader()) return;
-  ReportStall();
   if (now() < campaigns_until_) {
     // Asking for votes again would void those that are being written.
     if (group_->term() <= 1) group_->Campaign();
@@ -243,19 +240,24 @@ void Replica::WatchLeader() {
   }
 }
 
+// The meta leader may not know that the voters of a stream in memory have forgotten too much.
 void Replica::ReportStall() {
   constexpr uint64_t kStalledMs = 3000;
   if (store_->files() != nullptr) return;
   follow_at_ = std::min(follow_at_, now() + kRetryMs);
   const auto assignment = cluster_.state().Find(key_);
-  const std::vector<MemberId>& voters = group_->applied().members.voters;
-  if (now() < std::max(leaderless_since_, members_changed_at_) + kStalledMs ||
-      assignment == nullptr || voters.empty() || assignment->group != group_->id() ||
-      assignment->voters == voters) {
+  if (now() < leaderless_since_ + kStalledMs || assignment == nullptr ||
+      assignment->group != group_->id())
     return;
-  }
-  cluster_.SendToMetaLeader(note::Members{
-      .key = key_, .revision = assignment->revision, .voters = voters, .is_stalled = true});
+  Assignment as_known = *assignment;
+  as_known.voters = group_->applied().members.voters;
+  if (as_known.Survivors() == as_known.voters) return;
+  // Whom the pending change leaves is unknown, but they are too few.
+  if (is_stuck()) as_known.voters.clear();
+  cluster_.SendToMetaLeader(note::Members{.key = key_,
+                                          .revision = assignment->revision,
+                                          .voters = as_known.voters,
+                                          .is_stalled = true});
 }
 
 void Replica::AfterCommit() {
