@@ -108,8 +108,8 @@ bool Delivery::SpreadRouted(const Message& run, std::string_view queues, const S
   return done;
 }
 
-void Delivery::PublishRoutedOne(const Message& message, std::string_view queues, const Source& source,
-                                const MatchResult& match) {
+void Delivery::PublishRoutedOne(const Message& message, std::string_view queues,
+                                const Source& source, const MatchResult& match) {
   bool delivered = local_.DeliverPlain(match, message, source);
   const ShardSet others = match.plain_shards & ~Only(core_.shard);
   if (others != 0) {

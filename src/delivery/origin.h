@@ -45,7 +45,7 @@ inline constexpr std::array<OriginRules, 7> kOriginRules = {{
     {.reaches_routes = false, .can_be_held = false, .reaches_services = false},  // kResponse
     {.reaches_routes = true, .can_be_held = false},                              // kStreamResponse
     {.reaches_routes = true, .can_be_held = false},                              // kStreamDelivery
-    {.reaches_routes = false, .can_be_held = false},  // kRoutedResponse
+    {.reaches_routes = false, .can_be_held = false},                             // kRoutedResponse
 }};
 
 /// The publisher of the message that is being delivered.

@@ -108,7 +108,8 @@ void PeerFanout::ReleasePublisher(uint64_t publisher, unsigned shard) {
 // Source: docs/internals/spec/cluster-behaviour.md section 13.
 void PeerFanout::DeliverToRoute(RouteRecipient& route, std::string_view queues,
                                 const Message& message, const Source& source) {
-  IsForClientsOnly(source.origin) ? route.DeliverToClients(message, queues) : route.Deliver(message, queues);
+  IsForClientsOnly(source.origin) ? route.DeliverToClients(message, queues)
+                                  : route.Deliver(message, queues);
   if (!route.has_room() && source.rules().can_be_held) [[unlikely]] {
     if (!route.Hold(source.id, source.shard)) return;  // it does already
     OnOrTo(source.shard, {RecordKind::kHold, source.id});
