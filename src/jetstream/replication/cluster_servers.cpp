@@ -171,7 +171,7 @@ void Cluster::SendStatus() {
                  .max_memory_bytes = settings.options.max_memory_bytes,
                  .max_store_bytes = settings.options.max_store_bytes},
       .meta_group = meta_.group().id(),
-      .meta_revision = meta_.has_state() ? state().revision() : 0,
+      .meta_revision = state().revision(),
       .uptime_ms = uptime_ms(),
       .hands_over = hands_over_ || disk_hangs() || !node_->disk_failure().empty(),
       .has_unregistered = !unregistered_.empty(),

@@ -125,9 +125,8 @@ void MetaGroup::Work() {
       cluster_.ReportOnce({}, "JetStream has lost its log of the meta group, and joins it again: " +
                                   group_->failure());
     }
-    const bool is_alone = group_->applied().members.voters == std::vector{group_->self()};
-    if (may_save)
-      is_alone&& latest_group_ == group_->id() ? Rescue() : Become(NewMember(latest_group_));
+    // Also where its checkpoint names no other voter: the lost entries may have.
+    if (may_save) Become(NewMember(latest_group_));
     return;
   }
   ApplyCommitted();

@@ -229,7 +229,9 @@ void MetaLeader::Take(ServerId from, const note::Lost& lost, Draft& draft) {
   Assignment stream = *before;
   if (stream.voters == std::vector{lost.member}) {
     // No other replica has more. Without files it waits for them, or for a rescue.
-    if (!lost.has_messages && !stream.in_memory()) return;
+    if (!stream.in_memory() && !lost.has_messages) return;
+    // Others may vote by now, which their leader will report.
+    if (!stream.in_memory() && stream.Servers().size() > 1) return;
     draft.placer.Reseed(stream, NewGroupId(), lost.has_messages ? from : 0);
   } else if (std::ranges::find(stream.peers, from, &Peer::server) != stream.peers.end()) {
     draft.placer.Renew(stream, from, from);

@@ -184,6 +184,22 @@ TEST_F(Scenario, AMemoryStreamThatBeginsEmptyHasItsDurableConsumers) {
   EXPECT_EQ(world_.Ask("$JS.API.CONSUMER.MSG.NEXT.S.kept").body, "new");
 }
 
+TEST_F(Scenario, AFounderThatLosesItsLogDoesNotFoundAgain) {
+  Create();
+  Publish("kept");
+  Server& founder = world_.servers.front();
+  const GroupId group = founder.cluster().meta().group().id();
+  founder.Kill(true);
+  for (const std::string& path : founder.disk->Files()) {
+    for (int i = 0; i < 200 && path.starts_with("raft/"); ++i) founder.disk->Flip(path);
+  }
+  ASSERT_TRUE(world_.StartAll());
+  EXPECT_NE(world_.log.find("has lost its log of the meta group"), std::string::npos);
+  EXPECT_EQ(founder.cluster().meta().group().id(), group);
+  EXPECT_TRUE(BecomeEqual());
+  EXPECT_EQ(Messages(), 1);
+}
+
 TEST_F(Scenario, ALeaderWithoutAMajorityAnswersNoRead) {
   Create();
   Publish("one");
