@@ -95,8 +95,8 @@ void Engine::Join(const Membership& membership) {
   }
 }
 
-void Engine::SetServers(std::vector<uint64_t> servers) {
-  if (cluster_ != nullptr) cluster_->SetServers(std::move(servers));
+void Engine::SetServers(const std::vector<uint64_t>& servers) {
+  if (cluster_ != nullptr) cluster_->SetServers(servers);
 }
 
 void Engine::OnFrame(std::string_view frame) {

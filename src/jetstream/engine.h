@@ -64,7 +64,7 @@ class Engine {
   /// raft::IsAvailable().
   void Join(const Membership& membership);
   /// The other members that there is a route to.
-  void SetServers(std::vector<uint64_t> servers);
+  void SetServers(const std::vector<uint64_t>& servers);
   /// What another server has given to Host::SendFrame(). The bytes are not trusted.
   void OnFrame(std::string_view frame);
   /// For lame duck mode: lets other servers lead from now on.

@@ -295,8 +295,8 @@ void RescueStream(const ApiRequest& request, ApiAnswer& answer) {
   const auto before = FindAssignment(request, answer);
   if (before == nullptr) return;
   Assignment stream = *before;
-  const ApiError error = cluster.meta_leader().Rescue(stream, false);
-  Conclude(error ? error : Assign(cluster, std::move(stream)), answer);
+  if (ApiError error = cluster.meta_leader().Rescue(stream, false)) return answer.Fail(error);
+  Conclude(Assign(cluster, std::move(stream)), answer);
 }
 
 }  // namespace martlet::jetstream

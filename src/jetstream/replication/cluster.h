@@ -57,7 +57,7 @@ class Cluster final : private raft::Surroundings {
   bool is_started() const { return is_started_; }
   /// The streams of earlier runs are loaded.
   void OnLoaded();
-  void SetServers(std::vector<ServerId> servers);
+  void SetServers(const std::vector<ServerId>& servers);
   void OnFrame(std::string_view frame);
   /// Before and after the turns.
   void Work();

@@ -96,7 +96,7 @@ void Cluster::SendFetch(note::Fetch fetch) {
   for (const ServerId server : assignment->Servers()) Send(server, fetch);
 }
 
-void Cluster::SetServers(std::vector<ServerId> servers) {
+void Cluster::SetServers(const std::vector<ServerId>& servers) {
   std::map<ServerId, uint64_t> reachable;
   for (const ServerId server : servers) {
     const auto known = reachable_.find(server);
