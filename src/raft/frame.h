@@ -15,6 +15,13 @@
 
 namespace martlet::raft {
 
+/// Whether only a leader sends it.
+inline bool IsOfLeader(MessageKind kind) {
+  return kind == MessageKind::kAppend || kind == MessageKind::kHeartbeat ||
+         kind == MessageKind::kSnapshot || kind == MessageKind::kCommit ||
+         kind == MessageKind::kTimeoutNow;
+}
+
 struct Message {
   GroupId group = 0;
   PlainMessage plain;

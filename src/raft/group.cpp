@@ -1,4 +1,3 @@
-// What the owner of a group calls.
 #include "raft/group.h"
 
 #include <algorithm>
@@ -49,7 +48,7 @@ void Group::Begin() {
   }
   log_->StartAt(applied_);
   StartCore();
-  Wake();
+  timers_.Wake();
   Settle();
 }
 
@@ -74,26 +73,8 @@ void Group::StartCore() {
                               .appends_in_flight = kAppendsInFlight,
                               .reads_by_lease = !Follows(Rule::kReadByQuorum)};
   core_persisted_ = log_->persisted;
-  ListOthers();
+  others_.List(applied_.members, self());
   Run({.action = CoreAction::kStart, .settings = &settings});
-}
-
-void Group::ListOthers() {
-  std::vector<Other> others;
-  for (const bool votes : {true, false}) {
-    for (const MemberId member : votes ? applied_.members.voters : applied_.members.learners) {
-      if (member == self()) continue;
-      const Other* known = Find(member);
-      others.push_back(known == nullptr ? Other{member} : *known);
-      others.back().votes = votes;
-    }
-  }
-  others_ = std::move(others);
-}
-
-Group::Other* Group::Find(MemberId member) {
-  const auto found = std::ranges::find(others_, member, &Other::id);
-  return found == others_.end() ? nullptr : &*found;
 }
 
 bool Group::Follows(Rule rule) const { return node_.tuning_.broken != rule; }
@@ -107,7 +88,7 @@ uint64_t Group::committed() const { return status_.commit; }
 const Position& Group::applied() const { return applied_; }
 const std::string& Group::failure() const { return failure_; }
 uint64_t Group::confirmed_read() const { return confirmed_read_; }
-bool Group::needs_copy() const { return copy_index_ != 0; }
+bool Group::needs_copy() const { return inbox_.needs_copy(); }
 
 bool Group::IsVoter() const { return std::ranges::binary_search(applied_.members.voters, self()); }
 
@@ -125,7 +106,7 @@ std::vector<Group::Peer> Group::Peers() const {
   std::vector<Peer> peers;
   if (!is_leader()) return peers;
   for (const Other& other : others_) {
-    const uint64_t ticks = SilentTicks(other);
+    const uint64_t ticks = others_.SilentTicks(other);
     peers.push_back({other.id, other.votes, other.matched,
                      ticks == kNever ? UINT64_MAX : ticks * Node::kTickMs});
   }
@@ -134,7 +115,7 @@ std::vector<Group::Peer> Group::Peers() const {
 
 uint64_t Group::Propose(std::string data) {
   if (!is_leader() || status_.successor != 0 || data.size() > kPayloadBytesMax) return 0;
-  Wake();
+  timers_.Wake();
   const uint64_t index = last_index() + 1;
   Run({CoreAction::kPropose},
       {std::make_shared<const Entry>(Entry{index, term(), Entry::Kind::kData, std::move(data)})});
@@ -151,7 +132,7 @@ bool Group::Propose(Change change, MemberId member) {
   const MemberChange wanted{change, member};
   Members members = applied_.members;
   if ((member == self() && Follows(Rule::kRemovedLeader)) || !wanted.ApplyTo(members)) return false;
-  Wake();
+  timers_.Wake();
   const uint64_t index = last_index() + 1;
   Run({.action = CoreAction::kProposeChange,
        .number = static_cast<uint64_t>(change),
@@ -192,7 +173,7 @@ std::shared_ptr<const Entry> Group::Next() {
     ApplyChange(*entry);
     Settle();
   } else {
-    Trim();
+    kept_.Trim();
     told_.has_next = has_next();
     if (wants_checkpoint()) Tell();
   }
@@ -202,13 +183,13 @@ std::shared_ptr<const Entry> Group::Next() {
 void Group::ApplyChange(const Entry& entry) {
   const MemberChange change = *MemberChange::Parse(entry.data);
   if (!change.ApplyTo(applied_.members)) return;
-  Wake();
+  timers_.Wake();
   if (!IsVoter() && status_.role != CoreStatus::Role::kFollower && Follows(Rule::kRemovedLeader)) {
     // This spares the others their timeout, if the successor has every entry.
     HandOver();
     Run({CoreAction::kFollow});
   }
-  ListOthers();
+  others_.List(applied_.members, self());
   Run({.action = CoreAction::kApplyChange,
        .number = static_cast<uint64_t>(change.change),
        .member = change.member});
@@ -227,7 +208,7 @@ bool Group::wants_checkpoint() const {
 
 uint64_t Group::BeginRead() {
   if (!is_leader() || log_->entries.TermAt(committed()) != term()) return 0;
-  Wake();
+  timers_.Wake();
   Run({CoreAction::kRead, ++read_});
   Settle();
   return failed() ? 0 : read_;
@@ -242,51 +223,36 @@ void Group::Install(const Position& position) {
   applied_ = position;
   log_->StartAt(position);
   Checkpointed(position);
-  copy_index_ = 0;
+  inbox_.ForgetCopy();
   NoteChange(true);
   // raft-rs takes no snapshot that is within its log, so it starts again, as after Open().
   StartCore();
-  Wake();
+  timers_.Wake();
   if (known_leader != 0) {
     // The answer tells the leader where to go on.
-    Step({.from = known_leader,
-          .to = self(),
-          .term = term(),
-          .index = position.index,
-          .log_term = position.term,
-          .kind = MessageKind::kAppend});
+    inbox_.Step({.from = known_leader,
+                 .to = self(),
+                 .term = term(),
+                 .index = position.index,
+                 .log_term = position.term,
+                 .kind = MessageKind::kAppend});
   }
   Settle();
 }
 
-void Group::Retain(uint64_t index) {
-  retained_ = index;
-  Trim();
-}
+void Group::Retain(uint64_t index) { kept_.Retain(index); }
 
 void Group::Campaign() {
   if (is_leader() || !MayCampaign()) return;
-  Wake();
+  timers_.Wake();
   Run({CoreAction::kCampaign});
   Settle();
 }
 
-const Group::Other* Group::BestSuccessor() const {
-  const Other* best = nullptr;
-  for (const Other& other : others_) {
-    if (!other.votes || other.unfit || SilentTicks(other) >= kElectionTicksMin) continue;
-    const auto rank = [&](const Other& it) {
-      return std::pair(SilentTicks(it) < kMissedTicks, it.matched);
-    };
-    if (best == nullptr || rank(other) > rank(*best)) best = &other;
-  }
-  return best;
-}
-
 bool Group::HandOver(MemberId to) {
-  const Other* successor = to == 0 ? BestSuccessor() : Find(to);
+  const Other* successor = to == 0 ? others_.BestSuccessor() : others_.Find(to);
   if (!is_leader() || successor == nullptr || !successor->votes) return false;
-  Wake();
+  timers_.Wake();
   Run({.action = CoreAction::kHandOver, .member = successor->id});
   Tell();
   return !failed();
@@ -297,12 +263,11 @@ void Group::SetEligible(bool eligible) {
 }
 
 void Group::Fail(std::string why) {
-  RevokeRest();
+  timers_.Stop();
   failure_ = std::move(why);
   status_ = {.term = status_.term, .commit = status_.commit};
-  held_.clear();
-  copy_index_ = 0;
-  rests_ = true;
+  outbox_.Clear();
+  inbox_.ForgetCopy();
   Tell();
 }
 
@@ -312,38 +277,98 @@ void Group::Settle() {
   OnDurable();
   if (!is_leader() && applied_.members.voters.size() == 1 && MayCampaign()) {
     Run({CoreAction::kCampaign});
-    Wake();
+    timers_.Wake();
     OnDurable();
   }
   if (failed()) return;
-  Trim();
-  TellCommit();
+  kept_.Trim();
+  outbox_.TellCommit();
   Tell();
 }
 
-void Group::Trim() {
-  if (failed()) return;
-  const EntryRange& entries = log_->entries;
-  if (is_leader()) {
-    matched_by_all_ = last_index();
-    for (const Other& other : others_) matched_by_all_ = std::min(matched_by_all_, other.matched);
+// `offered` has the entries that raft-rs may add to the log.
+bool Group::Run(CoreCommand command, const std::vector<EntryPtr>& offered) {
+  if (failed()) return false;
+  command.base = log_->entries.base();
+  command.last = last_index();
+  command.applied = applied_.index;
+  CoreOutcome outcome;
+  if (!MartletRaftRun(core_, &command, &outcome)) {
+    Fail("raft-rs has stopped: " + std::string(outcome.failure, outcome.failure_bytes));
+    return false;
   }
-  uint64_t through = std::min(matched_by_all_, retained_ == 0 ? kNever : retained_);
-  through = std::clamp(through, entries.base(), applied_.index);
-  // The oldest entry does not count, or a long one would be gone as soon as it is applied.
-  while (through < applied_.index &&
-         entries.Weight(through + 1, applied_.index) > node_.tuning_.group_kept_bytes) {
-    ++through;
+  const CoreStatus before = std::exchange(status_, outcome.status);
+  if (before.leader != leader() || before.term != term()) {
+    timers_.OnElection();
+    others_.ForgetProgress();
   }
-  DropThrough(through);
-  if (node_.kept_bytes_ > node_.tuning_.node_kept_bytes) node_.AskForFlush();
+  Store(outcome, offered);
+  confirmed_read_ = std::max(confirmed_read_, outcome.read);
+  for (size_t i = 0; i < outcome.peer_count; ++i) {
+    if (Other* other = others_.Find(outcome.peers[i].id)) {
+      other->matched = outcome.peers[i].matched;
+      other->copies = outcome.peers[i].copies;
+    }
+  }
+  for (size_t i = 0; i < outcome.message_count; ++i) outbox_.Emit(outcome.messages[i]);
+  return true;
 }
 
-void Group::DropThrough(uint64_t index) {
-  log_->entries.DropThrough(index);
-  node_.kept_bytes_ -= kept_bytes_;
-  kept_bytes_ = log_->entries.Weight(log_->entries.base(), applied_.index);
-  node_.kept_bytes_ += kept_bytes_;
+void Group::Store(const CoreOutcome& outcome, const std::vector<EntryPtr>& offered) {
+  MemberLog& log = *log_;
+  if (outcome.added > 0) {
+    log.CutAt(outcome.first_added);
+    core_persisted_ = std::min(core_persisted_, log.persisted);
+    for (const EntryPtr& entry : offered) {
+      if (entry->index >= outcome.first_added) log.entries.Append(entry);
+    }
+    if (offered.empty()) {
+      log.entries.Append(std::make_shared<const Entry>(Entry{outcome.first_added, term()}));
+    }
+  }
+  bool vital = log.term != term() || log.vote != status_.vote;
+  for (uint64_t index = std::max(log.commit, log.entries.base()); index < committed(); ++index) {
+    vital |=
+        log.entries.At(index + 1)->kind == Entry::Kind::kMembers && Follows(Rule::kDurableChange);
+  }
+  log.term = term();
+  log.vote = status_.vote;
+  log.commit = committed();
+  if (vital || outcome.added > 0) NoteChange(vital);
+}
+
+void Group::NoteChange(bool vital) {
+  ++log_->version;
+  if (vital) log_->vital_version = log_->version;
+  if (in_memory_) return;
+  node_.log_->Queue(log_);
+  node_.AskForFlush();
+}
+
+void Group::OnDurable() {
+  MemberLog& log = *log_;
+  if (in_memory_) log.persisted = last_index();
+  if (log.persisted > core_persisted_) {
+    core_persisted_ = log.persisted;
+    Run({CoreAction::kPersisted, log.persisted, log.entries.TermAt(log.persisted)});
+  }
+  if (in_memory_) {
+    log.durable_version = log.version;
+    log.durable_commit = log.commit;
+  }
+  outbox_.Release();
+}
+
+void Group::OnUnreachable(MemberId member) {
+  if (is_leader()) Run({.action = CoreAction::kReportUnreachable, .member = member});
+}
+
+void Group::OnFitnessChange() {
+  if (failed()) return;
+  if (!is_leader()) timers_.RevokeRest();
+  timers_.Wake();
+  if (!IsFit()) HandOver();
+  Settle();
 }
 
 void Group::Tell() {

@@ -9,8 +9,12 @@
 #include <vector>
 
 #include "raft/core.h"
-#include "raft/frame.h"
+#include "raft/group_inbox.h"
+#include "raft/group_outbox.h"
+#include "raft/group_timers.h"
+#include "raft/kept_entries.h"
 #include "raft/member_log.h"
+#include "raft/others.h"
 #include "raft/tuning.h"
 #include "raft/types.h"
 
@@ -100,28 +104,15 @@ class Group {
   void SetEligible(bool eligible);
 
   /// Whether it needs no ticks at present.
-  bool rests() const { return rests_; }
+  bool rests() const { return timers_.rests(); }
 
  private:
+  friend class GroupInbox;
+  friend class GroupOutbox;
+  friend class GroupTimers;
+  friend class KeptEntries;
   friend class Node;
 
-  // Another member of applied().
-  struct Other {
-    MemberId id = 0;
-    bool votes = false;
-    uint64_t heard = kNever;  // a tick
-    bool unfit = false;
-    // While this one leads:
-    uint64_t matched = 0;
-    uint64_t durable_commit = 0;
-    bool copies = false;
-    uint64_t copy_ticks = 0;
-    bool rests = false;
-  };
-  struct Held {
-    uint64_t version = 0;  // of the log, which must be durable first
-    Message message;
-  };
   // What `on_change` is called for.
   struct Told {
     uint64_t term = 0;
@@ -140,53 +131,24 @@ class Group {
     bool operator==(const Told&) const = default;
   };
 
-  // group.cpp
   bool Follows(Rule rule) const;
   bool failed() const { return !failure_.empty(); }
   void Begin();
   void StartCore();
-  void ListOthers();
-  Other* Find(MemberId member);
   bool IsVoter() const;
   bool IsFit() const;
   bool MayCampaign() const;
-  const Other* BestSuccessor() const;
   bool MayApply(const Entry& change) const;
   void ApplyChange(const Entry& entry);
   void Fail(std::string why);
   void Settle();
-  void Trim();
-  void DropThrough(uint64_t index);
-  void Tell();
-
-  // group_messages.cpp
   bool Run(CoreCommand command, const std::vector<EntryPtr>& offered = {});
   void Store(const CoreOutcome& outcome, const std::vector<EntryPtr>& offered);
   void NoteChange(bool vital);
-  Message MessageTo(MemberId to, MessageKind kind) const;
-  void Emit(const PlainMessage& plain);
-  void Send(Message message);
   void OnDurable();
-  void TellCommit();
-  bool Receive(const Message& message);
-  bool Admits(const Message& message);
-  void Step(const PlainMessage& plain, const std::vector<EntryPtr>& entries = {});
-  void ReceiveAppend(const Message& message);
   void OnUnreachable(MemberId member);
-
-  // group_ticks.cpp
-  void Tick();
-  void TickLeader();
-  void TickOther();
-  void DrawElectionTicks();
-  uint64_t SilentTicks(const Other& other) const;
-  bool IsAway(const Other& other) const;
-  bool MayOfferRest() const;
-  void Rest();
-  void Wake();
-  void OnServerEvent(ServerId server, uint64_t silent_ticks);
   void OnFitnessChange();
-  void RevokeRest();
+  void Tell();
 
   Node& node_;
   const std::shared_ptr<MemberLog> log_;
@@ -195,29 +157,18 @@ class Group {
   Core* const core_;
   CoreStatus status_;
   Position applied_;
-  std::vector<Other> others_;
-  std::vector<Held> held_;
+  Others others_{node_};
+  GroupInbox inbox_{*this};
+  GroupOutbox outbox_{*this};
+  GroupTimers timers_{*this};
+  KeptEntries kept_{*this};
   std::string failure_;
   Told told_;
   uint64_t core_persisted_ = 0;
-  uint64_t told_commit_ = 0;
-  uint64_t matched_by_all_ = 0;
-  uint64_t retained_ = 0;
-  uint64_t kept_bytes_ = 0;  // of applied entries
   uint64_t read_ = 0;
   uint64_t confirmed_read_ = 0;
-  uint64_t copy_index_ = 0;  // where the leader's log begins; 0: no copy is needed
-  uint64_t copy_term_ = 0;   // of that leader
-  uint64_t election_ticks_ = kElectionTicksMax;
-  uint64_t idle_ticks_ = 0;
-  MemberId rests_with_ = 0;    // the leader that may rely on this member without hearing of it
-  bool offered_rest_ = false;  // the same for the others, if this one leads
-  bool offers_rest_ = false;
-  bool rests_ = true;
-  bool retried_early_ = false;
   bool eligible_ = true;
-  bool ticked_ = false;   // it is in the node's list
-  bool changed_ = false;  // the same
+  bool changed_ = false;  // it is in the node's list
 };
 
 }  // namespace martlet::raft

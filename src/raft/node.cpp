@@ -10,7 +10,7 @@
 namespace martlet::raft {
 namespace {
 
-constexpr uint64_t kDiskPatienceTicks = 20;
+constexpr uint64_t kDiskTimeoutTicks = 20;
 constexpr uint64_t kDiskRetryTicks = 10;
 constexpr size_t kLinksMax = 1024;
 constexpr uint64_t kLinkUnusedTicks = 600;
@@ -46,11 +46,11 @@ Group& Node::Open(GroupOptions options) {
 }
 
 void Node::Close(Group& group, bool forget) {
-  group.RevokeRest();
+  group.timers_.RevokeRest();
   group.log_->open = false;
   if (forget && !group.in_memory_) log_->Forget(*group.log_);
-  kept_bytes_ -= group.kept_bytes_;
-  if (group.ticked_) std::erase(ticked_, &group);
+  kept_bytes_ -= group.kept_.bytes();
+  if (group.timers_.is_listed()) std::erase(ticked_, &group);
   groups_.erase(group.id());
   AskForFlush();
 }
@@ -143,7 +143,8 @@ void Node::Deliver(ServerId from, Record& record, bool current) {
     // A later frame may have revoked it.
     message->rests &= current;
     Group* group = FindGroup(message->group);
-    if (group == nullptr || ServerOf(message->plain.from) != from || !group->Receive(*message)) {
+    if (group == nullptr || ServerOf(message->plain.from) != from ||
+        !group->inbox_.Receive(*message)) {
       ++counters_.stale_messages;
     }
   } else if (!current) {
@@ -161,7 +162,7 @@ void Node::Deliver(ServerId from, Record& record, bool current) {
 }
 
 void Node::OnServerEvent(ServerId server, uint64_t silent_ticks) {
-  for (const auto& [id, group] : groups_) group->OnServerEvent(server, silent_ticks);
+  for (const auto& [id, group] : groups_) group->timers_.OnServerEvent(server, silent_ticks);
 }
 
 void Node::SendNote(ServerId to, std::string_view note) {
@@ -186,7 +187,7 @@ void Node::Tick() {
   ++now_;
   if (log_ != nullptr) {
     unanswered_ticks_ = writing_ || has_writes() ? unanswered_ticks_ + 1 : 0;
-    if (unanswered_ticks_ >= kDiskPatienceTicks && disk_failure_.empty()) {
+    if (unanswered_ticks_ >= kDiskTimeoutTicks && disk_failure_.empty()) {
       SetDiskFailure("the disk has not answered for two seconds");
     }
     log_->Tick();
@@ -194,12 +195,9 @@ void Node::Tick() {
   }
   // No group wakes another, so the list stays as it is meanwhile.
   for (Group* group : ticked_) {
-    if (!group->rests_) group->Tick();
+    if (!group->rests()) group->timers_.Tick();
   }
-  std::erase_if(ticked_, [](Group* group) {
-    group->ticked_ = !group->rests_;
-    return group->rests_;
-  });
+  std::erase_if(ticked_, [](Group* group) { return group->timers_.UnlistIfResting(); });
   bool has_frames = false;
   for (const auto& [server, link] : links_) {
     if (link->Silence(now_) == kMissedTicks) OnServerEvent(server, kMissedTicks);
@@ -242,13 +240,14 @@ void Node::SendFrames() {
 void Node::LimitKeptEntries() {
   std::vector<Group*> keepers;
   for (const auto& [id, group] : groups_) {
-    if (group->kept_bytes_ > 0) keepers.push_back(group.get());
+    if (group->kept_.bytes() > 0) keepers.push_back(group.get());
   }
-  std::ranges::sort(keepers, std::greater(),
-                    [](const Group* group) { return std::pair(group->kept_bytes_, group->id()); });
+  std::ranges::sort(keepers, std::greater(), [](const Group* group) {
+    return std::pair(group->kept_.bytes(), group->id());
+  });
   for (Group* group : keepers) {
     if (kept_bytes_ <= tuning_.node_kept_bytes / 8 * 7) break;
-    group->DropThrough(group->applied().index);
+    group->kept_.DropThrough(group->applied().index);
   }
 }
 

@@ -106,6 +106,11 @@ class Node {
 
  private:
   friend class Group;
+  friend class GroupInbox;
+  friend class GroupOutbox;
+  friend class GroupTimers;
+  friend class KeptEntries;
+  friend class Others;
 
   Group* FindGroup(GroupId id);
   Link& LinkTo(ServerId server);

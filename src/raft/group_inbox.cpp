@@ -1,0 +1,121 @@
+#include "raft/group_inbox.h"
+
+#include <algorithm>
+
+#include "raft/group.h"
+#include "raft/node.h"
+
+namespace martlet::raft {
+namespace {
+
+bool IsAnswer(MessageKind kind) {
+  return kind == MessageKind::kAppendAnswer || kind == MessageKind::kHeartbeatAnswer ||
+         kind == MessageKind::kVoteAnswer || kind == MessageKind::kPreVoteAnswer;
+}
+
+}  // namespace
+
+bool GroupInbox::Receive(const Message& message) {
+  const PlainMessage& plain = message.plain;
+  if (group_.failed() || plain.to != group_.self() || !Admits(message)) return false;
+  const bool is_current = plain.term == group_.term();
+  Other* const sender = group_.others_.Find(plain.from);
+  const bool agrees_to_rest = message.rests && is_current && group_.timers_.offers_rest() &&
+                              sender != nullptr && plain.kind == MessageKind::kHeartbeatAnswer;
+  // Answers to heartbeats are what an idle leader hears; late ones need not wake it.
+  const bool is_routine = is_current && group_.is_leader() &&
+                          plain.kind == MessageKind::kHeartbeatAnswer &&
+                          (agrees_to_rest || !group_.timers_.rests());
+  if (!is_routine) group_.timers_.Wake();
+  if (sender != nullptr) {
+    if (plain.kind != MessageKind::kWake) sender->heard = group_.node_.now_;
+    sender->unfit = message.unfit;
+    sender->rests = agrees_to_rest;
+    if (IsAnswer(plain.kind))
+      sender->durable_commit = std::max(sender->durable_commit, message.mark);
+  }
+
+  switch (plain.kind) {
+    case MessageKind::kWake:
+      break;
+    case MessageKind::kCommit:
+      if (is_current && plain.from == group_.leader()) {
+        group_.Run({CoreAction::kCommit, plain.commit, plain.commit_term});
+      }
+      break;
+    case MessageKind::kAppend:
+    case MessageKind::kSnapshot:
+      ReceiveAppend(message);
+      break;
+    case MessageKind::kTimeoutNow:
+      if (group_.MayCampaign()) Step(plain);
+      break;
+    case MessageKind::kHeartbeat:
+      if (message.rests && is_current && plain.from == group_.leader() &&
+          plain.commit == group_.last_index() && group_.node_.KeepsAlive(ServerOf(plain.from))) {
+        group_.timers_.RestWith(plain.from);
+      }
+      Step(plain);
+      break;
+    default:
+      Step(plain);
+  }
+  if (IsOfLeader(plain.kind) && plain.from == group_.leader())
+    group_.kept_.set_matched_by_all(message.mark);
+  group_.Settle();
+  return true;
+}
+
+// Keeps from raft-rs what would make it panic.
+bool GroupInbox::Admits(const Message& message) {
+  const PlainMessage& plain = message.plain;
+  if (IsAnswer(plain.kind) && group_.others_.Find(plain.from) == nullptr) return false;
+  switch (plain.kind) {
+    case MessageKind::kHeartbeat:
+      if (plain.term < group_.term() || plain.commit <= group_.last_index()) return true;
+      if (group_.Follows(Rule::kRetireLostMember))
+        group_.Fail("it has lost entries that it had confirmed");
+      return false;
+    case MessageKind::kAppendAnswer:
+      return plain.term != group_.term() || plain.index <= group_.last_index();
+    case MessageKind::kVoteAnswer:
+    case MessageKind::kPreVoteAnswer:
+      // It has not asked yet.
+      return plain.reject || group_.core_persisted_ == group_.last_index();
+    default:
+      return true;
+  }
+}
+
+void GroupInbox::Step(const PlainMessage& plain, const std::vector<EntryPtr>& entries) {
+  std::vector<PlainEntry> described;
+  described.reserve(entries.size());
+  for (const EntryPtr& entry : entries) {
+    described.push_back({entry->term, 0, entry->kind == Entry::Kind::kMembers});
+  }
+  group_.Run({.action = CoreAction::kStep, .message = &plain, .entries = described.data()},
+             entries);
+}
+
+// A snapshot is an empty append at the start of the leader's log: who can take it needs no copy.
+void GroupInbox::ReceiveAppend(const Message& message) {
+  const EntryRange& entries = group_.log_->entries;
+  const uint64_t backlog =
+      entries.Weight(group_.applied_.index, std::min(group_.committed(), group_.core_persisted_)) +
+      entries.Weight(group_.core_persisted_, group_.last_index());
+  if (!message.entries.empty() && backlog > group_.node_.tuning_.backlog_bytes) return;
+
+  PlainMessage plain = message.plain;
+  plain.kind = MessageKind::kAppend;
+  const bool matches = plain.index < group_.committed() || entries.Has(plain.index, plain.log_term);
+  Step(plain, message.entries);
+  if (plain.term != group_.term() || plain.from != group_.leader()) return;
+  if (!matches && message.plain.kind == MessageKind::kSnapshot) {
+    copy_index_ = plain.index;
+    copy_term_ = plain.term;
+  } else if (matches && (plain.term > copy_term_ || plain.index >= copy_index_)) {
+    copy_index_ = 0;
+  }
+}
+
+}  // namespace martlet::raft
