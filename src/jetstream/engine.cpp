@@ -221,7 +221,8 @@ bool Engine::Take(uint64_t subscription, const Incoming& message, const Sender& 
   if (strand == nullptr) return true;
   // Silently, because another leader may have stored it.
   if (const Replica* const replica = strand->replica) {
-    if (replica->is_replaced() || (receiver->second.is_publish && replica->Predates(sender)))
+    if (replica->leadership.is_replaced() ||
+        (receiver->second.is_publish && replica->watch.Predates(sender)))
       return true;
   }
   const bool is_behind = strand->queued_bytes() > Strands::kStrandBytesMax ||

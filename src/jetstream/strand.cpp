@@ -76,7 +76,7 @@ void Strand::HandleMessages() {
     } else {
       HandleLate(to, message);
     }
-    if (replica != nullptr && replica->is_full()) {
+    if (replica != nullptr && replica->leadership.is_full()) {
       CommitReplica();
       outbox.Collect();
     }
@@ -86,7 +86,8 @@ void Strand::HandleMessages() {
 // Its subscription has ended since it was queued.
 void Strand::HandleLate(const Destination& to, const Incoming& message) {
   // Between two terms of this replica another leader may have had the message as well.
-  if (!to.is_publish || stream == nullptr || (replica != nullptr && replica->is_newly_elected()))
+  if (!to.is_publish || stream == nullptr ||
+      (replica != nullptr && replica->leadership.is_newly_elected()))
     return;
   stream->intake().OnLatePublish(message);
 }

@@ -237,7 +237,7 @@ void StepDown(const ApiRequest& request, ApiAnswer& answer) {
     return answer.Fail(error);
   }
   const bool has_begun =
-      std::ranges::any_of(servers, [&](auto id) { return replica->HandOver(id); });
+      std::ranges::any_of(servers, [&](auto id) { return replica->succession.HandOver(id); });
   const bool is_alone = replica->store().config().replicas <= 1 && !wanted.placement;
   Conclude(has_begun || is_alone
                ? ApiError()

@@ -47,7 +47,7 @@ const store::MessageLog& DirectGet::log() const {
 
 bool DirectGet::Read(uint64_t sequence, store::StoredMessage& message) {
   return context_.stream != nullptr ? context_.stream->Read(sequence, message)
-                                    : context_.replica->Read(sequence, message);
+                                    : context_.replica->reads.Read(sequence, message);
 }
 
 void DirectGet::Status(std::string_view reply, std::string_view status) {

@@ -245,7 +245,7 @@ ApiError ConsumerSet::Delete(Consumer& consumer) {
 
 void ConsumerSet::Erase(Consumer& consumer) {
   consumer.Finish(kConsumerDeleted, false);
-  if (context_.replica != nullptr) context_.replica->OnConsumerDeleted(consumer.name());
+  if (context_.replica != nullptr) context_.replica->leadership.OnConsumerDeleted(consumer.name());
   store::SubjectFilter filter = consumer.filter();
   const uint64_t first_needed = consumer.FirstNeeded();
   index_.Remove(consumer);

@@ -108,9 +108,9 @@ void Cluster::OnTick() {
   status_is_outdated_ = true;
   CountRemoteUsage();
   // Nothing else wakes them.
-  if (std::ranges::any_of(leading_, &Replica::is_stuck)) {
+  if (std::ranges::any_of(leading_, [](const Replica* one) { return one->watch.is_stuck(); })) {
     for (const auto& [key, replica] : replicas_) {
-      if (replica->is_stuck()) replica->Poke();
+      if (replica->watch.is_stuck()) replica->Poke();
     }
   }
   SyncWaiting();
@@ -222,10 +222,10 @@ void Cluster::SetFit(GroupId group, bool is_fit) {
 bool Cluster::TakeCopySlot(Replica& replica) {
   if (copies_ < kCopiesMax) {
     ++copies_;
-    replica.awaits_copy().Unlink();
+    replica.receiver.awaits_slot().Unlink();
     return true;
   }
-  awaiting_copy_.Add(replica.awaits_copy());
+  awaiting_copy_.Add(replica.receiver.awaits_slot());
   return false;
 }
 

@@ -225,7 +225,7 @@ std::string ReplicaError(Cluster& cluster, const Assignment& assignment, const P
   if (replica == nullptr) return "stream not found";
   if (std::string why = replica->Unfitness(); !why.empty()) return "its replica " + why;
   const raft::Group& group = replica->group();
-  if (LeaderName(cluster, group).empty() || replica->is_stuck()) return "group has no leader";
+  if (LeaderName(cluster, group).empty() || replica->watch.is_stuck()) return "group has no leader";
   const bool votes = std::ranges::binary_search(group.applied().members.voters, peer.member);
   const bool has_caught_up = group.applied().term == group.term();
   return votes && has_caught_up && group.self() == peer.member ? "" : "group node unhealthy";
@@ -271,7 +271,7 @@ void WriteClusterInfo(Cluster& cluster, const Replica& replica, json::Writer& js
   json.OptionalMember("leader", LeaderName(cluster, group));
   if (members.size() > 1) {
     if (replica.leads()) {
-      json.Member("leader_since", std::string_view(base::GoTime(replica.leads_since_ns())));
+      json.Member("leader_since", std::string_view(base::GoTime(replica.leadership.since_ns())));
     }
     json.Member("system_account", true);
     json.OptionalMember("traffic_account", settings.system_account_name);

@@ -26,10 +26,11 @@ struct Cluster::Dispatcher {
   void operator()(note::Answer& one) const { cluster.questions_.OnAnswer(from, std::move(one)); }
   void operator()(const note::CopyRequest& request) const {
     if (request.key.name.empty()) return cluster.meta_.OnCopyRequest(from, request);
-    if (Replica* const replica = cluster.Find(request.key)) replica->OnCopyRequest(from, request);
+    if (Replica* const replica = cluster.Find(request.key))
+      replica->sender.OnRequest(from, request);
   }
   void operator()(note::Copy& copy) const {
-    if (Replica* const replica = cluster.Find(copy.key)) replica->OnCopy(std::move(copy));
+    if (Replica* const replica = cluster.Find(copy.key)) replica->receiver.OnCopy(std::move(copy));
   }
   void operator()(note::MetaCopy& copy) const {
     cluster.meta_.OnCopy(std::move(copy));
@@ -198,7 +199,7 @@ void Cluster::OnStatus(ServerId from, note::Status status) {
   if (from == self() || before.server.run == now.server.run) return;
   status_is_outdated_ = true;
   engine_.host.WantWork();
-  for (const auto& [key, replica] : replicas_) replica->Rebalance();
+  for (const auto& [key, replica] : replicas_) replica->succession.Rebalance();
 }
 
 void Cluster::CountRemoteUsage() {

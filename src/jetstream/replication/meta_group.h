@@ -39,7 +39,7 @@ class MetaGroup {
   /// 0: it knows none that is online.
   ServerId leader() const;
 
-  /// See Replica::Predates().
+  /// See LeaderWatch::Predates().
   bool Predates(const Sender& sender) const { return sender.fence < fence_; }
 
   /// Does what is due.

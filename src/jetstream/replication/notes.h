@@ -192,7 +192,7 @@ struct Answer {
 struct Progress {
   using IsObject = void;
   ServerId leader = 0;
-  bool is_stuck = false;  // see Replica::is_stuck()
+  bool is_stuck = false;  // see LeaderWatch::is_stuck()
   bool is_whole = false;
   uint64_t last_sequence = 0;
   uint64_t index = 0;

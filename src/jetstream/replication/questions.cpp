@@ -109,7 +109,7 @@ std::string Questions::AnswerFor(const StreamKey& key, const note::Question& que
     const ServerId leader = raft::ServerOf(replica->group().leader());
     return ToWire(
         note::Progress{.leader = cluster_.IsOnline(leader) ? leader : 0,
-                       .is_stuck = replica->is_stuck(),
+                       .is_stuck = replica->watch.is_stuck(),
                        .is_whole = !store.head().damaged && store.head().totals.last_sequence > 0,
                        .last_sequence = store.head().totals.last_sequence,
                        .index = replica->group().applied().index});

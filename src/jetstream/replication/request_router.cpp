@@ -53,7 +53,7 @@ RequestRouter::Decision RequestRouter::DecideForStream(const StreamKey& key,
                                                        bool is_late) const {
   const Replica* const replica = cluster_.Find(key);
   if (cluster_.engine().find_account(key.account)->Find(key.name) != nullptr &&
-      (replica == nullptr || !replica->is_replaced())) {
+      (replica == nullptr || !replica->leadership.is_replaced())) {
     return {Action::kPerform, 0, target.name};
   }
   const auto assignment = cluster_.state().Find(key);
@@ -89,9 +89,9 @@ Strand* RequestRouter::Route(Account& account, const Incoming& message, const Se
   const RequestTarget target = TargetOf(message);
   if (target.name.empty()) return nullptr;
   Replica* const replica = cluster_.Find({account.name(), std::string(target.name)});
-  if (target.steps_down && replica != nullptr) replica->StayPut();
+  if (target.steps_down && replica != nullptr) replica->succession.StayPut();
   const bool is_old = target.scope == Scope::kStream
-                          ? replica != nullptr && replica->Predates(sender)
+                          ? replica != nullptr && replica->watch.Predates(sender)
                           : cluster_.meta().Predates(sender);
   if (is_old && !target.repeats) return nullptr;
   const Decision decision = Decide(account, target, false);

@@ -34,7 +34,9 @@ AccountId Stream::account_id() const { return account_.id(); }
 
 std::string Stream::Label() const { return account_.name() + " > " + name(); }
 
-void Stream::Replicate(const Operation& operation) { context_.replica->OnOperation(operation); }
+void Stream::Replicate(const Operation& operation) {
+  context_.replica->leadership.OnOperation(operation);
+}
 
 // Follows the configuration, whatever it was before.
 void Stream::Configure() {
@@ -190,7 +192,7 @@ bool Stream::DropDamaged(uint64_t sequence) {
     return false;
   }
   if (log_.Has(sequence) && context_.replica != nullptr &&
-      context_.replica->RepairsDamage(sequence))
+      context_.replica->damage.Repairs(sequence))
     return false;
   if (!Remove(sequence)) return false;
   storage_.NoteLost(sequence, bytes - log_.state().bytes);

@@ -315,7 +315,8 @@ ClusterWorld::Reply ClusterWorld::Ask(const std::string& subject, const std::str
 ClusterWorld::Server* ClusterWorld::LeaderOf(const std::string& stream) {
   for (Server& server : servers) {
     const Replica* const replica = server.Find(stream);
-    if (replica != nullptr && replica->leads() && !replica->is_replaced()) return &server;
+    if (replica != nullptr && replica->leads() && !replica->leadership.is_replaced())
+      return &server;
   }
   return nullptr;
 }

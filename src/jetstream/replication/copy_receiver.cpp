@@ -1,0 +1,138 @@
+#include "jetstream/replication/copy_receiver.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "jetstream/replication/cluster.h"
+#include "jetstream/replication/replica.h"
+#include "jetstream/strand.h"
+
+namespace martlet::jetstream {
+
+void CopyReceiver::OnCopy(note::Copy copy) {
+  if (!copying_ || copying_->token == 0 || copying_->token != copy.token) return;
+  copying_->reply = std::move(copy);
+  replica_.Poke();
+}
+
+void CopyReceiver::Continue() {
+  constexpr uint64_t kTimeoutMs = 2000;
+  const bool is_damaged = replica_.store().head().damaged;
+  if (install_ || replica_.is_malformed()) return;
+  if ((!replica_.group().needs_copy() && !is_damaged) ||
+      (copying_ && is_damaged && !copying_->draft)) {
+    if (copying_) replica_.Poke();
+    return End();
+  }
+  if (copying_ && copying_->reply) {
+    copying_->token = 0;
+    if (!Take(*std::exchange(copying_->reply, std::nullopt))) {
+      replica_.FollowAt(replica_.now() + kRetryMs);
+      return End();
+    }
+    if (install_) return Install();
+  }
+  if (copying_ && copying_->token != 0 && replica_.now() < copying_->timeout_at) {
+    replica_.FollowAt(copying_->timeout_at);
+    return;
+  }
+  if (replica_.group().leader() == 0 || replica_.group().is_leader()) {
+    if (copying_) replica_.Poke();
+    return End();
+  }
+  if (!copying_ && !Begin()) return;
+  // Only between requests, because the copy must not be older than what is applied.
+  replica_.ApplyCommitted();
+  const ReplicaStore& target = copying_->draft ? *copying_->draft : replica_.store();
+  copying_->token = strand_.random.Next() | 1U;
+  copying_->timeout_at = replica_.now() + kTimeoutMs;
+  replica_.FollowAt(copying_->timeout_at);
+  cluster_.Send(raft::ServerOf(replica_.group().leader()),
+                note::CopyRequest{replica_.key(), replica_.group().self(), copying_->token,
+                                  target.log()->state().last_sequence + 1});
+}
+
+// A damaged store stays until its replacement is whole: it may yet be the best there is.
+bool CopyReceiver::Begin() {
+  if (!cluster_.TakeCopySlot(replica_)) return false;
+  copying_.emplace();
+  if (!replica_.store().head().damaged) return true;
+  std::unique_ptr<StreamFiles> files;
+  if (replica_.store().files() != nullptr) {
+    files = std::make_unique<StreamFiles>(*strand_.disk, strand_.NewId());
+    if (!files->MakeUnfinished()) {
+      replica_.files.NoteDisk(false);
+      files->Remove();
+      End();
+      return false;
+    }
+  }
+  copying_->draft = std::make_unique<ReplicaStore>(
+      strand_,
+      StreamRecord{replica_.key().account, replica_.store().created_ns(),
+                   replica_.store().config()},
+      std::move(files));
+  return true;
+}
+
+bool CopyReceiver::Take(note::Copy copy) {
+  ReplicaStore& target = copying_->draft ? *copying_->draft : replica_.store();
+  if (!copying_->draft)
+    replica_.damage.set_trusted_from(std::max(replica_.damage.trusted_from(), copy.index));
+  if (!target.AddCopied(copy.messages) || !replica_.files.NoteDisk(target.Write())) return false;
+  if (!copy.rest) return true;
+  if (!copy.rest->replica || copy.rest->created_ns != replica_.store().created_ns()) return false;
+  ReplicaRecord& head = *copy.rest->replica;
+  const raft::Position position = head.member.position();
+  const auto lists_self = [&](const std::vector<MemberId>& list) {
+    return std::ranges::count(list, replica_.group().self()) > 0;
+  };
+  if (head.member.group != replica_.group().id() ||
+      position.index < replica_.group().applied().index ||
+      (!lists_self(position.members.voters) && !lists_self(position.members.learners))) {
+    return false;
+  }
+  head.member.id = replica_.group().self();
+  head.revision = replica_.store().head().revision;
+  head.meta_group = replica_.store().head().meta_group;
+  head.damaged = false;
+  target.Complete(*std::move(copy.rest), copy.ranges);
+  if (copying_->draft) {
+    StreamFiles* const files = target.files();
+    if ((copy.index == position.index && !target.has_expected_totals()) ||
+        !replica_.files.NoteDisk(target.Save(true) && (files == nullptr || files->Finish()))) {
+      return false;
+    }
+    // If the old files stay, the next start removes them.
+    replica_.SwapStore(copying_->draft);
+    replica_.Report(base::LogLevel::kInfo, "is repaired");
+  }
+  replica_.List();
+  install_ = position;
+  replica_.damage.set_trusted_from(copy.index);
+  End();
+  return true;
+}
+
+void CopyReceiver::Install() {
+  if (!replica_.files.Save()) return;
+  const raft::Position position = *std::exchange(install_, std::nullopt);
+  replica_.group().Install(position);
+  if (replica_.store().files() != nullptr) replica_.group().Checkpointed(position);
+  replica_.Poke();
+}
+
+void CopyReceiver::End() {
+  awaits_copy_.Unlink();
+  if (!copying_) return;
+  const std::unique_ptr<ReplicaStore> draft = std::move(copying_->draft);
+  copying_.reset();
+  cluster_.ReleaseCopySlot();
+  if (draft != nullptr && draft->files() != nullptr) draft->files()->Remove();
+}
+
+CopyReceiver::~CopyReceiver() {
+  if (copying_) cluster_.ReleaseCopySlot();
+}
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,54 @@
+// The copy of a leader's state, for a member that the log no longer reaches or that is damaged.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+
+#include "jetstream/replication/notes.h"
+#include "jetstream/replication/replica_part.h"
+#include "jetstream/replication/replica_store.h"
+#include "jetstream/work_list.h"
+
+namespace martlet::jetstream {
+
+/// Asks for the messages that it lacks, a piece at a time. The piece that reaches the end also has
+/// all else, as of the same entry, and says which of the earlier messages still exist.
+///
+/// Ownership: its replica's.
+class CopyReceiver : private ReplicaPart {
+ public:
+  using ReplicaPart::ReplicaPart;
+
+  ~CopyReceiver();
+
+  bool is_copying() const { return copying_.has_value(); }
+  /// Its place among those that wait for Cluster::TakeCopySlot().
+  WorkList<Replica>::Entry& awaits_slot() { return awaits_copy_; }
+  /// The store has this state, but its files do not yet.
+  const std::optional<raft::Position>& to_install() const { return install_; }
+
+  void OnCopy(note::Copy copy);
+  /// Begins, continues or ends a copy, as the replica needs.
+  void Continue();
+  void Install();
+  void End();
+  void OnGroupOpened() { install_.reset(); }
+
+ private:
+  struct Copying {
+    uint64_t token = 0;  // of the request under way; 0: none
+    uint64_t timeout_at = 0;
+    std::optional<note::Copy> reply = {};
+    std::unique_ptr<ReplicaStore> draft = {};  // null: the messages go to the store itself
+  };
+
+  bool Begin();
+  bool Take(note::Copy copy);
+
+  std::optional<Copying> copying_;
+  std::optional<raft::Position> install_;
+  WorkList<Replica>::Entry awaits_copy_{replica_};
+};
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,78 @@
+#include "jetstream/replication/copy_sender.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "jetstream/replication/cluster.h"
+#include "jetstream/replication/replica.h"
+#include "jetstream/strand.h"
+#include "jetstream/stream/stream.h"
+#include "store/subject_filter.h"
+
+namespace martlet::jetstream {
+
+void CopySender::OnRequest(ServerId from, const note::CopyRequest& request) {
+  if (!replica_.group().is_leader() || raft::ServerOf(request.member) != from) return;
+  std::erase_if(copy_requests_, [&](const auto& one) { return one.first == from; });
+  copy_requests_.emplace_back(from, request);
+  replica_.Poke();
+}
+
+// Also before its Stream runs: the first commit of a leader may need the member that copies.
+void CopySender::ServeAll() {
+  if (replica_.now() >= retain_until_) {
+    retain_until_ = kNotDue;
+    replica_.group().Retain(0);
+  }
+  for (const auto& [server, request] : std::exchange(copy_requests_, {})) {
+    if (!replica_.group().is_leader() || !replica_.store().is_loaded() ||
+        replica_.store().head().damaged || replica_.is_malformed() || !Serve(server, request))
+      return;
+  }
+}
+
+bool CopySender::Serve(ServerId to, const note::CopyRequest& request) {
+  // More than a turn takes from publishers, so that the copy gains on them.
+  constexpr size_t kPieceBytes = Leadership::kEntryBytes / 2 * 3;
+  constexpr uint64_t kRetainMs = 10'000;
+  const raft::Members& members = replica_.group().applied().members;
+  if (!std::ranges::binary_search(members.voters, request.member) &&
+      !std::ranges::binary_search(members.learners, request.member)) {
+    return true;
+  }
+  const store::MessageLog& log = *replica_.store().log();
+  const store::SubjectFilter all;
+  EntryWriter messages;
+  Slice slice(strand_);
+  uint64_t at = log.Next(all, std::max<uint64_t>(request.next, 1));
+  for (; at != 0 && messages.size() < kPieceBytes; at = log.Next(all, at + 1)) {
+    store::StoredMessage message;
+    if (!log.Read(at, message)) {
+      // Its removal, if it comes to that, must be committed first.
+      if (replica_.leads()) {
+        strand_.stream->DropDamaged(at);
+      } else if (!log.read_refused()) {
+        replica_.damage.Repairs(at);
+      }
+      return false;
+    }
+    messages.Add(op::Append{message});
+    strand_.steps += StepsFor(message.body.size());
+    slice.YieldIfUsed();
+  }
+  const uint64_t applied = replica_.group().applied().index;
+  note::Copy copy = {replica_.key(), request.token,
+                     replica_.leads() ? applied : std::max(applied, replica_.damage.trusted_from()),
+                     messages.Take()};
+  if (at == 0) {
+    copy.rest = replica_.store().Record();
+    copy.rest->replica->member.set_position(replica_.group().applied());
+    copy.ranges = replica_.store().Ranges();
+    if (retain_until_ == kNotDue) replica_.group().Retain(applied);
+    retain_until_ = replica_.now() + kRetainMs;
+  }
+  cluster_.Send(to, std::move(copy));
+  return true;
+}
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,221 @@
+#include "jetstream/replication/leadership.h"
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+#include "jetstream/account.h"
+#include "jetstream/api/cluster_requests.h"
+#include "jetstream/replication/cluster.h"
+#include "jetstream/replication/cluster_info.h"
+#include "jetstream/replication/replica.h"
+#include "jetstream/strand.h"
+#include "jetstream/stream/stream.h"
+
+namespace martlet::jetstream {
+
+bool Leadership::Holds() const {
+  return replica_.group().is_leader() && replica_.group().term() == leading_term_ &&
+         replica_.group().failure().empty() && !strand_.engine.closes &&
+         replica_.files.failure().empty() && !replica_.store().head().damaged &&
+         !replica_.watch.is_stuck() && strand_.stream->account().enabled();
+}
+
+void Leadership::TryToBegin() {
+  // Only an entry of its own term shows that it has applied all that was ever committed. And one
+  // that it gave up waiting for may be committed yet.
+  if (!replica_.group().is_leader() || replica_.group().applied().term != replica_.group().term() ||
+      replica_.group().applied().index != replica_.group().last_index())
+    return;
+  if (replica_.succession.AwaitsTransfer()) return;
+  if (!replica_.store().has_expected_totals())
+    replica_.damage.Note("differs from what its group has committed");
+  if (!replica_.Unfitness().empty() || replica_.watch.is_stuck()) return;
+  const uint64_t term = replica_.group().term();
+  replica_.receiver.End();
+  ReplicaRecord& head = replica_.store().head();
+  if (std::exchange(head.damaged, false)) AcceptLoss();
+  replica_.store().CountUsage(false);
+  replica_.reads.Stop();
+  leading_term_ = term;
+  is_newly_elected_ = replica_.has_other_voters();
+  leads_since_ns_ = strand_.ReadClock();
+  config_version_ = head.config_version;
+  replica_.watch.OnLeadershipBegun();
+  const std::string error = strand_.engine.find_account(replica_.key().account)
+                                ->Lead(strand_, replica_.store().Record(), replica_.store().log());
+  if (!error.empty()) {
+    Resign();
+    replica_.files.NoteDisk(false);
+    return;
+  }
+  RecallRemovedIds();
+  if (replica_.has_other_voters()) {
+    strand_.host.Report(base::LogLevel::kInfo,
+                        "JetStream cluster new stream leader for '" + replica_.key().Label() + "'");
+  }
+  if (head.is_blank) RestoreDurables();
+  AdviseLeader(cluster_, replica_);
+  replica_.OnAssignment(head.meta_group);
+  replica_.succession.Rebalance();
+  cluster_.OnLeaderChanged(replica_);
+}
+
+void Leadership::FollowConfig() {
+  Stream& stream = *strand_.stream;
+  if (std::exchange(follows_config_, false)) {
+    const auto assignment = cluster_.state().Find(replica_.key());
+    if (assignment != nullptr && assignment->created_ns == replica_.store().created_ns() &&
+        assignment->config_version > config_version_) {
+      config_version_ = assignment->config_version;
+      stream.jobs().Finish();
+      entry_.AddConfig(config_version_, assignment->config);
+      stream.Update(assignment->config);
+      stream.account().List(stream);
+    }
+  }
+  for (note::Request& request : cluster_.router().TakePerformed(replica_.key(), config_version_)) {
+    AnswerPerformed(stream, std::move(request));
+  }
+}
+
+void Leadership::OnOperation(const Operation& operation) {
+  if (const auto* const remove = std::get_if<op::Remove>(&operation)) {
+    replica_.store().KeepForUndo(remove->sequence);
+  }
+  is_uncommitted_ = true;
+  entry_.Add(operation);
+}
+
+// A delivery that awaits an ack is committed before it is sent. Other positions follow later: if
+// the leader goes, some messages come again.
+void Leadership::AddConsumers() {
+  constexpr uint64_t kLazyMs = 100;
+  const auto add = [&](Consumer& consumer) {
+    ++strand_.steps;
+    if (const std::optional<ConsumerChange> change = consumer.TakeChange()) {
+      entry_.AddChange(consumer.name(), *change);
+    } else {
+      if (consumer.is_durable()) replica_.members.OnDurablesChanged();
+      entry_.AddConsumer(consumer.TakeRecord());
+    }
+  };
+  strand_.changed_consumers.Drain([&](Consumer& consumer) {
+    if (consumer.config().ack_policy != AckPolicy::kNone) return add(consumer);
+    lazy_.Add(consumer.changed());
+    lazy_at_ = std::min(lazy_at_, replica_.now() + kLazyMs);
+  });
+  strand_.urgent_consumers.Drain(add);
+  if (replica_.now() < lazy_at_ && !replica_.succession.is_wanted() && !cluster_.hands_over())
+    return;
+  lazy_at_ = kNotDue;
+  lazy_.Drain(add);
+}
+
+bool Leadership::Replicate() {
+  const uint64_t began = replica_.now();
+  entry_.AddTotals(LogTotals::Of(replica_.store().log()->state()));
+  const uint64_t index = replica_.group().Propose(entry_.Take());
+  if (index == 0) return false;
+  const bool changes_log = is_uncommitted_;
+  is_uncommitted_ = true;  // which also spares it a turn for the commit
+  for (;; replica_.Wait()) {
+    replica_.ApplyCommitted(index);
+    if (!is_uncommitted_) break;
+    // The majority may need a member that waits for a copy, which takes a clean log.
+    if (Holds() && (!replica_.sender.has_requests() || replica_.now() < began + kRetryMs)) continue;
+    is_uncommitted_ = changes_log;
+    return false;
+  }
+  // Followers that answer reads should not learn of the commit only with the next tick.
+  if (changes_log && strand_.settings.options.replica_reads &&
+      replica_.store().config().allow_direct) {
+    replica_.group().BeginRead();
+  }
+  return true;
+}
+
+// Another leader may have been elected, and have changed what the answers say.
+bool Leadership::Confirm() {
+  if (!replica_.has_other_voters()) return true;
+  const uint64_t round = replica_.group().BeginRead();
+  if (round == 0) return false;
+  while (Holds() && replica_.group().confirmed_read() < round) replica_.Wait();
+  return Holds();
+}
+
+void Leadership::Resign() {
+  strand_.outbox.Discard();
+  StopStream();
+  if (is_uncommitted_ && !strand_.engine.closes) {
+    is_uncommitted_ = false;
+    replica_.files.NoteDisk(replica_.store().RollBack());
+  }
+  replica_.Poke();
+}
+
+void Leadership::StopStream() {
+  leading_term_ = 0;
+  replica_.damage.OnLeadershipEnded();
+  replica_.succession.OnLeadershipEnded();
+  lazy_at_ = kNotDue;
+  Stream& stream = *strand_.stream;
+  for (const auto& [name, consumer] : stream.consumers()) {
+    consumer->Finish("409 Leadership Change", true);
+  }
+  strand_.followers().Clear();
+  stream.account().Unload(stream);
+  (void)entry_.Take();
+  replica_.List();
+}
+
+void Leadership::OnConsumerDeleted(std::string_view name) {
+  entry_.AddDeletion(name);
+  replica_.members.OnDurablesChanged();
+}
+
+void Leadership::AcceptLoss() {
+  LogTotals& totals = replica_.store().head().totals;
+  const LogTotals left = LogTotals::Of(replica_.store().log()->state());
+  replica_.Report(base::LogLevel::kError, "is damaged and has no sound replica; it goes on with " +
+                                              std::to_string(left.messages) + " of " +
+                                              std::to_string(totals.messages) + " messages");
+  entry_.AddTotals(totals = left);
+}
+
+void Leadership::RecallRemovedIds() {
+  replica_.store().recent_ids().ForEach([&](const RecentIds::Id& id) {
+    if (replica_.store().log()->Has(id.sequence)) return;
+    strand_.stream->RecallRemovedId(id.text, id.sequence, id.time_ns);
+  });
+}
+
+void Leadership::RestoreDurables() {
+  const auto assignment = cluster_.state().Find(replica_.key());
+  if (assignment == nullptr) return;
+  for (const ConsumerConfig& config : assignment->durables) {
+    Consumer* consumer = nullptr;
+    if (const ApiError refusal = strand_.stream->consumers().Take(config, {}, false, consumer)) {
+      replica_.Report(base::LogLevel::kError,
+                      "cannot get its consumer '" + config.durable + "' back: " + refusal.text);
+    }
+  }
+}
+
+bool Leadership::is_replaced() const { return replica_.leads() && !replica_.group().is_leader(); }
+
+bool Leadership::has_work() {
+  return replica_.leads() && (!entry_.empty() || !strand_.urgent_consumers.empty() ||
+                              !strand_.changed_consumers.empty());
+}
+
+void Leadership::Commit() {
+  if (Holds()) {
+    AddConsumers();
+    const bool holds = !entry_.empty() ? Replicate() : !strand_.outbox.has_responses() || Confirm();
+    if (holds) return;
+  }
+  Resign();
+}
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,37 @@
+// When a replica writes, checkpoints and tidies its files, and whether it can.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "jetstream/replication/replica_part.h"
+#include "store/log_index.h"
+
+namespace martlet::jetstream {
+
+/// Ownership: its replica's.
+class ReplicaFiles : private ReplicaPart {
+ public:
+  using ReplicaPart::ReplicaPart;
+
+  /// Why the files cannot be used; empty: they can.
+  const std::string& failure() const { return disk_failure_; }
+  uint64_t due() const { return save_at_; }
+
+  /// An entry is about to be applied.
+  void PlanCheckpoint();
+  /// After a failure it tries again once a second. Returns whether the files can be used.
+  bool Recover();
+  /// Does what is due. REQUIRES: the log has no uncommitted change.
+  void Keep();
+  bool Save();
+  /// Returns `done`.
+  bool NoteDisk(bool done);
+
+ private:
+  std::string disk_failure_;
+  store::LogState tidied_at_;
+  uint64_t save_at_ = kNotDue;
+};
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,90 @@
+#include "jetstream/replication/succession.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "jetstream/replication/cluster.h"
+#include "jetstream/replication/member_steps.h"
+#include "jetstream/replication/replica.h"
+#include "jetstream/strand.h"
+
+namespace martlet::jetstream {
+
+MemberId Succession::Successor(ServerId wanted) const {
+  const auto assignment = cluster_.state().Find(replica_.key());
+  const std::vector<MemberId> stay =
+      assignment != nullptr ? assignment->Wanted() : std::vector<MemberId>();
+  std::vector<MemberId> fit;
+  for (const raft::Group::Peer& peer : replica_.group().Peers()) {
+    const ServerId server = raft::ServerOf(peer.id);
+    if (peer.votes && IsCurrent(peer, replica_.group().committed()) &&
+        (wanted == 0 || server == wanted) && cluster_.CanLead(server, replica_.group().id()) &&
+        std::ranges::count(stay, peer.id) > 0) {
+      fit.push_back(peer.id);
+    }
+  }
+  return fit.empty() ? 0 : fit[strand_.random.Below(static_cast<uint32_t>(fit.size()))];
+}
+
+bool Succession::HandOver(ServerId to) {
+  if (!replica_.leads() || Successor(to) == 0) return false;
+  hands_over_to_ = to;
+  replica_.Poke();
+  return true;
+}
+
+void Succession::TryHandOver() {
+  // The group gives up after one election timeout.
+  constexpr uint64_t kTransferMs = 2000;
+  if (cluster_.hands_over() && !hands_over_to_ && replica_.has_other_voters()) {
+    if (!HandOver(0)) replica_.members.FollowBy(replica_.now() + raft::Node::kTickMs);
+    return;
+  }
+  if (!hands_over_to_ || replica_.leadership.has_lazy_consumers()) return;
+  const MemberId successor = Successor(*std::exchange(hands_over_to_, std::nullopt));
+  if (successor == 0 || !replica_.group().HandOver(successor)) return;
+  handed_over_term_ = replica_.leadership.term();
+  leads_not_before_ = replica_.now() + kTransferMs;
+  replica_.leadership.Resign();
+}
+
+const note::Status* Succession::FirstPeer() const {
+  const auto assignment = cluster_.state().Find(replica_.key());
+  if (assignment == nullptr || assignment->peers.empty()) return nullptr;
+  return cluster_.StatusOf(assignment->peers.front().server());
+}
+
+void Succession::Rebalance() {
+  constexpr uint64_t kLatelyMs = 60'000;
+  constexpr uint64_t kCatchUpMs = 600'000;
+  constexpr uint32_t kSpreadMs = 2000;
+  const note::Status* const first = replica_.leads() ? FirstPeer() : nullptr;
+  if (first == nullptr || first->server.id() == cluster_.self() || first->uptime_ms > kLatelyMs ||
+      first->server.run == stays_for_run_) {
+    return;
+  }
+  rebalance_from_ = replica_.now() + kSpreadMs + strand_.random.Below(kSpreadMs);
+  rebalance_until_ = replica_.now() + kCatchUpMs;
+  replica_.members.FollowBy(rebalance_from_);
+  replica_.Poke();
+}
+
+void Succession::StayPut() {
+  rebalance_until_ = 0;
+  if (const note::Status* const first = FirstPeer()) stays_for_run_ = first->server.run;
+}
+
+bool Succession::rebalances() const { return replica_.now() < rebalance_until_; }
+
+void Succession::ReturnTo(ServerId first_peer) {
+  if (replica_.now() >= rebalance_from_) HandOver(first_peer);
+}
+
+bool Succession::AwaitsTransfer() {
+  if (replica_.group().term() != handed_over_term_ || replica_.now() >= leads_not_before_)
+    return false;
+  replica_.FollowAt(leads_not_before_);
+  return true;
+}
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,51 @@
+// When a leader hands over, and to whom.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "jetstream/replication/notes.h"
+#include "jetstream/replication/replica_part.h"
+
+namespace martlet::jetstream {
+
+/// Ownership: its replica's.
+class Succession : private ReplicaPart {
+ public:
+  using ReplicaPart::ReplicaPart;
+
+  /// Soon, to the member on that server; 0: to any. Returns false if there is none that could lead.
+  bool HandOver(ServerId to);
+  bool is_wanted() const { return hands_over_to_.has_value(); }
+  /// After the commit of a turn, so that no entry is in doubt.
+  void TryHandOver();
+  /// Whether its group is still passing the leadership on, so that the Stream must not begin again.
+  bool AwaitsTransfer();
+  void OnLeadershipEnded() {
+    hands_over_to_.reset();
+    rebalance_until_ = 0;
+  }
+
+  /// If it leads and the first peer has started lately, it hands over as soon as that can lead.
+  void Rebalance();
+  bool rebalances() const;
+  /// For that, once the group has its members.
+  void ReturnTo(ServerId first_peer);
+  /// An operator has chosen the leader, which holds until the first peer starts again.
+  void StayPut();
+
+ private:
+  /// 0: there is none.
+  MemberId Successor(ServerId wanted) const;
+  /// Null if there is none, or it was not heard of.
+  const note::Status* FirstPeer() const;
+
+  std::optional<ServerId> hands_over_to_;
+  uint64_t handed_over_term_ = 0;
+  uint64_t leads_not_before_ = 0;
+  uint64_t rebalance_from_ = 0;
+  uint64_t rebalance_until_ = 0;
+  uint64_t stays_for_run_ = 0;  // of the first peer
+};
+
+}  // namespace martlet::jetstream
