@@ -36,9 +36,7 @@ DirectGet::DirectGet(Context& context, AccountId account)
                 ReceiverOf(Handler::Bind<&DirectGet::OnSubject>(this))) {}
 
 EngineContext::Receiver DirectGet::ReceiverOf(Handler handler) {
-  return {.handler = handler,
-          .context = &context_,
-          .is_shared = context_.replica != nullptr && context_.settings.options.replica_reads};
+  return {.handler = handler, .context = &context_, .is_shared = is_shared_};
 }
 
 const store::MessageLog& DirectGet::log() const {

@@ -49,7 +49,13 @@ class DirectGet {
   /// It reads the stream of the context, or if there is none its replica.
   DirectGet(Context& context, AccountId account);
 
+  /// Whether a reload has changed how it must subscribe.
+  bool is_outdated() const { return is_shared_ != Shares(context_); }
+
  private:
+  static bool Shares(const Context& context) {
+    return context.replica != nullptr && context.settings.options.replica_reads;
+  }
   const store::MessageLog& log() const;
   bool Read(uint64_t sequence, store::StoredMessage& message);
   EngineContext::Receiver ReceiverOf(Handler handler);
@@ -66,6 +72,7 @@ class DirectGet {
 
   Context& context_;
   const AccountId account_;
+  const bool is_shared_ = Shares(context_);
   Inlet requests_;
   Inlet subjects_;
 };

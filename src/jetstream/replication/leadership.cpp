@@ -63,6 +63,7 @@ void Leadership::TryToBegin() {
 
 void Leadership::FollowConfig() {
   Stream& stream = *strand_.stream;
+  stream.OfferDirectGet();
   if (std::exchange(follows_config_, false)) {
     const auto assignment = cluster_.state().Find(replica_.key());
     if (assignment != nullptr && assignment->created_ns == replica_.store().created_ns() &&

@@ -42,10 +42,17 @@ void Stream::Replicate(const Operation& operation) {
 void Stream::Configure() {
   storage_.Configure();
   intake_.Configure();
-  if (config_.allow_direct && !direct_get_) direct_get_.emplace(context_, account_id());
-  if (!config_.allow_direct) direct_get_.reset();
+  OfferDirectGet();
   writer_.Configure();
   sources_.Configure();
+}
+
+void Stream::OfferDirectGet() {
+  if (!config_.allow_direct) {
+    direct_get_.reset();
+  } else if (!direct_get_ || direct_get_->is_outdated()) {
+    direct_get_.emplace(context_, account_id());
+  }
 }
 
 void Stream::Update(StreamConfig config) {

@@ -81,6 +81,8 @@ class Stream {
   }
   /// The configuration is complete, checked, and may take the place of the present one.
   void Update(StreamConfig config);
+  /// As the configuration and the settings of the server say.
+  void OfferDirectGet();
   /// Its files have gone: ends its consumers, jobs and sources.
   void OnDeleted();
 

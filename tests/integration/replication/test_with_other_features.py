@@ -101,6 +101,44 @@ def test_a_stream_goes_on_while_its_leader_lacks_the_account(new_cluster):
     cluster.check_copies("S", acked)
 
 
+def test_a_reload_turns_replica_reads_on_and_off(new_cluster):
+    subject = "$JS.API.DIRECT.GET.S"
+    cluster = new_cluster()
+    cluster.app.add_stream("S", allow_direct=True)
+    sent = cluster.app.fill("S", 1)
+
+    def readers():
+        names = {route["remote_name"] for member in cluster.members for route in member.json("/routez?subs=1")["routes"]
+                 if subject in route.get("subscriptions_list", [])}
+        return [member for member in cluster.members if member.name in names]
+
+    def answers(client):
+        queue = client.send(subject, {"seq": 1})
+        first = client.answer(queue, PATIENCE_SECONDS)
+        client.put("S.a")  # whose answer follows any that the leader gives to the read
+        return [message.body for message in (first, *client.queues[queue])]
+
+    def check(expected):
+        wait_for(lambda: readers() == expected(), readers)
+        for member in cluster.members:
+            client = cluster.client(member)
+            client.put("S.a")
+            assert [answers(client) for _ in range(10)] == [[sent[1]]] * 10, member
+
+    def reload(setting):
+        for member in cluster.members:
+            member.reload(member.base.replace("jetstream {", f"jetstream {{ replica_reads: {setting},") + accounts())
+
+    check(lambda: [cluster.leader("S")])
+    reload("true")
+    check(lambda: cluster.members)
+    cluster.kill_leader("S")
+    cluster.revive()
+    check(lambda: cluster.members)
+    reload("false")
+    check(lambda: [cluster.leader("S")])
+
+
 def test_a_member_without_jetstream_serves_its_clients(new_cluster):
     cluster = new_cluster([{}, {}, {}, {"jetstream": None}])
     client = cluster.client(cluster.members[3])
