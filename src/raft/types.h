@@ -1,6 +1,7 @@
 // Names and values of consensus. Pure.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -26,6 +27,9 @@ struct Members {
   std::vector<MemberId> voters;
   std::vector<MemberId> learners;
 
+  bool Has(MemberId id) const {
+    return std::ranges::count(voters, id) + std::ranges::count(learners, id) > 0;
+  }
   bool operator==(const Members&) const = default;
 };
 

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include <absl/strings/match.h>
-
 #include "base/go_text.h"
 #include "jetstream/api/stream_info.h"
 #include "jetstream/replication/cluster.h"
@@ -203,10 +201,7 @@ ApiError Successors(Cluster& cluster, const StepDownRequest& request,
     }
   }
   for (const auto& [id, server] : cluster.state().servers()) {
-    const auto has_tag = [&tags = server.tags](const std::string& tag) {
-      return std::ranges::any_of(tags,
-                                 [&](const auto& own) { return absl::EqualsIgnoreCase(own, tag); });
-    };
+    const auto has_tag = [&one = server](const std::string& tag) { return one.HasTag(tag); };
     const bool is_named = wanted.preferred.empty() || server.name == wanted.preferred ||
                           PeerId(server.name) == wanted.preferred;
     if (id != cluster.self() && is_named && std::ranges::all_of(wanted.tags, has_tag)) {

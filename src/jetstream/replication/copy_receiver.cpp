@@ -84,12 +84,9 @@ bool CopyReceiver::Take(note::Copy copy) {
   if (!copy.rest->replica || copy.rest->created_ns != replica_.store().created_ns()) return false;
   ReplicaRecord& head = *copy.rest->replica;
   const raft::Position position = head.member.position();
-  const auto lists_self = [&](const std::vector<MemberId>& list) {
-    return std::ranges::count(list, replica_.group().self()) > 0;
-  };
   if (head.member.group != replica_.group().id() ||
       position.index < replica_.group().applied().index ||
-      (!lists_self(position.members.voters) && !lists_self(position.members.learners))) {
+      !position.members.Has(replica_.group().self())) {
     return false;
   }
   head.member.id = replica_.group().self();

@@ -35,11 +35,7 @@ bool CopySender::Serve(ServerId to, const note::CopyRequest& request) {
   // More than a turn takes from publishers, so that the copy gains on them.
   constexpr size_t kPieceBytes = Leadership::kEntryBytes / 2 * 3;
   constexpr uint64_t kRetainMs = 10'000;
-  const raft::Members& members = replica_.group().applied().members;
-  if (!std::ranges::binary_search(members.voters, request.member) &&
-      !std::ranges::binary_search(members.learners, request.member)) {
-    return true;
-  }
+  if (!replica_.group().applied().members.Has(request.member)) return true;
   const store::MessageLog& log = *replica_.store().log();
   const store::SubjectFilter all;
   EntryWriter messages;

@@ -155,17 +155,21 @@ void Leadership::Resign() {
   replica_.Poke();
 }
 
+void Leadership::Unload(Strand& strand) {
+  Stream& stream = *strand.stream;
+  for (const auto& [name, consumer] : stream.consumers()) {
+    consumer->Finish("409 Leadership Change", true);
+  }
+  strand.followers().Clear();
+  stream.account().Unload(stream);
+}
+
 void Leadership::StopStream() {
   leading_term_ = 0;
   replica_.damage.OnLeadershipEnded();
   replica_.succession.OnLeadershipEnded();
   lazy_at_ = kNotDue;
-  Stream& stream = *strand_.stream;
-  for (const auto& [name, consumer] : stream.consumers()) {
-    consumer->Finish("409 Leadership Change", true);
-  }
-  strand_.followers().Clear();
-  stream.account().Unload(stream);
+  Unload(strand_);
   (void)entry_.Take();
   replica_.List();
 }

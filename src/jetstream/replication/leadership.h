@@ -57,6 +57,8 @@ class Leadership : private ReplicaPart {
   void Resign();
   /// Without undoing anything.
   void StopStream();
+  /// Ends the Stream of the strand, and tells its consumers' clients to ask again.
+  static void Unload(Strand& strand);
 
   // From its Stream.
   void OnOperation(const Operation& operation);

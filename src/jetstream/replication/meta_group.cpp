@@ -224,10 +224,7 @@ bool MetaGroup::Rescue() {
 }
 
 void MetaGroup::OnCopyRequest(ServerId from, const note::CopyRequest& request) {
-  const raft::Members& members = group_->applied().members;
-  if (!group_->is_leader() || is_malformed_ ||
-      (!std::ranges::binary_search(members.voters, request.member) &&
-       !std::ranges::binary_search(members.learners, request.member))) {
+  if (!group_->is_leader() || is_malformed_ || !group_->applied().members.Has(request.member)) {
     return;
   }
   note::MetaCopy copy = {{.group = group_->id(), .id = request.member}, state_.Whole()};

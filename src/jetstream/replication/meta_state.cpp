@@ -2,9 +2,16 @@
 
 #include <algorithm>
 
+#include <absl/strings/match.h>
+
 #include "auth/nkey.h"
 
 namespace martlet::jetstream {
+
+bool ServerRecord::HasTag(const std::string& tag) const {
+  return std::ranges::any_of(
+      tags, [&](const std::string& own) { return absl::EqualsIgnoreCase(own, tag); });
+}
 
 const Peer* Assignment::On(ServerId server) const {
   for (const std::vector<Peer>* const list : {&peers, &leaving}) {

@@ -51,6 +51,8 @@ struct ServerRecord {
   int64_t removed_ns = 0;  // the record stays for a while, to keep the server out
 
   ServerId id() const { return raft::ServerOf(member); }
+  /// In any letter case.
+  bool HasTag(const std::string& tag) const;
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
     field("member", self.member);

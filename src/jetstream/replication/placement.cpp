@@ -10,11 +10,6 @@
 namespace martlet::jetstream {
 namespace {
 
-bool HasTag(const ServerRecord& server, const std::string& tag) {
-  return std::ranges::any_of(
-      server.tags, [&](const std::string& own) { return absl::EqualsIgnoreCase(own, tag); });
-}
-
 bool IsPeer(const Assignment& stream, ServerId server) {
   return std::ranges::find(stream.peers, server, &Peer::server) != stream.peers.end();
 }
@@ -74,12 +69,12 @@ std::string Placer::Objection(const Assignment& stream, const ServerRecord& serv
                               const std::vector<ServerId>& chosen) const {
   if (server.evacuates) return "miscellaneous issue";
   const bool has_it = IsPeer(stream, server.id());
-  if (!has_it && HasTag(server, "!jetstream")) return "exclude tag set";
+  if (!has_it && server.HasTag("!jetstream")) return "exclude tag set";
   bool names_unique_tag = false;
   for (const std::string& tag : tags) {
     const bool excludes = tag.starts_with('!');
-    if (excludes && HasTag(server, tag.substr(1))) return "tags excluded ['" + tag.substr(1) + "']";
-    if (!excludes && !HasTag(server, tag)) return "tags not matched ['" + tag + "']";
+    if (excludes && server.HasTag(tag.substr(1))) return "tags excluded ['" + tag.substr(1) + "']";
+    if (!excludes && !server.HasTag(tag)) return "tags not matched ['" + tag + "']";
     names_unique_tag |= absl::StartsWithIgnoreCase(tag, rules_.unique_tag);
   }
   if (!rules_.unique_tag.empty() && !names_unique_tag) {

@@ -183,7 +183,7 @@ class ReplicaSync {
       if (!files->Save(record)) {
         // One copy may say that it is a replica, so the stream must not change any more.
         const Synced failed = Failed("begin");
-        Unload(stream);
+        Leadership::Unload(strand_);
         strand_.engine.loader->RetryLater({.id = files->id(),
                                            .account = key_.account,
                                            .name = key_.name,
@@ -193,20 +193,12 @@ class ReplicaSync {
       files->RemovePlainParts();
     }
     std::shared_ptr<store::MessageLog> log = stream.storage().shared_log();
-    Unload(stream);
+    Leadership::Unload(strand_);
     strand_.SetReplica(std::make_unique<Replica>(
         cluster_, strand_,
         std::make_unique<ReplicaStore>(strand_, std::move(record), std::move(files),
                                        std::move(log))));
     return Synced::kDone;
-  }
-
-  void Unload(Stream& stream) {
-    for (const auto& [name, consumer] : stream.consumers()) {
-      consumer->Finish("409 Leadership Change", true);
-    }
-    strand_.followers().Clear();
-    stream.account().Unload(stream);
   }
 
   Cluster& cluster_;
