@@ -184,10 +184,10 @@ class Simulation {
     if (kind == 2) server.disk->FailOnceAfter(world_.random.Below(20));
   }
 
-  // Damage may stay unnoticed, so it is always the last server that has it.
+  // Damage may stay unnoticed, so it is always the same server that has it.
   void LoseStore() {
     PrepareLoss();
-    Server& server = world_.servers.back();
+    Server& server = world_.servers[loser_];
     server.Stop();
     world_.Await([&] { return !server.is_up(); });
     if (OneIn(2)) {
@@ -197,7 +197,7 @@ class Simulation {
     const std::vector<std::string> files = server.disk->Files();
     for (size_t flips = files.empty() ? 0 : 1 + world_.random.Below(4); flips > 0; --flips) {
       const std::string& path = files[world_.random.Below(static_cast<uint32_t>(files.size()))];
-      if (path.ends_with(".a")) continue;  // with both copies of a checkpoint an operator is needed
+      if (path.ends_with(sound_copy_)) continue;
       Note(server.name + " has a flipped bit in " + path);
       server.disk->Flip(path);
     }
@@ -248,6 +248,9 @@ class Simulation {
 
   ClusterWorld world_;
   const bool loses_stores_;
+  const size_t loser_ = Any();
+  // With both copies of a checkpoint damaged, a server waits for an operator.
+  const char* const sound_copy_ = OneIn(2) ? ".a" : ".b";
   Clients clients_;
 };
 
