@@ -98,7 +98,8 @@ void Cluster::OnTick() {
   }
   node_->Tick();
   WatchDisk();
-  OfferCopySlot();
+  small_copies_.Tick();
+  large_copies_.Tick();
   wants_retry_ = true;
   WantFlush();
   WantMetaWork();
@@ -185,6 +186,8 @@ bool Cluster::has_handed_over() const {
 
 void Cluster::Close() {
   meta_.WakeWaiting();
+  small_copies_.Close();
+  large_copies_.Close();
   for (const auto& [key, replica] : replicas_) replica->Poke();
 }
 
@@ -217,31 +220,6 @@ void Cluster::SetFit(GroupId group, bool is_fit) {
   } else {
     unfit_.insert(group);
   }
-}
-
-bool Cluster::TakeCopySlot(Replica& replica) {
-  if (copies_ < kCopiesMax) {
-    ++copies_;
-    replica.receiver.awaits_slot().Unlink();
-    return true;
-  }
-  awaiting_copy_.Add(replica.receiver.awaits_slot());
-  return false;
-}
-
-// The next one may not need it any more, so each tick calls for another as well.
-void Cluster::ReleaseCopySlot() {
-  --copies_;
-  OfferCopySlot();
-}
-
-void Cluster::OfferCopySlot() {
-  if (engine_.closes || copies_ >= kCopiesMax) return;
-  size_t offers = kCopiesMax - copies_;
-  awaiting_copy_.DrainWhile([&](Replica& replica) {
-    replica.Poke();
-    return --offers > 0;
-  });
 }
 
 void Cluster::WantSync(const StreamKey& key, bool later) {

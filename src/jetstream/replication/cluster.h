@@ -14,6 +14,7 @@
 #include "base/fiber.h"
 #include "base/timer_wheel.h"
 #include "jetstream/engine_context.h"
+#include "jetstream/replication/copy_slots.h"
 #include "jetstream/replication/meta_group.h"
 #include "jetstream/replication/meta_leader.h"
 #include "jetstream/replication/notes.h"
@@ -32,9 +33,6 @@ class Replica;
 /// Thread:    that of the engine.
 class Cluster final : private raft::Surroundings {
  public:
-  /// Copies of streams that this server fetches at a time.
-  static constexpr size_t kCopiesMax = 4;
-
   Cluster(EngineContext& engine, const Membership& membership);
   ~Cluster() override;
 
@@ -101,9 +99,8 @@ class Cluster final : private raft::Surroundings {
   void Remove(Replica& replica);
   void OnLeaderChanged(const Replica& replica);
   void SetFit(GroupId group, bool is_fit);
-  /// False: the replica is poked when there is one.
-  bool TakeCopySlot(Replica& replica);
-  void ReleaseCopySlot();
+  /// A small copy takes one piece of CopyPace::kSmallBytes.
+  CopySlots& copy_slots(bool large) { return large ? large_copies_ : small_copies_; }
   /// Arranges for SyncReplica(): at once, or with `later` within half a second.
   void WantSync(const StreamKey& key, bool later = false);
   /// The same for a stream that is no replica yet.
@@ -131,7 +128,6 @@ class Cluster final : private raft::Surroundings {
   void OnTick();
   void WatchDisk();
   void DispatchOwnNotes();
-  void OfferCopySlot();
   void WorkOnMeta();
   void Sync(Strand& strand);
   void SyncWaiting();
@@ -175,8 +171,8 @@ class Cluster final : private raft::Surroundings {
   std::set<StreamKey> unsynced_;      // to be tried again
   std::set<StreamKey> unregistered_;  // some of these two
   std::map<StreamKey, std::string> reported_;
-  size_t copies_ = 0;
-  WorkList<Replica> awaiting_copy_;
+  CopySlots small_copies_{128};
+  CopySlots large_copies_{4};
 };
 
 }  // namespace martlet::jetstream

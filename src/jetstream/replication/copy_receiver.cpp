@@ -16,7 +16,6 @@ void CopyReceiver::OnCopy(note::Copy copy) {
 }
 
 void CopyReceiver::Continue() {
-  constexpr uint64_t kTimeoutMs = 2000;
   const bool is_damaged = replica_.store().head().damaged;
   if (install_ || replica_.is_malformed()) return;
   if ((!replica_.group().needs_copy() && !is_damaged) ||
@@ -26,13 +25,17 @@ void CopyReceiver::Continue() {
   }
   if (copying_ && copying_->reply) {
     copying_->token = 0;
+    copying_->pace.OnPiece(replica_.now() - copying_->asked_at);
     if (!Take(*std::exchange(copying_->reply, std::nullopt))) {
       replica_.FollowAt(replica_.now() + kRetryMs);
       return End();
     }
     if (install_) return Install();
+    is_large_ = true;
+    if (!copying_->is_large) End();
   }
-  if (copying_ && copying_->token != 0 && replica_.now() < copying_->timeout_at) {
+  if (copying_ && copying_->token != 0 && replica_.now() < copying_->timeout_at &&
+      (replica_.group().leader() == 0 || replica_.group().leader() == copying_->leader)) {
     replica_.FollowAt(copying_->timeout_at);
     return;
   }
@@ -40,22 +43,34 @@ void CopyReceiver::Continue() {
     if (copying_) replica_.Poke();
     return End();
   }
-  if (!copying_ && !Begin()) return;
-  // Only between requests, because the copy must not be older than what is applied.
-  replica_.ApplyCommitted();
+  if (copying_ || Begin()) Ask();
+}
+
+// A request that is repeated keeps its token, because the answer may only be late.
+void CopyReceiver::Ask() {
+  if (copying_->token == 0) {
+    // Only between requests, because the copy must not be older than what is applied.
+    replica_.ApplyCommitted();
+    copying_->token = strand_.random.Next() | 1U;
+    copying_->asked_at = replica_.now();
+  } else {
+    copying_->pace.OnTimeout();
+  }
   const ReplicaStore& target = copying_->draft ? *copying_->draft : replica_.store();
-  copying_->token = strand_.random.Next() | 1U;
-  copying_->timeout_at = replica_.now() + kTimeoutMs;
+  copying_->leader = replica_.group().leader();
+  copying_->timeout_at = replica_.now() + copying_->pace.timeout_ms();
   replica_.FollowAt(copying_->timeout_at);
-  cluster_.Send(raft::ServerOf(replica_.group().leader()),
-                note::CopyRequest{replica_.key(), replica_.group().self(), copying_->token,
-                                  target.log()->state().last_sequence + 1});
+  cluster_.Send(
+      raft::ServerOf(copying_->leader),
+      note::CopyRequest{replica_.key(), replica_.group().self(), copying_->token,
+                        target.log()->state().last_sequence + 1,
+                        copying_->is_large ? copying_->pace.bytes() : CopyPace::kSmallBytes});
 }
 
 // A damaged store stays until its replacement is whole: it may yet be the best there is.
 bool CopyReceiver::Begin() {
-  if (!cluster_.TakeCopySlot(replica_)) return false;
-  copying_.emplace();
+  if (!cluster_.copy_slots(is_large_).Take(awaits_copy_)) return false;
+  copying_.emplace().is_large = is_large_;
   if (!replica_.store().head().damaged) return true;
   std::unique_ptr<StreamFiles> files;
   if (replica_.store().files() != nullptr) {
@@ -106,6 +121,7 @@ bool CopyReceiver::Take(note::Copy copy) {
   }
   replica_.List();
   install_ = position;
+  is_large_ = false;
   replica_.damage.set_trusted_from(copy.index);
   End();
   return true;
@@ -123,13 +139,13 @@ void CopyReceiver::End() {
   awaits_copy_.Unlink();
   if (!copying_) return;
   const std::unique_ptr<ReplicaStore> draft = std::move(copying_->draft);
+  cluster_.copy_slots(copying_->is_large).Release();
   copying_.reset();
-  cluster_.ReleaseCopySlot();
   if (draft != nullptr && draft->files() != nullptr) draft->files()->Remove();
 }
 
 CopyReceiver::~CopyReceiver() {
-  if (copying_) cluster_.ReleaseCopySlot();
+  if (copying_) cluster_.copy_slots(copying_->is_large).Release();
 }
 
 }  // namespace martlet::jetstream

@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 
+#include "jetstream/replication/copy_pace.h"
 #include "jetstream/replication/notes.h"
 #include "jetstream/replication/replica_part.h"
 #include "jetstream/replication/replica_store.h"
@@ -23,7 +24,7 @@ class CopyReceiver : private ReplicaPart {
   ~CopyReceiver();
 
   bool is_copying() const { return copying_.has_value(); }
-  /// Its place among those that wait for Cluster::TakeCopySlot().
+  /// Its place among those that wait for a slot.
   WorkList<Replica>::Entry& awaits_slot() { return awaits_copy_; }
   /// The store has this state, but its files do not yet.
   const std::optional<raft::Position>& to_install() const { return install_; }
@@ -37,6 +38,10 @@ class CopyReceiver : private ReplicaPart {
 
  private:
   struct Copying {
+    bool is_large = false;
+    CopyPace pace = {};
+    MemberId leader = 0;  // that it has asked
+    uint64_t asked_at = 0;
     uint64_t token = 0;  // of the request under way; 0: none
     uint64_t timeout_at = 0;
     std::optional<note::Copy> reply = {};
@@ -44,10 +49,12 @@ class CopyReceiver : private ReplicaPart {
   };
 
   bool Begin();
+  void Ask();
   bool Take(note::Copy copy);
 
   std::optional<Copying> copying_;
   std::optional<raft::Position> install_;
+  bool is_large_ = false;  // a small copy has not been enough
   WorkList<Replica>::Entry awaits_copy_{replica_};
 };
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "jetstream/replication/cluster.h"
+#include "jetstream/replication/copy_pace.h"
 #include "jetstream/replication/replica.h"
 #include "jetstream/strand.h"
 #include "jetstream/stream/stream.h"
@@ -32,16 +33,16 @@ void CopySender::ServeAll() {
 }
 
 bool CopySender::Serve(ServerId to, const note::CopyRequest& request) {
-  // More than a turn takes from publishers, so that the copy gains on them.
-  constexpr size_t kPieceBytes = Leadership::kEntryBytes / 2 * 3;
+  static_assert(CopyPace::kBytesMax > Leadership::kEntryBytes);
   constexpr uint64_t kRetainMs = 10'000;
   if (!replica_.group().applied().members.Has(request.member)) return true;
+  const uint64_t bytes = std::min(request.bytes, CopyPace::kBytesMax);
   const store::MessageLog& log = *replica_.store().log();
   const store::SubjectFilter all;
   EntryWriter messages;
   Slice slice(strand_);
   uint64_t at = log.Next(all, std::max<uint64_t>(request.next, 1));
-  for (; at != 0 && messages.size() < kPieceBytes; at = log.Next(all, at + 1)) {
+  for (; at != 0 && messages.size() < bytes; at = log.Next(all, at + 1)) {
     store::StoredMessage message;
     if (!log.Read(at, message)) {
       // Its removal, if it comes to that, must be committed first.
@@ -52,6 +53,8 @@ bool CopySender::Serve(ServerId to, const note::CopyRequest& request) {
       }
       return false;
     }
+    if (bytes <= CopyPace::kSmallBytes && message.headers.size() + message.body.size() > bytes)
+      break;
     messages.Add(op::Append{message});
     strand_.steps += StepsFor(message.body.size());
     slice.YieldIfUsed();

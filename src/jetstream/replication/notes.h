@@ -213,7 +213,8 @@ struct CopyRequest {
   StreamKey key;
   MemberId member = 0;
   uint64_t token = 0;
-  uint64_t next = 0;  // the first sequence that it lacks
+  uint64_t next = 0;   // the first sequence that it lacks
+  uint64_t bytes = 0;  // of messages; above CopyPace::kSmallBytes it gets at least one
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
@@ -221,6 +222,7 @@ struct CopyRequest {
     field("member", self.member);
     field("token", self.token);
     field("next", self.next);
+    field("bytes", self.bytes);
   }
 };
 

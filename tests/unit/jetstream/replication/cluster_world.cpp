@@ -140,7 +140,9 @@ bool ClusterWorld::Server::SendFrame(uint64_t server, std::string_view frame) {
   const Route route = world_.routes_[index_][to->index_];
   if (route != Route::kUp) return route == Route::kSilent;
   if (world_.random.Below(100) < world_.lost_frames_in_100) return true;
-  to->Deliver(index_, [&peer = *to, bytes = std::string(frame)] { peer.engine_->OnFrame(bytes); });
+  to->Deliver(
+      index_, [&peer = *to, bytes = std::string(frame)] { peer.engine_->OnFrame(bytes); },
+      frame.size());
   return true;
 }
 
@@ -152,10 +154,12 @@ void ClusterWorld::Server::Take(const Incoming& message, uint64_t fence) {
   }
 }
 
-void ClusterWorld::Server::Deliver(size_t from, std::function<void()> call) {
+void ClusterWorld::Server::Deliver(size_t from, std::function<void()> call, size_t bytes) {
   uint64_t& last = last_input_at_[from];
   last = std::max(last, world_.now_ + 1 + world_.random.Below(2));
-  input_.emplace(last, std::move(call));
+  const bool is_far = from != index_ && (world_.far == this || world_.far == &world_.servers[from]);
+  if (is_far) last += bytes / world_.far_bytes_in_ms;
+  input_.emplace(last + (is_far ? world_.far_delay_ms : 0), std::move(call));
 }
 
 uint64_t ClusterWorld::Server::Run() {

@@ -99,7 +99,7 @@ class ClusterWorld {
     /// Does all that is due. Returns when it must run again.
     uint64_t Run();
     /// Calls `call` in Run(), after the delay of a route, and in order.
-    void Deliver(size_t from, std::function<void()> call);
+    void Deliver(size_t from, std::function<void()> call, size_t bytes = 0);
 
     ClusterWorld& world_;
     const size_t index_;
@@ -154,6 +154,10 @@ class ClusterWorld {
   base::Random random;
   std::deque<Server> servers;
   uint32_t lost_frames_in_100 = 0;
+  // Of the routes to and from `far`.
+  const Server* far = nullptr;
+  uint64_t far_delay_ms = 0;
+  uint64_t far_bytes_in_ms = UINT64_MAX;
   std::string log;
 
  private:

@@ -5,6 +5,7 @@
 
 #include <gtest/gtest.h>
 
+#include "jetstream/replication/copy_pace.h"
 #include "jetstream/replication/member_steps.h"
 #include "jetstream/replication/notes.h"
 #include "jetstream/replication/placement.h"
@@ -128,6 +129,18 @@ TEST(MemberSteps, NoRemovalLeavesTheRestWithoutAMajority) {
   const std::vector<raft::Group::Peer> peers = {{2, true, 100, 0}, {3, true, 100, kOfflineMs}};
   EXPECT_EQ(NextMemberStep(1, peers, 100, {{1, 3}, {}}).kind, MemberStep::Kind::kWait);
   EXPECT_EQ(NextMemberStep(1, peers, 100, {{1}, {}}).member, 3);
+}
+
+TEST(CopyPace, GrowsWhileTheSizeAddsLittleToTheRoundTrip) {
+  const auto settled = [](uint64_t delay_ms, uint64_t bytes_in_ms) {
+    CopyPace pace;
+    for (int i = 0; i < 20; ++i) pace.OnPiece(delay_ms + pace.bytes() / bytes_in_ms);
+    return pace;
+  };
+  EXPECT_EQ(settled(1, 100'000).bytes(), CopyPace::kBytesMax);
+  EXPECT_EQ(settled(3000, 100'000).bytes(), CopyPace::kBytesMax);
+  EXPECT_GT(settled(3000, 100'000).timeout_ms(), 6000);
+  EXPECT_EQ(settled(1, 1000).bytes(), 256 << 10);
 }
 
 TEST(Notes, KeepTheirBytes) {

@@ -102,6 +102,48 @@ TEST_P(EachStorage, AMemberThatMissesMoreThanTheLogKeepsGetsACopy) {
   EXPECT_EQ(Messages(), 5);
 }
 
+TEST_F(Scenario, ACopyCrossesASlowRouteWithoutAnElection) {
+  Create(R"("num_replicas":3,"storage":"memory")");
+  for (int i = 0; i < 100; ++i) ASSERT_NE(Publish(std::string(80'000, 'x')), 0);
+  Server& far = world_.servers[IndexOf(Leader()) == 2 ? 1 : 2];
+  far.Kill(true);
+  world_.Pass(3000);
+  const uint64_t term = Leader().Find("S")->group().term();
+  world_.far = &far;
+  world_.far_bytes_in_ms = 500;
+  far.Start();
+  const uint64_t began = world_.now();
+  ASSERT_TRUE(world_.StartAll());
+  EXPECT_LT(world_.now() - began, 8'000'000 / 500 * 3 / 2);
+  EXPECT_EQ(Leader().Find("S")->group().term(), term);
+  EXPECT_TRUE(BecomeEqual());
+}
+
+TEST_F(Scenario, SmallStreamsAreCopiedManyAtATime) {
+  constexpr int kStreams = 200;
+  ASSERT_TRUE(world_.StartAll());
+  for (int i = 0; i < kStreams; ++i) {
+    const std::string name = "M" + std::to_string(i);
+    ASSERT_TRUE(world_
+                    .Ask("$JS.API.STREAM.CREATE." + name,
+                         R"({"name":")" + name + R"(","num_replicas":3,"storage":"memory"})")
+                    .Has("did_create"));
+    ASSERT_EQ(Publish("x", name), 1);
+  }
+  Server& far = world_.servers[2];
+  far.Kill(true);
+  world_.Pass(3000);
+  world_.far = &far;
+  world_.far_delay_ms = 100;
+  const uint64_t began = world_.now();
+  ASSERT_TRUE(world_.StartAll());
+  // Four at a time would take 10 s.
+  EXPECT_LT(world_.now() - began, 5000);
+  for (int i = 0; i < kStreams; ++i) {
+    EXPECT_EQ(far.Find("M" + std::to_string(i))->store().log()->state().messages, 1);
+  }
+}
+
 TEST_F(Scenario, AMajorityThatNeedsAMemberWithoutACopyGoesOn) {
   Create(R"("num_replicas":3,"max_msgs":3)");
   for (const bool leader_stays : {true, false}) {
