@@ -11,6 +11,7 @@ Outbox::Outbox(Context& context) : context_(context), held_(context.engine.spare
 bool Outbox::Send(const Outgoing& message) {
   if (state_ == State::kOpen) return Publish(message);
   if (state_ == State::kBetweenTurns) context_.WantWork();
+  context_.steps += StepsFor(message.body.size()) - 1;
   has_responses_ |= message.purpose == Purpose::kResponse;
   held_.Add({message.account, message.purpose},
             {message.subject, message.shown_subject, message.reply, message.headers, message.body});

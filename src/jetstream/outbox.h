@@ -1,6 +1,7 @@
 // The only way out of the engine for a message.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <string_view>
 
@@ -30,9 +31,13 @@ class Outbox {
   void Discard();
   /// Whether one of them answers a request.
   bool has_responses() const { return has_responses_; }
+  /// Whether the turn should commit and send before it takes more input.
+  bool is_full() const { return held_.bytes() > kHeldBytesMax; }
   void Close() { state_ = State::kBetweenTurns; }
 
  private:
+  static constexpr size_t kHeldBytesMax = size_t{2} << 20;
+
   enum class State : uint8_t { kBetweenTurns, kCollecting, kOpen };
   struct Item {
     AccountId account;

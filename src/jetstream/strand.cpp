@@ -67,7 +67,7 @@ void Strand::HandleMessages() {
   Slice slice(*this);
   input_.Drain([&](const Destination& to, const std::array<std::string_view, 4>& parts) {
     slice.YieldIfUsed();
-    ++steps;
+    steps += StepsFor(parts[3].size());
     const auto receiver = engine.receivers.find(to.subscription);
     const Incoming message = {to.account, parts[0], parts[1], parts[2], parts[3]};
     if (receiver != engine.receivers.end()) {
@@ -76,8 +76,8 @@ void Strand::HandleMessages() {
     } else {
       HandleLate(to, message);
     }
-    if (replica != nullptr && replica->leadership.is_full()) {
-      CommitReplica();
+    if (outbox.is_full() || (replica != nullptr && replica->leadership.is_full())) {
+      Commit();
       outbox.Collect();
     }
   });
@@ -92,7 +92,11 @@ void Strand::HandleLate(const Destination& to, const Incoming& message) {
   stream->intake().OnLatePublish(message);
 }
 
-void Strand::CommitReplica() {
+void Strand::Commit() {
+  if (replica == nullptr) {
+    const bool stored = committer_.Commit();
+    return outbox.Open(stored ? std::string() : StoreFailure(engine.disk_failure));
+  }
   replica->Commit();
   outbox.Open();
   replica->AfterCommit();
@@ -149,16 +153,12 @@ void Strand::Turn() {
   HandleMessages();
   CheckConsumers();
   if (stream != nullptr) stream->ContinueWork();
-  if (replica != nullptr) {
-    Deliver();
-    CommitReplica();
-    wants_work_ = false;
-  } else {
-    const bool stored = committer_.Commit();
-    outbox.Open(stored ? std::string() : StoreFailure(engine.disk_failure));
-    wants_work_ = false;
-    Deliver();
-  }
+  // A replica commits its deliveries before it sends them.
+  const bool delivers_first = replica != nullptr;
+  if (delivers_first) Deliver();
+  Commit();
+  wants_work_ = false;
+  if (!delivers_first) Deliver();
   const bool tasks_go_on = ContinueTasks();
   outbox.Close();
   followers_.Serve();

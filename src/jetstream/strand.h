@@ -81,7 +81,7 @@ class Strand final : public Context {
 
   void HandleMessages();
   void HandleLate(const Destination& to, const Incoming& message);
-  void CommitReplica();
+  void Commit();
   void CheckConsumers();
   void Deliver();
   bool ContinueTasks();

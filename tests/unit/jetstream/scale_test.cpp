@@ -100,6 +100,28 @@ TEST_F(Scale, ALongPurgeLetsOthersInAndSparesTheirMessages) {
   EXPECT_THAT(ConsumerInfo(), HasSubstr("\"num_pending\":4"));
 }
 
+TEST_F(Scale, LargeMessagesAreStoredAndReadInSlices) {
+  constexpr size_t kRequests = 40;
+  PutStream("CREATE", R"(,"storage":"memory","allow_direct":true)");
+  const auto most_in_a_turn = [&](const std::string& subject, const std::string& body) {
+    for (size_t i = 0; i < kRequests; ++i) world().Publish(subject, body, "reply");
+    size_t most = 0;
+    size_t answers = 0;
+    while (world().wants_work()) {
+      const uint64_t stored = Stored();
+      world().Turn();
+      const size_t sent = world().TakeSent("reply").size();
+      answers += sent;
+      most = std::max<size_t>(most, subject == "s.a" ? Stored() - stored : sent);
+    }
+    EXPECT_EQ(answers, kRequests);
+    return most;
+  };
+  EXPECT_LE(most_in_a_turn("s.a", std::string(1 << 20, 'x')), kRequests / 4);
+  EXPECT_LE(most_in_a_turn("$JS.API.STREAM.MSG.GET.S", R"({"seq":1})"), kRequests / 4);
+  EXPECT_LE(most_in_a_turn("$JS.API.DIRECT.GET.S", R"({"seq":1})"), kRequests / 4);
+}
+
 TEST_F(Scale, APurgeIsAnsweredIfItsStreamIsDeleted) {
   PutStream("CREATE", R"(,"storage":"memory")");
   Load(kLong, 7);
