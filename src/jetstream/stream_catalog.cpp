@@ -57,6 +57,16 @@ std::vector<std::string> StreamCatalog::NamesSourcing(std::string_view origin) c
   return names;
 }
 
+std::vector<std::string> StreamCatalog::NamesMirroring(const std::string& origin) const {
+  const std::lock_guard lock(mutex_);
+  std::vector<std::string> names;
+  for (auto at = mirrors_.lower_bound({origin, {}}); at != mirrors_.end() && at->first == origin;
+       ++at) {
+    names.push_back(at->second);
+  }
+  return names;
+}
+
 ApiError StreamCatalog::CheckRoom(const StreamConfig& config, const Limits& limits) const {
   const std::lock_guard lock(mutex_);
   return CheckRoomLocked(config, limits);
@@ -119,6 +129,10 @@ void StreamCatalog::Change(const std::string& name, Edit edit) {
 void StreamCatalog::Count(const Entry& entry, int64_t sign) {
   if (entry.listed.config != nullptr && entry.listed.config->replicas > 1)
     Add(&Totals::replicated, sign);
+  if (entry.listed.config != nullptr && entry.listed.config->mirror) {
+    const std::pair link(entry.listed.config->mirror->name, entry.listed.config->name);
+    sign > 0 ? (void)mirrors_.insert(link) : (void)mirrors_.erase(link);
+  }
   int64_t bytes = 0;
   bool memory = false;
   for (const StreamConfig* const config : {entry.listed.config.get(), entry.claimed.get()}) {

@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -56,6 +57,7 @@ class StreamCatalog {
   std::vector<std::string> Names(std::string_view filter) const;
   /// Of the streams that have this one among their sources.
   std::vector<std::string> NamesSourcing(std::string_view origin) const;
+  std::vector<std::string> NamesMirroring(const std::string& origin) const;
 
   /// Whether the limits allow this configuration, in the place of the listed one if there is one.
   ApiError CheckRoom(const StreamConfig& config, const Limits& limits) const;
@@ -88,6 +90,7 @@ class StreamCatalog {
   Totals totals_;
   std::map<std::string, Entry, std::less<>> entries_;
   subject::FilterTree<const StreamConfig*> by_subject_;
+  std::set<std::pair<std::string, std::string>> mirrors_;  // origin and mirror
 };
 
 }  // namespace martlet::jetstream

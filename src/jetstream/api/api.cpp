@@ -4,6 +4,7 @@
 
 #include "base/ascii.h"
 #include "jetstream/advisory.h"
+#include "jetstream/api/cluster_requests.h"
 #include "jetstream/headers.h"
 #include "jetstream/strands.h"
 #include "subject/subject.h"
@@ -191,6 +192,9 @@ RequestTarget TargetOf(const Incoming& message) {
                           .scope = endpoint->scope,
                           .repeats = (endpoint->traits & kRepeats) != 0,
                           .steps_down = endpoint->perform == &StepDown};
+  // Balancers move consumer after consumer, and the first one has set the stream in motion.
+  target.repeats |=
+      endpoint->type == "consumer_leader_stepdown" && !PreferredLeader(message.body).empty();
   if (name_at == std::string_view::npos) return target;
   const std::string_view rest = subject.substr(name_at);
   const bool creates = endpoint->perform == &CreateStream || endpoint->perform == &RestoreStream;

@@ -183,6 +183,12 @@ void AnswerWithoutLeader(Account& account, Context& context, const Incoming& mes
   SendAnswer(account, context, message, answer);
 }
 
+std::string PreferredLeader(std::string_view body) {
+  StepDownRequest request;
+  if (!ReadFields(body, {.strict = false}, request).empty() || !request.placement) return {};
+  return request.placement->preferred;
+}
+
 ApiError Successors(Cluster& cluster, const StepDownRequest& request,
                     std::vector<ServerId>& servers) {
   const Placement wanted = request.placement.value_or(Placement());
@@ -226,6 +232,11 @@ void StepDown(const ApiRequest& request, ApiAnswer& answer) {
   if (request.names.size() > 1 &&
       request.context.stream->consumers().Find(request.names[1]) == nullptr) {
     return answer.Fail(ConsumerNotFound());
+  }
+  // It may have come here with another consumer of its stream.
+  if (request.names.size() > 1 && wanted.placement &&
+      wanted.placement->preferred == request.context.settings.server_name) {
+    return Conclude({}, answer);
   }
   std::vector<ServerId> servers;
   if (ApiError error = Successors(*request.context.engine.cluster, wanted, servers)) {

@@ -43,6 +43,8 @@ struct StepDownRequest {
     field.Optional("placement", self.placement);
   }
 };
+/// Empty if the body of a step-down names none, or is malformed.
+std::string PreferredLeader(std::string_view body);
 /// The servers that a step-down may choose; all if it does not say.
 ApiError Successors(Cluster& cluster, const StepDownRequest& request,
                     std::vector<ServerId>& servers);

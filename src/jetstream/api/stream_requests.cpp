@@ -11,6 +11,7 @@
 #include "jetstream/api/stream_info.h"
 #include "jetstream/api/survey.h"
 #include "jetstream/replication/cluster.h"
+#include "jetstream/replication/cluster_info.h"
 #include "jetstream/rfc3339.h"
 #include "subject/subject.h"
 
@@ -281,7 +282,9 @@ void StreamInfo(const ApiRequest& request, ApiAnswer& answer) {
   if (stream == nullptr) return;
   WriteStreamInfo(*stream, json, true, wanted.deleted_details,
                   subjects == 0 ? std::string_view() : wanted.subjects_filter, offset);
-  if (request.context.replica != nullptr) return;
+  if (request.context.replica != nullptr) {
+    return WriteAlternates(*request.context.engine.cluster, *request.context.replica, json);
+  }
   json.Key("cluster");
   json.BeginObject();
   json.Member("leader", std::string_view(request.context.settings.server_name));

@@ -81,7 +81,7 @@ void Consumer::WriteInfo(json::Writer& json) {
   json.Member("num_waiting", config_.is_push() ? 0 : pull_.waiting());
   json.Member("num_pending", cursor_.undelivered());
   if (context_.replica != nullptr)
-    WriteClusterInfo(*context_.engine.cluster, *context_.replica, json, name_);
+    WriteClusterInfo(*context_.engine.cluster, *context_.replica, json, name_, config_.replicas);
   json.OptionalMember("push_bound", config_.is_push() && push_.bound());
   if (paused()) {
     json.Member("paused", true);

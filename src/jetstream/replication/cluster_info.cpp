@@ -260,16 +260,18 @@ std::string DescribeMeta(Cluster& cluster) {
 }
 
 void WriteClusterInfo(Cluster& cluster, const Replica& replica, json::Writer& json,
-                      std::string_view consumer) {
+                      std::string_view consumer, int64_t consumer_replicas) {
   const raft::Group& group = replica.group();
   const Settings& settings = cluster.engine().settings;
   const std::vector<MemberId> members = MembersOf(cluster, replica);
+  // Clients check that a consumer has no more peers than they have asked for.
+  const bool has_peers = members.size() > 1 && consumer_replicas != 1;
   json.Key("cluster");
   json.BeginObject();
   json.OptionalMember("name", settings.cluster_name);
-  if (members.size() > 1) json.Member("raft_group", std::string_view(GroupName(replica, consumer)));
+  if (has_peers) json.Member("raft_group", std::string_view(GroupName(replica, consumer)));
   json.OptionalMember("leader", LeaderName(cluster, group));
-  if (members.size() > 1) {
+  if (has_peers) {
     if (replica.leads()) {
       json.Member("leader_since", std::string_view(base::GoTime(replica.leadership.since_ns())));
     }
@@ -283,6 +285,24 @@ void WriteClusterInfo(Cluster& cluster, const Replica& replica, json::Writer& js
     WriteDesired(cluster, *assignment, json);
   }
   json.EndObject();
+}
+
+void WriteAlternates(Cluster& cluster, const Replica& replica, json::Writer& json) {
+  const StreamKey& key = replica.key();
+  const Settings& settings = cluster.engine().settings;
+  std::vector<std::string> names = cluster.state().CatalogOf(key.account).NamesMirroring(key.name);
+  if (names.empty()) return;
+  names.insert(names.begin(), key.name);
+  json.Key("alternates");
+  json.BeginArray();
+  for (const std::string& name : names) {
+    json.BeginObject();
+    json.Member("name", std::string_view(name));
+    json.OptionalMember("domain", settings.options.domain);
+    json.Member("cluster", std::string_view(settings.cluster_name));
+    json.EndObject();
+  }
+  json.EndArray();
 }
 
 void WriteReplicaInfo(Cluster& cluster, const Replica& replica, bool with_config,
@@ -323,7 +343,7 @@ void WriteReplicaConsumers(Cluster& cluster, const Replica& replica, json::Write
     // As in the reference, only the leader counts these.
     json.Member("num_waiting", 0);
     json.Member("num_pending", 0);
-    WriteClusterInfo(cluster, replica, json, consumer.name);
+    WriteClusterInfo(cluster, replica, json, consumer.name, consumer.config.replicas);
     json.EndObject();
   }
   json.EndArray();

@@ -16,7 +16,9 @@ struct ReportRequest;
 /// The member `cluster` of a stream or one of its consumers.
 /// Source: docs/internals/spec/jetstream-cluster-and-store.md section 7.2.
 void WriteClusterInfo(Cluster& cluster, const Replica& replica, json::Writer& json,
-                      std::string_view consumer = {});
+                      std::string_view consumer = {}, int64_t consumer_replicas = 0);
+/// The member `alternates` of a stream that has mirrors.
+void WriteAlternates(Cluster& cluster, const Replica& replica, json::Writer& json);
 /// The members of a stream's info, from a replica that does not lead.
 void WriteReplicaInfo(Cluster& cluster, const Replica& replica, bool with_config,
                       json::Writer& json);

@@ -34,6 +34,19 @@ def test_info_answers_describe_the_group(three):
     assert not dead["current"] and dead["lag"] >= 20
 
 
+def test_a_stream_names_its_mirrors_as_alternates(three):
+    app = three.app
+    for name in ("S", "S2"):
+        app.add_stream(name)
+    app.add_stream("M", 1, mirror={"name": "S"})
+    app.add_stream("SOURCING", 1, sources=[{"name": "S"}])
+    wait_for(lambda: "alternates" in app.info("S"), "the leader knows of the mirror")
+    assert app.info("S")["alternates"] == [{"name": "S", "cluster": "C"}, {"name": "M", "cluster": "C"}]
+    assert "alternates" not in app.info("M") | app.info("S2")
+    app.change("STREAM.DELETE.M")
+    wait_for(lambda: "alternates" not in app.info("S"), "the mirror is gone")
+
+
 def test_lists_cover_all_servers_and_name_what_is_offline(three):
     app = three.app
     for count, member in enumerate(three.members, 1):

@@ -193,3 +193,25 @@ def test_a_consumer_has_the_group_of_its_stream(three):
     assert error_code(app.try_api("CONSUMER.PEER.EVACUATE.S.c", peer=target.name)) == 10075
     too_many = app.try_api("CONSUMER.CREATE.S.d", stream_name="S", config={"durable_name": "d", "num_replicas": 5})
     assert error_code(too_many) == 10126
+
+
+def test_a_balancer_moves_one_consumer_after_another(three):
+    app = three.app
+    app.add_stream("S")
+    names = [f"c{number}" for number in range(6)]
+    for name in names:
+        app.add_consumer("S", name)
+    first, second = three.followers("S")
+    for name, target in zip(names, [first, first, second, first, second, second], strict=True):
+        assert app.change("CONSUMER.LEADER.STEPDOWN.S." + name, placement={"preferred": target.name})["success"]
+    wait_for(lambda: three.leader("S") is second, "the last request has its effect")
+
+
+def test_a_consumer_that_asks_for_one_replica_shows_no_peers_and_survives(three):
+    app = three.app
+    app.add_stream("S")
+    app.fill("S", 2)
+    assert app.add_consumer("S", "c", num_replicas=1)["cluster"].keys() == {"name", "leader"}
+    app.ack(*app.pull("S", "c", 1))
+    three.kill_leader("S")
+    assert app.pull("S", "c", 1)[0].sequence == 2
