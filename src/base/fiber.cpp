@@ -47,6 +47,13 @@ struct Fiber::Stack {
   }
   ~Stack() {
 #ifdef MARTLET_ASAN
+    // The sanitizer frees the megabytes of a fake stack only when its fiber leaves for good, so
+    // this reports a switch there and back.
+    void* own_frames = nullptr;
+    __sanitizer_start_switch_fiber(&own_frames, memory, kStackBytes);
+    __sanitizer_finish_switch_fiber(fake_stack, &thread_bottom, &thread_bytes);
+    __sanitizer_start_switch_fiber(nullptr, thread_bottom, thread_bytes);
+    __sanitizer_finish_switch_fiber(own_frames, nullptr, nullptr);
     __asan_unpoison_memory_region(memory, kStackBytes);
 #endif
 #ifdef MARTLET_TSAN
@@ -60,6 +67,7 @@ struct Fiber::Stack {
   char* memory = nullptr;
   context::fcontext_t other = nullptr;  // the fiber while it waits, else the thread
 #ifdef MARTLET_ASAN
+  void* fake_stack = nullptr;  // while it waits
   const void* thread_bottom = nullptr;
   size_t thread_bytes = 0;
 #endif
@@ -112,15 +120,14 @@ void Fiber::Enter() {
 void Fiber::Leave() {
   Stack& stack = *stack_;
 #ifdef MARTLET_ASAN
-  void* frames = nullptr;
-  __sanitizer_start_switch_fiber(&frames, stack.thread_bottom, stack.thread_bytes);
+  __sanitizer_start_switch_fiber(&stack.fake_stack, stack.thread_bottom, stack.thread_bytes);
 #endif
 #ifdef MARTLET_TSAN
   __tsan_switch_to_fiber(stack.tsan_thread, 0);
 #endif
   stack.other = context::jump_fcontext(stack.other, nullptr).fctx;
 #ifdef MARTLET_ASAN
-  __sanitizer_finish_switch_fiber(frames, &stack.thread_bottom, &stack.thread_bytes);
+  __sanitizer_finish_switch_fiber(stack.fake_stack, &stack.thread_bottom, &stack.thread_bytes);
 #endif
 }
 
