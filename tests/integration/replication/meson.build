@@ -2,12 +2,13 @@
 if is_variable('martlet_server') and has_replication
   faults = is_variable('file_faults') ? [file_faults] : []
   faults_env = is_variable('file_faults') ? {'MARTLET_FILE_FAULTS': file_faults.full_path()} : {}
-  foreach backend : ['io_uring', 'epoll']
+  # A sanitizer makes them cost five times as much, so each takes one backend.
+  foreach backend : {'none': ['io_uring', 'epoll'], 'thread': ['epoll']}.get(sanitizer, ['io_uring'])
     foreach name : ['cluster_reports', 'placement', 'recovery', 'replicated_consumers', 'replicated_streams',
                     'with_other_features']
       test('replication-' + name.replace('replicated_', '').replace('_', '-') + '-' + backend, python3,
         args: pytest + ['--backends', backend, files('test_' + name + '.py')],
-        env: faults_env, depends: faults, suite: 'integration', timeout: 900)
+        env: faults_env, depends: faults, suite: 'integration', priority: 1, timeout: 900)
     endforeach
   endforeach
 endif

@@ -11,6 +11,7 @@
 #include "clients.h"
 #include "cluster_world.h"
 #include "jetstream/replication/cluster_info.h"
+#include "rounds.h"
 
 namespace martlet::jetstream {
 namespace {
@@ -256,7 +257,7 @@ class Simulation {
 
 TEST(Simulation, LosesNothingThatItHasAcknowledged) {
   const uint64_t first = Setting("MARTLET_SEED", 1);
-  const uint64_t seeds = Setting("MARTLET_SEEDS", 150);
+  const uint64_t seeds = Setting("MARTLET_SEEDS", Rounds(150U));
   uint64_t successes = 0;
   for (uint64_t seed = first; seed < first + seeds; ++seed) {
     Simulation simulation(seed);
