@@ -39,16 +39,9 @@ void Conclude(const ApiError& error, ApiAnswer& answer) {
 }
 
 void LeaveToLeader(const ApiRequest& request, const Assignment& stream, ApiAnswer& answer) {
-  Cluster& cluster = *request.context.engine.cluster;
-  const std::vector<ServerId> servers = stream.Servers();
-  if (std::ranges::none_of(servers, [&](ServerId id) { return cluster.IsOnline(id); })) {
-    return answer.Fail({10118, "stream is offline", 500});
-  }
-  note::Request copy = CopyOf(request.account, request.message);
-  copy.config_version = stream.config_version;
-  copy.is_first = stream.revision == 0;
-  for (const ServerId server : servers) cluster.Send(server, copy);
-  answer.Defer();
+  const ApiError error = PassToLeader(*request.context.engine.cluster, stream,
+                                      CopyOf(request.account, request.message));
+  error ? answer.Fail(error) : answer.Defer();
 }
 
 ApiError CheckConsumers(Cluster& cluster, const Assignment& stream) {
@@ -64,6 +57,17 @@ ApiError CheckConsumers(Cluster& cluster, const Assignment& stream) {
 }
 
 }  // namespace
+
+ApiError PassToLeader(Cluster& cluster, const Assignment& stream, note::Request request) {
+  const std::vector<ServerId> servers = stream.Servers();
+  if (std::ranges::none_of(servers, [&](ServerId id) { return cluster.IsOnline(id); })) {
+    return {10118, "stream is offline", 500};
+  }
+  request.config_version = stream.config_version;
+  request.is_first = stream.revision == 0;
+  for (const ServerId server : servers) cluster.Send(server, request);
+  return {};
+}
 
 ApiError Assign(Cluster& cluster, Assignment stream) {
   stream.changed_ns = cluster.engine().now();
@@ -147,23 +151,30 @@ void FailOrAwaitCluster(const ApiRequest& request, const ApiError& error, ApiAns
 
 void AnswerPerformed(Stream& stream, note::Request request) {
   stream.jobs().Then([&stream, request = std::move(request)] {
-    const bool creates = request.subject.find(".STREAM.CREATE.") != std::string::npos;
+    const Incoming message = ViewOf(stream.account(), request);
+    const std::string_view type = TargetOf(message).type;
+    const bool creates = type == "stream_create";
     // A creation that is repeated has changed nothing.
     if (!creates) {
       TellAction(stream, "UPDATED", "modify");
     } else if (request.is_first) {
       TellAction(stream, "CREATED", "create");
     }
-    ApiAnswer answer(creates ? "stream_create" : "stream_update");
+    ApiAnswer answer(type);
     WriteStreamInfo(stream, answer.json(), true);
     if (creates) answer.json().Member("did_create", true);
-    SendAnswer(stream.account(), stream.context(), ViewOf(stream.account(), request), answer);
+    Context& context = stream.context();
+    if (!request.is_system) return SendAnswer(stream.account(), context, message, answer);
+    if (context.settings.system_account && !request.reply.empty()) {
+      context.Send(*context.settings.system_account, request.reply, {}, answer.Finish());
+    }
   });
 }
 
 void RefusePerformed(Cluster& cluster, Context& context, const std::string& error) {
   for (const note::Request& request :
        cluster.router().TakePerformed({context.account_name, context.name}, UINT64_MAX)) {
+    if (request.is_system) continue;
     Account& account = *context.engine.find_account(context.account_name);
     PerformRequest(account, context, ViewOf(account, request), {10049, error, 500});
   }
@@ -292,7 +303,9 @@ ApiError CancelMove(Cluster& cluster, const StreamKey& key) {
 }
 
 void CancelStreamMove(const ApiRequest& request, ApiAnswer& answer) {
-  Conclude(CancelMove(*request.context.engine.cluster, KeyOf(request)), answer);
+  Cluster& cluster = *request.context.engine.cluster;
+  if (const ApiError error = CancelMove(cluster, KeyOf(request))) return answer.Fail(error);
+  if (const auto stream = FindAssignment(request, answer)) LeaveToLeader(request, *stream, answer);
 }
 
 void RescueStream(const ApiRequest& request, ApiAnswer& answer) {

@@ -31,6 +31,8 @@ void AnswerWithoutLeader(Account& account, Context& context, const Incoming& mes
 
 /// Commits the assignment. It fails with NoCluster().
 ApiError Assign(Cluster& cluster, Assignment stream);
+/// The stream's leader answers a request that the meta group has performed.
+ApiError PassToLeader(Cluster& cluster, const Assignment& stream, note::Request request);
 /// Makes the peers that a stream has had before a move its peers again.
 ApiError CancelMove(Cluster& cluster, const StreamKey& key);
 

@@ -39,6 +39,7 @@ struct SystemRequest {
   std::vector<std::string> tokens;  // of the subject
   SystemBody body;
   json::Writer& json;
+  std::string reply;  // empty: this server does not answer
 
   StreamKey key() const { return {tokens[tokens.size() - 2], tokens.back()}; }
 };
@@ -116,6 +117,21 @@ ApiError RemoveServer(SystemRequest& request) {
   return {};
 }
 
+// The answer has the stream's info, like that to the account's own `operation`.
+ApiError LeaveAnswer(SystemRequest& request, const std::string& operation) {
+  const auto stream = request.cluster.state().Find(request.key());
+  if (stream == nullptr) return StreamNotFound();
+  ApiError error = PassToLeader(request.cluster, *stream,
+                                {.account = stream->key.account,
+                                 .subject = "$JS.API.STREAM." + operation + "." + stream->key.name,
+                                 .reply = request.reply,
+                                 .headers = {},
+                                 .body = {},
+                                 .is_system = true});
+  if (!error) request.reply.clear();
+  return error;
+}
+
 ApiError MoveStream(SystemRequest& request) {
   Cluster& cluster = request.cluster;
   const auto before = cluster.state().Find(request.key());
@@ -132,10 +148,15 @@ ApiError MoveStream(SystemRequest& request) {
   if (ApiError error = cluster.meta_leader().MakePlacer().Place(stream, from, request.body.tags)) {
     return error;
   }
-  return Assign(cluster, std::move(stream));
+  ++stream.config_version;
+  const ApiError error = Assign(cluster, std::move(stream));
+  return error ? error : LeaveAnswer(request, "UPDATE");
 }
 
-ApiError CancelMoveOf(SystemRequest& request) { return CancelMove(request.cluster, request.key()); }
+ApiError CancelMoveOf(SystemRequest& request) {
+  const ApiError error = CancelMove(request.cluster, request.key());
+  return error ? error : LeaveAnswer(request, "CANCEL_MOVE");
+}
 
 ApiError PurgeAccount(SystemRequest& request) {
   MetaChange change;
@@ -193,16 +214,19 @@ void OnSystemRequest(Cluster& cluster, const Incoming& message) {
   const bool is_for_all = endpoint->perform == &RescueMeta;
   if (!is_for_all && cluster.meta().leader() != 0 && !cluster.meta().group().is_leader()) return;
   ApiAnswer answer(endpoint->type);
-  SystemRequest request = {
-      cluster, absl::StrSplit(std::string(message.subject), '.'), {}, answer.json()};
+  SystemRequest request = {cluster,
+                           absl::StrSplit(std::string(message.subject), '.'),
+                           {},
+                           answer.json(),
+                           std::string(message.reply)};
   const std::string wrong =
       message.body.empty() ? "" : ReadFields(message.body, {.strict = false}, request.body);
   const ApiError error = !wrong.empty()                           ? InvalidJson(wrong)
                          : is_for_all || cluster.meta().Confirm() ? endpoint->perform(request)
                                                                   : NoCluster();
   error ? answer.Fail(error) : answer.json().Member("success", true);
-  if (!message.reply.empty())
-    Strands::Current().Send(message.account, message.reply, {}, answer.Finish());
+  if (!request.reply.empty())
+    Strands::Current().Send(message.account, request.reply, {}, answer.Finish());
 }
 
 }  // namespace

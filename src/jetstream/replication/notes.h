@@ -136,6 +136,7 @@ struct Request {
   std::string body;
   uint64_t config_version = 0;  // not 0: the meta group has performed it, with this result
   bool is_first = false;        // it has created the stream
+  bool is_system = false;       // the answer goes to the system account
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
@@ -146,6 +147,7 @@ struct Request {
     field("body", self.body);
     field("config_version", self.config_version);
     field("is_first", self.is_first);
+    field("is_system", self.is_system);
   }
 };
 

@@ -165,7 +165,8 @@ def test_the_system_account_moves_a_stream_off_a_server(five):
     sent = with_consumer(five, 3)
     before = five.leader("S")
     with five.load("S") as acked:
-        five.system.change("ACCOUNT.STREAM.MOVE.APP.S", server=before.name)
+        answer = five.system.change("ACCOUNT.STREAM.MOVE.APP.S", server=before.name)
+        assert answer["type"].endswith(".stream_update_response") and answer["state"]["messages"] >= len(sent)
         wait_for(lambda: before not in five.peers("S"), "the move")
     check_all(five, sent | acked)
 
@@ -183,8 +184,9 @@ def test_a_move_is_cancelled(five, user, request_name):
         five.app.update("S", placement={"tags": ["!zone:a"]})
         desired = five.app.info("S")["cluster"]["desired"]
         assert sorted(one["name"] for one in desired["replicas"]) == ["n3", "n4", "n5"]
-        client.change(request_name)
-        wait_for(lambda: five.app.info("S")["config"]["placement"] == {"tags": ["!zone:b"]}, "the former placement")
+        answer = client.change(request_name)
+        assert answer["type"].endswith(".stream_cancel_move_response") and answer["state"]["messages"] >= len(sent)
+        assert answer["config"]["placement"] == five.app.info("S")["config"]["placement"] == {"tags": ["!zone:b"]}
         assert names(five.peers("S")) == ["n1", "n2", "n5"]
     five.revive()
     check_all(five, sent | acked)
