@@ -90,6 +90,10 @@ const std::string& Group::failure() const { return failure_; }
 uint64_t Group::confirmed_read() const { return confirmed_read_; }
 bool Group::needs_copy() const { return inbox_.needs_copy(); }
 
+bool Group::has_caught_up() const {
+  return applied_.term == term() && (is_leader() || applied_.index >= inbox_.first_commit());
+}
+
 bool Group::IsVoter() const { return std::ranges::binary_search(applied_.members.voters, self()); }
 
 bool Group::IsFit() const {
@@ -300,6 +304,7 @@ bool Group::Run(CoreCommand command, const std::vector<EntryPtr>& offered) {
   const CoreStatus before = std::exchange(status_, outcome.status);
   if (before.leader != leader() || before.term != term()) {
     timers_.OnElection();
+    inbox_.OnElection();
     others_.ForgetProgress();
   }
   Store(outcome, offered);

@@ -84,6 +84,8 @@ class Group {
   /// The last round that a majority has confirmed. A round is void once term() has changed.
   uint64_t confirmed_read() const;
 
+  /// Whether it has applied all that its leader had committed when it first heard of that leader.
+  bool has_caught_up() const;
   /// Whether the leader has said that its log no longer reaches back to this member. The owner then
   /// copies the leader's state, makes it durable, and calls Install().
   bool needs_copy() const;

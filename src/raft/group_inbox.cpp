@@ -13,6 +13,13 @@ bool IsAnswer(MessageKind kind) {
          kind == MessageKind::kVoteAnswer || kind == MessageKind::kPreVoteAnswer;
 }
 
+uint64_t CommitOf(const PlainMessage& of_leader) {
+  if (of_leader.kind == MessageKind::kHeartbeat) return of_leader.index;
+  const bool has_commit =
+      of_leader.kind == MessageKind::kAppend || of_leader.kind == MessageKind::kCommit;
+  return has_commit ? of_leader.commit : kNever;
+}
+
 }  // namespace
 
 bool GroupInbox::Receive(const Message& message) {
@@ -60,8 +67,10 @@ bool GroupInbox::Receive(const Message& message) {
     default:
       Step(plain);
   }
-  if (IsOfLeader(plain.kind) && plain.from == group_.leader())
+  if (IsOfLeader(plain.kind) && plain.from == group_.leader()) {
     group_.kept_.set_matched_by_all(message.mark);
+    if (plain.term == group_.term()) first_commit_ = std::min(first_commit_, CommitOf(plain));
+  }
   group_.Settle();
   return true;
 }

@@ -7,6 +7,7 @@
 #include "raft/core.h"
 #include "raft/frame.h"
 #include "raft/member_log.h"
+#include "raft/tuning.h"
 
 namespace martlet::raft {
 
@@ -26,12 +27,16 @@ class GroupInbox {
 
   bool needs_copy() const { return copy_index_ != 0; }
   void ForgetCopy() { copy_index_ = 0; }
+  /// Of the present leader; kNever: it has not told one.
+  uint64_t first_commit() const { return first_commit_; }
+  void OnElection() { first_commit_ = kNever; }
 
  private:
   bool Admits(const Message& message);
   void ReceiveAppend(const Message& message);
 
   Group& group_;
+  uint64_t first_commit_ = kNever;
   uint64_t copy_index_ = 0;  // where the leader's log begins; 0: no copy is needed
   uint64_t copy_term_ = 0;   // of that leader
 };

@@ -23,6 +23,8 @@ void GroupOutbox::Emit(const PlainMessage& plain) {
   for (uint64_t i = 1; i <= plain.count; ++i) {
     message.entries.push_back(group_.log_->entries.At(plain.index + i));
   }
+  // Its `commit` is no more than the receiver has, and so does not say how far behind that is.
+  if (plain.kind == MessageKind::kHeartbeat) message.plain.index = group_.committed();
   message.rests = plain.kind == MessageKind::kHeartbeat
                       ? group_.timers_.offers_rest()
                       : plain.kind == MessageKind::kHeartbeatAnswer && group_.timers_.rests();

@@ -227,8 +227,8 @@ std::string ReplicaError(Cluster& cluster, const Assignment& assignment, const P
   const raft::Group& group = replica->group();
   if (LeaderName(cluster, group).empty() || replica->watch.is_stuck()) return "group has no leader";
   const bool votes = std::ranges::binary_search(group.applied().members.voters, peer.member);
-  const bool has_caught_up = group.applied().term == group.term();
-  return votes && has_caught_up && group.self() == peer.member ? "" : "group node unhealthy";
+  return votes && group.has_caught_up() && group.self() == peer.member ? ""
+                                                                       : "group node unhealthy";
 }
 
 }  // namespace

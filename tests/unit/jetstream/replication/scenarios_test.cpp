@@ -119,6 +119,25 @@ TEST_F(Scenario, ACopyCrossesASlowRouteWithoutAnElection) {
   EXPECT_TRUE(BecomeEqual());
 }
 
+TEST_F(Scenario, AMemberIsHealthyOnlyWhenItHasWhatItMissed) {
+  Create();
+  Server& far = world_.servers[IndexOf(Leader()) == 2 ? 1 : 2];
+  far.Kill(true);
+  world_.Pass(3000);
+  for (int i = 0; i < 20; ++i) ASSERT_NE(Publish(std::string(200'000, 'x')), 0);
+  world_.far = &far;
+  world_.far_delay_ms = 50;
+  world_.far_bytes_in_ms = 5000;
+  far.Start();
+  const auto messages = [&] { return far.Find("S")->store().log()->state().messages; };
+  ASSERT_TRUE(world_.Await([&] { return far.Find("S") != nullptr; }));
+  for (int ms = 0; ms < 20'000 && messages() < 20; ++ms) {
+    ASSERT_NE(far.Complaint(), "") << messages();
+    world_.Pass(1);
+  }
+  EXPECT_TRUE(BecomeEqual());
+}
+
 TEST_F(Scenario, SmallStreamsAreCopiedManyAtATime) {
   constexpr int kStreams = 200;
   ASSERT_TRUE(world_.StartAll());
