@@ -169,6 +169,27 @@ def test_the_last_server_is_rescued(new_cluster):
     cluster.check_copies("S", sent)
 
 
+def test_the_removal_of_a_lost_majority_names_the_rescue(new_cluster):
+    cluster = new_cluster(5)
+    cluster.app.add_stream("S")
+    sent = cluster.app.fill("S", 5)
+    lost = cluster.followers("S")
+    for member in lost:
+        member.wipe()
+
+    def is_advised():
+        return any("Send $JS.API.STREAM.RESCUE.S" in member.log() for member in cluster.running())
+    for member in lost:
+        cluster.meta_leader()
+        wait_for(lambda: sum(one.get("offline", False) for one in
+                             cluster.meta_leader().json("/jsz")["meta_cluster"]["replicas"]) > 0, "they are missed")
+        assert not is_advised()
+        cluster.system.change("SERVER.REMOVE", peer=member.name)
+    wait_for(is_advised, "the advice")
+    wait_for(lambda: "error" not in cluster.app.try_api("STREAM.RESCUE.S"), "the rescue")
+    cluster.check_copies("S", sent)
+
+
 @pytest.mark.parametrize("way_out", ["rescue", "former store"])
 def test_a_stream_whose_majority_is_wiped_waits(new_cluster, way_out):
     cluster = new_cluster(5)
