@@ -146,10 +146,11 @@ class ReplicaSync {
     if (!assignment_->in_memory() && strand_.disk != nullptr) {
       files = std::make_unique<StreamFiles>(*strand_.disk, strand_.NewId());
     }
+    // Other members may have begun before an update, so any later version must be in an entry.
     auto store = std::make_unique<ReplicaStore>(
         strand_,
         StreamRecord{key_.account, assignment_->created_ns, assignment_->config,
-                     Named({.config_version = assignment_->config_version, .is_blank = true})},
+                     Named({.config_version = 1, .is_blank = true})},
         std::move(files));
     store->head().totals = LogTotals::Of(store->log()->state());
     if (store->files() != nullptr && (!store->files()->Make() || !store->Save(true))) {

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <string>
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "cluster_world.h"
@@ -361,6 +362,29 @@ TEST_F(Scenario, ALeaderWithAnOldMetaStateKeepsTheNewLimits) {
 }
 
 // Each call of the disk is the last one once.
+TEST(Founders, EndWithTheSameConfigurationThoughTheyBeganWithDifferentOnes) {
+  for (uint64_t seed = 1; seed <= 8; ++seed) {
+    ClusterWorld world(seed, 3);
+    world.servers[0].settings.server_tags = {"!jetstream"};
+    ASSERT_TRUE(world.StartAll());
+    world.Pass(4000);
+    const size_t late = 1 + seed % 2;
+    for (const size_t other : {size_t{0}, 3 - late}) world.Cut(other, late, false);
+    const std::string config = R"({"name":"S","num_replicas":2,"max_msgs":)";
+    world.Request(0, "$JS.API.STREAM.CREATE.S", config + "5}", {}, 100, [](const auto&) {});
+    world.Pass(100);
+    world.Request(0, "$JS.API.STREAM.UPDATE.S", config + "7}", {}, 100, [](const auto&) {});
+    world.Pass(100);
+    world.Reconnect();
+    ASSERT_TRUE(world.Await([&] { return world.LeaderOf("S") != nullptr; }));
+    world.Pass(1000);
+    for (const size_t peer : {size_t{1}, size_t{2}}) {
+      EXPECT_THAT(ContentOf(*world.servers[peer].Find("S")), testing::HasSubstr(R"("max_msgs":7)"))
+          << seed;
+    }
+  }
+}
+
 TEST(Adoption, APowerCutAtAnyStepLosesNeitherMessagesNorPositions) {
   for (int64_t calls = 0; calls < 60; ++calls) {
     ClusterWorld world(static_cast<uint64_t>(calls), 3);
