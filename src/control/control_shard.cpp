@@ -111,7 +111,7 @@ void ControlShard::Open(std::unique_ptr<io::Loop> loop) {
   layer_tasks_ = std::make_unique<LayerTasks>(*loop_, outbox_);
   inquiries_ = std::make_unique<Inquiries>(shared_, *loop_, timers_, outbox_);
   inquiries_->ShowConfig(settings(), reloader_.digest());
-  system_desk_ = std::make_unique<SystemDesk>(*inquiries_, outbox_, [this] { Reload(); });
+  system_desk_ = std::make_unique<SystemDesk>(*inquiries_, timers_, outbox_, [this] { Reload(); });
   stapler_ = std::make_unique<Stapler>(*loop_, timers_, shared_.log, [this] { BeginStop(); });
   if (sockets_.monitor) {
     monitor_ = std::make_unique<MonitorPort>(*inquiries_, shared_.log, *loop_, timers_,
@@ -290,6 +290,7 @@ void ControlShard::BeginLameDuck() {
   if (lame_duck_.begun() || stopping_) return;
   lame_duck_.Begin(options().lame_duck_grace_period);
   LOG_INFO(shared_.log, "Entering lame duck mode, stop accepting new clients");
+  system_desk_->OnLameDuck();
   TellAll(RecordKind::kStopListening);
   inquiries_->SetAccepting(false);
   if (shared_.placement.connections() == 0) return BeginStop();
@@ -318,6 +319,7 @@ void ControlShard::BeginStop() {
   LOG_INFO(shared_.log, "Initiating Shutdown...");
   notifier_.Send("STOPPING=1\nSTATUS=Shutting down");
   if (embedder_ != nullptr) embedder_->OnStopping();
+  system_desk_->Close();
   // Whoever waits for messages of a stream hears of it before his connection closes.
   if (shared_.placement.open_shards() < shared_.interconnect.shards()) {
     for (unsigned shard = shared_.placement.open_shards(); shard < shared_.interconnect.shards();

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/cpus.h"
 #include "delivery/work.h"
+#include "monitor/statsz.h"
 #include "shard/control_messages.h"
 #include "shard/open_store.h"
 
@@ -74,18 +75,10 @@ void Inquiries::ShowConfig(const session::ServerSettings& settings, std::string 
 void Inquiries::Ask(Asker& asker, const http::Request& request) {
   monitor::Asked asked = endpoints_.Read(request);
   if (!asked.counted.empty()) ++requests_[std::string(asked.counted)];
-  Answer(asker, asked.wish);
+  Ask(asker, std::move(asked.wish));
 }
 
-void Inquiries::Ask(Asker& asker, std::string_view path_and_query) {
-  const size_t mark = path_and_query.find('?');
-  const std::string_view path = path_and_query.substr(0, mark);
-  const std::string_view query = mark == path.npos ? "" : path_and_query.substr(mark + 1);
-  monitor::Asked asked = monitor::Endpoints::Read(path, query);
-  Answer(asker, asked.wish);
-}
-
-void Inquiries::Answer(Asker& asker, monitor::Wish& wish) {
+void Inquiries::Ask(Asker& asker, monitor::Wish wish) {
   const unsigned shards = shared_.placement.open_shards();  // that of JetStream has no connections
   // Not in the midst of an inquiry: its times are to agree with each other.
   if (clients_.work.empty()) unix_times_.Update(base::UnixNanoseconds(), loop_.Now());
@@ -93,7 +86,18 @@ void Inquiries::Answer(Asker& asker, monitor::Wish& wish) {
       Overloaded{
           [&](http::Response& answer) { asker.Respond(std::move(answer)); },
           [&](monitor::RootQuery&) { asker.Respond(monitor::RootPage(endpoints_.base_path())); },
-          [&](monitor::VarzQuery&) { asker.Respond(monitor::Varz(Look())); },
+          [&](monitor::PlainQuery& query) { asker.Respond(query.page(LookFor(asker))); },
+          [](monitor::IdzQuery&) { CHECK(false); },
+          [](monitor::ReloadCommand&) { CHECK(false); },
+          [&](monitor::StatszQuery&) {
+            // Tools find the servers by this request, so it is never refused.
+            if (cluster_ == nullptr || !HasRoom(clients_))
+              return asker.Respond(monitor::Statsz(LookFor(asker), {}));
+            Begin(asker, std::make_unique<monitor::StatszInquiry>(shards, Links()));
+          },
+          [&](monitor::ClientCommand& command) {
+            Begin(asker, std::make_unique<monitor::ClientCommandInquiry>(command, shards));
+          },
           [&](monitor::RoutezQuery& query) {
             Begin(asker, std::make_unique<monitor::RoutezInquiry>(query, shards, Links()));
           },
@@ -108,7 +112,8 @@ void Inquiries::Answer(Asker& asker, monitor::Wish& wish) {
                               });
           },
           [&](monitor::JszQuery& query) {
-            AnswerWithStreams(asker, query.question, query.question.accounts || IsMember(),
+            AnswerWithStreams(asker, query.question,
+                              query.question.accounts || query.question.group_names || IsMember(),
                               [query](const monitor::ServerSnapshot& server) {
                                 return monitor::Jsz(query, server);
                               });
@@ -127,7 +132,7 @@ void Inquiries::Answer(Asker& asker, monitor::Wish& wish) {
             Begin(asker, std::make_unique<monitor::SubszInquiry>(std::move(query), shards));
           },
           [&](monitor::AccountzQuery& query) {
-            if (query.account.empty()) return asker.Respond(monitor::AccountNames(Look()));
+            if (query.account.empty()) return asker.Respond(monitor::AccountNames(LookFor(asker)));
             Begin(asker, std::make_unique<monitor::AccountsInquiry>(std::move(query), shards));
           },
           [&](monitor::AccstatzQuery& query) {
@@ -140,7 +145,8 @@ void Inquiries::Answer(Asker& asker, monitor::Wish& wish) {
 // JetStream's disk may hang: only those wait for it who want to know about streams.
 void Inquiries::AnswerWithStreams(Asker& asker, const monitor::StreamQuestion& question,
                                   bool needs_them, monitor::StreamsInquiry::Page page) {
-  if (!needs_them || !settings_->options.jetstream.enabled) return asker.Respond(page(Look()));
+  if (!needs_them || !settings_->options.jetstream.enabled)
+    return asker.Respond(page(LookFor(asker)));
   Begin(streams_, asker,
         std::make_unique<monitor::StreamsInquiry>(question, shared_.placement.open_shards(),
                                                   std::move(page)));
@@ -174,8 +180,12 @@ monitor::StreamTotals Inquiries::Streams() const {
           .store_dir = jetstream_.store_dir + "/martlet"};
 }
 
+bool Inquiries::HasRoom(const Queue& queue) const {
+  return queue.work.size() < kInquiriesMax && answer_bytes_ <= kAnswerBytesMax;
+}
+
 void Inquiries::Begin(Queue& queue, Asker& asker, std::unique_ptr<monitor::Inquiry> inquiry) {
-  if (queue.work.size() >= kInquiriesMax || answer_bytes_ > kAnswerBytesMax) {
+  if (!HasRoom(queue)) {
     return asker.Respond(http::TextResponse(503, kTooMuch));
   }
   if (&queue == &streams_ && queue.piece_is_out && !streams_timeout_.armed()) {
@@ -201,7 +211,7 @@ void Inquiries::AskNext(Queue& queue) {
     }
     const Work done = std::move(queue.work.front());
     queue.work.pop_front();
-    done.asker->Respond(done.inquiry->Answer(Look()));
+    done.asker->Respond(done.inquiry->Answer(LookFor(*done.asker)));
   }
 }
 
@@ -311,6 +321,12 @@ void Inquiries::LookAtAccounts(monitor::ServerSnapshot& server) const {
   add(std::string(delivery::kGlobalAccountName));
   if (!settings_->options.system_account.empty()) add(settings_->options.system_account);
   for (const AccountOptions& account : settings_->options.access.accounts) add(account.name);
+}
+
+monitor::ServerSnapshot Inquiries::LookFor(const Asker& asker) {
+  monitor::ServerSnapshot server = Look();
+  server.over_nats = asker.is_over_nats();
+  return server;
 }
 
 monitor::ServerSnapshot Inquiries::Look() {

@@ -30,6 +30,8 @@ class Asker {
  public:
   /// Called once for each question, possibly before Ask() returns.
   virtual void Respond(http::Response response) = 0;
+  /// See ServerSnapshot::over_nats.
+  virtual bool is_over_nats() const { return false; }
 
  protected:
   ~Asker() = default;
@@ -56,8 +58,8 @@ class Inquiries {
             delivery::ShardOutbox& outbox);
 
   void Ask(Asker& asker, const http::Request& request);
-  /// The same for the path and query of an endpoint; the request is not counted.
-  void Ask(Asker& asker, std::string_view path_and_query);
+  /// The request is not counted. REQUIRES: it is no IdzQuery and no ReloadCommand.
+  void Ask(Asker& asker, monitor::Wish wish);
   /// The asker no longer waits for an answer.
   void Forget(const Asker& asker);
   /// A shard has returned the piece.
@@ -95,7 +97,8 @@ class Inquiries {
     unsigned asked_shard = 0;
   };
 
-  void Answer(Asker& asker, monitor::Wish& wish);
+  monitor::ServerSnapshot LookFor(const Asker& asker);
+  bool HasRoom(const Queue& queue) const;
   void Begin(Asker& asker, std::unique_ptr<monitor::Inquiry> inquiry) {
     Begin(clients_, asker, std::move(inquiry));
   }

@@ -1,71 +1,135 @@
 #include "control/system_desk.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
+#include <variant>
 
-#include "monitor/jsz.h"
 #include "monitor/system_requests.h"
 
 namespace martlet::control {
+namespace {
+
+// A single server stays asleep unless somebody can log in to its system account.
+bool MayHaveListeners(const Options& options) {
+  return !options.system_account.empty() &&
+         (options.cluster.port != 0 ||
+          std::ranges::count(options.access.accounts, options.system_account,
+                             &AccountOptions::name) > 0);
+}
+
+}  // namespace
 
 class SystemDesk::Question final : public Asker {
  public:
-  Question(SystemDesk& desk, std::unique_ptr<session::SystemRequest> request)
-      : desk_(desk), request_(std::move(request)) {}
+  Question(SystemDesk& desk, Request request, std::string_view member, bool is_of_account)
+      : desk_(desk), request_(std::move(request)), member_(member), is_of_account_(is_of_account) {
+    desk_.of_accounts_running_ += is_of_account_;
+  }
 
+  bool is_over_nats() const override { return true; }
   void Respond(http::Response response) override {
     const auto self = desk_.questions_.extract(this);  // it ends with this call
-    if (response.body == monitor::kNotLeader) return;
+    desk_.of_accounts_running_ -= is_of_account_;
+    if (!desk_.of_accounts_.empty()) desk_.timers_.Arm(desk_.of_accounts_timer_, 1);
+    if (response.status == monitor::kNoAnswer) return desk_.Answer(std::move(request_), {});
     desk_.Answer(std::move(request_),
-                 monitor::Enveloped(desk_.inquiries_.Look(), response, ++desk_.sequence_));
+                 monitor::Enveloped(desk_.inquiries_.Look(), response, ++desk_.sequence_, member_));
   }
 
  private:
   SystemDesk& desk_;
-  std::unique_ptr<session::SystemRequest> request_;
+  Request request_;
+  const std::string_view member_;
+  const bool is_of_account_;
 };
 
-SystemDesk::SystemDesk(Inquiries& inquiries, delivery::ShardOutbox& outbox,
-                       std::function<void()> reload)
-    : inquiries_(inquiries), outbox_(outbox), reload_(std::move(reload)) {}
+SystemDesk::SystemDesk(Inquiries& inquiries, base::TimerWheel& timers,
+                       delivery::ShardOutbox& outbox, std::function<void()> reload)
+    : inquiries_(inquiries), timers_(timers), outbox_(outbox), reload_(std::move(reload)) {
+  if (MayHaveListeners(inquiries_.settings().options)) timers_.Arm(statsz_timer_, kStatszMs);
+}
 
 SystemDesk::~SystemDesk() {
   for (const auto& [question, owned] : questions_) inquiries_.Forget(*question);
 }
 
+void SystemDesk::Close() {
+  Announce("SHUTDOWN");
+  is_closed_ = true;
+  statsz_timer_.Disarm();
+  of_accounts_timer_.Disarm();
+}
+
 void SystemDesk::OnRequest(const session::SystemRequestRecord& record) {
-  std::unique_ptr<session::SystemRequest> request(record.request);
-  const monitor::ServerSnapshot server = inquiries_.Look();
-  const auto concerns = monitor::Concerns(server, request->body);
-  if (!concerns) {
-    const http::Response bad = http::TextResponse(400, "invalid JSON in the request");
-    return Answer(std::move(request), monitor::Enveloped(server, bad, ++sequence_));
+  Request request(record.request);
+  if (is_closed_) return;
+  if (!request->is_of_account()) return Perform(std::move(request), false);
+  of_accounts_.push_back(std::move(request));
+  if (!of_accounts_timer_.armed()) PerformOfAccounts();
+}
+
+void SystemDesk::PerformOfAccounts() {
+  while (of_accounts_running_ < kOfAccountsMax && !of_accounts_.empty()) {
+    Request request = std::move(of_accounts_.front());
+    of_accounts_.pop_front();
+    Perform(std::move(request), true);
   }
-  if (!*concerns) return;
-  const monitor::SystemTarget target = monitor::TargetOf(request->subject);
-  if (target.what == "IDZ") return Answer(std::move(request), monitor::Idz(server));
-  if (target.what == "STATSZ") {
-    return Answer(std::move(request), monitor::Statsz(server, ++sequence_));
+}
+
+void SystemDesk::Perform(Request request, bool is_of_account) {
+  const session::ServerSettings& settings = inquiries_.settings();
+  monitor::Query options = monitor::Query::OfJson(request->body);
+  const bool concerns = monitor::Concerns(settings.options, settings.info, options);
+  std::optional<monitor::Wish> wish =
+      monitor::ReadSystemRequest(monitor::TargetOf(request->subject), options);
+  if (!wish || (!concerns && options.error().empty())) return Answer(std::move(request), {});
+  const bool is_statsz = std::holds_alternative<monitor::StatszQuery>(*wish);
+  if (request->reply.empty()) {
+    if (!is_statsz) return Answer(std::move(request), {});
+    request->reply = Unasked("STATSZ")->reply;
   }
-  if (target.what == "RELOAD") {
-    if (reloads_waiting_.size() >= kReloadsWaitingMax) {
-      const http::Response busy = http::TextResponse(503, "too many reload requests are waiting");
-      return Answer(std::move(request), monitor::Enveloped(server, busy, ++sequence_));
+  if (std::holds_alternative<monitor::IdzQuery>(*wish)) {
+    return Answer(std::move(request), monitor::Idz(inquiries_.Look()));
+  }
+  if (std::holds_alternative<monitor::ReloadCommand>(*wish)) {
+    if (reloads_waiting_.size() < kReloadsWaitingMax) {
+      reloads_waiting_.push_back(std::move(request));
+      return reload_();
     }
-    reloads_waiting_.push_back(std::move(request));
-    return reload_();
+    wish = http::TextResponse(503, "too many reload requests are waiting");
   }
-  const std::string path = monitor::PathOf(target, request->body);
-  if (path.empty()) return;
-  auto question = std::make_unique<Question>(*this, std::move(request));
+  auto question = std::make_unique<Question>(*this, std::move(request),
+                                             is_statsz ? "statsz" : "data", is_of_account);
   Question& asker = *question;
   questions_.emplace(&asker, std::move(question));
-  inquiries_.Ask(asker, path);
+  inquiries_.Ask(asker, *std::move(wish));
+}
+
+SystemDesk::Request SystemDesk::Unasked(std::string_view event) const {
+  auto request = std::make_unique<session::SystemRequest>();
+  request->reply = "$SYS.SERVER." + inquiries_.settings().info.server_id + "." + std::string(event);
+  return request;
+}
+
+void SystemDesk::Announce(std::string_view event) {
+  if (!MayHaveListeners(inquiries_.settings().options)) return;
+  Answer(Unasked(event), monitor::ServerEvent(inquiries_.Look(), ++sequence_));
+}
+
+void SystemDesk::OnStatszTimer() {
+  timers_.Arm(statsz_timer_, kStatszMs);
+  Request request = Unasked("STATSZ");
+  request->subject = "$SYS.REQ.SERVER.PING";
+  Perform(std::move(request), false);
 }
 
 void SystemDesk::OnReloadBegins() { reloads_running_ = std::exchange(reloads_waiting_, {}); }
 
 void SystemDesk::OnReloadEnds(const absl::Status& result) {
+  // It may have added the users of the system account.
+  if (!statsz_timer_.armed() && MayHaveListeners(inquiries_.settings().options))
+    timers_.Arm(statsz_timer_, kStatszMs);
   if (reloads_running_.empty()) return;
   const monitor::ServerSnapshot server = inquiries_.Look();
   const http::Response response = result.ok()
@@ -76,7 +140,8 @@ void SystemDesk::OnReloadEnds(const absl::Status& result) {
   }
 }
 
-void SystemDesk::Answer(std::unique_ptr<session::SystemRequest> request, std::string answer) {
+// Also without an answer, because the shard counts the requests that are under way.
+void SystemDesk::Answer(Request request, std::string answer) {
   request->answer = std::move(answer);
   constexpr unsigned kPublishingShard = 0;
   outbox_.SendPlain(kPublishingShard, session::SystemRequestRecord{

@@ -1,9 +1,12 @@
-// Answers the requests of the system account.
+// Answers the requests of the system account, and publishes the events about this server.
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <memory>
+#include <string>
+#include <string_view>
 #include <vector>
 
 #include <absl/container/flat_hash_map.h>
@@ -18,11 +21,14 @@ namespace martlet::control {
 /// the shard that publishes them.
 ///
 /// Thread: the control shard's.
-/// Bound:  that of Inquiries, and kReloadsWaitingMax.
+/// Bound:  that of session::SystemRequests, and kReloadsWaitingMax. Any user can ask about its own
+///         account, so such requests wait here and leave most of the room in Inquiries to
+///         operators.
 class SystemDesk {
  public:
   /// `reload` is called for a request to reload the configuration.
-  SystemDesk(Inquiries& inquiries, delivery::ShardOutbox& outbox, std::function<void()> reload);
+  SystemDesk(Inquiries& inquiries, base::TimerWheel& timers, delivery::ShardOutbox& outbox,
+             std::function<void()> reload);
   ~SystemDesk();
 
   /// Takes ownership of the request.
@@ -30,20 +36,38 @@ class SystemDesk {
   /// A request to reload is answered with the result of the first reload that begins after it.
   void OnReloadBegins();
   void OnReloadEnds(const absl::Status& result);
+  void OnLameDuck() { Announce("LAMEDUCK"); }
+  /// Before the shards are told to stop.
+  void Close();
 
  private:
   class Question;
   static constexpr size_t kReloadsWaitingMax = 256;
+  static constexpr size_t kOfAccountsMax = 4;
+  static constexpr uint64_t kStatszMs = 10'000;
+  using Request = std::unique_ptr<session::SystemRequest>;
 
-  void Answer(std::unique_ptr<session::SystemRequest> request, std::string answer);
+  void Perform(Request request, bool is_of_account);
+  void PerformOfAccounts();
+  /// One that nobody has sent, with an event's subject as its reply.
+  Request Unasked(std::string_view event) const;
+  void Announce(std::string_view event);
+  void OnStatszTimer();
+  void Answer(Request request, std::string answer);
 
   Inquiries& inquiries_;
+  base::TimerWheel& timers_;
   delivery::ShardOutbox& outbox_;
   const std::function<void()> reload_;
   uint64_t sequence_ = 0;
   absl::flat_hash_map<const Question*, std::unique_ptr<Question>> questions_;
   std::vector<std::unique_ptr<session::SystemRequest>> reloads_waiting_;
   std::vector<std::unique_ptr<session::SystemRequest>> reloads_running_;
+  std::deque<Request> of_accounts_;  // that wait
+  size_t of_accounts_running_ = 0;
+  bool is_closed_ = false;
+  base::Timer of_accounts_timer_ = base::Timer::Bind<&SystemDesk::PerformOfAccounts>(this);
+  base::Timer statsz_timer_ = base::Timer::Bind<&SystemDesk::OnStatszTimer>(this);
 };
 
 }  // namespace martlet::control

@@ -1,5 +1,7 @@
 #include "monitor/accounts.h"
 
+#include <algorithm>
+
 #include "base/go_text.h"
 #include "json/writer.h"
 #include "monitor/go_values.h"
@@ -43,7 +45,7 @@ bool HasJetStream(const Options& options, const std::string& account) {
 
 http::Response AccountNames(const ServerSnapshot& server) {
   std::string body;
-  json::Writer json(body, json::Writer::Layout::kIndented);
+  json::Writer json(body, server.layout());
   BeginAnswer(server, json);
   json.OptionalMember("system_account", server.options.system_account);
   json.Key("accounts");
@@ -79,41 +81,47 @@ void AccountsInquiry::Take(Piece& piece) {
 }
 
 http::Response AccountsInquiry::Details(const ServerSnapshot& server) {
-  if (!server.accounts.contains(account_)) {
-    return http::TextResponse(400, "Account " + account_ + " does not exist");
+  const std::string& account = accounts_.front();
+  if (!server.accounts.contains(account)) {
+    return http::TextResponse(400, "Account " + account + " does not exist");
   }
-  const Sum& sum = sums_[account_];
+  const Sum& sum = sums_[account];
   std::string body;
-  json::Writer json(body, json::Writer::Layout::kIndented);
-  BeginAnswer(server, json);
-  json.OptionalMember("system_account", server.options.system_account);
-  json.Key("account_detail");
+  json::Writer json(body, server.layout());
+  if (!detail_only_) {
+    BeginAnswer(server, json);
+    json.OptionalMember("system_account", server.options.system_account);
+    json.Key("account_detail");
+  }
   json.BeginObject();
-  json.Member("account_name", std::string_view(account_));
+  json.Member("account_name", std::string_view(account));
   json.Member("update_time", base::GoTime(server.config_loaded_ns));
-  json.OptionalMember("is_system", account_ == server.options.system_account);
+  json.OptionalMember("is_system", account == server.options.system_account);
   json.Member("expired", false);
   json.Member("complete", true);
-  json.Member("jetstream_enabled", HasJetStream(server.options, account_));
+  json.Member("jetstream_enabled", HasJetStream(server.options, account));
   json.Member("leafnode_connections", 0);
   json.Member("client_connections", sum.connections);
   json.Member("subscriptions", sum.subscriptions);
+  json.Member("name_tag", std::string_view(account));
   json.EndObject();
-  json.EndObject();
+  if (!detail_only_) json.EndObject();
   return http::JsonResponse(std::move(body));
 }
 
 http::Response AccountsInquiry::Answer(const ServerSnapshot& server) {
   if (details_) return Details(server);
   std::string body;
-  json::Writer json(body, json::Writer::Layout::kIndented);
+  json::Writer json(body, server.layout());
   BeginAnswer(server, json);
   json.Key("account_statz");
   json.BeginArray();
+  bool is_empty = true;
   for (const auto& [name, closed] : server.accounts) {
     const Sum& sum = sums_[name];
-    if (!account_.empty() && name != account_) continue;
+    if (!accounts_.empty() && std::ranges::count(accounts_, name) == 0) continue;
     if (sum.connections == 0 && !unused_) continue;
+    is_empty = false;
     json.BeginObject();
     json.Member("acc", std::string_view(name));
     json.Member("name", std::string_view(name));
@@ -127,6 +135,7 @@ http::Response AccountsInquiry::Answer(const ServerSnapshot& server) {
     json.Member("slow_consumers", closed.slow_consumers);
     json.EndObject();
   }
+  if (is_empty && server.over_nats && !unused_) return NoAnswer();
   json.EndArray();
   json.EndObject();
   return http::JsonResponse(std::move(body));

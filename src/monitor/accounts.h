@@ -3,6 +3,7 @@
 
 #include <map>
 #include <string>
+#include <vector>
 
 #include "monitor/inquiry.h"
 #include "monitor/query.h"
@@ -12,11 +13,12 @@ namespace martlet::monitor {
 /// /accountz without `acc`: their names.
 struct AccountzQuery {
   std::string account;  // empty: all
+  bool detail_only = false;
 };
 /// /accstatz.
 struct AccstatzQuery {
-  bool unused = false;  // also those without connections
-  std::string account;  // only this one; empty: all
+  bool unused = false;                     // also those without connections
+  std::vector<std::string> accounts = {};  // only these; empty: all
 };
 
 http::Response AccountNames(const ServerSnapshot& server);
@@ -28,9 +30,12 @@ http::Response AccountNames(const ServerSnapshot& server);
 class AccountsInquiry final : public Inquiry {
  public:
   AccountsInquiry(AccountzQuery query, unsigned shards)
-      : shards_(shards), account_(std::move(query.account)), details_(true) {}
+      : shards_(shards),
+        accounts_{std::move(query.account)},
+        details_(true),
+        detail_only_(query.detail_only) {}
   AccountsInquiry(AccstatzQuery query, unsigned shards)
-      : shards_(shards), account_(std::move(query.account)), unused_(query.unused) {}
+      : shards_(shards), accounts_(std::move(query.accounts)), unused_(query.unused) {}
 
   std::optional<unsigned> Next(Piece& piece) override;
   void Take(Piece& piece) override;
@@ -46,8 +51,9 @@ class AccountsInquiry final : public Inquiry {
   http::Response Details(const ServerSnapshot& server);
 
   const unsigned shards_;
-  const std::string account_;
+  const std::vector<std::string> accounts_;
   const bool details_ = false;
+  const bool detail_only_ = false;
   const bool unused_ = false;
   unsigned shard_ = 0;
   bool first_ = true;

@@ -9,6 +9,7 @@
 #include "monitor/go_values.h"
 #include "monitor/subscription_json.h"
 #include "subject/account.h"
+#include "subject/subject.h"
 
 namespace martlet::monitor {
 namespace {
@@ -37,12 +38,13 @@ constexpr std::array<SortName, 15> kSorts = {{
     {"rtt", ConnzSort::kRtt},
 }};
 
-void ReadSubs(Query& query, ConnzQuery& out) {
-  out.subs_detail = Lower(query.Text("subs")) == "detail";
-  if (!out.subs_detail) out.subs = query.Bool("subs");
-}
-
 void ReadState(Query& query, ConnzQuery& out) {
+  if (query.is_json()) {
+    const int64_t number = query.Int("state");
+    out.open = number != 1;
+    out.closed = number == 1 || number == 2;
+    return;
+  }
   const std::string state = Lower(query.Text("state"));
   if (state.empty() || state == "open") return;
   out.closed = true;
@@ -132,19 +134,29 @@ void WriteConnection(const ConnectionInfo& info, const ConnzQuery& query, int64_
 
 }  // namespace
 
+void ReadSubs(Query& query, bool& subs, bool& detail) {
+  detail =
+      query.is_json() ? query.Bool("subscriptions_detail") : Lower(query.Text("subs")) == "detail";
+  subs = !detail && query.Bool({"subs", "subscriptions"});
+}
+
 std::variant<ConnzQuery, BadQuery> ReadConnz(Query& query) {
   ConnzQuery out;
   const std::string_view sort = query.Text("sort");
   out.auth = query.Bool("auth");
-  ReadSubs(query, out);
+  ReadSubs(query, out.subs, out.subs_detail);
   const int64_t offset = query.Int("offset");
   const int64_t limit = query.Int("limit");
   out.cid = query.Uint64("cid");
   ReadState(query, out);
   if (!query.error().empty()) return BadQuery{query.error(), false};
   out.user = query.Text("user");
-  out.account = query.Text("acc");
+  out.account = query.Text({"acc", "account"});
   out.mqtt_client = query.Text("mqtt_client");
+  out.filter_subject = query.Text("filter_subject");
+  if (!out.filter_subject.empty() && !subject::IsValidFilter(out.filter_subject)) {
+    return BadQuery{"invalid filter subject: " + out.filter_subject, true};
+  }
 
   const auto* const known = std::find_if(kSorts.begin(), kSorts.end(),
                                          [&](const SortName& name) { return name.name == sort; });
@@ -165,6 +177,7 @@ std::variant<ConnzQuery, BadQuery> ReadConnz(Query& query) {
 ConnzInquiry::ConnzInquiry(ConnzQuery query, unsigned shards, int64_t now_ns)
     : query_(std::move(query)), shards_(shards), now_ns_(now_ns) {
   if (!query_.open) step_ = Step::kClosed;
+  if (query_.open && !query_.filter_subject.empty()) step_ = Step::kFilter;
 }
 
 std::optional<unsigned> ConnzInquiry::Next(Piece& piece) {
@@ -175,6 +188,7 @@ std::optional<unsigned> ConnzInquiry::Next(Piece& piece) {
       piece.first = first_;
       piece.cid = query_.cid;
       return shard_;
+    case Step::kFilter:
     case Step::kSubscriptions:
       piece.kind = Piece::Kind::kSubscriptions;
       piece.first = first_;
@@ -182,7 +196,8 @@ std::optional<unsigned> ConnzInquiry::Next(Piece& piece) {
         piece.cids.clear();
         for (const size_t i : wanted_) piece.cids.push_back(found_[i].info.cid);
       }
-      piece.test.clear();
+      piece.test = step_ == Step::kFilter ? query_.filter_subject : std::string();
+      piece.account = query_.account;
       piece.skip = 0;
       piece.take = UINT64_MAX;
       return shard_;
@@ -193,7 +208,9 @@ std::optional<unsigned> ConnzInquiry::Next(Piece& piece) {
 }
 
 void ConnzInquiry::Take(Piece& piece) {
-  if (step_ == Step::kSubscriptions) {
+  if (step_ == Step::kFilter) {
+    for (const SubscriptionInfo& one : piece.subscriptions) subscribers_.insert(one.cid);
+  } else if (step_ == Step::kSubscriptions) {
     TakeSubscriptions(piece);
   } else {
     TakeConnections(piece);
@@ -227,7 +244,8 @@ void ConnzInquiry::TakeSubscriptions(Piece& piece) {
 }
 
 bool ConnzInquiry::Wants(const ConnectionInfo& info) const {
-  return query_.mqtt_client.empty() && (query_.user.empty() || info.user == query_.user);
+  return query_.mqtt_client.empty() && (query_.user.empty() || info.user == query_.user) &&
+         (query_.filter_subject.empty() || subscribers_.contains(info.cid));
 }
 
 // The connection behind the page, counted from the front.
@@ -250,8 +268,8 @@ void ConnzInquiry::EndStep() {
   if (step_ != Step::kSubscriptions) {
     if (shard_ < shards_) return;
     shard_ = 0;
-    if (step_ == Step::kOpen && query_.closed) {
-      step_ = Step::kClosed;
+    if (step_ == Step::kFilter || (step_ == Step::kOpen && query_.closed)) {
+      step_ = step_ == Step::kFilter ? Step::kOpen : Step::kClosed;
       return;
     }
     CutPage();
@@ -339,7 +357,7 @@ bool HasAccount(const ServerSnapshot& server, std::string_view account) {
 http::Response ConnzInquiry::Answer(const ServerSnapshot& server) {
   const bool has_account = HasAccount(server, query_.account);
   std::string body;
-  json::Writer json(body, json::Writer::Layout::kIndented);
+  json::Writer json(body, server.layout());
   json.BeginObject();
   // For an account that nobody knows the reference leaves empty what it did not come to.
   json.Member("server_id", has_account ? std::string_view(server.info.server_id) : "");

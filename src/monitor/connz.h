@@ -8,6 +8,8 @@
 #include <variant>
 #include <vector>
 
+#include <absl/container/flat_hash_set.h>
+
 #include "http/response.h"
 #include "monitor/inquiry.h"
 #include "monitor/query.h"
@@ -45,6 +47,7 @@ struct ConnzQuery {
   std::string user;
   std::string account;
   std::string mqtt_client;
+  std::string filter_subject;  // only those with a subscription that overlaps it
 };
 
 /// A fault in the parameters of a request.
@@ -52,6 +55,8 @@ struct BadQuery {
   std::string text;
   bool counts = false;  // whether varz counts the request nevertheless
 };
+/// The options `subs` and `subs=detail`, which are two in JSON.
+void ReadSubs(Query& query, bool& subs, bool& detail);
 std::variant<ConnzQuery, BadQuery> ReadConnz(Query& query);
 
 /// Whether the server has this account. The empty name stands for all of them.
@@ -73,7 +78,7 @@ class ConnzInquiry final : public Inquiry {
   http::Response Answer(const ServerSnapshot& server) override;
 
  private:
-  enum class Step : uint8_t { kOpen, kClosed, kSubscriptions, kDone };
+  enum class Step : uint8_t { kFilter, kOpen, kClosed, kSubscriptions, kDone };
 
   // The place of a connection, for the request for its subscriptions.
   struct Found {
@@ -105,6 +110,7 @@ class ConnzInquiry final : public Inquiry {
   size_t at_ = 0;               // ... and the present one among them
   uint64_t total_ = 0;          // of the account, before paging
   std::vector<Found> found_;
+  absl::flat_hash_set<uint64_t> subscribers_;  // of `filter_subject`
 };
 
 }  // namespace martlet::monitor

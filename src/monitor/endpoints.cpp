@@ -1,6 +1,6 @@
 #include "monitor/endpoints.h"
 
-#include <array>
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -13,7 +13,22 @@ Asked Refuse(const BadQuery& bad, std::string_view path) {
 
 Asked AskRoot(Query& /*query*/) { return {RootQuery(), "/"}; }
 
-Asked AskVarz(Query& /*query*/) { return {VarzQuery(), "/varz"}; }
+Asked AskVarz(Query& /*query*/) { return {PlainQuery{&Varz}, "/varz"}; }
+Asked AskLeafz(Query& /*query*/) { return {PlainQuery{&Leafz}, "/leafz"}; }
+Asked AskGatewayz(Query& /*query*/) { return {PlainQuery{&Gatewayz}, "/gatewayz"}; }
+Asked AskIpqueuesz(Query& /*query*/) { return {PlainQuery{&Ipqueuesz}, "/ipqueuesz"}; }
+Asked AskProfilez(Query& /*query*/) { return {PlainQuery{&Profilez}, {}}; }
+Asked AskIdz(Query& /*query*/) { return {IdzQuery(), {}}; }
+Asked AskStatsz(Query& /*query*/) { return {StatszQuery(), {}}; }
+Asked AskReload(Query& /*query*/) { return {ReloadCommand(), {}}; }
+Asked AskKick(Query& query) { return {ClientCommand{Piece::Kind::kKick, query.Uint64("cid")}, {}}; }
+Asked AskLdm(Query& query) {
+  return {ClientCommand{Piece::Kind::kLameDuck, query.Uint64("cid")}, {}};
+}
+
+Asked AskGoRuntime(Query& /*query*/) {
+  return {http::TextResponse(501, std::string(kNoGoRuntime)), {}};
+}
 
 Asked AskRoutez(Query& query) {
   std::variant<RoutezQuery, BadQuery> read = ReadRoutez(query);
@@ -40,11 +55,14 @@ Asked AskHealthz(Query& query) {
 }
 
 Asked AskAccountz(Query& query) {
-  return {AccountzQuery{.account = std::string(query.Text("acc"))}, "/accountz"};
+  return {AccountzQuery{.account = std::string(query.Text({"acc", "account"}))}, "/accountz"};
 }
 
 Asked AskAccstatz(Query& query) {
-  AccstatzQuery read = {.unused = query.Bool("unused"), .account = std::string(query.Text("acc"))};
+  AccstatzQuery read = {.unused = query.Bool({"unused", "include_unused"}),
+                        .accounts = query.List("accounts")};
+  if (const std::string_view one = query.Text({"acc", "account"}); !one.empty())
+    read.accounts = {std::string(one)};
   if (!query.error().empty()) return {http::TextResponse(400, query.error()), "/accstatz"};
   return {std::move(read), "/accstatz"};
 }
@@ -57,24 +75,67 @@ Asked AskJsz(Query& query) {
 
 Asked AskRaftz(Query& query) { return {ReadRaftz(query), "/raftz"}; }
 
+// Each of these confines a valid request to one account.
+void ConnzOf(const std::string& account, Wish& wish) {
+  std::get<ConnzQuery>(wish).account = account;
+}
+void LeafzOf(const std::string& /*account*/, Wish& /*wish*/) {}
+void InfoOf(const std::string& account, Wish& wish) { wish = AccountzQuery{account, true}; }
+void StatzOf(const std::string& account, Wish& wish) {
+  std::get<AccstatzQuery>(wish).accounts = {account};
+}
+
+void SubszOf(const std::string& account, Wish& wish) {
+  auto& query = std::get<SubszQuery>(wish);
+  query.account = account;
+  query.subs = true;
+}
+
+void JszOf(const std::string& account, Wish& wish) {
+  auto& query = std::get<JszQuery>(wish);
+  query.question.account = account;
+  query.question.accounts = query.account_only = true;
+}
+
 struct Endpoint {
-  std::string_view path;
-  std::string_view label;  // on the page of links; empty: not there
+  std::string_view path;       // empty: not on the monitoring port
+  std::string_view label;      // on the page of links; empty: not there
+  std::string_view of_server;  // the last token of its subjects; empty: it has none
   Asked (*ask)(Query& query);
+  std::string_view of_account = {};
+  void (*confine)(const std::string& account, Wish& wish) = nullptr;
 };
-constexpr std::array<Endpoint, 11> kEndpoints = {{
-    {"/", "", &AskRoot},
-    {"/varz", "General", &AskVarz},
-    {"/connz", "Connections", &AskConnz},
-    {"/subsz", "Subscriptions", &AskSubsz},
-    {"/subscriptionsz", "", &AskSubsz},
-    {"/routez", "Routes", &AskRoutez},
-    {"/accountz", "Accounts", &AskAccountz},
-    {"/accstatz", "Account Stats", &AskAccstatz},
-    {"/jsz", "JetStream", &AskJsz},
-    {"/raftz", "Raft Groups", &AskRaftz},
-    {"/healthz", "Health Probe", &AskHealthz},
-}};
+constexpr Endpoint kEndpoints[] = {
+    {"/", "", "", &AskRoot},
+    {"/varz", "General", "VARZ", &AskVarz},
+    {"/connz", "Connections", "CONNZ", &AskConnz, "CONNZ", &ConnzOf},
+    {"/subsz", "Subscriptions", "SUBSZ", &AskSubsz, "SUBSZ", &SubszOf},
+    {"/subscriptionsz", "", "", &AskSubsz},
+    {"/routez", "Routes", "ROUTEZ", &AskRoutez},
+    {"/accountz", "Accounts", "ACCOUNTZ", &AskAccountz, "INFO", &InfoOf},
+    {"/accstatz", "Account Stats", "", &AskAccstatz, "STATZ", &StatzOf},
+    {"/jsz", "JetStream", "JSZ", &AskJsz, "JSZ", &JszOf},
+    {"/raftz", "Raft Groups", "RAFTZ", &AskRaftz},
+    {"/healthz", "Health Probe", "HEALTHZ", &AskHealthz},
+    {"/leafz", "", "LEAFZ", &AskLeafz, "LEAFZ", &LeafzOf},
+    {"/gatewayz", "", "GATEWAYZ", &AskGatewayz},
+    {"/ipqueuesz", "", "IPQUEUESZ", &AskIpqueuesz},
+    {"/stacksz", "", "", &AskGoRuntime},
+    {"/debug/vars", "", "EXPVARZ", &AskGoRuntime},
+    {"", "", "PROFILEZ", &AskProfilez},
+    {"", "", "IDZ", &AskIdz},
+    {"", "", "STATSZ", &AskStatsz},
+    {"", "", "RELOAD", &AskReload},
+    {"", "", "KICK", &AskKick},
+    {"", "", "LDM", &AskLdm},
+};
+
+std::string_view TakeToken(std::string_view& subject) {
+  const size_t end = subject.find('.');
+  const std::string_view token = subject.substr(0, end);
+  subject.remove_prefix(end == subject.npos ? subject.size() : end + 1);
+  return token;
+}
 
 // Go's path.Clean for what begins with a slash.
 std::string Clean(std::string_view path) {
@@ -115,16 +176,40 @@ Asked Endpoints::Read(const http::Request& request) const {
     if (!below) return {http::NotFound(), {}};
     path.remove_prefix(base_path_.size());
   }
-  return Read(path, request.query);
+  const Endpoint* const endpoint = std::ranges::find(kEndpoints, path, &Endpoint::path);
+  if (path.empty() || endpoint == std::end(kEndpoints)) return {http::NotFound(), {}};
+  Query parameters(request.query);
+  return endpoint->ask(parameters);
 }
 
-Asked Endpoints::Read(std::string_view path, std::string_view query) {
-  for (const Endpoint& endpoint : kEndpoints) {
-    if (endpoint.path != path) continue;
-    Query parameters(query);
-    return endpoint.ask(parameters);
+SystemTarget TargetOf(std::string_view subject) {
+  using Scope = SystemTarget::Scope;
+  TakeToken(subject);
+  TakeToken(subject);
+  const bool of_account = TakeToken(subject) == "ACCOUNT";
+  const std::string_view whom = TakeToken(subject);
+  const bool is_for_all = whom == "PING";
+  if (of_account) return {Scope::kAccount, subject, is_for_all ? std::string_view() : whom};
+  return {is_for_all ? Scope::kAllServers : Scope::kOneServer,
+          subject.empty() ? "STATSZ" : subject,
+          {}};
+}
+
+std::optional<Wish> ReadSystemRequest(const SystemTarget& target, Query& options) {
+  const bool of_account = target.scope == SystemTarget::Scope::kAccount;
+  const Endpoint* const endpoint = std::ranges::find(
+      kEndpoints, target.what, of_account ? &Endpoint::of_account : &Endpoint::of_server);
+  if (target.what.empty() || endpoint == std::end(kEndpoints)) return std::nullopt;
+  Wish wish = endpoint->ask(options).wish;
+  // Each server has a client with that number.
+  if (std::holds_alternative<ClientCommand>(wish) &&
+      target.scope != SystemTarget::Scope::kOneServer)
+    return std::nullopt;
+  if (!options.error().empty()) return http::TextResponse(400, options.error());
+  if (!target.account.empty() && !std::holds_alternative<http::Response>(wish)) {
+    endpoint->confine(std::string(target.account), wish);
   }
-  return {http::NotFound(), {}};
+  return wish;
 }
 
 http::Response RootPage(std::string_view base_path) {

@@ -1,6 +1,8 @@
-// Finds the endpoint of a request and reads its parameters.
+// The table of requests, for the monitoring port and for the system account.
 #pragma once
 
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -8,6 +10,7 @@
 #include "http/request.h"
 #include "http/response.h"
 #include "monitor/accounts.h"
+#include "monitor/client_command.h"
 #include "monitor/connz.h"
 #include "monitor/jsz.h"
 #include "monitor/pages.h"
@@ -18,17 +21,36 @@
 namespace martlet::monitor {
 
 struct RootQuery {};
-struct VarzQuery {};
+struct IdzQuery {};
+struct StatszQuery {};
+struct ReloadCommand {};
+/// A page without options.
+struct PlainQuery {
+  http::Response (*page)(const ServerSnapshot& server);
+};
 
 /// The parsed request, or a http::Response if the path is unknown or a parameter is invalid.
-using Wish =
-    std::variant<http::Response, RootQuery, VarzQuery, RoutezQuery, HealthzQuery, ConnzQuery,
-                 SubszQuery, AccountzQuery, AccstatzQuery, JszQuery, RaftzQuery>;
+using Wish = std::variant<http::Response, RootQuery, PlainQuery, RoutezQuery, HealthzQuery,
+                          ConnzQuery, SubszQuery, AccountzQuery, AccstatzQuery, JszQuery,
+                          RaftzQuery, IdzQuery, StatszQuery, ReloadCommand, ClientCommand>;
 
 struct Asked {
   Wish wish;
   std::string_view counted;  // the path under which varz counts the request; empty: not counted
 };
+
+/// To whom a request of the system account is addressed.
+struct SystemTarget {
+  enum class Scope : uint8_t { kAllServers, kOneServer, kAccount };
+
+  Scope scope = Scope::kAllServers;
+  std::string_view what;     // "CONNZ", "STATSZ"
+  std::string_view account;  // kAccount; empty: all
+};
+/// `$SYS.REQ.SERVER.PING`, `$SYS.REQ.SERVER.<id>.VARZ`, `$SYS.REQ.ACCOUNT.<name>.CONNZ`.
+SystemTarget TargetOf(std::string_view subject);
+/// Nothing: there is no such request. The account of the target overrides any in the options.
+std::optional<Wish> ReadSystemRequest(const SystemTarget& target, Query& options);
 
 /// The paths of one server. All methods are treated as GET. A path with empty, `.` or `..` parts is
 /// redirected to its normal form. Source: docs/internals/spec/monitoring-and-logs.md section 1;
@@ -39,8 +61,6 @@ class Endpoints {
   explicit Endpoints(std::string_view base_path);
 
   Asked Read(const http::Request& request) const;
-  /// The same for a path without the prefix.
-  static Asked Read(std::string_view path, std::string_view query);
 
   /// Starts with a slash and does not end with one, unless it is a single slash.
   const std::string& base_path() const { return base_path_; }

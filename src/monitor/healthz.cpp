@@ -5,12 +5,20 @@
 namespace martlet::monitor {
 namespace {
 
+// A message has no status of its own.
+void Begin(const ServerSnapshot& server, std::string_view word, int status, json::Writer& json) {
+  json.BeginObject();
+  json.Member("status", word);
+  if (server.over_nats) json.Member("status_code", status);
+}
+
 // One mistake, told in either of two ways.
-http::Response Unhealthy(bool details, int status, std::string_view type, std::string_view error) {
+http::Response Unhealthy(const ServerSnapshot& server, bool details, int status,
+                         std::string_view type, std::string_view error) {
   std::string body;
   json::Writer json(body);
-  json.BeginObject();
-  json.Member("status", status == 404 && !details ? "unavailable" : "error");
+  Begin(server, (status == 404 || status == 503) && !details ? "unavailable" : "error", status,
+        json);
   if (details) {
     json.Key("errors");
     json.BeginArray();
@@ -26,11 +34,11 @@ http::Response Unhealthy(bool details, int status, std::string_view type, std::s
   return http::JsonResponse(std::move(body), status);
 }
 
-http::Response OfflineStreams(bool details, const std::vector<OfflineStream>& streams) {
+http::Response OfflineStreams(const ServerSnapshot& server, bool details,
+                              const std::vector<OfflineStream>& streams) {
   std::string body;
   json::Writer json(body);
-  json.BeginObject();
-  json.Member("status", details ? "error" : "unavailable");
+  Begin(server, details ? "error" : "unavailable", 503, json);
   if (details) {
     json.Key("errors");
     json.BeginArray();
@@ -67,7 +75,7 @@ std::string_view ClusterError(const ServerSnapshot& server) {
 std::optional<HealthzQuery> ReadHealthz(Query& query) {
   // In the reference's order: the first that is wrong is told.
   HealthzQuery out;
-  for (const std::string_view name : {"js-enabled", "js-enabled-only", "js-server-only"}) {
+  for (const char* const name : {"js-enabled", "js-enabled-only", "js-server-only"}) {
     if (query.Bool(name)) out.checks_cluster = false;
   }
   out.checks_streams = !query.Bool("js-meta-only") && out.checks_cluster;
@@ -82,38 +90,37 @@ std::optional<HealthzQuery> ReadHealthz(Query& query) {
 http::Response Healthz(const HealthzQuery& query, const ServerSnapshot& server) {
   const StreamQuestion& question = query.question;
   if (!question.stream.empty() && question.account.empty()) {
-    return Unhealthy(query.details, 400, "BAD_REQUEST",
+    return Unhealthy(server, query.details, 400, "BAD_REQUEST",
                      R"("account" must not be empty when checking stream health)");
   }
   if (!question.consumer.empty() && question.stream.empty()) {
-    return Unhealthy(query.details, 400, "BAD_REQUEST",
+    return Unhealthy(server, query.details, 400, "BAD_REQUEST",
                      R"("stream" must not be empty when checking consumer health)");
   }
   if (!server.accepts) {
-    return Unhealthy(query.details, 500, "CONNECTION",
+    return Unhealthy(server, query.details, 500, "CONNECTION",
                      "failed to be ready for connections after 1ms: server");
   }
   if (server.streams.disk_error != 0) {
     return Unhealthy(
-        query.details, 503, "JETSTREAM",
+        server, query.details, 503, "JETSTREAM",
         "JetStream cannot write to its disk: " + base::GoErrno(server.streams.disk_error));
   }
   if (const std::string_view error = ClusterError(server); query.checks_cluster && !error.empty()) {
-    return Unhealthy(query.details, 503, "JETSTREAM", error);
+    return Unhealthy(server, query.details, 503, "JETSTREAM", error);
   }
   if (query.checks_streams && server.stream_details != nullptr &&
       !server.stream_details->offline.empty()) {
-    return OfflineStreams(query.details, server.stream_details->offline);
+    return OfflineStreams(server, query.details, server.stream_details->offline);
   }
   if (server.stream_details != nullptr && !server.stream_details->missing.empty()) {
-    return Unhealthy(query.details, 404, "STREAM_NOT_FOUND", server.stream_details->missing);
+    return Unhealthy(server, query.details, 404, "STREAM_NOT_FOUND",
+                     server.stream_details->missing);
   }
-  if (!server.cluster) return http::JsonResponse(R"({"status":"ok"})");
   std::string body;
   json::Writer json(body);
-  json.BeginObject();
-  json.Member("status", "ok");
-  json.OptionalMember("jetstream_server", server.cluster->streams_elsewhere);
+  Begin(server, "ok", 200, json);
+  if (server.cluster) json.OptionalMember("jetstream_server", server.cluster->streams_elsewhere);
   json.EndObject();
   return http::JsonResponse(std::move(body));
 }

@@ -8,6 +8,10 @@
 
 namespace martlet::monitor {
 
+/// Over NATS, a server that has nothing to say to a request for all stays silent.
+inline constexpr int kNoAnswer = 204;
+inline http::Response NoAnswer() { return http::TextResponse(kNoAnswer, {}); }
+
 /// Requests one piece after the other and combines them into the answer. Pure: the caller carries
 /// the pieces to the shards and back.
 class Inquiry {

@@ -1,5 +1,6 @@
 #include "monitor/jsz.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/go_text.h"
@@ -46,11 +47,7 @@ void WriteStats(const StreamTotals& totals, bool on, json::Writer& json) {
 
 // Of the meta group, or the one server that runs JetStream.
 bool IsLeader(const ServerSnapshot& server) {
-  if (!server.options.jetstream.enabled) return false;
-  if (!server.cluster) return true;
-  if (!server.cluster->streams_replicated) {
-    return server.cluster->streams_decided && server.cluster->streams_elsewhere.empty();
-  }
+  if (!server.cluster || !server.cluster->streams_replicated) return RunsJetStream(server);
   if (server.stream_details == nullptr) return false;
   bool leads = false;
   (void)json::ReadObject(server.stream_details->meta_cluster,
@@ -60,24 +57,46 @@ bool IsLeader(const ServerSnapshot& server) {
   return leads;
 }
 
+http::Response OneAccount(const std::string& name, const ServerSnapshot& server) {
+  std::string body;
+  if (server.stream_details != nullptr) {
+    (void)json::ReadArray(server.stream_details->accounts,
+                          [&](const json::Value& account) { body = account.text; });
+  }
+  if (!body.empty()) return http::JsonResponse(std::move(body));
+  return http::TextResponse(
+      400, "account " + base::GoQuote(name) +
+               (server.accounts.contains(name) ? " not jetstream enabled" : " not found"));
+}
+
 }  // namespace
 
 std::optional<JszQuery> ReadJsz(Query& query) {
+  constexpr uint64_t kAccountsInPage = 1024;
   JszQuery out;
-  out.question.consumers = query.Bool("consumers");
-  out.question.streams = query.Bool("streams") || out.question.consumers;
-  out.question.accounts = query.Bool("accounts") || out.question.streams;
-  out.leader_only = query.Bool("leader-only");
-  out.question.config = query.Bool("config");
-  for (const std::string_view name : {"direct-consumers", "stream-leader-only", "raft"}) {
-    (void)query.Bool(name);
-  }
-  (void)query.Int("offset");
-  (void)query.Int("limit");
+  StreamQuestion& question = out.question;
+  question.consumers = query.Bool({"consumers", "consumer"});
+  question.streams = query.Bool("streams") || question.consumers;
+  question.accounts = query.Bool("accounts") || question.streams;
+  out.leader_only = query.Bool({"leader-only", "leader_only"});
+  question.config = query.Bool("config");
+  // Mirrors and sources have no consumers here.
+  (void)query.Bool({"direct-consumers", "direct_consumer"});
+  question.led_only = query.Bool({"stream-leader-only", "stream_leader_only"});
+  question.group_names = query.Bool("raft");
+  question.offset = static_cast<uint64_t>(std::max<int64_t>(query.Int("offset"), 0));
+  const int64_t limit = query.Int("limit");
+  question.limit = limit == 0 ? kAccountsInPage : static_cast<uint64_t>(limit);
   if (!query.error().empty()) return std::nullopt;
-  out.question.account = query.Text("acc");
-  out.question.accounts |= !out.question.account.empty();
+  question.account = query.Text({"acc", "account"});
+  question.accounts |= !question.account.empty();
   return out;
+}
+
+bool RunsJetStream(const ServerSnapshot& server) {
+  return server.options.jetstream.enabled &&
+         (!server.cluster || server.cluster->streams_replicated ||
+          (server.cluster->streams_decided && server.cluster->streams_elsewhere.empty()));
 }
 
 void WriteJetStream(const ServerSnapshot& server, json::Writer& json) {
@@ -98,11 +117,13 @@ void WriteJetStream(const ServerSnapshot& server, json::Writer& json) {
 }
 
 http::Response Jsz(const JszQuery& query, const ServerSnapshot& server) {
-  if (query.leader_only && !IsLeader(server))
-    return http::TextResponse(400, std::string(kNotLeader));
+  if (query.account_only) return OneAccount(query.question.account, server);
+  if (query.leader_only && !IsLeader(server)) {
+    return server.over_nats ? NoAnswer() : http::TextResponse(400, "not leader");
+  }
   const bool on = server.options.jetstream.enabled;
   std::string body;
-  json::Writer json(body, json::Writer::Layout::kIndented);
+  json::Writer json(body, server.layout());
   json.BeginObject();
   WriteStats(server.streams, on, json);
   json.Member("server_id", std::string_view(server.info.server_id));
@@ -117,6 +138,10 @@ http::Response Jsz(const JszQuery& query, const ServerSnapshot& server) {
   }
   json.Member("streams", server.streams.streams);
   json.Member("consumers", server.streams.consumers);
+  if (server.stream_details != nullptr) {
+    json.OptionalMember("streams_leader", server.stream_details->led_streams);
+    json.OptionalMember("consumers_leader", server.stream_details->led_consumers);
+  }
   json.Member("messages", server.streams.messages);
   json.Member("bytes", server.streams.bytes);
   if (server.stream_details != nullptr && !server.stream_details->accounts.empty()) {

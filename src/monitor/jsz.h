@@ -16,13 +16,14 @@ namespace martlet::monitor {
 struct JszQuery {
   StreamQuestion question;
   bool leader_only = false;
+  bool account_only = false;  // the answer is the element of `account_details`
 };
-/// The text of the error with `leader_only`. Through the system account, nothing is sent instead.
-inline constexpr std::string_view kNotLeader = "not leader";
 
 /// Returns nothing if a parameter is invalid; query.error() has the reason.
 std::optional<JszQuery> ReadJsz(Query& query);
 
+/// Whether this server stores streams, and does not leave that to another one.
+bool RunsJetStream(const ServerSnapshot& server);
 /// The members `config` and `stats` of /varz.
 void WriteJetStream(const ServerSnapshot& server, json::Writer& json);
 

@@ -1,4 +1,5 @@
-// The endpoints that need no data from shards: /varz, /healthz and the page of links.
+// The endpoints that need no data from shards: /varz, /healthz, those of features that are off, and
+// the page of links.
 #pragma once
 
 #include <optional>
@@ -13,6 +14,19 @@ namespace martlet::monitor {
 
 /// Source: docs/internals/spec/monitoring-and-logs.md section 2, /varz; reference Varz.
 http::Response Varz(const ServerSnapshot& server);
+
+/// A count for each kind of connection.
+void WriteByKind(std::string_view name, uint64_t clients, uint64_t routes, json::Writer& json);
+
+// As a nats-server answers that has none of these.
+http::Response Leafz(const ServerSnapshot& server);
+http::Response Gatewayz(const ServerSnapshot& server);
+http::Response Ipqueuesz(const ServerSnapshot& server);
+
+inline constexpr std::string_view kNoGoRuntime =
+    "martlet-server has no Go runtime to report on; profile it with perf";
+/// Tools look for its error inside the answer.
+http::Response Profilez(const ServerSnapshot& server);
 
 /// The parameters of /healthz.
 struct HealthzQuery {

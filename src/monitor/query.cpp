@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <utility>
 
 #include "base/go_text.h"
 #include "http/escape.h"
@@ -46,18 +47,57 @@ Query::Query(std::string_view text) {
         !http::Unescape(pair.substr(equals + 1), http::EscapeRules::kQuery, value)) {
       continue;
     }
-    pairs_.emplace_back(std::move(name), std::move(value));
+    options_.push_back({std::move(name), std::move(value)});
   }
 }
 
-std::string_view Query::Text(std::string_view name) const {
-  const auto found = std::find_if(pairs_.begin(), pairs_.end(),
-                                  [&](const auto& pair) { return pair.first == name; });
-  return found == pairs_.end() ? std::string_view() : std::string_view(found->second);
+Query Query::OfJson(std::string_view text) {
+  Query query({});
+  query.is_json_ = true;
+  if (text.empty()) return query;
+  const auto kind = json::ReadObject(text, [&](std::string_view name, const json::Value& value) {
+    if (value.kind == json::Kind::kNull) return;
+    const std::string_view as_bool = value.boolean ? "true" : "false";
+    query.options_.push_back({Lower(name),
+                              std::string(value.kind == json::Kind::kBool ? as_bool : value.text),
+                              value.kind});
+  });
+  std::ranges::reverse(query.options_);
+  if (!kind.ok()) {
+    query.Refuse(std::string(kind.status().message()));
+  } else if (*kind != json::Kind::kObject && *kind != json::Kind::kNull) {
+    query.Refuse("json: cannot unmarshal " + std::string(json::KindName(*kind)) +
+                 " into the options of a request");
+  }
+  return query;
 }
 
-bool Query::Bool(std::string_view name) {
-  const std::string_view value = Text(name);
+std::string_view Query::Find(OptionName name, json::Kind kind) {
+  auto found = std::ranges::find(options_, is_json_ ? name.in_json : name.in_url, &Option::name);
+  if (found == options_.end()) found = std::ranges::find(options_, name.in_url, &Option::name);
+  if (found == options_.end()) return {};
+  if (!is_json_ || found->kind == kind) return found->value;
+  Refuse("json: cannot unmarshal " + std::string(json::KindName(found->kind)) + " into field " +
+         found->name + " of type " + std::string(json::KindName(kind)));
+  return {};
+}
+
+std::string_view Query::Text(OptionName name) { return Find(name, json::Kind::kString); }
+
+std::vector<std::string> Query::List(OptionName name) {
+  std::vector<std::string> texts;
+  if (!is_json_) return texts;
+  (void)json::ReadArray(Find(name, json::Kind::kArray), [&](const json::Value& value) {
+    if (value.kind != json::Kind::kString) {
+      return Refuse("json: field " + std::string(name.in_json) + " must be a list of strings");
+    }
+    texts.emplace_back(value.text);
+  });
+  return texts;
+}
+
+bool Query::Bool(OptionName name) {
+  const std::string_view value = Find(name, json::Kind::kBool);
   if (value.empty()) return false;
   for (const std::string_view yes : {"1", "t", "T", "TRUE", "true", "True"}) {
     if (value == yes) return true;
@@ -65,12 +105,12 @@ bool Query::Bool(std::string_view name) {
   for (const std::string_view no : {"0", "f", "F", "FALSE", "false", "False"}) {
     if (value == no) return false;
   }
-  RefuseNumber("boolean", "ParseBool", name, value, kSyntax);
+  RefuseNumber("boolean", "ParseBool", name.in_url, value, kSyntax);
   return false;
 }
 
-int64_t Query::Int(std::string_view name) {
-  const std::string_view value = Text(name);
+int64_t Query::Int(OptionName name) {
+  const std::string_view value = Find(name, json::Kind::kNumber);
   if (value.empty()) return 0;
   const bool negative = value.front() == '-';
   const bool sign = negative || value.front() == '+';
@@ -79,17 +119,17 @@ int64_t Query::Int(std::string_view name) {
   const uint64_t limit = (uint64_t{1} << 63) - (negative ? 0 : 1);
   if (why == nullptr && size > limit) why = &kRange;
   if (why == nullptr) return static_cast<int64_t>(negative ? 0 - size : size);
-  RefuseNumber("int", "Atoi", name, value, *why);
+  RefuseNumber("int", "Atoi", name.in_url, value, *why);
   return 0;
 }
 
-uint64_t Query::Uint64(std::string_view name) {
-  const std::string_view value = Text(name);
+uint64_t Query::Uint64(OptionName name) {
+  const std::string_view value = Find(name, json::Kind::kNumber);
   if (value.empty()) return 0;
   uint64_t number = 0;
   const std::string_view* why = ReadDecimal(value, number);
   if (why == nullptr) return number;
-  RefuseNumber("uint64", "ParseUint", name, value, *why);
+  RefuseNumber("uint64", "ParseUint", name.in_url, value, *why);
   return 0;
 }
 

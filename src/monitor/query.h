@@ -1,16 +1,27 @@
-// The parameters of a request, with numbers parsed as in Go.
+// The options of a request, from a URL or from a JSON object, with numbers parsed as in Go.
 #pragma once
 
 #include <cstdint>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
+
+#include "json/reader.h"
 
 namespace martlet::monitor {
 
 /// Converts ASCII letters to lower case.
 std::string Lower(std::string_view text);
+
+/// An option whose name may differ between a URL and JSON. JSON may use either.
+struct OptionName {
+  OptionName(const char* both)
+      : in_url(both), in_json(both) {}  // NOLINT(google-explicit-constructor)
+  OptionName(std::string_view url, std::string_view json) : in_url(url), in_json(json) {}
+
+  std::string_view in_url;
+  std::string_view in_json;
+};
 
 /// The parameters of one request. If a value is not a valid number, error() gets the reason in the
 /// reference's words. Only the first error is kept, and all values read after it are meaningless.
@@ -21,12 +32,17 @@ std::string Lower(std::string_view text);
 class Query {
  public:
   explicit Query(std::string_view text);
+  /// As in Go, names match in any letter case, the last one counts, and null is like no value.
+  static Query OfJson(std::string_view text);
 
+  bool is_json() const { return is_json_; }
   /// Returns an empty text if the parameter is missing.
-  std::string_view Text(std::string_view name) const;
-  bool Bool(std::string_view name);
-  int64_t Int(std::string_view name);
-  uint64_t Uint64(std::string_view name);
+  std::string_view Text(OptionName name);
+  bool Bool(OptionName name);
+  int64_t Int(OptionName name);
+  uint64_t Uint64(OptionName name);
+  /// Only JSON has lists.
+  std::vector<std::string> List(OptionName name);
   /// Sets the error for a parameter that the caller parses itself.
   void Refuse(std::string text);
 
@@ -34,10 +50,18 @@ class Query {
   const std::string& error() const { return error_; }
 
  private:
+  struct Option {
+    std::string name;
+    std::string value;
+    json::Kind kind = json::Kind::kString;
+  };
+
+  std::string_view Find(OptionName name, json::Kind kind);
   void RefuseNumber(std::string_view type, std::string_view function, std::string_view name,
                     std::string_view value, std::string_view why);
 
-  std::vector<std::pair<std::string, std::string>> pairs_;
+  std::vector<Option> options_;
+  bool is_json_ = false;
   std::string error_;
 };
 

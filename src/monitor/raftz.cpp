@@ -11,14 +11,14 @@ namespace martlet::monitor {
 RaftzQuery ReadRaftz(Query& query) {
   RaftzQuery out;
   out.question.raft = true;
-  out.question.account = query.Text("acc");
+  out.question.account = query.Text({"acc", "account"});
   out.group = query.Text("group");
   return out;
 }
 
 http::Response Raftz(const RaftzQuery& query, const ServerSnapshot& server) {
   std::string body;
-  json::Writer json(body, json::Writer::Layout::kIndented);
+  json::Writer json(body, server.layout());
   const auto write_account = [&](std::string_view account, const json::Value& groups) {
     bool is_open = false;
     (void)json::ReadObject(groups.text, [&](std::string_view name, const json::Value& group) {

@@ -34,8 +34,7 @@ std::string SidOf(const InterestInfo& interest, bool dedicated) {
 
 std::variant<RoutezQuery, BadQuery> ReadRoutez(Query& query) {
   RoutezQuery out;
-  out.subs_detail = Lower(query.Text("subs")) == "detail";
-  if (!out.subs_detail) out.subs = query.Bool("subs");
+  ReadSubs(query, out.subs, out.subs_detail);
   if (!query.error().empty()) return BadQuery{query.error(), false};
   return out;
 }
@@ -93,10 +92,18 @@ void RoutezInquiry::TakeInterest(Piece& piece) {
   }
 }
 
+std::vector<RouteLoad> RoutezInquiry::Loads() const {
+  std::vector<RouteLoad> loads;
+  for (const Found& route : routes_) {
+    if (route.info) loads.push_back({route.link.remote_name, *route.info});
+  }
+  return loads;
+}
+
 http::Response RoutezInquiry::Answer(const ServerSnapshot& server) {
   std::erase_if(routes_, [](const Found& route) { return !route.info; });
   std::string body;
-  json::Writer json(body, json::Writer::Layout::kIndented);
+  json::Writer json(body, server.layout());
   json.BeginObject();
   json.Member("server_id", server.info.server_id);
   json.Member("server_name", server.info.server_name);

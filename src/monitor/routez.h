@@ -22,6 +22,11 @@ struct RoutezQuery {
 };
 std::variant<RoutezQuery, BadQuery> ReadRoutez(Query& query);
 
+struct RouteLoad {
+  std::string remote_name;
+  RouteInfo info;
+};
+
 /// Requests the routes of each shard and, if needed, all interest of the other servers from one
 /// shard. Omits routes that were opened or closed in the meantime.
 ///
@@ -35,6 +40,8 @@ class RoutezInquiry final : public Inquiry {
   std::optional<unsigned> Next(Piece& piece) override;
   void Take(Piece& piece) override;
   http::Response Answer(const ServerSnapshot& server) override;
+  /// In place of Answer().
+  std::vector<RouteLoad> Loads() const;
 
  private:
   struct Found {

@@ -13,6 +13,7 @@
 
 #include <martlet/options.h>
 
+#include "json/writer.h"
 #include "proto/route_info.h"
 #include "proto/server_info.h"
 #include "proto/tls_facts.h"
@@ -110,6 +111,10 @@ struct StreamQuestion {
   bool consumers = false;
   bool config = false;  // of the streams
   bool raft = false;
+  bool group_names = false;  // of streams and consumers
+  bool led_only = false;     // no streams that another server leads
+  uint64_t offset = 0;       // among the accounts
+  uint64_t limit = UINT64_MAX;
 };
 struct OfflineStream {
   std::string account;  // empty if unknown, like `stream`
@@ -124,6 +129,9 @@ struct StreamAnswer {
   std::string meta_error = {};    // empty: it follows a meta leader and is current
   std::string meta_cluster = {};  // a JSON object, like `raft_groups`
   std::string raft_groups = {};
+  // With `group_names`.
+  uint64_t led_streams = 0;
+  uint64_t led_consumers = 0;
 };
 
 /// What became of one option of docs/tuning.md.
@@ -168,6 +176,11 @@ struct ServerSnapshot {
   StreamTotals streams;
   const StreamAnswer* stream_details = nullptr;  // if they were asked for
   TuningSnapshot tuning;
+  bool over_nats = false;  // the answer is for the system account, not for the monitoring port
+
+  json::Writer::Layout layout() const {
+    return over_nats ? json::Writer::Layout::kCompact : json::Writer::Layout::kIndented;
+  }
 };
 
 struct SubscriptionInfo {
@@ -259,6 +272,8 @@ struct Piece {
     kRoutes,    // registered ones
     kInterest,  // of other servers; any shard knows it
     kStreams,   // of the stream shards
+    kKick,      // closes the client `cid`
+    kLameDuck,  // asks it to move to another server
   };
 
   // The request.
@@ -266,7 +281,7 @@ struct Piece {
   bool first = true;
   uint64_t cid = 0;            // kConnections, kClosed: only this one; 0: all
   std::vector<uint64_t> cids;  // kSubscriptions: of these connections; constant during a walk
-  std::string test;            // kSubscriptions: only those that match this subject; empty: all
+  std::string test;            // kSubscriptions: only those that overlap this filter; empty: all
   std::string account;         // kSubscriptions: only those of this account; empty: all
   uint64_t skip = 0;           // kSubscriptions: skip this number of them ...
   uint64_t take = 0;           // ... and then return this number
@@ -280,7 +295,8 @@ struct Piece {
   std::vector<SubscriptionInfo> subscriptions;
   std::vector<RouteInfo> routes;
   std::vector<InterestInfo> interest;
-  uint64_t matched = 0;  // kSubscriptions: in this piece, returned or not
+  uint64_t matched = 0;  // kSubscriptions: in this piece, returned or not; 1 if it has `cid`
+  bool refused = false;  // kLameDuck: the client would not understand
   uint64_t cache_hits = 0;
   uint64_t cache_misses = 0;
   uint64_t cache_entries = 0;
@@ -301,6 +317,7 @@ struct Piece {
   /// Clears the answer of the previous request and keeps its memory.
   void ClearAnswer() {
     last = true;
+    refused = false;
     matched = cache_hits = cache_misses = cache_entries = 0;
     connections.clear();
     subscriptions.clear();

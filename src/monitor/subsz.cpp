@@ -13,12 +13,12 @@ namespace martlet::monitor {
 
 std::variant<SubszQuery, BadQuery> ReadSubsz(Query& query) {
   SubszQuery out;
-  out.subs = query.Bool("subs");
+  out.subs = query.Bool({"subs", "subscriptions"});
   const int64_t offset = query.Int("offset");
   const int64_t limit = query.Int("limit");
   if (!query.error().empty()) return BadQuery{query.error(), true};
-  out.test = query.Text("test");
-  out.account = query.Text("acc");
+  out.test = query.Text({"test", "filter_subject"});
+  out.account = query.Text({"acc", "account"});
   if (!out.test.empty() && !subject::IsValidLiteral(out.test)) {
     return BadQuery{"invalid test subject, must be valid publish subject: " + out.test, true};
   }
@@ -65,7 +65,7 @@ http::Response SubszInquiry::Answer(const ServerSnapshot& server) {
   if (!query_.account.empty() && query_.test.empty()) there = made = matched_;
   if (!HasAccount(server, query_.account)) there = made = 0;
   std::string body;
-  json::Writer json(body, json::Writer::Layout::kIndented);
+  json::Writer json(body, server.layout());
   json.BeginObject();
   json.Member("server_id", server.info.server_id);
   json.Member("now", base::GoTime(server.now_ns));

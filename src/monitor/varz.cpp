@@ -20,15 +20,6 @@ void WriteEmptyObject(std::string_view name, Writer& json) {
   json.EndObject();
 }
 
-void WriteByKind(std::string_view name, uint64_t clients, uint64_t routes, Writer& json) {
-  json.Key(name);
-  json.BeginObject();
-  json.Member("clients", clients);
-  json.Member("routes", routes);
-  for (const std::string_view none : {"gateways", "leafs"}) json.Member(none, 0);
-  json.EndObject();
-}
-
 // Go's Duration.Seconds.
 double Seconds(std::chrono::nanoseconds duration) {
   return std::chrono::duration<double>(duration).count();
@@ -224,9 +215,18 @@ void WriteTuning(const TuningSnapshot& tuning, Writer& json) {
 
 }  // namespace
 
+void WriteByKind(std::string_view name, uint64_t clients, uint64_t routes, Writer& json) {
+  json.Key(name);
+  json.BeginObject();
+  json.Member("clients", clients);
+  json.Member("routes", routes);
+  for (const std::string_view none : {"gateways", "leafs"}) json.Member(none, 0);
+  json.EndObject();
+}
+
 http::Response Varz(const ServerSnapshot& server) {
   std::string body;
-  Writer json(body, Writer::Layout::kIndented);
+  Writer json(body, server.layout());
   json.BeginObject();
   WriteIdentity(server, json);
   WriteSettings(server, json);

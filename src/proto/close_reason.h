@@ -25,6 +25,7 @@ enum class CloseReason : uint8_t {
   kSlowConsumerPendingBytes,
   kSlowConsumerWriteDeadline,
   kServerShutdown,
+  kKicked,
   // Only for routes.
   kAuthenticationTimeout,
   kDuplicateRoute,
@@ -74,6 +75,8 @@ constexpr std::string_view Name(CloseReason reason) {
       return "Slow Consumer (Write Deadline)";
     case CloseReason::kServerShutdown:
       return "Server Shutdown";
+    case CloseReason::kKicked:
+      return "Kicked";
     case CloseReason::kAuthenticationTimeout:
       return "Authentication Timeout";
     case CloseReason::kDuplicateRoute:

@@ -26,7 +26,7 @@ void WriteEventSource(const Options& options, const ServerInfo& info, uint64_t s
     json.EndObject();
   }
   json.Member("jetstream", info.jetstream);
-  json.Member("flags", 0);
+  json.Member("flags", info.jetstream ? 1 : 0);
   json.Member("seq", sequence);
   json.Member("time", base::GoTime(now_ns));
   json.EndObject();

@@ -33,12 +33,13 @@ void ClientInformer::SendUpdate(ClientSession& client) const {
   if (TakesUpdates(client)) Send(client, client.listener().first_info);
 }
 
-void ClientInformer::SendLameDuck(ClientSession& client) const {
-  if (!TakesUpdates(client)) return;
+bool ClientInformer::SendLameDuck(ClientSession& client) const {
+  if (!TakesUpdates(client)) return false;
   if (client.Logs(LogLevel::kDebug)) {
     client.Log(LogLevel::kDebug, "Sending Lame Duck Mode info to client");
   }
   Send(client, client.listener().lame_duck_info);
+  return true;
 }
 
 bool ClientInformer::TakesUpdates(const ClientSession& client) const {

@@ -26,8 +26,8 @@ class ClientInformer {
   void OnPongSent(ClientSession& client);
   /// Sends the present list of servers, if the client takes updates.
   void SendUpdate(ClientSession& client) const;
-  /// Announces lame duck mode, if the client takes updates.
-  [[gnu::cold]] void SendLameDuck(ClientSession& client) const;
+  /// Announces lame duck mode, if the client takes updates. Returns whether it does.
+  [[gnu::cold]] bool SendLameDuck(ClientSession& client) const;
 
  private:
   bool TakesUpdates(const ClientSession& client) const;

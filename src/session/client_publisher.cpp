@@ -9,6 +9,7 @@
 #include "delivery/delivery.h"
 #include "session/barriers.h"
 #include "session/probes.h"
+#include "session/system_requests.h"
 #include "session/user_info.h"
 #include "subject/domain.h"
 #include "subject/reserved.h"
@@ -146,7 +147,7 @@ bool ClientPublisher::AnswerRequest(const Message& message) {
   } else if (message.subject == kBarrierSubject) {
     context_.barriers->Begin(message, client_);
   } else {
-    return false;
+    return AskForOwnAccount(message, client_);
   }
   return true;
 }

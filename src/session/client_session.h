@@ -117,7 +117,7 @@ class ClientSession final : public delivery::Recipient, public base::ListNode {
   /// Tells the client which servers there are now (INFO), if it can take that.
   void SendInfo() { informer_.SendUpdate(*this); }
   /// Tells the client that the server will go (INFO with ldm), if it can take that.
-  void SendLameDuckInfo() { informer_.SendLameDuck(*this); }
+  bool SendLameDuckInfo() { return informer_.SendLameDuck(*this); }
   [[gnu::noinline]] void SendOk();
   void SendError(std::string_view text);
 

@@ -44,6 +44,16 @@ void Clients::SendLameDuckInfo() {
   for (const auto& [id, client] : context_.clients) AsClient(*client).SendLameDuckInfo();
 }
 
+void Clients::Perform(monitor::Piece& piece) {
+  using Kind = monitor::Piece::Kind;
+  if (piece.kind != Kind::kKick && piece.kind != Kind::kLameDuck) return;
+  const auto found = context_.clients.find(piece.cid);
+  if (found == context_.clients.end() || found->second->closing()) return;
+  piece.matched = 1;
+  if (piece.kind == Kind::kKick) return found->second->Close(delivery::CloseReason::kKicked);
+  piece.refused = !AsClient(*found->second).SendLameDuckInfo();
+}
+
 void Clients::CloseOne() {
   for (const auto& [id, client] : context_.clients) {
     if (client->closing()) continue;  // for a request of the same turn

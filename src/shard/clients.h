@@ -21,6 +21,8 @@ class Clients {
   void OnSettings(const session::ServerSettings& before, bool tell_clients);
   void OnPasswordChecked(const session::PasswordCheckedRecord& record);
   void SendLameDuckInfo();
+  /// If the piece is a command for one client.
+  void Perform(monitor::Piece& piece);
   /// Any one, while the server empties itself slowly.
   void CloseOne();
   /// Closes the connections that exceed a new limit.

@@ -159,6 +159,7 @@ void Shard::TellSettingsTaken() {
 void Shard::AnswerSnapshot(const SnapshotRecord& record) {
   if (record.piece->kind == monitor::Piece::Kind::kStreams) return streams_->Answer(record);
   snapshots_.Answer(*record.piece);
+  clients_.Perform(*record.piece);
   context_.outbox.SendPlain(shared_.interconnect.control(), record);
 }
 

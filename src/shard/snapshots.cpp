@@ -28,6 +28,8 @@ void Snapshots::Answer(Piece& piece) {
     case Piece::Kind::kInterest:
       return TellInterest(piece);
     case Piece::Kind::kStreams:
+    case Piece::Kind::kKick:
+    case Piece::Kind::kLameDuck:
       return;  // another one answers
   }
 }
@@ -200,7 +202,7 @@ Snapshots::SubscriptionPlace Snapshots::Place(const ClientSession& client) {
 
 void Snapshots::TellSubscription(const Subscription& subscription, Piece& piece) const {
   const subject::Filter& filter = *subscription.filter;
-  if (!piece.test.empty() && !subject::Matches(filter.text(), piece.test)) return;
+  if (!piece.test.empty() && !subject::Overlap(filter.text(), piece.test)) return;
   ++piece.matched;
   if (piece.skip > 0) {
     --piece.skip;

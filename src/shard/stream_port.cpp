@@ -237,6 +237,8 @@ void StreamPort::Answer(const SnapshotRecord& record) {
     answer.meta_error = std::move(report.meta_error);
     answer.meta_cluster = std::move(report.meta_cluster);
     answer.raft_groups = std::move(report.raft_groups);
+    answer.led_streams = report.led_streams;
+    answer.led_consumers = report.led_consumers;
     for (const jetstream::OfflineStream& stream : report.offline) {
       answer.offline.push_back({stream.account, stream.name, stream.Describe()});
     }
@@ -250,7 +252,11 @@ void StreamPort::Answer(const SnapshotRecord& record) {
                        .streams = question.streams,
                        .consumers = question.consumers,
                        .config = question.config,
-                       .raft = question.raft},
+                       .raft = question.raft,
+                       .group_names = question.group_names,
+                       .led_only = question.led_only,
+                       .offset = question.offset,
+                       .limit = question.limit},
                       send);
 }
 

@@ -30,6 +30,7 @@ fuzz_targets = [
   ['sealed_files', store_dep],
   ['server_info', proto_dep],
   ['store_record', cluster_dep],
+  ['system_request', monitor_dep],
   ['url', base_dep],
   ['websocket_frames', transport_dep],
   ['websocket_upgrade', transport_dep],

@@ -43,7 +43,7 @@ def test_http_forms(monitored):
     assert root.headers["content-type"] == "text/html; charset=utf-8", root.headers
     for link in re.findall(r'href="\.(.*?)"', root.body):
         assert server.get(link).status == 200, f"{link} leads nowhere"
-    missing = server.get("/leafz")
+    missing = server.get("/mqttz")
     assert (missing.status, missing.body) == (404, "404 page not found\n"), missing
 
     request = b"GET /healthz HTTP/1.1\r\nHost: h\r\n\r\n"

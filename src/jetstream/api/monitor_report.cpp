@@ -29,6 +29,8 @@ std::string DescribeForMonitor(const Stream& stream, const ReportRequest& reques
   WriteStreamState(stream, json);
   const Context& context = stream.context();
   if (context.replica != nullptr) WriteClusterInfo(*context.engine.cluster, *context.replica, json);
+  if (context.replica != nullptr && request.group_names)
+    WriteGroupNames(*context.replica, request.consumers, json);
   stream.sources().WriteInfo(json);
   if (request.consumers && !stream.consumers().empty()) {
     json.Key("consumer_detail");
@@ -79,10 +81,12 @@ void WriteAccount(Context& asker, const Account& account, const ReportRequest& r
     for (size_t i = 0; i < names.size(); ++i) {
       if (texts[i]) {
         json.Json(*texts[i]);
-      } else if (const Replica* const replica = FindReplica(account, names[i])) {
+      } else if (const Replica* const replica = FindReplica(account, names[i]);
+                 replica != nullptr && !request.led_only) {
         json.BeginObject();
         json.Member("name", std::string_view(names[i]));
         WriteReplicaInfo(*asker.engine.cluster, *replica, request.config, json);
+        if (request.group_names) WriteGroupNames(*replica, request.consumers, json);
         if (request.consumers) WriteReplicaConsumers(*asker.engine.cluster, *replica, json);
         json.EndObject();
       }
@@ -111,6 +115,20 @@ std::string FindMissing(Context& asker, const Account* owner, const ReportReques
          "\" on account \"" + account + "\"";
 }
 
+void CountLed(const std::vector<const Account*>& accounts, Report& report) {
+  for (const Account* const account : accounts) {
+    if (account->engine().cluster == nullptr) {
+      report.led_streams += static_cast<uint64_t>(account->catalog().totals().streams.load());
+      report.led_consumers += static_cast<uint64_t>(account->catalog().totals().consumers.load());
+      continue;
+    }
+    for (const auto& [name, stream] : account->streams()) {
+      ++report.led_streams;
+      report.led_consumers += stream->consumers().size();
+    }
+  }
+}
+
 }  // namespace
 
 Report MakeReport(Context& asker, const std::vector<const Account*>& accounts,
@@ -129,12 +147,15 @@ Report MakeReport(Context& asker, const std::vector<const Account*>& accounts,
     });
   }
   if (Cluster* const cluster = asker.engine.cluster) AddToReport(*cluster, request, report);
+  if (request.group_names) CountLed(accounts, report);
   if (!request.accounts) return report;
   json::Writer json(report.accounts);
   json.BeginArray();
-  for (const Account* const account : accounts) {
-    if (request.account.empty() || account->name() == request.account)
-      WriteAccount(asker, *account, request, json);
+  if (owner != nullptr) WriteAccount(asker, *owner, request, json);
+  for (uint64_t at = request.offset;
+       request.account.empty() && at < accounts.size() && at - request.offset < request.limit;
+       ++at) {
+    WriteAccount(asker, *accounts[at], request, json);
   }
   json.EndArray();
   return report;

@@ -1,6 +1,7 @@
 // What /jsz and /healthz say about single accounts and streams.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -21,6 +22,11 @@ struct ReportRequest {
   bool consumers = false;
   bool config = false;
   bool raft = false;  // Report::raft_groups
+  bool group_names = false;
+  bool led_only = false;  // no streams that another server leads
+  // Among the accounts, unless one is named.
+  uint64_t offset = 0;
+  uint64_t limit = UINT64_MAX;
 };
 
 struct Report {
@@ -31,6 +37,9 @@ struct Report {
   std::string meta_error = {};    // for /healthz; empty: it follows a meta leader and is current
   std::string meta_cluster = {};  // the JSON object of that name in /jsz
   std::string raft_groups = {};   // the JSON object of /raftz
+  // With `group_names`.
+  uint64_t led_streams = 0;
+  uint64_t led_consumers = 0;
 };
 
 /// `accounts` are those with JetStream. It suspends the calling turn: see Survey().

@@ -305,6 +305,21 @@ void WriteAlternates(Cluster& cluster, const Replica& replica, json::Writer& jso
   json.EndArray();
 }
 
+void WriteGroupNames(const Replica& replica, bool of_consumers, json::Writer& json) {
+  json.Member("stream_raft_group", std::string_view(GroupName(replica)));
+  if (!of_consumers || replica.store().consumers() == 0) return;
+  json.Key("consumer_raft_groups");
+  json.BeginArray();
+  const StreamRecord record = replica.store().Record();
+  for (const ConsumerRecord& consumer : record.replica->consumers) {
+    json.BeginObject();
+    json.Member("name", std::string_view(consumer.name));
+    json.Member("raft_group", std::string_view(GroupName(replica, consumer.name)));
+    json.EndObject();
+  }
+  json.EndArray();
+}
+
 void WriteReplicaInfo(Cluster& cluster, const Replica& replica, bool with_config,
                       json::Writer& json) {
   const ReplicaStore& store = replica.store();

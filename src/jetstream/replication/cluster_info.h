@@ -19,6 +19,8 @@ void WriteClusterInfo(Cluster& cluster, const Replica& replica, json::Writer& js
                       std::string_view consumer = {}, int64_t consumer_replicas = 0);
 /// The member `alternates` of a stream that has mirrors.
 void WriteAlternates(Cluster& cluster, const Replica& replica, json::Writer& json);
+/// The members `stream_raft_group` and `consumer_raft_groups` in /jsz.
+void WriteGroupNames(const Replica& replica, bool of_consumers, json::Writer& json);
 /// The members of a stream's info, from a replica that does not lead.
 void WriteReplicaInfo(Cluster& cluster, const Replica& replica, bool with_config,
                       json::Writer& json);

@@ -5,7 +5,7 @@ if is_variable('martlet_server') and has_replication
   # A sanitizer makes them cost five times as much, so each takes one backend.
   foreach backend : {'none': ['io_uring', 'epoll'], 'thread': ['epoll']}.get(sanitizer, ['io_uring'])
     foreach name : ['cluster_reports', 'placement', 'recovery', 'replicated_consumers', 'replicated_streams',
-                    'with_other_features']
+                    'system_requests', 'with_other_features']
       test('replication-' + name.replace('replicated_', '').replace('_', '-') + '-' + backend, python3,
         args: pytest + ['--backends', backend, files('test_' + name + '.py')],
         env: faults_env, depends: faults, suite: 'integration', priority: 1, timeout: 900)

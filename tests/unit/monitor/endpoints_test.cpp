@@ -29,7 +29,7 @@ bool IsNotFound(const Asked& asked) {
 
 TEST(Endpoints, EachHasItsPath) {
   EXPECT_TRUE(Is<RootQuery>(Ask("", "/")));
-  EXPECT_TRUE(Is<VarzQuery>(Ask("", "/varz")));
+  EXPECT_TRUE(Is<PlainQuery>(Ask("", "/varz")));
   EXPECT_TRUE(Is<ConnzQuery>(Ask("", "/connz")));
   EXPECT_TRUE(Is<RoutezQuery>(Ask("", "/routez")));
   EXPECT_TRUE(Is<SubszQuery>(Ask("", "/subsz")));
@@ -37,7 +37,8 @@ TEST(Endpoints, EachHasItsPath) {
   EXPECT_TRUE(Is<HealthzQuery>(Ask("", "/healthz")));
   EXPECT_TRUE(Is<JszQuery>(Ask("", "/jsz")));
   EXPECT_TRUE(Is<RaftzQuery>(Ask("", "/raftz")));
-  for (const std::string_view path : {"/varz/", "/Varz", "/varzx", "/leafz"}) {
+  EXPECT_TRUE(Is<PlainQuery>(Ask("", "/leafz")));
+  for (const std::string_view path : {"/varz/", "/Varz", "/varzx", "/mqttz"}) {
     EXPECT_TRUE(IsNotFound(Ask("", path))) << path;
   }
 }
@@ -68,7 +69,7 @@ TEST(Endpoints, StandBelowABasePath) {
   for (const std::string_view base : {"/a/b", "a/b", "/a/b/", "//a/./b", "/x/../a/b"}) {
     EXPECT_EQ(Endpoints(base).base_path(), "/a/b") << base;
     EXPECT_TRUE(Is<RootQuery>(Ask(base, "/a/b"))) << base;
-    EXPECT_TRUE(Is<VarzQuery>(Ask(base, "/a/b/varz"))) << base;
+    EXPECT_TRUE(Is<PlainQuery>(Ask(base, "/a/b/varz"))) << base;
     for (const std::string_view path : {"/", "/varz", "/a/b/", "/a/bvarz", "/a/varz"}) {
       EXPECT_TRUE(IsNotFound(Ask(base, path))) << base << path;
     }

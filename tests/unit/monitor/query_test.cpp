@@ -6,7 +6,7 @@ namespace martlet::monitor {
 namespace {
 
 TEST(Query, TakesEscapesApart) {
-  const Query query("a=1&b=x%20y+z&c=%3d%26&&d&=e&%66=g");
+  Query query("a=1&b=x%20y+z&c=%3d%26&&d&=e&%66=g");
   EXPECT_EQ(query.Text("a"), "1");
   EXPECT_EQ(query.Text("b"), "x y z");
   EXPECT_EQ(query.Text("c"), "=&");
@@ -17,7 +17,7 @@ TEST(Query, TakesEscapesApart) {
 }
 
 TEST(Query, TheFirstOfSeveralCountsAndBadPairsAreDropped) {
-  const Query query("a=%&a=%4&a=%zz&a=x;y&a=2&a=3");
+  Query query("a=%&a=%4&a=%zz&a=x;y&a=2&a=3");
   EXPECT_EQ(query.Text("a"), "2");
 }
 

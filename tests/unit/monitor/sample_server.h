@@ -84,6 +84,8 @@ struct SampleShard {
       case Piece::Kind::kInterest:
         return TellInterest(piece, piece_size);
       case Piece::Kind::kStreams:
+      case Piece::Kind::kKick:
+      case Piece::Kind::kLameDuck:
         piece.stream_answer = streams;
         return;
     }

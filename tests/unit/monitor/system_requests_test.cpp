@@ -4,43 +4,77 @@
 
 #include <gtest/gtest.h>
 
-#include "monitor/accounts.h"
+#include "monitor/endpoints.h"
 #include "sample_server.h"
 
 namespace martlet::monitor {
 namespace {
 
-std::string Path(std::string_view subject, std::string_view options = {}) {
-  return PathOf(TargetOf(subject), options);
+std::optional<Wish> WishOf(const std::string& subject, std::string_view options = {}) {
+  Query query = Query::OfJson(options);
+  return ReadSystemRequest(TargetOf("$SYS.REQ." + subject), query);
 }
 
-TEST(SystemRequests, LeadToTheEndpointWithTheSameAnswer) {
-  EXPECT_EQ(TargetOf("$SYS.REQ.SERVER.PING").what, "STATSZ");
-  EXPECT_EQ(Path("$SYS.REQ.SERVER.PING.VARZ"), "/varz");
-  EXPECT_EQ(Path("$SYS.REQ.SERVER.NID.CONNZ",
-                 R"({"auth":true,"limit":5,"state":2,"user":"a&b","subscriptions_detail":true})"),
-            "/connz?auth=1&limit=5&state=any&user=a%26b&subs=detail");
-  EXPECT_EQ(Path("$SYS.REQ.SERVER.PING.JSZ", R"({"consumer":true,"leader_only":true})"),
-            "/jsz?consumers=1&leader-only=1");
-  EXPECT_EQ(
-      Path("$SYS.REQ.SERVER.PING.HEALTHZ", R"({"account":"A","stream":"S","js-meta-only":true})"),
-      "/healthz?account=A&stream=S&js-meta-only=1");
-  EXPECT_EQ(Path("$SYS.REQ.SERVER.PING.RAFTZ", R"({"account":"A","group":"g"})"),
-            "/raftz?acc=A&group=g");
-  EXPECT_EQ(Path("$SYS.REQ.ACCOUNT.A.CONNZ"), "/connz?acc=A");
-  EXPECT_EQ(Path("$SYS.REQ.ACCOUNT.PING.STATZ"), "/accstatz");
-  EXPECT_EQ(Path("$SYS.REQ.SERVER.PING.NOPE"), "");
+template <class T>
+T As(const std::string& subject, std::string_view options = {}) {
+  return std::get<T>(WishOf(subject, options).value());
+}
+
+TEST(SystemRequests, HaveTheOptionsOfTheirEndpoints) {
+  EXPECT_TRUE(std::holds_alternative<StatszQuery>(*WishOf("SERVER.PING")));
+  EXPECT_EQ(As<PlainQuery>("SERVER.PING.VARZ").page, &Varz);
+  const auto connz = As<ConnzQuery>(
+      "SERVER.NID.CONNZ", R"({"auth":true,"limit":4,"LIMIT":5,"state":2,"user":"a&b","sort":null,
+                              "subscriptions_detail":true,"subscriptions":false})");
+  EXPECT_TRUE(connz.auth && connz.open && connz.closed && connz.subs_detail);
+  EXPECT_EQ(connz.limit, 5);
+  EXPECT_EQ(connz.user, "a&b");
+  const auto jsz = As<JszQuery>("SERVER.PING.JSZ", R"({"consumer":true,"leader_only":true})");
+  EXPECT_TRUE(jsz.leader_only && jsz.question.consumers);
+  const auto healthz = As<HealthzQuery>("SERVER.PING.HEALTHZ",
+                                        R"({"account":"A","stream":"S","js-meta-only":true})");
+  EXPECT_EQ(healthz.question.account + healthz.question.stream, "AS");
+  EXPECT_FALSE(healthz.checks_streams);
+  const auto raftz = As<RaftzQuery>("SERVER.PING.RAFTZ", R"({"account":"A","group":"g"})");
+  EXPECT_EQ(raftz.question.account + raftz.group, "Ag");
+  EXPECT_EQ(As<ClientCommand>("SERVER.NID.KICK", R"({"cid":7})").cid, 7);
+  EXPECT_TRUE(As<AccstatzQuery>("ACCOUNT.PING.STATZ").accounts.empty());
+}
+
+TEST(SystemRequests, NoOptionLeadsOutOfTheAccountInTheSubject) {
+  const std::string other = R"({"acc":"B","account":"B"})";
+  EXPECT_EQ(As<ConnzQuery>("ACCOUNT.A.CONNZ", other).account, "A");
+  EXPECT_EQ(As<SubszQuery>("ACCOUNT.A.SUBSZ", other).account, "A");
+  EXPECT_EQ(As<JszQuery>("ACCOUNT.A.JSZ", other).question.account, "A");
+  EXPECT_EQ(As<AccountzQuery>("ACCOUNT.A.INFO", other).account, "A");
+  EXPECT_EQ(As<AccstatzQuery>("ACCOUNT.A.STATZ", R"({"accounts":["B"]})").accounts,
+            std::vector<std::string>{"A"});
+  for (const char* const subject : {"ACCOUNT.A.VARZ", "ACCOUNT.A.RELOAD", "ACCOUNT.A.KICK",
+                                    "SERVER.PING.KICK", "SERVER.PING.NOPE"}) {
+    EXPECT_FALSE(WishOf(subject)) << subject;
+  }
+}
+
+TEST(SystemRequests, AWrongTypeIsAnErrorAndNeverADefault) {
+  for (const char* const options : {"{", "[]", R"({"limit":"5"})", R"({"limit":1.5})",
+                                    R"({"auth":1})", R"({"acc":5})", R"({"cid":-1})"}) {
+    EXPECT_EQ(As<http::Response>("SERVER.PING.CONNZ", options).status, 400) << options;
+  }
+  EXPECT_EQ(As<http::Response>("ACCOUNT.PING.STATZ", R"({"accounts":[1]})").status, 400);
 }
 
 TEST(SystemRequests, AFilterLeavesOnlySomeServers) {
   SampleServer server;
   server.info.cluster = "east";
   server.options.server_tags = {"ssd"};
-  EXPECT_EQ(Concerns(server.Look(), ""), true);
-  EXPECT_EQ(Concerns(server.Look(), R"({"cluster":"eas","tags":["ssd"]})"), true);
-  EXPECT_EQ(Concerns(server.Look(), R"({"cluster":"eas","exact_match":true})"), false);
-  EXPECT_EQ(Concerns(server.Look(), R"({"tags":["hdd"]})"), false);
-  EXPECT_EQ(Concerns(server.Look(), "{"), std::nullopt);
+  const auto concerns = [&](std::string_view options) {
+    Query query = Query::OfJson(options);
+    return Concerns(server.options, server.info, query);
+  };
+  EXPECT_TRUE(concerns(""));
+  EXPECT_TRUE(concerns(R"({"cluster":"eas","tags":["ssd"]})"));
+  EXPECT_FALSE(concerns(R"({"cluster":"eas","exact_match":true})"));
+  EXPECT_FALSE(concerns(R"({"tags":["hdd"]})"));
 }
 
 TEST(SystemRequests, TheEnvelopeHoldsTheAnswerOrTheReason) {

@@ -1,0 +1,56 @@
+// Tools ask each server for these, whatever it uses.
+#include <string>
+#include <utility>
+
+#include "base/go_text.h"
+#include "json/writer.h"
+#include "monitor/pages.h"
+
+namespace martlet::monitor {
+namespace {
+
+void Begin(const ServerSnapshot& server, json::Writer& json) {
+  json.BeginObject();
+  json.Member("server_id", std::string_view(server.info.server_id));
+  json.Member("now", base::GoTime(server.now_ns));
+}
+
+}  // namespace
+
+http::Response Leafz(const ServerSnapshot& server) {
+  std::string body;
+  json::Writer json(body, server.layout());
+  Begin(server, json);
+  json.Member("leafnodes", 0);
+  json.Key("leafs");
+  json.Json("[]");
+  json.EndObject();
+  return http::JsonResponse(std::move(body));
+}
+
+http::Response Gatewayz(const ServerSnapshot& server) {
+  std::string body;
+  json::Writer json(body, server.layout());
+  Begin(server, json);
+  for (const std::string_view name : {"outbound_gateways", "inbound_gateways"}) {
+    json.Key(name);
+    json.Json("{}");
+  }
+  json.EndObject();
+  return http::JsonResponse(std::move(body));
+}
+
+http::Response Profilez(const ServerSnapshot& server) {
+  std::string body;
+  json::Writer json(body, server.layout());
+  json.BeginObject();
+  json.Key("profile");
+  json.Null();
+  json.Member("error", kNoGoRuntime);
+  json.EndObject();
+  return http::JsonResponse(std::move(body));
+}
+
+http::Response Ipqueuesz(const ServerSnapshot& /*server*/) { return http::JsonResponse("{}"); }
+
+}  // namespace martlet::monitor

@@ -1,0 +1,75 @@
+#include "monitor/statsz.h"
+
+#include <string>
+
+#include "base/go_text.h"
+#include "json/writer.h"
+#include "monitor/jsz.h"
+#include "monitor/pages.h"
+
+namespace martlet::monitor {
+namespace {
+
+void WriteFlow(std::string_view name, uint64_t messages, uint64_t bytes, json::Writer& json) {
+  json.Key(name);
+  json.BeginObject();
+  json.Member("msgs", messages);
+  json.Member("bytes", bytes);
+  json.EndObject();
+}
+
+void WriteRoutes(const std::vector<RouteLoad>& routes, json::Writer& json) {
+  if (routes.empty()) return;
+  json.Key("routes");
+  json.BeginArray();
+  for (const auto& [name, info] : routes) {
+    json.BeginObject();
+    json.Member("rid", info.rid);
+    json.OptionalMember("name", name);
+    WriteFlow("sent", info.out_msgs, info.out_bytes, json);
+    WriteFlow("received", info.in_msgs, info.in_bytes, json);
+    json.Member("pending", info.pending_bytes);
+    json.EndObject();
+  }
+  json.EndArray();
+}
+
+}  // namespace
+
+http::Response Statsz(const ServerSnapshot& server, const std::vector<RouteLoad>& routes) {
+  const Totals& totals = server.totals;
+  std::string body;
+  json::Writer json(body, server.layout());
+  json.BeginObject();
+  json.Member("start", base::GoTime(server.start_ns));
+  json.Member("mem", server.resident_bytes);
+  json.Member("cores", server.cores);
+  json.Member("cpu", server.cpu_percent);
+  json.Member("connections", totals.connections);
+  json.Member("total_connections", totals.total_connections);
+  json.Member("active_accounts", server.active_accounts);
+  json.Member("subscriptions", totals.subscriptions + totals.remote_subscriptions);
+  WriteFlow("sent", totals.out_msgs + totals.route_out_msgs,
+            totals.out_bytes + totals.route_out_bytes, json);
+  WriteFlow("sent_to_clients", totals.out_msgs, totals.out_bytes, json);
+  WriteFlow("received", totals.in_msgs + totals.route_in_msgs,
+            totals.in_bytes + totals.route_in_bytes, json);
+  WriteFlow("received_from_clients", totals.in_msgs, totals.in_bytes, json);
+  json.Member("slow_consumers", totals.slow_consumers + totals.slow_routes);
+  if (totals.slow_consumers + totals.slow_routes > 0) {
+    WriteByKind("slow_consumer_stats", totals.slow_consumers, totals.slow_routes, json);
+  }
+  if (const uint64_t stale = totals.stale_connections + totals.stale_routes; stale > 0) {
+    json.Member("stale_connections", stale);
+    WriteByKind("stale_connection_stats", totals.stale_connections, totals.stale_routes, json);
+  }
+  json.OptionalMember("stalled_clients", totals.stalled_clients);
+  WriteRoutes(routes, json);
+  json.Member("active_servers", server.cluster ? server.cluster->remotes + 1 : 1);
+  if (RunsJetStream(server)) WriteJetStream(server, json);
+  json.Member("gomaxprocs", server.shards);
+  json.EndObject();
+  return http::JsonResponse(std::move(body));
+}
+
+}  // namespace martlet::monitor

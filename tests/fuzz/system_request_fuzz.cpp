@@ -1,0 +1,43 @@
+// The options of a request to the system account. Any user can send those about its own account.
+//
+// Input: the JSON.
+// Held to be true: a request about an account is refused or stays within that account.
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <variant>
+#include <vector>
+
+#include "base/check.h"
+#include "monitor/endpoints.h"
+#include "monitor/system_requests.h"
+
+namespace martlet::monitor {
+namespace {
+
+Wish Read(std::string_view subject, std::string_view options) {
+  Query query = Query::OfJson(options);
+  (void)Concerns(Options(), proto::ServerInfo(), query);
+  return ReadSystemRequest(TargetOf(subject), query).value();
+}
+
+void Check(std::string_view options) {
+  for (const std::string what : {"ROUTEZ", "HEALTHZ", "RAFTZ", "KICK", "JSZ", "SUBSZ"}) {
+    (void)Read("$SYS.REQ.SERVER.ID." + what, options);
+  }
+  const Wish connz = Read("$SYS.REQ.ACCOUNT.A.CONNZ", options);
+  CHECK(std::holds_alternative<http::Response>(connz) ||
+        std::get<ConnzQuery>(connz).account == "A");
+  const Wish statz = Read("$SYS.REQ.ACCOUNT.A.STATZ", options);
+  CHECK(std::holds_alternative<http::Response>(statz) ||
+        std::get<AccstatzQuery>(statz).accounts == std::vector<std::string>{"A"});
+}
+
+}  // namespace
+}  // namespace martlet::monitor
+
+extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  martlet::monitor::Check({reinterpret_cast<const char*>(data), size});
+  return 0;
+}
