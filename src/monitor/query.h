@@ -15,8 +15,8 @@ std::string Lower(std::string_view text);
 
 /// An option whose name may differ between a URL and JSON. JSON may use either.
 struct OptionName {
-  OptionName(const char* both)
-      : in_url(both), in_json(both) {}  // NOLINT(google-explicit-constructor)
+  // NOLINTNEXTLINE(google-explicit-constructor)
+  OptionName(const char* both) : in_url(both), in_json(both) {}
   OptionName(std::string_view url, std::string_view json) : in_url(url), in_json(json) {}
 
   std::string_view in_url;
