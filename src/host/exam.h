@@ -50,6 +50,8 @@ class Exam {
   /// False only if the file or folder is certainly absent.
   bool Has(const std::string& path);
   bool HasFolder(const std::string& path);
+  /// False also for a file, and for a folder that cannot be listed.
+  bool CanList(const std::string& path) { return tree_.List(path).ok(); }
   /// May be empty, unlike the results of the functions below.
   std::string Text(const std::string& path);
   Texts Lines(const std::string& path);

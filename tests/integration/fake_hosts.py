@@ -76,7 +76,7 @@ MACHINES = {
         "proc/7/cmdline": "irqbalance\0--foreground\0", CPU + "isolated": "", CPU + "nohz_full": "(null)",
         "later/proc/interrupts": "CPU0 CPU1 CPU2 CPU3\n9: 0 0 2000 0 ahci", "proc/irq/9/smp_affinity_list": "0-7",
         "sys/devices/virtual/workqueue/cpumask": "ff", "sys/kernel/sched_ext/state": "enabled",
-        "sys/kernel/sched_ext/root/ops": "lavd"},
+        "sys/kernel/sched_ext/loaded/ops": "lavd"},
 }
 # Real ones from `martlet doctor --capture`, as one file each: a container, and the KVM guest around it. Null is a folder.
 CAPTURES = {path.stem: path for path in sorted(pathlib.Path(__file__).parent.glob("hosts/*.json"))}

@@ -167,7 +167,14 @@ void CheckScheduler(Exam& exam) {
   if (exam.Choice("/sys/kernel/sched_ext/state", "disabled disabling enabling enabled") ==
       "disabled")
     return exam.Report(State::kGood, "the kernel's own scheduler");
-  exam.Report(State::kWarn, "the scheduler is " + exam.Text("/sys/kernel/sched_ext/root/ops"));
+  // A loaded scheduler has a folder there; all else is files.
+  std::string name;
+  for (const std::string& entry : exam.Names("/sys/kernel/sched_ext")) {
+    const std::string folder = "/sys/kernel/sched_ext/" + entry;
+    if (name.empty() && exam.CanList(folder)) name = exam.Text(folder + "/ops");
+  }
+  if (name.empty()) exam.Nonsense("/sys/kernel/sched_ext");
+  exam.Report(State::kWarn, "the scheduler is " + name);
   exam.Advise("systemctl stop scx");
   exam.AdviseLasting("systemctl disable scx");
 }
