@@ -22,15 +22,15 @@ bool MayHaveListeners(const Options& options) {
 
 class SystemDesk::Question final : public Asker {
  public:
-  Question(SystemDesk& desk, Request request, std::string_view member, bool is_of_account)
-      : desk_(desk), request_(std::move(request)), member_(member), is_of_account_(is_of_account) {
-    desk_.of_accounts_running_ += is_of_account_;
+  Question(SystemDesk& desk, Request request, std::string_view member)
+      : desk_(desk), request_(std::move(request)), member_(member) {
+    desk_.of_accounts_running_ += request_->is_of_account();
   }
 
   bool is_over_nats() const override { return true; }
   void Respond(http::Response response) override {
     const auto self = desk_.questions_.extract(this);  // it ends with this call
-    desk_.of_accounts_running_ -= is_of_account_;
+    desk_.of_accounts_running_ -= request_->is_of_account();
     if (!desk_.of_accounts_.empty()) desk_.timers_.Arm(desk_.of_accounts_timer_, 1);
     if (response.status == monitor::kNoAnswer) return desk_.Answer(std::move(request_), {});
     desk_.Answer(std::move(request_),
@@ -41,7 +41,6 @@ class SystemDesk::Question final : public Asker {
   SystemDesk& desk_;
   Request request_;
   const std::string_view member_;
-  const bool is_of_account_;
 };
 
 SystemDesk::SystemDesk(Inquiries& inquiries, base::TimerWheel& timers,
@@ -64,7 +63,7 @@ void SystemDesk::Close() {
 void SystemDesk::OnRequest(const session::SystemRequestRecord& record) {
   Request request(record.request);
   if (is_closed_) return;
-  if (!request->is_of_account()) return Perform(std::move(request), false);
+  if (!request->is_of_account()) return Perform(std::move(request));
   of_accounts_.push_back(std::move(request));
   if (!of_accounts_timer_.armed()) PerformOfAccounts();
 }
@@ -73,11 +72,11 @@ void SystemDesk::PerformOfAccounts() {
   while (of_accounts_running_ < kOfAccountsMax && !of_accounts_.empty()) {
     Request request = std::move(of_accounts_.front());
     of_accounts_.pop_front();
-    Perform(std::move(request), true);
+    Perform(std::move(request));
   }
 }
 
-void SystemDesk::Perform(Request request, bool is_of_account) {
+void SystemDesk::Perform(Request request) {
   const session::ServerSettings& settings = inquiries_.settings();
   monitor::Query options = monitor::Query::OfJson(request->body);
   const bool concerns = monitor::Concerns(settings.options, settings.info, options);
@@ -99,8 +98,8 @@ void SystemDesk::Perform(Request request, bool is_of_account) {
     }
     wish = http::TextResponse(503, "too many reload requests are waiting");
   }
-  auto question = std::make_unique<Question>(*this, std::move(request),
-                                             is_statsz ? "statsz" : "data", is_of_account);
+  auto question =
+      std::make_unique<Question>(*this, std::move(request), is_statsz ? "statsz" : "data");
   Question& asker = *question;
   questions_.emplace(&asker, std::move(question));
   inquiries_.Ask(asker, *std::move(wish));
@@ -121,7 +120,7 @@ void SystemDesk::OnStatszTimer() {
   timers_.Arm(statsz_timer_, kStatszMs);
   Request request = Unasked("STATSZ");
   request->subject = "$SYS.REQ.SERVER.PING";
-  Perform(std::move(request), false);
+  Perform(std::move(request));
 }
 
 void SystemDesk::OnReloadBegins() { reloads_running_ = std::exchange(reloads_waiting_, {}); }

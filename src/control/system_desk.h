@@ -47,7 +47,7 @@ class SystemDesk {
   static constexpr uint64_t kStatszMs = 10'000;
   using Request = std::unique_ptr<session::SystemRequest>;
 
-  void Perform(Request request, bool is_of_account);
+  void Perform(Request request);
   void PerformOfAccounts();
   /// One that nobody has sent, with an event's subject as its reply.
   Request Unasked(std::string_view event) const;

@@ -5,6 +5,7 @@
 #include "base/go_text.h"
 #include "json/writer.h"
 #include "monitor/go_values.h"
+#include "monitor/pages.h"
 
 namespace martlet::monitor {
 namespace {
@@ -22,12 +23,6 @@ void WriteData(std::string_view name, uint64_t messages, uint64_t bytes, json::W
     json.EndObject();
   }
   json.EndObject();
-}
-
-void BeginAnswer(const ServerSnapshot& server, json::Writer& json) {
-  json.BeginObject();
-  json.Member("server_id", std::string_view(server.info.server_id));
-  json.Member("now", base::GoTime(server.now_ns));
 }
 
 // Without accounts in the configuration everybody has it.

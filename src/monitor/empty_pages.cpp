@@ -7,20 +7,17 @@
 #include "monitor/pages.h"
 
 namespace martlet::monitor {
-namespace {
 
-void Begin(const ServerSnapshot& server, json::Writer& json) {
+void BeginAnswer(const ServerSnapshot& server, json::Writer& json) {
   json.BeginObject();
   json.Member("server_id", std::string_view(server.info.server_id));
   json.Member("now", base::GoTime(server.now_ns));
 }
 
-}  // namespace
-
 http::Response Leafz(const ServerSnapshot& server) {
   std::string body;
   json::Writer json(body, server.layout());
-  Begin(server, json);
+  BeginAnswer(server, json);
   json.Member("leafnodes", 0);
   json.Key("leafs");
   json.Json("[]");
@@ -31,7 +28,7 @@ http::Response Leafz(const ServerSnapshot& server) {
 http::Response Gatewayz(const ServerSnapshot& server) {
   std::string body;
   json::Writer json(body, server.layout());
-  Begin(server, json);
+  BeginAnswer(server, json);
   for (const std::string_view name : {"outbound_gateways", "inbound_gateways"}) {
     json.Key(name);
     json.Json("{}");

@@ -15,6 +15,8 @@ namespace martlet::monitor {
 /// Source: docs/internals/spec/monitoring-and-logs.md section 2, /varz; reference Varz.
 http::Response Varz(const ServerSnapshot& server);
 
+/// Opens the object, with `server_id` and `now`.
+void BeginAnswer(const ServerSnapshot& server, json::Writer& json);
 /// A count for each kind of connection.
 void WriteByKind(std::string_view name, uint64_t clients, uint64_t routes, json::Writer& json);
 

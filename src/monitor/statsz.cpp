@@ -6,17 +6,10 @@
 #include "json/writer.h"
 #include "monitor/jsz.h"
 #include "monitor/pages.h"
+#include "proto/event_source.h"
 
 namespace martlet::monitor {
 namespace {
-
-void WriteFlow(std::string_view name, uint64_t messages, uint64_t bytes, json::Writer& json) {
-  json.Key(name);
-  json.BeginObject();
-  json.Member("msgs", messages);
-  json.Member("bytes", bytes);
-  json.EndObject();
-}
 
 void WriteRoutes(const std::vector<RouteLoad>& routes, json::Writer& json) {
   if (routes.empty()) return;
@@ -26,8 +19,8 @@ void WriteRoutes(const std::vector<RouteLoad>& routes, json::Writer& json) {
     json.BeginObject();
     json.Member("rid", info.rid);
     json.OptionalMember("name", name);
-    WriteFlow("sent", info.out_msgs, info.out_bytes, json);
-    WriteFlow("received", info.in_msgs, info.in_bytes, json);
+    proto::WriteTraffic("sent", info.out_msgs, info.out_bytes, json);
+    proto::WriteTraffic("received", info.in_msgs, info.in_bytes, json);
     json.Member("pending", info.pending_bytes);
     json.EndObject();
   }
@@ -49,12 +42,12 @@ http::Response Statsz(const ServerSnapshot& server, const std::vector<RouteLoad>
   json.Member("total_connections", totals.total_connections);
   json.Member("active_accounts", server.active_accounts);
   json.Member("subscriptions", totals.subscriptions + totals.remote_subscriptions);
-  WriteFlow("sent", totals.out_msgs + totals.route_out_msgs,
-            totals.out_bytes + totals.route_out_bytes, json);
-  WriteFlow("sent_to_clients", totals.out_msgs, totals.out_bytes, json);
-  WriteFlow("received", totals.in_msgs + totals.route_in_msgs,
-            totals.in_bytes + totals.route_in_bytes, json);
-  WriteFlow("received_from_clients", totals.in_msgs, totals.in_bytes, json);
+  proto::WriteTraffic("sent", totals.out_msgs + totals.route_out_msgs,
+                      totals.out_bytes + totals.route_out_bytes, json);
+  proto::WriteTraffic("sent_to_clients", totals.out_msgs, totals.out_bytes, json);
+  proto::WriteTraffic("received", totals.in_msgs + totals.route_in_msgs,
+                      totals.in_bytes + totals.route_in_bytes, json);
+  proto::WriteTraffic("received_from_clients", totals.in_msgs, totals.in_bytes, json);
   json.Member("slow_consumers", totals.slow_consumers + totals.slow_routes);
   if (totals.slow_consumers + totals.slow_routes > 0) {
     WriteByKind("slow_consumer_stats", totals.slow_consumers, totals.slow_routes, json);

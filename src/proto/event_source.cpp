@@ -32,4 +32,12 @@ void WriteEventSource(const Options& options, const ServerInfo& info, uint64_t s
   json.EndObject();
 }
 
+void WriteTraffic(std::string_view name, uint64_t messages, uint64_t bytes, json::Writer& json) {
+  json.Key(name);
+  json.BeginObject();
+  json.Member("msgs", messages);
+  json.Member("bytes", bytes);
+  json.EndObject();
+}
+
 }  // namespace martlet::proto

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string_view>
 
 #include <martlet/options.h>
 
@@ -16,5 +17,8 @@ namespace martlet::proto {
 /// Source: docs/internals/spec/monitoring-and-logs.md section 5; reference ServerInfo in events.go.
 void WriteEventSource(const Options& options, const ServerInfo& info, uint64_t sequence,
                       int64_t now_ns, json::Writer& json);
+
+/// The member `name`, with `msgs` and `bytes`.
+void WriteTraffic(std::string_view name, uint64_t messages, uint64_t bytes, json::Writer& json);
 
 }  // namespace martlet::proto

@@ -39,14 +39,6 @@ void WriteClient(const ClientSession& client, bool has_ended, json::Writer& json
   json.EndObject();
 }
 
-void WriteTraffic(std::string_view name, uint64_t messages, uint64_t bytes, json::Writer& json) {
-  json.Key(name);
-  json.BeginObject();
-  json.Member("msgs", messages);
-  json.Member("bytes", bytes);
-  json.EndObject();
-}
-
 // `reason`: it has ended. Empty: it has begun.
 void Tell(ClientSession& client, const std::string& subject, std::string_view reason) {
   ShardContext& context = client.context();
@@ -68,8 +60,8 @@ void Tell(ClientSession& client, const std::string& subject, std::string_view re
   WriteClient(client, !reason.empty(), json);
   if (!reason.empty()) {
     const Traffic& traffic = client.traffic();
-    WriteTraffic("sent", traffic.in_msgs, traffic.in_bytes, json);
-    WriteTraffic("received", traffic.out_msgs, traffic.out_bytes, json);
+    proto::WriteTraffic("sent", traffic.in_msgs, traffic.in_bytes, json);
+    proto::WriteTraffic("received", traffic.out_msgs, traffic.out_bytes, json);
     json.Member("reason", reason);
   }
   json.EndObject();
