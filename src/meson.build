@@ -4,6 +4,7 @@ subdir('precompiled')
 # Bottom layer first: a folder links only what stands above it in this list.
 subdir('base')
 subdir('json')
+subdir('metrics')
 subdir('proto')
 subdir('s2')
 subdir('http')

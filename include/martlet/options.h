@@ -326,6 +326,7 @@ struct Options {
   int32_t max_connect_line_bytes = 0;  // max_connect_line; 0: as max_control_line
   // allowed_algorithms, of nkeys; empty: all. Only Ed25519 is supported, so it must be among them.
   std::vector<std::string> allowed_algorithms;
+  bool console = true;  // console; whether the monitoring port serves /console
 };
 
 }  // namespace martlet

@@ -37,6 +37,12 @@ class ByteRing {
   /// The largest record that always fits into an empty ring.
   size_t record_bytes_max() const { return capacity_ / 2 - kHeader; }
 
+  /// Published and not yet released. Any thread may ask.
+  uint64_t used_bytes() const {
+    const uint64_t head = head_.load(std::memory_order_acquire);
+    return tail_.load(std::memory_order_relaxed) - head;
+  }
+
   // Producer.
 
   /// Returns room for a record, or null when the ring is too full. Commit() adds it to the ring.

@@ -180,6 +180,7 @@ void Dialer::Fail(Loops::iterator at, const std::string& error, uint64_t now_ms,
   dials_.erase(loop.dial);
   loop.dial = 0;
   ++loop.failures;
+  failures_.push_back({loop.target, error});
   Say(ToBeReported(loop) ? LogLevel::kError : LogLevel::kDebug,
       "Error trying to connect to route (attempt " + std::to_string(loop.failures) + "): " + error,
       out);

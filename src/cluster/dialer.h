@@ -84,6 +84,12 @@ class Dialer {
   };
   /// Removes the targets that were given up and returns them.
   std::vector<GivenUp> TakeGivenUp() { return std::exchange(given_up_, {}); }
+  struct Failure {
+    Target target;
+    std::string error;
+  };
+  /// The same for all attempts that have failed.
+  std::vector<Failure> TakeFailures() { return std::exchange(failures_, {}); }
 
  private:
   struct Loop {
@@ -116,6 +122,7 @@ class Dialer {
   std::map<DialId, std::string> dials_;
   Alarms<std::string> waiting_;
   std::vector<GivenUp> given_up_;
+  std::vector<Failure> failures_;
   DialId last_dial_ = 0;
 };
 

@@ -228,6 +228,7 @@ struct Register {
   /// Accounts of this slot that the link does not carry, because they have or will soon have their
   /// own connections. Empty for dedicated links and without a pool.
   std::vector<std::string> without;
+  bool traces = false;  // the peer supports message tracing
 };
 /// The accounts of a registered link have changed: see Register. Announce the interest again, and
 /// drop the peer's interest in accounts that are now in `without`. Or the peer has extended its

@@ -57,6 +57,10 @@ uint64_t Mesh::member_differences() const { return state_->audit().differences()
 
 StreamHostView Mesh::stream_host() const { return state_->stream_host().view(); }
 
+std::vector<MemberView> Mesh::Members(uint64_t now_ms) const {
+  return state_->failures().Members(now_ms);
+}
+
 std::vector<LinkView> Mesh::Registered() const {
   MeshCore& core = state_->core();
   std::vector<LinkView> views;

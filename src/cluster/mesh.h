@@ -9,8 +9,11 @@
 
 #include "base/random.h"
 #include "cluster/events.h"
+#include "proto/member_view.h"
 
 namespace martlet::cluster {
+
+using proto::MemberView;
 
 /// A registered link, for the monitor. Its views are valid until the next event of the mesh.
 struct LinkView {
@@ -71,6 +74,8 @@ class Mesh {
   /// Returns the links sorted by server, with pools in the order of their slots. Dedicated links
   /// are last.
   std::vector<LinkView> Registered() const;
+  /// The servers that are connected or should be, without this one.
+  std::vector<MemberView> Members(uint64_t now_ms) const;
 
  private:
   class State;

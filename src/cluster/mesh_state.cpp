@@ -25,12 +25,19 @@ bool Contains(const std::vector<base::Url>& urls, const base::Url& wanted) {
                      [&](const base::Url& url) { return SameUrl(url, wanted); });
 }
 
+std::string CauseOfEnd(const Link& link, CloseReason reason) {
+  if (!link.port_of.empty()) return "that port is for " + std::string(link.port_of);
+  if (reason == CloseReason::kClientClosed) return "it closed the connection";
+  return "the connection ended with " + std::string(proto::Name(reason));
+}
+
 }  // namespace
 
 Mesh::State::State(Settings settings, uint64_t seed)
     : core_(std::move(settings), seed),
       lost_(core_),
       missing_(core_),
+      failures_(core_, missing_),
       gossip_(core_, missing_),
       urls_(core_),
       repair_(core_),
@@ -56,6 +63,8 @@ void Mesh::State::Start() {
 }
 
 void Mesh::State::End() {
+  for (const auto& [target, error] : core_.dialer().TakeFailures())
+    failures_.OnDialFailed(target, error);
   stream_host_.Check();
   readiness_.Check();
   urls_.TellChanges();
@@ -124,6 +133,7 @@ void Mesh::State::OnFirstInfo(Link& link, const proto::RouteInfo& info) {
   const bool known = handshake_.OnInfo(link, info);
   if (link.dialled && !link.peer_id.empty()) {
     readiness_.OnReached(link);
+    failures_.OnReached(link);
     stream_host_.OnReached(link);
   }
   if (!known) return;
@@ -183,6 +193,7 @@ void Mesh::State::LearnAddresses(Link& link, Peer& peer, const proto::RouteInfo&
 void Mesh::State::On(const ErrorCame& event) {
   Link* link = core_.links().Find(event.link);
   if (link == nullptr) return;
+  if (link->port_of.empty()) failures_.OnLinkFailed(*link, "it answered " + event.text);
   if (!link->port_of.empty()) return wrong_port_.Tell(*link, event.text);
   redial_.OnError(*link, event.text);
 }
@@ -213,6 +224,7 @@ void Mesh::State::On(const RoundTrip& event) {
 void Mesh::State::On(const LinkClosed& event) {
   Link* link = core_.links().Find(event.link);
   if (link == nullptr) return;
+  failures_.OnLinkFailed(*link, CauseOfEnd(*link, event.reason));
   Link* newcomer = duplicates_.FreePlaceOf(*link);
   closer_.OnClosed(*link, event.reason);
   if (!core_.stopped()) redial_.OnClosed(*link, event.reason);
@@ -231,6 +243,7 @@ void Mesh::State::OnUp(Link& link) {
   Peer& peer = core_.peers().Get(link.peer_id);
   core_.set_apart(false);  // others have let it in again
   missing_.Remove(link.peer_id);
+  failures_.OnUp(link);
   if (readiness_.awaited()) core_.Ping(link);
   if (lost_.OnUp(link) && link.dialled && link.account.empty() && !link.no_pool && core_.pooled()) {
     // Until it was found again it was dialled for its pool alone.

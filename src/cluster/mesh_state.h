@@ -24,6 +24,7 @@
 #include "cluster/redial.h"
 #include "cluster/registration.h"
 #include "cluster/route_compression.h"
+#include "cluster/route_failures.h"
 #include "cluster/stream_host.h"
 #include "cluster/wrong_port.h"
 
@@ -62,6 +63,7 @@ class Mesh::State {
   void On(const ReplicasWanted&) { stream_host_.OnReplicasWanted(); }
 
   const MembershipAudit& audit() const { return audit_; }
+  const RouteFailures& failures() const { return failures_; }
   const StreamHost& stream_host() const { return stream_host_; }
 
  private:
@@ -80,6 +82,7 @@ class Mesh::State {
   MeshCore core_;
   LostPeers lost_;
   MissingPeers missing_;
+  RouteFailures failures_;
   Gossip gossip_;
   AdvertisedUrls urls_;
   PoolRepair repair_;

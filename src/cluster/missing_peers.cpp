@@ -17,12 +17,13 @@ void MissingPeers::Add(const proto::RouteInfo& info) {
   if (!url || (missing_.size() >= kMissingMax && !missing_.contains(info.server_id))) return;
   Missing& missing = missing_[info.server_id];
   missing.name = info.server_name;
-  if (std::exchange(missing.address, url->host) != url->host) missing.told = false;
+  if (std::exchange(missing.address, url->host) != url->host) missing.leads_to.clear();
 }
 
 bool MissingPeers::TellMisled(const std::string& sought, const std::string& leads_to) {
   const auto at = missing_.find(sought);
-  if (at == missing_.end() || std::exchange(at->second.told, true)) return false;
+  if (at == missing_.end() || !at->second.leads_to.empty()) return false;
+  at->second.leads_to = leads_to.empty() ? "another server" : leads_to;
   const Missing& missing = at->second;
   core_.Say(base::LogLevel::kWarning, "the address of " + missing.name + ", " + missing.address +
                                           ", leads to " + leads_to + ": set cluster_advertise on " +

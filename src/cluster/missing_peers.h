@@ -29,13 +29,14 @@ class MissingPeers {
   /// " (no connection to s3 at 10.0.0.3:6222)", or empty if all known servers are connected.
   std::string Description() const;
 
- private:
   struct Missing {
     std::string name;
     std::string address;
-    bool told = false;  // the log has reported that its address leads to another server
+    std::string leads_to;  // another server, as the log has reported; empty: it has not
   };
+  const std::map<std::string, Missing>& all() const { return missing_; }
 
+ private:
   MeshCore& core_;
   std::map<std::string, Missing> missing_;  // by server id
 };

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include <martlet/version.h>
+
 #include "cluster/route_url.h"
 
 namespace martlet::cluster {
@@ -16,7 +18,7 @@ std::string OwnInfo(const Settings& settings, const InfoExtras& extras) {
   info.server_id = settings.server_id;
   info.server_name = settings.server_name;
   info.version = settings.version;
-  info.proto = 2;  // no message tracing, which 3 would mean
+  info.proto = proto::kTracingProto;
   info.go = settings.go;
   info.headers = settings.headers;
   info.auth_required = !settings.user.empty();
@@ -46,6 +48,7 @@ std::string OwnInfo(const Settings& settings, const InfoExtras& extras) {
   info.gossip_mode = extras.gossip_mode;
   info.ldm = extras.lame_duck;
   info.martlet_checks = proto::kMartletChecks;
+  info.martlet_version = kVersion;
   info.martlet_configured = extras.configured;
   info.martlet_apart = extras.apart;
   info.martlet_store = settings.streams.enabled ? proto::kStorePresent : proto::kStoreAbsent;

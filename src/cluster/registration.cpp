@@ -160,7 +160,8 @@ void Registration::Register(Link& link, const Peer& peer, int64_t slot) {
                              .pool_size = link.no_pool ? 0 : settings.pool_size,
                              .exports = link.info.exports,
                              .checks = link.info.martlet_checks == proto::kMartletChecks,
-                             .without = accounts_.Without(link, peer)});
+                             .without = accounts_.Without(link, peer),
+                             .traces = link.info.proto >= proto::kTracingProto});
   std::string text = "Registering remote route " + GoQuote(link.peer_id);
   if (!link.account.empty()) text += " for account " + GoQuote(link.account);
   core_.Say(LogLevel::kDebug, link, std::move(text));

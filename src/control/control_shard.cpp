@@ -15,6 +15,7 @@
 #include "ops/lame_duck.h"
 #include "ops/log_options.h"
 #include "ops/signals.h"
+#include "session/system_events.h"
 
 namespace martlet::control {
 
@@ -501,8 +502,12 @@ void ControlShard::OnRecord(std::span<const char> record) {
       return layer_tasks_->Run(delivery::DecodePlain<shard::LayerTaskRecord>(record));
     case RecordKind::kSystemRequest:
       return system_desk_->OnRequest(delivery::DecodePlain<session::SystemRequestRecord>(record));
+    case RecordKind::kClientsChanged:
+      return system_desk_->OnClientsChanged(
+          *delivery::DecodePlain<session::ClientsChangedRecord>(record).account);
     case RecordKind::kRouteEvent:
-      return cluster_->OnEvent(delivery::DecodePlain<shard::RouteEventRecord>(record));
+      cluster_->OnEvent(delivery::DecodePlain<shard::RouteEventRecord>(record));
+      return system_desk_->OnRemotes(cluster_->mesh().remotes());
     default:
       CHECK(false);
   }

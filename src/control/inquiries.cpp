@@ -1,12 +1,14 @@
 #include "control/inquiries.h"
 
 #include <algorithm>
+#include <functional>
 #include <optional>
 #include <utility>
 #include <variant>
 
 #include "base/check.h"
 #include "base/cpus.h"
+#include "control/shard_metrics.h"
 #include "delivery/work.h"
 #include "monitor/statsz.h"
 #include "shard/control_messages.h"
@@ -58,9 +60,10 @@ Inquiries::Inquiries(shard::Shared& shared, io::Loop& loop, base::TimerWheel& ti
 void Inquiries::Close() {
   closed_ = true;
   pace_.Disarm();
-  streams_timeout_.Disarm();
-  clients_.work.clear();
-  streams_.work.clear();
+  for (Queue* const queue : {&clients_, &streams_, &health_}) {
+    queue->timeout.Disarm();
+    queue->work.clear();
+  }
 }
 
 void Inquiries::ShowConfig(const session::ServerSettings& settings, std::string digest) {
@@ -85,10 +88,30 @@ void Inquiries::Ask(Asker& asker, monitor::Wish wish) {
   std::visit(
       Overloaded{
           [&](http::Response& answer) { asker.Respond(std::move(answer)); },
-          [&](monitor::RootQuery&) { asker.Respond(monitor::RootPage(endpoints_.base_path())); },
+          [&](monitor::RootQuery&) {
+            asker.Respond(monitor::RootPage(endpoints_.base_path(), settings_->options.console));
+          },
+          [&](monitor::ConsoleQuery& query) {
+            asker.Respond(settings_->options.console ? monitor::ConsoleFile(query.file)
+                                                     : http::NotFound());
+          },
           [&](monitor::PlainQuery& query) { asker.Respond(query.page(LookFor(asker))); },
           [](monitor::IdzQuery&) { CHECK(false); },
           [](monitor::ReloadCommand&) { CHECK(false); },
+          [](monitor::ConnsQuery&) { CHECK(false); },
+          [&](monitor::MetricsQuery& query) { AskMetrics(asker, query); },
+          [&](monitor::DiagzQuery& query) {
+            Summarize(
+                asker,
+                [this, query](const monitor::Summary& summary,
+                              const monitor::ServerSnapshot& server) {
+                  return monitor::Diagz(query, summary, Peers(summary), server);
+                },
+                query.question);
+          },
+          [&](monitor::SubscriberQuery& query) {
+            Begin(asker, std::make_unique<monitor::SubscriberInquiry>(std::move(query), shards));
+          },
           [&](monitor::StatszQuery&) {
             // Tools find the servers by this request, so it is never refused.
             if (cluster_ == nullptr || !HasRoom(clients_))
@@ -102,7 +125,8 @@ void Inquiries::Ask(Asker& asker, monitor::Wish wish) {
             Begin(asker, std::make_unique<monitor::RoutezInquiry>(query, shards, Links()));
           },
           [&](monitor::HealthzQuery& query) {
-            const monitor::StreamQuestion question = query.question;
+            monitor::StreamQuestion question = query.question;
+            question.is_health_check = true;
             const bool needs_streams = !question.account.empty() ||
                                        (query.checks_cluster && IsMember()) ||
                                        (query.checks_streams && Streams().offline > 0);
@@ -133,13 +157,42 @@ void Inquiries::Ask(Asker& asker, monitor::Wish wish) {
           },
           [&](monitor::AccountzQuery& query) {
             if (query.account.empty()) return asker.Respond(monitor::AccountNames(LookFor(asker)));
-            Begin(asker, std::make_unique<monitor::AccountsInquiry>(std::move(query), shards));
+            Summarize(asker, std::bind_front(&monitor::AccountDetails, std::move(query)));
           },
           [&](monitor::AccstatzQuery& query) {
-            Begin(asker, std::make_unique<monitor::AccountsInquiry>(std::move(query), shards));
+            Summarize(asker, std::bind_front(&monitor::Accstatz, std::move(query)));
           },
       },
       wish);
+}
+
+void Inquiries::Summarize(Asker& asker, monitor::SummaryInquiry::Page page,
+                          std::optional<monitor::StreamQuestion> question) {
+  if (!jetstream_.enabled) question.reset();
+  Begin(asker, std::make_unique<monitor::SummaryInquiry>(shared_.placement.open_shards(),
+                                                         std::move(page), std::move(question)));
+}
+
+void Inquiries::AskMetrics(Asker& asker, const monitor::MetricsQuery& query) {
+  auto page = [this, query, closed = Look().accounts](const monitor::Summary& summary,
+                                                      const monitor::ServerSnapshot& server) {
+    account_traffic_.Update(closed, summary);
+    const std::vector<monitor::PeerSum> peers = Peers(summary);
+    const monitor::MetricsInput input = {query, server, summary, account_traffic_, peers};
+    http::Response response = {.type = monitor::kMetricsType, .no_sniff = true};
+    metrics::Exposition out(response.body);
+    monitor::WriteServerMetrics(input, out);
+    WriteShardMetrics(shared_, out);
+    if (query.question.exporter_names) monitor::WriteExporterMetrics(input, out);
+    if (server.stream_details != nullptr) response.body += server.stream_details->listing;
+    return response;
+  };
+  Summarize(asker, std::move(page), query.question);
+}
+
+std::vector<monitor::PeerSum> Inquiries::Peers(const monitor::Summary& summary) const {
+  if (cluster_ == nullptr) return {};
+  return monitor::SumPeers(cluster_->mesh().Members(timers_.now()), Links(), summary);
 }
 
 // JetStream's disk may hang: only those wait for it who want to know about streams.
@@ -147,7 +200,7 @@ void Inquiries::AnswerWithStreams(Asker& asker, const monitor::StreamQuestion& q
                                   bool needs_them, monitor::StreamsInquiry::Page page) {
   if (!needs_them || !settings_->options.jetstream.enabled)
     return asker.Respond(page(LookFor(asker)));
-  Begin(streams_, asker,
+  Begin(question.is_health_check ? health_ : streams_, asker,
         std::make_unique<monitor::StreamsInquiry>(question, shared_.placement.open_shards(),
                                                   std::move(page)));
 }
@@ -181,17 +234,16 @@ monitor::StreamTotals Inquiries::Streams() const {
 }
 
 bool Inquiries::HasRoom(const Queue& queue) const {
-  return queue.work.size() < kInquiriesMax && answer_bytes_ <= kAnswerBytesMax;
+  return queue.work.size() < kInquiriesMax && HasRoomForAnswer(queue);
 }
 
 void Inquiries::Begin(Queue& queue, Asker& asker, std::unique_ptr<monitor::Inquiry> inquiry) {
-  if (!HasRoom(queue)) {
-    return asker.Respond(http::TextResponse(503, kTooMuch));
+  if (!HasRoom(queue)) return asker.Respond(http::TextResponse(503, kTooMuch));
+  Work work = {&asker, std::move(inquiry)};
+  if (&queue != &clients_ && queue.piece_is_out && !queue.timeout.armed()) {
+    return FinishWithoutStreams(queue, work);
   }
-  if (&queue == &streams_ && queue.piece_is_out && !streams_timeout_.armed()) {
-    return asker.Respond(http::TextResponse(503, kStreamsStalled));
-  }
-  queue.work.push_back({&asker, std::move(inquiry)});
+  queue.work.push_back(std::move(work));
   AskNext(queue);
 }
 
@@ -202,17 +254,30 @@ void Inquiries::AskNext(Queue& queue) {
       queue.work.pop_front();
       continue;
     }
-    if (const std::optional<unsigned> shard = queue.work.front().inquiry->Next(queue.piece)) {
+    const std::optional<unsigned> shard = queue.work.front().inquiry->Next(queue.piece);
+    const bool is_for_streams = queue.piece.kind == monitor::Piece::Kind::kStreams;
+    if (shard && is_for_streams == (&queue != &clients_)) {
       queue.asked_shard = *shard;
       queue.piece_is_out = true;
-      if (&queue == &streams_) timers_.Arm(streams_timeout_, kStreamsTimeoutMs);
-      if (&queue == &streams_ || queue.piece.first) return SendPiece(queue);
+      if (is_for_streams) timers_.Arm(queue.timeout, kStreamsTimeoutMs);
+      if (is_for_streams || queue.piece.first) return SendPiece(queue);
       return timers_.Arm(pace_, 1);
     }
-    const Work done = std::move(queue.work.front());
+    Work work = std::move(queue.work.front());
     queue.work.pop_front();
-    done.asker->Respond(done.inquiry->Answer(LookFor(*done.asker)));
+    shard ? Begin(streams_, *work.asker, std::move(work.inquiry)) : Finish(queue, work);
   }
+}
+
+// Readers may have stopped since it was admitted.
+void Inquiries::Finish(const Queue& queue, const Work& work) {
+  work.asker->Respond(HasRoomForAnswer(queue) ? work.inquiry->Answer(LookFor(*work.asker))
+                                              : http::TextResponse(503, kTooMuch));
+}
+
+void Inquiries::FinishWithoutStreams(const Queue& queue, const Work& work) {
+  if (work.inquiry->does_without_streams()) return Finish(queue, work);
+  work.asker->Respond(http::TextResponse(503, kStreamsStalled));
 }
 
 void Inquiries::SendPiece(Queue& queue) {
@@ -220,10 +285,12 @@ void Inquiries::SendPiece(Queue& queue) {
 }
 
 void Inquiries::OnPiece(const monitor::Piece& piece) {
-  Queue& queue = &piece == &streams_.piece ? streams_ : clients_;
+  Queue& queue = &piece == &streams_.piece  ? streams_
+                 : &piece == &health_.piece ? health_
+                                            : clients_;
   DCHECK(queue.piece_is_out);
   queue.piece_is_out = false;
-  if (&queue == &streams_) streams_timeout_.Disarm();
+  queue.timeout.Disarm();
   if (closed_) return;
   const Work& front = queue.work.front();
   queue.piece.ShiftTimes(unix_times_.offset_ns());
@@ -231,18 +298,19 @@ void Inquiries::OnPiece(const monitor::Piece& piece) {
   AskNext(queue);
 }
 
-void Inquiries::OnStreamsTimeout() {
-  while (!streams_.work.empty()) {
-    Asker* const asker = std::exchange(streams_.work.back().asker, nullptr);
-    const bool is_front = streams_.work.size() == 1;  // which stays until its piece is back
-    if (!is_front) streams_.work.pop_back();
-    if (asker != nullptr) asker->Respond(http::TextResponse(503, kStreamsStalled));
+void Inquiries::OnStreamsTimeout(Queue& queue) {
+  while (!queue.work.empty()) {
+    Work& last = queue.work.back();
+    const Work work = {std::exchange(last.asker, nullptr), std::move(last.inquiry)};
+    const bool is_front = queue.work.size() == 1;  // which stays until its piece is back
+    if (!is_front) queue.work.pop_back();
+    if (work.asker != nullptr) FinishWithoutStreams(queue, work);
     if (is_front) return;
   }
 }
 
 void Inquiries::Forget(const Asker& asker) {
-  for (std::deque<Work>* const work : {&clients_.work, &streams_.work}) {
+  for (std::deque<Work>* const work : {&clients_.work, &streams_.work, &health_.work}) {
     if (work->empty()) continue;
     // The front one stays until its piece is back; the others make room.
     if (work->front().asker == &asker) work->front().asker = nullptr;
@@ -354,6 +422,7 @@ monitor::ServerSnapshot Inquiries::Look() {
       .now_ns = unix_times_.Of(loop_.Now()),
       .resident_bytes = base::ResidentBytes(),
       .cpu_percent = cpu_.Percent(base::MonotonicNanoseconds(), base::ProcessCpuNanoseconds()),
+      .cpu_ns = base::ProcessCpuNanoseconds(),
       .cores = static_cast<unsigned>(shared_.cpus != 0 ? shared_.cpus : base::AllowedCpus().size()),
       .shards = shared_.placement.open_shards(),
       .websocket_port = settings_->listeners.websocket_port,

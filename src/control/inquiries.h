@@ -40,14 +40,15 @@ class Asker {
 /// Answers from counters at once, or carries the pieces of an inquiry to the shards and back. Only
 /// one piece is active at a time, so questions take at most a part of one turn of one shard. The
 /// pieces of an inquiry are a millisecond apart, so that a shard has more time for its clients.
-/// The first stream shard may have stopped reading, so it has a queue and a piece of its own, and a
-/// timeout.
+/// The first stream shard may have stopped reading, so it has queues of its own, with a timeout:
+/// one for health checks, which wait behind nothing else, and one for the rest.
 ///
 /// Ownership:  borrows the control shard's loop, timers and outbox.
 /// Thread:     the control shard's.
 /// Lifetime:   after Close() until the shards have ended, or will not use the piece any more. The
 ///             cluster port, if there is one, exists until Close().
 /// Bound:      kInquiriesMax inquiries, and kAnswerBytesMax of answers being sent: beyond that 503.
+///             Health checks have their own count, and their small answers are never refused.
 class Inquiries {
  public:
   static constexpr size_t kInquiriesMax = 32;
@@ -58,8 +59,11 @@ class Inquiries {
             delivery::ShardOutbox& outbox);
 
   void Ask(Asker& asker, const http::Request& request);
-  /// The request is not counted. REQUIRES: it is no IdzQuery and no ReloadCommand.
+  /// The request is not counted. REQUIRES: it is no IdzQuery, ConnsQuery or ReloadCommand.
   void Ask(Asker& asker, monitor::Wish wish);
+  /// Answers with what `page` makes of the sums over all connections.
+  void Summarize(Asker& asker, monitor::SummaryInquiry::Page page,
+                 std::optional<monitor::StreamQuestion> question = {});
   /// The asker no longer waits for an answer.
   void Forget(const Asker& asker);
   /// A shard has returned the piece.
@@ -91,14 +95,22 @@ class Inquiries {
   };
 
   struct Queue {
+    explicit Queue(Inquiries& its_owner) : owner(its_owner) {}
+    void OnTimeout() { owner.OnStreamsTimeout(*this); }
+
+    Inquiries& owner;
     std::deque<Work> work;
     monitor::Piece piece;       // while it is out, a shard has it
     bool piece_is_out = false;  // ... or about to be sent
     unsigned asked_shard = 0;
+    base::Timer timeout = base::Timer::Bind<&Queue::OnTimeout>(this);  // of a stream shard
   };
 
   monitor::ServerSnapshot LookFor(const Asker& asker);
   bool HasRoom(const Queue& queue) const;
+  bool HasRoomForAnswer(const Queue& queue) const {
+    return &queue == &health_ || answer_bytes_ <= kAnswerBytesMax;
+  }
   void Begin(Asker& asker, std::unique_ptr<monitor::Inquiry> inquiry) {
     Begin(clients_, asker, std::move(inquiry));
   }
@@ -110,7 +122,11 @@ class Inquiries {
   void AskNext(Queue& queue);
   void SendPiece(Queue& queue);
   void OnPace() { SendPiece(clients_); }
-  void OnStreamsTimeout();
+  void OnStreamsTimeout(Queue& queue);
+  void Finish(const Queue& queue, const Work& work);
+  void FinishWithoutStreams(const Queue& queue, const Work& work);
+  void AskMetrics(Asker& asker, const monitor::MetricsQuery& query);
+  std::vector<monitor::PeerSum> Peers(const monitor::Summary& summary) const;
   monitor::Totals Sums() const;
   std::vector<monitor::RouteLink> Links() const;
   void LookAtAccounts(monitor::ServerSnapshot& server) const;
@@ -132,10 +148,12 @@ class Inquiries {
   bool closed_ = false;
   size_t answer_bytes_ = 0;
 
-  Queue clients_;
-  Queue streams_;
+  monitor::AccountTraffic account_traffic_;
+
+  Queue clients_{*this};
+  Queue streams_{*this};
+  Queue health_{*this};
   base::Timer pace_ = base::Timer::Bind<&Inquiries::OnPace>(this);
-  base::Timer streams_timeout_ = base::Timer::Bind<&Inquiries::OnStreamsTimeout>(this);
 };
 
 }  // namespace martlet::control

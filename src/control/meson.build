@@ -1,4 +1,6 @@
 control_lib = static_library('control',
+  'account_events.cpp',
+  'answer_encoding.cpp',
   'cluster_port.cpp',
   'control_shard.cpp',
   'inquiries.cpp',
@@ -13,9 +15,10 @@ control_lib = static_library('control',
   'reloader.cpp',
   'resolver.cpp',
   'settings_rollout.cpp',
+  'shard_metrics.cpp',
   'stapler.cpp',
   'system_desk.cpp',
-  override_options: cold_options + ['unity_size=8'],
+  override_options: cold_options + ['unity_size=10'],
   dependencies: [precompiled_dep, auth_dep, shard_dep, cluster_dep, monitor_dep, ops_dep, config_dep])
 control_dep = declare_dependency(link_with: control_lib,
   dependencies: [auth_dep, shard_dep, cluster_dep, monitor_dep, ops_dep, config_dep])

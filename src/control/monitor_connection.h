@@ -54,8 +54,10 @@ class MonitorConnection final : public Asker, public transport::TlsHost {
   /// Closes the connection at once.
   void Shut();
 
-  /// Whether the connection is idle, and since when.
+  /// Whether the connection is idle, or waits for its peer to take an answer; and when it last
+  /// became idle.
   bool is_reading() const { return state_ == State::kReading; }
+  bool is_sending() const { return state_ == State::kSending; }
   uint64_t reads_since_ms() const { return reads_since_ms_; }
 
  private:

@@ -52,12 +52,13 @@ void MonitorPort::LogTlsError(int fd, std::string text) const {
 }
 
 bool MonitorPort::MakeRoom() {
+  const auto rank = [](const MonitorConnection& one) {
+    return std::pair(one.is_sending(), one.reads_since_ms());
+  };
   MonitorConnection* longest = nullptr;
   for (const auto& connection : connections_) {
-    if (!connection->is_reading()) continue;
-    if (longest == nullptr || connection->reads_since_ms() < longest->reads_since_ms()) {
-      longest = connection.get();
-    }
+    if (!connection->is_reading() && !connection->is_sending()) continue;
+    if (longest == nullptr || rank(*connection) < rank(*longest)) longest = connection.get();
   }
   if (longest == nullptr) return false;
   longest->Shut();

@@ -23,7 +23,7 @@ namespace martlet::control {
 /// Thread:     the control shard's.
 /// Lifetime:   after Close() until closed().
 /// Bound:      kConnectionsMax connections: a new one replaces the one that has been idle longest,
-///             or gets a 503 if all are busy.
+///             else the slowest reader of an answer. It gets a 503 if all wait for the shards.
 class MonitorPort {
  public:
   static constexpr size_t kConnectionsMax = 64;

@@ -1,11 +1,15 @@
 #include "control/system_desk.h"
 
 #include <algorithm>
+#include <functional>
 #include <string>
 #include <utility>
 #include <variant>
 
+#include "auth/nkey.h"
+#include "control/answer_encoding.h"
 #include "monitor/system_requests.h"
+#include "session/system_events.h"
 
 namespace martlet::control {
 namespace {
@@ -22,6 +26,7 @@ bool MayHaveListeners(const Options& options) {
 
 class SystemDesk::Question final : public Asker {
  public:
+  /// `member` is the name of the answer in its envelope; empty: it has none, nor an error.
   Question(SystemDesk& desk, Request request, std::string_view member)
       : desk_(desk), request_(std::move(request)), member_(member) {
     desk_.of_accounts_running_ += request_->is_of_account();
@@ -33,6 +38,10 @@ class SystemDesk::Question final : public Asker {
     desk_.of_accounts_running_ -= request_->is_of_account();
     if (!desk_.of_accounts_.empty()) desk_.timers_.Arm(desk_.of_accounts_timer_, 1);
     if (response.status == monitor::kNoAnswer) return desk_.Answer(std::move(request_), {});
+    if (member_.empty()) {
+      return desk_.Answer(std::move(request_),
+                          response.status == 200 ? std::move(response.body) : "");
+    }
     desk_.Answer(std::move(request_),
                  monitor::Enveloped(desk_.inquiries_.Look(), response, ++desk_.sequence_, member_));
   }
@@ -45,8 +54,18 @@ class SystemDesk::Question final : public Asker {
 
 SystemDesk::SystemDesk(Inquiries& inquiries, base::TimerWheel& timers,
                        delivery::ShardOutbox& outbox, std::function<void()> reload)
-    : inquiries_(inquiries), timers_(timers), outbox_(outbox), reload_(std::move(reload)) {
-  if (MayHaveListeners(inquiries_.settings().options)) timers_.Arm(statsz_timer_, kStatszMs);
+    : inquiries_(inquiries),
+      timers_(timers),
+      outbox_(outbox),
+      reload_(std::move(reload)),
+      account_events_(inquiries, timers, std::bind_front(&SystemDesk::PublishConns, this)) {
+  StartTimers();
+}
+
+void SystemDesk::StartTimers() {
+  if (statsz_timer_.armed() || !MayHaveListeners(inquiries_.settings().options)) return;
+  timers_.Arm(statsz_timer_, kStatszMs);
+  account_events_.Start();
 }
 
 SystemDesk::~SystemDesk() {
@@ -58,6 +77,7 @@ void SystemDesk::Close() {
   is_closed_ = true;
   statsz_timer_.Disarm();
   of_accounts_timer_.Disarm();
+  account_events_.Stop();
 }
 
 void SystemDesk::OnRequest(const session::SystemRequestRecord& record) {
@@ -98,11 +118,34 @@ void SystemDesk::Perform(Request request) {
     }
     wish = http::TextResponse(503, "too many reload requests are waiting");
   }
-  auto question =
-      std::make_unique<Question>(*this, std::move(request), is_statsz ? "statsz" : "data");
+  const auto* const conns = std::get_if<monitor::ConnsQuery>(&*wish);
+  const bool is_bare = conns != nullptr || std::holds_alternative<monitor::SubscriberQuery>(*wish);
+  auto question = std::make_unique<Question>(*this, std::move(request),
+                                             is_bare     ? ""
+                                             : is_statsz ? "statsz"
+                                                         : "data");
   Question& asker = *question;
   questions_.emplace(&asker, std::move(question));
-  inquiries_.Ask(asker, *std::move(wish));
+  if (conns == nullptr) return inquiries_.Ask(asker, *std::move(wish));
+  inquiries_.Summarize(
+      asker, [this, account = conns->account](const monitor::Summary& summary,
+                                              const monitor::ServerSnapshot& server) {
+        if (summary.Of(account).connections == 0 || !server.accounts.contains(account))
+          return monitor::NoAnswer();
+        return http::JsonResponse(
+            monitor::ConnsEvent(account, summary, server, ++sequence_, auth::NewNuid()));
+      });
+}
+
+void SystemDesk::PublishConns(const std::string& account, const monitor::Summary& summary,
+                              const monitor::ServerSnapshot& server) {
+  const std::string event =
+      monitor::ConnsEvent(account, summary, server, ++sequence_, auth::NewNuid());
+  for (std::string& subject : session::ConnsSubjects(account)) {
+    auto request = std::make_unique<session::SystemRequest>();
+    request->reply = std::move(subject);
+    Answer(std::move(request), event);
+  }
 }
 
 SystemDesk::Request SystemDesk::Unasked(std::string_view event) const {
@@ -116,8 +159,17 @@ void SystemDesk::Announce(std::string_view event) {
   Answer(Unasked(event), monitor::ServerEvent(inquiries_.Look(), ++sequence_));
 }
 
+void SystemDesk::OnRemotes(size_t remotes) {
+  constexpr uint64_t kFirstMs = 250;
+  if (std::exchange(remotes_, remotes) >= remotes) return;
+  if (!statsz_timer_.armed() || statsz_ms_ == kFirstMs) return;
+  statsz_ms_ = kFirstMs;
+  timers_.Arm(statsz_timer_, statsz_ms_);
+}
+
 void SystemDesk::OnStatszTimer() {
-  timers_.Arm(statsz_timer_, kStatszMs);
+  statsz_ms_ = std::min(2 * statsz_ms_, kStatszMs);
+  timers_.Arm(statsz_timer_, statsz_ms_);
   Request request = Unasked("STATSZ");
   request->subject = "$SYS.REQ.SERVER.PING";
   Perform(std::move(request));
@@ -126,9 +178,7 @@ void SystemDesk::OnStatszTimer() {
 void SystemDesk::OnReloadBegins() { reloads_running_ = std::exchange(reloads_waiting_, {}); }
 
 void SystemDesk::OnReloadEnds(const absl::Status& result) {
-  // It may have added the users of the system account.
-  if (!statsz_timer_.armed() && MayHaveListeners(inquiries_.settings().options))
-    timers_.Arm(statsz_timer_, kStatszMs);
+  StartTimers();  // it may have added the users of the system account
   if (reloads_running_.empty()) return;
   const monitor::ServerSnapshot server = inquiries_.Look();
   const http::Response response = result.ok()
@@ -141,6 +191,7 @@ void SystemDesk::OnReloadEnds(const absl::Status& result) {
 
 // Also without an answer, because the shard counts the requests that are under way.
 void SystemDesk::Answer(Request request, std::string answer) {
+  request->answer_headers = EncodeAnswer(request->accepted_encoding, answer);
   request->answer = std::move(answer);
   constexpr unsigned kPublishingShard = 0;
   outbox_.SendPlain(kPublishingShard, session::SystemRequestRecord{

@@ -12,6 +12,7 @@
 #include <absl/container/flat_hash_map.h>
 #include <absl/status/status.h>
 
+#include "control/account_events.h"
 #include "control/inquiries.h"
 #include "session/system_requests.h"
 
@@ -37,6 +38,12 @@ class SystemDesk {
   void OnReloadBegins();
   void OnReloadEnds(const absl::Status& result);
   void OnLameDuck() { Announce("LAMEDUCK"); }
+  /// A nats-server counts the servers whose STATSZ it has seen, and tools expect that many answers.
+  /// So for a newcomer the events start again at short intervals, until its routes carry them.
+  void OnRemotes(size_t remotes);
+  void OnClientsChanged(delivery::Account& account) {
+    if (!is_closed_) account_events_.OnChanged(account);
+  }
   /// Before the shards are told to stop.
   void Close();
 
@@ -53,6 +60,9 @@ class SystemDesk {
   Request Unasked(std::string_view event) const;
   void Announce(std::string_view event);
   void OnStatszTimer();
+  void StartTimers();
+  void PublishConns(const std::string& account, const monitor::Summary& summary,
+                    const monitor::ServerSnapshot& server);
   void Answer(Request request, std::string answer);
 
   Inquiries& inquiries_;
@@ -60,12 +70,15 @@ class SystemDesk {
   delivery::ShardOutbox& outbox_;
   const std::function<void()> reload_;
   uint64_t sequence_ = 0;
+  uint64_t statsz_ms_ = kStatszMs;
+  size_t remotes_ = 0;
   absl::flat_hash_map<const Question*, std::unique_ptr<Question>> questions_;
   std::vector<std::unique_ptr<session::SystemRequest>> reloads_waiting_;
   std::vector<std::unique_ptr<session::SystemRequest>> reloads_running_;
   std::deque<Request> of_accounts_;  // that wait
   size_t of_accounts_running_ = 0;
   bool is_closed_ = false;
+  AccountEvents account_events_;
   base::Timer of_accounts_timer_ = base::Timer::Bind<&SystemDesk::PerformOfAccounts>(this);
   base::Timer statsz_timer_ = base::Timer::Bind<&SystemDesk::OnStatszTimer>(this);
 };

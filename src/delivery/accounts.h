@@ -28,6 +28,8 @@ struct Account {
 
   const std::string name;
   std::atomic<int64_t> clients{0};  // that have authenticated and are connected
+  std::atomic<bool> clients_changed{
+      false};  // the control shard has been told, and has yet to count them
 
   // Of connections that have closed.
   std::atomic<uint64_t> in_msgs{0};

@@ -1,5 +1,7 @@
 #include "delivery/delivery.h"
 
+#include <algorithm>
+
 #include "base/check.h"
 #include "delivery/recipient.h"
 #include "proto/route_parser.h"
@@ -141,6 +143,7 @@ void Delivery::OnRecord(std::span<const char> bytes) {
       break;
   }
   MessageRecord record = MessageRecord::Decode(bytes);
+  core_.oldest_forwarded_ns = std::min(core_.oldest_forwarded_ns, record.read_ns);
   const base::BufferRef memory(record.shared == nullptr ? nullptr
                                                         : core_.outbox.Keep(*record.shared));
   record.message.memory = memory.get();

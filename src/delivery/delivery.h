@@ -73,6 +73,11 @@ class Delivery {
   /// another shard.
   void OnRecord(std::span<const char> record);
 
+  // For traced messages, which are delivered step by step.
+  LocalFanout& local() { return local_; }
+  PeerFanout& peers() { return peers_; }
+  QueueDelivery& queues() { return queues_; }
+
   QueueMembers& queue_members() { return members_; }
   PickFence& pick_fence() { return fence_; }
 

@@ -1,6 +1,8 @@
 #include "delivery/queue_delivery.h"
 
 #include <algorithm>
+#include <utility>
+#include <vector>
 
 #include "delivery/recipient.h"
 
@@ -126,7 +128,7 @@ bool QueueDelivery::DeliverOneToGroup(const MatchResult::Group& group, const Mes
     }
 
     if (chosen == core_.shard
-            ? DeliverToLocalMember(group, message, source, pick)
+            ? DeliverToLocalMember(group, message, source, pick) != nullptr
             : SendPick(group, chosen, message, source, bounced_by, Search::kReserve)) {
       return true;
     }
@@ -253,8 +255,9 @@ bool QueueDelivery::DeliverReserved(uint32_t id, const Message& message, const S
 }
 
 // Walks once around the members of this shard, from number `start` on.
-bool QueueDelivery::DeliverToLocalMember(const MatchResult::Group& group, const Message& message,
-                                         const Source& source, uint32_t start) {
+const Subscription* QueueDelivery::DeliverToLocalMember(const MatchResult::Group& group,
+                                                        const Message& message,
+                                                        const Source& source, uint32_t start) {
   const uint32_t members = Members(group, core_.shard);
   for (uint32_t step = 0; step < members; ++step) {
     uint32_t number = (start + step) % members;
@@ -264,13 +267,13 @@ bool QueueDelivery::DeliverToLocalMember(const MatchResult::Group& group, const 
         Subscription& member = AsSubscription(local[number]);
         if (member.max > 0 && !TakeCredit(member, message, source)) [[unlikely]]
           break;
-        if (local_.DeliverTo(member, message, source)) return true;
+        if (local_.DeliverTo(member, message, source)) return &member;
         break;
       }
       number -= static_cast<uint32_t>(local.size());
     }
   }
-  return false;
+  return nullptr;
 }
 
 bool QueueDelivery::DeliverPicked(const MessageRecord& record, const Message& message) {
@@ -282,9 +285,71 @@ bool QueueDelivery::DeliverPicked(const MessageRecord& record, const Message& me
   if (group == nullptr) return false;
   const uint32_t members = Members(*group, core_.shard);
   const bool delivered =
-      members != 0 && DeliverToLocalMember(*group, message, source, core_.random.Below(members));
+      members != 0 &&
+      DeliverToLocalMember(*group, message, source, core_.random.Below(members)) != nullptr;
   local_.ExpireSubscriptions();
   return delivered;
+}
+
+std::optional<QueueDelivery::Pick> QueueDelivery::Draw(const MatchResult::Group& group,
+                                                       const Message& message, const Source& source,
+                                                       bool reserves) {
+  std::vector<std::pair<Pick, uint32_t>> weighted;
+  for (unsigned shard = 0; shard < core_.index.shards(); ++shard) {
+    weighted.emplace_back(Pick{.shard = shard}, Members(group, shard));
+  }
+  const auto add_routes = [&] {
+    for (const Filter* filter : group.remote) {
+      weighted.emplace_back(Pick{subject::ShardOf(filter->route()), filter->route()},
+                            filter->weight());
+    }
+  };
+  bool has_routes = source.rules().reaches_routes;
+  if (has_routes) add_routes();
+  for (;;) {
+    uint32_t total = 0;
+    for (const auto& [pick, weight] : weighted) total += weight;
+    if (total == 0) {
+      // What another server has sent for members that have left goes on to a third.
+      if (std::exchange(has_routes, true)) return std::nullopt;
+      add_routes();
+      continue;
+    }
+    auto chosen = weighted.begin();
+    for (uint32_t at = core_.random.Below(total); at >= chosen->second; ++chosen)
+      at -= chosen->second;
+    Pick& pick = chosen->first;
+    if (pick.route != 0) return pick;
+    if (pick.shard == core_.shard ? AnyTaker(group, message, source) != nullptr
+                                  : !reserves || FindTaker(group, pick.shard, message,
+                                                           Search::kLastResort, pick.reserved)) {
+      return pick;
+    }
+    chosen->second = 0;
+  }
+}
+
+const Subscription* QueueDelivery::DeliverDrawn(const MatchResult::Group& group,
+                                                const Message& message, const Source& source,
+                                                uint32_t reserved) {
+  const Subscription* const member = reserved == 0 ? nullptr : members_.FindReserved(reserved);
+  if (member != nullptr && DeliverReserved(reserved, message, source)) return member;
+  return DeliverToLocalMember(group, message, source,
+                              core_.random.Below(std::max(Members(group, core_.shard), 1U)));
+}
+
+const Subscription* QueueDelivery::AnyTaker(const MatchResult::Group& group, const Message& message,
+                                            const Source& source) {
+  const Subscription* taker = nullptr;
+  uint32_t takers = 0;
+  for (const Filter* filter : group.filters) {
+    for (subject::Subscriber* subscriber : filter->local(core_.shard)) {
+      const Subscription& member = AsSubscription(subscriber);
+      if (LocalFanout::Takes(member, message, source) && core_.random.Below(++takers) == 0)
+        taker = &member;
+    }
+  }
+  return taker;
 }
 
 // A chosen member was not there any more: the publisher's shard chooses again.

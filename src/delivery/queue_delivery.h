@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string_view>
 
 #include "delivery/local_fanout.h"
@@ -43,6 +44,24 @@ class QueueDelivery {
   /// publisher learns it as if there had been nobody from the start.
   void OnBounce(const MessageRecord& record);
 
+  // The draw and the delivery as two steps, for a traced message.
+  struct Pick {
+    unsigned shard = 0;
+    subject::RouteKey route = 0;  // 0: a client of that shard
+    uint32_t reserved = 0;
+  };
+  /// Without `reserves`, nothing may be delivered for it.
+  [[gnu::cold]] std::optional<Pick> Draw(const subject::MatchResult::Group& group,
+                                         const Message& message, const Source& source,
+                                         bool reserves);
+  /// Returns the member of this shard that has taken the message, or null.
+  [[gnu::cold]] const Subscription* DeliverDrawn(const subject::MatchResult::Group& group,
+                                                 const Message& message, const Source& source,
+                                                 uint32_t reserved);
+  /// One that would, or null.
+  [[gnu::cold]] const Subscription* AnyTaker(const subject::MatchResult::Group& group,
+                                             const Message& message, const Source& source);
+
  private:
   bool FindTaker(const subject::MatchResult::Group& group, unsigned shard, const Message& message,
                  QueueRoster::Search search, uint32_t& reserved);
@@ -59,8 +78,9 @@ class QueueDelivery {
   [[gnu::noinline]] bool DeliverReserved(uint32_t id, const Message& message, const Source& source);
   bool CollectMembers(const subject::MatchResult::Group& group, const Message& run,
                       const Source& source);
-  bool DeliverToLocalMember(const subject::MatchResult::Group& group, const Message& message,
-                            const Source& source, uint32_t start);
+  const Subscription* DeliverToLocalMember(const subject::MatchResult::Group& group,
+                                           const Message& message, const Source& source,
+                                           uint32_t start);
   bool DeliverPicked(const MessageRecord& record, const Message& message);
   void Bounce(const MessageRecord& record, const Message& message);
 

@@ -44,6 +44,15 @@ void Recipient::AfterMessage(const Subscription& subscription, const Message& me
                      stripped ? 0 : message.header_bytes, *core_.options);
     if (!payload.empty()) Log(LogLevel::kTrace, payload);
   }
+  constexpr size_t kBurstBytes = size_t{4} << 20;  // a backlog, however young
+  const size_t pending = outbound().pending_bytes();
+  if (pending > kBacklogBytes && (backlog_ms() >= kBehindMs || pending > kBurstBytes))
+      [[unlikely]] {
+    core_.backlog_subjects.Note(
+        id_, backlog_episode(),
+        message.shown_subject.empty() ? message.subject : message.shown_subject,
+        bytes + message.count);
+  }
   AfterAppend();
 }
 

@@ -21,6 +21,9 @@ void RouteRecipient::Deliver(const Message& message, std::string_view queues) {
   core_.stats.route_out_messages.Add(message.count);
   core_.stats.route_out_bytes.Add(bytes);
   CountOut(message.count, bytes);
+  ShardCore::RouteTraffic& of_account = core_.RouteTrafficOf(message.account);
+  of_account.out_msgs += message.count;
+  of_account.out_bytes += bytes;
   if (Logs(LogLevel::kTrace)) [[unlikely]] {
     Log(LogLevel::kTrace,
         TraceOut("RMSG " + std::string(account) + " " + std::string(message.subject)));

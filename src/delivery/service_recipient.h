@@ -2,10 +2,12 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string_view>
 
 #include "delivery/origin.h"
 #include "delivery/recipient.h"
+#include "proto/trace_headers.h"
 
 namespace martlet::delivery {
 
@@ -15,6 +17,13 @@ class MessageHandler {
   /// A message or a run for `subscription`. The views are borrowed until it returns.
   virtual void OnMessage(const Subscription& subscription, const Message& message,
                          const Source& source) = 0;
+  /// For a trace: returns true if the subscription is that of a stream, and calls `done` later with
+  /// what that would do with the message.
+  // NOLINTNEXTLINE(performance-unnecessary-value-param)
+  virtual bool Try(const Subscription& /*subscription*/, const Message& /*message*/,
+                   const Source& /*source*/, std::function<void(proto::StreamTrial)> /*done*/) {
+    return false;
+  }
 
  protected:
   ~MessageHandler() = default;

@@ -17,6 +17,10 @@ using proto::CloseReason;
 
 /// Transfers a session's bytes; the shard's connection derives from it.
 class Transport {
+ public:
+  /// -1: it has no socket.
+  virtual int descriptor() const { return -1; }
+
  protected:
   ~Transport() = default;
 };
@@ -114,7 +118,7 @@ class Session {
   const Outbound& outbound() const { return outbound_; }
   const Traffic& traffic() const { return traffic_; }
   ShardCore& core() const { return core_; }
-  Transport& transport() { return transport_; }
+  Transport& transport() const { return transport_; }
 
   virtual WriteLimit write_limit() const = 0;
   /// From the transport: a part of the output waits for the socket from now on. `wire` is what the
@@ -122,6 +126,7 @@ class Session {
   void SendBegins(const Outbound& wire) {
     ++core_.sends_in_flight;
     send_began_ms_ = core_.timers.now();
+    if (backlog_began_ == 0) backlog_began_ = BacklogClock();
     if (owed_bytes_ > 0) return;
     owed_bytes_ = write_limit().whole ? std::min(wire.pending_bytes(), kWriteBytesMax) : 1;
     owed_since_ms_ = send_began_ms_;
@@ -136,6 +141,7 @@ class Session {
     wire.Consume(taken);
     sent_bytes_ += taken;
     owed_bytes_ -= std::min(owed_bytes_, taken);
+    if (wire.pending_bytes() < kBacklogBytes) backlog_began_ = 0;
   }
   /// From the transport: the bytes still due get a new write deadline.
   void ExtendWriteLimit() { owed_since_ms_ = core_.timers.now(); }
@@ -154,6 +160,10 @@ class Session {
   /// Whether some output that was pending that long ago is still unsent.
   bool is_behind() const { return write_owed_ms() >= kBehindMs; }
   static constexpr uint64_t kBehindMs = 20;
+  /// Milliseconds since it last had less than kBacklogBytes left after a send.
+  uint32_t backlog_ms() const { return backlog_began_ == 0 ? 0 : BacklogClock() - backlog_began_; }
+  uint32_t backlog_episode() const { return backlog_began_; }
+  static constexpr size_t kBacklogBytes = size_t{64} << 10;
   /// From the transport: nothing will be sent any more, nor is a part on its way.
   void DropOutput();
 
@@ -224,6 +234,8 @@ class Session {
   bool awaits_room_ = false;
 
  private:
+  // Never 0, and short enough for the padding above.
+  uint32_t BacklogClock() const { return static_cast<uint32_t>(core_.timers.now()) | 1U; }
   void SetWaits(int waits) {
     const bool was_paused = paused();
     waits_ = static_cast<uint8_t>(waits);
@@ -235,6 +247,7 @@ class Session {
   static constexpr uint64_t kNoSend = UINT64_MAX;
   static constexpr size_t kWriteBytesMax = size_t{64} << 20;  // that of the reference's one write
 
+  uint32_t backlog_began_ = 0;
   Transport& transport_;
   Outbound outbound_;
   uint64_t sent_bytes_ = 0;

@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "base/random.h"
 #include "base/timer_wheel.h"
+#include "delivery/backlog_subjects.h"
 #include "delivery/chunk_pool.h"
 #include "delivery/output_budget.h"
 #include "delivery/shard_outbox.h"
@@ -68,7 +69,7 @@ struct ShardCore {
     // Copies of one message are written next to each other, and often shared.
     constexpr uint64_t kCopiesInStep = 16;
     constexpr uint64_t kBytesInStep = 4096;
-    const uint64_t copies = stats.out_messages.Get() + stats.route_out_messages.Get();
+    const uint64_t copies = stats.all_out_messages();
     return {
         .operations = operation_steps,
         .matching = cache.stats().steps,
@@ -95,6 +96,23 @@ struct ShardCore {
   void FlushOutbox();
   absl::flat_hash_map<uint64_t, Recipient*> clients;               // by client id
   absl::flat_hash_map<subject::RouteKey, RouteRecipient*> routes;  // the registered ones
+  BacklogSubjects backlog_subjects;
+  /// When the oldest message that other shards have passed on in this turn was read there.
+  uint64_t oldest_forwarded_ns = UINT64_MAX;
+
+  /// What routes have carried for an account.
+  struct RouteTraffic {
+    uint64_t in_msgs = 0;
+    uint64_t in_bytes = 0;
+    uint64_t out_msgs = 0;
+    uint64_t out_bytes = 0;
+  };
+  std::vector<RouteTraffic> route_traffic;  // by account
+  RouteTraffic& RouteTrafficOf(AccountId account) {
+    if (account >= route_traffic.size()) [[unlikely]]
+      route_traffic.resize(account + 1);
+    return route_traffic[account];
+  }
 };
 
 }  // namespace martlet::delivery

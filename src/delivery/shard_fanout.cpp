@@ -56,6 +56,7 @@ void ShardFanout::Forward(unsigned shard, MessageRecord& record, SharedPayload*&
     shared->Acquire();
     record.shared = shared;
   }
+  record.read_ns = core_.now_ns;
   core_.outbox.Send(shard, record);
 }
 

@@ -27,8 +27,9 @@ struct Header {
   uint32_t queue_bytes;
   uint32_t header_bytes;
   uint32_t count;
-  uint64_t stride;
-  uint64_t payload_bytes;
+  uint32_t stride;
+  uint32_t payload_bytes;
+  uint64_t read_ns;
   uint64_t publisher;
   uint64_t as_of;
   subject::ShardSet tried;
@@ -121,8 +122,10 @@ void MessageRecord::Encode(char* to) const {
       .queue_bytes = static_cast<uint32_t>(queue.size()),
       .header_bytes = message.header_bytes,
       .count = message.count,
-      .stride = message.picks == nullptr ? message.stride : message.payload.size() + 2,
-      .payload_bytes = message.payload.size(),
+      .stride = static_cast<uint32_t>(message.picks == nullptr ? message.stride
+                                                               : message.payload.size() + 2),
+      .payload_bytes = static_cast<uint32_t>(message.payload.size()),
+      .read_ns = read_ns,
       .publisher = publisher,
       .as_of = as_of,
       .tried = tried,
@@ -152,6 +155,7 @@ MessageRecord MessageRecord::Decode(std::span<const char> from) {
   record.kind = header.kind;
   record.publisher = header.publisher;
   record.as_of = header.as_of;
+  record.read_ns = header.read_ns;
   record.tried = header.tried;
   record.publisher_shard = header.publisher_shard;
   record.route = header.route;
@@ -200,6 +204,7 @@ size_t BurdenOf(std::span<const char> record) {
 }
 
 void DiscardRecord(std::span<const char> record) {
+  if (KindOf(record) == RecordKind::kTrace) delete DecodePlain<TraceRecord>(record).part;
   const std::optional<Header> header = HeaderOf(record);
   if (header && header->shared != nullptr) header->shared->Release();
 }

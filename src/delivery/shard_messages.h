@@ -31,6 +31,7 @@ enum class RecordKind : uint8_t {
   kRouteFence,      // between a stream shard and a shard with routes
   kStreamInterest,  // for a stream shard: the subscribers of a filter have changed
   kStreamCall,      // the same: another one has left it a call
+  kTrace,           // a shard's part in a traced message, and back
   // The rest is between the shards and the control shard (shard/control_messages.h).
   kAdopt,
   kListen,
@@ -52,8 +53,9 @@ enum class RecordKind : uint8_t {
   kRouteEvent,
   kCheckPassword,  // a client's, and the answer (client_login.h)
   kPasswordChecked,
-  kLayerTask,      // a part of a TLS handshake, and back
-  kSystemRequest,  // of the system account, and the answer (system_requests.h)
+  kLayerTask,       // a part of a TLS handshake, and back
+  kSystemRequest,   // of the system account, and the answer (system_requests.h)
+  kClientsChanged,  // of an account (system_events.h)
 };
 
 /// Payloads too large for a ring, shared by the records that carry them: a copy of their own, or a
@@ -100,6 +102,7 @@ struct MessageRecord {
   // member that it is reserved for (MemberConditions::id) in place of `route`.
   uint64_t as_of = 0;           // of the match that sent it here (subject_index.h, Beginnings)
   subject::RouteKey route = 0;  // kRouted
+  uint64_t read_ns = 0;         // when the turn began that has sent it
   Origin origin = Origin::kClient;
   std::string_view queue;  // kQueuePick, kBounce; kRouted: all groups, a blank between two
   Message message;
@@ -176,6 +179,15 @@ struct BarrierDoneRecord {
   RecordKind kind = RecordKind::kBarrierDone;
   uint32_t routes = 0;  // that have answered
   uint64_t request = 0;
+};
+
+/// See session::Tracer. The receiver owns the part.
+struct TraceRecord {
+  struct Part {
+    virtual ~Part() = default;
+  };
+  RecordKind kind = RecordKind::kTrace;
+  Part* part = nullptr;
 };
 
 inline RecordKind KindOf(std::span<const char> record) {

@@ -6,6 +6,8 @@
 
 #include "base/counter.h"
 #include "delivery/work.h"
+#include "metrics/histogram.h"
+#include "proto/close_reason.h"
 
 namespace martlet::delivery {
 
@@ -41,11 +43,21 @@ struct ShardStats {
 
   std::array<base::Counter, kLabourNames.size()> long_turns;  // by what they were busy with
   base::Counter longest_turn_ns;                              // of these
+  base::Counter busy_ns;                                      // in all turns
+
+  base::Counter unwanted;          // messages of clients that nobody has subscribed to
+  base::Counter refused;           // ... or that their permissions forbid
+  base::Counter lost_for_streams;  // see DropReport
+  base::Counter disk_requests;     // under way
+  std::array<base::Counter, proto::kCloseReasons> closed;  // clients
+  metrics::Histogram transit;                              // of each copy of a message
+  metrics::Histogram disk_syncs;
 
   uint64_t all_messages() const {
     return in_messages.Get() + out_messages.Get() + route_in_messages.Get() +
            route_out_messages.Get();
   }
+  uint64_t all_out_messages() const { return out_messages.Get() + route_out_messages.Get(); }
   uint64_t all_out_bytes() const { return out_bytes.Get() + route_out_bytes.Get(); }
 };
 

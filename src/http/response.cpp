@@ -89,6 +89,8 @@ std::string HeadOf(const Response& response, const Request& request, int64_t uni
   header("Content-Type", response.type);
   if (!response.location.empty()) header("Location", response.location);
   if (response.no_sniff) header("X-Content-Type-Options", "nosniff");
+  if (!response.security_policy.empty())
+    header("Content-Security-Policy", response.security_policy);
   header("Date", Date(unix_seconds));
   header("Content-Length", std::to_string(response.body.size()));
   if (!request.keep_alive && request.minor_version > 0) header("Connection", "close");

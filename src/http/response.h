@@ -17,11 +17,12 @@ inline constexpr std::string_view kHtmlType = "text/html; charset=utf-8";
 /// The answer of an endpoint.
 struct Response {
   int status = 200;
-  std::string_view type = kTextType;  // one of the constants above
+  std::string_view type = kTextType;  // static text
   bool any_origin = false;            // scripts of other sites may read it
   bool no_sniff = false;              // forbids browsers to guess the type
   std::string location;               // for a redirection; empty: none
   std::string body;
+  std::string_view security_policy = {};  // static text for Content-Security-Policy; empty: none
 };
 
 /// An answer with a JSON object.

@@ -1,4 +1,4 @@
-// The number of bytes that the peer of a TCP connection has acknowledged.
+// How the output of a TCP connection gets on.
 #pragma once
 
 #include <cstdint>
@@ -11,5 +11,16 @@ namespace martlet::io {
 ///
 /// Thread: any. One system call.
 uint64_t AcknowledgedBytes(int fd);
+
+struct TcpBacklog {
+  enum class Limit : uint8_t { kUnknown, kPeer, kNetwork };
+
+  Limit limit = Limit::kUnknown;  // kPeer: its receive buffer is full
+  uint64_t unsent_bytes = 0;
+  uint64_t round_trip_ns = 0;
+  uint64_t retransmissions = 0;  // since the connection began
+};
+/// What keeps the kernel from sending. All is unknown for a socket that is not TCP.
+TcpBacklog BacklogOf(int fd);
 
 }  // namespace martlet::io

@@ -1,6 +1,9 @@
 #include "jetstream/advisory.h"
 
 #include "base/go_text.h"
+#include "jetstream/headers.h"
+#include "json/reader.h"
+#include "proto/trace_headers.h"
 
 namespace martlet::jetstream {
 
@@ -11,8 +14,14 @@ void BeginAdvisory(Context& context, std::string_view type, json::Writer& json) 
   json.Member("timestamp", std::string_view(base::GoTime(context.now())));
 }
 
-void WriteClient(std::string_view account, json::Writer& json) {
+std::string_view ClientOf(std::string_view headers) {
+  return HeaderOf(headers, proto::kClientHeader);
+}
+
+void WriteClient(std::string_view account, std::string_view client, json::Writer& json) {
   json.Key("client");
+  const auto kind = json::ReadObject(client, [](std::string_view, const json::Value&) {});
+  if (kind.ok() && *kind == json::Kind::kObject) return json.Json(client);
   json.BeginObject();
   json.Member("acc", account);
   json.EndObject();

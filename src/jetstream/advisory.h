@@ -15,8 +15,10 @@ template <class Write>
 void Advise(Context& context, AccountId account, std::string_view subject, std::string_view type,
             Write&& write);
 
-/// The member `client`: whose account it was.
-void WriteClient(std::string_view account, json::Writer& json);
+/// Who has sent a request with these headers, as its server has noted it; empty: unknown.
+std::string_view ClientOf(std::string_view headers);
+/// The member `client`, with only the account if `client` is no JSON object.
+void WriteClient(std::string_view account, std::string_view client, json::Writer& json);
 
 /// The members with which all events begin.
 void BeginAdvisory(Context& context, std::string_view type, json::Writer& json);

@@ -65,6 +65,13 @@ Engine::Engine(Host& host, base::TimerWheel& timers, store::Disk* disk, uint64_t
     const auto found = accounts_.find(name);
     return found == accounts_.end() ? nullptr : &found->second->account();
   };
+  context_.enabled_accounts = [this] {
+    std::vector<const Account*> accounts;
+    for (const auto& [name, api] : accounts_) {
+      if (api->account().enabled()) accounts.push_back(&api->account());
+    }
+    return accounts;
+  };
 }
 
 // Tasks end before the accounts, and those before the strands.
@@ -266,14 +273,19 @@ void Engine::Work() {
 
 void Engine::MakeReport(ReportRequest request, std::function<void(Report)> done) {
   if (context_.closes) return done({});
-  std::vector<const Account*> accounts;
-  for (const auto& [name, api] : accounts_) {
-    if (api->account().enabled()) accounts.push_back(&api->account());
+  Strand& own = strands_.Of({}, request.is_health_check ? kHealthStrand : kMonitorStrand);
+  own.Post([request = std::move(request), done = std::move(done)](Strand& strand) {
+    done(jetstream::MakeReport(strand, strand.engine.enabled_accounts(), request));
+  });
+}
+
+bool Engine::TryPublish(uint64_t subscription, const Incoming& message, Strand::OnTrial done) {
+  const auto receiver = context_.receivers.find(subscription);
+  if (context_.closes || receiver == context_.receivers.end() || !receiver->second.is_publish) {
+    return false;
   }
-  strands_.Of({}, kMonitorStrand)
-      .Post([accounts, request = std::move(request), done = std::move(done)](Strand& strand) {
-        done(jetstream::MakeReport(strand, accounts, request));
-      });
+  static_cast<Strand*>(receiver->second.context)->QueueTrial(message, std::move(done));
+  return true;
 }
 
 void Engine::Stop() {

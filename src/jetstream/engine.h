@@ -73,6 +73,9 @@ class Engine {
   /// A message for a subscription that the host was asked for. If its stream is far behind, the
   /// sender is paused. Returns false if it is dropped instead: see Sender::may_be_dropped.
   bool Take(uint64_t subscription, const Incoming& message, const Sender& sender = {});
+  /// For a trace: calls `done` in a later Work() with what Take() would do with the message now.
+  /// False: the subscription is not that of a stream.
+  bool TryPublish(uint64_t subscription, const Incoming& message, Strand::OnTrial done);
   /// So much is queued that the host should bring no more, unless the disk hangs.
   bool is_full() const { return strands_.queued_bytes > Strands::kFullBytes; }
   /// A client has subscribed to this filter, or unsubscribed.

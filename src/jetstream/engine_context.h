@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <absl/container/flat_hash_map.h>
 #include <absl/container/node_hash_map.h>
@@ -68,6 +69,7 @@ struct EngineContext {
   StreamLoader* loader = nullptr;
   Cluster* cluster = nullptr;                                   // null: streams are not replicated
   std::function<Account*(std::string_view name)> find_account;  // also one without JetStream
+  std::function<std::vector<const Account*>()> enabled_accounts;  // by name
 
   absl::flat_hash_map<uint64_t, Receiver> receivers;  // by subscription
   // By their deliver subjects.

@@ -1,4 +1,4 @@
-jetstream_needs = [precompiled_dep, store_dep, raft_dep, archive_dep, auth_dep, config_dep, json_dep, absl_time_dep]
+jetstream_needs = [precompiled_dep, store_dep, raft_dep, archive_dep, auth_dep, config_dep, json_dep, metrics_dep, absl_time_dep]
 # What runs for a request to the API, a backup or an import, and not for each message.
 jetstream_cold_lib = static_library('jetstream_cold',
   'advisory.cpp',
@@ -100,6 +100,10 @@ replication_lib = static_library('replication',
 replication_cold_lib = static_library('replication_cold',
   'api/cluster_requests.cpp',
   'api/system_requests.cpp',
+  'overview/rows.cpp',
+  'overview/stop_check.cpp',
+  'overview/stream_diagnoses.cpp',
+  'overview/stream_metrics.cpp',
   'replication/cluster_info.cpp',
   'replication/cluster_servers.cpp',
   'replication/meta_group.cpp',
@@ -114,4 +118,4 @@ replication_cold_lib = static_library('replication_cold',
   dependencies: jetstream_needs)
 jetstream_dep = declare_dependency(
   link_with: [jetstream_lib, jetstream_cold_lib, replication_lib, replication_cold_lib],
-  dependencies: [store_dep, raft_dep, archive_dep, auth_dep, config_dep, json_dep])
+  dependencies: [store_dep, raft_dep, archive_dep, auth_dep, config_dep, json_dep, metrics_dep])

@@ -45,6 +45,11 @@ void Strand::Queue(uint64_t subscription, bool is_publish, const Incoming& messa
   WantWork();
 }
 
+void Strand::QueueTrial(const Incoming& message, OnTrial done) {
+  trials_.push_back(std::move(done));
+  Queue(0, false, message);
+}
+
 void Strand::Pause(const Sender& sender) {
   if (paused_.emplace(sender.connection, sender.shard).second) host.Pause(sender);
 }
@@ -73,6 +78,8 @@ void Strand::HandleMessages() {
     if (receiver != engine.receivers.end()) {
       const Handler handle = receiver->second.handler;
       handle(message);
+    } else if (to.subscription == 0) {
+      HandleTrial(message);
     } else {
       HandleLate(to, message);
     }
@@ -81,6 +88,13 @@ void Strand::HandleMessages() {
       outbox.Collect();
     }
   });
+}
+
+void Strand::HandleTrial(const Incoming& message) {
+  const OnTrial done = std::move(trials_.front());
+  trials_.erase(trials_.begin());
+  done(stream != nullptr ? stream->intake().Try(message)
+                         : proto::StreamTrial{.stream = name, .error = "stream closed"});
 }
 
 // Its subscription has ended since it was queued.

@@ -15,6 +15,7 @@
 #include "jetstream/context.h"
 #include "jetstream/message_queue.h"
 #include "jetstream/sources/followers.h"
+#include "proto/trace_headers.h"
 
 namespace martlet::jetstream {
 
@@ -53,6 +54,9 @@ class Strand final : public Context {
   void DropReplica();
   /// Copies a message for the next turn, which it asks for.
   void Queue(uint64_t subscription, bool is_publish, const Incoming& message);
+  /// The same for a message that is only checked.
+  using OnTrial = std::function<void(proto::StreamTrial)>;
+  void QueueTrial(const Incoming& message, OnTrial done);
   size_t queued_bytes() const { return input_.bytes(); }
   /// The sender waits until the queued messages are handled.
   void Pause(const Sender& sender);
@@ -81,6 +85,7 @@ class Strand final : public Context {
 
   void HandleMessages();
   void HandleLate(const Destination& to, const Incoming& message);
+  void HandleTrial(const Incoming& message);
   void Commit();
   void CheckConsumers();
   void Deliver();
@@ -91,6 +96,7 @@ class Strand final : public Context {
   Followers followers_{*this};
   std::vector<std::function<void(Strand&)>> calls_;
   std::vector<std::function<void(Strand&)>> next_calls_;
+  std::vector<OnTrial> trials_;  // for the messages in the input that have subscription 0
   std::unique_ptr<Replica> own_replica_;
   MessageQueue<Destination, 4> input_{engine.spare_buffers};   // subject, reply, headers and body
   absl::flat_hash_set<std::pair<uint64_t, unsigned>> paused_;  // connections and their shards

@@ -20,6 +20,7 @@ inline constexpr std::string_view kAccountStrand = " account";  // requests that
 inline constexpr std::string_view kListStrand = " list";
 inline constexpr std::string_view kSurveyStrand = " survey";
 inline constexpr std::string_view kMonitorStrand = " monitor";
+inline constexpr std::string_view kHealthStrand = " health";
 inline constexpr std::string_view kJournalStrand = " journal";
 inline constexpr std::string_view kLoaderStrand = " loader";
 inline constexpr std::string_view kMetaStrand = " meta";

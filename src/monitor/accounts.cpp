@@ -6,23 +6,38 @@
 #include "json/writer.h"
 #include "monitor/go_values.h"
 #include "monitor/pages.h"
+#include "monitor/system_requests.h"
+#include "proto/event_source.h"
 
 namespace martlet::monitor {
 namespace {
 
-void WriteData(std::string_view name, uint64_t messages, uint64_t bytes, json::Writer& json) {
+void WriteData(std::string_view name, uint64_t messages, uint64_t bytes, uint64_t route_messages,
+               uint64_t route_bytes, json::Writer& json) {
   json.Key(name);
   json.BeginObject();
-  json.Member("msgs", messages);
-  json.Member("bytes", bytes);
-  for (const std::string_view none : {"gateways", "routes", "leafs"}) {
-    json.Key(none);
-    json.BeginObject();
-    json.Member("msgs", 0);
-    json.Member("bytes", 0);
-    json.EndObject();
-  }
+  json.Member("msgs", messages + route_messages);
+  json.Member("bytes", bytes + route_bytes);
+  proto::WriteTraffic("gateways", 0, 0, json);
+  proto::WriteTraffic("routes", route_messages, route_bytes, json);
+  proto::WriteTraffic("leafs", 0, 0, json);
   json.EndObject();
+}
+
+void WriteStatz(const std::string& name, const AccountSum& sum, AccountTotals clients,
+                json::Writer& json) {
+  clients.Add(sum.clients);
+  json.Member("acc", std::string_view(name));
+  json.Member("name", std::string_view(name));
+  json.Member("conns", sum.connections);
+  json.Member("leafnodes", 0);
+  json.Member("total_conns", sum.connections);
+  json.Member("num_subscriptions", sum.subscriptions);
+  WriteData("sent", clients.out_msgs, clients.out_bytes, sum.routes.out_msgs, sum.routes.out_bytes,
+            json);
+  WriteData("received", clients.in_msgs, clients.in_bytes, sum.routes.in_msgs, sum.routes.in_bytes,
+            json);
+  json.Member("slow_consumers", clients.slow_consumers);
 }
 
 // Without accounts in the configuration everybody has it.
@@ -51,39 +66,16 @@ http::Response AccountNames(const ServerSnapshot& server) {
   return http::JsonResponse(std::move(body));
 }
 
-std::optional<unsigned> AccountsInquiry::Next(Piece& piece) {
-  if (shard_ == shards_) return std::nullopt;
-  piece.kind = Piece::Kind::kConnections;
-  piece.cid = 0;
-  piece.first = first_;
-  return shard_;
-}
-
-void AccountsInquiry::Take(Piece& piece) {
-  for (const ConnectionInfo& info : piece.connections) {
-    auto at = sums_.find(info.account);
-    if (at == sums_.end()) at = sums_.emplace(std::string(info.account), Sum()).first;
-    Sum& sum = at->second;
-    ++sum.connections;
-    sum.subscriptions += info.subscriptions;
-    sum.traffic.in_msgs += info.in_msgs;
-    sum.traffic.in_bytes += info.in_bytes;
-    sum.traffic.out_msgs += info.out_msgs;
-    sum.traffic.out_bytes += info.out_bytes;
-  }
-  first_ = piece.last;
-  if (piece.last) ++shard_;
-}
-
-http::Response AccountsInquiry::Details(const ServerSnapshot& server) {
-  const std::string& account = accounts_.front();
+http::Response AccountDetails(const AccountzQuery& query, const Summary& summary,
+                              const ServerSnapshot& server) {
+  const std::string& account = query.account;
   if (!server.accounts.contains(account)) {
     return http::TextResponse(400, "Account " + account + " does not exist");
   }
-  const Sum& sum = sums_[account];
+  const AccountSum sum = summary.Of(account);
   std::string body;
   json::Writer json(body, server.layout());
-  if (!detail_only_) {
+  if (!query.detail_only) {
     BeginAnswer(server, json);
     json.OptionalMember("system_account", server.options.system_account);
     json.Key("account_detail");
@@ -100,12 +92,12 @@ http::Response AccountsInquiry::Details(const ServerSnapshot& server) {
   json.Member("subscriptions", sum.subscriptions);
   json.Member("name_tag", std::string_view(account));
   json.EndObject();
-  if (!detail_only_) json.EndObject();
+  if (!query.detail_only) json.EndObject();
   return http::JsonResponse(std::move(body));
 }
 
-http::Response AccountsInquiry::Answer(const ServerSnapshot& server) {
-  if (details_) return Details(server);
+http::Response Accstatz(const AccstatzQuery& query, const Summary& summary,
+                        const ServerSnapshot& server) {
   std::string body;
   json::Writer json(body, server.layout());
   BeginAnswer(server, json);
@@ -113,27 +105,33 @@ http::Response AccountsInquiry::Answer(const ServerSnapshot& server) {
   json.BeginArray();
   bool is_empty = true;
   for (const auto& [name, closed] : server.accounts) {
-    const Sum& sum = sums_[name];
-    if (!accounts_.empty() && std::ranges::count(accounts_, name) == 0) continue;
-    if (sum.connections == 0 && !unused_) continue;
+    const AccountSum sum = summary.Of(name);
+    if (!query.accounts.empty() && std::ranges::count(query.accounts, name) == 0) continue;
+    if (sum.connections == 0 && !query.unused) continue;
     is_empty = false;
     json.BeginObject();
-    json.Member("acc", std::string_view(name));
-    json.Member("name", std::string_view(name));
-    json.Member("conns", sum.connections);
-    json.Member("leafnodes", 0);
-    json.Member("total_conns", sum.connections);
-    json.Member("num_subscriptions", sum.subscriptions);
-    const AccountTotals& open = sum.traffic;
-    WriteData("sent", open.out_msgs + closed.out_msgs, open.out_bytes + closed.out_bytes, json);
-    WriteData("received", open.in_msgs + closed.in_msgs, open.in_bytes + closed.in_bytes, json);
-    json.Member("slow_consumers", closed.slow_consumers);
+    WriteStatz(name, sum, closed, json);
     json.EndObject();
   }
-  if (is_empty && server.over_nats && !unused_) return NoAnswer();
+  if (is_empty && server.over_nats && !query.unused) return NoAnswer();
   json.EndArray();
   json.EndObject();
   return http::JsonResponse(std::move(body));
+}
+
+std::string ConnsEvent(const std::string& account, const Summary& summary,
+                       const ServerSnapshot& server, uint64_t sequence, std::string_view id) {
+  std::string body;
+  json::Writer json(body);
+  json.BeginObject();
+  json.Member("type", "io.nats.server.advisory.v1.account_connections");
+  json.Member("id", id);
+  json.Member("timestamp", base::GoTime(server.now_ns));
+  json.Key("server");
+  json.Json(ServerEvent(server, sequence));
+  WriteStatz(account, summary.Of(account), server.accounts.at(account), json);
+  json.EndObject();
+  return body;
 }
 
 }  // namespace martlet::monitor

@@ -1,12 +1,11 @@
 // The endpoints /accountz and /accstatz.
 #pragma once
 
-#include <map>
 #include <string>
 #include <vector>
 
-#include "monitor/inquiry.h"
 #include "monitor/query.h"
+#include "monitor/summary.h"
 
 namespace martlet::monitor {
 
@@ -20,44 +19,22 @@ struct AccstatzQuery {
   bool unused = false;                     // also those without connections
   std::vector<std::string> accounts = {};  // only these; empty: all
 };
+/// `$SYS.REQ.ACCOUNT.<name>.CONNS`.
+struct ConnsQuery {
+  std::string account;
+};
 
 http::Response AccountNames(const ServerSnapshot& server);
 
-/// Adds up what the connections of each account have done, open ones and closed ones.
-///
-/// Source: docs/internals/spec/monitoring-and-logs.md section 2, /accountz and /accstatz; reference
-///         accountInfo, AccountStatz.
-class AccountsInquiry final : public Inquiry {
- public:
-  AccountsInquiry(AccountzQuery query, unsigned shards)
-      : shards_(shards),
-        accounts_{std::move(query.account)},
-        details_(true),
-        detail_only_(query.detail_only) {}
-  AccountsInquiry(AccstatzQuery query, unsigned shards)
-      : shards_(shards), accounts_(std::move(query.accounts)), unused_(query.unused) {}
+// Source: docs/internals/spec/monitoring-and-logs.md section 2, /accountz and /accstatz; reference
+// accountInfo, AccountStatz.
+http::Response AccountDetails(const AccountzQuery& query, const Summary& summary,
+                              const ServerSnapshot& server);
+http::Response Accstatz(const AccstatzQuery& query, const Summary& summary,
+                        const ServerSnapshot& server);
 
-  std::optional<unsigned> Next(Piece& piece) override;
-  void Take(Piece& piece) override;
-  http::Response Answer(const ServerSnapshot& server) override;
-
- private:
-  struct Sum {
-    uint64_t connections = 0;
-    uint64_t subscriptions = 0;
-    AccountTotals traffic;
-  };
-
-  http::Response Details(const ServerSnapshot& server);
-
-  const unsigned shards_;
-  const std::vector<std::string> accounts_;
-  const bool details_ = false;
-  const bool detail_only_ = false;
-  const bool unused_ = false;
-  unsigned shard_ = 0;
-  bool first_ = true;
-  std::map<std::string, Sum, std::less<>> sums_;
-};
+/// The event `account_connections`. REQUIRES: the server has the account.
+std::string ConnsEvent(const std::string& account, const Summary& summary,
+                       const ServerSnapshot& server, uint64_t sequence, std::string_view id);
 
 }  // namespace martlet::monitor

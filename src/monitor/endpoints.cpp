@@ -75,11 +75,28 @@ Asked AskJsz(Query& query) {
 
 Asked AskRaftz(Query& query) { return {ReadRaftz(query), "/raftz"}; }
 
+Asked AskMetrics(Query& query) {
+  std::optional<MetricsQuery> read = ReadMetrics(query);
+  if (!read) return {http::TextResponse(400, query.error()), {}};
+  return {*std::move(read), {}};
+}
+
+Asked AskDiagz(Query& query) {
+  std::optional<DiagzQuery> read = ReadDiagz(query);
+  if (!read) return {http::TextResponse(400, query.error()), {}};
+  return {*std::move(read), {}};
+}
+
+Asked AskConsole(Query& /*query*/) { return {ConsoleQuery(), {}}; }
+Asked AskConns(Query& /*query*/) { return {ConnsQuery(), {}}; }
+Asked AskNsubs(Query& query) { return {ReadSubscriberQuery(query), {}}; }
+
 // Each of these confines a valid request to one account.
 void ConnzOf(const std::string& account, Wish& wish) {
   std::get<ConnzQuery>(wish).account = account;
 }
 void LeafzOf(const std::string& /*account*/, Wish& /*wish*/) {}
+void ConnsOf(const std::string& account, Wish& wish) { wish = ConnsQuery{account}; }
 void InfoOf(const std::string& account, Wish& wish) { wish = AccountzQuery{account, true}; }
 void StatzOf(const std::string& account, Wish& wish) {
   std::get<AccstatzQuery>(wish).accounts = {account};
@@ -107,6 +124,9 @@ struct Endpoint {
 };
 constexpr Endpoint kEndpoints[] = {
     {"/", "", "", &AskRoot},
+    {"/console", "Console", "", &AskConsole},
+    {"/diagz", "Diagnoses", "DIAGZ", &AskDiagz},
+    {"/metrics", "Metrics", "", &AskMetrics},
     {"/varz", "General", "VARZ", &AskVarz},
     {"/connz", "Connections", "CONNZ", &AskConnz, "CONNZ", &ConnzOf},
     {"/subsz", "Subscriptions", "SUBSZ", &AskSubsz, "SUBSZ", &SubszOf},
@@ -128,6 +148,8 @@ constexpr Endpoint kEndpoints[] = {
     {"", "", "RELOAD", &AskReload},
     {"", "", "KICK", &AskKick},
     {"", "", "LDM", &AskLdm},
+    {"", "", "", &AskConns, "CONNS", &ConnsOf},
+    {"", "", "NSUBS", &AskNsubs},
 };
 
 std::string_view TakeToken(std::string_view& subject) {
@@ -176,6 +198,10 @@ Asked Endpoints::Read(const http::Request& request) const {
     if (!below) return {http::NotFound(), {}};
     path.remove_prefix(base_path_.size());
   }
+  if (constexpr std::string_view kFiles = "/console/"; path.starts_with(kFiles)) {
+    if (path == kFiles) return {http::RedirectTo(clean.substr(0, clean.size() - 1)), {}};
+    return {ConsoleQuery{std::string(path.substr(kFiles.size()))}, {}};
+  }
   const Endpoint* const endpoint = std::ranges::find(kEndpoints, path, &Endpoint::path);
   if (path.empty() || endpoint == std::end(kEndpoints)) return {http::NotFound(), {}};
   Query parameters(request.query);
@@ -188,6 +214,7 @@ SystemTarget TargetOf(std::string_view subject) {
   TakeToken(subject);
   const bool of_account = TakeToken(subject) == "ACCOUNT";
   const std::string_view whom = TakeToken(subject);
+  if (of_account && subject.empty()) return {Scope::kAllServers, whom, {}};  // NSUBS
   const bool is_for_all = whom == "PING";
   if (of_account) return {Scope::kAccount, subject, is_for_all ? std::string_view() : whom};
   return {is_for_all ? Scope::kAllServers : Scope::kOneServer,
@@ -212,7 +239,7 @@ std::optional<Wish> ReadSystemRequest(const SystemTarget& target, Query& options
   return wish;
 }
 
-http::Response RootPage(std::string_view base_path) {
+http::Response RootPage(std::string_view base_path, bool has_console) {
   http::Response page = {.type = http::kHtmlType};
   page.body =
       "<html lang=\"en\">\n<head>\n<title>martlet-server</title>\n<style>\n"
@@ -221,7 +248,7 @@ http::Response RootPage(std::string_view base_path) {
       "a:hover { color: #3b32ca }\n</style>\n</head>\n<body>\n<h1>martlet-server</h1>\n";
   const std::string_view prefix = base_path == "/" ? std::string_view() : base_path;
   for (const Endpoint& endpoint : kEndpoints) {
-    if (endpoint.label.empty()) continue;
+    if (endpoint.label.empty() || (endpoint.ask == &AskConsole && !has_console)) continue;
     page.body.append("<a href=\".").append(prefix).append(endpoint.path).append("\">");
     page.body.append(endpoint.label).append("</a>\n");
   }

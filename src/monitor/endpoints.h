@@ -12,10 +12,14 @@
 #include "monitor/accounts.h"
 #include "monitor/client_command.h"
 #include "monitor/connz.h"
+#include "monitor/console.h"
+#include "monitor/diagz.h"
 #include "monitor/jsz.h"
 #include "monitor/pages.h"
 #include "monitor/raftz.h"
 #include "monitor/routez.h"
+#include "monitor/server_metrics.h"
+#include "monitor/subscriber_count.h"
 #include "monitor/subsz.h"
 
 namespace martlet::monitor {
@@ -32,7 +36,8 @@ struct PlainQuery {
 /// The parsed request, or a http::Response if the path is unknown or a parameter is invalid.
 using Wish = std::variant<http::Response, RootQuery, PlainQuery, RoutezQuery, HealthzQuery,
                           ConnzQuery, SubszQuery, AccountzQuery, AccstatzQuery, JszQuery,
-                          RaftzQuery, IdzQuery, StatszQuery, ReloadCommand, ClientCommand>;
+                          RaftzQuery, IdzQuery, StatszQuery, ReloadCommand, ClientCommand,
+                          MetricsQuery, DiagzQuery, ConsoleQuery, ConnsQuery, SubscriberQuery>;
 
 struct Asked {
   Wish wish;

@@ -25,6 +25,8 @@ class Inquiry {
   virtual void Take(Piece& piece) = 0;
   /// Returns the answer. REQUIRES: Next() has returned nothing.
   virtual http::Response Answer(const ServerSnapshot& server) = 0;
+  /// Whether Answer() may also be called if the stream shard does not return its piece.
+  virtual bool does_without_streams() const { return false; }
 };
 
 }  // namespace martlet::monitor

@@ -30,6 +30,23 @@ void WriteConfig(const ServerSnapshot& server, json::Writer& json) {
   json.EndObject();
 }
 
+void WriteLimits(const JetStreamOptions& options, json::Writer& json) {
+  constexpr int64_t kDefaultMaxConsumers = 1000;
+  json.Key("limits");
+  json.BeginObject();
+  json.OptionalMember("max_request_batch", options.max_request_batch);
+  json.OptionalMember("max_ack_pending", options.max_ack_pending);
+  json.OptionalMember("max_ha_assets", options.max_ha_assets);
+  json.OptionalMember("max_duplicate_window", options.max_duplicate_window.count());
+  json.OptionalMember("max_batch_inflight_per_stream", options.max_batches_per_stream);
+  json.OptionalMember("max_batch_inflight_total", options.max_batches_total);
+  json.OptionalMember("max_batch_size", options.max_batch_messages);
+  json.OptionalMember("max_batch_timeout", options.batch_timeout.count());
+  json.Member("default_max_consumers",
+              options.max_consumers == 0 ? kDefaultMaxConsumers : options.max_consumers);
+  json.EndObject();
+}
+
 void WriteStats(const StreamTotals& totals, bool on, json::Writer& json) {
   json.Member("memory", totals.memory_bytes);
   json.Member("storage", totals.store_bytes);
@@ -112,6 +129,7 @@ void WriteJetStream(const ServerSnapshot& server, json::Writer& json) {
       json.Key("meta");
       json.Json(server.streams.meta);
     }
+    WriteLimits(server.options.jetstream, json);
   }
   json.EndObject();
 }
@@ -130,12 +148,7 @@ http::Response Jsz(const JszQuery& query, const ServerSnapshot& server) {
   json.Member("now", base::GoTime(server.now_ns));
   json.OptionalMember("disabled", !on);
   WriteConfig(server, json);
-  if (const int64_t most = server.options.jetstream.max_ha_assets; most > 0) {
-    json.Key("limits");
-    json.BeginObject();
-    json.Member("max_ha_assets", most);
-    json.EndObject();
-  }
+  if (on) WriteLimits(server.options.jetstream, json);
   json.Member("streams", server.streams.streams);
   json.Member("consumers", server.streams.consumers);
   if (server.stream_details != nullptr) {

@@ -1,20 +1,34 @@
+console_files = []
+foreach name : ['index.html', 'console.css', 'main.js', 'data.js', 'format.js', 'widgets.js', 'views.js']
+  text = import('fs').read('console' / name)
+  console_files += '{"' + name + '", {R"file(' + text + ')file"}},'
+endforeach
+configure_file(input: 'console_files.h.in', output: 'console_files.h', configuration: {'FILES': '\n'.join(console_files)})
+
 monitor_lib = static_library('monitor',
   'accounts.cpp',
   'client_command.cpp',
   'connz.cpp',
+  'console.cpp',
+  'diagnoses.cpp',
+  'diagz.cpp',
   'empty_pages.cpp',
   'endpoints.cpp',
+  'exporter_metrics.cpp',
   'go_values.cpp',
   'healthz.cpp',
   'jsz.cpp',
   'query.cpp',
   'raftz.cpp',
   'routez.cpp',
+  'server_metrics.cpp',
   'statsz.cpp',
+  'subscriber_count.cpp',
   'subscription_json.cpp',
   'subsz.cpp',
+  'summary.cpp',
   'system_requests.cpp',
   'varz.cpp',
   override_options: cold_options + ['unity_size=24'],
-  dependencies: [precompiled_dep, http_dep, subject_dep, proto_dep])
-monitor_dep = declare_dependency(link_with: monitor_lib, dependencies: [http_dep, subject_dep, proto_dep])
+  dependencies: [precompiled_dep, http_dep, metrics_dep, subject_dep, proto_dep])
+monitor_dep = declare_dependency(link_with: monitor_lib, dependencies: [http_dep, metrics_dep, subject_dep, proto_dep])

@@ -43,6 +43,6 @@ std::optional<HealthzQuery> ReadHealthz(Query& query);
 http::Response Healthz(const HealthzQuery& query, const ServerSnapshot& server);
 
 /// Links to the endpoints; `base_path` as in Endpoints.
-http::Response RootPage(std::string_view base_path);
+http::Response RootPage(std::string_view base_path, bool has_console = true);
 
 }  // namespace martlet::monitor

@@ -1,6 +1,7 @@
 // The monitor's data about the server: counters, and pieces with data from shards.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -14,6 +15,7 @@
 #include <martlet/options.h>
 
 #include "json/writer.h"
+#include "metrics/diagnosis.h"
 #include "proto/route_info.h"
 #include "proto/server_info.h"
 #include "proto/tls_facts.h"
@@ -53,13 +55,38 @@ struct Totals {
   uint64_t longest_turn_ns = 0;
 };
 
-/// The totals of an account's closed connections.
+/// The traffic of an account.
 struct AccountTotals {
   uint64_t in_msgs = 0;
   uint64_t in_bytes = 0;
   uint64_t out_msgs = 0;
   uint64_t out_bytes = 0;
   uint64_t slow_consumers = 0;
+
+  void Add(const AccountTotals& more) {
+    in_msgs += more.in_msgs;
+    in_bytes += more.in_bytes;
+    out_msgs += more.out_msgs;
+    out_bytes += more.out_bytes;
+    slow_consumers += more.slow_consumers;
+  }
+};
+
+/// What one shard, or all, have of an account.
+struct AccountSum {
+  uint64_t connections = 0;
+  uint64_t subscriptions = 0;
+  AccountTotals clients;  // that are connected
+  AccountTotals routes;
+  uint64_t pending_bytes = 0;  // for its clients
+
+  void Add(const AccountSum& more) {
+    connections += more.connections;
+    subscriptions += more.subscriptions;
+    clients.Add(more.clients);
+    routes.Add(more.routes);
+    pending_bytes += more.pending_bytes;
+  }
 };
 
 /// The number of requests for each endpoint, by path.
@@ -115,6 +142,13 @@ struct StreamQuestion {
   bool led_only = false;     // no streams that another server leads
   uint64_t offset = 0;       // among the accounts
   uint64_t limit = UINT64_MAX;
+  bool is_health_check = false;  // it does not wait behind other questions
+  // In place of all of the above.
+  bool metrics = false;
+  bool diagnoses = false;
+  bool exporter_names = false;
+  uint64_t streams_max = 0;
+  uint64_t consumers_max = 0;
 };
 struct OfflineStream {
   std::string account;  // empty if unknown, like `stream`
@@ -132,6 +166,10 @@ struct StreamAnswer {
   // With `group_names`.
   uint64_t led_streams = 0;
   uint64_t led_consumers = 0;
+  // With `metrics` or `diagnoses`.
+  std::string listing = {};  // text for Prometheus, or a JSON array of streams
+  std::vector<metrics::Diagnosis> diagnoses = {};
+  std::vector<metrics::Diagnosis> stop_reasons = {};
 };
 
 /// What became of one option of docs/tuning.md.
@@ -159,6 +197,7 @@ struct ServerSnapshot {
   int64_t now_ns = 0;
   uint64_t resident_bytes = 0;
   double cpu_percent = 0;
+  uint64_t cpu_ns = 0;
   unsigned cores = 0;
   unsigned shards = 0;
   int websocket_port = 0;
@@ -170,14 +209,20 @@ struct ServerSnapshot {
   uint64_t pending_bytes_max = 0;
   bool accepts = true;  // whether clients can connect
   int64_t config_loaded_ns = 0;
-  std::string_view config_digest;                              // empty: no file
-  std::map<std::string, AccountTotals, std::less<>> accounts;  // that are configured, or built in
-  size_t active_accounts = 0;                                  // of them, with connections
+  std::string_view config_digest;  // empty: no file
+  // Those that are configured or built in, with the traffic of their closed connections.
+  std::map<std::string, AccountTotals, std::less<>> accounts;
+  size_t active_accounts = 0;  // of them, with connections
   StreamTotals streams;
   const StreamAnswer* stream_details = nullptr;  // if they were asked for
   TuningSnapshot tuning;
   bool over_nats = false;  // the answer is for the system account, not for the monitoring port
 
+  std::array<std::pair<std::string_view, int64_t>, 3> certificates() const {
+    return {{{"client", tls_not_after_ns},
+             {"websocket", websocket_tls_not_after_ns},
+             {"cluster", route_tls_not_after_ns}}};
+  }
   json::Writer::Layout layout() const {
     return over_nats ? json::Writer::Layout::kCompact : json::Writer::Layout::kIndented;
   }
@@ -259,6 +304,26 @@ struct InterestInfo {
   std::string queue;  // empty: none
 };
 
+/// A connection whose output has been waiting for a second or more, or that was closed for it.
+struct SlowReader {
+  enum class Cause : uint8_t { kUnknown, kReader, kNetwork };
+
+  bool is_route = false;
+  uint64_t id = 0;
+  std::string name;
+  std::string address;
+  std::string user;
+  std::string_view account;  // lives as long as the server
+  std::string subject;       // of most of the backlog; empty: unknown
+  uint64_t backlog_bytes = 0;
+  int64_t since_ns = 0;
+  int64_t closed_ns = 0;    // 0: it is open
+  std::string_view reason;  // for closing it
+  Cause cause = Cause::kUnknown;
+  int64_t rtt_ns = 0;
+  uint64_t retransmissions = 0;
+};
+
 /// A piece of one shard's data. The monitor sets the request, and the shard fills in the rest.
 ///
 /// A shard has one walk at a time. `first` starts a new one. Without it, the walk continues after
@@ -269,6 +334,7 @@ struct Piece {
     kClosed,         // the most recently closed ones
     kSubscriptions,  // of open connections: of all, or of `cids`, one after the other
     kCache,
+    kSummary,   // `accounts` and `slow`; the last piece also has the cache and the routes
     kRoutes,    // registered ones
     kInterest,  // of other servers; any shard knows it
     kStreams,   // of the stream shards
@@ -295,6 +361,9 @@ struct Piece {
   std::vector<SubscriptionInfo> subscriptions;
   std::vector<RouteInfo> routes;
   std::vector<InterestInfo> interest;
+  std::vector<std::pair<std::string_view, AccountSum>> accounts;
+  std::vector<SlowReader> slow;  // the furthest behind
+  uint64_t slow_clients = 0;     // that are open, listed or not
   uint64_t matched = 0;  // kSubscriptions: in this piece, returned or not; 1 if it has `cid`
   bool refused = false;  // kLameDuck: the client would not understand
   uint64_t cache_hits = 0;
@@ -308,6 +377,10 @@ struct Piece {
       info.last_activity_ns += by_ns;
       if (info.stop_ns != 0) info.stop_ns += by_ns;
     }
+    for (SlowReader& reader : slow) {
+      reader.since_ns += by_ns;
+      if (reader.closed_ns != 0) reader.closed_ns += by_ns;
+    }
     for (RouteInfo& info : routes) {
       info.start_ns += by_ns;
       info.last_activity_ns += by_ns;
@@ -318,11 +391,13 @@ struct Piece {
   void ClearAnswer() {
     last = true;
     refused = false;
-    matched = cache_hits = cache_misses = cache_entries = 0;
+    matched = slow_clients = cache_hits = cache_misses = cache_entries = 0;
     connections.clear();
     subscriptions.clear();
     routes.clear();
     interest.clear();
+    accounts.clear();
+    slow.clear();
     stream_answer = {};
   }
 };

@@ -8,6 +8,7 @@
 #include "monitor/go_values.h"
 #include "monitor/jsz.h"
 #include "monitor/pages.h"
+#include "proto/event_source.h"
 
 namespace martlet::monitor {
 namespace {
@@ -242,6 +243,8 @@ http::Response Varz(const ServerSnapshot& server) {
   json.Member("config_load_time", base::GoTime(server.config_loaded_ns));
   json.Member("config_digest", server.config_digest);
   WriteLabels(server.options, json);
+  proto::WriteFeatureFlags(server.options, json);
+  json.OptionalMember("system_account", server.options.system_account);
   json.OptionalList("allowed_algorithms", server.options.allowed_algorithms);
   json.OptionalList("key_algorithms", std::vector<std::string>{"ed25519"});
   const Totals& totals = server.totals;

@@ -1,6 +1,7 @@
 // The reasons why a connection ends.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <string_view>
 
@@ -38,8 +39,8 @@ enum class CloseReason : uint8_t {
   kTlsHandshakeFailure,
   kProxyNotTrusted,
   kProxyRequired,
-  // Not in the reference.
 };
+inline constexpr size_t kCloseReasons = static_cast<size_t>(CloseReason::kProxyRequired) + 1;
 
 constexpr std::string_view Name(CloseReason reason) {
   switch (reason) {

@@ -7,6 +7,16 @@
 
 namespace martlet::proto {
 
+void WriteFeatureFlags(const Options& options, json::Writer& json) {
+  json.Key("feature_flags");
+  json.BeginObject();
+  json.Member("js_ack_fc_v2", options.jetstream.ack_fc_v2);
+  json.Member("js_api_reply_v2", false);
+  json.Member("js_raft_delete_range", true);
+  json.Member("js_snapshot_sources", false);
+  json.EndObject();
+}
+
 void WriteEventSource(const Options& options, const ServerInfo& info, uint64_t sequence,
                       int64_t now_ns, json::Writer& json) {
   json.BeginObject();
@@ -25,6 +35,7 @@ void WriteEventSource(const Options& options, const ServerInfo& info, uint64_t s
     }
     json.EndObject();
   }
+  WriteFeatureFlags(options, json);
   json.Member("jetstream", info.jetstream);
   json.Member("flags", info.jetstream ? 1 : 0);
   json.Member("seq", sequence);

@@ -18,6 +18,9 @@ namespace martlet::proto {
 void WriteEventSource(const Options& options, const ServerInfo& info, uint64_t sequence,
                       int64_t now_ns, json::Writer& json);
 
+/// The member `feature_flags`: those of the reference, of which one can be set here.
+void WriteFeatureFlags(const Options& options, json::Writer& json);
+
 /// The member `name`, with `msgs` and `bytes`.
 void WriteTraffic(std::string_view name, uint64_t messages, uint64_t bytes, json::Writer& json);
 

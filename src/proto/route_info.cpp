@@ -75,6 +75,7 @@ void WriteInfo(const RouteInfo& info, Of of, std::string_view end, std::string& 
     json.OptionalMember("martlet_configured", info.martlet_configured);
     json.OptionalMember("martlet_apart", info.martlet_apart);
     json.OptionalMember("martlet_store", info.martlet_store);
+    json.OptionalMember("martlet_version", info.martlet_version);
   }
   json.EndObject();
   out += end;

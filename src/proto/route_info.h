@@ -85,8 +85,13 @@ struct RouteInfo {
   std::string martlet_store;
   /// Not in the reference: a cluster::StoreNotice, never combined with other members.
   std::vector<std::string> martlet_notice;
+  /// Not in the reference: the sender's own release. Empty: it is an early one, or no Martlet.
+  std::string martlet_version;
   friend bool operator==(const RouteInfo&, const RouteInfo&) = default;
 };
+
+/// From this `proto` on, a server traces messages.
+inline constexpr int64_t kTracingProto = 3;
 
 /// The sender runs no JetStream, or runs it without streams, or with some.
 inline constexpr std::string_view kStreamsNone = "none";

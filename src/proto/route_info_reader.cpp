@@ -90,6 +90,7 @@ constexpr Member<RouteInfo> kInfoMembers[] = {
     {"martlet_asks", kInfo, &RouteInfo::martlet_asks},
     {"martlet_streams", kInfo, &RouteInfo::martlet_streams},
     {"martlet_store", kInfo, &RouteInfo::martlet_store},
+    {"martlet_version", kInfo, &RouteInfo::martlet_version},
     {"martlet_notice", kInfo, &RouteInfo::martlet_notice},
 };
 

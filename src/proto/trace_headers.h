@@ -1,17 +1,21 @@
-// The headers with which a client requests a trace of its message.
+// The headers that the server itself reads or adds, for traces and audits. Pure.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
+#include <optional>
+#include <string>
 #include <string_view>
+
+#include <absl/functional/function_ref.h>
 
 namespace martlet::proto {
 
 /// A fast check whether a header block can request a trace. The answer is nearly always no. It
 /// looks at sixteen bytes at a time and takes a few nanoseconds for each message with headers.
 inline bool MayAskForTrace(std::string_view block) {
-  constexpr std::string_view kLeast = "NATS/1.0\r\nNats-Trace-Dest:t\r\nNats-Trace-Only:1\r\n";
+  constexpr std::string_view kLeast = "NATS/1.0\r\nNats-Trace-Dest:t\r\n";
   constexpr size_t kBetween = std::string_view("Trace-").size();  // from the T to the D of Dest
   if (block.size() < kLeast.size()) return false;
   using Bytes __attribute__((vector_size(16))) = unsigned char;
@@ -30,9 +34,38 @@ inline bool MayAskForTrace(std::string_view block) {
   return (halves[0] | halves[1]) != 0;
 }
 
-/// Whether the message is a probe: it requests a trace of its path, and no delivery. Header names
-/// are compared with case, as in the reference. Source: reference
-/// genHeaderMapIfTraceHeadersPresent, initMsgTrace.
+inline constexpr std::string_view kTraceDestHeader = "Nats-Trace-Dest";
+inline constexpr std::string_view kTraceHopHeader = "Nats-Trace-Hop";
+inline constexpr std::string_view kTraceDisabled = "trace disabled";  // a destination
+/// Names the client in a request to JetStream's API.
+inline constexpr std::string_view kClientHeader = "Martlet-Client";
+
+/// The views point into the header block.
+struct TraceRequest {
+  std::string_view destination;
+  bool is_probe = false;  // the message is not to be delivered
+};
+/// Nothing: the block requests no trace. Header names are compared with case, as in the reference.
+/// Source: reference genHeaderMapIfTraceHeadersPresent, initMsgTrace.
+std::optional<TraceRequest> ReadTraceRequest(std::string_view block);
+/// Whether the message requests a trace of its path, and no delivery.
 bool IsProbe(std::string_view block);
+
+/// Visits the headers that have a value, without the blanks around it.
+void ForEachHeader(std::string_view block,
+                   absl::FunctionRef<void(std::string_view name, std::string_view value)> visit);
+/// The first value; empty: there is none.
+std::string_view FindHeader(std::string_view block, std::string_view name);
+/// With this header in front, and no other of its name. `block` may be empty.
+/// REQUIRES: `value` has no line end.
+std::string WithHeader(std::string_view block, std::string_view name, std::string_view value);
+
+/// What a stream would do with a traced message.
+struct StreamTrial {
+  std::string stream;
+  std::string subject = {};  // as stored
+  bool no_interest = false;
+  std::string error = {};
+};
 
 }  // namespace martlet::proto

@@ -8,8 +8,10 @@
 #include "base/go_text.h"
 #include "delivery/delivery.h"
 #include "session/barriers.h"
-#include "session/probes.h"
+#include "session/system_events.h"
 #include "session/system_requests.h"
+#include "session/traced_runs.h"
+#include "session/tracer.h"
 #include "session/user_info.h"
 #include "subject/domain.h"
 #include "subject/reserved.h"
@@ -51,8 +53,10 @@ void ClientPublisher::Publish(const proto::Op& op) {
       .payload = op.payload,
       .memory = memory.get(),
   };
-  if (message.header_bytes > 0 && IsProbe(message)) [[unlikely]]
-    return TakeProbe(message);
+  if (message.header_bytes > 0) {
+    if (const auto request = TraceRequestOf(message)) [[unlikely]]
+      return PublishTraced(message, *request);
+  }
   subject::MatchCache::Memo memo;
   const uint64_t hash = subject::SubjectIndex::HashOf(message.account, message.subject);
   const uint64_t steps_before = context_.Steps();
@@ -72,17 +76,67 @@ bool ClientPublisher::MayGoOn() const {
 }
 
 void ClientPublisher::Deliver(const Message& message, const subject::MatchResult& match) {
-  if (!context_.delivery->Publish(message, &client_, match) && !message.reply.empty()) {
-    context_.delivery->AnswerNoResponders(message, client_);
+  if (context_.delivery->Publish(message, &client_, match)) return;
+  context_.stats.unwanted.Add(message.count);
+  if (!message.reply.empty()) context_.delivery->AnswerNoResponders(message, client_);
+}
+
+// The servers publish there on the client's behalf.
+bool ClientPublisher::MayTraceTo(std::string_view destination) {
+  if (!subject::IsValidLiteral(destination)) return true;  // no server will
+  if (client_.HasPublishPermission(destination)) return true;
+  Refuse("Publish to ", "Subject ", destination);
+  return false;
+}
+
+void ClientPublisher::PublishTraced(const Message& message, const proto::TraceRequest& request) {
+  const bool is_for_server = !request.is_probe && message.subject.front() == '$';
+  if (!MayTraceTo(request.destination)) return;
+  if (is_for_server && TakeDomainAlias(message)) return;
+  const bool permitted = MayPublish(message.subject);
+  if (Admit(message, permitted)) {
+    if (!is_for_server || !AnswerRequest(message)) DeliverTraced(message, request);
+  } else if (!permitted && context_.tracer != nullptr && context_.tracer->Takes(request)) {
+    const std::string error = "Permissions Violation for Publish to " + GoQuote(message.subject);
+    context_.tracer->Trace(
+        message, request,
+        {.from = {false, client_.id(), client_.identity().words().name}, .error = error});
   }
 }
 
-// It goes nowhere, but who waits for an answer hears that nobody is there.
-void ClientPublisher::TakeProbe(const Message& message) {
-  if (!Admit(message)) return;
-  if (context_.cache.Match(message.account, message.subject).empty()) {
-    context_.delivery->AnswerNoResponders(message, client_);
+void ClientPublisher::DeliverTraced(const Message& message, const proto::TraceRequest& request) {
+  bool is_taken = false;
+  if (context_.tracer != nullptr && context_.tracer->Takes(request)) {
+    is_taken = context_.tracer->Trace(
+        message, request, {.from = {false, client_.id(), client_.identity().words().name}});
+  } else if (request.is_probe) {
+    is_taken = !context_.cache.Match(message.account, message.subject).empty();
+  } else {
+    // So that no other server or consumer begins a trace that was not taken here.
+    const OwnedMessage untraced =
+        WithOwnHeader(message, proto::kTraceDestHeader, proto::kTraceDisabled);
+    is_taken = context_.delivery->Publish(untraced.view(), &client_);
   }
+  if (!is_taken) context_.delivery->AnswerNoResponders(message, client_);
+}
+
+// The server that performs a request may be another one, so the client travels with it, while
+// somebody listens to the advisories. False: the message takes the usual path.
+bool ClientPublisher::DeliverAudited(const Message& message) {
+  const std::string_view subject = message.subject;
+  if (!subject.starts_with("$JS.API.") || subject.starts_with("$JS.API.CONSUMER.MSG.NEXT.") ||
+      subject.starts_with("$JS.API.DIRECT.GET.")) {
+    return false;
+  }
+  // A client must not name another one.
+  if (message.header_bytes == 0 &&
+      context_.cache.Match(message.account, "$JS.EVENT.ADVISORY.API").empty()) {
+    return false;
+  }
+  const OwnedMessage named =
+      WithOwnHeader(message, proto::kClientHeader, DescribeForAudit(client_));
+  Deliver(named.view(), context_.cache.Match(message.account, subject));
+  return true;
 }
 
 /// However it was parsed. False: it was refused, or was for the server itself.
@@ -117,7 +171,8 @@ bool ClientPublisher::TakeDomainAlias(const Message& message) {
   Message mapped = message;
   mapped.subject = alias->subject;
   if (Admit(mapped, !denied && (client_.HasPublishPermission(mapped.subject) ||
-                                client_.HasPublishPermission(message.subject)))) {
+                                client_.HasPublishPermission(message.subject))) &&
+      !DeliverAudited(mapped)) {
     Deliver(mapped, context_.cache.Match(mapped.account, mapped.subject));
   }
   return true;
@@ -140,14 +195,14 @@ bool ClientPublisher::Admit(const Message& message, bool permitted) {
   return true;
 }
 
-// Requests that the server itself answers.
+// Requests that the server itself answers, or adds to.
 bool ClientPublisher::AnswerRequest(const Message& message) {
   if (message.subject == kUserInfoSubject) {
     AnswerUserInfo(message, client_);
   } else if (message.subject == kBarrierSubject) {
     context_.barriers->Begin(message, client_);
   } else {
-    return AskForOwnAccount(message, client_);
+    return DeliverAudited(message) || AskForOwnAccount(message, client_);
   }
   return true;
 }
@@ -174,9 +229,14 @@ bool ClientPublisher::PublishRuns(Message message, uint64_t steps,
     context_.stats.in_messages.Add(run.count);
     context_.stats.in_bytes.Add(bytes);
     client_.CountIn(run.count, bytes);
-    WithoutProbes(message, [&](const Message& part) {
-      Deliver(part, context_.cache.MatchAgain(part.account, part.subject, memo));
-    });
+    SplitTraced(
+        message,
+        [&](const Message& part) {
+          Deliver(part, context_.cache.MatchAgain(part.account, part.subject, memo));
+        },
+        [&](const Message& one, const proto::TraceRequest& request) {
+          if (MayTraceTo(request.destination)) DeliverTraced(one, request);
+        });
     steps = (context_.Steps() - steps_before) / run.count;
   }
   return any;
@@ -218,6 +278,7 @@ bool ClientPublisher::MayPublish(std::string_view subject) {
 }
 
 void ClientPublisher::Refuse(const char* action, const char* part, std::string_view subject) {
+  context_.stats.refused.Add();
   client_.SendError("Permissions Violation for " + (action + GoQuote(subject)));
   client_.Log(LogLevel::kError, "Publish Violation - " + (part + GoQuote(subject)));
 }

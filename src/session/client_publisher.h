@@ -6,6 +6,7 @@
 
 #include "delivery/message.h"
 #include "proto/client_parser.h"
+#include "proto/trace_headers.h"
 #include "session/client_session.h"
 #include "session/intake.h"
 #include "session/vocabulary.h"
@@ -36,7 +37,12 @@ class ClientPublisher {
   bool MayPublish(std::string_view subject);
   [[gnu::cold, gnu::noinline]] void Refuse(const char* action, const char* part,
                                            std::string_view subject);
-  void TakeProbe(const Message& message);
+  [[gnu::cold, gnu::noinline]] void PublishTraced(const Message& message,
+                                                  const proto::TraceRequest& request);
+  [[gnu::cold, gnu::noinline]] void DeliverTraced(const Message& message,
+                                                  const proto::TraceRequest& request);
+  bool MayTraceTo(std::string_view destination);
+  bool DeliverAudited(const Message& message);
   [[gnu::noinline]] bool AnswerRequest(const Message& message);
   bool PublishOne(const Message& message, uint64_t hash, subject::MatchCache::Memo& memo);
   bool PublishRuns(Message message, uint64_t steps, subject::MatchCache::Memo& memo);

@@ -134,6 +134,8 @@ void ClientSession::Detach() {
   throttle_.Stop();
   access_.reset();
   ForgetRings();
+  context().backlog_subjects.Forget(id());
+  context().stats.closed[static_cast<size_t>(close_reason())].Add();
   context().clients.erase(id());
   Unlink();
   context().stats.connections.Subtract();

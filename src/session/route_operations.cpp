@@ -6,8 +6,9 @@
 #include "delivery/protocol_trace.h"
 #include "proto/connect_info.h"
 #include "session/barriers.h"
-#include "session/probes.h"
 #include "session/route_session.h"
+#include "session/traced_runs.h"
+#include "session/tracer.h"
 #include "subject/subject.h"
 
 namespace martlet::session {
@@ -189,10 +190,22 @@ void RouteSession::OnMessage(const RouteOp& op) {
       .memory = memory.get()};
   SplitStreamReply(op.reply, message);
   subject::MatchCache::Memo memo;
+  const auto count = [&](const Message& all) {
+    ShardCore::RouteTraffic& of_account = context().RouteTrafficOf(all.account);
+    of_account.in_msgs += all.count;
+    of_account.in_bytes += all.count * all.payload.size();
+  };
+  const auto trace = [&](const Message& one, const proto::TraceRequest& request) {
+    OnTraced(one, request, op.queues);
+  };
+  count(message);
   const subject::MatchResult& match = MatchInline(context().cache, message, memo);
-  WithoutProbes(message, [&](const Message& whole) {
-    context().delivery->PublishRouted(whole, op.queues, id_, match);
-  });
+  SplitTraced(
+      message,
+      [&](const Message& whole) {
+        context().delivery->PublishRouted(whole, op.queues, id_, match);
+      },
+      trace);
   // One message for thousands of groups is as much work as a run.
   if (Logs(LogLevel::kTrace) || op.queues.size() > kQueuesOfRunBytesMax) return;
   while (!paused() && !closing() && context().outbox.deferred() == 0) {
@@ -205,10 +218,31 @@ void RouteSession::OnMessage(const RouteOp& op) {
     context().stats.route_in_messages.Add(run.count);
     context().stats.route_in_bytes.Add(bytes);
     CountIn(run.count, bytes);
-    WithoutProbes(message, [&](const Message& part) {
-      context().delivery->PublishRouted(
-          part, op.queues, id_, context().cache.MatchAgain(part.account, part.subject, memo));
-    });
+    count(message);
+    SplitTraced(
+        message,
+        [&](const Message& part) {
+          context().delivery->PublishRouted(
+              part, op.queues, id_, context().cache.MatchAgain(part.account, part.subject, memo));
+        },
+        trace);
+  }
+}
+
+// Only a server that traces has checked that the publisher may send to the destination. What
+// streams send was traced when it was published, if at all.
+void RouteSession::OnTraced(const Message& message, const proto::TraceRequest& request,
+                            std::string_view queues) {
+  Tracer* const tracer = context().tracer;
+  const std::string_view hop =
+      proto::FindHeader(message.payload.substr(0, message.header_bytes), proto::kTraceHopHeader);
+  const bool is_of_stream = !message.shown_subject.empty() || queues.starts_with(kForClientsOnly);
+  if (tracer != nullptr && peer_traces_ && !hop.empty() && !is_of_stream &&
+      tracer->Takes(request)) {
+    tracer->Trace(message, request, {.from = {true, id_, peer_name_}, .queues = queues});
+  } else if (!request.is_probe) {
+    context().delivery->PublishRouted(message, queues, id_,
+                                      context().cache.Match(message.account, message.subject));
   }
 }
 

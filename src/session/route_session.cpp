@@ -197,6 +197,7 @@ void RouteSession::Register(RouteRole role) {
   peer_name_ = std::move(role.peer_name);
   takes_headers_ = role.headers;
   is_martlet_ = role.checks;
+  peer_traces_ = role.traces;
   accounts_.Assign(std::move(role.account), role.slot, role.pool_size, role.without);
   if (!std::exchange(registered_, true)) context().routes.emplace(key_, this);
   interest_.Join(std::move(role.exports), role.checks);

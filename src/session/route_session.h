@@ -12,6 +12,7 @@
 #include "delivery/route_recipient.h"
 #include "proto/route_info.h"
 #include "proto/route_parser.h"
+#include "proto/trace_headers.h"
 #include "session/awaited_pongs.h"
 #include "session/frame_backlog.h"
 #include "session/heartbeat.h"
@@ -51,6 +52,7 @@ struct RouteRole {
   /// Accounts that it does not carry though their slot is this one: they have routes of their own.
   std::vector<std::string> without;
   bool checks = false;  // the peer takes checks of interest
+  bool traces = false;  // the peer traces messages
 };
 
 /// One connection to another server of the cluster.
@@ -101,6 +103,7 @@ class RouteSession final : public delivery::RouteRecipient {
   subject::RouteKey key() const { return key_; }
   const Peer& peer() const { return peer_; }
   const std::string& peer_name() const { return peer_name_; }
+  bool peer_traces() const { return peer_traces_ && takes_headers_; }
   ShardContext& context() const { return static_cast<ShardContext&>(core_); }
   RouteInterest& interest() { return interest_; }
   const RouteInterest& interest() const { return interest_; }
@@ -121,6 +124,9 @@ class RouteSession final : public delivery::RouteRecipient {
   void Execute(const proto::RouteOp& op);
   bool MayCome();
   void OnMessage(const proto::RouteOp& op);
+  [[gnu::cold, gnu::noinline]] void OnTraced(const Message& message,
+                                             const proto::TraceRequest& request,
+                                             std::string_view queues);
   void OnConnect(std::string_view text);
   void OnInfo(std::string_view text);
   void AnswerPing();
@@ -149,6 +155,7 @@ class RouteSession final : public delivery::RouteRecipient {
   bool registered_ = false;
   bool connect_came_ = false;
   bool reports_round_trip_ = false;
+  bool peer_traces_ = false;
 
   FrameBacklog frames_;
   Heartbeat heartbeat_;

@@ -21,6 +21,7 @@ class Departures;
 class LocalInterest;
 class RouteSession;
 class Service;
+class Tracer;
 
 /// Adds what the protocols need to the core that delivery works with. Plain data of one thread.
 struct ShardContext : delivery::ShardCore {
@@ -46,6 +47,7 @@ struct ShardContext : delivery::ShardCore {
   LocalInterest* interest = nullptr;  // the same
   Barriers* barriers = nullptr;
   Departures* departures = nullptr;
+  Tracer* tracer = nullptr;                // null: nothing is traced
   std::vector<Service*> services_at_work;  // that want Work() in this turn
   uint32_t route_keys = 0;                 // the last one that was given
   base::LinkedList roster;  // clients in the order of their arrival, interspersed with markers

@@ -1,5 +1,6 @@
 #include "session/system_events.h"
 
+#include <algorithm>
 #include <string>
 
 #include "auth/nkey.h"
@@ -18,7 +19,7 @@ std::string TimeOf(uint64_t monotonic_ns) {
   return base::GoTime(base::UnixNanoseconds() - ago);
 }
 
-void WriteClient(const ClientSession& client, bool has_ended, json::Writer& json) {
+void BeginClient(const ClientSession& client, bool has_ended, json::Writer& json) {
   const ClientIdentity& identity = client.identity();
   json.BeginObject();
   json.Member("start", TimeOf(client.start_ns()));
@@ -36,7 +37,6 @@ void WriteClient(const ClientSession& client, bool has_ended, json::Writer& json
   }
   json.Member("kind", "Client");
   json.Member("client_type", identity.websocket() == nullptr ? "nats" : "websocket");
-  json.EndObject();
 }
 
 // `reason`: it has ended. Empty: it has begun.
@@ -57,7 +57,8 @@ void Tell(ClientSession& client, const std::string& subject, std::string_view re
   proto::WriteEventSource(settings.options, settings.info, context.next_event_sequence++,
                           base::UnixNanoseconds(), json);
   json.Key("client");
-  WriteClient(client, !reason.empty(), json);
+  BeginClient(client, !reason.empty(), json);
+  json.EndObject();
   if (!reason.empty()) {
     const Traffic& traffic = client.traffic();
     proto::WriteTraffic("sent", traffic.in_msgs, traffic.in_bytes, json);
@@ -80,15 +81,49 @@ std::string OfAccount(const ClientSession& client, std::string_view what) {
          std::string(what);
 }
 
+void TellClientsChanged(ClientSession& client) {
+  ShardContext& context = client.context();
+  Account& account = context.accounts[client.account()];
+  if (account.clients_changed.load()) return;
+  const auto system = context.accounts.Find(context.settings->options.system_account);
+  const auto is_wanted = [&](const std::string& subject) {
+    return !context.cache.Match(*system, subject).empty();
+  };
+  if (system && std::ranges::any_of(ConnsSubjects(account.name), is_wanted) &&
+      !account.clients_changed.exchange(true)) {
+    context.outbox.SendPlain(context.outbox.interconnect().control(),
+                             ClientsChangedRecord{.account = &account});
+  }
+}
+
 }  // namespace
 
+std::array<std::string, 2> ConnsSubjects(const std::string& account) {
+  return {"$SYS.SERVER.ACCOUNT." + account + ".CONNS", "$SYS.ACCOUNT." + account + ".SERVER.CONNS"};
+}
+
+std::string DescribeForAudit(const ClientSession& client) {
+  const proto::ServerInfo& info = client.context().settings->info;
+  std::string text;
+  json::Writer json(text);
+  BeginClient(client, false, json);
+  json.OptionalMember("rtt", client.round_trip_ns());
+  json.Member("server", std::string_view(info.server_name));
+  json.OptionalMember("cluster", info.cluster);
+  json.EndObject();
+  return text;
+}
+
 void TellConnect(ClientSession& client) {
-  if (client.account() != subject::kGlobalAccount) Tell(client, OfAccount(client, "CONNECT"), {});
+  if (client.account() == subject::kGlobalAccount) return;
+  Tell(client, OfAccount(client, "CONNECT"), {});
+  TellClientsChanged(client);
 }
 
 void TellDisconnect(ClientSession& client, std::string_view reason) {
   if (client.account() == subject::kGlobalAccount) return;
   Tell(client, OfAccount(client, "DISCONNECT"), reason);
+  TellClientsChanged(client);
 }
 
 void TellRefusal(ClientSession& client, std::string_view reason) {

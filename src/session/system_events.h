@@ -1,7 +1,13 @@
 // Client events published to the system account.
 #pragma once
 
+#include <array>
+#include <string>
 #include <string_view>
+
+#include "delivery/accounts.h"
+#include "delivery/shard_messages.h"
+#include "json/writer.h"
 
 namespace martlet::session {
 
@@ -16,5 +22,16 @@ void TellConnect(ClientSession& client);
 void TellDisconnect(ClientSession& client, std::string_view reason);
 /// It was refused.
 void TellRefusal(ClientSession& client, std::string_view reason);
+
+/// For the control shard, which publishes the event about the connections of an account.
+struct ClientsChangedRecord {
+  delivery::RecordKind kind = delivery::RecordKind::kClientsChanged;
+  delivery::Account* account = nullptr;
+};
+/// Where it does. The first is the subject of earlier releases of the reference.
+std::array<std::string, 2> ConnsSubjects(const std::string& account);
+
+/// The JSON object that names the client in JetStream's audit advisories.
+std::string DescribeForAudit(const ClientSession& client);
 
 }  // namespace martlet::session

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <array>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -18,7 +19,9 @@ struct SystemRequest {
   std::string subject;
   std::string reply;
   std::string body;
-  std::string answer;  // JSON; empty: none
+  std::string accepted_encoding;
+  std::string answer_headers;
+  std::string answer;  // empty: none
   size_t bytes = 0;    // that it counts for; 0: the server has made it itself
 
   bool is_of_account() const { return subject.starts_with("$SYS.REQ.ACCOUNT."); }
@@ -38,17 +41,22 @@ bool AskForOwnAccount(const Message& request, ClientSession& client);
 
 /// Source: docs/internals/spec/monitoring-and-logs.md section 5.
 /// Bound:  kBytesMax of requests under way about accounts, and as much about the server. Further
-///         ones get no answer.
+///         ones get no answer. kCountsMax counts of subscribers wait for other servers.
 class SystemRequests final : public Service {
  public:
   static constexpr size_t kBytesMax = size_t{4} << 20;
+  static constexpr size_t kCountsMax = 1024;
+  static constexpr uint64_t kCountMs = 500;  // as in the reference
 
   using Service::Service;
   ~SystemRequests() override;
 
   /// The system account is known, and this shard is the one that answers.
   void Open();
-  void Close() { UnsubscribeAll(); }
+  void Close() {
+    UnsubscribeAll();
+    counts_timer_.Disarm();
+  }
 
   void OnMessage(const Subscription& subscription, const Message& message,
                  const delivery::Source& source) override;
@@ -60,15 +68,26 @@ class SystemRequests final : public Service {
   struct Returned {
     std::string address;  // what follows the inbox in its subject
     std::string body;
+    bool is_local = false;
+  };
+  // The answers so far to a `$SYS.DEBUG.SUBSCRIBERS`.
+  struct Count {
+    uint64_t sum = 0;
+    uint64_t due_ms = 0;
+    bool has_local = false;  // else it is late for one that is answered
   };
 
   void Return(const Returned& answer);
+  void AddToCount(const Returned& answer);
+  void OnCountsTimer();
 
   std::optional<AccountId> account_;
   std::string inbox_;
   std::array<size_t, 2> bytes_{};  // by is_of_account()
   std::vector<std::unique_ptr<SystemRequest>> answered_;
   std::vector<Returned> returned_;
+  std::map<std::string, Count> counts_;  // by address
+  base::Timer counts_timer_ = base::Timer::Bind<&SystemRequests::OnCountsTimer>(this);
 };
 
 }  // namespace martlet::session

@@ -53,6 +53,7 @@ class Connection : public delivery::Transport {
   void Abort();
 
   delivery::Session& session() { return session_; }
+  int descriptor() const final { return fd_.get(); }
 
  protected:
   /// `session` is a member of the derived class: nothing is asked of it before Open().

@@ -57,7 +57,18 @@ int64_t DiskRequests::Perform(const io::FileRequest* request, absl::FunctionRef<
   if (!started) return calls();
   requests_.PushBack(own);
   if (!timer_.armed()) timers_.Arm(timer_, kWarnAfterMs);
-  return own.Await();
+  stats_.disk_requests.Add();
+  const int64_t result = own.Await();
+  stats_.disk_requests.Subtract();
+  return result;
+}
+
+int64_t DiskRequests::PerformSync(const io::FileRequest& request,
+                                  absl::FunctionRef<int64_t()> calls) {
+  const uint64_t began_ns = loop_.Now();
+  const int64_t result = Perform(&request, calls);
+  stats_.disk_syncs.Add(loop_.Now() - began_ns);
+  return result;
 }
 
 int64_t DiskRequests::Read(int fd, uint64_t offset, std::span<char> into) {
@@ -75,12 +86,13 @@ int64_t DiskRequests::Write(int fd, uint64_t offset, std::string_view bytes, boo
   const io::FileRequest request = {
       durable ? io::FileRequest::kWriteDurably : io::FileRequest::kWrite, fd, offset,
       const_cast<char*>(bytes.data()), bytes.size()};
-  return Perform(&request, [&] { return FileIo::Write(fd, offset, bytes, durable); });
+  const auto write = [&] { return FileIo::Write(fd, offset, bytes, durable); };
+  return durable ? PerformSync(request, write) : Perform(&request, write);
 }
 
 int64_t DiskRequests::SyncData(int fd) {
   const io::FileRequest request = {io::FileRequest::kSyncData, fd};
-  return Perform(&request, [&] { return FileIo::SyncData(fd); });
+  return PerformSync(request, [&] { return FileIo::SyncData(fd); });
 }
 
 uint64_t DiskRequests::LongestWaitMs() {

@@ -8,6 +8,7 @@
 #include "base/linked_list.h"
 #include "base/log.h"
 #include "base/timer_wheel.h"
+#include "delivery/shard_stats.h"
 #include "io/helper_threads.h"
 #include "io/loop.h"
 #include "store/file_io.h"
@@ -23,8 +24,9 @@ namespace martlet::shard {
 /// Bound:    one request for each fiber.
 class DiskRequests final : public store::FileIo {
  public:
-  DiskRequests(io::Loop& loop, base::TimerWheel& timers, base::Log& log)
-      : loop_(loop), timers_(timers), log_(log), helpers_(loop.waker()) {}
+  DiskRequests(io::Loop& loop, base::TimerWheel& timers, base::Log& log,
+               delivery::ShardStats& stats)
+      : loop_(loop), timers_(timers), log_(log), stats_(stats), helpers_(loop.waker()) {}
 
   /// Once in each turn.
   void RunCompletions() { helpers_.RunCompletions(); }
@@ -41,12 +43,14 @@ class DiskRequests final : public store::FileIo {
 
   /// `calls` does the same as `request`, if there is one.
   int64_t Perform(const io::FileRequest* request, absl::FunctionRef<int64_t()> calls);
+  int64_t PerformSync(const io::FileRequest& request, absl::FunctionRef<int64_t()> calls);
   uint64_t LongestWaitMs();
   void OnTimer();
 
   io::Loop& loop_;
   base::TimerWheel& timers_;
   base::Log& log_;
+  delivery::ShardStats& stats_;
   io::HelperThreads helpers_;
   base::LinkedList requests_;  // the oldest first
   bool warned_ = false;

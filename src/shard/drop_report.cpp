@@ -15,6 +15,7 @@ void DropReport::OnTimer() {
   Watch();
   const uint64_t dropped = std::exchange(dropped_, 0) + context_.outbox.TakeDropped();
   if (dropped == 0) return;
+  context_.stats.lost_for_streams.Add(dropped);
   LOG_WARN(context_.log, "JetStream is stalled: dropped %llu messages from routes or other streams",
            static_cast<unsigned long long>(dropped));
 }

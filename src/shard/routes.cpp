@@ -98,7 +98,8 @@ struct Routes::Performer {
                     .pool_size = wish.pool_size,
                     .exports = std::move(wish.exports),
                     .without = std::move(wish.without),
-                    .checks = wish.checks});
+                    .checks = wish.checks,
+                    .traces = wish.traces});
   }
   void operator()(cluster::Reassign& wish) const {
     route.interest().OnPeerPermissions(std::move(wish.exports));

@@ -52,6 +52,7 @@ Shard::Shard(unsigned id, Seat seat, Shared& shared)
   context_.interest = &interest_;
   context_.barriers = &barriers_;
   context_.departures = &departures_;
+  context_.tracer = &tracer_;
   context_.drain_inbound = [this] { DrainInbound(); };
   if (id >= shared.placement.open_shards()) shared.interconnect.AddStreamShard(id);
 }

@@ -25,6 +25,7 @@
 #include "session/output_watch.h"
 #include "session/shard_context.h"
 #include "session/system_requests.h"
+#include "session/tracer.h"
 #include "shard/affinity.h"
 #include "shard/api_relay.h"
 #include "shard/arrivals.h"
@@ -171,6 +172,7 @@ class Shard {
   void MeasureBusy(uint64_t waited_ns);
   void JudgeSpinning();
   void WatchTurn();
+  void MeasureTurn();
   TurnWatch::Clocks Clocks() const;
   void ReportTurn(const TurnWatch::LongTurn& turn);
 
@@ -205,6 +207,7 @@ class Shard {
   session::Barriers barriers_;
   session::Departures departures_;
   session::OutputWatch output_watch_;
+  session::Tracer tracer_{context_};
   Clients clients_;
   Routes routes_;
   Listener listener_;
@@ -230,6 +233,8 @@ class Shard {
   uint64_t settled_bytes_ = 0;  // of the output, when the last turn began to send
   bool draining_ = false;       // guards against draining from within
 
+  uint64_t measured_copies_ = 0;   // of messages, before this turn
+  uint64_t forwarded_copies_ = 0;  // in this turn, of messages from other shards
   TurnWatch turn_watch_;
   SpinPolicy spin_policy_;
   uint64_t busy_poll_ns_ = 0;  // 0: the loop does not poll the card

@@ -20,7 +20,9 @@ constexpr size_t kDrainAll = size_t{1} << 16;
 void Shard::DrainInbound() {
   // A record's handler may close a session, which drains, too: its caller is already at it.
   if (std::exchange(draining_, true)) return;
+  const uint64_t copies = context_.stats.all_out_messages();
   context_.outbox.Drain(kDrainAll, [this](std::span<const char> record) { OnRecord(record); });
+  forwarded_copies_ += context_.stats.all_out_messages() - copies;
   draining_ = false;
 }
 
@@ -53,6 +55,8 @@ void Shard::OnRecord(std::span<const char> record) {
       return interest_.OnRecord(delivery::DecodePlain<delivery::InterestRecord>(record));
     case RecordKind::kStreamInterest:
       return streams_->OnInterestChanged(record);
+    case RecordKind::kTrace:
+      return tracer_.OnRecord(delivery::DecodePlain<delivery::TraceRecord>(record));
     case RecordKind::kStreamCall:
       return streams_->OnCall();
     case RecordKind::kRouteFence: {
@@ -107,6 +111,7 @@ void Shard::OnRecord(std::span<const char> record) {
     case RecordKind::kSettingsTaken:
     case RecordKind::kRouteEvent:
     case RecordKind::kCheckPassword:
+    case RecordKind::kClientsChanged:
       break;
   }
   CHECK(false);

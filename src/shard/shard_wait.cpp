@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <chrono>
 #include <string>
+#include <utility>
 
 #include "base/clock.h"
 #include "base/cpus.h"
@@ -25,6 +26,7 @@ void Shard::Wait() {
   context_.index.Settle(id_);
   subject::Reclaimer& reclaimer = context_.index.reclaimer();
   now_ns_ = loop_->Now();
+  MeasureTurn();
   WatchTurn();
   running_.Advance(now_ns_, 0);
   const int64_t timeout_ns = TimeUntilDue();
@@ -152,6 +154,21 @@ void Shard::JudgeSpinning() {
   if (!newly_shared) return;
   LOG_INFO(context_.log, "Shard %u sleeps without spinning for now: other threads need its CPU",
            id_);
+}
+
+// No message reads the clock: each counts from the beginning of the turn that has read it, or the
+// oldest of its batch, to the end of the turn that has sent it.
+void Shard::MeasureTurn() {
+  delivery::ShardStats& stats = context_.stats;
+  const uint64_t turn_ns = now_ns_ - context_.now_ns;
+  stats.busy_ns.Add(turn_ns);
+  const uint64_t read_ns = std::exchange(context_.oldest_forwarded_ns, UINT64_MAX);
+  const uint64_t copies = stats.all_out_messages() - measured_copies_;
+  if (copies == 0) return;
+  measured_copies_ += copies;
+  const uint64_t forwarded = std::exchange(forwarded_copies_, 0);
+  if (forwarded != 0) stats.transit.Add(now_ns_ - std::min(read_ns, context_.now_ns), forwarded);
+  if (copies > forwarded) stats.transit.Add(turn_ns, copies - forwarded);
 }
 
 /// At the end of a turn; the clock has just been read.

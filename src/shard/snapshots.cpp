@@ -23,6 +23,8 @@ void Snapshots::Answer(Piece& piece) {
       return TellSubscriptions(piece);
     case Piece::Kind::kCache:
       return TellCache(piece);
+    case Piece::Kind::kSummary:
+      return TellSummary(piece);
     case Piece::Kind::kRoutes:
       return TellRoutes(piece);
     case Piece::Kind::kInterest:
@@ -60,6 +62,52 @@ const ClientSession* Snapshots::Find(uint64_t cid) const {
   return found == context_.clients.end() ? nullptr : &session::AsClient(*found->second);
 }
 
+void Snapshots::BeginWalk() {
+  marker_.Unlink();
+  context_.roster.PushFront(marker_);
+  began_ns_ = context_.now_ns;
+}
+
+void Snapshots::TellSummary(Piece& piece) {
+  if (piece.first) BeginWalk();
+  // An account may come several times; its clients are mostly neighbours.
+  const auto sum_of = [&](subject::AccountId account) -> monitor::AccountSum& {
+    const std::string& name = context_.accounts[account].name;
+    if (piece.accounts.empty() || piece.accounts.back().first.data() != name.data()) {
+      piece.accounts.emplace_back(name, monitor::AccountSum());
+    }
+    return piece.accounts.back().second;
+  };
+  std::vector<const ClientSession*> slow;
+  for (size_t i = 0; i < kSummedMax && marker_.linked(); ++i) {
+    const ClientSession* const client = Next();
+    if (client == nullptr) break;
+    const delivery::Traffic& traffic = client->traffic();
+    sum_of(client->account())
+        .Add({1,
+              client->subscriptions().size(),
+              {traffic.in_msgs, traffic.in_bytes, traffic.out_msgs, traffic.out_bytes},
+              {},
+              client->outbound().pending_bytes()});
+    if (SlowReaders::IsSlow(*client)) slow.push_back(client);
+  }
+  piece.slow_clients = slow.size();
+  SlowReaders::List(std::move(slow), piece.slow);
+  piece.last = !marker_.linked();
+  if (!piece.last) return;
+  TellCache(piece);
+  slow_.ListClosed(context_.now_ns, piece.slow);
+  for (const auto& [key, route] : context_.routes) {
+    piece.routes.push_back(Describe(session::AsRoute(*route)));
+    if (SlowReaders::IsSlow(*route))
+      piece.slow.push_back(SlowReaders::Describe(session::AsRoute(*route)));
+  }
+  for (subject::AccountId account = 0; account < context_.route_traffic.size(); ++account) {
+    const auto& [in_msgs, in_bytes, out_msgs, out_bytes] = context_.route_traffic[account];
+    if (in_msgs + out_msgs > 0) sum_of(account).routes = {in_msgs, in_bytes, out_msgs, out_bytes};
+  }
+}
+
 void Snapshots::TellConnections(Piece& piece) {
   if (piece.cid != 0) {
     if (const ClientSession* client = Find(piece.cid)) {
@@ -67,11 +115,7 @@ void Snapshots::TellConnections(Piece& piece) {
     }
     return;
   }
-  if (piece.first) {
-    marker_.Unlink();
-    context_.roster.PushFront(marker_);
-    began_ns_ = context_.now_ns;
-  }
+  if (piece.first) BeginWalk();
   while (marker_.linked() && piece.connections.size() < kConnectionsMax) {
     if (const ClientSession* client = Next()) piece.connections.push_back(Describe(*client));
   }
@@ -108,6 +152,7 @@ monitor::ConnectionInfo Snapshots::Describe(const ClientSession& client) {
 }
 
 void Snapshots::Remember(const ClientSession& client) {
+  slow_.OnClosed(client);
   if (closed_max_ == 0) return;
   monitor::ConnectionInfo info = Describe(client);
   info.stop_ns = static_cast<int64_t>(context_.now_ns);

@@ -11,6 +11,7 @@
 #include "session/client_session.h"
 #include "session/route_session.h"
 #include "session/shard_context.h"
+#include "shard/slow_readers.h"
 
 namespace martlet::shard {
 
@@ -30,6 +31,7 @@ class Snapshots {
  public:
   static constexpr size_t kConnectionsMax = 256;
   static constexpr size_t kSubscriptionsMax = 2048;
+  static constexpr size_t kSummedMax = 1024;  // connections
 
   Snapshots(session::ShardContext& context, size_t closed_max)
       : context_(context), closed_max_(closed_max) {}
@@ -45,6 +47,8 @@ class Snapshots {
   void TellConnections(monitor::Piece& piece);
   void TellClosed(monitor::Piece& piece);
   void TellCache(monitor::Piece& piece) const;
+  void BeginWalk();
+  void TellSummary(monitor::Piece& piece);
   void TellRoutes(monitor::Piece& piece);
   void TellInterest(monitor::Piece& piece);
   static monitor::RouteInfo Describe(const session::RouteSession& route);
@@ -60,6 +64,7 @@ class Snapshots {
 
   session::ShardContext& context_;
   const size_t closed_max_;
+  SlowReaders slow_;
 
   // The walk.
   base::ListNode marker_;  // behind the last connection that is done; off the list: no walk

@@ -41,7 +41,7 @@ StreamPort::StreamPort(session::ShardContext& context, io::Loop& loop, DropRepor
       first_shard_(first_shard),
       drops_(drops),
       directory_(directory),
-      requests_(loop, context.timers, context.log),
+      requests_(loop, context.timers, context.log, context.stats),
       disk_(open_disk(requests_)),
       is_clustered_(!lanes.empty()),
       files_(disk_.get(), context.timers, context.log, [this] { Service::WantWork(); }),
@@ -239,6 +239,9 @@ void StreamPort::Answer(const SnapshotRecord& record) {
     answer.raft_groups = std::move(report.raft_groups);
     answer.led_streams = report.led_streams;
     answer.led_consumers = report.led_consumers;
+    answer.listing = std::move(report.listing);
+    answer.diagnoses = std::move(report.diagnoses);
+    answer.stop_reasons = std::move(report.stop_reasons);
     for (const jetstream::OfflineStream& stream : report.offline) {
       answer.offline.push_back({stream.account, stream.name, stream.Describe()});
     }
@@ -256,7 +259,13 @@ void StreamPort::Answer(const SnapshotRecord& record) {
                        .group_names = question.group_names,
                        .led_only = question.led_only,
                        .offset = question.offset,
-                       .limit = question.limit},
+                       .limit = question.limit,
+                       .is_health_check = question.is_health_check,
+                       .metrics = question.metrics,
+                       .diagnoses = question.diagnoses,
+                       .exporter_names = question.exporter_names,
+                       .streams_max = question.streams_max,
+                       .consumers_max = question.consumers_max},
                       send);
 }
 
@@ -311,6 +320,18 @@ void StreamPort::OnMessage(const delivery::Subscription& subscription,
                                           .body = payload.substr(message.header_bytes)};
     if (!engine_->Take(number->second, incoming, sender)) drops_.Add();
   }
+}
+
+bool StreamPort::Try(const delivery::Subscription& subscription, const delivery::Message& message,
+                     const delivery::Source& source, std::function<void(proto::StreamTrial)> done) {
+  const auto number = numbers_.find(&subscription);
+  if (number == numbers_.end() || !Hears(source)) return false;
+  return engine_->TryPublish(number->second,
+                             {.account = message.account,
+                              .subject = message.subject,
+                              .headers = message.payload.substr(0, message.header_bytes),
+                              .body = message.payload.substr(message.header_bytes)},
+                             std::move(done));
 }
 
 uint64_t StreamPort::Subscribe(subject::AccountId account, std::string_view subject) {

@@ -77,6 +77,8 @@ class StreamPort final : public session::Service, private jetstream::Host {
 
   void OnMessage(const delivery::Subscription& subscription, const delivery::Message& message,
                  const delivery::Source& source) override;
+  bool Try(const delivery::Subscription& subscription, const delivery::Message& message,
+           const delivery::Source& source, std::function<void(proto::StreamTrial)> done) override;
   void Work() override;
 
  private:

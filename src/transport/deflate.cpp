@@ -91,4 +91,21 @@ std::string Inflate(std::string_view message, size_t bytes_max,
   return fault;
 }
 
+std::string Gzip(std::string_view bytes) {
+  constexpr int kGzipWindowBits = 15 + 16;
+  z_stream stream = {};
+  CHECK(bytes.size() <= INT_MAX &&
+        ::deflateInit2(&stream, Z_BEST_SPEED, Z_DEFLATED, kGzipWindowBits, kMemoryLevel,
+                       Z_DEFAULT_STRATEGY) == Z_OK);
+  std::string out(::deflateBound(&stream, bytes.size()), '\0');
+  stream.next_in = InputOf(bytes);
+  stream.avail_in = static_cast<uInt>(bytes.size());
+  stream.next_out = reinterpret_cast<Bytef*>(out.data());
+  stream.avail_out = static_cast<uInt>(out.size());
+  CHECK(::deflate(&stream, Z_FINISH) == Z_STREAM_END);
+  out.resize(stream.total_out);
+  ::deflateEnd(&stream);
+  return out;
+}
+
 }  // namespace martlet::transport

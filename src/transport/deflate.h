@@ -1,4 +1,5 @@
-// permessage-deflate without context takeover: each message is compressed for itself.
+// Deflate, with each message compressed for itself: permessage-deflate without context takeover,
+// and gzip.
 #pragma once
 
 #include <cstddef>
@@ -33,5 +34,8 @@ class Deflater {
 /// message in the reference's words. Empty: none.
 std::string Inflate(std::string_view message, size_t bytes_max,
                     absl::FunctionRef<void(std::string_view)> plain);
+
+/// The format of gzip files.
+std::string Gzip(std::string_view bytes);
 
 }  // namespace martlet::transport

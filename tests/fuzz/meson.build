@@ -31,6 +31,7 @@ fuzz_targets = [
   ['server_info', proto_dep],
   ['store_record', cluster_dep],
   ['system_request', monitor_dep],
+  ['trace_headers', jetstream_dep],
   ['url', base_dep],
   ['websocket_frames', transport_dep],
   ['websocket_upgrade', transport_dep],

@@ -23,7 +23,8 @@ Wish Read(std::string_view subject, std::string_view options) {
 }
 
 void Check(std::string_view options) {
-  for (const std::string what : {"ROUTEZ", "HEALTHZ", "RAFTZ", "KICK", "JSZ", "SUBSZ"}) {
+  for (const std::string what :
+       {"ROUTEZ", "HEALTHZ", "RAFTZ", "KICK", "JSZ", "SUBSZ", "DIAGZ", "NSUBS"}) {
     (void)Read("$SYS.REQ.SERVER.ID." + what, options);
   }
   const Wish connz = Read("$SYS.REQ.ACCOUNT.A.CONNZ", options);

@@ -250,6 +250,7 @@ endif
 subdir('delivery')
 subdir('manual')
 subdir('migration')
+subdir('monitoring')
 subdir('packages')
 subdir('publishing')
 subdir('restricted')

@@ -318,6 +318,23 @@ class Histories(Reference):
         go_build(b, ".", b.out / "histories")
 
 
+class Exporters(Reference):
+    """nats-surveyor and prometheus-nats-exporter."""
+
+    def steps(self, b):
+        for name in ("nats-surveyor", "prometheus-nats-exporter"):
+            go_build(b, "github.com/nats-io/" + name, b.out / name)
+
+
+class Prometheus(Reference):
+    """Debian's package, only unpacked: installing it would start a service."""
+
+    def steps(self, b):
+        b.run("fetch", b.tool("apt-get"), "download", *(b.work / "packages.txt").read_text().split())
+        for package in b.work.glob("*.deb"):
+            b.run("compile", "dpkg", "-x", package, b.out)
+
+
 CLIENTS = {
     "cli": CliClient,
     "go": GoClient,
@@ -327,7 +344,8 @@ CLIENTS = {
     "java": JavaClient,
     "c": CClient,
 }
-BUILT_ONLY = {"reference": Reference, "reference-2.10.27": Reference, "histories": Histories}
+BUILT_ONLY = {"reference": Reference, "reference-2.10.27": Reference, "histories": Histories,
+              "exporters": Exporters, "prometheus": Prometheus}
 
 
 @contextlib.contextmanager

@@ -20,6 +20,12 @@ foreach name : [
     suite: 'interop', timeout: 600)
 endforeach
 
+if has_replication
+  foreach name : ['console', 'operator_tools', 'prometheus']
+    test(name, python3, args: pytest + [files('test_' + name + '.py')], suite: 'interop', timeout: 600)
+  endforeach
+endif
+
 # Replicated streams under faults. The seed chooses the io backend.
 if is_variable('forgetful_disk') and has_replication
   histories = pytest + [files('test_histories.py'), '--forgetful-disk', forgetful_disk]

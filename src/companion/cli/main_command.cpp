@@ -36,6 +36,7 @@ void AddVerbs(CLI::App& app, Program& program) {
   AddRttCommand(app, program);
   AddBenchCommands(app, program);
   AddConfigCommand(app, program);
+  AddDiagnoseCommands(app, program);
   AddDoctorCommand(app, program);
   AddTuneCommand(app, program);
   AddJetStreamCommand(app, program);
@@ -75,7 +76,7 @@ int Main(int argc, char** argv) {
   program.arguments.assign(argv, argv + argc);
   CLI::App app(
       "Companion of martlet-server: publish, subscribe, inspect and import streams,\n"
-      "run benchmarks, check configuration files, diagnose and tune a host.",
+      "run benchmarks, check configuration files, diagnose a server or a host, and tune a host.",
       "martlet");
   app.set_version_flag("--version", std::string("martlet ") + kVersion);
   app.footer("  martlet sub -s nats://localhost:4222 '>'\n  martlet VERB --help");

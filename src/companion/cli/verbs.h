@@ -15,6 +15,7 @@ void AddStreamCommands(CLI::App& app, Program& program);
 void AddConsumerCommands(CLI::App& app, Program& program);
 void AddRttCommand(CLI::App& app, Program& program);
 void AddConfigCommand(CLI::App& app, Program& program);
+void AddDiagnoseCommands(CLI::App& app, Program& program);
 void AddDoctorCommand(CLI::App& app, Program& program);
 void AddTuneCommand(CLI::App& app, Program& program);
 void AddJetStreamCommand(CLI::App& app, Program& program);

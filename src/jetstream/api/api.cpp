@@ -123,7 +123,7 @@ void SendAnswer(Account& account, Context& context, const Incoming& message, Api
     Advise(context, message.account, "ADVISORY.API", "advisory.v1.api_audit",
            [&](json::Writer& json) {
              json.Member("server", std::string_view(context.settings.server_name));
-             WriteClient(account.name(), json);
+             WriteClient(account.name(), ClientOf(message.headers), json);
              json.Member("subject", message.subject);
              json.OptionalMember("request", message.body);
              json.Member("response", body);
@@ -151,6 +151,7 @@ DeferredAnswer::DeferredAnswer(const ApiRequest& request, ApiAnswer& answer)
       type_(answer.type_),
       subject_(request.message.subject),
       reply_(request.message.reply),
+      headers_(request.message.headers),
       body_(request.message.body) {
   answer.deferred_ = true;
 }
@@ -158,7 +159,7 @@ DeferredAnswer::DeferredAnswer(const ApiRequest& request, ApiAnswer& answer)
 void DeferredAnswer::Send(absl::FunctionRef<void(json::Writer&)> write) const {
   ApiAnswer answer(type_);
   write(answer.json());
-  SendAnswer(*account_, *context_, {account_->id(), subject_, reply_, {}, body_}, answer);
+  SendAnswer(*account_, *context_, {account_->id(), subject_, reply_, headers_, body_}, answer);
 }
 
 ApiAnswer::ApiAnswer(std::string_view type) : type_(type) {

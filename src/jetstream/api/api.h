@@ -87,6 +87,7 @@ class DeferredAnswer {
   std::string_view type_;
   std::string subject_;
   std::string reply_;
+  std::string headers_;
   std::string body_;
 };
 

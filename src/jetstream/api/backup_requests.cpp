@@ -1,6 +1,7 @@
 // The requests that move streams out and in.
 #include <memory>
 
+#include "jetstream/advisory.h"
 #include "jetstream/api/api.h"
 #include "jetstream/api/cluster_requests.h"
 #include "jetstream/api/stream_info.h"
@@ -46,7 +47,8 @@ void BackUpStream(const ApiRequest& request, ApiAnswer& answer) {
   answer.json().Key("config");
   WriteFields(stream->config(), answer.json());
   WriteStreamState(*stream, answer.json());
-  context.tasks.push_back(std::make_unique<StreamBackup>(*stream, wanted));
+  context.tasks.push_back(
+      std::make_unique<StreamBackup>(*stream, wanted, ClientOf(request.message.headers)));
 }
 
 void RestoreStream(const ApiRequest& request, ApiAnswer& answer) {
@@ -73,8 +75,9 @@ void RestoreStream(const ApiRequest& request, ApiAnswer& answer) {
     context.host.Report(
         base::LogLevel::kInfo,
         "Starting restore for stream '" + request.account.name() + " > " + config.name + "'");
-    auto restore = std::make_unique<StreamRestore>(request.account, context, std::move(config),
-                                                   std::move(wanted.state));
+    auto restore =
+        std::make_unique<StreamRestore>(request.account, context, std::move(config),
+                                        std::move(wanted.state), ClientOf(request.message.headers));
     if (!restore->Begin()) {
       return answer.Fail({10062, "restore failed: " + context.disk->error(), 500});
     }

@@ -7,6 +7,8 @@
 #include "jetstream/api/stream_info.h"
 #include "jetstream/api/survey.h"
 #include "jetstream/consumer/consumer.h"
+#include "jetstream/overview/stream_diagnoses.h"
+#include "jetstream/overview/stream_metrics.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/cluster_info.h"
 #include "jetstream/replication/replica.h"
@@ -148,6 +150,8 @@ Report MakeReport(Context& asker, const std::vector<const Account*>& accounts,
   }
   if (Cluster* const cluster = asker.engine.cluster) AddToReport(*cluster, request, report);
   if (request.group_names) CountLed(accounts, report);
+  if (request.metrics) report.listing = StreamMetrics(asker, request);
+  if (request.diagnoses) Diagnose(asker, request, report);
   if (!request.accounts) return report;
   json::Writer json(report.accounts);
   json.BeginArray();

@@ -8,6 +8,7 @@
 #include "jetstream/account.h"
 #include "jetstream/context.h"
 #include "jetstream/stream/offline_streams.h"
+#include "metrics/diagnosis.h"
 
 namespace martlet::jetstream {
 
@@ -27,6 +28,13 @@ struct ReportRequest {
   // Among the accounts, unless one is named.
   uint64_t offset = 0;
   uint64_t limit = UINT64_MAX;
+  bool is_health_check = false;  // it does not wait behind other reports
+  // For Report::listing.
+  bool metrics = false;
+  bool diagnoses = false;
+  bool exporter_names = false;
+  uint64_t streams_max = 0;
+  uint64_t consumers_max = 0;
 };
 
 struct Report {
@@ -40,6 +48,9 @@ struct Report {
   // With `group_names`.
   uint64_t led_streams = 0;
   uint64_t led_consumers = 0;
+  std::string listing = {};  // the metrics, or with `diagnoses` a JSON array of streams
+  std::vector<metrics::Diagnosis> diagnoses = {};
+  std::vector<metrics::Diagnosis> stop_reasons = {};
 };
 
 /// `accounts` are those with JetStream. It suspends the calling turn: see Survey().

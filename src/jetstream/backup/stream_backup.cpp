@@ -35,9 +35,10 @@ void AppendMessage(const store::StoredMessage& message, std::string& out) {
 
 }  // namespace
 
-StreamBackup::StreamBackup(Stream& stream, const BackupRequest& request)
+StreamBackup::StreamBackup(Stream& stream, const BackupRequest& request, std::string_view client)
     : account_(stream.account()),
       context_(stream.context()),
+      client_(client),
       name_(stream.name()),
       stream_created_ns_(stream.created_ns()),
       began_ns_(context_.now()),
@@ -59,7 +60,7 @@ StreamBackup::StreamBackup(Stream& stream, const BackupRequest& request)
          "advisory.v1.snapshot_create", [&](json::Writer& json) {
            json.Member("stream", std::string_view(name_));
            WriteStreamState(stream, json);
-           WriteClient(account_.name(), json);
+           WriteClient(account_.name(), client_, json);
          });
   stream.AddBackup(*this);
   Arm(kInterestWaitNs);
@@ -248,7 +249,7 @@ Task::Progress StreamBackup::End(std::string_view status, std::string_view error
            json.Member("stream", std::string_view(name_));
            json.Member("start", std::string_view(base::GoTime(began_ns_)));
            json.Member("end", std::string_view(base::GoTime(now)));
-           WriteClient(account_.name(), json);
+           WriteClient(account_.name(), client_, json);
            json.OptionalMember("error", error);
          });
   const std::string label = " stream '" + account_.name() + " > " + name_ + "'";

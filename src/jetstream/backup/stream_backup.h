@@ -51,7 +51,7 @@ class StreamBackup final : public Task {
   static constexpr size_t kKeptBytesMax = size_t{64} << 20U;
   static constexpr size_t kAllKeptBytesMax = 4 * kKeptBytesMax;
 
-  StreamBackup(Stream& stream, const BackupRequest& request);
+  StreamBackup(Stream& stream, const BackupRequest& request, std::string_view client = {});
   ~StreamBackup() override;
 
   Progress Continue() override;
@@ -73,6 +73,7 @@ class StreamBackup final : public Task {
 
   Account& account_;
   Context& context_;
+  const std::string client_;  // see ClientOf()
   const std::string name_;
   const int64_t stream_created_ns_;  // another stream may get the name
   const int64_t began_ns_;

@@ -53,9 +53,10 @@ void AdoptSourcePositions(Account& account, Stream& restored) {
 }  // namespace
 
 StreamRestore::StreamRestore(Account& account, Context& context, StreamConfig config,
-                             BackupState declared)
+                             BackupState declared, std::string_view client)
     : account_(account),
       context_(context),
+      client_(client),
       subject_("$JS.SNAPSHOT.RESTORE." + config.name + "." + context_.NewId()),
       began_ns_(context_.now()),
       draft_(context_.disk, context_.NewId(), std::move(config)),
@@ -66,7 +67,7 @@ StreamRestore::StreamRestore(Account& account, Context& context, StreamConfig co
   Advise(context_, account_.id(), "ADVISORY.STREAM.RESTORE_CREATE." + draft_.config().name,
          "advisory.v1.restore_create", [&](json::Writer& json) {
            json.Member("stream", std::string_view(draft_.config().name));
-           WriteClient(account_.name(), json);
+           WriteClient(account_.name(), client_, json);
          });
   Arm();
 }
@@ -178,7 +179,7 @@ void StreamRestore::Finish(const Chunk& chunk, ApiError error) {
            json.Member("start", std::string_view(base::GoTime(began_ns_)));
            json.Member("end", std::string_view(base::GoTime(context_.now())));
            json.Member("bytes", received_bytes_);
-           WriteClient(account_.name(), json);
+           WriteClient(account_.name(), client_, json);
          });
   ApiAnswer answer("stream_create");
   if (error) {

@@ -28,7 +28,8 @@ class StreamRestore final : public Task {
   static constexpr size_t kWaitingBytesMax = size_t{64} << 20U;
 
   /// `config` was checked by Account::CheckRestore().
-  StreamRestore(Account& account, Context& context, StreamConfig config, BackupState declared);
+  StreamRestore(Account& account, Context& context, StreamConfig config, BackupState declared,
+                std::string_view client = {});
   ~StreamRestore() override;
 
   /// False: the disk says why.
@@ -54,6 +55,7 @@ class StreamRestore final : public Task {
 
   Account& account_;
   Context& context_;
+  const std::string client_;  // see ClientOf()
   const std::string subject_;
   const int64_t began_ns_;
   StreamDraft draft_;

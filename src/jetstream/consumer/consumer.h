@@ -26,6 +26,7 @@
 
 namespace martlet::jetstream {
 
+struct ConsumerRow;
 class Stream;
 
 /// Delivers messages of a stream to the subscribers of a subject (push) or on request (pull), and
@@ -67,6 +68,7 @@ class Consumer {
   void Update(ConsumerConfig config);
   /// The members of an answer about this consumer, behind the type.
   void WriteInfo(json::Writer& json);
+  void FillRow(ConsumerRow& row) const;
   /// The object that a backup has for it.
   void WriteBackup(json::Writer& json);
   std::optional<ApiError> Reset(uint64_t sequence, uint64_t& next);

@@ -6,6 +6,7 @@
 #include "base/go_text.h"
 #include "jetstream/consumer/consumer.h"
 #include "jetstream/fields.h"
+#include "jetstream/overview/rows.h"
 #include "jetstream/replication/cluster_info.h"
 #include "jetstream/stream/stream.h"
 
@@ -57,6 +58,24 @@ void Consumer::WriteBackup(json::Writer& json) {
   }
   json.EndObject();
   json.EndObject();
+}
+
+// It changes nothing, so that a scrape wakes no stream.
+void Consumer::FillRow(ConsumerRow& row) const {
+  constexpr size_t kDescriptionBytesMax = 128;
+  const AckState& state = acks_.state();
+  row.name = name_;
+  row.description.assign(config_.description, 0, kDescriptionBytesMax);
+  row.delivered_consumer = state.delivered().consumer;
+  row.delivered_stream = state.delivered().stream;
+  row.floor_consumer = state.floor().consumer;
+  row.floor_stream = state.floor().stream;
+  row.undelivered = cursor_.undelivered();
+  row.unacknowledged = state.pending().size();
+  row.redelivered = config_.max_deliver == 1 ? 0 : state.redelivered();
+  row.waiting = config_.is_push() ? 0 : pull_.waiting();
+  row.delivered_at_ns = acks_.delivered_at_ns();
+  row.acked_at_ns = acks_.acked_at_ns();
 }
 
 void Consumer::WriteInfo(json::Writer& json) {

@@ -85,11 +85,22 @@ void Cluster::Work() {
   if (std::exchange(wants_retry_, false)) router_.Retry();
 }
 
+void Cluster::ArmTick() {
+  const uint64_t now = engine_.timers.now();
+  const uint64_t wanted_ms = pace_.wanted_ms();
+  pace_.OnTick(now, now - std::min(tick_due_ms_, now));
+  status_is_outdated_ |= pace_.wanted_ms() > wanted_ms;
+  const uint64_t tick_ms = TickMs();
+  uptime_ms_ += tick_ms;
+  tick_due_ms_ = now + tick_ms;
+  engine_.timers.Arm(tick_timer_, tick_ms);
+}
+
 void Cluster::OnTick() {
   constexpr uint64_t kStatusTicks = 5;
   constexpr uint64_t kStartTicks = 10;
   if (engine_.closes) return;
-  engine_.timers.Arm(tick_timer_, raft::Node::kTickMs);
+  ArmTick();
   ++ticks_;
   if (!is_started_) {
     router_.Retry();
@@ -162,6 +173,7 @@ void Cluster::OnMetaChanged(const std::vector<StreamKey>& streams, bool has_serv
 void Cluster::OnMetaLeader() {
   status_is_outdated_ = true;
   if (meta_.leads()) {
+    ++elections_won_;
     engine_.host.Report(base::LogLevel::kInfo, "Self is new JetStream cluster metadata leader");
     AdviseMetaLeader(*this);
   } else if (const note::Status* const status = StatusOf(meta_.leader())) {
@@ -206,7 +218,7 @@ void Cluster::Remove(Replica& replica) {
 
 void Cluster::OnLeaderChanged(const Replica& replica) {
   if (replica.group().is_leader() && replica.group().applied().members.voters.size() > 1) {
-    leading_.insert(&replica);
+    elections_won_ += leading_.insert(&replica).second;
   } else {
     leading_.erase(&replica);
   }

@@ -20,6 +20,7 @@
 #include "jetstream/replication/notes.h"
 #include "jetstream/replication/questions.h"
 #include "jetstream/replication/request_router.h"
+#include "jetstream/replication/tick_pace.h"
 #include "raft/node.h"
 
 namespace martlet::jetstream {
@@ -40,7 +41,11 @@ class Cluster final : private raft::Surroundings {
   ServerId self() const { return membership_.server; }
   /// Another one after each start.
   uint64_t run() const { return run_; }
-  uint64_t uptime_ms() const { return ticks_ * raft::Node::kTickMs; }
+  uint64_t uptime_ms() const { return uptime_ms_; }
+  /// The longest that this server or a connected one wants.
+  uint64_t TickMs() const;
+  /// Of groups with other voters, since the start.
+  uint64_t elections_won() const { return elections_won_; }
   raft::Node& node() { return *node_; }
   MetaGroup& meta() { return meta_; }
   MetaState& state() { return meta_.state(); }
@@ -126,6 +131,7 @@ class Cluster final : private raft::Surroundings {
   }
 
   void OnTick();
+  void ArmTick();
   void WatchDisk();
   void DispatchOwnNotes();
   void WorkOnMeta();
@@ -148,6 +154,10 @@ class Cluster final : private raft::Surroundings {
   std::vector<std::unique_ptr<Inlet>> system_inlets_;
   base::Timer tick_timer_ = base::Timer::Bind<&Cluster::OnTick>(this);
   uint64_t ticks_ = 0;
+  uint64_t uptime_ms_ = 0;
+  uint64_t tick_due_ms_ = UINT64_MAX;
+  TickPace pace_;
+  uint64_t elections_won_ = 0;
   bool disk_hangs_ = false;
   bool is_started_ = false;
   bool wants_flush_ = false;

@@ -20,25 +20,6 @@ namespace {
 
 constexpr std::string_view kMetaGroupName = "_meta_";
 
-// Tools tell consumers apart by their groups, so each has a name for the one that they share.
-std::string GroupName(const Replica& replica, std::string_view consumer = {}) {
-  const StreamConfig& config = replica.store().config();
-  return (consumer.empty() ? "S-R" : "C-R") + std::to_string(config.replicas) +
-         (config.storage == Storage::kMemory ? "M-" : "F-") +
-         auth::ShortHash(std::to_string(replica.group().id()).append(consumer));
-}
-
-std::string OwnOrOtherName(Cluster& cluster, ServerId server) {
-  if (server == cluster.self()) return cluster.engine().settings.server_name;
-  const note::Status* const status = cluster.StatusOf(server);
-  return status != nullptr ? status->server.name : cluster.state().NameOf(server);
-}
-
-std::string LeaderName(Cluster& cluster, const raft::Group& group) {
-  const ServerId leader = raft::ServerOf(group.leader());
-  return leader != 0 && cluster.IsOnline(leader) ? OwnOrOtherName(cluster, leader) : "";
-}
-
 // The member `replicas`, by name. Only a leader knows how far the others are.
 void WriteMembers(Cluster& cluster, const raft::Group& group, const std::vector<MemberId>& members,
                   bool with_self, json::Writer& json) {
@@ -46,7 +27,7 @@ void WriteMembers(Cluster& cluster, const raft::Group& group, const std::vector<
   for (const MemberId member : members) {
     const ServerId server = raft::ServerOf(member);
     if (with_self || member != group.self() || LeaderName(cluster, group).empty()) {
-      by_name.emplace(OwnOrOtherName(cluster, server), member);
+      by_name.emplace(ServerName(cluster, server), member);
     }
   }
   if (by_name.empty()) return;
@@ -95,7 +76,7 @@ void WriteDesired(Cluster& cluster, const Assignment& assignment, json::Writer& 
   json.Key("replicas");
   json.BeginArray();
   for (const Peer& peer : assignment.peers) {
-    const std::string name = OwnOrOtherName(cluster, peer.server());
+    const std::string name = ServerName(cluster, peer.server());
     json.BeginObject();
     json.Member("name", std::string_view(name));
     json.OptionalMember("offline", !cluster.IsOnline(peer.server()));
@@ -160,7 +141,7 @@ void WriteRaftGroup(Cluster& cluster, const raft::Group& group, json::Writer& js
        {&group.applied().members.voters, &group.applied().members.learners}) {
     for (const MemberId member : *list) {
       if (member == group.self()) continue;
-      const std::string name = OwnOrOtherName(cluster, raft::ServerOf(member));
+      const std::string name = ServerName(cluster, raft::ServerOf(member));
       const auto peer = std::ranges::find(peers, member, &raft::Group::Peer::id);
       json.Key(PeerId(name));
       json.BeginObject();
@@ -201,6 +182,26 @@ std::string DescribeRaftGroups(Cluster& cluster, const std::string& wanted) {
   return text;
 }
 
+}  // namespace
+
+std::string GroupName(const Replica& replica, std::string_view consumer) {
+  const StreamConfig& config = replica.store().config();
+  return (consumer.empty() ? "S-R" : "C-R") + std::to_string(config.replicas) +
+         (config.storage == Storage::kMemory ? "M-" : "F-") +
+         auth::ShortHash(std::to_string(replica.group().id()).append(consumer));
+}
+
+std::string ServerName(Cluster& cluster, ServerId server) {
+  if (server == cluster.self()) return cluster.engine().settings.server_name;
+  const note::Status* const status = cluster.StatusOf(server);
+  return status != nullptr ? status->server.name : cluster.state().NameOf(server);
+}
+
+std::string LeaderName(Cluster& cluster, const raft::Group& group) {
+  const ServerId leader = raft::ServerOf(group.leader());
+  return leader != 0 && cluster.IsOnline(leader) ? ServerName(cluster, leader) : "";
+}
+
 std::string MetaError(Cluster& cluster) {
   const MetaGroup& meta = cluster.meta();
   if (!cluster.is_started()) return "JetStream cannot read the log of its cluster";
@@ -219,7 +220,6 @@ std::string MetaError(Cluster& cluster) {
   return {};
 }
 
-// Empty if the stream could do without another server as far as this one is concerned.
 std::string ReplicaError(Cluster& cluster, const Assignment& assignment, const Peer& peer) {
   const Replica* const replica = cluster.Find(assignment.key);
   if (replica == nullptr) return "stream not found";
@@ -230,8 +230,6 @@ std::string ReplicaError(Cluster& cluster, const Assignment& assignment, const P
   return votes && group.has_caught_up() && group.self() == peer.member ? ""
                                                                        : "group node unhealthy";
 }
-
-}  // namespace
 
 std::string DescribeMeta(Cluster& cluster) {
   const raft::Group& group = cluster.meta().group();
@@ -246,7 +244,11 @@ std::string DescribeMeta(Cluster& cluster) {
   if (group.is_leader() || leader.empty()) WriteMembers(cluster, group, members, false, json);
   json.Member("cluster_size", members.size());
   json.Member("quorum_needed", group.applied().members.voters.size() / 2 + 1);
-  json.Member("pending", group.committed() - std::min(group.applied().index, group.committed()));
+  const uint64_t unapplied = group.committed() - std::min(group.applied().index, group.committed());
+  json.Member("pending", unapplied);
+  json.Member("pending_requests", cluster.router().kept());
+  json.Member("pending_infos", 0);  // they have no queue of their own
+  cluster.meta().WriteSnapshotInfo(json);
   const raft::Node::Counters& counters = cluster.node().counters();
   json.Key("dropped_frames");
   json.BeginObject();
@@ -330,6 +332,23 @@ void WriteReplicaInfo(Cluster& cluster, const Replica& replica, bool with_config
   json.Member("created", std::string_view(base::GoTime(store.created_ns())));
   WriteLogState(*store.log(), store.consumers(), json);
   WriteClusterInfo(cluster, replica, json);
+  // As in the reference, only the leader knows how far they are.
+  const auto write_origin = [&](const StreamSource& origin) {
+    json.BeginObject();
+    json.Member("name", std::string_view(origin.name));
+    json.Member("lag", 0);
+    json.Member("active", -1);
+    json.EndObject();
+  };
+  if (store.config().mirror) {
+    json.Key("mirror");
+    write_origin(*store.config().mirror);
+  } else if (!store.config().sources.empty()) {
+    json.Key("sources");
+    json.BeginArray();
+    for (const StreamSource& origin : store.config().sources) write_origin(origin);
+    json.EndArray();
+  }
 }
 
 void WriteReplicaConsumers(Cluster& cluster, const Replica& replica, json::Writer& json) {

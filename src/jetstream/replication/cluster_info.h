@@ -4,7 +4,9 @@
 #include <string>
 #include <string_view>
 
+#include "jetstream/replication/meta_state.h"
 #include "json/writer.h"
+#include "raft/group.h"
 
 namespace martlet::jetstream {
 
@@ -12,6 +14,16 @@ class Cluster;
 class Replica;
 struct Report;
 struct ReportRequest;
+
+/// Tools tell consumers apart by their groups, so each has a name for the one that they share.
+std::string GroupName(const Replica& replica, std::string_view consumer = {});
+std::string ServerName(Cluster& cluster, ServerId server);
+/// Empty if the group has none that is online.
+std::string LeaderName(Cluster& cluster, const raft::Group& group);
+/// Why this server is no healthy member of the meta group; empty: it is.
+std::string MetaError(Cluster& cluster);
+/// The same for its place in a stream.
+std::string ReplicaError(Cluster& cluster, const Assignment& assignment, const Peer& peer);
 
 /// The member `cluster` of a stream or one of its consumers.
 /// Source: docs/internals/spec/jetstream-cluster-and-store.md section 7.2.

@@ -129,6 +129,14 @@ bool Cluster::IsOnline(ServerId server) const {
          (is_started_ && reachable_.contains(server) && node_->SilentMs(server) < kSilentMs);
 }
 
+uint64_t Cluster::TickMs() const {
+  uint64_t tick_ms = pace_.wanted_ms();
+  for (const auto& [id, status] : statuses_) {
+    if (id != self() && IsOnline(id)) tick_ms = std::max(tick_ms, status.tick_ms);
+  }
+  return TickPace::Bounded(tick_ms);
+}
+
 std::vector<ServerId> Cluster::OnlineServers() const {
   std::vector<ServerId> servers = {self()};
   for (const auto& [id, since] : reachable_) {
@@ -176,7 +184,8 @@ void Cluster::SendStatus() {
       .uptime_ms = uptime_ms(),
       .hands_over = hands_over_ || disk_hangs() || !node_->disk_failure().empty(),
       .has_unregistered = !unregistered_.empty(),
-      .unfit = {unfit_.begin(), unfit_.end()}};
+      .unfit = {unfit_.begin(), unfit_.end()},
+      .tick_ms = pace_.wanted_ms()};
   for (auto at = replicas_.begin(); at != replicas_.end();
        at = replicas_.lower_bound({at->first.account + '\0', {}})) {
     status.usage.push_back(OwnUsage(at->first.account));

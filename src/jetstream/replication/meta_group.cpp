@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/go_text.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/wire.h"
 
@@ -155,10 +156,27 @@ bool MetaGroup::Save() {
   if (!has_state() || is_malformed_) return true;
   MemberRecord member = {.group = group_->id(), .id = group_->self()};
   member.set_position(group_->applied());
-  if (member.index != saved_index_ && !Write(member, state_.Whole(), false)) return false;
+  if (member.index != saved_index_) {
+    const int64_t began_ns = engine_.ReadClock();
+    if (!Write(member, state_.Whole(), false)) return false;
+    saved_at_ns_ = engine_.ReadClock();
+    save_took_ns_ = saved_at_ns_ - began_ns;
+  }
+  unsaved_bytes_ = 0;
   saved_index_ = member.index;
   group_->Checkpointed(member.position());
   return true;
+}
+
+void MetaGroup::WriteSnapshotInfo(json::Writer& json) const {
+  const uint64_t applied = group_->applied().index;
+  json.Key("snapshot");
+  json.BeginObject();
+  json.Member("pending_entries", applied - std::min(saved_index_, applied));
+  json.Member("pending_size", unsaved_bytes_);
+  json.Member("last_time", saved_at_ns_ == 0 ? "0001-01-01T00:00:00Z" : base::GoTime(saved_at_ns_));
+  json.OptionalMember("last_duration", save_took_ns_);
+  json.EndObject();
 }
 
 void MetaGroup::Apply(MetaChange change) {
@@ -173,6 +191,7 @@ void MetaGroup::ApplyCommitted() {
   while (group_->has_next() && !is_malformed_) {
     const std::shared_ptr<const raft::Entry> entry = group_->Next();
     if (entry->kind != raft::Entry::Kind::kData || entry->data.empty()) continue;
+    unsaved_bytes_ += entry->data.size();
     MetaChange change;
     is_malformed_ = !FromWire(entry->data, change);
     if (is_malformed_) {

@@ -9,6 +9,7 @@
 #include "jetstream/context.h"
 #include "jetstream/replication/meta_state.h"
 #include "jetstream/replication/notes.h"
+#include "json/writer.h"
 #include "raft/group.h"
 #include "store/checkpoint.h"
 
@@ -52,6 +53,8 @@ class MetaGroup {
   void UpdateEligibility();
   void WakeWaiting() { waiting_.WakeAll(); }
   bool Save();
+  /// The member `snapshot` of /jsz, about the last Save().
+  void WriteSnapshotInfo(json::Writer& json) const;
 
   /// Begins a new group with itself as the only voter, and its state as it is.
   bool Rescue();
@@ -83,6 +86,9 @@ class MetaGroup {
   bool was_leader_ = false;
   bool is_malformed_ = false;  // an entry was
   uint64_t saved_index_ = 0;
+  uint64_t unsaved_bytes_ = 0;
+  int64_t saved_at_ns_ = 0;  // 0: not in this run
+  int64_t save_took_ns_ = 0;
   uint64_t saves_not_before_ = 0;
   uint64_t asks_not_before_ = 0;
   std::optional<note::MetaCopy> copy_;

@@ -59,6 +59,7 @@ struct Status {
   bool has_unregistered = false;    // streams that the meta group does not know yet
   std::vector<GroupId> unfit = {};  // its members that cannot lead
   std::vector<AccountUsage> usage = {};
+  uint64_t tick_ms = 0;  // see TickPace
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
@@ -70,6 +71,7 @@ struct Status {
     field("has_unregistered", self.has_unregistered);
     field("unfit", self.unfit);
     field("usage", self.usage);
+    field("tick", self.tick_ms);
   }
 };
 
@@ -159,6 +161,7 @@ struct Question {
     kProgress,     // a Progress of each replica
     kCheckUpdate,  // the consumers that violate the configuration in `text`
     kDeleted,      // no text; it comes when the server has no replica from before that `revision`
+    kOverview,     // see AnswerOverview(); `revision` is its limit
   };
   using IsObject = void;
   uint64_t token = 0;

@@ -7,6 +7,7 @@
 #include "jetstream/account.h"
 #include "jetstream/api/stream_info.h"
 #include "jetstream/api/survey.h"
+#include "jetstream/overview/stream_diagnoses.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/replica.h"
 #include "jetstream/replication/wire.h"
@@ -80,6 +81,7 @@ std::vector<std::string> Questions::Answer(Context& turn, const note::Question& 
   using Kind = note::Question::Kind;
   std::vector<std::string> texts;
   if (question.kind == Kind::kUsage) return {ToWire(cluster_.OwnUsage(question.account))};
+  if (question.kind == Kind::kOverview) return AnswerOverview(turn, question.revision);
   if (question.kind == Kind::kDescribe) {
     for (auto& text : Survey(turn, question.account, question.names, &DescribeForList)) {
       texts.push_back(std::move(text).value_or(""));

@@ -37,6 +37,7 @@ class RequestRouter {
   void Keep(const Account& account, const Incoming& message);
   /// A leader may have changed, or time has passed.
   void Retry();
+  size_t kept() const { return kept_.size(); }
 
   void OnRequest(note::Request request);
   /// The creations and updates that the meta group has performed, and that the leader of the stream

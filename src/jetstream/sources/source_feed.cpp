@@ -188,7 +188,7 @@ void SourceFeed::WriteInfo(json::Writer& json) const {
     json.Key("external");
     WriteFields(*source_.external, json);
   }
-  json.Member("lag", attached ? lag_.messages + reply_.messages : 0);
+  json.Member("lag", attached ? lag() : 0);
   json.OptionalMember("seq", position());
   json.Member("active", attached ? silence : -1);
   ApiError error = !exists ? target_.account().CheckOnline(source_.name) : error_;

@@ -51,6 +51,8 @@ class SourceFeed {
   /// The name of its consumer, if the origin needs one.
   const std::string& consumer() const { return consumer_; }
   uint64_t id() const { return id_; }
+  /// Messages of the origin that it has yet to store, as of the last reply.
+  uint64_t lag() const { return lag_.messages + reply_.messages; }
   /// Its place in a list of StreamSources.
   WorkList<SourceFeed>::Entry& entry() { return entry_; }
 

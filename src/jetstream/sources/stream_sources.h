@@ -33,6 +33,7 @@ class StreamSources {
   StreamSources& operator=(const StreamSources&) = delete;
 
   bool is_mirror() const { return is_mirror_; }
+  const std::vector<std::unique_ptr<SourceFeed>>& feeds() const { return feeds_; }
 
   /// Follows the stream's current configuration. Feeds that stay keep their positions.
   void Configure();

@@ -88,6 +88,15 @@ void StreamIntake::OnPublish(const Incoming& message) {
   Acknowledge(message.reply, sequence, more);
 }
 
+proto::StreamTrial StreamIntake::Try(const Incoming& message) {
+  proto::StreamTrial trial = {.stream = config_.name,
+                              .subject = std::string(writer_.StoredSubject(message.subject))};
+  trial.error = writer_.Try(WithoutStatus(message.headers), trial.subject, message.body);
+  trial.no_interest = trial.error.empty() && config_.retention == Retention::kInterest &&
+                      !stream_.consumers().HasInterest(trial.subject);
+  return trial;
+}
+
 void StreamIntake::OnAtomicBatch(std::string_view id, const Incoming& message) {
   AtomicBatches::Outcome outcome = atomic_batches_.Take(id, message, context_.timers.now());
   ArmBatchTimer();

@@ -13,6 +13,7 @@
 #include "jetstream/stream/fast_batches.h"
 #include "jetstream/stream/stream_config.h"
 #include "jetstream/stream/stream_writer.h"
+#include "proto/trace_headers.h"
 
 namespace martlet::jetstream {
 
@@ -34,6 +35,8 @@ class StreamIntake {
   void Configure();
   /// A message whose subscription an update has ended while it was queued.
   void OnLatePublish(const Incoming& message);
+  /// What would become of the message. It changes nothing.
+  proto::StreamTrial Try(const Incoming& message);
 
  private:
   void OnPublish(const Incoming& message);

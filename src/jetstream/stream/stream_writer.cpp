@@ -143,6 +143,16 @@ ApiError StreamWriter::Store(std::string& headers, std::string_view subject, std
   return {};
 }
 
+std::string StreamWriter::Try(std::string headers, std::string_view subject,
+                              std::string_view body) {
+  uint64_t sequence = 0;
+  bool duplicate = false;
+  trial_.emplace();
+  const ApiError error = Store(headers, subject, body, sequence, duplicate);
+  trial_.reset();
+  return duplicate ? "msgid is duplicate" : error.text;
+}
+
 ApiError StreamWriter::StoreBatch(std::vector<AtomicBatches::Message>& batch, uint64_t& sequence) {
   bool duplicate = false;
   trial_.emplace();

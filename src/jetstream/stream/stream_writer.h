@@ -47,6 +47,8 @@ class StreamWriter {
   ApiError Store(std::string& headers, std::string_view subject, std::string_view body,
                  uint64_t& sequence, bool& duplicate,
                  const store::StoredMessage* original = nullptr);
+  /// Why Store() would not store the message; empty: it would.
+  std::string Try(std::string headers, std::string_view subject, std::string_view body);
   /// Stores all messages or none. Their subjects are as published. `sequence` is that of the last.
   ApiError StoreBatch(std::vector<AtomicBatches::Message>& batch, uint64_t& sequence);
   /// The checks that come before those of a fast batch: the state of the disk and the stream, the

@@ -79,6 +79,14 @@ struct SampleShard {
         piece.cache_misses = cache_misses;
         piece.cache_entries = 3;
         return;
+      case Piece::Kind::kSummary:
+        for (const ConnectionInfo& one : open) {
+          piece.accounts.push_back(
+              {one.account,
+               {1, one.subscriptions, {one.in_msgs, one.in_bytes, one.out_msgs, one.out_bytes}}});
+        }
+        piece.routes = routes;
+        return;
       case Piece::Kind::kRoutes:
         return TellRoutes(piece, piece_size);
       case Piece::Kind::kInterest:

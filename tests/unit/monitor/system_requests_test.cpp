@@ -1,5 +1,6 @@
 #include "monitor/system_requests.h"
 
+#include <functional>
 #include <string>
 
 #include <gtest/gtest.h>
@@ -91,10 +92,11 @@ TEST(Accounts, OpenAndClosedConnectionsCountTogether) {
   ServerSnapshot look = server.Look();
   look.accounts["A"] = {.in_msgs = 10, .slow_consumers = 1};
   look.accounts["B"];
-  AccountsInquiry inquiry(AccstatzQuery(), 1);
+  SummaryInquiry inquiry(1, std::bind_front(&Accstatz, AccstatzQuery()));
   Piece piece;
   ASSERT_EQ(inquiry.Next(piece), 0U);
-  piece.connections.push_back({.in_msgs = 5, .subscriptions = 2, .account = "A"});
+  piece.accounts.push_back(
+      {"A", {.connections = 1, .subscriptions = 2, .clients = {.in_msgs = 5}}});
   piece.last = true;
   inquiry.Take(piece);
   ASSERT_EQ(inquiry.Next(piece), std::nullopt);

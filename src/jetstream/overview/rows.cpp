@@ -1,0 +1,161 @@
+#include "jetstream/overview/rows.h"
+
+#include <algorithm>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <utility>
+
+#include "jetstream/account.h"
+#include "jetstream/api/survey.h"
+#include "jetstream/replication/cluster.h"
+#include "jetstream/replication/cluster_info.h"
+#include "jetstream/replication/member_steps.h"
+#include "jetstream/replication/replica.h"
+
+namespace martlet::jetstream {
+namespace {
+
+StreamRow RowOfLog(const StreamConfig& config, const store::MessageLog& log, size_t consumers) {
+  StreamRow row;
+  row.name = config.name;
+  row.is_mirror = config.mirror.has_value();
+  row.replicas = config.replicas;
+  row.messages = log.state().messages;
+  row.bytes = log.state().bytes;
+  row.first_sequence = log.state().first_sequence;
+  row.last_sequence = log.state().last_sequence;
+  row.subjects = log.subjects().size();
+  row.consumer_count = consumers;
+  row.max_messages = config.max_messages;
+  row.max_bytes = config.max_bytes;
+  return row;
+}
+
+void AddGroup(Cluster& cluster, const Replica& replica, StreamRow& row) {
+  const raft::Group& group = replica.group();
+  row.leader = LeaderName(cluster, group);
+  row.group = GroupName(replica);
+  for (const raft::Group::Peer& peer : group.Peers()) {
+    row.peers.push_back({ServerName(cluster, raft::ServerOf(peer.id)),
+                         group.committed() - std::min(peer.matched, group.committed()),
+                         peer.votes && IsCurrent(peer, group.committed()) &&
+                             cluster.CanLead(raft::ServerOf(peer.id), group.id())});
+  }
+}
+
+StreamRow RowOfStream(const Stream& stream) {
+  StreamRow row = RowOfLog(stream.config(), stream.log(), stream.consumers().size());
+  Context& context = stream.context();
+  if (context.replica != nullptr) AddGroup(*context.engine.cluster, *context.replica, row);
+  for (const auto& feed : stream.sources().feeds()) {
+    row.feeds.push_back({feed->source().name, feed->lag()});
+  }
+  row.consumers.reserve(row.consumer_count);
+  for (const auto& [name, consumer] : stream.consumers()) {
+    consumer->FillRow(row.consumers.emplace_back());
+    row.consumer_lag = std::max(row.consumer_lag, row.consumers.back().lag());
+  }
+  context.steps += 2 * row.consumer_count;
+  return row;
+}
+
+// Filled by all stream shards. One that answers late finds it abandoned.
+struct SharedRows {
+  std::mutex mutex;
+  std::vector<StreamRow> rows;
+};
+
+void CollectAccount(Context& asker, const Account& account, std::vector<StreamRow>& rows) {
+  const auto shared = std::make_shared<SharedRows>();
+  const std::vector<std::string> names = account.catalog().Names({});
+  // The text is the place of the row.
+  const auto places = Survey(asker, account.name(), names, [shared](Stream& stream) {
+    StreamRow row = RowOfStream(stream);
+    const std::lock_guard lock(shared->mutex);
+    shared->rows.push_back(std::move(row));
+    return std::to_string(shared->rows.size() - 1);
+  });
+  Cluster* const cluster = asker.engine.cluster;
+  const std::lock_guard lock(shared->mutex);
+  for (size_t i = 0; i < names.size(); ++i) {
+    const Replica* const replica =
+        cluster == nullptr ? nullptr : cluster->Find({account.name(), names[i]});
+    if (places[i]) {
+      rows.push_back(std::move(shared->rows[std::stoul(*places[i])]));
+    } else if (replica != nullptr) {
+      const ReplicaStore& store = replica->store();
+      rows.push_back(RowOfLog(store.config(), *store.log(), store.consumers()));
+      rows.back().is_led_here = false;
+      AddGroup(*cluster, *replica, rows.back());
+    } else {
+      continue;
+    }
+    rows.back().account = account.name();
+  }
+}
+
+/// Says of each rank, in their order, whether it is among the greatest. Earlier ones win a tie.
+class Greatest {
+ public:
+  Greatest(std::vector<uint64_t> ranks, size_t most) {
+    if (ranks.size() <= most) return;
+    std::nth_element(ranks.begin(), ranks.begin() + static_cast<ptrdiff_t>(most), ranks.end(),
+                     std::greater());
+    least_ = ranks[most];
+    ties_ = most - static_cast<size_t>(
+                       std::ranges::count_if(ranks, [&](uint64_t one) { return one > least_; }));
+  }
+  bool Takes(uint64_t rank) {
+    if (rank != least_ || ties_ == 0) return rank > least_;
+    --ties_;
+    return true;
+  }
+
+ private:
+  uint64_t least_ = 0;
+  size_t ties_ = SIZE_MAX;
+};
+
+uint64_t RankOf(const StreamRow& row) {
+  constexpr uint64_t kLagsBit = uint64_t{1} << 62U;
+  const bool is_behind = !std::ranges::all_of(row.peers, &PeerRow::is_current) ||
+                         (!row.is_led_here && row.leader.empty());
+  const bool lags = !row.consumers.empty() && row.consumer_lag > 0;
+  return (is_behind ? 2 * kLagsBit : 0) | (lags ? kLagsBit | row.consumer_lag : row.bytes);
+}
+
+template <class Row>
+void KeepIf(std::vector<Row>& rows, Greatest& greatest, uint64_t (*rank)(const Row&)) {
+  std::vector<Row> kept;
+  for (Row& row : rows) {
+    if (greatest.Takes(rank(row))) kept.push_back(std::move(row));
+  }
+  rows = std::move(kept);
+}
+
+}  // namespace
+
+std::vector<StreamRow> CollectRows(Context& asker) {
+  std::vector<StreamRow> rows;
+  for (const Account* const account : asker.engine.enabled_accounts()) {
+    if (account->catalog().totals().streams > 0) CollectAccount(asker, *account, rows);
+  }
+  return rows;
+}
+
+void LimitRows(std::vector<StreamRow>& rows, size_t streams_max, size_t consumers_max) {
+  std::vector<uint64_t> ranks;
+  for (const StreamRow& row : rows) {
+    for (const ConsumerRow& consumer : row.consumers) ranks.push_back(consumer.lag());
+  }
+  Greatest consumers(std::exchange(ranks, {}), consumers_max);
+  for (StreamRow& row : rows) {
+    KeepIf<ConsumerRow>(row.consumers, consumers, [](const ConsumerRow& one) { return one.lag(); });
+    ranks.push_back(RankOf(row));
+  }
+  Greatest streams(std::move(ranks), streams_max);
+  KeepIf(rows, streams, &RankOf);
+}
+
+}  // namespace martlet::jetstream

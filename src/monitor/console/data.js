@@ -1,0 +1,112 @@
+// Reads the monitoring port, and turns counters into rates.
+
+/**
+ * @typedef {{kind: string, severity: string, text: string, fix: string}} Diagnosis
+ * @typedef {{name?: string, address: string, state: string, software?: string, rtt?: number,
+ *   pending_bytes: number}} Peer
+ * @typedef {{name: string, num_pending: number, num_ack_pending: number, num_redelivered: number,
+ *   num_waiting: number}} Consumer
+ * @typedef {{account: string, name: string, leader?: string, replicas: number, messages: number, bytes: number,
+ *   consumer_count: number, followers: {name: string, lag: number, current: boolean}[],
+ *   consumers: Consumer[]}} Stream
+ * @typedef {{server_name: string, software: string, cluster?: string, diagnoses: Diagnosis[], can_stop: boolean,
+ *   stop_reasons: Diagnosis[], peers: Peer[], jetstream_server?: string, streams?: Stream[]}} Diagz
+ * @typedef {{cid: number, name?: string, ip: string, port: number, account?: string, authorized_user?: string,
+ *   lang?: string, version?: string, rtt?: string, uptime: string, pending_bytes: number, in_msgs: number,
+ *   out_msgs: number, subscriptions: number}} Connection
+ * @typedef {{total: number, connections: Connection[] | null}} Connz
+ * @typedef {{labels: Record<string, string>, value: number}} Sample
+ * @typedef {{seconds: number, samples: Map<string, Sample[]>}} Scrape
+ * @typedef {{seconds: number, received: number, sent: number, p50: number, p99: number, cpu: number,
+ *   connections: number, subscriptions: number, memory: number, shards: {name: string, load: number}[],
+ *   drops: {cause: string, rate: number, total: number}[]}} Point
+ */
+
+const TIMEOUT_MS = 10_000;
+
+/** @type {(path: string) => Promise<Response>} */
+async function get(path) {
+  const response = await fetch(path, { cache: "no-store", signal: AbortSignal.timeout(TIMEOUT_MS) });
+  if (!response.ok) throw new Error(`${path} answers ${response.status}`);
+  return response;
+}
+
+/** @type {(withStreams: boolean) => Promise<Diagz>} */
+export const readDiagz = async (withStreams) => (await get(`diagz?streams=${withStreams}`)).json();
+
+/** @type {(sort: string) => Promise<Connz>} */
+export const readConnz = async (sort) => (await get(`connz?auth=true&limit=100&sort=${sort}`)).json();
+
+/** @returns {Promise<Scrape>} */
+export async function scrape() {
+  const text = await (await get("metrics?streams=0&consumers=0&accounts=0&exporter=false")).text();
+  /** @type {Map<string, Sample[]>} */
+  const samples = new Map();
+  for (const line of text.split("\n")) {
+    const [, name, pairs = "", value] = /^(\w+)(?:\{(.*)\})? (\S+)$/.exec(line) ?? [];
+    if (!name) continue;
+    const labels = Object.fromEntries([...pairs.matchAll(/(\w+)="((?:[^"\\]|\\.)*)"/g)].map(([, key, own]) => [key, own]));
+    samples.set(name, [...(samples.get(name) ?? []), { labels, value: Number(value) }]);
+  }
+  return { seconds: performance.now() / 1000, samples };
+}
+
+/** @type {(samples?: Sample[]) => number} */
+const sum = (samples = []) => samples.reduce((total, sample) => total + sample.value, 0);
+
+/**
+ * Interpolates within a bucket, as Prometheus does.
+ * @type {(buckets: Sample[], share: number) => number}
+ */
+function quantile(buckets, share) {
+  const rank = share * (buckets.at(-1)?.value ?? NaN);
+  let below = { end: 0, count: 0 };
+  for (const { labels, value } of buckets) {
+    if (!(rank > 0)) break;
+    if (labels.le === "+Inf") return below.end;
+    const end = Number(labels.le);
+    if (value >= rank) return below.end + ((end - below.end) * (rank - below.count)) / (value - below.count);
+    below = { end, count: value };
+  }
+  return NaN;
+}
+
+/**
+ * The rates are unknown without an earlier scrape of the same process.
+ * @type {(before: Scrape | undefined, now: Scrape) => Point}
+ */
+export function pointOf(before, now) {
+  const start = "process_start_time_seconds";
+  const earlier = before && Math.abs(sum(before.samples.get(start)) - sum(now.samples.get(start))) < 1 ? before : undefined;
+  const seconds = now.seconds - (earlier?.seconds ?? NaN);
+  /** @type {(name: string) => Sample[]} */
+  const rates = (name) =>
+    (now.samples.get(name) ?? []).map(({ labels, value }, index) => ({
+      labels,
+      value: (value - (earlier?.samples.get(name)?.[index]?.value ?? NaN)) / seconds,
+    }));
+  /** @type {(name: string) => number} */
+  const ofClients = (name) => sum(now.samples.get(name)?.filter(({ labels }) => labels.kind === "client"));
+  const transit = rates("martlet_transit_seconds_bucket");
+  const dropped = "martlet_dropped_messages_total";
+  return {
+    seconds: now.seconds,
+    received: sum(rates("martlet_received_messages_total")),
+    sent: sum(rates("martlet_sent_messages_total")),
+    p50: quantile(transit, 0.5),
+    p99: quantile(transit, 0.99),
+    cpu: sum(rates("process_cpu_seconds_total")),
+    connections: ofClients("martlet_connections"),
+    subscriptions: ofClients("martlet_subscriptions"),
+    memory: sum(now.samples.get("process_resident_memory_bytes")),
+    shards: rates("martlet_shard_busy_seconds_total").map(({ labels, value }) => ({
+      name: `${labels.shard} (${labels.role})`,
+      load: Math.min(value, 1),
+    })),
+    drops: rates(dropped).map(({ labels, value }, index) => ({
+      cause: labels.cause.replace("_", " "),
+      rate: value,
+      total: now.samples.get(dropped)?.[index].value ?? NaN,
+    })),
+  };
+}

@@ -1,0 +1,22 @@
+// The endpoint /diagz.
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "monitor/query.h"
+#include "monitor/summary.h"
+
+namespace martlet::monitor {
+
+struct DiagzQuery {
+  StreamQuestion question;
+};
+/// Returns nothing if a parameter is invalid; query.error() has the reason.
+std::optional<DiagzQuery> ReadDiagz(Query& query);
+
+/// The diagnoses, whether the server can stop, and its view of the cluster.
+http::Response Diagz(const DiagzQuery& query, const Summary& summary,
+                     const std::vector<PeerSum>& peers, const ServerSnapshot& server);
+
+}  // namespace martlet::monitor

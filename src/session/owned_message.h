@@ -1,0 +1,54 @@
+// A message that the server has composed or changed, away from the path of ordinary ones.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "delivery/message.h"
+#include "proto/trace_headers.h"
+
+namespace martlet::session {
+
+class OwnedMessage {
+ public:
+  /// Takes the account, the subject and the reply from `like`.
+  OwnedMessage(const delivery::Message& like, std::string_view headers, std::string_view body)
+      : account_(like.account),
+        header_bytes_(static_cast<uint32_t>(headers.size())),
+        subject_(like.subject),
+        reply_(like.reply),
+        header_size_(headers.empty() ? "" : std::to_string(headers.size())),
+        size_(std::to_string(headers.size() + body.size())) {
+    line_.reserve(headers.size() + body.size() + 2);
+    line_.append(headers).append(body).append("\r\n");
+  }
+
+  /// Valid as long as this.
+  delivery::Message view() const {
+    return {.account = account_,
+            .subject = subject_,
+            .reply = reply_,
+            .header_size_text = header_size_,
+            .size_text = size_,
+            .header_bytes = header_bytes_,
+            .payload = {line_.data(), line_.size() - 2}};
+  }
+
+ private:
+  subject::AccountId account_;
+  uint32_t header_bytes_;
+  std::string subject_;
+  std::string reply_;
+  std::string header_size_;
+  std::string size_;
+  std::string line_;
+};
+
+/// See proto::WithHeader().
+inline OwnedMessage WithOwnHeader(const delivery::Message& message, std::string_view name,
+                                  std::string_view value) {
+  return {message, proto::WithHeader(message.payload.substr(0, message.header_bytes), name, value),
+          message.payload.substr(message.header_bytes)};
+}
+
+}  // namespace martlet::session

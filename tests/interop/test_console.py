@@ -1,0 +1,111 @@
+"""Headless Chromium drives each view of the console under load. MARTLET_SCREENSHOTS names a folder for pictures."""
+import importlib.util
+import os
+import shutil
+
+import pytest
+
+from harness import wait_for
+from observed import HOSTILE, log_in, slow_consumer, start_cluster, steady_load
+from replicated import accounts
+
+VIEWS = ("overview", "cluster", "connections", "streams", "diagnoses")
+
+
+class Browser:
+    def __init__(self, driver):
+        self.driver = driver
+
+    def look(self, width, scheme):
+        self.driver.execute_cdp_cmd("Emulation.setDeviceMetricsOverride",
+                                    {"width": width, "height": 900, "deviceScaleFactor": 1, "mobile": False})
+        self.driver.execute_cdp_cmd("Emulation.setEmulatedMedia",
+                                    {"features": [{"name": "prefers-color-scheme", "value": scheme}]})
+
+    def run(self, script):
+        return self.driver.execute_script("return " + script)
+
+    def open(self, view):
+        self.driver.find_element("css selector", f'nav a[href="#{view}"]').click()
+        wait_for(lambda: self.run("document.getElementById('view').dataset.name") == view, view)
+
+    def text(self, selector="body"):
+        return self.run(f"[...document.querySelectorAll({selector!r})].map(one => one.textContent).join('|')")
+
+    def wait_for(self, *words, selector="body"):
+        wait_for(lambda: all(word in self.text(selector) for word in words), lambda: f"{words}: {self.text(selector)}")
+
+    def save(self, name):
+        if folder := os.environ.get("MARTLET_SCREENSHOTS"):
+            self.driver.save_screenshot(f"{folder}/{name}.png")
+
+
+@pytest.fixture
+def browser(request):
+    programs = [shutil.which(name) for name in ("chromium", "chromedriver")]
+    if not all(programs) or not importlib.util.find_spec("selenium"):
+        (pytest.fail if request.config.option.nothing_missing else pytest.skip)(
+            "needs Debian's chromium, chromium-driver and python3-selenium")
+    webdriver = importlib.import_module("selenium.webdriver")
+    options = webdriver.ChromeOptions()
+    options.binary_location = programs[0]
+    for flag in ("headless=new", "no-sandbox", "disable-gpu", "disable-dev-shm-usage", "disable-quic", "no-first-run",
+                 "disable-background-networking", "disable-component-update", "disable-sync", "no-proxy-server",
+                 "host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"):
+        options.add_argument("--" + flag)
+    options.set_capability("goog:loggingPrefs", {"browser": "ALL"})
+    driver = webdriver.Chrome(service=webdriver.chrome.service.Service(programs[1]), options=options)
+    yield Browser(driver)
+    driver.quit()
+
+
+@pytest.fixture
+def cluster(server_command):
+    started = start_cluster(server_command, top="write_deadline: 10m\n" + accounts())
+    yield started
+    started.stop()
+
+
+def test_each_view_under_load_with_a_slow_consumer_and_a_killed_member(browser, cluster):
+    first, second, third = cluster.members
+    cluster.app.add_stream("S")
+    cluster.app.add_consumer("S", "<i&amp;late")
+    cluster.lead_on("S", second)
+    browser.look(1280, "light")
+    with steady_load(cluster):
+        browser.driver.get(f"http://127.0.0.1:{first.monitor_port}/console")
+        browser.wait_for("Healthy", "n1", "cluster C")
+        wait_for(lambda: browser.text(".tiles strong")[0] in "123456789", "a rate")
+        wait_for(lambda: "p99 –" not in browser.text(".legend"), "a latency")
+        browser.open("cluster")
+        browser.wait_for("n2", "n3", "Martlet 0.", "s|", selector="svg text")
+        browser.wait_for("Yes. No stream would lose its quorum.")
+        browser.open("streams")
+        browser.wait_for("<i&amp;late", "APP", "n2", selector="td")
+        wait_for(lambda: browser.text(".card:nth-child(2) td:nth-child(2)")[0] in "123456789", "a lag")
+        with slow_consumer(first, "ticker") as slow:
+            browser.open("diagnoses")
+            browser.wait_for(f"Client {slow.info['client_id']} ", "prices.eur", "The client is slow",
+                             selector="[data-kind=slow_consumer]")
+            with log_in(first, name=HOSTILE):
+                browser.open("connections")
+                browser.wait_for(HOSTILE, "checkout", selector="td")
+            assert browser.text("tbody tr:first-child td:first-child") == str(slow.info["client_id"])
+            third.kill()
+            browser.open("cluster")
+            browser.wait_for("n3", "missing", selector=".server.error")
+            browser.wait_for("No.", "n3 is offline", "problems")
+            backgrounds = set()
+            for width, scheme in ((1280, "light"), (1280, "dark"), (375, "light")):
+                browser.look(width, scheme)
+                for view in VIEWS:
+                    browser.open(view)
+                    assert browser.run("document.documentElement.scrollWidth") <= width
+                    assert not browser.run("document.querySelector('img, i')") and "SECRET" not in browser.text()
+                    browser.save(f"{view}-{scheme}-{width}")
+                backgrounds.add(browser.run("getComputedStyle(document.body).backgroundColor"))
+            assert len(backgrounds) == 2
+    assert browser.driver.get_log("browser") == []
+    assert browser.run("performance.getEntriesByType('resource').every(one => one.name.startsWith(location.origin))")
+    first.kill()
+    browser.wait_for("No answer", selector="#status")
