@@ -35,10 +35,11 @@ class Scenario:
     subscribers: int = 1
     shards: int = 1
     config: str = ""
+    size: int = BATCH  # of a batch
 
     def batch(self) -> bytes:
         lines = []
-        for number in range(BATCH):
+        for number in range(self.size):
             reply = f" _INBOX.{number:03}" if self.reply else ""
             lines.append(f"PUB bench.{number % self.subjects:02}{reply} 16\r\n{number:016}\r\n")
         return "".join(lines).encode()
@@ -46,6 +47,7 @@ class Scenario:
 
 SCENARIOS = [
     Scenario("plain"),
+    Scenario("lone", size=1),  # with two PINGs, and all that a turn costs
     Scenario("subjects", subjects=50),
     Scenario("reply", reply=True),
     Scenario("queue", queue="q", subscribers=4),
@@ -98,7 +100,7 @@ def publish(port: int, monitor_port: int, scenario: Scenario, batches: int) -> N
         for subscriber in subscribers:
             exchange(subscriber, f"SUB bench.* {scenario.queue} 1\r\n".encode())
         batch = scenario.batch()
-        expected = BATCH if scenario.queue else BATCH * scenario.subscribers
+        expected = scenario.size * (1 if scenario.queue else scenario.subscribers)
         for phase in (FEW_BATCHES, FEW_BATCHES, FEW_BATCHES + batches):
             for _ in range(phase):
                 exchange(publisher, batch)
@@ -137,7 +139,7 @@ def per_message(program: str, scenario: Scenario, batches: int) -> float:
         totals = [int(total) for dump in dumps[-2:] for total in re.findall(r"\ntotals: (\d+)", dump.read_text())]
         if len(totals) != 2:
             raise RuntimeError(f"callgrind wrote no totals:\n{log.read_text()}")
-        return (totals[1] - totals[0]) / (batches * BATCH)
+        return (totals[1] - totals[0]) / (batches * scenario.size)
 
 
 def main() -> int:
@@ -158,7 +160,8 @@ def main() -> int:
     for scenario in SCENARIOS:
         if args.only and scenario.name not in args.only:
             continue
-        before, after = (per_message(one, scenario, args.messages // BATCH) for one in (args.before, args.after))
+        batches = args.messages // max(scenario.size, 10)
+        before, after = (per_message(one, scenario, batches) for one in (args.before, args.after))
         change = (after / before - 1) * 100
         exceeded |= change > args.tolerance
         print(f"{scenario.name:18}{before:9.1f}{after:9.1f}{change:+8.2f} %", flush=True)

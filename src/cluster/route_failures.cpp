@@ -77,8 +77,10 @@ void RouteFailures::OnLinkFailed(const Link& link, std::string_view cause) {
   if (entry == nullptr || std::exchange(entry->failed_link, link.id) == link.id) return;
   // Its other connections stay, so this one was spare, or is replaced.
   if (peer != nullptr && peer->Links().size() > 1) return;
+  if (peer != nullptr) OnUp(link);  // what failed while it was connected, as duplicates do, is past
   Fail(*entry, cause);
   if (peer == nullptr) return;
+  entry->failed_link = link.id;
   entry->peer_id = link.peer_id;
   entry->name = link.peer_name;
   entry->was_up = true;

@@ -244,9 +244,9 @@ http::Response Varz(const ServerSnapshot& server) {
   json.Member("config_digest", server.config_digest);
   WriteLabels(server.options, json);
   proto::WriteFeatureFlags(server.options, json);
-  json.OptionalMember("system_account", server.options.system_account);
   json.OptionalList("allowed_algorithms", server.options.allowed_algorithms);
   json.OptionalList("key_algorithms", std::vector<std::string>{"ed25519"});
+  json.OptionalMember("system_account", server.options.system_account);
   const Totals& totals = server.totals;
   WriteByKind("slow_consumer_stats", totals.slow_consumers, totals.slow_routes, json);
   WriteByKind("stale_connection_stats", totals.stale_connections, totals.stale_routes, json);

@@ -7,8 +7,6 @@ import pytest
 from harness import STRICT, reference_server
 from monitored import Monitored, Pair, raw_answer, traffic
 
-# What it has and this server has not, as neither has a part of the server behind it.
-REFERENCE_ONLY = {"/varz": {"feature_flags", "system_account"}}
 OURS_ONLY = {"/varz": {"martlet"}}
 TIME = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d{1,9})?(Z|[+-]\d\d:\d\d)")
 # Values that must be the same for the same traffic.
@@ -36,11 +34,11 @@ def kind(value):
     return type(value).__name__
 
 
-def differences(path, ours, theirs, ignored=()):
+def differences(path, ours, theirs):
     if kind(ours) != kind(theirs):
         yield f"{path}: {ours!r} is {kind(ours)}, not {kind(theirs)} like {theirs!r}"
     elif isinstance(ours, dict):
-        wanted = [name for name in theirs if name not in ignored]
+        wanted = list(theirs)
         if list(ours) != wanted:
             missing = [name for name in wanted if name not in ours]
             more = [name for name in ours if name not in wanted]
@@ -97,7 +95,7 @@ def compare(path, ours, theirs):
     endpoint = path.split("?")[0]
     for name in OURS_ONLY.get(endpoint, ()):
         del objects[0][name]
-    yield from differences(path, *objects, REFERENCE_ONLY.get(endpoint, ()))
+    yield from differences(path, *objects)
     yield from layout_differences(path, ours, theirs)
 
 

@@ -8,7 +8,7 @@ from harness import wait_for
 from hostile_stage import sized
 from monitored import Pair, connect
 
-SERVICES = 5  # subjects that the other server listens to in the system account
+SERVICES = 6  # subjects that the other server listens to in the system account
 
 
 @pytest.fixture

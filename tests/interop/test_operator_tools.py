@@ -46,9 +46,9 @@ def through_surveyor(programs, member):
 
 def through_exporter(programs, member):
     port = free_port()
-    pages = ["-" + page for page in "varz connz routez subz healthz accstatz accountz leafz gatewayz".split()]
+    pages = ["-varz", "-connz", "-routez", "-subz", "-healthz", "-accstatz", "-accountz", "-leafz", "-gatewayz"]
     for page in [*pages, "-jsz"]:  # /varz names a page from its first request on, and the exporter reads names once
-        member.get("/" + page[1:])
+        member.get("/" + page[1:].replace("subz", "subsz"))
     with running(programs / "prometheus-nats-exporter", "-a", "127.0.0.1", "-p", port, *pages, "-jsz", "all",
                  "-use_internal_server_name", f"http://127.0.0.1:{member.monitor_port}"):
         return scrape_port(port)

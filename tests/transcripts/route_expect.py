@@ -4,12 +4,13 @@ Intended differences, which are not looked at:
 
   INFO     version, go, git_commit      Martlet says what it is
            nonce                        nothing reads it on routes; not sent
-           proto                        2: no message tracing, where the reference says 3
+           proto                        3, also where the transcript's server is older
            lnoc, lnocu, ln              no leaf nodes yet, so their forms are not asked for
            jetstream, domain, xkey      not there
            martlet_checks               Martlet's own: it takes checks of interest
            martlet_configured           Martlet's own: it has dialled a route of its configuration
            martlet_store                Martlet's own: whether it has JetStream
+           martlet_version              Martlet's own: its release
            compression, gossip_mode     where the transcript's server is 2.9.10 or 2.10.27, which
                                         do not know (all of) them
            route_pool_size              in what 2.9.10 passes on: it drops what it does not know
@@ -41,7 +42,7 @@ from route_martlet import Failure
 
 IGNORED = {b"INFO": {"version", "go", "git_commit", "nonce", "proto", "lnoc", "lnocu", "ln",
                      "jetstream", "domain", "xkey", "martlet_checks",
-                     "martlet_configured", "martlet_store"},
+                     "martlet_configured", "martlet_store", "martlet_version"},
            b"CONNECT": {"lnoc", "ln"}}
 NOT_KNOWN = {"2.9.10": {"compression", "gossip_mode"}, "2.10.27": {"gossip_mode"},
              "0.0.1": {"compression", "gossip_mode"}}

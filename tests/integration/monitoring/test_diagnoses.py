@@ -39,7 +39,8 @@ def run(martlet, verb, server, *flags):
 
 def member(name, port, routes=(), more="", cluster_name="C"):
     urls = json.dumps([one if isinstance(one, str) else f"nats://127.0.0.1:{one}" for one in routes])
-    return f"server_name: {name}\ncluster {{ name: {cluster_name}, listen: 127.0.0.1:{port}, routes: {urls}\n{more} }}\n"
+    cluster = f"name: {cluster_name}, listen: 127.0.0.1:{port}, routes: {urls}\n{more}"
+    return f"server_name: {name}\ncluster {{ {cluster} }}\n"
 
 
 def test_a_client_that_reads_nothing(start, backend):
@@ -152,7 +153,8 @@ def test_can_stop_follows_the_other_members(cluster, martlet):
     wait_for_diagnosis(first, "member_offline", "Server n3")
     for one in (first, second):
         status, text = run(martlet, "can-stop", one)
-        assert status == 2 and "The stream S of account APP needs 2 of its 3 replicas and would have 1: n3 is off" in text
+        assert status == 2
+        assert "The stream S of account APP needs 2 of its 3 replicas and would have 1: n3 is off" in text
     assert run(martlet, "diagnose", first)[0] == 2 and run(martlet, "can-stop", third)[0] == 1
     reviver = threading.Thread(target=cluster.revive)
     reviver.start()

@@ -15,7 +15,7 @@ from observed import HOSTILE, flood, log_in, scrape, slow_consumer, start_cluste
 from replicated import accounts
 from roaming_client import RoamingClient
 
-PAGE = pathlib.Path(__file__).parents[3] / "docs" / "metrics.md"
+PAGE = pathlib.Path(__file__).parents[3] / "docs/metrics.md"
 MUTE = '{user: mute, password: mute, permissions: {publish: {deny: "secret"}}}'
 CONFIG = 'http: 127.0.0.1:-1\nserver_name: one\njetstream { store_dir: "{dir}/store" }\n' + accounts(users=MUTE)
 
@@ -85,7 +85,7 @@ def test_consumers_with_the_greatest_lag_are_listed_and_the_rest_counted(server)
         ({"account": "APP", "stream": "S", "consumer": "zlate"}, 7)]
     assert [found.sum("martlet_unlisted_" + kind) for kind in ("streams", "consumers", "accounts")] == [1, 1100, 3]
     assert scrape(server, "?streams=0&consumers=0").sum("martlet_consumer_greatest_lag_messages") == 7
-    assert [server.get("/metrics?" + bad).status for bad in ("streams=10001", "consumers=-1", "exporter=x")] == [400] * 3
+    assert {server.get("/metrics?" + bad).status for bad in ("streams=10001", "consumers=-1", "exporter=x")} == {400}
 
 
 def test_names_stay_text(server):
@@ -136,7 +136,7 @@ def test_the_page_lists_every_metric(server_command):
                              and now.sum("martlet_slow_clients") == 1 and now, "a round trip and a slow client")
         assert 0 < found.sum("martlet_certificate_expiry_timestamp_seconds", port="websocket") - time.time() < 86400
         assert found.sum("martlet_output_queue_bytes") > 1 << 20
-        assert [found.sum(name) for name in ("martlet_route_up", "martlet_meta_member_up", "martlet_healthy")] == [2, 3, 1]
+        assert [found.sum("martlet_" + name) for name in ("route_up", "meta_member_up", "healthy")] == [2, 3, 1]
         assert found.sum("martlet_raft_elections_total") >= 1 and len(found.all("martlet_replica_lag_entries")) == 2
     finally:
         cluster.stop()

@@ -55,6 +55,7 @@ CASES = {
                         BLOCKS["cluster"] % ""),
         "max_pending": (None, "2MB", "MaxPending"),
         "max_closed_clients": (None, 1, "MaxClosedClients"),
+        "console": (None, False, lambda server: server.get("/console").status),
         "max_traced_msg_len": (None, 2, p.logs('"payload'), "trace: true"),
         "ping_interval": (None, '"1m"', p.varz("ping_interval")),
         "ping_max": (None, 5, p.varz("ping_max")),

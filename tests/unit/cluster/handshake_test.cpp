@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "base/go_text.h"
+#include "martlet/version.h"
 #include "script.h"
 
 namespace martlet::cluster {
@@ -51,11 +52,12 @@ TEST(Handshake, DialsAPlainPeer) {
   EXPECT_EQ(b.Take(), (Lines{"[DBG] #1 - Route connect msg sent", "#1 > CONNECT", "#1 > INFO off",
                              "[INF] #1 - Route connection created"}));
   EXPECT_EQ(b.last_sent(),
-            "INFO {\"server_id\":\"ID_A\",\"server_name\":\"A\",\"version\":\"2.15.1\",\"proto\":2,"
+            "INFO {\"server_id\":\"ID_A\",\"server_name\":\"A\",\"version\":\"2.15.1\",\"proto\":3,"
             "\"go\":\"c++20\",\"host\":\"127.0.0.1\",\"port\":21101,\"headers\":true,"
             "\"max_payload\":1048576,\"cluster\":\"C1\",\"connect_urls\":[\"127.0.0.1:21001\"],"
             "\"compression\":\"off\",\"martlet_checks\":1,\"martlet_configured\":true,"
-            "\"martlet_store\":\"absent\"} \r\n");
+            "\"martlet_store\":\"absent\",\"martlet_version\":\"" +
+                std::string(kVersion) + "\"} \r\n");
   b.Hear(1, InfoOf("B", R"("compression":"off")"));
   EXPECT_EQ(b.TakeActions(),
             (Lines{"#1 register ID_B all", "clients 127.0.0.1:21001 127.0.0.1:21002"}));

@@ -1,4 +1,5 @@
 // The monitoring port: its bounds, and the patience that it has with its peers.
+#include <algorithm>
 #include <cerrno>
 #include <string>
 #include <vector>
@@ -49,27 +50,26 @@ TEST_F(MonitorPortTest, OfSixtyFourThatAskNothingTheOldestMakesRoom) {
   for (size_t i = 0; i < idle.size(); ++i) EXPECT_EQ(idle[i]->sees_close(), i == 1) << i;
 }
 
-TEST_F(MonitorPortTest, WhereAllAreAtWorkTheNewcomerIsTurnedAway) {
+TEST_F(MonitorPortTest, WhereNoneIsIdleTheSlowestReaderMakesRoom) {
   server.kernel.Hold(0, true);  // its shard does not answer
   std::vector<FakePeer*> asking;
   for (size_t i = 0; i < Inquiries::kInquiriesMax; ++i) asking.push_back(&Open(Get("/connz")));
   FakePeer& one_more = Open(Get("/connz"));
   EXPECT_TRUE(one_more.Take().starts_with(kBusy));
-  // The others are at work for as long as nobody takes their answers.
   std::vector<FakePeer*> sending;
   while (asking.size() + sending.size() + 1 < MonitorPort::kConnectionsMax) {
     FakePeer& peer = server.kernel.Connect(server.monitor_fd);
     peer.SetRoom(0);
     peer.Send(Get("/varz"));
-    server.kernel.Settle();
+    server.kernel.Advance(1);
     sending.push_back(&peer);
   }
   one_more.SetRoom(0);
   one_more.Send(Get("/varz"));
   server.kernel.Settle();
-  FakePeer& newcomer = Open();
-  EXPECT_TRUE(newcomer.Take().starts_with(kBusy));
-  EXPECT_TRUE(newcomer.sees_end());
+  FakePeer& newcomer = Open(Get("/healthz"));
+  EXPECT_TRUE(newcomer.Take().starts_with(kOk));
+  EXPECT_EQ(std::ranges::count_if(sending, &FakePeer::sees_close) + one_more.sees_close(), 1);
 
   server.kernel.Hold(0, false);
   server.kernel.Advance(Inquiries::kInquiriesMax);

@@ -90,9 +90,16 @@ TEST(Varz, HasTheReferencesMembersInItsOrder) {
   },
   "config_load_time": "2023-11-14T22:13:20Z",
   "config_digest": "",
+  "feature_flags": {
+    "js_ack_fc_v2": false,
+    "js_api_reply_v2": false,
+    "js_raft_delete_range": true,
+    "js_snapshot_sources": false
+  },
   "key_algorithms": [
     "ed25519"
   ],
+  "system_account": "$SYS",
   "slow_consumer_stats": {
     "clients": 7,
     "routes": 0,
