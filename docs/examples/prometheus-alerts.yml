@@ -27,6 +27,11 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations: {summary: "{{ $value }} streams on {{ $labels.instance }} have no leader"}
+      - alert: MartletStreamUnavailable
+        expr: martlet_unavailable_streams > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }} hears from no majority of {{ $value }} streams"}
       - alert: MartletFollowersBehind
         expr: martlet_followers_behind > 0
         for: 10m

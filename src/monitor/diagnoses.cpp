@@ -92,6 +92,12 @@ std::string FixOfRoute(const std::string& error) {
 metrics::Diagnosis DiagnosePeer(const proto::MemberView& member) {
   using State = proto::MemberView::State;
   const std::string time = UptimeText(static_cast<int64_t>(member.failing_ms) * 1'000'000);
+  if (member.state == State::kSilent) {
+    return {"silent_route", Severity::kError,
+            "Server " + member.name + " (" + member.address +
+                ") is connected, and has not answered a PING for " + time + ".",
+            "Check whether it is frozen or overloaded, or the network drops its packets."};
+  }
   if (member.state == State::kUnreachable) {
     return {"unreachable_address", Severity::kError,
             "Server " + member.name + " is announced at " + member.address +

@@ -33,7 +33,8 @@ void WriteDiagnoses(std::string_view name, const Diagnoses& diagnoses, json::Wri
 }
 
 void WritePeerList(const std::vector<PeerSum>& peers, json::Writer& json) {
-  constexpr std::string_view kStates[] = {"connected", "leaving", "missing", "lost", "unreachable"};
+  constexpr std::string_view kStates[] = {"connected", "leaving", "silent",
+                                          "missing",   "lost",    "unreachable"};
   json.Key("peers");
   json.BeginArray();
   for (const PeerSum& peer : peers) {

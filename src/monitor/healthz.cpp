@@ -14,7 +14,8 @@ void Begin(const ServerSnapshot& server, std::string_view word, int status, json
 
 // One mistake, told in either of two ways.
 http::Response Unhealthy(const ServerSnapshot& server, bool details, int status,
-                         std::string_view type, std::string_view error) {
+                         std::string_view type, std::string_view error,
+                         const StreamQuestion& about = {}) {
   std::string body;
   json::Writer json(body);
   Begin(server, (status == 404 || status == 503) && !details ? "unavailable" : "error", status,
@@ -24,6 +25,9 @@ http::Response Unhealthy(const ServerSnapshot& server, bool details, int status,
     json.BeginArray();
     json.BeginObject();
     json.Member("type", type);
+    json.OptionalMember("account", about.account);
+    json.OptionalMember("stream", about.stream);
+    json.OptionalMember("consumer", about.consumer);
     json.Member("error", error);
     json.EndObject();
     json.EndArray();
@@ -32,6 +36,17 @@ http::Response Unhealthy(const ServerSnapshot& server, bool details, int status,
   }
   json.EndObject();
   return http::JsonResponse(std::move(body), status);
+}
+
+// The error names the first of account, stream and consumer that is missing.
+http::Response NotFound(const ServerSnapshot& server, const HealthzQuery& query) {
+  const std::string& error = server.stream_details->missing;
+  StreamQuestion about = query.question;
+  if (!error.starts_with("JetStream consumer")) about.consumer.clear();
+  if (error.starts_with("JetStream account")) about.stream.clear();
+  const char* const type =
+      about.stream.empty() ? "ACCOUNT" : (about.consumer.empty() ? "STREAM" : "CONSUMER");
+  return Unhealthy(server, query.details, 404, type, error, about);
 }
 
 http::Response OfflineStreams(const ServerSnapshot& server, bool details,
@@ -114,8 +129,7 @@ http::Response Healthz(const HealthzQuery& query, const ServerSnapshot& server) 
     return OfflineStreams(server, query.details, server.stream_details->offline);
   }
   if (server.stream_details != nullptr && !server.stream_details->missing.empty()) {
-    return Unhealthy(server, query.details, 404, "STREAM_NOT_FOUND",
-                     server.stream_details->missing);
+    return NotFound(server, query);
   }
   std::string body;
   json::Writer json(body);

@@ -20,8 +20,10 @@ void WriteConfig(const ServerSnapshot& server, json::Writer& json) {
   json.Member("max_storage", server.streams.max_store_bytes);
   json.OptionalMember("store_dir", server.streams.store_dir);
   if (options.enabled) {
-    json.Member("sync_interval", options.sync_interval.count());
-    json.OptionalMember("sync_always", options.sync_interval.count() == 0);
+    // Beside `always` the reference shows its default interval, and tools show neither without it.
+    const bool always = options.sync_interval.count() == 0;
+    json.Member("sync_interval", always ? int64_t{120'000'000'000} : options.sync_interval.count());
+    json.OptionalMember("sync_always", always);
   }
   json.OptionalMember("domain", options.domain);
   json.OptionalMember("unique_tag", options.unique_tag);

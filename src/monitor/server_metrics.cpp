@@ -81,7 +81,7 @@ void WritePeers(const std::vector<PeerSum>& peers, metrics::Exposition& out) {
       if (const auto known = value(*peer)) out.Sample(Labels().With("peer", name), *known);
     }
   };
-  write({"martlet_route_up", "1 if there is a route to a server, 0 if there should be."},
+  write({"martlet_route_up", "1 if there is a route to a server, 0 if it is missing or silent."},
         [](const PeerSum& one) -> std::optional<double> { return one.member.is_connected(); });
   write({"martlet_route_round_trip_seconds", "Of the last PING to a server."},
         [](const PeerSum& one) {

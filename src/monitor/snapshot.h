@@ -294,6 +294,7 @@ struct RouteInfo {
   uint64_t out_msgs = 0;
   uint64_t out_bytes = 0;
   uint64_t subscriptions = 0;
+  int64_t silent_ns = 0;  // how long a PING has been waiting for its PONG
 };
 
 /// One subscription interest of the server behind a route.

@@ -42,9 +42,11 @@ AccountSum Summary::Of(std::string_view account) const {
 
 std::vector<PeerSum> SumPeers(std::vector<proto::MemberView> members,
                               const std::vector<RouteLink>& links, const Summary& summary) {
+  constexpr int64_t kSilentNs = 1'500'000'000;
   std::vector<PeerSum> peers;
   for (proto::MemberView& member : members) {
     PeerSum& peer = peers.emplace_back(PeerSum{std::move(member)});
+    std::optional<int64_t> silent_ns;  // on all its routes; one alone may have a backlog
     for (const RouteLink& link : links) {
       if (link.remote_id != peer.member.id) continue;
       const auto route = std::ranges::find(summary.routes, link.rid, &RouteInfo::rid);
@@ -52,7 +54,12 @@ std::vector<PeerSum> SumPeers(std::vector<proto::MemberView> members,
       peer.pending_bytes += route->pending_bytes;
       if (peer.rtt_ns == 0 || (route->rtt_ns != 0 && route->rtt_ns < peer.rtt_ns))
         peer.rtt_ns = route->rtt_ns;
+      silent_ns = std::min(silent_ns.value_or(route->silent_ns), route->silent_ns);
     }
+    if (silent_ns.value_or(0) < kSilentNs) continue;
+    peer.member.state = proto::MemberView::State::kSilent;
+    peer.member.failing_ms = static_cast<uint64_t>(*silent_ns / 1'000'000);
+    peer.rtt_ns = 0;
   }
   return peers;
 }

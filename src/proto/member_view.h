@@ -10,6 +10,7 @@ struct MemberView {
   enum class State : uint8_t {
     kConnected,
     kLeaving,      // connected, and in lame duck mode
+    kSilent,       // connected, and it answers no PING
     kMissing,      // a configured route
     kLost,         // known by gossip, and connected earlier
     kUnreachable,  // known by gossip, and never connected

@@ -90,6 +90,8 @@ class ClientLogin final : public delivery::Access {
   std::string UserText() const;
   /// The public key that the client has sent; empty: none.
   const std::string& nkey() const { return credentials_.nkey; }
+  /// That key, or else the name that it has sent. Never a token.
+  const std::string& claimed_user() const { return nkey().empty() ? credentials_.user : nkey(); }
 
  private:
   Answer Accept(auth::UserPointer user);

@@ -16,6 +16,10 @@ class Heartbeat {
 
   void OnPingSent(uint64_t now_ns) {
     ++unanswered_;
+    OnProbeSent(now_ns);
+  }
+  /// A PING that only measures: it does not count towards IsStale().
+  void OnProbeSent(uint64_t now_ns) {
     measures_ = true;
     sent_ns_ = now_ns;
   }

@@ -285,7 +285,18 @@ void RouteSession::OnPingTimer() {
   context().timers.Arm(ping_timer_, std::min(ToMs(interval), kPingIntervalMaxMs));
 }
 
+void RouteSession::Probe() {
+  constexpr uint64_t kRecentNs = 2'000'000'000;
+  const uint64_t last_ns = heartbeat_.last_ping_ns();
+  if (closing() || silent_since_ns_ != 0 || last_ns == 0 || context().now_ns - last_ns < kRecentNs)
+    return;
+  heartbeat_.OnProbeSent(context().now_ns);
+  awaited_pongs_.OnPingSent();
+  SendPing();
+}
+
 void RouteSession::SendPing() {
+  if (silent_since_ns_ == 0) silent_since_ns_ = context().now_ns;
   if (Logs(LogLevel::kTrace)) Log(LogLevel::kTrace, TraceOut("PING"));
   SendLine("PING\r\n");
 }
@@ -302,6 +313,7 @@ void RouteSession::OnPeerKnowsAll() {
 }
 
 void RouteSession::OnPong() {
+  silent_since_ns_ = 0;
   awaited_pongs_.OnPong([this](uint64_t barrier) {
     if (barrier == 0) {
       host_.OnRoutePong();

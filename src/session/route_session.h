@@ -112,6 +112,10 @@ class RouteSession final : public delivery::RouteRecipient {
   /// When the last message went or came, or a change of interest.
   uint64_t last_activity_ns() const { return std::max(last_active_ns_, traffic().last_out_ns); }
   uint64_t round_trip_ns() const { return heartbeat_.round_trip_ns(); }
+  /// Since when a PING has been waiting for its PONG; 0: none is.
+  uint64_t silent_since_ns() const { return silent_since_ns_; }
+  /// For the monitor: sends a PING, unless the last one is recent or unanswered.
+  void Probe();
   /// Input that a pause has left.
   size_t unread_bytes() const {
     return input_.unread().bytes() + compressed_input_.unread().bytes();
@@ -165,6 +169,7 @@ class RouteSession final : public delivery::RouteRecipient {
   std::vector<uint64_t> barriers_to_ask_;
 
   uint64_t last_active_ns_;
+  uint64_t silent_since_ns_ = 0;
   const uint64_t start_ns_;
   base::Timer ping_timer_ = base::Timer::Bind<&RouteSession::OnPingTimer>(this);
   base::Timer others_timer_ = base::Timer::Bind<&RouteSession::OnOthersHadTurn>(this);

@@ -27,7 +27,8 @@ void BeginClient(const ClientSession& client, bool has_ended, json::Writer& json
   json.Member("id", client.id());
   json.Member("acc", std::string_view(client.context().accounts[client.account()].name));
   const ClientIdentity::Words words = identity.words();
-  json.OptionalMember("user", words.user);
+  const bool is_refused = words.user.empty() && client.login() != nullptr;
+  json.OptionalMember("user", is_refused ? client.login()->claimed_user() : words.user);
   json.OptionalMember("name", words.name);
   json.OptionalMember("lang", words.lang);
   json.OptionalMember("ver", words.version);

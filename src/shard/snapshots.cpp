@@ -99,6 +99,7 @@ void Snapshots::TellSummary(Piece& piece) {
   slow_.ListClosed(context_.now_ns, piece.slow);
   for (const auto& [key, route] : context_.routes) {
     piece.routes.push_back(Describe(session::AsRoute(*route)));
+    session::AsRoute(*route).Probe();  // for the next summary
     if (SlowReaders::IsSlow(*route))
       piece.slow.push_back(SlowReaders::Describe(session::AsRoute(*route)));
   }
@@ -295,6 +296,8 @@ monitor::RouteInfo Snapshots::Describe(const session::RouteSession& route) {
       .out_msgs = traffic.out_msgs,
       .out_bytes = traffic.out_bytes,
       .subscriptions = route.interest().size(),
+      .silent_ns = static_cast<int64_t>(
+          route.silent_since_ns() == 0 ? 0 : route.context().now_ns - route.silent_since_ns()),
   };
 }
 

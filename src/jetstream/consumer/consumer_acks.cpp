@@ -63,6 +63,8 @@ void ConsumerAcks::Start(uint64_t floor) {
 }
 
 void ConsumerAcks::Restore(const ConsumerRecord& record) {
+  delivered_at_ns_ = record.delivered_at_ns;
+  acked_at_ns_ = record.acked_at_ns;
   AckState::PendingMap pending;
   for (size_t i = 0; i + 2 < record.pending.size(); i += 3) {
     pending[static_cast<uint64_t>(record.pending[i])] = {

@@ -28,7 +28,10 @@ ConsumerState::ConsumerState(ConsumerRecord record) : head_(std::move(record)) {
   AddRows(std::exchange(head_.redelivered, {}), redelivered_);
 }
 
-void ConsumerState::Apply(const ConsumerChange& change) {
+void ConsumerState::Apply(const ConsumerChange& change, int64_t now_ns) {
+  const bool settles = change.messages.size() > change.pending.size() / 3;
+  if (change.delivered != head_.delivered) head_.delivered_at_ns = now_ns;
+  if (change.floor != head_.floor || settles) head_.acked_at_ns = now_ns;
   head_.next = change.next;
   head_.delivered = change.delivered;
   head_.floor = change.floor;
@@ -38,6 +41,14 @@ void ConsumerState::Apply(const ConsumerChange& change) {
   }
   AddRows(change.pending, pending_);
   AddRows(change.redelivered, redelivered_);
+}
+
+void ConsumerState::Replace(ConsumerRecord record, int64_t now_ns) {
+  if (record.created_ns == head_.created_ns) {
+    record.delivered_at_ns = record.delivered == head_.delivered ? head_.delivered_at_ns : now_ns;
+    record.acked_at_ns = record.floor == head_.floor ? head_.acked_at_ns : now_ns;
+  }
+  *this = ConsumerState(std::move(record));
 }
 
 ConsumerRecord ConsumerState::Record() const {

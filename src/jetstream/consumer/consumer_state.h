@@ -15,7 +15,10 @@ class ConsumerState {
  public:
   explicit ConsumerState(ConsumerRecord record);
 
-  void Apply(const ConsumerChange& change);
+  /// With `now_ns` it notes the times of deliveries and acknowledgements.
+  void Apply(const ConsumerChange& change, int64_t now_ns = 0);
+  /// The same for a whole record, which has no times.
+  void Replace(ConsumerRecord record, int64_t now_ns);
   ConsumerRecord Record() const;
 
  private:

@@ -118,11 +118,12 @@ class Greatest {
 };
 
 uint64_t RankOf(const StreamRow& row) {
-  constexpr uint64_t kLagsBit = uint64_t{1} << 62U;
+  constexpr uint64_t kLagsBit = uint64_t{1} << 61U;
   const bool is_behind = !std::ranges::all_of(row.peers, &PeerRow::is_current) ||
                          (!row.is_led_here && row.leader.empty());
   const bool lags = !row.consumers.empty() && row.consumer_lag > 0;
-  return (is_behind ? 2 * kLagsBit : 0) | (lags ? kLagsBit | row.consumer_lag : row.bytes);
+  return (is_behind ? 4 * kLagsBit : 0) | (row.is_led_here ? 2 * kLagsBit : 0) |
+         (lags ? kLagsBit | row.consumer_lag : row.bytes);
 }
 
 template <class Row>
@@ -142,6 +143,18 @@ std::vector<StreamRow> CollectRows(Context& asker) {
     if (account->catalog().totals().streams > 0) CollectAccount(asker, *account, rows);
   }
   return rows;
+}
+
+std::vector<const Assignment*> UnavailableStreams(Cluster& cluster) {
+  std::vector<const Assignment*> found;
+  for (const auto& [key, assignment] : cluster.state().streams()) {
+    const std::vector<MemberId>& voters =
+        assignment->voters.empty() ? assignment->first : assignment->voters;
+    const auto online = std::ranges::count_if(
+        voters, [&](MemberId member) { return cluster.IsOnline(raft::ServerOf(member)); });
+    if (static_cast<size_t>(online) <= voters.size() / 2) found.push_back(assignment.get());
+  }
+  return found;
 }
 
 void LimitRows(std::vector<StreamRow>& rows, size_t streams_max, size_t consumers_max) {

@@ -9,6 +9,9 @@
 
 namespace martlet::jetstream {
 
+class Cluster;
+struct Assignment;
+
 struct ConsumerRow {
   std::string name;
   std::string description;  // its beginning
@@ -64,8 +67,11 @@ struct StreamRow {
 /// a shard that does not answer are missing.
 std::vector<StreamRow> CollectRows(Context& asker);
 
-/// Keeps the consumers with the greatest lag. Then keeps their streams, those with replicas that
-/// are behind, and the largest. Their order stays.
+/// The streams of the cluster whose voters, as far as they are online, are no majority.
+std::vector<const Assignment*> UnavailableStreams(Cluster& cluster);
+
+/// Keeps the consumers with the greatest lag. Then keeps the streams with replicas that are
+/// behind, and before any others those led here, by lag and then by size. Their order stays.
 void LimitRows(std::vector<StreamRow>& rows, size_t streams_max, size_t consumers_max);
 
 }  // namespace martlet::jetstream

@@ -143,12 +143,12 @@ void DiagnoseServers(Cluster& cluster, std::vector<metrics::Diagnosis>& out) {
     if (server.removed_ns != 0) continue;
     const note::Status* const status = cluster.StatusOf(id);
     if (!cluster.IsOnline(id)) {
-      out.push_back({"member_offline", Severity::kError,
-                     "Server " + server.name +
-                         " is a member of the JetStream cluster and is offline. Its streams have "
-                         "one replica less.",
-                     "Start it. If it is gone for good, run: nats server cluster peer-remove " +
-                         server.name});
+      out.push_back(
+          {"member_offline", Severity::kError,
+           "Server " + server.name + " is a member of the JetStream cluster and is offline.",
+           "Start it. Only if it is gone for good, with the streams that it alone has, "
+           "run: nats server cluster peer-remove " +
+               server.name});
     } else if (status != nullptr && status->tick_ms >= 3 * raft::Node::kTickMs) {
       out.push_back(
           {"overload", Severity::kWarning,
@@ -156,6 +156,30 @@ void DiagnoseServers(Cluster& cluster, std::vector<metrics::Diagnosis>& out) {
                " ms late. The cluster has lengthened its timeouts, so a failover takes longer.",
            "Give that server more CPU, or less work."});
     }
+  }
+}
+
+void DiagnoseUnavailable(Cluster& cluster, std::vector<metrics::Diagnosis>& out) {
+  const std::vector<const Assignment*> streams = UnavailableStreams(cluster);
+  for (size_t i = 0; i < std::min(streams.size(), kNamedMax); ++i) {
+    const Assignment& stream = *streams[i];
+    const std::vector<MemberId>& voters = stream.voters.empty() ? stream.first : stream.voters;
+    std::string away;
+    for (const MemberId member : voters) {
+      if (cluster.IsOnline(raft::ServerOf(member))) continue;
+      away += (away.empty() ? "" : ", ") + ServerName(cluster, raft::ServerOf(member));
+    }
+    out.push_back({"stream_unavailable", Severity::kError,
+                   "The " + StreamLabel(stream.key.account, stream.key.name) + " is unavailable: " +
+                       (voters.size() == 1 ? "its only copy is on " + away + "."
+                                           : "it has no majority without " + away + "."),
+                   "Start " + away + " with its store, or restore the stream from a backup."});
+  }
+  if (streams.size() > kNamedMax) {
+    out.push_back(
+        {"stream_unavailable", Severity::kError,
+         "More streams are unavailable: " + std::to_string(streams.size() - kNamedMax) + ".",
+         "Start the servers that are offline."});
   }
 }
 
@@ -220,6 +244,7 @@ void Diagnose(Context& asker, const ReportRequest& request, Report& report) {
         cluster->OnlineServers(),
         {.kind = note::Question::Kind::kOverview, .revision = request.streams_max});
     DiagnoseServers(*cluster, report.diagnoses);
+    DiagnoseUnavailable(*cluster, report.diagnoses);
     CheckGroups(*cluster, answers, check);
   }
   report.stop_reasons = check.Finish();

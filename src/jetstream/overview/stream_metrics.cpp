@@ -66,6 +66,9 @@ void WriteRaftMetrics(Cluster& cluster, Exposition& out) {
   out.Sample(Labels().With("state", "follower"),
              cluster.replicas().size() - std::min(led + leaderless, cluster.replicas().size()));
   out.Sample(Labels().With("state", "leaderless"), leaderless);
+  out.Single({"martlet_unavailable_streams",
+              "Streams of the cluster for which this server hears from no majority."},
+             UnavailableStreams(cluster).size());
   out.Single(
       {"martlet_raft_elections_total", "Elections that this server has won, with hand-overs."},
       cluster.elections_won());

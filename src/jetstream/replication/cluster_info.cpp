@@ -225,10 +225,12 @@ std::string ReplicaError(Cluster& cluster, const Assignment& assignment, const P
   if (replica == nullptr) return "stream not found";
   if (std::string why = replica->Unfitness(); !why.empty()) return "its replica " + why;
   const raft::Group& group = replica->group();
-  if (LeaderName(cluster, group).empty() || replica->watch.is_stuck()) return "group has no leader";
+  const bool is_handed_over = replica->watch.is_handed_over();
+  if ((LeaderName(cluster, group).empty() && !is_handed_over) || replica->watch.is_stuck())
+    return "group has no leader";
   const bool votes = std::ranges::binary_search(group.applied().members.voters, peer.member);
-  return votes && group.has_caught_up() && group.self() == peer.member ? ""
-                                                                       : "group node unhealthy";
+  const bool is_current = group.has_caught_up() || is_handed_over;
+  return votes && is_current && group.self() == peer.member ? "" : "group node unhealthy";
 }
 
 std::string DescribeMeta(Cluster& cluster) {

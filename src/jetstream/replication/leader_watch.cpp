@@ -17,6 +17,31 @@ bool LeaderWatch::is_stuck() const {
          replica_.has_other_voters();
 }
 
+bool LeaderWatch::is_handed_over() const {
+  const uint64_t longest_ms = 10 * cluster_.TickMs();
+  return current_leader_ != 0 && replica_.group().term() == current_term_ + 1 &&
+         cluster_.IsOnline(raft::ServerOf(current_leader_)) &&
+         (current_until_ == kNotDue || replica_.now() < current_until_ + longest_ms);
+}
+
+void LeaderWatch::NoteCurrency() {
+  const raft::Group& group = replica_.group();
+  if (group.leader() != 0 && group.has_caught_up()) {
+    current_leader_ = group.leader();
+    current_term_ = group.term();
+    current_until_ = kNotDue;
+  } else if (group.term() == current_term_) {
+    current_leader_ = 0;  // by a timeout
+  } else {
+    current_until_ = std::min(current_until_, replica_.now());
+  }
+}
+
+void LeaderWatch::OnLeadershipBegun() {
+  told_quorum_lost_ = false;
+  NoteCurrency();
+}
+
 void LeaderWatch::Check() {
   constexpr uint64_t kCampaignEveryMs = 10;
   constexpr uint64_t kQuorumLostMs = 5000;
@@ -65,7 +90,7 @@ void LeaderWatch::ReportStall() {
 
 void LeaderWatch::OnGroupOpened() {
   constexpr uint64_t kCampaignMs = 1000;
-  known_leader_ = 0;
+  known_leader_ = current_leader_ = 0;
   blocked_since_ = kNotDue;
   leaderless_since_ = replica_.now();
   // A new group need not wait for an election timeout.
@@ -78,6 +103,7 @@ void LeaderWatch::OnGroupOpened() {
 
 bool LeaderWatch::OnGroupChanged() {
   const raft::Group& group = replica_.group();
+  NoteCurrency();
   const bool is_blocked = group.committed() > group.applied().index && !group.has_next();
   blocked_since_ = is_blocked ? std::min(blocked_since_, replica_.now()) : kNotDue;
   if (std::exchange(known_leader_, group.leader()) == group.leader()) return false;
@@ -90,6 +116,7 @@ bool LeaderWatch::OnGroupChanged() {
 }
 
 void LeaderWatch::OnApplied(uint64_t index) {
+  NoteCurrency();
   blocked_since_ = replica_.group().committed() > index ? replica_.now() : kNotDue;
 }
 

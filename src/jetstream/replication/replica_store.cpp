@@ -133,13 +133,15 @@ void ReplicaStore::OnConfig(uint64_t version, StreamConfig config) {
 
 void ReplicaStore::OnConsumer(ConsumerRecord consumer) {
   if (part_ == Part::kLog) return;
+  if (const auto found = consumers_.find(consumer.name); found != consumers_.end())
+    return found->second.Replace(std::move(consumer), context_.now());
   std::string name = consumer.name;
-  consumers_.insert_or_assign(std::move(name), ConsumerState(std::move(consumer)));
+  consumers_.emplace(std::move(name), ConsumerState(std::move(consumer)));
 }
 
 void ReplicaStore::OnChange(std::string_view consumer, const ConsumerChange& change) {
   const auto found = consumers_.find(consumer);
-  if (part_ != Part::kLog && found != consumers_.end()) found->second.Apply(change);
+  if (part_ != Part::kLog && found != consumers_.end()) found->second.Apply(change, context_.now());
 }
 
 void ReplicaStore::OnDeletion(std::string_view consumer) {

@@ -15,6 +15,13 @@ void Followers::Add(FetchRequest request) {
   if (ApiError error = Attach(request)) {
     return Send(request, {.error = std::move(error)});
   }
+  // In a cluster a request is repeated each second. An answer to an earlier round says "still
+  // here".
+  if (context_.stream != nullptr && waiting_.contains({request.follower, request.feed})) {
+    --request.round;
+    Send(request, {.origin_created_ns = context_.stream->created_ns()});
+    ++request.round;
+  }
   has_new_ = true;
   waiting_[{request.follower, request.feed}] = std::move(request);
 }

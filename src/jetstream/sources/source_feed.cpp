@@ -115,13 +115,15 @@ void SourceFeed::Leave(const std::shared_ptr<size_t>& awaited) {
 }
 
 bool SourceFeed::OnFetched(FetchReply reply) {
+  // The news that the origin is deleted is the last that is heard of it.
+  if (reply.origin_created_ns != 0 || (origin_created_ns_ != 0 && !reply.error))
+    heard_ns_ = context_.now();
   if (reply.round != round_) return false;
   ++round_;
   retry_timer_.Disarm();
   entry_.Unlink();
   reply_ = std::move(reply);
   stored_bytes_ = 0;
-  heard_ns_ = context_.now();
   if (reply_.lag.counted_up_to != 0) lag_ = reply_.lag;
   return true;
 }
@@ -180,8 +182,9 @@ void SourceFeed::WriteInfo(json::Writer& json) const {
   const StreamCatalog::Listed origin = target_.account().listing().Find(source_.name);
   const bool exists = origin.config != nullptr;
   const bool attached = exists && origin.created_ns == origin_created_ns_;
-  // In the reference, the consumer of an idle origin sends a heartbeat each second.
-  const int64_t silence = std::clamp<int64_t>(context_.now() - heard_ns_, 1, kSecondNs);
+  int64_t silence = std::max<int64_t>(context_.now() - heard_ns_, 1);
+  // Without a cluster an idle origin sends no heartbeat each second, as it does in the reference.
+  if (attached && context_.engine.cluster == nullptr) silence = std::min(silence, kSecondNs);
   json.BeginObject();
   json.Member("name", std::string_view(source_.name));
   if (source_.external) {
@@ -190,7 +193,7 @@ void SourceFeed::WriteInfo(json::Writer& json) const {
   }
   json.Member("lag", attached ? lag() : 0);
   json.OptionalMember("seq", position());
-  json.Member("active", attached ? silence : -1);
+  json.Member("active", heard_ns_ != 0 ? silence : -1);
   ApiError error = !exists ? target_.account().CheckOnline(source_.name) : error_;
   if (!exists && !error) error = StreamNotFound();
   if (error) WriteError(error, json);

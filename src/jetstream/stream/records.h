@@ -31,6 +31,9 @@ struct ConsumerRecord {
   std::vector<uint64_t> floor;        // the same
   std::vector<int64_t> pending;       // for each: its sequence, that of the delivery, and the time
   std::vector<uint64_t> redelivered;  // for each: its sequence, and how often
+  // As a replica has seen them, for its next leader. They are not stored.
+  int64_t delivered_at_ns = 0;
+  int64_t acked_at_ns = 0;
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {

@@ -5,6 +5,7 @@ import re
 import signal
 import subprocess
 import threading
+import urllib.parse
 
 import pytest
 
@@ -161,6 +162,83 @@ def test_can_stop_follows_the_other_members(cluster, martlet):
     assert run(martlet, "can-stop", first, "--wait", "60s")[0] == 0
     assert third.get("/healthz").status == 200
     reviver.join()
+
+
+def test_a_frozen_server_is_found_without_jetstream(start):
+    ports = free_port(), free_port()
+    one = start(member("n1", ports[0]) + "ping_max: 1\n")
+    two = start(member("n2", ports[1], [ports[0]]))
+    wait_for(lambda: any("rtt" in peer for peer in one.json("/diagz")["peers"]), "a round trip")
+    two.signal(signal.SIGSTOP)
+    try:
+        assert wait_for_diagnosis(one, "silent_route")["text"].startswith("Server n2 (127.0.0.1:")
+        assert scrape(one).sum("martlet_route_up", peer="n2") == 0
+    finally:
+        two.signal(signal.SIGCONT)
+    wait_for(lambda: not one.json("/diagz")["diagnoses"], "it answers again")
+    assert "Stale" not in one.log()
+
+
+def test_streams_that_have_lost_their_servers_are_named_and_their_mirrors_fall_silent(cluster):
+    app = cluster.app
+    app.add_stream("ONE", 1)
+    holder = cluster.leader("ONE")
+    app.add_stream("M", mirror={"name": "ONE"})
+    cluster.lead_on("M", cluster.others(holder)[0])
+    app.put("ONE.a")
+    app.wait_for_count("M", 1)
+
+    def silence():
+        return app.info("M")["mirror"]["active"] / 10**9
+    wait_for(lambda: silence() > 0.5, "a pause")
+    wait_for(lambda: 0 < silence() < 0.5, "the idle origin says that it is there")
+    holder.kill()
+    first, second = cluster.others(holder)
+    text = wait_for_diagnosis(first, "stream_unavailable")["text"]
+    assert text == f"The stream ONE of account APP is unavailable: its only copy is on {holder}."
+    assert scrape(second).sum("martlet_unavailable_streams") == 1
+    wait_for(lambda: silence() > 2, "the mirror notices")
+    second.kill()
+    wait_for_diagnosis(first, "stream_unavailable", "M of account APP is unavailable: it has no majority without")
+    cluster.revive()
+    wait_for(lambda: not diagnoses(first, "stream_unavailable") and 0 < silence() < 2, "all are back")
+
+
+def test_a_hand_over_leaves_health_and_the_times_of_consumers_alone(cluster):
+    app = cluster.app
+    app.add_stream("S")
+    app.add_consumer("S", "c")
+    app.put("S.a")
+    app.ack(*app.pull("S", "c", 1))
+    cluster.wait_until_healthy()
+    statuses, done = [], threading.Event()
+
+    def poll():
+        while not done.is_set():
+            statuses.extend(one.get("/healthz").status for one in cluster.members)
+    poller = threading.Thread(target=poll)
+    poller.start()
+    try:
+        for _ in range(10):
+            cluster.step_down("S")
+            info = app.consumer("S", "c")
+            assert "last_active" in info["delivered"] and "last_active" in info["ack_floor"]
+    finally:
+        done.set()
+        poller.join()
+    assert set(statuses) == {200}
+
+
+@pytest.mark.parametrize("wanted", [
+    {"type": "ACCOUNT", "account": "NO"}, {"type": "STREAM", "account": "APP", "stream": "NO"},
+    {"type": "CONSUMER", "account": "APP", "stream": "S", "consumer": "NO"}])
+def test_health_says_what_is_missing_in_the_types_of_the_reference(server_command, wanted):
+    with Server(server_command, config='http: 127.0.0.1:-1\njetstream { store_dir: "{dir}" }\n' + accounts()) as server:
+        RoamingClient([server]).add_stream("S", 1)
+        names = {"stream": "S", "consumer": "c", **wanted}
+        reply = server.get("/healthz?details=true&" + urllib.parse.urlencode(names))
+    (error,) = json.loads(reply.body)["errors"]
+    assert '"NO" not found' in error.pop("error") and (reply.status, error) == (404, wanted)
 
 
 def test_a_frozen_or_leaving_member_does_not_count(cluster):

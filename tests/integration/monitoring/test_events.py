@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from harness import wait_for
+from harness import Client, wait_for
 from observed import HOSTILE, log_in, start_cluster
 from replicated import accounts
 
@@ -32,6 +32,18 @@ def test_changes_of_the_connections_are_published_and_can_be_asked_for(cluster):
     for client in clients:
         client.close()
     system.next(queues[0], lambda message: message.json()["conns"] == 0)
+
+
+@pytest.mark.parametrize(("login", "user"), [({"user": "nobody", "pass": "hunter2"}, "nobody"),
+                                             ({"auth_token": "hunter2"}, None)])
+def test_a_refusal_names_the_user_and_no_secret(cluster, login, user):
+    member = cluster.members[0]
+    system = cluster.client(member, user="sys")
+    refusals = system.subscribe("$SYS.SERVER.*.CLIENT.AUTH.ERR")
+    with Client(member.port, greet=False) as client:
+        client.send(f"CONNECT {json.dumps(login)}\r\n".encode())
+        event = system.next(refusals)
+    assert event.json()["client"].get("user") == user and b"hunter2" not in event.body
 
 
 def test_the_traffic_of_an_account_includes_routes(cluster):
