@@ -19,7 +19,7 @@ bool LeaderWatch::is_stuck() const {
 
 bool LeaderWatch::is_handed_over() const {
   const uint64_t longest_ms = 10 * cluster_.TickMs();
-  return current_leader_ != 0 && replica_.group().term() == current_term_ + 1 &&
+  return current_leader_ != 0 && replica_.group().term() > current_term_ &&
          cluster_.IsOnline(raft::ServerOf(current_leader_)) &&
          (current_until_ == kNotDue || replica_.now() < current_until_ + longest_ms);
 }

@@ -211,11 +211,11 @@ def test_a_hand_over_leaves_health_and_the_times_of_consumers_alone(cluster):
     app.put("S.a")
     app.ack(*app.pull("S", "c", 1))
     cluster.wait_until_healthy()
-    statuses, done = [], threading.Event()
+    answers, done = set(), threading.Event()
 
     def poll():
         while not done.is_set():
-            statuses.extend(one.get("/healthz").status for one in cluster.members)
+            answers.update(json.loads(one.get("/healthz").body).get("error") for one in cluster.members)
     poller = threading.Thread(target=poll)
     poller.start()
     try:
@@ -226,7 +226,7 @@ def test_a_hand_over_leaves_health_and_the_times_of_consumers_alone(cluster):
     finally:
         done.set()
         poller.join()
-    assert set(statuses) == {200}
+    assert answers == {None}
 
 
 @pytest.mark.parametrize("wanted", [
