@@ -44,7 +44,7 @@ def parse(text: str) -> dict[str, Family]:
 def reference(families: dict[str, Family]) -> str:
     own = ["", "## Martlet's names", "", "| Metric | Type | Labels | Meaning |", "|---|---|---|---|"]
     others = ["", "## The exporter's names", "", "| Metric | Meaning |", "|---|---|",
-              "| `gnatsd_varz_*` | Each number that nats-server has in `/varz`, by its path, and its names and times. |"]
+              "| `gnatsd_varz_*` | Each number, name and time that nats-server has in `/varz`, by its path. |"]
     for name, family in families.items():
         if name.startswith(("martlet_", "process_")):
             labels = dict.fromkeys(key for sample in family.samples for key in sample.labels if key != "le")
