@@ -295,6 +295,7 @@ std::optional<QueueDelivery::Pick> QueueDelivery::Draw(const MatchResult::Group&
                                                        const Message& message, const Source& source,
                                                        bool reserves) {
   std::vector<std::pair<Pick, uint32_t>> weighted;
+  weighted.reserve(core_.index.shards());
   for (unsigned shard = 0; shard < core_.index.shards(); ++shard) {
     weighted.emplace_back(Pick{.shard = shard}, Members(group, shard));
   }

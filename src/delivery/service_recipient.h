@@ -19,9 +19,9 @@ class MessageHandler {
                          const Source& source) = 0;
   /// For a trace: returns true if the subscription is that of a stream, and calls `done` later with
   /// what that would do with the message.
-  // NOLINTNEXTLINE(performance-unnecessary-value-param)
   virtual bool Try(const Subscription& /*subscription*/, const Message& /*message*/,
-                   const Source& /*source*/, std::function<void(proto::StreamTrial)> /*done*/) {
+                   const Source& /*source*/,
+                   const std::function<void(proto::StreamTrial)>& /*done*/) {
     return false;
   }
 

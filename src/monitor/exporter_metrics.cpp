@@ -41,6 +41,7 @@ void WriteVarzFields(std::string_view object, const std::string& prefix, const L
 void WriteAccstatz(const MetricsInput& in, const Labels& server, metrics::Exposition& out) {
   const auto accounts = ListedAccounts(in);
   std::vector<Labels> labels;
+  labels.reserve(accounts.size());
   for (const auto* one : accounts) {
     labels.push_back(server.With("account", one->first)
                          .With("account_id", one->first)

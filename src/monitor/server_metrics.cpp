@@ -19,7 +19,10 @@ uint64_t ReadRowLimit(Query& query, const char* name) {
   return limit;
 }
 
-double UnixSeconds(int64_t ns) { return static_cast<double>(ns / 1'000'000) / 1000; }
+double UnixSeconds(int64_t ns) {
+  const int64_t whole_ms = ns / 1'000'000;
+  return static_cast<double>(whole_ms) / 1000;
+}
 
 void WriteProcess(const ServerSnapshot& server, metrics::Exposition& out) {
   out.Single({"martlet_info", "Always 1."}, 1,

@@ -323,7 +323,8 @@ void StreamPort::OnMessage(const delivery::Subscription& subscription,
 }
 
 bool StreamPort::Try(const delivery::Subscription& subscription, const delivery::Message& message,
-                     const delivery::Source& source, std::function<void(proto::StreamTrial)> done) {
+                     const delivery::Source& source,
+                     const std::function<void(proto::StreamTrial)>& done) {
   const auto number = numbers_.find(&subscription);
   if (number == numbers_.end() || !Hears(source)) return false;
   return engine_->TryPublish(number->second,
@@ -331,7 +332,7 @@ bool StreamPort::Try(const delivery::Subscription& subscription, const delivery:
                               .subject = message.subject,
                               .headers = message.payload.substr(0, message.header_bytes),
                               .body = message.payload.substr(message.header_bytes)},
-                             std::move(done));
+                             done);
 }
 
 uint64_t StreamPort::Subscribe(subject::AccountId account, std::string_view subject) {

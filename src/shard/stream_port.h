@@ -78,7 +78,8 @@ class StreamPort final : public session::Service, private jetstream::Host {
   void OnMessage(const delivery::Subscription& subscription, const delivery::Message& message,
                  const delivery::Source& source) override;
   bool Try(const delivery::Subscription& subscription, const delivery::Message& message,
-           const delivery::Source& source, std::function<void(proto::StreamTrial)> done) override;
+           const delivery::Source& source,
+           const std::function<void(proto::StreamTrial)>& done) override;
   void Work() override;
 
  private:

@@ -89,6 +89,7 @@ void WriteRaftMetrics(Cluster& cluster, Exposition& out) {
 
 void WriteOwnRows(const std::vector<StreamRow>& rows, Exposition& out) {
   std::vector<Labels> labels;
+  labels.reserve(rows.size());
   for (const StreamRow& row : rows) labels.push_back(OwnLabels(row));
   const auto write_led = [&](const metrics::Metric& metric, uint64_t StreamRow::*value) {
     out.Family(metric);
