@@ -152,6 +152,8 @@ def test_can_stop_follows_the_other_members(cluster, martlet):
     assert run(martlet, "can-stop", first, "--wait", "30s") == (0, "n1 can stop now.\n")
     third.kill()
     wait_for_diagnosis(first, "member_offline", "Server n3")
+    assert [run(martlet, "can-stop", one)[0] for one in (first, second)] == [2, 2]
+    cluster.wait_until_healthy()  # if n3 led the meta group, the others do not count until they have elected
     for one in (first, second):
         status, text = run(martlet, "can-stop", one)
         assert status == 2
