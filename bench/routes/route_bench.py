@@ -40,6 +40,7 @@ def scenarios(quick):
          ["latency", "--size", "128", "--rate", "10000", "--duration", "5s"]),
         ("open loop 100,000/s, 128 B", 2,
          ["latency", "--size", "128", "--rate", "100000", "--duration", "5s"]),
+        ("production mix", 2, ["mix", "--msgs", "1000000"]),
     ]
     if not quick:
         return table
@@ -115,7 +116,11 @@ class Cluster:
 
 def measure(martlet, command, members, flags, server_flags):
     """One run: what `martlet bench` says, and the CPU seconds of all members, the warm-up's apart."""
-    cluster = Cluster(command, members, server_flags)
+    with tempfile.NamedTemporaryFile(suffix=".conf") as users:
+        if flags[0] == "mix":
+            subprocess.run([martlet, "bench", "mix", "--print-config"], stdout=users, check=True)
+            server_flags = ["-c", users.name, *server_flags]
+        cluster = Cluster(command, members, server_flags)
     try:
         servers = ",".join(f"127.0.0.1:{port}" for port in cluster.ports[1:])
         warmup = WARMUP_SECONDS if flags[0] == "latency" else 0

@@ -12,6 +12,8 @@
 #include "companion/cli/bench_output.h"
 #include "companion/cli/interrupt.h"
 #include "companion/cli/units.h"
+#include "companion/load/mix_script.h"
+#include "companion/load/mix_users.h"
 #include "companion/load/run.h"
 #include "companion/load/schedule.h"
 #include "companion/report/text.h"
@@ -45,6 +47,7 @@ class ScenarioCommand {
   std::string cpus_;
   int server_pid_ = 0;
   uint64_t print_schedule_ = 0;
+  bool print_config_ = false;
   bool no_limit_ = false;
 };
 
@@ -64,6 +67,10 @@ void ScenarioCommand::AddFlagsTo(CLI::App& app) {
       .add_option("--print-schedule", print_schedule_,
                   "Print the first N messages without sending any")
       ->type_name("N");
+  if (std::string_view(preset_.name) == "mix") {
+    measure.add_flag("--print-config", print_config_,
+                     "Print the server configuration with the users and permissions of the mix");
+  }
   output_.AddTo(app);
 }
 
@@ -112,8 +119,14 @@ void ScenarioCommand::AddLimit(load::Result& result) const {
 absl::StatusOr<int> ScenarioCommand::Run() {
   const auto plan = MakePlan();
   if (!plan.ok()) return plan.status();
+  if (print_config_) {
+    std::fputs(load::MixConfiguration(*plan).c_str(), stdout);
+    return 0;
+  }
   if (print_schedule_ > 0) {
-    std::fputs(load::DescribeSchedule(*plan, print_schedule_).c_str(), stdout);
+    const auto describe =
+        plan->scenario == load::Scenario::kMix ? load::DescribeMixSchedule : load::DescribeSchedule;
+    std::fputs(describe(*plan, print_schedule_).c_str(), stdout);
     return 0;
   }
   FILE* const people = output_.for_people() ? stdout : stderr;

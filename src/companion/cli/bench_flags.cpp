@@ -6,6 +6,7 @@
 
 #include "companion/cli/text.h"
 #include "companion/cli/units.h"
+#include "companion/load/mix_layout.h"
 
 namespace martlet::cli {
 namespace {
@@ -61,7 +62,7 @@ void PlanFlags::AddTo(CLI::App& app) {
       ->type_name("N");
   load.add_flag("--poisson", poisson_, "With --rate: random gaps instead of even ones");
   load.add_option("--depth,--batch", depth_,
-                  "Requests in flight for each requester; with streams, messages")
+                  "Requests in flight for each requester; with streams and mix, messages")
       ->type_name("N");
   load.add_option("--subject", subject_, "First part of all subjects")->type_name("SUBJECT");
   load.add_option("--subjects", subjects_, "Number of subjects for each publisher")->type_name("N");
@@ -170,6 +171,7 @@ absl::Status PlanFlags::ApplyShape(Plan& plan) const {
   if (storage_ == "memory") plan.in_memory = true;
   if (acks_ == "none") plan.acknowledge = false;
   if (purge_) plan.replace_stream = true;
+  if (order_ == "rotate") plan.subject_order = load::SubjectOrder::kRotate;
   if (order_ == "uniform") plan.subject_order = load::SubjectOrder::kUniform;
   if (order_ == "zipf") plan.subject_order = load::SubjectOrder::kZipf;
   return absl::OkStatus();
@@ -183,6 +185,8 @@ absl::StatusOr<Plan> PlanFlags::Make(const Preset& preset) const {
   // Pairs and one-to-one shapes follow the one count that was given.
   if (plan.topology == load::Topology::kPairs && subs_.empty()) plan.subscribers = plan.publishers;
   if (plan.topology == load::Topology::kPairs && pubs_.empty()) plan.publishers = plan.subscribers;
+  if (plan.scenario == load::Scenario::kMix) applied = load::CheckMix(plan);
+  if (!applied.ok()) return applied;
   return plan;
 }
 

@@ -4,6 +4,8 @@
 #include <string>
 #include <string_view>
 
+#include "companion/load/mix_layout.h"
+
 namespace martlet::cli {
 namespace {
 
@@ -56,6 +58,10 @@ constexpr Preset kPresets[] = {
      [](Plan& plan) { plan.rate = 10'000; }},
     {"request", "Requests and replies in a closed loop (--depth), or an open loop with --rate",
      [](Plan& plan) { plan.scenario = Scenario::kRequest; }},
+    {"mix",
+     "Production mix: users with permissions, 100,000 subjects, queue groups, requests and churn "
+     "(--print-config, --rate)",
+     load::MakeMix},
     {"subscriptions", "Subscribe to many subjects (100,000, --subscriptions), then publish on them",
      [](Plan& plan) {
        plan.scenario = Scenario::kSubscriptions;

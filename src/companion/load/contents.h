@@ -50,20 +50,30 @@ class Contents {
     if (!checked()) [[unlikely]] {
       return WriteSmall(out);
     }
+    return WriteShorter(head, size_, out);
+  }
+
+  /// The same with only the first `bytes` of the payload: size(), or at least kTimedBytes.
+  char* WriteShorter(const Head& head, size_t bytes, char* out) const {
     const uint32_t hash = HashOf(head);
     std::memcpy(out, &hash, 4);
     std::memcpy(out + 4, &head.stream, 4);
     std::memcpy(out + 8, &head.sequence, 8);
     std::memcpy(out + 16, &head.intended_ns, 8);  // overwritten by the filler if it does not fit
-    if (size_ > head_) std::memcpy(out + head_, FillerOf(head), size_ - head_);
-    return out + size_;
+    if (bytes > head_) std::memcpy(out + head_, FillerOf(head), bytes - head_);
+    return out + bytes;
   }
 
   /// Fills `head` from `payload`. Returns false if the payload differs from what Write() creates
   /// for that head.
   bool Read(std::string_view payload, Head& head) const {
     if (payload.size() != size_) return false;
-    if (!checked()) return true;
+    return !checked() || ReadShorter(payload, head);
+  }
+
+  /// The same for WriteShorter(). The caller checks the size. REQUIRES: checked().
+  bool ReadShorter(std::string_view payload, Head& head) const {
+    if (payload.size() < head_ || payload.size() > size_) return false;
     uint32_t hash = 0;
     std::memcpy(&hash, payload.data(), 4);
     std::memcpy(&head.stream, payload.data() + 4, 4);
@@ -71,8 +81,8 @@ class Contents {
     head.intended_ns = 0;
     if (timed()) std::memcpy(&head.intended_ns, payload.data() + 16, 8);
     if (hash != HashOf(head)) return false;
-    return size_ == head_ ||
-           std::memcmp(payload.data() + head_, FillerOf(head), size_ - head_) == 0;
+    return payload.size() == head_ ||
+           std::memcmp(payload.data() + head_, FillerOf(head), payload.size() - head_) == 0;
   }
 
  private:

@@ -47,6 +47,7 @@ Unit UnitOf(const Result& result) {
     case Scenario::kRequest:
       return {"request", "request", result.delivered};
     case Scenario::kPubSub:
+    case Scenario::kMix:
       return {"delivery", "delivery", result.delivered};
     case Scenario::kPublish:
     case Scenario::kBlast:
@@ -55,6 +56,15 @@ Unit UnitOf(const Result& result) {
       return {"message", "message",
               IsOfStreams(result.plan.scenario) ? result.delivered : result.sent};
   }
+}
+
+double PayloadBytes(const Result& result, uint64_t messages) {
+  if (result.plan.scenario != Scenario::kMix) {
+    return static_cast<double>(messages) * result.plan.size_bytes;
+  }
+  double bytes = 0;
+  for (const Interval& interval : result.intervals) bytes += static_cast<double>(interval.bytes);
+  return bytes;
 }
 
 }  // namespace
@@ -75,12 +85,17 @@ void AddLatencies(const std::vector<const Recorder*>& recorders, Result& result)
   Latency delay{.id = "sender_delay",
                 .label = "delay of the sender itself",
                 .histogram = measure::Histogram()};
+  Latency round_trip{.id = "round_trip",
+                     .label = "round trip from the intended send time",
+                     .histogram = measure::Histogram()};
   std::vector<measure::Histogram> laps(result.intervals.size(),
                                        measure::Histogram(Recorder::kIntervalDigits));
   for (const Recorder* recorder : recorders) {
     intended.histogram.Merge(recorder->intended());
     actual.histogram.Merge(recorder->actual());
     delay.histogram.Merge(recorder->delay());
+    round_trip.histogram.Merge(recorder->round_trip());
+    result.held_back = result.held_back || recorder->held_back();
     for (size_t i = 0; i < std::min(laps.size(), recorder->intervals().size()); ++i) {
       laps[i].Merge(recorder->intervals()[i]);
     }
@@ -90,7 +105,7 @@ void AddLatencies(const std::vector<const Recorder*>& recorders, Result& result)
     result.intervals[i].p99_ns = laps[i].ValueAt(99);
     result.intervals[i].max_ns = laps[i].Max();
   }
-  for (Latency* latency : {&intended, &actual, &delay}) {
+  for (Latency* latency : {&intended, &round_trip, &actual, &delay}) {
     if (latency->histogram.count() > 0) result.latencies.push_back(std::move(*latency));
   }
 }
@@ -100,7 +115,7 @@ void AddMessageFigures(Result& result) {
   const double seconds = std::max(result.seconds, 1e-9);
   const auto count = static_cast<double>(unit.count);
   const std::string plural =
-      result.plan.scenario == Scenario::kPubSub ? "deliveries" : std::string(unit.name) + "s";
+      unit.id == std::string_view("delivery") ? "deliveries" : std::string(unit.name) + "s";
   result.figures.push_back({.id = plural + "_per_second",
                             .label = plural + " per second",
                             .value = count / seconds,
@@ -108,7 +123,7 @@ void AddMessageFigures(Result& result) {
                             .compared = result.plan.rate == 0});
   result.figures.push_back({.id = "payload_bytes_per_second",
                             .label = "payload per second",
-                            .value = count * result.plan.size_bytes / seconds,
+                            .value = PayloadBytes(result, unit.count) / seconds,
                             .unit = "B/s",
                             .compared = false});
   if (result.server_known) {
@@ -127,6 +142,25 @@ void AddMessageFigures(Result& result) {
   if (!result.latencies.empty()) {
     AddPercentiles(result.latencies.front(), result.latencies.front().id, result);
   }
+}
+
+void AddMixFigures(Result& result) {
+  for (size_t i = 1; i < result.latencies.size(); ++i) {
+    const Latency& latency = result.latencies[i];
+    if (latency.id == "round_trip") AddPercentiles(latency, latency.id, result);
+  }
+  result.figures.push_back(
+      {.id = "messages_per_second",
+       .label = "published messages per second",
+       .value = static_cast<double>(result.sent) / std::max(result.seconds, 1e-9),
+       .unit = "1/s",
+       .compared = false});
+  if (!result.server_known) return;
+  result.figures.push_back({.id = "server_cpu_us_per_message",
+                            .label = "server CPU per published message",
+                            .value = PerMessage(result.server_use.cpu_seconds(), result.sent),
+                            .unit = "us",
+                            .higher_is_better = false});
 }
 
 void AddQueueFigure(const std::vector<uint64_t>& delivered_each, Result& result) {

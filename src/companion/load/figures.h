@@ -17,6 +17,9 @@ void AddLatencies(const std::vector<const Recorder*>& recorders, Result& result)
 /// Adds the rate, the server CPU per message and, if measured, the percentiles of latencies.
 void AddMessageFigures(Result& result);
 
+/// Adds the rate and the server CPU by published messages, and the round trips of requests.
+void AddMixFigures(Result& result);
+
 /// Adds the evenness of a queue group: chi-squared divided by its degrees of freedom. Random
 /// selection gives about 1, and lower values are more even.
 void AddQueueFigure(const std::vector<uint64_t>& delivered_each, Result& result);

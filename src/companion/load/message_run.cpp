@@ -32,7 +32,8 @@ class MessageRun {
       : plan_(plan),
         stop_(stop),
         state_(plan, peer, publish_peer),
-        sampler_(plan.server_pid, plan.size_bytes, [this] { return Count(); }) {
+        sampler_(plan.server_pid, plan.scenario == Scenario::kMix ? 0 : plan.size_bytes,
+                 [this] { return Count(); }) {
     state_.book = book;
     MakeAudiences();
     int next = 0;
@@ -91,7 +92,7 @@ class MessageRun {
 
 void MessageRun::MakeAudiences() {
   const bool pairs = plan_.topology == Topology::kPairs;
-  for (int i = 0; i < plan_.publishers; ++i) {
+  for (int i = 0; i < (plan_.scenario == Scenario::kMix ? 1 : plan_.publishers); ++i) {
     state_.publishers.push_back(std::make_unique<PublisherState>());
   }
   if (plan_.scenario != Scenario::kPubSub && plan_.scenario != Scenario::kReceive) return;
@@ -134,6 +135,9 @@ void MessageRun::SetTimes() {
   times.begin = times.start + (counted ? 0 : static_cast<uint64_t>(plan_.warmup.count()));
   times.end =
       counted ? UINT64_MAX / 2 : times.begin + static_cast<uint64_t>(plan_.duration.count());
+  if (plan_.overtime.count() > 0) {
+    times.give_up = times.end + static_cast<uint64_t>(plan_.overtime.count());
+  }
   times.interval = static_cast<uint64_t>(std::max<int64_t>(plan_.interval.count(), 1'000'000));
 }
 
@@ -187,6 +191,9 @@ bool MessageRun::AllFinished() const {
 bool MessageRun::AllArrived() const {
   if (state_.flood_received.Get() < state_.flood_sent.Get()) return false;
   if (plan_.scenario == Scenario::kPublish) return true;
+  if (plan_.scenario == Scenario::kMix) {
+    return state_.publishers.front()->confirmed.Get() >= state_.publishers.front()->sent.Get();
+  }
   if (plan_.scenario == Scenario::kRequest || IsOfStreams(plan_.scenario)) {
     uint64_t sent = 0;
     uint64_t replies = 0;
@@ -211,6 +218,7 @@ Counts MessageRun::Count() {
   }
   for (const auto& worker : workers_) {
     counts.delivered += worker->delivered();
+    counts.delivered_bytes += worker->delivered_bytes();
     counts.churned += worker->churned();
     counts.thread_cpu_seconds.push_back(worker->cpu_seconds());
   }
@@ -235,7 +243,9 @@ Result MessageRun::Collect() {
   AddLatencies(recorders, result);
   AddMessageFigures(result);
   if (!plan_.queue.empty()) AddQueueFigure(shares, result);
-  if (plan_.churn_per_second > 0) AddChurnFigure(sampler_.churned(), result);
+  const bool mix = plan_.scenario == Scenario::kMix;
+  if (mix) AddMixFigures(result);
+  if (mix || plan_.churn_per_second > 0) AddChurnFigure(sampler_.churned(), result);
   if (plan_.flood_per_second > 0) AddFloodFigure(sampler_.flooded(), result);
   AddWarnings(result);
   return result;

@@ -24,6 +24,8 @@ std::string_view ScenarioName(Scenario scenario) {
       return "publish and subscribe";
     case Scenario::kRequest:
       return "request and reply";
+    case Scenario::kMix:
+      return "production mix";
     case Scenario::kSubscriptions:
       return "subscriptions";
     case Scenario::kIdle:
@@ -84,6 +86,19 @@ std::string Subjects(const Plan& plan) {
   return out;
 }
 
+std::string PacedRate(const Plan& plan) {
+  return Number(plan.rate) + "/s, " + (plan.arrival == Arrival::kPoisson ? "Poisson" : "fixed");
+}
+
+void AddMixRows(const Plan& plan, Rows& rows) {
+  rows.emplace_back("publishers", std::to_string(plan.publishers));
+  rows.emplace_back("subscribers", std::to_string(plan.subscribers));
+  rows.emplace_back("subjects", Subjects(plan));
+  rows.emplace_back("payload", "up to " + std::to_string(plan.size_bytes) + " B");
+  rows.emplace_back("rate", plan.rate > 0 ? PacedRate(plan) : "as fast as it goes");
+  if (plan.rate == 0) rows.emplace_back("in flight", std::to_string(plan.depth));
+}
+
 void AddMessageRows(const Plan& plan, Rows& rows) {
   const bool requests = plan.scenario == Scenario::kRequest;
   rows.emplace_back(requests ? "requesters" : "publishers", std::to_string(plan.publishers));
@@ -98,8 +113,7 @@ void AddMessageRows(const Plan& plan, Rows& rows) {
   rows.emplace_back("payload", std::to_string(plan.size_bytes) + " B");
   if (plan.header_count > 0) rows.emplace_back("headers", std::to_string(plan.header_count));
   if (plan.rate > 0) {
-    rows.emplace_back("rate", Number(plan.rate) + "/s, " +
-                                  (plan.arrival == Arrival::kPoisson ? "Poisson" : "fixed"));
+    rows.emplace_back("rate", PacedRate(plan));
   } else if (requests) {
     rows.emplace_back("depth", std::to_string(plan.depth));
   } else {
@@ -150,6 +164,9 @@ std::string DescribePlan(const Plan& plan) {
     case Scenario::kRequest:
       out = DescribeRequest(plan);
       break;
+    case Scenario::kMix:
+      out = ScenarioName(plan.scenario);
+      return plan.rate > 0 ? out + ", " + Number(plan.rate) + "/s" : out;
     case Scenario::kSubscriptions:
       return std::to_string(plan.subscriptions) + " subscriptions";
     case Scenario::kIdle:
@@ -179,6 +196,8 @@ Rows PlanRows(const Plan& plan) {
   }
   if (HasMessages(plan)) {
     AddMessageRows(plan, rows);
+  } else if (plan.scenario == Scenario::kMix) {
+    AddMixRows(plan, rows);
   } else if (IsOfStreams(plan.scenario)) {
     AddStreamRows(plan, rows);
   } else {

@@ -17,6 +17,7 @@ enum class Scenario : uint8_t {
   kPublish,        // publishers only
   kPubSub,         // 1:1, pairs, fan-out, fan-in, mesh, queue groups, many subjects, routes
   kRequest,        // requesters and responders, closed or open loop
+  kMix,            // the production mix, see mix_layout.h
   kSubscriptions,  // subscribe to many subjects, measure their memory, publish to random ones
   kIdle,           // connections that do nothing
   kConnect,        // connect, CONNECT, PING, one SUB, as fast as possible
@@ -62,11 +63,11 @@ struct Plan {
   double zipf_exponent = 1.0;
   bool wildcard = false;  // subscribers use ROOT.*, else each literal subject
 
-  uint32_t size_bytes = 128;  // payload
+  uint32_t size_bytes = 128;  // payload; kMix: the largest
   uint32_t header_count = 0;  // headers per message
   double rate = 0;            // messages per second; 0: as fast as the window permits
   Arrival arrival = Arrival::kFixed;
-  int depth = 1;          // pending requests per requester, closed loop
+  int depth = 1;          // closed loop: pending requests per requester; kMix: all messages
   uint64_t messages = 0;  // stop after this number (all publishers together); 0: by time
   std::chrono::nanoseconds warmup = std::chrono::milliseconds(500);
   std::chrono::nanoseconds duration = std::chrono::seconds(3);
@@ -74,6 +75,8 @@ struct Plan {
   // If nothing arrives for this time, missing messages count as lost. It must be longer than
   // servers wait for a slow consumer (write_deadline, 10 s).
   std::chrono::nanoseconds patience = std::chrono::seconds(15);
+  // An open loop that is behind stops sending this long after the end. 0: it sends everything.
+  std::chrono::nanoseconds overtime{0};
   uint64_t seed = 1;
   bool spin = true;  // open loop: never sleep, so that the client adds no wake-up delay
 

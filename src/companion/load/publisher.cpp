@@ -67,7 +67,7 @@ int64_t Publisher::Produce(uint64_t now) {
   if (state_.finished.load(std::memory_order_relaxed)) return kWhenSomethingHappens;
   const RunTimes& times = context_.run.times;
   if (now < times.start) return static_cast<int64_t>(times.start - now);
-  if (left_ == 0 || (plan().rate == 0 && now >= times.end)) return Finish();
+  if (left_ == 0 || now >= (plan().rate > 0 ? times.give_up : times.end)) return Finish();
   return plan().rate > 0 ? ProduceDue(now) : ProduceFast();
 }
 
@@ -88,7 +88,11 @@ int64_t Publisher::ProduceDue(uint64_t now) {
       left_ = 0;
       break;
     }
-    if (due > now || connection_.unsent_bytes() > kUnsentBytesMax) break;
+    if (due > now) break;
+    if (connection_.unsent_bytes() > kUnsentBytesMax) {
+      context_.recorder.RecordHeldBack();
+      break;
+    }
     Append(next_due_);
     context_.recorder.RecordDelay(due, now);
     state_.sent_times.Set(state_.sent.Get(), now - times.start);

@@ -10,9 +10,10 @@ namespace martlet::load {
 
 /// The times of a run in monotonic nanoseconds, set before the first message.
 struct RunTimes {
-  uint64_t start = 0;  // offset 0 of all schedules
-  uint64_t begin = 0;  // end of the warm-up, and start of the measurement
-  uint64_t end = 0;    // no message is due or sent from this time on
+  uint64_t start = 0;             // offset 0 of all schedules
+  uint64_t begin = 0;             // end of the warm-up, and start of the measurement
+  uint64_t end = 0;               // no message is due or sent from this time on
+  uint64_t give_up = UINT64_MAX;  // ... except late ones of an open loop, until this time
   uint64_t interval = 1'000'000'000;
 };
 
@@ -41,7 +42,16 @@ class Recorder {
   void RecordDelay(uint64_t due, uint64_t sent) {
     if (due >= times_.begin && due < times_.end) delay_.Record(static_cast<int64_t>(sent - due));
   }
+  /// Records a reply in a run whose other latencies are one-way.
+  void RecordRoundTrip(uint64_t due, uint64_t now) {
+    if (due >= times_.begin && due < times_.end)
+      round_trip_.Record(static_cast<int64_t>(now - due));
+  }
+  /// Records that a message which was due had to wait because too many were in flight.
+  void RecordHeldBack() { held_back_ = true; }
 
+  bool held_back() const { return held_back_; }
+  const measure::Histogram& round_trip() const { return round_trip_; }
   const measure::Histogram& intended() const { return intended_; }
   const measure::Histogram& actual() const { return actual_; }
   const measure::Histogram& delay() const { return delay_; }
@@ -52,6 +62,8 @@ class Recorder {
   measure::Histogram intended_;
   measure::Histogram actual_;
   measure::Histogram delay_;
+  measure::Histogram round_trip_;
+  bool held_back_ = false;
   size_t intervals_max_ = 0;
   std::vector<measure::Histogram> intervals_;  // by due time
 };

@@ -58,7 +58,7 @@ int64_t Requester::Produce(uint64_t now) {
   if (state_.finished.load(std::memory_order_relaxed)) return kWhenSomethingHappens;
   const RunTimes& times = context_.run.times;
   if (now < times.start) return static_cast<int64_t>(times.start - now);
-  if (left_ == 0 || (plan().rate == 0 && now >= times.end)) return Finish();
+  if (left_ == 0 || now >= (plan().rate > 0 ? times.give_up : times.end)) return Finish();
   return plan().rate > 0 ? ProduceDue(now) : ProduceClosed(now);
 }
 

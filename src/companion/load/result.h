@@ -65,6 +65,7 @@ struct Result {
   double seconds = 0;   // duration of the measurement
   uint64_t sent = 0;    // during the measurement
   uint64_t delivered = 0;
+  bool held_back = false;  // an open loop had to wait for the server before it could send
 
   std::vector<Figure> figures;  // the first is the headline
   std::vector<Latency> latencies;

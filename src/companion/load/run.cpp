@@ -4,8 +4,11 @@
 
 #include "companion/load/connect_run.h"
 #include "companion/load/contents.h"
+#include "companion/load/crowd.h"
 #include "companion/load/limit_run.h"
 #include "companion/load/message_run.h"
+#include "companion/load/mix_layout.h"
+#include "companion/load/mix_users.h"
 #include "companion/load/stream_run.h"
 #include "companion/load/subscriptions_run.h"
 #include "companion/measure/process.h"
@@ -80,6 +83,8 @@ absl::Status Check(const Plan& plan) {
     case Scenario::kPubSub:
     case Scenario::kRequest:
       return CheckMessages(plan);
+    case Scenario::kMix:
+      return CheckMix(plan);
     case Scenario::kLimit:
       return absl::OkStatus();
     case Scenario::kSubscriptions:
@@ -94,6 +99,18 @@ int FindServer(const client::Peer& peer) {
   const std::string host = peer.address.host();
   if (!host.starts_with("127.") && host != "::1") return 0;
   return measure::FindListener(peer.address.port()).value_or(0);
+}
+
+/// Like AskServer(), after it has checked that both servers are configured for the mix.
+absl::StatusOr<ServerSettings> AskMixServer(const Plan& plan, const client::Peer& peer,
+                                            const client::Peer& publish_peer) {
+  constexpr int kOtherDescriptors = 64;
+  absl::Status ready =
+      AllowDescriptors(static_cast<size_t>(plan.publishers) + plan.subscribers + kOtherDescriptors);
+  if (ready.ok()) ready = CheckMixPermissions(plan, peer);
+  if (ready.ok()) ready = CheckMixPermissions(plan, publish_peer);
+  if (!ready.ok()) return ready;
+  return AskServer(plan.backend, AsMixUser(peer, MixSide::kConsumer, 0));
 }
 
 absl::StatusOr<Result> RunScenario(const Plan& plan, const client::Peer& peer,
@@ -123,7 +140,8 @@ absl::StatusOr<Result> Run(const Plan& wanted, const OnInterval& on_interval,
   if (!peer.ok()) return peer.status();
   const auto publish_peer = client::Peer::Make(plan.publish_server);
   if (!publish_peer.ok()) return publish_peer.status();
-  const auto server = AskServer(plan.backend, *peer);
+  const auto server = plan.scenario == Scenario::kMix ? AskMixServer(plan, *peer, *publish_peer)
+                                                      : AskServer(plan.backend, *peer);
   if (!server.ok()) return server.status();
   if (plan.server_pid == 0) plan.server_pid = FindServer(*peer);
   if (plan.name.empty()) plan.name = DescribePlan(plan);

@@ -55,7 +55,7 @@ class SentTimes {
 /// The public state of one publisher or requester.
 struct PublisherState {
   base::Counter sent;                 // messages; written by its thread
-  base::Counter confirmed;            // publish only: number processed by the server
+  base::Counter confirmed;            // publish only: processed by the server; mix: complete
   std::atomic<bool> finished{false};  // all messages are sent, and the kernel has accepted them
   std::vector<uint64_t> sequences;    // next one of each stream; read after the threads have ended
   SentTimes sent_times;               // only for a single stream with a rate

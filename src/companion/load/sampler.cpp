@@ -51,7 +51,8 @@ Interval Sampler::Lap() {
   const bool delivers = now.counts.delivered > 0;
   lap.messages = delivers ? now.counts.delivered - last_.counts.delivered
                           : now.counts.sent - last_.counts.sent;
-  lap.bytes = lap.messages * bytes_each_;
+  lap.bytes =
+      lap.messages * bytes_each_ + now.counts.delivered_bytes - last_.counts.delivered_bytes;
   if (now.server && last_.server) {
     lap.server_cpu_seconds = now.server->cpu_seconds() - last_.server->cpu_seconds();
   }

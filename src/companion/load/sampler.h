@@ -16,6 +16,7 @@ namespace martlet::load {
 struct Counts {
   uint64_t sent = 0;
   uint64_t delivered = 0;
+  uint64_t delivered_bytes = 0;  // only where sizes vary
   uint64_t churned = 0;
   uint64_t flooded = 0;
   std::vector<double> thread_cpu_seconds;  // of each worker
@@ -28,7 +29,7 @@ struct Counts {
 class Sampler {
  public:
   /// `server_pid` 0 means that the server is not observed. `bytes_each` is the payload of a
-  /// message.
+  /// message, or 0 if sizes vary.
   Sampler(int server_pid, uint32_t bytes_each, std::function<Counts()> read)
       : pid_(server_pid), bytes_each_(bytes_each), read_(std::move(read)) {}
 

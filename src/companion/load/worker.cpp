@@ -101,6 +101,10 @@ void Worker::MakeStreamRoles() {
 void Worker::MakeRoles() {
   if (IsOfStreams(run_.plan.scenario)) return MakeStreamRoles();
   WorkerContext& context = *context_;
+  if (run_.plan.scenario == Scenario::kMix) {
+    mix_ = std::make_unique<MixTraffic>(context, listeners_, producers_);
+    return;
+  }
   const bool requests = run_.plan.scenario == Scenario::kRequest;
   if (!run_.plan.queue.empty() && !assignment_.subscribers.empty()) {
     groups_.push_back(std::make_unique<SharedLedger>("queue group " + run_.plan.queue, 0,
@@ -159,14 +163,26 @@ void Worker::Play(client::Runtime& runtime) {
   while (run_.phase.load(std::memory_order_acquire) == Phase::kRun &&
          !run_.failed.load(std::memory_order_relaxed)) {
     const uint64_t now = base::MonotonicNanoseconds();
-    int64_t wait = kRunWaitNs;
-    for (Role* role : producers_) wait = std::min(wait, role->Produce(now));
+    const int64_t wait = Produce(now);
     runtime.Turn(spin && now < run_.times.end ? 0 : wait);
     Count();
   }
 }
 
+int64_t Worker::Produce(uint64_t now) {
+  if (mix_) return std::min(kRunWaitNs, mix_->Produce(now));
+  int64_t wait = kRunWaitNs;
+  for (Role* role : producers_) wait = std::min(wait, role->Produce(now));
+  return wait;
+}
+
 void Worker::Count() {
+  if (mix_) {
+    delivered_.Set(mix_->delivered());
+    delivered_bytes_.Set(mix_->delivered_bytes());
+    churned_.Set(mix_->churned());
+    return;
+  }
   uint64_t delivered = 0;
   for (const auto& subscriber : subscribers_) delivered += subscriber->delivered();
   for (const auto& requester : requesters_) delivered += requester->replies().Get();
@@ -180,6 +196,7 @@ void Worker::CloseLedgers() {
   for (auto& requester : requesters_) requester->CloseLedger();
   for (auto& streamer : streamers_) streamer->CloseLedger();
   if (check_) check_->Close();
+  if (mix_) mix_->CloseLedger();
   if (flood_ != nullptr) flood_->CloseLedger();
   for (auto& group : groups_) {
     if (!run_.contents.checked()) continue;

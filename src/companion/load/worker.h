@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "companion/load/flood.h"
+#include "companion/load/mix_traffic.h"
 #include "companion/load/publisher.h"
 #include "companion/load/requester.h"
 #include "companion/load/role.h"
@@ -46,6 +47,8 @@ class Worker {
 
   // For any thread during the run.
   uint64_t delivered() const { return delivered_.Get(); }
+  /// Only for the mix, whose sizes vary.
+  uint64_t delivered_bytes() const { return delivered_bytes_.Get(); }
   uint64_t churned() const { return churned_.Get(); }
   /// CPU seconds that the thread has used.
   double cpu_seconds();
@@ -66,6 +69,7 @@ class Worker {
   void MakeStreamRoles();
   bool Await(client::Runtime& runtime, Phase phase, const std::vector<Role*>& roles);
   void Play(client::Runtime& runtime);
+  int64_t Produce(uint64_t now);
   void Count();
 
   RunState& run_;
@@ -81,11 +85,13 @@ class Worker {
   std::optional<StreamCheck> check_;  // of the readers among these
   std::vector<std::unique_ptr<StreamRole>> streamers_;
   std::vector<std::unique_ptr<Role>> others_;
+  std::unique_ptr<MixTraffic> mix_;
   Churner* churner_ = nullptr;
   FloodSink* flood_ = nullptr;
   std::vector<Role*> listeners_;  // connect in kListen
   std::vector<Role*> producers_;  // connect in kConnect, produce in kRun
   base::Counter delivered_;
+  base::Counter delivered_bytes_;
   base::Counter churned_;
   std::atomic<double> cpu_seconds_{-1};  // at its end
   uint64_t last_ns_ = 0;

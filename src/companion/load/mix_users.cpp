@@ -1,0 +1,133 @@
+#include "companion/load/mix_users.h"
+
+#include <vector>
+
+#include <absl/strings/str_format.h>
+#include <absl/strings/str_join.h>
+
+#include "companion/client/runtime.h"
+#include "companion/load/figures.h"
+#include "companion/load/mix_layout.h"
+
+namespace martlet::load {
+namespace {
+
+using Filters = std::vector<std::string>;
+
+constexpr const char* kMixPassword = "only-for-benchmarks";
+
+std::string UserName(MixSide side, uint32_t service) {
+  return MixLayout::ServiceName(service) + (side == MixSide::kProducer ? "-pub" : "-sub");
+}
+
+std::string NameBefore(uint32_t service, uint32_t distance) {
+  return MixLayout::ServiceName((service + kMixServices - distance) % kMixServices);
+}
+
+std::string Rule(std::string_view verb, const Filters& allow, const Filters& deny) {
+  return absl::StrFormat("      %s: {allow: [\"%s\"], deny: [\"%s\"]}\n", verb,
+                         absl::StrJoin(allow, "\", \""), absl::StrJoin(deny, "\", \""));
+}
+
+std::string ProducerRules(const std::string& root, uint32_t service) {
+  const Filters allow = {root + "." + NameBefore(service, 0) + ".>",
+                         root + ".rpc." + NameBefore(service, MixLayout::kCallerDistance) + ".*"};
+  return Rule("publish", allow, {root + ".*.admin.>", "$SYS.>"}) +
+         Rule("subscribe", {"_INBOX.>"}, {"$SYS.>"});
+}
+
+std::string ConsumerRules(const std::string& root, uint32_t service) {
+  Filters allow = {root + ".rpc." + NameBefore(service, 0) + ".*"};
+  for (uint32_t distance = 1; distance <= MixLayout::kReadDistanceMax; ++distance) {
+    allow.push_back(root + "." + NameBefore(service, distance) + ".>");
+  }
+  if (service < MixLayout::kCollected.size()) {
+    allow.push_back(
+        absl::StrFormat("%s.*.%s.*", root, MixLayout::KindName(MixLayout::kCollected[service])));
+  }
+  // Both ways to permit replies are common.
+  return Rule("subscribe", allow, {root + ".*.debug.*", root + ".*.admin.>"}) +
+         (service % 2 == 0 ? Rule("publish", {"_INBOX.>"}, {"$SYS.>"})
+                           : "      allow_responses: true\n");
+}
+
+/// Publishes and subscribes to a subject that is denied, and counts the refusals.
+class Trespasser final : public client::Connection::Handler {
+ public:
+  static constexpr int kAttempts = 2;
+
+  explicit Trespasser(std::string subject) : subject_(std::move(subject)) {}
+
+  void OnReady(client::Connection& connection) override {
+    connection.Publish(subject_, {}, {}, "probe");
+    connection.Subscribe(subject_, {}, 1);
+    connection.Ping();
+  }
+  void OnInput(client::Connection& connection) override {
+    proto::Message message;
+    while (connection.Next(message)) {
+    }
+  }
+  void OnError(client::Connection&, std::string_view text) override {
+    if (text.find("Permissions Violation") != text.npos) ++refusals;
+    if (text.find("Authorization Violation") != text.npos) unknown_user = true;
+  }
+  void OnPong(client::Connection& connection, uint64_t) override { connection.Close(); }
+  void OnClosed(client::Connection&, const absl::Status& status) override { why = status; }
+
+  int refusals = 0;
+  bool unknown_user = false;
+  absl::Status why;
+
+ private:
+  std::string subject_;
+};
+
+}  // namespace
+
+client::Peer AsMixUser(const client::Peer& server, MixSide side, uint32_t service) {
+  client::Peer peer = server;
+  peer.target.user = UserName(side, service);
+  peer.target.password = kMixPassword;
+  peer.target.token.clear();
+  peer.credentials = {};
+  return peer;
+}
+
+std::string MixConfiguration(const Plan& plan) {
+  std::string out =
+      "# The users of `martlet bench mix`. Their password is public: use them only on a test "
+      "server.\nauthorization {\n  users: [\n";
+  for (uint32_t service = 0; service < kMixServices; ++service) {
+    for (const MixSide side : {MixSide::kProducer, MixSide::kConsumer}) {
+      out += absl::StrFormat("    {user: \"%s\", password: \"%s\", permissions: {\n%s    }}\n",
+                             UserName(side, service), kMixPassword,
+                             side == MixSide::kProducer ? ProducerRules(plan.subject, service)
+                                                        : ConsumerRules(plan.subject, service));
+    }
+  }
+  return out + "  ]\n}\n";
+}
+
+absl::Status CheckMixPermissions(const Plan& plan, const client::Peer& server) {
+  auto runtime = client::Runtime::Create(plan.backend);
+  if (!runtime.ok()) return runtime.status();
+  const client::Peer peer = AsMixUser(server, MixSide::kProducer, 0);
+  Trespasser trespasser(plan.subject + "." + MixLayout::ServiceName(0) + ".admin.probe");
+  client::Connection connection(**runtime, peer, {}, trespasser);
+  connection.Open();
+  constexpr auto kTimeoutNs = static_cast<int64_t>(5 * kSecondNs);
+  if (!(*runtime)->TurnUntilGone(kTimeoutNs)) {
+    connection.Close();
+    (*runtime)->TurnUntilGone(kTimeoutNs);
+    return absl::DeadlineExceededError(server.target.url() + " does not answer");
+  }
+  if (!trespasser.unknown_user && !trespasser.why.ok()) return trespasser.why;
+  if (trespasser.refusals == Trespasser::kAttempts) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrFormat(
+      "%s does not %s of the mix: run `martlet bench mix --print-config > mix.conf`, and start the "
+      "server with `-c mix.conf`",
+      server.target.url(), trespasser.unknown_user ? "know the users" : "enforce the permissions"));
+}
+
+}  // namespace martlet::load
