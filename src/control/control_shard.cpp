@@ -53,15 +53,6 @@ std::string LameDuckState(std::chrono::nanoseconds duration) {
 
 }  // namespace
 
-std::string ListenText(const std::string& host, int port) {
-  return "listen tcp " + base::JoinHostPort(host, std::max(port, 0));
-}
-
-std::string ListenError(const std::string& host, int port, const std::string& why) {
-  return "Error listening on port: " + base::JoinHostPort(host, std::max(port, 0)) + ", " +
-         base::GoQuote(why);
-}
-
 ControlShard::ControlShard(shard::Shared& shared, Reloader reloader, base::UniqueFd signal_fd,
                            ops::PidFile pid_file, Sockets sockets, ClusterStart cluster,
                            const ServiceManager& manager,
@@ -140,21 +131,20 @@ bool ControlShard::Run() {
   }
 }
 
-// False: the reason is in the log.
-bool ControlShard::ListenForWebsockets() {
-  if (!sockets_.websocket) return true;
-  const std::string address =
-      base::JoinHostPort(options().websocket.host, settings().listeners.websocket_port);
-  if (::listen(sockets_.websocket.get(), base::kListenBacklog) != 0) {
-    LOG_FATAL(shared_.log, "Unable to listen for websocket connections: listen tcp %s: %s",
-              address.c_str(), base::GoErrno(errno).c_str());
-    return false;
-  }
-  const bool tls = settings().listeners.websocket_tls != nullptr;
-  LOG_INFO(shared_.log, "Listening for websocket clients on %s://%s", tls ? "wss" : "ws",
-           address.c_str());
-  if (!tls) LOG_WARN(shared_.log, "Websocket not configured with TLS. DO NOT USE IN PRODUCTION!");
-  return true;
+session::ListenerAddress ControlShard::BoundAddress(const session::ListenerRow& row) const {
+  session::ListenerAddress address = row.address(options()).value_or(session::ListenerAddress());
+  address.port = settings().listeners.ports[row.id];
+  return address;
+}
+
+// Another server may have taken a port since it was bound. False: the reason is in the log.
+bool ControlShard::Listen(const session::ListenerRow& row) {
+  const base::UniqueFd& fd = sockets_.listeners[row.id];
+  if (!fd || ::listen(fd.get(), base::kListenBacklog) == 0) return true;
+  const std::string why = ": listen: " + base::GoErrno(errno);
+  const session::ListenerAddress address = BoundAddress(row);
+  shared_.log.Write(base::LogLevel::kFatal, row.failure(address, address.ErrorPrefix() + why));
+  return false;
 }
 
 void ControlShard::LogTls() const {
@@ -170,32 +160,29 @@ void ControlShard::LogTls() const {
 void ControlShard::LetClientsIn() {
   mesh_timer_.Disarm();
   if (stopping_ || lame_duck_.begun() || std::exchange(clients_let_in_, true)) return;
-  if (!ListenForWebsockets()) {
+  const auto rows = session::ListenerTable();
+  for (const session::ListenerRow& row : rows) {
+    if (Listen(row)) continue;
     failed_ = true;
-    return BeginStop();
-  }
-  const std::string& host = options().host;
-  // Another server may have taken the port since it was bound.
-  if (sockets_.clients && ::listen(sockets_.clients.get(), base::kListenBacklog) != 0) {
-    failed_ = true;
-    const std::string why = ListenText(host, settings().listeners.port) + ": listen: ";
-    shared_.log.Write(base::LogLevel::kFatal,
-                      ListenError(host, settings().listeners.port, why + base::GoErrno(errno)));
     return BeginStop();
   }
   move_ports_file_(options().ports_file_dir);  // there, when the log says so
-  if (sockets_.clients) {
-    LOG_INFO(shared_.log, "Listening for client connections on %s",
-             base::JoinHostPort(host, settings().listeners.port).c_str());
+  // The client port comes last, as in the reference.
+  for (auto row = rows.rbegin(); row != rows.rend(); ++row) {
+    if (!sockets_.listeners[row->id]) continue;
+    row->announce(BoundAddress(*row), settings().Of(row->id), shared_.log);
   }
   LogTls();
   if (options().proxy_protocol) {
     LOG_INFO(shared_.log, "PROXY protocol enabled for client connections");
   }
   LOG_INFO(shared_.log, "Server is ready");
-  for (unsigned shard = 0; shard < shared_.placement.open_shards(); ++shard) {
-    outbox_.SendPlain(shard, shard::ListenRecord{RecordKind::kListen, sockets_.clients.get(),
-                                                 sockets_.websocket.get()});
+  for (const session::ListenerRow& row : rows) {
+    const int fd = sockets_.listeners[row.id].get();
+    if (fd < 0) continue;
+    for (unsigned shard = 0; shard < shared_.placement.open_shards(); ++shard) {
+      outbox_.SendPlain(shard, shard::ListenRecord{.fd = fd, .listener = row.id});
+    }
   }
   inquiries_->SetAccepting(true);
   if (embedder_ != nullptr) embedder_->OnReady();
@@ -480,8 +467,8 @@ void ControlShard::OnRecord(std::span<const char> record) {
   switch (delivery::KindOf(record)) {
     case RecordKind::kListenerClosed:
       if (++listeners_closed_ < shared_.placement.open_shards()) return;
-      sockets_.clients.Reset();  // nobody accepts on it any more: the port is free
-      sockets_.websocket.Reset();
+      // Nobody accepts on them any more: the addresses are free.
+      for (base::UniqueFd& fd : sockets_.listeners.values) fd.Reset();
       LOG_DEBUG(shared_.log, "Client accept loop exiting..");
       return;
     case RecordKind::kClientsGone:

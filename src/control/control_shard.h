@@ -33,6 +33,7 @@
 #include "ops/published_state.h"
 #include "ops/reload_result.h"
 #include "proto/server_info.h"
+#include "session/listener_table.h"
 #include "shard/control_messages.h"
 #include "shard/shard.h"
 
@@ -57,15 +58,9 @@ struct ClusterStart {
 
 /// The bound sockets. Those for clients do not listen yet.
 struct Sockets {
-  base::UniqueFd clients;    // -1: there is no such port
-  base::UniqueFd websocket;  // the same
-  base::UniqueFd monitor;    // the same
+  session::PerListener<base::UniqueFd> listeners;  // -1: there is no such listener
+  base::UniqueFd monitor;                          // the same
 };
-
-/// "listen tcp 0.0.0.0:4222", the start of Go's error texts for a listener.
-std::string ListenText(const std::string& host, int port);
-/// Returns the last log line if the server cannot listen for clients. `why` is in Go's words.
-std::string ListenError(const std::string& host, int port, const std::string& why);
 
 /// Runs the server from "ready" to its end, on its own loop. It serves no clients and never blocks
 /// a data shard: it sends its requests through the rings.
@@ -78,7 +73,7 @@ std::string ListenError(const std::string& host, int port, const std::string& wh
 /// and the log says what has changed. Only one reload runs at a time; a request during a reload
 /// starts another one after it.
 ///
-/// Ownership:  owns the loop, the signal descriptor, the listening socket and the monitoring port.
+/// Ownership:  owns the loop, the signal descriptor, the listening sockets and the monitoring port.
 /// Thread:     the one that calls Open() and Run().
 class ControlShard {
  public:
@@ -122,7 +117,8 @@ class ControlShard {
   void AwaitMesh();
   void OnMeshTimer();
   void LetClientsIn();
-  bool ListenForWebsockets();
+  bool Listen(const session::ListenerRow& row);
+  session::ListenerAddress BoundAddress(const session::ListenerRow& row) const;
   void LogTls() const;
   void OnClientUrls(const cluster::TellClients& told);
   void OnRename(const std::string& name);

@@ -425,7 +425,7 @@ monitor::ServerSnapshot Inquiries::Look() {
       .cpu_ns = base::ProcessCpuNanoseconds(),
       .cores = static_cast<unsigned>(shared_.cpus != 0 ? shared_.cpus : base::AllowedCpus().size()),
       .shards = shared_.placement.open_shards(),
-      .websocket_port = settings_->listeners.websocket_port,
+      .websocket_port = settings_->listeners.ports[session::ListenerId::kWebsocket],
       .tls_not_after_ns = NotAfter(settings_->listeners.tls),
       .websocket_tls_not_after_ns = NotAfter(settings_->listeners.websocket_tls),
       .route_tls_not_after_ns = NotAfter(settings_->listeners.route_tls),

@@ -48,8 +48,10 @@ cluster::Settings SettingsOf(const session::ServerSettings& server, const std::s
       settings.routes.push_back(*std::move(url));
     }
   }
-  settings.client_urls = session::ClientUrls(options, server.listeners.port);
-  settings.websocket_urls = session::WebsocketUrls(options, server.listeners.websocket_port);
+  settings.client_urls =
+      session::ClientUrls(options, server.listeners.ports[session::ListenerId::kClients]);
+  settings.websocket_urls =
+      session::WebsocketUrls(options, server.listeners.ports[session::ListenerId::kWebsocket]);
   settings.tls = from.tls.enabled;
   settings.no_advertise = from.no_advertise;
   settings.connect_retries = from.connect_retries;

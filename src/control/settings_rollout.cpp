@@ -8,8 +8,9 @@ void SettingsRollout::Begin(const Options& options, session::Listeners listeners
   proto::ServerInfo info = current_->info;
   info.max_payload = options.max_payload_bytes;
   info.cluster = cluster_name_;
-  session::SetAddress(options, current_->listeners.port, info);
-  const std::vector<std::string> own = session::ClientUrls(options, current_->listeners.port);
+  const int port = current_->listeners.ports[session::ListenerId::kClients];
+  session::SetAddress(options, port, info);
+  const std::vector<std::string> own = session::ClientUrls(options, port);
   info.connect_urls = client_urls_;
   old_ = std::exchange(
       owned_, std::make_unique<const session::ServerSettings>(options, info, listeners, own));

@@ -10,7 +10,7 @@
 
 #include "base/go_text.h"
 #include "base/net_address.h"
-#include "control/control_shard.h"
+#include "session/listener_table.h"
 
 namespace martlet::server {
 namespace {
@@ -26,7 +26,7 @@ absl::Status ErrnoStatus(std::string_view call) {
 absl::StatusOr<Bound> Bind(const std::string& host, int port, std::chrono::milliseconds patience) {
   absl::StatusOr<base::SocketAddress> address = base::ResolveListen(host, port);
   if (!address.ok()) return address.status();
-  const std::string where = control::ListenText(host, port);
+  const std::string where = session::ListenerAddress{.host = host, .port = port}.ErrorPrefix();
   base::UniqueFd fd(::socket(address->family(), SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
   if (!fd) return ErrnoStatus(where + ": socket");
   const int on = 1;

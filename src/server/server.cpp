@@ -28,11 +28,14 @@
 #include "ops/pid_file.h"
 #include "ops/ports_file.h"
 #include "ops/signals.h"
+#include "session/listener_table.h"
 #include "shard/open_store.h"
 #include "store/file_disk.h"
 
 namespace martlet::server {
 namespace {
+
+using session::ListenerId;
 
 // A large ring absorbs bursts; with many shards there are many rings. Any record must fit: its
 // texts come from one control line, its payload is short or travels apart.
@@ -78,8 +81,10 @@ struct Server::Running {
         interconnect(shards, RingBytes(shards, server_settings.options),
                      server_settings.options.tuning.huge_pages),
         placement(shards, open),
-        settings(server_settings.options, server_settings.info, server_settings.listeners,
-                 session::ClientUrls(server_settings.options, server_settings.listeners.port)),
+        settings(
+            server_settings.options, server_settings.info, server_settings.listeners,
+            session::ClientUrls(server_settings.options,
+                                server_settings.listeners.ports[session::ListenerId::kClients])),
         shared{index,
                interconnect,
                placement,
@@ -195,7 +200,7 @@ int Server::Run() {
   }
 
   // Whoever asks the monitor for readiness may do so before clients can come.
-  Bound monitoring;
+  control::Sockets sockets;
   if (options_.http_port != 0 || options_.https_port != 0) {
     const bool secure = options_.https_port != 0;
     if (const std::string wrong = config::CheckMonitor(options_); !wrong.empty()) {
@@ -208,28 +213,11 @@ int Server::Run() {
       return Fail("Can't start monitoring: can't listen to the monitor port: " +
                   std::string(bound.status().message()));
     }
-    monitoring = *std::move(bound);
-    monitor_port_ = monitoring.port;
+    sockets.monitor = std::move(bound->fd);
+    monitor_port_ = bound->port;
   }
-  // It listens when there is somebody to accept.
-  absl::StatusOr<Bound> clients = Bound();
-  if (!embedded || embedder_->listens()) clients = Bind(options_.host, options_.port);
-  if (!clients.ok()) {
-    return Fail(control::ListenError(options_.host, options_.port,
-                                     std::string(clients.status().message())));
-  }
-  bound_port_ = clients->port;
-  session::SetAddress(options_, bound_port_, info_);
-  Bound websocket;
-  if (options_.websocket.port != 0) {
-    absl::StatusOr<Bound> bound = Bind(options_.websocket.host, options_.websocket.port);
-    if (!bound.ok()) {
-      return Fail("Unable to listen for websocket connections: " +
-                  std::string(bound.status().message()));
-    }
-    websocket = *std::move(bound);
-    websocket_port_ = websocket.port;
-  }
+  if (const std::string wrong = BindListeners(sockets); !wrong.empty()) return Fail(wrong);
+  session::SetAddress(options_, ports_[ListenerId::kClients], info_);
   if (options_.cluster.port != 0) {
     absl::StatusOr<Bound> bound = Listen(options_.cluster.host, options_.cluster.port, {});
     if (!bound.ok()) {
@@ -242,7 +230,7 @@ int Server::Run() {
     cluster_port_ = bound->port;
   }
 
-  session::Listeners listeners = {.port = bound_port_, .websocket_port = websocket_port_};
+  session::Listeners listeners = {.ports = ports_};
   if (const absl::Status read = session::ReadCertificates(options_, listeners); !read.ok()) {
     return Fail(std::string(read.message()));
   }
@@ -263,16 +251,18 @@ int Server::Run() {
   }
   running.control = std::make_unique<control::ControlShard>(
       running.shared, control::Reloader(start_.invocation, argv0_, start_.digest, environment_),
-      *std::move(signals), std::move(pid_file),
-      control::Sockets{std::move(clients->fd), std::move(websocket.fd), std::move(monitoring.fd)},
-      std::move(cluster), embedded ? control::ServiceManager() : ServiceManagerOf(environment_),
+      *std::move(signals), std::move(pid_file), std::move(sockets), std::move(cluster),
+      embedded ? control::ServiceManager() : ServiceManagerOf(environment_),
       [this](const std::string& directory) { MovePortsFile(directory); });
   running.control->SetEmbedder(embedder_);
   absl::Status started;
   base::ContainFaults([&] { started = StartShards(running); });
   if (!started.ok()) return Fail(std::string(started.message()));
 
-  if (embedded) embedder_->OnStarted({bound_port_, websocket_port_, cluster_port_, monitor_port_});
+  if (embedded) {
+    embedder_->OnStarted({ports_[ListenerId::kClients], ports_[ListenerId::kWebsocket],
+                          cluster_port_, monitor_port_});
+  }
   bool served = false;
   base::ContainFaults([&] { served = running.control->Run(); });
   running.ended.count_down();
@@ -326,12 +316,27 @@ const std::string& Server::monitor_host() const {
   return options_.http_host.empty() ? options_.host : options_.http_host;
 }
 
+// They listen later, when there is somebody to accept.
+std::string Server::BindListeners(control::Sockets& sockets) {
+  for (const session::ListenerRow& row : session::ListenerTable()) {
+    if (row.id == ListenerId::kClients && embedder_ != nullptr && !embedder_->listens()) continue;
+    const std::optional<session::ListenerAddress> address = row.address(options_);
+    if (!address) continue;
+    absl::StatusOr<Bound> bound = Bind(address->host, address->port);
+    if (!bound.ok()) return row.failure(*address, std::string(bound.status().message()));
+    sockets.listeners[row.id] = std::move(bound->fd);
+    ports_[row.id] = bound->port;
+  }
+  return {};
+}
+
 absl::StatusOr<Bound> Server::Listen(const std::string& host, int port, std::string_view line) {
   absl::StatusOr<Bound> bound = Bind(host, port);
   if (!bound.ok()) return bound;
   if (::listen(bound->fd.get(), base::kListenBacklog) != 0) {
-    return absl::UnavailableError(control::ListenText(host, port) +
-                                  ": listen: " + base::GoErrno(errno));
+    const std::string why = ": listen: " + base::GoErrno(errno);
+    return absl::UnavailableError(
+        session::ListenerAddress{.host = host, .port = port}.ErrorPrefix() + why);
   }
   if (!line.empty()) {
     log_->Write(base::LogLevel::kInfo, std::string(line) + base::JoinHostPort(host, bound->port));
@@ -409,8 +414,9 @@ bool Server::WritePortsFile(const std::string& directory) {
   if (directory.empty()) return true;
   ports_file_ = ops::PortsFilePath(directory, argv0_, ::getpid());
   ops::Ports ports;
-  if (bound_port_ != 0) {
-    ports.nats = ops::ListenerUrls("nats", options_.host, bound_port_, base::InterfaceAddresses());
+  if (ports_[ListenerId::kClients] != 0) {
+    ports.nats = ops::ListenerUrls("nats", options_.host, ports_[ListenerId::kClients],
+                                   base::InterfaceAddresses());
   }
   if (monitor_port_ != 0) {
     ports.monitoring = ops::ListenerUrls(options_.https_port != 0 ? "https" : "http",
@@ -420,9 +426,9 @@ bool Server::WritePortsFile(const std::string& directory) {
     ports.cluster =
         ops::ListenerUrls("nats", options_.cluster.host, cluster_port_, base::InterfaceAddresses());
   }
-  if (websocket_port_ != 0) {
-    ports.websocket = ops::ListenerUrls("ws", options_.websocket.host, websocket_port_,
-                                        base::InterfaceAddresses());
+  if (ports_[ListenerId::kWebsocket] != 0) {
+    ports.websocket = ops::ListenerUrls("ws", options_.websocket.host,
+                                        ports_[ListenerId::kWebsocket], base::InterfaceAddresses());
   }
   const absl::Status written = ops::WritePortsFile(ports_file_, ports);
   if (written.ok()) return true;

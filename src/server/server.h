@@ -44,6 +44,8 @@ class Server {
  private:
   struct Running;
 
+  /// Binds the listeners that the options ask for. Returns why one failed, or an empty text.
+  std::string BindListeners(control::Sockets& sockets);
   /// Binds an address, and logs `line` followed by the address.
   absl::StatusOr<Bound> Listen(const std::string& host, int port, std::string_view line);
   absl::Status StartShards(Running& running);
@@ -64,10 +66,9 @@ class Server {
   control::Embedder* const embedder_;
   std::string ports_file_;
   proto::ServerInfo info_;
-  int bound_port_ = 0;
-  int monitor_port_ = 0;  // bound; 0: none
-  int cluster_port_ = 0;  // the same
-  int websocket_port_ = 0;
+  session::PerListener<int> ports_;  // bound; 0: none
+  int monitor_port_ = 0;             // the same
+  int cluster_port_ = 0;             // the same
   std::unique_ptr<base::Log> log_;
 };
 

@@ -43,7 +43,8 @@ std::string_view UnpackWord(const char*& at) {
 
 }  // namespace
 
-ClientIdentity::ClientIdentity(uint64_t id, Peer peer) : id_(id), peer_(std::move(peer)) {}
+ClientIdentity::ClientIdentity(uint64_t id, Peer peer, ListenerId listener)
+    : id_(id), peer_(std::move(peer)), listener_(listener) {}
 
 void ClientIdentity::Learn(const proto::ConnectInfo& info, std::string_view account) {
   const std::string label = LabelOf(info, account);

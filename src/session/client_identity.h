@@ -10,6 +10,7 @@
 #include "proto/connect_info.h"
 #include "proto/tls_facts.h"
 #include "proto/websocket_client.h"
+#include "session/listener_id.h"
 #include "session/peer.h"
 
 namespace martlet::session {
@@ -25,7 +26,7 @@ class ClientIdentity {
     std::string_view user;   // the identifying credential; [REDACTED] for a token
   };
 
-  ClientIdentity(uint64_t id, Peer peer);
+  ClientIdentity(uint64_t id, Peer peer, ListenerId listener);
 
   void Learn(const proto::ConnectInfo& info, std::string_view account);
   /// For a WebSocket client, before anything else.
@@ -35,6 +36,7 @@ class ClientIdentity {
 
   uint64_t id() const { return id_; }
   const Peer& peer() const { return peer_; }
+  ListenerId listener() const { return listener_; }
   /// Behind a load balancer, the client address that the balancer reports.
   void Learn(Peer address) { proxied_ = std::make_unique<const Peer>(std::move(address)); }
   /// The client's own address, as far as it is known.
@@ -55,7 +57,8 @@ class ClientIdentity {
 
  private:
   const uint64_t id_;
-  const Peer peer_;
+  [[no_unique_address]] const Peer peer_;  // its padding holds the next member
+  const ListenerId listener_;
   std::unique_ptr<char[]> words_;  // in the order of Words, each behind its length
   std::unique_ptr<const proto::WebsocketClient> websocket_;
   std::unique_ptr<const proto::TlsFacts> tls_;

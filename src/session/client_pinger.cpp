@@ -31,12 +31,7 @@ void ClientPinger::OnFirstConnect() {
   heartbeat_.Measure(client_.start_ns(), client_.context().now_ns);
 }
 
-uint64_t ClientPinger::interval_ms() const {
-  const Options& options = client_.context().settings->options;
-  const bool has_own =
-      client_.identity().websocket() != nullptr && options.websocket.ping_interval.count() > 0;
-  return ToMs(has_own ? options.websocket.ping_interval : options.ping_interval);
-}
+uint64_t ClientPinger::interval_ms() const { return ToMs(client_.listener().ping_interval); }
 
 void ClientPinger::OnTimer() {
   const Options& options = client_.context().settings->options;

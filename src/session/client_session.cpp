@@ -43,9 +43,10 @@ std::string_view VerbOf(proto::OpKind kind) {
 
 }  // namespace
 
-ClientSession::ClientSession(ShardContext& context, Transport& transport, uint64_t id, Peer peer)
+ClientSession::ClientSession(ShardContext& context, Transport& transport, uint64_t id, Peer peer,
+                             ListenerId listener)
     : Recipient(context, transport, id),
-      identity_(id, std::move(peer)),
+      identity_(id, std::move(peer), listener),
       last_input_ns_(context.now_ns),
       start_ns_(context.now_ns) {}
 
@@ -85,12 +86,7 @@ void ClientSession::Start(bool over_limit, const Beginning& beginning) {
   pinger_.Start();
 }
 
-uint64_t ClientSession::auth_timeout_ms() const {
-  const Options& options = context().settings->options;
-  const bool has_own =
-      identity_.websocket() != nullptr && options.websocket.auth_timeout.count() > 0;
-  return ToMs(has_own ? options.websocket.auth_timeout : options.auth_timeout);
-}
+uint64_t ClientSession::auth_timeout_ms() const { return ToMs(listener().auth_timeout); }
 
 void ClientSession::CloseForMaximumConnections() {
   Log(LogLevel::kError, "maximum connections exceeded");

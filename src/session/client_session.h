@@ -39,7 +39,8 @@ namespace martlet::session {
 /// Source: docs/internals/spec/client-protocol.md sections 1 to 8 and 11; reference client.go.
 class ClientSession final : public delivery::Recipient, public base::ListNode {
  public:
-  ClientSession(ShardContext& context, Transport& transport, uint64_t id, Peer peer);
+  ClientSession(ShardContext& context, Transport& transport, uint64_t id, Peer peer,
+                ListenerId listener = ListenerId::kClients);
 
   /// It is a WebSocket client. Before Start().
   void SetWebsocket(proto::WebsocketClient client) { identity_.Learn(std::move(client)); }
@@ -91,11 +92,8 @@ class ClientSession final : public delivery::Recipient, public base::ListNode {
   void OnPasswordChecked(const PasswordCheckedRecord& record) {
     admission_.OnPasswordChecked(*this, record);
   }
-  /// The settings of the port that it connected to.
-  const ListenerSettings& listener() const {
-    const ServerSettings& settings = *context().settings;
-    return identity_.websocket() != nullptr && settings.websocket ? *settings.websocket : settings;
-  }
+  /// The settings of the listener that it connected to.
+  const ListenerSettings& listener() const { return context().settings->Of(identity_.listener()); }
   /// The time in which it must authenticate, in milliseconds.
   uint64_t auth_timeout_ms() const;
   /// The key of the client's trusted proxy. Empty: there is none.

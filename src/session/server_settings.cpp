@@ -8,13 +8,12 @@
 #include "base/advertised_address.h"
 #include "base/net_address.h"
 #include "delivery/accounts.h"
+#include "session/listener_table.h"
 #include "session/vocabulary.h"
 #include "transport/stapling.h"
 
 namespace martlet::session {
 namespace {
-
-constexpr std::string_view kOrdinary = "STANDARD";
 
 proto::ServerInfo WithAccess(proto::ServerInfo info, bool auth_required) {
   info.auth_required = auth_required;
@@ -32,38 +31,6 @@ proto::ServerInfo WithLameDuck(proto::ServerInfo info, const std::vector<std::st
   std::erase_if(info.connect_urls, [&](const std::string& url) {
     return std::find(own_urls.begin(), own_urls.end(), url) != own_urls.end();
   });
-  return info;
-}
-
-// What its block says of users counts instead of what others are asked for.
-std::optional<ListenerSettings> SettingsOfWebsocket(const Options& options, proto::ServerInfo info,
-                                                    const Listeners& listeners) {
-  if (listeners.websocket_port == 0) return std::nullopt;
-  const WebsocketOptions& websocket = options.websocket;
-  AccessOptions access = options.access;
-  if (!websocket.user.empty() || !websocket.token.empty()) {
-    access.user = websocket.user;
-    access.password = websocket.password;
-    access.token = websocket.token;
-  }
-  if (!websocket.no_auth_user.empty()) access.no_auth_user = websocket.no_auth_user;
-  info.host = websocket.host;
-  info.port = listeners.websocket_port;
-  info.connect_urls = listeners.websocket_urls;
-  info.tls_required = info.tls_available = listeners.websocket_tls != nullptr;
-  info.tls_verify = options.tls.enabled && options.tls.verify;  // of the other port, as there
-  return std::optional<ListenerSettings>(std::in_place, access, "WEBSOCKET", info,
-                                         WebsocketUrls(options, listeners.websocket_port),
-                                         listeners.websocket_tls);
-}
-
-// Source: docs/internals/spec/tls-and-websocket.md section 1.2.
-proto::ServerInfo WithTls(const Options& options, proto::ServerInfo info) {
-  const TlsOptions& tls = options.tls;
-  const bool only_first = tls.handshake_first && tls.first_fallback.count() == 0;
-  info.tls_required = tls.enabled && (!options.allow_non_tls || only_first);
-  info.tls_available = tls.enabled && options.allow_non_tls;
-  info.tls_verify = tls.enabled && tls.verify;
   return info;
 }
 
@@ -143,26 +110,32 @@ absl::Status ReadCertificates(const Options& options, Listeners& listeners) {
   return absl::OkStatus();
 }
 
-ListenerSettings::ListenerSettings(const AccessOptions& access, std::string_view connection_type,
-                                   const proto::ServerInfo& info_in,
-                                   const std::vector<std::string>& own_urls, TlsPointer tls_in)
-    : tls(std::move(tls_in)),
-      directory(access, connection_type),
-      info(WithAccess(info_in, directory.required())),
+ListenerSettings::ListenerSettings(const ListenerTerms& terms)
+    : tls(terms.tls),
+      proxy_protocol(terms.proxy_protocol),
+      auth_timeout(terms.auth_timeout),
+      ping_interval(terms.ping_interval),
+      directory(terms.access, terms.connection_type),
+      info(WithAccess(terms.info, directory.required())),
       // Browsers are told to authenticate even if others need not.
-      first_info(WithAccess(info_in, connection_type == kOrdinary ? directory.refuses_strangers()
-                                                                  : directory.required())),
+      first_info(WithAccess(terms.info, terms.connection_type == kStandardConnection
+                                            ? directory.refuses_strangers()
+                                            : directory.required())),
       connect_info(WithAccount(info)),
-      lame_duck_info(WithLameDuck(info, own_urls)) {}
+      lame_duck_info(WithLameDuck(info, terms.own_urls)) {}
 
 ServerSettings::ServerSettings(const Options& options_in, const proto::ServerInfo& info_in,
                                const Listeners& listeners_in,
                                const std::vector<std::string>& own_urls)
-    : ListenerSettings(options_in.access, kOrdinary, WithTls(options_in, info_in), own_urls,
-                       listeners_in.tls),
+    : ListenerSettings(TermsOf(ListenerId::kClients, options_in, info_in, listeners_in, own_urls)),
       options(options_in),
-      listeners(listeners_in),
-      websocket(SettingsOfWebsocket(options_in, info_in, listeners_in)) {}
+      listeners(listeners_in) {
+  for (const ListenerRow& row : ListenerTable()) {
+    if (row.id == ListenerId::kClients || !row.address(options)) continue;
+    others_[row.id] = std::make_shared<const ListenerSettings>(
+        TermsOf(row.id, options, info_in, listeners, own_urls));
+  }
+}
 
 std::vector<std::string> ClientUrls(const Options& options, int bound_port) {
   return UrlsOf(Announced(options.host, bound_port, options.client_advertise));

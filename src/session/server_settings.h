@@ -1,9 +1,9 @@
 // What every session of a server may know about it.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <memory>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -14,20 +14,36 @@
 
 #include "auth/directory.h"
 #include "proto/server_info.h"
+#include "session/listener_id.h"
 #include "transport/tls_context.h"
 
 namespace martlet::session {
 
 using TlsPointer = std::shared_ptr<const transport::TlsContext>;
 
-/// Who may connect to one of the ports for clients, and what they are told.
+/// The ordinary kind of connection in allowed_connection_types.
+inline constexpr std::string_view kStandardConnection = "STANDARD";
+
+/// The layers and the access of one listener, as its row decides them (listener_table.h).
+struct ListenerTerms {
+  TlsPointer tls;  // null: none
+  bool proxy_protocol = false;
+  std::string_view connection_type;
+  AccessOptions access;
+  std::chrono::nanoseconds auth_timeout{0};
+  std::chrono::nanoseconds ping_interval{0};
+  proto::ServerInfo info;
+  std::vector<std::string> own_urls;  // those of info.connect_urls that lead to this server
+};
+
+/// Who may connect to one listener, and what they are told: its terms, prepared for sessions.
 struct ListenerSettings {
-  /// `own_urls` are those of info.connect_urls that lead to this server. `tls` is null without TLS.
-  ListenerSettings(const AccessOptions& access, std::string_view connection_type,
-                   const proto::ServerInfo& info, const std::vector<std::string>& own_urls,
-                   TlsPointer tls);
+  explicit ListenerSettings(const ListenerTerms& terms);
 
   const TlsPointer tls;
+  const bool proxy_protocol;
+  const std::chrono::nanoseconds auth_timeout;
+  const std::chrono::nanoseconds ping_interval;
   const auth::Directory directory;
   const proto::ServerInfo info;              // without per-connection members
   const proto::InfoTemplate first_info;      // on accept
@@ -37,8 +53,7 @@ struct ListenerSettings {
 
 /// The ports that are bound, and what was read for them.
 struct Listeners {
-  int port = 0;
-  int websocket_port = 0;  // 0: there is none
+  PerListener<int> ports;  // 0: there is none
   TlsPointer tls;          // null: none
   TlsPointer websocket_tls;
   TlsPointer route_tls;
@@ -52,15 +67,22 @@ struct Listeners {
 absl::Status ReadCertificates(const Options& options, Listeners& listeners);
 
 /// A snapshot of the server's settings and of the texts made from them. Never changes once built,
-/// so all shards read the same one; a reload builds another.
+/// so all shards read the same one; a reload builds another. Its base is the client port.
 struct ServerSettings : ListenerSettings {
-  /// `own_urls`: see ListenerSettings.
+  /// `own_urls`: see ListenerTerms.
   ServerSettings(const Options& options, const proto::ServerInfo& info,
                  const Listeners& listeners = {}, const std::vector<std::string>& own_urls = {});
 
+  /// REQUIRES: the options ask for that listener. A reload cannot change which ones they ask for.
+  const ListenerSettings& Of(ListenerId id) const {
+    return id == ListenerId::kClients ? *this : *others_[id];
+  }
+
   const Options options;
   const Listeners listeners;
-  const std::optional<ListenerSettings> websocket;  // none: there is no such port
+
+ private:
+  PerListener<std::shared_ptr<const ListenerSettings>> others_;
 };
 
 /// How clients reach this server: the host:port of its own INFO, or for a wildcard host one for

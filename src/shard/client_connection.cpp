@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/net_address.h"
+#include "session/listener_table.h"
 #include "shard/shard.h"
 #include "transport/proxy_layer.h"
 #include "transport/tls_layer.h"
@@ -41,9 +42,9 @@ class ClientConnection::Opening final : public transport::TlsHost,
   Opening(const Opening&) = delete;
   Opening& operator=(const Opening&) = delete;
 
-  /// Of the ordinary port, which has TLS or the PROXY protocol.
-  void Begin(const session::ServerSettings& settings, bool over_limit) {
-    const bool is_proxied = settings.options.proxy_protocol;
+  /// Of a listener without WebSocket that has TLS or the PROXY protocol.
+  void Begin(const session::ListenerSettings& settings, bool over_limit) {
+    const bool is_proxied = settings.proxy_protocol;
     const bool must = settings.tls != nullptr && settings.info.tls_required;
     const bool first = settings.tls != nullptr && settings.tls->options().handshake_first;
     std::unique_ptr<transport::Layer> layer;
@@ -219,26 +220,28 @@ class ClientConnection::Opening final : public transport::TlsHost,
 };
 
 ClientConnection::ClientConnection(Shard& shard, base::UniqueFd fd, uint64_t client_id,
-                                   session::Peer peer)
+                                   session::Peer peer, session::ListenerId listener)
     : Connection(shard, std::move(fd), session_),
-      session_(shard.context(), *this, client_id, std::move(peer)) {}
+      session_(shard.context(), *this, client_id, std::move(peer), listener) {}
 ClientConnection::~ClientConnection() = default;
 
 void ClientConnection::Start(bool over_limit) {
-  const session::ServerSettings& settings = *session_.context().settings;
-  if (settings.tls == nullptr && !settings.options.proxy_protocol) {
-    session_.Start(over_limit);
-  } else {
-    opening_ = std::make_unique<Opening>(*this);
-    opening_->Begin(settings, over_limit);
+  using Protocol = session::ListenerRow::Protocol;
+  const session::ListenerSettings& settings = session_.listener();
+  switch (session::RowOf(session_.identity().listener()).protocol) {
+    case Protocol::kNats:
+      if (settings.tls == nullptr && !settings.proxy_protocol) {
+        session_.Start(over_limit);
+        break;
+      }
+      opening_ = std::make_unique<Opening>(*this);
+      opening_->Begin(settings, over_limit);
+      break;
+    case Protocol::kNatsOverWebsocket:  // the session begins after the HTTP request
+      opening_ = std::make_unique<Opening>(*this);
+      SetLayer(opening_->AwaitUpgrade(settings.tls, over_limit));
+      break;
   }
-  Open();
-}
-
-void ClientConnection::StartWebsocket(bool over_limit) {
-  const auto& websocket = session_.context().settings->websocket;
-  opening_ = std::make_unique<Opening>(*this);
-  SetLayer(opening_->AwaitUpgrade(websocket ? websocket->tls : nullptr, over_limit));
   Open();
 }
 

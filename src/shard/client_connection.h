@@ -12,13 +12,13 @@ namespace martlet::shard {
 /// Source: Connection.
 class ClientConnection final : public Connection {
  public:
-  ClientConnection(Shard& shard, base::UniqueFd fd, uint64_t client_id, session::Peer peer);
+  ClientConnection(Shard& shard, base::UniqueFd fd, uint64_t client_id, session::Peer peer,
+                   session::ListenerId listener);
   ~ClientConnection() override;
 
+  /// Begins with the protocol and the layers of its listener.
   /// `over_limit`: there are too many connections, so the client is told that and disconnected.
   void Start(bool over_limit);
-  /// The same for the WebSocket port, where the session begins after the HTTP request.
-  void StartWebsocket(bool over_limit);
 
  private:
   class Opening;

@@ -18,16 +18,16 @@ namespace martlet::shard {
 struct AdoptRecord {
   delivery::RecordKind kind = delivery::RecordKind::kAdopt;
   bool over_limit = false;
-  bool websocket = false;
+  session::ListenerId listener = session::ListenerId::kClients;
   int fd = -1;
   uint64_t client_id = 0;
 };
 
-/// Begin to accept on these sockets, which stay the control shard's.
+/// Begin to accept on this socket, which stays the control shard's.
 struct ListenRecord {
   delivery::RecordKind kind = delivery::RecordKind::kListen;
   int fd = -1;
-  int websocket_fd = -1;  // -1: there is none
+  session::ListenerId listener = session::ListenerId::kClients;
 };
 
 /// New settings, for sessions that are there and those that come. They live until every shard has

@@ -9,12 +9,11 @@
 
 namespace martlet::shard {
 
-Listener::Listener(Shard& shard, bool websocket)
+Listener::Listener(Shard& shard, session::ListenerId id)
     : shard_(shard),
       acceptor_(
           kFirstPauseMs,
-          {.accepted = [this, websocket](
-                           base::UniqueFd fd) { shard_.OnAccepted(std::move(fd), websocket); },
+          {.accepted = [this, id](base::UniqueFd fd) { shard_.OnAccepted(std::move(fd), id); },
            .failed = [this](int error, uint64_t pause_ms) { LogError(error, pause_ms); },
            .stopped = [this] { shard_.OnListenerClosed(); }}) {}
 

@@ -3,19 +3,20 @@
 
 #include <cstdint>
 
+#include "session/listener_id.h"
 #include "shard/acceptor.h"
 
 namespace martlet::shard {
 
 class Shard;
 
-/// One shard's accept on the listening socket that all shards share.
+/// One shard's accept on a listening socket that all shards share.
 ///
 /// Ownership:  its shard owns it; the socket is the control shard's.
 /// Thread:     its shard's.
 class Listener {
  public:
-  Listener(Shard& shard, bool websocket);
+  Listener(Shard& shard, session::ListenerId id);
 
   void Open(int fd);
   /// Stops accepting. Calls the shard's OnListenerClosed when the socket is no longer in use.

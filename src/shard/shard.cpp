@@ -38,8 +38,6 @@ Shard::Shard(unsigned id, Seat seat, Shared& shared)
       output_watch_(context_),
       clients_(context_),
       routes_(*this, id < shared.frame_lanes.size() ? &shared.frame_lanes[id] : nullptr),
-      listener_(*this, false),
-      websocket_listener_(*this, true),
       snapshots_(context_, ClosedMax(shared)),
       system_requests_(context_),
       api_relay_(context_),

@@ -99,11 +99,11 @@ class Shard {
   /// turn, as soon as other shards need not wait for this one.
   void Run(const std::function<void()>& begun = {});
 
-  // For connections and the listener.
+  // For connections and the listeners.
   io::Loop& loop() { return *loop_; }
   session::ShardContext& context() { return context_; }
   uint64_t now_ms() const { return now_ns_ / 1'000'000; }
-  void OnAccepted(base::UniqueFd fd, bool websocket);
+  void OnAccepted(base::UniqueFd fd, session::ListenerId listener);
   void OnListenerClosed();
   bool MayReportAcceptError(uint64_t pause_ms) {
     return shared_.placement.MayReportAcceptError(now_ms(), pause_ms);
@@ -149,7 +149,6 @@ class Shard {
   bool has_frames() const {
     return streams_ != nullptr ? streams_->has_frames() : routes_.has_frames();
   }
-  bool is_listening() const { return listener_.open() || websocket_listener_.open(); }
 
   // shard.cpp
   void Turn();
@@ -178,6 +177,7 @@ class Shard {
 
   // shard_admission.cpp
   void Listen(const ListenRecord& record);
+  bool is_listening() const;
   void StopListening();
   void Adopt(const AdoptRecord& record);
   void ReportRefusedHandshakes();
@@ -210,8 +210,7 @@ class Shard {
   session::Tracer tracer_{context_};
   Clients clients_;
   Routes routes_;
-  Listener listener_;
-  Listener websocket_listener_;
+  std::vector<std::unique_ptr<Listener>> listeners_;
   Snapshots snapshots_;
   session::SystemRequests system_requests_;
   ApiRelay api_relay_;

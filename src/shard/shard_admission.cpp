@@ -1,4 +1,6 @@
 // How a shard gets its connections: it listens, places clients and adopts sockets.
+#include <algorithm>
+#include <memory>
 #include <sys/socket.h>
 #include <utility>
 
@@ -22,22 +24,29 @@ void KeepSendBufferSmall(int fd) {
 }  // namespace
 
 void Shard::Listen(const ListenRecord& record) {
-  if (record.fd >= 0) listener_.Open(record.fd);
-  if (record.websocket_fd >= 0) websocket_listener_.Open(record.websocket_fd);
+  listeners_.push_back(std::make_unique<Listener>(*this, record.listener));
+  listeners_.back()->Open(record.fd);
+}
+
+bool Shard::is_listening() const {
+  return std::any_of(listeners_.begin(), listeners_.end(),
+                     [](const auto& listener) { return listener->open(); });
 }
 
 // Each that is open answers with OnListenerClosed.
 void Shard::StopListening() {
   if (streams_ != nullptr) return;  // it has never listened
-  if (websocket_listener_.open()) websocket_listener_.Close();
-  listener_.Close();
+  if (!is_listening()) return OnListenerClosed();
+  for (const auto& listener : listeners_) {
+    if (listener->open()) listener->Close();
+  }
 }
 
 void Shard::OnListenerClosed() {
   if (!is_listening()) Tell(delivery::RecordKind::kListenerClosed);
 }
 
-void Shard::OnAccepted(base::UniqueFd fd, bool websocket) {
+void Shard::OnAccepted(base::UniqueFd fd, session::ListenerId listener) {
   bool over_limit = false;
   const unsigned target = shared_.placement.Admit(context_.settings->options.max_connections,
                                                   &over_limit, arrivals_.PreferredShard(fd.get()));
@@ -45,7 +54,7 @@ void Shard::OnAccepted(base::UniqueFd fd, bool websocket) {
   resources_.WatchMemory(shared_.interconnect.memory(), now_ms());
   over_limit |= shared_.interconnect.memory().is_short();
   const AdoptRecord record = {.over_limit = over_limit,
-                              .websocket = websocket,
+                              .listener = listener,
                               .fd = fd.Release(),
                               .client_id = shared_.placement.NextClientId()};
   if (target == id_) return Adopt(record);
@@ -62,10 +71,10 @@ void Shard::Adopt(const AdoptRecord& record) {
   }
   session::Peer peer = {address.host(), address.port()};
   if (base::IsOnThisHost(fd.get(), peer.ip)) KeepSendBufferSmall(fd.get());
-  auto* connection = new ClientConnection(*this, std::move(fd), record.client_id, std::move(peer));
+  auto* connection = new ClientConnection(*this, std::move(fd), record.client_id, std::move(peer),
+                                          record.listener);
   Own(connection);
-  record.websocket ? connection->StartWebsocket(record.over_limit)
-                   : connection->Start(record.over_limit);
+  connection->Start(record.over_limit);
 }
 
 bool Shard::AdmitHandshake() {

@@ -35,12 +35,14 @@ class ControlledServer : public shard::FakeServer {
       cluster = {.fd = io::FakeKernel::Listen(), .port = 6222, .name = "C", .dynamic = false};
       cluster_fd = cluster.fd.get();
     }
+    Sockets sockets;
+    sockets.listeners[session::ListenerId::kClients] = std::move(listener);
+    sockets.monitor = std::move(monitor_listener);
     ops::Invocation invocation;
     invocation.config_file = "main.conf";
     control_ = std::make_unique<ControlShard>(
         shared, Reloader(invocation, "nats-server", "", environment_), base::UniqueFd(ends[1]),
-        ops::PidFile(), Sockets{std::move(listener), {}, std::move(monitor_listener)},
-        std::move(cluster), manager, [](const std::string&) {});
+        ops::PidFile(), std::move(sockets), std::move(cluster), manager, [](const std::string&) {});
     control = kernel.Start([this](std::unique_ptr<io::Loop> loop) {
       control_->Open(std::move(loop));
       served = control_->Run();

@@ -1,0 +1,23 @@
+// Names the sockets on which clients connect.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+
+namespace martlet::session {
+
+/// A row of the table of listeners: see listener_table.h.
+enum class ListenerId : uint8_t { kClients, kWebsocket };
+inline constexpr size_t kListenerCount = 2;
+
+/// One value for each listener.
+template <class T>
+struct PerListener {
+  std::array<T, kListenerCount> values = {};
+
+  T& operator[](ListenerId id) { return values[static_cast<size_t>(id)]; }
+  const T& operator[](ListenerId id) const { return values[static_cast<size_t>(id)]; }
+};
+
+}  // namespace martlet::session

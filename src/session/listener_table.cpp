@@ -1,0 +1,112 @@
+#include "session/listener_table.h"
+
+#include <algorithm>
+
+#include "base/go_text.h"
+#include "base/net_address.h"
+
+namespace martlet::session {
+namespace {
+
+std::string HostAndPort(const ListenerAddress& address) {
+  return base::JoinHostPort(address.host, std::max(address.port, 0));
+}
+
+// Source: docs/internals/spec/tls-and-websocket.md section 1.2.
+void AdaptForClientPort(const Options& options, const Listeners& listeners, ListenerTerms& terms) {
+  const TlsOptions& tls = options.tls;
+  const bool only_first = tls.handshake_first && tls.first_fallback.count() == 0;
+  terms.info.tls_required = tls.enabled && (!options.allow_non_tls || only_first);
+  terms.info.tls_available = tls.enabled && options.allow_non_tls;
+  terms.info.tls_verify = tls.enabled && tls.verify;
+  terms.tls = listeners.tls;
+  terms.proxy_protocol = options.proxy_protocol;
+}
+
+// What its block says of users counts instead of what others are asked for.
+void AdaptForWebsocket(const Options& options, const Listeners& listeners, ListenerTerms& terms) {
+  const WebsocketOptions& websocket = options.websocket;
+  if (!websocket.user.empty() || !websocket.token.empty()) {
+    terms.access.user = websocket.user;
+    terms.access.password = websocket.password;
+    terms.access.token = websocket.token;
+  }
+  if (!websocket.no_auth_user.empty()) terms.access.no_auth_user = websocket.no_auth_user;
+  if (websocket.auth_timeout.count() > 0) terms.auth_timeout = websocket.auth_timeout;
+  if (websocket.ping_interval.count() > 0) terms.ping_interval = websocket.ping_interval;
+  terms.tls = listeners.websocket_tls;
+  proto::ServerInfo& info = terms.info;
+  info.host = websocket.host;
+  info.port = listeners.ports[ListenerId::kWebsocket];
+  info.connect_urls = listeners.websocket_urls;
+  info.tls_required = info.tls_available = terms.tls != nullptr;
+  info.tls_verify = options.tls.enabled && options.tls.verify;  // of the other port, as there
+  terms.own_urls = WebsocketUrls(options, info.port);
+}
+
+constexpr std::array<ListenerRow, kListenerCount> kListenerRows = {{
+    {.id = ListenerId::kClients,
+     .address = [](const Options& options) -> std::optional<ListenerAddress> {
+       return ListenerAddress{.host = options.host, .port = options.port};
+     },
+     .protocol = ListenerRow::Protocol::kNats,
+     .connection_type = kStandardConnection,
+     .adapt = &AdaptForClientPort,
+     .announce =
+         [](const ListenerAddress& address, const ListenerSettings&, base::Log& log) {
+           LOG_INFO(log, "Listening for client connections on %s", HostAndPort(address).c_str());
+         },
+     .failure =
+         [](const ListenerAddress& address, const std::string& why) {
+           return "Error listening on port: " + HostAndPort(address) + ", " + base::GoQuote(why);
+         }},
+
+    {.id = ListenerId::kWebsocket,
+     .address = [](const Options& options) -> std::optional<ListenerAddress> {
+       if (options.websocket.port == 0) return std::nullopt;
+       return ListenerAddress{.host = options.websocket.host, .port = options.websocket.port};
+     },
+     .protocol = ListenerRow::Protocol::kNatsOverWebsocket,
+     .connection_type = "WEBSOCKET",
+     .adapt = &AdaptForWebsocket,
+     .announce =
+         [](const ListenerAddress& address, const ListenerSettings& settings, base::Log& log) {
+           const bool tls = settings.tls != nullptr;
+           LOG_INFO(log, "Listening for websocket clients on %s://%s", tls ? "wss" : "ws",
+                    HostAndPort(address).c_str());
+           if (!tls) LOG_WARN(log, "Websocket not configured with TLS. DO NOT USE IN PRODUCTION!");
+         },
+     .failure =
+         [](const ListenerAddress&, const std::string& why) {
+           return "Unable to listen for websocket connections: " + why;
+         }},
+}};
+
+constexpr bool RowsFollowIds() {
+  for (size_t index = 0; index < kListenerCount; ++index) {
+    if (static_cast<size_t>(kListenerRows[index].id) != index) return false;
+  }
+  return true;
+}
+static_assert(RowsFollowIds());
+
+}  // namespace
+
+std::string ListenerAddress::ErrorPrefix() const { return "listen tcp " + HostAndPort(*this); }
+
+std::span<const ListenerRow, kListenerCount> ListenerTable() { return kListenerRows; }
+
+ListenerTerms TermsOf(ListenerId id, const Options& options, const proto::ServerInfo& info,
+                      const Listeners& listeners, const std::vector<std::string>& own_urls) {
+  ListenerTerms terms = {.tls = nullptr,
+                         .connection_type = RowOf(id).connection_type,
+                         .access = options.access,
+                         .auth_timeout = options.auth_timeout,
+                         .ping_interval = options.ping_interval,
+                         .info = info,
+                         .own_urls = own_urls};
+  RowOf(id).adapt(options, listeners, terms);
+  return terms;
+}
+
+}  // namespace martlet::session
