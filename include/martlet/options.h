@@ -221,6 +221,13 @@ struct WebsocketOptions {
   friend bool operator==(const WebsocketOptions&, const WebsocketOptions&) = default;
 };
 
+/// The block `unix_socket`: a Unix domain socket for clients on the same host.
+struct UnixSocketOptions {
+  std::string path;      // path; at most 107 bytes; empty: no socket
+  uint32_t mode = 0600;  // mode, of the file; whoever may write to it can connect
+  friend bool operator==(const UnixSocketOptions&, const UnixSocketOptions&) = default;
+};
+
 enum class NumaMemory : uint8_t { kLocal, kAny };
 enum class SteerConnections : uint8_t { kAuto, kOff };
 enum class HugePages : uint8_t { kOff, kTry, kReserved };
@@ -326,7 +333,8 @@ struct Options {
   int32_t max_connect_line_bytes = 0;  // max_connect_line; 0: as max_control_line
   // allowed_algorithms, of nkeys; empty: all. Only Ed25519 is supported, so it must be among them.
   std::vector<std::string> allowed_algorithms;
-  bool console = true;  // console; whether the monitoring port serves /console
+  bool console = true;            // console; whether the monitoring port serves /console
+  UnixSocketOptions unix_socket;  // unix_socket
 };
 
 }  // namespace martlet

@@ -45,7 +45,8 @@ struct Embedding {
   /// newline. If it is empty, they are dropped. One thread of the server calls it, so a slow
   /// callback delays no client. It may call state() and ports(), but no other function of Server.
   std::function<void(LogSeverity severity, std::string_view text)> log;
-  /// False: the client port stays closed, and clients use Server::Connect().
+  /// False: the client port stays closed, and clients use Server::Connect() or
+  /// Options::unix_socket.
   bool listen = true;
 };
 

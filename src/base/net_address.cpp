@@ -8,6 +8,7 @@
 #include <net/if.h>
 #include <netdb.h>
 #include <netinet/in.h>
+#include <sys/un.h>
 #include <utility>
 
 #include "base/unique_fd.h"
@@ -124,10 +125,13 @@ uint16_t SocketAddress::port() const {
   return 0;
 }
 
-std::string SocketAddress::text() const { return JoinHostPort(host(), port()); }
+std::string SocketAddress::text() const {
+  if (family() == AF_UNIX) return As<sockaddr_un>(get()).sun_path;
+  return JoinHostPort(host(), port());
+}
 
 bool IsOnThisHost(int fd, std::string_view peer) {
-  if (peer.starts_with("127.") || peer == "::1") return true;
+  if (peer.empty() || peer.starts_with("127.") || peer == "::1") return true;
   SocketAddress own;
   return ::getsockname(fd, own.get(), &own.length) == 0 && own.host() == peer;
 }

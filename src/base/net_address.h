@@ -14,7 +14,8 @@ namespace martlet::base {
 /// Maximum number of connections that wait to be accepted on a listening socket.
 inline constexpr int kListenBacklog = 4096;
 
-/// One IPv4 or IPv6 address with its port, in the kernel's form. A value.
+/// One IPv4 or IPv6 address with its port, or the path of a Unix socket, in the kernel's form. A
+/// value.
 struct SocketAddress {
   sockaddr_storage storage{};
   socklen_t length = sizeof(sockaddr_storage);  // ready for accept(2) and getpeername(2)
@@ -27,12 +28,12 @@ struct SocketAddress {
   /// into IPv6 (a client of a dual-stack listener) becomes plain IPv4. Empty for other families.
   std::string host() const;
   uint16_t port() const;
-  /// Host and port, joined by JoinHostPort.
+  /// Host and port, joined by JoinHostPort, or the path.
   std::string text() const;
 };
 
-/// Whether the peer of a connected socket is on this host: it uses loopback, or both ends have the
-/// same address. `peer` is the peer's address as text (SocketAddress::host).
+/// Whether the peer of a connected socket is on this host: it uses loopback or a Unix socket, or
+/// both ends have the same address. `peer` is the peer's address as text (SocketAddress::host).
 bool IsOnThisHost(int fd, std::string_view peer);
 
 /// Go's net.JoinHostPort: "127.0.0.1:4222", "[::1]:4222". A host that contains a colon gets

@@ -13,6 +13,7 @@ std::vector<KeyInfo> AllKeys() {
   AppendKeys("tls", TlsKeys(), out);
   AppendKeys("cluster", ClusterKeys(), out);
   AppendKeys("websocket", WebsocketKeys(), out);
+  AppendKeys("unix_socket", UnixSocketKeys(), out);
   AppendJetStreamKeys(out);
   AppendAccountKeys(out);
   return out;

@@ -18,6 +18,7 @@ std::span<const Key<Permissions>> PermissionKeys();
 std::span<const Key<User>> UserKeys();
 std::span<const Key<Cluster>> ClusterKeys();
 std::span<const Key<Websocket>> WebsocketKeys();
+std::span<const Key<UnixSocketOptions>> UnixSocketKeys();
 std::span<const Key<JetStreamOptions>> JetStreamKeys();
 std::span<const Key<Account>> AccountJetStreamKeys();
 
@@ -49,6 +50,8 @@ SubjectRules RulesOf(const std::optional<SubjectPermission>& permission);
 /// Collects everything that the configuration says about who may connect.
 AccessOptions AccessOf(const Config& config);
 WebsocketOptions WebsocketOf(const Config& config);
+/// Returns why no socket can be created with these options, or an empty text.
+std::string CheckUnixSocket(const UnixSocketOptions& options);
 TlsOptions TlsOf(const std::optional<Tls>& from);
 
 /// Resolves exports and imports after all accounts have been read.

@@ -26,10 +26,11 @@ config_lib = static_library('config',
   'transform.cpp',
   'trust_keys.cpp',
   'tuning_keys.cpp',
+  'unix_socket_keys.cpp',
   'validate.cpp',
   'value.cpp',
   'websocket_keys.cpp',
-  override_options: cold_options + ['unity_size=15'],
+  override_options: cold_options + ['unity_size=16'],
   dependencies: [precompiled_dep, base_dep, json_dep, subject_dep, auth_dep, transport_dep])
 config_dep = declare_dependency(link_with: config_lib,
   dependencies: [base_dep, json_dep, subject_dep, auth_dep, transport_dep])

@@ -33,6 +33,7 @@ std::vector<Row> Rows() {
   AddRows("tls.", TlsKeys(), rows);
   AddRows("cluster.", ClusterKeys(), rows);
   AddRows("websocket.", WebsocketKeys(), rows);
+  AddRows("unix_socket.", UnixSocketKeys(), rows);
   AddRows("jetstream.", JetStreamKeys(), rows);
   std::stable_sort(rows.begin(), rows.end(),
                    [](const Row& a, const Row& b) { return a.order < b.order; });

@@ -258,6 +258,7 @@ void ReadGateway(const Entry& entry, Config& config);
 void ReadLeafNodes(const Entry& entry, Config& config);
 void ReadJetStream(const Entry& entry, Config& config);
 void ReadWebsocket(const Entry& entry, Config& config);
+void ReadUnixSocket(const Entry& entry, Config& config);
 void ReadMqtt(const Entry& entry, Config& config);
 void ReadOcsp(const Entry& entry, Config& config);
 void ReadOcspCache(const Entry& entry, Config& config);

@@ -539,6 +539,8 @@ constexpr Key<Config> kServerKeys[] = {
     {{"console"}, "boolean", "true", kHot, &Switch<&Options::console>,
      "Serve /console on the monitoring port (Martlet only)",
      {kLast, "Console", &show::Of<&Options::console>}},
+    {{"unix_socket"}, "path or map", "", kRestart, &ReadUnixSocket,
+     "Unix domain socket for local clients (Martlet only)"},
     {{"shards"}, "integer, 0 to 64", "0", kRestart, &ReadShards,
      "Threads that serve clients; 0: one per CPU; at most 64 with jetstream.shards (Martlet only)",
      {kLast, "Shards", &show::Of<&Options::shards>}},

@@ -11,6 +11,7 @@
 #include "base/ascii.h"
 #include "base/go_text.h"
 #include "config/credentials.h"
+#include "config/keys.h"
 #include "config/reading.h"
 #include "config/tuning_keys.h"
 #include "subject/account.h"
@@ -188,6 +189,7 @@ std::string Validate(const Config& config) {
   if (std::string wrong = CheckDefaultDomains(config); !wrong.empty()) return wrong;
   if (std::string wrong = CheckJetStream(options); !wrong.empty()) return wrong;
   if (std::string wrong = CheckWebsocket(config); !wrong.empty()) return wrong;
+  if (std::string wrong = CheckUnixSocket(options.unix_socket); !wrong.empty()) return wrong;
   return CheckCredentials(options);
 }
 

@@ -139,7 +139,7 @@ session::ListenerAddress ControlShard::BoundAddress(const session::ListenerRow& 
 
 // Another server may have taken a port since it was bound. False: the reason is in the log.
 bool ControlShard::Listen(const session::ListenerRow& row) {
-  const base::UniqueFd& fd = sockets_.listeners[row.id];
+  const base::UniqueFd& fd = sockets_.listeners[row.id].fd;
   if (!fd || ::listen(fd.get(), base::kListenBacklog) == 0) return true;
   const std::string why = ": listen: " + base::GoErrno(errno);
   const session::ListenerAddress address = BoundAddress(row);
@@ -169,7 +169,7 @@ void ControlShard::LetClientsIn() {
   move_ports_file_(options().ports_file_dir);  // there, when the log says so
   // The client port comes last, as in the reference.
   for (auto row = rows.rbegin(); row != rows.rend(); ++row) {
-    if (!sockets_.listeners[row->id]) continue;
+    if (!sockets_.listeners[row->id].fd) continue;
     row->announce(BoundAddress(*row), settings().Of(row->id), shared_.log);
   }
   LogTls();
@@ -178,7 +178,7 @@ void ControlShard::LetClientsIn() {
   }
   LOG_INFO(shared_.log, "Server is ready");
   for (const session::ListenerRow& row : rows) {
-    const int fd = sockets_.listeners[row.id].get();
+    const int fd = sockets_.listeners[row.id].fd.get();
     if (fd < 0) continue;
     for (unsigned shard = 0; shard < shared_.placement.open_shards(); ++shard) {
       outbox_.SendPlain(shard, shard::ListenRecord{.fd = fd, .listener = row.id});
@@ -468,7 +468,7 @@ void ControlShard::OnRecord(std::span<const char> record) {
     case RecordKind::kListenerClosed:
       if (++listeners_closed_ < shared_.placement.open_shards()) return;
       // Nobody accepts on them any more: the addresses are free.
-      for (base::UniqueFd& fd : sockets_.listeners.values) fd.Reset();
+      for (ListenerSocket& socket : sockets_.listeners.values) socket.Close();
       LOG_DEBUG(shared_.log, "Client accept loop exiting..");
       return;
     case RecordKind::kClientsGone:

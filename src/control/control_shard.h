@@ -32,6 +32,7 @@
 #include "ops/pid_file.h"
 #include "ops/published_state.h"
 #include "ops/reload_result.h"
+#include "ops/socket_file.h"
 #include "proto/server_info.h"
 #include "session/listener_table.h"
 #include "shard/control_messages.h"
@@ -56,10 +57,21 @@ struct ClusterStart {
   cluster::StreamsAtStart streams;
 };
 
+/// The socket of a row in the table of listeners.
+struct ListenerSocket {
+  base::UniqueFd fd;     // -1: there is no such listener
+  ops::SocketFile file;  // of a Unix socket; goes first
+
+  void Close() {
+    file.Remove();
+    fd.Reset();
+  }
+};
+
 /// The bound sockets. Those for clients do not listen yet.
 struct Sockets {
-  session::PerListener<base::UniqueFd> listeners;  // -1: there is no such listener
-  base::UniqueFd monitor;                          // the same
+  session::PerListener<ListenerSocket> listeners;
+  base::UniqueFd monitor;  // -1: there is no such port
 };
 
 /// Runs the server from "ready" to its end, on its own loop. It serves no clients and never blocks

@@ -1,6 +1,7 @@
 io_lib = static_library('io',
   'buffer_ring.cpp',
   'epoll_loop.cpp',
+  'hangup_watch.cpp',
   'helper_threads.cpp',
   'loop.cpp',
   'napi.cpp',

@@ -86,6 +86,10 @@ void WriteConnection(const ConnectionInfo& info, const ConnzQuery& query, int64_
   json.Member("type", info.websocket ? "websocket" : "nats");
   json.Member("ip", info.ip);
   json.Member("port", info.port);
+  if (info.process) {
+    json.Member("peer_pid", int64_t{info.process->pid});
+    json.Member("peer_uid", int64_t{info.process->uid});
+  }
   json.Member("start", base::GoTime(info.start_ns, false));
   json.Member("last_activity", base::GoTime(info.last_activity_ns, false));
   if (!is_open) {

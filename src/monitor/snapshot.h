@@ -14,6 +14,7 @@
 
 #include <martlet/options.h>
 
+#include "base/unix_socket.h"
 #include "json/writer.h"
 #include "metrics/diagnosis.h"
 #include "proto/route_info.h"
@@ -261,7 +262,8 @@ struct ConnectionInfo {
   std::string user;                                        // [REDACTED] for a token
   std::string_view account = subject::kGlobalAccountName;  // lives as long as the server
   bool websocket = false;
-  std::string proxy;  // the key of the trusted proxy between; empty: none
+  std::string proxy;                         // the key of the trusted proxy between; empty: none
+  std::optional<base::PeerProcess> process;  // of a client of the Unix socket
   std::optional<proto::TlsFacts> tls;
   std::vector<SubscriptionInfo> subscription_list;  // if it was requested
 };

@@ -278,6 +278,12 @@ constexpr Flag kFlags[] = {
      "Kernel interface: auto, io_uring or epoll (default: auto)", &SetIoBackend},
     {{"log_format"}, Group::kEngine, "    --log_format <name>",
      "Format of log lines: text or json (default: text)", &SetLogFormat},
+    {{"unix_socket"}, Group::kEngine, "    --unix_socket <path>",
+     "Also accept clients on this Unix domain socket",
+     [](Parsed& parsed, std::string_view value) -> Complaint {
+       parsed.options.unix_socket.path = value;
+       return nullptr;
+     }},
     {{"max_pending_total"}, Group::kEngine, "    --max_pending_total <bytes>",
      "Limit of unsent bytes of all connections (default: a quarter of the memory)",
      &SetMaxPendingTotal},

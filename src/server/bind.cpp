@@ -10,7 +10,6 @@
 
 #include "base/go_text.h"
 #include "base/net_address.h"
-#include "session/listener_table.h"
 
 namespace martlet::server {
 namespace {
@@ -50,6 +49,21 @@ absl::StatusOr<Bound> Bind(const std::string& host, int port, std::chrono::milli
   // asked for is not. Until that is done, the first socket keeps it.
   if (port <= 0) return Bind(host, bound.port(), patience);
   return Bound{std::move(fd), bound.port()};
+}
+
+absl::StatusOr<Bound> Bind(const session::ListenerAddress& address) {
+  if (address.path.empty()) return Bind(address.host, address.port);
+  // Longer than for a port, because it includes the turns of other servers that start.
+  constexpr std::chrono::seconds kPatience{1};
+  base::UniqueFd fd(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+  if (!fd) return ErrnoStatus(address.ErrorPrefix() + ": socket");
+  absl::StatusOr<ops::SocketFile> file =
+      ops::SocketFile::Bind(fd.get(), address.path, address.mode, kPatience);
+  if (!file.ok()) {
+    return absl::UnavailableError(address.ErrorPrefix() + ": " +
+                                  std::string(file.status().message()));
+  }
+  return Bound{.fd = std::move(fd), .file = *std::move(file)};
 }
 
 }  // namespace martlet::server

@@ -322,9 +322,9 @@ std::string Server::BindListeners(control::Sockets& sockets) {
     if (row.id == ListenerId::kClients && embedder_ != nullptr && !embedder_->listens()) continue;
     const std::optional<session::ListenerAddress> address = row.address(options_);
     if (!address) continue;
-    absl::StatusOr<Bound> bound = Bind(address->host, address->port);
+    absl::StatusOr<Bound> bound = Bind(*address);
     if (!bound.ok()) return row.failure(*address, std::string(bound.status().message()));
-    sockets.listeners[row.id] = std::move(bound->fd);
+    sockets.listeners[row.id] = {std::move(bound->fd), std::move(bound->file)};
     ports_[row.id] = bound->port;
   }
   return {};

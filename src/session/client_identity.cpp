@@ -63,12 +63,16 @@ ClientIdentity::Words ClientIdentity::words() const {
   return {UnpackWord(at), UnpackWord(at), UnpackWord(at), UnpackWord(at), UnpackWord(at)};
 }
 
+std::string ClientIdentity::PeerText() const {
+  return process() != nullptr ? process()->text() : base::JoinHostPort(peer_.ip, peer_.port);
+}
+
 std::string ClientIdentity::LogLine(std::string_view text) const {
   std::string line;
   if (websocket_ != nullptr && !websocket_->forwarded_for.empty()) {
     line = websocket_->forwarded_for + "/";
   }
-  line += base::JoinHostPort(peer_.ip, peer_.port);
+  line += PeerText();
   line += (websocket_ == nullptr ? " - cid:" : " - wid:") + std::to_string(id_) + " - ";
   const Words said = words();
   std::string client = said.version.empty() ? "" : "v" + std::string(said.version);

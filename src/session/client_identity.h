@@ -6,7 +6,9 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <variant>
 
+#include "base/unix_socket.h"
 #include "proto/connect_info.h"
 #include "proto/tls_facts.h"
 #include "proto/websocket_client.h"
@@ -38,9 +40,18 @@ class ClientIdentity {
   const Peer& peer() const { return peer_; }
   ListenerId listener() const { return listener_; }
   /// Behind a load balancer, the client address that the balancer reports.
-  void Learn(Peer address) { proxied_ = std::make_unique<const Peer>(std::move(address)); }
+  void Learn(Peer address) { source_ = std::make_unique<const Source>(std::move(address)); }
+  /// For a client of the Unix socket, which has no address, before anything else.
+  void Learn(base::PeerProcess process) { source_ = std::make_unique<const Source>(process); }
   /// The client's own address, as far as it is known.
-  const Peer& address() const { return proxied_ == nullptr ? peer_ : *proxied_; }
+  const Peer& address() const {
+    const Peer* const proxied = std::get_if<Peer>(source_.get());
+    return proxied == nullptr ? peer_ : *proxied;
+  }
+  /// Null: not a client of the Unix socket.
+  const base::PeerProcess* process() const { return std::get_if<base::PeerProcess>(source_.get()); }
+  /// The other end of the socket as the log shows it: host and port, or the process.
+  std::string PeerText() const;
   /// For a client with TLS.
   void Learn(proto::TlsFacts tls) {
     tls_ = std::make_unique<const proto::TlsFacts>(std::move(tls));
@@ -56,13 +67,15 @@ class ClientIdentity {
   std::string LogLine(std::string_view text) const;
 
  private:
+  using Source = std::variant<Peer, base::PeerProcess>;
+
   const uint64_t id_;
   [[no_unique_address]] const Peer peer_;  // its padding holds the next member
   const ListenerId listener_;
   std::unique_ptr<char[]> words_;  // in the order of Words, each behind its length
   std::unique_ptr<const proto::WebsocketClient> websocket_;
   std::unique_ptr<const proto::TlsFacts> tls_;
-  std::unique_ptr<const Peer> proxied_;
+  std::unique_ptr<const Source> source_;  // null: peer_ says all
 };
 
 }  // namespace martlet::session

@@ -123,10 +123,13 @@ void ClientLogin::AskForCheck(std::string_view password) {
   ShardContext& context = client_.context();
   const uint64_t patience = client_.auth_timeout_ms();
   if (!timer_.armed()) context.timers.Arm(timer_, patience);
+  // Checks take turns by origin, and a local user is one, however many processes it starts.
+  const base::PeerProcess* const process = client_.identity().process();
   auto* question = new auth::PasswordQueue::Question{
       .password = std::string(password),
       .hash = candidate_->options.password,
-      .address = client_.identity().address().ip,
+      .address = process != nullptr ? "uid " + std::to_string(process->uid)
+                                    : client_.identity().address().ip,
       .patience_ms = patience,
       .asker = {.client = client_.id(), .check = check_, .shard = context.shard}};
   context.outbox.SendPlain(context.outbox.interconnect().control(),

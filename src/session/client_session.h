@@ -44,6 +44,8 @@ class ClientSession final : public delivery::Recipient, public base::ListNode {
 
   /// It is a WebSocket client. Before Start().
   void SetWebsocket(proto::WebsocketClient client) { identity_.Learn(std::move(client)); }
+  /// It is a client of the Unix socket. Before Start().
+  void SetProcess(base::PeerProcess process) { identity_.Learn(process); }
   /// The initial state of a client whose connection has intermediate layers.
   struct Beginning {
     bool can_log_in = true;     // false: not before OnReady()

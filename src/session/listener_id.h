@@ -8,8 +8,8 @@
 namespace martlet::session {
 
 /// A row of the table of listeners: see listener_table.h.
-enum class ListenerId : uint8_t { kClients, kWebsocket };
-inline constexpr size_t kListenerCount = 2;
+enum class ListenerId : uint8_t { kClients, kWebsocket, kUnixSocket };
+inline constexpr size_t kListenerCount = 3;
 
 /// One value for each listener.
 template <class T>

@@ -44,8 +44,27 @@ void AdaptForWebsocket(const Options& options, const Listeners& listeners, Liste
   terms.own_urls = WebsocketUrls(options, info.port);
 }
 
+// Whether certificates take part in deciding who may use the client port.
+bool ChecksCertificates(const Options& options) {
+  const std::vector<std::string>& mapped = options.access.certificate_types;
+  return options.tls.verify || !options.tls.pinned_certs.empty() ||
+         std::find(mapped.begin(), mapped.end(), kStandardConnection) != mapped.end();
+}
+
+// Nobody can listen in on this socket, so it does without TLS that only encrypts. It must not be a
+// way around certificates, though.
+void AdaptForUnixSocket(const Options& options, const Listeners& listeners, ListenerTerms& terms) {
+  if (ChecksCertificates(options)) {
+    AdaptForClientPort(options, listeners, terms);
+  } else {
+    terms.info.tls_required = terms.info.tls_available = terms.info.tls_verify = false;
+  }
+  terms.proxy_protocol = false;  // the kernel tells who the peer is
+}
+
 constexpr std::array<ListenerRow, kListenerCount> kListenerRows = {{
     {.id = ListenerId::kClients,
+     .family = ListenerRow::Family::kTcp,
      .address = [](const Options& options) -> std::optional<ListenerAddress> {
        return ListenerAddress{.host = options.host, .port = options.port};
      },
@@ -62,6 +81,7 @@ constexpr std::array<ListenerRow, kListenerCount> kListenerRows = {{
          }},
 
     {.id = ListenerId::kWebsocket,
+     .family = ListenerRow::Family::kTcp,
      .address = [](const Options& options) -> std::optional<ListenerAddress> {
        if (options.websocket.port == 0) return std::nullopt;
        return ListenerAddress{.host = options.websocket.host, .port = options.websocket.port};
@@ -80,6 +100,25 @@ constexpr std::array<ListenerRow, kListenerCount> kListenerRows = {{
          [](const ListenerAddress&, const std::string& why) {
            return "Unable to listen for websocket connections: " + why;
          }},
+
+    {.id = ListenerId::kUnixSocket,
+     .family = ListenerRow::Family::kUnix,
+     .address = [](const Options& options) -> std::optional<ListenerAddress> {
+       if (options.unix_socket.path.empty()) return std::nullopt;
+       return ListenerAddress{.path = options.unix_socket.path, .mode = options.unix_socket.mode};
+     },
+     .protocol = ListenerRow::Protocol::kNats,
+     .connection_type = kStandardConnection,
+     .adapt = &AdaptForUnixSocket,
+     .announce =
+         [](const ListenerAddress& address, const ListenerSettings& settings, base::Log& log) {
+           LOG_INFO(log, "Listening for local clients on %s (mode %04o%s)", address.path.c_str(),
+                    address.mode, settings.tls != nullptr ? ", TLS as on the client port" : "");
+         },
+     .failure =
+         [](const ListenerAddress&, const std::string& why) {
+           return "Unable to listen for local clients: " + why;
+         }},
 }};
 
 constexpr bool RowsFollowIds() {
@@ -92,7 +131,9 @@ static_assert(RowsFollowIds());
 
 }  // namespace
 
-std::string ListenerAddress::ErrorPrefix() const { return "listen tcp " + HostAndPort(*this); }
+std::string ListenerAddress::ErrorPrefix() const {
+  return path.empty() ? "listen tcp " + HostAndPort(*this) : "listen unix " + path;
+}
 
 std::span<const ListenerRow, kListenerCount> ListenerTable() { return kListenerRows; }
 

@@ -17,8 +17,12 @@
 namespace martlet::session {
 
 struct ListenerAddress {
-  std::string host;
+  // For TCP.
+  std::string host = {};
   int port = 0;  // -1: any free one
+  // For a Unix socket.
+  std::string path = {};
+  uint32_t mode = 0;
 
   /// "listen tcp 0.0.0.0:4222", the start of Go's error texts for a listener.
   std::string ErrorPrefix() const;
@@ -26,9 +30,11 @@ struct ListenerAddress {
 
 /// One kind of listener. The server binds, opens, serves and closes each by its row alone.
 struct ListenerRow {
+  enum class Family : uint8_t { kTcp, kUnix };
   enum class Protocol : uint8_t { kNats, kNatsOverWebsocket };
 
   ListenerId id;
+  Family family;
   /// None: the options do not ask for this listener.
   std::optional<ListenerAddress> (*address)(const Options& options);
   Protocol protocol;

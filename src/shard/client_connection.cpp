@@ -5,7 +5,7 @@
 #include <string>
 
 #include "base/clock.h"
-#include "base/net_address.h"
+#include "base/unix_socket.h"
 #include "session/listener_table.h"
 #include "shard/shard.h"
 #include "transport/proxy_layer.h"
@@ -140,10 +140,7 @@ class ClientConnection::Opening final : public transport::TlsHost,
   }
   void OnLeafNode() override { LogError("Not configured to accept leaf node connections"); }
 
-  std::string PeerText() const {
-    const session::Peer& peer = connection_.session_.identity().peer();
-    return base::JoinHostPort(peer.ip, peer.port);
-  }
+  std::string PeerText() const { return connection_.session_.identity().PeerText(); }
   void LogError(const std::string& line) {
     session().context().log.Write(base::LogLevel::kError, line);
   }
@@ -224,6 +221,11 @@ ClientConnection::ClientConnection(Shard& shard, base::UniqueFd fd, uint64_t cli
     : Connection(shard, std::move(fd), session_),
       session_(shard.context(), *this, client_id, std::move(peer), listener) {}
 ClientConnection::~ClientConnection() = default;
+
+void ClientConnection::SetUnixPeer() {
+  SetUnixSocket();
+  if (const auto process = base::PeerProcessOf(descriptor())) session_.SetProcess(*process);
+}
 
 void ClientConnection::Start(bool over_limit) {
   using Protocol = session::ListenerRow::Protocol;

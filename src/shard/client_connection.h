@@ -16,6 +16,8 @@ class ClientConnection final : public Connection {
                    session::ListenerId listener);
   ~ClientConnection() override;
 
+  /// It came through a Unix socket: learns which process that was. Before Start().
+  void SetUnixPeer();
   /// Begins with the protocol and the layers of its listener.
   /// `over_limit`: there are too many connections, so the client is told that and disconnected.
   void Start(bool over_limit);

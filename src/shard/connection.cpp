@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <sys/socket.h>
 #include <utility>
 
 #include "base/check.h"
+#include "base/unix_socket.h"
 #include "io/send_now.h"
 #include "io/tcp_progress.h"
 #include "shard/shard.h"
@@ -13,6 +15,20 @@
 namespace martlet::shard {
 
 using delivery::CloseReason;
+
+namespace {
+
+// Shortens the parts to `bytes` in all, and returns how many remain.
+size_t CutParts(std::span<iovec> parts, size_t bytes) {
+  size_t count = 0;
+  for (; count < parts.size() && bytes > 0; ++count) {
+    parts[count].iov_len = std::min(parts[count].iov_len, bytes);
+    bytes -= parts[count].iov_len;
+  }
+  return count;
+}
+
+}  // namespace
 
 void Connection::Open() {
   arrival_ = shard_.arrivals().NewWatch(fd_.get());
@@ -25,6 +41,7 @@ void Connection::Open() {
 
 void Connection::OnReceive(const io::Completion& done) {
   if (done.result > 0) {
+    if (is_watched_) shard_.hangups().OnInput(fd_.get());
     if (state_ != State::kOpen) return;
     if (arrival_ != nullptr) arrival_->OnInput(done.data.size());
     if (layered_ != nullptr) return Decode(done.data);
@@ -116,15 +133,21 @@ void Connection::Encode() {
 void Connection::OnSend(const io::Completion& done) {
   session_.SendEnds(done.result > 0 ? static_cast<size_t>(done.result) : 0, wire());
   if (done.result > 0) {
+    if (is_unix_) peer_progress_ = UINT64_MAX;  // it has read, whatever the next send leaves unread
     session_.Touch();
   } else {
-    OnSendFailed();
+    OnSendFailed(-done.result);
   }
   FinishIfAnswered();
 }
 
-void Connection::OnSendFailed() {
-  if (state_ == State::kOpen) {
+void Connection::OnSendFailed(int error) {
+  if (state_ == State::kOpen && is_unix_ && (error == EPIPE || error == ECONNRESET)) {
+    // A client that publishes and closes at once must be heard to its end. Over TCP it is, because
+    // the first sends after its close still succeed.
+    session_.Sent(wire().pending_bytes(), wire());
+    session_.Touch();
+  } else if (state_ == State::kOpen) {
     session_.Close(CloseReason::kWriteError);
   } else if (state_ == State::kFlushing) {
     Shut();
@@ -192,7 +215,7 @@ void Connection::SendSome() {
   size_t wanted = 0;
   for (const iovec& part : gathered) wanted += part.iov_len;
   const ssize_t sent = shard_.loop().TrySend(fd_.get(), gathered);
-  if (sent < 0 && !io::IsForLater(sent)) return OnSendFailed();
+  if (sent < 0 && !io::IsForLater(sent)) return OnSendFailed(static_cast<int>(-sent));
   if (sent > 0) session_.Sent(static_cast<size_t>(sent), outbound);
   if (outbound.empty()) {
     if (session_.awaits_room() || !session_.outbound().empty()) session_.Touch();
@@ -206,9 +229,11 @@ void Connection::SendSome() {
 void Connection::LeaveSendToLoop() {
   std::array<iovec, io::Loop::kSendPartsMax> parts;
   sending_parts_ = wire().Gather(parts, shard_.tuning().send_bytes_max);
+  if (is_unix_)
+    sending_parts_ = CutParts(std::span(parts).first(sending_parts_), kUnixSendBytesMax);
   session_.SendBegins(wire());
   if (!timer_.armed()) {
-    acknowledged_bytes_ = io::AcknowledgedBytes(fd_.get());
+    peer_progress_ = PeerProgress();
     shard_.context().timers.Arm(timer_, session_.write_limit().deadline_ms());
   }
   shard_.loop().Send(send_, fd_.get(), std::span(parts).first(sending_parts_));
@@ -234,10 +259,15 @@ void Connection::OnTimer() {
   }
 }
 
+// A number that changes when the peer takes bytes.
+uint64_t Connection::PeerProgress() const {
+  return is_unix_ ? base::UnreadByPeer(fd_.get()) : io::AcknowledgedBytes(fd_.get());
+}
+
 // The socket has taken nothing, but its peer has: the kernel held enough for it.
 bool Connection::PeerWentOn() {
-  const uint64_t before = std::exchange(acknowledged_bytes_, io::AcknowledgedBytes(fd_.get()));
-  return acknowledged_bytes_ > before;
+  const uint64_t before = std::exchange(peer_progress_, PeerProgress());
+  return peer_progress_ != before;
 }
 
 void Connection::BeginClose() {
@@ -275,6 +305,7 @@ void Connection::Abort() {
 void Connection::Shut() {
   DCHECK(state_ != State::kShut);
   arrival_.reset();
+  if (is_watched_) shard_.hangups().Remove(fd_.get());
   state_ = State::kShut;
   timer_.Disarm();
   ::shutdown(fd_.get(), SHUT_RDWR);

@@ -54,6 +54,8 @@ class Connection : public delivery::Transport {
 
   delivery::Session& session() { return session_; }
   int descriptor() const final { return fd_.get(); }
+  /// Its socket is in the shard's HangupWatch, from which it removes it at its end.
+  void SetWatched() { is_watched_ = true; }
 
  protected:
   /// `session` is a member of the derived class: nothing is asked of it before Open().
@@ -64,6 +66,9 @@ class Connection : public delivery::Transport {
   void SetLayer(std::unique_ptr<transport::Layer> layer) {
     layered_ = std::make_unique<Layered>(std::move(layer), session_.core().pool);
   }
+  /// Before Open(). The socket has no acknowledgements, and refuses output as soon as its peer has
+  /// closed.
+  void SetUnixSocket() { is_unix_ = true; }
   /// Begins to receive.
   void Open();
   /// Unregisters the session from the shard, once. After that, only the socket has work left.
@@ -91,6 +96,10 @@ class Connection : public delivery::Transport {
   // Receiving pauses when so much input waits for a task of the layer.
   static constexpr size_t kHeldBytesMax = size_t{64} << 10;
 
+  // A Unix socket takes at least so much whenever it wakes its sender. A longer send could refill
+  // it unnoticed, and hide that the peer has read.
+  static constexpr size_t kUnixSendBytesMax = size_t{256} << 10;
+
   static constexpr uint64_t kLingerMs = 500;
   static constexpr uint64_t kLingerAtShutdownMs = 50;
 
@@ -106,6 +115,7 @@ class Connection : public delivery::Transport {
   bool HasOutput() { return !wire().empty() || (layered_ != nullptr && !layered_->closed); }
   void OnSend(const io::Completion& done);
   void OnTimer();
+  uint64_t PeerProgress() const;
   bool PeerWentOn();
 
   void BeginClose();
@@ -113,7 +123,7 @@ class Connection : public delivery::Transport {
   void SettleOutput();
   void SendSome();
   void LeaveSendToLoop();
-  void OnSendFailed();
+  void OnSendFailed(int error);
   void OnFlushed();
   void Shut();
   void FinishIfAnswered();
@@ -123,11 +133,13 @@ class Connection : public delivery::Transport {
   std::unique_ptr<Layered> layered_;          // null: the session's protocol is that of the socket
   std::unique_ptr<Arrivals::Watch> arrival_;  // null: nobody asks where its packets arrive
   State state_ = State::kOpen;
+  bool is_unix_ = false;
+  bool is_watched_ = false;
   bool gone_ = false;
   bool awaits_turn_ = false;                        // Resume() is pending
   std::optional<delivery::CloseReason> input_end_;  // the peer's end came; closes when worked off
   size_t sending_parts_ = 0;
-  uint64_t acknowledged_bytes_ = 0;  // when the write deadline was last armed in full
+  uint64_t peer_progress_ = 0;  // when the write deadline was last armed in full
   io::Operation receive_ = io::Operation::Bind<&Connection::OnReceive>(this);
   io::Operation send_ = io::Operation::Bind<&Connection::OnSend>(this);
   // While open or flushing: the write deadline. While lingering: its end.

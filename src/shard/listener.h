@@ -29,6 +29,7 @@ class Listener {
   void LogError(int error, uint64_t pause_ms);
 
   Shard& shard_;
+  const session::ListenerId id_;
   Acceptor acceptor_;
 };
 

@@ -17,6 +17,7 @@
 #include "base/running_time.h"
 #include "base/unique_fd.h"
 #include "delivery/delivery.h"
+#include "io/hangup_watch.h"
 #include "io/loop.h"
 #include "monitor/snapshot.h"
 #include "session/barriers.h"
@@ -128,6 +129,7 @@ class Shard {
   /// Takes ownership of a new connection of any kind.
   void Own(Connection* connection) { connections_.insert(connection); }
   Routes& routes() { return routes_; }
+  io::HangupWatch& hangups() { return hangups_; }
   Arrivals& arrivals() { return arrivals_; }
 
   /// Runs a function and measures it. Only for rare work, where reading the clock twice does not
@@ -218,6 +220,7 @@ class Shard {
   DropReport drops_{context_};
   Trimmer trimmer_;
   Arrivals arrivals_;
+  io::HangupWatch hangups_;
   absl::flat_hash_set<Connection*> connections_;  // owned
   std::vector<Connection*> resume_;
   std::vector<Connection*> settle_;

@@ -1,10 +1,13 @@
 // How a shard gets its connections: it listens, places clients and adopts sockets.
 #include <algorithm>
+#include <cerrno>
 #include <memory>
 #include <sys/socket.h>
 #include <utility>
 
+#include "base/go_text.h"
 #include "base/net_address.h"
+#include "session/listener_table.h"
 #include "shard/client_connection.h"
 #include "shard/route_connection.h"
 #include "shard/shard.h"
@@ -15,7 +18,7 @@ namespace {
 // By itself the kernel lets a connection that is never empty grow to megabytes in flight. To
 // another host that covers the round trip; on the same host it only makes each byte leave the
 // processor's cache and come back (1:1, 16 KiB: a quarter of the CPU). What it does not take waits
-// here.
+// here. The buffer of a Unix socket does not grow by itself, and this about doubles it.
 void KeepSendBufferSmall(int fd) {
   constexpr int kBytes = 256 << 10;  // the kernel doubles it, for its own needs
   ::setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &kBytes, sizeof kBytes);
@@ -24,6 +27,8 @@ void KeepSendBufferSmall(int fd) {
 }  // namespace
 
 void Shard::Listen(const ListenRecord& record) {
+  if (session::RowOf(record.listener).family == session::ListenerRow::Family::kUnix)
+    hangups_.Open(*loop_);
   listeners_.push_back(std::make_unique<Listener>(*this, record.listener));
   listeners_.back()->Open(record.fd);
 }
@@ -69,10 +74,20 @@ void Shard::Adopt(const AdoptRecord& record) {
     shared_.placement.Leave(id_);
     return;
   }
+  const bool is_unix = address.family() == AF_UNIX;  // also the socket pairs of an embedded server
+  if (is_unix && !hangups_.Add(*loop_, fd.get())) {
+    LOG_ERROR(context_.log, "Cannot watch a local client: %s", base::GoErrno(errno).c_str());
+    shared_.placement.Leave(id_);
+    return;
+  }
   session::Peer peer = {address.host(), address.port()};
   if (base::IsOnThisHost(fd.get(), peer.ip)) KeepSendBufferSmall(fd.get());
   auto* connection = new ClientConnection(*this, std::move(fd), record.client_id, std::move(peer),
                                           record.listener);
+  if (is_unix) connection->SetWatched();
+  if (session::RowOf(record.listener).family == session::ListenerRow::Family::kUnix) {
+    connection->SetUnixPeer();
+  }
   Own(connection);
   connection->Start(record.over_limit);
 }

@@ -39,6 +39,10 @@ std::string_view BusiestSubscription(const session::ClientSession& client) {
 SlowReader DescribeSlowClient(const session::ClientSession& client) {
   constexpr size_t kTextBytesMax = delivery::BacklogSubjects::kSubjectBytesMax;
   SlowReader reader = DescribeBacklog(client, client.identity().address());
+  if (const base::PeerProcess* process = client.identity().process()) {
+    reader.address = process->text();
+    reader.cause = SlowReader::Cause::kReader;  // there is no network to blame
+  }
   const session::ClientIdentity::Words words = client.identity().words();
   reader.id = client.id();
   reader.name = words.name.substr(0, kTextBytesMax);

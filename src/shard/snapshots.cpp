@@ -143,6 +143,7 @@ monitor::ConnectionInfo Snapshots::Describe(const ClientSession& client) {
       .websocket = client.identity().websocket() != nullptr,
       .proxy = client.proxy(),
   };
+  if (const base::PeerProcess* process = client.identity().process()) info.process = *process;
   if (const proto::TlsFacts* tls = client.identity().tls()) info.tls = *tls;
   const session::ClientIdentity::Words words = client.identity().words();
   info.name = words.name;

@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 #include <sys/socket.h>
+#include <sys/un.h>
 #include <thread>
 #include <unistd.h>
 
@@ -51,6 +52,11 @@ class Talker {
     const sockaddr_in to = {AF_INET, htons(static_cast<uint16_t>(port)), {htonl(INADDR_LOOPBACK)}};
     EXPECT_EQ(::connect(fd_, reinterpret_cast<const sockaddr*>(&to), sizeof to), 0);
   }
+  explicit Talker(const std::string& path) : fd_(::socket(AF_UNIX, SOCK_STREAM, 0)) {
+    sockaddr_un to = {.sun_family = AF_UNIX, .sun_path = {}};
+    path.copy(to.sun_path, sizeof to.sun_path - 1);
+    EXPECT_EQ(::connect(fd_, reinterpret_cast<const sockaddr*>(&to), sizeof to), 0);
+  }
   ~Talker() { ::close(fd_); }
   Talker(const Talker&) = delete;
   Talker& operator=(const Talker&) = delete;
@@ -60,6 +66,11 @@ class Talker {
     const std::string text = commands + "PING\r\n";
     ::send(fd_, text.data(), text.size(), MSG_NOSIGNAL);
     return ReadUntil("PONG\r\n");
+  }
+  /// Sends the commands and ends the output.
+  void SayLast(const std::string& commands) const {
+    ::send(fd_, commands.data(), commands.size(), MSG_NOSIGNAL);
+    ::shutdown(fd_, SHUT_WR);
   }
   std::string ReadUntil(std::string_view mark) const {
     std::string input;

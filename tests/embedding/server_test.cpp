@@ -41,6 +41,31 @@ TEST(EmbeddedServer, ClientWithoutAPortMayFallBehindOnBothBackends) {
   }
 }
 
+TEST(EmbeddedServer, ServesAUnixSocketWithoutAClientPort) {
+  const ScratchPath socket;
+  Options options = OnLoopback();
+  options.unix_socket.path = socket.path;
+  Server server({.listen = false});
+  ASSERT_EQ(StartAndWait(server, options), "");
+  EXPECT_THAT(Talker(socket.path).Say("SUB a 1\r\nPUB a 0\r\n\r\n"), HasSubstr("MSG a 1 0"));
+  Server second;
+  EXPECT_THAT(StartAndWait(second, options), HasSubstr("another process is using this socket"));
+  options.unix_socket.path.clear();
+  EXPECT_EQ(server.Reload(options).code, Code::kConfiguration);
+  EXPECT_FALSE(server.Stop(kWait));
+  EXPECT_FALSE(std::filesystem::exists(socket.path));
+}
+
+TEST(EmbeddedServer, NoticesAClientThatEndsRightBehindItsLastBytes) {
+  Server server;
+  ASSERT_EQ(StartAndWait(server), "");
+  for (int round = 0; round < 50; ++round) {
+    const Talker client(server);
+    client.SayLast("PUB a 0\r\n\r\n");
+    ASSERT_THAT(client.ReadUntil("never"), HasSubstr("(closed)"));
+  }
+}
+
 TEST(EmbeddedServer, TwoServersAreIndependent) {
   Server first;
   Server second({.listen = false});

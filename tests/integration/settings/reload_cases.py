@@ -28,6 +28,7 @@ BLOCKS = {
     "tls.insecure only": "cluster {name: c, listen: 127.0.0.1:-1, tls {%s}}",
     "cluster": "cluster {name: c, host: 127.0.0.1, port: -1\n%s}",
     "websocket": "websocket {host: 127.0.0.1, port: -1, no_tls: true\n%s}",
+    "unix_socket": 'unix_socket {path: "{dir}/a.sock"\n%s}',
     "jetstream": 'jetstream {store_dir: "{dir}"\n%s}',
     "jetstream.limits": 'jetstream {store_dir: "{dir}", limits {%s}}',
     "jetstream.limits.batch": 'jetstream {store_dir: "{dir}", limits {batch {%s}}}',
@@ -118,6 +119,7 @@ CASES = {
         "store_dir": ('"{dir}/a"', '"{dir}/b"', "storage directory", "jetstream: true"),
         "default_js_domain": '{"$G": d}',
         "log_format": (None, "json", p.logs("^{.*mark")),
+        "unix_socket": (None, '"{dir}/a.sock"', "UnixSocket"),
         "shards": (None, 3, "Shards"),
         "io_backend": (None, "epoll", "IoBackend"),
         "profile": (None, "latency", "Profile"),
@@ -222,6 +224,10 @@ CASES = {
         "no_auth_user": (None, f"a}}\nauthorization {{users: {USERS}", "Websocket"),
         "headers": (None, "{a: b}", "Websocket"),
         "ping_interval": (None, '"5s"', "Websocket"),
+    },
+    "unix_socket": {
+        "path": (None, '"{dir}/b.sock"', "UnixSocket"),
+        "mode": (None, '"0660"', "UnixSocketMode"),
     },
     "jetstream": {
         "enabled": (None, False, "JetStream"),

@@ -36,7 +36,7 @@ class ControlledServer : public shard::FakeServer {
       cluster_fd = cluster.fd.get();
     }
     Sockets sockets;
-    sockets.listeners[session::ListenerId::kClients] = std::move(listener);
+    sockets.listeners[session::ListenerId::kClients].fd = std::move(listener);
     sockets.monitor = std::move(monitor_listener);
     ops::Invocation invocation;
     invocation.config_file = "main.conf";
