@@ -13,6 +13,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/go_text.h"
+#include "base/unix_socket.h"
 #include "companion/client/connect_line.h"
 #include "companion/client/runtime.h"
 
@@ -96,6 +97,12 @@ void Connection::Open() {
 absl::Status Connection::OpenSocket() {
   fd_.Reset(socket(peer_.address.family(), SOCK_STREAM | SOCK_CLOEXEC, 0));
   if (!fd_) return SystemError("socket", errno);
+  if (is_unix()) {
+    // Its buffer does not grow by itself, and the default holds less than a server reads in a turn.
+    const int bytes = 256 << 10;
+    setsockopt(fd_.get(), SOL_SOCKET, SO_SNDBUF, &bytes, sizeof bytes);
+    return absl::OkStatus();
+  }
   const int one = 1;
   setsockopt(fd_.get(), IPPROTO_TCP, TCP_NODELAY, &one, sizeof one);
   if (options_.source == 0 || !IsLoopback4(peer_.address)) return absl::OkStatus();
@@ -105,8 +112,15 @@ absl::Status Connection::OpenSocket() {
 
 void Connection::OnConnect(const io::Completion& done) {
   if (state_ == State::kClosing) return FinishIfAnswered();
+  if (done.result == -EAGAIN && is_unix()) {
+    // The server's backlog is full. TCP would try again by itself.
+    return runtime_.loop().Connect(connect_, fd_.get(), peer_.address.get(), peer_.address.length);
+  }
   if (done.result < 0) {
     return Fail(SystemError("connect to " + peer_.address.text(), -done.result));
+  }
+  if (is_unix() && !runtime_.hangups_.Add(runtime_.loop(), fd_.get())) {
+    return Fail(SystemError("watch " + peer_.address.text(), errno));
   }
   state_ = State::kGreeting;
   runtime_.loop().Receive(receive_, fd_.get());
@@ -117,11 +131,17 @@ void Connection::OnConnect(const io::Completion& done) {
   }
 }
 
+int Connection::server_pid() const {
+  if (!is_unix()) return 0;
+  return base::PeerProcessOf(fd_.get()).value_or(base::PeerProcess()).pid;
+}
+
 // Input.
 
 void Connection::OnReceive(const io::Completion& done) {
   if (state_ == State::kClosing) return FinishIfAnswered();
   if (done.result > 0) {
+    runtime_.hangups_.OnInput(fd_.get());
     tls_ ? Decrypt(done.data) : Input(done.data);
     return;
   }
@@ -331,6 +351,7 @@ void Connection::FinishIfAnswered() {
   if (state_ != State::kClosing) return;
   if (connect_.in_flight() || receive_.in_flight() || send_.in_flight()) return;
   state_ = State::kGone;
+  if (is_unix()) runtime_.hangups_.Remove(fd_.get());
   fd_.Reset();
   filling_.Release();
   sending_.Release();

@@ -122,6 +122,8 @@ class Connection {
   /// nanoseconds.
   uint64_t opened_ns() const { return opened_ns_; }
   uint64_t ready_ns() const { return ready_ns_; }
+  /// The server's process, as a Unix socket tells it. 0: not known.
+  int server_pid() const;
   int fd() const { return fd_.get(); }
 
  private:
@@ -132,6 +134,7 @@ class Connection {
   void OnReceive(const io::Completion& done);
   void OnSend(const io::Completion& done);
 
+  bool is_unix() const { return peer_.address.family() == AF_UNIX; }
   absl::Status OpenSocket();
   void Input(std::string_view bytes);
   void Decrypt(std::string_view bytes);

@@ -8,6 +8,7 @@
 
 #include <absl/status/statusor.h>
 
+#include "io/hangup_watch.h"
 #include "io/loop.h"
 
 namespace martlet::client {
@@ -47,6 +48,7 @@ class Runtime {
   void FlushWritten();
 
   std::unique_ptr<io::Loop> loop_;
+  io::HangupWatch hangups_;
   std::vector<Connection*> written_;  // connections with pending output
   std::vector<Connection*> flushing_;
   size_t open_ = 0;  // number of connections that are not gone

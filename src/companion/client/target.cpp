@@ -10,6 +10,7 @@
 
 #include "base/ascii.h"
 #include "base/go_text.h"
+#include "base/unix_socket.h"
 
 namespace martlet::client {
 namespace {
@@ -55,7 +56,8 @@ absl::Status TakeScheme(std::string_view& url, Target& target) {
   if (scheme == "tls") {
     target.tls.required = true;
   } else if (scheme != "nats") {
-    return Bad("the scheme " + base::GoQuote(scheme) + " is not supported; use nats:// or tls://");
+    return Bad("the scheme " + base::GoQuote(scheme) +
+               " is not supported; use nats://, tls:// or unix://");
   }
   return absl::OkStatus();
 }
@@ -116,9 +118,30 @@ absl::Status SetHostAndPort(std::string_view text, Target& target) {
   return SetPort(rest.empty() ? rest : rest.substr(1), target);
 }
 
+constexpr std::string_view kUnixScheme = "unix://";
+
+/// What follows the scheme: "/path", or credentials and "@/path".
+absl::Status SetSocketPath(std::string_view text, Target& target) {
+  const size_t slash = text.find('/');
+  std::string_view before = text.substr(0, slash);
+  if (absl::Status taken = TakeUser(before, target); !taken.ok()) return taken;
+  if (slash == text.npos || !before.empty()) {
+    return Bad("the path of a socket must be absolute; write unix:///run/martlet/martlet.sock");
+  }
+  const auto path = PercentDecoded(text.substr(slash));
+  if (!path) return Bad("a % must be followed by two hex digits; write %25 for a plain %");
+  if (const std::string wrong = base::CheckSocketPath(*path); !wrong.empty()) {
+    return Bad("the path " + wrong);
+  }
+  target.socket_path = *path;
+  target.host = "localhost";
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 std::string Target::url() const {
+  if (!socket_path.empty()) return std::string(kUnixScheme) + socket_path;
   return (tls.required ? "tls://" : "nats://") + base::JoinHostPort(host, port);
 }
 
@@ -126,6 +149,11 @@ absl::StatusOr<Target> ParseTarget(std::string_view url) {
   Target target;
   std::string_view left = FirstOf(url);
   if (left.empty()) return Bad("it is empty; write nats://host:4222");
+  if (left.starts_with(kUnixScheme)) {
+    left.remove_prefix(kUnixScheme.size());
+    if (absl::Status set = SetSocketPath(left, target); !set.ok()) return set;
+    return target;
+  }
   if (absl::Status taken = TakeScheme(left, target); !taken.ok()) return taken;
   // A path or a query means nothing here; nats.go takes them without a word. A '/' of a password is
   // written %2F there as well.
@@ -136,6 +164,7 @@ absl::StatusOr<Target> ParseTarget(std::string_view url) {
 }
 
 absl::StatusOr<std::vector<base::SocketAddress>> ResolveAll(const Target& target) {
+  if (!target.socket_path.empty()) return std::vector{base::UnixAddress(target.socket_path)};
   addrinfo hints{};
   hints.ai_flags = AI_NUMERICSERV;
   hints.ai_socktype = SOCK_STREAM;

@@ -33,14 +33,15 @@ struct Target {
   std::string creds_file;      // user JWT and seed
   TlsOptions tls;
   std::string name = "martlet";  // client name in CONNECT
+  std::string socket_path = {};  // of a Unix socket; if set, `host` only names the server for TLS
 
-  /// "nats://host:port", without secrets.
+  /// "nats://host:port" or "unix:///path", without secrets.
   std::string url() const;
 };
 
 /// Parses the forms that the `nats` command accepts: "host", "host:port",
 /// "nats://user:pass@host:port", "tls://token@host". The default port is 4222. Of a list with
-/// commas it uses the first entry.
+/// commas it uses the first entry. Also parses "unix:///path" and "unix://user:pass@/path".
 absl::StatusOr<Target> ParseTarget(std::string_view url);
 
 /// Returns all addresses of the host, at least one, in the resolver's order. Blocks on the

@@ -37,7 +37,8 @@ class Asker final : public client::Connection::Handler {
     facts = {.name = connection.server().server_name,
              .version = connection.server().version,
              .language = connection.server().go,
-             .url = {}};
+             .url = {},
+             .pid = connection.server_pid()};
     connection.Close();
   }
   void OnInput(client::Connection&) override {}

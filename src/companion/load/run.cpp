@@ -143,6 +143,7 @@ absl::StatusOr<Result> Run(const Plan& wanted, const OnInterval& on_interval,
   const auto server = plan.scenario == Scenario::kMix ? AskMixServer(plan, *peer, *publish_peer)
                                                       : AskServer(plan.backend, *peer);
   if (!server.ok()) return server.status();
+  if (plan.server_pid == 0) plan.server_pid = server->pid;
   if (plan.server_pid == 0) plan.server_pid = FindServer(*peer);
   if (plan.name.empty()) plan.name = DescribePlan(plan);
   auto result = RunScenario(plan, *peer, *publish_peer, on_interval, stop);

@@ -20,6 +20,24 @@ std::string ErrorOf(std::string_view url) {
   return std::string(target.status().message());
 }
 
+TEST(ParseTarget, TakesThePathOfAUnixSocket) {
+  EXPECT_EQ(Parsed("unix:///run/a@b:1%2C.sock").socket_path, "/run/a@b:1,.sock");
+  const Target target = Parsed("unix://ann:p%2Fw@/run/m.sock");
+  EXPECT_EQ(target.user, "ann");
+  EXPECT_EQ(target.password, "p/w");
+  EXPECT_EQ(target.url(), "unix:///run/m.sock");
+  EXPECT_EQ(Resolve(target)->text(), "/run/m.sock");
+}
+
+TEST(ParseTarget, RefusesPathsThatNoSocketCanHave) {
+  for (const char* url : {"unix://", "unix://run/m.sock", "unix://ann:secret@m.sock"}) {
+    EXPECT_NE(ErrorOf(url).find("must be absolute"), std::string::npos) << url;
+  }
+  EXPECT_NE(ErrorOf("unix:///a%00b").find("zero byte"), std::string::npos);
+  EXPECT_EQ(Parsed("unix:///" + std::string(106, 'a')).socket_path.size(), 107U);
+  EXPECT_NE(ErrorOf("unix:///" + std::string(107, 'a')).find("108 bytes"), std::string::npos);
+}
+
 TEST(ParseTarget, TakesHostAndPortInEveryForm) {
   const struct {
     std::string_view url, host;
@@ -67,7 +85,7 @@ TEST(ParseTarget, ErrorsSayWhatToDoAndShowNoSecret) {
   EXPECT_EQ(ErrorOf(""), "bad server URL: it is empty; write nats://host:4222");
   EXPECT_EQ(ErrorOf(" , "), "bad server URL: it is empty; write nats://host:4222");
   EXPECT_EQ(ErrorOf("http://host"),
-            "bad server URL: the scheme \"http\" is not supported; use nats:// or tls://");
+            "bad server URL: the scheme \"http\" is not supported; use nats://, tls:// or unix://");
   EXPECT_EQ(ErrorOf("nats://host:99999"),
             "bad server URL: the port \"99999\" is not a number from 1 to 65535");
   EXPECT_EQ(ErrorOf("host:0"), "bad server URL: the port \"0\" is not a number from 1 to 65535");
