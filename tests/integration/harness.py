@@ -23,11 +23,16 @@ MOMENT_SECONDS = 0.02
 
 
 class Client:
-    """A raw connection: bytes out, bytes in, with a deadline on every read."""
+    """A raw connection: bytes out, bytes in, with a deadline on every read. `port` may be a pathlib.Path."""
 
     def __init__(self, port, greet=True, timeout=PATIENCE_SECONDS, host="127.0.0.1"):
-        self.sock = socket.create_connection((host, port), timeout=timeout)
-        self.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        if isinstance(port, os.PathLike):
+            self.sock = socket.socket(socket.AF_UNIX)
+            self.sock.settimeout(timeout)
+            self.sock.connect(os.fspath(port))
+        else:
+            self.sock = socket.create_connection((host, port), timeout=timeout)
+            self.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.timeout = timeout
         self.buffer = b""
         self.info = {}

@@ -258,3 +258,4 @@ subdir('settings')
 subdir('storage')
 subdir('replication')  # after storage, whose fault library it uses
 subdir('tls')
+subdir('unix_socket')

@@ -14,6 +14,7 @@ foreach name : [
   'secure_clients',
   'secure_cluster',
   'stream_clients',
+  'unix_dialer',
 ]
   test(name, python3,
     args: pytest + ['-m', 'not timing', files('test_' + name + '.py')],
