@@ -196,6 +196,11 @@ if is_variable('martlet_server')
         args: pytest + ['--martlet', martlet_cli, '--relay', faulty_relay, '-k', cases, files('test_martlet_bench.py')],
         suite: 'integration', priority: 1, timeout: 600)
     endforeach
+    foreach name : ['mix', 'sweep']
+      test('martlet-bench-' + name, python3,
+        args: pytest + ['--martlet', martlet_cli, '--relay', faulty_relay, files('test_bench_' + name + '.py')],
+        suite: 'integration', priority: 1, timeout: 600)
+    endforeach
     test('martlet-doctor', python3,
       args: pytest + ['--martlet', martlet_cli, files('test_doctor.py')],
       suite: 'integration', timeout: 600)

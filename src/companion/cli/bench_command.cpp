@@ -10,6 +10,7 @@
 #include "companion/cli/bench_compare.h"
 #include "companion/cli/bench_flags.h"
 #include "companion/cli/bench_output.h"
+#include "companion/cli/bench_sweep.h"
 #include "companion/cli/interrupt.h"
 #include "companion/cli/units.h"
 #include "companion/load/mix_script.h"
@@ -164,6 +165,7 @@ void AddBenchCommands(CLI::App& app, Program& program) {
     scenario.callback([command, &program] { program.run = [command] { return command->Run(); }; });
   }
   AddCompareCommands(bench, program);
+  AddSweepCommand(bench, program);
 }
 
 }  // namespace martlet::cli

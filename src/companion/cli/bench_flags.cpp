@@ -13,10 +13,6 @@ namespace {
 
 using load::Plan;
 
-absl::Status InFlag(const char* flag, const absl::Status& why) {
-  return absl::InvalidArgumentError(std::string(flag) + ": " + std::string(why.message()));
-}
-
 /// Sets `out` to the count in `text`, where there is one; a fraction only where `out` has one.
 template <typename T>
 absl::Status SetCount(const char* flag, const std::string& text, T& out) {
@@ -47,6 +43,10 @@ absl::Status FirstError(std::initializer_list<absl::Status> steps) {
 }
 
 }  // namespace
+
+absl::Status InFlag(const char* flag, const absl::Status& why) {
+  return absl::InvalidArgumentError(std::string(flag) + ": " + std::string(why.message()));
+}
 
 void PlanFlags::AddTo(CLI::App& app) {
   CLI::Option_group& load = *app.add_option_group("Load");

@@ -43,6 +43,9 @@ class PlanFlags {
   bool no_spin_ = false;
 };
 
+/// Puts the name of a flag before an error about its value.
+absl::Status InFlag(const char* flag, const absl::Status& why);
+
 /// Parses a whole scenario, as in `bench compare --run`: "fanout --subs 100 --size 1K".
 absl::StatusOr<load::Plan> ParseScenario(const std::string& text);
 

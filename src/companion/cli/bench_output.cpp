@@ -68,18 +68,30 @@ absl::Status WriteHdr(const std::string& path, const std::vector<load::Result>& 
   return absl::OkStatus();
 }
 
+CLI::App& AddCommonOutputs(CLI::App& app, OutputFlags& flags) {
+  CLI::Option_group& output = *app.add_option_group("Output");
+  output.add_option("--json", flags.json, "Write everything as JSON; - for standard output")
+      ->type_name("FILE");
+  output.add_option("--report", flags.html, "Write a self-contained HTML page")->type_name("FILE");
+  output.add_flag("--quiet", flags.quiet, "No progress");
+  return output;
+}
+
 }  // namespace
 
 void OutputFlags::AddTo(CLI::App& app) {
-  CLI::Option_group& output = *app.add_option_group("Output");
-  output.add_option("--json", json, "Write everything as JSON; - for standard output")
-      ->type_name("FILE");
+  CLI::App& output = AddCommonOutputs(app, *this);
   output.add_option("--csv", csv, "Write all figures as CSV; - for standard output")
       ->type_name("FILE");
   output.add_option("--hdr", hdr, "Write latencies in the text format of HdrHistogram")
       ->type_name("FILE");
-  output.add_option("--report", html, "Write a self-contained HTML page")->type_name("FILE");
-  output.add_flag("--quiet", quiet, "No progress");
+}
+
+void OutputFlags::AddForSweepTo(CLI::App& app) {
+  CLI::App& output = AddCommonOutputs(app, *this);
+  AddMarkdownTo(output);
+  output.add_option("--svg", svg, "Write the chart as SVG; - for standard output")
+      ->type_name("FILE");
 }
 
 void OutputFlags::AddMarkdownTo(CLI::App& app) {
@@ -145,6 +157,17 @@ absl::Status WriteOutputs(const OutputFlags& flags, const compare::Outcome& outc
                                .results = std::move(results),
                                .comparison = outcome.comparison});
   });
+  return status;
+}
+
+absl::Status WriteOutputs(const OutputFlags& flags, const report::Sweep& sweep) {
+  absl::Status status = WriteFile(flags.markdown, report::SweepMarkdown(sweep));
+  status.Update(WriteFile(flags.json, report::SweepJson(sweep)));
+  status.Update(WriteFile(flags.svg, report::SweepSvg(sweep)));
+  report::ReportInput page;
+  page.provenance = sweep.provenance;
+  page.sweep = sweep;
+  status.Update(WriteFile(flags.html, report::HtmlReport(page)));
   return status;
 }
 

@@ -10,19 +10,22 @@
 #include "companion/compare/compare.h"
 #include "companion/load/result.h"
 #include "companion/report/input.h"
+#include "companion/report/sweep.h"
 
 namespace martlet::cli {
 
 /// The flags for output files. "-" means standard output, which then contains nothing else.
 struct OutputFlags {
-  std::string json, csv, hdr, html, markdown;
+  std::string json, csv, hdr, html, markdown, svg;
   bool quiet = false;  // no interval lines
 
   void AddTo(CLI::App& app);
   /// Only for comparisons.
   void AddMarkdownTo(CLI::App& app);
+  /// Instead of both.
+  void AddForSweepTo(CLI::App& app);
   /// Whether standard output is for people, and not one of the files.
-  bool for_people() const { return json != "-" && csv != "-" && markdown != "-"; }
+  bool for_people() const { return json != "-" && csv != "-" && markdown != "-" && svg != "-"; }
 };
 
 /// Whether to use colours: on a terminal, unless NO_COLOR is set.
@@ -35,5 +38,6 @@ report::Provenance MakeProvenance(const std::vector<std::string>& arguments);
 absl::Status WriteOutputs(const OutputFlags& flags, const report::Provenance& provenance,
                           const std::vector<load::Result>& results);
 absl::Status WriteOutputs(const OutputFlags& flags, const compare::Outcome& outcome);
+absl::Status WriteOutputs(const OutputFlags& flags, const report::Sweep& sweep);
 
 }  // namespace martlet::cli

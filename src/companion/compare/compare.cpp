@@ -5,6 +5,7 @@
 #include <cstdio>
 #include <map>
 #include <memory>
+#include <set>
 #include <thread>
 #include <unistd.h>
 #include <utility>
@@ -90,8 +91,9 @@ class Comparing {
   const unsigned cpus_ = OnlineCpus();
   const std::vector<int> own_cpus_ = ReadCpus().cpus;  // before the load was pinned
   Disturbance disturbance_;
-  std::vector<Collector> collectors_;  // by scenario
-  std::vector<bool> started_;          // by server: it could be started once
+  std::vector<Collector> collectors_;           // by scenario
+  std::vector<bool> started_;                   // by server: it could be started once
+  std::set<std::pair<size_t, size_t>> failed_;  // scenario and server
   Outcome outcome_;
   std::string host_verdict_;  // the latest
   size_t run_ = 0;
@@ -164,7 +166,9 @@ absl::Status Comparing::RunSlots(const std::vector<Slot>& slots) {
   for (size_t i = 0; i < slots.size(); ++i) {
     const Slot& slot = slots[i];
     ++run_;
-    if (!collectors_[slot.scenario].failed()) {
+    const bool ended = options_.others_continue ? failed_.contains({slot.scenario, slot.server})
+                                                : collectors_[slot.scenario].failed();
+    if (!ended) {
       if (absl::Status status = RunSlot(slot); !status.ok()) return status;
     }
     if (i + 1 == slots.size() || slots[i + 1].round != slot.round)
@@ -218,6 +222,7 @@ void Comparing::MeasureLimit() {
 
 absl::Status Comparing::RunSlot(const Slot& slot) {
   Progress progress;
+  progress.slot = slot;
   progress.run = run_;
   progress.runs = runs_;
   progress.round = slot.round + 1;
@@ -228,6 +233,9 @@ absl::Status Comparing::RunSlot(const Slot& slot) {
     const std::string text(measured.status().message());
     // A command that never worked is a mistake in the command; one that did has a story to tell.
     if (!started_[slot.server]) return measured.status();
+    if (options_.ends_all && options_.ends_all(measured.status())) return measured.status();
+    failed_.emplace(slot.scenario, slot.server);
+    progress.code = measured.status().code();
     collectors_[slot.scenario].Fail(slot.server, slot.round, text);
     Tell(progress, Progress::Kind::kScenarioFailed, nullptr, text);
     return absl::OkStatus();

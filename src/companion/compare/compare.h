@@ -12,6 +12,7 @@
 #include <absl/status/statusor.h>
 
 #include "companion/client/target.h"
+#include "companion/compare/schedule.h"
 #include "companion/compare/suite.h"
 #include "companion/load/result.h"
 #include "companion/load/run.h"
@@ -51,6 +52,9 @@ struct Options {
   std::chrono::milliseconds settle{200};  // between a server's first INFO and the load
   report::Provenance provenance;          // copied into the comparison
   std::vector<std::string> warnings;      // the same, for example those of Placement
+  bool others_continue = false;           // a failed run ends its scenario only for its own server
+  // Whether the error of a run ends the comparison, as its error. May be unset.
+  std::function<bool(const absl::Status&)> ends_all;
   // Each returns a line for the report, and may be unset.
   std::function<std::string()> examine_host;  // called before the first round and after each
   std::function<std::string()> measure_cpus;  // called once
@@ -64,18 +68,20 @@ struct Progress {
     kInterval,        // `interval` of the run has ended
     kRunEnds,         // `result` of a valid run
     kRunDisturbed,    // `result`; the run is repeated, `text` has the reason
-    kScenarioFailed,  // `text`; the remaining runs are skipped
+    kScenarioFailed,  // `text` and `code`; the remaining runs are skipped
   };
   Kind kind = Kind::kRunBegins;
   size_t run = 0;  // out of `runs`, from 1; repetitions have the same number
   size_t runs = 0;
   size_t round = 0;  // from 1
   int tries = 1;
+  Slot slot;
   std::string_view scenario;  // SuiteEntry::id
   std::string_view server;    // label
   const load::Interval* interval = nullptr;
   const load::Result* result = nullptr;
   std::string_view text;
+  absl::StatusCode code = absl::StatusCode::kOk;  // kDataLoss: faults; kAborted: the server ended
 };
 using OnProgress = std::function<void(const Progress&)>;
 

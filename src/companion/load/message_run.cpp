@@ -167,7 +167,17 @@ bool MessageRun::Failed() {
 
 /// Waits for what is still on its way.
 void MessageRun::Drain() {
-  while (!Failed() && !Ended()) std::this_thread::sleep_for(kPoll);
+  // One patience for the backlog, and one to find that the rest is lost.
+  const uint64_t deadline =
+      plan_.overtime.count() == 0
+          ? UINT64_MAX
+          : state_.times.give_up + 2 * static_cast<uint64_t>(plan_.patience.count());
+  while (!Failed() && !Ended()) {
+    if (base::MonotonicNanoseconds() > deadline) {
+      state_.Fail(absl::DeadlineExceededError("the backlog did not arrive in time"));
+    }
+    std::this_thread::sleep_for(kPoll);
+  }
 }
 
 /// Everything is sent and has arrived, or nothing moves any more: what is missing then is lost.

@@ -75,7 +75,8 @@ struct Plan {
   // If nothing arrives for this time, missing messages count as lost. It must be longer than
   // servers wait for a slow consumer (write_deadline, 10 s).
   std::chrono::nanoseconds patience = std::chrono::seconds(15);
-  // An open loop that is behind stops sending this long after the end. 0: it sends everything.
+  // An open loop that is behind stops sending this long after the end, and fails if its backlog
+  // takes more than twice `patience`. 0: it sends everything, and waits while anything arrives.
   std::chrono::nanoseconds overtime{0};
   uint64_t seed = 1;
   bool spin = true;  // open loop: never sleep, so that the client adds no wake-up delay

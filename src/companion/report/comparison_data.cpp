@@ -21,17 +21,6 @@ std::string_view VerdictName(measure::Verdict verdict) {
   return "no difference";
 }
 
-void WriteServer(const ComparedServer& server, json::Writer& json) {
-  json.BeginObject();
-  json.Member("label", server.label);
-  json.Member("command", server.command);
-  json.Member("url", server.url);
-  json.Member("name", server.name);
-  json.Member("version", server.version);
-  json.Member("language", server.language);
-  json.EndObject();
-}
-
 void WriteRatioValue(const measure::Ratio& ratio, json::Writer& json) {
   if (ratio.rounds == 0) {
     json.Null();
@@ -165,7 +154,11 @@ std::string ComparisonJson(const Comparison& comparison) {
   json.Member("confidence", comparison.confidence);
   json.Key("servers");
   json.BeginArray();
-  for (const ComparedServer& server : comparison.servers) WriteServer(server, json);
+  for (const ComparedServer& server : comparison.servers) {
+    json.BeginObject();
+    WriteComparedServer(server, json);
+    json.EndObject();
+  }
   json.EndArray();
   json.Key("scenarios");
   json.BeginArray();

@@ -1,32 +1,16 @@
 #include <algorithm>
 
 #include "companion/report/comparison.h"
+#include "companion/report/markdown.h"
 #include "companion/report/number.h"
 #include "companion/report/summary.h"
 
 namespace martlet::report {
 namespace {
 
-/// Fit for a cell: one line, without what would end it or make a tag, a link or a code span.
-std::string Cell(std::string_view text) {
-  std::string out;
-  for (const char c : text) {
-    const bool links = (c == '(' || c == ':') && out.ends_with(']');
-    if (c == '|' || c == '<' || c == '\\' || c == '`' || links) out += '\\';
-    c == '\n' ? out += ", " : out += c;
-  }
-  return Printable(out);
-}
-
 /// A backtick would end a code span even behind a backslash.
 std::string CodeCell(std::string_view text) {
   return text.find('`') == text.npos ? "`" + Cell(text) + "`" : Cell(text);
-}
-
-std::string Row(const std::vector<std::string>& cells) {
-  std::string out = "|";
-  for (const std::string& cell : cells) out += " " + cell + " |";
-  return out + "\n";
 }
 
 std::string FigureRow(const ComparedScenario& scenario, const ComparedFigure& figure) {
@@ -55,10 +39,6 @@ std::string Circumstances(const Comparison& comparison) {
                 CodeCell(server.command.empty() ? server.url : server.command)});
   }
   return out + "\n";
-}
-
-std::string TableHead(const std::vector<std::string>& cells) {
-  return Row(cells) + Row(std::vector<std::string>(cells.size(), "---"));
 }
 
 std::string MarkdownSection(const std::string& title, const std::string& body) {

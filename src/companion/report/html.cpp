@@ -11,6 +11,7 @@ namespace {
 
 std::string TitleOf(const ReportInput& input) {
   if (!input.title.empty()) return input.title;
+  if (input.sweep) return "Rate sweep: " + input.sweep->scenario;
   if (input.comparison) {
     std::string out;
     for (const ComparedServer& server : input.comparison->servers) {
@@ -89,12 +90,15 @@ std::string HtmlReport(const ReportInput& input) {
   std::string out =
       "<!DOCTYPE html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n"
       "<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n";
-  out += Element("title", TitleOf(input)) + "\n<style>" + std::string(StyleSheet()) +
-         "</style>\n</head>\n<body>\n";
+  out +=
+      Element("title", TitleOf(input)) + "\n<style>" + StyleSheet() + "</style>\n</head>\n<body>\n";
   out += HeaderHtml(input) + "<main>\n";
   if (input.comparison) out += ComparisonHtml(*input.comparison);
+  if (input.sweep) out += SweepHtml(*input.sweep);
   out += ResultsHtml(input.results);
-  if (!input.comparison && input.results.empty()) out += Element("p", "Nothing was measured.");
+  if (!input.comparison && !input.sweep && input.results.empty()) {
+    out += Element("p", "Nothing was measured.");
+  }
   out += MachineHtml(input.provenance.machine);
   out += "</main>\n<footer>" + Element("p", kNotes) + "</footer>\n</body>\n</html>\n";
   return out;

@@ -8,6 +8,7 @@
 #include "companion/load/result.h"
 #include "companion/report/comparison.h"
 #include "companion/report/input.h"
+#include "companion/report/sweep.h"
 
 namespace martlet::report {
 
@@ -16,6 +17,7 @@ struct ReportInput {
   Provenance provenance;
   std::vector<load::Result> results;     // each gets its own section; may be empty
   std::optional<Comparison> comparison;  // precedes the results
+  std::optional<Sweep> sweep = {};       // the same
 };
 
 /// Returns a self-contained HTML page: styles and drawings are inline, and there are no scripts and

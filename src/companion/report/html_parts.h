@@ -10,11 +10,14 @@
 #include "companion/load/result.h"
 #include "companion/report/charts.h"
 #include "companion/report/comparison.h"
+#include "companion/report/sweep.h"
 
 namespace martlet::report {
 
 /// The style sheet.
-std::string_view StyleSheet();
+std::string StyleSheet();
+/// Its part for line charts, with the colours.
+std::string ChartStyleSheet();
 
 /// The first section: a table with one line for each run.
 std::string SummaryHtml(std::span<const load::Result> results);
@@ -24,6 +27,9 @@ std::string RunHtml(const load::Result& result, std::string_view heading, const 
 
 /// A comparison: servers, verdicts, and the figures and rounds of every scenario.
 std::string ComparisonHtml(const Comparison& comparison);
+
+/// A sweep: the highest rates, the chart and the steps.
+std::string SweepHtml(const Sweep& sweep);
 
 /// A table with the percentiles of each latency, one column for each, with `heads` as headings.
 /// Empty if there are no latencies.

@@ -5,7 +5,7 @@ namespace {
 
 // Colours are checked for a contrast of at least 4.5 to the background in both themes; the palette
 // follows Okabe and Ito, who chose theirs for eyes that see few colours.
-constexpr std::string_view kStyle = R"css(
+constexpr std::string_view kPalette = R"css(
 :root{color-scheme:light dark;--bg:#fff;--fg:#1b1f24;--soft:#57606a;--line:#d5dae0;--panel:#f5f7f9;
 --accent:#0a5ba3;--good:#11703f;--bad:#b3261e;--warn:#8a5300;--warn-bg:#fff6e0;--bad-bg:#fdeceb;
 --c0:#0a62ab;--c1:#b55400;--c2:#11703f;--c3:#8b3fa8;--c4:#b3261e;--c5:#00727d;--c6:#7a5c00;--c7:#57606a}
@@ -13,6 +13,22 @@ constexpr std::string_view kStyle = R"css(
 --line:#343b42;--panel:#1c2024;--accent:#79b8f3;--good:#5fce96;--bad:#ff8f86;--warn:#f0b45a;
 --warn-bg:#2c2413;--bad-bg:#331b1a;--c0:#6fb6f7;--c1:#f0a35b;--c2:#5fce96;--c3:#cf9aea;--c4:#ff8f86;
 --c5:#57ccd6;--c6:#d9bd55;--c7:#a3acb5}}
+)css";
+
+constexpr std::string_view kChartStyle = R"css(
+svg text{fill:var(--soft);font-size:12px;font-family:inherit}
+svg .grid{stroke:var(--line);stroke-width:1}
+polyline{fill:none;stroke-width:2;stroke-linejoin:round}
+.key line{stroke-width:2.5}
+.dashed{stroke-dasharray:6 4}
+.s0{stroke:var(--c0)}.s1{stroke:var(--c1)}.s2{stroke:var(--c2)}.s3{stroke:var(--c3)}
+.s4{stroke:var(--c4)}.s5{stroke:var(--c5)}.s6{stroke:var(--c6)}.s7{stroke:var(--c7)}
+circle.s0{fill:var(--c0)}circle.s1{fill:var(--c1)}circle.s2{fill:var(--c2)}circle.s3{fill:var(--c3)}
+circle.s4{fill:var(--c4)}circle.s5{fill:var(--c5)}circle.s6{fill:var(--c6)}circle.s7{fill:var(--c7)}
+svg circle.hollow{fill:var(--bg);stroke-width:1.5}
+)css";
+
+constexpr std::string_view kPageStyle = R"css(
 *{box-sizing:border-box}
 body{margin:0;background:var(--bg);color:var(--fg);font:15px/1.5 system-ui,-apple-system,"Segoe UI",
 "Noto Sans","DejaVu Sans",sans-serif;font-variant-numeric:tabular-nums;overflow-wrap:break-word}
@@ -66,15 +82,6 @@ color:var(--soft);min-height:1.5em}
 .chart svg.wide{display:none}.chart svg.narrow{display:block}h1{font-size:1.35rem}
 .facts{grid-template-columns:repeat(auto-fill,minmax(150px,1fr));gap:6px 16px}.facts dd{font-size:.92rem}
 table{font-size:.86rem}th,td{padding-right:10px}.scroll th[scope=row]{min-width:13ch}td.text:last-child{white-space:nowrap}}
-svg text{fill:var(--soft);font-size:12px;font-family:inherit}
-svg .grid{stroke:var(--line);stroke-width:1}
-polyline{fill:none;stroke-width:2;stroke-linejoin:round}
-.key line{stroke-width:2.5}
-.dashed{stroke-dasharray:6 4}
-.s0{stroke:var(--c0)}.s1{stroke:var(--c1)}.s2{stroke:var(--c2)}.s3{stroke:var(--c3)}
-.s4{stroke:var(--c4)}.s5{stroke:var(--c5)}.s6{stroke:var(--c6)}.s7{stroke:var(--c7)}
-circle.s0{fill:var(--c0)}circle.s1{fill:var(--c1)}circle.s2{fill:var(--c2)}circle.s3{fill:var(--c3)}
-circle.s4{fill:var(--c4)}circle.s5{fill:var(--c5)}circle.s6{fill:var(--c6)}circle.s7{fill:var(--c7)}
 .ratio{display:block;min-width:180px}
 .ratio .one{stroke:var(--soft);stroke-width:1.5}
 .ratio .round{fill:var(--soft);opacity:.55}
@@ -104,6 +111,8 @@ svg,.notes,pre{print-color-adjust:exact;-webkit-print-color-adjust:exact}}
 
 }  // namespace
 
-std::string_view StyleSheet() { return kStyle; }
+std::string ChartStyleSheet() { return std::string(kPalette).append(kChartStyle); }
+
+std::string StyleSheet() { return ChartStyleSheet().append(kPageStyle); }
 
 }  // namespace martlet::report

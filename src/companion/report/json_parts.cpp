@@ -77,4 +77,13 @@ void WriteLatencies(const std::vector<load::Latency>& latencies, json::Writer& j
   json.EndArray();
 }
 
+void WriteComparedServer(const ComparedServer& server, json::Writer& json) {
+  json.Member("label", server.label);
+  json.Member("command", server.command);
+  json.Member("url", server.url);
+  json.Member("name", server.name);
+  json.Member("version", server.version);
+  json.Member("language", server.language);
+}
+
 }  // namespace martlet::report

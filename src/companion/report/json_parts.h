@@ -1,4 +1,4 @@
-// Parts that the JSON documents of runs and comparisons share.
+// Parts that the JSON documents of runs, comparisons and sweeps share.
 #pragma once
 
 #include <string>
@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "companion/load/result.h"
+#include "companion/report/comparison.h"
 #include "companion/report/input.h"
 #include "json/writer.h"
 
@@ -13,6 +14,8 @@ namespace martlet::report {
 
 /// Writes the members "version", "date", "command_line" and "machine" into the open object.
 void WriteProvenance(const Provenance& provenance, json::Writer& json);
+/// Writes the members that describe a server into the open object.
+void WriteComparedServer(const ComparedServer& server, json::Writer& json);
 /// Writes an object with names and texts.
 void WriteRows(const std::vector<std::pair<std::string, std::string>>& rows, json::Writer& json);
 void WriteTexts(const std::vector<std::string>& texts, json::Writer& json);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdio>
 
+#include "companion/report/html_parts.h"
 #include "companion/report/markup.h"
 #include "companion/report/number.h"
 
@@ -16,6 +17,12 @@ std::string Coordinate(double value) {
   char text[32];
   std::snprintf(text, sizeof text, "%.1f", value);
   return text;
+}
+
+void AppendText(double x, double y, const char* anchor, std::string_view css_class,
+                std::string_view text, std::string& out) {
+  out += "<text class=\"" + std::string(css_class) + "\" x=\"" + Coordinate(x) + "\" y=\"" +
+         Coordinate(y) + "\" text-anchor=\"" + anchor + "\">" + Escape(text) + "</text>";
 }
 
 /// The sizes of one drawing, in its own units, which are pixels when it is shown at full size.
@@ -37,10 +44,15 @@ class Drawing {
                       "-d\">";
     out += "<title id=\"" + id + "-t\">" + Escape(chart_.title) + "</title>";
     out += "<desc id=\"" + id + "-d\">" + Escape(chart_.description) + "</desc>\n";
+    return out + Shapes() + "</svg>\n";
+  }
+
+  std::string Shapes() const {
+    std::string out;
     AppendYAxis(out);
     AppendXAxis(out);
     for (const Series& series : chart_.series) AppendSeries(series, out);
-    return out + "</svg>\n";
+    return out;
   }
 
  private:
@@ -56,11 +68,6 @@ class Drawing {
   static void AppendLine(double x1, double y1, double x2, double y2, std::string& out) {
     out += "<line class=\"grid\" x1=\"" + Coordinate(x1) + "\" y1=\"" + Coordinate(y1) +
            "\" x2=\"" + Coordinate(x2) + "\" y2=\"" + Coordinate(y2) + "\"/>";
-  }
-  static void AppendText(double x, double y, const char* anchor, std::string_view css_class,
-                         std::string_view text, std::string& out) {
-    out += "<text class=\"" + std::string(css_class) + "\" x=\"" + Coordinate(x) + "\" y=\"" +
-           Coordinate(y) + "\" text-anchor=\"" + anchor + "\">" + Escape(text) + "</text>";
   }
 
   void AppendYAxis(std::string& out) const {
@@ -102,11 +109,13 @@ class Drawing {
       out.back() = '"';
       out += "/>\n";
     }
-    if (series.points.size() > kMarkedPoints) return;
+    if (!series.marked || series.points.size() > kMarkedPoints) return;
     for (size_t i = 0; i < series.points.size(); ++i) {
       const auto& [x, y] = series.points[i];
-      out += "<circle class=\"" + colour + "\" cx=\"" + Coordinate(X(x)) + "\" cy=\"" +
-             Coordinate(Y(y)) + "\" r=\"" + (series.points.size() == 1 ? "4" : "2.5") + "\">";
+      const bool hollow = i < series.hollow.size() && series.hollow[i];
+      out += "<circle class=\"" + colour + (hollow ? " hollow" : "") + "\" cx=\"" +
+             Coordinate(X(x)) + "\" cy=\"" + Coordinate(Y(y)) + "\" r=\"" +
+             (series.points.size() == 1 || !series.hollow.empty() ? "4" : "2.5") + "\">";
       if (i < series.hints.size()) out += Element("title", series.hints[i]);
       out += "</circle>";
     }
@@ -119,14 +128,43 @@ class Drawing {
   double left_ = 0;
 };
 
+/// The piece of line before a label of the legend.
+std::string KeyLine(const Series& series) {
+  return "<line class=\"s" + std::to_string(series.colour % kColours) +
+         (series.dashed ? " dashed" : "") + "\" x1=\"1\" y1=\"5\" x2=\"27\" y2=\"5\"/>";
+}
+
+std::string Moved(double x, double y, const std::string& shapes, const char* css_class = "") {
+  return "<g class=\"" + std::string(css_class) + "\" transform=\"translate(" + Coordinate(x) +
+         " " + Coordinate(y) + ")\">" + shapes + "</g>\n";
+}
+
+/// Appends a legend in as many rows as `width` needs, from `y` on, and returns its lower edge.
+double AppendSvgLegend(const std::vector<Series>& series, double width, double y,
+                       std::string& out) {
+  constexpr double kRowHeight = 18;
+  constexpr double kKeyWidth = 34;
+  double x = 0;
+  for (const Series& each : series) {
+    const double needed = kKeyWidth + kLetter * static_cast<double>(Width(each.label)) + 6;
+    if (x > 0 && x + needed > width) {
+      x = 0;
+      y += kRowHeight;
+    }
+    std::string entry = KeyLine(each);
+    AppendText(kKeyWidth, 9, "start", "tick", each.label, entry);
+    out += Moved(x, y, entry, "key");
+    x += needed;
+  }
+  return y + kRowHeight;
+}
+
 std::string Legend(const std::vector<Series>& series) {
   std::string out;
   for (const Series& each : series) {
     if (each.points.empty()) continue;
-    out +=
-        "<li><svg class=\"key\" width=\"28\" height=\"10\" aria-hidden=\"true\"><line class=\"s" +
-        std::to_string(each.colour % kColours) + (each.dashed ? " dashed" : "") +
-        "\" x1=\"1\" y1=\"5\" x2=\"27\" y2=\"5\"/></svg>" + Escape(each.label) + "</li>";
+    out += "<li><svg class=\"key\" width=\"28\" height=\"10\" aria-hidden=\"true\">" +
+           KeyLine(each) + "</svg>" + Escape(each.label) + "</li>";
   }
   return Wrap("ul", out, "legend") + "\n";
 }
@@ -141,6 +179,27 @@ std::string LineChartHtml(const LineChart& chart) {
   return "<figure class=\"chart\">" + Element("figcaption", chart.title) + Legend(chart.series) +
          Drawing(chart, 540, 300).Svg("wide") + Drawing(chart, 350, 270).Svg("narrow") +
          "</figure>\n";
+}
+
+std::string LineChartSvg(const LineChart& chart, std::string_view note) {
+  constexpr double kWidth = 720;
+  constexpr double kHeight = 380;
+  constexpr double kMargin = 16;
+  std::string shapes;
+  AppendText(0, 14, "start", "heading", chart.title, shapes);
+  const double top = AppendSvgLegend(chart.series, kWidth, 28, shapes) + 4;
+  shapes += Moved(0, top, Drawing(chart, kWidth, kHeight).Shapes());
+  AppendText(0, top + kHeight - 8, "start", "tick", note, shapes);
+  const std::string width = Coordinate(kWidth + 2 * kMargin);
+  const std::string height = Coordinate(top + kHeight + 2 * kMargin);
+  return "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"" + width + "\" height=\"" + height +
+         "\" viewBox=\"0 0 " + width + " " + height + "\" role=\"img\">\n" +
+         Element("title", chart.title) + Element("desc", chart.description) + "\n<style>" +
+         ChartStyleSheet() +
+         "svg{font-family:system-ui,sans-serif}rect{fill:var(--bg)}\n"
+         "svg .heading{fill:var(--fg);font-size:15px;font-weight:600}\n</style>\n"
+         "<rect width=\"100%\" height=\"100%\"/>\n" +
+         Moved(kMargin, kMargin, shapes) + "</svg>\n";
 }
 
 }  // namespace martlet::report

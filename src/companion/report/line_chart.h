@@ -1,8 +1,9 @@
-// Line charts as inline SVG.
+// Line charts as SVG, inline or as a file.
 #pragma once
 
 #include <cstddef>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -16,6 +17,8 @@ struct Series {
   bool dashed = false;                            // for the second of two related lines
   std::vector<std::pair<double, double>> points;  // with ascending x
   std::vector<std::string> hints = {};            // a tooltip for each point, or none at all
+  std::vector<bool> hollow = {};                  // for each point, or none at all
+  bool marked = true;                             // false: only the line
 };
 
 struct LineChart {
@@ -34,5 +37,9 @@ inline constexpr size_t kColours = 8;
 /// columns, so that the text keeps its size; the style sheet selects one. A series with one point
 /// is a dot. Without points the result is empty. All texts are escaped.
 std::string LineChartHtml(const LineChart& chart);
+
+/// Returns the chart with title, legend and `note` as an SVG file. It has its own styles and
+/// background and no scripts, so that it can be shown as an image. All texts are escaped.
+std::string LineChartSvg(const LineChart& chart, std::string_view note);
 
 }  // namespace martlet::report
