@@ -57,8 +57,10 @@ def test_nothing_keeps_an_impossible_bound(sweep, shared):
 def test_overload_ends_and_spoils_nothing(martlet, sweep, server, scenario):
     users = subprocess.check_output([*martlet, "bench", "mix", "--print-config"], text=True)
     one = server(config=users if scenario.startswith("mix") else "")
-    low, high = steps_of(sweep("-s", f"127.0.0.1:{one.port}", "--run", f"{scenario} {SHORT}", "--rates", "500,1000M",
-                               "--p99", "1h", "--rounds", 2, "--json", "-"))
+    done = sweep("-s", f"127.0.0.1:{one.port}", "--run", f"{scenario} {SHORT}", "--rates", "500,1000M",
+                 "--p99", "1h", "--rounds", 2, "--json", "-")
+    low, high = steps_of(done)
+    assert done.stderr.index("1e+09/s on a") < done.stderr.rindex("500/s on a"), "no run follows the overload"
     assert high["verdict"] in ("rate not achieved", "client was the limit", "run failed")
     assert (len(low["rounds"]), low["error"]) == (2, "")
 
