@@ -190,6 +190,15 @@ def test_outputs(bench, shared):
             assert "unseen-secret" not in text, "the password was written down"
 
 
+def test_compare_uses_the_connection_flags(bench, shared):
+    server = " ".join(shared.command) + " --user alice --pass secret"
+    command = [*bench.martlet, "bench", "compare", "-a", server, "-b", server, "--run", "pubsub --msgs 1000",
+               "--rounds", "1", "--tries", "1"]
+    for flags, status in ((["--user", "alice", "--password", "secret"], 0), ([], 1)):
+        done = subprocess.run([*command, *flags], capture_output=True, text=True, timeout=300)
+        assert done.returncode == status, done.stdout[-500:] + done.stderr[-500:]
+
+
 def test_compare_same(bench, shared):
     """The same binary twice, in turns: no difference."""
     command = [*bench.martlet, "bench", "compare", "-a", " ".join(shared.command), "-b",

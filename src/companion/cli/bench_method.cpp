@@ -79,6 +79,7 @@ absl::StatusOr<compare::Options> MethodFlags::Make(const Program& program) const
     if (servers[i].empty()) continue;
     auto server = compare::ParseServer(labels[i], servers[i]);
     if (!server.ok()) return server.status();
+    program.connection.ApplyTo(server->target);
     options.servers.push_back(*std::move(server));
   }
   if (absl::Status placed = PlaceServers(*this, options); !placed.ok()) return placed;

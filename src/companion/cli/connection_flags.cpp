@@ -15,26 +15,30 @@ absl::StatusOr<std::vector<client::Target>> ConnectionFlags::Targets() const {
     absl::StatusOr<client::Target> parsed = client::ParseTarget(url);
     if (!parsed.ok()) return parsed.status();
     client::Target target = *std::move(parsed);
-    if (target.user.empty() && target.token.empty()) {
-      target.token = !token.empty() ? token : password.empty() ? user : "";
-      if (target.token.empty()) {
-        target.user = user;
-        target.password = password;
-      }
-    }
-    target.nkey_seed_file = nkey;
-    target.creds_file = creds;
-    target.tls.ca_file = tls_ca;
-    target.tls.cert_file = tls_cert;
-    target.tls.key_file = tls_key;
-    target.tls.handshake_first = tls_first;
-    // Files are there to be used: nats.go turns TLS on for them as well.
-    target.tls.required |= tls_first || !tls_ca.empty() || !tls_cert.empty();
-    target.name = name.empty() ? std::string("martlet ") + kVersion : name;
+    ApplyTo(target);
     targets.push_back(std::move(target));
   }
   if (targets.empty()) return absl::InvalidArgumentError("no server given; use -s host:4222");
   return targets;
+}
+
+void ConnectionFlags::ApplyTo(client::Target& target) const {
+  if (target.user.empty() && target.token.empty()) {
+    target.token = !token.empty() ? token : password.empty() ? user : "";
+    if (target.token.empty()) {
+      target.user = user;
+      target.password = password;
+    }
+  }
+  target.nkey_seed_file = nkey;
+  target.creds_file = creds;
+  target.tls.ca_file = tls_ca;
+  target.tls.cert_file = tls_cert;
+  target.tls.key_file = tls_key;
+  target.tls.handshake_first = tls_first;
+  // Files are there to be used: nats.go turns TLS on for them as well.
+  target.tls.required |= tls_first || !tls_ca.empty() || !tls_cert.empty();
+  target.name = name.empty() ? std::string("martlet ") + kVersion : name;
 }
 
 IoBackend ConnectionFlags::backend() const {

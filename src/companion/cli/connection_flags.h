@@ -35,6 +35,8 @@ struct ConnectionFlags {
   /// Returns the servers in the given order, with all other settings. A user in a URL takes
   /// precedence.
   absl::StatusOr<std::vector<client::Target>> Targets() const;
+  /// The same for a server that is named elsewhere.
+  void ApplyTo(client::Target& target) const;
   IoBackend backend() const;
 };
 
