@@ -46,6 +46,7 @@ class EpollLoop final : public Loop {
   bool Poll() override;
   void SubmitAndWait(int64_t timeout_ns) override;
   void Wake(const Waker& target) override;
+  void SetBatchTime(uint32_t usec) override { batching_.usec = usec; }
   void CapReceives(size_t) override {}  // a receive takes one buffer
   void Trim() override;
 

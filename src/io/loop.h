@@ -179,6 +179,9 @@ class Loop {
   /// Changes LoopOptions::receive_cap_bytes for receives that begin or continue after the call.
   virtual void CapReceives(size_t bytes) = 0;
 
+  /// Changes Batching::usec for the waits after the call.
+  virtual void SetBatchTime(uint32_t usec) = 0;
+
   /// Returns the memory of empty receive buffers to the system. Call it between turns, not from a
   /// handler.
   virtual void Trim() = 0;

@@ -48,6 +48,7 @@ class UringLoop final : public Loop {
   bool Poll() override;
   void SubmitAndWait(int64_t timeout_ns) override;
   void Wake(const Waker& target) override;
+  void SetBatchTime(uint32_t usec) override { batching_.usec = usec; }
   void CapReceives(size_t bytes) override { receive_cap_bytes_ = bytes; }
   void Trim() override;
 

@@ -116,7 +116,7 @@ void Shard::Turn() {
     streams_->TakeFrames();
   }
   if (reads_rings()) DrainInbound();
-  loop_->RunCompletions(tuning().budget);
+  ReadInput();
   if (streams_ != nullptr) streams_->RunCompletions();
   FireTimers();
   ResumePaused();
@@ -139,6 +139,20 @@ void Shard::Turn() {
   trimmer_.Watch();
   if (trimmer_.is_due()) [[unlikely]]
     Measured(Labour::kMemory, [this] { trimmer_.Trim(); });
+}
+
+// The kernel hands over a few sockets at a time. To send after each few would cost a busy shard a
+// send for every other message. It never waits for input here, so an idle one delays nothing.
+void Shard::ReadInput() {
+  loop_->RunCompletions(tuning().budget);
+  while (
+      Tuning::Spreads(context_.touched.size(), context_.stats.all_out_bytes() - settled_bytes_) &&
+      !context_.shares.RoundEnds(context_.Steps()) && loop_->Now() - now_ns_ < Tuning::kReadOnNs &&
+      loop_->Poll()) {
+    PublishAndWake();
+    loop_->SubmitAndWait(0);
+    loop_->RunCompletions(tuning().budget);
+  }
 }
 
 void Shard::FireTimers() {

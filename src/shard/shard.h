@@ -30,6 +30,7 @@
 #include "shard/affinity.h"
 #include "shard/api_relay.h"
 #include "shard/arrivals.h"
+#include "shard/batch_policy.h"
 #include "shard/clients.h"
 #include "shard/connection.h"
 #include "shard/control_messages.h"
@@ -154,6 +155,7 @@ class Shard {
 
   // shard.cpp
   void Turn();
+  void ReadInput();
   void FireTimers();
   void ChooseReceiveCap();
   void PublishAndWake();
@@ -239,6 +241,7 @@ class Shard {
   uint64_t forwarded_copies_ = 0;  // in this turn, of messages from other shards
   TurnWatch turn_watch_;
   SpinPolicy spin_policy_;
+  BatchPolicy batch_policy_;
   uint64_t busy_poll_ns_ = 0;  // 0: the loop does not poll the card
   ResourceWatch resources_;
   uint64_t now_ns_ = 0;  // at the beginning of the turn

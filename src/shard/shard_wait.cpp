@@ -108,6 +108,10 @@ bool Shard::Spin(uint64_t idle_since_ns, int64_t patience_ns, uint64_t due_ns) {
 }
 
 void Shard::Sleep(int64_t timeout_ns) {
+  // A stream shard gets its input through the rings.
+  if (tuning().batching.usec != 0 && streams_ == nullptr) {
+    loop_->SetBatchTime(batch_policy_.OnSleep(context_.stats.all_messages()));
+  }
   delivery::Interconnect& interconnect = shared_.interconnect;
   interconnect.MarkSleeping(id_);
   loop_->SubmitAndWait(HasInput() ? 0 : timeout_ns);

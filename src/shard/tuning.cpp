@@ -2,6 +2,8 @@
 
 #include <cstdio>
 
+#include "shard/batch_policy.h"
+
 namespace martlet::shard {
 namespace {
 
@@ -42,8 +44,8 @@ Tuning TuningOf(Profile profile, unsigned shards, const CpuShare& share) {
                    .spread_cap_bytes = 4 * kCacheBytes,
                    .send_bytes_max = kCacheBytes};
   if (profile == Profile::kThroughput) {
-    tuning.why = "gathers work for 50 us instead";
-    tuning.batching = {.usec = 50, .completions = 64};
+    tuning.why = "gathers work for 50 to 110 us instead";
+    tuning.batching = {.usec = BatchPolicy::kShortUsec, .completions = 64};
     tuning.budget = {.completions = 256, .received_bytes = size_t{1} << 20};
     tuning.receive_cap_bytes = tuning.spread_cap_bytes = 0;
     tuning.send_bytes_max = size_t{1} << 20;

@@ -28,15 +28,19 @@ struct Tuning {
   size_t spread_cap_bytes = 0;   // the same, while that spreads over many connections
   size_t send_bytes_max = 0;     // to one connection, likewise
 
-  /// Returns the cap after a turn with the given output and number of connections. Output for many
-  /// connections is sent in many small pieces, each of which costs as much as copying tens of
-  /// kilobytes; the more input they come from, the larger they get (a queue group of 100: half of
-  /// the CPU).
-  size_t ReceiveCap(size_t connections, uint64_t output_bytes) const {
+  /// While its output spreads, a turn goes on to read input that is waiting, for at most so long.
+  static constexpr uint64_t kReadOnNs = 2'000'000;
+
+  /// Whether so much output for so many connections would be sent in many small pieces. Each costs
+  /// as much as copying tens of kilobytes; the more input they come from, the larger they get.
+  static bool Spreads(size_t connections, uint64_t output_bytes) {
     constexpr size_t kManyConnections = 16;
     constexpr size_t kSmallBytes = 16384;
-    const bool spreads = connections > kManyConnections && output_bytes < connections * kSmallBytes;
-    return spreads ? spread_cap_bytes : receive_cap_bytes;
+    return connections > kManyConnections && output_bytes < connections * kSmallBytes;
+  }
+  /// Returns the cap after a turn with the given output and number of connections.
+  size_t ReceiveCap(size_t connections, uint64_t output_bytes) const {
+    return Spreads(connections, output_bytes) ? spread_cap_bytes : receive_cap_bytes;
   }
 
   /// For the line at start: `latency, always spins: ...`.

@@ -100,6 +100,8 @@ class FakeKernel {
   void Hold(unsigned thread, bool held) { threads_[thread]->held = held; }
   /// The clock moves on, from one time at which somebody wants to wake to the next.
   void Advance(uint64_t milliseconds);
+  /// The clock moves on, and no thread gets a turn.
+  void Jump(uint64_t milliseconds) { now_ns_ += milliseconds * 1'000'000; }
 
   uint64_t now_ns() const { return now_ns_; }
   /// Milliseconds until the thread wakes by itself, rounded up; UINT64_MAX: never.
@@ -180,6 +182,7 @@ class FakeLoop final : public Loop {
   void SubmitAndWait(int64_t timeout_ns) override;
   void Wake(const Waker& target) override;
   uint64_t Now() const override { return kernel_.now_ns_; }
+  void SetBatchTime(uint32_t) override {}
   void CapReceives(size_t) override {}
   void Trim() override {}
   Waker waker() const override { return {.ring_fd = -1, .event_fd = static_cast<int>(thread_)}; }

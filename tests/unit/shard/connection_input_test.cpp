@@ -230,5 +230,49 @@ TEST_F(GreedyClients, AreNotReadFromWhileTheyWait) {
   EXPECT_TRUE(std::all_of(clients.begin(), clients.end(), receives));
 }
 
+// More publishers have input than one pass over the completions takes.
+class ManySockets : public testing::Test {
+ protected:
+  static constexpr size_t kPublishers = 100;
+
+  void Publish(int subscriber_count) {
+    for (int i = 0; i < subscriber_count; ++i)
+      subscribers.push_back(&server.Connect("SUB a 1\r\n"));
+    std::vector<FakePeer*> publishers(kPublishers);
+    for (FakePeer*& publisher : publishers) publisher = &server.Connect();
+    for (FakePeer* publisher : publishers) publisher->Send(Pub("a", "x"));
+  }
+  /// The messages in the first output to a subscriber.
+  size_t FirstSend() {
+    std::string output;
+    for (int turns = 0; turns < 10 && output.empty(); ++turns) {
+      server.kernel.Turn(0);
+      output = subscribers.front()->Take();
+    }
+    return static_cast<size_t>(std::count(output.begin(), output.end(), 'x'));
+  }
+
+  Shards server{1};
+  std::vector<FakePeer*> subscribers;
+};
+
+TEST_F(ManySockets, AreAllReadBeforeManySmallSends) {
+  Publish(20);
+  EXPECT_EQ(FirstSend(), kPublishers);
+}
+
+TEST_F(ManySockets, DoNotDelayAFewSends) {
+  Publish(2);
+  EXPECT_EQ(FirstSend(), 64u);
+}
+
+TEST_F(ManySockets, AreReadOnOnlyForALimitedTime) {
+  Publish(20);
+  for (size_t i = 0; i < 2 * kPublishers; ++i) subscribers.back()->Send(Pub("a", "x"));
+  server.kernel.Turn(0);
+  server.kernel.Jump(3);
+  EXPECT_EQ(FirstSend(), 128u);
+}
+
 }  // namespace
 }  // namespace martlet::shard

@@ -2,6 +2,7 @@
 test('shard', executable('shard_test',
   ['acceptor_test.cpp',
    'affinity_test.cpp',
+   'batch_policy_test.cpp',
    'connection_close_test.cpp',
    'connection_input_test.cpp',
    'connection_output_test.cpp',
