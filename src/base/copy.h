@@ -10,7 +10,7 @@ namespace martlet::base {
 /// twice; nothing beyond them is read or written. REQUIRES: the two do not overlap.
 [[gnu::always_inline]] inline void CopyShort(char* to, const char* from, size_t bytes) {
   const auto copy = [&]<size_t kBytes>(size_t at) { __builtin_memcpy(to + at, from + at, kBytes); };
-  if (bytes > 256) {
+  if (bytes > 64) {
     std::memcpy(to, from, bytes);
   } else if (bytes >= 16) {
     for (size_t at = 0; at + 16 < bytes; at += 16) {
@@ -24,8 +24,10 @@ namespace martlet::base {
   } else if (bytes >= 4) {
     copy.template operator()<4>(0);
     copy.template operator()<4>(bytes - 4);
-  } else {
-    for (size_t at = 0; at < bytes; ++at) to[at] = from[at];
+  } else if (bytes > 0) {
+    to[0] = from[0];
+    to[bytes / 2] = from[bytes / 2];
+    to[bytes - 1] = from[bytes - 1];
   }
 }
 

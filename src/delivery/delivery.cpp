@@ -22,7 +22,8 @@ constexpr uint64_t kFindGroupSteps = 8;
 
 bool Delivery::Publish(const Message& message, Recipient* publisher, const MatchResult& match) {
   if (match.empty()) return false;
-  if (!GoesInOne(message, match)) return PublishOneByOne(message, publisher, match);
+  if (message.count > 1 && !GoesInOne(message, match))
+    return PublishOneByOne(message, publisher, match);
   const Source source = {publisher, publisher == nullptr ? 0 : publisher->id(), core_.shard,
                          UINT64_MAX, publisher == nullptr ? own_origin_ : Origin::kClient};
 

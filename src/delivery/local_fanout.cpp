@@ -28,7 +28,8 @@ class LocalFanout::Shared {
  public:
   /// Writes what `messages` begin with, as much as has room in a block.
   Shared(std::span<subject::Subscriber* const> local, const Message& messages, ChunkPool& pool)
-      : count_(messages.count) {
+      : count_(messages.count),
+        audience_(local.size() >= kManySubscriptions ? Audience::kMany : Audience::kFew) {
     if (local.size() < 2) return;
     const Subscription& first = AsSubscription(local.front());
     sid_ = first.sid();
@@ -45,6 +46,7 @@ class LocalFanout::Shared {
 
   /// Messages to go on with: those that were written, or all when none is.
   uint32_t count() const { return count_; }
+  Audience audience() const { return audience_; }
   bool Fits(const Subscription& subscription) const {
     return subscription.client().wishes().headers == headers_ &&
            subject::EqualText(subscription.sid(), sid_);
@@ -55,9 +57,12 @@ class LocalFanout::Shared {
   }
 
  private:
+  static constexpr size_t kManySubscriptions = 10;
+
   std::string_view sid_;
   bool headers_ = false;
   uint32_t count_;
+  const Audience audience_;
   SharedBytes bytes_;
 };
 
@@ -66,7 +71,10 @@ bool LocalFanout::DeliverPlain(const MatchResult& match, const Message& message,
   if (match.local_filters == 0) return false;
   if (match.local_filters == 1) {
     const subject::LocalList& list = *match.first_local;
-    return list.active_since() <= source.as_of && DeliverToLocal(list.members(), message, source);
+    if (list.active_since() > source.as_of) return false;
+    const auto members = list.members();
+    return members.size() == 1 ? DeliverTo(AsSubscription(members.front()), message, source)
+                               : DeliverToLocal(members, message, source);
   }
   bool delivered = false;
   core_.delivery_steps += match.local_filters;
@@ -94,7 +102,7 @@ bool LocalFanout::DeliverTo(Subscription& subscription, const Message& message,
   if (const SharedBytes* bytes = shared == nullptr ? nullptr : shared->For(subscription)) {
     client.DeliverShared(subscription, message, *bytes);
   } else {
-    client.Deliver(subscription, message);
+    client.Deliver(subscription, message, shared == nullptr ? Audience::kFew : shared->audience());
   }
   if (subscription.used_up()) expired_.push_back(&subscription);
 
@@ -123,7 +131,7 @@ void LocalFanout::AnswerNoResponders(const Message& message, Recipient& publishe
   }
 }
 
-void LocalFanout::ExpireSubscriptions() {
+void LocalFanout::Expire() {
   for (Subscription* subscription : expired_) subscription->client().Expire(*subscription);
   expired_.clear();
 }

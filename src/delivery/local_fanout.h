@@ -32,7 +32,10 @@ class LocalFanout {
   /// See Delivery.
   void AnswerNoResponders(const Message& message, Recipient& publisher);
   /// Ends the subscriptions that have reached their maximum. This invalidates matches.
-  void ExpireSubscriptions();
+  void ExpireSubscriptions() {
+    if (!expired_.empty()) [[unlikely]]
+      Expire();
+  }
   /// Pauses a publisher of this shard for a subscriber of another one.
   void OnStall(const StallRecord& record);
   /// False if a connection has several of the subscriptions, so that a run would reorder its
@@ -48,6 +51,7 @@ class LocalFanout {
   bool DeliverToLocal(std::span<subject::Subscriber* const> local, const Message& message,
                       const Source& source);
   bool DeliverOneByOne(Subscription& subscription, const Message& run, const Source& source);
+  void Expire();
   void KeepToPace(const Recipient& client, const Source& source);
   void StallSource(const Source& source, uint32_t milliseconds, bool for_each_mib);
 

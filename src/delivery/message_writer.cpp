@@ -105,8 +105,11 @@ uint32_t CountFor(size_t room, size_t left, size_t each) {
   return static_cast<uint32_t>(std::min(left, std::max<size_t>(room / each, 1)));
 }
 
-// Payloads of this size are sent from where they were received; smaller ones are cheaper to copy.
-constexpr size_t kShownBytesMin = 512;
+// Payloads of this size are sent from where they were received. Smaller ones are cheaper to copy
+// than to send as two more parts each, as long as the copies stay in the cache.
+constexpr size_t ShownBytesMin(Audience audience) {
+  return audience == Audience::kMany ? 512 : 4096;
+}
 // ... unless so much waits already: a subscriber that is slow must not keep what others receive
 // into. Large payloads are copied once then, for all who are.
 constexpr size_t kShownPendingMax = size_t{4} << 20;
@@ -127,9 +130,10 @@ void AppendShown(const Message& message, const Form& form, base::KeptMemory& mem
   }
 }
 
-void Append(const Message& message, const Form& form, Outbound& out) {
+void Append(const Message& message, const Form& form, Outbound& out,
+            Audience audience = Audience::kFew) {
   const size_t each = form.Bytes();
-  if (message.memory != nullptr && message.payload.size() >= kShownBytesMin) {
+  if (message.memory != nullptr && message.payload.size() >= ShownBytesMin(audience)) {
     if (!message.memory->scarce || out.pending_bytes() < kShownPendingMax) {
       return AppendShown(message, form, *message.memory, message.payload.data(), out);
     }
@@ -157,12 +161,35 @@ void Append(const Message& message, const Form& form, Outbound& out) {
   }
 }
 
+// Flat, so that the form stays in registers and the verbs are constants.
+[[gnu::flatten, gnu::noinline]] void AppendAnyMessage(const Message& message, std::string_view sid,
+                                                      bool headers, Outbound& out,
+                                                      Audience audience) {
+  Append(message, Form(message, ToClient(sid), headers), out, audience);
+}
+
 }  // namespace
 
-// Flat, so that the form stays in registers and the verbs are constants.
+// Where subjects vary, nearly every message is a single small one that goes out unchanged.
 [[gnu::flatten]] void AppendMessage(const Message& message, std::string_view sid, bool headers,
-                                    Outbound& out) {
-  Append(message, Form(message, ToClient(sid), headers), out);
+                                    Outbound& out, Audience audience) {
+  const bool has_headers = message.header_bytes > 0;
+  if (message.count != 1 || message.picks != nullptr ||
+      message.payload.size() >= ShownBytesMin(audience) || !message.shown_subject.empty() ||
+      (has_headers && !headers)) {
+    return AppendAnyMessage(message, sid, headers, out, audience);
+  }
+  constexpr size_t kFixedBytes = sizeof("HMSG     \r\n\r\n");
+  char* const start = out.Reserve(kFixedBytes + message.subject.size() + sid.size() +
+                                  message.reply.size() + message.header_size_text.size() +
+                                  message.size_text.size() + message.payload.size());
+  char* to = has_headers ? Put(start, "HMSG ") : Put(start, "MSG ");
+  to = PutWord(PutWord(to, message.subject), sid);
+  if (!message.reply.empty()) to = PutWord(to, message.reply);
+  if (has_headers) to = PutWord(to, message.header_size_text);
+  to = Put(Put(to, message.size_text), "\r\n");
+  to = Put(to, {message.payload.data(), message.payload.size() + 2});
+  out.Commit(static_cast<size_t>(to - start));
 }
 
 void AppendRouteMessage(const Message& message, std::string_view account, std::string_view queues,

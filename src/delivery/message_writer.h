@@ -1,6 +1,7 @@
 // MSG and HMSG as they go to one subscriber.
 #pragma once
 
+#include <cstdint>
 #include <string_view>
 
 #include "delivery/message.h"
@@ -8,10 +9,14 @@
 
 namespace martlet::delivery {
 
+/// How many subscriptions get a message; that decides whether its payload is copied for each.
+enum class Audience : uint8_t { kFew, kMany };
+
 /// Appends the message, or all of a run, for the subscription `sid`: HMSG when it has a header
 /// block and the subscriber takes headers, else MSG, the header block cut off. Sizes that do not
 /// change keep the publisher's digits. Source: docs/internals/spec/client-protocol.md section 7.
-void AppendMessage(const Message& message, std::string_view sid, bool headers, Outbound& out);
+void AppendMessage(const Message& message, std::string_view sid, bool headers, Outbound& out,
+                   Audience audience = Audience::kFew);
 
 /// Appends the message, or all of a run, for another server: RMSG, or HMSG when it has a header
 /// block and that server takes headers. `account` is left out (empty) on a route that is dedicated

@@ -2,7 +2,6 @@
 
 #include <string>
 
-#include "delivery/message_writer.h"
 #include "delivery/protocol_trace.h"
 #include "subject/reserved.h"
 
@@ -19,8 +18,9 @@ void Access::OnRequest(std::string_view reply, ShardCore& core) {
   replies_->Grant(reply, core.now_ns);
 }
 
-void Recipient::Deliver(const Subscription& subscription, const Message& message) {
-  AppendMessage(message, subscription.sid(), wishes_.headers, outbound());
+void Recipient::Deliver(const Subscription& subscription, const Message& message,
+                        Audience audience) {
+  AppendMessage(message, subscription.sid(), wishes_.headers, outbound(), audience);
   AfterMessage(subscription, message);
 }
 
@@ -30,20 +30,15 @@ void Recipient::DeliverShared(const Subscription& subscription, const Message& m
   AfterMessage(subscription, message);
 }
 
-void Recipient::AfterMessage(const Subscription& subscription, const Message& message) {
+[[gnu::always_inline]] inline void Recipient::AfterMessage(const Subscription& subscription,
+                                                           const Message& message) {
   const uint64_t bytes = message.count * message.payload.size();
   core_.stats.out_messages.Add(message.count);
   core_.stats.out_bytes.Add(bytes);
   CountOut(message.count, bytes);
   if (access_ != nullptr && !message.reply.empty()) access_->OnRequest(message.reply, core_);
-  if (Logs(LogLevel::kTrace)) [[unlikely]] {
-    Log(LogLevel::kTrace, TraceOut(MessageLine(message, subscription.sid(), wishes_.headers)));
-    const bool stripped = message.header_bytes > 0 && !wishes_.headers;
-    const std::string payload =
-        TracePayload(Way::kOut, message.payload.substr(stripped ? message.header_bytes : 0),
-                     stripped ? 0 : message.header_bytes, *core_.options);
-    if (!payload.empty()) Log(LogLevel::kTrace, payload);
-  }
+  if (Logs(LogLevel::kTrace)) [[unlikely]]
+    LogMessage(subscription, message);
   constexpr size_t kBurstBytes = size_t{4} << 20;  // a backlog, however young
   const size_t pending = outbound().pending_bytes();
   if (pending > kBacklogBytes && (backlog_ms() >= kBehindMs || pending > kBurstBytes))
@@ -56,6 +51,15 @@ void Recipient::AfterMessage(const Subscription& subscription, const Message& me
   AfterAppend();
 }
 
+void Recipient::LogMessage(const Subscription& subscription, const Message& message) const {
+  Log(LogLevel::kTrace, TraceOut(MessageLine(message, subscription.sid(), wishes_.headers)));
+  const bool stripped = message.header_bytes > 0 && !wishes_.headers;
+  const std::string payload =
+      TracePayload(Way::kOut, message.payload.substr(stripped ? message.header_bytes : 0),
+                   stripped ? 0 : message.header_bytes, *core_.options);
+  if (!payload.empty()) Log(LogLevel::kTrace, payload);
+}
+
 void Recipient::DeliverStatus(const Subscription& subscription, std::string_view reply,
                               std::string_view block) {
   AppendStatus(reply, subscription.sid(), block, outbound());
@@ -65,14 +69,6 @@ void Recipient::DeliverStatus(const Subscription& subscription, std::string_view
                                    std::string(subscription.sid()) + " " + size + " " + size));
   }
   AfterAppend();
-}
-
-void Recipient::AfterAppend() {
-  Touch();
-  const int64_t limit = core_.options->max_pending_bytes;
-  if (static_cast<int64_t>(outbound().pending_bytes()) <= limit || closing()) [[likely]]
-    return;
-  CloseAsSlow("MaxPending", static_cast<uint64_t>(limit));
 }
 
 }  // namespace martlet::delivery

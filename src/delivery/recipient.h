@@ -10,6 +10,7 @@
 #include "auth/directory.h"
 #include "auth/reply_permits.h"
 #include "delivery/message.h"
+#include "delivery/message_writer.h"
 #include "delivery/session.h"
 #include "delivery/subscription.h"
 
@@ -54,7 +55,7 @@ class Recipient : public Session {
       : Session(core, transport), id_(id) {}
 
   /// A message or a run for one of its subscriptions, counted against its maximum by the caller.
-  void Deliver(const Subscription& subscription, const Message& message);
+  void Deliver(const Subscription& subscription, const Message& message, Audience audience);
   /// The same, where the message is written already as this subscription gets it.
   void DeliverShared(const Subscription& subscription, const Message& message,
                      const SharedBytes& written);
@@ -105,7 +106,13 @@ class Recipient : public Session {
 
  protected:
   /// Has the output sent, or closes the session if too much of it waits.
-  void AfterAppend();
+  [[gnu::always_inline]] void AfterAppend() {
+    Touch();
+    const int64_t limit = core_.options->max_pending_bytes;
+    if (static_cast<int64_t>(outbound().pending_bytes()) <= limit || closing()) [[likely]]
+      return;
+    CloseAsSlow("MaxPending", static_cast<uint64_t>(limit));
+  }
 
   Wishes wishes_;
   bool is_service_ = false;
@@ -114,6 +121,8 @@ class Recipient : public Session {
  private:
   base::Counter& slow_count() const final { return core_.stats.slow_consumers; }
   void AfterMessage(const Subscription& subscription, const Message& message);
+  [[gnu::cold, gnu::noinline]] void LogMessage(const Subscription& subscription,
+                                               const Message& message) const;
 
   uint64_t mark_ = 0;
   const uint64_t id_;

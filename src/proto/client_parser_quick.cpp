@@ -20,7 +20,7 @@ bool IsPlainPub(std::string_view in, const ParserLimits& limits, PubLine& line) 
 
 // The quick way for what nearly all traffic is. Whatever is out of the ordinary, a payload that is
 // not all there, a limit that is passed, takes the long way.
-bool ClientParser::TakePlainPub(const ParserLimits& limits, Op& op) {
+[[gnu::flatten]] bool ClientParser::TakePlainPub(const ParserLimits& limits, Op& op) {
   PubLine line;
   const std::string_view in = input_.chunk();
   if (!IsPlainPub(in, limits, line)) return false;
@@ -37,7 +37,8 @@ bool ClientParser::TakePlainPub(const ParserLimits& limits, Op& op) {
   return true;
 }
 
-size_t ClientParser::LookAhead(const ParserLimits& limits, std::span<PlainPub> pubs) const {
+[[gnu::flatten]] size_t ClientParser::LookAhead(const ParserLimits& limits,
+                                                std::span<PlainPub> pubs) const {
   if (input_.holds()) return 0;
   std::string_view in = input_.chunk();
   size_t count = 0;
@@ -48,7 +49,8 @@ size_t ClientParser::LookAhead(const ParserLimits& limits, std::span<PlainPub> p
       return count - 1;  // a run begins
     }
     last_line_bytes = line.bytes;
-    pubs[count] = {line.subject, line.reply, line.size, in.substr(line.bytes, line.payload_bytes)};
+    pubs[count] = {
+        line.subject, line.reply, line.size, {in.data() + line.bytes, line.payload_bytes}};
     in.remove_prefix(line.bytes + line.payload_bytes + 2);
   }
   return count;

@@ -44,10 +44,13 @@ bool ScanPubLine(std::string_view in, PubLine& line) {
   }
   if (first == start) return false;
 
-  line.argument = in.substr(start, end - start);
-  line.subject = in.substr(start, first - start);
-  line.reply = last == first ? std::string_view() : in.substr(first + 1, last - first - 1);
-  line.size = in.substr(last + 1, end - last - 1);
+  const auto part = [&](size_t from, size_t to) {
+    return std::string_view(in.data() + from, to - from);
+  };
+  line.argument = part(start, end);
+  line.subject = part(start, first);
+  line.reply = last == first ? std::string_view() : part(first + 1, last);
+  line.size = part(last + 1, end);
   line.bytes = newline + 1;
   return ReadSize(line.size, line.payload_bytes);
 }

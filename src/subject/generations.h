@@ -34,6 +34,11 @@ class Generations {
       return Load(at[0]) == values[0] && Load(at[1]) == values[1] && Load(at[2]) == values[2] &&
              Load(kRoot) == values[3];
     }
+    /// The two counters that differ from subject to subject.
+    void Prefetch() const {
+      __builtin_prefetch(counters + at[0]);
+      __builtin_prefetch(counters + at[2]);
+    }
     uint64_t Load(size_t i) const { return counters[i].load(std::memory_order_acquire); }
   };
 

@@ -42,8 +42,13 @@ void MatchCache::PrefetchAnswers(std::span<const uint64_t> hashes) const {
   std::array<const MatchResult*, kAheadMax> answers;
   for (size_t i = 0; i < hashes.size(); ++i) answers[i] = Guess(hashes[i]);
   for (size_t i = 0; i < hashes.size(); ++i) {
-    if (answers[i] != nullptr) __builtin_prefetch(answers[i]->first_local);
+    if (answers[i] == nullptr) continue;
+    answers[i]->stamp.Prefetch();
+    __builtin_prefetch(answers[i]->first_local);
   }
+  // The subscribers of so few stay in the processor's cache: a look ahead costs more than it saves.
+  constexpr uint32_t kFewEntries = 2048;
+  if (entries_used_ <= kFewEntries) return;
   for (size_t i = 0; i < hashes.size(); ++i) {
     const MatchResult* const answer = answers[i];
     // Only what is current points to lists that are there.

@@ -89,6 +89,29 @@ TEST(MessageWriter, PayloadOfAnySizeIsWhole) {
   }
 }
 
+TEST(MessageWriter, APayloadIsCopiedUnlessItIsLargeForItsAudience) {
+  struct Case {
+    size_t bytes;
+    Audience audience;
+    bool is_copied;
+  };
+  for (const Case& one : {Case{4095, Audience::kFew, true}, Case{4096, Audience::kFew, false},
+                          Case{511, Audience::kMany, true}, Case{512, Audience::kMany, false}}) {
+    ChunkPool pool;
+    Outbound out(pool);
+    auto* const memory = new base::KeptText(std::string(one.bytes, 'x') + "\r\n");
+    const base::BufferRef kept(memory);
+    const std::string size = std::to_string(one.bytes);
+    AppendMessage({.subject = "s",
+                   .size_text = size,
+                   .payload = std::string_view(memory->text).substr(0, one.bytes),
+                   .memory = memory},
+                  "9", true, out, one.audience);
+    EXPECT_EQ(memory->keepers == 1, one.is_copied) << one.bytes;
+    EXPECT_TRUE(TakeAll(out) == "MSG s 9 " + size + "\r\n" + memory->text) << one.bytes;
+  }
+}
+
 TEST(MessageWriter, LongNamesFit) {
   ChunkPool pool;
   Outbound out(pool);

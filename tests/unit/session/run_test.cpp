@@ -241,7 +241,7 @@ TEST(LargePayload, IsSentFromTheMemoryItCameIn) {
   subscribers[1]->Feed("SUB a 22\r\n");
   Client& publisher = world.Connect(0);
   const size_t before = Input::alive;
-  const std::string payload(2000, 'x');
+  const std::string payload(5000, 'x');
   publisher.Feed(Pub("a", payload) + Pub("a", payload) + Pub("a", payload));
   EXPECT_EQ(Input::alive, before + 1);
   EXPECT_EQ(subscribers[0]->Take(),
@@ -251,13 +251,28 @@ TEST(LargePayload, IsSentFromTheMemoryItCameIn) {
   EXPECT_EQ(Input::alive, before);
 }
 
+TEST(MediumPayload, IsCopiedForFewSubscriptionsOnly) {
+  for (const int subscriptions : {9, 10}) {
+    World world(1);
+    Client& subscriber = world.Connect(0);
+    for (int sid = 0; sid < subscriptions; ++sid)
+      subscriber.Feed("SUB a " + std::to_string(sid) + "\r\n");
+    Client& publisher = world.Connect(0);
+    const size_t before = Input::alive;
+    const std::string payload(2000, 'x');
+    publisher.Feed(Pub("a", payload));
+    EXPECT_EQ(Input::alive, before + (subscriptions == 10 ? 1 : 0));
+    EXPECT_EQ(Count(subscriber.Take(), payload), subscriptions);
+  }
+}
+
 TEST(Run, IsLentToOtherShards) {
   World world(3);
   const std::vector<Client*> subscribers = {&world.Connect(1), &world.Connect(2)};
   for (Client* subscriber : subscribers) subscriber->Feed("SUB a 1\r\n");
   Client& publisher = world.Connect(0);
   const size_t before = Input::alive;
-  for (const size_t bytes : {size_t{100}, size_t{2000}}) {
+  for (const size_t bytes : {size_t{100}, size_t{5000}}) {
     const std::string payload(bytes, 'x');
     std::string input;
     for (int i = 0; i < 100; ++i) input += Pub("a", payload);

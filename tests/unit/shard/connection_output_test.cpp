@@ -72,7 +72,7 @@ TEST(WriteDeadline, ClosesWhoTakesNothingWhenItIsOverAndNotBefore) {
   EXPECT_EQ(reader.Take(), MsgOf("a", Numbers(1000)).substr(0, 10));
   const std::string log = server.LogText();
   EXPECT_EQ(Count(log,
-                  "Slow Consumer Detected: WriteDeadline of 5s exceeded with 2 chunks of "
+                  "Slow Consumer Detected: WriteDeadline of 5s exceeded with 1 chunks of "
                   "1006 total bytes."),
             1)
       << log;
