@@ -17,5 +17,13 @@ foreach bench : [
     suite: bench[1], timeout: 300)
 endforeach
 
+floor_relay = executable('floor-relay', 'floor_relay.cpp')
+if get_option('companion') and get_option('tests')
+  test('floor-relay', python3,
+    args: pytest + [files('test_floor_relay.py')],
+    env: {'FLOOR_RELAY': floor_relay.full_path(), 'MARTLET': martlet_cli.full_path()},
+    depends: [floor_relay, martlet_cli], suite: 'integration', timeout: 300)
+endif
+
 subdir('peers')
 subdir('soak')

@@ -13,7 +13,7 @@ class Figure:
     label: str
     values: list[str]  # for each server
     verdicts: list[str]  # for each but the first
-    gain: tuple[float, float, float] | None  # of the second server: low, estimate, high; above 1 is better
+    gain: tuple[float, float, float] | None  # of Martlet over the reference: low, estimate, high; above 1 is better
 
 
 def quantity(value: float, unit: str) -> str:
@@ -24,12 +24,20 @@ def quantity(value: float, unit: str) -> str:
     return number + {"1/s": "", "us": " µs"}.get(unit, " " + unit)
 
 
-def gain_of(figure: dict[str, Any]) -> tuple[float, float, float] | None:
-    ratio = figure["servers"][1].get("own_ratio")
+def ratio_of(server: dict[str, Any], inverse: bool) -> tuple[float, float, float] | None:
+    """Of the server to the first one: low, estimate, high."""
+    ratio = server.get("own_ratio")
     if not ratio or not ratio["low"] or not ratio["high"]:
         return None
     low, estimate, high = ratio["low"], ratio["estimate"], ratio["high"]
-    return (low, estimate, high) if figure["higher_is_better"] else (1 / high, 1 / estimate, 1 / low)
+    return (1 / high, 1 / estimate, 1 / low) if inverse else (low, estimate, high)
+
+
+def verdict_of(server: dict[str, Any], ours_first: bool) -> str:
+    if not ours_first:
+        return str(server["verdict_text"]).split(": compare")[0]
+    ratio = ratio_of(server, inverse=True)
+    return "{1:.2f} ({0:.2f}-{2:.2f})".format(*ratio) if ratio else "no ratio"
 
 
 def pick(comparison: Comparison, data: dict[str, Any]) -> list[Figure]:
@@ -43,5 +51,6 @@ def pick(comparison: Comparison, data: dict[str, Any]) -> list[Figure]:
             picked.append(Figure(
                 scenario, pattern == scenario.figures[0], figure["label"].removesuffix(" from the intended send time"),
                 [quantity(server["median"], figure["unit"]) for server in servers],
-                [server["verdict_text"].split(": compare")[0] for server in servers[1:]], gain_of(figure)))
+                [verdict_of(server, comparison.ours_first) for server in servers[1:]],
+                ratio_of(servers[1], inverse=figure["higher_is_better"] == comparison.ours_first)))
     return picked

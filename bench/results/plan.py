@@ -19,6 +19,9 @@ class Comparison:
     scenarios: list[Scenario]
     rounds: int = 6
     in_chart: bool = True
+    ours_first: bool = False  # the baseline is Martlet, and the page shows its ratio to each other server
+    flags: str = ""  # more for `martlet bench compare`
+    running: str = ""  # a server that the others name by URL
 
 
 @dataclass(frozen=True)
@@ -28,24 +31,65 @@ class Report:
     text: str
     command: str
     count: int = 0
+    plot: str = ""  # an SVG file that it writes, for docs/
 
 
 ROUND_TRIP = ("*_p50_us", "*_p99_us", "server_cpu_*")
 MARTLET_JS = "martlet-server -js -sd store-m"
+LATENCY = ("*_p50_us", "*_p99_us")
+CPU = ("server_cpu_*", "*_per_second")
+PACED_CPU = ("server_cpu_*", *LATENCY)
+DEFAULTS = {"Martlet": "martlet-server", "nats-server": "nats-server"}
+SLEEPING, SPINNING = {"sleeping floor": "floor-relay"}, {"spinning floor": "floor-relay --spin"}
+
+
+def both_with(flags: str) -> dict[str, str]:
+    return {name: f"{command} {flags}" for name, command in DEFAULTS.items()}
+
 
 COMPARISONS = [
     Comparison("Core NATS", "Both servers have their default configuration.",
                {"nats-server": "nats-server", "Martlet": "martlet-server"}, [
         Scenario("One publisher, one subscriber", "pubsub --size 128 {time}", headline=True),
-        Scenario("One to one, 16 KiB", "pubsub --size 16KiB {time}"),
-        Scenario("One to one, 1,000 subjects", "subjects --wildcard {time}"),
         Scenario("Fan-out to 100 subscribers", "fanout --subs 100 {time}"),
         Scenario("Queue group of 4", "queue --subs 4 {time}"),
-        Scenario("Request/reply, one at a time", "request {time}", ROUND_TRIP, headline=True),
-        Scenario("Steady 100,000 messages/s", "latency --rate 100k {time}", ("server_cpu_*", "*_p50_us", "*_p99_us")),
         Scenario("Idle connections", "idle --connections {count} {time}",
                  ("server_bytes_*", "server_cpu_*"), count=3000, headline=True),
     ]),
+    Comparison("Latency", "From here to the production mix, the second line of a cell is Martlet's figure divided by "
+               "the one above it, with the 95 % interval. The [floor](benchmarks.md#the-floor) is a relay that only "
+               "moves bytes.",
+               DEFAULTS | SLEEPING | SPINNING, [
+        Scenario("Steady 1,000 messages/s", "latency --rate 1k {time}", LATENCY),
+        Scenario("Steady 10,000 messages/s", "latency --rate 10k {time}", LATENCY),
+        Scenario("Steady 100,000 messages/s", "latency --rate 100k {time}", ROUND_TRIP),
+        Scenario("Request/reply, one at a time", "request {time}", ROUND_TRIP, headline=True),
+    ], rounds=12, ours_first=True),
+    Comparison("Latency profile", "Martlet has `--profile latency`.",
+               DEFAULTS | {"Martlet": "martlet-server --profile latency"} | SPINNING, [
+        Scenario("Steady 10,000/s, latency profile", "latency --rate 10k {time}", ROUND_TRIP),
+    ], rounds=12, ours_first=True),
+    Comparison("Throughput profile", "Martlet has `--profile throughput`. The floor does not collect messages.",
+               DEFAULTS | {"Martlet": "martlet-server --profile throughput"} | SLEEPING, [
+        Scenario("Steady 100,000/s, throughput profile", "latency --rate 100k {time}", PACED_CPU),
+    ], rounds=12, ours_first=True),
+    Comparison("CPU per message", "One publisher sends to one subscriber as fast as it can.", DEFAULTS | SLEEPING, [
+        Scenario("One to one, 1,000 subjects", "subjects --wildcard {time}", CPU),
+        Scenario("One to one, 1 KiB", "pubsub --size 1KiB {time}", CPU),
+        Scenario("One to one, 16 KiB", "pubsub --size 16KiB {time}", CPU),
+    ], rounds=12, ours_first=True),
+    Comparison("TLS", "The floor has no TLS.", both_with("--tls --tlscert cert.pem --tlskey key.pem"), [
+        Scenario("One to one over TLS, 1 KiB", "pubsub --size 1KiB {time}", CPU),
+    ], rounds=12, ours_first=True, flags="--tlsca cert.pem"),
+    Comparison("Unix socket", "The same Martlet through its Unix socket and over loopback TCP.",
+               {"Unix socket": "unix:///tmp/martlet-results.sock", "TCP": "nats://127.0.0.1:14222"}, [
+        Scenario("Request/reply, one at a time", "request {time}", LATENCY),
+    ], rounds=12, in_chart=False, ours_first=True,
+               running="martlet-server -a 127.0.0.1 -p 14222 --unix_socket /tmp/martlet-results.sock"),
+    Comparison("Production mix", "[The mix](benchmarks.md#the-production-mix) needs matching and permissions, so it has "
+               "no floor. [Clusters](#clusters) has it across a route.", both_with("-c mix.conf"), [
+        Scenario("Production mix", "mix {time}", ("server_cpu_us_per_message", "messages_per_second"), headline=True),
+    ], rounds=12, ours_first=True),
     Comparison("JetStream", "File streams with the default configuration. Martlet syncs each message to disk before it "
                "acknowledges it; nats-server does not. A publisher with few messages in flight is therefore limited by "
                "the sync latency of the disk.",
@@ -59,18 +103,20 @@ COMPARISONS = [
                {"nats-server": "nats-server -c always.conf", "Martlet": MARTLET_JS}, [
         Scenario("Key/value put, 16 clients, both synced", "kv put --clients 16 {time}"),
     ]),
-    Comparison("Profiles and backends", "Martlet alone; the baseline is `balanced` on the default backend.",
-               {"balanced": "martlet-server", "latency": "martlet-server --profile latency",
-                "throughput": "martlet-server --profile throughput", "epoll": "martlet-server --io_backend epoll"}, [
+    Comparison("Backends", "Martlet alone.", {"io_uring": "martlet-server", "epoll": "martlet-server --io_backend epoll"}, [
         Scenario("Steady 10,000 messages/s", "latency --rate 10k {time}", ROUND_TRIP),
-    ], rounds=4, in_chart=False),
+    ], in_chart=False),
 ]
 
 BOTH = "--server martlet-server --server nats-server"
 REPORTS = [
+    Report("Rate sweep", "The production mix at fixed rates, in published messages per second. Medians of three rounds.",
+           "martlet bench sweep -a 'nats-server -c mix.conf' --name-a nats-server -b 'martlet-server -c mix.conf' "
+           "--name-b Martlet --run 'mix {time}' --rates 5k,10k,20k,50k,100k,150k,200k --p99 5ms --rounds 3 --tries 1 "
+           "--quiet --svg sweep.svg --markdown -", plot="sweep.svg"),
     Report("Clusters", "Publisher and subscriber are on different members, which share the CPUs with the load. CPU "
            "time is that of both members. Medians of three rounds; the last columns are Martlet over nats-server.",
-           f"bench/routes/route_bench.py --martlet martlet {BOTH} --only 'queue of 10'{{quick}}"),
+           f"bench/routes/route_bench.py --martlet martlet {BOTH} --only 'queue of 10|mix'{{quick}}"),
     Report("Memory for routes", "Per idle route, and per subject that another server subscribes to. One run.",
            f"bench/routes/route_memory.py {BOTH} --subjects {{count}}", count=300_000),
     Report("Joining a cluster", "What one more server costs all others together, simulated with one seed server and a "
@@ -84,7 +130,8 @@ REPORTS = [
            "publisher to another stream, in milliseconds. Martlet syncs, nats-server does not. One run.",
            f"bench/streams/stream_scale.py {BOTH} --messages {{count}}", count=1_000_000),
     Report("Replicas", "Three servers share the machine with their client, so rates say less than CPU times. Martlet "
-           "syncs on a majority, nats-server does not sync. Messages have 128 bytes. Medians of three rounds.",
+           "syncs on a majority, nats-server does not sync. Messages have 128 bytes. Medians of three rounds; for idle "
+           "streams one round.",
            "bench/streams/stream_replicas.py --server martlet-server"),
     Report("Noisy neighbours", "The longest round trip of two other clients, and the growth of the server's memory, "
            "while one connection causes much work. One run; without `-k` there are some forty cases.",

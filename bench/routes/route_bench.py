@@ -40,7 +40,7 @@ def scenarios(quick):
          ["latency", "--size", "128", "--rate", "10000", "--duration", "5s"]),
         ("open loop 100,000/s, 128 B", 2,
          ["latency", "--size", "128", "--rate", "100000", "--duration", "5s"]),
-        ("production mix", 2, ["mix", "--msgs", "1000000"]),
+        ("production mix", 2, ["mix", "--msgs", "300000"]),
     ]
     if not quick:
         return table

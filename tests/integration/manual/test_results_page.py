@@ -29,6 +29,19 @@ def test_chart_shows_the_direction(results, higher_is_better, ratio, verdict):
     assert {verdict, "a < b"} <= set(ElementTree.fromstring(results("chart").svg("", picked)).itertext())
 
 
+@pytest.mark.parametrize(("higher_is_better", "gain"), [(False, (3, 4, 5)), (True, (1 / 5, 1 / 4, 1 / 3))])
+def test_martlet_as_the_baseline_is_divided_by_each_other_server(results, higher_is_better, gain):
+    plan = results("plan")
+    comparison = plan.Comparison("", "", {"Martlet": "", "reference": "", "floor": ""},
+                                 [plan.Scenario("row", "", ("id",))], ours_first=True)
+    figure = {"id": "id", "label": "figure", "unit": "us", "higher_is_better": higher_is_better, "servers": [
+        {"median": 10}, {"median": 40, "own_ratio": {"low": 3, "estimate": 4, "high": 5}}, {"median": 8}]}
+    picked = results("figures").pick(comparison, {"scenarios": [{"figures": [figure]}]})
+    assert picked[0].gain == gain
+    assert results("pages").figure_table(comparison, picked).endswith(
+        "| row | figure | 10 µs | 40 µs<br>0.25 (0.20-0.33) | 8 µs<br>no ratio |")
+
+
 @pytest.mark.parametrize("name", ["README.md", "docs/results.md"])
 def test_text_around_the_figures_stays(results, name):
     pages, text = results("pages"), (ROOT / name).read_text()
