@@ -20,7 +20,7 @@ endforeach
 floor_relay = executable('floor-relay', 'floor_relay.cpp')
 if get_option('companion') and get_option('tests')
   test('floor-relay', python3,
-    args: pytest + [files('test_floor_relay.py')],
+    args: pytest + [files('../tests/integration/test_floor_relay.py')],
     env: {'FLOOR_RELAY': floor_relay.full_path(), 'MARTLET': martlet_cli.full_path()},
     depends: [floor_relay, martlet_cli], suite: 'integration', timeout: 300)
 endif

@@ -57,8 +57,7 @@ COMPARISONS = [
                  ("server_bytes_*", "server_cpu_*"), count=3000, headline=True),
     ]),
     Comparison("Latency", "From here to the production mix, the second line of a cell is Martlet's figure divided by "
-               "the one above it, with the 95 % interval. The [floor](benchmarks.md#the-floor) is a relay that only "
-               "moves bytes.",
+               "the one above it, with the 95 % interval. The floor is a relay that only moves bytes.",
                DEFAULTS | SLEEPING | SPINNING, [
         Scenario("Steady 1,000 messages/s", "latency --rate 1k {time}", LATENCY),
         Scenario("Steady 10,000 messages/s", "latency --rate 10k {time}", LATENCY),
@@ -86,8 +85,8 @@ COMPARISONS = [
         Scenario("Request/reply, one at a time", "request {time}", LATENCY),
     ], rounds=12, in_chart=False, ours_first=True,
                running="martlet-server -a 127.0.0.1 -p 14222 --unix_socket /tmp/martlet-results.sock"),
-    Comparison("Production mix", "[The mix](benchmarks.md#the-production-mix) needs matching and permissions, so it has "
-               "no floor. [Clusters](#clusters) has it across a route.", both_with("-c mix.conf"), [
+    Comparison("Production mix", "The mix needs matching and permissions, so it has no floor. "
+               "[Clusters](#clusters) has it across a route.", both_with("-c mix.conf"), [
         Scenario("Production mix", "mix {time}", ("server_cpu_us_per_message", "messages_per_second"), headline=True),
     ], rounds=12, ours_first=True),
     Comparison("JetStream", "File streams with the default configuration. Martlet syncs each message to disk before it "
@@ -103,14 +102,15 @@ COMPARISONS = [
                {"nats-server": "nats-server -c always.conf", "Martlet": MARTLET_JS}, [
         Scenario("Key/value put, 16 clients, both synced", "kv put --clients 16 {time}"),
     ]),
-    Comparison("Backends", "Martlet alone.", {"io_uring": "martlet-server", "epoll": "martlet-server --io_backend epoll"}, [
+    Comparison("Backends", "Martlet alone.",
+               {"io_uring": "martlet-server", "epoll": "martlet-server --io_backend epoll"}, [
         Scenario("Steady 10,000 messages/s", "latency --rate 10k {time}", ROUND_TRIP),
     ], in_chart=False),
 ]
 
 BOTH = "--server martlet-server --server nats-server"
 REPORTS = [
-    Report("Rate sweep", "The production mix at fixed rates, in published messages per second. Medians of three rounds.",
+    Report("Rate sweep", "The production mix at fixed rates of published messages. Medians of three rounds.",
            "martlet bench sweep -a 'nats-server -c mix.conf' --name-a nats-server -b 'martlet-server -c mix.conf' "
            "--name-b Martlet --run 'mix {time}' --rates 5k,10k,20k,50k,100k,150k,200k --p99 5ms --rounds 3 --tries 1 "
            "--quiet --svg sweep.svg --markdown -", plot="sweep.svg"),

@@ -61,7 +61,9 @@ void ReadUnixSocket(const Entry& entry, Config& config) {
 }
 
 std::string CheckUnixSocket(const UnixSocketOptions& options) {
-  if (options.path.empty()) return {};
+  if (options.path.empty()) {
+    return options == UnixSocketOptions() ? "" : "unix_socket has a mode, but no path";
+  }
   const std::string wrong = base::CheckSocketPath(options.path);
   if (wrong.empty()) return CheckSocketMode(options.mode);
   return "unix_socket path " + base::GoQuote(options.path) + " " + wrong;

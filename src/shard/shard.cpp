@@ -144,11 +144,17 @@ void Shard::Turn() {
 // The kernel hands over a few sockets at a time. To send after each few would cost a busy shard a
 // send for every other message. It never waits for input here, so an idle one delays nothing.
 void Shard::ReadInput() {
+  const base::Counter& received_bytes = loop_->stats().received_bytes;
+  const uint64_t received_before = received_bytes.Get();
+  const auto may_read_on = [&] {
+    const uint64_t output_bytes = context_.stats.all_out_bytes() - settled_bytes_;
+    return Tuning::Spreads(context_.touched.size(), output_bytes) &&
+           received_bytes.Get() - received_before < Tuning::kReadOnBytes &&
+           !context_.shares.RoundEnds(context_.Steps()) &&
+           loop_->Now() - now_ns_ < Tuning::kReadOnNs;
+  };
   loop_->RunCompletions(tuning().budget);
-  while (
-      Tuning::Spreads(context_.touched.size(), context_.stats.all_out_bytes() - settled_bytes_) &&
-      !context_.shares.RoundEnds(context_.Steps()) && loop_->Now() - now_ns_ < Tuning::kReadOnNs &&
-      loop_->Poll()) {
+  while (may_read_on() && loop_->Poll()) {
     PublishAndWake();
     loop_->SubmitAndWait(0);
     loop_->RunCompletions(tuning().budget);

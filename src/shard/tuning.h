@@ -28,8 +28,9 @@ struct Tuning {
   size_t spread_cap_bytes = 0;   // the same, while that spreads over many connections
   size_t send_bytes_max = 0;     // to one connection, likewise
 
-  /// While its output spreads, a turn goes on to read input that is waiting, for at most so long.
+  /// While its output spreads, a turn goes on to read input that is waiting, within these limits.
   static constexpr uint64_t kReadOnNs = 2'000'000;
+  static constexpr uint64_t kReadOnBytes = uint64_t{1} << 20;
 
   /// Whether so much output for so many connections would be sent in many small pieces. Each costs
   /// as much as copying tens of kilobytes; the more input they come from, the larger they get.

@@ -97,6 +97,14 @@ def test_server_without_the_configuration(martlet, server, users, config, text):
         assert f"{wrong} {text}" in done.stderr and "--print-config" in done.stderr
 
 
+@pytest.mark.parametrize(("flags", "text"), [
+    (["--subject", "other"], "with the same --subject"), (["--user", "a", "--password", "b"], "users of its own"),
+    (["--subject", "other", "--json", "/absent/a"], "/absent/a: no such file")])
+def test_refused_before_the_run(martlet, server, users, flags, text):
+    done = run_mix(martlet, "-s", f"127.0.0.1:{server(config=users).port}", *flags)
+    assert done.returncode == 1 and text in done.stderr, done.stderr
+
+
 # With fewer than 100 messages there is no short-lived subscription, whose last delivery may be missing.
 @pytest.mark.parametrize(("fault", "wanted"), [
     ("--drop", {"lost": 1}), ("--duplicate", {"duplicated": 1}), ("--flip", {"corrupted": 1, "lost": 1})])

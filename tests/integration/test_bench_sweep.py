@@ -78,6 +78,7 @@ def test_lost_message(sweep, relay, server):
     (["--rates", "0"], "the rates must be"), (["--rates", "1k,many"], "--rates"), (["--p99", "soon"], "--p99"),
     (["--p99", "0s"], "must be positive"), (["--rounds", "0"], "at least one round"),
     (["--run", "idle"], "a sweep needs"), (["--run", "latency --msgs 5"], "--msgs"),
-    (["--run", "latency --size 8"], "timestamp"), (["--run", "mix"], "--print-config")])
+    (["--run", "latency --size 8"], "timestamp"), (["--run", "mix"], "--print-config"),
+    (["--run", "latency --rate 5k"], "leave out --rate"), (["--run", "mix", "--svg", "/absent/a"], "/absent/a")])
 def test_bad_argument(sweep, shared, flags, text):
     assert text in sweep("-s", f"127.0.0.1:{shared.port}", *flags, status=1).stderr

@@ -130,6 +130,7 @@ absl::StatusOr<int> ScenarioCommand::Run() {
     std::fputs(describe(*plan, print_schedule_).c_str(), stdout);
     return 0;
   }
+  if (absl::Status writable = output_.CheckWritable(); !writable.ok()) return writable;
   FILE* const people = output_.for_people() ? stdout : stderr;
   const bool colour = WantsColour(fileno(people));
   std::fputs(report::PlanText(*plan, colour).c_str(), people);

@@ -114,6 +114,7 @@ absl::StatusOr<int> CompareCommand::Run() {
     List(options->scenarios);
     return 0;
   }
+  if (absl::Status writable = output_.CheckWritable(); !writable.ok()) return writable;
   FILE* const people = output_.for_people() ? stdout : stderr;
   ProgressLine line(people, output_.quiet);
   const auto outcome =

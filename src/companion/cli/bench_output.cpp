@@ -99,6 +99,17 @@ void OutputFlags::AddMarkdownTo(CLI::App& app) {
       ->type_name("FILE");
 }
 
+absl::Status OutputFlags::CheckWritable() const {
+  for (const std::string& path : {json, csv, hdr, html, markdown, svg}) {
+    if (path.empty() || path == "-" || ::access(path.c_str(), W_OK) == 0) continue;
+    const size_t slash = path.rfind('/');
+    const std::string folder = slash == path.npos ? "." : path.substr(0, slash + 1);
+    if (errno == ENOENT && ::access(folder.c_str(), W_OK) == 0) continue;
+    return absl::UnavailableError(path + ": " + base::GoErrno(errno));
+  }
+  return absl::OkStatus();
+}
+
 bool WantsColour(int fd) {
   // Nobody changes the environment of this process.
   const char* const no_colour = std::getenv("NO_COLOR");  // NOLINT(concurrency-mt-unsafe)

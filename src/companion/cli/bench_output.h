@@ -24,6 +24,8 @@ struct OutputFlags {
   void AddMarkdownTo(CLI::App& app);
   /// Instead of both.
   void AddForSweepTo(CLI::App& app);
+  /// Finds most files that cannot be written, so that no measurement is lost for that.
+  absl::Status CheckWritable() const;
   /// Whether standard output is for people, and not one of the files.
   bool for_people() const { return json != "-" && csv != "-" && markdown != "-" && svg != "-"; }
 };

@@ -58,6 +58,9 @@ absl::StatusOr<compare::Ladder> SweepCommand::MakeLadder() const {
   compare::Ladder ladder;
   auto plan = ParseScenario(run_);
   if (!plan.ok()) return plan.status();
+  if (run_.find("--rate") != run_.npos) {
+    return absl::InvalidArgumentError("--run: leave out --rate; a sweep takes them from --rates");
+  }
   ladder.plan = *std::move(plan);
   ladder.plan.backend = program_.connection.backend();
   for (const std::string& text : rates_) {
@@ -83,6 +86,7 @@ absl::StatusOr<int> SweepCommand::Run() {
     server.label = method_.labels.front();
     server.target = targets->front();
   }
+  if (absl::Status writable = output_.CheckWritable(); !writable.ok()) return writable;
   FILE* const people = output_.for_people() ? stdout : stderr;
   ProgressLine line(people, output_.quiet);
   const auto sweep = compare::RunSweep(*std::move(options), *ladder, RunUntilInterrupted,

@@ -215,6 +215,11 @@ bool Connection::OnInfo(std::string_view text) {
 void Connection::Greet() {
   const bool wants_tls = peer_.target.tls.required || info_.tls_required;
   if (wants_tls && !tls_) {
+    if (!peer_.target.socket_path.empty() && !info_.tls_required && !info_.tls_available) {
+      return Fail(
+          absl::FailedPreconditionError("the server has no TLS on this socket: leave out --tlsca, "
+                                        "--tlscert, NATS_CA and NATS_CERT"));
+    }
     // What came in plain text behind the INFO was not said by the one whom TLS is about to verify.
     parser_ = {};
     tls_ = std::make_unique<TlsStream>(*peer_.tls);

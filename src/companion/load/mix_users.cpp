@@ -51,16 +51,18 @@ std::string ConsumerRules(const std::string& root, uint32_t service) {
                            : "      allow_responses: true\n");
 }
 
-/// Publishes and subscribes to a subject that is denied, and counts the refusals.
-class Trespasser final : public client::Connection::Handler {
+/// Publishes and subscribes to a subject that is denied, and counts the refusals. Publishes also to
+/// one that is allowed, which a configuration for another --subject refuses.
+class PermissionProbe final : public client::Connection::Handler {
  public:
   static constexpr int kAttempts = 2;
 
-  explicit Trespasser(std::string subject) : subject_(std::move(subject)) {}
+  explicit PermissionProbe(std::string service) : service_(std::move(service)) {}
 
   void OnReady(client::Connection& connection) override {
-    connection.Publish(subject_, {}, {}, "probe");
-    connection.Subscribe(subject_, {}, 1);
+    connection.Publish(service_ + ".admin.probe", {}, {}, "probe");
+    connection.Subscribe(service_ + ".admin.probe", {}, 1);
+    connection.Publish(service_ + ".probe", {}, {}, "probe");
     connection.Ping();
   }
   void OnInput(client::Connection& connection) override {
@@ -80,7 +82,7 @@ class Trespasser final : public client::Connection::Handler {
   absl::Status why;
 
  private:
-  std::string subject_;
+  std::string service_;  // the beginning of its subjects
 };
 
 }  // namespace
@@ -110,11 +112,14 @@ std::string MixConfiguration(const Plan& plan) {
 }
 
 absl::Status CheckMixPermissions(const Plan& plan, const client::Peer& server) {
+  if (!server.target.user.empty() || !server.target.token.empty()) {
+    return absl::InvalidArgumentError("the mix has users of its own: leave out the credentials");
+  }
   auto runtime = client::Runtime::Create(plan.backend);
   if (!runtime.ok()) return runtime.status();
   const client::Peer peer = AsMixUser(server, MixSide::kProducer, 0);
-  Trespasser trespasser(plan.subject + "." + MixLayout::ServiceName(0) + ".admin.probe");
-  client::Connection connection(**runtime, peer, {}, trespasser);
+  PermissionProbe probe(plan.subject + "." + MixLayout::ServiceName(0));
+  client::Connection connection(**runtime, peer, {}, probe);
   connection.Open();
   constexpr auto kTimeoutNs = static_cast<int64_t>(5 * kSecondNs);
   if (!(*runtime)->TurnUntilGone(kTimeoutNs)) {
@@ -122,12 +127,13 @@ absl::Status CheckMixPermissions(const Plan& plan, const client::Peer& server) {
     (*runtime)->TurnUntilGone(kTimeoutNs);
     return absl::DeadlineExceededError(server.target.url() + " does not answer");
   }
-  if (!trespasser.unknown_user && !trespasser.why.ok()) return trespasser.why;
-  if (trespasser.refusals == Trespasser::kAttempts) return absl::OkStatus();
+  if (!probe.unknown_user && !probe.why.ok()) return probe.why;
+  if (probe.refusals == PermissionProbe::kAttempts) return absl::OkStatus();
   return absl::FailedPreconditionError(absl::StrFormat(
-      "%s does not %s of the mix: run `martlet bench mix --print-config > mix.conf`, and start the "
+      "%s does not %s of the mix: run `martlet bench mix --print-config > mix.conf` with the same "
+      "--subject, and start the "
       "server with `-c mix.conf`",
-      server.target.url(), trespasser.unknown_user ? "know the users" : "enforce the permissions"));
+      server.target.url(), probe.unknown_user ? "know the users" : "enforce the permissions"));
 }
 
 }  // namespace martlet::load

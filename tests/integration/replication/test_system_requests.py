@@ -17,7 +17,8 @@ def cluster(server_command):
     for name in ("S", "T"):
         started.app.add_stream(name)
     started.app.add_consumer("S", "c")
-    started.peers("S")
+    for name in ("S", "T"):
+        started.peers(name)
     yield started
     started.stop()
 

@@ -34,6 +34,8 @@ TEST(UnixSocketKeys, OptionsOfAProgramAreCheckedAsWell) {
   EXPECT_NE(CheckUnixSocket({std::string("a\0b", 3), 0666}), "");
   EXPECT_NE(CheckUnixSocket({"@abstract", 0666}), "");
   EXPECT_NE(CheckUnixSocket({"a", 660}), "");
+  EXPECT_EQ(CheckUnixSocket({}), "");
+  EXPECT_EQ(CheckUnixSocket({"", 0660}), "unix_socket has a mode, but no path");
 }
 
 }  // namespace

@@ -266,6 +266,13 @@ TEST_F(ManySockets, DoNotDelayAFewSends) {
   EXPECT_EQ(FirstSend(), 64u);
 }
 
+TEST_F(ManySockets, AreReadOnOnlyForLimitedBytes) {
+  Publish(20);
+  for (int i = 0; i < 20; ++i) subscribers.back()->Send(Pub("none", std::string(200'000, 'y')));
+  subscribers.back()->Send(Pub("a", "x"));
+  EXPECT_LE(FirstSend(), kPublishers);
+}
+
 TEST_F(ManySockets, AreReadOnOnlyForALimitedTime) {
   Publish(20);
   for (size_t i = 0; i < 2 * kPublishers; ++i) subscribers.back()->Send(Pub("a", "x"));

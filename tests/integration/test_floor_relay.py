@@ -7,8 +7,9 @@ import pytest
 
 def compare(*words):
     relay = os.environ["FLOOR_RELAY"]
-    return subprocess.run([os.environ["MARTLET"], "bench", "compare", "-a", relay, "-b", f"{relay} --spin", "--rounds", "1",
-                           "--tries", "1", "--run", " ".join(words)], capture_output=True, text=True, timeout=120, check=False)
+    command = [os.environ["MARTLET"], "bench", "compare", "-a", relay, "-b", f"{relay} --spin", "--rounds", "1",
+               "--tries", "1", "--run", " ".join(words)]
+    return subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
 
 
 @pytest.mark.parametrize("scenario", ["latency --rate 10k", "request", "subjects --wildcard", "pubsub --size 1KiB",
