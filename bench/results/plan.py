@@ -87,7 +87,8 @@ COMPARISONS = [
                running="martlet-server -a 127.0.0.1 -p 14222 --unix_socket /tmp/martlet-results.sock"),
     Comparison("Production mix", "The mix needs matching and permissions, so it has no floor. "
                "[Clusters](#clusters) has it across a route.", both_with("-c mix.conf"), [
-        Scenario("Production mix", "mix {time}", ("server_cpu_us_per_message", "messages_per_second"), headline=True),
+        Scenario("Production mix", "mix {time}", ("server_cpu_us_per_message", "deliveries_per_second"),
+                 headline=True),
     ], rounds=12, ours_first=True),
     Comparison("JetStream", "File streams with the default configuration. Martlet syncs each message to disk before it "
                "acknowledges it; nats-server does not. A publisher with few messages in flight is therefore limited by "
