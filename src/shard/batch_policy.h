@@ -31,7 +31,7 @@ class BatchPolicy {
   }
 
  private:
-  static constexpr uint64_t kMessagesMin = 8 * kSleepsInWindow;
+  static constexpr uint64_t kMessagesMin = uint64_t{8} * kSleepsInWindow;
   static constexpr uint64_t kGainPercent = 140;
 
   void EndWindow(uint64_t messages) {
