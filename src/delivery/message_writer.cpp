@@ -170,7 +170,8 @@ void Append(const Message& message, const Form& form, Outbound& out,
 
 }  // namespace
 
-// Where subjects vary, nearly every message is a single small one that goes out unchanged.
+// Where subjects vary, nearly every message is a single small one that goes out unchanged. Its line
+// repeats Form::PutLine, because a Form would add 5 % to the instructions for such a message.
 [[gnu::flatten]] void AppendMessage(const Message& message, std::string_view sid, bool headers,
                                     Outbound& out, Audience audience) {
   const bool has_headers = message.header_bytes > 0;

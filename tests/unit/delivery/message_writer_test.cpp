@@ -64,6 +64,21 @@ TEST(MessageWriter, WritesMsgAndHmsg) {
   }
 }
 
+TEST(MessageWriter, ASingleMessageIsWrittenAsInARun) {
+  ChunkPool pool;
+  Outbound out(pool);
+  for (const Vector& v : kVectors) {
+    for (const bool headers : {true, false}) {
+      Message message = MessageOf(v);
+      AppendMessage(message, "9", headers, out);
+      const std::string single = TakeAll(out);
+      message.count = 2;  // without a stride, of the same payload
+      AppendMessage(message, "9", headers, out);
+      EXPECT_EQ(TakeAll(out), single + single);
+    }
+  }
+}
+
 TEST(MessageWriter, LineIsTheControlLineAlone) {
   for (const Vector& v : kVectors) {
     EXPECT_EQ(MessageLine(MessageOf(v), "9", true),
