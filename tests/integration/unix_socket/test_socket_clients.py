@@ -276,6 +276,14 @@ def test_verbs(local, path, martlet, backend):
     assert refused.returncode != 0 and f"connect to {path}: no such file" in refused.stderr
 
 
+def test_verb_with_tls_flags_says_that_the_socket_has_no_tls(local, path, martlet):
+    local()
+    authority = tls_pki.bundle(tls_pki.authority())
+    refused = subprocess.run([*martlet, "--tlsca", authority, "-s", f"unix://{path}", "pub", "a", "b"], check=False,
+                             capture_output=True, text=True, timeout=PATIENCE_SECONDS)
+    assert refused.returncode != 0 and "no TLS on this socket" in refused.stderr, refused.stderr
+
+
 def test_verb_notices_a_close_right_behind_the_last_bytes(path, martlet, backend):
     with socket.socket(socket.AF_UNIX) as listener:
         listener.settimeout(PATIENCE_SECONDS)
