@@ -44,6 +44,7 @@ endif
 threads_dep = dependency('threads')
 uring_dep = dependency('liburing', version: '>=2.3', include_type: 'system')
 openssl_dep = dependency('openssl', version: '>=3.0', include_type: 'system')
+sodium_dep = dependency('libsodium', include_type: 'system')
 crypt_dep = meson.get_compiler('cpp').find_library('crypt')
 cli11_dep = dependency('CLI11', include_type: 'system')
 rapidjson_dep = dependency('RapidJSON', include_type: 'system')

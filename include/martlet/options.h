@@ -158,6 +158,48 @@ struct JetStreamOptions {
   friend bool operator==(const JetStreamOptions&, const JetStreamOptions&) = default;
 };
 
+/// An item of `exports`: subjects that other accounts may import.
+struct ExportOptions {
+  enum class Response : uint8_t { kSingleton, kStream, kChunked };
+
+  std::string subject;                       // stream, or service
+  bool is_service = false;                   // service
+  std::vector<std::string> accounts;         // accounts; empty: all
+  bool token_required = false;               // only with an activation token, in operator mode
+  uint64_t account_token_position = 0;       // account_token_position; from 1, 0: none
+  Response response = Response::kSingleton;  // response_type
+  std::chrono::nanoseconds response_threshold{0};  // response_threshold; 0: two minutes
+  std::string latency_subject;                     // latency.subject; empty: none
+  int64_t latency_sampling = 0;  // latency.sampling, in per cent; 0: as the headers ask
+  bool allow_trace = false;      // allow_trace, of a service
+  friend bool operator==(const ExportOptions&, const ExportOptions&) = default;
+};
+
+/// An item of `imports`.
+struct ImportOptions {
+  std::string account;      // that exports it
+  std::string subject;      // in that account
+  bool is_service = false;  // service
+  std::string to;           // to, or prefix and subject; `*` or `$1` for wildcards; empty: the same
+  bool share = false;       // share
+  bool allow_trace = false;  // allow_trace, of a stream
+  friend bool operator==(const ImportOptions&, const ImportOptions&) = default;
+};
+
+/// An entry of `mappings`.
+struct MappingOptions {
+  struct Destination {
+    std::string subject;  // destination
+    int weight = 100;     // weight, in per cent
+    std::string cluster;  // cluster; empty: those that have no destinations of their own
+    friend bool operator==(const Destination&, const Destination&) = default;
+  };
+
+  std::string source;
+  std::vector<Destination> destinations;
+  friend bool operator==(const MappingOptions&, const MappingOptions&) = default;
+};
+
 /// One of `accounts`. Limits less than 0: none, but for those of the server.
 struct AccountOptions {
   std::string name;
@@ -165,6 +207,14 @@ struct AccountOptions {
   int64_t max_subscriptions = -1;                    // limits.max_subscriptions, per connection
   int64_t max_payload_bytes = -1;                    // limits.max_payload
   std::optional<AccountJetStreamOptions> jetstream;  // jetstream; none: it is off for the account
+  std::vector<ExportOptions> exports;                // exports
+  std::vector<ImportOptions> imports;                // imports
+  std::vector<MappingOptions> mappings;              // mappings
+  std::string trace_destination;                     // msg_trace.dest; empty: none
+  int64_t trace_sampling = 100;                      // msg_trace.sampling, in per cent
+  // Limits by number of replicas ("R1", "R3"), in operator mode. If there are any, `jetstream` only
+  // says that it is on.
+  std::map<std::string, AccountJetStreamOptions> jetstream_tiers;
   friend bool operator==(const AccountOptions&, const AccountOptions&) = default;
 };
 
@@ -178,6 +228,45 @@ struct UserOptions {
   std::string account;                        // empty: the global one
   bool proxy_required = false;                // proxy_required
   friend bool operator==(const UserOptions&, const UserOptions&) = default;
+};
+
+/// The block `authorization.auth_callout`: a service decides who may connect.
+struct AuthCalloutOptions {
+  std::string issuer;                         // issuer; the public nkey that signs its responses
+  std::string account;                        // account, in which it listens; empty: the global one
+  std::vector<std::string> auth_users;        // auth_users, who are not sent to it
+  std::string xkey;                           // xkey; empty: requests are not encrypted
+  std::vector<std::string> allowed_accounts;  // allowed_accounts; empty: all
+  friend bool operator==(const AuthCalloutOptions&, const AuthCalloutOptions&) = default;
+};
+
+/// An operator, from its JWT or from `trusted_keys`.
+struct TrustedOperator {
+  std::string key;  // its public nkey
+  std::string name;
+  std::string jwt;  // empty for an item of trusted_keys
+  std::vector<std::string> signing_keys;
+  bool strict_signing_keys = false;  // identity keys sign neither accounts nor users
+  int64_t expires = 0;               // Unix seconds; 0: never
+  friend bool operator==(const TrustedOperator&, const TrustedOperator&) = default;
+};
+
+/// The key `resolver`: where account JWTs come from.
+struct ResolverOptions {
+  enum class Kind : uint8_t { kNone, kMemory, kUrl, kFull, kCache };
+
+  Kind kind = Kind::kNone;
+  std::string url;                             // of kUrl
+  TlsOptions tls;                              // resolver_tls
+  std::string directory;                       // dir
+  int64_t limit = 0;                           // limit; 0: the default of its kind
+  bool allow_delete = false;                   // allow_delete
+  bool hard_delete = false;                    // hard_delete
+  std::chrono::nanoseconds interval{0};        // interval; 0: the default
+  std::chrono::nanoseconds ttl{0};             // ttl; 0: the default
+  std::chrono::nanoseconds timeout{0};         // timeout; 0: the default
+  std::map<std::string, std::string> preload;  // resolver_preload: JWTs by account key
+  friend bool operator==(const ResolverOptions&, const ResolverOptions&) = default;
 };
 
 /// Who may connect. Without a user and a token everybody may.
@@ -195,6 +284,12 @@ struct AccessOptions {
   std::vector<std::string> certificate_types;
   bool proxy_required = false;               // authorization.proxy_required, for a single user
   std::vector<std::string> trusted_proxies;  // proxies.trusted; their public nkeys
+  std::vector<MappingOptions> mappings;      // mappings, of the global account
+  std::optional<AuthCalloutOptions> auth_callout;  // authorization.auth_callout
+  std::vector<TrustedOperator>
+      operators;  // operator, trusted_keys; any: the server is in operator mode
+  std::vector<std::string> pinned_accounts;  // resolver_pinned_accounts; empty: all may connect
+  std::string default_sentinel;              // default_sentinel; the JWT of clients without one
   friend bool operator==(const AccessOptions&, const AccessOptions&) = default;
 };
 
@@ -218,6 +313,7 @@ struct WebsocketOptions {
   std::string password_cookie;                    // pass_cookie
   std::string token_cookie;                       // token_cookie
   TlsOptions tls;                                 // tls
+  std::string jwt_cookie;                         // jwt_cookie
   friend bool operator==(const WebsocketOptions&, const WebsocketOptions&) = default;
 };
 
@@ -335,6 +431,7 @@ struct Options {
   std::vector<std::string> allowed_algorithms;
   bool console = true;            // console; whether the monitoring port serves /console
   UnixSocketOptions unix_socket;  // unix_socket
+  ResolverOptions resolver;
 };
 
 }  // namespace martlet

@@ -39,15 +39,26 @@ bool MayUse(const UserOptions& user, std::string_view type);
 /// Whether the user has no password because a certificate is wanted instead.
 bool NeedsCertificate(const AccessOptions& access, const UserOptions& user);
 
+/// The account of a user, and the limits that its connections have there. Less than 0: none.
+struct Membership {
+  std::string name;  // empty for the global account
+  int64_t max_connections = -1;
+  int64_t max_subscriptions = -1;
+  int64_t max_payload_bytes = -1;
+};
+
 /// A user, or the holder of the token. Immutable.
 struct User {
   User(const UserOptions& user, const AccountOptions& its_account)
-      : options(user), account(its_account), permissions(user.permissions) {}
+      : options(user),
+        account{its_account.name, its_account.max_connections, its_account.max_subscriptions,
+                its_account.max_payload_bytes},
+        permissions(user.permissions) {}
 
   bool MayUse(std::string_view type) const { return auth::MayUse(options, type); }
 
   const UserOptions options;
-  const AccountOptions account;  // its name is empty for the global one
+  const Membership account;
   const Permissions permissions;
 };
 using UserPointer = std::shared_ptr<const User>;

@@ -11,7 +11,7 @@ std::string_view PortOf(const proto::RouteInfo& info) {
   return info.client_id != 0 ? "clients" : "";
 }
 
-// In a Martlet's `-ERR`: session/client_admission.cpp.
+// In a Martlet's `-ERR`: session/login/client_admission.cpp.
 constexpr std::string_view kRightPort = "cluster port is ";
 
 std::string RightPort(std::string_view answer) {

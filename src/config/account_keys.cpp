@@ -7,9 +7,9 @@
 #include "config/account_reading.h"
 #include "config/config.h"
 #include "config/keys.h"
-#include "config/transform.h"
 #include "subject/account.h"
 #include "subject/subject.h"
+#include "subject/transform_check.h"
 
 namespace martlet::config {
 namespace {
@@ -82,7 +82,7 @@ std::string CheckDestinations(const Mapping& mapping) {
     if ((weights[destination.cluster] += destination.weight) > 100) {
       return "total weight needs to be <= 100";
     }
-    std::string wrong = CheckMapping(mapping.source, destination.subject);
+    std::string wrong = subject::CheckMapping(mapping.source, destination.subject);
     if (!wrong.empty()) return wrong;
   }
   return {};

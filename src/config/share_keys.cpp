@@ -7,8 +7,8 @@
 #include "config/account_reading.h"
 #include "config/config.h"
 #include "config/keys.h"
-#include "config/transform.h"
 #include "subject/subject.h"
+#include "subject/transform_check.h"
 
 namespace martlet::config {
 namespace {
@@ -339,7 +339,7 @@ class Sharing {
         found = offer;
         break;
       }
-      if (found == nullptr && Covers(offer->subject, item.subject)) found = offer;
+      if (found == nullptr && subject::Covers(offer->subject, item.subject)) found = offer;
     }
     if (found == nullptr) return false;
     if (found->account_token_position > 0) {
@@ -375,7 +375,8 @@ class Sharing {
     if (to.empty()) to = item.subject;
     if (FormsCycle(item, to) || FormsCycle(item, item.subject)) return "import forms a cycle";
     if (subject::HasWildcard(item.subject) && to != item.subject) {
-      const std::string wrong = CheckTransform(item.subject, WithPlaceholders(to), true);
+      const std::string wrong =
+          subject::CheckTransform(item.subject, subject::WithPlaceholders(to), true);
       if (!wrong.empty()) {
         return "failed to create mapping transform for stream import subject from " +
                GoQuote(item.subject) + " to " + GoQuote(to) + ": " + wrong;
@@ -399,7 +400,7 @@ class Sharing {
              std::set<std::string>& visited) const {
     for (const Import* other : imports_) {
       if (other->account != account || other->is_service != service) continue;
-      if (!Collide(subject, other->subject)) continue;
+      if (!subject::Overlap(subject, other->subject)) continue;
       if (visited.contains(other->from)) return true;
       visited.insert(other->from);
       if (Visit(other->from, other->subject, service, visited)) return true;

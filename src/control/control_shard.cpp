@@ -15,7 +15,7 @@
 #include "ops/lame_duck.h"
 #include "ops/log_options.h"
 #include "ops/signals.h"
-#include "session/system_events.h"
+#include "session/system/system_events.h"
 
 namespace martlet::control {
 
@@ -112,6 +112,7 @@ void ControlShard::Open(std::unique_ptr<io::Loop> loop) {
 }
 
 bool ControlShard::Run() {
+  accounts_.Flush();
   if (awaits_mesh_) {
     AwaitMesh();
   } else {
@@ -301,6 +302,7 @@ LameDuck::Schedule ControlShard::OnGraceOver() {
 
 void ControlShard::BeginStop() {
   if (std::exchange(stopping_, true)) return;
+  accounts_.Close();
   lame_duck_.Cancel();
   watchdog_.Stop();
   mesh_timer_.Disarm();
@@ -424,6 +426,8 @@ void ControlShard::Reload() {
   // things as the contents of certificates.
   // Client libraries refuse by themselves what is longer than the last INFO allows.
   const bool tell_clients = reloading_->options.max_payload_bytes != options().max_payload_bytes;
+  accounts_.catalog().Configure(reloading_->options);
+  accounts_.Flush();
   rollout_.Begin(reloading_->options, listeners, tell_clients);
 }
 
@@ -478,6 +482,8 @@ void ControlShard::OnRecord(std::span<const char> record) {
       return;
     case RecordKind::kSettingsTaken:
       return OnSettingsTaken();
+    case RecordKind::kAccountsTaken:
+      return accounts_.OnTaken(delivery::DecodePlain<shard::NoticeRecord>(record).shard);
     case RecordKind::kPulse:
       if (watchdog_.OnPulse()) notifier_.Send("WATCHDOG=1");
       return;

@@ -13,6 +13,7 @@
 #include "base/running_time.h"
 #include "base/timer_wheel.h"
 #include "base/unique_fd.h"
+#include "control/account_rollout.h"
 #include "control/cluster_port.h"
 #include "control/embedder.h"
 #include "control/lame_duck.h"
@@ -171,6 +172,7 @@ class ControlShard {
   io::Operation signals_ = io::Operation::Bind<&ControlShard::OnSignals>(this);
 
   SettingsRollout rollout_;
+  AccountRollout accounts_{shared_, timers_, outbox_};
   std::optional<Reloader::Next> reloading_;  // until all shards have the new settings
   bool reload_again_ = false;
 

@@ -1,5 +1,6 @@
 control_lib = static_library('control',
   'account_events.cpp',
+  'account_rollout.cpp',
   'answer_encoding.cpp',
   'cluster_port.cpp',
   'control_shard.cpp',
@@ -19,6 +20,6 @@ control_lib = static_library('control',
   'stapler.cpp',
   'system_desk.cpp',
   override_options: cold_options + ['unity_size=10'],
-  dependencies: [precompiled_dep, auth_dep, shard_dep, cluster_dep, monitor_dep, ops_dep, config_dep])
+  dependencies: [precompiled_dep, auth_dep, shard_dep, cluster_dep, monitor_dep, ops_dep, config_dep, resolver_dep])
 control_dep = declare_dependency(link_with: control_lib,
-  dependencies: [auth_dep, shard_dep, cluster_dep, monitor_dep, ops_dep, config_dep])
+  dependencies: [auth_dep, shard_dep, cluster_dep, monitor_dep, ops_dep, config_dep, resolver_dep])

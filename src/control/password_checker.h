@@ -8,7 +8,7 @@
 #include "control/worker.h"
 #include "delivery/shard_outbox.h"
 #include "io/loop.h"
-#include "session/client_login.h"
+#include "session/login/client_login.h"
 
 namespace martlet::control {
 

@@ -9,7 +9,7 @@
 #include "auth/nkey.h"
 #include "control/answer_encoding.h"
 #include "monitor/system_requests.h"
-#include "session/system_events.h"
+#include "session/system/system_events.h"
 
 namespace martlet::control {
 namespace {

@@ -14,7 +14,7 @@
 
 #include "control/account_events.h"
 #include "control/inquiries.h"
-#include "session/system_requests.h"
+#include "session/system/system_requests.h"
 
 namespace martlet::control {
 

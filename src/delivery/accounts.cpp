@@ -14,7 +14,19 @@ std::optional<AccountId> Accounts::NumberOfMentioned(std::string_view name) {
   const std::lock_guard lock(mutex_);
   const auto known = numbers_.find(name);
   if (known != numbers_.end()) return known->second;
-  if (numbers_.size() >= kMentionedMax) return std::nullopt;
+  if (only_mentioned_.size() >= kMentionedMax || numbers_.size() >= kDefinedMax)
+    return std::nullopt;
+  return *only_mentioned_.insert(Add(name)).first;
+}
+
+std::optional<AccountId> Accounts::NumberOfDefined(std::string_view name) {
+  const std::lock_guard lock(mutex_);
+  const auto known = numbers_.find(name);
+  if (known != numbers_.end()) {
+    only_mentioned_.erase(known->second);
+    return known->second;
+  }
+  if (numbers_.size() >= kDefinedMax) return std::nullopt;
   return Add(name);
 }
 

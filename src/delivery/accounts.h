@@ -13,6 +13,7 @@
 #include <utility>
 
 #include <absl/container/flat_hash_map.h>
+#include <absl/container/flat_hash_set.h>
 
 #include "base/hash.h"
 #include "subject/filter.h"
@@ -45,10 +46,11 @@ struct Account {
 ///
 /// Thread: any. Lookup by name takes a lock, so busy callers cache the number. Access by number
 ///         needs no lock, because an account exists before its number is handed out.
-/// Bound:  other servers can mention at most kMentionedMax names.
+/// Bound:  other servers can mention at most kMentionedMax new names, and definitions kDefinedMax.
 class Accounts {
  public:
   static constexpr size_t kMentionedMax = 65536;
+  static constexpr size_t kDefinedMax = 900'000;
 
   Accounts() { NumberOf(kGlobalAccountName); }
   Accounts(const Accounts&) = delete;
@@ -56,6 +58,8 @@ class Accounts {
 
   /// For a name of the configuration.
   AccountId NumberOf(std::string_view name);
+  /// For a name with a definition. Returns nothing if it is new and there are too many.
+  std::optional<AccountId> NumberOfDefined(std::string_view name);
   /// For a name that another server mentions. Returns nothing if it is new and there are too many.
   std::optional<AccountId> NumberOfMentioned(std::string_view name);
   /// Returns nothing if nobody has mentioned it.
@@ -74,6 +78,7 @@ class Accounts {
 
   mutable std::mutex mutex_;  // guards all members below during insertion and lookup
   absl::flat_hash_map<std::string_view, AccountId, base::TextHash> numbers_;
+  absl::flat_hash_set<AccountId> only_mentioned_;
   std::array<std::unique_ptr<Block>, kBlocks> blocks_;
 };
 

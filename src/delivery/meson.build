@@ -23,5 +23,5 @@ delivery_lib = static_library('delivery',
   'shard_outbox.cpp',
   # One block, so that the compiler sees the whole path of a message.
   override_options: ['unity_size=32'],
-  dependencies: [precompiled_dep, auth_dep, subject_dep, proto_dep, s2_dep])
-delivery_dep = declare_dependency(link_with: delivery_lib, dependencies: [auth_dep, subject_dep, proto_dep, s2_dep])
+  dependencies: [precompiled_dep, accounts_dep, subject_dep, proto_dep, s2_dep])
+delivery_dep = declare_dependency(link_with: delivery_lib, dependencies: [accounts_dep, subject_dep, proto_dep, s2_dep])

@@ -8,6 +8,7 @@
 
 #include <martlet/options.h>
 
+#include "accounts/version.h"
 #include "auth/publish_cache.h"
 #include "base/log.h"
 #include "base/random.h"
@@ -45,6 +46,7 @@ struct ShardCore {
 
   const unsigned shard;
   Accounts& accounts;
+  martlet::accounts::Versions versions;
   subject::SubjectIndex& index;
   subject::MatchCache cache;
   ShardOutbox outbox;

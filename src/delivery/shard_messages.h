@@ -56,6 +56,10 @@ enum class RecordKind : uint8_t {
   kLayerTask,       // a part of a TLS handshake, and back
   kSystemRequest,   // of the system account, and the answer (system_requests.h)
   kClientsChanged,  // of an account (system_events.h)
+  kAccounts,        // new versions of accounts
+  kAccountsTaken,
+  kLookUpAccount,  // for the resolver, and the answer (account_lookup.h)
+  kResolver,       // a message between the resolver and the system account
 };
 
 /// Payloads too large for a ring, shared by the records that carry them: a copy of their own, or a

@@ -74,7 +74,6 @@ jetstream_lib = static_library('jetstream',
   'stream/stream_scheduler.cpp',
   'stream/stream_storage.cpp',
   'stream/stream_writer.cpp',
-  'subject_transform.cpp',
   # With the address sanitizer GCC takes an empty std::optional for uninitialized (GCC bug 80635).
   cpp_args: get_option('b_sanitize').contains('address') ? cxx.get_supported_arguments('-Wno-maybe-uninitialized') : [],
   override_options: ['unity_size=23'],

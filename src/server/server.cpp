@@ -159,10 +159,10 @@ int Server::Run() {
   if (!embedded) base::RaiseFileLimit();
   if (embedded && !start_.warnings.empty()) log_->Write(base::LogLevel::kWarning, start_.warnings);
 
-  const auth::ServerIdentity identity = auth::NewServerIdentity();
-  info_.server_id = identity.id;
-  info_.server_name = options_.server_name.empty() ? identity.id : options_.server_name;
-  info_.xkey = identity.xkey;
+  identity_ = auth::NewServerIdentity();
+  info_.server_id = identity_.id;
+  info_.server_name = options_.server_name.empty() ? identity_.id : options_.server_name;
+  info_.xkey = identity_.xkey;
   info_.headers = options_.headers;
   info_.max_payload = options_.max_payload_bytes;
   info_.jetstream = options_.jetstream.enabled;
@@ -237,6 +237,10 @@ int Server::Run() {
   const tuning::Plan& plan = tuner_.plan();
   Running running(static_cast<unsigned>(plan.seats.size()), plan.shards,
                   session::ServerSettings(options_, info_, listeners), plan.profile, *log_);
+  running.shared.identity = identity_;
+  running.shared.catalog.Configure(options_);
+  running.shared.first_accounts =
+      running.shared.catalog.TakeChanges(base::UnixNanoseconds() / 1'000'000'000);
   if (disk != nullptr && options_.cluster.port != 0) {
     running.shared.streams_wait = !cluster.streams.some && cluster.streams.store.cluster == 0;
     running.shared.store_record = cluster.streams.store;

@@ -12,6 +12,7 @@
 
 #include <martlet/options.h>
 
+#include "auth/nkey.h"
 #include "base/log.h"
 #include "base/unique_fd.h"
 #include "config/system_environment.h"
@@ -65,6 +66,7 @@ class Server {
   const std::string argv0_;
   control::Embedder* const embedder_;
   std::string ports_file_;
+  auth::ServerIdentity identity_ = {};
   proto::ServerInfo info_;
   session::PerListener<int> ports_;  // bound; 0: none
   int monitor_port_ = 0;             // the same

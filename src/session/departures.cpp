@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "session/client_session.h"
-#include "session/local_interest.h"
+#include "session/client/client_session.h"
+#include "session/interest/local_interest.h"
 
 namespace martlet::session {
 

@@ -5,8 +5,8 @@
 #include <deque>
 #include <memory>
 
-#include "session/client_subscriptions.h"
-#include "session/remote_interest.h"
+#include "session/client/client_subscriptions.h"
+#include "session/interest/remote_interest.h"
 #include "session/shard_context.h"
 
 namespace martlet::session {

@@ -4,8 +4,8 @@
 #include <array>
 #include <span>
 
-#include "session/client_session.h"
-#include "session/route_session.h"
+#include "session/client/client_session.h"
+#include "session/route/route_session.h"
 
 namespace martlet::session {
 

@@ -6,15 +6,18 @@
 #include <utility>
 #include <vector>
 
+#include "auth/nkey.h"
 #include "base/linked_list.h"
 #include "delivery/delivery.h"
 #include "delivery/shard_core.h"
 #include "s2/writer.h"
+#include "session/account_clients.h"
 #include "session/server_settings.h"
 #include "session/vocabulary.h"
 
 namespace martlet::session {
 
+class AuthCallouts;
 class Barriers;
 class ClientSession;
 class Departures;
@@ -47,6 +50,9 @@ struct ShardContext : delivery::ShardCore {
   LocalInterest* interest = nullptr;  // the same
   Barriers* barriers = nullptr;
   Departures* departures = nullptr;
+  AuthCallouts* callouts = nullptr;
+  const auth::ServerIdentity* identity = nullptr;  // the server's keys
+  AccountClients account_clients;
   Tracer* tracer = nullptr;                // null: nothing is traced
   std::vector<Service*> services_at_work;  // that want Work() in this turn
   uint32_t route_keys = 0;                 // the last one that was given

@@ -59,6 +59,8 @@ void ApiRelay::Update() {
   }
 }
 
+void ApiRelay::OnAccountsChanged(const accounts::Changes&) {}
+
 void ApiRelay::OnMessage(const delivery::Subscription&, const delivery::Message& message,
                          const delivery::Source&) {
   for (uint32_t i = 0; i < message.count; ++i) {

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "session/service.h"
+#include "session/system/service.h"
 
 namespace martlet::shard {
 
@@ -35,6 +35,7 @@ class ApiRelay final : public session::Service {
   void Set(bool on);
   /// Follows the accounts of the present settings.
   void Update();
+  void OnAccountsChanged(const accounts::Changes& changes);
   void Close() { UnsubscribeAll(); }
 
   void OnMessage(const delivery::Subscription& subscription, const delivery::Message& message,

@@ -4,7 +4,7 @@
 #include <memory>
 #include <utility>
 
-#include "session/client_session.h"
+#include "session/client/client_session.h"
 #include "shard/connection.h"
 
 namespace martlet::shard {

@@ -3,7 +3,7 @@
 #include <string>
 #include <vector>
 
-#include "session/client_session.h"
+#include "session/client/client_session.h"
 
 namespace martlet::shard {
 
@@ -39,6 +39,10 @@ void Clients::OnPasswordChecked(const session::PasswordCheckedRecord& record) {
   const auto client = context_.clients.find(record.client);
   if (client != context_.clients.end()) AsClient(*client->second).OnPasswordChecked(record);
 }
+
+void Clients::OnAccountChanged(subject::AccountId, const accounts::Version*) {}
+
+void Clients::OnAccountLookedUp(const session::AccountLookup&) {}
 
 void Clients::SendLameDuckInfo() {
   for (const auto& [id, client] : context_.clients) AsClient(*client).SendLameDuckInfo();

@@ -3,7 +3,8 @@
 
 #include <cstdint>
 
-#include "session/client_login.h"
+#include "session/account_lookup.h"
+#include "session/login/client_login.h"
 #include "session/shard_context.h"
 #include "shard/control_messages.h"
 
@@ -20,6 +21,9 @@ class Clients {
   /// The settings have changed from `before` to those of the context.
   void OnSettings(const session::ServerSettings& before, bool tell_clients);
   void OnPasswordChecked(const session::PasswordCheckedRecord& record);
+  /// The context has a new version of the account. `before` is null for a new one.
+  void OnAccountChanged(subject::AccountId account, const accounts::Version* before);
+  void OnAccountLookedUp(const session::AccountLookup& lookup);
   void SendLameDuckInfo();
   /// If the piece is a command for one client.
   void Perform(monitor::Piece& piece);

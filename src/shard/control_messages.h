@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 
+#include "accounts/version.h"
 #include "base/net_address.h"
 #include "cluster/events.h"
 #include "delivery/shard_messages.h"
@@ -37,6 +38,12 @@ struct SettingsRecord {
   const session::ServerSettings* settings = nullptr;
   /// Clients that can take it get an INFO of the new ones.
   bool tell_clients = false;
+};
+
+/// New versions of some accounts. The receiver owns the pointer, and answers with kAccountsTaken.
+struct AccountsRecord {
+  delivery::RecordKind kind = delivery::RecordKind::kAccounts;
+  std::shared_ptr<const accounts::Changes>* changes = nullptr;
 };
 
 /// Closes `count` connections, because max_connections was lowered.

@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "cluster/events.h"
-#include "session/route_session.h"
+#include "session/route/route_session.h"
 #include "shard/connection.h"
 #include "transport/tls_layer.h"
 

@@ -51,6 +51,7 @@ Shard::Shard(unsigned id, Seat seat, Shared& shared)
   context_.barriers = &barriers_;
   context_.departures = &departures_;
   context_.tracer = &tracer_;
+  context_.identity = &shared.identity;
   context_.drain_inbound = [this] { DrainInbound(); };
   if (id >= shared.placement.open_shards()) shared.interconnect.AddStreamShard(id);
 }
@@ -72,6 +73,7 @@ void Shard::Run(const std::function<void()>& begun) {
   running_ = base::RunningTime(now_ns_);
   context_.index.reclaimer().Online(id_);
   arrivals_.Open(shared_.steering.get(), busy_poll_ns_ != 0);
+  for (const accounts::Change& change : shared_.first_accounts) imports_.Apply(change);
   if (id_ == 0) system_requests_.Open();
   if (const unsigned open = shared_.placement.open_shards(); id_ >= open) {
     streams_ = std::make_unique<StreamPort>(context_, *loop_, drops_, shared_.open_disk,
@@ -93,6 +95,7 @@ void Shard::Run(const std::function<void()>& begun) {
   system_requests_.Close();
   api_relay_.Close();
   streams_.reset();
+  imports_.Close();
   Reap();
   stop_timer_.Disarm();
   refusals_timer_.Disarm();
@@ -133,6 +136,7 @@ void Shard::Turn() {
   ChooseReceiveCap();
   SettleTouched();
   TellSettingsTaken();
+  imports_.EndTurn();
   PublishAndWake();  // closing sessions may have had something to pass on
   if (!gone_.empty()) Measured(Labour::kClosing, [this] { Reap(); });
   output_watch_.Look();

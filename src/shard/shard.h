@@ -13,6 +13,7 @@
 #include <absl/container/flat_hash_set.h>
 #include <absl/status/status.h>
 
+#include "accounts/catalog.h"
 #include "base/log.h"
 #include "base/running_time.h"
 #include "base/unique_fd.h"
@@ -20,13 +21,14 @@
 #include "io/hangup_watch.h"
 #include "io/loop.h"
 #include "monitor/snapshot.h"
-#include "session/barriers.h"
 #include "session/departures.h"
-#include "session/local_interest.h"
+#include "session/interest/imports.h"
+#include "session/interest/local_interest.h"
 #include "session/output_watch.h"
 #include "session/shard_context.h"
-#include "session/system_requests.h"
-#include "session/tracer.h"
+#include "session/system/barriers.h"
+#include "session/system/system_requests.h"
+#include "session/trace/tracer.h"
 #include "shard/affinity.h"
 #include "shard/api_relay.h"
 #include "shard/arrivals.h"
@@ -75,6 +77,14 @@ struct Shared {
   std::unique_ptr<Steering> steering;  // null: connections are placed by load
   std::vector<monitor::TuningOutcome> tuning_outcomes;
   size_t cpus = 0;  // of all threads together, which no single thread's mask shows then
+
+  auth::ServerIdentity identity = {};
+  /// Complete before the first shard runs, which begins with them.
+  accounts::Changes first_accounts = {};
+  /// The control shard's, once the server runs.
+  accounts::Catalog catalog{[&names = interconnect.accounts()](std::string_view name) {
+    return names.NumberOfDefined(name);
+  }};
 };
 
 /// Runs one shard. Everything in it belongs to the thread that calls Open() and Run().
@@ -194,6 +204,8 @@ class Shard {
   void Perform(const RouteActionRecord& record);
   void OnTaskDone(const LayerTaskRecord& record);
   void TakeSettings(const SettingsRecord& record);
+  void TakeAccounts(const AccountsRecord& record);
+  void OnAccountLookedUp(const session::AccountLookupRecord& record);
   void TellSettingsTaken();
   void AnswerSnapshot(const SnapshotRecord& record);
   void BeginStop();
@@ -208,6 +220,7 @@ class Shard {
   session::ShardContext context_;
   delivery::Delivery delivery_;
   session::LocalInterest interest_;
+  session::Imports imports_{context_};
   session::Barriers barriers_;
   session::Departures departures_;
   session::OutputWatch output_watch_;

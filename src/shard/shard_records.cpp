@@ -91,6 +91,10 @@ void Shard::OnRecord(std::span<const char> record) {
       return StopRoutes();
     case RecordKind::kSettings:
       return TakeSettings(delivery::DecodePlain<SettingsRecord>(record));
+    case RecordKind::kAccounts:
+      return TakeAccounts(delivery::DecodePlain<AccountsRecord>(record));
+    case RecordKind::kLookUpAccount:
+      return OnAccountLookedUp(delivery::DecodePlain<session::AccountLookupRecord>(record));
     case RecordKind::kCloseSurplus:
       return clients_.CloseSurplus(delivery::DecodePlain<CloseSurplusRecord>(record).count);
     case RecordKind::kPasswordChecked:
@@ -112,6 +116,8 @@ void Shard::OnRecord(std::span<const char> record) {
     case RecordKind::kRouteEvent:
     case RecordKind::kCheckPassword:
     case RecordKind::kClientsChanged:
+    case RecordKind::kAccountsTaken:
+    case RecordKind::kResolver:
       break;
   }
   CHECK(false);
@@ -155,6 +161,22 @@ void Shard::TakeSettings(const SettingsRecord& record) {
   clients_.OnSettings(before, record.tell_clients);
   api_relay_.Update();
   if (streams_ != nullptr) streams_->OnSettings(before.options);
+}
+
+void Shard::TakeAccounts(const AccountsRecord& record) {
+  const std::unique_ptr<std::shared_ptr<const accounts::Changes>> owned(record.changes);
+  const accounts::Changes& changes = **owned;
+  std::vector<const accounts::Version*> before;
+  for (const accounts::Change& change : changes) before.push_back(imports_.Apply(change));
+  for (size_t i = 0; i < changes.size(); ++i) clients_.OnAccountChanged(changes[i].id, before[i]);
+  api_relay_.OnAccountsChanged(changes);
+  if (streams_ != nullptr) streams_->OnAccountsChanged(changes);
+  Tell(RecordKind::kAccountsTaken);
+}
+
+void Shard::OnAccountLookedUp(const session::AccountLookupRecord& record) {
+  const std::unique_ptr<session::AccountLookup> lookup(record.lookup);
+  lookup->client != 0 ? clients_.OnAccountLookedUp(*lookup) : streams_->OnAccountLookedUp(*lookup);
 }
 
 void Shard::TellSettingsTaken() {

@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "monitor/snapshot.h"
-#include "session/client_session.h"
-#include "session/route_session.h"
+#include "session/client/client_session.h"
+#include "session/route/route_session.h"
 
 namespace martlet::shard {
 

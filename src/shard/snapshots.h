@@ -8,8 +8,8 @@
 
 #include "base/linked_list.h"
 #include "monitor/snapshot.h"
-#include "session/client_session.h"
-#include "session/route_session.h"
+#include "session/client/client_session.h"
+#include "session/route/route_session.h"
 #include "session/shard_context.h"
 #include "shard/slow_readers.h"
 

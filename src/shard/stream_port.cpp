@@ -124,6 +124,10 @@ void StreamPort::OnSettings(const Options& before) {
   context_.timers.Arm(control_timer_, kControlTimeoutMs);
 }
 
+void StreamPort::OnAccountsChanged(const accounts::Changes&) {}
+
+void StreamPort::OnAccountLookedUp(const session::AccountLookup&) {}
+
 // The cluster -------------------------------------------------------------------------------------
 
 void StreamPort::Perform(const cluster::Action& action) {

@@ -14,7 +14,8 @@
 #include "io/loop.h"
 #include "jetstream/engine.h"
 #include "jetstream/host.h"
-#include "session/service.h"
+#include "session/account_lookup.h"
+#include "session/system/service.h"
 #include "shard/control_messages.h"
 #include "shard/disk_requests.h"
 #include "shard/drop_report.h"
@@ -49,6 +50,9 @@ class StreamPort final : public session::Service, private jetstream::Host {
   void HandOver();
   /// Applies the accounts and limits of a reload.
   void OnSettings(const Options& before);
+  /// The context has these new versions.
+  void OnAccountsChanged(const accounts::Changes& changes);
+  void OnAccountLookedUp(const session::AccountLookup& lookup);
   /// Takes a StreamInterestRecord.
   void OnInterestChanged(std::span<const char> record);
   /// Notifies the clients that wait for messages of the shutdown.

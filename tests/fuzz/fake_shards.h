@@ -13,12 +13,12 @@
 #include "base/check.h"
 #include "delivery/delivery.h"
 #include "delivery/interconnect.h"
-#include "session/barriers.h"
-#include "session/client_session.h"
+#include "session/client/client_session.h"
 #include "session/departures.h"
-#include "session/local_interest.h"
+#include "session/interest/local_interest.h"
 #include "session/server_settings.h"
 #include "session/shard_context.h"
+#include "session/system/barriers.h"
 #include "subject/subject_index.h"
 
 namespace martlet::fuzz {

@@ -253,14 +253,19 @@ endif
 
 # One folder for each feature.
 subdir('delivery')
+subdir('login')
 subdir('manual')
 subdir('migration')
 subdir('monitoring')
 subdir('packages')
 subdir('publishing')
+subdir('resolver')
 subdir('restricted')
 subdir('settings')
+subdir('sharing')
 subdir('storage')
 subdir('replication')  # after storage, whose fault library it uses
+subdir('stream_accounts')
+subdir('tenants')
 subdir('tls')
 subdir('unix_socket')

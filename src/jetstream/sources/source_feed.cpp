@@ -51,7 +51,7 @@ SourceFeed::SourceFeed(Stream& target, const StreamSource& source, std::string c
       consumer_(std::move(consumer)),
       filter_(FiltersOf(source)) {
   for (const SubjectMapping& mapping : source.transforms) {
-    std::optional<SubjectTransform>& transform = transforms_.emplace_back();
+    std::optional<subject::Transform>& transform = transforms_.emplace_back();
     if (mapping.destination.empty()) continue;  // only a filter
     transform.emplace(mapping.source.empty() ? ">" : mapping.source, mapping.destination);
   }
@@ -171,7 +171,7 @@ bool SourceFeed::CopyAll(ApiError& error) {
 }
 
 std::string SourceFeed::StoredSubject(std::string_view subject) const {
-  for (const std::optional<SubjectTransform>& transform : transforms_) {
+  for (const std::optional<subject::Transform>& transform : transforms_) {
     if (!transform) continue;
     if (auto mapped = transform->Apply(subject, context_.random)) return *std::move(mapped);
   }

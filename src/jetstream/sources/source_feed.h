@@ -15,10 +15,10 @@
 #include "jetstream/sources/fetch.h"
 #include "jetstream/sources/source_positions.h"
 #include "jetstream/stream/stream_config.h"
-#include "jetstream/subject_transform.h"
 #include "json/writer.h"
 #include "store/message_log.h"
 #include "store/subject_filter.h"
+#include "subject/transform.h"
 
 namespace martlet::jetstream {
 
@@ -95,7 +95,7 @@ class SourceFeed {
   const uint64_t id_ = ++context_.engine.feeds_made;
   const StreamSource source_;
   const std::string consumer_;
-  std::vector<std::optional<SubjectTransform>> transforms_;
+  std::vector<std::optional<subject::Transform>> transforms_;
   store::SubjectFilter filter_;
   int64_t origin_created_ns_ = 0;  // of the stream that it reads; 0: none
   uint64_t next_ = 1;

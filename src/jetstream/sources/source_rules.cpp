@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "base/go_text.h"
-#include "config/transform.h"
 #include "subject/subject.h"
+#include "subject/transform_check.h"
 
 namespace martlet::jetstream {
 namespace {
@@ -56,7 +56,7 @@ ApiError CheckFilters(const StreamSource& source, const SourceFaults& faults) {
       return {faults.transform_source,
               what + " transform source: invalid subject " + mapping.source};
     }
-    const std::string wrong = config::CheckMapping(mapping.source, mapping.destination);
+    const std::string wrong = subject::CheckMapping(mapping.source, mapping.destination);
     if (!wrong.empty())
       return {faults.transform, std::string(what).append(" transform: ").append(wrong)};
     for (size_t other = 0; other < source.transforms.size(); ++other) {

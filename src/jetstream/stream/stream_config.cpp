@@ -7,10 +7,10 @@
 #include <martlet/version.h>
 
 #include "base/go_text.h"
-#include "config/transform.h"
 #include "jetstream/rfc3339.h"
 #include "jetstream/sources/source_rules.h"
 #include "subject/subject.h"
+#include "subject/transform_check.h"
 
 namespace martlet::jetstream {
 namespace {
@@ -195,7 +195,7 @@ ApiError CheckMappings(bool pedantic, StreamConfig& config) {
     if (!mapping.source.empty() && !IsFilterSubject(mapping.source)) {
       return {10155, "stream transform source: invalid subject " + mapping.source};
     }
-    const std::string wrong = config::CheckMapping(mapping.source, mapping.destination);
+    const std::string wrong = subject::CheckMapping(mapping.source, mapping.destination);
     if (!wrong.empty()) return {10156, "stream transform: " + wrong};
   }
   if (!config.republish) return {};
@@ -206,10 +206,10 @@ ApiError CheckMappings(bool pedantic, StreamConfig& config) {
   }
   const bool cycle = std::any_of(
       config.subjects.begin(), config.subjects.end(),
-      [&](const std::string& subject) { return config::Collide(republish.destination, subject); });
+      [&](const std::string& subject) { return subject::Overlap(republish.destination, subject); });
   const std::string about = "stream configuration for republish ";
   if (cycle) return InvalidStream(about + "destination forms a cycle");
-  if (!config::CheckMapping(republish.source, republish.destination).empty()) {
+  if (!subject::CheckMapping(republish.source, republish.destination).empty()) {
     return InvalidStream(about + "with transform from '" + republish.source + "' to '" +
                          republish.destination + "' not valid");
   }

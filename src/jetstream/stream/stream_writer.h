@@ -13,8 +13,8 @@
 #include "jetstream/stream/duplicates.h"
 #include "jetstream/stream/publish_checks.h"
 #include "jetstream/stream/stream_config.h"
-#include "jetstream/subject_transform.h"
 #include "store/message_log.h"
+#include "subject/transform.h"
 
 namespace martlet::jetstream {
 
@@ -81,8 +81,8 @@ class StreamWriter {
   std::string mapped_;
   std::optional<BatchTrial> trial_;  // while there is one, Store() only checks
   bool stores_batch_ = false;        // that has passed its trial
-  std::optional<SubjectTransform> transform_;
-  std::optional<SubjectTransform> republish_;
+  std::optional<subject::Transform> transform_;
+  std::optional<subject::Transform> republish_;
   Timer id_timer_ = Timer::Bind<&StreamWriter::OnIdTimer>(this);
 };
 

@@ -1,8 +1,9 @@
-#include "config/transform.h"
-
 #include <gtest/gtest.h>
 
-namespace martlet::config {
+#include "subject/subject.h"
+#include "subject/transform_check.h"
+
+namespace martlet::subject {
 namespace {
 
 TEST(CheckMapping, AcceptsWhatTheReferenceDoes) {
@@ -44,11 +45,11 @@ TEST(CheckTransform, StrictOnesCanBeReversed) {
 }
 
 TEST(Filters, CollideWhereASubjectMatchesBoth) {
-  EXPECT_TRUE(Collide("a.*", "a.b"));
-  EXPECT_TRUE(Collide("a.>", "a.b.c"));
-  EXPECT_TRUE(Collide("*.b", "a.*"));
-  EXPECT_FALSE(Collide("a.b", "a.c"));
-  EXPECT_FALSE(Collide("a", "a.b"));
+  EXPECT_TRUE(Overlap("a.*", "a.b"));
+  EXPECT_TRUE(Overlap("a.>", "a.b.c"));
+  EXPECT_TRUE(Overlap("*.b", "a.*"));
+  EXPECT_FALSE(Overlap("a.b", "a.c"));
+  EXPECT_FALSE(Overlap("a", "a.b"));
 }
 
 TEST(Filters, CoverWhatIsNarrower) {
@@ -60,4 +61,4 @@ TEST(Filters, CoverWhatIsNarrower) {
 }
 
 }  // namespace
-}  // namespace martlet::config
+}  // namespace martlet::subject

@@ -1,4 +1,4 @@
-#include "session/awaited_pongs.h"
+#include "session/route/awaited_pongs.h"
 
 #include <vector>
 

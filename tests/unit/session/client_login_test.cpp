@@ -1,4 +1,4 @@
-#include "session/client_login.h"
+#include "session/login/client_login.h"
 
 #include <initializer_list>
 #include <memory>

@@ -1,4 +1,4 @@
-#include "session/client_session.h"
+#include "session/client/client_session.h"
 
 #include <string>
 #include <string_view>

@@ -1,4 +1,4 @@
-#include "session/interest_audit.h"
+#include "session/interest/interest_audit.h"
 
 #include <gtest/gtest.h>
 

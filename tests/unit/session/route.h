@@ -6,7 +6,7 @@
 #include <string_view>
 #include <utility>
 
-#include "session/route_session.h"
+#include "session/route/route_session.h"
 #include "world.h"
 
 namespace martlet::session {

@@ -7,7 +7,7 @@
 
 #include "base/random.h"
 #include "route.h"
-#include "session/local_interest.h"
+#include "session/interest/local_interest.h"
 #include "world.h"
 
 namespace martlet::session {

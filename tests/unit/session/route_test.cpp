@@ -9,8 +9,8 @@
 
 #include <gtest/gtest.h>
 
-#include "session/local_interest.h"
-#include "session/route_session.h"
+#include "session/interest/local_interest.h"
+#include "session/route/route_session.h"
 #include "world.h"
 
 namespace martlet::session {

@@ -1,11 +1,11 @@
-#include "session/service.h"
+#include "session/system/service.h"
 
 #include <string>
 #include <vector>
 
 #include <gtest/gtest.h>
 
-#include "session/system_requests.h"
+#include "session/system/system_requests.h"
 #include "world.h"
 
 namespace martlet::session {

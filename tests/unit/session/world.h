@@ -15,11 +15,11 @@
 #include "delivery/delivery.h"
 #include "delivery/interconnect.h"
 #include "protocol_text.h"
-#include "session/barriers.h"
-#include "session/client_session.h"
+#include "session/client/client_session.h"
 #include "session/departures.h"
-#include "session/local_interest.h"
+#include "session/interest/local_interest.h"
 #include "session/shard_context.h"
+#include "session/system/barriers.h"
 
 namespace martlet::session {
 

@@ -7,7 +7,7 @@
 
 #include <gtest/gtest.h>
 
-#include "session/frame_backlog.h"
+#include "session/route/frame_backlog.h"
 
 namespace martlet::shard {
 namespace {

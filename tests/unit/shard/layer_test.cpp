@@ -7,7 +7,7 @@
 #include <gtest/gtest.h>
 
 #include "fake_server.h"
-#include "session/client_session.h"
+#include "session/client/client_session.h"
 #include "shard/connection.h"
 
 namespace martlet::shard {

@@ -1,0 +1,7 @@
+accounts_lib = static_library('accounts',
+  'catalog.cpp',
+  'link.cpp',
+  'mapping.cpp',
+  override_options: cold_options,
+  dependencies: [precompiled_dep, auth_dep])
+accounts_dep = declare_dependency(link_with: accounts_lib, dependencies: auth_dep)

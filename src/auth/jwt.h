@@ -1,0 +1,41 @@
+// The envelope that all NATS JWTs share. Pure.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include <absl/status/statusor.h>
+
+#include "auth/nkey.h"
+
+namespace martlet::auth {
+
+inline constexpr size_t kJwtBytesMax = size_t{1} << 20;
+
+/// A token whose signature is that of its issuer. Whether the issuer is trusted, and whether the
+/// token is valid now, is the caller's question.
+struct Jwt {
+  std::string claims;  // the whole JSON object
+  std::string nats;    // its member `nats`; "{}" if there is none
+  std::string type;    // "operator", "account", "user", "activation", ...
+  int64_t version = 1;
+  std::string id, issuer, subject, audience, name;
+  NkeyKind issuer_kind = NkeyKind::kUser;
+  int64_t issued_at = 0;  // Unix seconds, as the next two; 0: not given
+  int64_t expires = 0;
+  int64_t not_before = 0;
+
+  bool IsValidAt(int64_t now) const {
+    return (expires <= 0 || now <= expires) && now >= not_before;
+  }
+};
+
+/// The error says what is wrong, without any part of the token.
+absl::StatusOr<Jwt> DecodeJwt(std::string_view token);
+
+/// `claims` is a JSON object whose `iss` is the public key of `seed`.
+std::string EncodeJwt(std::string_view claims, const Nkey& seed);
+
+}  // namespace martlet::auth

@@ -1,0 +1,1 @@
+resolver_dep = declare_dependency(dependencies: accounts_dep)

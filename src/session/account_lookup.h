@@ -1,0 +1,26 @@
+// Asks the resolver for an account that a shard has no version of.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "delivery/shard_messages.h"
+#include "session/vocabulary.h"
+
+namespace martlet::session {
+
+struct AccountLookup {
+  std::string account;  // its public key
+  unsigned shard = 0;   // that asks
+  uint64_t client = 0;  // 0: JetStream asks
+  uint64_t check = 0;   // returned as it is
+  std::string error;    // in the answer: why there is no such account; empty: the shard has it now
+};
+
+/// To the control shard, and back exactly once. The receiver owns the lookup.
+struct AccountLookupRecord {
+  RecordKind kind = RecordKind::kLookUpAccount;
+  AccountLookup* lookup = nullptr;
+};
+
+}  // namespace martlet::session

@@ -1,0 +1,90 @@
+#include "session/client/client_identity.h"
+
+#include <utility>
+
+#include "base/go_text.h"
+#include "base/net_address.h"
+
+namespace martlet::session {
+namespace {
+
+// What identifies the user, as the monitor shows it. Source: reference getRawAuthUser.
+std::string UserOf(const proto::ConnectInfo& info) {
+  if (!info.nkey.empty()) return info.nkey;
+  if (!info.user.empty()) return info.user;
+  return info.auth_token.empty() ? "" : "[REDACTED]";
+}
+
+// Account and user as the log shows them, when any credentials came.
+std::string LabelOf(const proto::ConnectInfo& info, std::string_view account) {
+  std::string label(account);
+  if (!info.nkey.empty()) return label + "/nkey:" + info.nkey;
+  if (!info.user.empty()) return label + "/user:" + info.user;
+  if (!info.auth_token.empty()) return label + "/token";
+  return {};
+}
+
+// A length is the sum of its bytes, up to the first one below this.
+constexpr uint8_t kLengthGoesOn = 255;
+
+void PackWord(std::string_view word, std::string& packed) {
+  packed.append(word.size() / kLengthGoesOn, static_cast<char>(kLengthGoesOn));
+  packed += static_cast<char>(word.size() % kLengthGoesOn);
+  packed += word;
+}
+
+std::string_view UnpackWord(const char*& at) {
+  size_t bytes = 0;
+  for (uint8_t part = kLengthGoesOn; part == kLengthGoesOn; bytes += part) {
+    part = static_cast<uint8_t>(*at++);
+  }
+  return {std::exchange(at, at + bytes), bytes};
+}
+
+}  // namespace
+
+ClientIdentity::ClientIdentity(uint64_t id, Peer peer, ListenerId listener)
+    : id_(id), peer_(std::move(peer)), listener_(listener) {}
+
+void ClientIdentity::Learn(const proto::ConnectInfo& info, std::string_view account) {
+  const std::string label = LabelOf(info, account);
+  if (info.version.empty() && info.lang.empty() && info.name.empty() && label.empty()) return;
+  std::string packed;
+  for (const std::string& word : {info.version, info.lang, info.name, label, UserOf(info)}) {
+    PackWord(word, packed);
+  }
+  words_ = std::make_unique<char[]>(packed.size());
+  packed.copy(words_.get(), packed.size());
+}
+
+ClientIdentity::Words ClientIdentity::words() const {
+  const char* at = words_.get();
+  if (at == nullptr) return {};
+  return {UnpackWord(at), UnpackWord(at), UnpackWord(at), UnpackWord(at), UnpackWord(at)};
+}
+
+std::string ClientIdentity::PeerText() const {
+  return process() != nullptr ? process()->text() : base::JoinHostPort(peer_.ip, peer_.port);
+}
+
+std::string ClientIdentity::LogLine(std::string_view text) const {
+  std::string line;
+  if (websocket_ != nullptr && !websocket_->forwarded_for.empty()) {
+    line = websocket_->forwarded_for + "/";
+  }
+  line += PeerText();
+  line += (websocket_ == nullptr ? " - cid:" : " - wid:") + std::to_string(id_) + " - ";
+  const Words said = words();
+  std::string client = said.version.empty() ? "" : "v" + std::string(said.version);
+  for (const std::string_view part : {said.lang, said.name}) {
+    if (part.empty()) continue;
+    if (!client.empty()) client += ':';
+    client += part;
+  }
+  if (!client.empty()) line += base::GoQuote(client) + " - ";
+  if (!said.label.empty()) line += base::GoQuote(said.label) + " - ";
+  line += text;
+  return line;
+}
+
+}  // namespace martlet::session

@@ -1,0 +1,286 @@
+#include "session/client/client_publisher.h"
+
+#include <algorithm>
+#include <array>
+#include <string>
+#include <utility>
+
+#include "base/go_text.h"
+#include "delivery/delivery.h"
+#include "session/system/barriers.h"
+#include "session/system/system_events.h"
+#include "session/system/system_requests.h"
+#include "session/system/user_info.h"
+#include "session/trace/traced_runs.h"
+#include "session/trace/tracer.h"
+#include "subject/domain.h"
+#include "subject/reserved.h"
+#include "subject/subject.h"
+
+namespace martlet::session {
+namespace {
+
+using base::GoQuote;
+using base::LogLevel;
+
+// Subjects of routed gateway replies: the prefix and two hashes of six characters, then more.
+bool IsRoutedGatewayReply(std::string_view subject) {
+  constexpr size_t kPrefixAndHashes = 19;
+  return subject.size() > kPrefixAndHashes && subject.starts_with("_GR_.");
+}
+
+// Input that is published in one go, at most.
+constexpr int64_t kRunBytesMax = 65536;
+// PUBs that are looked at ahead: their look-ups wait for memory at the same time.
+constexpr size_t kAhead = subject::MatchCache::kAheadMax;
+
+}  // namespace
+
+void ClientPublisher::Publish(const proto::Op& op) {
+  const ClientSession::Wishes& wishes = client_.wishes();
+  // A pedantic client is told, and its message goes on all the same.
+  if (wishes.pedantic && !subject::IsValidLiteral(op.subject))
+    client_.SendError("Invalid Publish Subject");
+
+  const base::BufferRef memory(input_.OperationMemory());
+  const Message message = {
+      .account = client_.account(),
+      .subject = op.subject,
+      .reply = op.reply,
+      .header_size_text = op.header_size_text,
+      .size_text = op.size_text,
+      .header_bytes = op.header_bytes,
+      .payload = op.payload,
+      .memory = memory.get(),
+  };
+  if (message.header_bytes > 0) {
+    if (const auto request = TraceRequestOf(message)) [[unlikely]]
+      return PublishTraced(message, *request);
+  }
+  subject::MatchCache::Memo memo;
+  const uint64_t hash = subject::SubjectIndex::HashOf(message.account, message.subject);
+  const uint64_t steps_before = context_.Steps();
+  if (!PublishOne(message, hash, memo)) return;
+  const uint64_t steps = context_.Steps() - steps_before;
+  if (wishes.pedantic || wishes.verbose || client_.Logs(LogLevel::kTrace)) return;
+  // Permitted replies are counted one by one.
+  const auth::Permissions* allowed = client_.permissions();
+  const bool may_run = message.reply.empty() && (allowed == nullptr || !allowed->replies());
+  if (may_run && PublishRuns(message, steps, memo)) return;
+  PublishAhead();
+}
+
+bool ClientPublisher::MayGoOn() const {
+  return !client_.paused() && !client_.closing() && context_.outbox.deferred() == 0 &&
+         context_.cache.stats().steps <= match_steps_max_;
+}
+
+void ClientPublisher::Deliver(const Message& message, const subject::MatchResult& match) {
+  if (context_.delivery->Publish(message, &client_, match)) return;
+  context_.stats.unwanted.Add(message.count);
+  if (!message.reply.empty()) context_.delivery->AnswerNoResponders(message, client_);
+}
+
+// The servers publish there on the client's behalf.
+bool ClientPublisher::MayTraceTo(std::string_view destination) {
+  if (!subject::IsValidLiteral(destination)) return true;  // no server will
+  if (client_.HasPublishPermission(destination)) return true;
+  Refuse("Publish to ", "Subject ", destination);
+  return false;
+}
+
+void ClientPublisher::PublishTraced(const Message& message, const proto::TraceRequest& request) {
+  const bool is_for_server = !request.is_probe && message.subject.front() == '$';
+  if (!MayTraceTo(request.destination)) return;
+  if (is_for_server && TakeDomainAlias(message)) return;
+  const bool permitted = MayPublish(message.subject);
+  if (Admit(message, permitted)) {
+    if (!is_for_server || !AnswerRequest(message)) DeliverTraced(message, request);
+  } else if (!permitted && context_.tracer != nullptr && context_.tracer->Takes(request)) {
+    const std::string error = "Permissions Violation for Publish to " + GoQuote(message.subject);
+    context_.tracer->Trace(
+        message, request,
+        {.from = {false, client_.id(), client_.identity().words().name}, .error = error});
+  }
+}
+
+void ClientPublisher::DeliverTraced(const Message& message, const proto::TraceRequest& request) {
+  bool is_taken = false;
+  if (context_.tracer != nullptr && context_.tracer->Takes(request)) {
+    is_taken = context_.tracer->Trace(
+        message, request, {.from = {false, client_.id(), client_.identity().words().name}});
+  } else if (request.is_probe) {
+    is_taken = !context_.cache.Match(message.account, message.subject).empty();
+  } else {
+    // So that no other server or consumer begins a trace that was not taken here.
+    const OwnedMessage untraced =
+        WithOwnHeader(message, proto::kTraceDestHeader, proto::kTraceDisabled);
+    is_taken = context_.delivery->Publish(untraced.view(), &client_);
+  }
+  if (!is_taken) context_.delivery->AnswerNoResponders(message, client_);
+}
+
+// The server that performs a request may be another one, so the client travels with it, while
+// somebody listens to the advisories. False: the message takes the usual path.
+bool ClientPublisher::DeliverAudited(const Message& message) {
+  const std::string_view subject = message.subject;
+  if (!subject.starts_with("$JS.API.") || subject.starts_with("$JS.API.CONSUMER.MSG.NEXT.") ||
+      subject.starts_with("$JS.API.DIRECT.GET.")) {
+    return false;
+  }
+  // A client must not name another one.
+  if (message.header_bytes == 0 &&
+      context_.cache.Match(message.account, "$JS.EVENT.ADVISORY.API").empty()) {
+    return false;
+  }
+  const OwnedMessage named =
+      WithOwnHeader(message, proto::kClientHeader, DescribeForAudit(client_));
+  Deliver(named.view(), context_.cache.Match(message.account, subject));
+  return true;
+}
+
+/// However it was parsed. False: it was refused, or was for the server itself.
+/// Flat, because GCC stops inlining in a large block of files, even `starts_with`.
+[[gnu::flatten]] bool ClientPublisher::PublishOne(const Message& message, uint64_t hash,
+                                                  subject::MatchCache::Memo& memo) {
+  const bool is_system = message.subject.front() == '$';
+  if (is_system && TakeDomainAlias(message)) [[unlikely]]
+    return false;
+  if (!Admit(message)) return false;
+  if (is_system && AnswerRequest(message)) [[unlikely]]
+    return false;
+  Deliver(message, context_.cache.Match(message.account, message.subject, hash, memo));
+  return true;
+}
+
+// Publishes or refuses a message that addresses JetStream through its domain. Either spelling may
+// allow it, and either may deny it. False: the message takes the usual path.
+bool ClientPublisher::TakeDomainAlias(const Message& message) {
+  const auto alias = subject::ParseDomainAlias(message.subject);
+  if (!alias) return false;
+  const Options& options = context_.settings->options;
+  const auth::Permissions* allowed = client_.permissions();
+  const bool denied = allowed != nullptr && (allowed->DeniesPublish(alias->subject) ||
+                                             allowed->DeniesPublish(message.subject));
+  if (alias->domain != options.jetstream.domain) {
+    // It may be the domain of the member that has the streams, which cannot check permissions.
+    if (!denied || options.cluster.port == 0) return false;
+    Admit(message, false);
+    return true;
+  }
+  Message mapped = message;
+  mapped.subject = alias->subject;
+  if (Admit(mapped, !denied && (client_.HasPublishPermission(mapped.subject) ||
+                                client_.HasPublishPermission(message.subject))) &&
+      !DeliverAudited(mapped)) {
+    Deliver(mapped, context_.cache.Match(mapped.account, mapped.subject));
+  }
+  return true;
+}
+
+// Counts it, and says whether it may be published.
+bool ClientPublisher::Admit(const Message& message, bool permitted) {
+  context_.stats.in_messages.Add();
+  context_.stats.in_bytes.Add(message.payload.size());
+  client_.CountIn(1, message.payload.size());
+  if (!permitted) [[unlikely]] {
+    Refuse("Publish to ", "Subject ", message.subject);
+    return false;
+  }
+  if (!message.reply.empty() && subject::IsReservedReply(message.reply)) [[unlikely]] {
+    Refuse("Publish with Reply of ", "Reply ", message.reply);
+    return false;
+  }
+  if (client_.wishes().verbose) client_.SendOk();
+  return true;
+}
+
+// Requests that the server itself answers, or adds to.
+bool ClientPublisher::AnswerRequest(const Message& message) {
+  if (message.subject == kUserInfoSubject) {
+    AnswerUserInfo(message, client_);
+  } else if (message.subject == kBarrierSubject) {
+    context_.barriers->Begin(message, client_);
+  } else {
+    return DeliverAudited(message) || AskForOwnAccount(message, client_);
+  }
+  return true;
+}
+
+/// What follows with the same control line: nothing is asked again. In pieces, so that a pause
+/// that a delivery makes due is not long in coming. `steps`: that the first message took; each
+/// piece then tells what a message of the next one will take.
+bool ClientPublisher::PublishRuns(Message message, uint64_t steps,
+                                  subject::MatchCache::Memo& memo) {
+  bool any = false;
+  const int64_t max_pending = context_.settings->options.max_pending_bytes;
+  const auto piece = static_cast<size_t>(std::clamp<int64_t>(max_pending / 16, 1, kRunBytesMax));
+  const size_t message_bytes = message.payload.size() + message.subject.size();
+  while (MayGoOn() && !client_.had_share()) {
+    const uint64_t messages = ShardContext::kShareSteps / std::max<uint64_t>(steps, 1);
+    const uint64_t steps_before = context_.Steps();
+    const proto::PubRun run = input_.parser().TakeRun(std::min(piece, messages * message_bytes));
+    if (run.count == 0) break;
+    any = true;
+    message.payload = {run.payload, message.payload.size()};
+    message.stride = run.stride;
+    message.count = run.count;
+    const uint64_t bytes = run.count * message.payload.size();
+    context_.stats.in_messages.Add(run.count);
+    context_.stats.in_bytes.Add(bytes);
+    client_.CountIn(run.count, bytes);
+    SplitTraced(
+        message,
+        [&](const Message& part) {
+          Deliver(part, context_.cache.MatchAgain(part.account, part.subject, memo));
+        },
+        [&](const Message& one, const proto::TraceRequest& request) {
+          if (MayTraceTo(request.destination)) DeliverTraced(one, request);
+        });
+    steps = (context_.Steps() - steps_before) / run.count;
+  }
+  return any;
+}
+
+/// What follows with other control lines. Each subject's match lies elsewhere in memory, so all are
+/// asked for before the first is needed.
+void ClientPublisher::PublishAhead() {
+  std::array<proto::PlainPub, kAhead> pubs;
+  std::array<uint64_t, kAhead> hashes;
+  const AccountId account = client_.account();
+  size_t count = kAhead;
+  while (count == kAhead && !client_.had_share()) {
+    count = input_.parser().LookAhead(client_.parser_limits(), pubs);
+    for (size_t i = 0; i < count; ++i) {
+      hashes[i] = subject::SubjectIndex::HashOf(account, pubs[i].subject);
+      context_.cache.Prefetch(hashes[i]);
+    }
+    context_.cache.PrefetchAnswers(std::span(hashes).first(count));
+    for (size_t i = 0; i < count; ++i) {
+      if (!MayGoOn()) return;
+      input_.parser().Take(pubs[i]);
+      subject::MatchCache::Memo memo;
+      PublishOne({.account = account,
+                  .subject = pubs[i].subject,
+                  .reply = pubs[i].reply,
+                  .size_text = pubs[i].size_text,
+                  .payload = pubs[i].payload,
+                  .memory = input_.memory()},
+                 hashes[i], memo);
+    }
+  }
+}
+
+bool ClientPublisher::MayPublish(std::string_view subject) {
+  const bool reserved = (subject.front() == '_' || subject.front() == '$') &&
+                        (IsRoutedGatewayReply(subject) || subject.starts_with("$NRG."));
+  return !reserved && client_.MayPublish(subject);
+}
+
+void ClientPublisher::Refuse(const char* action, const char* part, std::string_view subject) {
+  context_.stats.refused.Add();
+  client_.SendError("Permissions Violation for " + (action + GoQuote(subject)));
+  client_.Log(LogLevel::kError, "Publish Violation - " + (part + GoQuote(subject)));
+}
+
+}  // namespace martlet::session

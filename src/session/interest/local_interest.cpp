@@ -1,0 +1,223 @@
+#include "session/interest/local_interest.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/fence.h"
+#include "session/interest/route_interest.h"
+#include "session/shard_context.h"
+
+namespace martlet::session {
+
+using subject::Filter;
+using subject::ShardSet;
+
+namespace {
+
+// What peers are told: of a plain filter whether it is wanted, of a group how many want it.
+uint32_t WeightOf(const Filter& filter) {
+  if (!filter.queued()) return uint32_t{filter.Shards() != 0};
+  return filter.queue() == kPrivateGroup ? 0 : filter.TotalMembers();
+}
+
+}  // namespace
+
+unsigned LocalInterest::shard_id() const { return context_.shard; }
+
+LocalInterest::~LocalInterest() {
+  for (const auto& [account, table] : tables_) {
+    for (const Entry& entry : table.entries) Unpin(*entry.filter);
+  }
+  for (const Entry& entry : dropped_) Unpin(*entry.filter);
+  for (Filter* filter : held_back_) Unpin(*filter);
+}
+
+void LocalInterest::Unpin(Filter& filter) { context_.index.Unpin(context_.shard, filter); }
+
+void LocalInterest::Announce(Filter& filter) {
+  base::FullFence();
+  const ShardSet listeners =
+      context_.outbox.interconnect().interest_listeners().load(std::memory_order_relaxed);
+  // Streams do not care about the subscriptions of other streams.
+  const ShardSet streams = context_.outbox.interconnect().stream_shards();
+  if ((listeners & streams) != 0 && (streams >> context_.shard & 1) == 0) {
+    context_.outbox.TellStreams(filter.account(), filter.text());
+  }
+  for (ShardSet left = listeners & ~streams; left != 0; left &= left - 1) {
+    const auto to = static_cast<unsigned>(__builtin_ctzll(left));
+    subject::SubjectIndex::Pin(filter);
+    if (to != context_.shard) {
+      context_.outbox.SendPlain(to, InterestRecord{RecordKind::kInterest, &filter});
+    } else if (held_) {
+      held_back_.push_back(&filter);
+    } else {
+      Look(filter);
+    }
+  }
+}
+
+void LocalInterest::Release() {
+  held_ = false;
+  for (Filter* filter : std::exchange(held_back_, {})) Look(*filter);
+}
+
+bool LocalInterest::IsCarried(AccountId account) const {
+  return std::any_of(routes_.begin(), routes_.end(),
+                     [&](const RouteInterest* route) { return route->Carries(account); });
+}
+
+// Null: no route of this shard carries the account.
+LocalInterest::Table* LocalInterest::TableOf(AccountId account) {
+  const auto found = tables_.find(account);
+  if (found != tables_.end()) return &found->second;
+  return IsCarried(account) ? &tables_[account] : nullptr;
+}
+
+// Compares what is true now with what was told last. Takes over the pin.
+void LocalInterest::Look(Filter& pinned) {
+  Table* const its_table = TableOf(pinned.account());
+  if (its_table == nullptr) return Unpin(pinned);
+  Table& table = *its_table;
+  const uint32_t weight = WeightOf(pinned);
+  const auto found = table.places.find(&pinned);
+  if (found == table.places.end()) {
+    if (weight == 0) return Unpin(pinned);
+    table.places.emplace(&pinned, static_cast<uint32_t>(table.entries.size()));
+    table.entries.push_back({&pinned, weight});
+    table.sum.Add(pinned.text(), pinned.queue(), weight);
+    // nats-server, where it remembers who matches a subject, adds a new group there as one member,
+    // whatever its weight; only another weight makes it count. Its own servers tell every step.
+    if (weight > 1 && !walking_) Tell(pinned, 1);
+    return Tell(pinned, weight);
+  }
+  Entry& entry = table.entries[found->second];
+  if (entry.weight != weight) {
+    Tell(pinned, weight);
+    table.sum.Remove(pinned.text(), pinned.queue(), entry.weight);
+    entry.weight = weight;
+    if (weight == 0) {
+      Erase(table, found->second);
+    } else {
+      table.sum.Add(pinned.text(), pinned.queue(), weight);
+    }
+  }
+  Unpin(pinned);
+}
+
+void LocalInterest::Tell(const Filter& filter, uint32_t weight) {
+  for (RouteInterest* route : routes_) {
+    if (route->Carries(filter.account())) route->Tell(filter, weight);
+  }
+}
+
+void LocalInterest::Erase(Table& table, uint32_t place) {
+  Filter& gone = *table.entries[place].filter;
+  table.places.erase(&gone);
+  const Entry last = table.entries.back();
+  table.entries.pop_back();
+  if (last.filter != &gone) {
+    table.entries[place] = last;
+    table.places[last.filter] = place;
+  }
+  for (Newcomer& newcomer : newcomers_) {
+    const auto missing = newcomer.missing.find(gone.account());
+    if (missing == newcomer.missing.end()) continue;
+    missing->second = std::min(missing->second, table.entries.size());
+  }
+  Unpin(gone);
+}
+
+void LocalInterest::Join(RouteInterest& route) {
+  const auto carries_the_same = [&](const RouteInterest* other) {
+    return other == &route || other->accounts().SameAs(route.accounts());
+  };
+  // Otherwise interest in its accounts may stand nowhere but in the index.
+  const bool known = std::any_of(routes_.begin(), routes_.end(), carries_the_same);
+  if (std::find(routes_.begin(), routes_.end(), &route) == routes_.end()) {
+    routes_.push_back(&route);
+  }
+  std::erase_if(newcomers_, [&](const Newcomer& newcomer) { return newcomer.route == &route; });
+  Newcomer newcomer{&route, {}};
+  for (const auto& [account, table] : tables_) {
+    if (route.Carries(account)) newcomer.missing.emplace(account, table.entries.size());
+  }
+  newcomers_.push_back(std::move(newcomer));
+  if (!known) BeginWalk();
+}
+
+void LocalInterest::Leave(RouteInterest& route) {
+  std::erase(routes_, &route);
+  std::erase_if(newcomers_, [&](const Newcomer& known) { return known.route == &route; });
+  DropTablesOfNobody();
+  if (!routes_.empty()) return;
+  const ShardSet self = ShardSet{1} << context_.shard;
+  context_.outbox.interconnect().interest_listeners().fetch_and(~self, std::memory_order_relaxed);
+  walking_ = false;
+}
+
+void LocalInterest::DropTablesOfNobody() {
+  for (auto it = tables_.begin(); it != tables_.end();) {
+    if (IsCarried(it->first)) {
+      ++it;
+      continue;
+    }
+    std::vector<Entry>& entries = it->second.entries;
+    if (dropped_.empty()) dropped_.swap(entries);  // may be a million
+    dropped_.insert(dropped_.end(), entries.begin(), entries.end());
+    it = tables_.erase(it);
+  }
+}
+
+void LocalInterest::BeginWalk() {
+  const ShardSet self = ShardSet{1} << context_.shard;
+  context_.outbox.interconnect().interest_listeners().fetch_or(self, std::memory_order_relaxed);
+  base::FullFence();  // the walk sees whatever was changed by those who did not see the bit
+  walking_ = true;
+  walk_from_ = 0;
+}
+
+bool LocalInterest::Continue() {
+  if (!busy()) return false;
+  const bool drops = ContinueDropping();
+  const bool walks = ContinueWalk();
+  return ContinueNewcomers() || walks || drops;
+}
+
+bool LocalInterest::ContinueDropping() {
+  for (size_t i = 0; i < kPieceFilters && !dropped_.empty(); ++i) {
+    Unpin(*dropped_.back().filter);
+    dropped_.pop_back();
+  }
+  return !dropped_.empty();
+}
+
+bool LocalInterest::ContinueWalk() {
+  if (!walking_) return false;
+  walk_from_ = context_.index.Walk(walk_from_, kPieceFilters, [&](Filter& filter) {
+    if (filter.remote() || WeightOf(filter) == 0 || !IsCarried(filter.account())) return;
+    if (context_.index.TryPin(filter)) Look(filter);
+  });
+  walking_ = walk_from_ != 0;
+  return walking_;
+}
+
+bool LocalInterest::ContinueNewcomers() {
+  std::erase_if(newcomers_, [&](Newcomer& newcomer) {
+    size_t left = kPieceFilters;
+    bool done = true;
+    for (auto& [account, missing] : newcomer.missing) {
+      const std::vector<Entry>& entries = tables_.at(account).entries;
+      for (; missing > 0 && left > 0; --left) {
+        const Entry& entry = entries[--missing];
+        newcomer.route->Tell(*entry.filter, entry.weight);
+      }
+      done = done && missing == 0;
+    }
+    if (!done || walking_) return false;
+    newcomer.route->OnToldAll();
+    return true;
+  });
+  return !newcomers_.empty();
+}
+
+}  // namespace martlet::session

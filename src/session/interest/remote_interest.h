@@ -1,0 +1,149 @@
+// The interest of the server behind one route.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string_view>
+
+#include <absl/container/flat_hash_set.h>
+
+#include "base/hash.h"
+#include "base/spread_set.h"
+#include "delivery/accounts.h"
+#include "delivery/shard_outbox.h"
+#include "session/interest/interest_sum.h"
+#include "session/vocabulary.h"
+#include "subject/subject_index.h"
+
+namespace martlet::session {
+
+/// The interest that came by one route, as filters in the index. Stream shards are notified of
+/// every change, ahead of the route's next message.
+///
+/// Ownership:  owned by the route's session, which clears it before destruction.
+/// Thread:     its shard's, always.
+/// Memory:     for each filter the index's node and 9 to 18 bytes here; as much again while it is
+///             in doubt.
+/// Source:     docs/internals/spec/route-protocol.md section 4; reference processRemoteSub,
+///             processRemoteUnsub.
+class RemoteInterest {
+ public:
+  /// All its filters are indexed under the number `route`.
+  RemoteInterest(subject::SubjectIndex& index, delivery::ShardOutbox& outbox,
+                 subject::RouteKey route)
+      : index_(index), outbox_(outbox), shard_(outbox.self()), route_(route) {}
+  ~RemoteInterest();
+  RemoteInterest(const RemoteInterest&) = delete;
+  RemoteInterest& operator=(const RemoteInterest&) = delete;
+
+  /// `subject` is valid. Returns false for a repeated announcement, which leaves a plain filter
+  /// unchanged and updates the weight of a group.
+  bool Add(subject::AccountId account, std::string_view subject, std::string_view queue,
+           uint32_t weight);
+  /// False when it is not there.
+  bool Remove(subject::AccountId account, std::string_view subject, std::string_view queue);
+  /// Of one account; returns how many there were.
+  size_t Clear(subject::AccountId account);
+  /// Removes filters while `more()` says so, and returns whether all are gone. After the first call
+  /// only this and size() may be called. Queue groups go first: as long as they are in the index, a
+  /// message may choose this server.
+  template <class More>
+  bool Withdraw(More&& more) {
+    for (;;) {
+      if (leaving_ == nullptr || next_ == leaving_->end()) {
+        if (leaving_ == &plain_) return true;
+        leaving_ = leaving_ == nullptr ? &groups_ : &plain_;
+        next_ = leaving_->begin();
+        continue;
+      }
+      if (!more()) return false;
+      Withdraw(**next_++);  // stays in the table, which is not searched any more
+      ++withdrawn_;
+    }
+  }
+  /// Removes the filters for which `gone(filter)` is true; returns their number.
+  template <class Gone>
+  size_t RemoveIf(Gone&& gone) {
+    size_t count = 0;
+    for (Set* set : {&groups_, &plain_}) {
+      for (auto it = set->begin(); it != set->end();) {
+        subject::Filter& filter = **it;
+        if (!gone(filter)) {
+          ++it;
+          continue;
+        }
+        set->erase(it++);  // before the filter goes: its text is the key
+        Drop(filter);
+        ++count;
+      }
+    }
+    return count;
+  }
+
+  size_t size() const { return groups_.size() + plain_.size() - withdrawn_; }
+  /// The sum of one account's interest.
+  InterestSum sum(AccountId account) const {
+    const auto found = sums_.find(account);
+    return found == sums_.end() ? InterestSum() : found->second;
+  }
+  /// Covers every account that has any interest.
+  const std::map<AccountId, InterestSum>& sums() const { return sums_; }
+
+  /// A replay is about to begin. Any filter that it does not repeat was wrong.
+  void Doubt() {
+    for (const Set* set : {&groups_, &plain_}) {
+      for (const subject::Filter* filter : *set) doubtful_.insert(filter);
+    }
+  }
+  /// Ends the replay for an account; returns the number of wrong filters removed.
+  size_t RemoveDoubtful(subject::AccountId account);
+
+ private:
+  struct Key {
+    subject::AccountId account;
+    std::string_view subject;
+    std::string_view queue;
+    friend bool operator==(const Key&, const Key&) = default;
+  };
+  static Key KeyOf(const subject::Filter* filter) {
+    return {filter->account(), filter->text(), filter->queue()};
+  }
+  static const Key& KeyOf(const Key& key) { return key; }
+  struct Hash {
+    using is_transparent = void;
+    template <class Of>
+    size_t operator()(const Of& of) const {
+      const Key key = KeyOf(of);
+      return base::TableHash(key.subject, key.account) ^
+             (key.queue.empty() ? 0 : base::TableHash(key.queue, 1));
+    }
+  };
+  struct Equal {
+    using is_transparent = void;
+    template <class A, class B>
+    bool operator()(const A& a, const B& b) const {
+      return KeyOf(a) == KeyOf(b);
+    }
+  };
+
+  using Set = base::SpreadSet<subject::Filter*, Hash, Equal>;
+  Set& SetOf(std::string_view queue) { return queue.empty() ? plain_ : groups_; }
+  void Drop(subject::Filter& filter);
+  void Withdraw(subject::Filter& filter);
+
+  subject::SubjectIndex& index_;
+  delivery::ShardOutbox& outbox_;
+  const unsigned shard_;
+  const subject::RouteKey route_;
+  Set groups_;
+  Set plain_;
+  std::map<AccountId, InterestSum> sums_;
+  absl::flat_hash_set<const subject::Filter*> doubtful_;
+
+  // Once Withdraw() was called.
+  Set* leaving_ = nullptr;
+  Set::Iterator next_;
+  size_t withdrawn_ = 0;
+};
+
+}  // namespace martlet::session

@@ -1,0 +1,172 @@
+#include "session/login/client_login.h"
+
+#include "auth/nkey.h"
+#include "base/go_text.h"
+#include "session/client/client_session.h"
+
+namespace martlet::session {
+namespace {
+
+void Merge(const std::string& from, std::string& into) {
+  if (!from.empty()) into = from;
+}
+
+using proto::CloseReason;
+
+CloseReason ReasonOf(auth::Verdict::Fault fault) {
+  switch (fault) {
+    case auth::Verdict::Fault::kProxyNotTrusted:
+      return CloseReason::kProxyNotTrusted;
+    case auth::Verdict::Fault::kProxyRequired:
+      return CloseReason::kProxyRequired;
+    case auth::Verdict::Fault::kNone:
+      break;
+  }
+  return CloseReason::kAuthenticationFailure;
+}
+
+}  // namespace
+
+ClientLogin::ClientLogin(ClientSession& client, bool awaited)
+    : client_(client), awaited_(awaited && client.listener().directory.required()) {
+  if (awaited && client.listener().directory.wants_nonce()) nonce_ = auth::NewNonce();
+}
+
+void ClientLogin::StartClock() {
+  if (awaited_) client_.context().timers.Arm(timer_, client_.auth_timeout_ms());
+}
+
+bool ClientLogin::MayBeginWith(char first) {
+  if (std::exchange(begun_, true) || first == 'C' || first == 'c') return true;
+  awaited_ = false;
+  return Judge() == Answer::kYes;
+}
+
+ClientLogin::Answer ClientLogin::OnConnect(proto::ConnectInfo info) {
+  awaited_ = false;
+  user_ = nullptr;  // it may be another one now
+  // A second CONNECT changes only what it contains.
+  Merge(info.user, credentials_.user);
+  Merge(info.pass, credentials_.password);
+  Merge(info.auth_token, credentials_.token);
+  Merge(info.nkey, credentials_.nkey);
+  Merge(info.sig, credentials_.signature);
+  Merge(info.proxy_sig, credentials_.proxy_signature);
+  connect_ = std::move(info);
+  return Judge();
+}
+
+ClientLogin::Answer ClientLogin::Judge() {
+  ++check_;  // the answer to an earlier check does not count any more
+  const auth::Directory& directory = client_.listener().directory;
+  const proto::TlsFacts* const tls = client_.identity().tls();
+  credentials_.certificate =
+      tls == nullptr || tls->certificates.empty() ? nullptr : &tls->certificates.front();
+  auth::Verdict verdict = directory.Judge(credentials_, nonce_);
+  if (client_.Logs(base::LogLevel::kDebug)) {
+    for (const std::string& note : verdict.notes) client_.Log(base::LogLevel::kDebug, note);
+  }
+  if (verdict.by_certificate && connect_ && !credentials_.user.empty()) {
+    client_.context().log.Write(base::LogLevel::kWarning,
+                                "User " + base::GoQuote(credentials_.user) +
+                                    " found in connect proto, but user required from cert");
+  }
+  refusal_ = ReasonOf(verdict.fault);
+  // A reload has taken the key of its proxy away.
+  if (!connect_ && verdict.proxy != proxy_) return Answer::kNo;
+  proxy_ = std::move(verdict.proxy);
+  switch (verdict.kind) {
+    case auth::Verdict::Kind::kRefused:
+      timer_.Disarm();
+      user_is_gone_ = user_ != nullptr && !directory.Knows(*user_);
+      return Answer::kNo;
+    case auth::Verdict::Kind::kAccepted:
+      // The certificate may name another user now, but as that one it has to connect.
+      if (verdict.by_certificate && !connect_ && user_ != nullptr && !directory.Knows(*user_)) {
+        return Answer::kMoved;
+      }
+      return Accept(std::move(verdict.user));
+    case auth::Verdict::Kind::kHashed:
+      break;
+  }
+  const bool same = user_ != nullptr && user_->options.name == verdict.user->options.name &&
+                    user_->options.password == verdict.user->options.password;
+  if (same) return Accept(std::move(verdict.user));  // a reload has changed nothing here
+  candidate_ = std::move(verdict.user);
+  AskForCheck(verdict.password);
+  return Answer::kLater;
+}
+
+ClientLogin::Answer ClientLogin::Accept(auth::UserPointer user) {
+  timer_.Disarm();
+  candidate_ = nullptr;
+  Accounts& accounts = client_.context().accounts;
+  const bool is_global = user == nullptr || user->account.name.empty();
+  const AccountId account =
+      is_global ? subject::kGlobalAccount : accounts.NumberOf(user->account.name);
+  if (!connect_ && account != account_) return Answer::kMoved;
+  if (!seat_.Take(accounts[account], is_global ? -1 : user->account.max_connections)) {
+    return Answer::kFull;
+  }
+  if (!entry_.linked() || account != account_) {
+    client_.context().account_clients.Join(account, client_.id(), entry_);
+  }
+  account_ = account;
+  user_ = std::move(user);
+  replies_.reset();
+  if (user_ == nullptr) return Answer::kYes;
+  if (const auto& rules = user_->permissions.replies()) replies_.emplace(*rules);
+  // The log and the monitor name the user that it has become.
+  if (connect_ && !user_->options.name.empty()) connect_->user = user_->options.name;
+  if (connect_ && !user_->options.nkey.empty()) connect_->nkey = user_->options.nkey;
+  return Answer::kYes;
+}
+
+void ClientLogin::AskForCheck(std::string_view password) {
+  ShardContext& context = client_.context();
+  const uint64_t patience = client_.auth_timeout_ms();
+  if (!timer_.armed()) context.timers.Arm(timer_, patience);
+  // Checks take turns by origin, and a local user is one, however many processes it starts.
+  const base::PeerProcess* const process = client_.identity().process();
+  auto* question = new auth::PasswordQueue::Question{
+      .password = std::string(password),
+      .hash = candidate_->options.password,
+      .address = process != nullptr ? "uid " + std::to_string(process->uid)
+                                    : client_.identity().address().ip,
+      .patience_ms = patience,
+      .asker = {.client = client_.id(), .check = check_, .shard = context.shard}};
+  context.outbox.SendPlain(context.outbox.interconnect().control(),
+                           CheckPasswordRecord{RecordKind::kCheckPassword, question});
+}
+
+std::optional<ClientLogin::Answer> ClientLogin::OnPasswordChecked(
+    const PasswordCheckedRecord& record) {
+  if (candidate_ == nullptr || record.check != check_) return std::nullopt;
+  if (record.right) return Accept(std::move(candidate_));
+  timer_.Disarm();
+  candidate_ = nullptr;
+  return Answer::kNo;
+}
+
+void ClientLogin::OnTimeout() {
+  // A reload may have let everybody in.
+  if (awaited_ && !client_.listener().directory.required()) return;
+  client_.CloseForAuthenticationTimeout();
+}
+
+bool ClientLogin::MayPublish(std::string_view subject) {
+  if (user_ == nullptr || !user_->permissions.limits_publish()) return true;
+  ShardContext& context = client_.context();
+  return context.publish_cache.MayPublish(user_->permissions, subject) ||
+         (replies_ && replies_->Use(subject, context.now_ns));
+}
+
+std::string ClientLogin::UserText() const {
+  using base::GoQuote;
+  if (!credentials_.nkey.empty()) return "Nkey " + GoQuote(credentials_.nkey);
+  if (!credentials_.user.empty()) return "User " + GoQuote(credentials_.user);
+  if (user_ != nullptr && credentials_.none()) return "User " + GoQuote(user_->options.name);
+  return credentials_.token.empty() ? "" : "Token \"[REDACTED]\"";
+}
+
+}  // namespace martlet::session

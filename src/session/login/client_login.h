@@ -1,0 +1,119 @@
+// Authenticates a client, from its first byte until its user is known.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "auth/directory.h"
+#include "auth/password_queue.h"
+#include "base/timer_wheel.h"
+#include "delivery/accounts.h"
+#include "delivery/recipient.h"
+#include "delivery/shard_messages.h"
+#include "proto/close_reason.h"
+#include "proto/connect_info.h"
+#include "session/account_clients.h"
+#include "session/vocabulary.h"
+
+namespace martlet::session {
+
+class ClientSession;
+
+/// A password that must be compared with a hash, which takes too long for a shard. The receiver,
+/// the control shard, owns the question.
+struct CheckPasswordRecord {
+  RecordKind kind = RecordKind::kCheckPassword;
+  auth::PasswordQueue::Question* question = nullptr;
+};
+/// The answer.
+struct PasswordCheckedRecord {
+  RecordKind kind = RecordKind::kPasswordChecked;
+  bool right = false;
+  uint64_t client = 0;
+  uint64_t check = 0;
+};
+
+/// The authentication of one client, and what its user may do.
+///
+/// Only clients that must authenticate have one, and those that have sent credentials all the same:
+/// a reload may ask for these later.
+///
+/// Ownership: owned by the session, which it notifies only of a timeout.
+/// Thread:    its shard's.
+/// Source:    docs/internals/spec/client-protocol.md sections 8 and 9; reference processConnect.
+class ClientLogin final : public delivery::Access {
+ public:
+  enum class Answer : uint8_t {
+    kNo,
+    kYes,
+    kLater,  // OnPasswordChecked() brings the answer
+    kFull,   // the account has reached its client limit
+    kMoved,  // after a reload: it is another user, or belongs to another account
+  };
+
+  /// `awaited`: the client is new. If it has to authenticate, it may do nothing before its CONNECT.
+  ClientLogin(ClientSession& client, bool awaited);
+  ~ClientLogin() override { timer_.Disarm(); }
+  ClientLogin(const ClientLogin&) = delete;
+  ClientLogin& operator=(const ClientLogin&) = delete;
+
+  /// From here on the CONNECT must come in time.
+  void StartClock();
+  bool awaited() const { return awaited_; }
+  /// The challenge for the first INFO. Empty if nobody signs one.
+  const std::string& nonce() const { return nonce_; }
+
+  /// Checks the first byte of a client whose CONNECT is awaited. Returns false if the client starts
+  /// with another operation and is not allowed to.
+  bool MayBeginWith(char first);
+  /// A CONNECT, which is kept until TakeConnect().
+  Answer OnConnect(proto::ConnectInfo info);
+  std::optional<proto::ConnectInfo> TakeConnect() { return std::exchange(connect_, std::nullopt); }
+  /// Asks again, after a reload of the configuration.
+  Answer Judge();
+  /// Returns nothing if the answer is of no interest any more.
+  std::optional<Answer> OnPasswordChecked(const PasswordCheckedRecord& record);
+  /// After the answer kNo: whether the user has been deleted by a reload.
+  bool user_is_gone() const { return user_is_gone_; }
+  /// After the answer kNo: the reason.
+  proto::CloseReason refusal() const { return refusal_; }
+  /// The key of the client's trusted proxy. Empty: there is none.
+  const std::string& proxy() const { return proxy_; }
+
+  AccountId account() const { return account_; }
+  [[gnu::noinline]] bool MayPublish(std::string_view subject);
+
+  /// For log lines: `User "alice"`. Empty if the client has not named one.
+  std::string UserText() const;
+  /// The public key that the client has sent; empty: none.
+  const std::string& nkey() const { return credentials_.nkey; }
+  /// That key, or else the name that it has sent. Never a token.
+  const std::string& claimed_user() const { return nkey().empty() ? credentials_.user : nkey(); }
+
+ private:
+  Answer Accept(auth::UserPointer user);
+  void AskForCheck(std::string_view password);
+  void OnTimeout();
+
+  ClientSession& client_;
+  bool awaited_;
+  bool begun_ = false;
+  bool user_is_gone_ = false;
+  proto::CloseReason refusal_ = proto::CloseReason::kAuthenticationFailure;
+  std::string nonce_;
+  std::string proxy_;
+  auth::Credentials credentials_;
+  std::optional<proto::ConnectInfo> connect_;
+  AccountId account_ = subject::kGlobalAccount;
+  AccountSeat seat_;
+  AccountClients::Entry entry_;
+  auth::UserPointer candidate_;  // whose password is being checked
+  uint64_t check_ = 0;           // the number of the last check
+  base::Timer timer_ = base::Timer::Bind<&ClientLogin::OnTimeout>(this);
+};
+
+}  // namespace martlet::session

@@ -1,0 +1,4 @@
+login_sources = files(
+  'client_admission.cpp',
+  'client_login.cpp',
+)

@@ -1,0 +1,329 @@
+// What the operations of a route mean.
+#include <utility>
+
+#include "base/go_text.h"
+#include "delivery/delivery.h"
+#include "delivery/protocol_trace.h"
+#include "proto/connect_info.h"
+#include "session/route/route_session.h"
+#include "session/system/barriers.h"
+#include "session/trace/traced_runs.h"
+#include "session/trace/tracer.h"
+#include "subject/subject.h"
+
+namespace martlet::session {
+
+using base::GoQuote;
+using base::LogLevel;
+using proto::RouteOp;
+using proto::RouteOpKind;
+
+namespace {
+
+// Input that is published in one go, at most.
+constexpr size_t kRoutedRunBytesMax = 65536;
+// Of the names of queue groups that a message may have to be part of a run.
+constexpr size_t kQueuesOfRunBytesMax = 1024;
+
+constexpr uint64_t kPingIntervalMaxMs = 30'000;
+
+// `$JS.ACK.<eight tokens or more>@<subject>`: a message of another server's stream. Its receivers
+// read the subject behind the `@`, and answer to what stands in front of it.
+// Source: docs/internals/spec/route-protocol.md section 5.3; reference processInboundRoutedMsg.
+bool SplitStreamReply(std::string_view reply, Message& message) {
+  if (!reply.starts_with("$JS.ACK.")) return false;
+  // The names of the stream and the consumer, among the first eight tokens, may contain an `@`.
+  size_t at = 0;
+  for (int dots = 0; dots < 8 && at != reply.npos; ++dots) at = reply.find('.', at + 1);
+  at = reply.find('@', at);
+  if (at == reply.npos) return false;
+  message.reply = reply.substr(0, at);
+  message.shown_subject = reply.substr(at + 1);
+  return true;
+}
+
+// Flattened, because GCC spends the inlining budget of the unity block before it reaches this call.
+[[gnu::flatten]] inline const subject::MatchResult& MatchInline(subject::MatchCache& cache,
+                                                                const Message& message,
+                                                                subject::MatchCache::Memo& memo) {
+  return cache.Match(message.account, message.subject, memo);
+}
+
+}  // namespace
+
+proto::RouteParserLimits RouteSession::parser_limits() const {
+  constexpr size_t kTimesThatOfClients = 16;
+  const auto line = static_cast<size_t>(context().settings->options.max_control_line_bytes);
+  return {.control_line_bytes_max = kTimesThatOfClients * line,
+          .account_omitted = registered_ && !accounts_.dedicated().empty()};
+}
+
+void RouteSession::Process() {
+  RouteOp op;
+  context().outbox.ClearDeferred();
+  while (!paused() && !closing() && MayCome()) {
+    switch (input_.parser().Next(parser_limits(), op)) {
+      case proto::RouteParser::Result::kOp:
+        Execute(op);
+        CheckShare();
+        break;
+      case proto::RouteParser::Result::kNeedMore:
+        return;
+      case proto::RouteParser::Result::kError:
+        OnParseError();
+        return;
+    }
+  }
+}
+
+void RouteSession::Execute(const RouteOp& op) {
+  ++context().operation_steps;
+  if (Logs(LogLevel::kTrace)) [[unlikely]] {
+    const bool secret = op.kind == RouteOpKind::kConnect;
+    Log(LogLevel::kTrace,
+        TraceIn(proto::VerbOf(op.kind), secret ? proto::RedactConnect(op.argument) : op.argument));
+    // Frames hold the stored messages of all accounts.
+    if (!op.payload.empty() && op.kind != RouteOpKind::kPub) {
+      Log(LogLevel::kTrace, "<<- MSG_PAYLOAD: [" + GoQuote(op.payload) + "]");
+    }
+  }
+  switch (op.kind) {
+    case RouteOpKind::kRmsg:
+    case RouteOpKind::kHmsg:
+    case RouteOpKind::kLmsg:
+      OnMessage(op);
+      if (context().outbox.deferred() != 0) [[unlikely]]
+        PauseForRings(true);
+      return;
+    case RouteOpKind::kRoutedSub:
+    case RouteOpKind::kRoutedUnsub:
+    case RouteOpKind::kLeafSub:
+    case RouteOpKind::kLeafUnsub:
+      last_active_ns_ = context().now_ns;
+      return interest_.OnOperation(op);
+    case RouteOpKind::kConnect:
+      return OnConnect(op.argument);
+    case RouteOpKind::kInfo:
+      return OnInfo(op.argument);
+    case RouteOpKind::kPing:
+      return AnswerPing();
+    case RouteOpKind::kPong:
+      return OnPong();
+    case RouteOpKind::kErr:
+      host_.OnRouteError(op.argument);  // the mesh logs it
+      return Close(CloseReason::kParseError);
+    case RouteOpKind::kPub:
+      if (registered_ && op.subject == proto::kFrameSubject) host_.OnRouteFrame(op.payload);
+      return;
+    default:
+      return;  // without effect on a route
+  }
+}
+
+// What was published before is on its way when the answer leaves; and who asks once it is
+// registered has been told all that is wanted here by then.
+void RouteSession::AnswerPing() {
+  if (registered_ && !interest_.told_all()) {
+    ++pongs_owed_;
+    return;
+  }
+  context().drain_inbound();
+  if (Logs(LogLevel::kTrace)) Log(LogLevel::kTrace, TraceOut("PONG"));
+  SendLine("PONG\r\n");
+}
+
+// A server that connects says who it is before anything else, and its first byte tells whether it
+// does: no verb but CONNECT begins so. What else a stranger sends is not even parsed.
+// Source: reference parser.go, OP_START.
+bool RouteSession::MayCome() {
+  if (solicited_ || connect_came_) return true;
+  const int first = input_.parser().first_byte();
+  if (first < 0 || first == 'C' || first == 'c') return true;
+  Log(LogLevel::kError, "authentication error");
+  SendError("Authorization Violation");
+  Close(CloseReason::kAuthenticationFailure);
+  return false;
+}
+
+void RouteSession::OnConnect(std::string_view text) {
+  connect_came_ = true;
+  last_active_ns_ = context().now_ns;
+  absl::StatusOr<proto::RouteConnect> connect = proto::ReadRouteConnect(text);
+  if (!connect.ok()) {
+    Log(LogLevel::kError, std::string(connect.status().message()));
+    return Close(CloseReason::kProtocolViolation);
+  }
+  if (registered_ || solicited_) return;  // has been said, or is nothing that acceptors say
+  Pause(Wait::kControl);
+  host_.OnRouteConnect(*std::move(connect));
+}
+
+void RouteSession::OnInfo(std::string_view text) {
+  if (interest_.TakeCheck(text)) return;
+  absl::StatusOr<proto::RouteInfo> info = proto::ReadRouteInfo(text);
+  if (!info.ok()) {
+    Log(LogLevel::kError, std::string(info.status().message()));
+    return Close(CloseReason::kProtocolViolation);
+  }
+  if (!registered_ || info->martlet_compresses) {  // what stands behind it is read another way
+    Pause(Wait::kControl);
+  }
+  host_.OnRouteInfo(*std::move(info));
+}
+
+void RouteSession::OnMessage(const RouteOp& op) {
+  last_active_ns_ = context().now_ns;
+  context().stats.route_in_messages.Add();
+  context().stats.route_in_bytes.Add(op.payload.size());
+  CountIn(1, op.payload.size());
+  const auto account = accounts_.Find(op.account);
+  if (!account || !registered_) return;  // nobody here has it
+  const base::BufferRef memory(input_.OperationMemory());
+  Message message = {
+      .account = *account,
+      .subject = op.subject,
+      .reply = op.reply,
+      .header_size_text = op.header_bytes > 0 ? op.header_size_text : std::string_view(),
+      .size_text = op.size_text,
+      .header_bytes = op.header_bytes,
+      .payload = op.payload,
+      .memory = memory.get()};
+  SplitStreamReply(op.reply, message);
+  subject::MatchCache::Memo memo;
+  const auto count = [&](const Message& all) {
+    ShardCore::RouteTraffic& of_account = context().RouteTrafficOf(all.account);
+    of_account.in_msgs += all.count;
+    of_account.in_bytes += all.count * all.payload.size();
+  };
+  const auto trace = [&](const Message& one, const proto::TraceRequest& request) {
+    OnTraced(one, request, op.queues);
+  };
+  count(message);
+  const subject::MatchResult& match = MatchInline(context().cache, message, memo);
+  SplitTraced(
+      message,
+      [&](const Message& whole) {
+        context().delivery->PublishRouted(whole, op.queues, id_, match);
+      },
+      trace);
+  // One message for thousands of groups is as much work as a run.
+  if (Logs(LogLevel::kTrace) || op.queues.size() > kQueuesOfRunBytesMax) return;
+  while (!paused() && !closing() && context().outbox.deferred() == 0) {
+    const proto::PubRun run = input_.parser().TakeRun(kRoutedRunBytesMax);
+    if (run.count == 0) return;
+    message.payload = {run.payload, message.payload.size()};
+    message.stride = run.stride;
+    message.count = run.count;
+    const uint64_t bytes = run.count * message.payload.size();
+    context().stats.route_in_messages.Add(run.count);
+    context().stats.route_in_bytes.Add(bytes);
+    CountIn(run.count, bytes);
+    count(message);
+    SplitTraced(
+        message,
+        [&](const Message& part) {
+          context().delivery->PublishRouted(
+              part, op.queues, id_, context().cache.MatchAgain(part.account, part.subject, memo));
+        },
+        trace);
+  }
+}
+
+// Only a server that traces has checked that the publisher may send to the destination. What
+// streams send was traced when it was published, if at all.
+void RouteSession::OnTraced(const Message& message, const proto::TraceRequest& request,
+                            std::string_view queues) {
+  Tracer* const tracer = context().tracer;
+  const std::string_view hop =
+      proto::FindHeader(message.payload.substr(0, message.header_bytes), proto::kTraceHopHeader);
+  const bool is_of_stream = !message.shown_subject.empty() || queues.starts_with(kForClientsOnly);
+  if (tracer != nullptr && peer_traces_ && !hop.empty() && !is_of_stream &&
+      tracer->Takes(request)) {
+    tracer->Trace(message, request, {.from = {true, id_, peer_name_}, .queues = queues});
+  } else if (!request.is_probe) {
+    context().delivery->PublishRouted(message, queues, id_,
+                                      context().cache.Match(message.account, message.subject));
+  }
+}
+
+void RouteSession::OnParseError() {
+  const proto::RouteErrorDetail& detail = input_.parser().error();
+  switch (detail.error) {
+    case proto::RouteParseError::kUnknownOperation:
+      SendError("Unknown Protocol Operation");
+      break;
+    case proto::RouteParseError::kControlLine:
+      SendError("maximum control line exceeded");
+      Log(LogLevel::kError, "maximum control line exceeded");
+      return Close(CloseReason::kMaximumControlLineExceeded);
+    default:
+      break;
+  }
+  Log(LogLevel::kError, proto::RouteErrorText(detail, accounts_.dedicated()));
+  Close(CloseReason::kProtocolViolation);
+}
+
+// PING and PONG: whether the peer lives, how far it is, and what it knows by now ------------------
+
+// Source: docs/internals/spec/route-protocol.md section 9; reference processPingTimer, for routes.
+void RouteSession::OnPingTimer() {
+  const Options& options = context().settings->options;
+  const ClusterOptions& cluster = options.cluster;
+  if (Logs(LogLevel::kDebug)) Log(LogLevel::kDebug, "Router Ping Timer");
+  const int max = cluster.ping_max > 0 ? cluster.ping_max : options.ping_max;
+  if (heartbeat_.IsStale(max)) {
+    if (Logs(LogLevel::kDebug)) Log(LogLevel::kDebug, "Stale Client Connection - Closing");
+    context().stats.stale_routes.Add();
+    SendError("Stale Connection");
+    return Close(CloseReason::kStaleConnection);
+  }
+  heartbeat_.OnPingSent(context().now_ns);
+  awaited_pongs_.OnPingSent();
+  SendPing();
+  const auto interval =
+      cluster.ping_interval.count() > 0 ? cluster.ping_interval : options.ping_interval;
+  context().timers.Arm(ping_timer_, std::min(ToMs(interval), kPingIntervalMaxMs));
+}
+
+void RouteSession::Probe() {
+  constexpr uint64_t kRecentNs = 2'000'000'000;
+  const uint64_t last_ns = heartbeat_.last_ping_ns();
+  if (closing() || silent_since_ns_ != 0 || last_ns == 0 || context().now_ns - last_ns < kRecentNs)
+    return;
+  heartbeat_.OnProbeSent(context().now_ns);
+  awaited_pongs_.OnPingSent();
+  SendPing();
+}
+
+void RouteSession::SendPing() {
+  if (silent_since_ns_ == 0) silent_since_ns_ = context().now_ns;
+  if (Logs(LogLevel::kTrace)) Log(LogLevel::kTrace, TraceOut("PING"));
+  SendLine("PING\r\n");
+}
+
+void RouteSession::AskPong(uint64_t barrier) {
+  if (!interest_.told_all()) return barriers_to_ask_.push_back(barrier);
+  awaited_pongs_.OnPingSent(barrier);
+  SendPing();
+}
+
+void RouteSession::OnPeerKnowsAll() {
+  for (; pongs_owed_ > 0; --pongs_owed_) AnswerPing();
+  for (const uint64_t barrier : std::exchange(barriers_to_ask_, {})) AskPong(barrier);
+}
+
+void RouteSession::OnPong() {
+  silent_since_ns_ = 0;
+  awaited_pongs_.OnPong([this](uint64_t barrier) {
+    if (barrier == 0) {
+      host_.OnRoutePong();
+    } else {
+      context().barriers->OnPong(barrier, true);
+    }
+  });
+  if (heartbeat_.OnPong(context().now_ns) && reports_round_trip_) {
+    host_.OnRouteRoundTrip(heartbeat_.round_trip_ns());
+  }
+}
+
+}  // namespace martlet::session

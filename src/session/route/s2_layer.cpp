@@ -1,0 +1,21 @@
+#include "session/route/s2_layer.h"
+
+#include <utility>
+
+namespace martlet::session {
+
+void S2Input::Begin(UnreadInput& unread) {
+  if (active()) return;
+  reader_ = std::make_unique<s2::Reader>();
+  unread_ = std::exchange(unread, {});
+}
+
+absl::Status S2Input::ReadSome(std::string_view& bytes, uint64_t now_ns, s2::Reader::Sink sink) {
+  if (std::exchange(turn_ns_, now_ns) != now_ns) decoded_bytes_ = 0;
+  return reader_->ReadSome(bytes, [&](std::string_view decoded) {
+    decoded_bytes_ += decoded.size();
+    sink(decoded);
+  });
+}
+
+}  // namespace martlet::session

@@ -1,0 +1,177 @@
+#include "session/system/system_requests.h"
+
+#include <algorithm>
+#include <charconv>
+#include <utility>
+
+#include <absl/strings/escaping.h>
+
+#include "auth/nkey.h"
+#include "base/ascii.h"
+#include "delivery/delivery.h"
+#include "json/writer.h"
+#include "proto/trace_headers.h"
+#include "session/client/client_session.h"
+#include "session/owned_message.h"
+#include "subject/subject.h"
+
+namespace martlet::session {
+namespace {
+
+// Answers come to `<inbox><kind of reply>.<account>.<the client's reply>`, so nothing is
+// remembered. Only the system account can publish there.
+std::string InboxOf(const ServerSettings& settings) {
+  return "$SYS._INBOX." + settings.info.server_id + ".";
+}
+constexpr char kTrusted = 't';  // see Delivery::Respond()
+constexpr char kUntrusted = 'u';
+constexpr std::string_view kCounted = "n.";  // and an id, in front of all that
+constexpr size_t kReplyBytesMax = 512;       // the control line must fit into any route
+
+// The body of `$SYS.DEBUG.SUBSCRIBERS` is a subject and perhaps a queue group.
+std::string SubscriberRequest(std::string_view account, std::string_view text) {
+  text = base::Trim(text);
+  const size_t blank = std::min(text.find(' '), text.size());
+  const std::string_view queue = base::Trim(text.substr(blank));
+  std::string body;
+  json::Writer json(body);
+  json.BeginObject();
+  json.Member("acc", account);
+  json.Member("subject", text.substr(0, blank));
+  json.OptionalMember("queue", absl::Base64Escape({queue.data(), queue.size()}));
+  json.EndObject();
+  return body;
+}
+
+}  // namespace
+
+bool AskForOwnAccount(const Message& request, ClientSession& client) {
+  const std::string_view subject = request.subject;
+  const bool counts = subject == "$SYS.DEBUG.SUBSCRIBERS";
+  if (!counts && subject != "$SYS.REQ.ACCOUNT.PING.CONNZ" &&
+      subject != "$SYS.REQ.SERVER.PING.CONNZ" && subject != "$SYS.REQ.ACCOUNT.PING.STATZ") {
+    return false;
+  }
+  ShardContext& context = client.context();
+  const std::string& name = context.accounts[request.account].name;
+  const auto system = context.accounts.Find(context.settings->options.system_account);
+  // Such a name would address other accounts.
+  if (!system || (*system == request.account && !counts) || request.reply.empty() ||
+      name == "PING" || !subject::IsValidLiteral(name) || name.find('.') != name.npos) {
+    return false;
+  }
+  const std::string forwarded =
+      counts ? "$SYS.REQ.ACCOUNT.NSUBS"
+             : "$SYS.REQ.ACCOUNT." + name + std::string(subject.substr(subject.rfind('.')));
+  const std::string reply = InboxOf(*context.settings) +
+                            (counts ? std::string(kCounted) + auth::NewNuid() + "." : "") +
+                            (client.HasPublishPermission(request.reply) ? kTrusted : kUntrusted) +
+                            "." + name + "." + std::string(request.reply);
+  if (reply.size() > kReplyBytesMax) return false;
+  // Without headers: nats-server would believe a Nats-Request-Info.
+  const std::string_view options = request.payload.substr(request.header_bytes);
+  const OwnedMessage message({.account = *system, .subject = forwarded, .reply = reply}, {},
+                             counts ? SubscriberRequest(name, options) : std::string(options));
+  context.delivery->Publish(message.view(), nullptr);
+  return true;
+}
+
+SystemRequests::~SystemRequests() { Close(); }
+
+void SystemRequests::Open() {
+  const std::string& name = context_.settings->options.system_account;
+  if (name.empty()) return;
+  const AccountId account = context_.accounts.NumberOf(name);
+  account_ = account;
+  inbox_ = InboxOf(*context_.settings);
+  Subscribe(account, inbox_ + ">");
+  Subscribe(account, "$SYS.REQ.SERVER.PING");
+  Subscribe(account, "$SYS.REQ.SERVER.PING.*");
+  Subscribe(account, "$SYS.REQ.SERVER." + context_.settings->info.server_id + ".*");
+  Subscribe(account, "$SYS.REQ.ACCOUNT.*.*");
+  Subscribe(account, "$SYS.REQ.ACCOUNT.NSUBS");
+}
+
+void SystemRequests::OnMessage(const Subscription&, const Message& message,
+                               const delivery::Source& source) {
+  constexpr size_t kBytesOfRequest = 1024;
+  for (uint32_t i = 0; i < message.count; ++i) {
+    std::string_view body = message.payload_line(i);
+    body.remove_suffix(2);
+    const std::string_view headers = body.substr(0, message.header_bytes);
+    body.remove_prefix(headers.size());
+    if (message.subject.starts_with(inbox_)) {
+      returned_.push_back({std::string(message.subject.substr(inbox_.size())), std::string(body),
+                           !IsRouted(source.origin)});
+      WantWork();
+      continue;
+    }
+    auto request = std::make_unique<SystemRequest>();
+    request->subject = message.subject;
+    size_t& under_way = bytes_[request->is_of_account()];
+    if (under_way >= kBytesMax) return;
+    request->reply = message.reply;
+    request->body = body;
+    request->accepted_encoding =
+        proto::FindHeader(headers, "Accept-Encoding").substr(0, kBytesOfRequest / 4);
+    request->bytes = kBytesOfRequest + message.subject.size() + message.reply.size() + body.size();
+    under_way += request->bytes;
+    context_.outbox.SendPlain(context_.outbox.interconnect().control(),
+                              SystemRequestRecord{RecordKind::kSystemRequest, request.release()});
+  }
+}
+
+void SystemRequests::OnAnswer(const SystemRequestRecord& record) {
+  bytes_[record.request->is_of_account()] -= record.request->bytes;
+  answered_.emplace_back(record.request);
+  WantWork();
+}
+
+void SystemRequests::Work() {
+  for (const auto& request : std::exchange(answered_, {})) {
+    if (request->answer.empty() || !account_) continue;
+    // The requester may be on another server, and the system account has no streams.
+    Respond(*account_, request->reply, {}, request->answer_headers, request->answer,
+            /*trusted=*/true);
+  }
+  for (const Returned& answer : std::exchange(returned_, {})) {
+    answer.address.starts_with(kCounted) ? AddToCount(answer) : Return(answer);
+  }
+}
+
+// A nats-server without clients of the account stays silent, so there is no last answer.
+void SystemRequests::AddToCount(const Returned& answer) {
+  if (counts_.size() >= kCountsMax && !counts_.contains(answer.address)) return;
+  Count& count = counts_[answer.address];
+  uint64_t number = 0;
+  std::from_chars(answer.body.data(), answer.body.data() + answer.body.size(), number);
+  count.sum += number;
+  count.has_local |= answer.is_local;
+  const uint64_t wait_ms = context_.settings->options.cluster.port == 0 ? 1 : kCountMs;
+  if (count.due_ms == 0) count.due_ms = context_.timers.now() + wait_ms;
+  if (!counts_timer_.armed()) context_.timers.Arm(counts_timer_, wait_ms);
+}
+
+void SystemRequests::OnCountsTimer() {
+  constexpr uint64_t kLocalMs = 10'000;
+  const uint64_t now = context_.timers.now();
+  std::erase_if(counts_, [&](const auto& one) {
+    const auto& [address, count] = one;
+    if (now < count.due_ms + (count.has_local ? 0 : kLocalMs)) return false;
+    const size_t end_of_id = address.find('.', kCounted.size());
+    if (count.has_local) Return({address.substr(end_of_id + 1), std::to_string(count.sum)});
+    return true;
+  });
+  if (!counts_.empty()) context_.timers.Arm(counts_timer_, kCountMs / 10);
+}
+
+void SystemRequests::Return(const Returned& answer) {
+  const std::string_view address = answer.address;
+  const size_t end = address.find('.', 2);
+  if (end == address.npos) return;
+  if (const auto account = context_.accounts.Find(address.substr(2, end - 2))) {
+    Respond(*account, address.substr(end + 1), {}, {}, answer.body, address[0] == kTrusted);
+  }
+}
+
+}  // namespace martlet::session

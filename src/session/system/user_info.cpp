@@ -1,0 +1,69 @@
+#include "session/system/user_info.h"
+
+#include <string>
+
+#include "base/clock.h"
+#include "delivery/delivery.h"
+#include "json/writer.h"
+#include "proto/event_source.h"
+#include "session/client/client_session.h"
+
+namespace martlet::session {
+namespace {
+
+void WriteRules(std::string_view name, const SubjectRules& rules, json::Writer& writer) {
+  writer.Key(name);
+  writer.BeginObject();
+  writer.OptionalList("allow", rules.allow);
+  writer.OptionalList("deny", rules.deny);
+  writer.EndObject();
+}
+
+void WritePermissions(const PermissionRules& rules, json::Writer& writer) {
+  if (rules == PermissionRules()) return;
+  writer.Key("permissions");
+  writer.BeginObject();
+  WriteRules("publish", rules.publish, writer);
+  WriteRules("subscribe", rules.subscribe, writer);
+  if (rules.replies) {
+    writer.Key("responses");
+    writer.BeginObject();
+    writer.Member("max", rules.replies->messages_max);
+    writer.Member("ttl", rules.replies->expires.count());
+    writer.EndObject();
+  }
+  writer.EndObject();
+}
+
+}  // namespace
+
+void AnswerUserInfo(const Message& request, ClientSession& client) {
+  if (request.reply.empty()) return;
+  const proto::ServerInfo& info = client.context().settings->info;
+  std::string body;
+  json::Writer writer(body);
+  writer.BeginObject();
+  writer.Key("server");
+  proto::WriteEventSource(client.context().settings->options, info,
+                          client.context().next_event_sequence++, base::UnixNanoseconds(), writer);
+  writer.Key("data");
+  writer.BeginObject();
+  writer.Member("user", client.identity().words().user);
+  const std::string_view account = client.context().accounts[client.account()].name;
+  writer.Member("account", account);
+  writer.Member("account_name", account);
+  if (const auth::User* user = client.user()) WritePermissions(user->options.permissions, writer);
+  writer.EndObject();
+  writer.EndObject();
+
+  const std::string size = std::to_string(body.size());
+  const size_t body_bytes = body.size();
+  body += "\r\n";
+  const Message answer = {.account = request.account,
+                          .subject = request.reply,
+                          .size_text = size,
+                          .payload = std::string_view(body).substr(0, body_bytes)};
+  client.context().delivery->Respond(answer, client.HasPublishPermission(request.reply));
+}
+
+}  // namespace martlet::session

@@ -1,0 +1,92 @@
+#include "session/trace/trace_event.h"
+
+#include <map>
+
+#include "base/clock.h"
+#include "base/go_text.h"
+#include "json/writer.h"
+
+namespace martlet::session {
+namespace {
+
+void BeginStep(std::string_view type, json::Writer& json) {
+  json.BeginObject();
+  json.Member("type", type);
+  json.Member("ts", base::GoTime(base::UnixNanoseconds()));
+}
+
+void WriteTraced(const TracedConnection& connection, json::Writer& json) {
+  json.Member("kind", connection.is_route ? 1 : 0);
+  json.Member("cid", connection.id);
+  json.OptionalMember("name", connection.name);
+}
+
+}  // namespace
+
+void TraceSteps::AddIngress(const TracedConnection& from, std::string_view account,
+                            std::string_view subject, std::string_view error) {
+  json::Writer json(text_ += ',');
+  BeginStep("in", json);
+  WriteTraced(from, json);
+  json.Member("acc", account);
+  json.Member("subj", subject);
+  json.OptionalMember("error", error);
+  json.EndObject();
+}
+
+void TraceSteps::AddEgress(const Egress& egress) {
+  if (!egress.to.is_route && ++count_ > kMax) return;
+  json::Writer json(text_ += ',');
+  BeginStep("eg", json);
+  WriteTraced(egress.to, json);
+  json.OptionalMember("hop", egress.hop);
+  json.OptionalMember("sub", egress.subscription);
+  json.OptionalMember("queue", egress.queue);
+  json.OptionalMember("error", egress.error);
+  json.EndObject();
+}
+
+void TraceSteps::AddStream(const proto::StreamTrial& trial) {
+  json::Writer json(text_ += ',');
+  BeginStep("js", json);
+  json.Member("stream", trial.stream);
+  if (trial.error.empty()) json.Member("subject", trial.subject);
+  json.OptionalMember("nointerest", trial.no_interest);
+  json.OptionalMember("error", trial.error);
+  json.EndObject();
+}
+
+void TraceSteps::Append(const TraceSteps& more) { text_ += more.text_; }
+
+std::string TraceEvent(std::string_view server, const delivery::Message& message, uint64_t hops,
+                       const TraceSteps& steps) {
+  std::multimap<std::string_view, std::string_view> headers;
+  proto::ForEachHeader(
+      message.payload.substr(0, message.header_bytes),
+      [&](std::string_view name, std::string_view value) { headers.emplace(name, value); });
+  std::string body;
+  json::Writer json(body);
+  json.BeginObject();
+  json.Key("server");
+  json.Json(server);
+  json.Key("request");
+  json.BeginObject();
+  json.Key("header");
+  json.BeginObject();
+  for (auto at = headers.begin(); at != headers.end();) {
+    json.Key(at->first);
+    json.BeginArray();
+    for (const auto end = headers.upper_bound(at->first); at != end; ++at) json.Value(at->second);
+    json.EndArray();
+  }
+  json.EndObject();
+  json.Member("msgsize", message.payload.size());
+  json.EndObject();
+  json.OptionalMember("hops", hops);
+  json.Key("events");
+  json.Json("[" + steps.text().substr(1) + "]");
+  json.EndObject();
+  return body;
+}
+
+}  // namespace martlet::session

@@ -1,0 +1,148 @@
+#include "session/trace/trace_part.h"
+
+#include <utility>
+
+#include "delivery/service_recipient.h"
+#include "session/client/client_session.h"
+#include "session/route/route_session.h"
+
+namespace martlet::session {
+namespace {
+
+using subject::MatchResult;
+
+// The reference's words.
+std::string_view WhyNotTaken(const Subscription& subscription, const Message& message,
+                             const Source& source) {
+  if (LocalFanout::Takes(subscription, message, source)) return {};
+  const Recipient& client = subscription.client();
+  if (client.closing()) return "Not delivered because client is closed";
+  if (subscription.used_up()) return "Not delivered because auto-unsubscribe exceeded";
+  if (&client == source.client && !client.wishes().echo) return "Not delivered because of no echo";
+  return "Not delivered because subscription denies this subject";
+}
+
+// Kept alive by the streams that have yet to answer.
+class PartRun : public std::enable_shared_from_this<PartRun> {
+ public:
+  PartRun(std::unique_ptr<TracePart> part, ShardContext& context,
+          std::function<void(std::unique_ptr<TracePart>)> done)
+      : part_(std::move(part)),
+        context_(context),
+        done_(std::move(done)),
+        message_(part_->traced->message.view()),
+        source_(part_->traced->source),
+        delivers_(!part_->traced->is_probe) {
+    if (source_.shard != context.shard || source_.origin != Origin::kClient) return;
+    const auto publisher = context.clients.find(source_.id);
+    if (publisher != context.clients.end()) source_.client = publisher->second;
+  }
+
+  bool Run() {
+    const MatchResult& match = context_.cache.Match(message_.account, message_.subject);
+    if (part_->has_plain) VisitPlain(match);
+    std::erase_if(part_->groups,
+                  [&](const TracePart::Group& group) { return VisitGroup(match, group); });
+    for (const TracePart::Route& route : part_->routes) VisitRoute(route);
+    context_.delivery->local().ExpireSubscriptions();
+    OnAnswered();
+    return is_taken_;
+  }
+
+ private:
+  void OnAnswered() {
+    if (--awaited_ > 0) return;
+    part_->is_done = true;
+    done_(std::move(part_));
+  }
+
+  void VisitPlain(const MatchResult& match) {
+    for (const subject::Filter* filter : match.plain) {
+      if (filter->active_since(context_.shard) > source_.as_of) continue;
+      for (subject::Subscriber* subscriber : filter->local(context_.shard)) {
+        Subscription& subscription = AsSubscription(subscriber);
+        if (subscription.client().is_service()) {
+          VisitService(subscription);
+          continue;
+        }
+        NoteClient(subscription, WhyNotTaken(subscription, message_, source_));
+        if (delivers_) context_.delivery->local().DeliverTo(subscription, message_, source_);
+      }
+    }
+  }
+
+  // A stored message would be traced again whenever a consumer sends it over a route.
+  void VisitService(Subscription& subscription) {
+    is_taken_ = true;
+    const OwnedMessage stored =
+        WithOwnHeader(message_, proto::kTraceDestHeader, proto::kTraceDisabled);
+    awaited_ += static_cast<ServiceRecipient&>(subscription.client())
+                    .handler()
+                    .Try(subscription, stored.view(), source_,
+                         [self = shared_from_this()](const proto::StreamTrial& trial) {
+                           self->part_->steps.AddStream(trial);
+                           self->OnAnswered();
+                         });
+    if (delivers_) context_.delivery->local().DeliverTo(subscription, stored.view(), source_);
+  }
+
+  bool VisitGroup(const MatchResult& match, const TracePart::Group& wanted) {
+    const MatchResult::Group* const group = match.FindGroup(wanted.queue);
+    if (group == nullptr) return false;
+    QueueDelivery& queues = context_.delivery->queues();
+    const Subscription* const member =
+        delivers_ ? queues.DeliverDrawn(*group, message_, source_, wanted.reserved)
+                  : queues.AnyTaker(*group, message_, source_);
+    if (member == nullptr) return false;
+    is_taken_ = true;
+    if (!member->client().is_service()) NoteClient(*member, {});
+    return true;
+  }
+
+  void NoteClient(const Subscription& subscription, std::string_view error) {
+    is_taken_ |= error.empty();
+    context_.operation_steps += ShardContext::kLogSteps;
+    const ClientSession& client = AsClient(subscription.client());
+    part_->steps.AddEgress({.to = {false, client.id(), client.identity().words().name},
+                            .subscription = subscription.filter->text(),
+                            .queue = subscription.filter->queue(),
+                            .error = error});
+  }
+
+  void VisitRoute(const TracePart::Route& wanted) {
+    const auto found = context_.routes.find(wanted.key);
+    if (found == context_.routes.end()) return context_.stats.lost_routes.Add(delivers_);
+    is_taken_ = true;
+    const RouteSession& route = AsRoute(*found->second);
+    TraceSteps::Egress egress = {.to = {true, route.id(), route.peer_name()}, .hop = wanted.hop};
+    if (!route.peer_traces()) {
+      egress.error = delivers_ ? "Message delivered but remote does not support message tracing so "
+                                 "no trace event generated from there"
+                               : "Not delivered because remote does not support message tracing";
+    }
+    part_->steps.AddEgress(egress);
+    if (!route.peer_traces() && !delivers_) return;
+    SharedPayload* shared = nullptr;  // the route is on this shard, so none is made
+    context_.delivery->peers().SendToRoute(
+        wanted.key, wanted.queues,
+        WithOwnHeader(message_, proto::kTraceHopHeader, wanted.hop).view(), source_, shared);
+  }
+
+  std::unique_ptr<TracePart> part_;
+  ShardContext& context_;
+  const std::function<void(std::unique_ptr<TracePart>)> done_;
+  const Message message_;
+  Source source_;
+  const bool delivers_;
+  size_t awaited_ = 1;  // Run() itself, and the streams
+  bool is_taken_ = false;
+};
+
+}  // namespace
+
+bool PerformPart(std::unique_ptr<TracePart> part, ShardContext& context,
+                 std::function<void(std::unique_ptr<TracePart>)> done) {
+  return std::make_shared<PartRun>(std::move(part), context, std::move(done))->Run();
+}
+
+}  // namespace martlet::session

@@ -1,0 +1,20 @@
+// Checks mappings between subjects. It does not perform them.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+namespace martlet::subject {
+
+/// Returns the fault in a mapping from `source` to `destination`, in the reference's words, or an
+/// empty text. Source: reference ValidateMapping.
+std::string CheckMapping(std::string_view source, std::string_view destination);
+
+/// The same for the transform alone. Strict transforms are reversible: they use each wildcard and
+/// no other function. Source: reference NewSubjectTransformWithStrict.
+std::string CheckTransform(std::string_view source, std::string_view destination, bool strict);
+
+/// Converts "foo.*.*" to the destination "foo.$1.$2".
+std::string WithPlaceholders(std::string_view subject);
+
+}  // namespace martlet::subject

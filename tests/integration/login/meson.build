@@ -1,0 +1,1 @@
+# User JWTs and auth callout.

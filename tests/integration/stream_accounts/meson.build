@@ -1,0 +1,1 @@
+# JetStream across accounts, and in operator mode.

@@ -1,0 +1,1 @@
+# Many accounts, checked against a model.

@@ -1,0 +1,1 @@
+# The catalog, links and mappings.
