@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include <absl/container/flat_hash_map.h>
@@ -30,6 +31,7 @@ struct Credentials {
   // The client's, which tells its user where `verify_and_map` is on. Null: none.
   const proto::TlsFacts::Certificate* certificate = nullptr;
   std::string proxy_signature;  // of the nonce, by the proxy between
+  std::string jwt;
 
   bool none() const { return user.empty() && password.empty() && token.empty() && nkey.empty(); }
 };
@@ -50,10 +52,12 @@ struct Membership {
 /// A user, or the holder of the token. Immutable.
 struct User {
   User(const UserOptions& user, const AccountOptions& its_account)
-      : options(user),
-        account{its_account.name, its_account.max_connections, its_account.max_subscriptions,
-                its_account.max_payload_bytes},
-        permissions(user.permissions) {}
+      : User(user, Membership{its_account.name, its_account.max_connections,
+                              its_account.max_subscriptions, its_account.max_payload_bytes}) {}
+  User(UserOptions user, Membership membership)
+      : options(std::move(user)),
+        account(std::move(membership)),
+        permissions(options.permissions) {}
 
   bool MayUse(std::string_view type) const { return auth::MayUse(options, type); }
 
@@ -79,6 +83,7 @@ struct Verdict {
   std::vector<std::string> notes;  // for the log, at debug level
   Fault fault = Fault::kNone;
   std::string proxy;  // the key of the trusted proxy between; empty: none
+  UserPointer named;  // the user that the credentials name, even if they are wrong; null: none
 };
 
 /// All users of a configuration. Never changes; a reload creates another one.
@@ -92,13 +97,16 @@ class Directory {
   explicit Directory(const AccessOptions& options, std::string_view type = "STANDARD");
 
   /// Whether clients have to authenticate.
-  bool required() const { return only_ != nullptr || !users_.empty() || !nkeys_.empty(); }
+  bool required() const {
+    return only_ != nullptr || !users_.empty() || !nkeys_.empty() || takes_jwts_;
+  }
   /// Whether a client without credentials would be refused, as its first INFO says.
   bool refuses_strangers() const { return required() && no_auth_user_ == nullptr; }
   /// Whether the first INFO contains a challenge for clients to sign.
-  bool wants_nonce() const { return !nkeys_.empty() || !trusted_proxies_.empty(); }
+  bool wants_nonce() const { return !nkeys_.empty() || !trusted_proxies_.empty() || takes_jwts_; }
 
-  /// Decides about a client. `nonce` is the challenge that it was sent.
+  /// Decides about a client. `nonce` is the challenge that it was sent. In operator mode it accepts
+  /// nobody, and only tells the proxy.
   Verdict Judge(const Credentials& credentials, std::string_view nonce) const;
   /// Whether there is such a user, by name or nkey.
   bool Knows(const User& user) const;
@@ -119,6 +127,7 @@ class Directory {
   std::optional<CertificateUsers> by_certificate_;  // none: certificates do not count here
   absl::flat_hash_set<std::string> need_certificate_;
   bool global_is_open_ = false;
+  bool takes_jwts_ = false;
   std::vector<std::string> trusted_proxies_;  // public keys
 };
 

@@ -39,8 +39,12 @@ enum class CloseReason : uint8_t {
   kTlsHandshakeFailure,
   kProxyNotTrusted,
   kProxyRequired,
+  // Only for users with a JWT.
+  kAuthenticationExpired,
+  kMaximumSubscriptionsExceeded,
+  kCredentialsRevoked,
 };
-inline constexpr size_t kCloseReasons = static_cast<size_t>(CloseReason::kProxyRequired) + 1;
+inline constexpr size_t kCloseReasons = static_cast<size_t>(CloseReason::kCredentialsRevoked) + 1;
 
 constexpr std::string_view Name(CloseReason reason) {
   switch (reason) {
@@ -100,6 +104,12 @@ constexpr std::string_view Name(CloseReason reason) {
       return "Proxy Not Trusted";
     case CloseReason::kProxyRequired:
       return "Proxy Required";
+    case CloseReason::kAuthenticationExpired:
+      return "Authentication Expired";
+    case CloseReason::kMaximumSubscriptionsExceeded:
+      return "Maximum Subscriptions Exceeded";
+    case CloseReason::kCredentialsRevoked:
+      return "Credentials Revoked";
   }
   return "Client Closed";
 }

@@ -11,6 +11,7 @@ struct WebsocketClient {
   std::string user;
   std::string password;
   std::string token;
+  std::string jwt;
 };
 
 }  // namespace martlet::proto

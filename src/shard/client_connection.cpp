@@ -26,7 +26,8 @@ transport::WebsocketRules RulesOf(const WebsocketOptions& options) {
           .headers = options.headers,
           .user_cookie = options.user_cookie,
           .password_cookie = options.password_cookie,
-          .token_cookie = options.token_cookie};
+          .token_cookie = options.token_cookie,
+          .jwt_cookie = options.jwt_cookie};
 }
 
 }  // namespace

@@ -202,7 +202,8 @@ std::variant<WebsocketAccepted, WebsocketRefused> JudgeWebsocketRequest(
   accepted.client = {.forwarded_for = ForwardedFor(request),
                      .user = Cookie(request, rules.user_cookie),
                      .password = Cookie(request, rules.password_cookie),
-                     .token = Cookie(request, rules.token_cookie)};
+                     .token = Cookie(request, rules.token_cookie),
+                     .jwt = Cookie(request, rules.jwt_cookie)};
   WebsocketTerms& terms = accepted.terms;
   terms.compressed =
       rules.compression && HasWord(request, "sec-websocket-extensions", "permessage-deflate");

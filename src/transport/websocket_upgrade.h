@@ -24,6 +24,7 @@ struct WebsocketRules {
   std::string user_cookie;
   std::string password_cookie;
   std::string token_cookie;
+  std::string jwt_cookie;
 };
 
 /// The protocol after an accepted request.

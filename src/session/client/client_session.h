@@ -100,6 +100,8 @@ class ClientSession final : public delivery::Recipient, public base::ListNode {
   uint64_t auth_timeout_ms() const;
   /// The key of the client's trusted proxy. Empty: there is none.
   std::string proxy() const { return login() == nullptr ? std::string() : login()->proxy(); }
+  /// What the JWT of its user says. All empty if it has none.
+  JwtFacts jwt_facts() const { return login() == nullptr ? JwtFacts() : login()->jwt_facts(); }
   /// Its user's account. Messages and subscriptions match only within one account.
   AccountId account() const {
     return login() == nullptr ? subject::kGlobalAccount : login()->account();

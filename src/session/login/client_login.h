@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "auth/directory.h"
 #include "auth/password_queue.h"
@@ -35,6 +36,15 @@ struct PasswordCheckedRecord {
   bool right = false;
   uint64_t client = 0;
   uint64_t check = 0;
+};
+
+/// What events and the monitor show of a user with a JWT, its own or that from an auth callout.
+struct JwtFacts {
+  std::string jwt;         // empty after a callout, and for a bearer token, which is a secret
+  std::string issuer_key;  // the signing key, or else the account
+  std::string name;
+  std::vector<std::string> tags;
+  int64_t expires = 0;  // when the connection ends, in Unix seconds; 0: never
 };
 
 /// The authentication of one client, and what its user may do.
@@ -84,6 +94,7 @@ class ClientLogin final : public delivery::Access {
   /// The key of the client's trusted proxy. Empty: there is none.
   const std::string& proxy() const { return proxy_; }
 
+  JwtFacts jwt_facts() const { return {}; }
   AccountId account() const { return account_; }
   [[gnu::noinline]] bool MayPublish(std::string_view subject);
 

@@ -19,25 +19,47 @@ std::string TimeOf(uint64_t monotonic_ns) {
   return base::GoTime(base::UnixNanoseconds() - ago);
 }
 
-void BeginClient(const ClientSession& client, bool has_ended, json::Writer& json) {
+enum class Occasion : uint8_t { kConnect, kDisconnect, kRequest, kAudit };
+
+// The name that people know the account by.
+std::string_view NameTagOf(const ShardContext& context, AccountId account) {
+  const accounts::Version* const version = context.versions.Find(account);
+  const bool has_tag =
+      version != nullptr && version->claims() != nullptr && !version->claims()->name.empty();
+  return has_tag ? version->claims()->name : context.accounts[account].name;
+}
+
+void WriteClient(const ClientSession& client, AccountId account, Occasion occasion,
+                 json::Writer& json) {
   const ClientIdentity& identity = client.identity();
+  const ShardContext& context = client.context();
+  const bool is_event = occasion == Occasion::kConnect || occasion == Occasion::kDisconnect;
   json.BeginObject();
   json.Member("start", TimeOf(client.start_ns()));
   json.Member("host", std::string_view(identity.address().ip));
   json.Member("id", client.id());
-  json.Member("acc", std::string_view(client.context().accounts[client.account()].name));
+  json.Member("acc", std::string_view(context.accounts[account].name));
   const ClientIdentity::Words words = identity.words();
   const bool is_refused = words.user.empty() && client.login() != nullptr;
   json.OptionalMember("user", is_refused ? client.login()->claimed_user() : words.user);
   json.OptionalMember("name", words.name);
   json.OptionalMember("lang", words.lang);
   json.OptionalMember("ver", words.version);
-  if (has_ended) {
-    json.OptionalMember("rtt", client.round_trip_ns());
-    json.Member("stop", base::GoTime(base::UnixNanoseconds()));
+  if (occasion != Occasion::kConnect) json.OptionalMember("rtt", client.round_trip_ns());
+  if (!is_event) {
+    json.Member("server", std::string_view(context.settings->info.server_name));
+    json.OptionalMember("cluster", context.settings->info.cluster);
   }
+  if (occasion == Occasion::kDisconnect) json.Member("stop", base::GoTime(base::UnixNanoseconds()));
+  const JwtFacts facts = client.jwt_facts();
+  if (occasion != Occasion::kAudit) json.OptionalMember("jwt", facts.jwt);
+  json.OptionalMember("issuer_key", facts.issuer_key);
+  // In events the reference means the account by this, and elsewhere the user.
+  json.OptionalMember("name_tag", is_event ? NameTagOf(context, account) : facts.name);
+  json.OptionalList("tags", facts.tags);
   json.Member("kind", "Client");
   json.Member("client_type", identity.websocket() == nullptr ? "nats" : "websocket");
+  json.EndObject();
 }
 
 // `reason`: it has ended. Empty: it has begun.
@@ -58,8 +80,8 @@ void Tell(ClientSession& client, const std::string& subject, std::string_view re
   proto::WriteEventSource(settings.options, settings.info, context.next_event_sequence++,
                           base::UnixNanoseconds(), json);
   json.Key("client");
-  BeginClient(client, !reason.empty(), json);
-  json.EndObject();
+  WriteClient(client, client.account(), reason.empty() ? Occasion::kConnect : Occasion::kDisconnect,
+              json);
   if (!reason.empty()) {
     const Traffic& traffic = client.traffic();
     proto::WriteTraffic("sent", traffic.in_msgs, traffic.in_bytes, json);
@@ -103,15 +125,24 @@ std::array<std::string, 2> ConnsSubjects(const std::string& account) {
   return {"$SYS.SERVER.ACCOUNT." + account + ".CONNS", "$SYS.ACCOUNT." + account + ".SERVER.CONNS"};
 }
 
-std::string DescribeForAudit(const ClientSession& client) {
-  const proto::ServerInfo& info = client.context().settings->info;
+std::string DescribeClient(const ClientSession& client, bool detailed) {
   std::string text;
   json::Writer json(text);
-  BeginClient(client, false, json);
+  if (detailed) {
+    WriteClient(client, client.account(), Occasion::kRequest, json);
+    return text;
+  }
+  json.BeginObject();
+  json.Member("acc", std::string_view(client.context().accounts[client.account()].name));
   json.OptionalMember("rtt", client.round_trip_ns());
-  json.Member("server", std::string_view(info.server_name));
-  json.OptionalMember("cluster", info.cluster);
   json.EndObject();
+  return text;
+}
+
+std::string DescribeForAudit(const ClientSession& client) {
+  std::string text;
+  json::Writer json(text);
+  WriteClient(client, client.account(), Occasion::kAudit, json);
   return text;
 }
 

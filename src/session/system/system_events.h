@@ -31,6 +31,8 @@ struct ClientsChangedRecord {
 /// Where it does. The first is the subject of earlier releases of the reference.
 std::array<std::string, 2> ConnsSubjects(const std::string& account);
 
+/// The value of the header Nats-Request-Info: only account and round trip, unless `detailed`.
+std::string DescribeClient(const ClientSession& client, bool detailed);
 /// The JSON object that names the client in JetStream's audit advisories.
 std::string DescribeForAudit(const ClientSession& client);
 
