@@ -44,18 +44,30 @@ AccessOptions AccessOf(const Config& config) {
                           .global_is_open = GlobalIsOpen(config),
                           .certificate_types = {},
                           .proxy_required = config.authorization.proxy_required,
-                          .trusted_proxies = config.trusted_proxies};
+                          .trusted_proxies = config.trusted_proxies,
+                          .mappings = config.mappings,
+                          .auth_callout = config.authorization.callout,
+                          .operators = config.operators,
+                          .pinned_accounts = config.pinned_accounts,
+                          .default_sentinel = config.default_sentinel};
+  for (const std::string& key : config.trusted_keys) access.operators.push_back({.key = key});
   if (config.tls && config.tls->verify_and_map) access.certificate_types.emplace_back("STANDARD");
   const Websocket& websocket = config.websocket;
   if (websocket.listen.port != 0 && websocket.tls && websocket.tls->verify_and_map) {
     access.certificate_types.emplace_back("WEBSOCKET");
   }
   for (const Account& account : config.accounts) {
-    access.accounts.push_back({.name = account.name,
-                               .max_connections = account.max_connections,
-                               .max_subscriptions = account.max_subscriptions,
-                               .max_payload_bytes = account.max_payload_bytes,
-                               .jetstream = account.jetstream});
+    access.accounts.push_back(
+        {.name = account.name,
+         .max_connections = account.max_connections,
+         .max_subscriptions = account.max_subscriptions,
+         .max_payload_bytes = account.max_payload_bytes,
+         .jetstream = account.jetstream,
+         .exports = account.exports,
+         .imports = {account.imports.begin(), account.imports.end()},
+         .mappings = account.mappings,
+         .trace_destination = account.trace_destination,
+         .trace_sampling = account.trace_sampling > 0 ? account.trace_sampling : 100});
   }
   for (const User& user : config.users) {
     access.users.push_back({.name = user.name,

@@ -1,6 +1,7 @@
 // The keys of accounts, but for what they share with each other (share_keys.cpp).
 #include <algorithm>
 
+#include "accounts/mapping.h"
 #include "auth/nkey.h"
 #include "base/go_parse.h"
 #include "base/go_text.h"
@@ -40,13 +41,13 @@ std::optional<int> Weight(const Entry& entry) {
   return std::nullopt;
 }
 
-std::optional<MapDestination> ReadDestination(const Value& value, Reading& reading) {
+std::optional<MappingOptions::Destination> ReadDestination(const Value& value, Reading& reading) {
   const Map* map = value.map();
   if (map == nullptr) {
     reading.problems.Error(value.where, "Expected an entry for the mapping destination");
     return std::nullopt;
   }
-  MapDestination out;
+  MappingOptions::Destination out;
   bool weighted = false;
   for (const Map::Entry& pair : map->entries()) {
     const Entry entry{pair.key, pair.value, reading};
@@ -71,21 +72,14 @@ std::optional<MapDestination> ReadDestination(const Value& value, Reading& readi
   return std::nullopt;
 }
 
-// What is wrong with the destinations together; empty: nothing.
-std::string CheckDestinations(const Mapping& mapping) {
-  std::set<std::string> seen;
-  std::map<std::string, int> weights;  // by cluster
-  for (const MapDestination& destination : mapping.destinations) {
-    if (!seen.insert(destination.subject).second) {
-      return "duplicate entry for " + GoQuote(destination.subject);
-    }
-    if ((weights[destination.cluster] += destination.weight) > 100) {
-      return "total weight needs to be <= 100";
-    }
-    std::string wrong = subject::CheckMapping(mapping.source, destination.subject);
-    if (!wrong.empty()) return wrong;
+// Replaces the placeholders. Returns what is wrong with the mapping as a whole; empty: nothing.
+std::string FinishMapping(std::string_view account, MappingOptions& mapping) {
+  const std::string hash = auth::ShortHash(account);
+  std::string wrong = subject::ExpandPlaceholders(mapping.source, hash);
+  for (MappingOptions::Destination& destination : mapping.destinations) {
+    if (wrong.empty()) wrong = subject::ExpandPlaceholders(destination.subject, hash);
   }
-  return {};
+  return wrong.empty() ? accounts::Mapping::Check(mapping) : wrong;
 }
 
 // Limits.
@@ -218,17 +212,8 @@ void ReadAccountUsers(const Entry& entry, AccountReading& out) {
 constexpr Key<AccountReading> kAccountKeys[] = {
     {{"users"}, "array of maps", "", kHot, &ReadAccountUsers, "Users, as in authorization"},
     {{"nkey"}, "string", "", kNoEffect, &ReadNkey, "Public key of the account"},
-    {{"exports"}, "array of maps", "", kNoEffect, &ReadExports, "What other accounts may import"},
-    {{"imports"},
-     "array of maps",
-     "",
-     kUnsupported,
-     [](const Entry& entry, AccountReading& out) {
-       const Array* list = entry.value.array();
-       if (list != nullptr && !list->empty()) entry.Needs("imports between accounts");
-       ReadImports(entry, out);
-     },
-     "What this account imports from others"},
+    {{"exports"}, "array of maps", "", kHot, &ReadExports, "What other accounts may import"},
+    {{"imports"}, "array of maps", "", kHot, &ReadImports, "What this account imports from others"},
     {{"default_permissions"},
      "map",
      "",
@@ -241,11 +226,9 @@ constexpr Key<AccountReading> kAccountKeys[] = {
     {{"mappings", "maps"},
      "map",
      "",
-     kUnsupported,
+     kHot,
      [](const Entry& entry, AccountReading& out) {
-       const Map* map = entry.value.map();
-       if (map != nullptr && !map->empty()) entry.Needs("subject mapping");
-       ReadMappings(entry, out.account.mappings);
+       ReadMappings(entry, out.account.name, out.account.mappings);
      },
      "Subject mappings"},
     {{"limits"},
@@ -263,11 +246,8 @@ constexpr Key<AccountReading> kAccountKeys[] = {
     {{"msg_trace", "trace_dest"},
      "string or map",
      "",
-     kUnsupported,
-     [](const Entry& entry, AccountReading& out) {
-       ReadTrace(entry, out.account);
-       if (!out.account.trace_destination.empty()) entry.Needs("message traces");
-     },
+     kHot,
+     [](const Entry& entry, AccountReading& out) { ReadTrace(entry, out.account); },
      "Subject that receives message traces"},
 };
 
@@ -327,7 +307,7 @@ void AppendAccountKeys(std::vector<KeyInfo>& out) {
   AppendKeys("accounts.NAME.jetstream", AccountJetStreamKeys(), out);
 }
 
-void ReadMappings(const Entry& entry, std::vector<Mapping>& out) {
+void ReadMappings(const Entry& entry, std::string_view account, std::vector<MappingOptions>& out) {
   const Map* map = entry.Block();
   if (map == nullptr) return;
   for (const Map::Entry& pair : map->entries()) {
@@ -336,7 +316,7 @@ void ReadMappings(const Entry& entry, std::vector<Mapping>& out) {
       continue;
     }
     const Entry one{pair.key, pair.value, entry.reading};
-    Mapping mapping{.source = pair.key, .destinations = {}, .where = pair.value.where};
+    MappingOptions mapping{.source = pair.key, .destinations = {}};
     std::string about = "Error adding mapping for " + GoQuote(pair.key);
     if (const std::string* subject = pair.value.As<std::string>()) {
       mapping.destinations.push_back({.subject = *subject, .weight = 100, .cluster = {}});
@@ -351,7 +331,7 @@ void ReadMappings(const Entry& entry, std::vector<Mapping>& out) {
       if (!destination) continue;
       mapping.destinations.push_back(*std::move(destination));
     }
-    if (const std::string wrong = CheckDestinations(mapping); !wrong.empty()) {
+    if (const std::string wrong = FinishMapping(account, mapping); !wrong.empty()) {
       one.Error(about.append(" : ").append(wrong));
     } else {
       out.push_back(std::move(mapping));

@@ -205,8 +205,8 @@ void UnknownCalloutField(const Entry& entry, const std::vector<std::string_view>
   entry.Error("Unknown field " + GoQuote(entry.key) + " parsing authorization callout");
 }
 
-template <std::vector<std::string> AuthCallout::*kMember, const std::string_view& kName>
-void ReadNames(const Entry& entry, AuthCallout& out) {
+template <std::vector<std::string> AuthCalloutOptions::*kMember, const std::string_view& kName>
+void ReadNames(const Entry& entry, AuthCalloutOptions& out) {
   const Array* list = entry.value.array();
   if (list == nullptr) {
     return entry.Error("Expected " + std::string(kName) + " field to be an array, got *conf.token");
@@ -219,12 +219,12 @@ void ReadNames(const Entry& entry, AuthCallout& out) {
 constexpr std::string_view kAuthUsers = "auth_users";
 constexpr std::string_view kAllowedAccounts = "allowed accounts";
 
-constexpr Key<AuthCallout> kCalloutKeys[] = {
+constexpr Key<AuthCalloutOptions> kCalloutKeys[] = {
     {{"issuer"},
      "string",
      "",
      kHot,
-     [](const Entry& entry, AuthCallout& out) {
+     [](const Entry& entry, AuthCalloutOptions& out) {
        ReadInto(entry, out.issuer);
        if (entry.value.As<std::string>() != nullptr && !IsKeyOf(NkeyKind::kAccount, out.issuer)) {
          entry.Error("Expected callout user to be a valid public account nkey, got " +
@@ -236,19 +236,19 @@ constexpr Key<AuthCallout> kCalloutKeys[] = {
      "string",
      "$G",
      kHot,
-     &Read<&AuthCallout::account>,
+     &Read<&AuthCalloutOptions::account>,
      "Account of the service"},
     {{"auth_users", "users"},
      "array of strings",
      "",
      kHot,
-     &ReadNames<&AuthCallout::auth_users, kAuthUsers>,
+     &ReadNames<&AuthCalloutOptions::auth_users, kAuthUsers>,
      "Users that the service connects as"},
     {{"xkey", "key"},
      "string",
      "",
      kHot,
-     [](const Entry& entry, AuthCallout& out) {
+     [](const Entry& entry, AuthCalloutOptions& out) {
        ReadInto(entry, out.xkey);
        if (entry.value.As<std::string>() != nullptr && !IsKeyOf(NkeyKind::kCurve, out.xkey)) {
          entry.Error("Expected callout xkey to be a valid public xkey, got " + GoQuote(out.xkey));
@@ -259,7 +259,7 @@ constexpr Key<AuthCallout> kCalloutKeys[] = {
      "array of strings",
      "",
      kHot,
-     &ReadNames<&AuthCallout::allowed_accounts, kAllowedAccounts>,
+     &ReadNames<&AuthCalloutOptions::allowed_accounts, kAllowedAccounts>,
      "Accounts that the service may assign to users"},
 };
 
@@ -269,9 +269,8 @@ void ReadCallout(const Entry& entry, Authorization& out) {
     return entry.Error("Expected authorization callout to be a map/struct, got " +
                        entry.value.text());
   }
-  AuthCallout callout;
-  ReadBlock<AuthCallout>(kCalloutKeys, *map, callout, entry.reading, &UnknownCalloutField);
-  if (callout.account.empty()) callout.account = "$G";
+  AuthCalloutOptions callout;
+  ReadBlock<AuthCalloutOptions>(kCalloutKeys, *map, callout, entry.reading, &UnknownCalloutField);
   const Location& where = map->empty() ? entry.value.where : map->entries().back().value.where;
   if (callout.issuer.empty() && map->Find("issuer") == nullptr) {
     entry.reading.problems.Error(where, "Authorization callouts require an issuer to be specified");
@@ -354,7 +353,7 @@ constexpr Key<Authorization> kAuthorizationKeys[] = {
     {{"auth_callout", "auth_hook"},
      "map",
      "",
-     kUnsupported,
+     kRestart,
      &ReadCallout,
      "Service that decides who may connect"},
     {{"proxy_required"},
@@ -402,7 +401,6 @@ bool HasRules(const std::optional<Permissions>& permissions) {
 void CheckProtection(const Entry& entry, const Authorization& auth) {
   const bool has_users = (auth.users && !auth.users->empty()) || !auth.nkeys.empty();
   const bool has_one = !auth.user.empty() || !auth.token.empty();
-  if (auth.callout) entry.Needs("an authentication callout");
   if (!auth.password.empty() && !has_one) entry.Needs("a password without a user");
   if (!HasRules(auth.default_permissions) || has_users) return;
   if (!has_one) return entry.Needs("permissions without users");

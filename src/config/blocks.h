@@ -70,14 +70,6 @@ struct User {
   bool proxy_required = false;
 };
 
-struct AuthCallout {
-  std::string issuer;
-  std::string account;
-  std::vector<std::string> auth_users;
-  std::string xkey;
-  std::vector<std::string> allowed_accounts;
-};
-
 struct Authorization {
   std::string user;
   std::string password;
@@ -88,7 +80,7 @@ struct Authorization {
   std::optional<std::vector<User>> users;  // without users that have nkeys
   std::vector<User> nkeys;
   std::optional<Permissions> default_permissions;
-  std::optional<AuthCallout> callout;
+  std::optional<AuthCalloutOptions> callout;
   bool proxy_required = false;
 };
 
@@ -126,53 +118,24 @@ struct Cluster {
   nanoseconds accept_after_mesh{0};
 };
 
-/// A destination of a subject mapping.
-struct MapDestination {
-  std::string subject;
-  int weight = 0;  // per cent
-  std::string cluster;
-};
-struct Mapping {
-  std::string source;
-  std::vector<MapDestination> destinations;
-  Location where;
-};
-
-struct Export {
-  std::string account;  // the exporting account
-  std::string subject;
-  bool is_service = false;
-  std::vector<std::string> accounts;  // empty: all
-  std::string response_type;
-  nanoseconds response_threshold{0};
-  std::string latency_subject;
-  int64_t latency_sampling = 0;  // 0 with a subject: headers
-  uint64_t account_token_position = 0;
-  bool allow_trace = false;
-};
-struct Import {
-  std::string account;  // the importing account
-  std::string from;     // the exporting account
-  std::string subject;
-  bool is_service = false;
-  std::string to;
-  std::string prefix;
-  bool share = false;
-  bool allow_trace = false;
+struct Import : ImportOptions {
+  std::string prefix;  // becomes `to` when all accounts are known
 };
 
 struct Account {
   std::string name;
   std::string nkey;
   std::optional<Permissions> default_permissions;
-  std::vector<Mapping> mappings;
+  std::vector<ExportOptions> exports;
+  std::vector<Import> imports;
+  std::vector<MappingOptions> mappings;
   int64_t max_connections = -1;  // less than 0: no limit
   int64_t max_subscriptions = -1;
   int64_t max_payload_bytes = -1;
   int64_t max_leafnodes = -1;
   std::optional<AccountJetStreamOptions> jetstream;  // none: it is off
   std::string trace_destination;
-  int64_t trace_sampling = 0;
+  int64_t trace_sampling = 0;  // 0: not given
 };
 
 struct Websocket {

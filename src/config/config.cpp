@@ -31,7 +31,7 @@ void FindSystemAccount(const Map& values, Reading& reading) {
 }
 
 void CheckCallout(Reading& reading) {
-  const std::optional<AuthCallout>& callout = reading.config.authorization.callout;
+  const std::optional<AuthCalloutOptions>& callout = reading.config.authorization.callout;
   if (!callout) return;
   for (const std::string& name : callout->allowed_accounts) {
     const auto& accounts = reading.config.accounts;
@@ -61,6 +61,7 @@ absl::StatusOr<ReadResult> ReadConfig(const std::string& path, Environment& envi
   CheckCallout(reading);
   CheckTuning(result.values, reading);
   FinishAccounts(reading);
+  FinishOperators(reading.config);
   Config& config = result.config;
   if (!config.system_account.empty()) config.options.system_account = config.system_account;
   if (config.no_system_account) config.options.system_account.clear();

@@ -41,9 +41,11 @@ struct Config {
   Location accounts_at;
   std::vector<std::string> trusted_proxies;
   std::vector<User> users;  // of accounts and of the authorization block, also those with nkeys
-  std::vector<Export> exports;
-  std::vector<Import> imports;
-  std::vector<Mapping> mappings;  // for the global account
+  std::vector<MappingOptions> mappings;  // for the global account
+  std::vector<TrustedOperator> operators;
+  std::vector<std::string> trusted_keys;
+  std::vector<std::string> pinned_accounts;
+  std::string default_sentinel;
   Cluster cluster;
   std::optional<Tls> tls;
   bool allow_non_tls = false;

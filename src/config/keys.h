@@ -56,5 +56,7 @@ TlsOptions TlsOf(const std::optional<Tls>& from);
 
 /// Resolves exports and imports after all accounts have been read.
 void FinishAccounts(Reading& reading);
+/// Takes the system account and the resolver from the operators, unless the file names its own.
+void FinishOperators(Config& config);
 
 }  // namespace martlet::config

@@ -250,7 +250,7 @@ bool IsValidSubject(std::string_view subject);
 std::string CheckSubjects(const std::vector<std::string>& subjects, bool with_queues);
 /// The same for the permissions of routes.
 std::string CheckClusterPermissions(const Permissions& permissions);
-void ReadMappings(const Entry& entry, std::vector<Mapping>& out);
+void ReadMappings(const Entry& entry, std::string_view account, std::vector<MappingOptions>& out);
 void ReadAccounts(const Entry& entry, Config& config);
 void ReadTopAuthorization(const Entry& entry, Config& config);
 void ReadCluster(const Entry& entry, Config& config);

@@ -10,6 +10,7 @@
 #include "config/reading.h"
 #include "config/show.h"
 #include "config/tuning_keys.h"
+#include "subject/account.h"
 
 namespace martlet::config {
 namespace {
@@ -262,13 +263,7 @@ void ReadTopTls(const Entry& entry, Config& config) {
 }
 
 void ReadTopMappings(const Entry& entry, Config& config) {
-  if (entry.value.map() != nullptr && !entry.value.map()->empty()) entry.Needs("subject mapping");
-  ReadMappings(entry, config.mappings);
-}
-
-void ReadDefaultSentinel(const Entry& entry, Config&) {
-  const std::string* token = entry.String();
-  if (token != nullptr && !token->empty()) entry.Needs("operator mode");
+  ReadMappings(entry, subject::kGlobalAccountName, config.mappings);
 }
 
 // Its name was read before all others.
@@ -431,20 +426,21 @@ constexpr Key<Config> kServerKeys[] = {
      {190, "SystemAccount", &show::Of<&Options::system_account>}},
     {{"no_system_account", "no_system", "no_sys_acc"}, "boolean", "false", kRestart,
      &Read<&Config::no_system_account>, "Do not create a system account"},
-    {{"mappings", "maps"}, "map", "", kUnsupported, &ReadTopMappings,
-     "Subject mappings in the global account"},
+    {{"mappings", "maps"}, "map", "", kHot, &ReadTopMappings,
+     "Subject mappings in the global account",
+     {172, "Mappings", &show::GlobalMappings, ""}},
     {{"operator", "operators", "root", "roots", "root_operator", "root_operators"},
-     "string or array", "", kUnsupported, &ReadOperators, "Operator JWTs, or files that contain them"},
-    {{"trusted", "trusted_keys"}, "string or array", "", kUnsupported, &ReadTrustedKeys,
+     "string or array", "", kRestart, &ReadOperators, "Operator JWTs, or files that contain them"},
+    {{"trusted", "trusted_keys"}, "string or array", "", kRestart, &ReadTrustedKeys,
      "Public keys of trusted operators"},
-    {{"resolver", "account_resolver", "accounts_resolver"}, "string or map", "", kUnsupported,
+    {{"resolver", "account_resolver", "accounts_resolver"}, "string or map", "", kRestart,
      &ReadResolver, "Source of the account JWTs in operator mode"},
-    {{"resolver_tls"}, "map", "", kNoEffect, &ReadResolverTls, "TLS for connections to the resolver"},
-    {{"resolver_preload"}, "map of strings", "", kUnsupported, &ReadResolverPreload,
+    {{"resolver_tls"}, "map", "", kHot, &ReadResolverTls, "TLS for connections to the resolver"},
+    {{"resolver_preload"}, "map of strings", "", kHot, &ReadResolverPreload,
      "Account JWTs by their public keys"},
-    {{"resolver_pinned_accounts"}, "string or array", "", kUnsupported, &ReadPinnedAccounts,
+    {{"resolver_pinned_accounts"}, "string or array", "", kHot, &ReadPinnedAccounts,
      "Only users of these accounts may connect, in operator mode"},
-    {{"default_sentinel"}, "string", "", kUnsupported, &ReadDefaultSentinel,
+    {{"default_sentinel"}, "string", "", kHot, &Read<&Config::default_sentinel>,
      "JWT for clients that send none"},
 
     {{"tls"}, "map", "", kHot, &ReadTopTls, "TLS for clients",

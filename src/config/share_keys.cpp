@@ -1,14 +1,11 @@
-// What accounts share with each other: exports and imports.
-#include <algorithm>
-#include <functional>
+// The keys of exports and imports. sharing.cpp checks them against each other.
+#include <map>
 
 #include "base/go_parse.h"
 #include "base/go_text.h"
 #include "config/account_reading.h"
 #include "config/config.h"
 #include "config/keys.h"
-#include "subject/subject.h"
-#include "subject/transform_check.h"
 
 namespace martlet::config {
 namespace {
@@ -17,7 +14,7 @@ using base::GoQuote;
 
 /// An item of `exports`, while it is read.
 struct ExportItem {
-  Export out;
+  ExportOptions out;
   bool has_stream = false;
   bool has_service = false;
   std::optional<Location> response;  // where these are asked for
@@ -60,11 +57,11 @@ void ReadResponseType(const Entry& entry, ExportItem& item) {
   }
   const std::string lower = LowerCase(*type);
   if (lower == "single" || lower == "singleton") {
-    item.out.response_type = "singleton";
+    item.out.response = ExportOptions::Response::kSingleton;
   } else if (lower == "stream") {
-    item.out.response_type = "stream";
+    item.out.response = ExportOptions::Response::kStream;
   } else if (lower == "chunk" || lower == "chunked") {
-    item.out.response_type = "chunked";
+    item.out.response = ExportOptions::Response::kChunked;
   } else {
     entry.Error("Unknown response type: " + GoQuote(*type));
   }
@@ -188,19 +185,23 @@ struct ImportItem {
   Import out;
   bool has_stream = false;
   bool has_service = false;
-  bool has_to = false;
   std::optional<Location> to;
   std::optional<Location> trace;
 };
 
 // {account: A, subject: s}; false after an error.
 bool ReadOrigin(const Map& map, const Entry& entry, ImportItem& item) {
-  static constexpr Key<Import> kKeys[] = {
-      {{"account"}, "string", "", kHot, &Read<&Import::from>, "Account that exports it"},
-      {{"subject"}, "string", "", kHot, &Read<&Import::subject>, "Its subject in that account"},
+  static constexpr Key<ImportOptions> kKeys[] = {
+      {{"account"}, "string", "", kHot, &Read<&ImportOptions::account>, "Account that exports it"},
+      {{"subject"},
+       "string",
+       "",
+       kHot,
+       &Read<&ImportOptions::subject>,
+       "Its subject in that account"},
   };
-  ReadBlock<Import>(kKeys, map, item.out, entry.reading);
-  if (!item.out.from.empty() && !item.out.subject.empty()) return true;
+  ReadBlock<ImportOptions>(kKeys, map, item.out, entry.reading);
+  if (!item.out.account.empty() && !item.out.subject.empty()) return true;
   entry.Error("Expect an account name and a subject");
   return false;
 }
@@ -258,162 +259,6 @@ constexpr Key<ImportItem> kImportKeys[] = {
      "Let message traces pass"},
 };
 
-// Once all accounts are known.
-
-class Sharing {
- public:
-  explicit Sharing(Reading& reading) : reading_(reading), config_(reading.config) {}
-
-  void Check() {
-    for (const bool service : {false, true}) {
-      for (const Export& item : config_.exports) {
-        if (item.is_service == service) CheckExport(item);
-      }
-    }
-    for (const bool service : {false, true}) {
-      for (const Import& item : config_.imports) {
-        if (item.is_service == service) CheckImport(item);
-      }
-    }
-  }
-
- private:
-  void Error(std::string text) { reading_.problems.Error(config_.accounts_at, std::move(text)); }
-
-  bool IsAccount(std::string_view name) const {
-    return std::any_of(config_.accounts.begin(), config_.accounts.end(),
-                       [&](const Account& account) { return account.name == name; });
-  }
-
-  void CheckExport(const Export& item) {
-    const std::string kind = item.is_service ? "service" : "stream";
-    for (const std::string& name : item.accounts) {
-      if (!IsAccount(name)) Error(GoQuote(name) + " account not defined for " + kind + " export");
-    }
-    if (!TokenIsWildcard(item)) {
-      return Error("Error adding " + kind + " export " + GoQuote(item.subject) +
-                   ": invalid subject");
-    }
-    exports_.push_back(&item);
-    if (!item.is_service || item.latency_subject.empty()) return;
-    const std::string about = "Error adding service latency sampling for " + GoQuote(item.subject);
-    if (config_.no_system_account) return Error(about + ": system account not setup");
-    if (!IsValidSubject(item.latency_subject) || subject::HasWildcard(item.latency_subject)) {
-      Error(about + " on subject " + GoQuote(item.latency_subject) + ": invalid publish subject");
-    } else if (!item.response_type.empty() && item.response_type != "singleton") {
-      Error(about + " on subject " + GoQuote(item.latency_subject) + ": bad service response type");
-    }
-  }
-
-  static bool TokenIsWildcard(const Export& item) {
-    if (item.account_token_position == 0) return true;
-    uint64_t at = 0;
-    bool wildcard = false;
-    subject::ForEachToken(item.subject, [&](std::string_view token) {
-      if (++at == item.account_token_position) wildcard = token == "*";
-      return true;
-    });
-    return wildcard;
-  }
-
-  void CheckImport(const Import& item) {
-    const std::string kind = item.is_service ? "service" : "stream";
-    if (!IsAccount(item.from)) {
-      return Error(GoQuote(item.from) + " account not defined for " + kind + " import");
-    }
-    const std::string wrong = item.is_service ? ServiceImport(item) : StreamImport(item);
-    if (wrong.empty()) {
-      imports_.push_back(&item);
-    } else {
-      const std::string& subject = item.subject;
-      Error("Error adding " + kind + " import " + GoQuote(subject) + ": " + wrong);
-    }
-  }
-
-  // Whether the account exports the subject to the importing one.
-  bool Approved(const Import& item) const {
-    const Export* found = nullptr;
-    for (const Export* offer : exports_) {
-      if (offer->account != item.from || offer->is_service != item.is_service) continue;
-      if (offer->subject == item.subject) {
-        found = offer;
-        break;
-      }
-      if (found == nullptr && subject::Covers(offer->subject, item.subject)) found = offer;
-    }
-    if (found == nullptr) return false;
-    if (found->account_token_position > 0) {
-      uint64_t at = 0;
-      bool own = false;
-      subject::ForEachToken(item.subject, [&](std::string_view token) {
-        if (++at == found->account_token_position) own = token == item.account;
-        return true;
-      });
-      return own;
-    }
-    return found->accounts.empty() || std::find(found->accounts.begin(), found->accounts.end(),
-                                                item.account) != found->accounts.end();
-  }
-
-  std::string ServiceImport(const Import& item) const {
-    const std::string& from = item.to.empty() ? item.subject : item.to;
-    if (!IsValidSubject(from) || !IsValidSubject(item.subject)) return "invalid subject";
-    if (!Approved(item)) return "service import not authorized";
-    if (FormsCycle(item, from)) return "import forms a cycle";
-    return {};
-  }
-
-  std::string StreamImport(const Import& item) const {
-    if (!IsValidSubject(item.subject) || !Approved(item)) return "stream import not authorized";
-    std::string to = item.to;
-    if (!item.prefix.empty()) {
-      if (subject::HasWildcard(item.prefix)) {
-        return "stream import prefix can not contain wildcard tokens";
-      }
-      to = item.prefix + (item.prefix.ends_with('.') ? "" : ".") + item.subject;
-    }
-    if (to.empty()) to = item.subject;
-    if (FormsCycle(item, to) || FormsCycle(item, item.subject)) return "import forms a cycle";
-    if (subject::HasWildcard(item.subject) && to != item.subject) {
-      const std::string wrong =
-          subject::CheckTransform(item.subject, subject::WithPlaceholders(to), true);
-      if (!wrong.empty()) {
-        return "failed to create mapping transform for stream import subject from " +
-               GoQuote(item.subject) + " to " + GoQuote(to) + ": " + wrong;
-      }
-    }
-    for (const Import* other : imports_) {
-      if (!other->is_service && other->account == item.account && other->from == item.from &&
-          other->subject == item.subject) {
-        return "stream import already exists";
-      }
-    }
-    return {};
-  }
-
-  // Whether what comes in as `subject` goes out again to an account it came through.
-  bool FormsCycle(const Import& item, const std::string& subject) const {
-    std::set<std::string> visited = {item.account};
-    return Visit(item.from, subject, item.is_service, visited);
-  }
-  bool Visit(const std::string& account, const std::string& subject, bool service,
-             std::set<std::string>& visited) const {
-    for (const Import* other : imports_) {
-      if (other->account != account || other->is_service != service) continue;
-      if (!subject::Overlap(subject, other->subject)) continue;
-      if (visited.contains(other->from)) return true;
-      visited.insert(other->from);
-      if (Visit(other->from, other->subject, service, visited)) return true;
-    }
-    return false;
-  }
-
-  Reading& reading_;
-  Config& config_;
-  std::vector<const Export*> exports_;
-  std::vector<const Import*> imports_;
-};
-
 }  // namespace
 
 void ReadExports(const Entry& entry, AccountReading& out) {
@@ -431,15 +276,14 @@ void ReadExports(const Entry& entry, AccountReading& out) {
     ReadBlock<ExportItem>(kExportKeys, *map, item, entry.reading);
     CheckStreamOnly(item, entry.reading.problems);
     if (!item.has_stream && !item.has_service) continue;
-    item.out.account = out.account.name;
-    entry.reading.config.exports.push_back(std::move(item.out));
+    out.account.exports.push_back(std::move(item.out));
   }
 }
 
 void ReadImports(const Entry& entry, AccountReading& out) {
   const Array* list = entry.value.array();
   if (list == nullptr) return entry.Error("Imports should be an array, got " + TypeOf(entry));
-  std::vector<Import> services;
+  std::map<std::string, std::string> services;  // subjects, by exporter and local subject
   for (const Value& element : *list) {
     const Map* map = element.map();
     if (map == nullptr) {
@@ -461,27 +305,18 @@ void ReadImports(const Entry& entry, AccountReading& out) {
     if (!item.has_stream && !item.has_service) continue;
     Import& import = item.out;
     if (import.is_service) {
-      if (import.to.empty()) import.to = import.subject;
-      const auto same = std::find_if(services.begin(), services.end(), [&](const Import& other) {
-        return other.to == import.to && other.from == import.from;
-      });
-      if (same != services.end()) {
+      const std::string& to = import.to.empty() ? import.subject : import.to;
+      const auto [same, is_new] = services.emplace(GoQuote(import.account) + to, import.subject);
+      if (!is_new) {
         entry.reading.problems.Error(
-            element.where, "Duplicate service import subject " + GoQuote(import.to) +
-                               ", previously used in import for account " + GoQuote(same->from) +
-                               ", subject " + GoQuote(same->subject));
+            element.where, "Duplicate service import subject " + GoQuote(to) +
+                               ", previously used in import for account " +
+                               GoQuote(import.account) + ", subject " + GoQuote(same->second));
         continue;
       }
-      services.push_back(import);
     }
-    import.account = out.account.name;
-    entry.reading.config.imports.push_back(std::move(import));
+    out.account.imports.push_back(std::move(import));
   }
-}
-
-void FinishAccounts(Reading& reading) {
-  // They would only add to what is wrong already.
-  if (reading.problems.errors().empty()) Sharing(reading).Check();
 }
 
 }  // namespace martlet::config

@@ -58,6 +58,44 @@ std::string Users(const Options& options, bool nkeys) {
   return all.empty() ? all : names + DigestOfText(all);
 }
 
+// Each text is quoted, so that no two settings give the same result.
+std::string Quoted(const std::vector<std::string>& values) {
+  std::string text = "[";
+  for (const std::string& value : values) text += base::GoQuote(value);
+  return text + "]";
+}
+
+std::string MappingsText(const std::vector<MappingOptions>& mappings) {
+  std::string text;
+  for (const MappingOptions& mapping : mappings) {
+    text += base::GoQuote(mapping.source) + ":";
+    for (const MappingOptions::Destination& to : mapping.destinations) {
+      text += Quoted({to.subject, Text(to.weight), to.cluster});
+    }
+  }
+  return text;
+}
+
+std::string ExportsText(const std::vector<ExportOptions>& exports) {
+  std::string text;
+  for (const ExportOptions& one : exports) {
+    text += Quoted({one.subject, Text(one.is_service), Quoted(one.accounts),
+                    Text(one.token_required), std::to_string(one.account_token_position),
+                    Text(static_cast<int>(one.response)), Text(one.response_threshold),
+                    one.latency_subject, Text(one.latency_sampling), Text(one.allow_trace)});
+  }
+  return text;
+}
+
+std::string ImportsText(const std::vector<ImportOptions>& imports) {
+  std::string text;
+  for (const ImportOptions& one : imports) {
+    text += Quoted({one.account, one.subject, Text(one.is_service), one.to, Text(one.share),
+                    Text(one.allow_trace)});
+  }
+  return text;
+}
+
 bool HasCertificateUsers(const Options& options, std::string_view type) {
   const std::vector<std::string>& types = options.access.certificate_types;
   return std::find(types.begin(), types.end(), type) != types.end();
@@ -160,16 +198,28 @@ std::string JetStreamLimits(const Options& options) {
          " max_inflight_total=" + Text(own.max_batches_total) +
          " max_msgs=" + Text(own.max_batch_messages) + " timeout=" + Text(own.batch_timeout) + "}";
 }
+std::string GlobalMappings(const Options& options) {
+  return Secret(MappingsText(options.access.mappings));
+}
 std::string Accounts(const Options& options) {
   std::string text;
   const auto limit = [&text](const char* key, int64_t value) {
     if (value >= 0) text.append(" ").append(key).append("=").append(Text(value));
+  };
+  const auto digest = [&text](const char* key, const std::string& value) {
+    if (!value.empty()) text.append(" ").append(key).append("=").append(DigestOfText(value));
   };
   for (const AccountOptions& account : options.access.accounts) {
     text += (text.empty() ? "" : ", ") + account.name;
     limit("max_connections", account.max_connections);
     limit("max_subscriptions", account.max_subscriptions);
     limit("max_payload", account.max_payload_bytes);
+    digest("exports", ExportsText(account.exports));
+    digest("imports", ImportsText(account.imports));
+    digest("mappings", MappingsText(account.mappings));
+    if (!account.trace_destination.empty()) {
+      text += " msg_trace=" + account.trace_destination + "," + Text(account.trace_sampling);
+    }
     if (!account.jetstream) continue;
     const AccountJetStreamOptions& own = *account.jetstream;
     text += own.max_bytes_required ? " jetstream max_bytes_required" : " jetstream";
@@ -204,7 +254,7 @@ std::string WebsocketText(const Options& options) {
          " secrets=" + (secrets.size() > 1 ? DigestOfText(secrets) : "") +
          " auth_timeout=" + Text(websocket.auth_timeout) +
          " no_auth_user=" + websocket.no_auth_user + " cookies=" + websocket.user_cookie + "," +
-         websocket.password_cookie + "," + websocket.token_cookie +
+         websocket.password_cookie + "," + websocket.token_cookie + "," + websocket.jwt_cookie +
          " tls=" + Text(websocket.tls.enabled) + Text(websocket.tls.pinned_certs) +
          " verify_and_map=" + Text(HasCertificateUsers(options, "WEBSOCKET"));
 }

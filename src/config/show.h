@@ -47,6 +47,7 @@ std::string NotOf(const Options& options) {
 std::string AccessPassword(const Options& options);
 std::string AccessToken(const Options& options);
 std::string AccessUser(const Options& options);
+std::string GlobalMappings(const Options& options);
 std::string Accounts(const Options& options);
 std::string AuthTimeout(const Options& options);
 std::string ClientTls(const Options& options);

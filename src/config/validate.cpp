@@ -66,6 +66,7 @@ std::string CheckDefaultDomains(const Config& config) {
 // The default one is there without a word about it.
 std::string CheckSystemAccount(const Config& config) {
   const std::string& name = config.system_account;
+  if (!config.options.access.operators.empty()) return {};  // the resolver has it
   if (name.empty() || name == Options().system_account) return {};
   const bool known = std::any_of(config.accounts.begin(), config.accounts.end(),
                                  [&](const Account& account) { return account.name == name; });
@@ -108,7 +109,7 @@ std::string CheckWebsocket(const Config& config) {
              " not compatible with presence of users/nkeys";
     }
   }
-  if (!websocket.jwt_cookie.empty()) {
+  if (!websocket.jwt_cookie.empty() && config.options.access.operators.empty()) {
     return "trusted operators or trusted keys configuration is required for JWT authentication via "
            "cookie " +
            GoQuote(websocket.jwt_cookie);

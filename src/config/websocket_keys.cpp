@@ -74,7 +74,7 @@ constexpr Key<Websocket> kWebsocketKeys[] = {
        ReadSimpleAuthorization(entry, out.authorization);
      },
      "User, password, token and timeout for WebSocket clients"},
-    {{"jwt_cookie"}, "string", "", kUnsupported, &Read<&Websocket::jwt_cookie>,
+    {{"jwt_cookie"}, "string", "", kRestart, &Read<&Websocket::jwt_cookie>,
      "Cookie with a user's JWT"},
     {{"user_cookie"}, "string", "", kRestart, &Read<&Websocket::user_cookie>,
      "Cookie with a user's name"},
@@ -186,6 +186,7 @@ WebsocketOptions WebsocketOf(const Config& config) {
   options.password_cookie = from.password_cookie;
   options.token_cookie = from.token_cookie;
   options.tls = TlsOf(from.tls);
+  options.jwt_cookie = from.jwt_cookie;
   return options;
 }
 

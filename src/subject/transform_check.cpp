@@ -233,6 +233,30 @@ std::string CheckMapping(std::string_view source, std::string_view destination) 
   return CheckTransform(source, destination, false);
 }
 
+std::string ExpandPlaceholders(std::string& subject, std::string_view account_hash,
+                               std::string_view exporter_hash) {
+  if (subject.find("{{") == subject.npos) return {};
+  std::string out;
+  for (const std::string_view token : Tokens(subject)) {
+    std::string_view text = token;
+    const std::optional<Call> call = IsMustache(token) ? ParseCall(token) : std::nullopt;
+    if (call && (call->name == "account-hash" || call->name == "account-hash-import" ||
+                 call->name == "account-hash-leaf-remote")) {
+      if (call->arguments.size() > 1 || !base::Trim(call->arguments[0]).empty()) {
+        return Wrong(kTooMany, token);
+      }
+      text = call->name == "account-hash"          ? account_hash
+             : call->name == "account-hash-import" ? exporter_hash
+                                                   : "";
+      if (text.empty()) return Wrong("function is not available in this context", token);
+    }
+    out.append(text).append(".");
+  }
+  out.pop_back();
+  subject = std::move(out);
+  return {};
+}
+
 std::string WithPlaceholders(std::string_view subject) {
   std::string out;
   int next = 1;

@@ -17,4 +17,10 @@ std::string CheckTransform(std::string_view source, std::string_view destination
 /// Converts "foo.*.*" to the destination "foo.$1.$2".
 std::string WithPlaceholders(std::string_view subject);
 
+/// Replaces the tokens `{{account-hash()}}` and `{{account-hash-import()}}` with the hashes of the
+/// account's name and of the exporter's. An empty hash means that the function is not available.
+/// Returns the fault, and then changes nothing. Source: reference expandSubjectPlaceholders.
+std::string ExpandPlaceholders(std::string& subject, std::string_view account_hash,
+                               std::string_view exporter_hash = {});
+
 }  // namespace martlet::subject

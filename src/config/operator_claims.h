@@ -1,0 +1,23 @@
+// What an operator's JWT says. Pure.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include <absl/status/statusor.h>
+
+#include <martlet/options.h>
+
+namespace martlet::config {
+
+struct OperatorClaims {
+  TrustedOperator trusted;
+  std::string system_account;
+  std::string account_server_url;
+  std::string server_version_min;  // assert_server_version
+};
+
+/// Checks the signature and the type. The error does not repeat the token.
+absl::StatusOr<OperatorClaims> DecodeOperator(std::string_view token);
+
+}  // namespace martlet::config
