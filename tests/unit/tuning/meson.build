@@ -3,6 +3,6 @@ test('tuning', executable('tuning_test',
   ['machine_test.cpp',
    'plan_test.cpp',
    'report_test.cpp'],
-  dependencies: [tests_precompiled_dep, tuning_dep, gtest_dep],
+  dependencies: [tests_precompiled_dep, server_dep, gtest_dep],
   override_options: test_options),
   suite: 'unit', protocol: 'gtest')
