@@ -15,6 +15,7 @@
 #include "ops/lame_duck.h"
 #include "ops/log_options.h"
 #include "ops/signals.h"
+#include "session/account_lookup.h"
 #include "session/system/system_events.h"
 
 namespace martlet::control {
@@ -484,6 +485,13 @@ void ControlShard::OnRecord(std::span<const char> record) {
       return OnSettingsTaken();
     case RecordKind::kAccountsTaken:
       return accounts_.OnTaken(delivery::DecodePlain<shard::NoticeRecord>(record).shard);
+    case RecordKind::kLookUpAccount: {
+      const auto asked = delivery::DecodePlain<session::AccountLookupRecord>(record);
+      if (accounts_.catalog().Find(asked.lookup->account) == nullptr) {
+        asked.lookup->error = "account missing";
+      }
+      return accounts_.Flush([this, asked] { outbox_.SendPlain(asked.lookup->shard, asked); });
+    }
     case RecordKind::kPulse:
       if (watchdog_.OnPulse()) notifier_.Send("WATCHDOG=1");
       return;

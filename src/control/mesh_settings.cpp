@@ -24,6 +24,15 @@ void SplitAdvertised(const std::string& text, uint16_t port, cluster::Settings& 
   settings.advertise_port = address->port != 0 ? static_cast<uint16_t>(address->port) : port;
 }
 
+// Empty in operator mode, where any account may come later.
+std::vector<std::string> AccountNames(const Options& options) {
+  if (!options.access.operators.empty()) return {};
+  std::vector<std::string> names = {std::string(delivery::kGlobalAccountName)};
+  if (!options.system_account.empty()) names.push_back(options.system_account);
+  for (const AccountOptions& account : options.access.accounts) names.push_back(account.name);
+  return names;
+}
+
 }  // namespace
 
 cluster::Settings SettingsOf(const session::ServerSettings& server, const std::string& name,
@@ -70,11 +79,7 @@ cluster::Settings SettingsOf(const session::ServerSettings& server, const std::s
   settings.compression.mode =
       cluster::ParseCompression(from.compression).value_or(cluster::CompressionMode::kAccept);
   settings.compression.rtt_thresholds = from.rtt_thresholds;
-  settings.accounts = {std::string(delivery::kGlobalAccountName)};
-  if (!options.system_account.empty()) settings.accounts.push_back(options.system_account);
-  for (const AccountOptions& account : options.access.accounts) {
-    settings.accounts.push_back(account.name);
-  }
+  settings.accounts = AccountNames(options);
   settings.awaits_mesh = AwaitsMesh(options);
   return settings;
 }

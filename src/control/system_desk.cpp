@@ -17,7 +17,7 @@ namespace {
 // A single server stays asleep unless somebody can log in to its system account.
 bool MayHaveListeners(const Options& options) {
   return !options.system_account.empty() &&
-         (options.cluster.port != 0 ||
+         (options.cluster.port != 0 || !options.access.operators.empty() ||
           std::ranges::count(options.access.accounts, options.system_account,
                              &AccountOptions::name) > 0);
 }

@@ -23,6 +23,7 @@
 #include "config/adjustments.h"
 #include "config/show.h"
 #include "config/validate.h"
+#include "control/resolver_start.h"
 #include "host/quick_checks.h"
 #include "ops/log_options.h"
 #include "ops/pid_file.h"
@@ -239,6 +240,10 @@ int Server::Run() {
                   session::ServerSettings(options_, info_, listeners), plan.profile, *log_);
   running.shared.identity = identity_;
   running.shared.catalog.Configure(options_);
+  if (const absl::Status loaded = control::LoadAccounts(options_, running.shared.catalog, *log_);
+      !loaded.ok()) {
+    return Fail(std::string(loaded.message()));
+  }
   running.shared.first_accounts =
       running.shared.catalog.TakeChanges(base::UnixNanoseconds() / 1'000'000'000);
   if (disk != nullptr && options_.cluster.port != 0) {
