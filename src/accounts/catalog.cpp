@@ -72,17 +72,13 @@ const std::vector<LinkPointer>& LinksOf(const VersionPointer& version, bool serv
   return services ? version->routing->services : version->routing->streams;
 }
 
-bool MayBeStreamApi(std::string_view filter) {
-  return subject::Overlap(filter, "$JS.API.>") || subject::Overlap(filter, "$JS.*.API.>");
-}
-
 void Index(const AccountOptions& options, Routing& routing) {
   for (uint32_t i = 0; i < routing.streams.size(); ++i)
     routing.stream_filters.Add(routing.streams[i]->local(), i);
   for (uint32_t i = 0; i < routing.services.size(); ++i) {
     routing.rules.imports.Add(routing.services[i]->local(), i);
-    routing.renames_reserved |= MayBeStreamApi(routing.services[i]->remote());
   }
+  routing.inspects = !options.mappings.empty() || !options.trace_destination.empty();
   // A literal source wins over wildcards.
   for (const bool wildcards : {false, true}) {
     for (const MappingOptions& mapping : options.mappings) {
@@ -260,7 +256,7 @@ VersionPointer Catalog::Build(const Entry& entry, int64_t now) {
     return old;
   }
   Index(options, *routing);
-  if (!routing->streams.empty() || !routing->services.empty() || !routing->mappings.empty()) {
+  if (!routing->streams.empty() || !routing->services.empty() || routing->inspects) {
     version->routing = std::move(routing);
   }
   return version;

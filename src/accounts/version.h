@@ -30,7 +30,7 @@ struct Routing {
   std::vector<Mapping> mappings;
   subject::AccountRules rules;                   // places in `services` and `mappings`
   subject::FilterTree<uint32_t> stream_filters;  // places in `streams`, by local filter
-  bool renames_reserved = false;                 // a service import can lead to the JetStream API
+  bool inspects = false;  // it has mappings or a trace destination, which publishers apply
 };
 
 /// A definition together with those of its imports that their exporters allow now. A change makes
@@ -55,7 +55,7 @@ struct Version {
   subject::AccountId id = 0;
   std::shared_ptr<const Definition> definition;
   bool is_expired = false;
-  std::unique_ptr<const Routing> routing;  // null: no imports and no mappings
+  std::unique_ptr<const Routing> routing;  // null: no imports, mappings or traces
   std::vector<Refusal> refusals;
 };
 

@@ -20,13 +20,8 @@ constexpr uint64_t kFindGroupSteps = 8;
 
 }  // namespace
 
-bool Delivery::Publish(const Message& message, Recipient* publisher, const MatchResult& match) {
-  if (match.empty()) return false;
-  if (message.count > 1 && !GoesInOne(message, match))
-    return PublishOneByOne(message, publisher, match);
-  const Source source = {publisher, publisher == nullptr ? 0 : publisher->id(), core_.shard,
-                         UINT64_MAX, publisher == nullptr ? own_origin_ : Origin::kClient};
-
+[[gnu::always_inline]] inline bool Delivery::FanOut(const Message& message, const Source& source,
+                                                    const MatchResult& match) {
   bool delivered = local_.DeliverPlain(match, message, source);
   const ShardSet others = match.plain_shards & ~Only(core_.shard);
   if (others != 0) {
@@ -42,13 +37,29 @@ bool Delivery::Publish(const Message& message, Recipient* publisher, const Match
     delivered = true;
   }
   local_.ExpireSubscriptions();
+  if (match.crossings != 0) [[unlikely]]
+    delivered |= imports_.Cross(message, source, match);
   return delivered;
+}
+
+bool Delivery::Publish(const Message& message, Recipient* publisher, const MatchResult& match) {
+  if (match.empty()) return false;
+  if (message.count > 1 && !GoesInOne(message, match))
+    return PublishOneByOne(message, publisher, match);
+  const Source source = {publisher, publisher == nullptr ? 0 : publisher->id(), core_.shard,
+                         UINT64_MAX, publisher == nullptr ? own_origin_ : Origin::kClient};
+
+  return FanOut(message, source, match);
+}
+
+bool Delivery::PublishAs(const Message& message, const Source& source, const MatchResult& match) {
+  return FanOut(message, source, match);
 }
 
 void Delivery::Respond(const Message& response, bool trusted) {
   if (!subject::MaySend(subject::Purpose::kResponse, response.subject)) return;
   const MatchResult& match = core_.cache.Match(response.account, response.subject);
-  if (trusted) {
+  if (trusted || response.subject.starts_with("_R_.")) {  // no client can choose such a reply
     Publish(response, nullptr, match);
     return;
   }
@@ -127,6 +138,8 @@ void Delivery::PublishRoutedOne(const Message& message, std::string_view queues,
                  peers_.PassOn(*group, message, source);
   }
   local_.ExpireSubscriptions();
+  if ((match.crossings & MatchResult::kOwnReply) != 0) [[unlikely]]
+    delivered |= imports_.Return(message, source);
   // Its interest may have gone while the message was on its way; that is a gap with a cause.
   if (!delivered) core_.stats.lost_interest.Add(message.count);
 }
@@ -173,6 +186,7 @@ void Delivery::OnMessage(const MessageRecord& record) {
   const MatchResult& match = record.origin == Origin::kStreamResponse
                                  ? core_.cache.MatchOnce(message.account, message.subject)
                                  : core_.cache.Match(message.account, message.subject);
+  const bool is_reply = (match.crossings & MatchResult::kOwnReply) != 0;
   bool delivered = false;
   if (GoesInOne(message, match)) {
     delivered = local_.DeliverPlain(match, message, source);
@@ -182,6 +196,10 @@ void Delivery::OnMessage(const MessageRecord& record) {
                                        message.Part(i, 1), source);
       local_.ExpireSubscriptions();
     }
+  }
+  if (is_reply) [[unlikely]] {
+    local_.ExpireSubscriptions();
+    delivered |= imports_.Return(message, source);
   }
   // The last subscriber may have gone while the message was on its way; that is a gap with a cause.
   if (!delivered) core_.stats.lost_interest.Add(message.count);

@@ -9,6 +9,7 @@
 #include "delivery/message.h"
 #include "delivery/peer_fanout.h"
 #include "delivery/queue_delivery.h"
+#include "delivery/service_imports.h"
 #include "delivery/shard_core.h"
 #include "delivery/shard_fanout.h"
 #include "delivery/shard_messages.h"
@@ -48,6 +49,8 @@ class Delivery {
   /// The same, with the match at hand.
   bool Publish(const Message& message, Recipient* publisher, const subject::MatchResult& match);
 
+  /// The same for one message that has crossed into its account.
+  bool PublishAs(const Message& message, const Source& source, const subject::MatchResult& match);
   /// Delivers the server's response to a reply subject that a client chose: never to a reserved
   /// subject. Unless it is `trusted`, because the client could have published there itself, it
   /// reaches only this server's clients. Streams and other servers would take it for a publish.
@@ -78,6 +81,7 @@ class Delivery {
   PeerFanout& peers() { return peers_; }
   QueueDelivery& queues() { return queues_; }
 
+  ServiceImports& imports() { return imports_; }
   QueueMembers& queue_members() { return members_; }
   PickFence& pick_fence() { return fence_; }
 
@@ -85,6 +89,7 @@ class Delivery {
   void set_own_origin(Origin origin) { own_origin_ = origin; }
 
  private:
+  bool FanOut(const Message& message, const Source& source, const subject::MatchResult& match);
   bool PublishOneByOne(const Message& run, Recipient* publisher, const subject::MatchResult& match);
   bool GoesInOne(const Message& message, const subject::MatchResult& match);
   bool SpreadRouted(const Message& run, std::string_view queues, const Source& source,
@@ -101,6 +106,7 @@ class Delivery {
   QueueMembers members_{core_, fence_};
   QueueDelivery queues_{core_, local_, shards_, peers_, members_};
   Origin own_origin_ = Origin::kServer;
+  ServiceImports imports_{core_, *this};
 };
 
 }  // namespace martlet::delivery

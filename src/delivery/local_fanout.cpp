@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "accounts/link.h"
 #include "delivery/message_writer.h"
 #include "delivery/producer_stall.h"
 #include "delivery/recipient.h"
@@ -20,7 +21,31 @@ namespace {
   return MayReceive(*subscription.client().permissions(), message, subscription.filter->queue());
 }
 
+inline bool TakesOwn(const Subscription& subscription, const Message& message,
+                     const Source& source) {
+  const Recipient& client = subscription.client();
+  if (client.closing() || subscription.used_up()) return false;
+  if (&client == source.client && !client.wishes().echo) return false;
+  return !NeedsCheck(subscription.checks(), message) || IsPermitted(subscription, message);
+}
+
+[[gnu::noinline]] bool TakesImported(const Subscription::Shadow& shadow, const Message& message,
+                                     const Source& source) {
+  if (shadow.owner->checks() == ReceiveChecks::kNone)
+    return TakesOwn(*shadow.owner, message, source);
+  std::string buffer;
+  return TakesOwn(*shadow.owner, AsImported(shadow, message, buffer), source);
+}
+
 }  // namespace
+
+Message AsImported(const Subscription::Shadow& shadow, const Message& message,
+                   std::string& buffer) {
+  Message imported = message;
+  imported.account = shadow.owner->filter->account();
+  imported.subject = shadow.link->ToLocal(message.subject, buffer);
+  return imported;
+}
 
 /// Written when the first and the last subscription of a list want the same bytes, which is a good
 /// guess for those between; each is asked all the same.
@@ -87,13 +112,15 @@ bool LocalFanout::DeliverPlain(const MatchResult& match, const Message& message,
 
 bool LocalFanout::DeliverTo(Subscription& subscription, const Message& message,
                             const Source& source, const Shared* shared) {
+  if (subscription.is_shadow()) [[unlikely]]
+    return DeliverImported(subscription.shadow(), message, source, shared);
   Recipient& client = subscription.client();
   if (client.is_service()) [[unlikely]] {
     if (!source.rules().reaches_services) return false;
     static_cast<ServiceRecipient&>(client).handler().OnMessage(subscription, message, source);
     return true;
   }
-  if (!Takes(subscription, message, source)) return false;
+  if (!TakesOwn(subscription, message, source)) return false;
   if (message.count > 1 && MayReachLimit(subscription, message)) [[unlikely]] {
     return DeliverOneByOne(subscription, message, source);
   }
@@ -116,6 +143,12 @@ bool LocalFanout::DeliverTo(Subscription& subscription, const Message& message,
   return true;
 }
 
+bool LocalFanout::DeliverImported(const Subscription::Shadow& shadow, const Message& message,
+                                  const Source& source, const Shared* shared) {
+  return DeliverTo(*shadow.owner, AsImported(shadow, message, renamed_), source,
+                   shadow.link->renames() ? nullptr : shared);
+}
+
 void LocalFanout::AnswerNoResponders(const Message& message, Recipient& publisher) {
   if (message.reply.empty() || !publisher.wishes().no_responders) return;
   const std::string subject(message.subject);  // the next match may reuse what it points to
@@ -123,7 +156,7 @@ void LocalFanout::AnswerNoResponders(const Message& message, Recipient& publishe
   for (const Filter* filter : match.plain) {
     for (subject::Subscriber* subscriber : filter->local(core_.shard)) {
       const Subscription& subscription = AsSubscription(subscriber);
-      if (&subscription.client() != &publisher) continue;
+      if (&subscription.client() != &publisher || subscription.is_shadow()) continue;
       publisher.DeliverStatus(subscription, message.reply,
                               "NATS/1.0 503\r\nNats-Subject: " + subject + "\r\n\r\n");
       return;
@@ -156,14 +189,13 @@ bool LocalFanout::RunGoesInOneToPlain(const MatchResult& match) {
 
 bool LocalFanout::Takes(const Subscription& subscription, const Message& message,
                         const Source& source) {
-  const Recipient& client = subscription.client();
-  if (client.closing() || subscription.used_up()) return false;
-  if (&client == source.client && !client.wishes().echo) return false;
-  return !NeedsCheck(subscription.checks(), message) || IsPermitted(subscription, message);
+  if (subscription.is_shadow()) [[unlikely]]
+    return TakesImported(subscription.shadow(), message, source);
+  return TakesOwn(subscription, message, source);
 }
 
 bool LocalFanout::MayReachLimit(const Subscription& subscription, const Message& run) const {
-  if (subscription.max > 0) return true;
+  if ((subscription.is_shadow() ? *subscription.shadow().owner : subscription).max > 0) return true;
   const size_t line_bytes = run.subject.size() + subscription.sid().size() + run.reply.size() + 32;
   const size_t bytes = run.count * (line_bytes + run.payload.size());
   const auto pending =

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <span>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -11,6 +12,9 @@
 #include "delivery/subscription.h"
 
 namespace martlet::delivery {
+
+/// The message as the owner of a shadow gets it. Its subject may lie in `buffer`.
+Message AsImported(const Subscription::Shadow& shadow, const Message& message, std::string& buffer);
 
 /// Writes a message or a run to its recipients, and slows the publisher down if they fall behind.
 ///
@@ -50,6 +54,8 @@ class LocalFanout {
  private:
   bool DeliverToLocal(std::span<subject::Subscriber* const> local, const Message& message,
                       const Source& source);
+  [[gnu::noinline]] bool DeliverImported(const Subscription::Shadow& shadow, const Message& message,
+                                         const Source& source, const Shared* shared);
   bool DeliverOneByOne(Subscription& subscription, const Message& run, const Source& source);
   void Expire();
   void KeepToPace(const Recipient& client, const Source& source);
@@ -57,6 +63,7 @@ class LocalFanout {
 
   ShardCore& core_;
   std::vector<Subscription*> expired_;  // reached their maximum in this delivery
+  std::string renamed_;                 // the subject of an imported message
   uint64_t marks_ = 0;                  // the last mark that RunGoesInOneToPlain has given
   uint64_t stalled_publisher_ = 0;      // the publisher last paused, and when
   uint64_t stalled_at_ms_ = 0;

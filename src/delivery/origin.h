@@ -16,6 +16,8 @@ enum class Origin : uint8_t {
   kRoute,
   kServer,
   kResponse,
+  kStreamRequest,     // of a mirror or a source, to the JetStream of another account
+  kImportedResponse,  // from the service of another account
   kStreamResponse,
   kStreamDelivery,
   kRoutedResponse
@@ -35,17 +37,20 @@ struct OriginRules {
   bool reaches_routes;  // members of queue groups on other servers take part in the draw
   bool can_be_held;     // its publisher waits while a route or a stream has no room
   bool reaches_services = true;
+  bool follows_imports = false;  // of services; the first server has followed them for routes
 };
 
 /// Source: docs/internals/spec/route-protocol.md section 5.3.
-inline constexpr std::array<OriginRules, 7> kOriginRules = {{
-    {.reaches_routes = true, .can_be_held = true},                               // kClient
+inline constexpr std::array<OriginRules, 9> kOriginRules = {{
+    {.reaches_routes = true, .can_be_held = true, .follows_imports = true},      // kClient
     {.reaches_routes = false, .can_be_held = false},                             // kRoute
-    {.reaches_routes = true, .can_be_held = false},                              // kServer
+    {.reaches_routes = true, .can_be_held = false, .follows_imports = true},     // kServer
     {.reaches_routes = false, .can_be_held = false, .reaches_services = false},  // kResponse
-    {.reaches_routes = true, .can_be_held = false},                              // kStreamResponse
-    {.reaches_routes = true, .can_be_held = false},                              // kStreamDelivery
-    {.reaches_routes = false, .can_be_held = false},                             // kRoutedResponse
+    {.reaches_routes = true, .can_be_held = false, .follows_imports = true},     // kStreamRequest
+    {.reaches_routes = true, .can_be_held = false},                           // kImportedResponse
+    {.reaches_routes = true, .can_be_held = false},                           // kStreamResponse
+    {.reaches_routes = true, .can_be_held = false, .follows_imports = true},  // kStreamDelivery
+    {.reaches_routes = false, .can_be_held = false},                          // kRoutedResponse
 }};
 
 /// The publisher of the message that is being delivered.

@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "delivery/import_host.h"
 #include "delivery/protocol_trace.h"
 #include "subject/reserved.h"
 
@@ -10,6 +11,8 @@ namespace martlet::delivery {
 using base::LogLevel;
 
 void Access::OnRequest(std::string_view reply, ShardCore& core) {
+  if (subject::IsTrackedReply(reply) && core.import_host != nullptr) [[unlikely]]
+    core.import_host->OnTrackedRequest(reply);
   if (!replies_) return;
   // The response would be a request to the server that neither client is allowed to make.
   if (reply.front() == '$' && (subject::IsStreamApi(reply) || reply.starts_with("$SYS.REQ.")))

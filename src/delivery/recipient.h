@@ -1,9 +1,11 @@
 // The owner of a subscription, as the delivery sees it.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <utility>
 
@@ -27,9 +29,24 @@ class Access {
   /// The client gets a message with this reply subject, and may be allowed to answer it.
   void OnRequest(std::string_view reply, ShardCore& core);
 
+  /// The client as services of other accounts see it. It is kept for a while, so that a request
+  /// does not have to write it.
+  struct Description {
+    std::string text;
+    uint64_t until_ns = 0;
+    const auth::User* user = nullptr;
+  };
+  Description& description(bool detailed) {
+    if (descriptions_ == nullptr) descriptions_ = std::make_unique<std::array<Description, 2>>();
+    return (*descriptions_)[detailed ? 1 : 0];
+  }
+
  protected:
   auth::UserPointer user_;
   std::optional<auth::ReplyPermits> replies_;
+
+ private:
+  std::unique_ptr<std::array<Description, 2>> descriptions_;
 };
 
 /// A session that has subscriptions and receives MSG and HMSG.
@@ -85,6 +102,8 @@ class Recipient : public Session {
   const Wishes& wishes() const { return wishes_; }
   /// Whether it is a ServiceRecipient.
   bool is_service() const { return is_service_; }
+  /// Null: it has no login.
+  Access* access() const { return access_.get(); }
   /// The user that it has authenticated as. Null: it did not have to.
   const auth::User* user() const { return access_ == nullptr ? nullptr : access_->user(); }
   auth::UserPointer shared_user() const {

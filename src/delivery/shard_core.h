@@ -24,6 +24,7 @@
 
 namespace martlet::delivery {
 
+class ImportHost;
 class Recipient;
 class RouteRecipient;
 class Session;
@@ -52,6 +53,8 @@ struct ShardCore {
   ShardOutbox outbox;
   base::Log& log;
   const Options* options;
+  std::string_view cluster_name;      // for mappings; it lives as long as the options
+  ImportHost* import_host = nullptr;  // null: no account has imports
   /// Ticks are milliseconds of running time, used to measure silence and lateness.
   base::TimerWheel timers;
   base::Random random;

@@ -9,6 +9,10 @@
 #include "delivery/receive_checks.h"
 #include "subject/filter.h"
 
+namespace martlet::accounts {
+class Link;
+}
+
 namespace martlet::delivery {
 
 class Recipient;
@@ -20,10 +24,31 @@ class Subscription : public subject::Subscriber {
   static Subscription* Create(Recipient& client, std::string_view sid) {
     return new (::operator new(sizeof(Subscription) + sid.size())) Subscription(client, sid);
   }
-  static void Destroy(Subscription* subscription) {
-    subscription->~Subscription();
-    ::operator delete(subscription);
+  /// A shadow stands for `owner` in the index of an account from which that imports a stream.
+  struct Shadow {
+    Subscription* owner;
+    const accounts::Link* link;
+  };
+  static Subscription* CreateShadow(Subscription& owner, const accounts::Link& link) {
+    void* const memory = ::operator new(sizeof(Shadow) + sizeof(Subscription) + owner.sid().size());
+    auto* const made =
+        new (new (memory) Shadow{&owner, &link} + 1) Subscription(owner.client(), owner.sid());
+    made->is_shadow_ = 1;
+    return made;
   }
+  static void Destroy(Subscription* subscription) {
+    void* const memory =
+        reinterpret_cast<char*>(subscription) - (subscription->is_shadow() ? sizeof(Shadow) : 0);
+    subscription->~Subscription();
+    ::operator delete(memory);
+  }
+
+  bool is_shadow() const { return is_shadow_ != 0; }
+  /// REQUIRES: is_shadow().
+  const Shadow& shadow() const { return reinterpret_cast<const Shadow*>(this)[-1]; }
+  /// Whether shadows or awaited responses may have to go when it goes.
+  bool has_dependents() const { return has_dependents_ != 0; }
+  void MarkDependents() { has_dependents_ = 1; }
 
   Recipient& client() const { return client_; }
   std::string_view sid() const { return {reinterpret_cast<const char*>(this + 1), sid_bytes_}; }
@@ -37,10 +62,12 @@ class Subscription : public subject::Subscriber {
   void set_listing(Listing listing) { listing_ = static_cast<uint32_t>(listing) & 3U; }
 
  private:
-  static constexpr uint32_t kSidBytesMax = (1U << 28U) - 1;
-  uint32_t sid_bytes_ : 28;  // first, because it fits after the base's last member
+  static constexpr uint32_t kSidBytesMax = (1U << 26U) - 1;
+  uint32_t sid_bytes_ : 26;  // first, because it fits after the base's last member
   uint32_t checks_ : 2 = 0;
   uint32_t listing_ : 2 = 0;
+  uint32_t is_shadow_ : 1 = 0;
+  uint32_t has_dependents_ : 1 = 0;
 
  public:
   /// Ends after this many messages in total; 0: never.

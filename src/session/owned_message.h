@@ -51,4 +51,9 @@ inline OwnedMessage WithOwnHeader(const delivery::Message& message, std::string_
           message.payload.substr(message.header_bytes)};
 }
 
+/// The message, which no server will trace any further.
+inline OwnedMessage Untraced(const delivery::Message& message) {
+  return WithOwnHeader(message, proto::kTraceDestHeader, proto::kTraceDisabled);
+}
+
 }  // namespace martlet::session

@@ -21,6 +21,7 @@ class AuthCallouts;
 class Barriers;
 class ClientSession;
 class Departures;
+class Imports;
 class LocalInterest;
 class RouteSession;
 class Service;
@@ -33,16 +34,20 @@ struct ShardContext : delivery::ShardCore {
                uint64_t seed)
       : ShardCore(shard_id, shared_index, interconnect, shared_log, shared_settings.options, now_ms,
                   seed),
-        settings(&shared_settings) {}
+        settings(&shared_settings) {
+    cluster_name = shared_settings.info.cluster;
+  }
 
   /// Switches to new settings, the core's options included, and returns the old ones.
   const ServerSettings& ExchangeSettings(const ServerSettings& next) {
     options = &next.options;
+    cluster_name = next.info.cluster;
     return *std::exchange(settings, &next);
   }
 
   const ServerSettings* settings;    // changed only by ExchangeSettings()
   s2::Writer s2;                     // of all routes that compress
+  std::string mapped_subject;        // of the message that a client publishes
   uint64_t next_event_sequence = 1;  // of the server's own messages
   uint64_t next_stall_warning_ms = 0;
 
@@ -50,6 +55,7 @@ struct ShardContext : delivery::ShardCore {
   LocalInterest* interest = nullptr;  // the same
   Barriers* barriers = nullptr;
   Departures* departures = nullptr;
+  Imports* imports = nullptr;  // null: no account has any
   AuthCallouts* callouts = nullptr;
   const auth::ServerIdentity* identity = nullptr;  // the server's keys
   AccountClients account_clients;

@@ -23,21 +23,21 @@ size_t Generations::TwoTokensAt(AccountId account, std::string_view tokens) {
 
 Generations::Stamp Generations::Read(AccountId account, std::string_view subject, uint64_t hash,
                                      size_t first_end, size_t second_end) const {
-  static_assert(kRoot <= UINT16_MAX);
+  static_assert(kRootsAt + kRoots <= UINT16_MAX);
   Stamp stamp;
   stamp.counters = counters_.data();
   stamp.at = {static_cast<uint16_t>(LiteralAt(static_cast<uint32_t>(hash >> 32U))),
               static_cast<uint16_t>(OneTokenAt(account, subject.substr(0, first_end))),
-              static_cast<uint16_t>(TwoTokensAt(account, subject.substr(0, second_end)))};
+              static_cast<uint16_t>(TwoTokensAt(account, subject.substr(0, second_end))),
+              static_cast<uint16_t>(RootAt(account))};
   for (size_t i = 0; i < stamp.at.size(); ++i) stamp.values[i] = stamp.Load(stamp.at[i]);
-  stamp.values[3] = stamp.Load(kRoot);
   return stamp;
 }
 
 void Generations::BumpWildcard(AccountId account, std::string_view filter) {
   const size_t first = filter.find('.');
   const std::string_view one = filter.substr(0, first);
-  if (IsWildcardToken(one)) return Bump(kRoot);
+  if (IsWildcardToken(one)) return BumpRoot(account);
   const size_t second = filter.find('.', first + 1);
   const std::string_view two = filter.substr(0, second);
   if (IsWildcardToken(two.substr(one.size() + 1))) return Bump(OneTokenAt(account, one));

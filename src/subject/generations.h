@@ -27,12 +27,12 @@ class Generations {
   /// a number, not a pointer, so that a result's stamp and its summary share one cache line.
   struct Stamp {
     const Counter* counters = nullptr;
-    std::array<uint16_t, 3> at{};  // which counters; the fourth is the root's
+    std::array<uint16_t, 4> at{};  // which counters
     std::array<uint64_t, 4> values{};
 
     bool IsCurrent() const {
       return Load(at[0]) == values[0] && Load(at[1]) == values[1] && Load(at[2]) == values[2] &&
-             Load(kRoot) == values[3];
+             Load(at[3]) == values[3];
     }
     /// The two counters that differ from subject to subject.
     void Prefetch() const {
@@ -49,6 +49,8 @@ class Generations {
 
   void BumpLiteral(uint32_t key) { Bump(LiteralAt(key)); }
   void BumpWildcard(AccountId account, std::string_view filter);
+  /// Outdates all matches of the account.
+  void BumpRoot(AccountId account) { Bump(RootAt(account)); }
 
  private:
   static constexpr size_t kLiterals = 4096;
@@ -56,16 +58,17 @@ class Generations {
   static constexpr size_t kTwoTokens = 4096;  // ... with two or more
   static constexpr size_t kOneTokenAt = kLiterals;
   static constexpr size_t kTwoTokensAt = kOneTokenAt + kOneToken;
-  static constexpr size_t kRoot = kTwoTokensAt + kTwoTokens;  // ... with none
+  static constexpr size_t kRoots = 1024;  // ... with none, by account
+  static constexpr size_t kRootsAt = kTwoTokensAt + kTwoTokens;
 
   /// `key` is that of the split-ordered list: the upper half of the hash, its lowest bit lost.
   static size_t LiteralAt(uint32_t key) { return (key >> 1U) % kLiterals; }
+  static size_t RootAt(AccountId account) { return kRootsAt + account % kRoots; }
   static size_t OneTokenAt(AccountId account, std::string_view token);
   static size_t TwoTokensAt(AccountId account, std::string_view tokens);
   void Bump(size_t at) { counters_[at].fetch_add(1, std::memory_order_release); }
 
-  // The root's counter has its own cache line.
-  alignas(64) std::array<Counter, kRoot + 8> counters_{};
+  alignas(64) std::array<Counter, kRootsAt + kRoots> counters_{};
 };
 
 }  // namespace martlet::subject

@@ -8,6 +8,9 @@
 #include <unistd.h>
 #include <utility>
 
+#include "subject/account_rules.h"
+#include "subject/reserved.h"
+
 namespace martlet::subject {
 
 void MatchCache::Entry::Take(uint64_t its_serial, uint64_t its_hash, AccountId its_account,
@@ -117,9 +120,37 @@ void MatchCache::Ask(AccountId account, std::string_view subject, uint64_t hash,
                      MatchResult& result) {
   ++stats_.misses;
   index_.Match(account, subject, hash, shard_, result);
+  if (account < rules_.size() && rules_[account] != nullptr) [[unlikely]]
+    AddRules(*rules_[account], subject, result);
+  if (subject.starts_with("_R_.")) [[unlikely]] {
+    if (!reply_prefix_.empty() && subject.starts_with(reply_prefix_))
+      result.crossings |= MatchResult::kOwnReply;
+    if (IsTrackedReply(subject)) result.crossings |= MatchResult::kTrackedReply;
+  }
   stats_.steps += result.steps;
   const size_t filters = result.plain.size() + result.groups.size() + result.remote.size();
   if (filters > kManyFilters) filters_ += filters;
+}
+
+void MatchCache::SetRules(AccountId account, const AccountRules* rules) {
+  if (account >= rules_.size()) rules_.resize(account + size_t{1});
+  rules_[account] = rules;
+}
+
+[[gnu::noinline]] void MatchCache::AddRules(const AccountRules& rules, std::string_view subject,
+                                            MatchResult& result) {
+  if (!HasNoEmptyToken(subject)) return;
+  rules.mappings.ForEachMatching(subject, [&](uint32_t place) {
+    result.mapping = std::min(result.mapping, place);
+    ++result.steps;
+    return true;
+  });
+  rules.imports.ForEachMatching(subject, [&](uint32_t place) {
+    result.imports.push_back(place);
+    result.crossings |= MatchResult::kImports;
+    ++result.steps;
+    return true;
+  });
 }
 
 // Whether the subject was asked for of late; notes that it is now.

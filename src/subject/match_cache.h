@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <memory>
 #include <span>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -18,6 +19,8 @@
 #include "subject/subject_index.h"
 
 namespace martlet::subject {
+
+struct AccountRules;
 
 struct MatchCacheStats {
   uint64_t hits = 0;
@@ -126,6 +129,11 @@ class MatchCache {
   /// The same for at most kAheadMax answers and their first subscribers.
   void PrefetchAnswers(std::span<const uint64_t> hashes) const;
   static constexpr size_t kAheadMax = 16;
+  /// Null: it has none. The caller keeps them alive, and calls SubjectIndex::Invalidate().
+  void SetRules(AccountId account, const AccountRules* rules);
+  /// Subjects that begin so are MatchResult::kOwnReply. Before any of them is matched.
+  void set_reply_prefix(std::string prefix) { reply_prefix_ = std::move(prefix); }
+
   const MatchCacheStats& stats() const { return stats_; }
 
   /// Forgets everything, and gives its memory back to the system. Memos of before are out of date.
@@ -183,6 +191,7 @@ class MatchCache {
   }
   const MatchResult* Guess(uint64_t hash) const;
   void Ask(AccountId account, std::string_view subject, uint64_t hash, MatchResult& result);
+  void AddRules(const AccountRules& rules, std::string_view subject, MatchResult& result);
   const MatchResult& Miss(AccountId account, std::string_view subject, uint64_t hash, Set& set,
                           Memo& memo);
   bool WasSeen(Set& set, uint16_t tag);
@@ -204,6 +213,8 @@ class MatchCache {
   size_t filters_ = 0;    // of results that have many, since all was forgotten
   MatchResult scratch_;
   MatchCacheStats stats_;
+  std::vector<const AccountRules*> rules_;  // by account
+  std::string reply_prefix_;
 };
 
 }  // namespace martlet::subject

@@ -26,6 +26,14 @@ struct alignas(64) MatchResult {
     Filters remote;          // of other servers, with their weights
   };
 
+  /// What leads out of the account. MatchCache finds these, not the index.
+  enum Crossing : uint8_t {
+    kImports = 1,       // see `imports`
+    kOwnReply = 2,      // this shard has made the subject, for a request from another account
+    kTrackedReply = 4,  // somebody measures the latency of that request
+  };
+  static constexpr uint32_t kNoMapping = UINT32_MAX;
+
   Generations::Stamp stamp;   // the state of the index it was computed under
   uint64_t as_of = 0;         // beginnings of interest that were certainly seen
   ShardSet plain_shards = 0;  // shards with at least one plain member
@@ -36,11 +44,15 @@ struct alignas(64) MatchResult {
   /// members of the first. It stays true while the stamp is current: only the list's contents may
   /// change, never whether it is empty.
   uint32_t local_filters = 0;
+  uint8_t crossings = 0;  // bits of Crossing
   const LocalList* first_local = nullptr;
   Filters remote;  // plain ones of other servers; a route may appear more than once
   /// That it took to find all this. To look at a filter, or at the shape of some, is a step: it
   /// takes some 50 ns where they are far apart in memory.
   uint32_t steps = 0;
+  /// Places in the lists of the account's rules. The mapping has not been applied.
+  uint32_t mapping = kNoMapping;
+  absl::InlinedVector<uint32_t, 4> imports;
 
   static constexpr size_t kManyGroups = 16;
   /// Null if this group has no interest in the subject.
@@ -57,7 +69,7 @@ struct alignas(64) MatchResult {
     return found != groups.end() && found->queue == queue ? &*found : nullptr;
   }
 
-  bool empty() const { return plain.empty() && groups.empty() && remote.empty(); }
+  bool empty() const { return plain.empty() && groups.empty() && remote.empty() && crossings == 0; }
   void Clear() {
     plain.clear();
     groups.clear();
@@ -66,7 +78,11 @@ struct alignas(64) MatchResult {
     local_filters = 0;
     first_local = nullptr;
     steps = 0;
+    crossings = 0;
+    mapping = kNoMapping;
+    imports.clear();
   }
 };
+static_assert(sizeof(MatchResult) == 192, "three cache lines");
 
 }  // namespace martlet::subject

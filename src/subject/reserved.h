@@ -17,6 +17,7 @@ enum class Purpose : uint8_t {
   kDelivery,   // a consumer's message or status, to a deliver subject or the reply of a pull
   kRepublish,  // to the destination in a stream's configuration
   kEvent,      // to a subject that the server chose
+  kRequest,    // of a mirror or a source, to the JetStream of another account
 };
 
 /// `$JS.API` or `$JS.<domain>.API`, and everything below them.
@@ -35,6 +36,11 @@ constexpr bool IsStreamApi(std::string_view subject) {
 constexpr bool IsReservedReply(std::string_view reply) {
   return reply.starts_with("_R_.") || (reply.size() > 4 && reply.starts_with("$JS.")) ||
          (reply.size() > 5 && reply.starts_with("_GR_."));
+}
+
+/// The reply of a request whose latency is measured: `_R_.<prefix>.<id>.<server>.T`.
+constexpr bool IsTrackedReply(std::string_view reply) {
+  return reply.ends_with(".T") && reply.starts_with("_R_.");
 }
 
 /// Whether it would end a field or a line of the protocol. Subjects from JSON or headers may.
@@ -62,7 +68,8 @@ constexpr bool MaySend(Purpose purpose, std::string_view subject) {
   // Other servers give requests from other accounts and clusters such replies; clients cannot.
   const bool relayed = purpose != Purpose::kRepublish &&
                        (subject.starts_with("_R_.") || subject.starts_with("_GR_."));
-  if (relayed || purpose == Purpose::kEvent) return !BreaksControlLine(subject);
+  if (relayed || purpose == Purpose::kEvent || purpose == Purpose::kRequest)
+    return !BreaksControlLine(subject);
   return !IsReservedDestination(subject);
 }
 

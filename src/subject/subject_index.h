@@ -124,6 +124,9 @@ class SubjectIndex {
     return next;
   }
 
+  /// Outdates the remembered matches of an account, whose rules have changed.
+  void Invalidate(AccountId account) { generations_->BumpRoot(account); }
+
   /// Calculates the hash that Match needs, for a caller that has the subject's bytes at hand.
   static uint64_t HashOf(AccountId account, std::string_view subject) {
     return LiteralHash(account, subject);

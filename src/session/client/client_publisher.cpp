@@ -8,6 +8,7 @@
 #include "base/go_text.h"
 #include "delivery/delivery.h"
 #include "session/system/barriers.h"
+#include "session/system/latency_sampling.h"
 #include "session/system/system_events.h"
 #include "session/system/system_requests.h"
 #include "session/system/user_info.h"
@@ -53,6 +54,9 @@ void ClientPublisher::Publish(const proto::Op& op) {
       .payload = op.payload,
       .memory = memory.get(),
   };
+  const accounts::Routing* const routing = context_.versions.RoutingOf(message.account);
+  if (routing != nullptr && routing->inspects) [[unlikely]]
+    return PublishInspected(message, *routing);
   if (message.header_bytes > 0) {
     if (const auto request = TraceRequestOf(message)) [[unlikely]]
       return PublishTraced(message, *request);
@@ -62,12 +66,74 @@ void ClientPublisher::Publish(const proto::Op& op) {
   const uint64_t steps_before = context_.Steps();
   if (!PublishOne(message, hash, memo)) return;
   const uint64_t steps = context_.Steps() - steps_before;
-  if (wishes.pedantic || wishes.verbose || client_.Logs(LogLevel::kTrace)) return;
-  // Permitted replies are counted one by one.
-  const auth::Permissions* allowed = client_.permissions();
-  const bool may_run = message.reply.empty() && (allowed == nullptr || !allowed->replies());
-  if (may_run && PublishRuns(message, steps, memo)) return;
+  if (IsWatched()) return;
+  if (MayRun(message) && PublishRuns(message, steps, memo)) return;
   PublishAhead();
+}
+
+// Each of its operations has an answer or a line in the log.
+inline bool ClientPublisher::IsWatched() const {
+  return client_.wishes().pedantic || client_.wishes().verbose || client_.Logs(LogLevel::kTrace);
+}
+
+// Permitted replies are counted one by one.
+inline bool ClientPublisher::MayRun(const Message& message) const {
+  const auth::Permissions* allowed = client_.permissions();
+  return message.reply.empty() && (allowed == nullptr || !allowed->replies());
+}
+
+// Publish() for an account with mappings or a trace destination. Permissions see the new subject.
+void ClientPublisher::PublishInspected(Message message, const accounts::Routing& routing) {
+  std::string_view unmapped;
+  bool is_uniform = message.header_bytes == 0;
+  const uint32_t place = context_.cache.Match(message.account, message.subject).mapping;
+  if (place != subject::MatchResult::kNoMapping) {
+    const accounts::Mapping& mapping = routing.mappings[place];
+    unmapped = message.subject;
+    message.subject =
+        mapping.Apply(unmapped, context_.cluster_name, context_.random, context_.mapped_subject);
+    is_uniform &= !mapping.is_random();
+    if (!IsUsableSubject(message.subject, message.reply, *context_.options)) {
+      message.subject = unmapped;
+      if (!Admit(message, true)) return;
+      context_.stats.unwanted.Add();
+      return context_.delivery->AnswerNoResponders(message, client_);
+    }
+  }
+  if (message.header_bytes > 0) {
+    if (const auto request = TraceRequestOf(message))
+      return PublishTraced(message, *request, unmapped);
+    if (TraceForAccount(message, unmapped)) return;
+  }
+  subject::MatchCache::Memo memo;
+  const uint64_t steps_before = context_.Steps();
+  if (!PublishOne(message, subject::SubjectIndex::HashOf(message.account, message.subject), memo))
+    return;
+  if (is_uniform && !IsWatched() && MayRun(message))
+    PublishRuns(message, context_.Steps() - steps_before, memo);
+}
+
+// A header of another tracing system asks for a trace to the account's destination. False: the
+// message takes the usual path.
+bool ClientPublisher::TraceForAccount(const Message& message, std::string_view unmapped) {
+  const AccountOptions& account = context_.versions.Find(message.account)->options();
+  const std::string_view block = message.payload.substr(0, message.header_bytes);
+  if (account.trace_destination.empty() ||
+      !proto::FindHeader(block, proto::kTraceDestHeader).empty() || !HasSampledTraceParent(block) ||
+      !client_.HasPublishPermission(account.trace_destination)) {
+    return false;
+  }
+  // The header tells other servers what was decided here.
+  if (account.trace_sampling <= 0 || context_.random.Below(100) < account.trace_sampling) {
+    PublishTraced(WithOwnHeader(message, proto::kTraceDestHeader, account.trace_destination).view(),
+                  {.destination = account.trace_destination}, unmapped);
+    return true;
+  }
+  const OwnedMessage untraced = Untraced(message);
+  subject::MatchCache::Memo memo;
+  PublishOne(untraced.view(), subject::SubjectIndex::HashOf(message.account, message.subject),
+             memo);
+  return true;
 }
 
 bool ClientPublisher::MayGoOn() const {
@@ -89,32 +155,35 @@ bool ClientPublisher::MayTraceTo(std::string_view destination) {
   return false;
 }
 
-void ClientPublisher::PublishTraced(const Message& message, const proto::TraceRequest& request) {
+void ClientPublisher::PublishTraced(const Message& message, const proto::TraceRequest& request,
+                                    std::string_view unmapped) {
   const bool is_for_server = !request.is_probe && message.subject.front() == '$';
   if (!MayTraceTo(request.destination)) return;
   if (is_for_server && TakeDomainAlias(message)) return;
   const bool permitted = MayPublish(message.subject);
   if (Admit(message, permitted)) {
-    if (!is_for_server || !AnswerRequest(message)) DeliverTraced(message, request);
+    if (!is_for_server || !AnswerRequest(message)) DeliverTraced(message, request, unmapped);
   } else if (!permitted && context_.tracer != nullptr && context_.tracer->Takes(request)) {
     const std::string error = "Permissions Violation for Publish to " + GoQuote(message.subject);
-    context_.tracer->Trace(
-        message, request,
-        {.from = {false, client_.id(), client_.identity().words().name}, .error = error});
+    context_.tracer->Trace(message, request,
+                           {.from = {false, client_.id(), client_.identity().words().name},
+                            .error = error,
+                            .unmapped = unmapped});
   }
 }
 
-void ClientPublisher::DeliverTraced(const Message& message, const proto::TraceRequest& request) {
+void ClientPublisher::DeliverTraced(const Message& message, const proto::TraceRequest& request,
+                                    std::string_view unmapped) {
   bool is_taken = false;
   if (context_.tracer != nullptr && context_.tracer->Takes(request)) {
     is_taken = context_.tracer->Trace(
-        message, request, {.from = {false, client_.id(), client_.identity().words().name}});
+        message, request,
+        {.from = {false, client_.id(), client_.identity().words().name}, .unmapped = unmapped});
   } else if (request.is_probe) {
     is_taken = !context_.cache.Match(message.account, message.subject).empty();
   } else {
     // So that no other server or consumer begins a trace that was not taken here.
-    const OwnedMessage untraced =
-        WithOwnHeader(message, proto::kTraceDestHeader, proto::kTraceDisabled);
+    const OwnedMessage untraced = Untraced(message);
     is_taken = context_.delivery->Publish(untraced.view(), &client_);
   }
   if (!is_taken) context_.delivery->AnswerNoResponders(message, client_);

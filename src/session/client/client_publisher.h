@@ -30,6 +30,10 @@ class ClientPublisher {
   void Publish(const proto::Op& op);
 
  private:
+  [[gnu::noinline]] void PublishInspected(Message message, const accounts::Routing& routing);
+  [[gnu::cold]] bool TraceForAccount(const Message& message, std::string_view unmapped);
+  bool MayRun(const Message& message) const;
+  bool IsWatched() const;
   bool MayGoOn() const;
   bool Admit(const Message& message) { return Admit(message, MayPublish(message.subject)); }
   bool Admit(const Message& message, bool permitted);
@@ -38,9 +42,11 @@ class ClientPublisher {
   [[gnu::cold, gnu::noinline]] void Refuse(const char* action, const char* part,
                                            std::string_view subject);
   [[gnu::cold, gnu::noinline]] void PublishTraced(const Message& message,
-                                                  const proto::TraceRequest& request);
+                                                  const proto::TraceRequest& request,
+                                                  std::string_view unmapped = {});
   [[gnu::cold, gnu::noinline]] void DeliverTraced(const Message& message,
-                                                  const proto::TraceRequest& request);
+                                                  const proto::TraceRequest& request,
+                                                  std::string_view unmapped = {});
   bool MayTraceTo(std::string_view destination);
   bool DeliverAudited(const Message& message);
   [[gnu::noinline]] bool AnswerRequest(const Message& message);

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "session/client/client_session.h"
+#include "session/interest/imports.h"
 #include "session/interest/local_interest.h"
 
 namespace martlet::session {
@@ -30,6 +31,9 @@ void ClientSubscriptions::Add(ClientSession& client, std::string_view subject,
   }
   context.delivery->queue_members().List(*subscription);
   context.interest->OnAdded(*subscription->filter);
+  if (const accounts::Routing* routing = context.versions.RoutingOf(client.account())) {
+    context.imports->OnClientSubscribed(*subscription, *routing);
+  }
   context.stats.subscriptions.Add();
   context.stats.subscriptions_made.Add();
 }
@@ -50,6 +54,7 @@ void ClientSubscriptions::Withdraw(ShardContext& context, Subscription& subscrip
   if (client.Logs(base::LogLevel::kTrace)) {
     client.Log(base::LogLevel::kTrace, "<-> [DELSUB " + std::string(subscription.sid()) + "]");
   }
+  if (subscription.has_dependents()) context.imports->OnUnsubscribed(subscription);
   context.delivery->queue_members().Remove(subscription);
   context.interest->OnRemoved(context.index.RemoveAndPin(context.shard, subscription));
   context.stats.subscriptions.Subtract();

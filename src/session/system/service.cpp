@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "delivery/delivery.h"
+#include "session/interest/imports.h"
 #include "session/interest/local_interest.h"
 
 namespace martlet::session {
@@ -34,11 +35,13 @@ Subscription& Service::Add(AccountId account, std::string_view subject, std::str
   context_.index.Add(context_.shard, account, subject, queue, *subscription);
   context_.delivery->queue_members().List(*subscription);
   context_.interest->OnAdded(*subscription->filter);
+  if (context_.imports != nullptr) context_.imports->OnServiceSubscribed(*subscription);
   return *subscription;
 }
 
 void Service::Unsubscribe(Subscription& subscription) {
   subscriptions_.erase(&subscription);
+  if (context_.imports != nullptr) context_.imports->OnServiceUnsubscribed(subscription);
   context_.delivery->queue_members().Remove(subscription);
   context_.interest->OnRemoved(context_.index.RemoveAndPin(context_.shard, subscription));
   Subscription::Destroy(&subscription);

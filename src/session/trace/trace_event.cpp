@@ -46,6 +46,33 @@ void TraceSteps::AddEgress(const Egress& egress) {
   json.EndObject();
 }
 
+void TraceSteps::AddMapping(std::string_view to) {
+  json::Writer json(text_ += ',');
+  BeginStep("sm", json);
+  json.Member("to", to);
+  json.EndObject();
+}
+
+void TraceSteps::AddStreamExport(std::string_view account, std::string_view to) {
+  if (++count_ > kMax) return;
+  json::Writer json(text_ += ',');
+  BeginStep("se", json);
+  json.Member("acc", account);
+  json.Member("to", to);
+  json.EndObject();
+}
+
+void TraceSteps::AddServiceImport(std::string_view account, std::string_view from,
+                                  std::string_view to) {
+  if (++count_ > kMax) return;
+  json::Writer json(text_ += ',');
+  BeginStep("si", json);
+  json.Member("acc", account);
+  json.Member("from", from);
+  json.Member("to", to);
+  json.EndObject();
+}
+
 void TraceSteps::AddStream(const proto::StreamTrial& trial) {
   json::Writer json(text_ += ',');
   BeginStep("js", json);

@@ -35,6 +35,9 @@ class TraceSteps {
     std::string_view error = {};
   };
   void AddEgress(const Egress& egress);
+  void AddMapping(std::string_view to);
+  void AddStreamExport(std::string_view account, std::string_view to);
+  void AddServiceImport(std::string_view account, std::string_view from, std::string_view to);
   void AddStream(const proto::StreamTrial& trial);
   void Append(const TraceSteps& more);
 

@@ -40,11 +40,14 @@ class PartRun : public std::enable_shared_from_this<PartRun> {
 
   bool Run() {
     const MatchResult& match = context_.cache.Match(message_.account, message_.subject);
+    const bool is_reply = part_->has_plain && (match.crossings & MatchResult::kOwnReply) != 0;
     if (part_->has_plain) VisitPlain(match);
     std::erase_if(part_->groups,
                   [&](const TracePart::Group& group) { return VisitGroup(match, group); });
     for (const TracePart::Route& route : part_->routes) VisitRoute(route);
     context_.delivery->local().ExpireSubscriptions();
+    if (is_reply && delivers_)
+      context_.delivery->imports().Return(Untraced(message_).view(), source_);
     OnAnswered();
     return is_taken_;
   }
@@ -61,21 +64,38 @@ class PartRun : public std::enable_shared_from_this<PartRun> {
       if (filter->active_since(context_.shard) > source_.as_of) continue;
       for (subject::Subscriber* subscriber : filter->local(context_.shard)) {
         Subscription& subscription = AsSubscription(subscriber);
-        if (subscription.client().is_service()) {
-          VisitService(subscription);
-          continue;
-        }
-        NoteClient(subscription, WhyNotTaken(subscription, message_, source_));
-        if (delivers_) context_.delivery->local().DeliverTo(subscription, message_, source_);
+        subscription.is_shadow() ? VisitShadow(subscription) : Visit(subscription, message_);
       }
     }
   }
 
-  // A stored message would be traced again whenever a consumer sends it over a route.
-  void VisitService(Subscription& subscription) {
+  void Visit(Subscription& subscription, const Message& message) {
+    if (subscription.client().is_service()) return VisitService(subscription, message);
+    NoteClient(subscription, WhyNotTaken(subscription, message, source_));
+    if (delivers_) context_.delivery->local().DeliverTo(subscription, message, source_);
+  }
+
+  // Who receives it in the other account is told only if that allows it.
+  void VisitShadow(const Subscription& subscription) {
+    std::string buffer;
+    const Subscription::Shadow& shadow = subscription.shadow();
+    const Message imported = NoteExport(shadow, buffer);
+    if (shadow.link->terms().allow_trace) return Visit(*shadow.owner, imported);
     is_taken_ = true;
-    const OwnedMessage stored =
-        WithOwnHeader(message_, proto::kTraceDestHeader, proto::kTraceDisabled);
+    if (!delivers_) return;
+    context_.delivery->local().DeliverTo(*shadow.owner, Untraced(imported).view(), source_);
+  }
+
+  Message NoteExport(const Subscription::Shadow& shadow, std::string& buffer) {
+    const Message imported = AsImported(shadow, message_, buffer);
+    part_->steps.AddStreamExport(context_.accounts[imported.account].name, imported.subject);
+    return imported;
+  }
+
+  // A stored message would be traced again whenever a consumer sends it over a route.
+  void VisitService(Subscription& subscription, const Message& message) {
+    is_taken_ = true;
+    const OwnedMessage stored = Untraced(message);
     awaited_ += static_cast<ServiceRecipient&>(subscription.client())
                     .handler()
                     .Try(subscription, stored.view(), source_,
@@ -90,11 +110,17 @@ class PartRun : public std::enable_shared_from_this<PartRun> {
     const MatchResult::Group* const group = match.FindGroup(wanted.queue);
     if (group == nullptr) return false;
     QueueDelivery& queues = context_.delivery->queues();
-    const Subscription* const member =
+    const Subscription* member =
         delivers_ ? queues.DeliverDrawn(*group, message_, source_, wanted.reserved)
                   : queues.AnyTaker(*group, message_, source_);
     if (member == nullptr) return false;
     is_taken_ = true;
+    if (member->is_shadow()) {
+      std::string buffer;
+      NoteExport(member->shadow(), buffer);
+      if (!member->shadow().link->terms().allow_trace) return true;
+      member = member->shadow().owner;
+    }
     if (!member->client().is_service()) NoteClient(*member, {});
     return true;
   }

@@ -24,8 +24,7 @@ bool Tracer::Trace(const Message& message, const proto::TraceRequest& request,
   constexpr size_t kBytesOfTrace = 4096;
   constexpr uint64_t kSteps = 128;
   context_.operation_steps += kSteps;
-  const subject::MatchResult& match = context_.cache.Match(message.account, message.subject);
-  const Source source = {nullptr, ingress.from.id, context_.shard, match.as_of,
+  const Source source = {nullptr, ingress.from.id, context_.shard, UINT64_MAX,
                          ingress.from.is_route ? Origin::kRoute : Origin::kClient};
   const uint64_t number = ++traces_;
   Pending& pending = pending_[number];
@@ -37,24 +36,76 @@ bool Tracer::Trace(const Message& message, const proto::TraceRequest& request,
                     number});
   pending.destination = request.destination;
   bytes_ += pending.bytes = kBytesOfTrace + message.subject.size() + message.payload.size();
-  pending.steps.AddIngress(ingress.from, context_.accounts[message.account].name, message.subject,
+  pending.steps.AddIngress(ingress.from, context_.accounts[message.account].name,
+                           ingress.unmapped.empty() ? message.subject : ingress.unmapped,
                            ingress.error);
-  Parts parts = ingress.error.empty() ? Divide(match, ingress.queues, pending) : Parts();
+  if (!ingress.unmapped.empty()) pending.steps.AddMapping(message.subject);
+  const bool is_taken = ingress.error.empty() && Spread(message, source, ingress.queues, pending);
+  OnAnswered(number);
+  return is_taken;
+}
+
+// Within one account, and then through its service imports.
+bool Tracer::Spread(const Message& message, Source source, std::string_view queues,
+                    Pending& pending) {
+  const subject::MatchResult& match = context_.cache.Match(message.account, message.subject);
+  source.as_of = match.as_of;
+  const auto traced = std::make_shared<const TracedMessage>(
+      TracedMessage{{message, message.payload.substr(0, message.header_bytes),
+                     message.payload.substr(message.header_bytes)},
+                    source,
+                    pending.traced->is_probe,
+                    pending.traced->number});
+  bytes_ += message.payload.size();
+  pending.bytes += message.payload.size();
+  Parts parts = Divide(match, queues, traced, pending.hops);
   pending.awaited += parts.size();
   auto own = parts.extract(context_.shard);
   bool is_taken = !parts.empty();
   for (auto& [shard, part] : parts)
     context_.outbox.SendPlain(shard, TraceRecord{.part = part.release()});
   if (!own.empty()) is_taken |= Perform(std::move(own.mapped()));
-  OnAnswered(number);
+  if (source.rules().follows_imports) is_taken |= FollowImports(message, source, pending);
   return is_taken;
+}
+
+bool Tracer::FollowImports(const Message& message, const Source& source, Pending& pending) {
+  Source publisher = source;
+  publisher.client = context_.clients.at(source.id);
+  publisher.as_of = UINT64_MAX;
+  const bool is_probe = pending.traced->is_probe;
+  Message followed = message;
+  if (is_probe) followed.reply = {};
+  ServiceImports& imports = context_.delivery->imports();
+  const auto deliver = [&](const accounts::Link& link, const Message& request) {
+    pending.steps.AddServiceImport(context_.accounts[request.account].name, message.subject,
+                                   request.subject);
+    if (link.terms().allow_trace && bytes_ < kBytesMax) {
+      // Other servers send their events in the exporter's account.
+      std::string destination;
+      imports.replies().Add(
+          {.link = link,
+           .importer = message.account,
+           .reply = proto::FindHeader(message.payload.substr(0, message.header_bytes),
+                                      proto::kTraceDestHeader),
+           .many_responses = true},
+          destination);
+      return Spread(WithOwnHeader(request, proto::kTraceDestHeader, destination).view(), source, {},
+                    pending);
+    }
+    return is_probe ||
+           context_.delivery->PublishAs(Untraced(request).view(), publisher,
+                                        context_.cache.Match(request.account, request.subject));
+  };
+  return imports.Follow(followed, publisher, context_.cache.Match(message.account, message.subject),
+                        deliver);
 }
 
 // As Delivery::Publish() and PublishRouted().
 Tracer::Parts Tracer::Divide(const subject::MatchResult& match, std::string_view queues,
-                             Pending& pending) {
-  const Message message = pending.traced->message.view();
-  Source source = pending.traced->source;
+                             const std::shared_ptr<const TracedMessage>& traced, uint64_t& hops) {
+  const Message message = traced->message.view();
+  Source source = traced->source;
   const bool is_routed = IsRouted(source.origin);
   if (!is_routed) source.client = context_.clients.at(source.id);
   const std::string_view own_hop =
@@ -65,7 +116,7 @@ Tracer::Parts Tracer::Divide(const subject::MatchResult& match, std::string_view
   const auto part_of = [&](unsigned shard) -> TracePart& {
     std::unique_ptr<TracePart>& part = parts[shard];
     if (part == nullptr) part = std::make_unique<TracePart>();
-    part->traced = pending.traced;
+    part->traced = traced;
     return *part;
   };
   const auto add_route = [&](subject::RouteKey key, std::string_view queue) {
@@ -73,14 +124,13 @@ Tracer::Parts Tracer::Divide(const subject::MatchResult& match, std::string_view
     auto route = std::ranges::find(routes, key, &TracePart::Route::key);
     if (route == routes.end()) {
       const std::string hop =
-          std::string(own_hop) + (own_hop.empty() ? "" : ".") + std::to_string(++pending.hops);
+          std::string(own_hop) + (own_hop.empty() ? "" : ".") + std::to_string(++hops);
       route = routes.insert(routes.end(), {key, {}, hop});
     }
     if (!queue.empty()) route->queues.append(route->queues.empty() ? "" : " ").append(queue);
   };
   const auto add_group = [&](const subject::MatchResult::Group& group) {
-    const auto pick =
-        context_.delivery->queues().Draw(group, message, source, !pending.traced->is_probe);
+    const auto pick = context_.delivery->queues().Draw(group, message, source, !traced->is_probe);
     if (!pick) return;
     if (pick->route != 0) return add_route(pick->route, group.queue);
     part_of(pick->shard).groups.push_back({std::string(group.queue), pick->reserved});
@@ -118,8 +168,7 @@ void Tracer::OnDone(const TracePart& part) {
   // Another member gets what one that has left was drawn for, without a step in the trace.
   for (const TracePart::Group& group : part.groups) {
     if (traced.is_probe) break;
-    const OwnedMessage untraced =
-        WithOwnHeader(traced.message.view(), proto::kTraceDestHeader, proto::kTraceDisabled);
+    const OwnedMessage untraced = Untraced(traced.message.view());
     context_.delivery->queues().OnBounce({.kind = RecordKind::kBounce,
                                           .publisher = traced.source.id,
                                           .origin = traced.source.origin,
