@@ -16,6 +16,7 @@
 #include <absl/container/flat_hash_set.h>
 
 #include "base/hash.h"
+#include "base/linked_list.h"
 #include "subject/filter.h"
 
 namespace martlet::delivery {
@@ -29,6 +30,8 @@ struct Account {
 
   const std::string name;
   std::atomic<int64_t> clients{0};  // that have authenticated and are connected
+  std::mutex seats_mutex;           // guards `seats`
+  base::LinkedList seats;           // of those clients, oldest first: session/login/client_seat.h
   std::atomic<bool> clients_changed{
       false};  // the control shard has been told, and has yet to count them
 

@@ -23,6 +23,7 @@ class ClientSession;
 class Departures;
 class Imports;
 class LocalInterest;
+class RemoteClients;
 class RouteSession;
 class Service;
 class Tracer;
@@ -57,6 +58,7 @@ struct ShardContext : delivery::ShardCore {
   Departures* departures = nullptr;
   Imports* imports = nullptr;  // null: no account has any
   AuthCallouts* callouts = nullptr;
+  RemoteClients* remote_clients = nullptr;
   const auth::ServerIdentity* identity = nullptr;  // the server's keys
   AccountClients account_clients;
   Tracer* tracer = nullptr;                // null: nothing is traced

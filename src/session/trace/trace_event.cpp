@@ -40,6 +40,7 @@ void TraceSteps::AddEgress(const Egress& egress) {
   BeginStep("eg", json);
   WriteTraced(egress.to, json);
   json.OptionalMember("hop", egress.hop);
+  json.OptionalMember("acc", egress.account);
   json.OptionalMember("sub", egress.subscription);
   json.OptionalMember("queue", egress.queue);
   json.OptionalMember("error", egress.error);

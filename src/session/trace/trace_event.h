@@ -30,6 +30,7 @@ class TraceSteps {
   struct Egress {
     TracedConnection to;
     std::string_view hop = {};
+    std::string_view account = {};  // empty: that of the ingress
     std::string_view subscription = {};
     std::string_view queue = {};
     std::string_view error = {};

@@ -130,9 +130,15 @@ class PartRun : public std::enable_shared_from_this<PartRun> {
     context_.operation_steps += ShardContext::kLogSteps;
     const ClientSession& client = AsClient(subscription.client());
     part_->steps.AddEgress({.to = {false, client.id(), client.identity().words().name},
+                            .account = OtherAccount(subscription.filter->account()),
                             .subscription = subscription.filter->text(),
                             .queue = subscription.filter->queue(),
                             .error = error});
+  }
+
+  std::string_view OtherAccount(AccountId account) const {
+    if (account == part_->traced->ingress_account) return {};
+    return context_.accounts[account].name;
   }
 
   void VisitRoute(const TracePart::Route& wanted) {

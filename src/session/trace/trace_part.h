@@ -19,6 +19,7 @@ struct TracedMessage {
   Source source;  // without `client`
   bool is_probe = false;
   uint64_t number = 0;  // among the traces of its shard
+  subject::AccountId ingress_account = 0;
 };
 
 /// It travels in the ring that the message would take, so the order of a publisher's messages

@@ -55,7 +55,8 @@ bool Tracer::Spread(const Message& message, Source source, std::string_view queu
                      message.payload.substr(message.header_bytes)},
                     source,
                     pending.traced->is_probe,
-                    pending.traced->number});
+                    pending.traced->number,
+                    pending.traced->message.view().account});
   bytes_ += message.payload.size();
   pending.bytes += message.payload.size();
   Parts parts = Divide(match, queues, traced, pending.hops);

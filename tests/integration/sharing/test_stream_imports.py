@@ -1,0 +1,97 @@
+"""Streams that one account exports and others import."""
+import pytest
+
+from account_user import User, accounts
+
+
+def config(imports, exports="{stream: 'ev.>'}", users=""):
+    return accounts(users, A=f"exports: [{exports}]", B=f"imports: [{imports}]", C="")
+
+
+def stream(subject, more=""):
+    return f"{{stream: {{account: A, subject: '{subject}'}}, {more}}}"
+
+
+@pytest.mark.parametrize("subject, more, wanted, published, seen", [
+    ("ev.>", "", ">", ["ev.a", "other", "ev.a.b"], ["ev.a", "ev.a.b"]),
+    ("ev.*", "", "*.a", ["ev.a", "ev.b", "ev.a.b"], ["ev.a"]),
+    ("ev.>", "prefix: from.a", "from.*.ev.x", ["ev.x", "ev.y"], ["from.a.ev.x"]),
+    ("ev.*.*", "to: 'my.$2.$1'", "my.*.one", ["ev.one.two", "ev.two.one"], ["my.two.one"]),
+    ("ev.*.>", "to: 'my.{{wildcard(1)}}.x.>'", "my.a.>", ["ev.a.b.c", "ev.b.b"], ["my.a.x.b.c"]),
+    ("ev.one", "to: mine", ">", ["ev.one", "ev.two", "mine"], ["mine"]),
+])
+def test_subscribers_get_what_their_filter_and_the_import_share(start, subject, more, wanted, published, seen):
+    server = start(config(stream(subject, more)))
+    a, b, c = User(server, "a"), User(server, "b").subscribe(wanted), User(server, "c").subscribe(">")
+    for one in published:
+        a.publish(one)
+    assert b.subjects(a) == seen
+    assert c.subjects(a) == []
+
+
+def test_a_burst_keeps_its_order_and_counts_against_one_limit(start, own):
+    server = start(config(stream("ev.>", "prefix: a")))
+    a, b, local = User(server, "a"), User(server, "b").subscribe(">"), User(server, "b")
+    b.send(b"UNSUB 1 1001\r\n")
+    b.flush()
+    local.publish("own", b"0000")
+    assert len(b.received(local)) == 1
+    a.send(b"".join(b"PUB ev.x 4\r\n%04d\r\n" % number for number in range(2000)))
+    assert [int(message.body) for message in b.received(a)] == list(range(1000))
+    a.subscribe("in").publish("ev.x", reply="in")
+    assert "503" in a.next().headers
+
+
+def test_a_queue_group_gets_one_copy_and_members_keep_their_permissions(start, own):
+    users = "{user: deaf, password: p, permissions: {subscribe: {deny: 'a.ev.secret'}}}"
+    server = start(config(stream("ev.>", "prefix: a"), users=users))
+    a = User(server, "a")
+    members = [User(server, user).subscribe("a.>", queue="q") for user in ("deaf", "b", "deaf", "b")]
+    for _ in range(200):
+        a.publish("ev.secret")
+        a.publish("ev.open")
+    seen = [[] for _ in members]
+    while sum(map(len, seen)) < 400:
+        for member, subjects in zip(members, seen):
+            subjects += member.subjects(a)
+    assert set(seen[0] + seen[2]) == {"a.ev.open"}
+    assert sum(subjects.count("a.ev.secret") for subjects in seen) == 200
+
+
+def test_a_reload_adds_and_removes_imports_and_loses_nothing_of_the_others(start):
+    kept = stream("ev.kept")
+    server = start(config(kept))
+    a, b = User(server, "a"), User(server, "b").subscribe(">")
+
+    def seen():
+        a.publish("ev.kept")
+        a.publish("ev.new")
+        return b.subjects(a)
+
+    server.reload(config(kept + ", " + stream("ev.new", "to: added")))
+    assert seen() == ["ev.kept", "added"]
+    server.reload(config(kept))
+    assert seen() == ["ev.kept"]
+    server.reload(config(""))
+    assert seen() == []
+
+
+def test_an_import_is_not_passed_on(start):
+    server = start(accounts(A="exports: [{stream: ev}]", B=f"imports: [{stream('ev')}], exports: [{{stream: ev}}]",
+                            C="imports: [{stream: {account: B, subject: ev}}]"))
+    a, c = User(server, "a"), User(server, "c").subscribe(">")
+    a.publish("ev")
+    assert c.subjects(a) == []
+
+
+def test_the_exporter_cannot_use_the_importers_jetstream(start, own):
+    server = start("jetstream {store_dir: '{dir}'}\n" +
+                   accounts(A="exports: [{stream: '>'}]", B=f"jetstream: true, imports: [{stream('>')}]"))
+    a, b = User(server, "a"), User(server, "b").subscribe("in")
+    b.publish("$JS.API.STREAM.CREATE.S", b'{"name":"S","subjects":["ev"]}', "in")
+    assert b"error" not in b.next().body
+    a.publish("$JS.API.STREAM.DELETE.S", b"", "nowhere")
+    a.publish("ev")
+    a.flush()
+    b.publish("ev", reply="in")
+    assert b'"seq":2' in b.next().body
