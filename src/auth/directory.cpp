@@ -5,18 +5,34 @@
 #include <vector>
 
 #include "auth/bcrypt.h"
+#include "auth/callout_rules.h"
 #include "auth/nkey.h"
 #include "base/go_text.h"
 #include "base/secret.h"
+#include "subject/account.h"
 
 namespace martlet::auth {
 namespace {
 
+Verdict VerdictOn(const UserPointer& named, bool is_accepted) {
+  if (!is_accepted) return {.named = named};
+  return {.kind = Verdict::Kind::kAccepted, .user = named, .named = named};
+}
+
 Verdict Compare(const UserPointer& user, std::string_view secret) {
   const std::string& wanted = user->options.password;
-  if (IsBcrypt(wanted)) return {Verdict::Kind::kHashed, user, secret};
-  if (!base::SameSecret(wanted, secret)) return {};
-  return {Verdict::Kind::kAccepted, user, {}};
+  if (!IsBcrypt(wanted)) return VerdictOn(user, base::SameSecret(wanted, secret));
+  return {.kind = Verdict::Kind::kHashed, .user = user, .password = secret, .named = user};
+}
+
+UserPointer MakeUser(const UserOptions& user, const AccountOptions& account,
+                     const std::optional<AuthCalloutOptions>& callout) {
+  const std::string_view name =
+      account.name.empty() ? subject::kGlobalAccountName : std::string_view(account.name);
+  if (!callout || name != AccountOf(*callout)) return std::make_shared<const User>(user, account);
+  UserOptions restricted = user;
+  DenyCalloutSubjects(IsAuthUser(*callout, user), restricted.permissions);
+  return std::make_shared<const User>(restricted, account);
 }
 
 }  // namespace
@@ -36,6 +52,9 @@ bool NeedsCertificate(const AccessOptions& access, const UserOptions& user) {
 Directory::Directory(const AccessOptions& options, std::string_view type)
     : type_(type),
       global_is_open_(options.global_is_open && options.user.empty() && options.token.empty()),
+      takes_jwts_(!options.operators.empty()),
+      has_callout_(options.auth_callout.has_value()),
+      proxy_required_(options.proxy_required),
       trusted_proxies_(options.trusted_proxies) {
   absl::flat_hash_map<std::string_view, const AccountOptions*> accounts;
   for (const AccountOptions& account : options.accounts) accounts.emplace(account.name, &account);
@@ -54,8 +73,8 @@ Directory::Directory(const AccessOptions& options, std::string_view type)
     const bool has_nkey = !user.nkey.empty();
     (has_nkey ? nkeys_ : users_)
         .emplace(has_nkey ? user.nkey : user.name,
-                 std::make_shared<const User>(
-                     user, account == accounts.end() ? global : *account->second));
+                 MakeUser(user, account == accounts.end() ? global : *account->second,
+                          options.auth_callout));
   }
   if (!options.no_auth_user.empty()) {
     no_auth_user_ = Find(users_, options.no_auth_user);
@@ -72,7 +91,7 @@ Directory::Directory(const AccessOptions& options, std::string_view type)
   } else {
     return;
   }
-  only_ = std::make_shared<const User>(only, global);
+  only_ = MakeUser(only, global, options.auth_callout);
 }
 
 UserPointer Directory::Find(const Users& users, std::string_view name) {
@@ -101,7 +120,11 @@ Verdict Directory::Judge(const Credentials& credentials, std::string_view nonce)
     proxy = *signer;
   }
   Verdict verdict = JudgeUser(credentials, nonce);
-  if (verdict.user != nullptr && verdict.user->options.proxy_required && proxy.empty()) {
+  // A callout could accept credentials that are wrong here, but cannot waive the proxy.
+  const UserPointer& user = has_callout_ ? verdict.named : verdict.user;
+  const bool needs_proxy =
+      user != nullptr ? user->options.proxy_required : has_callout_ && proxy_required_;
+  if (needs_proxy && proxy.empty()) {
     verdict = {};
     verdict.fault = Verdict::Fault::kProxyRequired;
   }
@@ -111,27 +134,24 @@ Verdict Directory::Judge(const Credentials& credentials, std::string_view nonce)
 
 Verdict Directory::JudgeUser(const Credentials& credentials, std::string_view nonce) const {
   if (!required()) return {Verdict::Kind::kAccepted, nullptr, {}};
+  if (takes_jwts_) return {};
   if (by_certificate_ && (credentials.nkey.empty() || nkeys_.empty())) {
     return JudgeCertificate(credentials);
   }
   if (credentials.none() && no_auth_user_ != nullptr) {
-    if (!no_auth_user_->MayUse(type_)) return {};
-    return {Verdict::Kind::kAccepted, no_auth_user_, {}};
+    return VerdictOn(no_auth_user_, no_auth_user_->MayUse(type_));
   }
   if (credentials.none() && global_is_open_) return {Verdict::Kind::kAccepted, nullptr, {}};
   if (!credentials.nkey.empty() && !nkeys_.empty()) {
-    UserPointer user = Find(nkeys_, credentials.nkey);
-    if (user == nullptr || !user->MayUse(type_) ||
-        !VerifyNonce(credentials.nkey, nonce, credentials.signature)) {
-      return {};
-    }
-    return {Verdict::Kind::kAccepted, std::move(user), {}};
+    const UserPointer user = Find(nkeys_, credentials.nkey);
+    return VerdictOn(user, user != nullptr && user->MayUse(type_) &&
+                               VerifyNonce(credentials.nkey, nonce, credentials.signature));
   }
   if (!credentials.user.empty() && !users_.empty()) {
     const UserPointer user = Find(users_, credentials.user);
-    if (user == nullptr || !user->MayUse(type_)) return {};
+    if (user == nullptr || !user->MayUse(type_)) return VerdictOn(user, false);
     if (need_certificate_.contains(credentials.user)) {
-      Verdict verdict;
+      Verdict verdict = VerdictOn(user, false);
       verdict.notes = {"User " + base::GoQuote(credentials.user) +
                        " requires a client certificate"};
       return verdict;

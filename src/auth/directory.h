@@ -31,7 +31,6 @@ struct Credentials {
   // The client's, which tells its user where `verify_and_map` is on. Null: none.
   const proto::TlsFacts::Certificate* certificate = nullptr;
   std::string proxy_signature;  // of the nonce, by the proxy between
-  std::string jwt;
 
   bool none() const { return user.empty() && password.empty() && token.empty() && nkey.empty(); }
 };
@@ -98,7 +97,7 @@ class Directory {
 
   /// Whether clients have to authenticate.
   bool required() const {
-    return only_ != nullptr || !users_.empty() || !nkeys_.empty() || takes_jwts_;
+    return only_ != nullptr || !users_.empty() || !nkeys_.empty() || takes_jwts_ || has_callout_;
   }
   /// Whether a client without credentials would be refused, as its first INFO says.
   bool refuses_strangers() const { return required() && no_auth_user_ == nullptr; }
@@ -128,6 +127,8 @@ class Directory {
   absl::flat_hash_set<std::string> need_certificate_;
   bool global_is_open_ = false;
   bool takes_jwts_ = false;
+  bool has_callout_ = false;
+  bool proxy_required_ = false;               // of clients that name no user
   std::vector<std::string> trusted_proxies_;  // public keys
 };
 

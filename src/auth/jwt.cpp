@@ -6,7 +6,7 @@
 #include <absl/strings/escaping.h>
 #include <absl/strings/match.h>
 
-#include "json/reader.h"
+#include "auth/claim_fields.h"
 
 namespace martlet::auth {
 namespace {
@@ -27,42 +27,12 @@ std::string EncodeChunk(std::string_view bytes) {
   return absl::WebSafeBase64Escape({bytes.data(), bytes.size()});
 }
 
-// Reads the members of one object, and remembers whether any had the wrong type.
-class Fields {
- public:
-  bool Read(std::string_view text, json::MemberVisitor visit) {
-    const auto kind = json::ReadObject(text, [&](std::string_view name, const json::Value& value) {
-      name_ = name;
-      value_ = &value;
-      if (value.kind != json::Kind::kNull) visit(name, value);
-    });
-    return kind.ok() && *kind == json::Kind::kObject && good_;
-  }
-  void Take(std::string_view field, std::string& out, json::Kind kind = json::Kind::kString) {
-    if (!json::NameMatches(name_, field)) return;
-    good_ &= value_->kind == kind;
-    out = value_->text;
-  }
-  void Take(std::string_view field, int64_t& out) {
-    if (!json::NameMatches(name_, field)) return;
-    const auto number = value_->AsInt();
-    good_ &= number.has_value();
-    out = number.value_or(0);
-  }
-
- private:
-  std::string_view name_;
-  const json::Value* value_ = nullptr;
-  bool good_ = true;
-};
-
 absl::Status CheckHeader(std::string_view header) {
   std::string type;
   std::string algorithm;
-  Fields fields;
-  const bool good = fields.Read(header, [&](std::string_view, const json::Value&) {
-    fields.Take("typ", type);
-    fields.Take("alg", algorithm);
+  const bool good = ClaimField::ReadAll(header, [&](ClaimField& field) {
+    field.Take("typ", type);
+    field.Take("alg", algorithm);
   });
   if (!good || !absl::EqualsIgnoreCase(type, "JWT"))
     return absl::InvalidArgumentError("invalid JWT header");
@@ -74,24 +44,23 @@ absl::Status CheckHeader(std::string_view header) {
 }
 
 bool ReadClaims(Jwt& jwt) {
-  Fields fields;
   jwt.nats = "{}";
-  const bool good = fields.Read(jwt.claims, [&](std::string_view, const json::Value&) {
-    fields.Take("jti", jwt.id);
-    fields.Take("iss", jwt.issuer);
-    fields.Take("sub", jwt.subject);
-    fields.Take("aud", jwt.audience);
-    fields.Take("name", jwt.name);
-    fields.Take("iat", jwt.issued_at);
-    fields.Take("exp", jwt.expires);
-    fields.Take("nbf", jwt.not_before);
-    fields.Take("type", jwt.type);
-    fields.Take("nats", jwt.nats, json::Kind::kObject);
+  const bool good = ClaimField::ReadAll(jwt.claims, [&](ClaimField& field) {
+    field.Take("jti", jwt.id);
+    field.Take("iss", jwt.issuer);
+    field.Take("sub", jwt.subject);
+    field.Take("aud", jwt.audience);
+    field.Take("name", jwt.name);
+    field.Take("iat", jwt.issued_at);
+    field.Take("exp", jwt.expires);
+    field.Take("nbf", jwt.not_before);
+    field.Take("type", jwt.type);
+    field.Take("nats", jwt.nats, json::Kind::kObject);
   });
   if (!good || !jwt.type.empty()) return good;  // version 1 has the type at the top
-  return fields.Read(jwt.nats, [&](std::string_view, const json::Value&) {
-    fields.Take("type", jwt.type);
-    fields.Take("version", jwt.version);
+  return ClaimField::ReadAll(jwt.nats, [&](ClaimField& field) {
+    field.Take("type", jwt.type);
+    field.Take("version", jwt.version);
   });
 }
 
@@ -123,6 +92,14 @@ absl::StatusOr<Jwt> DecodeJwt(std::string_view token) {
   }
   jwt.issuer_kind = issuer->kind;
   return jwt;
+}
+
+bool LooksLikeUserJwt(std::string_view token) {
+  if (token.size() > kJwtBytesMax || std::ranges::count(token, '.') != 2) return false;
+  const size_t first = token.find('.');
+  Jwt jwt;
+  jwt.claims = DecodeChunk(token.substr(first + 1, token.rfind('.') - first - 1)).value_or("");
+  return ReadClaims(jwt) && jwt.type == "user";
 }
 
 std::string EncodeJwt(std::string_view claims, const Nkey& seed) {

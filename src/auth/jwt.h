@@ -35,6 +35,9 @@ struct Jwt {
 /// The error says what is wrong, without any part of the token.
 absl::StatusOr<Jwt> DecodeJwt(std::string_view token);
 
+/// Whether the token says that it is a user's. Nothing is verified.
+bool LooksLikeUserJwt(std::string_view token);
+
 /// `claims` is a JSON object whose `iss` is the public key of `seed`.
 std::string EncodeJwt(std::string_view claims, const Nkey& seed);
 

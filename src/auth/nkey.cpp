@@ -2,13 +2,15 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <memory>
+#include <sodium/crypto_scalarmult.h>
+#include <sodium/crypto_sign.h>
 #include <span>
 #include <utility>
 
 #include <openssl/evp.h>
 #include <openssl/rand.h>
 
+#include "auth/sodium.h"
 #include "base/ascii.h"
 #include "base/check.h"
 
@@ -112,23 +114,16 @@ void FillRandom(std::span<uint8_t> out) {
   CHECK(::RAND_bytes(out.data(), static_cast<int>(out.size())) == 1);
 }
 
-struct Free {
-  void operator()(EVP_PKEY* key) const { ::EVP_PKEY_free(key); }
-  void operator()(EVP_MD_CTX* context) const { ::EVP_MD_CTX_free(context); }
+// An ed25519 key pair as libsodium wants it.
+struct SigningPair {
+  explicit SigningPair(const Nkey& seed) {
+    PrepareSodium();
+    CHECK(::crypto_sign_seed_keypair(public_key.data(), secret.data(), seed.bytes.data()) == 0);
+  }
+
+  KeyBytes public_key{};
+  std::array<uint8_t, crypto_sign_SECRETKEYBYTES> secret{};
 };
-using KeyPtr = std::unique_ptr<EVP_PKEY, Free>;
-using ContextPtr = std::unique_ptr<EVP_MD_CTX, Free>;
-
-KeyPtr PrivateKey(const Nkey& seed) {
-  const int type = seed.kind == NkeyKind::kCurve ? EVP_PKEY_X25519 : EVP_PKEY_ED25519;
-  KeyPtr key(::EVP_PKEY_new_raw_private_key(type, nullptr, seed.bytes.data(), seed.bytes.size()));
-  CHECK(key != nullptr);
-  return key;
-}
-
-const uint8_t* Bytes(std::string_view text) {
-  return reinterpret_cast<const uint8_t*>(text.data());
-}
 
 std::optional<std::string> DecodeSignature(std::string_view text) {
   if (std::optional<std::string> bytes = DecodeBase(kBase64Url, 6, text)) return bytes;
@@ -191,23 +186,18 @@ Nkey NewSeed(NkeyKind kind) {
 }
 
 Nkey PublicKeyOf(const Nkey& seed) {
+  if (seed.kind != NkeyKind::kCurve) return {seed.kind, SigningPair(seed).public_key};
+  PrepareSodium();
   Nkey key{.kind = seed.kind, .bytes = {}};
-  size_t size = key.bytes.size();
-  CHECK(::EVP_PKEY_get_raw_public_key(PrivateKey(seed).get(), key.bytes.data(), &size) == 1);
-  CHECK(size == key.bytes.size());
+  CHECK(::crypto_scalarmult_base(key.bytes.data(), seed.bytes.data()) == 0);
   return key;
 }
 
 SignatureBytes Sign(const Nkey& seed, std::string_view message) {
   CHECK(seed.kind != NkeyKind::kCurve);
-  const KeyPtr key = PrivateKey(seed);
-  const ContextPtr context(::EVP_MD_CTX_new());
   SignatureBytes signature{};
-  size_t size = signature.size();
-  CHECK(::EVP_DigestSignInit(context.get(), nullptr, nullptr, nullptr, key.get()) == 1);
-  CHECK(::EVP_DigestSign(context.get(), signature.data(), &size, Bytes(message), message.size()) ==
-        1);
-  CHECK(size == signature.size());
+  CHECK(::crypto_sign_detached(signature.data(), nullptr, Bytes(message), message.size(),
+                               SigningPair(seed).secret.data()) == 0);
   return signature;
 }
 
@@ -215,13 +205,9 @@ bool Verify(const Nkey& public_key, std::string_view message, std::string_view s
   if (public_key.kind == NkeyKind::kCurve || signature.size() != sizeof(SignatureBytes)) {
     return false;
   }
-  const KeyPtr key(::EVP_PKEY_new_raw_public_key(EVP_PKEY_ED25519, nullptr, public_key.bytes.data(),
-                                                 public_key.bytes.size()));
-  const ContextPtr context(::EVP_MD_CTX_new());
-  return key != nullptr &&
-         ::EVP_DigestVerifyInit(context.get(), nullptr, nullptr, nullptr, key.get()) == 1 &&
-         ::EVP_DigestVerify(context.get(), Bytes(signature), signature.size(), Bytes(message),
-                            message.size()) == 1;
+  PrepareSodium();
+  return ::crypto_sign_verify_detached(Bytes(signature), Bytes(message), message.size(),
+                                       public_key.bytes.data()) == 0;
 }
 
 bool VerifyNonce(std::string_view nkey, std::string_view nonce, std::string_view sig) {

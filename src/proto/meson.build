@@ -16,6 +16,6 @@ proto_lib = static_library('proto',
   'route_parser.cpp',
   'server_info.cpp',
   'trace_headers.cpp',
-  override_options: ['unity_size=20'],
+  override_options: one_block,
   dependencies: [precompiled_dep, base_dep, json_dep])
 proto_dep = declare_dependency(link_with: proto_lib, dependencies: [base_dep, json_dep])

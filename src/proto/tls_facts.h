@@ -30,9 +30,7 @@ struct TlsFacts {
   std::string cipher_suite;               // as Go names it: "TLS_AES_128_GCM_SHA256"
   bool first = false;                     // TLS began before the INFO
   std::vector<Certificate> certificates;  // all that the client sent
-  // In PEM, for the auth callout: the chain up to the root if it is verified, else as it was sent.
-  std::vector<std::string> chain;
-  bool is_verified = false;
+  std::vector<std::string> chain;         // the verified one in PEM, for an auth callout
 
   /// Whether the client's certificate is one of `pins` (`pinned_certs`). Without any, all are.
   bool IsPinned(const std::vector<std::string>& pins) const {

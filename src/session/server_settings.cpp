@@ -34,6 +34,15 @@ proto::ServerInfo WithLameDuck(proto::ServerInfo info, const std::vector<std::st
   return info;
 }
 
+// JWTs and the tokens of identity services are longer than other control lines.
+uint32_t ConnectLineBytesMax(const Options& options) {
+  constexpr int32_t kForTokens = 64 << 10;
+  const bool takes_tokens = !options.access.operators.empty() || options.access.auth_callout;
+  return static_cast<uint32_t>(options.max_connect_line_bytes == 0 && takes_tokens
+                                   ? std::max(kForTokens, options.max_control_line_bytes)
+                                   : options.max_connect_line_bytes);
+}
+
 struct Address {
   std::string host;
   int port = 0;
@@ -129,7 +138,8 @@ ServerSettings::ServerSettings(const Options& options_in, const proto::ServerInf
                                const std::vector<std::string>& own_urls)
     : ListenerSettings(TermsOf(ListenerId::kClients, options_in, info_in, listeners_in, own_urls)),
       options(options_in),
-      listeners(listeners_in) {
+      listeners(listeners_in),
+      connect_line_bytes_max(ConnectLineBytesMax(options)) {
   for (const ListenerRow& row : ListenerTable()) {
     if (row.id == ListenerId::kClients || !row.address(options)) continue;
     others_[row.id] = std::make_shared<const ListenerSettings>(

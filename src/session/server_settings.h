@@ -80,6 +80,7 @@ struct ServerSettings : ListenerSettings {
 
   const Options options;
   const Listeners listeners;
+  const uint32_t connect_line_bytes_max;  // 0: as for other control lines
 
  private:
   PerListener<std::shared_ptr<const ListenerSettings>> others_;

@@ -3,20 +3,37 @@
 #include <string>
 #include <vector>
 
+#include "auth/callout_rules.h"
 #include "session/client/client_session.h"
+#include "session/login/jwt_login.h"
 
 namespace martlet::shard {
 
 using session::AsClient;
 
+Clients::Clients(session::ShardContext& context) : context_(context) {
+  context.callouts = &callouts_;
+  context.remote_clients = &remote_;
+}
+
 void Clients::OnSettings(const session::ServerSettings& before, bool tell_clients) {
   const Options& options = context_.settings->options;
+  if (auth::CalloutInputsDiffer(before.options, options)) CloseCalloutClients();
   if (!(before.options.access == options.access)) {
     for (const auto& [id, client] : context_.clients) AsClient(*client).OnAccessChanged();
   }
   if (before.options.tls.pinned_certs != options.tls.pinned_certs) CloseUnpinned();
   if (!tell_clients) return;
   for (const auto& [id, client] : context_.clients) AsClient(*client).SendInfo();
+}
+
+// They connect again, and the service decides anew.
+void Clients::CloseCalloutClients() {
+  for (const auto& [id, client] : context_.clients) {
+    const session::ClientLogin* const login = AsClient(*client).login();
+    if (login == nullptr || login->jwt() == nullptr) continue;
+    client->Close(delivery::CloseReason::kClientClosed);
+  }
 }
 
 // A reload has changed the list of certificates that are accepted. The port for browsers keeps its
@@ -40,9 +57,22 @@ void Clients::OnPasswordChecked(const session::PasswordCheckedRecord& record) {
   if (client != context_.clients.end()) AsClient(*client->second).OnPasswordChecked(record);
 }
 
-void Clients::OnAccountChanged(subject::AccountId, const accounts::Version*) {}
+void Clients::OnAccountChanged(subject::AccountId account, const accounts::Version* before) {
+  for (const uint64_t id : context_.account_clients.Of(account)) {
+    session::ClientSession& client = AsClient(*context_.clients.find(id)->second);
+    session::ClientLogin& login = *client.login();
+    if (!client.closing() && login.jwt() != nullptr) login.jwt()->OnAccountChanged(before);
+    if (client.closing()) login.LeaveSeat();
+  }
+  remote_.OnAccountChanged(account, before);
+}
 
-void Clients::OnAccountLookedUp(const session::AccountLookup&) {}
+void Clients::OnAccountLookedUp(const session::AccountLookup& lookup) {
+  const auto found = context_.clients.find(lookup.client);
+  if (found == context_.clients.end() || found->second->closing()) return;
+  session::JwtLogin* const jwt = AsClient(*found->second).login()->jwt();
+  if (jwt != nullptr) jwt->OnAccountLookedUp(lookup);
+}
 
 void Clients::SendLameDuckInfo() {
   for (const auto& [id, client] : context_.clients) AsClient(*client).SendLameDuckInfo();
@@ -75,6 +105,7 @@ void Clients::CloseSurplus(int64_t count) {
 }
 
 void Clients::CloseAll() {
+  remote_.Close();
   for (const auto& [id, client] : context_.clients) {
     client->Close(delivery::CloseReason::kServerShutdown);
   }

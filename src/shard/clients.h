@@ -4,7 +4,9 @@
 #include <cstdint>
 
 #include "session/account_lookup.h"
+#include "session/login/auth_callouts.h"
 #include "session/login/client_login.h"
+#include "session/login/remote_clients.h"
 #include "session/shard_context.h"
 #include "shard/control_messages.h"
 
@@ -15,8 +17,10 @@ namespace martlet::shard {
 /// Thread: its shard's.
 class Clients {
  public:
-  explicit Clients(session::ShardContext& context) : context_(context) {}
+  explicit Clients(session::ShardContext& context);
 
+  /// The shard serves clients, and has the first versions of the accounts.
+  void Open() { remote_.Open(); }
   bool none() const { return context_.clients.empty(); }
   /// The settings have changed from `before` to those of the context.
   void OnSettings(const session::ServerSettings& before, bool tell_clients);
@@ -36,8 +40,11 @@ class Clients {
 
  private:
   void CloseUnpinned();
+  void CloseCalloutClients();
 
   session::ShardContext& context_;
+  session::AuthCallouts callouts_{context_};
+  session::RemoteClients remote_{context_};
 };
 
 }  // namespace martlet::shard

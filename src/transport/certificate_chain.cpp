@@ -189,6 +189,11 @@ class PathSearch {
       valid_until = std::min(valid_until, SecondsOf(::X509_get0_notAfter(path_[i])));
     }
     if (!HasValidPolicies(path_)) return Rejected("x509: no valid chains built: invalid policies");
+    // The connection takes it from here, for SSL_get0_verified_chain().
+    CertificateStack* const verified = sk_X509_new_null();
+    for (X509* const certificate : path_)
+      ::X509_add_cert(verified, certificate, X509_ADD_FLAG_UP_REF);
+    ::X509_STORE_CTX_set0_verified_chain(lookup_, verified);
     return {.code = X509_V_OK, .error = {}, .valid_until = valid_until};
   }
 

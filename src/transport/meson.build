@@ -18,6 +18,7 @@ transport_lib = static_library('transport',
   'websocket_reader.cpp',
   'websocket_upgrade.cpp',
   'websocket_writer.cpp',
+  override_options: one_block,
   dependencies: [precompiled_dep, http_dep, proto_dep, openssl_dep, zlib_dep])
 transport_dep = declare_dependency(link_with: transport_lib,
   dependencies: [http_dep, proto_dep, openssl_dep, zlib_dep])

@@ -9,6 +9,7 @@
 
 #include <openssl/bio.h>
 #include <openssl/err.h>
+#include <openssl/pem.h>
 #include <openssl/ssl.h>
 
 #include "base/check.h"
@@ -27,6 +28,14 @@ struct Pipe {
   std::string_view input;
   Layer::Sink* wire = nullptr;
 };
+
+std::string PemOf(const X509* certificate) {
+  const OpensslPtr<BIO> text(::BIO_new(::BIO_s_mem()));
+  CHECK(text != nullptr && ::PEM_write_bio_X509(text.get(), certificate) == 1);
+  char* bytes = nullptr;
+  const auto size = static_cast<size_t>(BIO_get_mem_data(text.get(), &bytes));
+  return {bytes, size};
+}
 
 int ReadPipe(BIO* bio, char* out, size_t bytes, size_t* got) {
   auto* const pipe = static_cast<Pipe*>(::BIO_get_data(bio));
@@ -256,6 +265,13 @@ proto::TlsFacts TlsChannel::Facts() const {
   for (int i = ::SSL_is_server(ssl) == 1 ? 0 : 1; i < sk_X509_num(chain); ++i) {
     facts.certificates.push_back(Describe(sk_X509_value(chain, i)));
   }
+  if (::SSL_is_server(ssl) != 1) return facts;
+  // A server asks only for certificates that it verifies. A resumed session has kept just the
+  // first.
+  const CertificateStack* const verified = ::SSL_get0_verified_chain(ssl);
+  facts.chain.push_back(PemOf(own));
+  for (int i = 1; i < sk_X509_num(verified); ++i)
+    facts.chain.push_back(PemOf(sk_X509_value(verified, i)));
   return facts;
 }
 

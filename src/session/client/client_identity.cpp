@@ -46,11 +46,15 @@ std::string_view UnpackWord(const char*& at) {
 ClientIdentity::ClientIdentity(uint64_t id, Peer peer, ListenerId listener)
     : id_(id), peer_(std::move(peer)), listener_(listener) {}
 
-void ClientIdentity::Learn(const proto::ConnectInfo& info, std::string_view account) {
-  const std::string label = LabelOf(info, account);
+void ClientIdentity::Learn(const proto::ConnectInfo& info, std::string_view account,
+                           std::string_view jwt_key) {
+  if (tls_ != nullptr) tls_->chain = std::vector<std::string>();  // only the login needs it
+  const std::string user = jwt_key.empty() ? UserOf(info) : std::string(jwt_key);
+  const std::string label =
+      jwt_key.empty() ? LabelOf(info, account) : std::string(account) + "/jwt:" + user;
   if (info.version.empty() && info.lang.empty() && info.name.empty() && label.empty()) return;
   std::string packed;
-  for (const std::string& word : {info.version, info.lang, info.name, label, UserOf(info)}) {
+  for (const std::string& word : {info.version, info.lang, info.name, label, user}) {
     PackWord(word, packed);
   }
   words_ = std::make_unique<char[]>(packed.size());

@@ -30,7 +30,9 @@ class ClientIdentity {
 
   ClientIdentity(uint64_t id, Peer peer, ListenerId listener);
 
-  void Learn(const proto::ConnectInfo& info, std::string_view account);
+  /// `jwt_key` identifies a user with a JWT, whatever else the CONNECT says.
+  void Learn(const proto::ConnectInfo& info, std::string_view account,
+             std::string_view jwt_key = {});
   /// For a WebSocket client, before anything else.
   void Learn(proto::WebsocketClient client) {
     websocket_ = std::make_unique<const proto::WebsocketClient>(std::move(client));
@@ -53,9 +55,7 @@ class ClientIdentity {
   /// The other end of the socket as the log shows it: host and port, or the process.
   std::string PeerText() const;
   /// For a client with TLS.
-  void Learn(proto::TlsFacts tls) {
-    tls_ = std::make_unique<const proto::TlsFacts>(std::move(tls));
-  }
+  void Learn(proto::TlsFacts tls) { tls_ = std::make_unique<proto::TlsFacts>(std::move(tls)); }
   /// Null: it has no TLS.
   const proto::TlsFacts* tls() const { return tls_.get(); }
   /// Null: not a WebSocket client.
@@ -74,7 +74,7 @@ class ClientIdentity {
   const ListenerId listener_;
   std::unique_ptr<char[]> words_;  // in the order of Words, each behind its length
   std::unique_ptr<const proto::WebsocketClient> websocket_;
-  std::unique_ptr<const proto::TlsFacts> tls_;
+  std::unique_ptr<proto::TlsFacts> tls_;
   std::unique_ptr<const Source> source_;  // null: peer_ says all
 };
 

@@ -64,6 +64,15 @@ void ClientSession::SetAddress(std::optional<Peer> address) {
   if (address) identity_.Learn(*std::move(address));
 }
 
+void ClientSession::Identify(const proto::ConnectInfo& info) {
+  std::string label = context().accounts[account()].name;
+  const accounts::Version* const version = context().versions.Find(account());
+  if (version != nullptr && version->claims() != nullptr && !version->claims()->name.empty()) {
+    label += "/" + version->claims()->name;
+  }
+  identity_.Learn(info, label, login() == nullptr ? std::string_view() : login()->jwt_key());
+}
+
 void ClientSession::OnReady() {
   if (login() != nullptr) login()->StartClock();
 }
@@ -165,7 +174,7 @@ proto::ParserLimits ClientSession::parser_limits() const {
                                ? options.max_payload_bytes
                                : LowerLimit(options.max_payload_bytes, limits->max_payload_bytes),
       .headers = wishes_.headers,
-      .connect_line_bytes_max = static_cast<uint32_t>(options.max_connect_line_bytes),
+      .connect_line_bytes_max = context().settings->connect_line_bytes_max,
   };
 }
 

@@ -145,9 +145,8 @@ class ClientSession final : public delivery::Recipient, public base::ListNode {
   void SetWishes(const Wishes& wishes) { wishes_ = wishes; }
   void SetProtocol(uint8_t protocol) { wishes_.protocol = protocol; }
   /// Adds the details of the first CONNECT to its identity.
-  void Identify(const proto::ConnectInfo& info) {
-    identity_.Learn(info, context().accounts[account()].name);
-  }
+  void Identify(const proto::ConnectInfo& info);
+  void OnLoginAnswer(ClientLogin::Answer answer) { admission_.OnLogin(*this, answer); }
   /// Creates the login of a client that started without one.
   void AddLogin() { access_ = std::make_unique<ClientLogin>(*this, false); }
   /// Null: it has none.

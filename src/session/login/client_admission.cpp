@@ -39,6 +39,7 @@ void ClientAdmission::OnConnect(ClientSession& client, std::string_view text) {
     if (info.user.empty()) info.user = web->user;
     if (info.pass.empty()) info.pass = web->password;
     if (info.auth_token.empty()) info.auth_token = web->token;
+    if (info.jwt.empty()) info.jwt = web->jwt;
   }
   if (connected_) ClientSubscriber(client).DropAll();
   client.SetWishes({.verbose = info.verbose,
@@ -72,7 +73,6 @@ void ClientAdmission::OnAccessChanged(ClientSession& client) {
   if (!client.login()->awaited()) OnLogin(client, client.login()->Judge());
 }
 
-// To a CONNECT, or after a reload.
 void ClientAdmission::OnLogin(ClientSession& client, ClientLogin::Answer answer) {
   if (answer == ClientLogin::Answer::kLater) return client.Pause(Wait::kControl);
   client.GoOn(Wait::kControl);

@@ -24,6 +24,9 @@ class ClientAdmission {
   void OnConnect(ClientSession& client, std::string_view text);
   /// Continues the CONNECT or reload that has waited for this record, if there still is one.
   void OnPasswordChecked(ClientSession& client, const PasswordCheckedRecord& record);
+  /// Acts on an answer of the login: to a CONNECT, or after a change of the settings or the
+  /// account.
+  void OnLogin(ClientSession& client, ClientLogin::Answer answer);
   /// Judges the client again after a reload.
   void OnAccessChanged(ClientSession& client);
 
@@ -31,17 +34,16 @@ class ClientAdmission {
   [[gnu::cold]] static void CloseAsUnauthorized(
       ClientSession& client,
       proto::CloseReason reason = proto::CloseReason::kAuthenticationFailure);
+  [[gnu::cold]] static void CloseForFullAccount(ClientSession& client);
 
   /// Whether a CONNECT has been accepted or refused.
   bool connected() const { return connected_; }
 
  private:
-  void OnLogin(ClientSession& client, ClientLogin::Answer answer);
   void FinishConnect(ClientSession& client, const proto::ConnectInfo& info,
                      ClientLogin::Answer answer);
   static bool AcceptConnect(ClientSession& client, const proto::ConnectInfo& info,
                             ClientLogin::Answer answer);
-  [[gnu::cold]] static void CloseForFullAccount(ClientSession& client);
 
   bool connected_ = false;
 };

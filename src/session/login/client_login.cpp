@@ -1,8 +1,11 @@
 #include "session/login/client_login.h"
 
+#include "auth/callout_rules.h"
 #include "auth/nkey.h"
 #include "base/go_text.h"
 #include "session/client/client_session.h"
+#include "session/login/jwt_login.h"
+#include "session/login/remote_clients.h"
 
 namespace martlet::session {
 namespace {
@@ -32,6 +35,8 @@ ClientLogin::ClientLogin(ClientSession& client, bool awaited)
   if (awaited && client.listener().directory.wants_nonce()) nonce_ = auth::NewNonce();
 }
 
+ClientLogin::~ClientLogin() = default;
+
 void ClientLogin::StartClock() {
   if (awaited_) client_.context().timers.Arm(timer_, client_.auth_timeout_ms());
 }
@@ -52,12 +57,14 @@ ClientLogin::Answer ClientLogin::OnConnect(proto::ConnectInfo info) {
   Merge(info.nkey, credentials_.nkey);
   Merge(info.sig, credentials_.signature);
   Merge(info.proxy_sig, credentials_.proxy_signature);
+  if (jwt_ != nullptr && info.jwt.empty()) info.jwt = jwt_->token();
+  jwt_.reset();
   connect_ = std::move(info);
   return Judge();
 }
 
 ClientLogin::Answer ClientLogin::Judge() {
-  ++check_;  // the answer to an earlier check does not count any more
+  if (jwt_ == nullptr) ++check_;  // the answer to an earlier check does not count any more
   const auth::Directory& directory = client_.listener().directory;
   const proto::TlsFacts* const tls = client_.identity().tls();
   credentials_.certificate =
@@ -75,6 +82,14 @@ ClientLogin::Answer ClientLogin::Judge() {
   // A reload has taken the key of its proxy away.
   if (!connect_ && verdict.proxy != proxy_) return Answer::kNo;
   proxy_ = std::move(verdict.proxy);
+  const AccessOptions& access = client_.context().settings->options.access;
+  if (verdict.fault == auth::Verdict::Fault::kNone) {
+    if (jwt_ != nullptr) return jwt_->Recheck();
+    if (!access.operators.empty()) return JudgeJwt();
+  }
+  if (access.auth_callout && auth::GoesToCallout(*access.auth_callout, verdict)) {
+    return AskCallout(verdict);
+  }
   switch (verdict.kind) {
     case auth::Verdict::Kind::kRefused:
       timer_.Disarm();
@@ -97,6 +112,34 @@ ClientLogin::Answer ClientLogin::Judge() {
   return Answer::kLater;
 }
 
+ClientLogin::Answer ClientLogin::JudgeJwt() {
+  timer_.Disarm();
+  if (!connect_) return Answer::kNo;
+  jwt_ = std::make_unique<JwtLogin>(client_, *this);
+  return jwt_->Begin();
+}
+
+ClientLogin::Answer ClientLogin::AskCallout(const auth::Verdict& verdict) {
+  timer_.Disarm();
+  candidate_ = nullptr;
+  if (!connect_) return Answer::kMoved;  // the service decides only about a CONNECT
+  Merge(credentials_.user, connect_->user);
+  Merge(credentials_.password, connect_->pass);
+  Merge(credentials_.token, connect_->auth_token);
+  Merge(credentials_.nkey, connect_->nkey);
+  Merge(credentials_.signature, connect_->sig);
+  // The service is told the user of the certificate, or the one for clients without credentials.
+  if (verdict.named != nullptr && verdict.by_certificate) {
+    connect_->user = verdict.named->options.name;
+  } else if (verdict.named != nullptr && verdict.user != nullptr && credentials_.none()) {
+    connect_->user = verdict.user->options.name;
+    connect_->pass = verdict.user->options.password;
+    connect_->nkey = verdict.user->options.nkey;
+  }
+  jwt_ = std::make_unique<JwtLogin>(client_, *this);
+  return jwt_->AskService();
+}
+
 ClientLogin::Answer ClientLogin::Accept(auth::UserPointer user) {
   timer_.Disarm();
   candidate_ = nullptr;
@@ -105,9 +148,10 @@ ClientLogin::Answer ClientLogin::Accept(auth::UserPointer user) {
   const AccountId account =
       is_global ? subject::kGlobalAccount : accounts.NumberOf(user->account.name);
   if (!connect_ && account != account_) return Answer::kMoved;
-  if (!seat_.Take(accounts[account], is_global ? -1 : user->account.max_connections)) {
-    return Answer::kFull;
-  }
+  int64_t room = is_global ? -1 : user->account.max_connections;
+  if (RemoteClients* remote = client_.context().remote_clients)
+    room = remote->RoomIn(account, room);
+  if (!seat_.Take(accounts[account], client_.id(), room)) return Answer::kFull;
   if (!entry_.linked() || account != account_) {
     client_.context().account_clients.Join(account, client_.id(), entry_);
   }
@@ -144,8 +188,9 @@ std::optional<ClientLogin::Answer> ClientLogin::OnPasswordChecked(
   if (candidate_ == nullptr || record.check != check_) return std::nullopt;
   if (record.right) return Accept(std::move(candidate_));
   timer_.Disarm();
-  candidate_ = nullptr;
-  return Answer::kNo;
+  const auth::Verdict refusal = {.named = std::exchange(candidate_, nullptr)};
+  const auto& callout = client_.context().settings->options.access.auth_callout;
+  return callout && auth::GoesToCallout(*callout, refusal) ? AskCallout(refusal) : Answer::kNo;
 }
 
 void ClientLogin::OnTimeout() {
@@ -161,8 +206,23 @@ bool ClientLogin::MayPublish(std::string_view subject) {
          (replies_ && replies_->Use(subject, context.now_ns));
 }
 
+JwtFacts ClientLogin::jwt_facts() const { return jwt_ == nullptr ? JwtFacts() : jwt_->facts(); }
+
+std::string_view ClientLogin::jwt_key() const {
+  return jwt_ == nullptr ? std::string_view() : jwt_->key();
+}
+
+std::string_view ClientLogin::claimed_user() const {
+  if (!jwt_key().empty()) return jwt_key();
+  return nkey().empty() ? credentials_.user : nkey();
+}
+
 std::string ClientLogin::UserText() const {
   using base::GoQuote;
+  if (!jwt_key().empty()) return "JWT User " + GoQuote(jwt_key());
+  if (jwt_ != nullptr && user_ != nullptr && !user_->options.name.empty()) {
+    return "User " + GoQuote(user_->options.name);
+  }
   if (!credentials_.nkey.empty()) return "Nkey " + GoQuote(credentials_.nkey);
   if (!credentials_.user.empty()) return "User " + GoQuote(credentials_.user);
   if (user_ != nullptr && credentials_.none()) return "User " + GoQuote(user_->options.name);

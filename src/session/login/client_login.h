@@ -18,11 +18,13 @@
 #include "proto/close_reason.h"
 #include "proto/connect_info.h"
 #include "session/account_clients.h"
+#include "session/login/client_seat.h"
 #include "session/vocabulary.h"
 
 namespace martlet::session {
 
 class ClientSession;
+class JwtLogin;
 
 /// A password that must be compared with a hash, which takes too long for a shard. The receiver,
 /// the control shard, owns the question.
@@ -60,14 +62,14 @@ class ClientLogin final : public delivery::Access {
   enum class Answer : uint8_t {
     kNo,
     kYes,
-    kLater,  // OnPasswordChecked() brings the answer
+    kLater,  // OnPasswordChecked() or its JwtLogin brings the answer
     kFull,   // the account has reached its client limit
     kMoved,  // after a reload: it is another user, or belongs to another account
   };
 
   /// `awaited`: the client is new. If it has to authenticate, it may do nothing before its CONNECT.
   ClientLogin(ClientSession& client, bool awaited);
-  ~ClientLogin() override { timer_.Disarm(); }
+  ~ClientLogin() override;
   ClientLogin(const ClientLogin&) = delete;
   ClientLogin& operator=(const ClientLogin&) = delete;
 
@@ -94,7 +96,14 @@ class ClientLogin final : public delivery::Access {
   /// The key of the client's trusted proxy. Empty: there is none.
   const std::string& proxy() const { return proxy_; }
 
-  JwtFacts jwt_facts() const { return {}; }
+  /// Null: neither a JWT nor a callout decides about it.
+  JwtLogin* jwt() const { return jwt_.get(); }
+  JwtFacts jwt_facts() const;
+  /// The public key in its own JWT. Empty: there is none.
+  std::string_view jwt_key() const;
+  /// For a client that is closing: it counts against the account's limit no longer.
+  void LeaveSeat() { seat_.Leave(); }
+
   AccountId account() const { return account_; }
   [[gnu::noinline]] bool MayPublish(std::string_view subject);
 
@@ -102,10 +111,14 @@ class ClientLogin final : public delivery::Access {
   std::string UserText() const;
   /// The public key that the client has sent; empty: none.
   const std::string& nkey() const { return credentials_.nkey; }
-  /// That key, or else the name that it has sent. Never a token.
-  const std::string& claimed_user() const { return nkey().empty() ? credentials_.user : nkey(); }
+  /// The key of its JWT, that key, or else the name that it has sent. Never a token.
+  std::string_view claimed_user() const;
 
  private:
+  friend class JwtLogin;
+
+  Answer JudgeJwt();
+  Answer AskCallout(const auth::Verdict& verdict);
   Answer Accept(auth::UserPointer user);
   void AskForCheck(std::string_view password);
   void OnTimeout();
@@ -120,10 +133,11 @@ class ClientLogin final : public delivery::Access {
   auth::Credentials credentials_;
   std::optional<proto::ConnectInfo> connect_;
   AccountId account_ = subject::kGlobalAccount;
-  AccountSeat seat_;
+  ClientSeat seat_;
   AccountClients::Entry entry_;
+  std::unique_ptr<JwtLogin> jwt_;
   auth::UserPointer candidate_;  // whose password is being checked
-  uint64_t check_ = 0;           // the number of the last check
+  uint64_t check_ = 0;           // the number of the last check or look-up
   base::Timer timer_ = base::Timer::Bind<&ClientLogin::OnTimeout>(this);
 };
 

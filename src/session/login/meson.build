@@ -1,4 +1,8 @@
 login_sources = files(
+  'auth_callouts.cpp',
   'client_admission.cpp',
   'client_login.cpp',
+  'client_seat.cpp',
+  'jwt_login.cpp',
+  'remote_clients.cpp',
 )

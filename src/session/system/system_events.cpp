@@ -21,14 +21,6 @@ std::string TimeOf(uint64_t monotonic_ns) {
 
 enum class Occasion : uint8_t { kConnect, kDisconnect, kRequest, kAudit };
 
-// The name that people know the account by.
-std::string_view NameTagOf(const ShardContext& context, AccountId account) {
-  const accounts::Version* const version = context.versions.Find(account);
-  const bool has_tag =
-      version != nullptr && version->claims() != nullptr && !version->claims()->name.empty();
-  return has_tag ? version->claims()->name : context.accounts[account].name;
-}
-
 void WriteClient(const ClientSession& client, AccountId account, Occasion occasion,
                  json::Writer& json) {
   const ClientIdentity& identity = client.identity();
@@ -62,13 +54,13 @@ void WriteClient(const ClientSession& client, AccountId account, Occasion occasi
   json.EndObject();
 }
 
-// `reason`: it has ended. Empty: it has begun.
-void Tell(ClientSession& client, const std::string& subject, std::string_view reason) {
+// Publishes in `account` about a client of `its_account`. `reason`: it has ended. Empty: it has
+// begun.
+void TellIn(AccountId account, ClientSession& client, AccountId its_account,
+            const std::string& subject, std::string_view reason) {
   ShardContext& context = client.context();
   const ServerSettings& settings = *context.settings;
-  if (settings.options.system_account.empty()) return;
-  const auto account = context.accounts.Find(settings.options.system_account);
-  if (!account || context.cache.Match(*account, subject).empty()) return;
+  if (context.cache.Match(account, subject).empty()) return;
   std::string body;
   json::Writer json(body);
   json.BeginObject();
@@ -80,7 +72,7 @@ void Tell(ClientSession& client, const std::string& subject, std::string_view re
   proto::WriteEventSource(settings.options, settings.info, context.next_event_sequence++,
                           base::UnixNanoseconds(), json);
   json.Key("client");
-  WriteClient(client, client.account(), reason.empty() ? Occasion::kConnect : Occasion::kDisconnect,
+  WriteClient(client, its_account, reason.empty() ? Occasion::kConnect : Occasion::kDisconnect,
               json);
   if (!reason.empty()) {
     const Traffic& traffic = client.traffic();
@@ -92,11 +84,18 @@ void Tell(ClientSession& client, const std::string& subject, std::string_view re
   const std::string size = std::to_string(body.size());
   const size_t bytes = body.size();
   body += "\r\n";
-  context.delivery->Publish({.account = *account,
+  context.delivery->Publish({.account = account,
                              .subject = subject,
                              .size_text = size,
                              .payload = std::string_view(body).substr(0, bytes)},
                             nullptr);
+}
+
+void Tell(ClientSession& client, const std::string& subject, std::string_view reason) {
+  const std::string& name = client.context().settings->options.system_account;
+  if (name.empty()) return;
+  const auto system = client.context().accounts.Find(name);
+  if (system) TellIn(*system, client, client.account(), subject, reason);
 }
 
 std::string OfAccount(const ClientSession& client, std::string_view what) {
@@ -120,6 +119,13 @@ void TellClientsChanged(ClientSession& client) {
 }
 
 }  // namespace
+
+std::string_view NameTagOf(const ShardContext& context, AccountId account) {
+  const accounts::Version* const version = context.versions.Find(account);
+  const bool has_tag =
+      version != nullptr && version->claims() != nullptr && !version->claims()->name.empty();
+  return has_tag ? version->claims()->name : context.accounts[account].name;
+}
 
 std::array<std::string, 2> ConnsSubjects(const std::string& account) {
   return {"$SYS.SERVER.ACCOUNT." + account + ".CONNS", "$SYS.ACCOUNT." + account + ".SERVER.CONNS"};
@@ -156,6 +162,10 @@ void TellDisconnect(ClientSession& client, std::string_view reason) {
   if (client.account() == subject::kGlobalAccount) return;
   Tell(client, OfAccount(client, "DISCONNECT"), reason);
   TellClientsChanged(client);
+}
+
+void TellAccountOfRefusal(ClientSession& client, AccountId account, std::string_view reason) {
+  TellIn(account, client, account, "$SYS.ACCOUNT.CLIENT.AUTH.ERR", reason);
 }
 
 void TellRefusal(ClientSession& client, std::string_view reason) {

@@ -8,10 +8,12 @@
 #include "delivery/accounts.h"
 #include "delivery/shard_messages.h"
 #include "json/writer.h"
+#include "session/vocabulary.h"
 
 namespace martlet::session {
 
 class ClientSession;
+struct ShardContext;
 
 /// The client has authenticated in an account of its own, and later leaves it. Nothing is written
 /// where nobody listens. Clients of the global account make no events, as in the reference.
@@ -22,6 +24,10 @@ void TellConnect(ClientSession& client);
 void TellDisconnect(ClientSession& client, std::string_view reason);
 /// It was refused.
 void TellRefusal(ClientSession& client, std::string_view reason);
+/// Its JWT or a callout service has refused it. This event is published in `account` itself.
+void TellAccountOfRefusal(ClientSession& client, AccountId account, std::string_view reason);
+/// The name by which people know the account: that in its JWT, or else its own.
+std::string_view NameTagOf(const ShardContext& context, AccountId account);
 
 /// For the control shard, which publishes the event about the connections of an account.
 struct ClientsChangedRecord {

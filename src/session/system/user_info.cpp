@@ -1,5 +1,6 @@
 #include "session/system/user_info.h"
 
+#include <algorithm>
 #include <string>
 
 #include "base/clock.h"
@@ -7,6 +8,7 @@
 #include "json/writer.h"
 #include "proto/event_source.h"
 #include "session/client/client_session.h"
+#include "session/system/system_events.h"
 
 namespace martlet::session {
 namespace {
@@ -51,8 +53,15 @@ void AnswerUserInfo(const Message& request, ClientSession& client) {
   writer.Member("user", client.identity().words().user);
   const std::string_view account = client.context().accounts[client.account()].name;
   writer.Member("account", account);
-  writer.Member("account_name", account);
+  writer.Member("account_name", NameTagOf(client.context(), client.account()));
+  const JwtFacts facts = client.jwt_facts();
+  writer.OptionalMember("user_name", facts.name);
   if (const auth::User* user = client.user()) WritePermissions(user->options.permissions, writer);
+  if (facts.expires != 0) {
+    constexpr int64_t kSecondNs = 1'000'000'000;
+    const int64_t end_ns = std::min(facts.expires, INT64_MAX / kSecondNs) * kSecondNs;
+    writer.Member("expires", std::max<int64_t>(end_ns - base::UnixNanoseconds(), 1));
+  }
   writer.EndObject();
   writer.EndObject();
 

@@ -317,7 +317,7 @@ TEST_F(ClientLoginTest, ACheckUnderWayIsBegunAnewByAReload) {
   EXPECT_EQ(client.Take(), "PONG\r\n");
 }
 
-TEST_F(ClientLoginTest, AReloadClosesWhomTheirAccountHasNoRoomForAnyMore) {
+TEST_F(ClientLoginTest, ALowerLimitClosesTheNewestOfAnAccount) {
   UserOptions user = Named("a", "b");
   user.account = "A";
   Options options = WithUsers({user});
@@ -325,14 +325,12 @@ TEST_F(ClientLoginTest, AReloadClosesWhomTheirAccountHasNoRoomForAnyMore) {
   Begin(options);
   const std::vector<Client*> clients = {&With(ConnectAs("a", "b")), &With(ConnectAs("a", "b")),
                                         &With(ConnectAs("a", "b"))};
-  options.access.accounts.front().max_connections = 1;
-  Reload(options);
-  for (Client* client : clients) client->session.OnAccessChanged();
-  for (Client* client : {clients[0], clients[1]}) {
+  CloseSurplusClients(clients[0]->session.context(), clients[0]->session.account(), 1);
+  for (Client* client : {clients[1], clients[2]}) {
     EXPECT_EQ(client->Take(), "-ERR 'maximum account active connections exceeded'\r\n");
     EXPECT_TRUE(client->closed(CloseReason::kMaximumAccountConnectionsExceeded));
   }
-  EXPECT_FALSE(clients[2]->session.closing());
+  EXPECT_FALSE(clients[0]->session.closing());
 }
 
 }  // namespace

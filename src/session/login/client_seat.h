@@ -1,0 +1,41 @@
+// Counts a client against the connection limit of its account.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "base/linked_list.h"
+#include "delivery/accounts.h"
+#include "session/vocabulary.h"
+
+namespace martlet::session {
+
+struct ShardContext;
+
+/// A client's place among those of its account, for as long as this lives.
+///
+/// Thread: its shard's. The account's list of seats is shared, under the account's lock.
+class ClientSeat : private base::ListNode {
+ public:
+  ClientSeat() = default;
+  ~ClientSeat() { Leave(); }
+
+  /// Returns false if the account has `clients_max` on this server already. Less than 0: no limit.
+  /// A client keeps a seat that it has there.
+  bool Take(Account& account, uint64_t client, int64_t clients_max);
+  void Leave();
+
+  /// The clients behind the first `clients_max`, of all shards. Each shard gets the same answer
+  /// for its own clients, whether or not the others have closed theirs yet.
+  static std::vector<uint64_t> Surplus(Account& account, int64_t clients_max);
+
+ private:
+  Account* account_ = nullptr;
+  uint64_t client_ = 0;
+};
+
+/// Closes this shard's part of the surplus, except for clients that came before `since_ns`.
+void CloseSurplusClients(ShardContext& context, AccountId account, int64_t clients_max,
+                         uint64_t since_ns = 0);
+
+}  // namespace martlet::session

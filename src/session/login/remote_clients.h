@@ -1,0 +1,73 @@
+// The clients that accounts with a connection limit have on other servers.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "session/system/service.h"
+#include "session/vocabulary.h"
+
+namespace martlet::session {
+
+/// Follows the CONNS events of the system account, so that a limit holds for the whole cluster.
+///
+/// The events come late, so servers can admit too many at once. Then the clients that have just
+/// come are closed. When a limit is lowered, servers keep their clients in the order of their ids,
+/// so that they do not all close the same surplus.
+///
+/// Bound:  kServersMax counts for each account with a limit, and kBytesMax of unread events.
+/// Thread: its shard's; each shard with clients has one.
+/// Source: reference remoteConnsUpdate.
+class RemoteClients final : public Service {
+ public:
+  static constexpr size_t kServersMax = 256;
+  static constexpr size_t kBytesMax = size_t{16} << 20;
+
+  using Service::Service;
+  ~RemoteClients() override { Close(); }
+
+  void Open();
+  void Close();
+
+  /// Starts or stops following the account, and closes this shard's surplus over its limit.
+  void OnAccountChanged(AccountId account, const accounts::Version* before);
+  /// What other servers leave of the limit, for a login. Less than 0: no limit.
+  int64_t RoomIn(AccountId account, int64_t clients_max);
+
+  void OnMessage(const Subscription& subscription, const Message& message,
+                 const delivery::Source& source) override;
+  void Work() override;
+
+ private:
+  struct Count {
+    std::string server;
+    int64_t clients = 0;
+    uint64_t heard_ms = 0;
+  };
+  struct Followed {
+    Subscription* subscription = nullptr;
+    std::vector<Count> counts;
+    uint64_t asks_until_ms = 0;     // later, the repeated events have told everything
+    uint64_t changed_until_ms = 0;  // the limit is new
+  };
+
+  void Follow(const accounts::Version& version);
+  void Ask(AccountId account, Followed& followed);
+  void Read(std::string_view event);
+  // Of all servers, or of those whose id is lower than that of this one.
+  int64_t Sum(Followed& followed, bool only_earlier);
+
+  bool is_open_ = false;
+  AccountId system_ = 0;
+  std::string inbox_;  // empty until an account is followed
+  std::map<AccountId, Followed> followed_;
+  std::vector<std::string> to_ask_;
+  std::vector<std::string> events_;
+  size_t event_bytes_ = 0;
+};
+
+}  // namespace martlet::session
