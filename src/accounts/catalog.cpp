@@ -1,6 +1,7 @@
 #include "accounts/catalog.h"
 
 #include <algorithm>
+#include <tuple>
 
 #include "base/go_text.h"
 #include "subject/subject.h"
@@ -15,55 +16,10 @@ bool IsExpired(const Definition& definition, int64_t now) {
   return definition.claims && definition.claims->IsExpiredAt(now);
 }
 
-// Whether importers would be judged the same.
-bool SameOffer(const Definition& a, const Definition& b) {
-  if (a.options.exports != b.options.exports) return false;
-  if (!a.claims || !b.claims) return !a.claims && !b.claims;
-  return a.claims->expires == b.claims->expires &&
-         a.claims->signing_keys == b.claims->signing_keys &&
-         a.claims->export_revocations == b.claims->export_revocations;
-}
+using Path = std::tuple<bool, std::string_view, std::string_view, std::string_view>;
 
-// An export of exactly that subject decides; otherwise the first that covers it.
-const ExportOptions* FindExport(const AccountOptions& exporter, const ImportOptions& import) {
-  const ExportOptions* found = nullptr;
-  for (const ExportOptions& one : exporter.exports) {
-    if (one.is_service != import.is_service) continue;
-    if (one.subject == import.subject) return &one;
-    if (found == nullptr && subject::Covers(one.subject, import.subject)) found = &one;
-  }
-  return found;
-}
-
-bool TokenIs(std::string_view filter, uint64_t position, std::string_view name) {
-  bool is = false;
-  subject::ForEachToken(filter, [&](std::string_view token) {
-    if (--position == 0) is = token == name && token != "*" && token != ">";
-    return position > 0;
-  });
-  return is;
-}
-
-// Why the exporter does not stand behind the token; empty: it does.
-std::string_view CheckActivation(const Definition& importer, size_t place,
-                                 const Definition& exporter, size_t export_place, int64_t now) {
-  if (!importer.claims || !exporter.claims || place >= importer.claims->activations.size()) {
-    return "an activation token is required";
-  }
-  const std::optional<auth::Activation>& token = importer.claims->activations[place];
-  if (!token) return "an activation token is required";
-  if (token->issuer != exporter.options.name &&
-      !exporter.claims->signing_keys.contains(token->issuer)) {
-    return "the activation token is not issued by the exporter";
-  }
-  if (token->expires > 0 && now >= token->expires) return "the activation token has expired";
-  if (now < token->not_before) return "the activation token is not valid yet";
-  const std::vector<auth::Revocations>& revocations = exporter.claims->export_revocations;
-  if (export_place < revocations.size() &&
-      auth::IsRevoked(revocations[export_place], importer.options.name, token->issued_at)) {
-    return "the activation token is revoked";
-  }
-  return {};
+Path PathOf(const ImportOptions& import) {
+  return {import.is_service, import.account, import.subject, import.to};
 }
 
 const std::vector<LinkPointer>& LinksOf(const VersionPointer& version, bool services) {
@@ -150,6 +106,7 @@ void Catalog::Define(const std::string& name, Entry& entry,
                      std::shared_ptr<const Definition> definition) {
   const std::shared_ptr<const Definition> before =
       std::exchange(entry.definition, std::move(definition));
+  entry.offer = nullptr;
   if (before != nullptr) {
     for (const ImportOptions& import : before->options.imports) {
       const auto names = importers_.find(import.account);
@@ -163,7 +120,8 @@ void Catalog::Define(const std::string& name, Entry& entry,
       importers_[import.account].insert(name);
   }
   changed_.insert(name);
-  if (before == nullptr || entry.definition == nullptr || !SameOffer(*before, *entry.definition)) {
+  if (before == nullptr || entry.definition == nullptr ||
+      !Offer::IsSame(*before, *entry.definition)) {
     TouchImporters(name);
   }
 }
@@ -222,30 +180,39 @@ void Catalog::Schedule(const std::string& name, Entry& entry, int64_t now) {
 VersionPointer Catalog::Build(const Entry& entry, int64_t now) {
   const auto version = std::make_shared<Version>();
   version->id = entry.id;
+  version->made_at = now;
   version->definition = entry.definition;
   version->is_expired = IsExpired(*entry.definition, now);
   const AccountOptions& options = version->options();
   const VersionPointer& old = entry.version;
   const bool is_same = old != nullptr && old->definition == entry.definition;
 
+  // Shards keep what they have built on a link that stays. Null: the path is taken.
+  std::map<Path, LinkPointer> paths;
+  for (const bool services : {false, true}) {
+    for (const LinkPointer& link : LinksOf(old, services))
+      paths.emplace(PathOf(link->import()), link);
+  }
   auto routing = std::make_unique<Routing>();
   for (size_t place = 0; place < options.imports.size() && !version->is_expired; ++place) {
     const ImportOptions& import = options.imports[place];
-    absl::StatusOr<LinkPointer> link = Resolve(entry, place, now);
-    std::vector<LinkPointer>& links = import.is_service ? routing->services : routing->streams;
-    if (link.ok() &&
-        std::ranges::any_of(links, [&](const LinkPointer& one) { return one->SamePath(**link); })) {
-      link = absl::AlreadyExistsError("import already exists");
-    }
+    const auto [path, is_new] = paths.try_emplace(PathOf(import));
+    absl::StatusOr<LinkPointer> link = absl::AlreadyExistsError("import already exists");
+    if (is_new || path->second != nullptr)
+      link = Resolve(*entry.definition, place, std::exchange(path->second, nullptr), now);
     if (link.ok()) {
-      links.push_back(*std::move(link));
+      (import.is_service ? routing->services : routing->streams).push_back(*std::move(link));
       continue;
     }
     const Version::Refusal& refusal = version->refusals.emplace_back(
         Version::Refusal{place, std::string(link.status().message())});
     // The resolver may be about to find that account, and says so if it cannot.
     if (refusal.reason == kUnknownExporter && version->claims() != nullptr) continue;
-    if (is_same && std::ranges::count(old->refusals, refusal) > 0) continue;
+    if (is_same) {
+      const auto known =
+          std::ranges::lower_bound(old->refusals, place, {}, &Version::Refusal::import);
+      if (known != old->refusals.end() && *known == refusal) continue;
+    }
     warnings_.push_back(std::string("Error adding ") + (import.is_service ? "service" : "stream") +
                         " import " + base::GoQuote(import.subject) + " from " +
                         base::GoQuote(import.account) + " to account " +
@@ -262,36 +229,26 @@ VersionPointer Catalog::Build(const Entry& entry, int64_t now) {
   return version;
 }
 
-absl::StatusOr<LinkPointer> Catalog::Resolve(const Entry& importer, size_t place,
-                                             int64_t now) const {
+// `before` is the link that the import had, or null.
+absl::StatusOr<LinkPointer> Catalog::Resolve(const Definition& importer, size_t place,
+                                             const LinkPointer& before, int64_t now) {
   const auto refused = [](std::string_view why) {
     return absl::PermissionDeniedError(std::string(why));
   };
-  const std::string& name = importer.definition->options.name;
-  const ImportOptions& import = importer.definition->options.imports[place];
+  const ImportOptions& import = importer.options.imports[place];
   const auto found = entries_.find(import.account);
   if (found == entries_.end() || found->second.definition == nullptr)
     return refused(kUnknownExporter);
-  const Definition& exporter = *found->second.definition;
-  if (IsExpired(exporter, now)) return refused("account has expired");
-  if (!subject::IsValidFilter(import.subject)) return refused("invalid subject");
+  Entry& exporter = found->second;
+  if (IsExpired(*exporter.definition, now)) return refused("account has expired");
+  if (exporter.offer == nullptr)
+    exporter.offer = std::make_unique<const Offer>(*exporter.definition);
+  const absl::StatusOr<const ExportOptions*> approved =
+      exporter.offer->Approve(importer, place, now);
+  if (!approved.ok()) return approved.status();
 
-  const std::string denied =
-      import.is_service ? "service import not authorized" : "stream import not authorized";
-  const ExportOptions* const offer = FindExport(exporter.options, import);
-  if (offer == nullptr) return refused(denied);
-  if (offer->account_token_position > 0) {
-    if (!TokenIs(import.subject, offer->account_token_position, name)) return refused(denied);
-  } else if (offer->token_required) {
-    const auto export_place = static_cast<size_t>(offer - exporter.options.exports.data());
-    const std::string_view wrong =
-        CheckActivation(*importer.definition, place, exporter, export_place, now);
-    if (!wrong.empty()) return refused(denied + ": " + std::string(wrong));
-  } else if (!offer->accounts.empty() && std::ranges::count(offer->accounts, name) == 0) {
-    return refused(denied);
-  }
-
-  Link::Terms terms = {.exporter = found->second.id,
+  const ExportOptions* const offer = *approved;
+  Link::Terms terms = {.exporter = exporter.id,
                        .many_responses = offer->response != ExportOptions::Response::kSingleton,
                        .threshold = offer->response_threshold.count() > 0
                                         ? offer->response_threshold
@@ -299,12 +256,10 @@ absl::StatusOr<LinkPointer> Catalog::Resolve(const Entry& importer, size_t place
                        .latency_subject = offer->latency_subject,
                        .latency_sampling = offer->latency_sampling,
                        .allow_trace = import.is_service ? offer->allow_trace : import.allow_trace};
-  // Shards keep what they have built on a link that stays.
-  for (const LinkPointer& known : LinksOf(importer.version, import.is_service)) {
-    if (known->import() == import && known->terms() == terms) return known;
-  }
+  if (before != nullptr && before->import() == import && before->terms() == terms) return before;
   absl::StatusOr<LinkPointer> link = Link::Make(import, std::move(terms));
-  if (link.ok() && FormsCycle(name, **link)) return refused("import forms a cycle");
+  if (link.ok() && FormsCycle(importer.options.name, **link))
+    return refused("import forms a cycle");
   return link;
 }
 
@@ -320,10 +275,16 @@ bool Catalog::FormsCycle(const std::string& importer, const Link& link) const {
       if (subject::Overlap(last.remote(), link.local())) return true;
       continue;
     }
-    for (const LinkPointer& next : LinksOf(Find(account), link.import().is_service)) {
-      if (subject::Overlap(last.remote(), next->local()) && seen.insert(next.get()).second)
-        open.push_back(next.get());
-    }
+    const VersionPointer version = Find(account);
+    if (version == nullptr || version->routing == nullptr) continue;
+    const bool services = link.import().is_service;
+    const Routing& routing = *version->routing;
+    (services ? routing.rules.imports : routing.stream_filters)
+        .ForEachOverlapping(last.remote(), [&](uint32_t place) {
+          const Link* const next = LinksOf(version, services)[place].get();
+          if (seen.insert(next).second) open.push_back(next);
+          return true;
+        });
   }
   return false;
 }

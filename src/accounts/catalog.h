@@ -14,6 +14,7 @@
 
 #include <absl/status/status.h>
 
+#include "accounts/offer.h"
 #include "accounts/version.h"
 
 namespace martlet::accounts {
@@ -60,6 +61,7 @@ class Catalog {
   struct Entry {
     subject::AccountId id = 0;
     std::shared_ptr<const Definition> definition;  // null: removed
+    std::unique_ptr<const Offer> offer;            // of that; null: nobody has asked yet
     VersionPointer version;
     int64_t expiry = 0;  // its place in expiries_; 0: none
   };
@@ -67,7 +69,8 @@ class Catalog {
   void Define(const std::string& name, Entry& entry, std::shared_ptr<const Definition> definition);
   void TouchImporters(std::string_view name);
   VersionPointer Build(const Entry& entry, int64_t now);
-  absl::StatusOr<LinkPointer> Resolve(const Entry& importer, size_t place, int64_t now) const;
+  absl::StatusOr<LinkPointer> Resolve(const Definition& importer, size_t place,
+                                      const LinkPointer& before, int64_t now);
   bool FormsCycle(const std::string& importer, const Link& link) const;
   void Schedule(const std::string& name, Entry& entry, int64_t now);
 

@@ -54,6 +54,7 @@ struct Version {
 
   subject::AccountId id = 0;
   std::shared_ptr<const Definition> definition;
+  int64_t made_at = 0;  // Unix seconds
   bool is_expired = false;
   std::unique_ptr<const Routing> routing;  // null: no imports, mappings or traces
   std::vector<Refusal> refusals;

@@ -8,7 +8,8 @@ subject_lib = static_library('subject',
   'signposts.cpp',
   'subject.cpp',
   'subject_index.cpp',
+  'transform.cpp',
   dependencies: [precompiled_dep, base_dep])
-transform_lib = static_library('transform', 'transform.cpp', 'transform_check.cpp', link_with: subject_lib,
+transform_lib = static_library('transform', 'transform_check.cpp',
   override_options: cold_options, dependencies: [precompiled_dep, base_dep])
 subject_dep = declare_dependency(link_with: [subject_lib, transform_lib], dependencies: [base_dep])

@@ -17,7 +17,6 @@ enum class Purpose : uint8_t {
   kDelivery,   // a consumer's message or status, to a deliver subject or the reply of a pull
   kRepublish,  // to the destination in a stream's configuration
   kEvent,      // to a subject that the server chose
-  kRequest,    // of a mirror or a source, to the JetStream of another account
 };
 
 /// `$JS.API` or `$JS.<domain>.API`, and everything below them.
@@ -68,8 +67,7 @@ constexpr bool MaySend(Purpose purpose, std::string_view subject) {
   // Other servers give requests from other accounts and clusters such replies; clients cannot.
   const bool relayed = purpose != Purpose::kRepublish &&
                        (subject.starts_with("_R_.") || subject.starts_with("_GR_."));
-  if (relayed || purpose == Purpose::kEvent || purpose == Purpose::kRequest)
-    return !BreaksControlLine(subject);
+  if (relayed || purpose == Purpose::kEvent) return !BreaksControlLine(subject);
   return !IsReservedDestination(subject);
 }
 
