@@ -85,49 +85,4 @@ class Accounts {
   std::array<std::unique_ptr<Block>, kBlocks> blocks_;
 };
 
-/// A client's place among those of its account, for as long as this lives.
-class AccountSeat {
- public:
-  AccountSeat() = default;
-  ~AccountSeat() { Leave(); }
-  AccountSeat(AccountSeat&& other) noexcept : account_(std::exchange(other.account_, nullptr)) {}
-  AccountSeat& operator=(AccountSeat&& other) noexcept {
-    std::swap(account_, other.account_);
-    return *this;
-  }
-
-  /// Returns false if the account has `clients_max` already. Less than 0: no limit. A client that
-  /// has a seat there loses it if the account has more than that, which a reload can cause.
-  bool Take(Account& account, int64_t clients_max) {
-    if (account_ == &account) return clients_max < 0 || Keep(clients_max);
-    const int64_t before = account.clients.fetch_add(1, std::memory_order_relaxed);
-    if (clients_max >= 0 && before >= clients_max) {
-      account.clients.fetch_sub(1, std::memory_order_relaxed);
-      return false;
-    }
-    Leave();
-    account_ = &account;
-    return true;
-  }
-  void Leave() {
-    if (account_ != nullptr) account_->clients.fetch_sub(1, std::memory_order_relaxed);
-    account_ = nullptr;
-  }
-
- private:
-  // If several clients ask at once on different shards, only the surplus ones lose their seats.
-  bool Keep(int64_t clients_max) {
-    int64_t clients = account_->clients.load(std::memory_order_relaxed);
-    while (clients > clients_max) {
-      if (!account_->clients.compare_exchange_weak(clients, clients - 1, std::memory_order_relaxed))
-        continue;
-      account_ = nullptr;
-      return false;
-    }
-    return true;
-  }
-
-  Account* account_ = nullptr;
-};
-
 }  // namespace martlet::delivery

@@ -34,7 +34,7 @@ class Access {
   struct Description {
     std::string text;
     uint64_t until_ns = 0;
-    const auth::User* user = nullptr;
+    auth::UserPointer user;
   };
   Description& description(bool detailed) {
     if (descriptions_ == nullptr) descriptions_ = std::make_unique<std::array<Description, 2>>();

@@ -191,9 +191,9 @@ std::string_view ServiceImports::InfoFor(const accounts::Link& link, const Messa
     first_reply_ = message.reply;
     if (Access* const access = source.client == nullptr ? nullptr : source.client->access()) {
       Access::Description& known = access->description(link.import().share);
-      if (known.until_ns <= core_.now_ns || known.user != access->user()) [[unlikely]]
+      if (known.until_ns <= core_.now_ns || known.user.get() != access->user()) [[unlikely]]
         known = {core_.import_host->Describe(*source.client, link.import().share),
-                 core_.now_ns + kKeptNs, access->user()};
+                 core_.now_ns + kKeptNs, access->shared_user()};
       first_info_ = known.text;
     } else {
       json::AppendQuoted(core_.accounts[message.account].name, server_info_.assign(R"({"acc":)"));
@@ -230,7 +230,7 @@ bool ServiceImports::ReturnOne(const Message& response, const Source& source) {
   back.subject = frame.subject = entry->reply;
   const bool may_send = MayReturnTo(back.subject);
   const bool for_clients = entry->for_clients_only || IsForClientsOnly(source.origin);
-  const Source responder = {source.client, source.id, core_.shard, UINT64_MAX,
+  const Source responder = {source.client, source.id, source.shard, UINT64_MAX,
                             for_clients ? Origin::kStreamResponse : Origin::kImportedResponse};
   const accounts::Link& link = *entry->link;
   const bool was_reversed = entry->is_reversed;
