@@ -1,145 +1,102 @@
 #include "subject/transform.h"
 
 #include <algorithm>
-#include <cctype>
-#include <utility>
+#include <array>
+#include <charconv>
 
-#include "base/ascii.h"
-#include "base/go_parse.h"
 #include "subject/subject.h"
 
 namespace martlet::subject {
 namespace {
 
-std::vector<std::string_view> TokensOf(std::string_view subject) {
-  std::vector<std::string_view> tokens;
-  ForEachToken(subject, [&](std::string_view token) {
-    tokens.push_back(token);
-    return true;
-  });
-  return tokens;
-}
+// Finds tokens by their place, and reads the subject only as far as it is asked.
+class TokenFinder {
+ public:
+  explicit TokenFinder(std::string_view subject) : subject_(subject) { starts_[0] = 0; }
+
+  /// The token at `place` and all after it.
+  std::string_view From(size_t place) {
+    size_t at = std::min(place, known_ - 1);
+    size_t start = starts_[at];
+    while (at < place) {
+      const size_t dot = subject_.find('.', start);
+      if (dot == subject_.npos) return {};
+      start = dot + 1;
+      if (++at < starts_.size()) starts_[known_++] = start;
+    }
+    return subject_.substr(start);
+  }
+  std::string_view At(size_t place) {
+    const std::string_view rest = From(place);
+    return rest.substr(0, rest.find('.'));
+  }
+
+ private:
+  const std::string_view subject_;
+  std::array<size_t, 32> starts_;
+  size_t known_ = 1;
+};
 
 // FNV-1a, as Go's fnv.New32a.
-uint32_t Fnv(std::string_view text) {
-  uint32_t hash = 2166136261U;
+constexpr uint32_t kFnvStart = 2166136261U;
+uint32_t AddToFnv(uint32_t hash, std::string_view text) {
   for (const char c : text) hash = (hash ^ static_cast<uint8_t>(c)) * 16777619U;
   return hash;
 }
 
-std::string Joined(std::string_view text, const std::vector<size_t>& cuts) {
-  std::string out;
-  size_t from = 0;
-  for (const size_t cut : cuts) {
-    out.append(text.substr(from, cut - from)).append(".");
-    from = cut;
-  }
-  return out.append(text.substr(from));
+void AppendBucket(uint32_t bucket, std::string& out) {
+  std::array<char, 10> digits;
+  const char* const end = std::to_chars(digits.data(), digits.data() + digits.size(), bucket).ptr;
+  out.append(digits.data(), static_cast<size_t>(end - digits.data()));
 }
 
-// What stands between the separators, without empty pieces at the ends.
-std::string Split(std::string_view text, const std::string& separator) {
-  std::string out;
-  for (;;) {
-    const size_t end = text.find(separator);
-    const std::string_view piece = text.substr(0, end);
-    if (!piece.empty()) out.append(out.empty() ? "" : ".").append(piece);
-    if (end == text.npos || separator.empty()) return out;
-    text.remove_prefix(end + separator.size());
+// The first piece has `first` bytes, and the others at most `size`.
+void AppendSlices(std::string_view token, size_t first, size_t size, std::string& out) {
+  out += token.substr(0, first);
+  for (size_t at = first; at < token.size(); at += size) {
+    out += '.';
+    out += token.substr(at, size);
+  }
+}
+
+// Without a separator, each UTF-8 character is a piece. A token of separators alone stays whole.
+void AppendSplit(std::string_view token, std::string_view separator, std::string& out) {
+  const size_t begin = out.size();
+  for (size_t at = 0; at < token.size();) {
+    size_t end = at + 1;
+    if (!separator.empty()) {
+      end = std::min(token.find(separator, at), token.size());
+    } else if (static_cast<uint8_t>(token[at]) >= 0xc0) {
+      while (end < token.size() && (static_cast<uint8_t>(token[end]) & 0xc0) == 0x80) ++end;
+    }
+    if (end > at && out.size() > begin) out += '.';
+    out += token.substr(at, end - at);
+    at = end + separator.size();
+  }
+  if (out.size() == begin) out += token;
+}
+
+// For the functions that count bytes. They leave alone what is too short for them.
+void AppendCut(const TransformStep& step, std::string_view token, std::string& out) {
+  using enum TransformStep::Function;
+  const auto size = static_cast<size_t>(step.number);
+  if (step.number <= 0 || size >= token.size()) {
+    out += token;
+  } else if (step.function == kLeft) {
+    out += token.substr(0, size);
+  } else if (step.function == kRight) {
+    out += token.substr(token.size() - size);
+  } else if (step.function == kSplitFromLeft) {
+    AppendSlices(token, size, token.size(), out);
+  } else if (step.function == kSplitFromRight) {
+    AppendSlices(token, token.size() - size, size, out);
+  } else {
+    const size_t odd = step.function == kSliceFromRight ? token.size() % size : 0;
+    AppendSlices(token, odd != 0 ? odd : size, size, out);
   }
 }
 
 }  // namespace
-
-Transform::Transform(std::string source, const std::string& destination)
-    : source_(source.empty() ? ">" : std::move(source)) {
-  std::vector<size_t> places;
-  const std::vector<std::string_view> from = TokensOf(source_);
-  for (size_t i = 0; i < from.size(); ++i) {
-    if (from[i] == "*") places.push_back(i);
-  }
-  source_tokens_ = from.size();
-  for (const std::string_view token : TokensOf(destination)) {
-    if (token == ">") {
-      has_tail_ = true;
-    } else {
-      parts_.push_back(ReadPart(token, places));
-    }
-  }
-}
-
-Transform::Part Transform::ReadPart(std::string_view token, const std::vector<size_t>& places) {
-  Part part{.text = std::string(token)};
-  const auto add = [&](std::string_view index) {
-    const auto number = base::ParseGoInt(base::Trim(index, " "));
-    if (number && *number >= 1 && static_cast<size_t>(*number) <= places.size()) {
-      part.wildcards.push_back(places[static_cast<size_t>(*number) - 1]);
-    }
-  };
-  if (token.size() > 1 && token[0] == '$' && base::ParseGoInt(token.substr(1))) {
-    part.function = "wildcard";
-    add(token.substr(1));
-    return part;
-  }
-  if (!token.starts_with("{{") || !token.ends_with("}}")) return part;
-  const std::string_view call = base::Trim(token.substr(2, token.size() - 4));
-  const size_t open = call.find('(');
-  if (open == call.npos) return part;
-  for (const char c : base::Trim(call.substr(0, open))) {
-    part.function += static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  }
-  std::vector<std::string_view> arguments;
-  for (std::string_view rest = call.substr(open + 1, call.size() - open - 2);;) {
-    const size_t comma = rest.find(',');
-    arguments.push_back(base::Trim(rest.substr(0, comma), " "));
-    if (comma == rest.npos) break;
-    rest.remove_prefix(comma + 1);
-  }
-  const bool number_first = part.function == "partition" || part.function == "random";
-  if (number_first) {
-    part.number = base::ParseGoInt(arguments[0]).value_or(0);
-    for (size_t i = 1; i < arguments.size(); ++i) add(arguments[i]);
-    return part;
-  }
-  add(arguments[0]);
-  if (arguments.size() > 1) {
-    part.separator = arguments[1];
-    part.number = base::ParseGoInt(arguments[1]).value_or(0);
-  }
-  return part;
-}
-
-std::string Transform::TextOf(const Part& part, const Tokens& tokens, std::string_view subject,
-                              base::Random& random) {
-  const std::string& function = part.function;
-  if (function.empty()) return part.text;
-  const auto buckets = static_cast<uint32_t>(std::max<int64_t>(part.number, 0));
-  if (function == "random") {
-    return std::to_string(buckets == 0 ? 0 : random.Below(buckets));
-  }
-  if (function == "partition") {
-    std::string key;
-    for (const size_t place : part.wildcards) key += tokens[place];
-    if (part.wildcards.empty()) key = subject;
-    return std::to_string(buckets == 0 ? 0 : Fnv(key) % buckets);
-  }
-  if (part.wildcards.empty()) return {};
-  const std::string_view text = tokens[part.wildcards.front()];
-  if (function == "wildcard") return std::string(text);
-  if (function == "split") return Split(text, part.separator);
-  // The others leave alone what is too short for them.
-  if (part.number <= 0 || static_cast<size_t>(part.number) >= text.size()) return std::string(text);
-  const auto size = static_cast<size_t>(part.number);
-  const bool from_right = function.ends_with("right");
-  if (function == "left" || function == "right") {
-    return std::string(from_right ? text.substr(text.size() - size) : text.substr(0, size));
-  }
-  if (function.starts_with("split")) return Joined(text, {from_right ? text.size() - size : size});
-  std::vector<size_t> cuts;
-  const size_t first = from_right && text.size() % size != 0 ? text.size() % size : size;
-  for (size_t cut = first; cut < text.size(); cut += size) cuts.push_back(cut);
-  return Joined(text, cuts);
-}
 
 std::optional<std::string> Transform::Apply(std::string_view subject, base::Random& random) const {
   if (!Matches(source_, subject)) return std::nullopt;
@@ -149,18 +106,48 @@ std::optional<std::string> Transform::Apply(std::string_view subject, base::Rand
 }
 
 bool Transform::is_random() const {
-  return std::ranges::any_of(parts_, [](const Part& part) { return part.function == "random"; });
+  return std::ranges::count(steps_, TransformStep::Function::kRandom, &TransformStep::function) > 0;
 }
 
 void Transform::Write(std::string_view subject, base::Random& random, std::string& out) const {
-  const Tokens tokens = TokensOf(subject);
+  using enum TransformStep::Function;
+  TokenFinder tokens(subject);
   out.clear();
-  const auto add = [&](std::string_view token) {
-    out.append(out.empty() ? "" : ".").append(token);
-  };
-  for (const Part& part : parts_) add(TextOf(part, tokens, subject, random));
-  if (has_tail_) {
-    for (size_t i = source_tokens_ - 1; i < tokens.size(); ++i) add(tokens[i]);
+  for (const TransformStep& step : steps_) {
+    if (&step != steps_.data()) out += '.';
+    // Negative numbers count as in the reference's conversions.
+    const auto buckets = static_cast<uint32_t>(step.number);
+    switch (step.function) {
+      case kLiteral:
+        out += step.text;
+        break;
+      case kWildcard:
+        out += tokens.At(step.places[0]);
+        break;
+      case kTail:
+        out += tokens.From(step.places[0]);
+        break;
+      case kPartition: {
+        uint32_t hash = step.places.empty() ? AddToFnv(kFnvStart, subject) : kFnvStart;
+        for (const size_t place : step.places) hash = AddToFnv(hash, tokens.At(place));
+        AppendBucket(buckets == 0 ? 0 : hash % buckets, out);
+        break;
+      }
+      case kRandom:
+        AppendBucket(buckets == 0 ? 0 : random.Below(step.number < 0 ? 0 - buckets : buckets), out);
+        break;
+      case kSplit:
+        AppendSplit(tokens.At(step.places[0]), step.text, out);
+        break;
+      case kSplitFromLeft:
+      case kSplitFromRight:
+      case kSliceFromLeft:
+      case kSliceFromRight:
+      case kLeft:
+      case kRight:
+        AppendCut(step, tokens.At(step.places[0]), out);
+        break;
+    }
   }
 }
 

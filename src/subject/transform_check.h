@@ -1,4 +1,4 @@
-// Checks mappings between subjects. It does not perform them.
+// The parser of mappings between subjects: what is wrong with one. transform.h performs them.
 #pragma once
 
 #include <string>
