@@ -72,16 +72,6 @@ std::optional<MappingOptions::Destination> ReadDestination(const Value& value, R
   return std::nullopt;
 }
 
-// Replaces the placeholders. Returns what is wrong with the mapping as a whole; empty: nothing.
-std::string FinishMapping(std::string_view account, MappingOptions& mapping) {
-  const std::string hash = auth::ShortHash(account);
-  std::string wrong = subject::ExpandPlaceholders(mapping.source, hash);
-  for (MappingOptions::Destination& destination : mapping.destinations) {
-    if (wrong.empty()) wrong = subject::ExpandPlaceholders(destination.subject, hash);
-  }
-  return wrong.empty() ? accounts::Mapping::Check(mapping) : wrong;
-}
-
 // Limits.
 
 void UnknownLimit(const Entry& entry, const std::vector<std::string_view>&) {
@@ -305,6 +295,15 @@ void AppendAccountKeys(std::vector<KeyInfo>& out) {
   AppendKeys<AccountReading>("accounts.NAME", kAccountKeys, out);
   AppendKeys<Account>("accounts.NAME.limits", kLimitKeys, out);
   AppendKeys("accounts.NAME.jetstream", AccountJetStreamKeys(), out);
+}
+
+std::string FinishMapping(std::string_view account, MappingOptions& mapping) {
+  const std::string hash = auth::ShortHash(account);
+  std::string wrong = subject::ExpandPlaceholders(mapping.source, hash);
+  for (MappingOptions::Destination& destination : mapping.destinations) {
+    if (wrong.empty()) wrong = subject::ExpandPlaceholders(destination.subject, hash);
+  }
+  return wrong.empty() ? accounts::Mapping::Check(mapping) : wrong;
 }
 
 void ReadMappings(const Entry& entry, std::string_view account, std::vector<MappingOptions>& out) {

@@ -2,11 +2,38 @@
 
 #include <algorithm>
 #include <limits>
+#include <set>
 
+#include "base/go_text.h"
 #include "config/tuning_keys.h"
+#include "subject/account.h"
 #include "transport/tls_names.h"
 
 namespace martlet::config {
+
+namespace {
+
+// As in the reference, a server starts with a callout that no service can answer.
+void WarnOfCallout(const Options& options, std::vector<std::string>& lines) {
+  const AccessOptions& access = options.access;
+  if (!access.auth_callout) return;
+  const std::string& account = access.auth_callout->account;
+  if (!account.empty() && account != subject::kGlobalAccountName &&
+      account != options.system_account &&
+      std::ranges::count(access.accounts, account, &AccountOptions::name) == 0) {
+    lines.push_back("Authorization callout account " + base::GoQuote(account) + " not valid");
+  }
+  std::set<std::string> users = {access.user, options.websocket.user};
+  for (const UserOptions& user : access.users)
+    users.insert(user.nkey.empty() ? user.name : user.nkey);
+  for (const std::string& name : access.auth_callout->auth_users) {
+    if (!name.empty() && users.contains(name)) continue;
+    lines.push_back("Authorization callout user " + base::GoQuote(name) +
+                    " not valid: there is no such user");
+  }
+}
+
+}  // namespace
 
 std::vector<std::string> Adjustments(const Options& options) {
   std::vector<std::string> lines;
@@ -46,6 +73,15 @@ std::vector<std::string> Adjustments(const Options& options) {
          "jetstream of an account", "while JetStream is off");
   unused(cluster.tls.connections_per_second > 0 || options.websocket.tls.connections_per_second > 0,
          "connection_rate_limit", "outside the top-level tls block");
+  const AccessOptions& access = options.access;
+  const bool has_operators = !access.operators.empty();
+  unused(has_operators && (!access.user.empty() || !access.token.empty()), "authorization",
+         "in operator mode: clients need a JWT");
+  unused(!has_operators && options.resolver.kind == ResolverOptions::Kind::kMemory, "resolver",
+         "without operator or trusted_keys");
+  unused(options.resolver.tls.enabled && options.resolver.kind != ResolverOptions::Kind::kUrl,
+         "resolver_tls", "without a URL resolver");
+  WarnOfCallout(options, lines);
   unused(options.tls.insecure || options.websocket.tls.insecure, "insecure", "outside cluster.tls");
   for (const TlsOptions* tls : {&options.tls, &options.websocket.tls, &cluster.tls}) {
     for (const std::string& curve : tls->curve_preferences) {

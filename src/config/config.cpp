@@ -1,8 +1,8 @@
 #include "config/config.h"
 
-#include <algorithm>
 #include <chrono>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -33,11 +33,10 @@ void FindSystemAccount(const Map& values, Reading& reading) {
 void CheckCallout(Reading& reading) {
   const std::optional<AuthCalloutOptions>& callout = reading.config.authorization.callout;
   if (!callout) return;
+  std::set<std::string> accounts;
+  for (const Account& account : reading.config.accounts) accounts.insert(account.name);
   for (const std::string& name : callout->allowed_accounts) {
-    const auto& accounts = reading.config.accounts;
-    const bool known = std::any_of(accounts.begin(), accounts.end(),
-                                   [&](const Account& account) { return account.name == name; });
-    if (known) continue;
+    if (accounts.contains(name)) continue;
     reading.problems.Error("auth_callout allowed account " + base::GoQuote(name) +
                            " not found in configured accounts");
   }
@@ -60,9 +59,13 @@ absl::StatusOr<ReadResult> ReadConfig(const std::string& path, Environment& envi
   ReadBlock<Config>(ServerKeys(), result.values, result.config, reading);
   CheckCallout(reading);
   CheckTuning(result.values, reading);
-  FinishAccounts(reading);
-  FinishOperators(reading.config);
   Config& config = result.config;
+  // They would only add to what is wrong already.
+  if (result.problems.errors().empty()) {
+    for (std::string& text : FinishAccounts(config))
+      result.problems.Error(config.accounts_at, std::move(text));
+  }
+  FinishOperators(config);
   if (!config.system_account.empty()) config.options.system_account = config.system_account;
   if (config.no_system_account) config.options.system_account.clear();
   config.options.access = AccessOf(config);

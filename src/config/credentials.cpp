@@ -10,6 +10,7 @@ namespace {
 
 std::string CheckNoAuthUser(const AccessOptions& access, const std::string& user) {
   if (user.empty()) return {};
+  if (!access.operators.empty()) return "no_auth_user not compatible with Trusted Operator";
   const std::string about = "no_auth_user: " + base::GoQuote(user);
   if (access.users.empty()) return about + " present, but users/nkeys are not defined";
   const bool known = std::any_of(

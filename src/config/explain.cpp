@@ -55,7 +55,8 @@ std::string WithoutUserInfo(std::string url) {
 
 // `key` is in lower case.
 std::string FileValue(const std::string& key, const Value& value) {
-  if (key == "pass" || key == "password" || key == "token" || key.ends_with("encryption_key")) {
+  if (key == "pass" || key == "password" || key == "token" || key == "default_sentinel" ||
+      key.ends_with("encryption_key")) {
     return "\"[REDACTED]\"";
   }
   std::string items;
@@ -76,7 +77,8 @@ std::string FileValue(const std::string& key, const Value& value) {
   }
   const std::string* text = value.As<std::string>();
   if (text == nullptr) return value.text();
-  return FileString(key == "routes" || key == "url" ? WithoutUserInfo(*text) : *text);
+  return FileString(key == "routes" || key == "url" || key == "resolver" ? WithoutUserInfo(*text)
+                                                                         : *text);
 }
 
 // For a value that is only known as text: a default, or one that follows from other keys.

@@ -54,8 +54,11 @@ WebsocketOptions WebsocketOf(const Config& config);
 std::string CheckUnixSocket(const UnixSocketOptions& options);
 TlsOptions TlsOf(const std::optional<Tls>& from);
 
+/// Replaces the placeholders. Returns what is wrong with the mapping as a whole; empty: nothing.
+std::string FinishMapping(std::string_view account, MappingOptions& mapping);
 /// Resolves exports and imports after all accounts have been read.
-void FinishAccounts(Reading& reading);
+/// Returns the errors.
+std::vector<std::string> FinishAccounts(Config& config);
 /// Takes the system account and the resolver from the operators, unless the file names its own.
 void FinishOperators(Config& config);
 

@@ -19,6 +19,8 @@ absl::StatusOr<OperatorClaims> DecodeOperator(std::string_view token) {
                  .signing_keys = {},
                  .strict_signing_keys = false,
                  .expires = jwt->expires};
+  out.is_self_signed = jwt->issuer == jwt->subject;
+  out.not_before = jwt->not_before;
   bool good = true;
   const auto read =
       json::ReadObject(jwt->nats, [&](std::string_view name, const json::Value& value) {

@@ -1,6 +1,7 @@
 // What an operator's JWT says. Pure.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -12,6 +13,8 @@ namespace martlet::config {
 
 struct OperatorClaims {
   TrustedOperator trusted;
+  bool is_self_signed = false;
+  int64_t not_before = 0;
   std::string system_account;
   std::string account_server_url;
   std::string server_version_min;  // assert_server_version

@@ -1,4 +1,5 @@
 // The keys of operator mode.
+#include <algorithm>
 #include <cctype>
 
 #include "auth/jwt.h"
@@ -224,6 +225,12 @@ void FinishOperators(Config& config) {
     }
   }
   if (agree && config.system_account.empty()) config.system_account = system_account;
+  // The operator must not lock itself out.
+  std::vector<std::string>& pinned = config.pinned_accounts;
+  if (!pinned.empty() && !config.operators.empty() && !config.system_account.empty() &&
+      std::ranges::count(pinned, config.system_account) == 0) {
+    pinned.push_back(config.system_account);
+  }
 }
 
 }  // namespace martlet::config

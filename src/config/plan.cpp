@@ -71,6 +71,12 @@ void DecideIncrease(const Row& row, Change& change) {
                               : "decreasing jetstream max memory and store";
 }
 
+void DecideByValues(const Row& row, Change& change) {
+  change.refusal = row.refusal(change.before, change.after);
+  change.reload = change.refusal.empty() ? kHot : kRestart;
+  if (change.reload != kHot) change.line.clear();
+}
+
 void HideValues(Change& change) {
   for (std::string* text : {&change.before, &change.after}) {
     if (!text->empty()) *text = "[REDACTED]";
@@ -82,8 +88,9 @@ void HideValues(Change& change) {
 std::string Plan::Refusal() const {
   for (const Change& change : changes) {
     if (change.reload == kHot) continue;
-    return "config reload not supported for " + std::string(change.option) +
-           ": old=" + change.before + ", new=" + change.after;
+    const std::string about = "config reload not supported for ";
+    if (!change.refusal.empty()) return about + change.refusal;
+    return about + std::string(change.option) + ": old=" + change.before + ", new=" + change.after;
   }
   return {};
 }
@@ -104,6 +111,7 @@ Plan Compare(const Described& running, const Options& wanted) {
     std::string line = LineOf(row, after);
     plan.changes.push_back(
         {row.key, row.option, row.reload, before->second, std::move(after), std::move(line)});
+    if (row.refusal != nullptr) DecideByValues(row, plan.changes.back());
     if (row.secret) HideValues(plan.changes.back());
     if (row.reload == kIncreaseOnly) DecideIncrease(row, plan.changes.back());
   }
@@ -130,8 +138,9 @@ std::string DigestOf(const Key<Config>& key, const Map& values) {
 Plan CompareFiles(const ReadResult& running, const ReadResult& wanted) {
   Plan plan = Compare(running.config.options, wanted.config.options);
   for (const Key<Config>& key : ServerKeys()) {
-    // All other keys show in the settings.
-    if (key.reload != kUnsupported && key.reload != kNoEffect) continue;
+    // All other keys show in the settings. A running server keeps no copy of its preload.
+    if (key.reload != kUnsupported && key.reload != kNoEffect && key.read != &ReadResolverPreload)
+      continue;
     const std::string before = DigestOf(key, running.values);
     const std::string after = DigestOf(key, wanted.values);
     if (before == after) continue;
@@ -140,7 +149,7 @@ Plan CompareFiles(const ReadResult& running, const ReadResult& wanted) {
     };
     plan.changes.push_back({std::string(key.names[0]),
                             key.names[0],
-                            key.reload == kNoEffect ? kHot : kRestart,
+                            key.reload == kUnsupported ? kRestart : kHot,
                             shown(before),
                             shown(after),
                             {}});

@@ -21,7 +21,8 @@ struct Change {
   Reload reload;            // kHot or kRestart
   std::string before;
   std::string after;
-  std::string line;  // for the log after the change; empty if there is none
+  std::string line;          // for the log after the change; empty if there is none
+  std::string refusal = {};  // why it needs a restart; empty: its option and values say it
 };
 
 /// All changes, in the order in which they are applied and logged.

@@ -114,6 +114,9 @@ struct Setting {
   std::string_view name = {};  // empty: that of the key
   /// A change shows not even a digest, with which a reader of the log could test guesses.
   bool secret = false;
+  /// For a key of which a reload applies only some changes. Takes both texts, and returns what
+  /// follows "config reload not supported for ", or an empty text.
+  std::string (*refusal)(const std::string& before, const std::string& after) = nullptr;
 };
 /// The order of the keys that only Martlet has: after all others, as they stand in the table.
 inline constexpr int kLast = 10'000;

@@ -7,6 +7,7 @@
 #include "base/go_text.h"
 #include "config/config.h"
 #include "config/keys.h"
+#include "config/operator_reload.h"
 #include "config/reading.h"
 #include "config/show.h"
 #include "config/tuning_keys.h"
@@ -428,20 +429,27 @@ constexpr Key<Config> kServerKeys[] = {
      &Read<&Config::no_system_account>, "Do not create a system account"},
     {{"mappings", "maps"}, "map", "", kHot, &ReadTopMappings,
      "Subject mappings in the global account",
-     {172, "Mappings", &show::GlobalMappings, ""}},
+     {172, "Mappings", &show::GlobalMappings, "mappings"}},
     {{"operator", "operators", "root", "roots", "root_operator", "root_operators"},
-     "string or array", "", kRestart, &ReadOperators, "Operator JWTs, or files that contain them"},
+     "string or array", "", kHot, &ReadOperators,
+     "Operator JWTs, or files that contain them; a reload renews them, but adds and removes none",
+     {512, "TrustedOperators", &show::Operators, "trusted operators", {}, false, &OperatorsRefusal}},
     {{"trusted", "trusted_keys"}, "string or array", "", kRestart, &ReadTrustedKeys,
-     "Public keys of trusted operators"},
+     "Public keys of trusted operators, instead of their JWTs",
+     {511, "TrustedKeys", &show::TrustedKeys}},
     {{"resolver", "account_resolver", "accounts_resolver"}, "string or map", "", kRestart,
-     &ReadResolver, "Source of the account JWTs in operator mode"},
-    {{"resolver_tls"}, "map", "", kHot, &ReadResolverTls, "TLS for connections to the resolver"},
+     &ReadResolver, "Source of the account JWTs in operator mode; a reload can only change a URL",
+     {513, "AccountResolver", &show::Resolver, "", {}, false, &ResolverRefusal}},
+    {{"resolver_tls"}, "map", "", kHot, &ReadResolverTls, "TLS for connections to a URL resolver",
+     {514, "AccountResolverTLSConfig", &show::ResolverTls, ""}},
     {{"resolver_preload"}, "map of strings", "", kHot, &ReadResolverPreload,
      "Account JWTs by their public keys"},
     {{"resolver_pinned_accounts"}, "string or array", "", kHot, &ReadPinnedAccounts,
-     "Only users of these accounts may connect, in operator mode"},
+     "Only users of these accounts and of the system account may connect, in operator mode",
+     {516, "ResolverPinnedAccounts", &show::PinnedAccounts, "resolver_pinned_accounts"}},
     {{"default_sentinel"}, "string", "", kHot, &Read<&Config::default_sentinel>,
-     "JWT for clients that send none"},
+     "Bearer JWT for clients that send none",
+     {185, "DefaultSentinel", &show::DefaultSentinel}},
 
     {{"tls"}, "map", "", kHot, &ReadTopTls, "TLS for clients",
      {560, "TLSConfig", &show::ClientTls, ""}},

@@ -1,5 +1,6 @@
 // Checks the exports and imports of all accounts against each other, and replaces their
 // placeholders and prefixes.
+#include <map>
 #include <set>
 #include <string>
 #include <string_view>
@@ -30,13 +31,40 @@ bool TokenIsWildcard(const ExportOptions& item) {
   return wildcard;
 }
 
+// Several exports of one subject are one, for all the accounts that any of them lists.
+void MergeExports(std::vector<ExportOptions>& exports) {
+  std::vector<ExportOptions> merged;
+  std::map<std::string, size_t> places;
+  for (ExportOptions& item : exports) {
+    const auto [place, is_new] =
+        places.emplace(KindOf(item.is_service) + item.subject, merged.size());
+    if (is_new) {
+      merged.push_back(std::move(item));
+      continue;
+    }
+    ExportOptions& first = merged[place->second];
+    first.accounts.insert(first.accounts.end(), item.accounts.begin(), item.accounts.end());
+    if (!item.accounts.empty() || item.account_token_position > 0) {
+      first.account_token_position = item.account_token_position;
+    }
+    if (item.response != ExportOptions::Response::kSingleton) first.response = item.response;
+    if (item.response_threshold.count() != 0) first.response_threshold = item.response_threshold;
+    if (!item.latency_subject.empty()) {
+      first.latency_subject = item.latency_subject;
+      first.latency_sampling = item.latency_sampling;
+    }
+    first.allow_trace |= item.allow_trace;
+  }
+  exports = std::move(merged);
+}
+
 class Sharing {
  public:
-  explicit Sharing(Reading& reading) : reading_(reading), config_(reading.config) {
+  explicit Sharing(Config& config) : config_(config) {
     for (const Account& account : config_.accounts) names_.insert(account.name);
   }
 
-  void Check() {
+  std::vector<std::string> Check() {
     for (const bool service : {false, true}) {
       for (Account& account : config_.accounts) {
         for (ExportOptions& item : account.exports) {
@@ -45,17 +73,25 @@ class Sharing {
       }
     }
     for (Account& account : config_.accounts) {
+      MergeExports(account.exports);
       std::vector<Import> sound;
+      std::set<std::string> streams;
       for (Import& item : account.imports) {
-        if (FinishImport(account.name, item)) sound.push_back(std::move(item));
+        if (!FinishImport(account.name, item)) continue;
+        if (item.is_service || streams.insert(GoQuote(item.account) + item.subject).second) {
+          sound.push_back(std::move(item));
+        } else {
+          ImportError(item, "stream import already exists");
+        }
       }
       account.imports = std::move(sound);
     }
     CheckImports();
+    return std::move(errors_);
   }
 
  private:
-  void Error(std::string text) { reading_.problems.Error(config_.accounts_at, std::move(text)); }
+  void Error(std::string text) { errors_.push_back(std::move(text)); }
 
   void FinishExport(const std::string& account, ExportOptions& item) {
     const std::string kind = KindOf(item.is_service);
@@ -128,26 +164,24 @@ class Sharing {
 
   // In the words that the reference has for a file.
   static std::string Reworded(const ImportOptions& item, const std::string& reason) {
-    if (reason == "import already exists") return KindOf(item.is_service) + " " + reason;
-    if (reason != "invalid subject" || item.is_service) return reason;
-    if (!IsValidSubject(item.subject)) return "stream import not authorized";
+    if (reason != "invalid subject") return reason;
+    if (!IsValidSubject(item.subject))
+      return item.is_service ? reason : "stream import not authorized";
     const std::string wrong =
         subject::CheckTransform(item.subject, subject::WithPlaceholders(item.to), true);
-    if (wrong.empty()) return reason;
-    return "failed to create mapping transform for stream import subject from " +
-           GoQuote(item.subject) + " to " + GoQuote(item.to) + ": " + wrong;
+    if (wrong.empty() || !subject::HasWildcard(item.subject)) return reason;
+    return "failed to create mapping transform for " + KindOf(item.is_service) +
+           " import subject from " + GoQuote(item.is_service ? item.to : item.subject) + " to " +
+           GoQuote(item.is_service ? item.subject : item.to) + ": " + wrong;
   }
 
-  Reading& reading_;
   Config& config_;
   std::set<std::string> names_;
+  std::vector<std::string> errors_;
 };
 
 }  // namespace
 
-void FinishAccounts(Reading& reading) {
-  // They would only add to what is wrong already.
-  if (reading.problems.errors().empty()) Sharing(reading).Check();
-}
+std::vector<std::string> FinishAccounts(Config& config) { return Sharing(config).Check(); }
 
 }  // namespace martlet::config

@@ -4,6 +4,7 @@
 #include <array>
 #include <cstdio>
 #include <optional>
+#include <set>
 
 #include "base/go_text.h"
 #include "base/url.h"
@@ -197,6 +198,35 @@ std::string JetStreamLimits(const Options& options) {
          " batch={max_inflight_per_stream=" + Text(own.max_batches_per_stream) +
          " max_inflight_total=" + Text(own.max_batches_total) +
          " max_msgs=" + Text(own.max_batch_messages) + " timeout=" + Text(own.batch_timeout) + "}";
+}
+std::string AuthCallout(const Options& options) {
+  const std::optional<AuthCalloutOptions>& callout = options.access.auth_callout;
+  if (!callout) return {};
+  return "issuer=" + callout->issuer + " account=" + callout->account +
+         " auth_users=" + Quoted(callout->auth_users) + " xkey=" + callout->xkey +
+         " allowed_accounts=" + Quoted(callout->allowed_accounts);
+}
+// A bearer token is a credential. The reference logs it.
+std::string DefaultSentinel(const Options& options) {
+  return Secret(options.access.default_sentinel);
+}
+std::string PinnedAccounts(const Options& options) { return Text(options.access.pinned_accounts); }
+std::string ResolverTls(const Options& options) {
+  const TlsOptions& tls = options.resolver.tls;
+  return TlsText(tls) + (tls.insecure ? " insecure" : "");
+}
+std::string TrustedKeys(const Options& options) {
+  std::set<std::string> keys;
+  for (const TrustedOperator& one : options.access.operators) {
+    if (!one.jwt.empty()) continue;
+    // Only an embedding program can give more than the key.
+    std::string text = one.key;
+    if (!one.signing_keys.empty()) text += Text(one.signing_keys);
+    if (one.strict_signing_keys) text += ",strict";
+    if (one.expires != 0) text += "," + Text(one.expires);
+    keys.insert(std::move(text));
+  }
+  return Text(std::vector<std::string>(keys.begin(), keys.end()));
 }
 std::string GlobalMappings(const Options& options) {
   return Secret(MappingsText(options.access.mappings));

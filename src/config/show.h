@@ -47,6 +47,11 @@ std::string NotOf(const Options& options) {
 std::string AccessPassword(const Options& options);
 std::string AccessToken(const Options& options);
 std::string AccessUser(const Options& options);
+std::string AuthCallout(const Options& options);
+std::string DefaultSentinel(const Options& options);
+std::string PinnedAccounts(const Options& options);
+std::string ResolverTls(const Options& options);
+std::string TrustedKeys(const Options& options);
 std::string GlobalMappings(const Options& options);
 std::string Accounts(const Options& options);
 std::string AuthTimeout(const Options& options);

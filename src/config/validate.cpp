@@ -9,9 +9,11 @@
 #include "auth/directory.h"
 #include "base/advertised_address.h"
 #include "base/ascii.h"
+#include "base/clock.h"
 #include "base/go_text.h"
 #include "config/credentials.h"
 #include "config/keys.h"
+#include "config/operator_rules.h"
 #include "config/reading.h"
 #include "config/tuning_keys.h"
 #include "subject/account.h"
@@ -52,6 +54,7 @@ std::string CheckJetStream(const Options& options) {
 }
 
 std::string CheckDefaultDomains(const Config& config) {
+  if (!config.options.access.operators.empty()) return {};
   for (const auto& domain : config.default_js_domains) {
     const std::string& name = domain.first;
     const bool known = std::any_of(config.accounts.begin(), config.accounts.end(),
@@ -150,7 +153,7 @@ std::string CheckCluster(const ClusterOptions& cluster) {
 
 }  // namespace
 
-std::string Validate(const Config& config) {
+std::string Validate(const Config& config, const Options* running) {
   const Options& options = config.options;
   if (options.lame_duck_grace_period >= options.lame_duck_duration) {
     return "lame duck grace period (" + base::GoDuration(options.lame_duck_grace_period) +
@@ -185,6 +188,8 @@ std::string Validate(const Config& config) {
       !wrong.empty()) {
     return wrong;
   }
+  const int64_t now = base::UnixNanoseconds() / 1'000'000'000;
+  if (std::string wrong = CheckOperatorMode(config, running, now); !wrong.empty()) return wrong;
   if (std::string wrong = CheckCluster(options.cluster); !wrong.empty()) return wrong;
   if (std::string wrong = CheckSystemAccount(config); !wrong.empty()) return wrong;
   if (std::string wrong = CheckDefaultDomains(config); !wrong.empty()) return wrong;

@@ -9,8 +9,9 @@
 namespace martlet::config {
 
 /// Returns the first inconsistency in the reference's words, or an empty text. A server checks this
-/// at the start, at each reload and with -t. Source: reference validateOptions.
-std::string Validate(const Config& config);
+/// at the start, at each reload and with -t. At a reload, `running` has the present settings:
+/// their operators may have expired since. Reads the clock. Source: reference validateOptions.
+std::string Validate(const Config& config, const Options* running = nullptr);
 
 /// The same for the monitoring port.
 std::string CheckMonitor(const Options& options);

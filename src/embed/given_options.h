@@ -9,6 +9,6 @@ namespace martlet::embed {
 
 /// Returns the options with the values that a file would imply, or their first mistake. They have
 /// not passed through the file's reader, so this also checks ranges and references between them.
-absl::StatusOr<Options> AcceptOptions(const Options& given);
+absl::StatusOr<Options> AcceptOptions(const Options& given, bool is_reload = false);
 
 }  // namespace martlet::embed

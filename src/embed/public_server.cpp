@@ -139,7 +139,7 @@ Error Server::Connect(int& fd) {
 Error Server::Reload() { return parts_->exchange->Reload(std::nullopt); }
 
 Error Server::Reload(const Options& options) {
-  absl::StatusOr<Options> accepted = embed::AcceptOptions(options);
+  absl::StatusOr<Options> accepted = embed::AcceptOptions(options, true);
   if (!accepted.ok()) return Refusal(accepted.status());
   return parts_->exchange->Reload(*std::move(accepted));
 }

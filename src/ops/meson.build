@@ -16,6 +16,6 @@ ops_lib = static_library('ops',
   'socket_file.cpp',
   'tls_help.cpp',
   'usage.cpp',
-  override_options: cold_options + ['unity_size=20'],
+  override_options: cold_options + one_block,
   dependencies: [precompiled_dep, base_dep, json_dep])
 ops_dep = declare_dependency(link_with: ops_lib, dependencies: [base_dep, json_dep])

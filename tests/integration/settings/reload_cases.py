@@ -6,6 +6,7 @@ has only a value. None leaves the key out. PKI stands for the folder with the ce
 import os
 
 import setting_probes as p
+from jwts import Key, account_jwt, operator_jwt, user_jwt
 
 CPU = f'"{min(os.sched_getaffinity(0))}"'
 USER_KEY = "UDAS2YLIYT6GEBD2R44J762E7T5PHONHDFB4MAJITL6YYSY5FLSL3HY5"
@@ -17,6 +18,11 @@ CERT_B = 'cert_file: "PKI/b.pem", key_file: "PKI/b.key"'
 JETSTREAM = 'jetstream {store_dir: "{dir}"}'
 LONG_PUB = p.errors(f"PUB a 200\r\n{'x' * 200}\r\n")
 BIG = 5 << 20
+OPERATOR, ACCOUNT = Key("operator"), Key("account")
+PRELOAD = f"{{{ACCOUNT.public}: {account_jwt(OPERATOR, ACCOUNT)}}}"
+OPERATOR_MODE = f"operator: {operator_jwt(OPERATOR)}\nresolver: MEMORY"
+WITH_ACCOUNT = f"{OPERATOR_MODE}\nresolver_preload: {PRELOAD}"
+BEARER = user_jwt(ACCOUNT, Key("user"), {"bearer_token": True})
 
 # What surrounds the keys of each table. Of two equal keys in a block, the last one counts.
 BLOCKS = {
@@ -28,6 +34,7 @@ BLOCKS = {
     "tls.insecure only": "cluster {name: c, listen: 127.0.0.1:-1, tls {%s}}",
     "cluster": "cluster {name: c, host: 127.0.0.1, port: -1\n%s}",
     "websocket": "websocket {host: 127.0.0.1, port: -1, no_tls: true\n%s}",
+    "websocket.jwt_cookie only": OPERATOR_MODE + "\nwebsocket {host: 127.0.0.1, port: -1, no_tls: true\n%s}",
     "unix_socket": 'unix_socket {path: "{dir}/a.sock"\n%s}',
     "jetstream": 'jetstream {store_dir: "{dir}"\n%s}',
     "jetstream.limits": 'jetstream {store_dir: "{dir}", limits {%s}}',
@@ -75,14 +82,15 @@ CASES = {
         "no_auth_user": ("a", None, p.logins, f"authorization {{users: {USERS}}}"),
         "system_account": (None, "A", "SystemAccount", "accounts: [A]"),
         "no_system_account": (None, True, "SystemAccount"),
-        "mappings": (None, "{a: b}", '"mappings"'),
-        "operator": (None, '"{dir}/operator.jwt"', "operator"),
-        "trusted": (None, OPERATOR_KEY, '"trusted"'),
-        "resolver": (None, '{type: full, dir: "{dir}"}', '"resolver"'),
-        "resolver_tls": "{}",
-        "resolver_preload": (None, f"{{{ACCOUNT_KEY}: x}}", "JWT"),
-        "resolver_pinned_accounts": (None, ACCOUNT_KEY, '"resolver_pinned_accounts"'),
-        "default_sentinel": (None, "x", '"default_sentinel"'),
+        "mappings": ("{a: b}", None, p.arrives),
+        "operator": (operator_jwt(OPERATOR), operator_jwt(OPERATOR, name="renewed"),
+                     p.varz("trusted_operators_jwt"), "resolver: MEMORY"),
+        "trusted": (None, OPERATOR_KEY, "TrustedKeys"),
+        "resolver": (None, "MEMORY", "moving to or from an account resolver"),
+        "resolver_tls": (None, '{ca_file: "PKI/a.pem"}', p.published, OPERATOR_MODE),
+        "resolver_preload": (None, PRELOAD, lambda server: p.admits(server, jwt=BEARER), OPERATOR_MODE),
+        "resolver_pinned_accounts": (None, ACCOUNT_KEY, lambda server: p.admits(server, jwt=BEARER), WITH_ACCOUNT),
+        "default_sentinel": (None, BEARER, p.admits, WITH_ACCOUNT),
         "tls": (None, f"{{{CERT_A}}}", p.info("tls_required")),
         "allow_non_tls": (None, True, "AllowNonTLS"),
         "ocsp": (None, "{allowed_clockskew: 1}", p.published),
@@ -141,7 +149,7 @@ CASES = {
         "timeout": (None, 5, p.varz("auth_timeout")),
         "users": (None, USERS, p.logins),
         "default_permissions": (None, "{publish: b}", LONG_PUB, f"users: {USERS}"),
-        "auth_callout": (None, f"{{issuer: {ACCOUNT_KEY}, auth_users: [a]}}", "callout"),
+        "auth_callout": (None, f"{{issuer: {ACCOUNT_KEY}, auth_users: [a]}}", "AuthCallout"),
         "proxy_required": (None, True, p.logins, "user: a, password: pw"),
     },
     "users": {
@@ -217,7 +225,7 @@ CASES = {
         "handshake_timeout": (None, 5, "Websocket"),
         "compression": (None, True, "Websocket"),
         "authorization": ("{token: a}", "{token: b}", "Websocket"),
-        "jwt_cookie": (None, "c", "JWT authentication via cookie"),
+        "jwt_cookie": (None, "c", "Websocket"),
         "user_cookie": (None, "c", "Websocket"),
         "pass_cookie": (None, "c", "Websocket"),
         "token_cookie": (None, "c", "Websocket"),
@@ -273,13 +281,13 @@ CASES = {
     "accounts.NAME": {
         "users": (None, "[{user: b, password: pw}]", p.logins),
         "nkey": ACCOUNT_KEY,
-        "exports": "[{stream: y}]",
-        "imports": (None, "[{stream: {account: B, subject: x}}]", '"imports"'),
+        "exports": (None, "[{stream: y}]", p.account("exports")),
+        "imports": (None, "[{stream: {account: B, subject: x}}]", p.account("imports")),
         "default_permissions": (None, "{publish: b}", LONG_PUB),
-        "mappings": (None, "{a: b}", '"mappings"'),
+        "mappings": (None, "{a: b}", p.arrives),
         "limits": ("{max_payload: 100}", None, LONG_PUB),
         "jetstream": (None, True, p.new_stream()),
-        "msg_trace": (None, "t", '"msg_trace"'),
+        "msg_trace": (None, "t", p.traced),
     },
     "accounts.NAME.limits": {
         "max_connections": (1, None, p.two_clients),

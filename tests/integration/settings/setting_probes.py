@@ -104,6 +104,24 @@ def errors(commands):
     return probe
 
 
+def arrives(server):
+    """The subjects under which a message to `a` is delivered."""
+    with app(server) as peer:
+        return re.findall(r"MSG (\S+)", peer.say("SUB * 1\r\nPUB a 0\r\n\r\n"))
+
+
+def traced(server):
+    """Whether a message with a sampled traceparent causes an event on `t`."""
+    with app(server) as peer:
+        peer.say("SUB t 1\r\n")
+        peer.publish("a", "", headers={"traceparent": f"00-{'1' * 32}-{'1' * 16}-01"})
+        return "MSG t " in peer.say() + peer.say()
+
+
+def account(field):
+    return lambda server: server.json("/accountz?acc=A")["account_detail"].get(field)
+
+
 def info(field, listener="client"):
     def probe(server):
         with Client(port_of(server, listener), greet=False) as peer:

@@ -4,6 +4,8 @@
 
 #include <gtest/gtest.h>
 
+#include "auth/jwt.h"
+#include "config/given.h"
 #include "config/validate.h"
 #include "fake_environment.h"
 
@@ -187,7 +189,7 @@ TEST(ReadConfig, WhatAsksForNothingIsNotMissed) {
                            "resolver: MEMORY\n",
                            "resolver_preload {}\n",
                            "resolver_pinned_accounts: []\n",
-                           "resolver_tls { ocsp_peer: true }\n",
+                           "resolver_tls {}\n",
                            "proxies { trusted: [] }\n",
                            "ocsp: true\n",
                            "ocsp { mode: never }\n",
@@ -202,29 +204,88 @@ TEST(ReadConfig, WhatAsksForNothingIsNotMissed) {
 // The reference takes some of these and does nothing about them. Here nobody is to believe that a
 // password is asked for.
 TEST(ReadConfig, WhatIsToProtectIsMissed) {
-  constexpr const char* kImport =
-      "accounts { A { exports: [ { stream: a } ] }, B { users: [ { user: a } ], "
-      "imports: [ { stream: { account: A, subject: a } } ] } }\n";
   for (const char* text : {"authorization { password: x }\n",
                            "authorization { default_permissions { publish { deny: \">\" } } }\n",
-                           "accounts { A { users: [ { user: a } ], mappings { a: b } } }\n",
-                           "accounts { A { users: [ { user: a } ], msg_trace: a } }\n", kImport,
-                           "accounts: \"{ A { users: [ { user: a, password: b } ] } }\"\n",
-                           "resolver_preload { A: eyJ.b.c }\n", "mappings { a: b }\n"}) {
+                           "accounts: \"{ A { users: [ { user: a, password: b } ] } }\"\n"}) {
     EXPECT_NE(MissingFeatures(ReadText(text).config), "") << text;
   }
+}
+
+TEST(ReadConfig, SharingReachesTheOptions) {
+  const ReadResult read = ReadText(R"(
+    mappings { "g.{{account-hash()}}": h }
+    accounts {
+      A { exports: [ { stream: "s.>", accounts: [B] }, { stream: "s.>", accounts: [A] },
+                     { service: q, response_type: chunked, threshold: "1s", allow_trace: true } ] }
+      B { imports: [ { stream: { account: A, subject: "s.>" }, prefix: "p." },
+                     { service: { account: A, subject: q }, to: "r.{{account-hash-import()}}", share: true } ]
+          msg_trace: t }
+    })");
+  ASSERT_EQ(read.problems.lines(), "");
+  const AccessOptions& access = read.config.options.access;
+  EXPECT_EQ(access.mappings,
+            (std::vector<MappingOptions>{{"g." + auth::ShortHash("$G"), {{.subject = "h"}}}}));
+  EXPECT_EQ(access.accounts[0].exports,
+            (std::vector<ExportOptions>{{.subject = "s.>", .accounts = {"B", "A"}},
+                                        {.subject = "q",
+                                         .is_service = true,
+                                         .response = ExportOptions::Response::kChunked,
+                                         .response_threshold = std::chrono::seconds(1),
+                                         .allow_trace = true}}));
+  EXPECT_EQ(access.accounts[1].imports,
+            (std::vector<ImportOptions>{{.account = "A", .subject = "s.>", .to = "p.s.>"},
+                                        {.account = "A",
+                                         .subject = "q",
+                                         .is_service = true,
+                                         .to = "r." + auth::ShortHash("A"),
+                                         .share = true}}));
+  EXPECT_EQ(access.accounts[1].trace_destination, "t");
+  EXPECT_EQ(access.accounts[1].trace_sampling, 100);
+}
+
+TEST(FinishGiven, TreatsOptionsLikeAFile) {
+  Config config;
+  config.options.access.accounts = {
+      {.name = "A", .exports = {{.subject = "{{account-hash()}}"}}},
+      {.name = "B", .imports = {{.account = "A", .subject = "{{account-hash-import()}}"}}}};
+  Config denied = config;
+  denied.options.access.accounts[0].exports[0].accounts = {"A"};
+  EXPECT_TRUE(FinishGiven(denied).ends_with("stream import not authorized"));
+  Config unmapped = config;
+  unmapped.options.access.mappings = {{"a", {{.subject = "$1"}}}};
+  EXPECT_TRUE(FinishGiven(unmapped).starts_with("Error adding mapping for \"a\""));
+  EXPECT_EQ(FinishGiven(config), "");
+  EXPECT_EQ(config.options.access.accounts[1].imports[0].subject, auth::ShortHash("A"));
+}
+
+TEST(FinishGiven, TakesAnOperatorFromItsJwt) {
+  const auth::Nkey seed = auth::NewSeed(auth::NkeyKind::kOperator);
+  const std::string key = auth::EncodePublicKey(auth::PublicKeyOf(seed));
+  const std::string system =
+      auth::EncodePublicKey(auth::PublicKeyOf(auth::NewSeed(auth::NkeyKind::kAccount)));
+  const std::string claims =
+      R"({"iss":")" + key + R"(","sub":")" + key +
+      R"(","nats":{"type":"operator","version":2,"account_server_url":"http://h/v1","system_account":")" +
+      system + R"("}})";
+  Config config;
+  config.options.access.operators = {{.jwt = auth::EncodeJwt(claims, seed)}};
+  EXPECT_EQ(FinishGiven(config), "");
+  EXPECT_EQ(Validate(config), "");
+  EXPECT_EQ(config.options.access.operators[0].key, key);
+  EXPECT_EQ(config.options.system_account, system);
+  EXPECT_EQ(config.options.resolver.url, "http://h/v1/accounts/");
 }
 
 TEST(ReadConfig, AllThatIsMissedIsNamedInOrder) {
   const std::string text =
       "port: 4222\ntls { cert_file: cert.pem, key_file: key.pem, ocsp_peer: true }\n"
       "jetstream {\n  max_file: 1G\n}\nleafnodes { port: 7422, tls { ocsp_peer: true } }\n"
-      "mappings { a: b }\n";
+      "prof_port: 1\n";
   EXPECT_EQ(MissingFeatures(ReadText(text).config),
             "main.conf:2:47: \"ocsp_peer\" asks for OCSP: not supported yet\n"
             "main.conf:6:1: \"leafnodes\" asks for leaf nodes: not supported yet\n"
             "main.conf:6:31: \"ocsp_peer\" asks for OCSP: not supported yet\n"
-            "main.conf:7:1: \"mappings\" asks for subject mapping: not supported yet\n");
+            "main.conf:7:1: \"prof_port\" asks for a profiling port: not supported yet\n");
   EXPECT_EQ(MissingFeatures(ReadText("jetstream: true\ncluster { port: 6222 }\n").config), "");
 }
 

@@ -106,7 +106,8 @@ TEST(Plan, AgreesWithTheDocumentedKeys) {
   for (const KeyInfo& key : AllKeys()) {
     const std::string name = (key.block.empty() ? "" : key.block + ".") + key.names.front();
     for (const Change& change : plan.changes) {
-      if (change.key != name || key.increase_only) continue;
+      // For operators the values decide; tests/integration/settings has such changes.
+      if (change.key != name || key.increase_only || name == "operator") continue;
       EXPECT_EQ(key.hot, change.reload == kHot) << name;
     }
   }
