@@ -174,8 +174,8 @@ void Inquiries::Summarize(Asker& asker, monitor::SummaryInquiry::Page page,
 }
 
 void Inquiries::AskMetrics(Asker& asker, const monitor::MetricsQuery& query) {
-  auto page = [this, query, closed = Look().accounts](const monitor::Summary& summary,
-                                                      const monitor::ServerSnapshot& server) {
+  auto page = [this, query, closed = monitor::AccountTraffic::ClosedTraffic(LookAtAccounts())](
+                  const monitor::Summary& summary, const monitor::ServerSnapshot& server) {
     account_traffic_.Update(closed, summary);
     const std::vector<monitor::PeerSum> peers = Peers(summary);
     const monitor::MetricsInput input = {query, server, summary, account_traffic_, peers};
@@ -371,24 +371,18 @@ std::vector<monitor::RouteLink> Inquiries::Links() const {
   return links;
 }
 
-// Accounts that other servers mention are not ours.
-void Inquiries::LookAtAccounts(monitor::ServerSnapshot& server) const {
-  const delivery::Accounts& accounts = shared_.interconnect.accounts();
-  const auto add = [&](const std::string& name) {
-    monitor::AccountTotals& totals = server.accounts[name];
-    const auto found = accounts.Find(name);
-    if (!found) return;
-    const delivery::Account& account = accounts[*found];
-    totals = {.in_msgs = account.in_msgs.load(std::memory_order_relaxed),
-              .in_bytes = account.in_bytes.load(std::memory_order_relaxed),
-              .out_msgs = account.out_msgs.load(std::memory_order_relaxed),
-              .out_bytes = account.out_bytes.load(std::memory_order_relaxed),
-              .slow_consumers = account.slow_consumers.load(std::memory_order_relaxed)};
-    if (account.clients.load(std::memory_order_relaxed) > 0) ++server.active_accounts;
-  };
-  add(std::string(delivery::kGlobalAccountName));
-  if (!settings_->options.system_account.empty()) add(settings_->options.system_account);
-  for (const AccountOptions& account : settings_->options.access.accounts) add(account.name);
+monitor::AccountView Inquiries::LookAtAccounts() const {
+  return {
+      shared_.catalog, [&accounts = shared_.interconnect.accounts()](subject::AccountId id) {
+        const delivery::Account& account = accounts[id];
+        return monitor::AccountView::Use{
+            .closed = {.in_msgs = account.in_msgs.load(std::memory_order_relaxed),
+                       .in_bytes = account.in_bytes.load(std::memory_order_relaxed),
+                       .out_msgs = account.out_msgs.load(std::memory_order_relaxed),
+                       .out_bytes = account.out_bytes.load(std::memory_order_relaxed),
+                       .slow_consumers = account.slow_consumers.load(std::memory_order_relaxed)},
+            .has_clients = account.clients.load(std::memory_order_relaxed) > 0};
+      }};
 }
 
 monitor::ServerSnapshot Inquiries::LookFor(const Asker& asker) {
@@ -412,7 +406,7 @@ monitor::ServerSnapshot Inquiries::Look() {
                .streams_replicated = streams.member,
                .streams_conflict = std::move(streams.conflict)};
   }
-  monitor::ServerSnapshot server = {
+  return {
       .options = settings_->options,
       .info = settings_->info,
       .requests = requests_,
@@ -434,10 +428,10 @@ monitor::ServerSnapshot Inquiries::Look() {
       .accepts = accepts_,
       .config_loaded_ns = unix_times_.Of(config_loaded_ns_),
       .config_digest = config_digest_,
+      .accounts = LookAtAccounts(),
+      .connect_line_bytes_max = settings_->connect_line_bytes_max,
       .streams = Streams(),
       .tuning = LookAtTuning(shared_)};
-  LookAtAccounts(server);
-  return server;
 }
 
 }  // namespace martlet::control

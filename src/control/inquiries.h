@@ -129,7 +129,7 @@ class Inquiries {
   std::vector<monitor::PeerSum> Peers(const monitor::Summary& summary) const;
   monitor::Totals Sums() const;
   std::vector<monitor::RouteLink> Links() const;
-  void LookAtAccounts(monitor::ServerSnapshot& server) const;
+  monitor::AccountView LookAtAccounts() const;
 
   shard::Shared& shared_;
   const session::ServerSettings* settings_;

@@ -1,9 +1,11 @@
 #include "monitor/accounts.h"
 
 #include <algorithm>
+#include <set>
 
 #include "base/go_text.h"
 #include "json/writer.h"
+#include "monitor/account_definition.h"
 #include "monitor/go_values.h"
 #include "monitor/pages.h"
 #include "monitor/system_requests.h"
@@ -11,6 +13,11 @@
 
 namespace martlet::monitor {
 namespace {
+
+std::string_view NameTag(const accounts::Version& account) {
+  const bool has_tag = account.claims() != nullptr && !account.claims()->name.empty();
+  return has_tag ? account.claims()->name : account.name();
+}
 
 void WriteData(std::string_view name, uint64_t messages, uint64_t bytes, uint64_t route_messages,
                uint64_t route_bytes, json::Writer& json) {
@@ -24,11 +31,12 @@ void WriteData(std::string_view name, uint64_t messages, uint64_t bytes, uint64_
   json.EndObject();
 }
 
-void WriteStatz(const std::string& name, const AccountSum& sum, AccountTotals clients,
+void WriteStatz(const accounts::Version& account, const AccountSum& sum, const AccountView& view,
                 json::Writer& json) {
+  AccountTotals clients = view.use_of(account.id).closed;
   clients.Add(sum.clients);
-  json.Member("acc", std::string_view(name));
-  json.Member("name", std::string_view(name));
+  json.Member("acc", account.name());
+  json.Member("name", NameTag(account));
   json.Member("conns", sum.connections);
   json.Member("leafnodes", 0);
   json.Member("total_conns", sum.connections);
@@ -41,17 +49,30 @@ void WriteStatz(const std::string& name, const AccountSum& sum, AccountTotals cl
 }
 
 // Without accounts in the configuration everybody has it.
-bool HasJetStream(const Options& options, const std::string& account) {
-  if (!options.jetstream.enabled || account == options.system_account) return false;
-  bool only_system = true;
-  for (const AccountOptions& one : options.access.accounts) {
-    if (one.name == account) return one.jetstream.has_value();
-    only_system &= one.name == options.system_account;
-  }
-  return only_system;
+bool HasJetStream(const Options& options, const accounts::Version& account) {
+  if (!options.jetstream.enabled || account.name() == options.system_account) return false;
+  if (account.options().jetstream) return true;
+  return account.name() == subject::kGlobalAccountName && options.access.operators.empty() &&
+         std::ranges::all_of(options.access.accounts, [&](const AccountOptions& one) {
+           return one.name == options.system_account;
+         });
 }
 
 }  // namespace
+
+// The catalog keeps the version, and with it the text, until its next change.
+std::string_view AccountView::TagOf(std::string_view name) const {
+  const accounts::VersionPointer account = catalog.Find(name);
+  return account == nullptr ? name : NameTag(*account);
+}
+
+size_t AccountView::CountActive() const {
+  size_t count = 0;
+  catalog.ForEach([&](const accounts::VersionPointer& one) {
+    if (use_of(one->id).has_clients) ++count;
+  });
+  return count;
+}
 
 http::Response AccountNames(const ServerSnapshot& server) {
   std::string body;
@@ -60,7 +81,8 @@ http::Response AccountNames(const ServerSnapshot& server) {
   json.OptionalMember("system_account", server.options.system_account);
   json.Key("accounts");
   json.BeginArray();
-  for (const auto& [name, totals] : server.accounts) json.Value(std::string_view(name));
+  server.accounts.catalog.ForEach(
+      [&](const accounts::VersionPointer& one) { json.Value(one->name()); });
   json.EndArray();
   json.EndObject();
   return http::JsonResponse(std::move(body));
@@ -69,7 +91,8 @@ http::Response AccountNames(const ServerSnapshot& server) {
 http::Response AccountDetails(const AccountzQuery& query, const Summary& summary,
                               const ServerSnapshot& server) {
   const std::string& account = query.account;
-  if (!server.accounts.contains(account)) {
+  const accounts::VersionPointer version = server.accounts.catalog.Find(account);
+  if (version == nullptr) {
     return http::TextResponse(400, "Account " + account + " does not exist");
   }
   const AccountSum sum = summary.Of(account);
@@ -84,13 +107,14 @@ http::Response AccountDetails(const AccountzQuery& query, const Summary& summary
   json.Member("account_name", std::string_view(account));
   json.Member("update_time", base::GoTime(server.config_loaded_ns));
   json.OptionalMember("is_system", account == server.options.system_account);
-  json.Member("expired", false);
-  json.Member("complete", true);
-  json.Member("jetstream_enabled", HasJetStream(server.options, account));
+  json.Member("expired", version->is_expired);
+  json.Member("complete", version->refusals.empty());
+  json.Member("jetstream_enabled", HasJetStream(server.options, *version));
   json.Member("leafnode_connections", 0);
   json.Member("client_connections", sum.connections);
   json.Member("subscriptions", sum.subscriptions);
-  json.Member("name_tag", std::string_view(account));
+  json.Member("name_tag", NameTag(*version));
+  WriteDefinition(*version, json);
   json.EndObject();
   if (!query.detail_only) json.EndObject();
   return http::JsonResponse(std::move(body));
@@ -104,14 +128,19 @@ http::Response Accstatz(const AccstatzQuery& query, const Summary& summary,
   json.Key("account_statz");
   json.BeginArray();
   bool is_empty = true;
-  for (const auto& [name, closed] : server.accounts) {
-    const AccountSum sum = summary.Of(name);
-    if (!query.accounts.empty() && std::ranges::count(query.accounts, name) == 0) continue;
-    if (sum.connections == 0 && !query.unused) continue;
+  const auto write = [&](const accounts::VersionPointer& account) {
+    if (account == nullptr) return;
+    const AccountSum sum = summary.Of(account->name());
+    if (sum.connections == 0 && !query.unused) return;
     is_empty = false;
     json.BeginObject();
-    WriteStatz(name, sum, closed, json);
+    WriteStatz(*account, sum, server.accounts, json);
     json.EndObject();
+  };
+  if (query.accounts.empty()) server.accounts.catalog.ForEach(write);
+  for (const std::string& name :
+       std::set<std::string>(query.accounts.begin(), query.accounts.end())) {
+    write(server.accounts.catalog.Find(name));
   }
   if (is_empty && server.over_nats && !query.unused) return NoAnswer();
   json.EndArray();
@@ -129,7 +158,7 @@ std::string ConnsEvent(const std::string& account, const Summary& summary,
   json.Member("timestamp", base::GoTime(server.now_ns));
   json.Key("server");
   json.Json(ServerEvent(server, sequence));
-  WriteStatz(account, summary.Of(account), server.accounts.at(account), json);
+  WriteStatz(*server.accounts.catalog.Find(account), summary.Of(account), server.accounts, json);
   json.EndObject();
   return body;
 }

@@ -76,10 +76,10 @@ void WriteTls(const proto::TlsFacts& tls, bool auth, json::Writer& json) {
   json.EndArray();
 }
 
-void WriteConnection(const ConnectionInfo& info, const ConnzQuery& query, int64_t now_ns,
-                     json::Writer& json) {
+void WriteConnection(const ConnectionInfo& info, const ConnzQuery& query,
+                     const ServerSnapshot& server, json::Writer& json) {
   const bool is_open = info.stop_ns == 0;
-  if (!is_open) now_ns = info.stop_ns;
+  const int64_t now_ns = is_open ? server.now_ns : info.stop_ns;
   json.BeginObject();
   json.Member("cid", info.cid);
   json.Member("kind", "Client");
@@ -125,14 +125,21 @@ void WriteConnection(const ConnectionInfo& info, const ConnzQuery& query, int64_
     json.BeginArray();
     for (const SubscriptionInfo& subscription : info.subscription_list) {
       if (query.subs_detail) {
-        WriteSubscription(subscription, {}, json);
+        WriteSubscription(subscription, nullptr, json);
       } else {
         json.Value(std::string_view(subscription.subject));
       }
     }
     json.EndArray();
   }
-  if (query.auth && is_open) json.Member("name_tag", info.account);
+  if (query.auth) {
+    json.OptionalMember("jwt", info.jwt);
+    json.OptionalMember("issuer_key", info.issuer_key);
+    if (is_open || info.account != kGlobalAccountName) {
+      json.Member("name_tag", server.accounts.TagOf(info.account));
+    }
+    json.OptionalList("tags", info.tags);
+  }
   json.EndObject();
 }
 
@@ -191,6 +198,7 @@ std::optional<unsigned> ConnzInquiry::Next(Piece& piece) {
       piece.kind = step_ == Step::kOpen ? Piece::Kind::kConnections : Piece::Kind::kClosed;
       piece.first = first_;
       piece.cid = query_.cid;
+      piece.auth = query_.auth;
       return shard_;
     case Step::kFilter:
     case Step::kSubscriptions:
@@ -351,11 +359,7 @@ bool ConnzInquiry::Before(const Found& a, const Found& b) const {
 }
 
 bool HasAccount(const ServerSnapshot& server, std::string_view account) {
-  if (account.empty() || account == kGlobalAccountName) return true;
-  const std::vector<AccountOptions>& accounts = server.options.access.accounts;
-  return account == server.options.system_account ||
-         std::any_of(accounts.begin(), accounts.end(),
-                     [&](const AccountOptions& other) { return other.name == account; });
+  return account.empty() || server.accounts.contains(account);
 }
 
 http::Response ConnzInquiry::Answer(const ServerSnapshot& server) {
@@ -373,7 +377,7 @@ http::Response ConnzInquiry::Answer(const ServerSnapshot& server) {
   json.Key("connections");
   if (has_account) {
     json.BeginArray();
-    for (const Found& found : found_) WriteConnection(found.info, query_, server.now_ns, json);
+    for (const Found& found : found_) WriteConnection(found.info, query_, server, json);
     json.EndArray();
   } else {
     json.Null();

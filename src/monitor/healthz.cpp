@@ -85,6 +85,19 @@ std::string_view ClusterError(const ServerSnapshot& server) {
   return server.stream_details->meta_error;
 }
 
+// Empty while one of them is valid. A server does not accept one whose time has yet to come.
+std::string OperatorsError(const ServerSnapshot& server) {
+  constexpr int64_t kSecondNs = 1'000'000'000;
+  const TrustedOperator* last = nullptr;
+  for (const TrustedOperator& one : server.options.access.operators) {
+    if (one.expires <= 0 || server.now_ns / kSecondNs < one.expires) return {};
+    if (last == nullptr || one.expires > last->expires) last = &one;
+  }
+  if (last == nullptr) return {};
+  return "trusted operator " + base::GoQuote(last->key) + " JWT expired at " +
+         base::GoTime(last->expires * kSecondNs);
+}
+
 }  // namespace
 
 std::optional<HealthzQuery> ReadHealthz(Query& query) {
@@ -94,6 +107,7 @@ std::optional<HealthzQuery> ReadHealthz(Query& query) {
     if (query.Bool(name)) out.checks_cluster = false;
   }
   out.checks_streams = !query.Bool("js-meta-only") && out.checks_cluster;
+  out.checks_operators = query.Bool("operators-valid");
   out.details = query.Bool("details");
   if (!query.error().empty()) return std::nullopt;
   out.question = {.account = std::string(query.Text("account")),
@@ -115,6 +129,9 @@ http::Response Healthz(const HealthzQuery& query, const ServerSnapshot& server) 
   if (!server.accepts) {
     return Unhealthy(server, query.details, 500, "CONNECTION",
                      "failed to be ready for connections after 1ms: server");
+  }
+  if (const std::string error = OperatorsError(server); query.checks_operators && !error.empty()) {
+    return Unhealthy(server, query.details, 503, "CONNECTION", error);
   }
   if (server.streams.disk_error != 0) {
     return Unhealthy(

@@ -6,6 +6,7 @@ endforeach
 configure_file(input: 'console_files.h.in', output: 'console_files.h', configuration: {'FILES': '\n'.join(console_files)})
 
 monitor_lib = static_library('monitor',
+  'account_definition.cpp',
   'accounts.cpp',
   'client_command.cpp',
   'connz.cpp',
@@ -29,6 +30,6 @@ monitor_lib = static_library('monitor',
   'summary.cpp',
   'system_requests.cpp',
   'varz.cpp',
-  override_options: cold_options + ['unity_size=24'],
-  dependencies: [precompiled_dep, http_dep, metrics_dep, subject_dep, proto_dep])
-monitor_dep = declare_dependency(link_with: monitor_lib, dependencies: [http_dep, metrics_dep, subject_dep, proto_dep])
+  override_options: cold_options + one_block,
+  dependencies: [precompiled_dep, http_dep, metrics_dep, subject_dep, proto_dep, accounts_dep])
+monitor_dep = declare_dependency(link_with: monitor_lib, dependencies: [http_dep, metrics_dep, subject_dep, proto_dep, accounts_dep])

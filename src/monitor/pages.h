@@ -33,9 +33,10 @@ http::Response Profilez(const ServerSnapshot& server);
 /// The parameters of /healthz.
 struct HealthzQuery {
   bool details = false;
-  StreamQuestion question;     // what has to be there
-  bool checks_cluster = true;  // false for liveness and readiness probes
-  bool checks_streams = true;  // false for those too, and with js-meta-only
+  bool checks_operators = false;  // operators-valid
+  StreamQuestion question;        // what has to be there
+  bool checks_cluster = true;     // false for liveness and readiness probes
+  bool checks_streams = true;     // false for those too, and with js-meta-only
 };
 /// Returns nothing if a parameter is invalid; query.error() has the reason.
 std::optional<HealthzQuery> ReadHealthz(Query& query);

@@ -161,7 +161,7 @@ void RoutezInquiry::WriteInterest(const Found& route, json::Writer& json) const 
                          .queue = interest.queue,
                          .sid = SidOf(interest, !route.link.account.empty()),
                          .cid = route.link.rid},
-                        {}, json);
+                        nullptr, json);
     } else {
       json.Value(std::string_view(interest.subject));
     }

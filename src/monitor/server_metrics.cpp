@@ -127,6 +127,14 @@ std::optional<MetricsQuery> ReadMetrics(Query& query) {
   return query.error().empty() ? std::optional(read) : std::nullopt;
 }
 
+AccountTraffic::ByName AccountTraffic::ClosedTraffic(const AccountView& view) {
+  ByName closed;
+  view.catalog.ForEach([&](const accounts::VersionPointer& one) {
+    closed.emplace_hint(closed.end(), one->name(), view.use_of(one->id).closed);
+  });
+  return closed;
+}
+
 void AccountTraffic::Update(const ByName& closed, const Summary& summary) {
   const ByName before = std::exchange(totals_, closed);
   for (auto& [name, totals] : totals_) {

@@ -29,7 +29,9 @@ class AccountTraffic {
  public:
   using ByName = std::map<std::string, AccountTotals, std::less<>>;
 
-  /// `closed` is ServerSnapshot::accounts from before the walk. Accounts that it lacks are dropped.
+  /// Of the connections that have closed, for each account.
+  static ByName ClosedTraffic(const AccountView& view);
+  /// `closed` is ClosedTraffic() from before the walk. Accounts that it lacks are dropped.
   void Update(const ByName& closed, const Summary& summary);
   const ByName& totals() const { return totals_; }
 

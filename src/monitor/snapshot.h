@@ -14,6 +14,7 @@
 
 #include <martlet/options.h>
 
+#include "accounts/catalog.h"
 #include "base/unix_socket.h"
 #include "json/writer.h"
 #include "metrics/diagnosis.h"
@@ -71,6 +72,24 @@ struct AccountTotals {
     out_bytes += more.out_bytes;
     slow_consumers += more.slow_consumers;
   }
+};
+
+/// The accounts that the server has now: configured, built in or resolved. Those that only other
+/// servers mention are not among them. Nothing is copied, so that a page pays for what it shows.
+struct AccountView {
+  struct Use {
+    AccountTotals closed;  // the traffic of connections that have closed
+    bool has_clients = false;
+  };
+
+  bool contains(std::string_view name) const { return catalog.Find(name) != nullptr; }
+  /// Its name for people: that in its JWT, if it has one.
+  std::string_view TagOf(std::string_view name) const;
+  /// The number of those with connections.
+  size_t CountActive() const;
+
+  const accounts::Catalog& catalog;
+  std::function<Use(subject::AccountId)> use_of;
 };
 
 /// What one shard, or all, have of an account.
@@ -211,9 +230,8 @@ struct ServerSnapshot {
   bool accepts = true;  // whether clients can connect
   int64_t config_loaded_ns = 0;
   std::string_view config_digest;  // empty: no file
-  // Those that are configured or built in, with the traffic of their closed connections.
-  std::map<std::string, AccountTotals, std::less<>> accounts;
-  size_t active_accounts = 0;  // of them, with connections
+  AccountView accounts;
+  int64_t connect_line_bytes_max = 0;  // 0: as for other control lines
   StreamTotals streams;
   const StreamAnswer* stream_details = nullptr;  // if they were asked for
   TuningSnapshot tuning;
@@ -261,6 +279,10 @@ struct ConnectionInfo {
   std::string version;
   std::string user;                                        // [REDACTED] for a token
   std::string_view account = subject::kGlobalAccountName;  // lives as long as the server
+  // Of a user with a JWT, if `auth` was requested. A closed connection keeps no `jwt`.
+  std::string jwt;
+  std::string issuer_key;
+  std::vector<std::string> tags;
   bool websocket = false;
   std::string proxy;                         // the key of the trusted proxy between; empty: none
   std::optional<base::PeerProcess> process;  // of a client of the Unix socket
@@ -349,6 +371,7 @@ struct Piece {
   Kind kind = Kind::kConnections;
   bool first = true;
   uint64_t cid = 0;            // kConnections, kClosed: only this one; 0: all
+  bool auth = false;           // kConnections: also what their JWTs say
   std::vector<uint64_t> cids;  // kSubscriptions: of these connections; constant during a walk
   std::string test;            // kSubscriptions: only those that overlap this filter; empty: all
   std::string account;         // kSubscriptions: only those of this account; empty: all

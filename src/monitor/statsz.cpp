@@ -40,7 +40,7 @@ http::Response Statsz(const ServerSnapshot& server, const std::vector<RouteLoad>
   json.Member("cpu", server.cpu_percent);
   json.Member("connections", totals.connections);
   json.Member("total_connections", totals.total_connections);
-  json.Member("active_accounts", server.active_accounts);
+  json.Member("active_accounts", server.accounts.CountActive());
   json.Member("subscriptions", totals.subscriptions + totals.remote_subscriptions);
   proto::WriteTraffic("sent", totals.out_msgs + totals.route_out_msgs,
                       totals.out_bytes + totals.route_out_bytes, json);

@@ -2,12 +2,12 @@
 
 namespace martlet::monitor {
 
-void WriteSubscription(const SubscriptionInfo& subscription, std::string_view account,
+void WriteSubscription(const SubscriptionInfo& subscription, const AccountView* accounts,
                        json::Writer& json) {
   json.BeginObject();
-  if (!account.empty()) {
-    json.Member("account", account);
-    json.Member("account_tag", account);  // its name, where it has no tag of its own
+  if (accounts != nullptr) {
+    json.Member("account", subscription.account);
+    json.Member("account_tag", accounts->TagOf(subscription.account));
   }
   json.Member("subject", subscription.subject);
   json.OptionalMember("qgroup", subscription.queue);

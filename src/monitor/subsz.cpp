@@ -86,7 +86,7 @@ http::Response SubszInquiry::Answer(const ServerSnapshot& server) {
     json.Key("subscriptions_list");
     json.BeginArray();
     for (const SubscriptionInfo& subscription : page_) {
-      WriteSubscription(subscription, subscription.account, json);
+      WriteSubscription(subscription, &server.accounts, json);
     }
     json.EndArray();
   }

@@ -5,6 +5,7 @@
 #include "base/go_text.h"
 #include "base/url.h"
 #include "json/writer.h"
+#include "monitor/account_definition.h"
 #include "monitor/go_values.h"
 #include "monitor/jsz.h"
 #include "monitor/pages.h"
@@ -80,6 +81,7 @@ void WriteWebsocket(const ServerSnapshot& server, Writer& json) {
   json.Member("port", server.websocket_port);
   json.OptionalMember("advertise", options.advertise);
   json.OptionalMember("no_auth_user", options.no_auth_user);
+  json.OptionalMember("jwt_cookie", options.jwt_cookie);
   json.OptionalMember("handshake_timeout", options.handshake_timeout.count());
   json.Member("auth_timeout",
               Seconds(has_timeout ? options.auth_timeout : server.options.auth_timeout));
@@ -106,6 +108,19 @@ void WriteProxies(const std::vector<std::string>& trusted, Writer& json) {
   json.EndObject();
 }
 
+void WriteOperators(const std::vector<TrustedOperator>& operators, Writer& json) {
+  std::vector<std::string_view> jwts;
+  for (const TrustedOperator& one : operators) {
+    if (!one.jwt.empty()) jwts.push_back(one.jwt);
+  }
+  if (jwts.empty()) return;
+  json.OptionalList("trusted_operators_jwt", jwts);
+  json.Key("trusted_operators_claim");
+  json.BeginArray();
+  for (const std::string_view jwt : jwts) WriteClaims(jwt, json);
+  json.EndArray();
+}
+
 void WriteSettings(const ServerSnapshot& server, Writer& json) {
   const Options& options = server.options;
   json.Member("max_connections", options.max_connections);
@@ -118,8 +133,8 @@ void WriteSettings(const ServerSnapshot& server, Writer& json) {
   json.Member("https_port", options.https_port);
   json.Member("auth_timeout", Seconds(options.auth_timeout));
   json.Member("max_control_line", options.max_control_line_bytes);
-  json.Member("max_connect_line", options.max_connect_line_bytes > 0
-                                      ? options.max_connect_line_bytes
+  json.Member("max_connect_line", server.connect_line_bytes_max > 0
+                                      ? server.connect_line_bytes_max
                                       : options.max_control_line_bytes);
   json.Member("max_payload", options.max_payload_bytes);
   json.Member("max_pending", options.max_pending_bytes);
@@ -244,6 +259,7 @@ http::Response Varz(const ServerSnapshot& server) {
   json.Member("config_digest", server.config_digest);
   WriteLabels(server.options, json);
   proto::WriteFeatureFlags(server.options, json);
+  WriteOperators(server.options.access.operators, json);
   json.OptionalList("allowed_algorithms", server.options.allowed_algorithms);
   json.OptionalList("key_algorithms", std::vector<std::string>{"ed25519"});
   json.OptionalMember("system_account", server.options.system_account);

@@ -112,18 +112,19 @@ void Snapshots::TellSummary(Piece& piece) {
 void Snapshots::TellConnections(Piece& piece) {
   if (piece.cid != 0) {
     if (const ClientSession* client = Find(piece.cid)) {
-      piece.connections.push_back(Describe(*client));
+      piece.connections.push_back(Describe(*client, piece.auth));
     }
     return;
   }
   if (piece.first) BeginWalk();
   while (marker_.linked() && piece.connections.size() < kConnectionsMax) {
-    if (const ClientSession* client = Next()) piece.connections.push_back(Describe(*client));
+    if (const ClientSession* client = Next())
+      piece.connections.push_back(Describe(*client, piece.auth));
   }
   piece.last = !marker_.linked();
 }
 
-monitor::ConnectionInfo Snapshots::Describe(const ClientSession& client) {
+monitor::ConnectionInfo Snapshots::Describe(const ClientSession& client, bool with_jwt) {
   const delivery::Traffic& traffic = client.traffic();
   monitor::ConnectionInfo info = {
       .cid = client.id(),
@@ -150,13 +151,19 @@ monitor::ConnectionInfo Snapshots::Describe(const ClientSession& client) {
   info.lang = words.lang;
   info.version = words.version;
   info.user = words.user;
+  if (!with_jwt) return info;
+  session::JwtFacts facts = client.jwt_facts();
+  info.jwt = std::move(facts.jwt);
+  info.issuer_key = std::move(facts.issuer_key);
+  info.tags = std::move(facts.tags);
   return info;
 }
 
 void Snapshots::Remember(const ClientSession& client) {
   slow_.OnClosed(client);
   if (closed_max_ == 0) return;
-  monitor::ConnectionInfo info = Describe(client);
+  monitor::ConnectionInfo info = Describe(client, true);
+  std::string().swap(info.jwt);  // thousands are kept, and each may be as large as a CONNECT
   info.stop_ns = static_cast<int64_t>(context_.now_ns);
   info.reason = proto::Name(client.close_reason());
   if (closed_.size() < closed_max_) {

@@ -60,7 +60,7 @@ class Snapshots {
   uint64_t NextSubscriber(const monitor::Piece& piece);
   const session::ClientSession* Next();
   const session::ClientSession* Find(uint64_t cid) const;
-  static monitor::ConnectionInfo Describe(const session::ClientSession& client);
+  static monitor::ConnectionInfo Describe(const session::ClientSession& client, bool with_jwt);
 
   session::ShardContext& context_;
   const size_t closed_max_;

@@ -24,6 +24,13 @@ struct SampleServer {
     info.host = "127.0.0.1";
     info.port = 4222;
     options.http_port = 8222;
+    Configure();
+  }
+
+  /// Call it after a change of the accounts in `options`.
+  void Configure() {
+    catalog.Configure(options);
+    catalog.TakeChanges(0);
   }
 
   ServerSnapshot Look() const {
@@ -41,7 +48,10 @@ struct SampleServer {
             .pending_bytes_max = 1000,
             .accepts = accepts,
             .config_loaded_ns = kStart,
-            .config_digest = ""};
+            .config_digest = "",
+            .accounts = {catalog, [this](subject::AccountId id) {
+                           return AccountView::Use{.closed = closed.at(id)};
+                         }}};
   }
 
   Options options;
@@ -50,6 +60,11 @@ struct SampleServer {
   std::optional<ClusterSnapshot> cluster;
   Totals totals;
   bool accepts = true;
+  std::vector<AccountTotals> closed;  // by the number of the account
+  accounts::Catalog catalog{[this](std::string_view) {
+    closed.emplace_back();
+    return static_cast<subject::AccountId>(closed.size() - 1);
+  }};
 };
 
 /// What one shard has; it answers in pieces of a few.

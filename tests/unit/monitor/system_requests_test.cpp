@@ -89,9 +89,10 @@ TEST(SystemRequests, TheEnvelopeHoldsTheAnswerOrTheReason) {
 
 TEST(Accounts, OpenAndClosedConnectionsCountTogether) {
   SampleServer server;
-  ServerSnapshot look = server.Look();
-  look.accounts["A"] = {.in_msgs = 10, .slow_consumers = 1};
-  look.accounts["B"];
+  server.options.access.accounts = {{.name = "A"}, {.name = "B"}};
+  server.Configure();
+  server.closed[server.catalog.Find("A")->id] = {.in_msgs = 10, .slow_consumers = 1};
+  const ServerSnapshot look = server.Look();
   SummaryInquiry inquiry(1, std::bind_front(&Accstatz, AccstatzQuery()));
   Piece piece;
   ASSERT_EQ(inquiry.Next(piece), 0U);
