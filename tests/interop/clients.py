@@ -319,6 +319,20 @@ class Histories(Reference):
         go_build(b, ".", b.out / "histories")
 
 
+class Nsc(Reference):
+    """Makes operators, accounts and users."""
+
+    def steps(self, b):
+        go_build(b, "github.com/nats-io/nsc/v2", b.out / "nsc")
+
+
+class Callout(Reference):
+    """An auth callout service."""
+
+    def steps(self, b):
+        go_build(b, ".", b.out / "callout")
+
+
 class Exporters(Reference):
     """nats-surveyor and prometheus-nats-exporter."""
 
@@ -346,7 +360,7 @@ CLIENTS = {
     "c": CClient,
 }
 BUILT_ONLY = {"reference": Reference, "reference-2.10.27": Reference, "histories": Histories,
-              "exporters": Exporters, "prometheus": Prometheus}
+              "exporters": Exporters, "prometheus": Prometheus, "nsc": Nsc, "callout": Callout}
 
 
 @contextlib.contextmanager

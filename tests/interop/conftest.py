@@ -1,12 +1,15 @@
 """Real clients for tests written with pytest, and what else tests/conftest.py has."""
 import pathlib
 import shlex
+import sys
 
 import pytest
 
 import clients as libraries
 from roaming import Clients, find_servers  # first: leads to the others
 from harness import interop_cache
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "integration" / "tenants"))
 
 CLIENTS = ("cli", "go", "python")
 

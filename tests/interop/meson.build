@@ -9,11 +9,13 @@ foreach name : [
   'browser',
   'cluster_guides',
   'history_checker',
+  'real_credentials',
   'same_access',
   'same_streams',
   'secure_clients',
   'secure_cluster',
   'stream_clients',
+  'tenant_upgrade',
   'unix_dialer',
 ]
   test(name, python3,

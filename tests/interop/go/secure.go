@@ -48,6 +48,9 @@ func tryLogin(login map[string]string) error {
 		public, _ := pair.PublicKey()
 		options = append(options, nats.Nkey(public, pair.Sign))
 	}
+	if login["creds"] != "" {
+		options = append(options, nats.UserCredentials(login["creds"]))
+	}
 	if login["ca"] != "" {
 		options = append(options, nats.RootCAs(login["ca"]))
 	}

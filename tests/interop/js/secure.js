@@ -1,7 +1,7 @@
 // `secure.js FILE`: logs in by each line of the file, as ../README.md describes.
 
 import { readFileSync } from "node:fs";
-import { connect, nkeyAuthenticator, wsconnect } from "@nats-io/transport-node";
+import { connect, credsAuthenticator, nkeyAuthenticator, wsconnect } from "@nats-io/transport-node";
 
 const WAIT = 10_000;
 
@@ -10,6 +10,7 @@ async function tryLogin(login) {
   if (login.user) Object.assign(options, { user: login.user, pass: login.password });
   if (login.token) options.token = login.token;
   if (login.seed) options.authenticator = nkeyAuthenticator(new TextEncoder().encode(login.seed));
+  if (login.creds) options.authenticator = credsAuthenticator(readFileSync(login.creds));
   if (login.ca && !login.url.startsWith("ws")) {
     options.tls = { caFile: login.ca, certFile: login.cert, keyFile: login.key };
     if (login.first) options.tls.handshakeFirst = true;

@@ -16,6 +16,8 @@ async def try_login(login):
             options[name] = login[name]
     if "seed" in login:
         options["nkeys_seed_str"] = login["seed"]
+    if "creds" in login:
+        options["user_credentials"] = login["creds"]
     if "ca" in login:
         options["tls"] = ssl.create_default_context(cafile=login["ca"])
         if "cert" in login:
