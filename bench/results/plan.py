@@ -134,6 +134,9 @@ REPORTS = [
            "syncs on a majority, nats-server does not sync. Messages have 128 bytes. Medians of three rounds; for idle "
            "streams one round.",
            "bench/streams/stream_replicas.py --server martlet-server"),
+    Report("Accounts", "Server CPU time and memory. Messages have 128 bytes, and 1,000 are in flight. Each account "
+           "imports a stream and a service, and has one connection. Medians of three rounds; for 10,000 accounts one "
+           "run. The ratio is Martlet over nats-server.", f"/usr/bin/python3 bench/tenants/tenant_bench.py {BOTH}"),
     Report("Noisy neighbours", "The longest round trip of two other clients, and the growth of the server's memory, "
            "while one connection causes much work. One run; without `-k` there are some forty cases.",
            "/usr/bin/python3 -m pytest tests/integration/test_neighbours.py --server martlet-server "
