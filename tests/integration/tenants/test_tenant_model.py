@@ -1,4 +1,4 @@
-"""Random accounts on two members: each message arrives where the model of tenancy.py says, and nowhere else.
+"""Random accounts in a cluster: each message arrives where the model of tenancy.py says, and nowhere else.
 
 After every change the same probes are published until interest has spread and all arrive. Then they are published
 once more, and none may be missing. A message in a place that the model does not name fails the test at any time.
@@ -243,8 +243,9 @@ class Run:
 
 def has_leader(members):
     reports = [member.json("/jsz").get("meta_cluster", {}) for member in members]
-    followers = [peer for report in reports for peer in report.get("replicas", [])]
-    return (all(report.get("leader") for report in reports) and followers and all(peer["current"] for peer in followers)
+    followers = [peer for report in reports for peer in report.get("replicas", []) if peer["current"]]
+    return (all(report.get("leader") for report in reports)
+            and (len(followers) == len(members) - 1 or len(members) == 2 and reports[0]["cluster_size"] == 1)
             and all(member.get("/healthz").status == 200 for member in members))
 
 
@@ -252,7 +253,9 @@ def has_leader(members):
 def test_messages_go_where_the_model_says(mode, seed, server, backend, full, request):
     rng = random.Random(f"{mode.__name__} {backend} {seed}")
     deployment = mode(random_tenancy.accounts(rng), jetstream=True)
-    blocks = [block + 'jetstream { store_dir: "{dir}/js" }\n' for block in cluster_blocks(2)]
+    # Of two members, one has all streams and the other relays to it. A third, without clients, brings in placement.
+    count = 3 if backend == "io_uring" else 2
+    blocks = [block + 'jetstream { store_dir: "{dir}/js" }\n' for block in cluster_blocks(count)]
     flags = [] if request.config.option.is_reference else ["--io_backend", backend, "--shards", "3"]
     members = [server("-m", "-1", *flags, config=block + deployment.config()) for block in blocks]
     wait_for(lambda: has_leader(members), "JetStream has a leader")
