@@ -17,7 +17,7 @@
 
 namespace martlet::session {
 
-/// A client's number and address, and the details from its first CONNECT.
+/// A client's number and address, and the details from its CONNECT.
 ///
 /// Memory: the details share one allocation, about 30 bytes for a usual client library.
 class ClientIdentity {

@@ -144,7 +144,7 @@ class ClientSession final : public delivery::Recipient, public base::ListNode {
   void SendLine(std::string_view line);
   void SetWishes(const Wishes& wishes) { wishes_ = wishes; }
   void SetProtocol(uint8_t protocol) { wishes_.protocol = protocol; }
-  /// Adds the details of the first CONNECT to its identity.
+  /// Adds the details of a CONNECT to its identity.
   void Identify(const proto::ConnectInfo& info);
   void OnLoginAnswer(ClientLogin::Answer answer) { admission_.OnLogin(*this, answer); }
   /// Creates the login of a client that started without one.

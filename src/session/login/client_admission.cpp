@@ -29,6 +29,10 @@ void ClientAdmission::OnConnect(ClientSession& client, std::string_view text) {
     info.headers = client.wishes().headers;
     info.no_responders = client.wishes().no_responders;
     info.protocol = client.wishes().protocol;
+    const ClientIdentity::Words words = client.identity().words();
+    info.name = words.name;
+    info.lang = words.lang;
+    info.version = words.version;
   }
   const absl::Status parsed = proto::ParseConnect(text, info);
   if (!parsed.ok()) {
@@ -89,7 +93,11 @@ void ClientAdmission::FinishConnect(ClientSession& client, const proto::ConnectI
   client.pinger().StartEarly();
   const bool accepted = AcceptConnect(client, info, answer);
   if (accepted) client.SetProtocol(static_cast<uint8_t>(info.protocol));
-  if (!std::exchange(connected_, true)) client.Identify(info);
+  // Other accounts are told who sends a request, so a client must not keep an earlier user's name.
+  const bool names_user =
+      accepted && client.login() != nullptr &&
+      (client.login()->jwt() != nullptr || !info.user.empty() || !info.nkey.empty());
+  if (!std::exchange(connected_, true) || names_user) client.Identify(info);
   if (accepted && client.wishes().verbose) client.SendOk();
   if (accepted) TellConnect(client);
 }
