@@ -15,11 +15,13 @@ ACCOUNT_FULL = b"-ERR 'maximum account active connections exceeded'"
 
 
 class Login(Client):
-    """Sends CONNECT, `then` and PING. With `key`, it signs the nonce."""
+    """Sends CONNECT, `then` and PING. With `key`, it signs the nonce. `tls` is an SSLContext."""
 
-    def __init__(self, server, key=None, then=b"", **members):
+    def __init__(self, server, key=None, then=b"", tls=None, **members):
         super().__init__(server.port, greet=False)
         self.read_info()
+        if tls:
+            self.sock = tls.wrap_socket(self.sock)
         if key:
             members["sig"] = key.sign(self.info["nonce"])
         members = {"verbose": False, "headers": True, **members}

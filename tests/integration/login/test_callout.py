@@ -1,12 +1,14 @@
 """Auth callout, with a service in the test. With nats-server as --server, pass --is-reference."""
 
 import json
+import ssl
 
 import pytest
 from harness import wait_for
 from jwts import Key, user_jwt
 from login_stage import ACCOUNT_FULL, Curve, Login, Realm, Request, cluster_of, log_in, log_in_scoped, scope
 from server_process import Server
+from tls_pki import Cert, authority, bundle, pair, save
 
 ISSUER, STRANGER = Key("account"), Key("account")
 LISTEN = b"SUB $SYS.REQ.USER.AUTH 1\r\n"
@@ -164,6 +166,21 @@ def test_encryption(server):
         response = wrapped(request, request.user(ISSUER, aud="APP"))
         request.send(sender.seal(response, request.server_xkey) if sender else response)
         assert client.answer() == answer
+
+
+def test_service_gets_only_the_verified_chain(server):
+    root, unrelated = authority(), authority()
+    middle = authority(root)
+    leaf = Cert(middle)
+    secure = server(config=config() + f'tls {{ {pair(Cert(root))}, ca_file: "{bundle(root)}", verify: true }}')
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    tls.check_hostname, tls.verify_mode = False, ssl.CERT_NONE
+    tls.load_cert_chain(bundle(leaf, unrelated, middle), save(leaf.key_pem()))
+    service = Login(secure, tls=tls, user="service", then=LISTEN, **{"pass": "secret"}).admitted()
+    with Login(secure, tls=tls):
+        facts = Request(service).nats["client_tls"]
+    assert facts["version"] == "1.3"
+    assert facts["verified_chains"] == [[certificate.pem.decode() for certificate in (leaf, middle, root)]]
 
 
 def test_reload(server):

@@ -74,6 +74,14 @@ def test_refused_proofs(one):
     assert Login(one, jwt=jwt, sig=user.sign(first.info["nonce"])).is_refused()
 
 
+def test_second_connect_changes_the_user(one):
+    client, user = log_in(one, GUARDED).admitted(), Key("user")
+    members = {"jwt": user_jwt(ACCOUNT, user), "sig": user.sign(client.info["nonce"])}
+    assert client.does(f"CONNECT {json.dumps(members)}\r\n".encode())
+    info = client.user_info()
+    assert (info["user"], info["account"]) == (user.public, ACCOUNT.public)
+
+
 def test_networks_types_and_times(one):
     log_in(one, ACCOUNT, {"src": "10.0.0.0/8, 127.0.0.0/9", "allowed_connection_types": ["x", "standard"]}).admitted()
     window = {"times": [{"start": clock(-600, 9), "end": clock(600, 9)}]}

@@ -1,6 +1,7 @@
 # Tests of src/session; sources by hand, in alphabetical order.
 test('session', executable('session_test',
-  ['awaited_pongs_test.cpp',
+  ['auth_callouts_test.cpp',
+   'awaited_pongs_test.cpp',
    'client_login_test.cpp',
    'client_session_test.cpp',
    'client_trace_test.cpp',
