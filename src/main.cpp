@@ -13,7 +13,6 @@
 #include "config/system_environment.h"
 #include "ops/hidden_arguments.h"
 #include "ops/signals.h"
-#include "server/server.h"
 #include "server/startup.h"
 #include "transport/tls_context.h"
 
@@ -31,7 +30,7 @@ int Run(std::span<char* const> argv) {
   martlet::ops::HideSecrets(argv.subspan(1));
   auto& start = std::get<martlet::server::Start>(prepared);
   std::fputs(start.warnings.c_str(), stderr);
-  return martlet::server::Server(std::move(start), argv[0]).Run();
+  return martlet::server::Serve(std::move(start), argv[0]);
 }
 
 }  // namespace

@@ -105,6 +105,11 @@ void ControlShard::Open(std::unique_ptr<io::Loop> loop) {
   inquiries_ = std::make_unique<Inquiries>(shared_, *loop_, timers_, outbox_);
   inquiries_->ShowConfig(settings(), reloader_.digest());
   system_desk_ = std::make_unique<SystemDesk>(*inquiries_, timers_, outbox_, [this] { Reload(); });
+  resolver_ = std::make_unique<AccountResolver>(
+      std::move(account_sources_), shared_, *loop_, timers_, outbox_, accounts_,
+      [this](std::string_view member, std::string_view value) {
+        return system_desk_->Envelope(member, value);
+      });
   stapler_ = std::make_unique<Stapler>(*loop_, timers_, shared_.log, [this] { BeginStop(); });
   if (sockets_.monitor) {
     monitor_ = std::make_unique<MonitorPort>(*inquiries_, shared_.log, *loop_, timers_,
@@ -114,6 +119,7 @@ void ControlShard::Open(std::unique_ptr<io::Loop> loop) {
 
 bool ControlShard::Run() {
   accounts_.Flush();
+  resolver_->Open();
   if (awaits_mesh_) {
     AwaitMesh();
   } else {
@@ -201,7 +207,7 @@ void ControlShard::RequestPulses() {
 
 bool ControlShard::ended() const {
   return shards_stopped_ == shared_.interconnect.shards() && passwords_->closed() &&
-         layer_tasks_->closed() && stapler_->closed() &&
+         layer_tasks_->closed() && stapler_->closed() && resolver_->closed() &&
          (monitor_ == nullptr || monitor_->closed()) && (cluster_ == nullptr || cluster_->closed());
 }
 
@@ -303,6 +309,7 @@ LameDuck::Schedule ControlShard::OnGraceOver() {
 
 void ControlShard::BeginStop() {
   if (std::exchange(stopping_, true)) return;
+  resolver_->Close();
   accounts_.Close();
   lame_duck_.Cancel();
   watchdog_.Stop();
@@ -414,6 +421,11 @@ void ControlShard::Reload() {
   absl::Status ready =
       next.ok() ? FitsRings(options(), next->options, outbox_.record_bytes_max()) : next.status();
   if (ready.ok()) ready = session::ReadCertificates(next->options, listeners);
+  absl::StatusOr<AccountResolver::Plan> resolved;
+  if (ready.ok()) {
+    resolved = resolver_->Prepare(next->options, std::exchange(next->preload, {}));
+    ready = resolved.status();
+  }
   if (ready.ok()) {
     ready = shared_.log.Reconfigure(ops::LogOptionsOf(next->options, reloader_.argv0()));
   }
@@ -428,6 +440,7 @@ void ControlShard::Reload() {
   // Client libraries refuse by themselves what is longer than the last INFO allows.
   const bool tell_clients = reloading_->options.max_payload_bytes != options().max_payload_bytes;
   accounts_.catalog().Configure(reloading_->options);
+  resolver_->Reload(reloading_->options, *std::move(resolved));
   accounts_.Flush();
   rollout_.Begin(reloading_->options, listeners, tell_clients);
 }
@@ -485,13 +498,10 @@ void ControlShard::OnRecord(std::span<const char> record) {
       return OnSettingsTaken();
     case RecordKind::kAccountsTaken:
       return accounts_.OnTaken(delivery::DecodePlain<shard::NoticeRecord>(record).shard);
-    case RecordKind::kLookUpAccount: {
-      const auto asked = delivery::DecodePlain<session::AccountLookupRecord>(record);
-      if (accounts_.catalog().Find(asked.lookup->account) == nullptr) {
-        asked.lookup->error = "account missing";
-      }
-      return accounts_.Flush([this, asked] { outbox_.SendPlain(asked.lookup->shard, asked); });
-    }
+    case RecordKind::kLookUpAccount:
+      return resolver_->OnLookup(delivery::DecodePlain<session::AccountLookupRecord>(record));
+    case RecordKind::kResolver:
+      return resolver_->OnRecord(delivery::DecodePlain<shard::ResolverRecord>(record));
     case RecordKind::kPulse:
       if (watchdog_.OnPulse()) notifier_.Send("WATCHDOG=1");
       return;
@@ -508,6 +518,7 @@ void ControlShard::OnRecord(std::span<const char> record) {
           *delivery::DecodePlain<session::ClientsChangedRecord>(record).account);
     case RecordKind::kRouteEvent:
       cluster_->OnEvent(delivery::DecodePlain<shard::RouteEventRecord>(record));
+      resolver_->OnRemotes(cluster_->mesh().remotes());
       return system_desk_->OnRemotes(cluster_->mesh().remotes());
     default:
       CHECK(false);

@@ -13,6 +13,7 @@
 #include "base/running_time.h"
 #include "base/timer_wheel.h"
 #include "base/unique_fd.h"
+#include "control/account_resolver.h"
 #include "control/account_rollout.h"
 #include "control/cluster_port.h"
 #include "control/embedder.h"
@@ -97,6 +98,8 @@ class ControlShard {
 
   /// Before Run(): `signal_fd` announces the requests of `embedder` instead of signals. Null: none.
   void SetEmbedder(Embedder* embedder) { embedder_ = embedder; }
+  /// Before Open(), in operator mode.
+  void SetAccountSources(AccountSources sources) { account_sources_ = std::move(sources); }
 
   /// Sets those members of `options` that depend on the use of the loop.
   absl::Status Open(io::LoopOptions options, std::string* fallback_reason);
@@ -173,6 +176,8 @@ class ControlShard {
 
   SettingsRollout rollout_;
   AccountRollout accounts_{shared_, timers_, outbox_};
+  AccountSources account_sources_;  // until the resolver takes them
+  std::unique_ptr<AccountResolver> resolver_;
   std::optional<Reloader::Next> reloading_;  // until all shards have the new settings
   bool reload_again_ = false;
 

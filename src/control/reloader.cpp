@@ -1,5 +1,7 @@
 #include "control/reloader.h"
 
+#include <utility>
+
 #include "config/config.h"
 #include "config/validate.h"
 
@@ -38,6 +40,7 @@ absl::StatusOr<Reloader::Next> Reloader::Read(const Options& running) const {
 
 absl::StatusOr<Reloader::Next> Reloader::Accept(const Options& running, Options wanted) {
   Next next{.options = std::move(wanted)};
+  next.preload = std::exchange(next.options.resolver.preload, {});
   next.plan = config::Compare(running, next.options);
   if (const std::string refusal = next.plan.Refusal(); !refusal.empty()) return Refused(refusal);
   if (const std::string wrong = config::CheckMonitor(next.options); !wrong.empty()) {

@@ -1,6 +1,7 @@
 // Reads the configuration again while the server runs.
 #pragma once
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -35,6 +36,7 @@ class Reloader {
 
   struct Next {
     Options options;
+    std::map<std::string, std::string> preload;  // taken out of the options, as at the start
     config::Plan plan;
     std::string digest;
     std::string warnings;              // complete lines

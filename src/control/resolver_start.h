@@ -1,16 +1,41 @@
 // Loads the accounts of operator mode before the shards start.
 #pragma once
 
-#include <absl/status/status.h>
+#include <map>
+#include <memory>
+#include <string>
+
+#include <absl/status/statusor.h>
 
 #include <martlet/options.h>
 
 #include "accounts/catalog.h"
 #include "base/log.h"
+#include "control/url_source.h"
+#include "resolver/store.h"
 
 namespace martlet::control {
 
-/// An error stops the start.
-absl::Status LoadAccounts(const Options& options, accounts::Catalog& catalog, base::Log& log);
+/// JWTs by account. They are taken out of the options, which are copied often.
+using Preload = std::map<std::string, std::string>;
+
+/// Where accounts come from while the server runs. All empty: from nowhere.
+struct AccountSources {
+  std::unique_ptr<resolver::Store> store;
+  std::shared_ptr<const UrlSource> url;
+  Preload not_valid_yet;  // of a memory resolver
+};
+
+/// Blocks. An error stops the start.
+///
+/// Source: reference NewServer, configureResolver and Start.
+absl::StatusOr<AccountSources> LoadAccounts(const Options& options, Preload preload,
+                                            accounts::Catalog& catalog, base::Log& log);
+
+/// Refuses an operator that has expired, unless it is among `running`.
+absl::Status CheckOperators(resolver::Operators operators, resolver::Operators running);
+void LogOperators(const Options& options, base::Log& log);
+/// For a file in the resolver's directory that is not ok().
+std::string SkippedFileLine(const resolver::AccountJwt& jwt);
 
 }  // namespace martlet::control

@@ -7,8 +7,10 @@
 #include <variant>
 
 #include "auth/nkey.h"
+#include "base/clock.h"
 #include "control/answer_encoding.h"
 #include "monitor/system_requests.h"
+#include "proto/event_source.h"
 #include "session/system/system_events.h"
 
 namespace martlet::control {
@@ -146,6 +148,20 @@ void SystemDesk::PublishConns(const std::string& account, const monitor::Summary
     request->reply = std::move(subject);
     Answer(std::move(request), event);
   }
+}
+
+std::string SystemDesk::Envelope(std::string_view member, std::string_view value) {
+  const session::ServerSettings& settings = inquiries_.settings();
+  std::string body;
+  json::Writer json(body);
+  json.BeginObject();
+  json.Key("server");
+  proto::WriteEventSource(settings.options, settings.info, ++sequence_, base::UnixNanoseconds(),
+                          json);
+  json.Key(member);
+  json.Json(value);
+  json.EndObject();
+  return body;
 }
 
 SystemDesk::Request SystemDesk::Unasked(std::string_view event) const {

@@ -44,6 +44,9 @@ class SystemDesk {
   void OnClientsChanged(delivery::Account& account) {
     if (!is_closed_) account_events_.OnChanged(account);
   }
+  /// An answer that names this server, with the JSON `value` as its `member`. Its cost does not
+  /// depend on the number of accounts.
+  std::string Envelope(std::string_view member, std::string_view value);
   /// Before the shards are told to stop.
   void Close();
 

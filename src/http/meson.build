@@ -1,5 +1,6 @@
 http_lib = static_library('http',
   'escape.cpp',
+  'fetched.cpp',
   'request.cpp',
   'response.cpp',
   override_options: cold_options,

@@ -251,7 +251,10 @@ AccountJwt DecodeAccount(std::string_view token, Operators operators, int64_t no
   if (jwt->type != "account") return Faulty(Fault::kMalformed, "not account claim");
   const TrustedOperator* const signer = OperatorOf(operators, jwt->issuer, now);
   if (signer == nullptr) {
-    return Faulty(Fault::kUntrusted, "account JWT issuer is not trusted", jwt->subject);
+    const TrustedOperator* const expired = OperatorOf(operators, jwt->issuer, kAnyTime);
+    return Faulty(Fault::kUntrusted,
+                  expired != nullptr ? ExpiryText(*expired) : "account JWT issuer is not trusted",
+                  jwt->subject);
   }
   AccountJwt result = ReadAccount(*jwt);
   if (!result.ok()) return result;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "auth/nkey.h"
+#include "base/go_text.h"
 
 namespace martlet::resolver {
 
@@ -14,6 +15,16 @@ const TrustedOperator* OperatorOf(Operators operators, std::string_view key, int
     }
   }
   return nullptr;
+}
+
+std::string ExpiryTime(const TrustedOperator& trusted) {
+  constexpr int64_t kSecond = 1'000'000'000;
+  return base::GoTime(std::clamp<int64_t>(trusted.expires, 0, INT64_MAX / kSecond) * kSecond);
+}
+
+std::string ExpiryText(const TrustedOperator& trusted) {
+  return "trusted operator " + base::GoQuote(trusted.key) + " JWT expired at " +
+         ExpiryTime(trusted);
 }
 
 bool IsAccountKey(std::string_view text) {

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <span>
+#include <string>
 #include <string_view>
 
 #include <martlet/options.h>
@@ -16,6 +17,10 @@ inline constexpr int64_t kAnyTime = 0;
 
 /// The operator for which `key` may sign at `now`, in Unix seconds. Null: there is none.
 const TrustedOperator* OperatorOf(Operators operators, std::string_view key, int64_t now);
+
+/// For an operator that expires: when, in RFC 3339, and the error after that.
+std::string ExpiryTime(const TrustedOperator& trusted);
+std::string ExpiryText(const TrustedOperator& trusted);
 
 bool IsAccountKey(std::string_view text);
 

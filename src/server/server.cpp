@@ -127,7 +127,8 @@ struct Server::Running {
 };
 
 Server::Server(Start start, std::string argv0, control::Embedder* embedder)
-    : start_(std::move(start)),
+    : preload_(std::exchange(start.options.resolver.preload, {})),
+      start_(std::move(start)),
       options_(start_.options),
       tuner_(options_),
       argv0_(std::move(argv0)),
@@ -240,10 +241,9 @@ int Server::Run() {
                   session::ServerSettings(options_, info_, listeners), plan.profile, *log_);
   running.shared.identity = identity_;
   running.shared.catalog.Configure(options_);
-  if (const absl::Status loaded = control::LoadAccounts(options_, running.shared.catalog, *log_);
-      !loaded.ok()) {
-    return Fail(std::string(loaded.message()));
-  }
+  absl::StatusOr<control::AccountSources> sources =
+      control::LoadAccounts(options_, std::move(preload_), running.shared.catalog, *log_);
+  if (!sources.ok()) return Fail(std::string(sources.status().message()));
   running.shared.first_accounts =
       running.shared.catalog.TakeChanges(base::UnixNanoseconds() / 1'000'000'000);
   if (disk != nullptr && options_.cluster.port != 0) {
@@ -264,6 +264,7 @@ int Server::Run() {
       embedded ? control::ServiceManager() : ServiceManagerOf(environment_),
       [this](const std::string& directory) { MovePortsFile(directory); });
   running.control->SetEmbedder(embedder_);
+  running.control->SetAccountSources(*std::move(sources));
   absl::Status started;
   base::ContainFaults([&] { started = StartShards(running); });
   if (!started.ok()) return Fail(std::string(started.message()));
@@ -297,6 +298,7 @@ void Server::LogBanner() const {
     LOG_INFO(*log_, "Using configuration file: %s (%s)", start_.invocation.config_file.c_str(),
              start_.digest.c_str());
   }
+  control::LogOperators(options_, *log_);
   if (config::IsPayloadDiscouraged(options_)) {
     log_->Write(base::LogLevel::kWarning, config::kDiscouragedPayload);
   }

@@ -58,6 +58,7 @@ class Server {
   void MovePortsFile(const std::string& directory);
   int Fail(std::string_view text);
 
+  control::Preload preload_;  // until the accounts are loaded
   const Start start_;
   const Options& options_;
   tuning::Tuner tuner_;

@@ -6,6 +6,7 @@
 #include "config/plan.h"
 #include "config/validate.h"
 #include "ops/process_signal.h"
+#include "server/server.h"
 #include "tuning/tuner.h"
 
 namespace martlet::server {
@@ -119,6 +120,10 @@ std::variant<Start, ExitNow> Prepare(std::span<const std::string_view> arguments
   start.ignored = std::move(config.ignored);
   start.options = std::move(config.options);
   return start;
+}
+
+int Serve(Start start, std::string argv0) {
+  return Server(std::move(start), std::move(argv0)).Run();
 }
 
 }  // namespace martlet::server

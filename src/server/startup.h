@@ -28,4 +28,7 @@ struct Start {
 std::variant<Start, ops::ExitNow> Prepare(std::span<const std::string_view> arguments,
                                           config::Environment& environment);
 
+/// Runs a server until it ends, and returns the exit code.
+int Serve(Start start, std::string argv0);
+
 }  // namespace martlet::server

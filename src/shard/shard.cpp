@@ -74,7 +74,10 @@ void Shard::Run(const std::function<void()>& begun) {
   context_.index.reclaimer().Online(id_);
   arrivals_.Open(shared_.steering.get(), busy_poll_ns_ != 0);
   for (const accounts::Change& change : shared_.first_accounts) imports_.Apply(change);
-  if (id_ == 0) system_requests_.Open();
+  if (id_ == 0) {
+    system_requests_.Open();
+    resolver_port_.Open();
+  }
   if (const unsigned open = shared_.placement.open_shards(); id_ >= open) {
     streams_ = std::make_unique<StreamPort>(context_, *loop_, drops_, shared_.open_disk,
                                             *shared_.streams, open, shared_.frame_lanes,
@@ -93,6 +96,7 @@ void Shard::Run(const std::function<void()>& begun) {
   }
   departures_.Abandon();
   system_requests_.Close();
+  resolver_port_.Close();
   api_relay_.Close();
   streams_.reset();
   imports_.Close();

@@ -39,6 +39,7 @@
 #include "shard/drop_report.h"
 #include "shard/listener.h"
 #include "shard/placement.h"
+#include "shard/resolver_port.h"
 #include "shard/resource_watch.h"
 #include "shard/routes.h"
 #include "shard/snapshots.h"
@@ -230,6 +231,7 @@ class Shard {
   std::vector<std::unique_ptr<Listener>> listeners_;
   Snapshots snapshots_;
   session::SystemRequests system_requests_;
+  ResolverPort resolver_port_{context_};
   ApiRelay api_relay_;
   std::unique_ptr<StreamPort> streams_;  // only on a stream shard
   DropReport drops_{context_};

@@ -102,6 +102,8 @@ void Shard::OnRecord(std::span<const char> record) {
           delivery::DecodePlain<session::PasswordCheckedRecord>(record));
     case RecordKind::kSystemRequest:
       return system_requests_.OnAnswer(delivery::DecodePlain<session::SystemRequestRecord>(record));
+    case RecordKind::kResolver:
+      return resolver_port_.OnRecord(delivery::DecodePlain<ResolverRecord>(record));
     case RecordKind::kLayerTask:
       return OnTaskDone(delivery::DecodePlain<LayerTaskRecord>(record));
     case RecordKind::kPulse:
@@ -117,7 +119,6 @@ void Shard::OnRecord(std::span<const char> record) {
     case RecordKind::kCheckPassword:
     case RecordKind::kClientsChanged:
     case RecordKind::kAccountsTaken:
-    case RecordKind::kResolver:
       break;
   }
   CHECK(false);

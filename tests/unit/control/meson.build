@@ -11,6 +11,6 @@ test('control', executable('control_test',
    'worker_test.cpp'],
   # Shards and what they say, a directory for logs, files without a disk, a service manager.
   include_directories: include_directories('../shard', '../session', '../base', '../config', '../ops'),
-  dependencies: [tests_precompiled_dep, control_dep, fake_kernel_dep, gtest_dep],
+  dependencies: [tests_precompiled_dep, server_dep, fake_kernel_dep, gtest_dep],
   override_options: test_options),
   suite: 'unit', protocol: 'gtest')

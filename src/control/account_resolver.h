@@ -1,0 +1,67 @@
+// The resolver of operator mode while the server runs.
+#pragma once
+
+#include <cstddef>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "control/resolver_start.h"
+#include "control/store_desk.h"
+
+namespace martlet::control {
+
+/// A memory resolver has its accounts in the catalog alone, and a URL resolver adds them there as
+/// they are asked for. Both take updates of accounts that they have. The other two kinds are a
+/// StoreDesk.
+///
+/// Thread: the control shard's.
+/// Bound:  kUrlThreads requests to a URL run at a time, and AccountLookups::kFetchesMax may wait.
+class AccountResolver {
+ public:
+  static constexpr size_t kUrlThreads = 8;
+
+  /// What a reload has to apply.
+  struct Plan {
+    std::vector<resolver::AccountJwt> preloaded;  // that differ from the present ones
+    std::vector<std::string> listed;              // all usable ones, sorted
+    std::vector<std::string> warnings;
+    std::shared_ptr<const UrlSource> url;
+  };
+
+  AccountResolver(AccountSources sources, shard::Shared& shared, io::Loop& loop,
+                  base::TimerWheel& timers, delivery::ShardOutbox& outbox, AccountRollout& rollout,
+                  ResolverMail::Envelope envelope);
+
+  void Open() { accounts_.Open(); }
+  void OnLookup(const session::AccountLookupRecord& record) { accounts_.Ask(record); }
+  void OnRecord(const shard::ResolverRecord& record);
+  void OnRemotes(size_t remotes);
+
+  /// Changes nothing. An error refuses the reload.
+  absl::StatusOr<Plan> Prepare(const Options& options, const Preload& preload);
+  void Reload(const Options& options, Plan plan);
+
+  void Close();
+  bool closed() const;
+
+ private:
+  void Fetch(const std::string& account);
+  void FetchUrl(const std::string& account);
+  void Take(const std::string& account, resolver::AccountJwt jwt);
+  void Update(const shard::ResolverMessage& request);
+  void ReloadMemory(Plan& plan);
+
+  base::Log& log_;
+  const uint64_t timeout_ms_;
+  ResolverMail mail_;
+  AccountLookups accounts_;
+  Preload not_valid_yet_;
+  std::shared_ptr<const UrlSource> url_;
+  std::unique_ptr<JobThreads> url_jobs_;  // null: it is no URL resolver
+  std::unique_ptr<StoreDesk> store_;      // null: it has no directory
+  size_t remotes_ = 0;
+  bool is_closed_ = false;
+};
+
+}  // namespace martlet::control

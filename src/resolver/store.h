@@ -1,0 +1,126 @@
+// The JWTs of a full or cache resolver.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include <absl/functional/function_ref.h>
+#include <absl/status/status.h>
+#include <absl/status/statusor.h>
+
+#include "resolver/account_jwt.h"
+#include "resolver/deletion.h"
+#include "resolver/files.h"
+
+namespace martlet::resolver {
+
+inline constexpr std::string_view kOlderThanStored =
+    "jwt is older than the stored jwt, it must be re-issued";
+
+/// What the running server has to learn from a call of the store.
+struct News {
+  struct Removal {
+    std::string account;
+    int64_t issued_until = 0;
+  };
+
+  std::vector<AccountJwt> accounts;
+  std::vector<Removal> removals;  // to be applied after `accounts`
+  std::vector<std::string> errors;
+};
+
+/// Decides which JWT of an account counts, and keeps it as `{account}.jwt`. The proof of a deletion
+/// is `{account}.jwt.deleted`. Only hashes and times are in memory. Times are Unix seconds.
+///
+/// A change that is valid but cannot be written is reported as an error and is still in the news,
+/// unless it is a new account: a revocation must not wait for a disk.
+///
+/// Thread: one at a time, which may block.
+/// Source: reference server/dirstore.go.
+class Store {
+ public:
+  static constexpr int64_t kCacheLimit = 1000;  // by default
+
+  Store(std::unique_ptr<Files> files, const Options& options);
+
+  void Trust(std::vector<TrustedOperator> operators) { operators_ = std::move(operators); }
+  Operators operators() const { return operators_; }
+
+  /// Reads the directory, and passes on the JWTs that have changed since the last time, or `all`.
+  /// They may be faulty.
+  absl::Status Scan(bool all, int64_t now, absl::FunctionRef<void(AccountJwt)> take);
+  bool Has(std::string_view account, std::string_view token) const;
+  /// Empty: there is none.
+  absl::StatusOr<std::string> Load(const std::string& account, int64_t now);
+
+  /// For a JWT that an operator sends. It is refused if it is older than the stored one or than a
+  /// deletion. After success it is on the disk.
+  absl::Status Push(AccountJwt jwt, int64_t now, News& news);
+  /// For one from another server or the configuration, which is ignored in these cases. All servers
+  /// choose the same of two that are equally old. Call Sync() afterwards.
+  absl::Status Offer(AccountJwt jwt, int64_t now, News& news);
+  /// Returns one error for each account that stays.
+  std::vector<std::string> Delete(const Deletion& deletion, std::string_view proof, News& news);
+  /// Takes lines of a pack. Call Sync() afterwards.
+  void Merge(std::string_view pack, int64_t now, News& news);
+  absl::Status Sync();
+
+  /// Equal on servers that have the same JWTs. Like the list, it leaves out expired ones.
+  std::string Hash(int64_t now) const;
+  std::vector<std::string> List(int64_t now) const;
+  /// Returns about `bytes_max` of the lines `{account}|{jwt}` and `-{account}|{proof}` after the
+  /// account `cursor`, and moves that. None: the end.
+  absl::StatusOr<std::vector<std::string>> Pack(std::string& cursor, size_t bytes_max,
+                                                bool with_expired, int64_t now);
+
+  /// Of a cache: removes the files that have not been used for their time to live.
+  absl::Status Expire(int64_t now);
+
+ private:
+  using Digest = std::array<uint8_t, 32>;
+  static constexpr int64_t kNever = INT64_MIN;
+  struct Entry {
+    Digest digest = {};
+    int64_t issued_at = 0;
+    int64_t expires = 0;
+    int64_t used_at = 0;
+    int64_t deleted_at = kNever;
+    bool has_jwt = false;
+    bool has_proof = false;  // on the disk
+
+    bool IsLiveAt(int64_t now) const { return has_jwt && (expires <= 0 || now <= expires); }
+  };
+
+  Entry Find(std::string_view account) const;
+  void Track(const std::string& account, std::string_view token, int64_t now);
+  absl::Status ScanProof(const std::string& account, int64_t now);
+  absl::StatusOr<bool> StoredWins(const AccountJwt& jwt, bool wins_ties);
+  absl::Status Write(AccountJwt jwt, bool is_durable, int64_t now, News& news);
+  absl::Status MakeRoom(int64_t now);
+  absl::Status RemoveJwt(const std::string& account);
+  absl::Status DeleteOne(const std::string& account, int64_t issued_at, std::string_view proof,
+                         News& news);
+  absl::Status MergeLine(std::string_view line, int64_t now, News& news);
+  absl::Status CheckProof(const std::string& account, std::string_view proof, int64_t now);
+
+  const std::unique_ptr<Files> files_;
+  const std::string system_account_;
+  const bool is_cache_;
+  const bool allows_delete_;
+  const bool keeps_proofs_;
+  const int64_t limit_;
+  const int64_t ttl_seconds_;  // 0: none
+  std::vector<TrustedOperator> operators_;
+  std::map<std::string, Entry, std::less<>> entries_;
+  int64_t jwts_ = 0;
+  bool needs_sync_ = false;
+};
+
+}  // namespace martlet::resolver
