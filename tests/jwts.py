@@ -62,3 +62,8 @@ def credentials(jwt, user):
         f"-----BEGIN NATS USER JWT-----\n{jwt}\n------END NATS USER JWT------\n\n"
         f"-----BEGIN USER NKEY SEED-----\n{user.seed}\n------END USER NKEY SEED------\n"
     )
+
+
+def claims_of(jwt):
+    """Without a look at the signature."""
+    return json.loads(base64.urlsafe_b64decode(jwt.split(".")[1] + "=="))

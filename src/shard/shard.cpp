@@ -74,6 +74,7 @@ void Shard::Run(const std::function<void()>& begun) {
   context_.index.reclaimer().Online(id_);
   arrivals_.Open(shared_.steering.get(), busy_poll_ns_ != 0);
   for (const accounts::Change& change : shared_.first_accounts) imports_.Apply(change);
+  if (id_ < shared_.placement.open_shards()) clients_.Open();
   if (id_ == 0) {
     system_requests_.Open();
     resolver_port_.Open();
