@@ -29,7 +29,8 @@ absl::StatusOr<Reloader::Next> Reloader::Read(const Options& running) const {
     return Refused(wrong);
   }
   config.options = invocation_.Over(std::move(config.options));
-  if (const std::string wrong = config::Validate(config); !wrong.empty()) return Refused(wrong);
+  if (const std::string wrong = config::Validate(config, &running); !wrong.empty())
+    return Refused(wrong);
   absl::StatusOr<Next> next = Accept(running, std::move(config.options));
   if (!next.ok()) return next;
   next->digest = std::move(config.digest);
