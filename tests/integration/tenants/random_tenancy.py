@@ -18,7 +18,8 @@ def subject_filter(rng):
 
 def user(rng):
     """It has no access to JetStream."""
-    return User((f"{rng.choice(ROOTS)}.{rng.choice('xy*')}.*", "$JS.>", "api.>"), (f"{rng.choice(ROOTS)}.y.x",))
+    return User((f"{rng.choice(ROOTS)}.{rng.choice('xy*')}.*", "$JS.>", "api.>"),
+                (f"{rng.choice(ROOTS)}.{rng.choice(['y.x', 'x.*', '*.y'])}",))
 
 
 def accounts(rng):
@@ -38,7 +39,7 @@ def change(rng, made):
     """Exports are withdrawn last, so that their importers keep imports that are no longer granted."""
     drop_refused(made)
     for step, most in ((drop_import, 2), (add_export, 3), (add_import, 6), (set_mapping, 1), (share_api, 1),
-                       (withdraw_export, 3)):
+                       (set_permissions, 1), (withdraw_export, 3)):
         for _ in range(rng.randint(0, most)):
             step(rng, made)
 
@@ -99,6 +100,10 @@ def set_mapping(rng, made):
     root, new_root = rng.choice(ROOTS), rng.choice(ROOTS)
     made[rng.choice(NAMES)].mappings = rng.choice([
         {}, {f"{root}.*.*": f"{new_root}.$2.$1"}, {f"{root}.x.*": f"{new_root}.y.$1"}, {f"{root}.>": f"{new_root}.>"}])
+
+
+def set_permissions(rng, made):
+    made[rng.choice(NAMES)].users["few"] = user(rng)
 
 
 def share_api(rng, made):

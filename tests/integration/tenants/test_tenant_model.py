@@ -126,6 +126,33 @@ class Run:
                                                    name if queue else "")
         for connection in self.connections.values():
             connection.flush()
+        self.forget_refused()
+
+    def forget_refused(self):
+        """A subscription that is denied as a whole is refused, or ended by the reload."""
+        rules = self.rules()
+        self.subscriptions = [one for one in self.subscriptions if not any(
+            tenancy.covers(denied, one.filter)
+            for denied in rules[one.clients[0].account].users[one.clients[0].user].no_subscribe)]
+
+    def change(self, blocks):
+        before = {name: account.users["few"] for name, account in self.accounts.items()}
+        random_tenancy.change(self.rng, self.accounts)
+        self.deployment.apply(self.members, blocks)
+        self.changes += 1
+        self.forget_refused()
+        if isinstance(self.deployment, Operator):  # there new permissions need a new JWT
+            for client in self.publishers:
+                if client.user == "few" and self.accounts[client.account].users["few"] != before[client.account]:
+                    self.log_in_again(client)
+        self.replace_subscriptions(5, 5)
+
+    def log_in_again(self, client):
+        self.connections[client].close()
+        self.connections[client] = connection = self.connect(client)
+        connection.subscribe(inbox(client), ANSWER)
+        for one in (one for one in self.subscriptions if one.clients == (client,)):
+            connection.subscribe(self.deployment.wire(one.filter), one.name)
 
     def probes(self):
         """Half of them aim at imports, granted or not."""
@@ -243,9 +270,9 @@ class Run:
 
 def has_leader(members):
     reports = [member.json("/jsz").get("meta_cluster", {}) for member in members]
-    followers = [peer for report in reports for peer in report.get("replicas", []) if peer["current"]]
+    followers = max(sum(peer["current"] for peer in report.get("replicas", [])) for report in reports)
     return (all(report.get("leader") for report in reports)
-            and (len(followers) == len(members) - 1 or len(members) == 2 and reports[0]["cluster_size"] == 1)
+            and (followers == len(members) - 1 or len(members) == 2 and reports[0]["cluster_size"] == 1)
             and all(member.get("/healthz").status == 200 for member in members))
 
 
@@ -265,10 +292,7 @@ def test_messages_go_where_the_model_says(mode, seed, server, backend, full, req
         run.replace_subscriptions(0, 40)
         for step in range(13 if full else 7):
             if step:
-                random_tenancy.change(rng, deployment.accounts)
-                deployment.apply(members, blocks)
-                run.changes += 1
-                run.replace_subscriptions(5, 5)
+                run.change(blocks)
             run.try_reply_tricks()
             run.check_messages()
             run.check_api()
