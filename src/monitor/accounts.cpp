@@ -105,7 +105,7 @@ http::Response AccountDetails(const AccountzQuery& query, const Summary& summary
   }
   json.BeginObject();
   json.Member("account_name", std::string_view(account));
-  json.Member("update_time", base::GoTime(server.config_loaded_ns));
+  json.Member("update_time", base::GoTime(version->made_at * 1'000'000'000));
   json.OptionalMember("is_system", account == server.options.system_account);
   json.Member("expired", version->is_expired);
   json.Member("complete", version->refusals.empty());
