@@ -22,6 +22,7 @@ fuzz_targets = [
   ['message_parser', proto_dep],
   ['proxy_header', transport_dep],
   ['raft_frames', raft_dep],
+  ['request_headers', session_dep],
   ['route_info', proto_dep],
   ['route_parser', proto_dep],
   ['s2_block', s2_dep],
@@ -32,7 +33,9 @@ fuzz_targets = [
   ['store_record', cluster_dep],
   ['system_request', monitor_dep],
   ['trace_headers', jetstream_dep],
+  ['transform', subject_dep],
   ['url', base_dep],
+  ['user_jwt', auth_dep],
   ['websocket_frames', transport_dep],
   ['websocket_upgrade', transport_dep],
 ]

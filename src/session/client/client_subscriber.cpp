@@ -46,6 +46,9 @@ ClientSubscriber::ClientSubscriber(ClientSession& client)
 
 // Source: reference processSubEx, for the order of the checks.
 bool ClientSubscriber::Subscribe(const proto::Op& op, std::string_view rest) {
+  // What was published on other shards before this SUB must not reach it. This comes first, because
+  // it may also change the client's permissions.
+  client_.context().drain_inbound();
   if (!MaySubscribe(op)) return false;
   const bool known = subscriptions_.Find(op.sid) != nullptr;
   if (!known && !subject::IsValidFilter(op.subject)) {
@@ -55,8 +58,6 @@ bool ClientSubscriber::Subscribe(const proto::Op& op, std::string_view rest) {
   if (client_.wishes().verbose) client_.SendOk();
   if (known) return false;
 
-  // What was published on other shards before this SUB must not reach it.
-  client_.context().drain_inbound();
   subscriptions_.Add(client_, op.subject, op.queue, op.sid,
                      op.queue.empty() ? 0 : PeekMax(rest, op.sid));
   return true;
