@@ -86,13 +86,7 @@ class AccountLoader {
   // has no limits and takes the users that its own key has signed.
   absl::Status EnsureSystemAccount() {
     const std::string& name = options_.system_account;
-    if (has_system_account_ || name.empty()) return absl::OkStatus();
-    if (!resolver::IsAccountKey(name)) {
-      if (sources.store == nullptr) return absl::OkStatus();
-      return absl::InvalidArgumentError(
-          "using nats based account resolver - the system account needs to be specified in "
-          "configuration or the operator jwt");
-    }
+    if (has_system_account_ || !resolver::IsAccountKey(name)) return absl::OkStatus();
     if (sources.store == nullptr && sources.url == nullptr) {
       return absl::NotFoundError("Can't set system account: account missing");
     }
@@ -127,9 +121,9 @@ absl::StatusOr<AccountSources> LoadAccounts(const Options& options, Preload prel
   if (options.access.operators.empty()) return AccountSources();
   AccountLoader loader(options, catalog, log);
   const Kind kind = options.resolver.kind;
-  absl::Status status = CheckOperators(options.access.operators, {});
-  if (status.ok() && kind == Kind::kUrl) status = loader.OpenUrl();
-  if (status.ok() && (kind == Kind::kFull || kind == Kind::kCache)) status = loader.OpenStore();
+  absl::Status status;
+  if (kind == Kind::kUrl) status = loader.OpenUrl();
+  if (kind == Kind::kFull || kind == Kind::kCache) status = loader.OpenStore();
   // The memory of each token serves the accounts after it.
   for (; status.ok() && !preload.empty(); preload.erase(preload.begin())) {
     status = loader.Add(preload.begin()->first, preload.begin()->second);
