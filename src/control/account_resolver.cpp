@@ -7,6 +7,19 @@
 #include "resolver/preload.h"
 
 namespace martlet::control {
+namespace {
+
+// For options from an embedding program, which are validated without the running ones.
+absl::Status CheckOperators(resolver::Operators operators, resolver::Operators running) {
+  for (const TrustedOperator& one : operators) {
+    if (one.expires <= 0 || SecondsNow() < one.expires) continue;
+    if (std::ranges::count(running, one) == 0)
+      return absl::FailedPreconditionError(resolver::ExpiryText(one));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
 
 AccountResolver::AccountResolver(AccountSources sources, shard::Shared& shared, io::Loop& loop,
                                  base::TimerWheel& timers, delivery::ShardOutbox& outbox,

@@ -134,15 +134,6 @@ absl::StatusOr<AccountSources> LoadAccounts(const Options& options, Preload prel
   return std::move(loader.sources);
 }
 
-absl::Status CheckOperators(resolver::Operators operators, resolver::Operators running) {
-  for (const TrustedOperator& one : operators) {
-    if (one.expires <= 0 || SecondsNow() < one.expires) continue;
-    if (std::ranges::count(running, one) == 0)
-      return absl::FailedPreconditionError(resolver::ExpiryText(one));
-  }
-  return absl::OkStatus();
-}
-
 void LogOperators(const Options& options, base::Log& log) {
   bool has_any = false;
   for (const TrustedOperator& one : options.access.operators) {

@@ -32,8 +32,6 @@ struct AccountSources {
 absl::StatusOr<AccountSources> LoadAccounts(const Options& options, Preload preload,
                                             accounts::Catalog& catalog, base::Log& log);
 
-/// Refuses an operator that has expired, unless it is among `running`.
-absl::Status CheckOperators(resolver::Operators operators, resolver::Operators running);
 void LogOperators(const Options& options, base::Log& log);
 /// For a file in the resolver's directory that is not ok().
 std::string SkippedFileLine(const resolver::AccountJwt& jwt);
