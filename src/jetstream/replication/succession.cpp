@@ -33,6 +33,15 @@ bool Succession::HandOver(ServerId to) {
   return true;
 }
 
+void Succession::AwaitSuccessor(ServerId server) {
+  constexpr uint64_t kTimeoutMs = 1000;
+  const auto assignment = cluster_.state().Find(replica_.key());
+  if (assignment == nullptr || assignment->On(server) == nullptr) return;
+  strand_.engine.Await(kTimeoutMs, [&] {
+    return !replica_.group().is_leader() || !cluster_.IsOnline(server) || Successor(server) != 0;
+  });
+}
+
 void Succession::TryHandOver() {
   // The group gives up after one election timeout.
   constexpr uint64_t kTransferMs = 2000;

@@ -16,6 +16,9 @@ class Succession : private ReplicaPart {
 
   /// Soon, to the member on that server; 0: to any. Returns false if there is none that could lead.
   bool HandOver(ServerId to);
+  /// Suspends the turn for up to a second while the member on that server is online but cannot lead
+  /// yet. After an election, the leader has to learn how far each member is.
+  void AwaitSuccessor(ServerId server);
   bool is_wanted() const { return hands_over_to_.has_value(); }
   /// After the commit of a turn, so that no entry is in doubt.
   void TryHandOver();

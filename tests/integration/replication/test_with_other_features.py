@@ -108,8 +108,12 @@ def test_a_reload_turns_replica_reads_on_and_off(new_cluster):
     sent = cluster.app.fill("S", 1)
 
     def readers():
-        names = {route["remote_name"] for member in cluster.members for route in member.json("/routez?subs=1")["routes"]
-                 if subject in route.get("subscriptions_list", [])}
+        """None until all members have heard of the same ones."""
+        heard = {member: {route["remote_name"] for route in member.json("/routez?subs=1")["routes"]
+                          if subject in route.get("subscriptions_list", [])} for member in cluster.members}
+        names = set().union(*heard.values())
+        if any(own != names - {member.name} for member, own in heard.items()):
+            return None
         return [member for member in cluster.members if member.name in names]
 
     def answers(client):
