@@ -23,13 +23,50 @@ void TellAction(const Stream& stream, std::string_view event, std::string_view a
 }
 
 Account::Account(EngineContext& engine, AccountId id, std::string name)
-    : engine_(engine),
-      id_(id),
-      name_(std::move(name)),
-      catalog_(engine.directory.CatalogOf(name_)) {}
+    : engine_(engine), id_(id), name_(std::move(name)) {}
+
+std::string TierName(int64_t replicas) {
+  return "R" + std::to_string(std::max<int64_t>(replicas, 1));
+}
+
+void Account::Enable(const AccountLimits& limits, const TierLimits* tiers) {
+  enabled_ = true;
+  limits_ = limits;
+  tiers_.reset();
+  if (tiers == nullptr || tiers->empty()) return;
+  tiers_ = std::make_unique<TierLimits>(*tiers);
+  limits_ = {.max_memory_bytes = 0, .max_store_bytes = 0};
+  const auto add = [](int64_t& sum, int64_t limit) {
+    sum = sum < 0 || limit < 0 ? -1 : After(sum, limit);
+  };
+  for (const auto& [name, tier] : *tiers) {
+    add(limits_.max_memory_bytes, tier.max_memory_bytes);
+    add(limits_.max_store_bytes, tier.max_store_bytes);
+  }
+}
+
+void Account::SetKnown(bool is_resolved, std::string_view title) {
+  title_ = title;
+  if (!std::exchange(is_known_, true)) known_since_ms_ = engine_.timers.now();
+  is_resolved_ = is_resolved;
+}
+
+const AccountLimits* Account::LimitsFor(int64_t replicas) const {
+  if (tiers_ == nullptr) return &limits_;
+  const auto found = tiers_->find(TierName(replicas));
+  return found == tiers_->end() ? nullptr : &found->second;
+}
+
+StreamCatalog::Limits Account::AllLimits(const StreamConfig& config,
+                                         const JetStreamOptions& server) const {
+  // The tier may have gone while the turn has waited.
+  static constexpr AccountLimits kNoRoom = {.max_memory_bytes = 0, .max_store_bytes = 0};
+  const AccountLimits* const limits = LimitsFor(config.replicas);
+  return {limits != nullptr ? *limits : kNoRoom, server, tiers_ != nullptr};
+}
 
 StreamCatalog& Account::listing() const {
-  return engine_.cluster != nullptr ? engine_.cluster->state().CatalogOf(name_) : catalog_;
+  return engine_.cluster != nullptr ? engine_.cluster->state().CatalogOf(name_) : catalog();
 }
 
 Stream* Account::Find(std::string_view name) const {
@@ -39,12 +76,12 @@ Stream* Account::Find(std::string_view name) const {
 
 ApiError Account::CheckOnline(std::string_view name) const {
   const OfflineStreams& offline = engine_.directory.offline();
-  if (offline.size() == 0 || catalog_.Find(name).config != nullptr) return {};
+  if (offline.size() == 0 || catalog().Find(name).config != nullptr) return {};
   return offline.Check(name_, name);
 }
 
 void Account::List(Stream& stream) {
-  catalog_.List(stream.config(), stream.created_ns());
+  catalog().List(stream.config(), stream.created_ns());
   stream.context().followers_outdated = true;
   stream.sources().Start();
   if (engine_.cluster != nullptr && stream.context().replica == nullptr) {
@@ -57,7 +94,10 @@ ApiError Account::Complete(bool pedantic, StreamConfig& config) const {
   const auto find = [&](std::string_view name) {
     return found.emplace_back(listing().Find(name).config).get();
   };
-  return Normalize(engine_.settings, limits_, find, pedantic, config);
+  const AccountLimits* const limits = LimitsFor(config.replicas);
+  ApiError error = Normalize(engine_.settings, limits != nullptr ? *limits : AccountLimits(), find,
+                             pedantic, config);
+  return !error && limits == nullptr ? NoTier() : error;
 }
 
 ApiError Account::CheckNew(bool pedantic, StreamConfig& config) const {
@@ -78,7 +118,7 @@ ApiError Account::Create(Context& context, StreamConfig config, bool pedantic, S
     if (stream->config() == config) return {};
     return NameInUse();
   }
-  if (ApiError error = catalog_.Claim(config, AllLimits())) return error;
+  if (ApiError error = catalog().Claim(config, AllLimits(config))) return error;
   std::unique_ptr<StreamFiles> files;
   if (config.storage == Storage::kFile && engine_.disk != nullptr) {
     files = std::make_unique<StreamFiles>(*engine_.disk, context.NewId());
@@ -97,7 +137,7 @@ ApiError Account::Create(Context& context, StreamConfig config, bool pedantic, S
 }
 
 ApiError Account::CannotStore(const std::string& name) {
-  catalog_.DropClaim(name);
+  catalog().DropClaim(name);
   return {10049, engine_.disk->error(), 500};
 }
 
@@ -110,7 +150,7 @@ Stream& Account::Add(Context& context, StreamConfig config, std::unique_ptr<Stre
 }
 
 void Account::Unload(Stream& stream) {
-  catalog_.Unlist(stream.name());
+  catalog().Unlist(stream.name());
   stream.context().followers_outdated = true;
   stream.sources().Stop(false);
   streams_.erase(streams_.find(stream.name()));
@@ -139,20 +179,20 @@ ApiError Account::CheckRestore(StreamConfig& config) const {
   if (ApiError error = CheckOnline(config.name)) return error;
   if (ApiError error = Complete(false, config)) return error;
   if (config.replicas > 1 && engine_.cluster == nullptr) return NotClustered();
-  if (catalog_.Find(config.name).config != nullptr ||
+  if (catalog().Find(config.name).config != nullptr ||
       listing().Find(config.name).config != nullptr) {
     return {10130, "stream name already in use, cannot restore"};
   }
   if (engine_.cluster != nullptr) {
     if (ApiError error = CheckRoomInCluster(config)) return error;
   }
-  return catalog_.CheckRoom(config, AllLimits());
+  return catalog().CheckRoom(config, AllLimits(config));
 }
 
 // The limits of servers are for the placement to check.
 ApiError Account::CheckRoomInCluster(const StreamConfig& config) const {
   const JetStreamOptions unlimited = {.max_memory_bytes = INT64_MAX, .max_store_bytes = INT64_MAX};
-  ApiError error = listing().Claim(config, {limits_, unlimited});
+  ApiError error = listing().Claim(config, AllLimits(config, unlimited));
   if (!error) listing().DropClaim(config.name);
   return error;
 }
@@ -160,7 +200,7 @@ ApiError Account::CheckRoomInCluster(const StreamConfig& config) const {
 ApiError Account::Adopt(Context& context, StreamDraft& draft, int64_t created_ns, Stream*& stream) {
   StreamConfig config = draft.config();
   if (ApiError error = CheckRestore(config)) return error;
-  if (ApiError error = catalog_.Claim(config, AllLimits())) return error;
+  if (ApiError error = catalog().Claim(config, AllLimits(config))) return error;
   if (!draft.Finish(name_, created_ns)) return CannotStore(config.name);
   stream = &Add(context, std::move(config), draft.TakeFiles(), created_ns, draft.TakeLog());
   if (std::string error = stream->TakeOver(draft.consumers()); !error.empty()) {
@@ -181,10 +221,10 @@ ApiError Account::Update(StreamConfig config, bool pedantic, Stream*& stream) {
   if (ApiError error = Complete(pedantic, config)) return error;
   if (config.replicas > 1) return NotClustered();
   if (ApiError error = CheckUpdate(before, config)) return error;
-  if (ApiError error = catalog_.CheckRoom(config, AllLimits())) return error;
+  if (ApiError error = catalog().CheckRoom(config, AllLimits(config))) return error;
   const std::string violated = stream->consumers().Violating(config.consumer_limits);
   if (!violated.empty()) return LimitsViolated(violated);
-  if (ApiError error = catalog_.Claim(config, AllLimits())) return error;
+  if (ApiError error = catalog().Claim(config, AllLimits(config))) return error;
   if (!stream->storage().Save(config)) return CannotStore(config.name);
   stream->jobs().Finish();
   stream->Update(std::move(config));
@@ -211,13 +251,21 @@ ApiError Account::Delete(std::string_view name) {
   return {};
 }
 
-bool Account::IsFull(Storage storage, int64_t bytes) const {
-  const bool memory = storage == Storage::kMemory;
-  const int64_t limit = memory ? limits_.max_memory_bytes : limits_.max_store_bytes;
-  return limit >= 0 && (memory ? catalog_.totals().memory + remote_.memory
-                               : catalog_.totals().store + remote_.store) +
-                               bytes >
-                           limit;
+bool Account::IsFull(const StreamConfig& config, int64_t bytes) const {
+  const AccountLimits* const limits = LimitsFor(config.replicas);
+  if (limits == nullptr) return true;
+  const bool memory = config.storage == Storage::kMemory;
+  const int64_t limit = memory ? limits->max_memory_bytes : limits->max_store_bytes;
+  if (limit < 0) return false;
+  const auto pick = [&](const auto& of) -> int64_t { return memory ? of.memory : of.store; };
+  if (tiers_ == nullptr) {
+    return pick(catalog().totals()) + (remote_ != nullptr ? pick(remote_->all) : 0) + bytes > limit;
+  }
+  // A tier's limit is for one copy of each stream, and its usage counts all.
+  const size_t tier = TierOf(config.replicas);
+  const int64_t used =
+      After(pick(catalog().tier(tier)), remote_ != nullptr ? pick(remote_->tiers[tier]) : 0);
+  return used / std::max<int64_t>(config.replicas, 1) + bytes > limit;
 }
 
 }  // namespace martlet::jetstream

@@ -1,6 +1,7 @@
 // The streams of an account on one shard.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -16,6 +17,27 @@
 
 namespace martlet::jetstream {
 
+/// What JetStream needs of an account. All is borrowed for the call.
+struct AccountSettings {
+  AccountId id = subject::kGlobalAccount;
+  std::string name;
+  const AccountLimits* limits = nullptr;  // null: it has no JetStream
+  const TierLimits* tiers = nullptr;      // if there are any, they take the place of `limits`
+  bool has_api = true;                    // false: it imports the API of another account
+  bool is_resolved = false;               // from a JWT, so other servers may not know it yet
+  std::string_view title = {};            // the name in that JWT
+};
+
+/// Bytes on other servers.
+struct RemoteUsage {
+  struct Bytes {
+    int64_t memory = 0;
+    int64_t store = 0;
+  };
+  Bytes all;
+  std::array<Bytes, kTiers> tiers;
+};
+
 /// Creates, updates and deletes streams. Each function that takes a context runs in the turn of the
 /// stream's name.
 ///
@@ -30,9 +52,18 @@ class Account {
   EngineContext& engine() const { return engine_; }
   AccountId id() const { return id_; }
   const std::string& name() const { return name_; }
+  /// With tiers their sums, for monitoring.
   const AccountLimits& limits() const { return limits_; }
+  /// Null unless its limits are by tiers.
+  const TierLimits* tiers() const { return tiers_.get(); }
+  /// For a stream or consumer with so many replicas. Null: the account has no such tier.
+  const AccountLimits* LimitsFor(int64_t replicas) const;
   /// Knows the streams of all shards.
-  StreamCatalog& catalog() const { return catalog_; }
+  StreamCatalog& catalog() const {
+    if (catalog_ == nullptr) [[unlikely]]
+      catalog_ = &engine_.directory.CatalogOf(name_);
+    return *catalog_;
+  }
   /// The same, or in a cluster the streams of all servers. Only its totals differ from catalog()'s
   /// in meaning: they are reservations, not usage.
   StreamCatalog& listing() const;
@@ -45,12 +76,18 @@ class Account {
   /// Whether it has JetStream. It begins without.
   bool enabled() const { return enabled_; }
   /// Lower limits remove nothing; they refuse what comes.
-  void Enable(const AccountLimits& limits) {
-    enabled_ = true;
-    limits_ = limits;
-  }
+  void Enable(const AccountLimits& limits, const TierLimits* tiers);
   /// The caller unloads its streams.
   void Disable() { enabled_ = false; }
+  /// False while the server has no definition of it.
+  bool is_known() const { return is_known_; }
+  bool is_resolved() const { return is_resolved_; }
+  /// On the clock of the timers.
+  uint64_t known_since_ms() const { return known_since_ms_; }
+  /// The name in its JWT, or else name().
+  const std::string& title() const { return title_.empty() ? name_ : title_; }
+  void SetKnown(bool is_resolved, std::string_view title);
+  void Forget() { is_known_ = false; }
 
   /// Fills in defaults, and returns the first fault.
   ApiError Complete(bool pedantic, StreamConfig& config) const;
@@ -81,15 +118,21 @@ class Account {
 
   /// A stream takes more or less than before.
   void AddUsage(Storage storage, int64_t bytes) {
-    catalog_.Add(storage == Storage::kMemory ? &Totals::memory : &Totals::store, bytes);
+    catalog().Add(storage == Storage::kMemory ? &Totals::memory : &Totals::store, bytes);
   }
   /// What its replicas on other servers take.
-  void set_remote_usage(const Usage& usage) { remote_ = usage; }
-  /// Whether so many more bytes would take the account beyond its limit.
-  bool IsFull(Storage storage, int64_t bytes) const;
+  void set_remote_usage(const RemoteUsage& usage) {
+    remote_ = std::make_unique<RemoteUsage>(usage);
+  }
+  /// Whether so many more bytes in that stream would take the account beyond its limit.
+  bool IsFull(const StreamConfig& config, int64_t bytes) const;
 
  private:
-  StreamCatalog::Limits AllLimits() const { return {limits_, engine_.settings.options}; }
+  /// For a configuration that Complete() has accepted.
+  StreamCatalog::Limits AllLimits(const StreamConfig& config, const JetStreamOptions& server) const;
+  StreamCatalog::Limits AllLimits(const StreamConfig& config) const {
+    return AllLimits(config, engine_.settings.options);
+  }
   /// Also drops the claim of that name.
   ApiError CannotStore(const std::string& name);
   Stream& Add(Context& context, StreamConfig config, std::unique_ptr<StreamFiles> files,
@@ -98,12 +141,20 @@ class Account {
   EngineContext& engine_;
   const AccountId id_;
   const std::string name_;
-  StreamCatalog& catalog_;
+  std::string title_;
+  mutable StreamCatalog* catalog_ = nullptr;  // most accounts never need one
   bool enabled_ = false;
+  bool is_known_ = false;
+  bool is_resolved_ = false;
+  uint64_t known_since_ms_ = 0;
   AccountLimits limits_;
-  Usage remote_;
+  std::unique_ptr<const TierLimits> tiers_;
+  std::unique_ptr<const RemoteUsage> remote_;
   Streams streams_;
 };
+
+/// As in TierLimits.
+std::string TierName(int64_t replicas);
 
 /// The advisory that a stream was created, updated or deleted.
 void TellAction(const Stream& stream, std::string_view event, std::string_view action);

@@ -14,16 +14,26 @@ void BeginAdvisory(Context& context, std::string_view type, json::Writer& json) 
   json.Member("timestamp", std::string_view(base::GoTime(context.now())));
 }
 
-std::string_view ClientOf(std::string_view headers) {
-  return HeaderOf(headers, proto::kClientHeader);
+std::string_view ClientOf(const Incoming& request) {
+  return HeaderOf(request.headers,
+                  request.is_imported() ? kRequestInfoHeader : proto::kClientHeader);
 }
 
 void WriteClient(std::string_view account, std::string_view client, json::Writer& json) {
   json.Key("client");
-  const auto kind = json::ReadObject(client, [](std::string_view, const json::Value&) {});
-  if (kind.ok() && *kind == json::Kind::kObject) return json.Json(client);
   json.BeginObject();
-  json.Member("acc", account);
+  const auto kind = json::ReadObject(client, [](std::string_view, const json::Value&) {});
+  if (!kind.ok() || *kind != json::Kind::kObject) {
+    json.Member("acc", account);
+    return json.EndObject();
+  }
+  (void)json::ReadObject(client, [&](std::string_view name, const json::Value& value) {
+    // Whoever reads advisories must not learn a bearer token, or where to send a forged answer.
+    if (name == "jwt" || name == "reply" || value.kind == json::Kind::kNull) return;
+    json.Key(name);
+    if (value.kind == json::Kind::kString) return json.Value(value.text);
+    value.kind == json::Kind::kBool ? json.Value(value.boolean) : json.Json(value.text);
+  });
   json.EndObject();
 }
 

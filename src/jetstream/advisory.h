@@ -15,8 +15,8 @@ template <class Write>
 void Advise(Context& context, AccountId account, std::string_view subject, std::string_view type,
             Write&& write);
 
-/// Who has sent a request with these headers, as its server has noted it; empty: unknown.
-std::string_view ClientOf(std::string_view headers);
+/// Who has sent a request, as its server has noted it; empty: unknown.
+std::string_view ClientOf(const Incoming& request);
 /// The member `client`, with only the account if `client` is no JSON object.
 void WriteClient(std::string_view account, std::string_view client, json::Writer& json);
 

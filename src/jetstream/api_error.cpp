@@ -6,6 +6,7 @@ namespace martlet::jetstream {
 
 ApiError BadRequest() { return {10003, "bad request"}; }
 ApiError NotEnabledForAccount() { return {10039, "JetStream not enabled for account", 503}; }
+ApiError NoTier() { return {10120, "no JetStream default or applicable tiered limit present"}; }
 ApiError StreamNotFound() { return {10059, "stream not found", 404}; }
 ApiError ConsumerNotFound() { return {10014, "consumer not found", 404}; }
 ApiError InvalidJson(std::string_view why) { return {10025, "invalid JSON: " + std::string(why)}; }

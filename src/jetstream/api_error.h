@@ -25,6 +25,8 @@ inline constexpr int kNotClusteredError = 10074;
 // Those that several parts of the API use.
 ApiError BadRequest();
 ApiError NotEnabledForAccount();
+/// The account has limits by tiers, but none for so many replicas.
+ApiError NoTier();
 ApiError StreamNotFound();
 ApiError ConsumerNotFound();
 ApiError NameInUse();

@@ -32,8 +32,9 @@ Inlet::Inlet(EngineContext& engine, AccountId account, std::string_view subject,
   // A stored stream may have such a subject. Nobody can publish to it, and a route would misread
   // it.
   if (subject::BreaksControlLine(subject)) return;
-  subscription_ = receiver.is_shared ? engine.host.SubscribeInGroup(account, subject)
-                                     : engine.host.Subscribe(account, subject);
+  subscription_ = receiver.is_shared   ? engine.host.SubscribeInGroup(account, subject)
+                  : receiver.is_client ? engine.host.SubscribeAsClient(account, subject)
+                                       : engine.host.Subscribe(account, subject);
   engine.receivers.emplace(subscription_, receiver);
 }
 

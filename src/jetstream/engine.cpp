@@ -4,6 +4,7 @@
 
 #include "jetstream/api/api.h"
 #include "jetstream/consumer/consumer.h"
+#include "jetstream/headers.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/replica.h"
 #include "jetstream/stream/stream_files.h"
@@ -20,47 +21,14 @@ void TellShutdown(const Stream& stream) {
 
 }  // namespace
 
-// It takes all subjects of the API but those that streams and consumers answer themselves: who asks
-// for one that is not there is told so by "no responders".
-class Engine::AccountApi {
- public:
-  AccountApi(EngineContext& engine, AccountId id, const std::string& name)
-      : account_(engine, id, name) {}
-
-  Account& account() { return account_; }
-  void Subscribe() {
-    if (!inlets_.empty()) return;
-    EngineContext& engine = account_.engine();
-    std::vector<std::string> prefixes = {"$JS.API."};
-    const std::string& domain = engine.settings.options.domain;
-    if (!domain.empty()) prefixes.push_back("$JS." + domain + ".API.");
-    const EngineContext::Receiver receiver = {Handler::Bind<&AccountApi::OnRequest>(this), nullptr};
-    for (const std::string& prefix : prefixes) {
-      for (const char* const subjects : kApiSubjects) {
-        inlets_.push_back(
-            std::make_unique<Inlet>(engine, account_.id(), prefix + subjects, receiver));
-      }
-    }
-  }
-  void Unsubscribe() { inlets_.clear(); }
-
- private:
-  void OnRequest(const Incoming& message) {
-    Context& context = Strands::Current();
-    if (Cluster* const cluster = account_.engine().cluster) {
-      return cluster->router().Perform(account_, context, message);
-    }
-    account_.enabled() ? PerformRequest(account_, context, message)
-                       : RefuseRequest(context, message);
-  }
-
-  Account account_;
-  std::vector<std::unique_ptr<Inlet>> inlets_;
-};
-
 Engine::Engine(Host& host, base::TimerWheel& timers, store::Disk* disk, uint64_t seed,
                Settings settings, Directory& directory, unsigned shard)
     : context_(host, timers, disk, seed, std::move(settings), directory, shard) {
+  context_.receivers.emplace(
+      kRequests, EngineContext::Receiver{Handler::Bind<&Engine::OnRequest>(this), nullptr});
+  context_.receivers.emplace(
+      kUnanswerable,
+      EngineContext::Receiver{Handler::Bind<&Engine::OnUnanswerable>(this), nullptr});
   context_.find_account = [this](std::string_view name) {
     const auto found = accounts_.find(name);
     return found == accounts_.end() ? nullptr : &found->second->account();
@@ -97,7 +65,7 @@ void Engine::Join(const Membership& membership) {
   cluster_->WantMetaWork();
   for (const auto& [account, api] : accounts_) {
     for (const auto& [name, stream] : api->account().streams()) {
-      cluster_->WantRegistration({account, name});
+      cluster_->WantRegistration({std::string(account), name});
     }
   }
 }
@@ -122,39 +90,87 @@ bool Engine::is_settled() const {
 bool Engine::is_closed() const { return closed_ && (cluster_ == nullptr || cluster_->is_idle()); }
 
 void Engine::SetAccounts(const std::vector<AccountSettings>& accounts) {
-  std::map<std::string_view, const AccountLimits*> listed;
+  std::set<std::string_view> listed;
   for (const AccountSettings& account : accounts) {
-    listed.emplace(account.name, account.limits);
-    std::unique_ptr<AccountApi>& api = accounts_[account.name];
-    if (api == nullptr) api = std::make_unique<AccountApi>(context_, account.id, account.name);
-    accounts_by_id_[account.id] = &api->account();
+    listed.insert(account.name);
+    SetAccount(account);
   }
-  std::set<std::string_view> disabled;
-  size_t enabled = 0;
   for (const auto& [name, api] : accounts_) {
-    const auto found = listed.find(name);
-    found == listed.end() ? api->Unsubscribe() : api->Subscribe();
-    if (found != listed.end() && found->second != nullptr) {
-      ++enabled;
-      api->account().Enable(*found->second);
-      loader_.LoadClosed(name);
-    } else if (api->account().enabled()) {
-      api->account().Disable();
-      disabled.insert(name);
-    }
+    if (!listed.contains(name)) RemoveAccount(api->account().id());
   }
-  context_.directory.accounts = enabled;
-  if (cluster_ != nullptr) cluster_->OnSettings();
-  if (disabled.empty()) return;
+}
+
+void Engine::SetAccount(const AccountSettings& settings) {
+  AccountApi*& api = accounts_by_id_[settings.id];
+  if (api == nullptr) {
+    auto made = std::make_unique<AccountApi>(context_, settings.id, settings.name);
+    api = made.get();
+    accounts_.emplace(api->account().name(), std::move(made));
+  }
+  Account& account = api->account();
+  const bool was_known = account.is_known();
+  account.SetKnown(settings.is_resolved, settings.title);
+  if (!settings.has_api) {
+    api->Unsubscribe();
+  } else if (!api->is_subscribed()) {
+    accounts_.size() <= kAwakeAccountsMin ? api->SubscribeToParts() : api->SubscribeToWhole();
+  }
+  if (settings.limits != nullptr) {
+    if (!account.enabled()) context_.directory.accounts = ++enabled_;
+    account.Enable(*settings.limits, settings.tiers);
+    loader_.LoadClosed(account.name());
+  } else if (account.enabled() || !was_known) {
+    Disable(account, false);
+  }
+  if (cluster_ != nullptr) cluster_->OnAccountChanged(account.name());
+}
+
+void Engine::RemoveAccount(AccountId id) {
+  const auto found = accounts_by_id_.find(id);
+  if (found == accounts_by_id_.end() || !found->second->account().is_known()) return;
+  found->second->Unsubscribe();
+  Account& account = found->second->account();
+  account.Forget();
+  if (account.enabled()) Disable(account, account.is_resolved());
+  if (cluster_ != nullptr) cluster_->OnAccountChanged(account.name());
+  if (account.is_resolved() &&
+      (!account.catalog().Names({}).empty() || loader_.has_closed(account.name()))) {
+    context_.host.WantAccount(account.name(), true);
+  }
+}
+
+void Engine::Disable(Account& account, bool keeps_memory) {
+  if (account.enabled()) context_.directory.accounts = --enabled_;
+  account.Disable();
   // Also those without a stream, which may be about to get one.
-  strands_.ForEach([&](Strand& strand) {
-    if (!disabled.contains(strand.account_name)) return;
+  strands_.ForEachOf(account.name(), [&](Strand& strand) {
     ++unsettled_;
-    strand.Post([this](Strand& own) {
-      if (own.stream != nullptr && own.replica == nullptr) CloseStream(own);
+    strand.Post([this, keeps_memory](Strand& own) {
+      if (own.stream != nullptr && own.replica == nullptr &&
+          (!keeps_memory || own.stream->storage().files() != nullptr)) {
+        CloseStream(own);
+      }
       --unsettled_;
     });
   });
+}
+
+// Not in Take(), during which the host walks its subscriptions.
+void Engine::Wake() {
+  to_wake_.Drain([&](AccountApi& api) {
+    api.SubscribeToParts();
+    waking_.Add(api.entry());
+    if (!waking_timer_.armed()) context_.timers.Arm(waking_timer_, kWakingMs);
+  });
+}
+
+void Engine::OnWoken() {
+  // While the engine is full, older messages may wait outside.
+  if (!is_full()) {
+    waking_first_.Drain([](AccountApi& api) { api.UnsubscribeFromWhole(); });
+    waking_first_.TakeFrom(waking_);
+  }
+  if (!waking_first_.empty() || !waking_.empty()) context_.timers.Arm(waking_timer_, kWakingMs);
 }
 
 // When it is loaded again, it will not know which of its files the journal has changes of.
@@ -205,11 +221,38 @@ void Engine::WantReplicas() {
   }
 }
 
-// Null: it is for another shard, or for nobody.
-Strand* Engine::RouteRequest(const Incoming& message, const Sender& sender) {
-  if (cluster_ != nullptr)
-    return cluster_->router().Route(*accounts_by_id_.at(message.account), message, sender);
-  const std::string& account = accounts_by_id_.at(message.account)->name();
+void Engine::OnRequest(const Incoming& message) {
+  HandleRequest(accounts_by_id_.at(message.account)->account(), message);
+}
+
+// As a server would have said, had the account not been idle.
+void Engine::OnUnanswerable(const Incoming& message) {
+  std::string headers = StatusBlock("503");
+  AddHeader(headers, "Nats-Subject", message.subject);
+  Strands::Current().Send(message.account, message.reply, headers, {});
+}
+
+Strand* Engine::RouteToApi(bool is_whole_api, const Incoming& message, const Sender& sender,
+                           uint64_t& number) {
+  const auto found = accounts_by_id_.find(message.account);
+  if (found == accounts_by_id_.end() || is_whole_api != found->second->hears_whole_api())
+    return nullptr;
+  AccountApi& api = *found->second;
+  if (api.is_idle() && to_wake_.Add(api.entry())) context_.host.WantWork();
+  number = kRequests;
+  if (!is_whole_api || IsForServer(message.subject))
+    return RouteRequest(api.account(), message, sender);
+  number = kUnanswerable;
+  // Another member may lack the interest that the requester's own server has seen.
+  const bool tells = context_.shard == 0 && !message.reply.empty() &&
+                     (cluster_ == nullptr || !sender.is_routed()) &&
+                     context_.host.HasNoResponder(message.account, message.subject);
+  return tells ? &strands_.Of(api.account().name(), kAccountStrand) : nullptr;
+}
+
+Strand* Engine::RouteRequest(Account& owner, const Incoming& message, const Sender& sender) {
+  if (cluster_ != nullptr) return cluster_->router().Route(owner, message, sender);
+  const std::string& account = owner.name();
   const RequestTarget target = TargetOf(message);
   const unsigned shard = target.is_stream ? context_.directory.ShardOf(account, target.name) : 0;
   if (target.name.empty() || shard != context_.shard) return nullptr;
@@ -220,11 +263,15 @@ Strand* Engine::RouteRequest(const Incoming& message, const Sender& sender) {
 
 bool Engine::Take(uint64_t subscription, const Incoming& message, const Sender& sender) {
   const auto receiver = context_.receivers.find(subscription);
-  if (context_.sends_to_clients_only || context_.closes || receiver == context_.receivers.end())
+  if (context_.closes || receiver == context_.receivers.end() ||
+      (context_.sends_to_clients_only && !receiver->second.is_client))
     return true;
+  // Whoever configures a mirror chooses the prefix of its requests.
+  if (sender.is_follower && receiver->second.is_publish) return true;
   Context* const context = receiver->second.context;
   Strand* const strand =
-      context != nullptr ? static_cast<Strand*>(context) : RouteRequest(message, sender);
+      context != nullptr ? static_cast<Strand*>(context)
+                         : RouteToApi(receiver->second.is_whole_api, message, sender, subscription);
   if (strand == nullptr) return true;
   // Silently, because another leader may have stored it.
   if (const Replica* const replica = strand->replica) {
@@ -242,17 +289,16 @@ bool Engine::Take(uint64_t subscription, const Incoming& message, const Sender& 
       return false;
     }
   }
-  strand->Queue(subscription, receiver->second.is_publish, message);
+  strand->Queue(subscription, receiver->second.is_publish, message, receiver->second.is_client);
   return true;
 }
 
-void Engine::OnInterestChanged(AccountId account, std::string_view filter) {
-  const auto found = context_.push_consumers.find(account);
-  if (found == context_.push_consumers.end()) return;
-  found->second.ForEachOverlapping(filter, [&](Consumer* consumer) {
-    consumer->WantInterestCheck();
-    return true;
-  });
+void Engine::ShareInterestChange(AccountId account, const std::string& filter) {
+  if (context_.closes) return;
+  for (unsigned shard = 0; shard < context_.directory.shards(); ++shard) {
+    context_.Post(
+        shard, [account, filter](EngineContext& own) { own.OnInterestChanged(account, filter); });
+  }
 }
 
 void Engine::OnInterestChanged() {
@@ -261,6 +307,7 @@ void Engine::OnInterestChanged() {
 
 void Engine::Work() {
   context_.BeginTurn();
+  Wake();
   for (const Directory::Call& call : context_.directory.TakeCalls(context_.shard)) {
     if (!context_.closes) call(context_);
   }

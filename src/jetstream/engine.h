@@ -13,6 +13,7 @@
 
 #include "base/timer_wheel.h"
 #include "jetstream/account.h"
+#include "jetstream/account_api.h"
 #include "jetstream/api/monitor_report.h"
 #include "jetstream/directory.h"
 #include "jetstream/engine_context.h"
@@ -23,12 +24,6 @@
 #include "jetstream/stream/stream_loader.h"
 
 namespace martlet::jetstream {
-
-struct AccountSettings {
-  AccountId id = subject::kGlobalAccount;
-  std::string name;
-  const AccountLimits* limits = nullptr;  // borrowed for the call; null: it has no JetStream
-};
 
 /// Queues each message for its stream, and gives the streams their turns in Work(). No function
 /// waits for the disk, except Load().
@@ -50,9 +45,14 @@ class Engine {
   Engine(const Engine&) = delete;
   Engine& operator=(const Engine&) = delete;
 
-  /// Sets all accounts, at the start and after a reload. One that loses JetStream, or is not listed
-  /// any more, keeps its files; one that gains JetStream gets the streams that Load() has found.
+  /// Sets all accounts, and removes those that are not listed.
   void SetAccounts(const std::vector<AccountSettings>& accounts);
+  /// Adds or changes one, at a cost that follows its own streams. One that loses JetStream keeps
+  /// its files; one that gains JetStream gets the streams that Load() has found.
+  void SetAccount(const AccountSettings& settings);
+  /// It loses JetStream and its API. One from a JWT may come back, so it is asked for again if it
+  /// has streams, and keeps those in memory too.
+  void RemoveAccount(AccountId id);
   /// After a reload. The directory, the domain and the sync interval must not have changed.
   void SetSettings(Settings settings);
   const Settings& settings() const { return context_.settings; }
@@ -79,7 +79,11 @@ class Engine {
   /// So much is queued that the host should bring no more, unless the disk hangs.
   bool is_full() const { return strands_.queued_bytes > Strands::kFullBytes; }
   /// A client has subscribed to this filter, or unsubscribed.
-  void OnInterestChanged(AccountId account, std::string_view filter);
+  void OnInterestChanged(AccountId account, std::string_view filter) {
+    context_.OnInterestChanged(account, filter);
+  }
+  /// The same for a subscription of this engine, which the engines of all shards hear of.
+  void ShareInterestChange(AccountId account, const std::string& filter);
   /// The same for any number of unknown filters.
   void OnInterestChanged();
   /// Asks the host for another call if work remains.
@@ -101,9 +105,22 @@ class Engine {
   Account* FindAccount(std::string_view name) const;
 
  private:
-  class AccountApi;
+  /// So many accounts never idle: their memory does not matter.
+  static constexpr size_t kAwakeAccountsMin = 64;
+  static constexpr uint64_t kWakingMs = 2000;
+  // Requests wait under these numbers, because their subscriptions may be replaced meanwhile.
+  static constexpr uint64_t kRequests = UINT64_MAX;
+  static constexpr uint64_t kUnanswerable = UINT64_MAX - 1;
 
-  Strand* RouteRequest(const Incoming& message, const Sender& sender);
+  /// Null: it is for another shard, or for nobody. Sets the number under which it is queued.
+  Strand* RouteToApi(bool is_whole_api, const Incoming& message, const Sender& sender,
+                     uint64_t& number);
+  void OnRequest(const Incoming& message);
+  void OnUnanswerable(const Incoming& message);
+  void Wake();
+  void OnWoken();
+  void Disable(Account& account, bool keeps_memory);
+  Strand* RouteRequest(Account& owner, const Incoming& message, const Sender& sender);
   void CloseStream(Strand& strand);
   void CloseJournal();
   void WantReplicas();
@@ -111,8 +128,13 @@ class Engine {
   EngineContext context_;
   Strands strands_{context_};
   JournalKeeper keeper_{context_};
-  std::map<std::string, std::unique_ptr<AccountApi>, std::less<>> accounts_;
-  absl::flat_hash_map<AccountId, Account*> accounts_by_id_;
+  WorkList<AccountApi> to_wake_;
+  WorkList<AccountApi> waking_;        // since the timer was armed
+  WorkList<AccountApi> waking_first_;  // from before that
+  base::Timer waking_timer_ = base::Timer::Bind<&Engine::OnWoken>(this);
+  std::map<std::string_view, std::unique_ptr<AccountApi>> accounts_;  // by their own names
+  absl::flat_hash_map<AccountId, AccountApi*> accounts_by_id_;
+  size_t enabled_ = 0;
   StreamLoader loader_{context_};
   std::unique_ptr<Cluster> cluster_;
   base::Timer replicas_timer_ = base::Timer::Bind<&Engine::WantReplicas>(this);

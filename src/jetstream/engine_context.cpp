@@ -3,6 +3,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "jetstream/consumer/consumer.h"
 #include "jetstream/strands.h"
 
 namespace martlet::jetstream {
@@ -31,6 +32,15 @@ void EngineContext::PostTo(const std::string& account, const std::string& stream
        [account, stream, call = std::move(call)](EngineContext& owner) mutable {
          owner.strands->Of(account, stream).Post(std::move(call));
        });
+}
+
+void EngineContext::OnInterestChanged(AccountId account, std::string_view filter) {
+  const auto found = push_consumers.find(account);
+  if (found == push_consumers.end()) return;
+  found->second.ForEachOverlapping(filter, [&](Consumer* consumer) {
+    consumer->WantInterestCheck();
+    return true;
+  });
 }
 
 void EngineContext::Await(uint64_t timeout_ms, absl::FunctionRef<bool()> is_done) {

@@ -44,9 +44,11 @@ class StreamLoader;
 struct EngineContext {
   struct Receiver {
     Handler handler;
-    Context* context;         // null: the API, whose subjects say which stream is meant
-    bool is_publish = false;  // one of the subjects of a stream
-    bool is_shared = false;   // see Host::SubscribeInGroup()
+    Context* context;           // null: the API, whose subjects say which stream is meant
+    bool is_publish = false;    // one of the subjects of a stream
+    bool is_shared = false;     // see Host::SubscribeInGroup()
+    bool is_client = false;     // takes responses and deliveries; see Host::SubscribeAsClient()
+    bool is_whole_api = false;  // see AccountApi
   };
 
   EngineContext(Host& its_host, base::TimerWheel& its_timers, store::Disk* its_disk, uint64_t seed,
@@ -92,6 +94,9 @@ struct EngineContext {
   /// no such stream. Calls from one shard keep their order.
   void PostTo(const std::string& account, const std::string& stream,
               std::function<void(Strand&)> call);
+
+  /// A client has subscribed to this filter, or unsubscribed.
+  void OnInterestChanged(AccountId account, std::string_view filter);
 
   /// Suspends the fiber until `is_done()`, the timeout, or the end of the engine. Whoever may have
   /// made it true wakes `awaiting`.

@@ -83,6 +83,13 @@ std::string WithoutStatus(std::string_view headers) {
   return std::string(kVersion).append(headers.substr(end));
 }
 
+std::string StoredHeaders(std::string_view headers) {
+  if (headers.empty()) return {};
+  std::string left = WithoutStatus(headers);
+  if (FindLine(left, kRequestInfoHeader) == left.npos) return left;
+  return WithoutHeader(left, kRequestInfoHeader);
+}
+
 std::string WithoutApiLevel(std::string headers) {
   if (HeaderOf(headers, kApiLevelHeader).empty()) return headers;
   return WithoutHeader(headers, kApiLevelHeader);

@@ -24,6 +24,10 @@ std::string WithoutHeaders(std::string_view headers, std::string_view prefix);
 /// Without the status in the first line. Stored, a publisher's "409 Consumer Deleted" would reach
 /// consumers as if the server had said it.
 std::string WithoutStatus(std::string_view headers);
+/// Says who has sent a request through an import.
+inline constexpr std::string_view kRequestInfoHeader = "Nats-Request-Info";
+/// What a stream stores of a publisher's headers: no status, and no kRequestInfoHeader.
+std::string StoredHeaders(std::string_view headers);
 /// Without `Nats-Required-Api-Level`, which batches do not store.
 std::string WithoutApiLevel(std::string headers);
 

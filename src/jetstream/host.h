@@ -24,6 +24,7 @@ struct Outgoing {
   std::string_view headers;  // the whole block, or empty
   std::string_view body;
   Purpose purpose = Purpose::kResponse;
+  bool is_request = false;  // of a mirror or source to its origin, with the purpose kEvent
 };
 
 /// Who has published a message.
@@ -32,11 +33,15 @@ struct Sender {
   unsigned shard = 0;
   bool may_be_dropped = false;  // the disk hangs, so nobody should wait for room
   uint64_t fence = UINT64_MAX;  // it was sent after all Host::FenceRoutes() up to this one
+  bool is_follower = false;     // see Outgoing::is_request
+
+  bool is_routed() const { return fence != UINT64_MAX; }
 };
 
 /// The kind of subscriber to look for. kExact: one that named the subject without wildcards.
-/// The engine's own subscriptions count only for kAnybodyOrStream.
-enum class Audience : uint8_t { kAnybody, kAnybodyOrStream, kPlain, kExact, kGroup };
+/// The engine's own subscriptions count only for kAnybodyOrStream, and for kFollower, which is
+/// kPlain or an exact one of these.
+enum class Audience : uint8_t { kAnybody, kAnybodyOrStream, kPlain, kExact, kGroup, kFollower };
 
 inline constexpr std::string_view kNotClustered =
     "replicas > 1 not supported in non-clustered mode";
@@ -77,6 +82,15 @@ class Host {
   virtual int64_t Now() = 0;
   /// 22 characters that no other call returns.
   virtual std::string NewId() { return auth::NewNuid(); }
+  /// As Subscribe() for a literal subject, and push consumers notice it as they do a client's.
+  virtual uint64_t SubscribeAsClient(AccountId account, std::string_view subject) {
+    return Subscribe(account, subject);
+  }
+  /// Whether nothing but subscriptions to a whole API, on any server, matches the subject.
+  virtual bool HasNoResponder(AccountId /*account*/, std::string_view /*subject*/) { return false; }
+  /// Asks for an account that the engine does not know; with `has_streams` until it has come.
+  /// False: the server has no resolver.
+  virtual bool WantAccount(const std::string& /*name*/, bool /*has_streams*/) { return false; }
 
   // For a server in a cluster.
   /// As Subscribe(), but of all servers that have called it only one gets each message.

@@ -14,6 +14,10 @@ struct Incoming {
   std::string_view reply;
   std::string_view headers;
   std::string_view body;
+
+  /// Whether it is a request through an import, whose Nats-Request-Info a server has written.
+  /// Clients are refused such reply subjects.
+  bool is_imported() const { return reply.starts_with("_R_."); }
 };
 
 /// A method that takes messages.

@@ -13,7 +13,7 @@ bool Outbox::Send(const Outgoing& message) {
   if (state_ == State::kBetweenTurns) context_.WantWork();
   context_.steps += StepsFor(message.body.size()) - 1;
   has_responses_ |= message.purpose == Purpose::kResponse;
-  held_.Add({message.account, message.purpose},
+  held_.Add({message.account, message.purpose, message.is_request},
             {message.subject, message.shown_subject, message.reply, message.headers, message.body});
   return true;
 }
@@ -28,8 +28,8 @@ void Outbox::Open(std::string_view refusal) {
   state_ = State::kOpen;
   // What is published may come back as a message to a stream, but not in here.
   held_.Drain([&](const Item& item, const std::array<std::string_view, 5>& parts) {
-    const Outgoing message{item.account, parts[0], parts[1],    parts[2],
-                           parts[3],     parts[4], item.purpose};
+    const Outgoing message{item.account, parts[0], parts[1],     parts[2],
+                           parts[3],     parts[4], item.purpose, item.is_request};
     // The status of a consumer promises nothing about the disk, and a subscriber would take a
     // refusal in its place for a message.
     if (refusal.empty() || item.purpose == Purpose::kDelivery) {

@@ -42,6 +42,7 @@ class Outbox {
   struct Item {
     AccountId account;
     Purpose purpose;
+    bool is_request;
   };
 
   bool Publish(Outgoing message);

@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -16,6 +17,8 @@
 namespace martlet::jetstream {
 
 using AccountLimits = AccountJetStreamOptions;
+/// Limits by the name of a tier: "R3" is for streams with three replicas.
+using TierLimits = std::map<std::string, AccountLimits>;
 
 inline constexpr int64_t kMillisecondNs = 1'000'000;
 inline constexpr int64_t kSecondNs = 1'000'000'000;

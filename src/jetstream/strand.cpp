@@ -34,10 +34,12 @@ void Strand::SetReplica(std::unique_ptr<Replica> its_replica) {
 
 void Strand::DropReplica() { SetReplica(nullptr); }
 
-void Strand::Queue(uint64_t subscription, bool is_publish, const Incoming& message) {
-  // Other servers may pass on a reply that ours would have refused.
-  const std::string_view reply =
-      subject::MaySend(Purpose::kResponse, message.reply) ? message.reply : std::string_view();
+void Strand::Queue(uint64_t subscription, bool is_publish, const Incoming& message,
+                   bool is_delivery) {
+  // Other servers may pass on a reply that ours would have refused. Nobody responds to a delivery.
+  const std::string_view reply = is_delivery || subject::MaySend(Purpose::kResponse, message.reply)
+                                     ? message.reply
+                                     : std::string_view();
   const size_t before = input_.bytes();
   input_.Add({subscription, message.account, is_publish},
              {message.subject, reply, message.headers, message.body});

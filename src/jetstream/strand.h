@@ -53,7 +53,8 @@ class Strand final : public Context {
   /// REQUIRES: it does not lead, or the engine ends.
   void DropReplica();
   /// Copies a message for the next turn, which it asks for.
-  void Queue(uint64_t subscription, bool is_publish, const Incoming& message);
+  void Queue(uint64_t subscription, bool is_publish, const Incoming& message,
+             bool is_delivery = false);
   /// The same for a message that is only checked.
   using OnTrial = std::function<void(proto::StreamTrial)>;
   void QueueTrial(const Incoming& message, OnTrial done);

@@ -44,6 +44,13 @@ void Strands::ContinueTurns() {
   });
 }
 
+void Strands::ForEachOf(std::string_view account, const std::function<void(Strand&)>& each) const {
+  for (auto at = strands_.lower_bound({account, {}});
+       at != strands_.end() && at->first.first == account; ++at) {
+    each(*at->second);
+  }
+}
+
 void Strands::Run() {
   ContinueTurns();
   const Slice slice(engine_.steps);

@@ -5,12 +5,17 @@
 #include "subject/subject.h"
 
 namespace martlet::jetstream {
+namespace {
+
+constexpr int64_t kReservedBytesMax = int64_t{1} << 56;  // more than any server has
+
+}  // namespace
 
 int64_t StreamCatalog::ReservedBy(const StreamConfig* config) const {
-  constexpr int64_t kBytesMax = int64_t{1} << 56;  // more than any server has
   if (config == nullptr || config->max_bytes <= 0) return 0;
   if (scope_ == Scope::kServer) return config->max_bytes;
-  return std::min(config->max_bytes, kBytesMax) * std::clamp<int64_t>(config->replicas, 1, 5);
+  return std::min(config->max_bytes, kReservedBytesMax) *
+         std::clamp<int64_t>(config->replicas, 1, 5);
 }
 
 void StreamCatalog::Add(Totals::Number Totals::*total, int64_t change) {
@@ -78,8 +83,13 @@ ApiError StreamCatalog::CheckRoomLocked(const StreamConfig& config, const Limits
   const StreamConfig* const before =
       found == entries_.end() ? nullptr : found->second.listed.config.get();
   const AccountLimits& own = limits.account;
-  if (before == nullptr && own.max_streams > 0 &&
-      static_cast<int64_t>(entries_.size() + offline_.Of(account_).size()) >= own.max_streams) {
+  const TierTotals& tier = tiers_[TierOf(config.replicas)];
+  const bool joins = before == nullptr ||
+                     (limits.is_tiered && TierOf(before->replicas) != TierOf(config.replicas));
+  if (joins && own.max_streams > 0 &&
+      (limits.is_tiered ? tier.streams.load() : std::ssize(entries_)) +
+              std::ssize(offline_.Of(account_)) >=
+          own.max_streams) {
     return {10027, "maximum number of streams reached"};
   }
   if (own.max_consumers > 0 && config.max_consumers > own.max_consumers) {
@@ -87,12 +97,20 @@ ApiError StreamCatalog::CheckRoomLocked(const StreamConfig& config, const Limits
   }
   const int64_t wanted =
       std::max<int64_t>(ReservedBy(&config) - ReservedBy(before), before == nullptr ? 1 : 0);
-  if (wanted == 0) return {};  // a stream may shrink, also after a limit was lowered
+  const int64_t kept = joins ? 0 : std::max<int64_t>(before->max_bytes, 0);
+  const int64_t wanted_of_own =
+      limits.is_tiered
+          ? std::max<int64_t>(std::max<int64_t>(config.max_bytes, 0) - kept, joins ? 1 : 0)
+          : wanted;
+  // A stream may shrink, also after a limit was lowered.
+  if (wanted == 0 && wanted_of_own == 0) return {};
   const bool memory = config.storage == Storage::kMemory;
   const auto reserved = memory ? &Totals::reserved_memory : &Totals::reserved_store;
   const int64_t own_max = memory ? own.max_memory_bytes : own.max_store_bytes;
   const int64_t all_max = memory ? limits.server.max_memory_bytes : limits.server.max_store_bytes;
-  if ((own_max < 0 || wanted <= own_max - totals_.*reserved) &&
+  const Totals::Number& of_tier = memory ? tier.reserved_memory : tier.reserved_store;
+  const int64_t own_reserved = limits.is_tiered ? of_tier : totals_.*reserved;
+  if ((own_max < 0 || wanted_of_own <= own_max - own_reserved) &&
       wanted <= all_max - server_.*reserved) {
     return {};
   }
@@ -129,21 +147,29 @@ void StreamCatalog::Change(const std::string& name, Edit edit) {
 void StreamCatalog::Count(const Entry& entry, int64_t sign) {
   if (entry.listed.config != nullptr && entry.listed.config->replicas > 1)
     Add(&Totals::replicated, sign);
-  if (entry.listed.config != nullptr && entry.listed.config->mirror) {
+  if (entry.listed.config != nullptr && entry.listed.config->mirror &&
+      !entry.listed.config->mirror->external) {
     const std::pair link(entry.listed.config->mirror->name, entry.listed.config->name);
     sign > 0 ? (void)mirrors_.insert(link) : (void)mirrors_.erase(link);
   }
   int64_t bytes = 0;
+  int64_t single_bytes = 0;
   bool memory = false;
   for (const StreamConfig* const config : {entry.listed.config.get(), entry.claimed.get()}) {
     if (config == nullptr) continue;
     bytes = std::max(bytes, ReservedBy(config));
+    single_bytes = std::max(single_bytes, std::min(config->max_bytes, kReservedBytesMax));
     memory = config->storage == Storage::kMemory;
     for (const std::string& subject : config->subjects) {
       sign > 0 ? by_subject_.Add(subject, config) : by_subject_.Remove(subject, config);
     }
   }
   Add(memory ? &Totals::reserved_memory : &Totals::reserved_store, sign * bytes);
+  const StreamConfig* const latest = (entry.claimed ? entry.claimed : entry.listed.config).get();
+  if (latest == nullptr) return;
+  TierTotals& tier = tiers_[TierOf(latest->replicas)];
+  tier.streams += sign;
+  (memory ? tier.reserved_memory : tier.reserved_store) += sign * single_bytes;
 }
 
 ApiError StreamCatalog::Claim(const StreamConfig& config, const Limits& limits) {
@@ -178,6 +204,27 @@ void StreamCatalog::List(const StreamConfig& config, int64_t created_ns) {
 void StreamCatalog::Unlist(const std::string& name) {
   const std::lock_guard lock(mutex_);
   Change(name, [](Entry& entry) { entry = {}; });
+}
+
+void TierShare::Set(StreamCatalog& catalog, const StreamConfig& config, uint64_t bytes,
+                    size_t consumers) {
+  if (!is_for(config)) Withdraw();
+  replicas_ = config.replicas;
+  tier_ = &catalog.tier(TierOf(replicas_));
+  const auto change = [](Totals::Number& total, int64_t& share, uint64_t now) {
+    const auto counted = static_cast<int64_t>(now);
+    if (counted != share) total += counted - std::exchange(share, counted);
+  };
+  config.storage == Storage::kMemory ? change(tier_->memory, memory_, bytes)
+                                     : change(tier_->store, store_, bytes);
+  change(tier_->consumers, consumers_, consumers);
+}
+
+void TierShare::Withdraw() {
+  if (tier_ == nullptr) return;
+  tier_->memory -= std::exchange(memory_, 0);
+  tier_->store -= std::exchange(store_, 0);
+  tier_->consumers -= std::exchange(consumers_, 0);
 }
 
 }  // namespace martlet::jetstream

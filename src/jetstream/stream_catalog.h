@@ -1,6 +1,7 @@
 // The names, subjects and reservations of an account's streams, on all shards.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -35,6 +36,7 @@ class StreamCatalog {
   struct Limits {
     const AccountLimits& account;
     const JetStreamOptions& server;
+    bool is_tiered = false;  // `account` limits only the streams with as many replicas
   };
 
   /// In a cluster a stream reserves its bytes once for each replica.
@@ -51,6 +53,7 @@ class StreamCatalog {
   const Totals& totals() const { return totals_; }
   /// Changes a total of the account and of the server.
   void Add(Totals::Number Totals::*total, int64_t change);
+  TierTotals& tier(size_t place) { return tiers_[place]; }
 
   Listed Find(std::string_view name) const;
   /// Of the streams that have a subject of this filter, in order; of all, if it is empty.
@@ -88,9 +91,31 @@ class StreamCatalog {
   const OfflineStreams& offline_;
   const Scope scope_;
   Totals totals_;
+  std::array<TierTotals, kTiers> tiers_;
   std::map<std::string, Entry, std::less<>> entries_;
   subject::FilterTree<const StreamConfig*> by_subject_;
   std::set<std::pair<std::string, std::string>> mirrors_;  // origin and mirror
+};
+
+/// What one stream or replica adds to the totals of its tier, for as long as this lives.
+class TierShare {
+ public:
+  TierShare() = default;
+  ~TierShare() { Withdraw(); }
+  TierShare(const TierShare&) = delete;
+  TierShare& operator=(const TierShare&) = delete;
+
+  /// The share follows the configuration to another tier.
+  void Set(StreamCatalog& catalog, const StreamConfig& config, uint64_t bytes, size_t consumers);
+  bool is_for(const StreamConfig& config) const { return replicas_ == config.replicas; }
+  void Withdraw();
+
+ private:
+  TierTotals* tier_ = nullptr;
+  int64_t replicas_ = 0;
+  int64_t memory_ = 0;
+  int64_t store_ = 0;
+  int64_t consumers_ = 0;
 };
 
 }  // namespace martlet::jetstream

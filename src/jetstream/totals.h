@@ -1,7 +1,9 @@
 // The sums over the streams of an account or of the server.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
+#include <cstddef>
 #include <cstdint>
 
 namespace martlet::jetstream {
@@ -35,6 +37,25 @@ struct Totals {
   Number messages{0};
   Number requests{0};  // to the API
   Number errors{0};
+};
+
+/// Streams with the same number of replicas are a tier.
+inline constexpr size_t kTiers = 5;
+constexpr size_t TierOf(int64_t replicas) {
+  return static_cast<size_t>(std::clamp<int64_t>(replicas, 1, kTiers) - 1);
+}
+
+/// The part of an account's totals that one tier has. A stream reserves its bytes once, however
+/// many replicas it has.
+///
+/// Thread: any.
+struct TierTotals {
+  Totals::Number memory{0};
+  Totals::Number store{0};
+  Totals::Number reserved_memory{0};
+  Totals::Number reserved_store{0};
+  Totals::Number streams{0};
+  Totals::Number consumers{0};
 };
 
 }  // namespace martlet::jetstream

@@ -1,5 +1,6 @@
 #include "shard/api_relay.h"
 
+#include <algorithm>
 #include <charconv>
 #include <utility>
 
@@ -11,22 +12,18 @@
 
 namespace martlet::shard {
 
-std::vector<StreamAccount> StreamAccounts(const Options& options) {
+const AccountJetStreamOptions* StreamLimits(const accounts::Version& account,
+                                            const Options& options) {
   static const AccountJetStreamOptions kUnlimited;
-  std::vector<StreamAccount> accounts;
-  bool only_system = true;
-  bool has_global = false;
-  for (const AccountOptions& account : options.access.accounts) {
-    if (account.name == options.system_account) continue;
-    only_system = false;
-    has_global |= account.name == delivery::kGlobalAccountName;
-    accounts.push_back({account.name, account.jetstream ? &*account.jetstream : nullptr});
-  }
-  if (!has_global) {
-    accounts.push_back(
-        {std::string(delivery::kGlobalAccountName), only_system ? &kUnlimited : nullptr});
-  }
-  return accounts;
+  if (account.name() == options.system_account) return nullptr;
+  if (const auto& own = account.options().jetstream) return &*own;
+  if (!account.options().jetstream_tiers.empty()) return &kUnlimited;
+  const bool is_alone =
+      account.id == subject::kGlobalAccount && options.access.operators.empty() &&
+      std::ranges::all_of(options.access.accounts, [&](const AccountOptions& one) {
+        return one.name == options.system_account;
+      });
+  return is_alone ? &kUnlimited : nullptr;
 }
 
 ApiRelay::ApiRelay(session::ShardContext& context)
@@ -39,27 +36,31 @@ void ApiRelay::Set(bool on) {
   if (!on) return UnsubscribeAll();
   system_account_ = context_.accounts.NumberOf(options.system_account);
   Subscribe(system_account_, inbox_ + ">");
-  Update();
+  context_.versions.ForEach([&](const accounts::Version& account) { Follow(account.id); });
 }
 
-// Accounts that stay keep their subscriptions, so that none of their requests is missed.
-void ApiRelay::Update() {
+void ApiRelay::Update() { Follow(subject::kGlobalAccount); }
+
+void ApiRelay::OnAccountsChanged(const accounts::Changes& changes) {
+  for (const accounts::Change& change : changes) {
+    if (change.id != subject::kGlobalAccount) Follow(change.id);
+  }
+}
+
+// An account that stays keeps its subscriptions, so that none of its requests is missed.
+void ApiRelay::Follow(subject::AccountId id) {
   if (!on_) return;
-  auto revoked = std::exchange(accounts_, {});
-  for (const StreamAccount& account : StreamAccounts(context_.settings->options)) {
-    if (account.limits == nullptr) continue;
-    const subject::AccountId number = context_.accounts.NumberOf(account.name);
-    if (accounts_.insert(revoked.extract(number)).inserted) continue;
+  const accounts::Version* const account = context_.versions.Find(id);
+  if (account == nullptr || StreamLimits(*account, context_.settings->options) == nullptr) {
+    if (const auto revoked = accounts_.extract(id)) {
+      for (delivery::Subscription* subscription : revoked.mapped()) Unsubscribe(*subscription);
+    }
+  } else if (!accounts_.contains(id)) {
     for (const char* const subjects : jetstream::kApiSubjects) {
-      accounts_[number].push_back(&SubscribePrivately(number, std::string("$JS.API.") + subjects));
+      accounts_[id].push_back(&SubscribePrivately(id, std::string("$JS.API.") + subjects));
     }
   }
-  for (const auto& [number, subscriptions] : revoked) {
-    for (delivery::Subscription* subscription : subscriptions) Unsubscribe(*subscription);
-  }
 }
-
-void ApiRelay::OnAccountsChanged(const accounts::Changes&) {}
 
 void ApiRelay::OnMessage(const delivery::Subscription&, const delivery::Message& message,
                          const delivery::Source&) {

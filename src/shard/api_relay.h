@@ -5,18 +5,15 @@
 #include <string>
 #include <vector>
 
+#include "accounts/version.h"
 #include "session/system/service.h"
 
 namespace martlet::shard {
 
-/// An account that may use JetStream.
-struct StreamAccount {
-  std::string name;
-  const AccountJetStreamOptions* limits;  // null: none are configured
-};
-/// Without accounts in the configuration the global one may, with them only those that ask for it.
-/// Borrows from `options`.
-std::vector<StreamAccount> StreamAccounts(const Options& options);
+/// The limits of an account; null: it has no JetStream. Without other accounts than the system
+/// account, the global one has it without asking. Borrows from the version.
+const AccountJetStreamOptions* StreamLimits(const accounts::Version& account,
+                                            const Options& options);
 
 /// A nats-server takes such requests in the system account, where a header names their account, and
 /// announces no interest in them for other accounts. So clients here would not reach it. Everything
@@ -33,7 +30,7 @@ class ApiRelay final : public session::Service {
 
   /// Called when such a server appears or disappears.
   void Set(bool on);
-  /// Follows the accounts of the present settings.
+  /// After a reload, on which the global account depends.
   void Update();
   void OnAccountsChanged(const accounts::Changes& changes);
   void Close() { UnsubscribeAll(); }
@@ -51,6 +48,7 @@ class ApiRelay final : public session::Service {
     std::string body;
   };
 
+  void Follow(subject::AccountId id);
   void TakeRequest(const delivery::Message& message, std::string_view headers,
                    std::string_view body);
   void TakeAnswer(const delivery::Message& message, std::string_view headers,

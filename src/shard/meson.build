@@ -1,5 +1,6 @@
 shard_lib = static_library('shard',
   'acceptor.cpp',
+  'account_finder.cpp',
   'affinity.cpp',
   'api_relay.cpp',
   'arrivals.cpp',

@@ -31,6 +31,12 @@ uint64_t DrawSeed() {
   return std::uniform_int_distribution<uint64_t>()(entropy);
 }
 
+bool ImportsService(const accounts::Version* account, std::string_view filter) {
+  return account != nullptr && account->routing != nullptr &&
+         !account->routing->rules.imports.ForEachOverlapping(filter,
+                                                             [](uint32_t) { return false; });
+}
+
 }  // namespace
 
 StreamPort::StreamPort(session::ShardContext& context, io::Loop& loop, DropReport& drops,
@@ -86,12 +92,14 @@ void StreamPort::Open(const cluster::StoreRecord& record) {
 
 void StreamPort::Stop() {
   is_stopping_ = true;
+  finder_.Stop();
   if (engine_ == nullptr) return;
   engine_->Stop();
   context_.timers.Arm(control_timer_, kControlTimeoutMs);
 }
 
 bool StreamPort::Close() {
+  is_stopping_ = true;
   if (engine_ != nullptr) engine_->Close();
   return (engine_ == nullptr || engine_->is_closed()) && files_.is_idle();
 }
@@ -104,12 +112,27 @@ bool StreamPort::takes_input() {
 }
 
 void StreamPort::SetAccounts() {
-  std::vector<jetstream::AccountSettings> accounts;
-  for (const StreamAccount& account : StreamAccounts(context_.settings->options)) {
-    if (!serves_) break;
-    accounts.push_back({context_.accounts.NumberOf(account.name), account.name, account.limits});
+  context_.versions.ForEach([&](const accounts::Version& account) { SetAccount(account.id); });
+}
+
+// An expired account has no clients, but its streams go on: a renewal must find them as they were.
+void StreamPort::SetAccount(subject::AccountId id) {
+  const Options& options = context_.settings->options;
+  const accounts::Version* const account = context_.versions.Find(id);
+  if (account != nullptr) finder_.OnKnown(account->name());
+  if (!serves_ || account == nullptr || account->name() == options.system_account) {
+    return engine_->RemoveAccount(id);
   }
-  engine_->SetAccounts(accounts);
+  const jetstream::AccountLimits* const limits = StreamLimits(*account, options);
+  engine_->SetAccount({.id = id,
+                       .name = account->name(),
+                       .limits = limits,
+                       .tiers = &account->options().jetstream_tiers,
+                       .has_api = limits != nullptr || !ImportsService(account, "$JS.API.>"),
+                       .is_resolved = account->claims() != nullptr,
+                       .title = account->claims() != nullptr
+                                    ? std::string_view(account->claims()->name)
+                                    : std::string_view()});
 }
 
 void StreamPort::OnSettings(const Options& before) {
@@ -120,13 +143,32 @@ void StreamPort::OnSettings(const Options& before) {
     options.max_store_bytes = engine_->settings().options.max_store_bytes;
   }
   engine_->SetSettings(SettingsWith(std::move(options)));
-  SetAccounts();
+  SetAccount(subject::kGlobalAccount);
   context_.timers.Arm(control_timer_, kControlTimeoutMs);
 }
 
-void StreamPort::OnAccountsChanged(const accounts::Changes&) {}
+// The global account changes only with the settings, which follow and decide about its JetStream.
+void StreamPort::OnAccountsChanged(const accounts::Changes& changes) {
+  if (engine_ == nullptr) return;
+  for (const accounts::Change& change : changes) {
+    if (change.id != subject::kGlobalAccount) SetAccount(change.id);
+    engine_->OnInterestChanged(change.id, ">");  // a service import counts as a subscriber
+  }
+}
 
-void StreamPort::OnAccountLookedUp(const session::AccountLookup&) {}
+void StreamPort::OnAccountLookedUp(const session::AccountLookup& lookup) {
+  finder_.OnAnswer(lookup);
+}
+
+bool StreamPort::WantAccount(const std::string& name, bool has_streams) {
+  if (context_.settings->options.access.operators.empty() || name == subject::kGlobalAccountName)
+    return false;
+  // The system account is known and has no JetStream.
+  const std::optional<subject::AccountId> id = context_.accounts.Find(name);
+  if (id && context_.versions.Find(*id) != nullptr) return false;
+  finder_.Want(name, has_streams);
+  return true;
+}
 
 // The cluster -------------------------------------------------------------------------------------
 
@@ -306,19 +348,23 @@ void StreamPort::OnInterestChanged(std::span<const char> record) {
 void StreamPort::OnMessage(const delivery::Subscription& subscription,
                            const delivery::Message& message, const delivery::Source& source) {
   const auto number = numbers_.find(&subscription);
+  if (number == numbers_.end()) return;
   // An engine ignores its own responses and deliveries, but cannot tell those of other shards.
-  if (number == numbers_.end() || IsForClientsOnly(source.origin)) return;
-  if (!Hears(source)) return;
+  const bool is_client = !as_client_.empty() && as_client_.contains(number->second);
+  if (!is_client && (IsForClientsOnly(source.origin) || !Hears(source))) return;
+  const std::string_view subject =
+      is_client && !message.shown_subject.empty() ? message.shown_subject : message.subject;
   const jetstream::Sender sender = {
       .connection = source.rules().can_be_held ? source.id : 0,
       .shard = source.shard,
       .may_be_dropped = engine_->is_full() && requests_.is_hung(),
-      .fence = IsRouted(source.origin) ? fences_.Passed(source.shard, source.id) : UINT64_MAX};
+      .fence = IsRouted(source.origin) ? fences_.Passed(source.shard, source.id) : UINT64_MAX,
+      .is_follower = source.origin == delivery::Origin::kStreamRequest};
   for (uint32_t i = 0; i < message.count; ++i) {
     std::string_view payload = message.payload_line(i);
     payload.remove_suffix(2);
     const jetstream::Incoming incoming = {.account = message.account,
-                                          .subject = message.subject,
+                                          .subject = subject,
                                           .reply = message.reply,
                                           .headers = payload.substr(0, message.header_bytes),
                                           .body = payload.substr(message.header_bytes)};
@@ -348,6 +394,37 @@ uint64_t StreamPort::SubscribeInGroup(subject::AccountId account, std::string_vi
   return Number(Service::SubscribeInGroup(account, subject, "_sys_"));
 }
 
+uint64_t StreamPort::SubscribeAsClient(subject::AccountId account, std::string_view subject) {
+  const uint64_t number = Subscribe(account, subject);
+  ShareInterestChange(account,
+                      as_client_.try_emplace(number, account, subject).first->second.second);
+  return number;
+}
+
+// The index tells streams only about the subscriptions of other shards.
+void StreamPort::ShareInterestChange(subject::AccountId account, const std::string& subject) {
+  engine_->ShareInterestChange(account, subject);
+  const accounts::Routing* const routing = context_.versions.RoutingOf(account);
+  if (routing == nullptr) return;
+  routing->stream_filters.ForEachOverlapping(subject, [&](uint32_t place) {
+    const accounts::Link& link = *routing->streams[place];
+    const std::string remote = link.RemoteFilter(subject);
+    if (!remote.empty()) engine_->ShareInterestChange(link.exporter(), remote);
+    return true;
+  });
+}
+
+// Not through the cache, whose result the delivery is using.
+bool StreamPort::HasNoResponder(subject::AccountId account, std::string_view subject) {
+  subject::MatchResult match;
+  context_.index.Match(account, subject, match);
+  const subject::ShardSet others = ~context_.outbox.interconnect().stream_shards();
+  const auto is_api = [](const subject::Filter* one) { return one->text().ends_with(".API.>"); };
+  return match.groups.empty() && (match.plain_shards & others) == 0 &&
+         std::ranges::all_of(match.plain, is_api) && std::ranges::all_of(match.remote, is_api) &&
+         !ImportsService(context_.versions.Find(account), subject);
+}
+
 uint64_t StreamPort::Number(delivery::Subscription& subscription) {
   subscriptions_.emplace(++subscriptions_made_, &subscription);
   numbers_.emplace(&subscription, subscriptions_made_);
@@ -359,6 +436,9 @@ void StreamPort::Unsubscribe(uint64_t subscription) {
   if (found.empty()) return;
   numbers_.erase(found.mapped());
   Service::Unsubscribe(*found.mapped());
+  if (const auto client = as_client_.extract(subscription); client && !is_stopping_) {
+    ShareInterestChange(client.mapped().first, client.mapped().second);
+  }
 }
 
 bool StreamPort::Publish(const jetstream::Outgoing& message) {
@@ -368,8 +448,9 @@ bool StreamPort::Publish(const jetstream::Outgoing& message) {
     return PublishOnce(message.account, message.subject, message.reply, message.headers,
                        message.body);
   }
-  context_.delivery->set_own_origin(subject::MayStore(message.purpose) ? Origin::kServer
-                                                                       : Origin::kStreamDelivery);
+  context_.delivery->set_own_origin(message.is_request                   ? Origin::kStreamRequest
+                                    : subject::MayStore(message.purpose) ? Origin::kServer
+                                                                         : Origin::kStreamDelivery);
   return Service::Publish(message.account, message.subject, message.reply, message.headers,
                           message.body, message.shown_subject);
 }
@@ -379,11 +460,13 @@ bool StreamPort::IsWanted(subject::AccountId account, std::string_view subject,
   const subject::MatchResult& match = context_.cache.Match(account, subject);
   // Stream shards have no connections, so their subscribers are streams and the API.
   const subject::ShardSet others = ~context_.outbox.interconnect().stream_shards();
-  const bool plain = (match.plain_shards & others) != 0 || !match.remote.empty();
+  const bool plain =
+      (match.plain_shards & others) != 0 || !match.remote.empty() || !match.imports.empty();
   // A leaving member stays in the index for a moment, but takes no message.
   const auto is_open = [&](const subject::MatchResult::Group& one) {
     return context_.delivery->queue_members().IsOpen(one);
   };
+  const auto is_exact = [&](const subject::Filter* one) { return one->text() == subject; };
   switch (audience) {
     case jetstream::Audience::kAnybodyOrStream:
       return !match.empty();
@@ -391,13 +474,15 @@ bool StreamPort::IsWanted(subject::AccountId account, std::string_view subject,
       return plain || std::any_of(match.groups.begin(), match.groups.end(), is_open);
     case jetstream::Audience::kPlain:
       return plain;
+    case jetstream::Audience::kFollower:
+      return plain || std::any_of(match.plain.begin(), match.plain.end(), is_exact);
     case jetstream::Audience::kExact: {
-      const auto is_exact = [&](const subject::Filter* one) { return one->text() == subject; };
       const auto is_client = [&](const subject::Filter* one) {
         return is_exact(one) && (one->Shards() & others) != 0;
       };
       return std::any_of(match.plain.begin(), match.plain.end(), is_client) ||
-             std::any_of(match.remote.begin(), match.remote.end(), is_exact);
+             std::any_of(match.remote.begin(), match.remote.end(), is_exact) ||
+             !match.imports.empty();
     }
     case jetstream::Audience::kGroup: {
       const auto* const found = match.FindGroup(group);

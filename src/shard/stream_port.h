@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <span>
 #include <string>
@@ -16,6 +17,7 @@
 #include "jetstream/host.h"
 #include "session/account_lookup.h"
 #include "session/system/service.h"
+#include "shard/account_finder.h"
 #include "shard/control_messages.h"
 #include "shard/disk_requests.h"
 #include "shard/drop_report.h"
@@ -48,7 +50,7 @@ class StreamPort final : public session::Service, private jetstream::Host {
   void Perform(const cluster::Action& action);
   /// Lame duck mode begins.
   void HandOver();
-  /// Applies the accounts and limits of a reload.
+  /// Applies the limits of a reload.
   void OnSettings(const Options& before);
   /// The context has these new versions.
   void OnAccountsChanged(const accounts::Changes& changes);
@@ -91,6 +93,10 @@ class StreamPort final : public session::Service, private jetstream::Host {
 
   uint64_t Subscribe(subject::AccountId account, std::string_view subject) override;
   uint64_t SubscribeInGroup(subject::AccountId account, std::string_view subject) override;
+  uint64_t SubscribeAsClient(subject::AccountId account, std::string_view subject) override;
+  bool HasNoResponder(subject::AccountId account, std::string_view subject) override;
+  bool WantAccount(const std::string& name, bool has_streams) override;
+  void ShareInterestChange(subject::AccountId account, const std::string& subject);
   uint64_t Number(delivery::Subscription& subscription);
   void Unsubscribe(uint64_t subscription) override;
   bool Publish(const jetstream::Outgoing& message) override;
@@ -115,8 +121,12 @@ class StreamPort final : public session::Service, private jetstream::Host {
   jetstream::Settings SettingsWith(JetStreamOptions options);
   void Tell(cluster::Event event);
   void SetAccounts();
+  void SetAccount(subject::AccountId id);
   void TellCluster();
 
+  AccountFinder finder_{context_};
+  // Of SubscribeAsClient(), by number.
+  std::map<uint64_t, std::pair<subject::AccountId, std::string>> as_client_;
   RouteFences fences_;
   uint64_t last_fence_ = 0;
   bool fence_is_new_ = false;  // made in this Work()

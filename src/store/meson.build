@@ -29,7 +29,7 @@ store_lib = static_library('store',
   'subjects.cpp',
   'trash.cpp',
   # One block, so that calls between the parts of a log can be inlined.
-  override_options: warm_options + ['unity_size=32'],
+  override_options: warm_options + one_block,
   dependencies: [precompiled_dep, subject_dep, fiber_dep, s2_dep, openssl_dep])
 store_dep = declare_dependency(link_with: store_lib,
   dependencies: [subject_dep, fiber_dep, s2_dep, openssl_dep])

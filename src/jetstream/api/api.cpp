@@ -101,8 +101,9 @@ std::string_view OperationIn(std::string_view subject) {
   return subject.substr(std::min(at, subject.size() - 5) + 5);
 }
 
-void Answer(Context& context, const Incoming& message, std::string_view body) {
-  if (!message.reply.empty()) context.Send(message.account, message.reply, {}, body);
+void Answer(Context& context, const Incoming& message, std::string_view body,
+            std::string_view headers = {}) {
+  if (!message.reply.empty()) context.Send(message.account, message.reply, headers, body);
 }
 
 // The first name is always that of a stream. An offline one can only be deleted.
@@ -123,13 +124,13 @@ void SendAnswer(Account& account, Context& context, const Incoming& message, Api
     Advise(context, message.account, "ADVISORY.API", "advisory.v1.api_audit",
            [&](json::Writer& json) {
              json.Member("server", std::string_view(context.settings.server_name));
-             WriteClient(account.name(), ClientOf(message.headers), json);
+             WriteClient(account.name(), ClientOf(message), json);
              json.Member("subject", message.subject);
              json.OptionalMember("request", message.body);
              json.Member("response", body);
            });
   }
-  Answer(context, message, body);
+  Answer(context, message, body, answer.headers());
 }
 
 bool ApiRequest::HasObject() const {
@@ -203,6 +204,12 @@ RequestTarget TargetOf(const Incoming& message) {
   target.is_stream = true;
   target.makes_files = creates && message.body.find("\"memory\"") == std::string_view::npos;
   return target;
+}
+
+bool IsForServer(std::string_view subject) {
+  return std::ranges::any_of(kApiSubjects, [operation = OperationIn(subject)](const char* filter) {
+    return subject::Matches(filter, operation);
+  });
 }
 
 void PerformRequest(Account& account, Context& context, const Incoming& message,

@@ -56,6 +56,8 @@ class ApiAnswer {
   bool failed() const { return failed_; }
   json::Writer& json() { return json_; }
   std::string_view Finish();
+  /// A whole block, or empty.
+  std::string& headers() { return headers_; }
   /// Not counted, and no audit advisory.
   void set_silent() { silent_ = true; }
   bool silent() const { return silent_; }
@@ -67,6 +69,7 @@ class ApiAnswer {
   friend class DeferredAnswer;
 
   const std::string_view type_;
+  std::string headers_;
   std::string body_;
   json::Writer json_{body_};
   bool failed_ = false;
@@ -110,6 +113,9 @@ struct RequestTarget {
   bool steps_down = false;
 };
 RequestTarget TargetOf(const Incoming& message);
+
+/// Whether one of kApiSubjects matches this subject of the API.
+bool IsForServer(std::string_view subject);
 
 /// Performs a request and answers it. Source: docs/internals/spec/jetstream-api.md section 1.
 /// With a `refusal` it only answers that.

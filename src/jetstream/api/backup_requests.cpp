@@ -48,7 +48,7 @@ void BackUpStream(const ApiRequest& request, ApiAnswer& answer) {
   WriteFields(stream->config(), answer.json());
   WriteStreamState(*stream, answer.json());
   context.tasks.push_back(
-      std::make_unique<StreamBackup>(*stream, wanted, ClientOf(request.message.headers)));
+      std::make_unique<StreamBackup>(*stream, wanted, ClientOf(request.message)));
 }
 
 void RestoreStream(const ApiRequest& request, ApiAnswer& answer) {
@@ -77,7 +77,7 @@ void RestoreStream(const ApiRequest& request, ApiAnswer& answer) {
         "Starting restore for stream '" + request.account.name() + " > " + config.name + "'");
     auto restore =
         std::make_unique<StreamRestore>(request.account, context, std::move(config),
-                                        std::move(wanted.state), ClientOf(request.message.headers));
+                                        std::move(wanted.state), ClientOf(request.message));
     if (!restore->Begin()) {
       return answer.Fail({10062, "restore failed: " + context.disk->error(), 500});
     }

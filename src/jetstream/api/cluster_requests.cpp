@@ -174,9 +174,9 @@ void AnswerPerformed(Stream& stream, note::Request request) {
 void RefusePerformed(Cluster& cluster, Context& context, const std::string& error) {
   for (const note::Request& request :
        cluster.router().TakePerformed({context.account_name, context.name}, UINT64_MAX)) {
-    if (request.is_system) continue;
-    Account& account = *context.engine.find_account(context.account_name);
-    PerformRequest(account, context, ViewOf(account, request), {10049, error, 500});
+    Account* const account = context.engine.find_account(context.account_name);
+    if (request.is_system || account == nullptr) continue;
+    PerformRequest(*account, context, ViewOf(*account, request), {10049, error, 500});
   }
 }
 
@@ -253,6 +253,7 @@ void StepDown(const ApiRequest& request, ApiAnswer& answer) {
   if (ApiError error = Successors(*request.context.engine.cluster, wanted, servers)) {
     return answer.Fail(error);
   }
+  if (servers.size() == 1) replica->succession.AwaitSuccessor(servers.front());
   const bool has_begun =
       std::ranges::any_of(servers, [&](auto id) { return replica->succession.HandOver(id); });
   const bool is_alone = replica->store().config().replicas <= 1 && !wanted.placement;

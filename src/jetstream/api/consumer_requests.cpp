@@ -1,9 +1,12 @@
 // The requests about consumers.
 #include <algorithm>
 
+#include "auth/nkey.h"
 #include "base/go_text.h"
 #include "jetstream/api/api.h"
+#include "jetstream/headers.h"
 #include "jetstream/rfc3339.h"
+#include "jetstream/sources/origin_messages.h"
 
 namespace martlet::jetstream {
 namespace {
@@ -84,17 +87,50 @@ bool ReadCreation(const ApiRequest& request, ApiAnswer& answer, CreateRequest& b
   return false;
 }
 
+// A follower asks for a consumer that sends and forgets. Where that would lose messages, it gets a
+// durable one that takes flow control for acknowledgements. Returns whether that exists already.
+// Source: reference jsConsumerCreateRequest.
+bool AdaptForFollower(Stream& stream, ConsumerConfig& config) {
+  if (config.direct && config.sourcing && !config.name.empty()) {
+    if (stream.config().retention == Retention::kLimits) {
+      // Not random: a cluster may perform a request twice.
+      config.name += "-" + auth::ShortHash(config.deliver_subject);
+      return false;
+    }
+    config.direct = false;
+    config.durable = config.name;
+    config.ack_policy = AckPolicy::kFlowControl;
+    config.ack_wait_ns = config.max_deliver = config.inactive_threshold_ns = 0;
+  }
+  const Consumer* const known = config.sourcing ? stream.consumers().Find(config.durable) : nullptr;
+  if (known == nullptr) return false;
+  config.deliver_policy = known->config().deliver_policy;
+  config.start_sequence = known->config().start_sequence;
+  config.start_time = known->config().start_time;
+  return true;
+}
+
 void Create(const ApiRequest& request, ApiAnswer& answer, CreateRequest& body) {
   if (body.config.replicas > 1 && request.context.engine.cluster == nullptr) {
     return answer.Fail({kNotClusteredError, std::string(kNotClustered), 500});
   }
   Stream* const stream = StreamOf(request, answer);
   if (stream == nullptr) return;
+  const bool is_follower = body.config.direct || body.config.sourcing;
+  const std::string identity = is_follower ? StreamIdentity(stream->created_ns()) : "";
+  const std::string_view wanted = HeaderOf(request.message.headers, kIdentityHeader);
+  if (is_follower && !wanted.empty() && wanted != identity) {
+    return answer.Fail(
+        {kOtherIdentityError, "consumer's stream identity does not match: " + identity});
+  }
+  const bool begins_anew = AdaptForFollower(*stream, body.config);
   Consumer* consumer = nullptr;
   if (ApiError error =
           stream->consumers().Take(std::move(body.config), body.action, body.pedantic, consumer)) {
     return answer.Fail(error);
   }
+  if (uint64_t next = 0; begins_anew) (void)consumer->Reset(0, next);
+  if (is_follower) AddHeader(answer.headers(), kIdentityHeader, identity);
   consumer->WriteInfo(answer.json());
 }
 

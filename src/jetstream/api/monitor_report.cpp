@@ -60,7 +60,7 @@ void WriteAccount(Context& asker, const Account& account, const ReportRequest& r
   const auto limit = [](int64_t bytes) { return static_cast<uint64_t>(bytes); };
   const Totals& totals = account.catalog().totals();
   json.BeginObject();
-  json.Member("name", std::string_view(account.name()));
+  json.Member("name", std::string_view(account.title()));
   json.Member("id", std::string_view(account.name()));
   json.Member("memory", totals.memory.load());
   json.Member("storage", totals.store.load());

@@ -162,23 +162,68 @@ void WriteLimits(const AccountLimits& limits, json::Writer& json) {
   json.EndObject();
 }
 
+struct Shown {
+  int64_t memory = 0;
+  int64_t store = 0;
+  int64_t reserved_memory = 0;
+  int64_t reserved_store = 0;
+  int64_t streams = 0;
+  int64_t consumers = 0;
+};
+
+void WriteUsage(const Shown& usage, const AccountLimits& limits, json::Writer& json) {
+  json.Member("memory", usage.memory);
+  json.Member("storage", usage.store);
+  json.Member("reserved_memory", usage.reserved_memory);
+  json.Member("reserved_storage", usage.reserved_store);
+  json.Member("streams", usage.streams);
+  json.Member("consumers", usage.consumers);
+  WriteLimits(limits, json);
+}
+
+// What the reference shows where it has no limits to show.
+constexpr AccountLimits kZeroLimits = {0, 0, 0, 0, 0, 0, 0, false};
+
+// Those with limits, and those that have lost them but still have streams.
+void WriteTiers(const Account& account, const note::AccountUsage& usage, json::Writer& json) {
+  json.Key("tiers");
+  json.BeginObject();
+  for (size_t i = 0; i < kTiers; ++i) {
+    const auto replicas = static_cast<int64_t>(i + 1);
+    const AccountLimits* const limits = account.LimitsFor(replicas);
+    const TierTotals& listed = account.listing().tier(i);
+    if (limits == nullptr && listed.streams == 0) continue;
+    const note::TierUsage used = i < usage.tiers.size() ? usage.tiers[i] : note::TierUsage();
+    json.Key(TierName(replicas));
+    json.BeginObject();
+    WriteUsage({used.memory, used.store, listed.reserved_memory, listed.reserved_store,
+                listed.streams, used.consumers},
+               limits != nullptr ? *limits : kZeroLimits, json);
+    json.EndObject();
+  }
+  json.EndObject();
+}
+
 }  // namespace
 
 void AccountInfo(const ApiRequest& request, ApiAnswer& answer) {
   const Account& account = request.account;
   json::Writer& json = answer.json();
   Cluster* const cluster = request.context.engine.cluster;
+  const note::AccountUsage usage =
+      cluster != nullptr
+          ? cluster->questions().Usage(account.name())
+          : note::AccountUsage::Of(account.name(), account.catalog(), account.tiers() != nullptr);
+  const bool is_tiered = account.tiers() != nullptr;
   const Totals& totals = account.listing().totals();
-  const note::AccountUsage usage = cluster != nullptr
-                                       ? cluster->questions().Usage(account.name())
-                                       : note::AccountUsage::Of(account.name(), totals);
-  json.Member("memory", usage.memory);
-  json.Member("storage", usage.store);
-  json.Member("reserved_memory", totals.reserved_memory.load());
-  json.Member("reserved_storage", totals.reserved_store.load());
-  json.Member("streams", totals.streams.load());
-  json.Member("consumers", usage.consumers);
-  WriteLimits(account.limits(), json);
+  Shown all = {usage.memory,          usage.store,    totals.reserved_memory,
+               totals.reserved_store, totals.streams, usage.consumers};
+  if (is_tiered) all.reserved_memory = all.reserved_store = 0;
+  for (size_t i = 0; is_tiered && i < kTiers; ++i) {
+    all.reserved_memory += account.listing().tier(i).reserved_memory;
+    all.reserved_store += account.listing().tier(i).reserved_store;
+  }
+  WriteUsage(all, is_tiered ? kZeroLimits : account.limits(), json);
   json.OptionalMember("domain", request.context.settings.options.domain);
   json.Key("api");
   json.BeginObject();
@@ -186,6 +231,7 @@ void AccountInfo(const ApiRequest& request, ApiAnswer& answer) {
   json.Member("total", usage.requests);
   json.Member("errors", usage.errors);
   json.EndObject();
+  if (is_tiered) WriteTiers(account, usage, json);
 }
 
 void CreateStream(const ApiRequest& request, ApiAnswer& answer) {

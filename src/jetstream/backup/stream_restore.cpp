@@ -97,12 +97,13 @@ ApiError StreamRestore::CountUsage() {
   const Storage storage = draft_.config().storage;
   const auto bytes = static_cast<int64_t>(draft_.state().bytes);
   account_.AddUsage(storage, bytes - std::exchange(counted_bytes_, bytes));
+  tier_share_.Set(account_.catalog(), draft_.config(), draft_.state().bytes, 0);
   const JetStreamOptions& server = context_.settings.options;
   const bool memory = storage == Storage::kMemory;
   const Usage usage = context_.engine.directory.totals().usage();
   const bool full = memory ? usage.memory > server.max_memory_bytes
                            : usage.store > server.max_store_bytes || !context_.engine.HasDiskRoom();
-  if (!full && !account_.IsFull(storage, 0)) return {};
+  if (!full && !account_.IsFull(draft_.config(), 0)) return {};
   return memory ? ApiError{10028, "insufficient memory resources available", 500}
                 : ApiError{10047, "insufficient storage resources available", 500};
 }
@@ -169,6 +170,7 @@ void StreamRestore::Finish(const Chunk& chunk, ApiError error) {
   Stream* stream = nullptr;
   if (!error) {
     account_.AddUsage(draft_.config().storage, -std::exchange(counted_bytes_, 0));
+    tier_share_.Withdraw();
     const int64_t created = reader_.created_ns();
     error = account_.Adopt(context_, draft_, created == 0 ? context_.now() : created, stream);
     if (!error) AdoptSourcePositions(account_, *stream);

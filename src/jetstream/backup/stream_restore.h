@@ -64,6 +64,7 @@ class StreamRestore final : public Task {
   size_t waiting_bytes_ = 0;
   uint64_t received_bytes_ = 0;
   int64_t counted_bytes_ = 0;  // as the account knows them
+  TierShare tier_share_;
   bool timed_out_ = false;
   bool overrun_ = false;
   Timer timer_ = Timer::Bind<&StreamRestore::OnTimer>(this);

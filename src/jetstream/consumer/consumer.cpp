@@ -230,7 +230,13 @@ void Consumer::Pass(uint64_t up_to) {
 }
 
 void Consumer::CheckInterest() {
-  if (!config_.is_push() || !push_.CheckInterest()) return;
+  if (!config_.is_push()) return;
+  const bool has_changed = push_.CheckInterest();
+  // A follower on a stream shard can lose its import without a notice.
+  if (push_.bound() && (config_.direct || config_.sourcing)) {
+    context_.ArmAt(follower_timer_, context_.now() + 5 * kSecondNs);
+  }
+  if (!has_changed) return;
   if (push_.bound()) {
     idle_timer_.Disarm();
     WantDelivery();
@@ -492,6 +498,7 @@ std::optional<ApiError> Consumer::Reset(uint64_t sequence, uint64_t& next) {
   next = sequence;
   const uint64_t first_needed = FirstNeeded();
   cursor_.Reset(config_, sequence);
+  if (config_.sourcing) push_.Start(context_.now());  // nobody answers for the old window
   acks_.Start(sequence - 1);
   stream_.OnInterestLost(filter(), first_needed);
   WantDelivery();

@@ -178,6 +178,7 @@ class Consumer {
 
   int64_t pause_until_ns_ = 0;
   int64_t idle_limit_ns_ = 0;  // 0: it stays
+  Timer follower_timer_ = Timer::Bind<&Consumer::WantInterestCheck>(this);
   Timer idle_timer_ = Timer::Bind<&Consumer::OnIdleTimer>(this);
   Timer pause_timer_ = Timer::Bind<&Consumer::OnPauseTimer>(this);
   // Ends the wait of a message for its time, or for the disk.

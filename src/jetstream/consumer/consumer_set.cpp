@@ -55,6 +55,7 @@ Consumer& ConsumerSet::Add(std::unique_ptr<Consumer> consumer) {
   // Two checkpoints may have one name, if the disk once refused to remove the first.
   const auto [place, is_new] = consumers_.try_emplace(consumer->name(), std::move(consumer));
   if (is_new) index_.Add(*place->second);
+  if (is_new && place->second->config().sourcing) ++sourcing_;
   return *place->second;
 }
 
@@ -125,7 +126,9 @@ std::string ConsumerSet::LoadFiles() {
 ApiError ConsumerSet::Take(ConsumerConfig config, std::string_view action, bool pedantic,
                            Consumer*& taken) {
   const Settings& settings = context_.settings;
-  const AccountLimits& limits = stream_.account().limits();
+  const AccountLimits* const of_tier = LimitsFor(config);
+  if (of_tier == nullptr) return NoTier();
+  const AccountLimits& limits = *of_tier;
   if (ApiError error = FillIn(settings, limits, config_, pedantic, config)) return error;
   if (ApiError error = Check(settings, limits, config_, config)) return error;
   const int level = config.ack_policy == AckPolicy::kFlowControl ? 4
@@ -147,7 +150,8 @@ ApiError ConsumerSet::Take(ConsumerConfig config, std::string_view action, bool 
 }
 
 ApiError ConsumerSet::Update(Consumer& known, const std::string& name, ConsumerConfig config) {
-  if (config_.retention == Retention::kWorkQueue && !IsPartition(name, config)) {
+  if (config_.retention == Retention::kWorkQueue && !config.sourcing &&
+      !IsPartition(name, config)) {
     if (config.AllFilters().empty()) return SecondUnfiltered();
     return {10100, "filtered consumer not unique on workqueue stream"};
   }
@@ -174,7 +178,7 @@ ApiError ConsumerSet::Create(const std::string& name, ConsumerConfig config, Con
   }
   const std::string own = name.empty() ? context_.NewId().substr(0, 8) : name;
   std::optional<store::Checkpoint> checkpoint;
-  if (files_ != nullptr && !config.memory_storage) {
+  if (files_ != nullptr && !config.memory_storage && !(config.direct && config.sourcing)) {
     checkpoint.emplace(files_->Consumer(StreamFiles::NewConsumerId(context_.NewId())));
   }
   stream_.jobs().FinishForConsumers();
@@ -190,9 +194,15 @@ ApiError ConsumerSet::Create(const std::string& name, ConsumerConfig config, Con
   return error;
 }
 
+const AccountLimits* ConsumerSet::LimitsFor(const ConsumerConfig& config) const {
+  return stream_.account().LimitsFor(config.replicas > 0 ? config.replicas : config_.replicas);
+}
+
 ApiError ConsumerSet::CheckNew(const ConsumerConfig& config) const {
   int64_t consumers_max = config_.max_consumers;
-  const int64_t account_max = stream_.account().limits().max_consumers;
+  const AccountLimits* const limits = LimitsFor(config);
+  if (limits == nullptr) return NoTier();
+  const int64_t account_max = limits->max_consumers;
   if (consumers_max <= 0 || (account_max > 0 && account_max < consumers_max)) {
     consumers_max = account_max;
   }
@@ -201,10 +211,13 @@ ApiError ConsumerSet::CheckNew(const ConsumerConfig& config) const {
     const int64_t server_max = context_.settings.options.max_consumers;
     consumers_max = server_max == 0 ? kDefaultMax : server_max;
   }
-  if (consumers_max > 0 && static_cast<int64_t>(consumers_.size()) >= consumers_max) {
+  // Those of external mirrors and sources are counted apart: each attempt of theirs leaves one for
+  // a while.
+  const int64_t present = config.sourcing ? sourcing_ : std::ssize(consumers_) - sourcing_;
+  if (consumers_max > 0 && present >= std::max(consumers_max, config.sourcing ? kDefaultMax : 0)) {
     return {10026, "maximum consumers limit reached"};
   }
-  if (config_.retention != Retention::kWorkQueue || config.direct) return {};
+  if (config_.retention != Retention::kWorkQueue || config.direct || config.sourcing) return {};
   if (config.ack_policy != AckPolicy::kExplicit && config.ack_policy != AckPolicy::kFlowControl) {
     return {10098, "workqueue stream requires explicit ack"};
   }
@@ -249,6 +262,7 @@ void ConsumerSet::Erase(Consumer& consumer) {
   store::SubjectFilter filter = consumer.filter();
   const uint64_t first_needed = consumer.FirstNeeded();
   index_.Remove(consumer);
+  if (consumer.config().sourcing) --sourcing_;
   consumers_.erase(consumers_.find(consumer.name()));
   stream_.OnInterestLost(std::move(filter), first_needed);
   context_.followers_outdated = true;  // it may have been theirs
@@ -263,6 +277,7 @@ void ConsumerSet::DeleteAll() {
     consumers_.erase(consumers_.begin());
     context_.steps += kDeleteSteps;
   }
+  sourcing_ = 0;
 }
 
 }  // namespace martlet::jetstream

@@ -77,6 +77,8 @@ class ConsumerSet {
   ApiError Update(Consumer& known, const std::string& name, ConsumerConfig config);
   /// It chooses a name if `name` is empty.
   ApiError Create(const std::string& name, ConsumerConfig config, Consumer*& taken);
+  /// Null: the account has no such tier.
+  const AccountLimits* LimitsFor(const ConsumerConfig& config) const;
   ApiError CheckNew(const ConsumerConfig& config) const;
   bool IsPartition(std::string_view own_name, const ConsumerConfig& config) const;
 
@@ -85,6 +87,7 @@ class ConsumerSet {
   const StreamConfig& config_;
   const StreamFiles* const files_;  // null: the stream is in memory
   ByName consumers_;
+  int64_t sourcing_ = 0;  // of these
   ConsumerIndex index_;
   WorkList<Consumer> purged_;  // empty outside a purge
   uint64_t purges_ = 0;

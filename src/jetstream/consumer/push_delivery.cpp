@@ -18,11 +18,13 @@ void PushDelivery::Start(int64_t now_ns) {
 
 bool PushDelivery::CheckInterest() {
   const std::string& group = config_.deliver_group;
+  const Audience plain =
+      config_.direct || config_.sourcing ? Audience::kFollower : Audience::kPlain;
   // A stored or restored consumer may have a subject that a new one is refused.
   const bool wanted =
       !subject::IsReservedDestination(config_.deliver_subject) &&
       context_.host.IsWanted(consumer_.stream().account_id(), config_.deliver_subject,
-                             group.empty() ? Audience::kPlain : Audience::kGroup, group);
+                             group.empty() ? plain : Audience::kGroup, group);
   return std::exchange(bound_, wanted) != wanted;
 }
 

@@ -57,6 +57,18 @@ void Cluster::OnSettings() {
   for (const auto& [key, replica] : replicas_) replica->Poke();
 }
 
+void Cluster::OnAccountChanged(const std::string& account) {
+  if (!is_started_) return;
+  for (auto at = replicas_.lower_bound({account, {}});
+       at != replicas_.end() && at->first.account == account; ++at) {
+    at->second->Poke();
+    status_is_outdated_ = true;
+  }
+  if (router_.kept() == 0) return;
+  wants_retry_ = true;
+  engine_.host.WantWork();
+}
+
 void Cluster::OnFrame(std::string_view frame) {
   if (is_started_ && !engine_.closes) node_->OnFrame(frame);
 }
@@ -208,7 +220,12 @@ Replica* Cluster::Find(const StreamKey& key) const {
   return found == replicas_.end() ? nullptr : found->second;
 }
 
-void Cluster::Add(Replica& replica) { replicas_[replica.key()] = &replica; }
+void Cluster::Add(Replica& replica) {
+  replicas_[replica.key()] = &replica;
+  const Account* const account = engine_.find_account(replica.key().account);
+  if (account == nullptr || !account->is_known())
+    engine_.host.WantAccount(replica.key().account, true);
+}
 
 void Cluster::Remove(Replica& replica) {
   replicas_.erase(replica.key());

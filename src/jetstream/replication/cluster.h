@@ -64,8 +64,8 @@ class Cluster final : private raft::Surroundings {
   void OnFrame(std::string_view frame);
   /// Before and after the turns.
   void Work();
-  /// Accounts or settings have changed.
   void OnSettings();
+  void OnAccountChanged(const std::string& account);
   void HandOver();
   bool hands_over() const { return hands_over_; }
   /// Whether it leads no group that another server could.

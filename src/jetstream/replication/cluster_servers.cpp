@@ -166,8 +166,9 @@ bool Cluster::CanLead(ServerId server, GroupId group) const {
 }
 
 note::AccountUsage Cluster::OwnUsage(const std::string& account) const {
-  if (engine_.find_account(account) == nullptr) return {account};
-  return note::AccountUsage::Of(account, engine_.directory.CatalogOf(account).totals());
+  const Account* const known = engine_.find_account(account);
+  if (known == nullptr) return {account};
+  return note::AccountUsage::Of(account, known->catalog(), known->tiers() != nullptr);
 }
 
 void Cluster::SendStatus() {
@@ -223,7 +224,10 @@ void Cluster::CountRemoteUsage() {
     }
   }
   for (const auto& [account, sum] : sums) {
-    engine_.find_account(account)->set_remote_usage({.memory = sum.memory, .store = sum.store});
+    RemoteUsage usage = {.all = {sum.memory, sum.store}, .tiers = {}};
+    for (size_t i = 0; i < sum.tiers.size(); ++i)
+      usage.tiers[i] = {sum.tiers[i].memory, sum.tiers[i].store};
+    engine_.find_account(account)->set_remote_usage(usage);
   }
 }
 

@@ -14,9 +14,24 @@
 #include "jetstream/replication/meta_state.h"
 #include "jetstream/sources/fetch.h"
 #include "jetstream/stream/stream_files.h"
+#include "jetstream/stream_catalog.h"
 
 namespace martlet::jetstream {
 namespace note {
+
+struct TierUsage {
+  using IsObject = void;
+  int64_t memory = 0;
+  int64_t store = 0;
+  int64_t consumers = 0;
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("memory", self.memory);
+    field("store", self.store);
+    field("consumers", self.consumers);
+  }
+};
 
 struct AccountUsage {
   using IsObject = void;
@@ -26,9 +41,17 @@ struct AccountUsage {
   int64_t consumers = 0;
   int64_t requests = 0;
   int64_t errors = 0;
+  std::vector<TierUsage> tiers = {};  // by TierOf(), if the account has limits by tiers
 
-  static AccountUsage Of(const std::string& account, const Totals& totals) {
-    return {account, totals.memory, totals.store, totals.consumers, totals.requests, totals.errors};
+  static AccountUsage Of(const std::string& account, StreamCatalog& catalog, bool is_tiered) {
+    const Totals& totals = catalog.totals();
+    AccountUsage usage = {account,          totals.memory,   totals.store,
+                          totals.consumers, totals.requests, totals.errors};
+    for (size_t i = 0; is_tiered && i < kTiers; ++i) {
+      const TierTotals& tier = catalog.tier(i);
+      usage.tiers.push_back({tier.memory, tier.store, tier.consumers});
+    }
+    return usage;
   }
   void Add(const AccountUsage& other) {
     memory = After(memory, other.memory);
@@ -36,6 +59,12 @@ struct AccountUsage {
     consumers = After(consumers, other.consumers);
     requests = After(requests, other.requests);
     errors = After(errors, other.errors);
+    if (!other.tiers.empty()) tiers.resize(kTiers);
+    for (size_t i = 0; i < std::min(other.tiers.size(), kTiers); ++i) {
+      tiers[i] = {After(tiers[i].memory, other.tiers[i].memory),
+                  After(tiers[i].store, other.tiers[i].store),
+                  After(tiers[i].consumers, other.tiers[i].consumers)};
+    }
   }
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
@@ -45,6 +74,7 @@ struct AccountUsage {
     field("consumers", self.consumers);
     field("requests", self.requests);
     field("errors", self.errors);
+    field("tiers", self.tiers);
   }
 };
 
@@ -139,6 +169,7 @@ struct Request {
   uint64_t config_version = 0;  // not 0: the meta group has performed it, with this result
   bool is_first = false;        // it has created the stream
   bool is_system = false;       // the answer goes to the system account
+  bool may_be_heard = false;    // the meta leader has it too, if it has known the account then
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
@@ -150,6 +181,7 @@ struct Request {
     field("config_version", self.config_version);
     field("is_first", self.is_first);
     field("is_system", self.is_system);
+    field("may_be_heard", self.may_be_heard);
   }
 };
 

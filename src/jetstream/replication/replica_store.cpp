@@ -271,13 +271,14 @@ void ReplicaStore::CountUsage(bool counts) {
   const store::LogState now = counts ? log_->state() : store::LogState();
   const size_t consumers = counts ? consumers_.size() : 0;
   if (now.messages == counted_.messages && now.bytes == counted_.bytes &&
-      consumers == counted_consumers_)
+      consumers == counted_consumers_ && tier_share_.is_for(config_))
     return;
   StreamCatalog& catalog = context_.engine.directory.CatalogOf(context_.account_name);
   catalog.Add(&Totals::messages, static_cast<int64_t>(now.messages - counted_.messages));
   catalog.Add(config_.storage == Storage::kMemory ? &Totals::memory : &Totals::store,
               static_cast<int64_t>(now.bytes - counted_.bytes));
   catalog.Add(&Totals::followed_consumers, static_cast<int64_t>(consumers - counted_consumers_));
+  tier_share_.Set(catalog, config_, now.bytes, 0);
   counted_ = now;
   counted_consumers_ = consumers;
 }

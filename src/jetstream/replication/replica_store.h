@@ -16,6 +16,7 @@
 #include "jetstream/replication/recent_ids.h"
 #include "jetstream/sources/source_positions.h"
 #include "jetstream/stream/stream_files.h"
+#include "jetstream/stream_catalog.h"
 #include "raft/types.h"
 #include "store/message_log.h"
 
@@ -127,6 +128,7 @@ class ReplicaStore final : private EntryReader {
   std::map<uint64_t, std::string> undo_;
   store::LogState counted_;
   size_t counted_consumers_ = 0;
+  TierShare tier_share_;
 };
 
 }  // namespace martlet::jetstream

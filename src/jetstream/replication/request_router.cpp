@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <absl/hash/hash.h>
+
 #include "jetstream/api/cluster_requests.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/replica.h"
@@ -24,6 +26,36 @@ note::Request CopyOf(const Account& account, const Incoming& message) {
 
 Incoming ViewOf(const Account& account, const note::Request& request) {
   return {account.id(), request.subject, request.reply, request.headers, request.body};
+}
+
+bool RequestRouter::IsForMeta(const Account& account, const RequestTarget& target) const {
+  return !account.enabled() || !target.is_stream || target.scope != Scope::kStream ||
+         cluster_.state().Find({account.name(), std::string(target.name)}) == nullptr;
+}
+
+void RequestRouter::PassOn(const Account& account, const RequestTarget& target, ServerId leader,
+                           const Incoming& message) {
+  if (!account.is_resolved() || leader != cluster_.meta().leader() || !IsForMeta(account, target))
+    return;
+  note::Request request = CopyOf(account, message);
+  request.may_be_heard = true;
+  cluster_.Send(leader, std::move(request));
+}
+
+bool RequestRouter::IsFirstCopy(const Account& account, const Incoming& message,
+                                bool is_passed_on) {
+  const uint64_t now = cluster_.engine().timers.now();
+  const bool is_new = account.is_resolved() && now < account.known_since_ms() + kNewAccountMs;
+  if (!is_new && (is_passed_on || heard_.empty())) return !is_passed_on;
+  const uint64_t hash = absl::HashOf(account.id(), message.subject, message.reply, message.body);
+  if (const auto found = heard_.find(hash); found != heard_.end()) {
+    return !is_passed_on && !std::exchange(found->second.awaits_own_copy, false);
+  }
+  // Once it is full, it stays so for as long as the copies of what it could not note may come.
+  if (heard_.size() >= kHeardMax) heard_is_full_until_ = now + kNewAccountMs;
+  if (!is_new || now < heard_is_full_until_) return !is_passed_on;
+  heard_[hash] = {now + kNewAccountMs, is_passed_on};
+  return true;
 }
 
 RequestRouter::Decision RequestRouter::Decide(const Account& account, const RequestTarget& target,
@@ -87,7 +119,7 @@ Strand& RequestRouter::StrandOf(const Account& account, const RequestTarget& tar
 
 Strand* RequestRouter::Route(Account& account, const Incoming& message, const Sender& sender) {
   const RequestTarget target = TargetOf(message);
-  if (target.name.empty()) return nullptr;
+  if (target.name.empty() || !IsFirstCopy(account, message, false)) return nullptr;
   Replica* const replica = cluster_.Find({account.name(), std::string(target.name)});
   if (target.steps_down && replica != nullptr) replica->succession.StayPut();
   const bool is_old = target.scope == Scope::kStream
@@ -96,7 +128,10 @@ Strand* RequestRouter::Route(Account& account, const Incoming& message, const Se
   if (is_old && !target.repeats) return nullptr;
   const Decision decision = Decide(account, target, false);
   if (decision.action == Action::kPerform) return &StrandOf(account, target, decision);
-  if (decision.action == Action::kLeave) return nullptr;
+  if (decision.action == Action::kLeave) {
+    PassOn(account, target, decision.leader, message);
+    return nullptr;
+  }
   const bool is_own =
       decision.leader == cluster_.self() ||
       (target.scope == Scope::kStream && replica != nullptr && replica->group().is_leader());
@@ -138,18 +173,27 @@ void RequestRouter::Retry() {
     if (!Dispatch(kept)) Keep(std::move(kept));
   }
   std::erase_if(performed_, [&](const auto& one) { return one.second.back().until <= now; });
+  if (heard_.empty() || now < heard_swept_at_ + kKeepMs) return;
+  heard_swept_at_ = now;
+  std::erase_if(heard_, [&](const auto& one) { return one.second.until <= now; });
 }
 
 bool RequestRouter::Dispatch(Kept& kept) {
   Account* const account = cluster_.engine().find_account(kept.request.account);
-  if (account == nullptr) return true;
+  if (account == nullptr || !account->is_known())
+    return cluster_.engine().timers.now() >= kept.until;
+  if (std::exchange(kept.request.may_be_heard, false)) {
+    if (!IsFirstCopy(*account, ViewOf(*account, kept.request), true)) return true;
+    kept.is_own = true;
+  }
   const RequestTarget target = TargetOf(ViewOf(*account, kept.request));
   if (target.name.empty()) return true;
   Decision decision = Decide(*account, target, cluster_.engine().timers.now() >= kept.until);
   if (decision.action == Action::kWait) return false;
   if (decision.action == Action::kLeave &&
       (!kept.is_own || (target.repeats && decision.leader != 0))) {
-    if (kept.is_own) cluster_.Send(decision.leader, std::move(kept.request));
+    kept.is_own ? cluster_.Send(decision.leader, std::move(kept.request))
+                : PassOn(*account, target, decision.leader, ViewOf(*account, kept.request));
     return true;
   }
   // A leader that this server did not know of may have performed it.
@@ -168,12 +212,17 @@ void RequestRouter::OnRequest(note::Request request) {
   constexpr size_t kPerformedMax = 64;  // for one stream
   const uint64_t now = cluster_.engine().timers.now();
   const Account* const account = cluster_.engine().find_account(request.account);
-  if (account == nullptr || !subject::IsStreamApi(request.subject)) return;
+  if (!subject::IsStreamApi(request.subject)) return;
+  if ((account == nullptr || !account->is_known()) &&
+      !cluster_.engine().host.WantAccount(request.account, false))
+    return;
   if (request.config_version == 0) {
     Keep({std::move(request), now + kKeepMs, false});
     return Retry();
   }
-  const StreamKey key = {request.account, std::string(TargetOf(ViewOf(*account, request)).name)};
+  const StreamKey key = {
+      request.account,
+      std::string(TargetOf({.subject = request.subject, .body = request.body}).name)};
   std::vector<Kept>& waiting = performed_[key];
   if (waiting.size() == kPerformedMax) waiting.erase(waiting.begin());
   waiting.push_back({std::move(request), now + kPerformedMs});

@@ -19,13 +19,19 @@ class Strand;
 /// about the set of streams or names none that exists. A server that knows no such leader keeps the
 /// request through an election, and then says that JetStream is unavailable.
 ///
+/// A server does not hear an account that it has not looked up yet. So the others also pass such an
+/// account's requests to the meta leader, which takes whichever copy comes first while the account
+/// is new to it.
+///
 /// Ownership: the cluster's.
 /// Thread:    that of the engine.
-/// Bound:     kKeptBytesMax of requests wait; more are dropped.
+/// Bound:     kKeptBytesMax of requests wait; more are dropped. kHeardMax requests are remembered.
 class RequestRouter {
  public:
   static constexpr uint64_t kKeepMs = 1500;
   static constexpr size_t kKeptBytesMax = size_t{16} << 20;
+  static constexpr uint64_t kNewAccountMs = 5000;
+  static constexpr size_t kHeardMax = 65536;
 
   explicit RequestRouter(Cluster& cluster) : cluster_(cluster) {}
 
@@ -57,7 +63,18 @@ class RequestRouter {
     uint64_t until = 0;
     bool is_own = false;  // the others have left it to this server
   };
+  struct Heard {
+    uint64_t until = 0;
+    bool awaits_own_copy = false;
+  };
 
+  /// Whether the meta leader decides about it.
+  bool IsForMeta(const Account& account, const RequestTarget& target) const;
+  /// For a request that is left to `leader`.
+  void PassOn(const Account& account, const RequestTarget& target, ServerId leader,
+              const Incoming& message);
+  /// False: this server has or had another copy.
+  bool IsFirstCopy(const Account& account, const Incoming& message, bool is_passed_on);
   Decision Decide(const Account& account, const RequestTarget& target, bool is_late) const;
   Decision DecideForMeta(const RequestTarget& target, bool is_late) const;
   Decision DecideForStream(const StreamKey& key, const RequestTarget& target, bool is_late) const;
@@ -70,6 +87,9 @@ class RequestRouter {
   std::deque<Kept> kept_;
   size_t kept_bytes_ = 0;
   std::map<StreamKey, std::vector<Kept>> performed_;
+  std::map<uint64_t, Heard> heard_;  // by a hash of the request
+  uint64_t heard_swept_at_ = 0;
+  uint64_t heard_is_full_until_ = 0;
 };
 
 note::Request CopyOf(const Account& account, const Incoming& message);

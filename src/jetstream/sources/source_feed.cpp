@@ -6,10 +6,10 @@
 #include <utility>
 
 #include "auth/nkey.h"
-#include "base/go_text.h"
 #include "jetstream/account.h"
 #include "jetstream/headers.h"
 #include "jetstream/replication/cluster.h"
+#include "jetstream/sources/source_rules.h"
 #include "jetstream/strand.h"
 #include "jetstream/stream/stream.h"
 
@@ -55,9 +55,16 @@ SourceFeed::SourceFeed(Stream& target, const StreamSource& source, std::string c
     if (mapping.destination.empty()) continue;  // only a filter
     transform.emplace(mapping.source.empty() ? ">" : mapping.source, mapping.destination);
   }
+  if (IsExternal(context_.settings, source_))
+    external_ = std::make_unique<ExternalOrigin>(*this, target);
 }
 
 void SourceFeed::Fetch() {
+  if (external_ != nullptr) {
+    external_->Continue();
+    if (external_->has_batch()) target_.sources().WantStore(*this);
+    return;
+  }
   FetchRequest request = {.follower = target_.name(),
                           .feed = id_,
                           .consumer = consumer_,
@@ -89,7 +96,7 @@ bool SourceFeed::SendEnd(const std::string& consumer) {
 }
 
 void SourceFeed::Stop() {
-  if (SendEnd({})) return;
+  if (external_ != nullptr || SendEnd({})) return;
   context_.engine.PostTo(context_.account_name, source_.name,
                          [follower = target_.name(), id = id_](Strand& origin) {
                            origin.followers().Remove(follower, id, {});
@@ -97,6 +104,7 @@ void SourceFeed::Stop() {
 }
 
 void SourceFeed::Leave(const std::shared_ptr<size_t>& awaited) {
+  if (external_ != nullptr) return external_->Leave();
   if (SendEnd(consumer_)) return;
   const StreamCatalog::Listed listed = target_.account().catalog().Find(source_.name);
   const bool waits = listed.config != nullptr && listed.config->retention != Retention::kLimits &&
@@ -129,6 +137,7 @@ bool SourceFeed::OnFetched(FetchReply reply) {
 }
 
 void SourceFeed::Wait() {
+  if (external_ != nullptr) external_->Detach();
   lag_ = {.messages = lag_.messages + reply_.messages};
   reply_ = {};
   context_.ArmAt(retry_timer_, context_.now() + kRetryNs);
@@ -136,7 +145,19 @@ void SourceFeed::Wait() {
 
 void SourceFeed::OnRetry() { target_.sources().WantFetch(*this); }
 
+bool SourceFeed::TakeExternal() {
+  if (reply_.messages > 0) return true;
+  ExternalOrigin::Batch batch = external_->Take();
+  if (batch.start) next_ = BeginExternal(*batch.start);
+  reply_.records = std::move(batch.records);
+  reply_.messages = batch.messages;
+  stored_bytes_ = 0;
+  return next_ != 0;
+}
+
 void SourceFeed::Store() {
+  if (external_ != nullptr && !TakeExternal()) return Wait();
+  const bool has_messages = reply_.messages > 0;
   ApiError error = reply_.error;
   if (!error && reply_.origin_created_ns != origin_created_ns_) {
     origin_created_ns_ = reply_.origin_created_ns;
@@ -150,8 +171,10 @@ void SourceFeed::Store() {
                                                        source_.name + "' for '" + target_.Label() +
                                                        "': " + error.text);
   }
-  error_ = std::move(error);
-  if (error_) return Wait();
+  const bool has_failed = static_cast<bool>(error);
+  // Each new consumer begins with a batch that may be empty, and proves nothing.
+  if (external_ == nullptr || has_messages) error_ = std::move(error);
+  if (has_failed) return Wait();
   reply_ = {};
   target_.sources().WantFetch(*this);
 }
@@ -160,12 +183,15 @@ bool SourceFeed::CopyAll(ApiError& error) {
   for (; reply_.messages > 0; --reply_.messages) {
     const store::StoredMessage message =
         store::ReadRecord(std::string_view(reply_.records).substr(stored_bytes_));
-    const Copied copied = Copy(message, StoredSubject(message.subject), error);
+    // A durable consumer begins with what it has not had acknowledged.
+    const Copied copied = external_ != nullptr && message.sequence < next_
+                              ? Copied::kDuplicate
+                              : Copy(message, StoredSubject(message.subject), error);
     if (copied == Copied::kRefused) return true;
     if (copied == Copied::kLater) return false;
     context_.steps += StepsFor(message.body.size());
     stored_bytes_ += store::RecordBytes(message.subject, message.headers, message.body);
-    next_ = message.sequence + 1;
+    next_ = std::max(next_, message.sequence + 1);
   }
   return true;
 }
@@ -179,12 +205,15 @@ std::string SourceFeed::StoredSubject(std::string_view subject) const {
 }
 
 void SourceFeed::WriteInfo(json::Writer& json) const {
+  const bool is_external = external_ != nullptr;
   const StreamCatalog::Listed origin = target_.account().listing().Find(source_.name);
-  const bool exists = origin.config != nullptr;
-  const bool attached = exists && origin.created_ns == origin_created_ns_;
-  int64_t silence = std::max<int64_t>(context_.now() - heard_ns_, 1);
+  const bool exists = is_external || origin.config != nullptr;
+  const bool attached = is_external || (exists && origin.created_ns == origin_created_ns_);
+  const int64_t heard_ns = is_external ? external_->heard_ns() : heard_ns_;
+  int64_t silence = std::max<int64_t>(context_.now() - heard_ns, 1);
   // Without a cluster an idle origin sends no heartbeat each second, as it does in the reference.
-  if (attached && context_.engine.cluster == nullptr) silence = std::min(silence, kSecondNs);
+  if (attached && !is_external && context_.engine.cluster == nullptr)
+    silence = std::min(silence, kSecondNs);
   json.BeginObject();
   json.Member("name", std::string_view(source_.name));
   if (source_.external) {
@@ -193,9 +222,10 @@ void SourceFeed::WriteInfo(json::Writer& json) const {
   }
   json.Member("lag", attached ? lag() : 0);
   json.OptionalMember("seq", position());
-  json.Member("active", heard_ns_ != 0 ? silence : -1);
+  json.Member("active", heard_ns != 0 ? silence : -1);
   ApiError error = !exists ? target_.account().CheckOnline(source_.name) : error_;
   if (!exists && !error) error = StreamNotFound();
+  if (is_external && external_->error()) error = external_->error();
   if (error) WriteError(error, json);
   json.OptionalMember("filter_subject", source_.filter);
   if (!source_.transforms.empty()) {
@@ -219,6 +249,18 @@ uint64_t MirrorFeed::Begin(const FetchReply& origin) {
   return next;
 }
 
+Resumption MirrorFeed::Resume() const {
+  const store::LogState& own = target().log().state();
+  return {.next = own.messages == 0 && own.first_sequence == 0 ? 0 : own.last_sequence + 1};
+}
+
+uint64_t MirrorFeed::BeginExternal(const ExternalOrigin::Start& start) {
+  const store::LogState& own = target().log().state();
+  if (start.requested > own.last_sequence + 1) return 0;  // it has been cut back since
+  target().SkipTo(start.passed, own.last_time_ns);
+  return target().log().state().last_sequence + 1;
+}
+
 Copied MirrorFeed::Copy(const store::StoredMessage& message, std::string_view subject,
                         ApiError& error) {
   return target().sources().Copy(message, subject, WithoutConditions(message.headers), error);
@@ -228,11 +270,26 @@ Copied MirrorFeed::Copy(const store::StoredMessage& message, std::string_view su
 // --------------------------------------------------------------------------------------------
 
 uint64_t MergeFeed::Begin(const FetchReply& origin) {
-  const std::string identity = auth::ShortHash(base::GoTime(origin.origin_created_ns));
+  const std::string identity = StreamIdentity(origin.origin_created_ns);
   // Another stream of that name has other messages under the same sequences.
   if (track_.identity != identity) target().Apply(op::SourcePosition{key_, identity, {}});
   const uint64_t position = track_.position();
   return position == 0 ? origin.first_wanted : std::max(position + 1, origin.first_sequence);
+}
+
+Resumption MergeFeed::Resume() const {
+  if (track_.position() == 0) return {};
+  return {track_.position() + 1, track_.identity};
+}
+
+uint64_t MergeFeed::BeginExternal(const ExternalOrigin::Start& start) {
+  if (!start.identity.empty() && start.identity != track_.identity) {
+    // A position without an identity is from an origin that did not tell it yet.
+    const bool keeps = track_.identity.empty() && !track_.places.empty();
+    target().Apply(op::SourcePosition{key_, start.identity,
+                                      keeps ? track_.places.back() : SourcePositions::Place()});
+  }
+  return start.requested > track_.position() + 1 ? 0 : track_.position() + 1;
 }
 
 Copied MergeFeed::Copy(const store::StoredMessage& message, std::string_view subject,

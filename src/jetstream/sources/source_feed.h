@@ -12,6 +12,7 @@
 
 #include "jetstream/api_error.h"
 #include "jetstream/context.h"
+#include "jetstream/sources/external_origin.h"
 #include "jetstream/sources/fetch.h"
 #include "jetstream/sources/source_positions.h"
 #include "jetstream/stream/stream_config.h"
@@ -34,7 +35,8 @@ enum class Copied : uint8_t {
 
 /// Fetches messages from another stream of the account, the origin, and stores them in its own
 /// stream. The origin may be on any shard: see Followers. The next request goes out when the last
-/// reply is committed, and so acknowledges it. After an error it waits for two seconds.
+/// reply is committed, and so acknowledges it. After an error it waits for two seconds. An
+/// origin in another account or domain is read by an ExternalOrigin instead.
 ///
 /// Ownership:  its stream's.
 /// Thread:     that of the engine.
@@ -52,7 +54,9 @@ class SourceFeed {
   const std::string& consumer() const { return consumer_; }
   uint64_t id() const { return id_; }
   /// Messages of the origin that it has yet to store, as of the last reply.
-  uint64_t lag() const { return lag_.messages + reply_.messages; }
+  uint64_t lag() const {
+    return (external_ != nullptr ? external_->lag() : lag_.messages) + reply_.messages;
+  }
   /// Its place in a list of StreamSources.
   WorkList<SourceFeed>::Entry& entry() { return entry_; }
 
@@ -68,6 +72,8 @@ class SourceFeed {
   /// The same, and the origin needs no consumer for it either. `awaited` counts the origins that
   /// have not confirmed that.
   void Leave(const std::shared_ptr<size_t>& awaited);
+  /// For an external origin.
+  virtual Resumption Resume() const = 0;
 
   /// The members of an object `mirror` or `sources`.
   void WriteInfo(json::Writer& json) const;
@@ -78,11 +84,15 @@ class SourceFeed {
   virtual uint64_t position() const { return 0; }
   /// Returns the sequence of the next message to copy.
   virtual uint64_t Begin(const FetchReply& origin) = 0;
+  /// The same for an external origin. 0: its consumer does not begin where it must.
+  virtual uint64_t BeginExternal(const ExternalOrigin::Start& start) = 0;
   /// `subject` is the one under which the message is stored.
   virtual Copied Copy(const store::StoredMessage& message, std::string_view subject,
                       ApiError& error) = 0;
 
  private:
+  /// Takes the next batch unless one is begun. False: the origin must be asked anew.
+  bool TakeExternal();
   /// Returns false if the rest must wait for the next turn.
   bool CopyAll(ApiError& error);
   std::string StoredSubject(std::string_view subject) const;
@@ -106,6 +116,7 @@ class SourceFeed {
   WorkList<SourceFeed>::Entry entry_{*this};
   int64_t heard_ns_ = 0;
   ApiError error_;
+  std::unique_ptr<ExternalOrigin> external_;  // null: the origin is a stream of this account
   Timer retry_timer_ = Timer::Bind<&SourceFeed::OnRetry>(this);
 };
 
@@ -117,8 +128,10 @@ std::string SourceConsumerName(const Stream& target, std::string_view of_one);
 class MirrorFeed final : public SourceFeed {
  public:
   using SourceFeed::SourceFeed;
+  Resumption Resume() const override;
 
  private:
+  uint64_t BeginExternal(const ExternalOrigin::Start& start) override;
   uint64_t Begin(const FetchReply& origin) override;
   Copied Copy(const store::StoredMessage& message, std::string_view subject,
               ApiError& error) override;
@@ -127,11 +140,13 @@ class MirrorFeed final : public SourceFeed {
 /// For one of several sources.
 class MergeFeed final : public SourceFeed {
  public:
-  MergeFeed(Stream& target, const StreamSource& source, std::string consumer,
+  MergeFeed(Stream& target, const StreamSource& source, std::string consumer, std::string key,
             const SourcePositions::Track& track)
-      : SourceFeed(target, source, std::move(consumer)), key_(source.Key()), track_(track) {}
+      : SourceFeed(target, source, std::move(consumer)), key_(std::move(key)), track_(track) {}
+  Resumption Resume() const override;
 
  private:
+  uint64_t BeginExternal(const ExternalOrigin::Start& start) override;
   uint64_t position() const override { return track_.position(); }
   uint64_t Begin(const FetchReply& origin) override;
   Copied Copy(const store::StoredMessage& message, std::string_view subject,

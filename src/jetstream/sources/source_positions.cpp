@@ -146,7 +146,8 @@ std::string WriteSourceHeader(std::string_view key, uint64_t sequence, std::stri
   const size_t name_end = key.find(' ');
   std::string value(key.substr(0, name_end));
   value.append(" ").append(std::to_string(sequence)).append(key.substr(name_end));
-  return value.append(" ").append(subject).append(" ").append(identity);
+  value.append(" ").append(subject);
+  return identity.empty() ? value : value.append(" ").append(identity);
 }
 
 }  // namespace martlet::jetstream

@@ -6,7 +6,9 @@
 #include <utility>
 #include <vector>
 
+#include "auth/nkey.h"
 #include "base/go_text.h"
+#include "subject/reserved.h"
 #include "subject/subject.h"
 #include "subject/transform_check.h"
 
@@ -76,24 +78,10 @@ ApiError CheckFilters(const StreamSource& source, const SourceFaults& faults) {
   return {faults.transform_source, "source transform source: invalid subject " + source.filter};
 }
 
-// Streams of other accounts and domains.
-ApiError CheckExternal(const Settings& settings, const StreamSource& source) {
-  if (source.consumer) {
-    return InvalidStream("consumers for mirrors and sources are not supported yet");
-  }
-  if (!source.external) return {};
-  const std::string& api = source.external->api_prefix;
-  const std::string& domain = settings.options.domain;
-  if (!domain.empty() && api == "$JS." + domain + ".API") return {};  // this very server
-  if (!api.empty() && !subject::IsValidLiteral(api)) {
-    return InvalidStream("stream external api prefix " + base::GoQuote(api) +
-                         " must be a valid subject without wildcards");
-  }
-  if (subject::IsValidFilter(api) && subject::Overlap(api, kApiPrefix)) {
-    return {10021, "stream external api prefix " + api + " must not overlap with " +
-                       std::string(kApiPrefix)};
-  }
-  return InvalidStream("mirrors and sources of other accounts and domains are not supported yet");
+// `$JS.<domain>.API` is the only reserved subject that leads to an API and to nothing else.
+bool IsDomainApi(std::string_view prefix) {
+  return subject::IsStreamApi(prefix) && prefix.ends_with(".API") &&
+         std::ranges::count(prefix, '.') == 2;
 }
 
 ApiError CheckMirror(const Settings& settings, const FindConfig& find, bool pedantic,
@@ -103,7 +91,7 @@ ApiError CheckMirror(const Settings& settings, const FindConfig& find, bool peda
   if (ApiError error = CheckFilters(mirror, kMirrorFaults)) return error;
   if (!IsAssetName(mirror.name)) return {10142, "mirrored stream name is invalid"};
   if (ApiError error = CheckExternal(settings, mirror)) return error;
-  const StreamConfig* const origin = find(mirror.name);
+  const StreamConfig* const origin = IsExternal(settings, mirror) ? nullptr : find(mirror.name);
   if (origin == nullptr) return {};
   if (config.max_message_bytes > 0 && origin->max_message_bytes > 0 &&
       config.max_message_bytes < origin->max_message_bytes) {
@@ -124,12 +112,12 @@ ApiError CheckEachSource(const Settings& settings, const FindConfig& find,
   std::set<std::string> keys;
   for (const StreamSource& source : config.sources) {
     if (!IsAssetName(source.name)) return {10141, "sourced stream name is invalid"};
-    if (!keys.insert(source.Key()).second) {
+    if (!keys.insert(PositionKey(settings, source)).second) {
       return {10140, "duplicate source configuration detected"};
     }
     if (ApiError error = CheckFilters(source, kSourceFaults)) return error;
     if (ApiError error = CheckExternal(settings, source)) return error;
-    const StreamConfig* const origin = find(source.name);
+    const StreamConfig* const origin = IsExternal(settings, source) ? nullptr : find(source.name);
     if (origin != nullptr && config.max_message_bytes > 0 && origin->max_message_bytes > 0 &&
         config.max_message_bytes < origin->max_message_bytes) {
       return {10046, "stream source must have max message size >= target"};
@@ -140,7 +128,7 @@ ApiError CheckEachSource(const Settings& settings, const FindConfig& find,
 
 // Whether messages could come back to where they were. A filter that nothing in the stream matches
 // by its subjects ends the circle.
-bool HasCycle(const FindConfig& find, const StreamConfig& config) {
+bool HasCycle(const Settings& settings, const FindConfig& find, const StreamConfig& config) {
   std::vector<const StreamConfig*> ahead = {&config};
   std::set<std::string> seen;
   for (size_t at = 0; at < ahead.size(); ++at) {
@@ -157,9 +145,10 @@ bool HasCycle(const FindConfig& find, const StreamConfig& config) {
       return false;
     };
     for (const StreamSource& source : here.sources) {
-      if (visit(source.name, source.filter)) return true;
+      if (!IsExternal(settings, source) && visit(source.name, source.filter)) return true;
     }
-    if (here.mirror && visit(here.mirror->name, {})) return true;
+    if (here.mirror && !IsExternal(settings, *here.mirror) && visit(here.mirror->name, {}))
+      return true;
   }
   return false;
 }
@@ -185,13 +174,59 @@ std::string StreamSource::Key() const {
   return name + " " + sources + " " + destinations;
 }
 
+bool IsExternal(const Settings& settings, const StreamSource& source) {
+  const std::string& domain = settings.options.domain;
+  return source.external &&
+         (domain.empty() || source.external->api_prefix != "$JS." + domain + ".API");
+}
+
+ApiError CheckExternal(const Settings& settings, const StreamSource& source) {
+  if (source.consumer) {
+    return InvalidStream("consumers for mirrors and sources are not supported yet");
+  }
+  if (!source.external || !IsExternal(settings, source)) return {};
+  const std::string& deliver = source.external->deliver_prefix;
+  if (!deliver.empty() && !IsPublishSubject(deliver)) {
+    return {10024, "stream external delivery prefix " + deliver + " must not contain wildcards"};
+  }
+  if (subject::IsReservedDestination(DeliverPrefixOf(source, false) + "x")) {
+    return InvalidStream("stream external delivery prefix " + base::GoQuote(deliver) +
+                         " is reserved");
+  }
+  const std::string& api = source.external->api_prefix;
+  if (!IsPublishSubject(api)) {
+    return InvalidStream("stream external api prefix " + base::GoQuote(api) +
+                         " must be a valid subject without wildcards");
+  }
+  if (api == kApiPrefix) {
+    return {10021, "stream external api prefix " + api + " must not overlap with " +
+                       std::string(kApiPrefix)};
+  }
+  if (subject::IsReservedDestination(api + ".CONSUMER") &&
+      (!IsDomainApi(api) || api == "$JS.API.API")) {
+    return InvalidStream("stream external api prefix " + base::GoQuote(api) + " is reserved");
+  }
+  return {};
+}
+
+std::string DeliverPrefixOf(const StreamSource& source, bool is_mirror) {
+  const bool has_own = source.external && !source.external->deliver_prefix.empty();
+  return (has_own ? source.external->deliver_prefix : "$JS") + (is_mirror ? ".M." : ".S.");
+}
+
+std::string PositionKey(const Settings& settings, const StreamSource& source) {
+  if (!source.external || !IsExternal(settings, source)) return source.Key();
+  return source.Key().insert(source.name.size(),
+                             ":" + auth::ShortHash(source.external->api_prefix));
+}
+
 ApiError CheckSources(const Settings& settings, const FindConfig& find, bool pedantic,
                       StreamConfig& config) {
   if (config.mirror) {
     if (ApiError error = CheckMirror(settings, find, pedantic, config)) return error;
   }
   if (ApiError error = CheckEachSource(settings, find, config)) return error;
-  if (HasCycle(find, config)) return InvalidStream("detected cycle");
+  if (HasCycle(settings, find, config)) return InvalidStream("detected cycle");
   return {};
 }
 

@@ -14,4 +14,13 @@ namespace martlet::jetstream {
 ApiError CheckSources(const Settings& settings, const FindConfig& find, bool pedantic,
                       StreamConfig& config);
 
+/// Whether the origin is read through an API, and not as a stream of this account and domain.
+bool IsExternal(const Settings& settings, const StreamSource& source);
+/// The first fault in `external` and `consumer`.
+ApiError CheckExternal(const Settings& settings, const StreamSource& source);
+/// How the deliver subjects for an external origin begin, up to their last token.
+std::string DeliverPrefixOf(const StreamSource& source, bool is_mirror);
+/// StreamSource::Key(); for an external origin with a hash of its API, as in the reference.
+std::string PositionKey(const Settings& settings, const StreamSource& source);
+
 }  // namespace martlet::jetstream

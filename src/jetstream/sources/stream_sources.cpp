@@ -6,6 +6,7 @@
 
 #include "jetstream/account.h"
 #include "jetstream/headers.h"
+#include "jetstream/sources/source_rules.h"
 #include "jetstream/stream/stream.h"
 #include "store/subject_filter.h"
 
@@ -39,12 +40,13 @@ void StreamSources::Configure() {
         [&] { return std::make_unique<MirrorFeed>(stream_, *config_.mirror, consumer); });
   }
   for (const StreamSource& source : config_.sources) {
-    const std::string key = source.Key();
+    const std::string key = PositionKey(context_.settings, source);
     const auto same = std::count_if(config_.sources.begin(), config_.sources.end(),
                                     [&](const auto& other) { return other.name == source.name; });
     const std::string consumer = SourceConsumerName(stream_, same > 1 ? key : std::string());
-    add(source, consumer,
-        [&] { return std::make_unique<MergeFeed>(stream_, source, consumer, positions_.Of(key)); });
+    add(source, consumer, [&] {
+      return std::make_unique<MergeFeed>(stream_, source, consumer, key, positions_.Of(key));
+    });
   }
   if (!feeds_.empty()) log_.KeepOrder();
   std::erase(before, nullptr);

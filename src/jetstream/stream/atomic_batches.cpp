@@ -53,7 +53,7 @@ AtomicBatches::Outcome AtomicBatches::Take(std::string_view id, const Incoming& 
     AddHeader(batch->messages.back().headers, "Nats-Batch-Commit", "1");
   } else {
     batch->messages.push_back({std::string(message.subject),
-                               WithoutApiLevel(WithoutStatus(message.headers)),
+                               WithoutApiLevel(StoredHeaders(message.headers)),
                                std::string(message.body)});
     batch->bytes += bytes;
     bytes_ += bytes;

@@ -51,7 +51,8 @@ void Stream::OfferDirectGet() {
   if (!config_.allow_direct) {
     direct_get_.reset();
   } else if (!direct_get_ || direct_get_->is_outdated()) {
-    direct_get_.emplace(context_, account_id());
+    // The new subscriptions come first, or a request in between would find no responders.
+    direct_get_ = std::make_unique<DirectGet>(context_, account_id());
   }
 }
 
@@ -237,6 +238,7 @@ void Stream::ReportUsage() {
   account_.catalog().Add(&Totals::messages,
                          static_cast<int64_t>(state.messages - counted_messages_));
   account_.AddUsage(config_.storage, uncounted_bytes());
+  tier_share_.Set(account_.catalog(), config_, state.bytes, consumers_.size());
   counted_messages_ = state.messages;
   counted_bytes_ = state.bytes;
 }

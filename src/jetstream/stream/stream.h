@@ -24,6 +24,7 @@
 #include "jetstream/stream/stream_scheduler.h"
 #include "jetstream/stream/stream_storage.h"
 #include "jetstream/stream/stream_writer.h"
+#include "jetstream/stream_catalog.h"
 #include "store/message_log.h"
 
 namespace martlet::jetstream {
@@ -159,6 +160,7 @@ class Stream {
   const int64_t created_ns_;
   uint64_t counted_bytes_ = 0;  // as the account knows them
   uint64_t counted_messages_ = 0;
+  TierShare tier_share_;
   std::function<void(const Operation&)> observer_;
   std::vector<StreamBackup*> backups_;  // that are on their way
 
@@ -170,7 +172,7 @@ class Stream {
   StreamRetention retention_{*this};
   StreamWriter writer_{*this};
   StreamIntake intake_{*this, writer_};
-  std::optional<DirectGet> direct_get_;
+  std::unique_ptr<DirectGet> direct_get_;
   StreamSources sources_{*this, writer_};
   StreamScheduler scheduler_{*this, writer_};
   StreamExpiry expiry_{*this};

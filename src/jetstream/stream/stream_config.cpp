@@ -240,8 +240,6 @@ std::vector<std::string> IgnoredSettings(const StreamConfig& config, bool lacks_
        "only the origin answers its direct gets");
   note(config.republish && config.republish->destination.empty(), "republish", "it has no dest");
   const auto check = [&](const StreamSource& source) {
-    note(source.external && !source.external->deliver_prefix.empty(), "external.deliver",
-         "messages are copied within the server");
     note(!source.start_time.empty() && !ParseTime(source.start_time), "opt_start_time",
          "it is not an RFC 3339 time");
   };

@@ -10,6 +10,7 @@
 #include "jetstream/headers.h"
 #include "jetstream/stream/counter.h"
 #include "jetstream/stream/stream.h"
+#include "json/reader.h"
 #include "json/writer.h"
 #include "subject/subject.h"
 
@@ -23,6 +24,17 @@ std::string BatchMembers(std::string_view id, uint64_t count) {
   std::string members = R"(,"batch":)";
   json::AppendQuoted(id, members);
   return members + R"(,"count":)" + std::to_string(count);
+}
+
+// An import replaces the reply subject, in which a fast batch has its parameters.
+std::string ImportedBatchReply(std::string_view headers) {
+  const std::string_view info = HeaderOf(headers, kRequestInfoHeader);
+  std::string reply;
+  if (info.find(kFastBatchSuffix) == info.npos) return reply;
+  (void)json::ReadObject(info, [&](std::string_view name, const json::Value& value) {
+    if (name == "reply" && value.text.ends_with(kFastBatchSuffix)) reply = value.text;
+  });
+  return reply;
 }
 
 }  // namespace
@@ -67,12 +79,16 @@ void StreamIntake::OnLatePublish(const Incoming& message) {
 }
 
 void StreamIntake::OnPublish(const Incoming& message) {
-  if (message.reply.ends_with(kFastBatchSuffix)) return OnFastBatch(message);
+  if (message.reply.ends_with(kFastBatchSuffix)) return OnFastBatch(message, message.reply);
+  if (!message.headers.empty() && message.is_imported()) {
+    const std::string original = ImportedBatchReply(message.headers);
+    if (!original.empty()) return OnFastBatch(message, original);
+  }
   if (config_.allow_atomic && !message.headers.empty()) {
     const std::string_view batch = HeaderOf(message.headers, "Nats-Batch-Id");
     if (!batch.empty()) return OnAtomicBatch(batch, message);
   }
-  std::string headers = WithoutStatus(message.headers);
+  std::string headers = StoredHeaders(message.headers);
   uint64_t sequence = 0;
   bool duplicate = false;
   const ApiError error = writer_.Store(headers, writer_.StoredSubject(message.subject),
@@ -91,7 +107,7 @@ void StreamIntake::OnPublish(const Incoming& message) {
 proto::StreamTrial StreamIntake::Try(const Incoming& message) {
   proto::StreamTrial trial = {.stream = config_.name,
                               .subject = std::string(writer_.StoredSubject(message.subject))};
-  trial.error = writer_.Try(WithoutStatus(message.headers), trial.subject, message.body);
+  trial.error = writer_.Try(StoredHeaders(message.headers), trial.subject, message.body);
   trial.no_interest = trial.error.empty() && config_.retention == Retention::kInterest &&
                       !stream_.consumers().HasInterest(trial.subject);
   return trial;
@@ -110,8 +126,8 @@ void StreamIntake::OnAtomicBatch(std::string_view id, const Incoming& message) {
   Acknowledge(message.reply, last, BatchMembers(id, outcome.complete.size()));
 }
 
-void StreamIntake::OnFastBatch(const Incoming& message) {
-  const std::optional<FastBatchRequest> request = ParseFastBatchReply(message.reply);
+void StreamIntake::OnFastBatch(const Incoming& message, std::string_view parameters) {
+  const std::optional<FastBatchRequest> request = ParseFastBatchReply(parameters);
   // Pings and commits are refused as well: their acks would cover what the disk has not taken.
   if (const ApiError error = writer_.CheckWritable(message.headers, message.body)) {
     if (request && stream_.storage().failed()) fast_batches_.Abandon(request->id);
@@ -121,7 +137,7 @@ void StreamIntake::OnFastBatch(const Incoming& message) {
   if (!request) return Refuse(message.reply, {10206, "batch publish pattern is invalid"});
   const auto store = [&] {
     FastBatches::StoreResult result;
-    std::string headers = WithoutApiLevel(WithoutStatus(message.headers));
+    std::string headers = WithoutApiLevel(StoredHeaders(message.headers));
     result.error = writer_.Store(headers, writer_.StoredSubject(message.subject), message.body,
                                  result.sequence, result.duplicate);
     return result;

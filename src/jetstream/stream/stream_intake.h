@@ -41,7 +41,7 @@ class StreamIntake {
  private:
   void OnPublish(const Incoming& message);
   void OnAtomicBatch(std::string_view id, const Incoming& message);
-  void OnFastBatch(const Incoming& message);
+  void OnFastBatch(const Incoming& message, std::string_view parameters);
   void Respond(std::string_view reply, std::string_view id, const FastBatches::Response& response);
   void ArmBatchTimer();
   void OnBatchTimer();

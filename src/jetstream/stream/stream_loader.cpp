@@ -113,16 +113,19 @@ std::optional<OfflineStream> StreamLoader::TryOne(const std::string& id, Context
     return offline.reason.empty() ? std::nullopt : std::optional(offline);
   }
   Account* account = engine_.find_account(offline.account);
+  const bool is_awaited = (account == nullptr || !account->is_known()) &&
+                          engine_.host.WantAccount(offline.account, true);
   if (account != nullptr && !account->enabled()) account = nullptr;
   const auto other = engine_.directory.offline().Find(offline.account, offline.name);
   if (account == nullptr || account->catalog().Find(offline.name).config != nullptr ||
       (other && other->name == offline.name && other->id < id)) {
-    engine_.host.Report(
-        base::LogLevel::kWarning,
-        "Stream '" + offline.name + "' in streams/" + id + " belongs to account '" +
-            offline.account + "', which has " +
-            (account == nullptr ? "no JetStream now" : "another stream of that name") +
-            "; it stays as it is");
+    engine_.host.Report(is_awaited ? base::LogLevel::kInfo : base::LogLevel::kWarning,
+                        "Stream '" + offline.name + "' in streams/" + id + " belongs to account '" +
+                            offline.account + "', which has " +
+                            (is_awaited           ? "to be looked up first"
+                             : account == nullptr ? "no JetStream now"
+                                                  : "another stream of that name") +
+                            "; it stays as it is");
     if (account != nullptr) return std::nullopt;
     AddClosed(offline.account, {id, offline.name});
     engine_.directory.CatalogOf(offline.account).Hold(offline.name, offline.subjects);

@@ -33,6 +33,7 @@ class StreamLoader {
   void AddClosed(const std::string& account, Closed stream);
   /// The account has JetStream now.
   void LoadClosed(const std::string& account);
+  bool has_closed(const std::string& account) const { return closed_.contains(account); }
   /// A stream that was loaded is offline until its files can be read again.
   void RetryLater(const OfflineStream& stream) { KeepOffline(stream, {}); }
   /// Whether streams of LoadClosed() are still on their way.

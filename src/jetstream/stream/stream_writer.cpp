@@ -8,6 +8,7 @@
 #include "base/go_text.h"
 #include "jetstream/account.h"
 #include "jetstream/headers.h"
+#include "jetstream/sources/source_rules.h"
 #include "jetstream/stream/counter.h"
 #include "jetstream/stream/stream.h"
 
@@ -35,7 +36,19 @@ void StreamWriter::Configure() {
   }
   duplicates_.set_window(config_.duplicate_window_ns);
   const bool lacks_origin =
-      config_.mirror && stream_.account().listing().Find(config_.mirror->name).config == nullptr;
+      config_.mirror && (IsExternal(context_.settings, *config_.mirror) ||
+                         stream_.account().listing().Find(config_.mirror->name).config == nullptr);
+  const auto note_deliver = [&](const StreamSource& source) {
+    if (!source.external || source.external->deliver_prefix.empty() ||
+        IsExternal(context_.settings, source))
+      return;
+    context_.host.Report(
+        base::LogLevel::kWarning,
+        "Stream '" + stream_.Label() +
+            "': external.deliver has no effect: messages are copied within the server");
+  };
+  if (config_.mirror) note_deliver(*config_.mirror);
+  std::ranges::for_each(config_.sources, note_deliver);
   for (const std::string& ignored :
        IgnoredSettings(config_, lacks_origin, context_.engine.cluster != nullptr)) {
     context_.host.Report(base::LogLevel::kWarning, "Stream '" + stream_.Label() + "': " + ignored);
@@ -123,7 +136,8 @@ ApiError StreamWriter::Store(std::string& headers, std::string_view subject, std
     return {};
   }
   const auto size = static_cast<int64_t>(log_.SizeOf(subject, headers, body));
-  if (stream_.account().IsFull(config_.storage, size + UncountedBytes())) {
+  if (stream_.account().IsFull(config_, size + UncountedBytes())) {
+    if (stream_.account().LimitsFor(config_.replicas) == nullptr) return NoTier();
     return {10002, "resource limits exceeded for account"};
   }
   const std::optional<int64_t> ttl_seconds = ChooseTtl(headers);

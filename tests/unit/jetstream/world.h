@@ -138,6 +138,7 @@ class World {
   /// That of the first shard.
   Engine& engine() { return *shards_.front().engine; }
   Directory& directory() { return *directory_; }
+  size_t subscriptions() const { return subscriptions_.size(); }
   /// Null if there is none.
   Stream* Find(std::string_view name) {
     return shards_[directory_->ShardOf("$G", name)].engine->FindAccount("$G")->Find(name);

@@ -70,6 +70,8 @@ class FakeServer {
     const unsigned count = open + streams.count;
     if (streams.count > 0) shared.streams = std::make_unique<jetstream::Directory>(streams.count);
     shared.open_disk = streams.open_disk;
+    shared.catalog.Configure(settings.options);
+    shared.first_accounts = shared.catalog.TakeChanges(0);
     shared.stats.resize(count);
     for (unsigned id = 0; id < count; ++id) {
       shared.wakers.push_back({.ring_fd = -1, .event_fd = static_cast<int>(id)});

@@ -1,0 +1,42 @@
+#include "jetstream/account_api.h"
+
+#include "jetstream/api/api.h"
+#include "jetstream/replication/cluster.h"
+#include "jetstream/strands.h"
+
+namespace martlet::jetstream {
+
+void HandleRequest(Account& account, const Incoming& message) {
+  const EngineContext& engine = account.engine();
+  Context& context = Strands::Current();
+  if (engine.cluster != nullptr) return engine.cluster->router().Perform(account, context, message);
+  account.enabled() ? PerformRequest(account, context, message) : RefuseRequest(context, message);
+}
+
+void AccountApi::Add(const char* subjects, Inlets& inlets) {
+  EngineContext& engine = account_.engine();
+  const EngineContext::Receiver receiver = {
+      .handler = Handler::BindFunction<&HandleRequest>(&account_),
+      .context = nullptr,
+      .is_whole_api = &inlets == &whole_};
+  const auto add = [&](const std::string& prefix) {
+    inlets.push_back(std::make_unique<Inlet>(engine, account_.id(), prefix + subjects, receiver));
+  };
+  add("$JS.API.");
+  const std::string& domain = engine.settings.options.domain;
+  if (!domain.empty()) add("$JS." + domain + ".API.");
+}
+
+void AccountApi::SubscribeToWhole() { Add(">", whole_); }
+
+void AccountApi::SubscribeToParts() {
+  for (const char* const subjects : kApiSubjects) Add(subjects, parts_);
+}
+
+void AccountApi::Unsubscribe() {
+  entry_.Unlink();
+  whole_.clear();
+  parts_.clear();
+}
+
+}  // namespace martlet::jetstream

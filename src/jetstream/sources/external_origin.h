@@ -1,0 +1,129 @@
+// Reads a stream of another account or domain through its API.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "jetstream/api_error.h"
+#include "jetstream/context.h"
+#include "jetstream/sources/origin_messages.h"
+
+namespace martlet::jetstream {
+
+class SourceFeed;
+class Stream;
+
+/// Has the origin make a push consumer, and keeps its deliveries until the feed takes them. It uses
+/// only messages, so the origin may be wherever imports and routes lead, and may be a nats-server.
+///
+///   asking    repeats its request each second; the first answer counts
+///   attached  takes deliveries; after a gap or two seconds of silence it asks anew
+///
+/// Flow control is answered when all before it is committed. An origin that keeps messages only
+/// until they are acknowledged takes that answer for the acknowledgement.
+///
+/// Ownership: its feed's.
+/// Thread:    that of the engine.
+/// Bound:     the origin's window of 32 MiB; beyond kQueuedBytesMax all is dropped and asked for
+/// anew.
+class ExternalOrigin {
+ public:
+  /// How a consumer begins.
+  struct Start {
+    uint64_t requested = 0;  // Resumption::next
+    uint64_t passed = 0;     // it has nothing for the follower up to here
+    std::string identity;    // empty: the origin does not tell
+  };
+  /// The work of one turn.
+  struct Batch {
+    std::optional<Start> start;
+    std::string records;  // as store::AppendRecord() writes them
+    uint64_t messages = 0;
+    std::string flow_subject;  // to be answered behind them
+    std::string flow_headers;
+  };
+
+  ExternalOrigin(SourceFeed& feed, Stream& target);
+  ExternalOrigin(const ExternalOrigin&) = delete;
+  ExternalOrigin& operator=(const ExternalOrigin&) = delete;
+
+  /// All that was taken is committed. Begins to ask unless it has.
+  void Continue();
+  bool has_batch() const { return !batches_.empty(); }
+  /// An empty one if there is none.
+  Batch Take();
+  /// Drops its consumer and what that has sent, until Continue().
+  void Detach();
+  /// The origin may delete the consumer.
+  void Leave();
+
+  /// Messages that the feed has not taken.
+  uint64_t lag() const { return pending_ + queued_messages_; }
+  /// 0: never.
+  int64_t heard_ns() const { return heard_ns_; }
+  const ApiError& error() const { return error_; }
+
+ private:
+  static constexpr size_t kQueuedBytesMax = size_t{128} << 20U;
+  static constexpr uint64_t kSilenceMs = 1750;
+
+  void BeginRound();
+  void Ask();
+  void OnAnswer(const Incoming& message);
+  void OnRefusal(ApiError error);
+  void OnDelivery(const Incoming& message);
+  void OnStatus(const Incoming& message);
+  void QueueFlow(std::string_view subject);
+  Batch& OpenBatch();
+  void OnTimer();
+  void AskAnew(uint64_t delay_ms);
+  void Hear();
+  void Fail(ApiError error);
+  ApiError SetupError(std::string text) const;
+  void Send(std::string_view subject, std::string_view reply, std::string_view headers,
+            std::string_view body);
+  void Listen(std::optional<Inlet>& inlet, const std::string& subject, Handler handler);
+
+  SourceFeed& feed_;
+  Stream& target_;
+  Context& context_;
+  const StreamSource& source_;
+
+  // Of a round of requests, which all ask for the same.
+  Resumption from_;
+  std::string reply_;
+  std::string deliver_prefix_;  // the number of the request follows
+  unsigned requests_ = 0;
+  std::optional<Inlet> answers_;
+
+  // Of the consumer.
+  std::string consumer_;
+  std::optional<Inlet> deliveries_;
+  uint64_t delivered_ = 0;
+  uint64_t last_sequence_ = 0;
+  std::string queued_flow_;    // the last that was asked for
+  std::string answered_flow_;  // the last that was answered
+  unsigned stalls_ = 0;        // heartbeats that have asked for that one again
+
+  std::deque<Batch> batches_;
+  Batch taken_;  // only its flow control
+  size_t queued_bytes_ = 0;
+  uint64_t queued_messages_ = 0;
+  uint64_t pending_ = 0;
+
+  bool is_recreated_ = false;  // the follower's position is about another stream
+  bool is_old_ = false;        // the origin does not know `sourcing`
+  bool is_silent_ = false;     // at the last look
+  uint64_t silence_ms_ = kSilenceMs;
+  uint64_t heard_ms_ = 0;
+  int64_t heard_ns_ = 0;
+  ApiError error_;
+  std::string logged_;
+  Timer timer_ = Timer::Bind<&ExternalOrigin::OnTimer>(this);
+};
+
+}  // namespace martlet::jetstream
