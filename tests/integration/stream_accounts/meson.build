@@ -1,1 +1,10 @@
-# JetStream across accounts, and in operator mode.
+# JetStream across accounts, and with accounts from JWTs.
+if is_variable('martlet_server')
+  test('stream-accounts', python3,
+    args: pytest + files('test_external_origins.py', 'test_imported_api.py', 'test_resolved_accounts.py'),
+    suite: 'integration', timeout: 600)
+  if has_replication
+    test('stream-accounts-in-clusters', python3, args: pytest + files('test_in_clusters.py'),
+      suite: 'integration', timeout: 600)
+  endif
+endif

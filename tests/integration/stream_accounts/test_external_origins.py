@@ -1,0 +1,149 @@
+"""Mirrors and sources with `external`. Those that take `one` pass with nats-server too."""
+import base64
+import types
+
+import pytest
+
+from harness import free_port, wait_for
+from leaf_bridge import LeafBridge
+from roaming_client import error_code
+from two_accounts import EXTERNAL, JETSTREAM, SingleClient, accounts, flood, wait_for_copy
+
+ORIGIN = {"name": "S", "external": EXTERNAL}
+
+
+@pytest.fixture
+def one(server):
+    return server(config=JETSTREAM + accounts())
+
+
+def clients(server):
+    return SingleClient(server), SingleClient(server, "other")
+
+
+def test_a_mirror_has_the_sequences_and_times_of_its_origin_also_after_a_kill(one):
+    app, other = clients(one)
+    app.add_stream("S")
+    sent = app.fill("S", 5)
+    for sequence in (1, 3):
+        app.api("STREAM.MSG.DELETE.S", seq=sequence)
+        del sent[sequence]
+    other.add_stream("S", mirror=ORIGIN)
+    wait_for_copy(other, "S", sent)
+    assert other.api("STREAM.MSG.GET.S", seq=4)["message"] == app.api("STREAM.MSG.GET.S", seq=4)["message"]
+    state = other.info("S")["mirror"]
+    assert (state["external"], state["lag"], "error" in state) == (EXTERNAL, 0, False)
+    assert state["active"] > 0
+    assert app.api("CONSUMER.NAMES.S")["consumers"] == []
+    one.kill()
+    one.start()
+    wait_for_copy(other, "S", sent | app.fill("S", 2))
+
+
+def test_sources_filter_rename_and_name_their_origin(one):
+    app, other = clients(one)
+    app.add_stream("S")
+    other.add_stream("S")
+    for subject in ("S.a", "S.b", "S.c", "S.a"):
+        app.put(subject, subject)
+    other.put("S.a", "own")
+    transforms = [{"src": "S.a", "dest": "x.a"}, {"src": "S.b", "dest": "x.b"}]
+    other.add_stream("T", sources=[{**ORIGIN, "subject_transforms": transforms, "opt_start_seq": 2},
+                                   {**ORIGIN, "filter_subject": "S.c"}, {"name": "S"}])
+    other.wait_for_count("T", 4)
+    found = {}
+    for sequence in range(1, 5):
+        message = other.api("STREAM.MSG.GET.T", seq=sequence)["message"]
+        source = base64.b64decode(message["hdrs"]).decode().split("Nats-Stream-Source: ")[1].split("\r\n")[0]
+        found[message["subject"]] = source.split(" ")[:5]
+    assert found == {"x.b": ["S:5oDXC6kN", "2", "S.a\fS.b", "x.a\fx.b", "S.b"], "S.c": ["S:5oDXC6kN", "3", "S.c", ">", "S.c"],
+                     "x.a": ["S:5oDXC6kN", "4", "S.a\fS.b", "x.a\fx.b", "S.a"], "S.a": ["S", "1", ">", ">", "S.a"]}
+
+
+def test_a_source_begins_anew_with_a_recreated_origin(one):
+    app, other = clients(one)
+    app.add_stream("S")
+    before = app.fill("S", 3)
+    other.add_stream("T", sources=[ORIGIN])
+    wait_for_copy(other, "T", before)
+    app.api("STREAM.DELETE.S")
+    app.add_stream("S")
+    wait_for_copy(other, "T", before | {3 + sequence: body for sequence, body in app.fill("S", 2).items()})
+
+
+def test_flow_control_lets_much_data_through(one):
+    app, other = clients(one)
+    app.add_stream("S", storage="memory")
+    last = flood(app, "S.a", 1200, 10_000)
+    other.add_stream("M", mirror=ORIGIN)
+    other.wait_for_count("M", last)
+    assert other.info("M")["state"]["bytes"] > 11_000_000
+    assert app.info("S")["state"]["consumer_count"] <= 1, "it had to ask anew"
+
+
+def test_a_work_queue_keeps_its_messages_until_they_are_copied(one):
+    app, other = clients(one)
+    app.add_stream("S", retention="workqueue")
+    sent = app.fill("S", 3)
+    other.add_stream("T", sources=[ORIGIN])
+    wait_for_copy(other, "T", sent)
+    one.end()
+    one.start()
+    wait_for_copy(other, "T", sent | app.fill("S", 2))
+    app.wait_for_count("S", 0)
+    other.api("STREAM.DELETE.T")
+    wait_for(lambda: app.info("S")["state"]["consumer_count"] == 0, "the consumer is deleted")
+
+
+def test_a_missing_origin_is_shown_and_awaited(one):
+    app, other = clients(one)
+    other.add_stream("M", mirror=ORIGIN)
+    wait_for(lambda: error_code(other.info("M")["mirror"]) == 10059, lambda: other.info("M"))
+    app.add_stream("S")
+    wait_for_copy(other, "M", app.fill("S", 1))
+
+
+def test_invalid_prefixes_are_refused(one):
+    other = SingleClient(one, "other")
+    for api, deliver, code in (("$JS.API", "", 10021), ("a.*", "", 10052), ("a", "b.>", 10024)):
+        origin = {"name": "S", "external": {"api": api, "deliver": deliver}}
+        assert error_code(other.try_add_stream("M", mirror=origin)) == code
+        assert error_code(other.try_add_stream("M", sources=[origin])) == code
+
+
+def test_a_missing_import_of_flow_control_is_named_and_a_reload_cures_it(server):
+    one = server(config=JETSTREAM + accounts(flow=""))
+    app, other = clients(one)
+    app.add_stream("S", storage="memory")
+    last = flood(app, "S.a", 600, 10_000)
+    other.add_stream("M", mirror=ORIGIN, storage="memory")
+    wait_for(lambda: "import the service $JS.FC.>" in one.log(), one.log)
+    one.reload(JETSTREAM + accounts())
+    other.wait_for_count("M", last)
+
+
+@pytest.mark.parametrize("origin", ["hub", "edge"])
+def test_a_nats_server_in_another_domain_is_an_origin_and_a_follower(server, reference_command, origin):
+    def config(domain, more):
+        return f'server_name: {domain}\njetstream {{ store_dir: "{{dir}}/store", domain: {domain} }}\n{more}\n'
+
+    leaf_port, route_port = free_port(), free_port()
+    hub = server(command=reference_command, config=config("hub", f"leafnodes {{ listen: 127.0.0.1:{leaf_port} }}"))
+    edge = server(config=config("edge", f"cluster {{ name: C1, listen: 127.0.0.1:{route_port} }}"))
+    app, other = (SingleClient(one) for one in ((hub, edge) if origin == "hub" else (edge, hub)))
+    app.add_stream("S", storage="memory")
+    app.add_stream("Q", retention="workqueue")
+    last, queued = flood(app, "S.a", 500, 10_000), app.fill("Q", 3)
+    bridge = LeafBridge(leaf_port, types.SimpleNamespace(route_port=route_port))
+    try:
+        external = {"api": f"$JS.{origin}.API", "deliver": ""}
+        wait_for(lambda: other.ask(external["api"] + ".INFO")["domain"] == origin, "the bridge carries requests")
+        other.add_stream("M", mirror={"name": "S", "external": external})
+        other.add_stream("T", sources=[{"name": "Q", "external": external, "filter_subject": "Q.*"}])
+        other.wait_for_count("M", last)
+        assert other.api("STREAM.MSG.GET.M", seq=last)["message"] == app.api("STREAM.MSG.GET.S", seq=last)["message"]
+        wait_for_copy(other, "T", queued)
+        app.wait_for_count("Q", 0)
+        assert app.info("S")["state"]["consumer_count"] <= 1, "it had to ask anew"
+    finally:
+        bridge.close()
