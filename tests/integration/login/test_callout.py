@@ -4,6 +4,7 @@ import json
 import ssl
 
 import pytest
+
 from harness import wait_for
 from jwts import Key, user_jwt
 from login_stage import ACCOUNT_FULL, Curve, Login, Realm, Request, cluster_of, log_in, log_in_scoped, scope

@@ -4,6 +4,7 @@ import json
 import time
 
 import pytest
+
 from jwts import Key, user_jwt
 from login_stage import Login, Realm, log_in, log_in_scoped, scope
 from server_process import Server
