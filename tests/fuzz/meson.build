@@ -1,6 +1,7 @@
 # libFuzzer targets and the replay of their corpora. The replay runs everywhere; the fuzzers
 # themselves need clang and -Dfuzzers=true.
 fuzz_targets = [
+  ['account_claims', [resolver_dep, http_dep]],
   ['backup', jetstream_dep],
   ['certificate_users', auth_dep],
   ['certificates', transport_dep],

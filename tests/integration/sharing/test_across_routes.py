@@ -38,9 +38,10 @@ def test_each_subscriber_and_each_group_gets_one_copy(members, user):
     near, far = members
     a = user(near, "a")
     group = [user(member, "b").subscribe("a.ev.n", queue="q") for member in (near, far, far)]
-    plain = [user(member, "b").subscribe("a.ev.*") for member in members]
-    for one in plain:
-        wait_for_path(a, "ev.probe", one)
+    plain = []
+    for member in members:
+        plain.append(user(member, "b").subscribe("a.ev.*"))
+        wait_for_path(a, "ev.probe", plain[-1])
     plain[0].received(a)
     for number in range(300):
         a.publish("ev.n", b"%d" % number)
