@@ -34,7 +34,7 @@ base_lib = static_library('base',
   'unix_socket.cpp',
   'url.cpp',
   include_directories: [src_inc, public_inc],
-  override_options: ['unity_size=17'],
+  override_options: one_block,
   dependencies: [precompiled_dep, threads_dep, absl_map_dep, absl_status_dep])
 base_dep = declare_dependency(link_with: base_lib, include_directories: [src_inc, public_inc],
   dependencies: [threads_dep, absl_map_dep, absl_status_dep])
