@@ -160,12 +160,37 @@ TEST(EmbeddedServer, RefusesMistakesInOptions) {
       {"proxy_required", [](Options& o) { o.access.proxy_required = true; }},
       {"cluster.port", [](Options& o) { o.cluster.routes = {"nats://127.0.0.1:1"}; }},
       {"compression", [](Options& o) { o.cluster.compression = "zip"; }},
+      {"stream import not authorized",
+       [](Options& o) {
+         o.access.accounts = {{.name = "A"},
+                              {.name = "B", .imports = {{.account = "A", .subject = "a"}}}};
+       }},
+      {"token_required",
+       [](Options& o) {
+         o.access.accounts = {{.name = "A", .exports = {{.subject = "a", .token_required = true}}}};
+       }},
+      {"auth_callout.issuer", [](Options& o) { o.access.auth_callout = {.issuer = "x"}; }},
+      {"operator JWT", [](Options& o) { o.access.operators = {{.jwt = "x"}}; }},
+      {"operator nkey", [](Options& o) { o.access.operators = {{.key = "x"}}; }},
+      {"resolver.directory", [](Options& o) { o.resolver.kind = ResolverOptions::Kind::kFull; }},
   };
   for (const auto& [text, make] : mistakes) {
     Options options = OnLoopback();
     make(options);
     EXPECT_THAT(Server().Start(options).message, HasSubstr(text));
   }
+}
+
+TEST(EmbeddedServer, AppliesAndRemovesMappings) {
+  Options options = OnLoopback();
+  options.access.mappings = {{"a.*", {{.subject = "b.$1"}}}};
+  Server server;
+  ASSERT_EQ(StartAndWait(server, options), "");
+  const Talker client(server);
+  EXPECT_THAT(client.Say("CONNECT {\"verbose\":false}\r\nSUB > 1\r\nPUB a.x 0\r\n\r\n"),
+              HasSubstr("MSG b.x "));
+  ASSERT_EQ(server.Reload(OnLoopback()).message, "");
+  EXPECT_THAT(client.Say("PUB a.x 0\r\n\r\n"), HasSubstr("MSG a.x "));
 }
 
 TEST(EmbeddedServer, ReloadsItsFileOrKeepsItsSettings) {

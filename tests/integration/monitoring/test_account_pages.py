@@ -121,7 +121,6 @@ def test_ours_tells_why_an_import_has_no_effect(server):
 
 
 def test_ten_thousand_accounts(server):
-    """Work that grows with the square of this number would exceed the patience of the harness."""
     def text(prefix):
         count = 10_000
         tenants = "".join(f'T{i} {{imports: [{{stream: {{account: HUB, subject: "t.{i}"}}, prefix: {prefix}}}]}}\n'
