@@ -118,6 +118,7 @@ void ExternalOrigin::OnAnswer(const Incoming& message) {
   stalls_ = 0;
   error_ = {};
   Hear();
+  longest_gap_ms_ = 0;
   Listen(deliveries_, answer->deliver_subject, Handler::Bind<&ExternalOrigin::OnDelivery>(this));
   batches_.emplace_back().start = Start{from_.next, answer->passed, std::string(identity)};
   target_.sources().WantStore(feed_);
@@ -154,7 +155,12 @@ void ExternalOrigin::OnTimer() {
     return answers_ && requests_ < kRoundRequests ? Ask() : BeginRound();
   }
   const uint64_t silent_ms = context_.timers.now() - heard_ms_;
-  if (silent_ms < silence_ms_) return context_.timers.Arm(timer_, silence_ms_ - silent_ms);
+  if (silent_ms < silence_ms_) {
+    // A busy origin sends no heartbeat, which would show that the link is fast.
+    const uint64_t gap_ms = std::max(silent_ms, std::exchange(longest_gap_ms_, 0));
+    silence_ms_ = std::clamp(gap_ms + gap_ms / 2, kSilenceMs, silence_ms_);
+    return context_.timers.Arm(timer_, silence_ms_ - silent_ms);
+  }
   // A turn runs its timers before its input, which may have waited for the disk.
   if (!std::exchange(is_silent_, true)) return context_.timers.Arm(timer_, kSecondLookMs);
   if (delivered_ == 0 && silence_ms_ > kSilenceMs) {
@@ -170,6 +176,7 @@ void ExternalOrigin::OnTimer() {
 // Attached ----------------------------------------------------------------------------------------
 
 void ExternalOrigin::Hear() {
+  longest_gap_ms_ = std::max(longest_gap_ms_, context_.timers.now() - heard_ms_);
   heard_ms_ = context_.timers.now();
   heard_ns_ = context_.now();
   is_silent_ = false;

@@ -119,6 +119,7 @@ class ExternalOrigin {
   bool is_old_ = false;        // the origin does not know `sourcing`
   bool is_silent_ = false;     // at the last look
   uint64_t silence_ms_ = kSilenceMs;
+  uint64_t longest_gap_ms_ = 0;  // between two messages, since the last look
   uint64_t heard_ms_ = 0;
   int64_t heard_ns_ = 0;
   ApiError error_;

@@ -99,6 +99,21 @@ TEST_F(FollowingExternal, ASilentOriginIsAskedAfterTwoSecondsAndThenEachSecond) 
   EXPECT_THAT(world.Ask("$JS.API.STREAM.INFO.F", ""), HasSubstr("no answer from api"));
 }
 
+TEST_F(FollowingExternal, PatienceGrowsWithEachSilenceAndShrinksWhileMessagesFlow) {
+  PutMirror();
+  Accept(Request());
+  PassMs(2000);
+  Accept(Request());
+  PassMs(3000);
+  EXPECT_TRUE(Requests().empty());
+  for (int i = 1; i <= 20; ++i) {
+    Deliver(i, i);
+    PassMs(500);
+  }
+  PassMs(1500);
+  EXPECT_EQ(Requests().size(), 1U);
+}
+
 TEST_F(FollowingExternal, ALateAnswerCounts) {
   PutMirror();
   const World::Sent first = Request();
