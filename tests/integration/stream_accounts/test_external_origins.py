@@ -4,6 +4,7 @@ import types
 
 import pytest
 
+import store_variation
 from harness import free_port, wait_for
 from leaf_bridge import LeafBridge
 from roaming_client import error_code
@@ -56,8 +57,9 @@ def test_sources_filter_rename_and_name_their_origin(one):
         message = other.api("STREAM.MSG.GET.T", seq=sequence)["message"]
         source = base64.b64decode(message["hdrs"]).decode().split("Nats-Stream-Source: ")[1].split("\r\n")[0]
         found[message["subject"]] = source.split(" ")[:5]
-    assert found == {"x.b": ["S:5oDXC6kN", "2", "S.a\fS.b", "x.a\fx.b", "S.b"], "S.c": ["S:5oDXC6kN", "3", "S.c", ">", "S.c"],
-                     "x.a": ["S:5oDXC6kN", "4", "S.a\fS.b", "x.a\fx.b", "S.a"], "S.a": ["S", "1", ">", ">", "S.a"]}
+    key, filters = "S:5oDXC6kN", ["S.a\fS.b", "x.a\fx.b"]  # the hash is that of the API prefix
+    assert found == {"x.b": [key, "2", *filters, "S.b"], "S.c": [key, "3", "S.c", ">", "S.c"],
+                     "x.a": [key, "4", *filters, "S.a"], "S.a": ["S", "1", ">", ">", "S.a"]}
 
 
 def test_a_source_begins_anew_with_a_recreated_origin(one):
@@ -79,6 +81,27 @@ def test_flow_control_lets_much_data_through(one):
     other.wait_for_count("M", last)
     assert other.info("M")["state"]["bytes"] > 11_000_000
     assert app.info("S")["state"]["consumer_count"] <= 1, "it had to ask anew"
+
+
+def test_one_stream_has_sources_in_two_accounts_that_export_the_same_subjects(server):
+    exports = """jetstream: enabled, exports: [{service: "$JS.API.CONSUMER.>", response_type: stream}
+                 {service: "$JS.FC.>"}, {stream: "copies.>"}]"""
+    imports = "".join(f"""{{service: {{account: {name}, subject: "$JS.API.CONSUMER.>"}}, to: "{name}.CONSUMER.>"}}
+                          {{service: {{account: {name}, subject: "$JS.FC.>"}}}}
+                          {{stream: {{account: {name}, subject: "copies.{name}.>"}}}}\n""" for name in "ab")
+    one = server(config=JETSTREAM + f"""accounts {{
+        a {{ users: [{{user: a, password: a}}], {exports} }}
+        b {{ users: [{{user: b, password: b}}], {exports} }}
+        other {{ users: [{{user: other, password: other}}], jetstream: enabled, imports: [{imports}] }} }}""")
+    for name in "ab":
+        client = SingleClient(one, name)
+        client.add_stream("S", storage="memory")
+        flood(client, "S." + name, 400, 10_000)
+    other = SingleClient(one, "other")
+    other.add_stream("T", sources=[{"name": "S", "external": {"api": x, "deliver": "copies." + x}} for x in "ab"])
+    other.wait_for_count("T", 800)
+    assert other.api("STREAM.INFO.T", subjects_filter=">")["state"]["subjects"] == {"S.a": 400, "S.b": 400}
+    assert "flow control" not in one.log()
 
 
 def test_a_work_queue_keeps_its_messages_until_they_are_copied(one):
@@ -124,6 +147,9 @@ def test_a_missing_import_of_flow_control_is_named_and_a_reload_cures_it(server)
 
 @pytest.mark.parametrize("origin", ["hub", "edge"])
 def test_a_nats_server_in_another_domain_is_an_origin_and_a_follower(server, reference_command, origin):
+    if store_variation.stream_shards() != 1:
+        pytest.skip("a cluster has one stream shard")
+
     def config(domain, more):
         return f'server_name: {domain}\njetstream {{ store_dir: "{{dir}}/store", domain: {domain} }}\n{more}\n'
 

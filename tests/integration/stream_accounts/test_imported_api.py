@@ -87,12 +87,13 @@ def test_an_account_without_jetstream_imports_the_api_under_its_own_name(server)
 def test_buckets_work_with_the_nats_command(server, nats_cli, tmp_path):
     more = '{service: {account: APP, subject: "$JS.FC.>"}}, {service: {account: APP, subject: "$O.>"}}\n' \
            '{stream: {account: APP, subject: "inbox.>"}}'
-    one = server(config=JETSTREAM + accounts(more).replace("exports: [", 'exports: [{service: "$O.>"}, {stream: "inbox.>"}, '))
+    exports = 'exports: [{service: "$O.>"}, {stream: "inbox.>"}, '
+    one = server(config=JETSTREAM + accounts(more).replace("exports: [", exports))
 
     def nats(*words):
-        return subprocess.run([*nats_cli, "--no-context", "-s", f"other:other@127.0.0.1:{one.port}", "--inbox-prefix", "inbox",
-                               "--js-api-prefix", "JS.app.API", *words], check=True, capture_output=True, timeout=30,
-                              stdin=subprocess.DEVNULL).stdout
+        flags = ["--no-context", "-s", f"other:other@127.0.0.1:{one.port}", "--inbox-prefix", "inbox"]
+        return subprocess.run([*nats_cli, *flags, "--js-api-prefix", "JS.app.API", *words], check=True,
+                              capture_output=True, timeout=30, stdin=subprocess.DEVNULL).stdout
 
     nats("kv", "add", "B")
     nats("kv", "put", "B", "key", "value")
