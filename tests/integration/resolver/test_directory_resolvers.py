@@ -5,8 +5,9 @@ import json
 import os
 import subprocess
 
-import jwts
 import pytest
+
+import jwts
 from harness import wait_for
 from realm import UPDATE, Account, Realm, User, admits, has_file
 
@@ -155,8 +156,11 @@ def test_the_nats_command_pushes(server, nats_cli, tmp_path):
     nats("auth", "account", "add", "APP", "--defaults")
     nats("auth", "user", "add", "app", "APP", "--defaults", "--credential", "app.creds")
     store = next(tmp_path.glob("**/O/O.jwt"))
-    one = server(config=f'operator: "{store}"\nresolver {{type: full, dir: "{{dir}}/jwt"}}\n' + "resolver_preload {%s: %s}" % (
-        jwts.claims_of(system := (store.parent / "accounts/SYSTEM/SYSTEM.jwt").read_text())["sub"], system))
+    system = (store.parent / "accounts/SYSTEM/SYSTEM.jwt").read_text()
+    one = server(config=f"""
+        operator: "{store}"
+        resolver {{type: full, dir: "{{dir}}/jwt"}}
+        resolver_preload {{{jwts.claims_of(system)["sub"]}: {system}}}""")
     url = f"127.0.0.1:{one.port}"
     assert "Success 1 Failed 0" in nats("-s", url, "--creds", "admin.creds", "auth", "account", "push", "APP")
     nats("-s", url, "--creds", "app.creds", "pub", "greeting", "hello")

@@ -5,8 +5,9 @@ import subprocess
 import threading
 import time
 
-import jwts
 import pytest
+
+import jwts
 from harness import wait_for
 from realm import Account, Realm, User, admits
 
@@ -185,6 +186,7 @@ def test_https_needs_a_trusted_certificate(server, tmp_path):
         try:
             with pytest.raises(RuntimeError, match="could not fetch.*certificate"):
                 server(config=web.config(realm, "https"))
-            assert admits(server(config=web.config(realm, "https", f'resolver_tls {{ca_file: "{certificate}"}}')), account)
+            one = server(config=web.config(realm, "https", f'resolver_tls {{ca_file: "{certificate}"}}'))
+            assert admits(one, account)
         finally:
             web.shutdown()

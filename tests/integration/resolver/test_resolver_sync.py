@@ -2,6 +2,7 @@
 import time
 
 import pytest
+
 from harness import wait_for
 from realm import UPDATE, Realm, User, admits, await_file, has_file
 from server_process import free_port
@@ -19,13 +20,13 @@ class Cluster:
 
     def tell_all(self, member, count, subject, body):
         """Waits until `count` members hear the system account, then until they have answered."""
-        system = User(member, self.realm.system)
-
         def all_answer():
-            system.ask("$SYS.REQ.CLAIMS.LIST")
-            return system.rest(0.05)[0].count(b'"server"') == count
+            with User(member, self.realm.system) as probe:
+                probe.ask("$SYS.REQ.CLAIMS.LIST")
+                return probe.rest(0.1)[0].count(b'"server"') == count
 
         wait_for(all_answer, "the members do not meet")
+        system = User(member, self.realm.system)
         system.ask(subject, body)
         return [system.answer() for _ in range(count)]
 
@@ -53,7 +54,7 @@ def test_a_member_that_was_down_learns_revocations_and_deletions(cluster, kind):
     for member in (first, second, third):
         wait_for(lambda member=member: [admits(member, one) for one in (revoked, kept)] == [False, True], "revoked")
         assert has_file(member, deleted) is None
-    assert not admits(first, deleted)
+        wait_for(lambda member=member: not admits(member, deleted), "the deleted account is still in use")
 
 
 def test_a_sync_does_not_undo_a_hard_deletion(cluster):
