@@ -43,8 +43,8 @@ def test_pushes(either):
     assert system.outcome(f"$SYS.REQ.ACCOUNT.{account.name}.CLAIMS.UPDATE", other.jwt) == (
         500, FAILED + "subject does not match jwt content")
     assert system.push(other.issue({"exports": [{"subject": "a", "type": "stream"}], "limits": {"exports": 0}})) == (
-        500, "jwt validation failed - validation errors: "
-             "[the account contains more exports than allowed by the operator]")
+        500, ("jwt validation failed - validation errors: "
+              "[the account contains more exports than allowed by the operator]"))
     assert sorted(os.listdir(f"{one.dir}/jwt")) == sorted([f"{account.name}.jwt", f"{realm.system.name}.jwt"])
     one.kill()
     one.start()
