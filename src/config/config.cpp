@@ -66,6 +66,9 @@ absl::StatusOr<ReadResult> ReadConfig(const std::string& path, Environment& envi
       result.problems.Error(config.accounts_at, std::move(text));
   }
   FinishOperators(config);
+  if (config.options.resolver.kind == ResolverOptions::Kind::kUrl) {
+    for (const Need& need : config.resolver_tls_needs) config.needs.push_back(need);
+  }
   if (!config.system_account.empty()) config.options.system_account = config.system_account;
   if (config.no_system_account) config.options.system_account.clear();
   config.options.access = AccessOf(config);

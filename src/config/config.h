@@ -54,6 +54,7 @@ struct Config {
   std::map<std::string, std::string> default_js_domains;
 
   std::vector<Need> needs;
+  std::vector<Need> resolver_tls_needs;  // they count only with a URL resolver
   // Warnings for the log about keys that are not applied as written. Unlike those in Problems, they
   // do not fail -t.
   std::vector<std::string> ignored;

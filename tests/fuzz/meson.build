@@ -21,6 +21,7 @@ fuzz_targets = [
   ['message_log', store_dep],
   ['notes', jetstream_dep],
   ['message_parser', proto_dep],
+  ['origin_messages', jetstream_dep],
   ['proxy_header', transport_dep],
   ['raft_frames', raft_dep],
   ['request_headers', session_dep],

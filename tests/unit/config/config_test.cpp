@@ -190,6 +190,7 @@ TEST(ReadConfig, WhatAsksForNothingIsNotMissed) {
                            "resolver_preload {}\n",
                            "resolver_pinned_accounts: []\n",
                            "resolver_tls {}\n",
+                           "resolver_tls { ocsp_peer: true }\n",
                            "proxies { trusted: [] }\n",
                            "ocsp: true\n",
                            "ocsp { mode: never }\n",
