@@ -31,8 +31,8 @@ Figures = dict[str, float]
 
 def accounts(tenants: int) -> dict[str, Any]:
     """Each tenant imports a stream and a service of HUB, and renames both."""
-    imports = [Import(STREAM, "HUB", "news.>", "hub.news.>"), Import(SERVICE, "HUB", "desk.*", "hub.desk.*")]
-    hub = Account(exports=[Export(STREAM, "news.>"), Export(SERVICE, "desk.*")], users={"all": User()})
+    imports = [Import(STREAM, "HUB", "news.>", "hub.news.>"), Import(SERVICE, "HUB", "price.*", "hub.price.*")]
+    hub = Account(exports=[Export(STREAM, "news.>"), Export(SERVICE, "price.*")], users={"all": User()})
     return {"HUB": hub} | {f"T{number}": Account(imports=imports, users={"all": User()}) for number in range(tenants)}
 
 
@@ -81,12 +81,12 @@ def traffic(command: str, seconds: float) -> Figures:
 
             return microseconds_each(server, work, seconds)
 
-        requester, responder = client("T0", "_INBOX.*"), client("HUB", "desk.*")
-        requests = b"".join(b"PUB hub.desk.a _INBOX.%d 128\r\n%b" % (number, PAYLOAD) for number in range(BATCH))
+        requester, responder = client("T0", "_INBOX.*"), client("HUB", "price.*")
+        requests = b"".join(b"PUB hub.price.a _INBOX.%d 128\r\n%b" % (number, PAYLOAD) for number in range(BATCH))
 
         def ask() -> int:
             requester.send(requests)
-            replies = re.findall(rb"MSG desk\.a 1 (\S+)", receive_batch(responder))
+            replies = re.findall(rb"MSG price\.a 1 (\S+)", receive_batch(responder))
             responder.send(b"".join([b"PUB %b 128\r\n%b" % (reply, PAYLOAD) for reply in replies]))
             receive_batch(requester)
             return BATCH

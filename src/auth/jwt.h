@@ -35,6 +35,9 @@ struct Jwt {
 /// The error says what is wrong, without any part of the token.
 absl::StatusOr<Jwt> DecodeJwt(std::string_view token);
 
+/// The same without a look at the signature, for a token whose signature is checked elsewhere.
+absl::StatusOr<Jwt> PeekJwt(std::string_view token);
+
 /// Whether the token says that it is a user's. Nothing is verified.
 bool LooksLikeUserJwt(std::string_view token);
 

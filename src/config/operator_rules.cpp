@@ -160,7 +160,8 @@ std::string CheckPreload(const ResolverOptions& resolver) {
   }
   for (const auto& [key, token] : resolver.preload) {
     const std::string about = "preload account error for " + GoQuote(key) + ": ";
-    const absl::StatusOr<auth::Jwt> jwt = auth::DecodeJwt(token);
+    // The file's reader and the resolver both check the signature.
+    const absl::StatusOr<auth::Jwt> jwt = auth::PeekJwt(token);
     if (!jwt.ok()) return about + std::string(jwt.status().message());
     if (jwt->type != "account") return about + "expected account claim, got " + GoQuote(jwt->type);
     if (jwt->subject != key) {

@@ -23,10 +23,10 @@ absl::Status CheckOperators(resolver::Operators operators, resolver::Operators r
 
 AccountResolver::AccountResolver(AccountSources sources, shard::Shared& shared, io::Loop& loop,
                                  base::TimerWheel& timers, delivery::ShardOutbox& outbox,
-                                 AccountRollout& rollout, ResolverMail::Envelope envelope)
+                                 AccountRollout& rollout, ResolverSender::Envelope envelope)
     : log_(shared.log),
       timeout_ms_(AccountLookups::TimeoutMs(shared.settings.options.resolver)),
-      mail_(outbox, shared.log, std::move(envelope)),
+      sender_(outbox, shared.log, std::move(envelope)),
       accounts_(rollout, timers, outbox, shared.log, shared.settings.options,
                 [this](const std::string& account) { Fetch(account); }),
       not_valid_yet_(std::move(sources.not_valid_yet)),
@@ -35,8 +35,8 @@ AccountResolver::AccountResolver(AccountSources sources, shard::Shared& shared, 
     url_jobs_ = std::make_unique<JobThreads>(loop, "resolver", kUrlThreads, OpenWork::kAbandon);
   }
   if (sources.store != nullptr) {
-    store_ = std::make_unique<StoreDesk>(loop, std::move(sources.store), accounts_, mail_, timers,
-                                         log_, shared.settings);
+    store_ = std::make_unique<StoreRequests>(loop, std::move(sources.store), accounts_, sender_,
+                                             timers, log_, shared.settings);
   }
 }
 
@@ -60,7 +60,7 @@ void AccountResolver::OnRemotes(size_t remotes) {
 void AccountResolver::OnRecord(const shard::ResolverRecord& record) {
   const std::unique_ptr<shard::ResolverBatch> batch(record.batch);
   if (is_closed_) return;
-  mail_.Send({.bytes = batch->bytes});
+  sender_.Send({.bytes = batch->bytes});
   if (batch->dropped > 0) {
     LOG_WARN(log_, "The account resolver is behind, dropped %zu messages", batch->dropped);
   }
@@ -72,7 +72,7 @@ void AccountResolver::OnRecord(const shard::ResolverRecord& record) {
 void AccountResolver::Update(const shard::ResolverMessage& request) {
   const int64_t now = SecondsNow();
   resolver::AccountJwt jwt = resolver::DecodeAccount(request.body, accounts_.operators(), now);
-  ResolverMail::Result result = {
+  ResolverSender::Result result = {
       AccountInSubject(request.subject), "jwt update resulted in error", {}};
   if (request.body.empty()) {
     result.message = "jwt update error";
@@ -90,7 +90,7 @@ void AccountResolver::Update(const shard::ResolverMessage& request) {
     result.error = std::string(accounts_.Admit(std::move(jwt)).message());
     if (result.error.empty()) result.message = "jwt updated";
   }
-  accounts_.Commit([this, reply = request.reply, result] { mail_.SendResult(reply, result); });
+  accounts_.Commit([this, reply = request.reply, result] { sender_.SendResult(reply, result); });
 }
 
 void AccountResolver::Fetch(const std::string& account) {

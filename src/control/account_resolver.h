@@ -7,13 +7,13 @@
 #include <vector>
 
 #include "control/resolver_start.h"
-#include "control/store_desk.h"
+#include "control/store_requests.h"
 
 namespace martlet::control {
 
 /// A memory resolver has its accounts in the catalog alone, and a URL resolver adds them there as
 /// they are asked for. Both take updates of accounts that they have. The other two kinds are a
-/// StoreDesk.
+/// StoreRequests.
 ///
 /// Thread: the control shard's.
 /// Bound:  kUrlThreads requests to a URL run at a time, and AccountLookups::kFetchesMax may wait.
@@ -31,7 +31,7 @@ class AccountResolver {
 
   AccountResolver(AccountSources sources, shard::Shared& shared, io::Loop& loop,
                   base::TimerWheel& timers, delivery::ShardOutbox& outbox, AccountRollout& rollout,
-                  ResolverMail::Envelope envelope);
+                  ResolverSender::Envelope envelope);
 
   void Open() { accounts_.Open(); }
   void OnLookup(const session::AccountLookupRecord& record) { accounts_.Ask(record); }
@@ -54,12 +54,12 @@ class AccountResolver {
 
   base::Log& log_;
   const uint64_t timeout_ms_;
-  ResolverMail mail_;
+  ResolverSender sender_;
   AccountLookups accounts_;
   Preload not_valid_yet_;
   std::shared_ptr<const UrlSource> url_;
   std::unique_ptr<JobThreads> url_jobs_;  // null: it is no URL resolver
-  std::unique_ptr<StoreDesk> store_;      // null: it has no directory
+  std::unique_ptr<StoreRequests> store_;  // null: it has no directory
   size_t remotes_ = 0;
   bool is_closed_ = false;
 };

@@ -17,12 +17,12 @@ uint64_t SyncIntervalMs(const ResolverOptions& options) {
 
 }  // namespace
 
-StoreSync::StoreSync(StoreThread& store, AccountLookups& accounts, ResolverMail& mail,
+StoreSync::StoreSync(StoreThread& store, AccountLookups& accounts, ResolverSender& sender,
                      base::TimerWheel& timers, base::Log& log, const ResolverOptions& options,
                      std::string inbox)
     : store_(store),
       accounts_(accounts),
-      mail_(mail),
+      sender_(sender),
       timers_(timers),
       log_(log),
       is_cache_(options.kind == ResolverOptions::Kind::kCache),
@@ -55,7 +55,7 @@ void StoreSync::Ask() {
   store_.Run(0, [this](resolver::Store& store, resolver::News&) {
     return [this, hash = store.Hash(SecondsNow())] {
       busy_until_ms_ = 0;
-      mail_.Send(std::string(shard::kClaimsPackSubject), hash, inbox_);
+      sender_.Send(std::string(shard::kClaimsPackSubject), hash, inbox_);
     };
   });
 }
@@ -108,7 +108,7 @@ void StoreSync::OnRequest(const shard::ResolverMessage& request) {
       // Tools send no hash.
       if (!is_same) return Continue({request.reply, {}, !request.body.empty()});
       --packs_;
-      mail_.Send(request.reply, {});
+      sender_.Send(request.reply, {});
     };
   });
 }
@@ -127,12 +127,12 @@ void StoreSync::Continue(Pack pack) {
                   std::string(lines.status().message()).c_str());
       } else if (lines->empty()) {
         --packs_;
-        mail_.Send(next.reply, {});
+        sender_.Send(next.reply, {});
       } else {
         shard::ResolverBatch batch;
         for (std::string& line : *lines)
           batch.messages.push_back({next.reply, {}, std::move(line)});
-        mail_.Send(std::move(batch));
+        sender_.Send(std::move(batch));
         paused_.push_back(next);
         if (!pack_timer_.armed()) timers_.Arm(pack_timer_, kPiecePauseMs);
       }

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "control/resolver_mail.h"
+#include "control/resolver_sender.h"
 #include "control/store_thread.h"
 
 namespace martlet::control {
@@ -26,7 +26,7 @@ class StoreSync {
   static constexpr size_t kPacksMax = 32;
 
   /// Answers come to the subject `inbox`.
-  StoreSync(StoreThread& store, AccountLookups& accounts, ResolverMail& mail,
+  StoreSync(StoreThread& store, AccountLookups& accounts, ResolverSender& sender,
             base::TimerWheel& timers, base::Log& log, const ResolverOptions& options,
             std::string inbox);
   ~StoreSync() { Close(); }
@@ -56,7 +56,7 @@ class StoreSync {
 
   StoreThread& store_;
   AccountLookups& accounts_;
-  ResolverMail& mail_;
+  ResolverSender& sender_;
   base::TimerWheel& timers_;
   base::Log& log_;
   const bool is_cache_;

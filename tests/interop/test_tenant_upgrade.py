@@ -23,9 +23,9 @@ def accounts():
     users = {"all": User()}
     return {
         "SHOP": Account(users=users, exports=[
-            Export(STREAM, "news.>"), Export(SERVICE, "desk.*", ("BUYER",)), Export(SERVICE, "order.*.*", position=2)]),
+            Export(STREAM, "news.>"), Export(SERVICE, "price.*", ("BUYER",)), Export(SERVICE, "order.*.*", position=2)]),
         "BUYER": Account(users=users, imports=[
-            Import(STREAM, "SHOP", "news.>", "shop.>"), Import(SERVICE, "SHOP", "desk.*", "ask.*"),
+            Import(STREAM, "SHOP", "news.>", "shop.>"), Import(SERVICE, "SHOP", "price.*", "ask.*"),
             Import(SERVICE, "SHOP", "order.BUYER.*", "buy.*")]),
         "OTHER": Account(users=users),
     }
@@ -40,13 +40,13 @@ class Traffic:
         self.numbers = itertools.count()
         self.heard = collections.Counter()
         for at in MEMBERS:
-            self.clients["SHOP", at].subscribe(f"desk.{at}", "serve")
+            self.clients["SHOP", at].subscribe(f"price.{at}", "serve")
             self.clients["SHOP", at].subscribe("order.*.*", "serve-group", "clerks")
             self.clients["BUYER", at].subscribe("shop.all", f"news{at}")
             self.clients["BUYER", at].subscribe("shop.all", "group", "readers")
             # These groups have no member where the message is published, unless that is member `at`.
             self.clients["BUYER", at].subscribe(f"shop.to.{at}", f"lone{at}", "lone")
-            self.clients["SHOP", at].subscribe(f"desk.lone{at}", "serve-lone", "lone")
+            self.clients["SHOP", at].subscribe(f"price.lone{at}", "serve-lone", "lone")
             self.clients["BUYER", at].subscribe(f"inbox.{at}", f"answer{at}")
             self.clients["OTHER", at].subscribe(">", "stranger")
 

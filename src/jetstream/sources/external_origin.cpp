@@ -144,12 +144,12 @@ void ExternalOrigin::OnRefusal(ApiError error) {
 }
 
 void ExternalOrigin::OnTimer() {
-  constexpr unsigned kPatientRequests = 3;
+  constexpr unsigned kRequestsBeforeError = 3;
   constexpr unsigned kRoundRequests = 30;
   constexpr uint64_t kSecondLookMs = 250;
   constexpr uint64_t kSilenceMaxMs = 30'000;
   if (!deliveries_) {
-    if (answers_ && requests_ == kPatientRequests) {
+    if (answers_ && requests_ == kRequestsBeforeError) {
       Fail(SetupError("no answer from " + source_.external.value_or(ExternalStream()).api_prefix));
     }
     return answers_ && requests_ < kRoundRequests ? Ask() : BeginRound();

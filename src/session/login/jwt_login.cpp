@@ -214,7 +214,7 @@ JwtLogin::Answer JwtLogin::AskService() {
   asked_key_ = auth::EncodePublicKey(auth::NewSeed(auth::NkeyKind::kUser));
   proto::ConnectInfo connect = *login_.connect_;
   connect.jwt = token_;
-  const uint64_t patience_ms = client_.auth_timeout_ms();
+  const uint64_t timeout_ms = client_.auth_timeout_ms();
   const int64_t now_ms = base::UnixNanoseconds() / 1'000'000;
   context.operation_steps += kSignatureSteps;
   absl::StatusOr<auth::CalloutMessage> message =
@@ -229,12 +229,12 @@ JwtLogin::Answer JwtLogin::AskService() {
                                  .tls = client_.identity().tls(),
                                  .sentinel = token_.empty() ? nullptr : &user_,
                                  .now = now_ms / 1000,
-                                 .expires = (now_ms + static_cast<int64_t>(patience_ms)) / 1000},
+                                 .expires = (now_ms + static_cast<int64_t>(timeout_ms)) / 1000},
                                 *service, *context.identity);
   if (!message.ok()) return Refuse(ErrorText(message.status()));
   context.callouts->Ask(account->id, client_.id(), std::move(message->headers),
                         std::move(message->body));
-  context.timers.Arm(timer_, patience_ms);
+  context.timers.Arm(timer_, timeout_ms);
   stage_ = Stage::kAsking;
   return Answer::kLater;
 }

@@ -99,7 +99,7 @@ TEST_F(FollowingExternal, ASilentOriginIsAskedAfterTwoSecondsAndThenEachSecond) 
   EXPECT_THAT(world.Ask("$JS.API.STREAM.INFO.F", ""), HasSubstr("no answer from api"));
 }
 
-TEST_F(FollowingExternal, PatienceGrowsWithEachSilenceAndShrinksWhileMessagesFlow) {
+TEST_F(FollowingExternal, TheTimeoutGrowsWithEachSilenceAndShrinksWhileMessagesFlow) {
   PutMirror();
   Accept(Request());
   PassMs(2000);

@@ -1,4 +1,4 @@
-#include "control/store_desk.h"
+#include "control/store_requests.h"
 
 #include <algorithm>
 #include <chrono>
@@ -30,10 +30,10 @@ std::string DecodeFetched(const Store& store, const std::string& account, std::s
   return jwt.account() == account ? "" : "jwt subject nkey and provided nkey do not match";
 }
 
-ResolverMail::Result DeleteAccounts(Store& store, const resolver::Deletion& deletion,
-                                    std::string_view proof, News& news) {
+ResolverSender::Result DeleteAccounts(Store& store, const resolver::Deletion& deletion,
+                                      std::string_view proof, News& news) {
   const std::vector<std::string> errors = store.Delete(deletion, proof, news);
-  ResolverMail::Result result;
+  ResolverSender::Result result;
   result.message =
       "deleted " + std::to_string(deletion.accounts.size() - errors.size()) + " accounts";
   if (!errors.empty()) result.message += ", failed for " + std::to_string(errors.size());
@@ -44,11 +44,11 @@ ResolverMail::Result DeleteAccounts(Store& store, const resolver::Deletion& dele
 
 }  // namespace
 
-StoreDesk::StoreDesk(io::Loop& loop, std::unique_ptr<Store> store, AccountLookups& accounts,
-                     ResolverMail& mail, base::TimerWheel& timers, base::Log& log,
-                     const session::ServerSettings& settings)
+StoreRequests::StoreRequests(io::Loop& loop, std::unique_ptr<Store> store, AccountLookups& accounts,
+                             ResolverSender& sender, base::TimerWheel& timers, base::Log& log,
+                             const session::ServerSettings& settings)
     : accounts_(accounts),
-      mail_(mail),
+      sender_(sender),
       timers_(timers),
       is_cache_(settings.options.resolver.kind == ResolverOptions::Kind::kCache),
       allows_delete_(is_cache_ || settings.options.resolver.allow_delete),
@@ -57,21 +57,21 @@ StoreDesk::StoreDesk(io::Loop& loop, std::unique_ptr<Store> store, AccountLookup
       update_words_(is_cache_ ? "jwt update cache" : "jwt update"),
       expiry_ms_(CacheExpiryMs(settings.options.resolver)),
       store_(loop, std::move(store), accounts),
-      sync_(store_, accounts, mail, timers, log, settings.options.resolver, inbox_ + "pack") {
+      sync_(store_, accounts, sender, timers, log, settings.options.resolver, inbox_ + "pack") {
   if (expiry_ms_ != 0) timers_.Arm(expiry_timer_, expiry_ms_);
 }
 
-void StoreDesk::Close() {
+void StoreRequests::Close() {
   expiry_timer_.Disarm();
   sync_.Close();
   store_.Close();
 }
 
-void StoreDesk::OnRemotes(size_t remotes) {
+void StoreRequests::OnRemotes(size_t remotes) {
   if (std::exchange(remotes_, remotes) < remotes) sync_.Hurry();
 }
 
-void StoreDesk::OnBatch(shard::ResolverBatch& batch) {
+void StoreRequests::OnBatch(shard::ResolverBatch& batch) {
   for (shard::ResolverMessage& message : batch.messages) {
     if (message.subject == sync_.inbox()) {
       sync_.OnAnswer(std::move(message));
@@ -85,13 +85,13 @@ void StoreDesk::OnBatch(shard::ResolverBatch& batch) {
   if (batch.dropped > 0) sync_.Hurry();
 }
 
-void StoreDesk::OnRequest(shard::ResolverMessage request) {
+void StoreRequests::OnRequest(shard::ResolverMessage request) {
   const bool updates = request.subject.ends_with(".UPDATE");
   if (store_.is_full()) {
     if (!updates && request.subject != shard::kClaimsDeleteSubject) return;
     sync_.Hurry();  // other servers may have taken it
-    return mail_.SendResult(request.reply, {.message = update_words_ + " resulted in error",
-                                            .error = "too many requests are waiting"});
+    return sender_.SendResult(request.reply, {.message = update_words_ + " resulted in error",
+                                              .error = "too many requests are waiting"});
   }
   if (updates) return Update(std::move(request));
   if (request.subject == shard::kClaimsDeleteSubject) return Delete(std::move(request));
@@ -102,20 +102,20 @@ void StoreDesk::OnRequest(shard::ResolverMessage request) {
 }
 
 // So that whoever has the answer finds the change on every shard.
-StoreThread::Then StoreDesk::Respond(std::string reply, ResolverMail::Result result) {
+StoreThread::Then StoreRequests::Respond(std::string reply, ResolverSender::Result result) {
   return [this, to = std::move(reply), what = std::move(result)] {
-    accounts_.Commit([this, to, what] { mail_.SendResult(to, what); });
+    accounts_.Commit([this, to, what] { sender_.SendResult(to, what); });
   };
 }
 
-void StoreDesk::Update(shard::ResolverMessage request) {
+void StoreRequests::Update(shard::ResolverMessage request) {
   const size_t bytes = request.body.size();
   store_.Run(
       bytes, [this, asked = std::move(request)](Store& store, News& news) -> StoreThread::Then {
         AccountJwt jwt = resolver::DecodeAccount(asked.body, store.operators(), SecondsNow());
         const std::string named = AccountInSubject(asked.subject);
-        ResolverMail::Result result = {jwt.account().empty() ? "n/a" : jwt.account(),
-                                       update_words_ + " resulted in error", jwt.error};
+        ResolverSender::Result result = {jwt.account().empty() ? "n/a" : jwt.account(),
+                                         update_words_ + " resulted in error", jwt.error};
         if (jwt.fault == AccountJwt::Fault::kInvalid) {
           result.message =
               is_cache_ ? "jwt update cache validation failed" : "jwt validation failed";
@@ -134,17 +134,17 @@ void StoreDesk::Update(shard::ResolverMessage request) {
 }
 
 // A cache takes only what the server uses, which the control shard knows.
-void StoreDesk::Push(AccountJwt jwt, const std::string& reply) {
-  ResolverMail::Result result = {jwt.account(), "jwt update cache skipped", {}};
+void StoreRequests::Push(AccountJwt jwt, const std::string& reply) {
+  ResolverSender::Result result = {jwt.account(), "jwt update cache skipped", {}};
   if (accounts_.catalog().Find(jwt.account()) == nullptr && !accounts_.IsFetching(jwt.account())) {
-    return mail_.SendResult(reply, result);
+    return sender_.SendResult(reply, result);
   }
   result.message = "jwt update cache resulted in error";
   // Its file may be gone.
   const auth::AccountClaims* const present = accounts_.ClaimsOf(jwt.account());
   if (present != nullptr && present->issued_at > jwt.claims().issued_at) {
     result.error = resolver::kOlderThanStored;
-    return mail_.SendResult(reply, result);
+    return sender_.SendResult(reply, result);
   }
   const size_t bytes = jwt.claims().jwt.size();
   store_.Run(
@@ -155,7 +155,7 @@ void StoreDesk::Push(AccountJwt jwt, const std::string& reply) {
       });
 }
 
-void StoreDesk::Delete(shard::ResolverMessage request) {
+void StoreRequests::Delete(shard::ResolverMessage request) {
   const size_t bytes = request.body.size();
   store_.Run(bytes, [this, asked = std::move(request)](Store& store, News& news) {
     const int64_t now = SecondsNow();
@@ -174,7 +174,7 @@ void StoreDesk::Delete(shard::ResolverMessage request) {
   });
 }
 
-void StoreDesk::List(const std::string& reply) {
+void StoreRequests::List(const std::string& reply) {
   constexpr size_t kBytesOfList = size_t{1} << 20;  // so that few answers wait at a time
   store_.Run(kBytesOfList, [this, reply](Store& store, News&) {
     std::string list;
@@ -182,23 +182,23 @@ void StoreDesk::List(const std::string& reply) {
     json.BeginArray();
     for (const std::string& account : store.List(SecondsNow())) json.Value(account);
     json.EndArray();
-    return [this, reply, value = std::move(list)] { mail_.SendData(reply, value); };
+    return [this, reply, value = std::move(list)] { sender_.SendData(reply, value); };
   });
 }
 
-void StoreDesk::Lend(const std::string& account, const std::string& reply) {
+void StoreRequests::Lend(const std::string& account, const std::string& reply) {
   // This server's own question comes here too.
   if (reply.starts_with(inbox_)) return;
   store_.Run(0, [this, account, reply](Store& store, News& news) -> StoreThread::Then {
     absl::StatusOr<std::string> token = store.Load(account, SecondsNow());
-    if (token.ok()) return [this, reply, body = *std::move(token)] { mail_.Send(reply, body); };
+    if (token.ok()) return [this, reply, body = *std::move(token)] { sender_.Send(reply, body); };
     news.errors.push_back("DirResolver - Error looking up account " + base::GoQuote(account) +
                           ": " + std::string(token.status().message()));
     return {};
   });
 }
 
-void StoreDesk::Fetch(const std::string& account) {
+void StoreRequests::Fetch(const std::string& account) {
   if (store_.is_full()) return accounts_.Finish(account, "too many requests are waiting");
   store_.Run(0, [this, account](Store& store, News& news) -> StoreThread::Then {
     const int64_t now = SecondsNow();
@@ -221,13 +221,13 @@ void StoreDesk::Fetch(const std::string& account) {
   });
 }
 
-void StoreDesk::AskOthers(const std::string& account) {
+void StoreRequests::AskOthers(const std::string& account) {
   accounts_.AwaitAnswers(account, remotes_);
-  mail_.Send("$SYS.REQ.ACCOUNT." + account + ".CLAIMS.LOOKUP", {}, inbox_ + account);
+  sender_.Send("$SYS.REQ.ACCOUNT." + account + ".CLAIMS.LOOKUP", {}, inbox_ + account);
 }
 
 // All answers are offered to the store, because the first may come from a server that is behind.
-void StoreDesk::OnFetched(shard::ResolverMessage answer) {
+void StoreRequests::OnFetched(shard::ResolverMessage answer) {
   const std::string account = answer.subject.substr(inbox_.size());
   const bool is_last = accounts_.CountAnswer(account) || answer.is_unheard;
   if (answer.body.empty()) {
@@ -253,8 +253,8 @@ void StoreDesk::OnFetched(shard::ResolverMessage answer) {
              });
 }
 
-void StoreDesk::Reload(const std::vector<TrustedOperator>& operators,
-                       std::vector<AccountJwt> preloaded) {
+void StoreRequests::Reload(const std::vector<TrustedOperator>& operators,
+                           std::vector<AccountJwt> preloaded) {
   store_.Run(0, [operators, offered = std::move(preloaded)](Store& store, News& news) mutable {
     const bool all = !std::ranges::equal(operators, store.operators());
     store.Trust(operators);
@@ -273,7 +273,7 @@ void StoreDesk::Reload(const std::vector<TrustedOperator>& operators,
   if (remotes_ > 0) sync_.Hurry();
 }
 
-void StoreDesk::OnExpiryTimer() {
+void StoreRequests::OnExpiryTimer() {
   timers_.Arm(expiry_timer_, expiry_ms_);
   if (store_.is_full()) return;
   store_.Run(0, [](Store& store, News& news) {

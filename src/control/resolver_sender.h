@@ -15,7 +15,7 @@
 namespace martlet::control {
 
 /// Thread: the control shard's.
-class ResolverMail {
+class ResolverSender {
  public:
   /// Returns an answer that names this server, with the JSON `value` as its `member`.
   using Envelope = std::function<std::string(std::string_view member, std::string_view value)>;
@@ -27,7 +27,7 @@ class ResolverMail {
     std::string error;  // empty: success
   };
 
-  ResolverMail(delivery::ShardOutbox& outbox, base::Log& log, Envelope envelope)
+  ResolverSender(delivery::ShardOutbox& outbox, base::Log& log, Envelope envelope)
       : outbox_(outbox), log_(log), envelope_(std::move(envelope)) {}
 
   void Send(shard::ResolverBatch batch);

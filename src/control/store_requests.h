@@ -15,14 +15,14 @@ namespace martlet::control {
 /// Thread: the control shard's.
 /// Bound:  that of StoreThread. Beyond it, updates are refused and other requests get no answer.
 /// Source: reference DirAccResolver and CacheDirAccResolver.
-class StoreDesk {
+class StoreRequests {
  public:
-  StoreDesk(io::Loop& loop, std::unique_ptr<resolver::Store> store, AccountLookups& accounts,
-            ResolverMail& mail, base::TimerWheel& timers, base::Log& log,
-            const session::ServerSettings& settings);
-  ~StoreDesk() { expiry_timer_.Disarm(); }
-  StoreDesk(const StoreDesk&) = delete;
-  StoreDesk& operator=(const StoreDesk&) = delete;
+  StoreRequests(io::Loop& loop, std::unique_ptr<resolver::Store> store, AccountLookups& accounts,
+                ResolverSender& sender, base::TimerWheel& timers, base::Log& log,
+                const session::ServerSettings& settings);
+  ~StoreRequests() { expiry_timer_.Disarm(); }
+  StoreRequests(const StoreRequests&) = delete;
+  StoreRequests& operator=(const StoreRequests&) = delete;
 
   void OnBatch(shard::ResolverBatch& batch);
   /// For AccountLookups: from the directory, else from other servers.
@@ -43,11 +43,11 @@ class StoreDesk {
   void Lend(const std::string& account, const std::string& reply);
   void AskOthers(const std::string& account);
   void OnFetched(shard::ResolverMessage answer);
-  StoreThread::Then Respond(std::string reply, ResolverMail::Result result);
+  StoreThread::Then Respond(std::string reply, ResolverSender::Result result);
   void OnExpiryTimer();
 
   AccountLookups& accounts_;
-  ResolverMail& mail_;
+  ResolverSender& sender_;
   base::TimerWheel& timers_;
   const bool is_cache_;
   const bool allows_delete_;
@@ -58,7 +58,7 @@ class StoreDesk {
   size_t remotes_ = 0;
   StoreThread store_;
   StoreSync sync_;
-  base::Timer expiry_timer_ = base::Timer::Bind<&StoreDesk::OnExpiryTimer>(this);
+  base::Timer expiry_timer_ = base::Timer::Bind<&StoreRequests::OnExpiryTimer>(this);
 };
 
 }  // namespace martlet::control

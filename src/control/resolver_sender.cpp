@@ -1,27 +1,27 @@
-#include "control/resolver_mail.h"
+#include "control/resolver_sender.h"
 
 #include "json/writer.h"
 
 namespace martlet::control {
 
-void ResolverMail::Send(shard::ResolverBatch batch) {
+void ResolverSender::Send(shard::ResolverBatch batch) {
   constexpr unsigned kPortShard = 0;
   outbox_.SendPlain(kPortShard,
                     shard::ResolverRecord{.batch = new shard::ResolverBatch(std::move(batch))});
 }
 
-void ResolverMail::Send(std::string subject, std::string body, std::string reply) {
+void ResolverSender::Send(std::string subject, std::string body, std::string reply) {
   if (subject.empty()) return;
   shard::ResolverBatch batch;
   batch.messages.push_back({std::move(subject), std::move(reply), std::move(body)});
   Send(std::move(batch));
 }
 
-void ResolverMail::SendData(std::string subject, std::string_view value) {
+void ResolverSender::SendData(std::string subject, std::string_view value) {
   Send(std::move(subject), envelope_("data", value));
 }
 
-void ResolverMail::SendResult(std::string subject, const Result& result) {
+void ResolverSender::SendResult(std::string subject, const Result& result) {
   const bool ok = result.error.empty();
   const std::string why = ok ? "" : " - " + result.error;
   log_.Write(ok ? base::LogLevel::kDebug : base::LogLevel::kError,
