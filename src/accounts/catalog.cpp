@@ -184,6 +184,7 @@ VersionPointer Catalog::Build(const Entry& entry, int64_t now) {
   version->definition = entry.definition;
   version->is_expired = IsExpired(*entry.definition, now);
   const AccountOptions& options = version->options();
+  version->exports_streams = !std::ranges::all_of(options.exports, &ExportOptions::is_service);
   const VersionPointer& old = entry.version;
   const bool is_same = old != nullptr && old->definition == entry.definition;
 

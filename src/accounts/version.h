@@ -56,6 +56,7 @@ struct Version {
   std::shared_ptr<const Definition> definition;
   int64_t made_at = 0;  // Unix seconds
   bool is_expired = false;
+  bool exports_streams = false;
   std::unique_ptr<const Routing> routing;  // null: no imports, mappings or traces
   std::vector<Refusal> refusals;
 };
@@ -78,6 +79,10 @@ class Versions {
   const Routing* RoutingOf(subject::AccountId id) const {
     const Version* const version = Find(id);
     return version == nullptr ? nullptr : version->routing.get();
+  }
+  bool ExportsStreams(subject::AccountId id) const {
+    const Version* const version = Find(id);
+    return version != nullptr && version->exports_streams;
   }
   template <class Each>
   void ForEach(Each&& each) const {

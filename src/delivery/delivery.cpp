@@ -95,11 +95,7 @@ bool Delivery::GoesInOne(const Message& message, const MatchResult& match) {
 void Delivery::PublishRouted(const Message& message, std::string_view queues, uint64_t route,
                              const MatchResult& match) {
   Source source = {.client = nullptr, .id = route, .shard = core_.shard, .origin = Origin::kRoute};
-  if (queues.starts_with(kForClientsOnly) &&
-      (queues.size() == kForClientsOnly.size() || queues[kForClientsOnly.size()] == ' ')) {
-    queues.remove_prefix(std::min(queues.size(), kForClientsOnly.size() + 1));
-    source.origin = Origin::kRoutedResponse;
-  }
+  if (TakeMark(kForClientsOnly, queues)) source.origin = Origin::kRoutedResponse;
   const bool in_one = message.count == 1 || (queues.empty() && local_.RunGoesInOneToPlain(match));
   if (in_one) return PublishRoutedOne(message, queues, source, match);
   if (match.plain.empty() && SpreadRouted(message, queues, source, match)) return;
@@ -135,7 +131,7 @@ void Delivery::PublishRoutedOne(const Message& message, std::string_view queues,
     core_.delivery_steps += kFindGroupSteps;
     if (group == nullptr) continue;
     delivered |= queues_.DeliverOneToGroup(*group, message, source, 0) ||
-                 peers_.PassOn(*group, message, source);
+                 queues_.PassOn(*group, message, source);
   }
   local_.ExpireSubscriptions();
   if ((match.crossings & MatchResult::kOwnReply) != 0) [[unlikely]]

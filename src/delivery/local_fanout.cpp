@@ -31,6 +31,7 @@ inline bool TakesOwn(const Subscription& subscription, const Message& message,
 
 [[gnu::noinline]] bool TakesImported(const Subscription::Shadow& shadow, const Message& message,
                                      const Source& source) {
+  if (message.is_private) return false;
   if (shadow.owner->checks() == ReceiveChecks::kNone)
     return TakesOwn(*shadow.owner, message, source);
   std::string buffer;
@@ -145,6 +146,7 @@ bool LocalFanout::DeliverTo(Subscription& subscription, const Message& message,
 
 bool LocalFanout::DeliverImported(const Subscription::Shadow& shadow, const Message& message,
                                   const Source& source, const Shared* shared) {
+  if (message.is_private) return false;
   return DeliverTo(*shadow.owner, AsImported(shadow, message, renamed_), source,
                    shadow.link->renames() ? nullptr : shared);
 }

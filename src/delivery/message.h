@@ -15,6 +15,7 @@ namespace martlet::delivery {
 /// followed by CR LF.
 struct Message {
   subject::AccountId account = subject::kGlobalAccount;
+  bool is_private = false;  // it has come through a service import: no stream import shows it
   std::string_view subject;
   std::string_view shown_subject;     // what subscribers read in its place; empty: the subject
   std::string_view reply;             // empty: none

@@ -1,6 +1,7 @@
 // Where a message comes from, and what follows from that.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -31,6 +32,16 @@ constexpr bool IsRouted(Origin origin) {
 /// Between Martlets such a message has this in front of its queue groups. No list names a group
 /// twice, so no client can imitate it, and a release that does not know it finds no such group.
 inline constexpr std::string_view kForClientsOnly = "! !";
+/// The same for Message::is_private, in front of that.
+inline constexpr std::string_view kPrivateMark = "? ?";
+
+/// Removes the mark from the front of a list of queue groups, if it is there.
+constexpr bool TakeMark(std::string_view mark, std::string_view& queues) {
+  if (!queues.starts_with(mark) || (queues.size() > mark.size() && queues[mark.size()] != ' '))
+    return false;
+  queues.remove_prefix(std::min(queues.size(), mark.size() + 1));
+  return true;
+}
 
 /// Clients receive messages of every origin. The rest depends on it.
 struct OriginRules {

@@ -21,6 +21,22 @@ uint32_t Members(const MatchResult::Group& group, unsigned shard) {
   return members;
 }
 
+// In the `route` of a bounce, where a pick has its reservation.
+constexpr uint32_t kRefusedByMembers = 1;
+
+bool HasRefusingMember(const MatchResult::Group& group, unsigned shard, const Message& message) {
+  for (const Filter* filter : group.filters) {
+    for (subject::Subscriber* subscriber : filter->local(shard)) {
+      const Subscription& listed = AsSubscription(subscriber);
+      const Subscription& member = listed.is_shadow() ? *listed.shadow().owner : listed;
+      if (!member.client().closing() && !member.used_up() &&
+          !LocalFanout::Takes(listed, message, {}))
+        return true;
+    }
+  }
+  return false;
+}
+
 // Whether the publisher may have sent more since this pick.
 bool MayBeOvertaken(const MessageRecord& pick, const Recipient* publisher) {
   const bool is_of_run = pick.message.stride != 0;
@@ -217,12 +233,26 @@ void QueueDelivery::OnBounce(const MessageRecord& record) {
     if (DeliverOneToGroup(*group, record.message, source, record.tried)) {
       return peers_.SendToTargets(record.message, source);
     }
-    if (IsRouted(source.origin) && peers_.PassOn(*group, record.message, source)) return;
+    if (IsRouted(source.origin) && record.route != kRefusedByMembers &&
+        PassOn(*group, record.message, source))
+      return;
   }
   core_.stats.lost_interest.Add();
   if (publisher != nullptr && !publisher->closing()) {
     local_.AnswerNoResponders(record.message, *publisher);
   }
+}
+
+bool QueueDelivery::PassOn(const MatchResult::Group& group, const Message& message,
+                           const Source& source) {
+  if (HasRefusingMember(group, core_.shard, message)) return false;
+  for (const Filter* filter : group.filters) {
+    for (unsigned shard = 0; shard < core_.index.shards(); ++shard) {
+      const QueueRoster* const roster = RosterOf(*filter, shard);
+      if (roster != nullptr && roster->Refuses(message, group.queue)) return false;
+    }
+  }
+  return peers_.PassOn(group, message, source);
 }
 
 // Fills `draw_` with the members of this shard that take messages. False when one of them may
@@ -357,8 +387,10 @@ const Subscription* QueueDelivery::AnyTaker(const MatchResult::Group& group, con
 void QueueDelivery::Bounce(const MessageRecord& record, const Message& message) {
   MessageRecord bounced = record;
   const MatchResult& match = core_.cache.Match(message.account, message.subject);
-  const bool broken =
-      members_.HasBroken(message.account, record.queue, match.FindGroup(record.queue));
+  const MatchResult::Group* const group = match.FindGroup(record.queue);
+  const bool broken = members_.HasBroken(message.account, record.queue, group);
+  bounced.route =
+      group != nullptr && HasRefusingMember(*group, core_.shard, message) ? kRefusedByMembers : 0;
   bounced.kind = broken ? RecordKind::kOrphan : RecordKind::kBounce;
   bounced.tried |= Only(core_.shard);
   bounced.message = message;

@@ -62,6 +62,12 @@ class QueueDelivery {
   [[gnu::cold]] const Subscription* AnyTaker(const subject::MatchResult::Group& group,
                                              const Message& message, const Source& source);
 
+  /// For a message from another server that nobody here has taken: sends it to a third one if the
+  /// members have left. If they are there and refuse it, those elsewhere might send it back for
+  /// ever.
+  bool PassOn(const subject::MatchResult::Group& group, const Message& message,
+              const Source& source);
+
  private:
   bool FindTaker(const subject::MatchResult::Group& group, unsigned shard, const Message& message,
                  QueueRoster::Search search, uint32_t& reserved);

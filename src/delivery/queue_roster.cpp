@@ -40,6 +40,14 @@ std::optional<uint32_t> QueueRoster::Find(const Message& message, std::string_vi
   return found ? std::optional(reserved) : std::nullopt;
 }
 
+bool QueueRoster::Refuses(const Message& message, std::string_view queue) const {
+  return !has_unconditional() && Any(0, false, [&](const MemberConditions& member) {
+    const MemberConditions::Rules& rules = *member.rules.load(std::memory_order_acquire);
+    return NeedsCheck(rules.checks, message) &&
+           !MayReceive(rules.user->permissions, message, queue);
+  });
+}
+
 bool QueueRoster::IsOpen() const {
   return Any(0, true, [](const MemberConditions& member) {
     return member.id == 0 || member.credit.load(std::memory_order_relaxed) > 0;

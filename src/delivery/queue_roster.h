@@ -66,6 +66,8 @@ class QueueRoster : public base::ListNode {
                                uint32_t draw) const;
   /// Whether some member would take a message that it is permitted to receive.
   bool IsOpen() const;
+  /// Whether some member's permissions exclude the message.
+  bool Refuses(const Message& message, std::string_view queue) const;
   bool has_unconditional() const { return unconditional_.load(std::memory_order_acquire) != 0; }
   /// The quick test before Find(): whether some member takes the message without any check.
   bool TakesAny(const Message& message) const {

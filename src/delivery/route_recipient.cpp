@@ -12,11 +12,29 @@ namespace martlet::delivery {
 
 using base::LogLevel;
 
+namespace {
+
+using Marked = absl::InlinedVector<char, 128>;
+
+Marked WithMark(std::string_view mark, std::string_view queues) {
+  Marked all(mark.begin(), mark.end());
+  if (!queues.empty()) all.push_back(' ');
+  all.insert(all.end(), queues.begin(), queues.end());
+  return all;
+}
+
+}  // namespace
+
 void RouteRecipient::Deliver(const Message& message, std::string_view queues) {
   if (withholds_jetstream_ && message.subject.starts_with("$JS.")) [[unlikely]]
     return;
   const std::string_view account = accounts_.NameInLine(message.account);
-  AppendRouteMessage(message, account, queues, takes_headers_, out());
+  if (message.is_private && is_martlet_) [[unlikely]] {
+    const Marked marked = WithMark(kPrivateMark, queues);
+    AppendRouteMessage(message, account, {marked.data(), marked.size()}, takes_headers_, out());
+  } else {
+    AppendRouteMessage(message, account, queues, takes_headers_, out());
+  }
   const uint64_t bytes = message.count * message.payload.size();
   core_.stats.route_out_messages.Add(message.count);
   core_.stats.route_out_bytes.Add(bytes);
@@ -33,11 +51,8 @@ void RouteRecipient::Deliver(const Message& message, std::string_view queues) {
 
 void RouteRecipient::DeliverToClients(const Message& message, std::string_view queues) {
   if (!is_martlet_) return Deliver(message, queues);
-  if (queues.empty()) return Deliver(message, kForClientsOnly);
-  absl::InlinedVector<char, 128> all(kForClientsOnly.begin(), kForClientsOnly.end());
-  all.push_back(' ');
-  all.insert(all.end(), queues.begin(), queues.end());
-  Deliver(message, {all.data(), all.size()});
+  const Marked marked = WithMark(kForClientsOnly, queues);
+  Deliver(message, {marked.data(), marked.size()});
 }
 
 }  // namespace martlet::delivery

@@ -18,6 +18,7 @@ struct Header {
   uint8_t header_size_bytes;
   uint8_t size_bytes;
   Origin origin;
+  bool is_private;
   uint16_t crowds;  // of kCrowd copies each
   subject::AccountId account;
   subject::RouteKey route;
@@ -113,6 +114,7 @@ void MessageRecord::Encode(char* to) const {
       .header_size_bytes = static_cast<uint8_t>(message.header_size_text.size()),
       .size_bytes = static_cast<uint8_t>(message.size_text.size()),
       .origin = origin,
+      .is_private = message.is_private,
       .crowds = Crowds(copies),
       .account = message.account,
       .route = route,
@@ -162,6 +164,7 @@ MessageRecord MessageRecord::Decode(std::span<const char> from) {
   record.origin = header.origin;
   record.copies = header.crowds * kCrowd;
   record.message.account = header.account;
+  record.message.is_private = header.is_private;
   record.message.subject = Take(at, header.subject_bytes);
   record.message.shown_subject = Take(at, header.shown_bytes);
   record.message.reply = Take(at, header.reply_bytes);

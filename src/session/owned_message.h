@@ -11,9 +11,10 @@ namespace martlet::session {
 
 class OwnedMessage {
  public:
-  /// Takes the account, the subject and the reply from `like`.
+  /// Takes all but the payload from `like`.
   OwnedMessage(const delivery::Message& like, std::string_view headers, std::string_view body)
       : account_(like.account),
+        is_private_(like.is_private),
         header_bytes_(static_cast<uint32_t>(headers.size())),
         subject_(like.subject),
         reply_(like.reply),
@@ -26,6 +27,7 @@ class OwnedMessage {
   /// Valid as long as this.
   delivery::Message view() const {
     return {.account = account_,
+            .is_private = is_private_,
             .subject = subject_,
             .reply = reply_,
             .header_size_text = header_size_,
@@ -36,6 +38,7 @@ class OwnedMessage {
 
  private:
   subject::AccountId account_;
+  bool is_private_;
   uint32_t header_bytes_;
   std::string subject_;
   std::string reply_;

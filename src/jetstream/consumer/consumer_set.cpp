@@ -198,25 +198,31 @@ const AccountLimits* ConsumerSet::LimitsFor(const ConsumerConfig& config) const 
   return stream_.account().LimitsFor(config.replicas > 0 ? config.replicas : config_.replicas);
 }
 
-ApiError ConsumerSet::CheckNew(const ConsumerConfig& config) const {
-  int64_t consumers_max = config_.max_consumers;
-  const AccountLimits* const limits = LimitsFor(config);
-  if (limits == nullptr) return NoTier();
-  const int64_t account_max = limits->max_consumers;
-  if (consumers_max <= 0 || (account_max > 0 && account_max < consumers_max)) {
-    consumers_max = account_max;
-  }
+// The stream's limit is for all its consumers, and the account's for those of one tier.
+bool ConsumerSet::HasRoom(const ConsumerConfig& config, const AccountLimits& limits) const {
   constexpr int64_t kDefaultMax = 1000;
-  if (consumers_max <= 0) {
+  int64_t stream_max = config_.max_consumers;
+  if (stream_max <= 0 && limits.max_consumers <= 0) {
     const int64_t server_max = context_.settings.options.max_consumers;
-    consumers_max = server_max == 0 ? kDefaultMax : server_max;
+    stream_max = server_max == 0 ? kDefaultMax : server_max;
   }
   // Those of external mirrors and sources are counted apart: each attempt of theirs leaves one for
   // a while.
   const int64_t present = config.sourcing ? sourcing_ : std::ssize(consumers_) - sourcing_;
-  if (consumers_max > 0 && present >= std::max(consumers_max, config.sourcing ? kDefaultMax : 0)) {
-    return {10026, "maximum consumers limit reached"};
+  if (config.sourcing && present < kDefaultMax) return true;
+  if (stream_max > 0 && present >= stream_max) return false;
+  if (limits.max_consumers <= 0 || present < limits.max_consumers) return true;
+  int64_t of_tier = 0;
+  for (const auto& [name, other] : consumers_) {
+    of_tier += other->config().sourcing == config.sourcing && LimitsFor(other->config()) == &limits;
   }
+  return of_tier < limits.max_consumers;
+}
+
+ApiError ConsumerSet::CheckNew(const ConsumerConfig& config) const {
+  const AccountLimits* const limits = LimitsFor(config);
+  if (limits == nullptr) return NoTier();
+  if (!HasRoom(config, *limits)) return {10026, "maximum consumers limit reached"};
   if (config_.retention != Retention::kWorkQueue || config.direct || config.sourcing) return {};
   if (config.ack_policy != AckPolicy::kExplicit && config.ack_policy != AckPolicy::kFlowControl) {
     return {10098, "workqueue stream requires explicit ack"};

@@ -79,6 +79,7 @@ class ConsumerSet {
   ApiError Create(const std::string& name, ConsumerConfig config, Consumer*& taken);
   /// Null: the account has no such tier.
   const AccountLimits* LimitsFor(const ConsumerConfig& config) const;
+  bool HasRoom(const ConsumerConfig& config, const AccountLimits& limits) const;
   ApiError CheckNew(const ConsumerConfig& config) const;
   bool IsPartition(std::string_view own_name, const ConsumerConfig& config) const;
 

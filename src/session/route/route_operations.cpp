@@ -188,6 +188,8 @@ void RouteSession::OnMessage(const RouteOp& op) {
       .header_bytes = op.header_bytes,
       .payload = op.payload,
       .memory = memory.get()};
+  std::string_view queues = op.queues;
+  message.is_private = TakeMark(kPrivateMark, queues);
   SplitStreamReply(op.reply, message);
   subject::MatchCache::Memo memo;
   const auto count = [&](const Message& all) {
@@ -196,18 +198,16 @@ void RouteSession::OnMessage(const RouteOp& op) {
     of_account.in_bytes += all.count * all.payload.size();
   };
   const auto trace = [&](const Message& one, const proto::TraceRequest& request) {
-    OnTraced(one, request, op.queues);
+    OnTraced(one, request, queues);
   };
   count(message);
   const subject::MatchResult& match = MatchInline(context().cache, message, memo);
   SplitTraced(
       message,
-      [&](const Message& whole) {
-        context().delivery->PublishRouted(whole, op.queues, id_, match);
-      },
+      [&](const Message& whole) { context().delivery->PublishRouted(whole, queues, id_, match); },
       trace);
   // One message for thousands of groups is as much work as a run.
-  if (Logs(LogLevel::kTrace) || op.queues.size() > kQueuesOfRunBytesMax) return;
+  if (Logs(LogLevel::kTrace) || queues.size() > kQueuesOfRunBytesMax) return;
   while (!paused() && !closing() && context().outbox.deferred() == 0) {
     const proto::PubRun run = input_.parser().TakeRun(kRoutedRunBytesMax);
     if (run.count == 0) return;
@@ -223,7 +223,7 @@ void RouteSession::OnMessage(const RouteOp& op) {
         message,
         [&](const Message& part) {
           context().delivery->PublishRouted(
-              part, op.queues, id_, context().cache.MatchAgain(part.account, part.subject, memo));
+              part, queues, id_, context().cache.MatchAgain(part.account, part.subject, memo));
         },
         trace);
   }

@@ -77,6 +77,7 @@ class PartRun : public std::enable_shared_from_this<PartRun> {
 
   // Who receives it in the other account is told only if that allows it.
   void VisitShadow(const Subscription& subscription) {
+    if (message_.is_private) return;
     std::string buffer;
     const Subscription::Shadow& shadow = subscription.shadow();
     const Message imported = NoteExport(shadow, buffer);

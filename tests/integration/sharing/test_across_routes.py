@@ -99,3 +99,52 @@ def test_a_trace_follows_the_imports_that_allow_it(members, user):
         seen = trace(a, subject, 2)["importer"]
         assert seen == ([("eg", "B"), ("in", "A"), ("se", "B")] if subscriber is b else [("in", "A"), ("se", "C")])
         assert subscriber.next().subject.endswith(subject)
+
+
+@pytest.fixture
+def martlets(server_command):
+    """Two members with two shards each, and a user `deaf` in account B."""
+    top = accounts("{user: deaf, password: p, permissions: {subscribe: {deny: 'own.secret'}}}",
+                   A="exports: [{stream: 'd.*'}, {service: 'd.*'}]",
+                   B="exports: [{stream: 'in'}], imports: [{service: {account: A, subject: 'd.*'}}]",
+                   C="imports: [{stream: {account: A, subject: 'd.*'}}, {stream: {account: B, subject: 'in'}}]")
+    kind = own_kind([*server_command, "--shards", "2"])
+    with Configured(kind, "one", top=top) as first, Configured(kind, "two", [first.route_port], top=top) as second:
+        mesh([first, second])
+        yield first, second
+
+
+def test_no_stream_import_shows_a_request_or_its_response(martlets, user):
+    near, far = martlets
+    others = [user(member, "c").subscribe(">") for member in (near, near, far, far)]
+    service, caller = user(far, "a").subscribe("d.ask"), user(near, "b").subscribe("in")
+    wait_for_path(caller, "d.ask", service)
+    caller.publish("d.ask", reply="in")
+    service.publish(service.next().reply)
+    caller.next()
+    caller.publish("in", b"exported")
+    service.publish("d.own", b"exported")
+    assert [[other.next().body, other.next().body] for other in others] == [[b"exported"] * 2] * 4
+
+
+@pytest.mark.parametrize("member_user, wanted, subject", [("deaf", "own.*", "own.secret"), ("c", "d.*", "d.private")])
+@pytest.mark.parametrize("idle_clients", [0, 1])  # before the members, which moves them to the other shard
+def test_a_queue_message_that_all_members_refuse_does_not_circle(martlets, user, member_user, wanted, subject, idle_clients):
+    for member in martlets * idle_clients:
+        user(member, "a")
+    members = [user(member, member_user).subscribe(wanted, queue="q") for member in martlets]
+    sender, last = user(martlets[0], "b"), user(martlets[1], "b").subscribe("last")
+    wait_for_path(sender, "last", last)
+    wait_for_path(last, "first", sender.subscribe("first"))
+    before = martlets[1].json("/routez")
+    for _ in range(20):
+        sender.publish(subject)
+    for _ in range(20):
+        sender.publish("last")
+        last.next()
+
+    def routed(page):
+        return sum(route["in_msgs"] for route in page["routes"])
+
+    assert routed(martlets[1].json("/routez")) - routed(before) < 70
+    assert [member.received() for member in members] == [[], []]

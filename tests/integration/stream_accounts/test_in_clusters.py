@@ -71,3 +71,13 @@ def test_members_look_up_the_accounts_that_they_need(three, operator):
     assert user.api("INFO")["tiers"]["R3"]["reserved_storage"] == 10_000
     cluster.restart_all()
     assert user.messages("S") == sent
+
+
+def test_each_tier_limits_its_own_consumers(three, operator):
+    cluster = three(operator.config())
+    user = User([cluster.meta_leader()], operator.add(tiers(R1={"consumer": 1}, R3={"consumer": 2})))
+    user.add_stream("S", 3)
+    answers = [user.try_api(f"CONSUMER.CREATE.S.c{number}", stream_name="S",
+                            config={"durable_name": f"c{number}", "ack_policy": "explicit", "num_replicas": replicas})
+               for number, replicas in enumerate([3, 3, 3, 1, 1])]
+    assert [error_code(answer) if "error" in answer else 0 for answer in answers] == [0, 0, 10026, 0, 10026]
