@@ -1,6 +1,7 @@
 // One entry of an account's subject mappings. Pure.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <utility>
 
 #include <absl/strings/escaping.h>
 #include <absl/strings/match.h>

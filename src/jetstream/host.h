@@ -38,10 +38,10 @@ struct Sender {
   bool is_routed() const { return fence != UINT64_MAX; }
 };
 
-/// The kind of subscriber to look for. kExact: one that named the subject without wildcards.
-/// The engine's own subscriptions count only for kAnybodyOrStream, and for kFollower, which is
-/// kPlain or an exact one of these.
-enum class Audience : uint8_t { kAnybody, kAnybodyOrStream, kPlain, kExact, kGroup, kFollower };
+/// The kind of subscriber to look for. kExact and kGroup: one that named the subject without
+/// wildcards, outside or in a queue group. The engine's own subscriptions count only for
+/// kAnybodyOrStream, and for kFollower if they are exact.
+enum class Audience : uint8_t { kAnybody, kAnybodyOrStream, kExact, kGroup, kFollower };
 
 inline constexpr std::string_view kNotClustered =
     "replicas > 1 not supported in non-clustered mode";

@@ -467,26 +467,27 @@ bool StreamPort::IsWanted(subject::AccountId account, std::string_view subject,
     return context_.delivery->queue_members().IsOpen(one);
   };
   const auto is_exact = [&](const subject::Filter* one) { return one->text() == subject; };
+  const auto any_exact = [&](const subject::MatchResult::Filters& filters) {
+    return std::ranges::any_of(filters, is_exact);
+  };
   switch (audience) {
     case jetstream::Audience::kAnybodyOrStream:
       return !match.empty();
     case jetstream::Audience::kAnybody:
       return plain || std::any_of(match.groups.begin(), match.groups.end(), is_open);
-    case jetstream::Audience::kPlain:
-      return plain;
     case jetstream::Audience::kFollower:
-      return plain || std::any_of(match.plain.begin(), match.plain.end(), is_exact);
+      return plain || any_exact(match.plain);
     case jetstream::Audience::kExact: {
       const auto is_client = [&](const subject::Filter* one) {
         return is_exact(one) && (one->Shards() & others) != 0;
       };
       return std::any_of(match.plain.begin(), match.plain.end(), is_client) ||
-             std::any_of(match.remote.begin(), match.remote.end(), is_exact) ||
-             !match.imports.empty();
+             any_exact(match.remote) || !match.imports.empty();
     }
     case jetstream::Audience::kGroup: {
       const auto* const found = match.FindGroup(group);
-      return found != nullptr && is_open(*found);
+      return found != nullptr && (any_exact(found->filters) || any_exact(found->remote)) &&
+             is_open(*found);
     }
   }
   return false;

@@ -18,12 +18,14 @@ ACCOUNTS = accounts(
 @pytest.fixture(scope="module", params=["martlet martlet", "martlet nats-server", "nats-server martlet"])
 def members(request, server_command):
     """That of the exporter's clients, and that of the importers'."""
-    kinds = [own_kind(server_command) if name == "martlet" else Kind(name, request.getfixturevalue("reference_command")[0])
-             for name in request.param.split()]
-    with Configured(kinds[0], "exporter", top=ACCOUNTS) as first:
-        with Configured(kinds[1], "importer", [first.route_port], top=ACCOUNTS) as second:
-            mesh([first, second])
-            yield first, second
+    kinds = [
+        own_kind(server_command) if name == "martlet" else Kind(name, request.getfixturevalue("reference_command")[0])
+        for name in request.param.split()
+    ]
+    with (Configured(kinds[0], "exporter", top=ACCOUNTS) as first,
+          Configured(kinds[1], "importer", [first.route_port], top=ACCOUNTS) as second):
+        mesh([first, second])
+        yield first, second
 
 
 @pytest.fixture
@@ -48,7 +50,7 @@ def test_each_subscriber_and_each_group_gets_one_copy(members, user):
     for one in plain:
         assert [int(one.next().body) for _ in range(300)] == list(range(300))
     shares = [[int(message.body) for message in member.received(a)] for member in group]
-    assert all(shares) and sorted(sum(shares, [])) == list(range(300))
+    assert all(shares) and sorted(number for share in shares for number in share) == list(range(300))
 
 
 def test_requests_and_streamed_responses(members, user):
@@ -75,7 +77,8 @@ def test_latency_names_a_responder_on_the_other_member(members, user):
     caller.publish("timed", reply="in")
     service.publish(service.next().reply)
     result = json.loads(results.next().body)
-    assert (result["status"], result["responder"]["name"], result["responder"]["server"]) == (200, "service", "exporter")
+    responder = result["responder"]
+    assert (result["status"], responder["name"], responder["server"]) == (200, "service", "exporter")
 
 
 def trace(client, subject, events):
@@ -129,7 +132,7 @@ def test_no_stream_import_shows_a_request_or_its_response(martlets, user):
 
 @pytest.mark.parametrize("member_user, wanted, subject", [("deaf", "own.*", "own.secret"), ("c", "d.*", "d.private")])
 @pytest.mark.parametrize("idle_clients", [0, 1])  # before the members, which moves them to the other shard
-def test_a_queue_message_that_all_members_refuse_does_not_circle(martlets, user, member_user, wanted, subject, idle_clients):
+def test_a_queue_message_that_all_refuse_does_not_circle(martlets, user, member_user, wanted, subject, idle_clients):
     for member in martlets * idle_clients:
         user(member, "a")
     members = [user(member, member_user).subscribe(wanted, queue="q") for member in martlets]

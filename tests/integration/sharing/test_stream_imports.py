@@ -1,4 +1,6 @@
 """Streams that one account exports and others import."""
+import json
+
 import pytest
 
 from account_user import User, accounts
@@ -95,3 +97,25 @@ def test_the_exporter_cannot_use_the_importers_jetstream(start, own):
     a.flush()
     b.publish("ev", reply="in")
     assert b'"seq":2' in b.next().body
+
+
+@pytest.mark.parametrize("queue", ["", "q"])
+def test_a_push_consumer_waits_for_an_exact_subscription(start, queue):
+    server = start("jetstream {store_dir: '{dir}'}\n" +
+                   accounts(A="jetstream: true, exports: [{stream: 'ev.>'}]", B=f"imports: [{stream('ev.>')}]"))
+    a = User(server, "a").subscribe("in")
+    watchers = [User(server, user).subscribe("ev.>", queue=queue) for user in "ab"]
+
+    def ask(subject, body):
+        a.publish(subject, json.dumps(body).encode() if body else b"", "in")
+        return json.loads(a.next().body)
+
+    ask("$JS.API.STREAM.CREATE.S", {"name": "S"})
+    config = {"durable_name": "c", "ack_policy": "none", "deliver_subject": "ev.push", "deliver_group": queue}
+    ask("$JS.API.CONSUMER.CREATE.S.c", {"stream_name": "S", "config": config})
+    assert ask("S", {"some": "text"})["seq"] == 1
+    assert not ask("$JS.API.CONSUMER.INFO.S.c", None).get("push_bound")
+    for watcher in watchers:
+        watcher.send(b"UNSUB 1\r\n")
+        assert watcher.received() == []
+    assert User(server, "b").subscribe("ev.push", queue=queue).next().body == b'{"some": "text"}'
