@@ -47,7 +47,7 @@ bool IsUsableFilter(std::string_view filter) {
 }  // namespace
 
 absl::StatusOr<LinkPointer> Link::Make(const ImportOptions& import, Terms terms) {
-  const auto link = std::make_shared<Link>();
+  auto link = std::make_shared<Link>();
   link->import_ = import;
   link->terms_ = std::move(terms);
   link->local_ = import.to.empty() ? import.subject : import.to;

@@ -39,7 +39,7 @@ class JwtDirectory final : public resolver::Files {
       if (entry == nullptr) break;
       names.emplace_back(entry->d_name);
     }
-    const absl::Status status = errno == 0 ? absl::OkStatus() : DirectoryError("read", path_);
+    absl::Status status = errno == 0 ? absl::OkStatus() : DirectoryError("read", path_);
     ::closedir(directory);
     if (!status.ok()) return status;
     return names;

@@ -129,7 +129,7 @@ absl::StatusOr<std::shared_ptr<const UrlSource>> UrlSource::Create(const Resolve
   if (!url || (url->scheme != "http" && url->scheme != "https") || url->hostname().empty()) {
     return absl::InvalidArgumentError("the account resolver needs an http or https URL");
   }
-  const auto source = std::make_shared<UrlSource>();
+  auto source = std::make_shared<UrlSource>();
   source->url_ = *std::move(url);
   if (source->url_.scheme == "http") return source;
   TlsOptions tls = options.tls;

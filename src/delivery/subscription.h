@@ -45,7 +45,10 @@ class Subscription : public subject::Subscriber {
 
   bool is_shadow() const { return is_shadow_ != 0; }
   /// REQUIRES: is_shadow().
-  const Shadow& shadow() const { return reinterpret_cast<const Shadow*>(this)[-1]; }
+  const Shadow& shadow() const {
+    // The analyzer does not see that only CreateShadow() sets the bit.
+    return reinterpret_cast<const Shadow*>(this)[-1];  // NOLINT(clang-analyzer-security.ArrayBound)
+  }
   /// Whether shadows or awaited responses may have to go when it goes.
   bool has_dependents() const { return has_dependents_ != 0; }
   void MarkDependents() { has_dependents_ = 1; }

@@ -23,7 +23,8 @@ def accounts():
     users = {"all": User()}
     return {
         "SHOP": Account(users=users, exports=[
-            Export(STREAM, "news.>"), Export(SERVICE, "price.*", ("BUYER",)), Export(SERVICE, "order.*.*", position=2)]),
+            Export(STREAM, "news.>"), Export(SERVICE, "price.*", ("BUYER",)),
+            Export(SERVICE, "order.*.*", position=2)]),
         "BUYER": Account(users=users, imports=[
             Import(STREAM, "SHOP", "news.>", "shop.>"), Import(SERVICE, "SHOP", "price.*", "ask.*"),
             Import(SERVICE, "SHOP", "order.BUYER.*", "buy.*")]),
