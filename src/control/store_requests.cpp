@@ -74,7 +74,7 @@ void StoreRequests::OnRemotes(size_t remotes) {
 void StoreRequests::OnBatch(shard::ResolverBatch& batch) {
   for (shard::ResolverMessage& message : batch.messages) {
     if (message.subject == sync_.inbox()) {
-      sync_.OnAnswer(std::move(message));
+      sync_.OnAnswer(message);
     } else if (message.subject.starts_with(inbox_)) {
       OnFetched(std::move(message));
     } else {

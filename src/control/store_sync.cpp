@@ -69,7 +69,7 @@ bool StoreSync::IsNeeded(std::string_view line) {
   return claims != nullptr && claims->jwt != line.substr(bar + 1);
 }
 
-void StoreSync::OnAnswer(shard::ResolverMessage answer) {
+void StoreSync::OnAnswer(const shard::ResolverMessage& answer) {
   if (answer.is_unheard) return;
   const bool ends = answer.body.empty();
   if (busy_until_ms_ != UINT64_MAX) busy_until_ms_ = ends ? 0 : timers_.now() + kAnswerGapMs;

@@ -38,7 +38,7 @@ class StoreSync {
   void Hurry();
   void OnRequest(const shard::ResolverMessage& request);
   /// Collects the message for MergeAnswers().
-  void OnAnswer(shard::ResolverMessage answer);
+  void OnAnswer(const shard::ResolverMessage& answer);
   void MergeAnswers();
   void Close();
 
