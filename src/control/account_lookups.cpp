@@ -59,7 +59,10 @@ void AccountLookups::Ask(const session::AccountLookupRecord& record) {
   const std::string account = asker.emplace_back(record.lookup)->account;
   if (is_closed_) return;
   ++askers_;
-  if (!resolver::IsAccountKey(account)) return Answer(std::move(asker), "invalid account key");
+  if (!resolver::IsAccountKey(account)) {
+    NoteFailure(account);
+    return Answer(std::move(asker), "invalid account key");
+  }
   const auto found = pending_.find(account);
   const auth::AccountClaims* const claims = ClaimsOf(account);
   if (found == pending_.end() && claims != nullptr && !claims->IsExpiredAt(SecondsNow())) {
@@ -108,9 +111,25 @@ void AccountLookups::Finish(const std::string& account, std::string_view error) 
   if (is_found) {
     found->second.has_account = true;
   } else {
+    NoteFailure(account);
     Answer(std::move(pending_.extract(found).mapped().askers), why);
   }
   AnswerComplete();
+}
+
+// JetStream keeps asking, so an account whose streams have been removed is dropped here too.
+void AccountLookups::NoteFailure(const std::string& account) {
+  if (!has_streams_ || !has_streams_(account)) {
+    unresolved_.erase(account);
+    deleted_.erase(account);
+  } else if (!deleted_.contains(account)) {
+    unresolved_.insert(account);
+  }
+}
+
+void AccountLookups::NoteDeleted(const std::string& account) {
+  unresolved_.erase(account);
+  if (has_streams_ && has_streams_(account)) deleted_.insert(account);
 }
 
 void AccountLookups::AwaitAnswers(std::string_view account, size_t servers) {
@@ -214,7 +233,13 @@ absl::Status AccountLookups::Admit(resolver::AccountJwt jwt) {
   }
   LOG_DEBUG(log_, "Updating account claims: %s", jwt.account().c_str());
   WantExporters(jwt.definition.options);
-  return catalog().Put(std::move(jwt.definition));
+  const std::string account = jwt.account();
+  absl::Status status = catalog().Put(std::move(jwt.definition));
+  if (status.ok()) {
+    unresolved_.erase(account);
+    deleted_.erase(account);
+  }
+  return status;
 }
 
 void AccountLookups::Apply(resolver::News news) {
@@ -229,7 +254,9 @@ void AccountLookups::Apply(resolver::News news) {
   if (!news.accounts.empty() && !news.removals.empty()) Commit();
   for (const resolver::News::Removal& removal : news.removals) {
     const auth::AccountClaims* const present = ClaimsOf(removal.account);
-    if (present == nullptr || present->issued_at > removal.issued_until) continue;
+    if (present != nullptr && present->issued_at > removal.issued_until) continue;
+    NoteDeleted(removal.account);
+    if (present == nullptr) continue;
     LOG_DEBUG(log_, "Disable account %s due to remove", removal.account.c_str());
     catalog().Remove(removal.account);
   }

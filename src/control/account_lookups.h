@@ -9,6 +9,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/log.h"
@@ -24,7 +25,8 @@ namespace martlet::control {
 /// system account are fetched again at growing intervals.
 ///
 /// Thread: the control shard's.
-/// Bound:  kFetchesMax accounts and kAskersMax questions; further ones fail at once.
+/// Bound:  kFetchesMax accounts and kAskersMax questions; further ones fail at once. It remembers
+///         unresolved and deleted accounts only if they have streams.
 class AccountLookups {
  public:
   static constexpr size_t kFetchesMax = 1024;
@@ -62,6 +64,15 @@ class AccountLookups {
   /// `done` is called when the shards have the changes.
   void Commit(std::function<void()> done = {});
 
+  /// `has_streams` tells whether this server keeps streams of an account.
+  void WatchStreams(std::function<bool(const std::string& account)> has_streams) {
+    has_streams_ = std::move(has_streams);
+  }
+  /// It is missing on purpose, until it is admitted again.
+  void NoteDeleted(const std::string& account);
+  /// The accounts with streams whose last lookup has failed, except the deleted ones.
+  const std::set<std::string, std::less<>>& unresolved() const { return unresolved_; }
+
   resolver::Operators operators() const { return operators_; }
   accounts::Catalog& catalog() { return rollout_.catalog(); }
   /// As of the last Commit(). Null: the server has no JWT of it.
@@ -79,6 +90,7 @@ class AccountLookups {
 
   void Begin(const std::string& account, Pending pending);
   void Answer(Askers askers, std::string_view error);
+  void NoteFailure(const std::string& account);
   void WantExporters(const AccountOptions& options);
   bool AwaitsExporters(const std::string& account);
   void AnswerComplete();
@@ -97,6 +109,9 @@ class AccountLookups {
   size_t askers_ = 0;
   std::vector<std::string> newly_wanted_;
   std::set<std::string, std::less<>> missing_;
+  std::function<bool(const std::string&)> has_streams_;
+  std::set<std::string, std::less<>> unresolved_;
+  std::set<std::string, std::less<>> deleted_;
   std::string retried_last_;
   uint64_t retry_ms_ = 0;
   bool is_closed_ = false;

@@ -37,6 +37,7 @@ class AccountResolver {
   void OnLookup(const session::AccountLookupRecord& record) { accounts_.Ask(record); }
   void OnRecord(const shard::ResolverRecord& record);
   void OnRemotes(size_t remotes);
+  AccountLookups& lookups() { return accounts_; }
 
   /// Changes nothing. An error refuses the reload.
   absl::StatusOr<Plan> Prepare(const Options& options, const Preload& preload);

@@ -110,6 +110,10 @@ void ControlShard::Open(std::unique_ptr<io::Loop> loop) {
       [this](std::string_view member, std::string_view value) {
         return system_desk_->Envelope(member, value);
       });
+  resolver_->lookups().WatchStreams([this](const std::string& account) {
+    return shared_.streams != nullptr && shared_.streams->HasStreamsOf(account);
+  });
+  inquiries_->ShowUnresolved(resolver_->lookups().unresolved());
   stapler_ = std::make_unique<Stapler>(*loop_, timers_, shared_.log, [this] { BeginStop(); });
   if (sockets_.monitor) {
     monitor_ = std::make_unique<MonitorPort>(*inquiries_, shared_.log, *loop_, timers_,

@@ -431,6 +431,7 @@ monitor::ServerSnapshot Inquiries::Look() {
       .accounts = LookAtAccounts(),
       .connect_line_bytes_max = settings_->connect_line_bytes_max,
       .streams = Streams(),
+      .unresolved_accounts = unresolved_,
       .tuning = LookAtTuning(shared_)};
 }
 

@@ -80,6 +80,8 @@ class Inquiries {
   const session::ServerSettings& settings() const { return *settings_; }
   /// Call this if the server is in a cluster.
   void ShowCluster(const ClusterPort& cluster) { cluster_ = &cluster; }
+  /// See AccountLookups::unresolved(). The set must last until Close().
+  void ShowUnresolved(const monitor::UnresolvedNames& accounts) { unresolved_ = &accounts; }
   /// Sets whether clients are accepted.
   void SetAccepting(bool accepts) { accepts_ = accepts; }
 
@@ -135,6 +137,7 @@ class Inquiries {
   const session::ServerSettings* settings_;
   JetStreamOptions jetstream_;  // with the defaults filled in
   const ClusterPort* cluster_ = nullptr;
+  const monitor::UnresolvedNames* unresolved_ = nullptr;
   std::string config_digest_;
   base::UnixTimes unix_times_;
   uint64_t config_loaded_ns_;  // on the monotonic clock

@@ -211,7 +211,9 @@ void StoreRequests::Fetch(const std::string& account) {
       is_final = !jwt.claims().IsExpiredAt(now);
       news.accounts.push_back(std::move(jwt));
     }
-    return [this, account, error, is_final] {
+    const bool is_deleted = token.ok() && token->empty() && store.WasDeleted(account);
+    return [this, account, error, is_final, is_deleted] {
+      if (is_deleted) accounts_.NoteDeleted(account);
       // A lone cache may be served by a program in the system account.
       if (is_final || (!is_cache_ && remotes_ == 0)) {
         return accounts_.Finish(account, is_final || !error.empty() ? error : kNotFound);

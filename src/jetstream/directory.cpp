@@ -20,6 +20,15 @@ StreamCatalog& Directory::CatalogOf(const std::string& account) {
   return catalogs_.try_emplace(account, account, mutex_, totals_, offline_).first->second;
 }
 
+bool Directory::HasStreamsOf(const std::string& account) {
+  std::unique_lock lock(mutex_);
+  const auto found = catalogs_.find(account);
+  if (found == catalogs_.end()) return false;
+  const StreamCatalog& catalog = found->second;
+  lock.unlock();
+  return catalog.HasStreams();
+}
+
 void Directory::set_meta(std::string meta) {
   const std::lock_guard lock(meta_mutex_);
   meta_ = std::move(meta);

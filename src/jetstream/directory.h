@@ -54,6 +54,8 @@ class Directory {
 
   /// Valid as long as this.
   StreamCatalog& CatalogOf(const std::string& account);
+  /// See StreamCatalog::HasStreams(). It makes no catalog.
+  bool HasStreamsOf(const std::string& account);
   Totals& totals() { return totals_; }
   OfflineStreams& offline() { return offline_; }
   Statistics Count() const;

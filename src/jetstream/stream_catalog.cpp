@@ -181,6 +181,11 @@ ApiError StreamCatalog::Claim(const StreamConfig& config, const Limits& limits) 
   return {};
 }
 
+bool StreamCatalog::HasStreams() const {
+  const std::lock_guard lock(mutex_);
+  return !entries_.empty() || replicas_ > 0;
+}
+
 void StreamCatalog::Hold(const std::string& name, const std::vector<std::string>& subjects) {
   const auto config = std::make_shared<StreamConfig>();
   config->name = name;

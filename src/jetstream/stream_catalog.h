@@ -55,6 +55,10 @@ class StreamCatalog {
   void Add(Totals::Number Totals::*total, int64_t change);
   TierTotals& tier(size_t place) { return tiers_[place]; }
 
+  /// Whether this server keeps any stream of the account, also one that is not loaded.
+  bool HasStreams() const;
+  void CountReplicas(int64_t change) { replicas_ += change; }
+
   Listed Find(std::string_view name) const;
   /// Of the streams that have a subject of this filter, in order; of all, if it is empty.
   std::vector<std::string> Names(std::string_view filter) const;
@@ -91,6 +95,7 @@ class StreamCatalog {
   const OfflineStreams& offline_;
   const Scope scope_;
   Totals totals_;
+  Totals::Number replicas_{0};  // only those that lead have an entry
   std::array<TierTotals, kTiers> tiers_;
   std::map<std::string, Entry, std::less<>> entries_;
   subject::FilterTree<const StreamConfig*> by_subject_;

@@ -49,7 +49,7 @@ http::Response NotFound(const ServerSnapshot& server, const HealthzQuery& query)
   return Unhealthy(server, query.details, 404, type, error, about);
 }
 
-http::Response OfflineStreams(const ServerSnapshot& server, bool details,
+http::Response OfflineStreams(const ServerSnapshot& server, bool details, std::string_view type,
                               const std::vector<OfflineStream>& streams) {
   std::string body;
   json::Writer json(body);
@@ -59,7 +59,7 @@ http::Response OfflineStreams(const ServerSnapshot& server, bool details,
     json.BeginArray();
     for (const OfflineStream& stream : streams) {
       json.BeginObject();
-      json.Member("type", "STREAM");
+      json.Member("type", type);
       json.OptionalMember("account", stream.account);
       json.OptionalMember("stream", stream.stream);
       json.Member("error", std::string_view(stream.error));
@@ -71,6 +71,19 @@ http::Response OfflineStreams(const ServerSnapshot& server, bool details,
   }
   json.EndObject();
   return http::JsonResponse(std::move(body), 503);
+}
+
+// An empty `wanted` selects all.
+std::vector<OfflineStream> UnresolvedAccounts(const UnresolvedNames& accounts,
+                                              const std::string& wanted) {
+  constexpr size_t kListedMax = 1024;
+  std::vector<OfflineStream> found;
+  for (auto at = accounts.lower_bound(wanted);
+       at != accounts.end() && (wanted.empty() || *at == wanted) && found.size() < kListedMax;
+       ++at) {
+    found.push_back({*at, {}, "JetStream account '" + *at + "' could not be resolved"});
+  }
+  return found;
 }
 
 // Empty: there is none.
@@ -141,9 +154,13 @@ http::Response Healthz(const HealthzQuery& query, const ServerSnapshot& server) 
   if (const std::string_view error = ClusterError(server); query.checks_cluster && !error.empty()) {
     return Unhealthy(server, query.details, 503, "JETSTREAM", error);
   }
+  if (query.checks_streams && server.unresolved_accounts != nullptr) {
+    const auto unresolved = UnresolvedAccounts(*server.unresolved_accounts, question.account);
+    if (!unresolved.empty()) return OfflineStreams(server, query.details, "ACCOUNT", unresolved);
+  }
   if (query.checks_streams && server.stream_details != nullptr &&
       !server.stream_details->offline.empty()) {
-    return OfflineStreams(server, query.details, server.stream_details->offline);
+    return OfflineStreams(server, query.details, "STREAM", server.stream_details->offline);
   }
   if (server.stream_details != nullptr && !server.stream_details->missing.empty()) {
     return NotFound(server, query);

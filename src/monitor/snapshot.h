@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -175,6 +176,7 @@ struct OfflineStream {
   std::string stream;
   std::string error;
 };
+using UnresolvedNames = std::set<std::string, std::less<>>;
 struct StreamAnswer {
   std::string accounts;                // a JSON array
   std::string missing;                 // what was asked for and is not there
@@ -233,7 +235,8 @@ struct ServerSnapshot {
   AccountView accounts;
   int64_t connect_line_bytes_max = 0;  // 0: as for other control lines
   StreamTotals streams;
-  const StreamAnswer* stream_details = nullptr;  // if they were asked for
+  const StreamAnswer* stream_details = nullptr;          // if they were asked for
+  const UnresolvedNames* unresolved_accounts = nullptr;  // their streams are stored but not served
   TuningSnapshot tuning;
   bool over_nats = false;  // the answer is for the system account, not for the monitoring port
 

@@ -57,6 +57,8 @@ class Store {
   /// They may be faulty.
   absl::Status Scan(bool all, int64_t now, absl::FunctionRef<void(AccountJwt)> take);
   bool Has(std::string_view account, std::string_view token) const;
+  /// Whether it has been deleted at some time. A cache does not remember that.
+  bool WasDeleted(std::string_view account) const { return Find(account).deleted_at != kNever; }
   /// Empty: there is none.
   absl::StatusOr<std::string> Load(const std::string& account, int64_t now);
 

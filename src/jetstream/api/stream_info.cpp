@@ -73,7 +73,7 @@ void WriteStreamState(const Stream& stream, json::Writer& json, bool with_remove
     json.Member("bytes", damage.damaged_bytes);
     json.EndObject();
   }
-  json.Member("consumer_count", stream.consumers().size());
+  json.Member("consumer_count", stream.consumers().listed());
   json.EndObject();
 }
 

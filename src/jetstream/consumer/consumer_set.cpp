@@ -56,6 +56,7 @@ Consumer& ConsumerSet::Add(std::unique_ptr<Consumer> consumer) {
   const auto [place, is_new] = consumers_.try_emplace(consumer->name(), std::move(consumer));
   if (is_new) index_.Add(*place->second);
   if (is_new && place->second->config().sourcing) ++sourcing_;
+  if (is_new && place->second->config().direct) ++direct_;
   return *place->second;
 }
 
@@ -194,8 +195,15 @@ ApiError ConsumerSet::Create(const std::string& name, ConsumerConfig config, Con
   return error;
 }
 
+// Source: reference ConsumerConfig.replicas. But a direct consumer stays in the tier of its stream,
+// or a stream could not be mirrored from an account without R1.
 const AccountLimits* ConsumerSet::LimitsFor(const ConsumerConfig& config) const {
-  return stream_.account().LimitsFor(config.replicas > 0 ? config.replicas : config_.replicas);
+  const Account& account = stream_.account();
+  if (config.replicas > 0 && config.replicas <= config_.replicas)
+    return account.LimitsFor(config.replicas);
+  const bool is_single = config.replicas == 0 && config.durable.empty() && !config.direct &&
+                         config_.retention == Retention::kLimits;
+  return account.LimitsFor(is_single ? 1 : config_.replicas);
 }
 
 // The stream's limit is for all its consumers, and the account's for those of one tier.
@@ -269,6 +277,7 @@ void ConsumerSet::Erase(Consumer& consumer) {
   const uint64_t first_needed = consumer.FirstNeeded();
   index_.Remove(consumer);
   if (consumer.config().sourcing) --sourcing_;
+  if (consumer.config().direct) --direct_;
   consumers_.erase(consumers_.find(consumer.name()));
   stream_.OnInterestLost(std::move(filter), first_needed);
   context_.followers_outdated = true;  // it may have been theirs
@@ -280,6 +289,7 @@ void ConsumerSet::DeleteAll() {
     Consumer& consumer = *consumers_.begin()->second;
     consumer.Finish(kConsumerDeleted, false);
     index_.Remove(consumer);
+    if (consumer.config().direct) --direct_;
     consumers_.erase(consumers_.begin());
     context_.steps += kDeleteSteps;
   }

@@ -37,6 +37,8 @@ class ConsumerSet {
   ByName::const_iterator begin() const { return consumers_.begin(); }
   ByName::const_iterator end() const { return consumers_.end(); }
   size_t size() const { return consumers_.size(); }
+  /// Without the direct ones, which the API does not list.
+  size_t listed() const { return consumers_.size() - direct_; }
   bool empty() const { return consumers_.empty(); }
   /// Null if there is none.
   Consumer* Find(std::string_view name) const;
@@ -89,6 +91,7 @@ class ConsumerSet {
   const StreamFiles* const files_;  // null: the stream is in memory
   ByName consumers_;
   int64_t sourcing_ = 0;  // of these
+  size_t direct_ = 0;     // likewise
   ConsumerIndex index_;
   WorkList<Consumer> purged_;  // empty outside a purge
   uint64_t purges_ = 0;

@@ -221,14 +221,16 @@ Replica* Cluster::Find(const StreamKey& key) const {
 }
 
 void Cluster::Add(Replica& replica) {
-  replicas_[replica.key()] = &replica;
+  if (replicas_.insert_or_assign(replica.key(), &replica).second)
+    engine_.directory.CatalogOf(replica.key().account).CountReplicas(1);
   const Account* const account = engine_.find_account(replica.key().account);
   if (account == nullptr || !account->is_known())
     engine_.host.WantAccount(replica.key().account, true);
 }
 
 void Cluster::Remove(Replica& replica) {
-  replicas_.erase(replica.key());
+  if (replicas_.erase(replica.key()) > 0)
+    engine_.directory.CatalogOf(replica.key().account).CountReplicas(-1);
   leading_.erase(&replica);
   unfit_.erase(replica.group().id());
 }

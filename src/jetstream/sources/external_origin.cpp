@@ -116,7 +116,7 @@ void ExternalOrigin::OnAnswer(const Incoming& message) {
   queued_flow_.clear();
   answered_flow_.clear();
   stalls_ = 0;
-  error_ = {};
+  OnProgress(Progress::kAnswer);
   Hear();
   longest_gap_ms_ = 0;
   Listen(deliveries_, answer->deliver_subject, Handler::Bind<&ExternalOrigin::OnDelivery>(this));
@@ -165,7 +165,8 @@ void ExternalOrigin::OnTimer() {
   if (!std::exchange(is_silent_, true)) return context_.timers.Arm(timer_, kSecondLookMs);
   if (delivered_ == 0 && silence_ms_ > kSilenceMs) {
     Fail(SetupError("nothing arrives on " +
-                    DeliverPrefixOf(source_, target_.config().mirror.has_value()) + "*"));
+                    DeliverPrefixOf(source_, target_.config().mirror.has_value()) + "*"),
+         Progress::kDelivery);
   }
   // On a slow link one message may take that long.
   silence_ms_ = std::min(2 * silence_ms_, kSilenceMaxMs);
@@ -200,6 +201,7 @@ void ExternalOrigin::OnDelivery(const Incoming& message) {
   if (!facts) return OnStatus(message);
   if (facts->consumer != consumer_) return;
   Hear();
+  OnProgress(Progress::kDelivery);
   if (facts->delivery != delivered_ + 1 || facts->sequence <= last_sequence_)
     return AskAnew(kAfterGapMs);
   delivered_ = facts->delivery;
@@ -220,9 +222,13 @@ void ExternalOrigin::OnStatus(const Incoming& message) {
   if (!message.body.empty() || !message.headers.starts_with("NATS/1.0 ")) return;
   if (!message.headers.starts_with("NATS/1.0 100")) return AskAnew(kAfterGapMs);
   Hear();
+  OnProgress(Progress::kDelivery);
   // A service import for the deliver subject replaces the reply.
-  if (message.is_imported() || IsFlowSubjectOf(message.reply, source_.name, consumer_))
+  if (message.is_imported() || IsFlowSubjectOf(message.reply, source_.name, consumer_)) {
+    // The origin asks anew only when it has the answer before.
+    if (!answered_flow_.empty() && message.reply != answered_flow_) OnProgress(Progress::kFlow);
     return QueueFlow(message.reply);
+  }
   if (!message.reply.empty()) return;
   silence_ms_ = kSilenceMs;
   const auto last = base::ParseGoInt(HeaderOf(message.headers, "Nats-Last-Consumer"));
@@ -232,6 +238,7 @@ void ExternalOrigin::OnStatus(const Incoming& message) {
     stalls_ = 0;
     pending_ = 0;
     logged_.clear();
+    OnProgress(Progress::kFlow);
   } else if (!IsFlowSubjectOf(stalled, source_.name, consumer_)) {
     return;  // whoever can publish to the deliver subject chooses it
   } else if (stalled != answered_flow_) {
@@ -241,7 +248,8 @@ void ExternalOrigin::OnStatus(const Incoming& message) {
     QueueFlow(stalled);
   } else {
     // A new consumer has a new window, so the copy goes on, slowly.
-    Fail(SetupError("flow control does not reach the origin: import the service $JS.FC.>"));
+    Fail(SetupError("flow control does not reach the origin: import the service $JS.FC.>"),
+         Progress::kFlow);
     AskAnew(kAskAgainMs);
   }
 }
@@ -260,7 +268,7 @@ ApiError ExternalOrigin::SetupError(std::string text) const {
   return {target_.config().mirror ? 10029 : 10045, std::move(text), 500};
 }
 
-void ExternalOrigin::Fail(ApiError error) {
+void ExternalOrigin::Fail(ApiError error, Progress until) {
   if (std::exchange(logged_, error.text) != error.text) {
     context_.host.Report(base::LogLevel::kWarning, "JetStream stream '" + target_.Label() +
                                                        "' cannot follow the external stream '" +
@@ -268,6 +276,11 @@ void ExternalOrigin::Fail(ApiError error) {
                                                        "': " + base::GoQuote(error.text));
   }
   error_ = std::move(error);
+  error_until_ = until;
+}
+
+void ExternalOrigin::OnProgress(Progress progress) {
+  if (error_ && progress >= error_until_) error_ = {};
 }
 
 void ExternalOrigin::Send(std::string_view subject, std::string_view reply,

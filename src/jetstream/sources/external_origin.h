@@ -71,6 +71,9 @@ class ExternalOrigin {
   static constexpr size_t kQueuedBytesMax = size_t{128} << 20U;
   static constexpr uint64_t kSilenceMs = 1750;
 
+  /// What shows that an error is over. Each also ends those before it.
+  enum class Progress : uint8_t { kAnswer, kDelivery, kFlow };
+
   void BeginRound();
   void Ask();
   void OnAnswer(const Incoming& message);
@@ -82,7 +85,8 @@ class ExternalOrigin {
   void OnTimer();
   void AskAnew(uint64_t delay_ms);
   void Hear();
-  void Fail(ApiError error);
+  void Fail(ApiError error, Progress until = Progress::kAnswer);
+  void OnProgress(Progress progress);
   ApiError SetupError(std::string text) const;
   void Send(std::string_view subject, std::string_view reply, std::string_view headers,
             std::string_view body);
@@ -123,6 +127,7 @@ class ExternalOrigin {
   uint64_t heard_ms_ = 0;
   int64_t heard_ns_ = 0;
   ApiError error_;
+  Progress error_until_ = Progress::kAnswer;
   std::string logged_;
   Timer timer_ = Timer::Bind<&ExternalOrigin::OnTimer>(this);
 };

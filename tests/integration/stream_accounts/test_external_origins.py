@@ -36,6 +36,7 @@ def test_a_mirror_has_the_sequences_and_times_of_its_origin_also_after_a_kill(on
     assert (state["external"], state["lag"], "error" in state) == (EXTERNAL, 0, False)
     assert state["active"] > 0
     assert app.api("CONSUMER.NAMES.S")["consumers"] == []
+    assert app.info("S")["state"]["consumer_count"] == 0
     one.kill()
     one.start()
     wait_for_copy(other, "S", sent | app.fill("S", 2))
@@ -80,7 +81,7 @@ def test_flow_control_lets_much_data_through(one):
     other.add_stream("M", mirror=ORIGIN)
     other.wait_for_count("M", last)
     assert other.info("M")["state"]["bytes"] > 11_000_000
-    assert app.info("S")["state"]["consumer_count"] <= 1, "it had to ask anew"
+    assert app.api("INFO")["consumers"] <= 1, "it had to ask anew"
 
 
 def test_one_stream_has_sources_in_two_accounts_that_export_the_same_subjects(server):
@@ -141,8 +142,25 @@ def test_a_missing_import_of_flow_control_is_named_and_a_reload_cures_it(server)
     last = flood(app, "S.a", 600, 10_000)
     other.add_stream("M", mirror=ORIGIN, storage="memory")
     wait_for(lambda: "import the service $JS.FC.>" in one.log(), one.log)
+    stalled_at = other.count("M")
+    wait_for(lambda: other.count("M") > stalled_at, "a new consumer delivers")
+    assert "$JS.FC.>" in other.info("M")["mirror"]["error"]["description"]
     one.reload(JETSTREAM + accounts())
     other.wait_for_count("M", last)
+    wait_for(lambda: "error" not in other.info("M")["mirror"], lambda: other.info("M"))
+
+
+def test_a_missing_import_of_the_deliver_prefix_is_shown_until_a_reload_cures_it(server):
+    one = server(config=JETSTREAM + accounts().replace('APP, subject: "copies.>"', 'APP, subject: "copies.else"'))
+    app, other = clients(one)
+    app.add_stream("S")
+    sent = app.fill("S", 1)
+    other.add_stream("M", mirror=ORIGIN)
+    wait_for(lambda: "nothing arrives" in one.log(), one.log)
+    assert other.info("M")["mirror"]["error"]["description"] == "nothing arrives on copies.M.*"
+    one.reload(JETSTREAM + accounts())
+    wait_for_copy(other, "M", sent)
+    assert "error" not in other.info("M")["mirror"]
 
 
 @pytest.mark.parametrize("origin", ["hub", "edge"])
@@ -170,6 +188,6 @@ def test_a_nats_server_in_another_domain_is_an_origin_and_a_follower(server, ref
         assert other.api("STREAM.MSG.GET.M", seq=last)["message"] == app.api("STREAM.MSG.GET.S", seq=last)["message"]
         wait_for_copy(other, "T", queued)
         app.wait_for_count("Q", 0)
-        assert app.info("S")["state"]["consumer_count"] <= 1, "it had to ask anew"
+        assert app.api("INFO")["consumers"] <= 2, "it had to ask anew for S or Q"
     finally:
         bridge.close()

@@ -81,3 +81,29 @@ def test_each_tier_limits_its_own_consumers(three, operator):
                             config={"durable_name": f"c{number}", "ack_policy": "explicit", "num_replicas": replicas})
                for number, replicas in enumerate([3, 3, 3, 1, 1])]
     assert [error_code(answer) if "error" in answer else 0 for answer in answers] == [0, 0, 10026, 0, 10026]
+
+
+def test_an_ephemeral_consumer_needs_the_tier_r1_unless_its_stream_keeps_messages_for_it(three, operator):
+    cluster = three(operator.config())
+    user = User([cluster.meta_leader()], operator.add(tiers(R3={})))
+    user.add_stream("S", 3)
+    user.add_stream("I", 3, retention="interest")
+    answers = [user.try_api(f"CONSUMER.CREATE.{stream}.c{number}", stream_name=stream,
+                            config={"name": f"c{number}", "ack_policy": "explicit", **more})
+               for number, (stream, more) in enumerate([("S", {}), ("S", {"durable_name": "c1"}), ("I", {}),
+                                                        ("S", {"num_replicas": 3})])]
+    assert [error_code(answer) if "error" in answer else 0 for answer in answers] == [10120, 0, 0, 0]
+
+
+def test_members_are_unhealthy_while_they_keep_replicas_of_an_unresolved_account(three, operator):
+    cluster = three(operator.config())
+    account = operator.add(STREAM_LIMITS)
+    User([cluster.meta_leader()], account).add_stream("S", 3)
+    member = cluster.others(cluster.meta_leader())[0]
+    wait_for(lambda: member.json("/jsz")["streams"] == 1, "the member has its replica")
+    member.kill()
+    operator.is_down = True
+    member.start()
+    wait_for(lambda: "could not be resolved" in member.get("/healthz").body, member.log)
+    User([cluster.meta_leader()], operator.system).once("$JS.API.ACCOUNT.PURGE." + account.public, "")
+    wait_for(lambda: member.get("/healthz").status == 200, lambda: member.get("/healthz").body)

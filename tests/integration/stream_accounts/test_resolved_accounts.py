@@ -1,6 +1,8 @@
 """JetStream for accounts from JWTs, on one server. The tests of limits pass with nats-server too."""
+import json
 import time
 
+import jwts
 from harness import wait_for
 from jwts import STREAM_LIMITS
 from resolved import SingleUser, tiers
@@ -61,8 +63,30 @@ def test_stored_streams_wait_for_a_resolver_that_is_down(server, operator):
     one.start()
     wait_for(lambda: f"JetStream cannot look up account '{account.public}'" in one.log(), one.log)
     assert one.json("/jsz")["streams"] == 0
+    health, error = one.get("/healthz"), f"JetStream account '{account.public}' could not be resolved"
+    assert (health.status, json.loads(health.body)) == (503, {"status": "unavailable", "error": error})
+    assert json.loads(one.get(f"/healthz?details=true&account={account.public}").body)["errors"] == [
+        {"type": "ACCOUNT", "account": account.public, "error": error}]
+    assert one.get("/healthz?js-server-only=true").status == 200
     operator.is_down = False
     wait_for(lambda: one.json("/jsz")["streams"] == 1, "the stream is loaded without a client")
+    assert one.get("/healthz").status == 200
     details, = one.json("/jsz?accounts=true")["account_details"]
     assert (details["name"], details["id"]) == ("shop", account.public)
     assert user.messages("S") == sent
+
+
+def test_streams_of_a_deleted_account_leave_the_server_healthy(server, operator):
+    account = operator.add(STREAM_LIMITS)
+    one = server("-m", "-1", config=JETSTREAM + f"""operator: {jwts.operator_jwt(operator.key)}
+        system_account: {operator.system.public}
+        resolver {{ type: full, dir: "{{dir}}/jwts", allow_delete: true }}
+        resolver_preload: {json.dumps(operator.tokens)}""")
+    SingleUser(one, account).add_stream("S")
+    proof = operator.key.issue("generic", operator.key.public, {"accounts": [account.public]})
+    SingleUser(one, operator.system).once("$SYS.REQ.CLAIMS.DELETE", proof)
+    for _ in range(2):
+        wait_for(lambda: "JetStream cannot look up account" in one.log(since_start=True), one.log)
+        assert one.get("/healthz").status == 200
+        one.kill()
+        one.start()
