@@ -215,6 +215,7 @@ struct AccountOptions {
   // Limits by number of replicas ("R1", "R3"), in operator mode. If there are any, `jetstream` only
   // says that it is on.
   std::map<std::string, AccountJetStreamOptions> jetstream_tiers;
+  int64_t max_leafnodes = -1;  // limits.max_leafnodes
   friend bool operator==(const AccountOptions&, const AccountOptions&) = default;
 };
 
@@ -322,6 +323,69 @@ struct UnixSocketOptions {
   std::string path;      // path; at most 107 bytes; empty: no socket
   uint32_t mode = 0600;  // mode, of the file; whoever may write to it can connect
   friend bool operator==(const UnixSocketOptions&, const UnixSocketOptions&) = default;
+};
+
+/// The `proxy` of a remote: an HTTP proxy that tunnels the connection.
+struct LeafProxyOptions {
+  std::string url;                      // url; empty: no proxy
+  std::string user;                     // username
+  std::string password;                 // password
+  std::chrono::nanoseconds timeout{0};  // timeout; 0: as dial_timeout
+  TlsOptions tls;                       // tls, for an https proxy
+  friend bool operator==(const LeafProxyOptions&, const LeafProxyOptions&) = default;
+};
+
+/// One of `leafnodes.remotes`: a server or cluster to which this one keeps a link.
+struct LeafRemoteOptions {
+  std::vector<std::string> urls;                         // url, urls
+  std::string account;                                   // account; empty: the global one
+  std::string credentials_file;                          // credentials
+  std::string nkey_seed;                                 // nkey
+  TlsOptions tls;                                        // tls
+  bool hub = false;                                      // hub; this server has the role of the hub
+  std::vector<std::string> deny_imports;                 // deny_imports
+  std::vector<std::string> deny_exports;                 // deny_exports
+  bool no_randomize = false;                             // no_randomize
+  bool ignore_discovered = false;                        // ignore_discovered_servers
+  bool disabled = false;                                 // disabled
+  bool isolate = false;                                  // isolate_leafnode_interest
+  bool request_isolation = false;                        // request_isolation
+  bool ws_compression = false;                           // ws_compression
+  bool ws_no_masking = false;                            // ws_no_masking
+  std::string compression = "s2_auto";                   // compression
+  std::vector<std::chrono::nanoseconds> rtt_thresholds;  // compression.rtt_thresholds
+  std::chrono::nanoseconds first_info_timeout = std::chrono::seconds(1);  // first_info_timeout
+  std::chrono::nanoseconds dial_timeout{0};   // dial_timeout; 0: that of `leafnodes`
+  LeafProxyOptions proxy;                     // proxy
+  bool migrate_leaders = false;               // jetstream_cluster_migrate
+  std::chrono::nanoseconds migrate_delay{0};  // jetstream_cluster_migrate.leader_migrate_delay
+  friend bool operator==(const LeafRemoteOptions&, const LeafRemoteOptions&) = default;
+};
+
+/// The block `leafnodes`.
+struct LeafOptions {
+  std::string host = "0.0.0.0";              // host
+  int port = 0;                              // port; 0: no links are accepted, -1: any free one
+  std::string advertise;                     // advertise
+  bool no_advertise = false;                 // no_advertise
+  std::vector<UserOptions> users;            // authorization: its users, or its one user or nkey
+  std::string account;                       // authorization.account; empty: the global one
+  bool proxy_required = false;               // authorization.proxy_required
+  std::chrono::nanoseconds auth_timeout{0};  // authorization.timeout; 0: the default
+  TlsOptions tls;                            // tls
+  bool map_certificates = false;             // tls.verify_and_map
+  std::string min_version;                   // min_version; empty: any
+  std::string compression = "s2_auto";       // compression
+  std::vector<std::chrono::nanoseconds> rtt_thresholds;  // compression.rtt_thresholds
+  bool isolate = false;                                  // isolate_leafnode_interest
+  std::chrono::nanoseconds ping_interval{0};             // ping_interval; 0: as for clients
+  int ping_max = 0;                                      // ping_max; 0: as for clients
+  std::chrono::nanoseconds write_deadline{0};            // write_deadline; 0: as for clients
+  bool close_at_write_deadline = false;                  // write_timeout: close
+  std::chrono::nanoseconds reconnect = std::chrono::seconds(1);     // reconnect
+  std::chrono::nanoseconds dial_timeout = std::chrono::seconds(1);  // dial_timeout
+  std::vector<LeafRemoteOptions> remotes;                           // remotes
+  friend bool operator==(const LeafOptions&, const LeafOptions&) = default;
 };
 
 enum class NumaMemory : uint8_t { kLocal, kAny };
@@ -432,6 +496,9 @@ struct Options {
   bool console = true;            // console; whether the monitoring port serves /console
   UnixSocketOptions unix_socket;  // unix_socket
   ResolverOptions resolver;
+  LeafOptions leafnodes;
+  // default_js_domain: by account, the domain for which its plain JetStream requests are meant.
+  std::map<std::string, std::string> default_js_domains;
 };
 
 }  // namespace martlet

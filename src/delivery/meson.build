@@ -5,6 +5,7 @@ delivery_lib = static_library('delivery',
   'chunk_pool.cpp',
   'delivery.cpp',
   'interconnect.cpp',
+  'leaf_output.cpp',
   'local_fanout.cpp',
   'message_writer.cpp',
   'outbound.cpp',
@@ -27,5 +28,5 @@ delivery_lib = static_library('delivery',
   'shard_outbox.cpp',
   # One block, so that the compiler sees the whole path of a message.
   override_options: one_block,
-  dependencies: [precompiled_dep, accounts_dep, subject_dep, proto_dep, s2_dep])
-delivery_dep = declare_dependency(link_with: delivery_lib, dependencies: [accounts_dep, subject_dep, proto_dep, s2_dep])
+  dependencies: [precompiled_dep, accounts_dep, leaf_dep, subject_dep, proto_dep, s2_dep])
+delivery_dep = declare_dependency(link_with: delivery_lib, dependencies: [accounts_dep, leaf_dep, subject_dep, proto_dep, s2_dep])

@@ -10,12 +10,17 @@
 
 namespace martlet::delivery {
 
+inline constexpr size_t kLeafOriginBytesMax = 4096;
+/// Stands for the origin of a link that has named no cluster. No cluster may have this name.
+inline constexpr std::string_view kNoLeafOrigin = "_";
+
 /// Views of one message, or of a run: consecutive messages from one publisher that differ only in
 /// their payload bytes. The caller defines how long the views are valid. In memory, each payload is
 /// followed by CR LF.
 struct Message {
   subject::AccountId account = subject::kGlobalAccount;
   bool is_private = false;  // it has come through a service import: no stream import shows it
+  uint16_t leaf_origin_bytes = 0;
   std::string_view subject;
   std::string_view shown_subject;     // what subscribers read in its place; empty: the subject
   std::string_view reply;             // empty: none
@@ -27,6 +32,16 @@ struct Message {
   const uint32_t* picks = nullptr;     // numbers of the messages that are meant; null: all in order
   std::string_view payload;            // the first one: header block and body
   base::KeptMemory* memory = nullptr;  // holds the payloads; null: it cannot be kept
+  const char* leaf_origin_data = nullptr;
+
+  /// The cluster behind the link by which it has entered its account, here or on a peer. Empty: it
+  /// is not from a link.
+  std::string_view leaf_origin() const { return {leaf_origin_data, leaf_origin_bytes}; }
+  /// REQUIRES: it has at most kLeafOriginBytesMax bytes.
+  void set_leaf_origin(std::string_view origin) {
+    leaf_origin_data = origin.data();
+    leaf_origin_bytes = static_cast<uint16_t>(origin.size());
+  }
 
   /// The payload of one of `count`, with its line end.
   std::string_view payload_line(uint32_t number) const {

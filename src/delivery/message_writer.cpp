@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <charconv>
 #include <cstddef>
+#include <initializer_list>
+
+#include <absl/container/inlined_vector.h>
 
 #include "base/copy.h"
 
@@ -168,6 +171,45 @@ void Append(const Message& message, const Form& form, Outbound& out,
   Append(message, Form(message, ToClient(sid), headers), out, audience);
 }
 
+using LineText = absl::InlinedVector<char, 256>;
+
+void AppendWords(std::initializer_list<std::string_view> words, LineText& text) {
+  for (const std::string_view word : words) {
+    if (word.empty()) continue;
+    if (!text.empty()) text.push_back(' ');
+    text.insert(text.end(), word.begin(), word.end());
+  }
+}
+
+// The line has queue groups, a stored subject, or a word in front of the size.
+[[gnu::noinline]] void AppendLongLine(const Message& message, LineWords words,
+                                      std::string_view queues, std::string_view last_word,
+                                      bool headers, Outbound& out) {
+  LineText middle;
+  // The indicator says whether a reply stands in front of the groups.
+  if (!queues.empty()) AppendWords({message.reply.empty() ? "|" : "+"}, middle);
+  AppendWords({message.reply}, middle);
+  if (!message.shown_subject.empty()) {
+    // What receivers read travels behind the reply; see SplitStreamReply.
+    middle.push_back('@');
+    middle.insert(middle.end(), message.shown_subject.begin(), message.shown_subject.end());
+  }
+  AppendWords({queues, last_word}, middle);
+  words.middle = {middle.data(), middle.size()};
+  Message bare = message;
+  bare.reply = bare.shown_subject = {};
+  Append(bare, Form(bare, words, headers), out);
+}
+
+[[gnu::always_inline]] inline void AppendForServer(const Message& message, const LineWords& words,
+                                                   std::string_view queues,
+                                                   std::string_view last_word, bool headers,
+                                                   Outbound& out) {
+  if (queues.empty() && last_word.empty() && message.shown_subject.empty())
+    return Append(message, Form(message, words, headers), out);
+  AppendLongLine(message, words, queues, last_word, headers, out);
+}
+
 }  // namespace
 
 // Where subjects vary, nearly every message is a single small one that goes out unchanged. Its line
@@ -195,24 +237,21 @@ void Append(const Message& message, const Form& form, Outbound& out,
 
 void AppendRouteMessage(const Message& message, std::string_view account, std::string_view queues,
                         bool headers, Outbound& out) {
-  LineWords words = {"RMSG ", "HMSG ", account, {}};
-  if (!message.shown_subject.empty()) {
-    // What receivers read travels behind the reply; see SplitStreamReply.
-    std::string reply(message.reply);
-    reply.append("@").append(message.shown_subject);
-    Message routed = message;
-    routed.reply = reply;
-    routed.shown_subject = {};
-    return AppendRouteMessage(routed, account, queues, headers, out);
-  }
-  if (queues.empty()) return Append(message, Form(message, words, headers), out);
-  // The indicator says whether a reply stands in front of the groups.
-  std::string middle = message.reply.empty() ? "| " : "+ " + std::string(message.reply) + " ";
-  middle += queues;
-  words.middle = middle;
-  Message without_reply = message;
-  without_reply.reply = {};
-  Append(without_reply, Form(without_reply, words, headers), out);
+  AppendForServer(message, {"RMSG ", "HMSG ", account, {}}, queues, {}, headers, out);
+}
+
+void AppendRoutedLeafMessage(const Message& message, std::string_view account,
+                             std::string_view queues, bool headers, Outbound& out) {
+  LineText front;
+  AppendWords({message.leaf_origin(), account}, front);
+  const std::string_view no_header_size = headers && message.header_bytes > 0 ? "" : "0";
+  AppendForServer(message, {"LMSG ", "LMSG ", {front.data(), front.size()}, {}}, queues,
+                  no_header_size, headers, out);
+}
+
+void AppendLeafMessage(const Message& message, std::string_view queues, bool headers,
+                       Outbound& out) {
+  AppendForServer(message, {"LMSG ", "HMSG ", {}, {}}, queues, {}, headers, out);
 }
 
 SharedBytes WriteShared(const Message& message, std::string_view sid, bool headers, ChunkPool& pool,

@@ -25,6 +25,14 @@ void AppendMessage(const Message& message, std::string_view sid, bool headers, O
 void AppendRouteMessage(const Message& message, std::string_view account, std::string_view queues,
                         bool headers, Outbound& out);
 
+/// The same as LMSG, which names the message's leaf origin and always has a header size.
+void AppendRoutedLeafMessage(const Message& message, std::string_view account,
+                             std::string_view queues, bool headers, Outbound& out);
+/// The same for a leaf node or a hub: LMSG or HMSG. Source: docs/internals/spec/leafnodes.md
+/// section 2.1.
+void AppendLeafMessage(const Message& message, std::string_view queues, bool headers,
+                       Outbound& out);
+
 /// Writes what AppendMessage would append into the block that `pool` is filling; of a run as many
 /// messages as have room there, at least one: `count` says how many. The caller acquires the block
 /// for as long as it uses the result.

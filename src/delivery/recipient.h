@@ -102,6 +102,8 @@ class Recipient : public Session {
   const Wishes& wishes() const { return wishes_; }
   /// Whether it is a ServiceRecipient.
   bool is_service() const { return is_service_; }
+  /// Whether it is a link to a leaf node or a hub.
+  bool is_leaf_link() const { return is_leaf_link_; }
   /// Null: it has no login.
   Access* access() const { return access_.get(); }
   /// The user that it has authenticated as. Null: it did not have to.
@@ -135,10 +137,15 @@ class Recipient : public Session {
 
   Wishes wishes_;
   bool is_service_ = false;
+  bool is_leaf_link_ = false;
   std::unique_ptr<Access> access_;  // null: it has no login
 
  private:
-  base::Counter& slow_count() const final { return core_.stats.slow_consumers; }
+  friend class LeafOutput;
+
+  base::Counter& slow_count() const final {
+    return is_leaf_link_ ? core_.stats.slow_leaves : core_.stats.slow_consumers;
+  }
   void AfterMessage(const Subscription& subscription, const Message& message);
   [[gnu::cold, gnu::noinline]] void LogMessage(const Subscription& subscription,
                                                const Message& message) const;

@@ -35,6 +35,7 @@ struct ShardStats {
   base::Counter remote_subscriptions;       // what other servers want, now
   base::Counter remote_subscriptions_made;  // ever
   base::Counter slow_routes;
+  base::Counter slow_leaves;
   base::Counter stale_routes;
 
   base::Counter interest_differences;  // found by checks of routes

@@ -21,12 +21,12 @@ LineMarks MarksAt(std::string_view in, size_t at) {
 
 size_t LowestBit(uint64_t bits) { return static_cast<size_t>(__builtin_ctzll(bits)); }
 
-bool ReadVerb(std::string_view in, RouteOpKind& kind) {
+bool ReadVerb(std::string_view in, bool is_leaf_link, RouteOpKind& kind) {
   if (in.size() < kVerbBytes || std::memcmp(in.data() + 1, "MSG ", kVerbBytes - 1) != 0) {
     return false;
   }
-  kind = in.front() == 'R' ? RouteOpKind::kRmsg : RouteOpKind::kHmsg;
-  return in.front() == 'R' || in.front() == 'H';
+  kind = in.front() == 'H' ? RouteOpKind::kHmsg : RouteOpKind::kRmsg;
+  return in.front() == (is_leaf_link ? 'L' : 'R') || in.front() == 'H';
 }
 
 // From the first name to what stands in front of the sizes.
@@ -49,9 +49,9 @@ RouteParts SplitRouteArgument(std::string_view argument) {
   }
 }
 
-bool ScanRouteLine(std::string_view in, RouteLine& line) {
+bool ScanRouteLine(std::string_view in, RouteLine& line, bool is_leaf_link) {
   constexpr size_t kBytesMax = 2 * LineMarks::kBytes;
-  if (!ReadVerb(in, line.kind)) return false;
+  if (!ReadVerb(in, is_leaf_link, line.kind)) return false;
   size_t begin = kVerbBytes;  // of the part that is looked for the end of
   uint64_t behind_verb = ~uint64_t{0} << kVerbBytes;
   size_t first_return = 0;
@@ -117,6 +117,17 @@ RouteFault ReadMessageParts(const RouteParts& parts, bool account_omitted, Route
   if (!ReadSize(op.size_text, payload_bytes)) return {RouteParseError::kSize, op.argument};
   if (op.header_bytes > payload_bytes) return {RouteParseError::kSizeOrder, op.argument};
   return {};
+}
+
+// Its arguments are those of an RMSG on a dedicated route.
+RouteFault ReadLeafMessageParts(const RouteParts& parts, uint32_t payload_bytes_max, RouteOp& op,
+                                uint32_t& payload_bytes) {
+  if (op.kind == RouteOpKind::kLmsg) op.kind = RouteOpKind::kRmsg;
+  const RouteFault fault = ReadMessageParts(parts, true, op, payload_bytes);
+  if (op.kind == RouteOpKind::kRmsg) op.kind = RouteOpKind::kLmsg;
+  if (fault.error == RouteParseError::kNone && payload_bytes > payload_bytes_max)
+    return {RouteParseError::kPayload, op.size_text};
+  return fault;
 }
 
 }  // namespace martlet::proto

@@ -62,10 +62,11 @@ struct RouteLine {
   size_t bytes = 0;  // of the line, including its end
 };
 
-/// Reads the line at the front of `in`, where the text of `line` begins, if it is an RMSG or HMSG
-/// in the form that servers write: verb in upper case, one blank between the parts, CR LF, at most
-/// 128 bytes. Returns false for all others, including incomplete, invalid and unusual lines.
-bool ScanRouteLine(std::string_view in, RouteLine& line);
+/// Reads the line at the front of `in`, where the text of `line` begins, if it is an RMSG (on a
+/// link LMSG) or HMSG in the form that servers write: verb in upper case, one blank between the
+/// parts, CR LF, at most 128 bytes. Returns false for all others, including incomplete, invalid and
+/// unusual lines.
+bool ScanRouteLine(std::string_view in, RouteLine& line, bool is_leaf_link = false);
 
 /// A fault in the argument of a message, and its place.
 struct RouteFault {
@@ -77,5 +78,9 @@ struct RouteFault {
 /// `op.argument` are set. Source: docs/internals/spec/route-protocol.md section 5.1.
 RouteFault ReadMessageParts(const RouteParts& parts, bool account_omitted, RouteOp& op,
                             uint32_t& payload_bytes);
+/// The same on a link to a leaf node or a hub. Source: docs/internals/spec/leafnodes.md
+/// section 2.1.
+RouteFault ReadLeafMessageParts(const RouteParts& parts, uint32_t payload_bytes_max, RouteOp& op,
+                                uint32_t& payload_bytes);
 
 }  // namespace martlet::proto

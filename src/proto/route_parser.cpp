@@ -54,6 +54,13 @@ bool IsInterest(RouteOpKind kind) {
          kind == RouteOpKind::kLeafSub || kind == RouteOpKind::kLeafUnsub;
 }
 
+RouteFault ReadParts(const RouteParts& parts, const RouteParserLimits& limits, RouteOp& op,
+                     uint32_t& payload_bytes) {
+  return limits.is_leaf_link
+             ? ReadLeafMessageParts(parts, limits.payload_bytes_max, op, payload_bytes)
+             : ReadMessageParts(parts, limits.account_omitted, op, payload_bytes);
+}
+
 }  // namespace
 
 std::string_view VerbOf(RouteOpKind kind) {
@@ -82,13 +89,13 @@ RouteParser::Result RouteParser::Next(const RouteParserLimits& limits, RouteOp& 
 bool RouteParser::TakePlainMessage(const RouteParserLimits& limits, RouteOp& op) {
   const std::string_view in = input_.chunk();
   RouteLine line(in.data());
-  if (!ScanRouteLine(in, line)) return false;
+  if (!ScanRouteLine(in, line, limits.is_leaf_link)) return false;
   if (line.argument.size() > limits.control_line_bytes_max) return false;
   op = RouteOp();
   op.kind = line.kind;
   op.argument = line.argument;
   uint32_t payload_bytes = 0;
-  const RouteFault fault = ReadMessageParts(line.parts, limits.account_omitted, op, payload_bytes);
+  const RouteFault fault = ReadParts(line.parts, limits, op, payload_bytes);
   if (fault.error != RouteParseError::kNone) return false;
   const size_t end = line.bytes + payload_bytes;
   if (in.size() < end + 2 || in[end] != '\r' || in[end + 1] != '\n') return false;
@@ -169,8 +176,7 @@ RouteParser::Step RouteParser::ParseMessage(std::string_view in, const RoutePars
                                             ControlLine& line, RouteOp& op, size_t& consumed,
                                             size_t& need) {
   uint32_t payload_bytes = 0;
-  const RouteFault fault =
-      ReadMessageParts(SplitRouteArgument(op.argument), limits.account_omitted, op, payload_bytes);
+  const RouteFault fault = ReadParts(SplitRouteArgument(op.argument), limits, op, payload_bytes);
   if (fault.error != RouteParseError::kNone) return Fail(fault.error, op.kind, fault.input);
   switch (ReadPayload(in, payload_bytes, line, op.payload)) {
     case ReadResult::kDone:
@@ -188,9 +194,11 @@ RouteParser::Step RouteParser::ParseMessage(std::string_view in, const RoutePars
 // parseUnsubProto.
 RouteParser::Step RouteParser::ParseInterest(const RouteParserLimits& limits, RouteOp& op) {
   const bool adds = op.kind == RouteOpKind::kRoutedSub || op.kind == RouteOpKind::kLeafSub;
-  const bool has_origin = op.kind == RouteOpKind::kLeafSub ||
-                          (op.kind == RouteOpKind::kLeafUnsub && limits.leaf_unsub_origin);
-  const bool has_account = !limits.account_omitted;
+  if (limits.is_leaf_link) op.kind = adds ? RouteOpKind::kLeafSub : RouteOpKind::kLeafUnsub;
+  const bool has_origin =
+      !limits.is_leaf_link && (op.kind == RouteOpKind::kLeafSub ||
+                               (op.kind == RouteOpKind::kLeafUnsub && limits.leaf_unsub_origin));
+  const bool has_account = !limits.is_leaf_link && !limits.account_omitted;
   const size_t subject_at = size_t{has_origin} + size_t{has_account};
   const RouteParts parts = SplitRouteArgument(op.argument);
   // A queue comes with its weight, and goes without.

@@ -17,6 +17,10 @@ struct RouteParserLimits {
   size_t control_line_bytes_max = size_t{16} * 4096;  // 16 times that of clients; of the argument
   bool account_omitted = false;    // the route is dedicated to one account, so lines do not name it
   bool leaf_unsub_origin = false;  // LS- names its origin, because the peer has sent `lnocu`
+  // A link to a leaf node or a hub: lines name neither account nor origin, LMSG has one size, and
+  // RMSG, RS+ and RS- are read as LMSG, LS+ and LS-.
+  bool is_leaf_link = false;
+  uint32_t payload_bytes_max = UINT32_MAX;  // only on such a link
 };
 
 enum class RouteOpKind : uint8_t {
@@ -56,6 +60,7 @@ enum class RouteParseError : uint8_t {
   kHeaderSize,
   kSize,
   kSizeOrder,  // header size above total size
+  kPayload,    // above the limit
 };
 
 /// One operation. Its views point into the pushed bytes or the parser, and are valid until the next

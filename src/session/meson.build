@@ -1,3 +1,4 @@
+subdir('leaf')
 subdir('login')
 
 # What runs for a reload, malformed input or a request to the server itself.
@@ -18,6 +19,7 @@ session_cold_lib = static_library('session_cold',
   'trace/tracer.cpp',
   'system/user_info.cpp',
   login_sources,
+  leaf_link_cold_sources,
   override_options: cold_options + one_block,
   dependencies: [precompiled_dep, delivery_dep, transport_dep])
 # One unity block, so that the path of a message is inlined across these files.
@@ -39,6 +41,7 @@ session_lib = static_library('session',
   'route/s2_layer.cpp',
   'system/service.cpp',
   'unread_input.cpp',
+  leaf_link_sources,
   override_options: one_block,
   dependencies: [precompiled_dep, delivery_dep, transport_dep])
 session_dep = declare_dependency(link_with: [session_lib, session_cold_lib],

@@ -253,6 +253,7 @@ endif
 
 # One folder for each feature.
 subdir('delivery')
+subdir('leaves')
 subdir('login')
 subdir('manual')
 subdir('migration')

@@ -1,0 +1,36 @@
+#include "delivery/leaf_output.h"
+
+#include <string>
+
+#include "delivery/message_writer.h"
+#include "delivery/protocol_trace.h"
+
+namespace martlet::delivery {
+
+void LeafOutput::SendLine(std::string_view line) {
+  out().Append(line);
+  AfterAppend();
+}
+
+void LeafOutput::Deliver(const Message& message, std::string_view queues, bool takes_headers) {
+  ShardCore& core = connection_.core();
+  AppendLeafMessage(message, queues, takes_headers, out());
+  const uint64_t bytes = message.count * message.payload.size();
+  core.stats.out_messages.Add(message.count);
+  core.stats.out_bytes.Add(bytes);
+  connection_.CountOut(message.count, bytes);
+  if (connection_.access() != nullptr && !message.reply.empty())
+    connection_.access()->OnRequest(message.reply, core);
+  if (connection_.Logs(base::LogLevel::kTrace)) [[unlikely]]
+    connection_.Log(base::LogLevel::kTrace, TraceOut("LMSG " + std::string(message.subject)));
+  AfterAppend();
+}
+
+void LeafOutput::AfterAppend() {
+  connection_.Touch();
+  const auto limit = static_cast<uint64_t>(connection_.core().options->max_pending_bytes);
+  if (pending_bytes() > limit && !connection_.closing()) [[unlikely]]
+    connection_.CloseAsSlow("MaxPending", limit);
+}
+
+}  // namespace martlet::delivery

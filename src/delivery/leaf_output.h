@@ -1,0 +1,46 @@
+// Writes what goes to a leaf node or a hub.
+#pragma once
+
+#include <string_view>
+
+#include "delivery/message.h"
+#include "delivery/recipient.h"
+#include "delivery/s2_output.h"
+
+namespace martlet::delivery {
+
+/// The connection of a link is a Recipient without subscriptions: filters in the index name its key
+/// in ShardCore::leaves. Like a client it is closed when too much output waits.
+///
+/// Thread: its shard's.
+class LeafOutput {
+ public:
+  explicit LeafOutput(Recipient& connection)
+      : connection_(connection), compressed_(connection.core().pool) {
+    connection.is_leaf_link_ = true;
+  }
+
+  /// Compresses all that follows, or changes the level.
+  void Compress(s2::Level level) { compressed_.Begin(level); }
+  /// From Session::PrepareOutput().
+  void Flush(s2::Writer& writer) { compressed_.Flush(writer, connection_.outbound()); }
+
+  /// `line` includes its CRLF.
+  void SendLine(std::string_view line);
+  /// A message or a run; `queues` are the groups that are to get it there.
+  void Deliver(const Message& message, std::string_view queues, bool takes_headers);
+
+  Recipient& connection() const { return connection_; }
+  size_t pending_bytes() const {
+    return compressed_.pending_bytes() + connection_.outbound().pending_bytes();
+  }
+
+ private:
+  Outbound& out() { return compressed_.in_front_of(connection_.outbound()); }
+  void AfterAppend();
+
+  Recipient& connection_;
+  S2Output compressed_;
+};
+
+}  // namespace martlet::delivery

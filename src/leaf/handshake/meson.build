@@ -1,0 +1,1 @@
+leaf_handshake_sources = files()

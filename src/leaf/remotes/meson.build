@@ -1,0 +1,1 @@
+leaf_remotes_sources = files()

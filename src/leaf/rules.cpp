@@ -1,0 +1,74 @@
+#include "leaf/rules.h"
+
+#include <algorithm>
+
+#include "subject/subject.h"
+
+namespace martlet::leaf {
+namespace {
+
+// Only servers make such subjects, for the response to one request.
+bool IsRelayedReply(std::string_view subject) {
+  return subject.starts_with("_R_.") || subject.starts_with("_GR_.");
+}
+
+bool IsExemptInterest(std::string_view filter) {
+  return filter.starts_with(kLoopPrefix) || filter.starts_with("_GR_.") ||
+         filter.starts_with("$GR.");
+}
+
+}  // namespace
+
+Rules::Rules(const Role& role)
+    : sends_(role.sends),
+      takes_(role.takes),
+      denied_(role.denied),
+      denied_out_(role.denied_out),
+      is_spoke_(role.is_spoke),
+      takes_unlisted_(takes_.allow.empty() && !role.allows_responses),
+      sends_ordinary_(sends_.allow.empty() && sends_.deny.empty()),
+      takes_ordinary_(takes_unlisted_ && takes_.deny.empty()) {
+  // The peer chooses the subscribers, so a denial for one queue group holds for all, and a
+  // permission for one group matches nothing.
+  for (List* const list : {&sends_.deny, &takes_.deny}) {
+    for (std::string& entry : *list)
+      entry.resize(std::min(entry.size(), entry.find_first_of(" \t")));
+  }
+}
+
+bool Rules::Matches(const List& list, std::string_view subject) {
+  return std::ranges::any_of(
+      list, [&](const std::string& entry) { return subject::Matches(entry, subject); });
+}
+
+bool Rules::SendsChecked(std::string_view subject) const {
+  if (is_spoke_ && IsRelayedReply(subject)) return true;
+  return (sends_.allow.empty() || Matches(sends_.allow, subject)) &&
+         !Matches(sends_.deny, subject) && !Matches(denied_, subject) &&
+         !Matches(denied_out_, subject);
+}
+
+// A hub answers the JetStream requests that a leaf node sends it all the same.
+bool Rules::TakesChecked(std::string_view subject) const {
+  if (IsRelayedReply(subject)) return true;
+  if (!subject::HasNoEmptyToken(subject)) return takes_unlisted_;
+  return (takes_unlisted_ || Matches(takes_.allow, subject)) && !Matches(takes_.deny, subject) &&
+         !(is_spoke_ && Matches(denied_, subject));
+}
+
+bool Rules::Announces(std::string_view filter) const {
+  if (IsExemptInterest(filter)) return true;
+  if (IsRelayedReply(filter) && subject::HasWildcard(filter)) return true;
+  const auto overlaps = [&](const std::string& entry) { return subject::Overlap(entry, filter); };
+  const auto covers = [&](const std::string& entry) { return subject::Covers(entry, filter); };
+  if (!takes_unlisted_ && std::ranges::none_of(takes_.allow, overlaps)) return false;
+  if (std::ranges::any_of(takes_.deny, covers)) return false;
+  // A leaf node with an empty default domain sends its requests where this is announced.
+  return (!is_spoke_ && filter == "$JS.API.>") || std::ranges::none_of(denied_, covers);
+}
+
+bool Rules::MayWant(std::string_view filter) const {
+  return IsExemptInterest(filter) || subject::HasWildcard(filter) || Sends(filter);
+}
+
+}  // namespace martlet::leaf

@@ -1,0 +1,57 @@
+// Which messages and which interest may cross a link. Pure.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "leaf/role.h"
+
+namespace martlet::leaf {
+
+/// Servers announce a subject with this prefix to find loops.
+inline constexpr std::string_view kLoopPrefix = "$LDS.";
+
+/// Thread: any; it never changes.
+/// Source: docs/internals/spec/leafnodes.md sections 1.6, 1.7.
+class Rules {
+ public:
+  Rules() = default;
+  explicit Rules(const Role& role);
+
+  /// A message may go to the peer.
+  bool Sends(std::string_view subject) const {
+    return (sends_ordinary_ && subject.front() != '$') || SendsChecked(subject);
+  }
+  /// The same for the stored subject of a consumer's message, for which only denials count.
+  bool Shows(std::string_view stored_subject) const {
+    return !Matches(sends_.deny, stored_subject);
+  }
+  /// A message may come from it, not counting permitted responses.
+  bool Takes(std::string_view subject) const {
+    return (takes_ordinary_ && subject.front() != '$') || TakesChecked(subject);
+  }
+  /// The peer is told of interest in the filter. It closes the link if it is told too much.
+  bool Announces(std::string_view filter) const;
+  /// The peer may want the filter. Messages for a wildcard are checked one by one.
+  bool MayWant(std::string_view filter) const;
+
+ private:
+  using List = std::vector<std::string>;
+
+  static bool Matches(const List& list, std::string_view subject);
+  bool SendsChecked(std::string_view subject) const;
+  bool TakesChecked(std::string_view subject) const;
+
+  SubjectRules sends_;
+  SubjectRules takes_;
+  List denied_;
+  List denied_out_;
+  bool is_spoke_ = false;
+  bool takes_unlisted_ = true;
+  // Of subjects that do not begin with `$`.
+  bool sends_ordinary_ = true;
+  bool takes_ordinary_ = true;
+};
+
+}  // namespace martlet::leaf

@@ -1,0 +1,8 @@
+# Leaf nodes.
+subdir('clusters')
+subdir('handshake')
+subdir('remotes')
+subdir('routing')
+subdir('streams')
+subdir('monitoring')
+subdir('transports')
