@@ -195,6 +195,8 @@ class Server:
                 self.port = int(found.group(1))
                 monitor = re.search(r"Starting http monitor on \S*:(\d+)", log)
                 self.monitor_port = monitor and int(monitor.group(1))
+                leaves = re.search(r"Listening for leafnode connections on \S*:(\d+)", log)
+                self.leaf_port = leaves and int(leaves.group(1))
                 return
             if not self.alive():
                 raise RuntimeError(f"server ended with {self.process.returncode}: {log[-2000:]}")

@@ -2,7 +2,6 @@
 import contextlib
 import re
 import signal
-import socket
 import statistics
 import subprocess
 import threading
@@ -12,6 +11,7 @@ from roaming import Node, Program  # first: leads to the others
 from cluster import expect, mesh, subscribe, wait_for
 from harness import PATIENCE_SECONDS, Client, free_port, write_config
 from stall_watch import StallWatch
+from tcp_relay import Relay
 
 SERVERS = ("server0", "server1")
 DUMMIES = ("dummy0", "dummy1")
@@ -19,48 +19,6 @@ DUMMIES = ("dummy0", "dummy1")
 
 def is_martlet(command):
     return "martlet" in subprocess.run([*command, "--version"], capture_output=True, text=True).stdout
-
-
-class Relay:
-    """A port in front of another one. Cut off, it keeps all connections and lets nothing pass."""
-
-    def __init__(self, target):
-        self.target = target
-        self.whole = threading.Event()
-        self.whole.set()
-        self.listener = socket.create_server(("127.0.0.1", 0), backlog=64)
-        self.port = self.listener.getsockname()[1]
-        threading.Thread(target=self._accept, daemon=True).start()
-
-    def _accept(self):
-        with contextlib.suppress(OSError):
-            while True:
-                near = self.listener.accept()[0]
-                threading.Thread(target=self._connect, args=(near,), daemon=True).start()
-
-    def _connect(self, near):
-        self.whole.wait()
-        try:
-            far = socket.create_connection(("127.0.0.1", self.target), timeout=5)
-        except OSError:
-            return near.close()
-        far.settimeout(None)
-        threading.Thread(target=self._pump, args=(near, far), daemon=True).start()
-        self._pump(far, near)
-
-    def _pump(self, source, sink):
-        with contextlib.suppress(OSError):
-            while data := source.recv(1 << 16):
-                self.whole.wait()
-                sink.sendall(data)
-        self.whole.wait()
-        for end in (source, sink):
-            with contextlib.suppress(OSError):
-                end.shutdown(socket.SHUT_RDWR)
-
-    def close(self):
-        self.listener.close()
-        self.whole.set()
 
 
 class Place:

@@ -1,0 +1,76 @@
+"""A port in front of another one, to partition what connects through it."""
+import contextlib
+import socket
+import threading
+
+from harness import free_port
+
+
+class Relay:
+    """While `whole` is cleared it keeps all connections and lets nothing pass, as a network that drops packets."""
+
+    def __init__(self, target):
+        self.target = target
+        self.whole = threading.Event()
+        self.whole.set()
+        self.refusing = False
+        self._sockets, self._lock = set(), threading.Lock()
+        self.port = free_port()
+        self.listener = socket.create_server(("127.0.0.1", self.port), backlog=64)
+        threading.Thread(target=self._accept, daemon=True).start()
+
+    def freeze(self):
+        self.whole.clear()
+
+    def cut(self):
+        """Closes all connections, and each new one until heal()."""
+        with self._lock:
+            self.refusing = True
+            _shut_down(self._sockets)
+        self.whole.set()
+
+    def heal(self):
+        self.refusing = False
+        self.whole.set()
+
+    def close(self):
+        _shut_down([self.listener])
+        self.listener.close()
+        self.cut()
+
+    def _accept(self):
+        with contextlib.suppress(OSError):
+            while True:
+                near = self.listener.accept()[0]
+                threading.Thread(target=self._serve, args=(near,), daemon=True).start()
+
+    def _serve(self, near):
+        self.whole.wait()
+        with near, socket.socket() as far:
+            if self.refusing or far.connect_ex(("127.0.0.1", self.target)):
+                return
+            with self._lock:
+                if self.refusing:
+                    return
+                self._sockets |= {near, far}
+            back = threading.Thread(target=self._pump, args=(far, near), daemon=True)
+            back.start()
+            self._pump(near, far)
+            back.join()
+            with self._lock:
+                self._sockets -= {near, far}
+
+    def _pump(self, source, sink):
+        with contextlib.suppress(OSError):
+            sink.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            while data := source.recv(1 << 16):
+                self.whole.wait()
+                sink.sendall(data)
+        self.whole.wait()
+        _shut_down([source, sink])
+
+
+def _shut_down(sockets):
+    for one in sockets:
+        with contextlib.suppress(OSError):
+            one.shutdown(socket.SHUT_RDWR)
