@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -80,6 +81,10 @@ class Inquiries {
   const session::ServerSettings& settings() const { return *settings_; }
   /// Call this if the server is in a cluster.
   void ShowCluster(const ClusterPort& cluster) { cluster_ = &cluster; }
+  /// `remotes` is called for the pages that show them, until Close().
+  void ShowRemotes(std::function<std::vector<monitor::RemoteState>()> remotes) {
+    remotes_ = std::move(remotes);
+  }
   /// See AccountLookups::unresolved(). The set must last until Close().
   void ShowUnresolved(const monitor::UnresolvedNames& accounts) { unresolved_ = &accounts; }
   /// Sets whether clients are accepted.
@@ -138,6 +143,7 @@ class Inquiries {
   JetStreamOptions jetstream_;  // with the defaults filled in
   const ClusterPort* cluster_ = nullptr;
   const monitor::UnresolvedNames* unresolved_ = nullptr;
+  std::function<std::vector<monitor::RemoteState>()> remotes_;
   std::string config_digest_;
   base::UnixTimes unix_times_;
   uint64_t config_loaded_ns_;  // on the monotonic clock

@@ -35,8 +35,18 @@ struct ShardStats {
   base::Counter remote_subscriptions;       // what other servers want, now
   base::Counter remote_subscriptions_made;  // ever
   base::Counter slow_routes;
-  base::Counter slow_leaves;
   base::Counter stale_routes;
+
+  // Links to leaf nodes and hubs.
+  base::Counter leaf_in_messages;
+  base::Counter leaf_in_bytes;
+  base::Counter leaf_out_messages;
+  base::Counter leaf_out_bytes;
+  base::Counter leaves;              // up now
+  base::Counter leaf_subscriptions;  // what their peers want, now
+  base::Counter slow_leaves;
+  base::Counter stale_leaves;
+  base::Counter linked_servers;  // that share the system account through links, now
 
   base::Counter interest_differences;  // found by checks of routes
   base::Counter lost_interest;         // messages from elsewhere that found no subscriber any more
@@ -56,10 +66,14 @@ struct ShardStats {
 
   uint64_t all_messages() const {
     return in_messages.Get() + out_messages.Get() + route_in_messages.Get() +
-           route_out_messages.Get();
+           route_out_messages.Get() + leaf_in_messages.Get() + leaf_out_messages.Get();
   }
-  uint64_t all_out_messages() const { return out_messages.Get() + route_out_messages.Get(); }
-  uint64_t all_out_bytes() const { return out_bytes.Get() + route_out_bytes.Get(); }
+  uint64_t all_out_messages() const {
+    return out_messages.Get() + route_out_messages.Get() + leaf_out_messages.Get();
+  }
+  uint64_t all_out_bytes() const {
+    return out_bytes.Get() + route_out_bytes.Get() + leaf_out_bytes.Get();
+  }
 };
 
 }  // namespace martlet::delivery

@@ -127,6 +127,15 @@ struct ClusterSnapshot {
   std::string streams_conflict = {};  // how the servers disagree; empty: they do not
 };
 
+/// One of `leafnodes.remotes` that is not disabled.
+struct RemoteState {
+  std::string account;
+  std::vector<std::string> urls;  // as configured, with their credentials
+  bool is_connected = false;
+  uint64_t down_ms = 0;    // since its link was lost, or its first attempt began
+  std::string error = {};  // of the last attempt; empty: unknown
+};
+
 /// Recent totals of JetStream.
 struct StreamTotals {
   uint64_t memory_bytes = 0;
