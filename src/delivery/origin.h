@@ -19,6 +19,8 @@ enum class Origin : uint8_t {
   kResponse,
   kStreamRequest,     // of a mirror or a source, to the JetStream of another account
   kImportedResponse,  // from the service of another account
+  kDownlink,          // from a leaf node
+  kUplink,            // from a hub
   kStreamResponse,
   kStreamDelivery,
   kRoutedResponse
@@ -27,6 +29,10 @@ enum class Origin : uint8_t {
 constexpr bool IsForClientsOnly(Origin origin) { return origin >= Origin::kStreamResponse; }
 constexpr bool IsRouted(Origin origin) {
   return origin == Origin::kRoute || origin == Origin::kRoutedResponse;
+}
+
+constexpr bool IsFromLeaf(Origin origin) {
+  return origin == Origin::kDownlink || origin == Origin::kUplink;
 }
 
 /// Between Martlets such a message has this in front of its queue groups. No list names a group
@@ -52,13 +58,16 @@ struct OriginRules {
 };
 
 /// Source: docs/internals/spec/route-protocol.md section 5.3.
-inline constexpr std::array<OriginRules, 9> kOriginRules = {{
+inline constexpr std::array<OriginRules, 11> kOriginRules = {{
     {.reaches_routes = true, .can_be_held = true, .follows_imports = true},      // kClient
     {.reaches_routes = false, .can_be_held = false},                             // kRoute
     {.reaches_routes = true, .can_be_held = false, .follows_imports = true},     // kServer
     {.reaches_routes = false, .can_be_held = false, .reaches_services = false},  // kResponse
     {.reaches_routes = true, .can_be_held = false, .follows_imports = true},     // kStreamRequest
-    {.reaches_routes = true, .can_be_held = false},                           // kImportedResponse
+    {.reaches_routes = true, .can_be_held = false},                          // kImportedResponse
+    {.reaches_routes = true, .can_be_held = true, .follows_imports = true},  // kDownlink
+    // Each member of a cluster has its own uplink, and gets its own copy.
+    {.reaches_routes = false, .can_be_held = true, .follows_imports = true},  // kUplink
     {.reaches_routes = true, .can_be_held = false},                           // kStreamResponse
     {.reaches_routes = true, .can_be_held = false, .follows_imports = true},  // kStreamDelivery
     {.reaches_routes = false, .can_be_held = false},                          // kRoutedResponse

@@ -32,6 +32,7 @@ enum class RecordKind : uint8_t {
   kStreamInterest,  // for a stream shard: the subscribers of a filter have changed
   kStreamCall,      // the same: another one has left it a call
   kTrace,           // a shard's part in a traced message, and back
+  kPeerInterest,    // the interest behind a route or a link has changed (leaf_board.h)
   // The rest is between the shards and the control shard (shard/control_messages.h).
   kAdopt,
   kListen,
@@ -60,6 +61,9 @@ enum class RecordKind : uint8_t {
   kAccountsTaken,
   kLookUpAccount,  // for the resolver, and the answer (account_lookup.h)
   kResolver,       // a message between the resolver and the system account
+  kAdoptLeaf,      // for links to leaf nodes and hubs (leaf/events.h)
+  kLeafEvent,
+  kCloseLeaf,
 };
 
 /// Payloads too large for a ring, shared by the records that carry them: a copy of their own, or a

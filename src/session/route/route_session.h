@@ -51,8 +51,10 @@ struct RouteRole {
   proto::SubjectLists exports;  // the peer's
   /// Accounts that it does not carry though their slot is this one: they have routes of their own.
   std::vector<std::string> without;
-  bool checks = false;  // the peer takes checks of interest
-  bool traces = false;  // the peer traces messages
+  bool checks = false;              // the peer takes checks of interest
+  bool traces = false;              // the peer traces messages
+  bool leaf_origins = false;        // the peer takes LS+ and LMSG
+  bool leaf_unsub_origins = false;  // both sides name the origin in LS-
 };
 
 /// One connection to another server of the cluster.
