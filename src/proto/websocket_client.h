@@ -12,6 +12,7 @@ struct WebsocketClient {
   std::string password;
   std::string token;
   std::string jwt;
+  bool compresses = false;  // permessage-deflate is on
 };
 
 }  // namespace martlet::proto

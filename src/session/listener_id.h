@@ -1,4 +1,4 @@
-// Names the sockets on which clients connect.
+// Names the sockets on which clients and leaf nodes connect.
 #pragma once
 
 #include <array>
@@ -8,8 +8,14 @@
 namespace martlet::session {
 
 /// A row of the table of listeners: see listener_table.h.
-enum class ListenerId : uint8_t { kClients, kWebsocket, kUnixSocket };
-inline constexpr size_t kListenerCount = 3;
+enum class ListenerId : uint8_t {
+  kClients,
+  kLeaves,
+  kWebsocket,
+  kUnixSocket,
+  kLeafWebsocket,  // the path /leafnode on the socket of kWebsocket
+};
+inline constexpr size_t kListenerCount = 5;
 
 /// One value for each listener.
 template <class T>

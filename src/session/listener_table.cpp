@@ -62,6 +62,29 @@ void AdaptForUnixSocket(const Options& options, const Listeners& listeners, List
   terms.proxy_protocol = false;  // the kernel tells who the peer is
 }
 
+// A link over WebSocket is told the same as one on the leaf port.
+void AdaptForLeaves(const Options& options, const Listeners& listeners, ListenerTerms& terms) {
+  using std::chrono::seconds;
+  const LeafOptions& leaves = options.leafnodes;
+  terms.auth_timeout = leaves.tls.enabled ? leaves.tls.timeout + seconds(1) : seconds(2);
+  if (leaves.auth_timeout.count() > 0) terms.auth_timeout = leaves.auth_timeout;
+  if (leaves.ping_interval.count() > 0) terms.ping_interval = leaves.ping_interval;
+  terms.tls = listeners.leaf_tls;
+  proto::ServerInfo& info = terms.info;
+  SetLeafAddress(options, listeners.ports[ListenerId::kLeaves], info);
+  info.connect_urls.clear();
+  info.tls_required = leaves.tls.enabled;
+  info.tls_available = false;
+  info.tls_verify = leaves.tls.enabled && leaves.tls.verify;
+  terms.own_urls.clear();
+}
+
+void AdaptForLeafWebsocket(const Options& options, const Listeners& listeners,
+                           ListenerTerms& terms) {
+  AdaptForLeaves(options, listeners, terms);
+  terms.tls = listeners.websocket_tls;
+}
+
 constexpr std::array<ListenerRow, kListenerCount> kListenerRows = {{
     {.id = ListenerId::kClients,
      .family = ListenerRow::Family::kTcp,
@@ -78,6 +101,29 @@ constexpr std::array<ListenerRow, kListenerCount> kListenerRows = {{
      .failure =
          [](const ListenerAddress& address, const std::string& why) {
            return "Error listening on port: " + HostAndPort(address) + ", " + base::GoQuote(why);
+         }},
+
+    {.id = ListenerId::kLeaves,
+     .family = ListenerRow::Family::kTcp,
+     .address = [](const Options& options) -> std::optional<ListenerAddress> {
+       const LeafOptions& leaves = options.leafnodes;
+       if (leaves.port == 0) return std::nullopt;
+       return ListenerAddress{
+           .host = leaves.host, .port = leaves.port, .is_advertised = !leaves.advertise.empty()};
+     },
+     .protocol = ListenerRow::Protocol::kLeaf,
+     .connection_type = "LEAFNODE",
+     .adapt = &AdaptForLeaves,
+     .announce =
+         [](const ListenerAddress& address, const ListenerSettings& settings, base::Log& log) {
+           LOG_INFO(log, "Listening for leafnode connections on %s", HostAndPort(address).c_str());
+           if (!address.is_advertised) return;
+           LOG_INFO(log, "Advertise address for leafnode is set to %s",
+                    base::JoinHostPort(settings.info.host, settings.info.port).c_str());
+         },
+     .failure =
+         [](const ListenerAddress& address, const std::string& why) {
+           return "Error listening on leafnode port: " + std::to_string(address.port) + " - " + why;
          }},
 
     {.id = ListenerId::kWebsocket,
@@ -119,6 +165,15 @@ constexpr std::array<ListenerRow, kListenerCount> kListenerRows = {{
          [](const ListenerAddress&, const std::string& why) {
            return "Unable to listen for local clients: " + why;
          }},
+
+    {.id = ListenerId::kLeafWebsocket,
+     .family = ListenerRow::Family::kTcp,
+     .address = [](const Options&) -> std::optional<ListenerAddress> { return std::nullopt; },
+     .protocol = ListenerRow::Protocol::kNatsOverWebsocket,
+     .connection_type = "LEAFNODE_WS",
+     .adapt = &AdaptForLeafWebsocket,
+     .announce = nullptr,
+     .failure = nullptr},
 }};
 
 constexpr bool RowsFollowIds() {
@@ -136,6 +191,12 @@ std::string ListenerAddress::ErrorPrefix() const {
 }
 
 std::span<const ListenerRow, kListenerCount> ListenerTable() { return kListenerRows; }
+
+bool IsServed(ListenerId id, const Options& options) {
+  const auto listens = [&](ListenerId one) { return RowOf(one).address(options).has_value(); };
+  if (id != ListenerId::kLeafWebsocket) return listens(id);
+  return listens(ListenerId::kWebsocket) && listens(ListenerId::kLeaves);
+}
 
 ListenerTerms TermsOf(ListenerId id, const Options& options, const proto::ServerInfo& info,
                       const Listeners& listeners, const std::vector<std::string>& own_urls) {

@@ -1,4 +1,5 @@
-// The table of listeners: all that differs between the sockets on which clients connect.
+// The table of listeners: all that differs between the sockets on which clients and leaf
+// nodes connect.
 #pragma once
 
 #include <cstdint>
@@ -19,7 +20,8 @@ namespace martlet::session {
 struct ListenerAddress {
   // For TCP.
   std::string host = {};
-  int port = 0;  // -1: any free one
+  int port = 0;                // -1: any free one
+  bool is_advertised = false;  // peers are told another address
   // For a Unix socket.
   std::string path = {};
   uint32_t mode = 0;
@@ -31,11 +33,12 @@ struct ListenerAddress {
 /// One kind of listener. The server binds, opens, serves and closes each by its row alone.
 struct ListenerRow {
   enum class Family : uint8_t { kTcp, kUnix };
-  enum class Protocol : uint8_t { kNats, kNatsOverWebsocket };
+  enum class Protocol : uint8_t { kNats, kNatsOverWebsocket, kLeaf };
 
   ListenerId id;
   Family family;
-  /// None: the options do not ask for this listener.
+  /// None: the options do not ask for this listener, or it shares the socket of another one. The
+  /// latter has neither `announce` nor `failure`.
   std::optional<ListenerAddress> (*address)(const Options& options);
   Protocol protocol;
   /// Its name in allowed_connection_types.
@@ -52,6 +55,9 @@ struct ListenerRow {
 /// In the order of ListenerId.
 std::span<const ListenerRow, kListenerCount> ListenerTable();
 inline const ListenerRow& RowOf(ListenerId id) { return ListenerTable()[static_cast<size_t>(id)]; }
+
+/// Whether anybody can connect to the listener.
+bool IsServed(ListenerId id, const Options& options);
 
 /// Who may connect to the listener, through which layers, and what they are told. `info` and
 /// `own_urls` are those of the client port.

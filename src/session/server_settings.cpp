@@ -7,6 +7,7 @@
 
 #include "base/advertised_address.h"
 #include "base/net_address.h"
+#include "base/url.h"
 #include "delivery/accounts.h"
 #include "session/listener_table.h"
 #include "session/vocabulary.h"
@@ -70,6 +71,57 @@ std::vector<std::string> UrlsOf(const Address& address) {
   return urls;
 }
 
+// Unlike clients, leaf nodes are told one address for a wildcard host.
+Address LeafAddress(const Options& options, int bound_port) {
+  const LeafOptions& leaves = options.leafnodes;
+  Address address = Announced(leaves.host, bound_port, leaves.advertise);
+  if (!leaves.advertise.empty() || !base::IsWildcardHost(address.host)) return address;
+  const std::vector<std::string> ips = base::GlobalUnicastAddresses();
+  if (!ips.empty()) address.host = ips.front();
+  return address;
+}
+
+Listeners WithOwnLeafUrl(Listeners listeners, const Options& options) {
+  std::string own = LeafUrl(options, listeners.ports[ListenerId::kLeaves]);
+  if (own.empty()) return listeners;
+  std::erase(listeners.leaf_urls, own);
+  listeners.leaf_urls.insert(listeners.leaf_urls.begin(), std::move(own));
+  return listeners;
+}
+
+// Remotes with the same settings share a context: the system's authorities take long to read.
+absl::StatusOr<TlsPointer> ContextForDialing(TlsOptions options, std::vector<TlsPointer>& made) {
+  options.verify = !options.insecure;  // so that a missing ca_file means those authorities
+  for (const TlsPointer& context : made) {
+    if (context->options() == options) return context;
+  }
+  absl::StatusOr<TlsPointer> context = transport::TlsContext::Create(options);
+  if (context.ok()) made.push_back(*context);
+  return context;
+}
+
+absl::Status ReadRemoteCertificates(const LeafOptions& leaves, std::vector<RemoteTls>& read) {
+  std::vector<TlsPointer> made;
+  for (const LeafRemoteOptions& remote : leaves.remotes) {
+    const auto refuse = [&](std::string_view whose, const absl::Status& status) {
+      return absl::InvalidArgumentError("TLS of " + std::string(whose) + "leafnode remote " +
+                                        std::to_string(read.size() + 1) + ": " +
+                                        std::string(status.message()));
+    };
+    TlsOptions tls = remote.tls;
+    // The reference applies the pins of the leaf port to hubs, too.
+    if (tls.pinned_certs.empty()) tls.pinned_certs = leaves.tls.pinned_certs;
+    const absl::StatusOr<TlsPointer> hub = ContextForDialing(std::move(tls), made);
+    if (!hub.ok()) return refuse({}, hub.status());
+    const std::optional<base::Url> url = base::ParseUrl(remote.proxy.url);
+    const absl::StatusOr<TlsPointer> proxy =
+        url && url->scheme == "https" ? ContextForDialing(remote.proxy.tls, made) : TlsPointer();
+    if (!proxy.ok()) return refuse("the proxy of ", proxy.status());
+    read.push_back({*hub, *proxy});
+  }
+  return absl::OkStatus();
+}
+
 // At a reload the answer may be there already.
 absl::Status ShowStaple(const transport::TlsContext& context, const StaplingOptions& options,
                         const TlsPointer& before) {
@@ -96,11 +148,11 @@ absl::Status ReadCertificates(const Options& options, Listeners& listeners) {
   monitor.verify = false;
   monitor.verify_optional = false;
   monitor.pinned_certs.clear();
-  TlsPointer read[4];
-  const TlsOptions* const wanted[4] = {&options.tls, &options.websocket.tls, &options.cluster.tls,
-                                       &monitor};
-  const TlsPointer* const before[4] = {&listeners.tls, &listeners.websocket_tls, nullptr,
-                                       &listeners.monitor_tls};
+  TlsPointer read[5];
+  const TlsOptions* const wanted[5] = {&options.tls, &options.websocket.tls, &options.cluster.tls,
+                                       &monitor, &options.leafnodes.tls};
+  const TlsPointer* const before[5] = {&listeners.tls, &listeners.websocket_tls, nullptr,
+                                       &listeners.monitor_tls, nullptr};
   for (size_t i = 0; i < std::size(wanted); ++i) {
     if (!wanted[i]->enabled) continue;
     auto context = transport::TlsContext::Create(*wanted[i]);
@@ -112,10 +164,15 @@ absl::Status ReadCertificates(const Options& options, Listeners& listeners) {
     }
     read[i] = *std::move(context);
   }
+  std::vector<RemoteTls> remotes;
+  if (absl::Status status = ReadRemoteCertificates(options.leafnodes, remotes); !status.ok())
+    return status;
   listeners.tls = std::move(read[0]);
   listeners.websocket_tls = std::move(read[1]);
   listeners.route_tls = std::move(read[2]);
   listeners.monitor_tls = std::move(read[3]);
+  listeners.leaf_tls = std::move(read[4]);
+  listeners.remote_tls = std::move(remotes);
   return absl::OkStatus();
 }
 
@@ -138,10 +195,10 @@ ServerSettings::ServerSettings(const Options& options_in, const proto::ServerInf
                                const std::vector<std::string>& own_urls)
     : ListenerSettings(TermsOf(ListenerId::kClients, options_in, info_in, listeners_in, own_urls)),
       options(options_in),
-      listeners(listeners_in),
+      listeners(WithOwnLeafUrl(listeners_in, options_in)),
       connect_line_bytes_max(ConnectLineBytesMax(options)) {
   for (const ListenerRow& row : ListenerTable()) {
-    if (row.id == ListenerId::kClients || !row.address(options)) continue;
+    if (row.id == ListenerId::kClients || !IsServed(row.id, options)) continue;
     others_[row.id] = std::make_shared<const ListenerSettings>(
         TermsOf(row.id, options, info_in, listeners, own_urls));
   }
@@ -154,6 +211,18 @@ std::vector<std::string> ClientUrls(const Options& options, int bound_port) {
 std::vector<std::string> WebsocketUrls(const Options& options, int bound_port) {
   if (bound_port == 0) return {};
   return UrlsOf(Announced(options.websocket.host, bound_port, options.websocket.advertise));
+}
+
+std::string LeafUrl(const Options& options, int bound_port) {
+  if (bound_port == 0 || options.leafnodes.no_advertise) return {};
+  const Address address = LeafAddress(options, bound_port);
+  return base::JoinHostPort(address.host, address.port);
+}
+
+void SetLeafAddress(const Options& options, int bound_port, proto::ServerInfo& info) {
+  Address address = LeafAddress(options, bound_port);
+  info.host = std::move(address.host);
+  info.port = address.port;
 }
 
 void SetAddress(const Options& options, int bound_port, proto::ServerInfo& info) {

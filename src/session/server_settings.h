@@ -51,6 +51,12 @@ struct ListenerSettings {
   const proto::InfoTemplate lame_duck_info;  // with the addresses of other servers alone
 };
 
+/// For the links of one remote.
+struct RemoteTls {
+  TlsPointer hub;    // also without a block `tls`, because the hub may require TLS
+  TlsPointer proxy;  // null: it has no https proxy
+};
+
 /// The ports that are bound, and what was read for them.
 struct Listeners {
   PerListener<int> ports;  // 0: there is none
@@ -58,11 +64,15 @@ struct Listeners {
   TlsPointer websocket_tls;
   TlsPointer route_tls;
   TlsPointer monitor_tls;
+  TlsPointer leaf_tls;
+  std::vector<RemoteTls> remote_tls;  // as `leafnodes.remotes`
   /// The addresses of all servers, as announced to WebSocket clients, own ones first.
   std::vector<std::string> websocket_urls;
+  /// The leaf ports of the other servers. ServerSettings puts that of this one in front.
+  std::vector<std::string> leaf_urls;
 };
 
-/// Reads the certificates for all ports for clients. Fails with a text in the reference's words,
+/// Reads the certificates for all ports and remotes. Fails with a text in the reference's words,
 /// and changes nothing then.
 absl::Status ReadCertificates(const Options& options, Listeners& listeners);
 
@@ -92,6 +102,13 @@ std::vector<std::string> ClientUrls(const Options& options, int bound_port);
 
 /// The same for WebSocket clients. Empty: this server has no port for them.
 std::vector<std::string> WebsocketUrls(const Options& options, int bound_port);
+
+/// The host:port by which leaf nodes reach this server. Empty: it has no port for them, or keeps it
+/// to itself (no_advertise).
+std::string LeafUrl(const Options& options, int bound_port);
+
+/// Sets host and port as leaf nodes are told.
+void SetLeafAddress(const Options& options, int bound_port, proto::ServerInfo& info);
 
 /// Sets host and port as clients are told: those of client_advertise, or of the listener.
 void SetAddress(const Options& options, int bound_port, proto::ServerInfo& info);

@@ -233,6 +233,7 @@ void ClientConnection::Start(bool over_limit) {
   const session::ListenerSettings& settings = session_.listener();
   switch (session::RowOf(session_.identity().listener()).protocol) {
     case Protocol::kNats:
+    case Protocol::kLeaf:
       if (settings.tls == nullptr && !settings.proxy_protocol) {
         session_.Start(over_limit);
         break;

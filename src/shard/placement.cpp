@@ -11,10 +11,20 @@ unsigned Placement::Admit(int64_t connections_max, bool* over_limit,
                           std::optional<unsigned> preferred) {
   const int64_t before = total_.fetch_add(1, std::memory_order_relaxed);
   *over_limit = before >= connections_max;
+  return Place(before + links_.load(std::memory_order_relaxed), preferred);
+}
 
+unsigned Placement::AdmitLink(std::optional<unsigned> preferred) {
+  const int64_t present = links_.fetch_add(1, std::memory_order_relaxed) + clients();
+  const unsigned shard = Place(present, preferred);
+  loads_[shard].links.fetch_add(1, std::memory_order_relaxed);
+  return shard;
+}
+
+unsigned Placement::Place(int64_t present, std::optional<unsigned> preferred) {
   // A shard at work all the time counts as if it had twice the mean and some more, so that a few
   // busy connections weigh as much as many idle ones.
-  const int64_t busy_weight = before / shards_ + 16;
+  const int64_t busy_weight = present / shards_ + 16;
   constexpr int64_t kConnectionScore = 1000;
   int64_t preferred_score = 0;
   unsigned best = 0;
@@ -53,6 +63,18 @@ bool Placement::AdmitHandshake(uint64_t now_ms, int64_t limit) {
 
 void Placement::Leave(unsigned shard) {
   loads_[shard].connections.fetch_sub(1, std::memory_order_relaxed);
+  total_.fetch_sub(1, std::memory_order_relaxed);
+}
+
+void Placement::LeaveLink(unsigned shard) {
+  loads_[shard].connections.fetch_sub(1, std::memory_order_relaxed);
+  loads_[shard].links.fetch_sub(1, std::memory_order_relaxed);
+  links_.fetch_sub(1, std::memory_order_relaxed);
+}
+
+void Placement::TurnIntoLink(unsigned shard) {
+  loads_[shard].links.fetch_add(1, std::memory_order_relaxed);
+  links_.fetch_add(1, std::memory_order_relaxed);
   total_.fetch_sub(1, std::memory_order_relaxed);
 }
 

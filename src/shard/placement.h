@@ -27,6 +27,11 @@ class Placement {
   unsigned Admit(int64_t connections_max, bool* over_limit,
                  std::optional<unsigned> preferred = std::nullopt);
   void Leave(unsigned shard);
+  /// The same for a link to a leaf node or a hub, which is load, but does not count for the limit.
+  unsigned AdmitLink(std::optional<unsigned> preferred = std::nullopt);
+  void LeaveLink(unsigned shard);
+  /// A connection that came by Admit() has turned out to be a link.
+  void TurnIntoLink(unsigned shard);
 
   /// The share of time that the shard was at work lately, in permille.
   void SetBusy(unsigned shard, uint32_t permille);
@@ -47,13 +52,20 @@ class Placement {
   /// Those that were refused since the last call.
   int64_t TakeRefusedHandshakes() { return refused_.exchange(0, std::memory_order_relaxed); }
 
-  int64_t connections() const { return total_.load(std::memory_order_relaxed); }
+  /// Those that count for max_connections.
+  int64_t clients() const { return total_.load(std::memory_order_relaxed); }
+  int64_t clients(unsigned shard) const {
+    return connections(shard) - loads_[shard].links.load(std::memory_order_relaxed);
+  }
+  /// Clients and links.
+  int64_t connections() const { return clients() + links_.load(std::memory_order_relaxed); }
   int64_t connections(unsigned shard) const {
     return loads_[shard].connections.load(std::memory_order_relaxed);
   }
   uint64_t NextClientId() { return next_client_id_.fetch_add(1, std::memory_order_relaxed); }
 
  private:
+  unsigned Place(int64_t present, std::optional<unsigned> preferred);
   static bool MayReport(std::atomic<uint64_t>& next_ms, uint64_t now_ms, uint64_t pause_ms);
 
   // The reference's own internal connections take the numbers before.
@@ -61,11 +73,13 @@ class Placement {
 
   struct alignas(64) Load {
     std::atomic<int64_t> connections{0};
+    std::atomic<int64_t> links{0};  // of them
     std::atomic<uint32_t> busy_permille{0};
   };
   const unsigned shards_;
   std::unique_ptr<Load[]> loads_;
-  alignas(64) std::atomic<int64_t> total_{0};
+  alignas(64) std::atomic<int64_t> total_{0};  // without links
+  std::atomic<int64_t> links_{0};
   std::atomic<uint64_t> next_client_id_{kFirstClientId};
   std::atomic<uint64_t> next_accept_error_ms_{0};
   std::atomic<uint64_t> next_long_turn_ms_{0};
