@@ -43,8 +43,13 @@ enum class CloseReason : uint8_t {
   kAuthenticationExpired,
   kMaximumSubscriptionsExceeded,
   kCredentialsRevoked,
+  // Only for links to leaf nodes and hubs.
+  kDuplicateLeaf,
+  kMinimumVersionRequired,
+  kClusterNamesIdentical,
 };
-inline constexpr size_t kCloseReasons = static_cast<size_t>(CloseReason::kCredentialsRevoked) + 1;
+inline constexpr size_t kCloseReasons =
+    static_cast<size_t>(CloseReason::kClusterNamesIdentical) + 1;
 
 constexpr std::string_view Name(CloseReason reason) {
   switch (reason) {
@@ -110,6 +115,12 @@ constexpr std::string_view Name(CloseReason reason) {
       return "Maximum Subscriptions Exceeded";
     case CloseReason::kCredentialsRevoked:
       return "Credentials Revoked";
+    case CloseReason::kDuplicateLeaf:
+      return "Duplicate Remote LeafNode Connection";
+    case CloseReason::kMinimumVersionRequired:
+      return "Minimum Version Required";
+    case CloseReason::kClusterNamesIdentical:
+      return "Cluster Names Identical";
   }
   return "Client Closed";
 }
