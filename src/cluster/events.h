@@ -70,6 +70,7 @@ struct Settings {
   std::vector<base::Url> routes;            // configured
   std::vector<std::string> client_urls;     // own, host:port, as announced to clients
   std::vector<std::string> websocket_urls;  // the same for WebSocket clients
+  std::string leaf_url;                     // the same for leaf nodes; empty: none is announced
   bool tls = false;                         // between servers
   bool no_advertise = false;
   int64_t connect_retries = 0;
@@ -176,11 +177,12 @@ struct Resolve {
   std::string host;
   uint16_t port = 0;
 };
-/// Connect within a second. Answered with Dialed or DialFailed.
+/// Answered with Dialed or DialFailed.
 struct Connect {
   DialId dial = 0;
   Endpoint to;
   std::string host;  // for which the server's certificate must be valid: a name or an address
+  uint64_t timeout_ms = 1000;
 };
 /// Abandon a Resolve or Connect. An answer can still arrive, and the mesh ignores it. A resulting
 /// link is closed without sending anything.
@@ -229,6 +231,10 @@ struct Register {
   /// own connections. Empty for dedicated links and without a pool.
   std::vector<std::string> without;
   bool traces = false;  // the peer supports message tracing
+  // The forms for leaf nodes that the peer knows. They count for both directions.
+  bool leaf_origins = false;          // LS+ and LMSG with the leaf's cluster
+  bool leaf_unsub_origins = false;    // LS- names that cluster too
+  bool leaf_unnamed_origins = false;  // `_` stands for a leaf without one
 };
 /// The accounts of a registered link have changed: see Register. Announce the interest again, and
 /// drop the peer's interest in accounts that are now in `without`. Or the peer has extended its
@@ -260,6 +266,7 @@ struct RefuseRoutes {
 struct TellClients {
   std::vector<std::string> urls;
   std::vector<std::string> websocket_urls;  // the same for WebSocket clients
+  std::vector<std::string> leaf_urls = {};  // and for leaf nodes
 };
 /// Write a log line. If it has a link, the caller adds the prefix "ip:port - rid:n - ".
 struct LogLine {

@@ -1,7 +1,6 @@
 // What the control shard and the shard of a link tell each other. Plain data.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -24,8 +23,7 @@ using RemoteId = uint64_t;
 struct Solicitation {
   RemoteId remote = 0;
   std::shared_ptr<const LeafRemoteOptions> options;
-  size_t index = 0;  // in `leafnodes.remotes` of the settings that the shard has on arrival
-  base::Url url;     // with the credentials that are to be used, and always with a port
+  base::Url url;  // with the credentials that are to be used, and always with a port
   /// The names of which the peer's certificate must have one.
   std::vector<std::string> tls_hosts;
   /// From the credentials file, which is read for each attempt, or from `nkey`.
@@ -41,6 +39,7 @@ struct LinkUp {
   std::string peer_name;
   std::string peer_cluster;
   std::string peer_account;
+  bool is_spoke = false;  // the peer is the hub
 };
 
 /// An INFO of a hub has listed its addresses.
@@ -58,6 +57,8 @@ struct LinkClosed {
   LinkId link = 0;
   RemoteId remote = 0;
   Refusal refusal = Refusal::kNone;
+  std::string dial_error =
+      {};  // why the proxy has opened no tunnel; empty: it has, or there is none
 };
 
 using Event = std::variant<LinkUp, UrlsCame, LinkClosed>;
