@@ -1,6 +1,7 @@
 // What the control shard and the shard of a link tell each other. Plain data.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -23,7 +24,8 @@ using RemoteId = uint64_t;
 struct Solicitation {
   RemoteId remote = 0;
   std::shared_ptr<const LeafRemoteOptions> options;
-  base::Url url;  // with the credentials that are to be used, and always with a port
+  size_t index = 0;  // in `leafnodes.remotes` of the settings that the shard has on arrival
+  base::Url url;     // with the credentials that are to be used, and always with a port
   /// The names of which the peer's certificate must have one.
   std::vector<std::string> tls_hosts;
   /// From the credentials file, which is read for each attempt, or from `nkey`.
@@ -57,8 +59,7 @@ struct LinkClosed {
   LinkId link = 0;
   RemoteId remote = 0;
   Refusal refusal = Refusal::kNone;
-  std::string dial_error =
-      {};  // why the proxy has opened no tunnel; empty: it has, or there is none
+  std::string error = {};  // why it has ended, for monitoring; empty: unknown
 };
 
 using Event = std::variant<LinkUp, UrlsCame, LinkClosed>;
