@@ -20,26 +20,40 @@ constexpr uint64_t kFindGroupSteps = 8;
 
 }  // namespace
 
-[[gnu::always_inline]] inline bool Delivery::FanOut(const Message& message, const Source& source,
-                                                    const MatchResult& match) {
+// Routes and links are only noted, so that each gets one copy with its groups.
+[[gnu::always_inline]] inline bool Delivery::FanOutPlain(const Message& message,
+                                                         const Source& source,
+                                                         const MatchResult& match) {
   bool delivered = local_.DeliverPlain(match, message, source);
   const ShardSet others = match.plain_shards & ~Only(core_.shard);
   if (others != 0) {
     shards_.ForwardPlain(others, message, source, match);
     delivered = true;
   }
-  for (const Filter* filter : match.remote) peers_.AddTarget(filter->route(), {});
-  for (const MatchResult::Group& group : match.groups) {
-    delivered |= queues_.DeliverToGroup(group, message, source);
+  for (const Filter* filter : match.remote) {
+    if (source.rules().reaches_routes) peers_.AddTarget(filter->route(), {});
   }
-  if (peers_.has_targets()) {
-    peers_.SendToTargets(message, source);
-    delivered = true;
-  }
+  if (!match.leaves.empty()) leaves_.AddTargets(match, message, source);
+  return delivered;
+}
+
+[[gnu::always_inline]] inline bool Delivery::Finish(const Message& message, const Source& source,
+                                                    const MatchResult& match) {
+  bool delivered = peers_.has_targets();
+  if (delivered) peers_.SendToTargets(message, source);
   local_.ExpireSubscriptions();
   if (match.crossings != 0) [[unlikely]]
     delivered |= imports_.Cross(message, source, match);
   return delivered;
+}
+
+[[gnu::always_inline]] inline bool Delivery::FanOut(const Message& message, const Source& source,
+                                                    const MatchResult& match) {
+  bool delivered = FanOutPlain(message, source, match);
+  for (const MatchResult::Group& group : match.groups) {
+    delivered |= queues_.DeliverToGroup(group, message, source);
+  }
+  return Finish(message, source, match) || delivered;
 }
 
 bool Delivery::Publish(const Message& message, Recipient* publisher, const MatchResult& match) {
@@ -65,11 +79,11 @@ void Delivery::Respond(const Message& response, bool trusted) {
   }
   const Source source = {
       .client = nullptr, .id = 0, .shard = core_.shard, .origin = Origin::kResponse};
-  local_.DeliverPlain(match, response, source);
-  shards_.ForwardPlain(match.plain_shards & ~Only(core_.shard), response, source, match);
+  FanOutPlain(response, source, match);
   for (const MatchResult::Group& group : match.groups) {
     queues_.DeliverToGroup(group, response, source);
   }
+  peers_.SendToTargets(response, source);
   local_.ExpireSubscriptions();
 }
 
@@ -85,9 +99,37 @@ bool Delivery::PublishOneByOne(const Message& run, Recipient* publisher, const M
 bool Delivery::GoesInOne(const Message& message, const MatchResult& match) {
   if (message.count == 1) return true;
   if (!match.groups.empty()) {
-    return match.plain.empty() && match.remote.empty() && match.groups.size() == 1;
+    return match.plain.empty() && match.remote.empty() && match.leaves.empty() &&
+           match.groups.size() == 1;
   }
   return local_.RunGoesInOneToPlain(match);
+}
+
+bool Delivery::PublishLinked(const Message& message, std::optional<std::string_view> queues,
+                             const Source& source, const MatchResult& match) {
+  const bool has_groups = !queues || !queues->empty();
+  if (message.count > 1 &&
+      !(has_groups ? GoesInOne(message, match) : local_.RunGoesInOneToPlain(match))) {
+    bool delivered = false;
+    for (uint32_t i = 0; i < message.count; ++i) {
+      delivered |= PublishLinked(message.Part(i, 1), queues, source,
+                                 core_.cache.Match(message.account, message.subject));
+    }
+    return delivered;
+  }
+  if (!queues) return PublishAs(message, source, match);
+  bool delivered = FanOutPlain(message, source, match);
+  // A name that is repeated must not become a mark on a route, nor multiply the message.
+  named_.clear();
+  for (std::string_view name; !(name = proto::TakeQueue(*queues)).empty();) {
+    core_.delivery_steps += kFindGroupSteps;
+    if (const MatchResult::Group* const group = match.FindGroup(name)) named_.push_back(group);
+  }
+  std::ranges::sort(named_);
+  named_.erase(std::unique(named_.begin(), named_.end()), named_.end());
+  for (const MatchResult::Group* const group : named_)
+    delivered |= queues_.DeliverToGroup(*group, message, source);
+  return Finish(message, source, match) || delivered;
 }
 
 // Source: docs/internals/spec/route-protocol.md sections 5.3, 5.4; reference
@@ -96,9 +138,14 @@ void Delivery::PublishRouted(const Message& message, std::string_view queues, ui
                              const MatchResult& match) {
   Source source = {.client = nullptr, .id = route, .shard = core_.shard, .origin = Origin::kRoute};
   if (TakeMark(kForClientsOnly, queues)) source.origin = Origin::kRoutedResponse;
+  if (queues.starts_with(kPassedOnMark)) [[unlikely]] {
+    if (const uint32_t rank = PeerFanout::TakeRank(queues))
+      return PublishPassedOn(message, proto::TakeQueue(queues), source, rank);
+  }
   const bool in_one = message.count == 1 || (queues.empty() && local_.RunGoesInOneToPlain(match));
   if (in_one) return PublishRoutedOne(message, queues, source, match);
-  if (match.plain.empty() && SpreadRouted(message, queues, source, match)) return;
+  if (match.plain.empty() && match.leaves.empty() && SpreadRouted(message, queues, source, match))
+    return;
   for (uint32_t i = 0; i < message.count; ++i) {
     // A delivery may end subscriptions, so each message looks anew.
     PublishRoutedOne(message.Part(i, 1), queues, source,
@@ -120,24 +167,39 @@ bool Delivery::SpreadRouted(const Message& run, std::string_view queues, const S
 
 void Delivery::PublishRoutedOne(const Message& message, std::string_view queues,
                                 const Source& source, const MatchResult& match) {
-  bool delivered = local_.DeliverPlain(match, message, source);
-  const ShardSet others = match.plain_shards & ~Only(core_.shard);
-  if (others != 0) {
-    shards_.ForwardPlain(others, message, source, match);
-    delivered = true;
-  }
+  bool delivered = FanOutPlain(message, source, match);
   for (std::string_view name; !(name = proto::TakeQueue(queues)).empty();) {
     const MatchResult::Group* group = match.FindGroup(name);
     core_.delivery_steps += kFindGroupSteps;
     if (group == nullptr) continue;
     delivered |= queues_.DeliverOneToGroup(*group, message, source, 0) ||
-                 queues_.PassOn(*group, message, source);
+                 queues_.PassOn(*group, message, source, 0);
+  }
+  if (peers_.has_targets()) {
+    peers_.SendToTargets(message, source);
+    delivered = true;
   }
   local_.ExpireSubscriptions();
   if ((match.crossings & MatchResult::kOwnReply) != 0) [[unlikely]]
     delivered |= imports_.Return(message, source);
   // Its interest may have gone while the message was on its way; that is a gap with a cause.
   if (!delivered) core_.stats.lost_interest.Add(message.count);
+}
+
+// The plain subscriptions have had their copy from the first server.
+void Delivery::PublishPassedOn(const Message& run, std::string_view queue, const Source& source,
+                               uint32_t rank) {
+  for (uint32_t i = 0; i < run.count; ++i) {
+    const Message message = run.Part(i, 1);
+    const MatchResult::Group* const group =
+        core_.cache.Match(message.account, message.subject).FindGroup(queue);
+    if (group == nullptr || !(queues_.DeliverOneToGroup(*group, message, source, 0) ||
+                              queues_.PassOn(*group, message, source, rank))) {
+      core_.stats.lost_interest.Add();
+    }
+    peers_.SendToTargets(message, source);
+    local_.ExpireSubscriptions();
+  }
 }
 
 void Delivery::OnRecord(std::span<const char> bytes) {

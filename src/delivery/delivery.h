@@ -2,9 +2,12 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string_view>
+#include <vector>
 
+#include "delivery/leaf_fanout.h"
 #include "delivery/local_fanout.h"
 #include "delivery/message.h"
 #include "delivery/peer_fanout.h"
@@ -61,6 +64,11 @@ class Delivery {
   void PublishRouted(const Message& message, std::string_view queues, uint64_t route,
                      const subject::MatchResult& match);
 
+  /// The same for one that came by a link. Without `queues` it is for all groups. False: nobody
+  /// took it.
+  bool PublishLinked(const Message& message, std::optional<std::string_view> queues,
+                     const Source& source, const subject::MatchResult& match);
+
   /// A route has room again for a publisher that it was holding.
   void ReleasePublisher(uint64_t publisher, unsigned shard) {
     peers_.ReleasePublisher(publisher, shard);
@@ -79,6 +87,7 @@ class Delivery {
   // For traced messages, which are delivered step by step.
   LocalFanout& local() { return local_; }
   PeerFanout& peers() { return peers_; }
+  LeafFanout& leaves() { return leaves_; }
   QueueDelivery& queues() { return queues_; }
 
   ServiceImports& imports() { return imports_; }
@@ -90,21 +99,27 @@ class Delivery {
 
  private:
   bool FanOut(const Message& message, const Source& source, const subject::MatchResult& match);
+  bool FanOutPlain(const Message& message, const Source& source, const subject::MatchResult& match);
+  bool Finish(const Message& message, const Source& source, const subject::MatchResult& match);
   bool PublishOneByOne(const Message& run, Recipient* publisher, const subject::MatchResult& match);
   bool GoesInOne(const Message& message, const subject::MatchResult& match);
   bool SpreadRouted(const Message& run, std::string_view queues, const Source& source,
                     const subject::MatchResult& match);
   void PublishRoutedOne(const Message& message, std::string_view queues, const Source& source,
                         const subject::MatchResult& match);
+  [[gnu::cold]] void PublishPassedOn(const Message& run, std::string_view queue,
+                                     const Source& source, uint32_t rank);
   void OnMessage(const MessageRecord& record);
 
   ShardCore& core_;
   LocalFanout local_{core_};
   ShardFanout shards_{core_};
-  PeerFanout peers_{core_, shards_};
+  PeerFanout peers_{core_, local_, shards_};
+  LeafFanout leaves_{core_, peers_};
   PickFence fence_{core_};
   QueueMembers members_{core_, fence_};
-  QueueDelivery queues_{core_, local_, shards_, peers_, members_};
+  QueueDelivery queues_{core_, local_, shards_, peers_, leaves_, members_};
+  std::vector<const subject::MatchResult::Group*> named_;  // by the present message of a link
   Origin own_origin_ = Origin::kServer;
   ServiceImports imports_{core_, *this};
 };

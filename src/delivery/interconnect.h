@@ -65,6 +65,8 @@ class Interconnect {
   ///             steps on both sides, one of them sees the other: no change is missed by
   ///             both.
   std::atomic<uint64_t>& interest_listeners() { return interest_listeners_; }
+  /// The same for the shards that have links to leaf nodes or hubs.
+  std::atomic<uint64_t>& leaf_listeners() { return leaf_listeners_; }
 
   /// The classes of filters (PickFence::ClassOf) for which a shard may have made queue picks that
   /// are not yet published in its rings.
@@ -144,6 +146,7 @@ class Interconnect {
   std::unique_ptr<Flag[]> flags_;
   std::unique_ptr<Backlog[]> backlogs_;
   alignas(128) std::atomic<uint64_t> interest_listeners_{0};
+  std::atomic<uint64_t> leaf_listeners_{0};
   std::atomic<uint64_t> crowded_{0};  // a bit for each shard; written once
   std::atomic<uint64_t> stream_shards_{0};
 };

@@ -16,8 +16,8 @@ void LeafOutput::Deliver(const Message& message, std::string_view queues, bool t
   ShardCore& core = connection_.core();
   AppendLeafMessage(message, queues, takes_headers, out());
   const uint64_t bytes = message.count * message.payload.size();
-  core.stats.out_messages.Add(message.count);
-  core.stats.out_bytes.Add(bytes);
+  core.stats.leaf_out_messages.Add(message.count);
+  core.stats.leaf_out_bytes.Add(bytes);
   connection_.CountOut(message.count, bytes);
   if (connection_.access() != nullptr && !message.reply.empty())
     connection_.access()->OnRequest(message.reply, core);

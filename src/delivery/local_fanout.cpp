@@ -111,6 +111,21 @@ bool LocalFanout::DeliverPlain(const MatchResult& match, const Message& message,
   return delivered;
 }
 
+[[gnu::always_inline]] inline void LocalFanout::PaceInline(const Recipient& receiver,
+                                                           size_t pending, const Source& source) {
+  const Options& options = *core_.options;
+  if (static_cast<int64_t>(pending) > options.max_pending_bytes / 2 && options.stall_fast_producers)
+      [[unlikely]] {
+    if (!receiver.stuck()) StallSource(source, ProducerStall::kStepMs, false);
+  }
+  if (core_.output_budget.tight()) [[unlikely]]
+    KeepToPace(receiver, source);
+}
+
+void LocalFanout::Pace(const Recipient& receiver, size_t pending, const Source& source) {
+  PaceInline(receiver, pending, source);
+}
+
 bool LocalFanout::DeliverTo(Subscription& subscription, const Message& message,
                             const Source& source, const Shared* shared) {
   if (subscription.is_shadow()) [[unlikely]]
@@ -133,14 +148,7 @@ bool LocalFanout::DeliverTo(Subscription& subscription, const Message& message,
     client.Deliver(subscription, message, shared == nullptr ? Audience::kFew : shared->audience());
   }
   if (subscription.used_up()) expired_.push_back(&subscription);
-
-  const Options& options = *core_.options;
-  const auto pending = static_cast<int64_t>(client.outbound().pending_bytes());
-  if (pending > options.max_pending_bytes / 2 && options.stall_fast_producers) [[unlikely]] {
-    if (!client.stuck()) StallSource(source, ProducerStall::kStepMs, false);
-  }
-  if (core_.output_budget.tight()) [[unlikely]]
-    KeepToPace(client, source);
+  PaceInline(client, client.outbound().pending_bytes(), source);
   return true;
 }
 

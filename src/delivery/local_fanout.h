@@ -50,6 +50,8 @@ class LocalFanout {
   /// Whether something could become due in the midst of the run: the end of the subscription, a
   /// stall of the publisher, the end of a client that does not read.
   bool MayReachLimit(const Subscription& subscription, const Message& run) const;
+  /// Pauses the publisher if `pending` bytes for this receiver are too many.
+  void Pace(const Recipient& receiver, size_t pending, const Source& source);
 
  private:
   bool DeliverToLocal(std::span<subject::Subscriber* const> local, const Message& message,
@@ -58,6 +60,7 @@ class LocalFanout {
                                          const Source& source, const Shared* shared);
   bool DeliverOneByOne(Subscription& subscription, const Message& run, const Source& source);
   void Expire();
+  void PaceInline(const Recipient& receiver, size_t pending, const Source& source);
   void KeepToPace(const Recipient& client, const Source& source);
   void StallSource(const Source& source, uint32_t milliseconds, bool for_each_mib);
 

@@ -41,6 +41,10 @@ inline constexpr std::string_view kForClientsOnly = "! !";
 /// The same for Message::is_private, in front of that.
 inline constexpr std::string_view kPrivateMark = "? ?";
 
+/// In front of its group, a message that a server has passed on has this and the receiver's rank,
+/// twice.
+inline constexpr char kPassedOnMark = '~';
+
 /// Removes the mark from the front of a list of queue groups, if it is there.
 constexpr bool TakeMark(std::string_view mark, std::string_view& queues) {
   if (!queues.starts_with(mark) || (queues.size() > mark.size() && queues[mark.size()] != ' '))

@@ -1,7 +1,14 @@
 #include "delivery/peer_fanout.h"
 
+#include <array>
+#include <charconv>
+#include <cstdio>
+
+#include "delivery/leaf_output.h"
+#include "delivery/leaf_peer.h"
 #include "delivery/recipient.h"
 #include "delivery/route_recipient.h"
+#include "proto/route_parser.h"
 
 namespace martlet::delivery {
 
@@ -11,7 +18,9 @@ using subject::RouteKey;
 
 void PeerFanout::AddTarget(RouteKey route, std::string_view queue) {
   size_t i = 0;
-  while (i < targets_used_ && targets_[i].route != route) ++i;
+  while (i < targets_used_ && i < kFewTargets && targets_[i].route != route) ++i;
+  if (i == kFewTargets) [[unlikely]]
+    i = PlaceAmongMany(route);
   if (i == targets_used_) {
     if (targets_used_++ == targets_.size()) targets_.emplace_back();
     targets_[i].route = route;
@@ -21,6 +30,10 @@ void PeerFanout::AddTarget(RouteKey route, std::string_view queue) {
   std::string& queues = targets_[i].queues;
   if (!queues.empty()) queues += ' ';
   queues += queue;
+}
+
+size_t PeerFanout::PlaceAmongMany(RouteKey route) {
+  return places_.try_emplace(route, targets_used_).first->second;
 }
 
 bool PeerFanout::PickRemote(const MatchResult::Group& group, uint32_t pick) {
@@ -41,6 +54,8 @@ void PeerFanout::SendToTargets(const Message& message, const Source& source) {
     SendToRoute(targets_[i].route, targets_[i].queues, message, source, shared);
   }
   if (shared != nullptr) shared->Release();
+  // Not clear(), which would free the table.
+  for (size_t i = kFewTargets; i < targets_used_; ++i) places_.erase(targets_[i].route);
   targets_used_ = 0;
 }
 
@@ -49,7 +64,7 @@ void PeerFanout::SendToRoute(RouteKey route, std::string_view queues, const Mess
   const unsigned shard = subject::ShardOf(route);
   if (shard == core_.shard) {
     const auto found = core_.routes.find(route);
-    if (found == core_.routes.end()) return core_.stats.lost_routes.Add(message.count);
+    if (found == core_.routes.end()) return DeliverToLink(route, queues, message, source);
     return DeliverToRoute(*found->second, queues, message, source);
   }
   for (uint32_t next = 0; next < message.count;) {
@@ -72,25 +87,66 @@ void PeerFanout::SendToRoute(RouteKey route, std::string_view queues, const Mess
 }
 
 bool PeerFanout::PassOn(const MatchResult::Group& group, const Message& message,
-                        const Source& source) {
-  for (const Filter* filter : group.remote) {
-    if (filter->weight() == 0) continue;
-    SharedPayload* shared = nullptr;
-    SendToRoute(filter->route(), group.queue, message, source, shared);
-    if (shared != nullptr) shared->Release();
-    return true;
+                        const Source& source, uint32_t rank, bool have_left) {
+  const Filter* next = nullptr;
+  const Filter* other = nullptr;
+  const auto consider = [&](const Filter& filter) {
+    if (filter.weight() == 0) return;
+    if (filter.rank() == 0 && other == nullptr) other = &filter;
+    if (filter.rank() > rank && (next == nullptr || filter.rank() < next->rank())) next = &filter;
+  };
+  for (const Filter* filter : group.remote) consider(*filter);
+  for (const Filter* filter : group.leaves) {
+    if (filter->rank() != 0) consider(*filter);
   }
-  return false;
+  if (next == nullptr && (other == nullptr || !have_left)) return false;
+  std::array<char, 32> mark = {};
+  if (next != nullptr) {
+    std::snprintf(mark.data(), mark.size(), "%c%u %c%u ", kPassedOnMark, next->rank(),
+                  kPassedOnMark, next->rank());
+  }
+  SharedPayload* shared = nullptr;
+  SendToRoute((next != nullptr ? next : other)->route(), mark.data() + std::string(group.queue),
+              message, source, shared);
+  if (shared != nullptr) shared->Release();
+  return true;
+}
+
+uint32_t PeerFanout::TakeRank(std::string_view& queues) {
+  std::string_view rest = queues;
+  const std::string_view mark = proto::TakeQueue(rest);
+  uint32_t rank = 0;
+  if (!mark.starts_with(kPassedOnMark) || proto::TakeQueue(rest) != mark) return 0;
+  std::from_chars(mark.data() + 1, mark.data() + mark.size(), rank);
+  queues = rest;
+  return rank;
 }
 
 void PeerFanout::OnRouted(const MessageRecord& record) {
-  const auto found = core_.routes.find(record.route);
-  if (found == core_.routes.end()) {
-    return core_.stats.lost_routes.Add(record.message.count);
-  }
   const Source source = {nullptr, record.publisher, record.publisher_shard, UINT64_MAX,
                          record.origin};
+  const auto found = core_.routes.find(record.route);
+  if (found == core_.routes.end())
+    return DeliverToLink(record.route, record.queue, record.message, source);
   DeliverToRoute(*found->second, record.queue, record.message, source);
+}
+
+// Unlike a route, a link never holds its publishers: one of thousands must not stop the hub.
+void PeerFanout::DeliverToLink(RouteKey key, std::string_view queues, const Message& message,
+                               const Source& source) {
+  const auto found = core_.leaves.find(key);
+  if (found == core_.leaves.end() || found->second.output->connection().closing())
+    return core_.stats.lost_routes.Add(message.count);
+  LeafOutput& output = *found->second.output;
+  const LeafPeer& peer = *found->second.peer;
+  if (peer.import == nullptr) {
+    output.Deliver(message, queues, peer.takes_headers);
+  } else {
+    Message imported = message;
+    imported.subject = peer.import->ToLocal(message.subject, renamed_);
+    output.Deliver(imported, queues, peer.takes_headers);
+  }
+  local_.Pace(output.connection(), output.pending_bytes(), source);
 }
 
 void PeerFanout::OnHold(const HoldRecord& record) {

@@ -6,20 +6,22 @@
 #include <string_view>
 #include <vector>
 
+#include "delivery/local_fanout.h"
 #include "delivery/origin.h"
 #include "delivery/shard_core.h"
 #include "delivery/shard_fanout.h"
 
 namespace martlet::delivery {
 
-/// Makes one copy for each route, however many of its filters match, and holds publishers while a
-/// route has no room.
+/// Makes one copy for each route or link, however many of its filters match, and holds publishers
+/// while a route has no room.
 ///
 /// Ownership:  a part of Delivery.
 /// Thread:     its shard's.
 class PeerFanout {
  public:
-  PeerFanout(ShardCore& core, ShardFanout& shards) : core_(core), shards_(shards) {}
+  PeerFanout(ShardCore& core, LocalFanout& local, ShardFanout& shards)
+      : core_(core), local_(local), shards_(shards) {}
 
   bool has_targets() const { return targets_used_ > 0; }
   /// Notes a route for the present message. `queue` is empty for plain interest.
@@ -32,10 +34,13 @@ class PeerFanout {
   /// ShardFanout::Forward.
   void SendToRoute(subject::RouteKey route, std::string_view queues, const Message& message,
                    const Source& source, SharedPayload*& shared);
-  /// The group has no member here: the first server that has one gets the message, maybe the one
-  /// that it came from.
+  /// Nobody here has taken the message: the next Martlet above `rank` that has members gets it,
+  /// maybe the one that it came from. So it visits each of them at most once. Another kind of
+  /// server would not keep that order, and gets it only if the members here `have_left`.
   bool PassOn(const subject::MatchResult::Group& group, const Message& message,
-              const Source& source);
+              const Source& source, uint32_t rank, bool have_left);
+  /// Removes the mark of PassOn() from the front, and returns its rank. 0: there is none.
+  static uint32_t TakeRank(std::string_view& queues);
   /// A message of another shard for a route of this one.
   void OnRouted(const MessageRecord& record);
   /// Holds or releases a publisher of this shard.
@@ -46,9 +51,13 @@ class PeerFanout {
  private:
   void DeliverToRoute(RouteRecipient& route, std::string_view queues, const Message& message,
                       const Source& source);
+  [[gnu::noinline]] void DeliverToLink(subject::RouteKey key, std::string_view queues,
+                                       const Message& message, const Source& source);
+  [[gnu::noinline]] size_t PlaceAmongMany(subject::RouteKey route);
   void OnOrTo(unsigned shard, const HoldRecord& record);
 
   ShardCore& core_;
+  LocalFanout& local_;
   ShardFanout& shards_;
   // Routes that are to get the present message, and for which groups.
   struct Target {
@@ -57,6 +66,9 @@ class PeerFanout {
   };
   std::vector<Target> targets_;
   size_t targets_used_ = 0;  // of them; the rest are kept for their strings
+  static constexpr size_t kFewTargets = 8;
+  absl::flat_hash_map<subject::RouteKey, size_t> places_;  // of the targets behind the first few
+  std::string renamed_;                                    // the subject of an imported message
 };
 
 }  // namespace martlet::delivery

@@ -159,7 +159,9 @@ bool QueueDelivery::SendAsLastResort(const MatchResult::Group& group, const Mess
     if (shard == core_.shard || (tried & Only(shard)) != 0) continue;
     if (SendPick(group, shard, message, source, tried, Search::kLastResort)) return true;
   }
-  return false;
+  const Filter* const behind_link = leaves_.Pick(group, message, source);
+  if (behind_link != nullptr) peers_.AddTarget(behind_link->route(), group.queue);
+  return behind_link != nullptr;
 }
 
 bool QueueDelivery::Spread(const MatchResult::Group& group, const Message& run,
@@ -185,6 +187,7 @@ bool QueueDelivery::Spread(const MatchResult::Group& group, const Message& run,
                  .weight = filter->weight()});
     }
   }
+  if (draw_.size() == 0 && !picked_here) CollectLeaves(group, run, source);
   const bool others = draw_.size() != local_members;
   if (draw_.size() == 0 || (others && run.payload.size() > MessageRecord::kInlineBytesMax)) {
     return false;
@@ -202,6 +205,21 @@ bool QueueDelivery::Spread(const MatchResult::Group& group, const Message& run,
     }
   }
   return true;
+}
+
+void QueueDelivery::CollectLeaves(const MatchResult::Group& group, const Message& run,
+                                  const Source& source) {
+  core_.delivery_steps += group.leaves.size();
+  uint32_t room = UINT32_MAX;
+  for (const Filter* filter : group.leaves) {
+    const uint32_t weight = std::min(filter->weight(), room);
+    if (weight == 0 || !leaves_.Reaches(*filter, run, source)) continue;
+    room -= weight;
+    draw_.Add({.member = nullptr,
+               .shard = subject::ShardOf(filter->route()),
+               .route = filter->route(),
+               .weight = weight});
+  }
 }
 
 void QueueDelivery::OnQueuePick(const MessageRecord& record) {
@@ -234,7 +252,7 @@ void QueueDelivery::OnBounce(const MessageRecord& record) {
       return peers_.SendToTargets(record.message, source);
     }
     if (IsRouted(source.origin) && record.route != kRefusedByMembers &&
-        PassOn(*group, record.message, source))
+        PassOn(*group, record.message, source, 0))
       return;
   }
   core_.stats.lost_interest.Add();
@@ -244,15 +262,15 @@ void QueueDelivery::OnBounce(const MessageRecord& record) {
 }
 
 bool QueueDelivery::PassOn(const MatchResult::Group& group, const Message& message,
-                           const Source& source) {
-  if (HasRefusingMember(group, core_.shard, message)) return false;
+                           const Source& source, uint32_t rank) {
+  bool refuses = HasRefusingMember(group, core_.shard, message);
   for (const Filter* filter : group.filters) {
     for (unsigned shard = 0; shard < core_.index.shards(); ++shard) {
       const QueueRoster* const roster = RosterOf(*filter, shard);
-      if (roster != nullptr && roster->Refuses(message, group.queue)) return false;
+      refuses |= roster != nullptr && roster->Refuses(message, group.queue);
     }
   }
-  return peers_.PassOn(group, message, source);
+  return peers_.PassOn(group, message, source, rank, !refuses && group.leaves.empty());
 }
 
 // Fills `draw_` with the members of this shard that take messages. False when one of them may
@@ -342,7 +360,9 @@ std::optional<QueueDelivery::Pick> QueueDelivery::Draw(const MatchResult::Group&
     for (const auto& [pick, weight] : weighted) total += weight;
     if (total == 0) {
       // What another server has sent for members that have left goes on to a third.
-      if (std::exchange(has_routes, true)) return std::nullopt;
+      if (const Filter* const filter = leaves_.Pick(group, message, source))
+        return Pick{subject::ShardOf(filter->route()), filter->route()};
+      if (std::exchange(has_routes, true) || !IsRouted(source.origin)) return std::nullopt;
       add_routes();
       continue;
     }

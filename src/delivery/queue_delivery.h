@@ -5,6 +5,7 @@
 #include <optional>
 #include <string_view>
 
+#include "delivery/leaf_fanout.h"
 #include "delivery/local_fanout.h"
 #include "delivery/origin.h"
 #include "delivery/peer_fanout.h"
@@ -17,15 +18,20 @@ namespace martlet::delivery {
 
 /// Chooses among the members on all shards and servers with equal chance, and chooses again if the
 /// member cannot take the message. For other shards their rosters decide that in advance, which
-/// keeps a publisher's messages in order.
+/// keeps a publisher's messages in order. Members behind links get only what no other can take.
 ///
 /// Ownership:  a part of Delivery.
 /// Thread:     its shard's.
 class QueueDelivery {
  public:
   QueueDelivery(ShardCore& core, LocalFanout& local, ShardFanout& shards, PeerFanout& peers,
-                QueueMembers& members)
-      : core_(core), local_(local), shards_(shards), peers_(peers), members_(members) {}
+                LeafFanout& leaves, QueueMembers& members)
+      : core_(core),
+        local_(local),
+        shards_(shards),
+        peers_(peers),
+        leaves_(leaves),
+        members_(members) {}
 
   /// Returns whether a member was found. The caller sends to the routes that were noted.
   bool DeliverToGroup(const subject::MatchResult::Group& group, const Message& message,
@@ -62,11 +68,9 @@ class QueueDelivery {
   [[gnu::cold]] const Subscription* AnyTaker(const subject::MatchResult::Group& group,
                                              const Message& message, const Source& source);
 
-  /// For a message from another server that nobody here has taken: sends it to a third one if the
-  /// members have left. If they are there and refuse it, those elsewhere might send it back for
-  /// ever.
+  /// For a message from another server that nobody here has taken; see PeerFanout::PassOn().
   bool PassOn(const subject::MatchResult::Group& group, const Message& message,
-              const Source& source);
+              const Source& source, uint32_t rank);
 
  private:
   bool FindTaker(const subject::MatchResult::Group& group, unsigned shard, const Message& message,
@@ -82,6 +86,8 @@ class QueueDelivery {
   [[gnu::noinline]] bool TakeCredit(const Subscription& member, const Message& message,
                                     const Source& source);
   [[gnu::noinline]] bool DeliverReserved(uint32_t id, const Message& message, const Source& source);
+  [[gnu::noinline]] void CollectLeaves(const subject::MatchResult::Group& group, const Message& run,
+                                       const Source& source);
   bool CollectMembers(const subject::MatchResult::Group& group, const Message& run,
                       const Source& source);
   const Subscription* DeliverToLocalMember(const subject::MatchResult::Group& group,
@@ -94,6 +100,7 @@ class QueueDelivery {
   LocalFanout& local_;
   ShardFanout& shards_;
   PeerFanout& peers_;
+  LeafFanout& leaves_;
   QueueMembers& members_;
   QueueDraw draw_;
 };

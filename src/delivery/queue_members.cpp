@@ -105,7 +105,7 @@ bool QueueMembers::HasBroken(subject::AccountId account, std::string_view queue,
 }
 
 bool QueueMembers::IsOpen(const subject::MatchResult::Group& group) const {
-  if (!group.remote.empty() || core_.index.shards() == 1) return true;
+  if (!group.remote.empty() || !group.leaves.empty() || core_.index.shards() == 1) return true;
   for (const subject::Filter* filter : group.filters) {
     for (unsigned shard = 0; shard < core_.index.shards(); ++shard) {
       const QueueRoster* roster = RosterOf(*filter, shard);

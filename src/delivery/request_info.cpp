@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "base/ascii.h"
+#include "json/reader.h"
+#include "json/writer.h"
 #include "proto/trace_headers.h"
 
 namespace martlet::delivery {
@@ -35,6 +37,27 @@ void AppendWithRequestInfo(std::string_view block, std::string_view info, std::s
     if (!line.empty() && !NamesClient(line)) out.append(line).append("\r\n");
   }
   out.append(kRequestInfoHeader).append(": ").append(info).append("\r\n\r\n");
+}
+
+std::optional<std::string> BindRequestInfo(std::string_view block, std::string_view account) {
+  std::string_view line;
+  for (std::string_view rest = block; !NamesClient(line); line = TakeHeaderLine(rest)) {
+    if (rest.empty()) return std::nullopt;
+  }
+  std::string info = R"({"acc":)";
+  json::AppendQuoted(account, info);
+  const size_t least = info.size();
+  const auto keep = [&](std::string_view name, const json::Value& value) {
+    if (json::NameMatches(name, "acc") || value.kind == json::Kind::kNull) return;
+    json::AppendQuoted(name, info.append(","));
+    info += ':';
+    if (value.kind == json::Kind::kString) return json::AppendQuoted(value.text, info);
+    info += value.kind != json::Kind::kBool ? value.text : value.boolean ? "true" : "false";
+  };
+  if (!json::ReadObject(line.substr(line.find(':') + 1), keep).ok()) info.resize(least);
+  std::string bound;
+  AppendWithRequestInfo(block, info.append("}"), bound);
+  return bound;
 }
 
 }  // namespace martlet::delivery

@@ -1,6 +1,7 @@
 // The header that tells a service from which account a request comes. Pure.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -11,5 +12,9 @@ inline constexpr std::string_view kRequestInfoHeader = "Nats-Request-Info";
 /// Appends a header block: `block`, which may be empty or malformed, with `info` as the only header
 /// that names a client. REQUIRES: `info` has no line end.
 void AppendWithRequestInfo(std::string_view block, std::string_view info, std::string& out);
+
+/// For a request from a link: the block, in which that header names `account` and no other.
+/// Nothing: the block has no such header.
+std::optional<std::string> BindRequestInfo(std::string_view block, std::string_view account);
 
 }  // namespace martlet::delivery

@@ -29,11 +29,14 @@ void RouteRecipient::Deliver(const Message& message, std::string_view queues) {
   if (withholds_jetstream_ && message.subject.starts_with("$JS.")) [[unlikely]]
     return;
   const std::string_view account = accounts_.NameInLine(message.account);
+  const auto append = message.leaf_origin_bytes != 0 && takes_leaf_origins_
+                          ? &AppendRoutedLeafMessage
+                          : &AppendRouteMessage;
   if (message.is_private && is_martlet_) [[unlikely]] {
     const Marked marked = WithMark(kPrivateMark, queues);
-    AppendRouteMessage(message, account, {marked.data(), marked.size()}, takes_headers_, out());
+    append(message, account, {marked.data(), marked.size()}, takes_headers_, out());
   } else {
-    AppendRouteMessage(message, account, queues, takes_headers_, out());
+    append(message, account, queues, takes_headers_, out());
   }
   const uint64_t bytes = message.count * message.payload.size();
   core_.stats.route_out_messages.Add(message.count);

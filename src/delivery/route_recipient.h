@@ -57,6 +57,7 @@ class RouteRecipient : public Session {
 
   bool takes_headers_ = false;  // the peer
   bool is_martlet_ = false;
+  bool takes_leaf_origins_ = false;
   bool withholds_jetstream_ = false;
   CarriedAccounts accounts_;
   S2Output compressed_output_;

@@ -118,6 +118,7 @@ bool ServiceImports::Request(const accounts::Link& link, const Message& message,
   Frame& frame = frames_[depth_ - 1];
   Message request = message;
   request.account = link.exporter();
+  request.set_leaf_origin({});
   request.is_private = core_.versions.ExportsStreams(request.account);
   request.subject = RemoteSubject(link, message, frame);
   constexpr std::string_view kLongestReply = "_R_.12345678.123456789012.12345678.T";
@@ -228,6 +229,7 @@ bool ServiceImports::ReturnOne(const Message& response, const Source& source) {
   Frame& frame = frames_[depth_ - 1];
   Message back = response;
   back.account = entry->returns_to();
+  back.set_leaf_origin({});
   back.is_private = core_.versions.ExportsStreams(back.account);
   back.subject = frame.subject = entry->reply;
   const bool may_send = MayReturnTo(back.subject);

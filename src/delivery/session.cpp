@@ -39,6 +39,15 @@ void Session::ForgetRings() {
   std::erase_if(core_.waiting_for_rings, [&](const auto& wait) { return wait.session == this; });
 }
 
+// 24 bits come round again after 16 million keys.
+subject::RouteKey ShardCore::NextRouteKey() {
+  for (;;) {
+    route_keys = (route_keys + 1) & 0xffffff;
+    const subject::RouteKey key = shard << 24U | route_keys;
+    if (route_keys != 0 && !routes.contains(key) && !leaves.contains(key)) return key;
+  }
+}
+
 void ShardCore::FlushOutbox() {
   const ShardOutbox::Receivers before = outbox.blocked_receivers();
   if (before == 0) return;

@@ -25,6 +25,8 @@
 namespace martlet::delivery {
 
 class ImportHost;
+struct LeafPeer;
+class LeafOutput;
 class Recipient;
 class RouteRecipient;
 class Session;
@@ -101,6 +103,15 @@ struct ShardCore {
   void FlushOutbox();
   absl::flat_hash_map<uint64_t, Recipient*> clients;               // by client id
   absl::flat_hash_map<subject::RouteKey, RouteRecipient*> routes;  // the registered ones
+  /// A link has one key for its own account, and one for each stream import that it uses.
+  struct LeafTarget {
+    LeafOutput* output;
+    const LeafPeer* peer;
+  };
+  absl::flat_hash_map<subject::RouteKey, LeafTarget> leaves;
+  /// A key that neither of the two has.
+  subject::RouteKey NextRouteKey();
+  uint32_t route_keys = 0;  // the last one that was given
   BacklogSubjects backlog_subjects;
   /// When the oldest message that other shards have passed on in this turn was read there.
   uint64_t oldest_forwarded_ns = UINT64_MAX;

@@ -11,14 +11,15 @@ namespace martlet::delivery {
 namespace {
 
 // The fixed part of a message in a ring; the texts follow in this order: subject, shown subject,
-// reply, queue, header size, size, and the payloads when they are inline.
+// reply, queue, header size, size, the leaf origin behind its length if there is one, and the
+// payloads when they are inline.
 struct Header {
   RecordKind kind;
   uint8_t publisher_shard;
   uint8_t header_size_bytes;
   uint8_t size_bytes;
   Origin origin;
-  bool is_private;
+  uint8_t flags;
   uint16_t crowds;  // of kCrowd copies each
   subject::AccountId account;
   subject::RouteKey route;
@@ -36,6 +37,9 @@ struct Header {
   subject::ShardSet tried;
   SharedPayload* shared;
 };
+
+constexpr uint8_t kIsPrivate = 1;
+constexpr uint8_t kHasLeafOrigin = 2;
 
 constexpr uint32_t kCrowd = Interconnect::kCrowd;
 uint16_t Crowds(uint32_t copies) {
@@ -102,7 +106,9 @@ size_t SharedPayload::Release() {
 size_t MessageRecord::EncodedBytes() const {
   return sizeof(Header) + message.subject.size() + message.shown_subject.size() +
          message.reply.size() + queue.size() + message.header_size_text.size() +
-         message.size_text.size() + (shared == nullptr ? PayloadsBytes(message) : 0);
+         message.size_text.size() +
+         (message.leaf_origin_bytes == 0 ? 0 : sizeof(uint16_t) + message.leaf_origin_bytes) +
+         (shared == nullptr ? PayloadsBytes(message) : 0);
 }
 
 size_t MessageRecord::Burden() const { return delivery::Burden(shared, Crowds(copies)); }
@@ -114,7 +120,8 @@ void MessageRecord::Encode(char* to) const {
       .header_size_bytes = static_cast<uint8_t>(message.header_size_text.size()),
       .size_bytes = static_cast<uint8_t>(message.size_text.size()),
       .origin = origin,
-      .is_private = message.is_private,
+      .flags = static_cast<uint8_t>((message.is_private ? kIsPrivate : 0) |
+                                    (message.leaf_origin_bytes != 0 ? kHasLeafOrigin : 0)),
       .crowds = Crowds(copies),
       .account = message.account,
       .route = route,
@@ -140,6 +147,10 @@ void MessageRecord::Encode(char* to) const {
   to = PutBytes(to, queue);
   to = PutBytes(to, message.header_size_text);
   to = PutBytes(to, message.size_text);
+  if (message.leaf_origin_bytes != 0) [[unlikely]] {
+    std::memcpy(to, &message.leaf_origin_bytes, sizeof(uint16_t));
+    to = PutBytes(to + sizeof(uint16_t), message.leaf_origin());
+  }
   if (shared != nullptr) return;
   if (message.picks == nullptr) {
     PutBytes(to, message.span());
@@ -164,13 +175,18 @@ MessageRecord MessageRecord::Decode(std::span<const char> from) {
   record.origin = header.origin;
   record.copies = header.crowds * kCrowd;
   record.message.account = header.account;
-  record.message.is_private = header.is_private;
+  record.message.is_private = (header.flags & kIsPrivate) != 0;
   record.message.subject = Take(at, header.subject_bytes);
   record.message.shown_subject = Take(at, header.shown_bytes);
   record.message.reply = Take(at, header.reply_bytes);
   record.queue = Take(at, header.queue_bytes);
   record.message.header_size_text = Take(at, header.header_size_bytes);
   record.message.size_text = Take(at, header.size_bytes);
+  if ((header.flags & kHasLeafOrigin) != 0) [[unlikely]] {
+    uint16_t bytes = 0;
+    std::memcpy(&bytes, Take(at, sizeof bytes).data(), sizeof bytes);
+    record.message.set_leaf_origin(Take(at, bytes));
+  }
   record.message.header_bytes = header.header_bytes;
   record.shared = header.shared;
   record.message.count = header.count;

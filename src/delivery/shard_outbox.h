@@ -50,6 +50,8 @@ class ShardOutbox {
   void SendPlain(unsigned to, const Record& record) {
     SendBytes(to, {reinterpret_cast<const char*>(&record), sizeof record});
   }
+  /// The same for a record with text behind it.
+  void SendBytes(unsigned to, std::span<const char> record);
 
   /// Tells the other stream shards that the subscribers of a filter have changed. What
   /// does not fit into the ring is merged into one record for all filters.
@@ -154,7 +156,6 @@ class ShardOutbox {
   void TakeBackLent();
   void TellStreams(unsigned to, subject::AccountId account, std::string_view filter);
   void Defer(unsigned to, const MessageRecord& record);
-  void SendBytes(unsigned to, std::span<const char> record);
   char* Prepare(unsigned to, size_t record_bytes, size_t burden);
 
   Interconnect& interconnect_;

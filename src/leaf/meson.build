@@ -3,6 +3,7 @@ subdir('remotes')
 
 leaf_lib = static_library('leaf',
   'domains.cpp',
+  'interest_table.cpp',
   'rules.cpp',
   leaf_handshake_sources,
   leaf_remotes_sources,

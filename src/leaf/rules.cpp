@@ -56,6 +56,12 @@ bool Rules::TakesChecked(std::string_view subject) const {
          !(is_spoke_ && Matches(denied_, subject));
 }
 
+bool Rules::DeniesAlias(std::string_view subject) const {
+  return std::ranges::any_of(takes_.deny, [&](const std::string& entry) {
+    return subject::Matches(entry, subject) && std::ranges::count(denied_, entry) == 0;
+  });
+}
+
 bool Rules::Announces(std::string_view filter) const {
   if (IsExemptInterest(filter)) return true;
   if (IsRelayedReply(filter) && subject::HasWildcard(filter)) return true;

@@ -23,14 +23,13 @@ class Rules {
   bool Sends(std::string_view subject) const {
     return (sends_ordinary_ && subject.front() != '$') || SendsChecked(subject);
   }
-  /// The same for the stored subject of a consumer's message, for which only denials count.
-  bool Shows(std::string_view stored_subject) const {
-    return !Matches(sends_.deny, stored_subject);
-  }
   /// A message may come from it, not counting permitted responses.
   bool Takes(std::string_view subject) const {
     return (takes_ordinary_ && subject.front() != '$') || TakesChecked(subject);
   }
+  /// For what a JetStream domain's subject stands for. A denial of the whole API says only what
+  /// holds on every link, and leaves the domain open.
+  bool DeniesAlias(std::string_view subject) const;
   /// The peer is told of interest in the filter. It closes the link if it is told too much.
   bool Announces(std::string_view filter) const;
   /// The peer may want the filter. Messages for a wildcard are checked one by one.

@@ -117,4 +117,18 @@ std::string RouteErrorText(const RouteErrorDetail& detail, std::string_view acco
   }
 }
 
+std::string LeafErrorText(const RouteErrorDetail& detail) {
+  if (detail.error == RouteParseError::kControlLine) return RouteErrorText(detail);
+  if (detail.error == RouteParseError::kUnknownOperation)
+    return "Leafnode" + RouteErrorText(detail).substr(std::string_view("Router").size());
+  const std::string input = GoQuote(detail.input.substr(0, kInputBytesMax));
+  const std::string bare = input.substr(1, input.size() - 2);
+  if (detail.error == RouteParseError::kPayload) return "maximum payload exceeded: " + bare;
+  const std::string_view reader = detail.kind == RouteOpKind::kLeafSub     ? "processLeafSub"
+                                  : detail.kind == RouteOpKind::kLeafUnsub ? "processLeafUnsub"
+                                  : detail.kind == RouteOpKind::kHmsg ? "processLeafHeaderMsgArgs"
+                                                                      : "processLeafMsgArgs";
+  return std::string(reader) + " " + std::string(WordsOf(detail)) + ": '" + bare + "'";
+}
+
 }  // namespace martlet::proto

@@ -51,4 +51,13 @@ inline void AppendRoutedUnsub(std::string_view account, std::string_view subject
   out += "\r\n";
 }
 
+/// Appends LS+, or LS- for a weight of 0. On a route `front` has origin and account; on a link it
+/// is empty. Source: docs/internals/spec/leafnodes.md section 2.1.
+inline void AppendLeafInterest(std::string_view front, std::string_view subject,
+                               std::string_view queue, uint32_t weight, std::string& out) {
+  internal::AppendInterest(weight == 0 ? "LS- " : "LS+ ", front, subject, queue, out);
+  if (weight != 0 && !queue.empty()) out.append(" ").append(std::to_string(weight));
+  out += "\r\n";
+}
+
 }  // namespace martlet::proto

@@ -97,6 +97,8 @@ struct RouteErrorDetail {
 /// Returns the log line for an error, in the reference's words. `account` is the one to which the
 /// route is dedicated, if any.
 std::string RouteErrorText(const RouteErrorDetail& detail, std::string_view account = {});
+/// The same for a link to a leaf node or a hub.
+std::string LeafErrorText(const RouteErrorDetail& detail);
 
 /// Splits the bytes of a route into operations. Pure: no I/O, no clock.
 ///

@@ -26,8 +26,8 @@ void Departures::Add(const ClientSession& client, ClientSubscriptions::Set subsc
   if (Withdraw(departure, context_.Steps() + ShardContext::kShareSteps)) departures_.pop_back();
 }
 
-void Departures::Add(std::unique_ptr<RemoteInterest> interest) {
-  if (Withdraw(*interest, context_.Steps() + ShardContext::kShareSteps)) return;
+void Departures::Add(std::unique_ptr<RemoteInterest> interest, uint64_t steps_max) {
+  if (Withdraw(*interest, steps_max)) return;
   interests_.push_back(std::move(interest));
 }
 
@@ -41,10 +41,7 @@ bool Departures::Continue() {
 }
 
 bool Departures::Withdraw(RemoteInterest& interest, uint64_t steps_max) {
-  const size_t before = interest.size();
-  const bool done = interest.Withdraw([&] { return context_.Steps() < steps_max; });
-  context_.stats.remote_subscriptions.Subtract(before - interest.size());
-  return done;
+  return interest.Withdraw([&] { return context_.Steps() < steps_max; });
 }
 
 /// True when none is left.

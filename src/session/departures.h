@@ -29,8 +29,9 @@ class Departures {
 
   /// A small number of subscriptions is removed immediately.
   void Add(const ClientSession& client, ClientSubscriptions::Set subscriptions);
-  /// The interest of a server whose route has closed.
-  void Add(std::unique_ptr<RemoteInterest> interest);
+  /// The interest of a server whose route or link has closed. It is removed at once until the shard
+  /// has done `steps_max`.
+  void Add(std::unique_ptr<RemoteInterest> interest, uint64_t steps_max);
   /// Goes on, for a connection's share of a turn; true while there is more to do.
   bool Continue();
   bool Has(const Session& client) const;

@@ -18,6 +18,8 @@ class OwnedMessage {
         header_bytes_(static_cast<uint32_t>(headers.size())),
         subject_(like.subject),
         reply_(like.reply),
+        shown_subject_(like.shown_subject),
+        leaf_origin_(like.leaf_origin()),
         header_size_(headers.empty() ? "" : std::to_string(headers.size())),
         size_(std::to_string(headers.size() + body.size())) {
     line_.reserve(headers.size() + body.size() + 2);
@@ -28,12 +30,15 @@ class OwnedMessage {
   delivery::Message view() const {
     return {.account = account_,
             .is_private = is_private_,
+            .leaf_origin_bytes = static_cast<uint16_t>(leaf_origin_.size()),
             .subject = subject_,
+            .shown_subject = shown_subject_,
             .reply = reply_,
             .header_size_text = header_size_,
             .size_text = size_,
             .header_bytes = header_bytes_,
-            .payload = {line_.data(), line_.size() - 2}};
+            .payload = {line_.data(), line_.size() - 2},
+            .leaf_origin_data = leaf_origin_.data()};
   }
 
  private:
@@ -42,6 +47,8 @@ class OwnedMessage {
   uint32_t header_bytes_;
   std::string subject_;
   std::string reply_;
+  std::string shown_subject_;
+  std::string leaf_origin_;
   std::string header_size_;
   std::string size_;
   std::string line_;

@@ -61,9 +61,9 @@ struct ShardContext : delivery::ShardCore {
   RemoteClients* remote_clients = nullptr;
   const auth::ServerIdentity* identity = nullptr;  // the server's keys
   AccountClients account_clients;
+  std::vector<ClientSession*> uplinks;     // the links that are up and lead to a hub
   Tracer* tracer = nullptr;                // null: nothing is traced
   std::vector<Service*> services_at_work;  // that want Work() in this turn
-  uint32_t route_keys = 0;                 // the last one that was given
   base::LinkedList roster;  // clients in the order of their arrival, interspersed with markers
 
   /// Handles what other shards have sent; set by the shard. Sessions call it where the order of

@@ -53,6 +53,8 @@ void Shard::OnRecord(std::span<const char> record) {
       return delivery_.OnRecord(record);
     case RecordKind::kInterest:
       return interest_.OnRecord(delivery::DecodePlain<delivery::InterestRecord>(record));
+    case RecordKind::kPeerInterest:
+      return interest_.OnPeerInterest(session::PeerInterest::Decode(record));
     case RecordKind::kStreamInterest:
       return streams_->OnInterestChanged(record);
     case RecordKind::kTrace:

@@ -82,7 +82,11 @@ Filter::Filter(const Identity& identity, unsigned owner)
       queued_(!identity.queue.empty()),
       remote_(identity.route != 0) {
   static_assert(sizeof(Filter) == 56);
-  if (remote_) own_.BecomeRemote(identity.route, 1);
+  if (remote_) {
+    own_.BecomeRemote(identity.route, identity.rank, identity.leaf);
+    own_.set_weight(1);
+    if (identity.leaf != nullptr) identity.leaf->Acquire();
+  }
   char* out = std::copy(identity.text.begin(), identity.text.end(), Chars());
   if (!queued_) return;
   const auto queue_bytes = static_cast<uint32_t>(identity.queue.size());
@@ -91,6 +95,7 @@ Filter::Filter(const Identity& identity, unsigned owner)
 }
 
 Filter::~Filter() {
+  if (remote_ && leaf() != nullptr) leaf()->Release();
   Others* const others = others_.load(std::memory_order_relaxed);
   if (others == nullptr) return;
   for (uint32_t i = 0; i < others->shards; ++i) {

@@ -20,6 +20,15 @@ namespace martlet::subject {
 using RouteKey = uint32_t;
 constexpr unsigned ShardOf(RouteKey route) { return route >> 24U; }
 
+class Annotation;
+
+/// Who holds a remote filter; see the functions of Filter.
+struct Remote {
+  RouteKey route = 0;
+  uint32_t rank = 0;
+  const Annotation* leaf = nullptr;
+};
+
 /// Shards of one server at most; a set of shards is one word.
 inline constexpr unsigned kShardsMax = 64;
 using ShardSet = uint64_t;
@@ -30,6 +39,27 @@ class Filter;
 struct Subscriber {
   Filter* filter = nullptr;  // null: not in the index
   uint32_t position = 0;     // in its shard's list of the filter
+};
+
+/// Says which leaf node or hub wants a filter; see delivery::LeafPeer. Its filters keep it alive.
+///
+/// Thread: any; only the count changes.
+class Annotation {
+ public:
+  Annotation() = default;
+  Annotation(const Annotation&) = delete;
+  Annotation& operator=(const Annotation&) = delete;
+
+  void Acquire() const { references_.fetch_add(1, std::memory_order_relaxed); }
+  void Release() const {
+    if (references_.fetch_sub(1, std::memory_order_acq_rel) == 1) delete this;
+  }
+
+ protected:
+  virtual ~Annotation() = default;
+
+ private:
+  mutable std::atomic<uint32_t> references_{1};
 };
 
 /// One shard's members of one filter.
@@ -61,12 +91,13 @@ class LocalList {
     std::atomic_ref(word_.roster).store(roster, std::memory_order_release);
   }
 
-  /// The filter of another server has no local members. It stores the route in place of the time,
-  /// and the weight in place of the number of members.
-  void BecomeRemote(RouteKey route, uint32_t weight) {
-    word_.active_since = route;
-    set_weight(weight);
+  /// The filter of another server has no local members. It stores the route and its rank in place
+  /// of the time, the annotation in place of a member, and the weight in place of their number.
+  void BecomeRemote(RouteKey route, uint32_t rank, const Annotation* leaf) {
+    word_.active_since = uint64_t{rank} << 32U | route;
+    one_ = reinterpret_cast<Subscriber*>(const_cast<Annotation*>(leaf));
   }
+  const Annotation* annotation() const { return reinterpret_cast<const Annotation*>(one_); }
   void set_weight(uint32_t weight) { count_.store(weight, std::memory_order_relaxed); }
 
   /// Both return the new size. Push records the position in the subscriber, and Erase uses it.
@@ -125,6 +156,8 @@ class Filter : public BasicListNode<StdSync> {
     std::string_view text;
     std::string_view queue;
     RouteKey route = 0;  // 0: wanted by clients of this server
+    uint32_t rank = 0;
+    const Annotation* leaf = nullptr;
   };
 
   /// `owner` is the shard whose members are stored inline. Memory comes from its pool.
@@ -135,7 +168,8 @@ class Filter : public BasicListNode<StdSync> {
 
   bool Is(const Identity& identity) const {
     return account_ == identity.account && kind_ == identity.kind &&
-           remote_ == (identity.route != 0) && (!remote_ || route() == identity.route) &&
+           remote_ == (identity.route != 0) &&
+           (!remote_ || (route() == identity.route && leaf() == identity.leaf)) &&
            EqualText(text(), identity.text) && queue() == identity.queue;
   }
 
@@ -165,6 +199,10 @@ class Filter : public BasicListNode<StdSync> {
   /// Wanted by another server, over this route; `weight` is the number of its members of the group.
   bool remote() const { return remote_; }
   RouteKey route() const { return static_cast<RouteKey>(own_.active_since()); }
+  /// Orders the Martlets of a cluster alike on all of them. 0: the peer is something else.
+  uint32_t rank() const { return static_cast<uint32_t>(own_.active_since() >> 32U); }
+  /// Of a remote filter. Null: it is wanted by the peer's own clients, not behind a link.
+  const Annotation* leaf() const { return own_.annotation(); }
   uint32_t weight() const { return own_.size(); }
   void set_weight(uint32_t weight) { own_.set_weight(weight); }
 

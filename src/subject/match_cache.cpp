@@ -128,7 +128,8 @@ void MatchCache::Ask(AccountId account, std::string_view subject, uint64_t hash,
     if (IsTrackedReply(subject)) result.crossings |= MatchResult::kTrackedReply;
   }
   stats_.steps += result.steps;
-  const size_t filters = result.plain.size() + result.groups.size() + result.remote.size();
+  const size_t filters =
+      result.plain.size() + result.groups.size() + result.remote.size() + result.leaves.size();
   if (filters > kManyFilters) filters_ += filters;
 }
 

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string_view>
 #include <vector>
 
@@ -13,6 +14,35 @@
 #include "subject/generations.h"
 
 namespace martlet::subject {
+
+/// Filters that are wanted behind links. One word, because most results have none.
+class LeafFilters {
+ public:
+  LeafFilters() = default;
+  LeafFilters(const LeafFilters& other) {
+    for (const Filter* filter : other) push_back(filter);
+  }
+  LeafFilters(LeafFilters&&) = default;
+  LeafFilters& operator=(LeafFilters other) {
+    all_.swap(other.all_);
+    return *this;
+  }
+
+  bool empty() const { return all_ == nullptr || all_->empty(); }
+  size_t size() const { return all_ == nullptr ? 0 : all_->size(); }
+  const Filter* const* begin() const { return all_ == nullptr ? nullptr : all_->data(); }
+  const Filter* const* end() const { return begin() + size(); }
+  [[gnu::noinline]] void push_back(const Filter* filter) {
+    if (all_ == nullptr) all_ = std::make_unique<std::vector<const Filter*>>();
+    all_->push_back(filter);
+  }
+  void clear() {
+    if (all_ != nullptr) all_->clear();
+  }
+
+ private:
+  std::unique_ptr<std::vector<const Filter*>> all_;
+};
 
 /// The filters that match a subject, and a summary of them. The first cache line shows whether the
 /// result is still valid and which shards are interested; the second names the subscribers.
@@ -24,6 +54,7 @@ struct alignas(64) MatchResult {
     std::string_view queue;  // points into the first filter
     Filters filters;         // of this server
     Filters remote;          // of other servers, with their weights
+    LeafFilters leaves;      // the same behind links, of this server or of a peer
   };
 
   /// What leads out of the account. MatchCache finds these, not the index.
@@ -46,7 +77,8 @@ struct alignas(64) MatchResult {
   uint32_t local_filters = 0;
   uint8_t crossings = 0;  // bits of Crossing
   const LocalList* first_local = nullptr;
-  Filters remote;  // plain ones of other servers; a route may appear more than once
+  Filters remote;      // plain ones of other servers; a route may appear more than once
+  LeafFilters leaves;  // the same behind links, of this server or of a peer
   /// That it took to find all this. To look at a filter, or at the shape of some, is a step: it
   /// takes some 50 ns where they are far apart in memory.
   uint32_t steps = 0;
@@ -69,11 +101,14 @@ struct alignas(64) MatchResult {
     return found != groups.end() && found->queue == queue ? &*found : nullptr;
   }
 
-  bool empty() const { return plain.empty() && groups.empty() && remote.empty() && crossings == 0; }
+  bool empty() const {
+    return plain.empty() && groups.empty() && remote.empty() && crossings == 0 && leaves.empty();
+  }
   void Clear() {
     plain.clear();
     groups.clear();
     remote.clear();
+    leaves.clear();
     plain_shards = 0;
     local_filters = 0;
     first_local = nullptr;

@@ -196,11 +196,17 @@ void SubjectIndex::Bury(unsigned shard) {
 }
 
 Filter& SubjectIndex::AddRemote(unsigned shard, AccountId account, std::string_view filter,
-                                std::string_view queue, RouteKey route, uint32_t weight) {
+                                std::string_view queue, const Remote& remote, uint32_t weight) {
   own_[shard].steps += kStepsOfChange;
   const FilterForm form = FormOf(account, filter);
-  const Filter::Identity identity = {
-      FilterList::KeyOf(form.hash), account, form.kind, filter, queue, route};
+  const Filter::Identity identity = {FilterList::KeyOf(form.hash),
+                                     account,
+                                     form.kind,
+                                     filter,
+                                     queue,
+                                     remote.route,
+                                     remote.rank,
+                                     remote.leaf};
   const auto make = [&] {
     NoteWildcards(account, form, filter.front());
     if (form.kind == FilterKind::kMixed) AcquireShape(shard, form);
@@ -314,6 +320,8 @@ class SubjectIndex::Probes {
   }
   // Also with a weight of 0, for that may change without a new match.
   void AppendRemote(const Filter& filter) {
+    if (filter.leaf() != nullptr) [[unlikely]]
+      return (filter.queued() ? GroupOf(filter).leaves : result_.leaves).push_back(&filter);
     (filter.queued() ? GroupOf(filter).remote : result_.remote).push_back(&filter);
   }
   MatchResult::Group& GroupOf(const Filter& filter) {
@@ -347,6 +355,7 @@ class SubjectIndex::Probes {
       MatchResult::Group& same = groups[last];
       same.filters.insert(same.filters.end(), group.filters.begin(), group.filters.end());
       same.remote.insert(same.remote.end(), group.remote.begin(), group.remote.end());
+      for (const Filter* filter : group.leaves) same.leaves.push_back(filter);
     }
     groups.resize(last + 1);
   }

@@ -100,7 +100,11 @@ class SubjectIndex {
 
   /// Adds the interest of another server, over a route that the shard owns. REQUIRES: it is new.
   Filter& AddRemote(unsigned shard, AccountId account, std::string_view filter,
-                    std::string_view queue, RouteKey route, uint32_t weight);
+                    std::string_view queue, const Remote& remote, uint32_t weight);
+  Filter& AddRemote(unsigned shard, AccountId account, std::string_view filter,
+                    std::string_view queue, RouteKey route, uint32_t weight) {
+    return AddRemote(shard, account, filter, queue, Remote{.route = route}, weight);
+  }
   void RemoveRemote(unsigned shard, Filter& filter);
 
   /// Calls `each` for filters from the place `from` on (0: the first), those being removed

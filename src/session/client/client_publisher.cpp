@@ -7,6 +7,7 @@
 
 #include "base/go_text.h"
 #include "delivery/delivery.h"
+#include "session/client/audit_header.h"
 #include "session/system/barriers.h"
 #include "session/system/latency_sampling.h"
 #include "session/system/system_events.h"
@@ -189,23 +190,11 @@ void ClientPublisher::DeliverTraced(const Message& message, const proto::TraceRe
   if (!is_taken) context_.delivery->AnswerNoResponders(message, client_);
 }
 
-// The server that performs a request may be another one, so the client travels with it, while
-// somebody listens to the advisories. False: the message takes the usual path.
+// False: the message takes the usual path.
 bool ClientPublisher::DeliverAudited(const Message& message) {
-  const std::string_view subject = message.subject;
-  if (!subject.starts_with("$JS.API.") || subject.starts_with("$JS.API.CONSUMER.MSG.NEXT.") ||
-      subject.starts_with("$JS.API.DIRECT.GET.")) {
-    return false;
-  }
-  // A client must not name another one.
-  if (message.header_bytes == 0 &&
-      context_.cache.Match(message.account, "$JS.EVENT.ADVISORY.API").empty()) {
-    return false;
-  }
-  const OwnedMessage named =
-      WithOwnHeader(message, proto::kClientHeader, DescribeForAudit(client_));
-  Deliver(named.view(), context_.cache.Match(message.account, subject));
-  return true;
+  const std::optional<OwnedMessage> named = WithAuditHeader(message, client_);
+  if (named) Deliver(named->view(), context_.cache.Match(message.account, message.subject));
+  return named.has_value();
 }
 
 /// However it was parsed. False: it was refused, or was for the server itself.

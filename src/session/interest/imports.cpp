@@ -2,6 +2,7 @@
 
 #include "delivery/delivery.h"
 #include "session/client/client_session.h"
+#include "session/interest/leaf_board.h"
 #include "session/interest/local_interest.h"
 #include "session/system/system_events.h"
 #include "subject/reserved.h"
@@ -42,6 +43,7 @@ const accounts::Version* Imports::Apply(const accounts::Change& change) {
     replies.OnImportsChanged(change.id, now);
     if (now != nullptr) latency_.Prepare(*now);
   }
+  if (before != nullptr || now != nullptr) context_.interest->leaves().OnAccountChanged(change.id);
   if (change.version == nullptr) replies.CloseInbox(change.id);
   return old == nullptr ? nullptr : replaced_.emplace_back(std::move(old)).get();
 }

@@ -7,10 +7,15 @@
 #include <string>
 #include <vector>
 
+#include <absl/functional/function_ref.h>
+
 #include "delivery/leaf_output.h"
+#include "leaf/interest_table.h"
 #include "leaf/role.h"
+#include "leaf/rules.h"
 #include "proto/route_parser.h"
 #include "session/intake.h"
+#include "session/interest/remote_interest.h"
 
 namespace martlet::session {
 
@@ -19,7 +24,7 @@ class ClientSession;
 /// Announces this server's interest from its construction on, and withdraws the peer's at its end.
 ///
 /// Thread: its shard's.
-class LeafTraffic {
+class LeafTraffic final : public leaf::InterestTable::Listener {
  public:
   /// For the caller to report; each ends the link.
   enum class Fault : uint8_t { kNone, kLoop, kForbiddenInterest, kForbiddenMessage };
@@ -36,10 +41,37 @@ class LeafTraffic {
   /// Sends the PONG, behind all interest.
   void AnswerPing();
 
-  const leaf::Role& role() const;
+  const leaf::Role& role() const { return role_; }
+  const leaf::Rules& rules() const { return *wanted_->leaf()->rules; }
+  /// The route() of its filters in the index.
+  subject::RouteKey key() const { return wanted_->key(); }
   /// Of the peer.
-  size_t subscriptions() const;
-  std::vector<std::string> Subjects(size_t count_max) const;
+  size_t subscriptions() const { return wanted_->size(); }
+
+  // For the LeafBoard.
+  void Tell(std::string_view subject, std::string_view queue, uint32_t weight) override;
+  bool has_room() const;
+  bool knows_all() const { return knows_all_; }
+  void OnToldAll();
+  void OnImportsChanged();
+
+ private:
+  std::unique_ptr<RemoteInterest> Open(accounts::LinkPointer import,
+                                       std::shared_ptr<const leaf::Rules> rules);
+  void Close(std::unique_ptr<RemoteInterest> interest, uint64_t steps_max);
+  bool MayAdd();
+  void ChangeShadows(std::string_view subject, std::string_view queue, int64_t change,
+                     absl::FunctionRef<bool(const accounts::LinkPointer&)> applies);
+
+  ClientSession& client_;
+  delivery::LeafOutput& output_;
+  const leaf::Role role_;
+  std::unique_ptr<RemoteInterest> wanted_;
+  // The same in the accounts of its stream imports, for each that it uses. A filter's weight is the
+  // sum of those that lead to it.
+  std::vector<std::unique_ptr<RemoteInterest>> shadows_;
+  bool knows_all_ = false;
+  uint32_t pongs_owed_ = 0;
 };
 
 }  // namespace martlet::session

@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "base/fence.h"
+#include "delivery/leaf_peer.h"
+#include "session/interest/leaf_board.h"
 #include "session/interest/route_interest.h"
 #include "session/shard_context.h"
 
@@ -12,15 +14,17 @@ namespace martlet::session {
 using subject::Filter;
 using subject::ShardSet;
 
-namespace {
-
-// What peers are told: of a plain filter whether it is wanted, of a group how many want it.
-uint32_t WeightOf(const Filter& filter) {
+uint32_t AnnouncedWeight(const Filter& filter) {
   if (!filter.queued()) return uint32_t{filter.Shards() != 0};
   return filter.queue() == kPrivateGroup ? 0 : filter.TotalMembers();
 }
 
-}  // namespace
+LocalInterest::LocalInterest(ShardContext& context)
+    : context_(context), leaves_(std::make_unique<LeafBoard>(context)) {}
+
+bool LocalInterest::busy() const {
+  return walking_ || !newcomers_.empty() || !dropped_.empty() || leaves_->busy();
+}
 
 unsigned LocalInterest::shard_id() const { return context_.shard; }
 
@@ -37,7 +41,8 @@ void LocalInterest::Unpin(Filter& filter) { context_.index.Unpin(context_.shard,
 void LocalInterest::Announce(Filter& filter) {
   base::FullFence();
   const ShardSet listeners =
-      context_.outbox.interconnect().interest_listeners().load(std::memory_order_relaxed);
+      context_.outbox.interconnect().interest_listeners().load(std::memory_order_relaxed) |
+      context_.outbox.interconnect().leaf_listeners().load(std::memory_order_relaxed);
   // Streams do not care about the subscriptions of other streams.
   const ShardSet streams = context_.outbox.interconnect().stream_shards();
   if ((listeners & streams) != 0 && (streams >> context_.shard & 1) == 0) {
@@ -75,10 +80,11 @@ LocalInterest::Table* LocalInterest::TableOf(AccountId account) {
 
 // Compares what is true now with what was told last. Takes over the pin.
 void LocalInterest::Look(Filter& pinned) {
+  const uint32_t weight = AnnouncedWeight(pinned);
+  leaves_->OnLocal(pinned, weight);
   Table* const its_table = TableOf(pinned.account());
   if (its_table == nullptr) return Unpin(pinned);
   Table& table = *its_table;
-  const uint32_t weight = WeightOf(pinned);
   const auto found = table.places.find(&pinned);
   if (found == table.places.end()) {
     if (weight == 0) return Unpin(pinned);
@@ -102,6 +108,16 @@ void LocalInterest::Look(Filter& pinned) {
     }
   }
   Unpin(pinned);
+}
+
+void LocalInterest::OnPeerInterest(const PeerInterest& interest) {
+  leaves_->OnPeerInterest(interest);
+  if (interest.share.holder != leaf::Holder::kDownlink || routes_.empty()) return;
+  const std::optional<uint32_t> weight = downlinks_.Set(interest);
+  if (!weight) return;
+  PeerInterest sum = interest;
+  sum.weight = *weight;
+  for (RouteInterest* route : routes_) route->TellDownlink(sum);
 }
 
 void LocalInterest::Tell(const Filter& filter, uint32_t weight) {
@@ -153,6 +169,7 @@ void LocalInterest::Leave(RouteInterest& route) {
   const ShardSet self = ShardSet{1} << context_.shard;
   context_.outbox.interconnect().interest_listeners().fetch_and(~self, std::memory_order_relaxed);
   walking_ = false;
+  downlinks_.Clear();
 }
 
 void LocalInterest::DropTablesOfNobody() {
@@ -180,7 +197,8 @@ bool LocalInterest::Continue() {
   if (!busy()) return false;
   const bool drops = ContinueDropping();
   const bool walks = ContinueWalk();
-  return ContinueNewcomers() || walks || drops;
+  leaves_->Continue();
+  return ContinueNewcomers() || walks || drops || leaves_->busy();
 }
 
 bool LocalInterest::ContinueDropping() {
@@ -194,7 +212,11 @@ bool LocalInterest::ContinueDropping() {
 bool LocalInterest::ContinueWalk() {
   if (!walking_) return false;
   walk_from_ = context_.index.Walk(walk_from_, kPieceFilters, [&](Filter& filter) {
-    if (filter.remote() || WeightOf(filter) == 0 || !IsCarried(filter.account())) return;
+    if (filter.remote() && filter.leaf() != nullptr &&
+        PeerOf(filter).holder == leaf::Holder::kDownlink) {
+      OnPeerInterest(PeerInterest::Of(filter));
+    }
+    if (filter.remote() || AnnouncedWeight(filter) == 0 || !IsCarried(filter.account())) return;
     if (context_.index.TryPin(filter)) Look(filter);
   });
   walking_ = walk_from_ != 0;
@@ -213,7 +235,11 @@ bool LocalInterest::ContinueNewcomers() {
       }
       done = done && missing == 0;
     }
-    if (!done || walking_) return false;
+    newcomer.knows_downlinks =
+        newcomer.knows_downlinks ||
+        downlinks_.Visit(newcomer.downlinks_told, kPieceFilters,
+                         [&](const PeerInterest& sum) { newcomer.route->TellDownlink(sum); });
+    if (!done || !newcomer.knows_downlinks || walking_) return false;
     newcomer.route->OnToldAll();
     return true;
   });

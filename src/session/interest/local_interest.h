@@ -3,6 +3,9 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
+#include <span>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -10,17 +13,22 @@
 
 #include "delivery/accounts.h"
 #include "delivery/shard_messages.h"
+#include "session/interest/downlink_sums.h"
 #include "session/interest/interest_sum.h"
 #include "session/vocabulary.h"
 #include "subject/subject_index.h"
 
 namespace martlet::session {
 
+class LeafBoard;
 class RouteInterest;
 struct ShardContext;
 
 /// A queue group that other servers are not told of. No client can have a name like this.
 inline constexpr std::string_view kPrivateGroup = " ";
+
+/// What peers are told: of a plain filter whether it is wanted, of a group how many want it.
+uint32_t AnnouncedWeight(const subject::Filter& local);
 
 /// One shard's part in announcing local interest to the cluster.
 ///
@@ -39,7 +47,7 @@ inline constexpr std::string_view kPrivateGroup = " ";
 ///         filters stay pinned in the index while they are listed here.
 class LocalInterest {
  public:
-  explicit LocalInterest(ShardContext& context) : context_(context) {}
+  explicit LocalInterest(ShardContext& context);
   ~LocalInterest();
   LocalInterest(const LocalInterest&) = delete;
   LocalInterest& operator=(const LocalInterest&) = delete;
@@ -62,6 +70,12 @@ class LocalInterest {
 
   /// A change on another shard.
   void OnRecord(const InterestRecord& record) { Look(*record.filter); }
+  /// A change behind a route or a link, on any shard.
+  void OnPeerInterest(const PeerInterest& interest);
+
+  /// For the links of this shard.
+  LeafBoard& leaves() { return *leaves_; }
+  const DownlinkSums& downlinks() const { return downlinks_; }
 
   /// Calls `each(filter, weight)` for every entry on the board.
   template <class Each>
@@ -83,7 +97,7 @@ class LocalInterest {
   void Join(RouteInterest& route);
   void Leave(RouteInterest& route);
   /// Whether there is more interest to send.
-  bool busy() const { return walking_ || !newcomers_.empty() || !dropped_.empty(); }
+  bool busy() const;
   /// Continues sending; returns true while there is more to do.
   bool Continue();
 
@@ -103,6 +117,8 @@ class LocalInterest {
   struct Newcomer {
     RouteInterest* route;
     std::map<AccountId, size_t> missing;
+    std::string downlinks_told = {};  // a cursor
+    bool knows_downlinks = false;
   };
   static constexpr size_t kPieceFilters = 1024;
 
@@ -121,6 +137,8 @@ class LocalInterest {
   bool ContinueDropping();
 
   ShardContext& context_;
+  const std::unique_ptr<LeafBoard> leaves_;
+  DownlinkSums downlinks_;  // while the shard has routes
   std::map<AccountId, Table> tables_;
   std::vector<RouteInterest*> routes_;
   std::vector<Newcomer> newcomers_;

@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "delivery/accounts.h"
+#include "session/interest/peer_interest.h"
 
 namespace martlet::session {
 
@@ -17,7 +18,6 @@ RemoteInterest::~RemoteInterest() {
 
 bool RemoteInterest::Add(AccountId account, std::string_view subject, std::string_view queue,
                          uint32_t weight) {
-  if (queue.empty()) weight = 1;
   Set& set = SetOf(queue);
   const auto known = set.find(Key{account, subject, queue});
   InterestSum& sum = sums_[account];
@@ -26,12 +26,17 @@ bool RemoteInterest::Add(AccountId account, std::string_view subject, std::strin
     sum.Remove(subject, queue, filter.weight());
     sum.Add(subject, queue, weight);
     filter.set_weight(weight);
+    AnnouncePeerInterest(context_, filter);
     doubtful_.erase(&filter);
     return false;
   }
   sum.Add(subject, queue, weight);
-  set.insert(&index_.AddRemote(shard_, account, subject, queue, route_, weight));
-  outbox_.TellStreams(account, subject);
+  Filter& filter =
+      context_.index.AddRemote(context_.shard, account, subject, queue, remote_, weight);
+  set.insert(&filter);
+  if (base::Counter* const count = Count()) count->Add();
+  context_.outbox.TellStreams(account, subject);
+  AnnouncePeerInterest(context_, filter);
   return true;
 }
 
@@ -45,6 +50,19 @@ bool RemoteInterest::Remove(AccountId account, std::string_view subject, std::st
   return true;
 }
 
+uint32_t RemoteInterest::WeightOf(AccountId account, std::string_view subject,
+                                  std::string_view queue) {
+  Set& set = SetOf(queue);
+  const auto known = set.find(Key{account, subject, queue});
+  return known == set.end() ? 0 : (*known)->weight();
+}
+
+base::Counter* RemoteInterest::Count() const {
+  if (leaf_ == nullptr || leaf_->holder == leaf::Holder::kRoutedLink)
+    return &context_.stats.remote_subscriptions;
+  return leaf_->import == nullptr ? &context_.stats.leaf_subscriptions : nullptr;
+}
+
 // It is in the table no more; with it goes its text.
 void RemoteInterest::Drop(Filter& filter) {
   const auto sum = sums_.find(filter.account());
@@ -56,21 +74,21 @@ void RemoteInterest::Drop(Filter& filter) {
 
 // The text is copied first, because the filter may not outlive its removal.
 void RemoteInterest::Withdraw(Filter& filter) {
-  if (outbox_.interconnect().stream_shards() == 0) return index_.RemoveRemote(shard_, filter);
+  if (base::Counter* const count = Count()) count->Subtract();
+  filter.set_weight(0);
+  AnnouncePeerInterest(context_, filter);
+  if (context_.outbox.interconnect().stream_shards() == 0)
+    return context_.index.RemoveRemote(context_.shard, filter);
   const AccountId account = filter.account();
   const std::string text(filter.text());
-  index_.RemoveRemote(shard_, filter);
-  outbox_.TellStreams(account, text);
+  context_.index.RemoveRemote(context_.shard, filter);
+  context_.outbox.TellStreams(account, text);
 }
 
 size_t RemoteInterest::RemoveDoubtful(AccountId account) {
   return RemoveIf([this, account](const Filter& filter) {
     return filter.account() == account && doubtful_.contains(&filter);
   });
-}
-
-size_t RemoteInterest::Clear(AccountId account) {
-  return RemoveIf([account](const Filter& filter) { return filter.account() == account; });
 }
 
 }  // namespace martlet::session

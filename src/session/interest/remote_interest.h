@@ -1,4 +1,4 @@
-// The interest of the server behind one route.
+// The interest of the server behind one route or link.
 #pragma once
 
 #include <cstdint>
@@ -10,15 +10,16 @@
 #include "base/hash.h"
 #include "base/spread_set.h"
 #include "delivery/accounts.h"
-#include "delivery/shard_outbox.h"
+#include "delivery/leaf_peer.h"
 #include "session/interest/interest_sum.h"
+#include "session/shard_context.h"
 #include "session/vocabulary.h"
 #include "subject/subject_index.h"
 
 namespace martlet::session {
 
-/// The interest that came by one route, as filters in the index. Stream shards are notified of
-/// every change, ahead of the route's next message.
+/// The interest that came by one route or link, as filters in the index. Stream shards, and those
+/// that pass it on, are notified of every change, ahead of the next message.
 ///
 /// Ownership:  owned by the route's session, which clears it before destruction.
 /// Thread:     its shard's, always.
@@ -28,22 +29,31 @@ namespace martlet::session {
 ///             processRemoteUnsub.
 class RemoteInterest {
  public:
-  /// All its filters are indexed under the number `route`.
-  RemoteInterest(subject::SubjectIndex& index, delivery::ShardOutbox& outbox,
-                 subject::RouteKey route)
-      : index_(index), outbox_(outbox), shard_(outbox.self()), route_(route) {}
+  /// All its filters are indexed under the number `route`. `leaf` is null for the clients of a
+  /// peer.
+  RemoteInterest(ShardContext& context, subject::RouteKey route, LeafPeerPointer leaf = nullptr)
+      : context_(context), leaf_(std::move(leaf)), remote_{.route = route, .leaf = leaf_.get()} {}
   ~RemoteInterest();
   RemoteInterest(const RemoteInterest&) = delete;
   RemoteInterest& operator=(const RemoteInterest&) = delete;
 
-  /// `subject` is valid. Returns false for a repeated announcement, which leaves a plain filter
-  /// unchanged and updates the weight of a group.
+  /// `subject` is valid. Returns false for a repeated announcement, which only sets the weight.
   bool Add(subject::AccountId account, std::string_view subject, std::string_view queue,
            uint32_t weight);
   /// False when it is not there.
   bool Remove(subject::AccountId account, std::string_view subject, std::string_view queue);
-  /// Of one account; returns how many there were.
-  size_t Clear(subject::AccountId account);
+  /// 0: it is not there.
+  uint32_t WeightOf(subject::AccountId account, std::string_view subject, std::string_view queue);
+  /// See subject::Filter::rank(). Before the first filter.
+  void set_rank(uint32_t rank) { remote_.rank = rank; }
+  subject::RouteKey key() const { return remote_.route; }
+  const LeafPeer* leaf() const { return leaf_.get(); }
+  template <class Each>
+  void ForEach(Each&& each) const {
+    for (const Set* set : {&groups_, &plain_}) {
+      for (const subject::Filter* filter : *set) each(*filter);
+    }
+  }
   /// Removes filters while `more()` says so, and returns whether all are gone. After the first call
   /// only this and size() may be called. Queue groups go first: as long as they are in the index, a
   /// message may choose this server.
@@ -129,12 +139,13 @@ class RemoteInterest {
   using Set = base::SpreadSet<subject::Filter*, Hash, Equal>;
   Set& SetOf(std::string_view queue) { return queue.empty() ? plain_ : groups_; }
   void Drop(subject::Filter& filter);
+  /// Null: its filters are not counted.
+  base::Counter* Count() const;
   void Withdraw(subject::Filter& filter);
 
-  subject::SubjectIndex& index_;
-  delivery::ShardOutbox& outbox_;
-  const unsigned shard_;
-  const subject::RouteKey route_;
+  ShardContext& context_;
+  const LeafPeerPointer leaf_;
+  subject::Remote remote_;
   Set groups_;
   Set plain_;
   std::map<AccountId, InterestSum> sums_;

@@ -36,13 +36,15 @@ bool MayPass(const Rules& rules, std::string_view subject) {
 }  // namespace
 
 RouteInterest::RouteInterest(RouteSession& route, ShardContext& context, subject::RouteKey key)
-    : route_(route),
-      context_(context),
-      wanted_(std::make_unique<RemoteInterest>(context.index, context.outbox, key)) {}
+    : route_(route), context_(context), wanted_(std::make_unique<RemoteInterest>(context, key)) {}
 
-void RouteInterest::Join(proto::SubjectLists exports, bool checks) {
-  peer_exports_ = std::move(exports);
-  checks_ = checks;
+void RouteInterest::Join(RouteRole& role) {
+  peer_exports_ = std::move(role.exports);
+  checks_ = role.checks;
+  has_origins_ = role.leaf_origins;
+  has_unsub_origins_ = role.leaf_unsub_origins;
+  rank_ = checks_ ? static_cast<uint32_t>(base::HashBytes(route_.peer_name(), 0)) | 1U : 0;
+  wanted_->set_rank(rank_);
   joined_ = true;
   context_.interest->Join(*this);
 }
@@ -63,14 +65,29 @@ void RouteInterest::Leave() {
                                        GoQuote(context_.accounts[account].name));
     }
   }
-  context_.departures->Add(std::move(wanted_));
+  const uint64_t steps_max = context_.Steps() + ShardContext::kShareSteps;
+  context_.departures->Add(std::move(wanted_), steps_max);
+  for (auto& [origin, wanted] : std::exchange(behind_, {}))
+    context_.departures->Add(std::move(wanted), steps_max);
 }
 
-void RouteInterest::CountForgotten(size_t filters) {
-  context_.stats.remote_subscriptions.Subtract(filters);
+size_t RouteInterest::size() const {
+  size_t filters = wanted_->size();
+  for (const auto& [origin, wanted] : behind_) filters += wanted->size();
+  return filters;
 }
 
-void RouteInterest::Forget(subject::AccountId account) { CountForgotten(wanted_->Clear(account)); }
+void RouteInterest::RemoveIf(absl::FunctionRef<bool(const subject::Filter&)> gone) {
+  wanted_->RemoveIf(gone);
+  std::erase_if(behind_, [&](const auto& of_origin) {
+    of_origin.second->RemoveIf(gone);
+    return of_origin.second->size() == 0;
+  });
+}
+
+void RouteInterest::Forget(subject::AccountId account) {
+  RemoveIf([account](const subject::Filter& filter) { return filter.account() == account; });
+}
 
 // What is wanted here ----------------------------------------------------------------------------
 
@@ -96,6 +113,30 @@ void RouteInterest::Write(const subject::Filter& filter, uint32_t weight) {
   route_.SendLine(line);
 }
 
+void RouteInterest::TellDownlink(const PeerInterest& sum) {
+  if (MayPass(context_.settings->options.cluster.import, sum.subject)) WriteDownlink(sum);
+}
+
+// A peer without origins would send the messages of a leaf cluster back to it.
+void RouteInterest::WriteDownlink(const PeerInterest& sum) {
+  if (!Carries(sum.account)) return;
+  if (!has_origins_) {
+    if (std::exchange(has_warned_, true)) return;
+    return route_.Log(LogLevel::kWarning, "Server " + GoQuote(route_.peer_name()) +
+                                              " has no support for leaf nodes; its clients cannot "
+                                              "reach those of this server");
+  }
+  std::string front(sum.weight != 0 || has_unsub_origins_ ? sum.origin : std::string_view());
+  const std::string_view account = route_.accounts().NameInLine(sum.account);
+  if (!front.empty() && !account.empty()) front += ' ';
+  std::string line;
+  proto::AppendLeafInterest(front.append(account), sum.subject, sum.queue, sum.weight, line);
+  if (route_.Logs(LogLevel::kTrace)) {
+    route_.Log(LogLevel::kTrace, TraceOut(std::string_view(line).substr(0, line.size() - 2)));
+  }
+  route_.SendLine(line);
+}
+
 void RouteInterest::OnToldAll() {
   told_all_ = true;
   route_.OnPeerKnowsAll();
@@ -114,6 +155,10 @@ void RouteInterest::OnPeerPermissions(proto::SubjectLists exports) {
     if (!Carries(filter.account()) || MayPass(before, filter.text())) return;
     if (MayPass(peer_exports_, filter.text())) Tell(filter, weight);
   });
+  std::string cursor;
+  context_.interest->downlinks().Visit(cursor, SIZE_MAX, [&](const PeerInterest& sum) {
+    if (!MayPass(before, sum.subject)) TellDownlink(sum);
+  });
 }
 
 void RouteInterest::OnPermissions(const ClusterOptions& before) {
@@ -125,10 +170,15 @@ void RouteInterest::OnPermissions(const ClusterOptions& before) {
       if (!Carries(filter.account()) || may == MayPass(before.import, filter.text())) return;
       Write(filter, may ? weight : 0);
     });
+    std::string cursor;
+    context_.interest->downlinks().Visit(cursor, SIZE_MAX, [&](PeerInterest sum) {
+      const bool may = MayPass(now.import, sum.subject);
+      if (!may) sum.weight = 0;
+      if (may != MayPass(before.import, sum.subject)) WriteDownlink(sum);
+    });
   }
   if (!(before.exports == now.exports)) {
-    CountForgotten(wanted_->RemoveIf(
-        [&](const subject::Filter& filter) { return !MayPass(now.exports, filter.text()); }));
+    RemoveIf([&](const subject::Filter& filter) { return !MayPass(now.exports, filter.text()); });
   }
 }
 
@@ -143,10 +193,7 @@ void RouteInterest::OnOperation(const proto::RouteOp& op) {
     return route_.Log(LogLevel::kError, "Unknown account " + GoQuote(op.account) +
                                             " for remote subject " + GoQuote(op.subject));
   }
-  if (!adds) {
-    if (wanted_->Remove(*account, op.subject, op.queues)) CountForgotten(1);
-    return;
-  }
+  if (!adds) return Remove(op, *account);
   if (!subject::IsValidFilter(op.subject)) {
     route_.Log(LogLevel::kError, "Could not insert subscription: sublist: invalid subject");
     return route_.SendError("Invalid Subscription");  // which makes a real peer close
@@ -158,10 +205,37 @@ void RouteInterest::OnOperation(const proto::RouteOp& op) {
     }
     return;
   }
-  const uint32_t weight = std::clamp(op.weight, 1U, kWeightMax);
-  if (!wanted_->Add(*account, op.subject, op.queues, weight)) return;
-  context_.stats.remote_subscriptions.Add();
-  context_.stats.remote_subscriptions_made.Add();
+  const uint32_t weight = op.has_queue ? std::clamp(op.weight, 1U, kWeightMax) : 1;
+  RemoteInterest& wanted = op.origin.empty() ? *wanted_ : Behind(op.origin);
+  if (wanted.Add(*account, op.subject, op.queues, weight))
+    context_.stats.remote_subscriptions_made.Add();
+}
+
+RemoteInterest& RouteInterest::Behind(std::string_view origin) {
+  origin = origin.substr(0, kLeafOriginBytesMax);
+  const auto found = behind_.find(origin);
+  if (found != behind_.end()) return *found->second;
+  LeafPeerPointer peer(new LeafPeer());
+  peer->origin = origin;
+  peer->origin_id = OriginId(origin);
+  auto wanted = std::make_unique<RemoteInterest>(context_, wanted_->key(), std::move(peer));
+  wanted->set_rank(rank_);
+  return *behind_.emplace(origin, std::move(wanted)).first->second;
+}
+
+// A peer that names no origin here counts all who want a filter together, and ends them as one.
+void RouteInterest::Remove(const proto::RouteOp& op, subject::AccountId account) {
+  const auto empties = [&](const auto& of_origin) {
+    of_origin.second->Remove(account, op.subject, op.queues);
+    return of_origin.second->size() == 0;
+  };
+  if (op.origin.empty()) {
+    wanted_->Remove(account, op.subject, op.queues);
+    if (!has_unsub_origins_) std::erase_if(behind_, empties);
+    return;
+  }
+  const auto found = behind_.find(op.origin.substr(0, kLeafOriginBytesMax));
+  if (found != behind_.end() && empties(*found)) behind_.erase(found);
 }
 
 // Checks -----------------------------------------------------------------------------------------
@@ -212,7 +286,7 @@ bool RouteInterest::TakeCheck(std::string_view info) {
 
 void RouteInterest::Compare(const proto::InterestCheck& check, subject::AccountId account) {
   if (context_.settings->options.cluster.exports.given) return;
-  if (check.replayed) CountForgotten(wanted_->RemoveDoubtful(account));
+  if (check.replayed) wanted_->RemoveDoubtful(account);
   const InterestSum sum = wanted_->sum(account);
   if (!audit_.IsWrong(account, check, sum)) return;
   route_.Log(LogLevel::kError, "Interest differs for account " + context_.accounts[account].name +

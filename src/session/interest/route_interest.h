@@ -3,8 +3,13 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <memory>
+#include <string>
 #include <string_view>
+
+#include <absl/functional/function_ref.h>
 
 #include <martlet/options.h>
 
@@ -13,10 +18,13 @@
 #include "proto/route_info.h"
 #include "proto/route_parser.h"
 #include "session/interest/interest_audit.h"
+#include "session/interest/peer_interest.h"
 #include "session/interest/remote_interest.h"
 #include "session/shard_context.h"
 
 namespace martlet::session {
+
+struct RouteRole;
 
 /// Sends local interest from the interest board to the peer, as far as permissions allow, and
 /// stores the peer's interest.
@@ -33,8 +41,8 @@ class RouteInterest {
   RouteInterest& operator=(const RouteInterest&) = delete;
 
   /// The route was registered, or its accounts changed: sends all interest to the peer
-  /// incrementally. `exports` are the peer's.
-  void Join(proto::SubjectLists exports, bool checks);
+  /// incrementally.
+  void Join(RouteRole& role);
   void JoinAgain();
   /// The route ends.
   void Leave();
@@ -44,6 +52,8 @@ class RouteInterest {
   bool Carries(AccountId account) const { return accounts().has(account); }
   /// RS+, or RS- for a weight of 0.
   void Tell(const subject::Filter& filter, uint32_t weight);
+  /// LS+ or LS-, with the sum of an origin.
+  void TellDownlink(const PeerInterest& sum);
   /// The peer knows everything now.
   void OnToldAll();
   bool told_all() const { return told_all_; }
@@ -61,7 +71,9 @@ class RouteInterest {
   void Forget(subject::AccountId account);
 
   /// Filters that the peer wants.
-  size_t size() const { return wanted_->size(); }
+  size_t size() const;
+  /// Whether LS- names its origin.
+  bool has_unsub_origins() const { return has_unsub_origins_; }
 
  private:
   void Write(const subject::Filter& filter, uint32_t weight);
@@ -69,11 +81,20 @@ class RouteInterest {
   void SendChecks();
   void Compare(const proto::InterestCheck& check, subject::AccountId account);
   void OnCheckTimer();
-  void CountForgotten(size_t filters);
+  void WriteDownlink(const PeerInterest& sum);
+  void Remove(const proto::RouteOp& op, subject::AccountId account);
+  RemoteInterest& Behind(std::string_view origin);
+  void RemoveIf(absl::FunctionRef<bool(const subject::Filter&)> gone);
 
   RouteSession& route_;
   ShardContext& context_;
   std::unique_ptr<RemoteInterest> wanted_;  // null once the route has ended
+  // By the peer's leaf nodes, for each origin that wants anything.
+  std::map<std::string, std::unique_ptr<RemoteInterest>, std::less<>> behind_;
+  uint32_t rank_ = 0;
+  bool has_origins_ = false;
+  bool has_unsub_origins_ = false;
+  bool has_warned_ = false;
   proto::SubjectLists peer_exports_;
   bool joined_ = false;
   bool checks_ = false;    // the peer takes checks

@@ -6,6 +6,7 @@
 #include "delivery/protocol_trace.h"
 #include "proto/connect_info.h"
 #include "session/route/route_session.h"
+#include "session/stream_reply.h"
 #include "session/system/barriers.h"
 #include "session/trace/traced_runs.h"
 #include "session/trace/tracer.h"
@@ -27,21 +28,6 @@ constexpr size_t kQueuesOfRunBytesMax = 1024;
 
 constexpr uint64_t kPingIntervalMaxMs = 30'000;
 
-// `$JS.ACK.<eight tokens or more>@<subject>`: a message of another server's stream. Its receivers
-// read the subject behind the `@`, and answer to what stands in front of it.
-// Source: docs/internals/spec/route-protocol.md section 5.3; reference processInboundRoutedMsg.
-bool SplitStreamReply(std::string_view reply, Message& message) {
-  if (!reply.starts_with("$JS.ACK.")) return false;
-  // The names of the stream and the consumer, among the first eight tokens, may contain an `@`.
-  size_t at = 0;
-  for (int dots = 0; dots < 8 && at != reply.npos; ++dots) at = reply.find('.', at + 1);
-  at = reply.find('@', at);
-  if (at == reply.npos) return false;
-  message.reply = reply.substr(0, at);
-  message.shown_subject = reply.substr(at + 1);
-  return true;
-}
-
 // Flattened, because GCC spends the inlining budget of the unity block before it reaches this call.
 [[gnu::flatten]] inline const subject::MatchResult& MatchInline(subject::MatchCache& cache,
                                                                 const Message& message,
@@ -55,7 +41,8 @@ proto::RouteParserLimits RouteSession::parser_limits() const {
   constexpr size_t kTimesThatOfClients = 16;
   const auto line = static_cast<size_t>(context().settings->options.max_control_line_bytes);
   return {.control_line_bytes_max = kTimesThatOfClients * line,
-          .account_omitted = registered_ && !accounts_.dedicated().empty()};
+          .account_omitted = registered_ && !accounts_.dedicated().empty(),
+          .leaf_unsub_origin = interest_.has_unsub_origins()};
 }
 
 void RouteSession::Process() {
@@ -191,6 +178,8 @@ void RouteSession::OnMessage(const RouteOp& op) {
   std::string_view queues = op.queues;
   message.is_private = TakeMark(kPrivateMark, queues);
   SplitStreamReply(op.reply, message);
+  if (!op.origin.empty()) [[unlikely]]
+    message.set_leaf_origin(op.origin.substr(0, kLeafOriginBytesMax));
   subject::MatchCache::Memo memo;
   const auto count = [&](const Message& all) {
     ShardCore::RouteTraffic& of_account = context().RouteTrafficOf(all.account);
@@ -230,14 +219,16 @@ void RouteSession::OnMessage(const RouteOp& op) {
 }
 
 // Only a server that traces has checked that the publisher may send to the destination. What
-// streams send was traced when it was published, if at all.
+// streams send, or a server passes on, was traced before, if at all.
 void RouteSession::OnTraced(const Message& message, const proto::TraceRequest& request,
                             std::string_view queues) {
   Tracer* const tracer = context().tracer;
   const std::string_view hop =
       proto::FindHeader(message.payload.substr(0, message.header_bytes), proto::kTraceHopHeader);
-  const bool is_of_stream = !message.shown_subject.empty() || queues.starts_with(kForClientsOnly);
-  if (tracer != nullptr && peer_traces_ && !hop.empty() && !is_of_stream &&
+  const bool is_second_hand = !message.shown_subject.empty() ||
+                              queues.starts_with(kForClientsOnly) ||
+                              queues.starts_with(kPassedOnMark);
+  if (tracer != nullptr && peer_traces_ && !hop.empty() && !is_second_hand &&
       tracer->Takes(request)) {
     tracer->Trace(message, request, {.from = {true, id_, peer_name_}, .queues = queues});
   } else if (!request.is_probe) {

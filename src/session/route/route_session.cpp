@@ -21,16 +21,6 @@ constexpr uint64_t kOthersTurnMs = 1;
 constexpr uint64_t kFirstPingMs = 1000;
 constexpr uint32_t kFirstPingSpreadMs = 200;
 
-subject::RouteKey NextKey(ShardContext& context) {
-  // 24 bits come round again after 16 million routes; those that are still there are left out.
-  subject::RouteKey key = 0;
-  do {
-    context.route_keys = (context.route_keys + 1) & 0xffffff;
-    key = context.shard << 24U | context.route_keys;
-  } while (context.route_keys == 0 || context.routes.contains(key));
-  return key;
-}
-
 }  // namespace
 
 RouteSession::RouteSession(ShardContext& context, Transport& transport, RouteHost& host,
@@ -38,7 +28,7 @@ RouteSession::RouteSession(ShardContext& context, Transport& transport, RouteHos
     : RouteRecipient(context, transport),
       host_(host),
       id_(id),
-      key_(NextKey(context)),
+      key_(context.NextRouteKey()),
       peer_(std::move(peer)),
       solicited_(solicited),
       interest_(*this, context, key_),
@@ -197,10 +187,11 @@ void RouteSession::Register(RouteRole role) {
   peer_name_ = std::move(role.peer_name);
   takes_headers_ = role.headers;
   is_martlet_ = role.checks;
+  takes_leaf_origins_ = role.leaf_origins;
   peer_traces_ = role.traces;
   accounts_.Assign(std::move(role.account), role.slot, role.pool_size, role.without);
   if (!std::exchange(registered_, true)) context().routes.emplace(key_, this);
-  interest_.Join(std::move(role.exports), role.checks);
+  interest_.Join(role);
 }
 
 void RouteSession::Reassign(std::string account, int64_t slot, int64_t pool_size,

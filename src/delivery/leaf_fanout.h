@@ -1,0 +1,45 @@
+// Chooses the links that get a message.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "delivery/message.h"
+#include "delivery/origin.h"
+#include "delivery/peer_fanout.h"
+#include "delivery/shard_core.h"
+#include "subject/match_result.h"
+
+namespace martlet::delivery {
+
+/// A filter's route() is that of the link, or of the route to the peer that has the link.
+/// PeerFanout sends the copies.
+///
+/// Ownership: a part of Delivery.
+/// Thread:    its shard's.
+/// Source:    docs/internals/spec/leafnodes.md section 2.3.
+class LeafFanout {
+ public:
+  LeafFanout(ShardCore& core, PeerFanout& peers) : core_(core), peers_(peers) {}
+
+  /// Whether the message may go where this filter of MatchResult::leaves leads.
+  bool Reaches(const subject::Filter& filter, const Message& message, const Source& source);
+  /// Notes those of them that the message reaches.
+  [[gnu::noinline]] void AddTargets(const subject::MatchResult& match, const Message& message,
+                                    const Source& source);
+  /// Draws a member behind a link, by weight. Null: the message reaches none.
+  [[gnu::noinline]] const subject::Filter* Pick(const subject::MatchResult::Group& group,
+                                                const Message& message, const Source& source);
+
+  /// The cluster of the hub whose message is being delivered. An import removes it from the
+  /// message.
+  void set_hub(std::string_view origin) { hub_ = origin; }
+
+ private:
+  ShardCore& core_;
+  PeerFanout& peers_;
+  std::string_view hub_ = kNoLeafOrigin;
+  std::string renamed_;
+};
+
+}  // namespace martlet::delivery

@@ -1,0 +1,151 @@
+#include "leaf/interest_table.h"
+
+#include <algorithm>
+
+#include "leaf/rules.h"
+
+namespace martlet::leaf {
+namespace {
+
+struct SubjectAndQueue {
+  std::string_view subject, queue;
+};
+SubjectAndQueue SplitKey(std::string_view key) {
+  const size_t blank = key.find(' ');
+  return {key.substr(0, blank), blank == key.npos ? std::string_view() : key.substr(blank + 1)};
+}
+
+// Ids of shares are even in the table of sums, and these are odd.
+uint64_t OriginKey(uint64_t origin, Holder holder) {
+  return (origin << 3U | static_cast<uint64_t>(holder)) << 1U | 1U;
+}
+
+uint32_t AsTold(uint64_t weight, std::string_view queue) {
+  return static_cast<uint32_t>(std::min<uint64_t>(weight, queue.empty() ? 1 : INT32_MAX));
+}
+
+}  // namespace
+
+bool InterestTable::Hears(unsigned kind, Holder holder, std::string_view subject) {
+  if (holder == Holder::kOwn) return true;
+  if (holder == Holder::kRoute) return (kind & kSpoke) == 0;
+  if ((kind & kIsolated) != 0) return false;
+  return (kind & kSpoke) == 0 || holder == Holder::kDownlink || subject.starts_with(kLoopPrefix);
+}
+
+uint64_t InterestTable::SumOf(const Entry& entry, uint64_t id) const {
+  const auto found = sums_.find({entry.number, id});
+  return found == sums_.end() ? 0 : found->second;
+}
+
+uint64_t InterestTable::Change(const Entry& entry, uint64_t id, int64_t delta) {
+  const auto sum = sums_.try_emplace({entry.number, id}, 0).first;
+  const uint64_t before = std::exchange(sum->second, sum->second + static_cast<uint64_t>(delta));
+  if (sum->second == 0) sums_.erase(sum);
+  return before;
+}
+
+uint64_t InterestTable::WeightFor(const Listener& listener, const Entry& entry,
+                                  std::string_view subject) const {
+  uint64_t weight = 0;
+  for (size_t i = 0; i < kHolders; ++i) {
+    const auto holder = static_cast<Holder>(i);
+    if (entry.weights[i] == 0 || !Hears(listener.kind_, holder, subject)) continue;
+    weight += entry.weights[i];
+    if (holder > Holder::kRoute) weight -= SumOf(entry, OriginKey(listener.origin_, holder));
+  }
+  return weight;
+}
+
+void InterestTable::Set(const Share& share, std::string_view subject, std::string_view queue,
+                        uint32_t weight) {
+  key_ = subject;
+  if (!queue.empty()) key_.append(" ").append(queue);
+  auto found = entries_.find(key_);
+  if (found == entries_.end()) {
+    if (weight == 0) return;
+    found = entries_.emplace(key_, Entry{.number = next_number_++}).first;
+  }
+  Entry& entry = found->second;
+  const int64_t delta = int64_t{weight} - static_cast<int64_t>(SumOf(entry, share.id << 1U));
+  if (delta == 0) return;
+  Change(entry, share.id << 1U, delta);
+  entry.weights[static_cast<size_t>(share.holder)] += static_cast<uint64_t>(delta);
+  if (share.origin != 0) {
+    const uint64_t before = Change(entry, OriginKey(share.origin, share.holder), delta);
+    if (share.holder == Holder::kDownlink) {
+      entry.origins += before == 0 ? 1 : 0;
+      entry.origins -= before + static_cast<uint64_t>(delta) == 0 ? 1 : 0;
+    }
+  }
+  TellChange(*found, share, delta);
+  if (entry.weights == decltype(entry.weights){}) entries_.erase(found);
+}
+
+void InterestTable::TellChange(const Entries::value_type& changed, const Share& share,
+                               int64_t delta) {
+  const auto& [key, entry] = changed;
+  const auto [subject, queue] = SplitKey(key);
+  const bool stays_wanted_here =
+      entry.weights[0] > (share.holder == Holder::kOwn && delta > 0 ? uint64_t(delta) : 0);
+  if (queue.empty() && stays_wanted_here) return;
+  for (unsigned kind = 0; kind < listeners_.size(); ++kind) {
+    if (!Hears(kind, share.holder, subject)) continue;
+    // Each link has heard of one origin beside its own and the changed one.
+    if (queue.empty() && entry.origins > 2 && Hears(kind, Holder::kDownlink, subject)) continue;
+    for (Listener* const listener : listeners_[kind]) {
+      if (listener->origin_ == share.origin) continue;
+      if (entry.number < listener->knows_from_ && key > listener->told_) continue;
+      const uint64_t now = WeightFor(*listener, entry, subject);
+      if (AsTold(now, queue) != AsTold(now - static_cast<uint64_t>(delta), queue))
+        listener->Tell(subject, queue, AsTold(now, queue));
+    }
+  }
+}
+
+void InterestTable::Add(Listener& listener) {
+  listener.knows_from_ = next_number_;
+  listener.place_ = listeners_[listener.kind_].size();
+  listeners_[listener.kind_].push_back(&listener);
+  ++listener_count_;
+}
+
+void InterestTable::Remove(Listener& listener) {
+  std::vector<Listener*>& alike = listeners_[listener.kind_];
+  alike.back()->place_ = listener.place_;
+  alike[listener.place_] = alike.back();
+  alike.pop_back();
+  --listener_count_;
+}
+
+std::vector<InterestTable::Listener*> InterestTable::listeners() const {
+  std::vector<Listener*> all;
+  for (const std::vector<Listener*>& alike : listeners_)
+    all.insert(all.end(), alike.begin(), alike.end());
+  return all;
+}
+
+bool InterestTable::Continue(Listener& listener, size_t entries) {
+  if (listener.knows_from_ == 0) return true;
+  auto next = entries_.upper_bound(listener.told_);
+  for (; next != entries_.end() && entries > 0; ++next, --entries) {
+    if (next->second.number >= listener.knows_from_) continue;
+    const auto [subject, queue] = SplitKey(next->first);
+    const uint64_t weight = WeightFor(listener, next->second, subject);
+    if (weight > 0) listener.Tell(subject, queue, AsTold(weight, queue));
+  }
+  if (next != entries_.end()) {
+    listener.told_ = std::prev(next)->first;
+    return false;
+  }
+  listener.knows_from_ = 0;
+  std::string().swap(listener.told_);
+  return true;
+}
+
+bool InterestTable::Dissolve(size_t entries) {
+  for (; !entries_.empty() && entries > 0; --entries) entries_.erase(entries_.begin());
+  return entries_.empty();
+}
+
+}  // namespace martlet::leaf

@@ -1,0 +1,106 @@
+// Which link hears of which interest. Pure.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include <absl/container/flat_hash_map.h>
+
+namespace martlet::leaf {
+
+/// Where interest comes from.
+enum class Holder : uint8_t {
+  kOwn,         // this server and its clients
+  kRoute,       // the clients of a peer
+  kRoutedLink,  // a leaf node of a peer
+  kDownlink,
+  kUplink,
+};
+
+/// One source of interest in a filter.
+struct Share {
+  Holder holder = Holder::kOwn;
+  uint64_t id = 0;      // among the shares of a filter
+  uint64_t origin = 0;  // links with the same one do not hear of it; 0: all do
+};
+
+/// The interest of one account, and the links that are told of it.
+///
+/// It keeps nothing for a pair of link and filter: what a link knows follows from the sums. So
+/// memory grows with links plus filters, and a change visits only the kinds of link that can notice
+/// it.
+///
+/// Source: docs/internals/spec/leafnodes.md sections 2.1, 2.2, 2.4.
+class InterestTable {
+ public:
+  class Listener {
+   public:
+    /// `origin` is not 0.
+    Listener(bool is_spoke, bool is_isolated, uint64_t origin)
+        : kind_((is_spoke ? kSpoke : 0) | (is_isolated ? kIsolated : 0)), origin_(origin) {}
+    /// A plain filter begins with 1 and ends with 0. It must not call the table.
+    virtual void Tell(std::string_view subject, std::string_view queue, uint32_t weight) = 0;
+
+   protected:
+    ~Listener() = default;
+
+   private:
+    friend class InterestTable;
+    const unsigned kind_;
+    const uint64_t origin_;
+    size_t place_ = 0;
+    // It knows the entries from this number on, and older ones up to the key `told_`.
+    uint64_t knows_from_ = 0;
+    std::string told_;
+  };
+
+  /// The share's weight from now on; 0: it has none. Repeating a call changes nothing.
+  void Set(const Share& share, std::string_view subject, std::string_view queue, uint32_t weight);
+
+  /// It hears of new interest at once, and of the rest by Continue().
+  void Add(Listener& listener);
+  void Remove(Listener& listener);
+  /// Visits at most `entries` of those that it does not know. Returns whether it knows all now.
+  bool Continue(Listener& listener, size_t entries);
+
+  bool has_listeners() const { return listener_count_ > 0; }
+  std::vector<Listener*> listeners() const;
+  /// Frees a table without listeners in pieces. Returns whether it is empty.
+  bool Dissolve(size_t entries);
+
+ private:
+  static constexpr unsigned kSpoke = 1;
+  static constexpr unsigned kIsolated = 2;
+  static constexpr size_t kHolders = 5;
+
+  struct Entry {
+    std::array<uint64_t, kHolders> weights = {};
+    uint32_t origins = 0;  // of downlinks
+    uint64_t number = 0;
+  };
+  using Entries = std::map<std::string, Entry, std::less<>>;  // by "subject" or "subject queue"
+
+  static bool Hears(unsigned kind, Holder holder, std::string_view subject);
+  // Returns the sum before.
+  uint64_t Change(const Entry& entry, uint64_t id, int64_t delta);
+  uint64_t SumOf(const Entry& entry, uint64_t id) const;
+  uint64_t WeightFor(const Listener& listener, const Entry& entry, std::string_view subject) const;
+  void TellChange(const Entries::value_type& changed, const Share& share, int64_t delta);
+
+  Entries entries_;
+  // By the entry's number and a share's id, or an origin and holder.
+  absl::flat_hash_map<std::pair<uint64_t, uint64_t>, uint64_t> sums_;
+  std::array<std::vector<Listener*>, 4> listeners_;  // by kind
+  size_t listener_count_ = 0;
+  uint64_t next_number_ = 1;
+  std::string key_;
+};
+
+}  // namespace martlet::leaf

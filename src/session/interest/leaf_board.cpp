@@ -1,0 +1,157 @@
+#include "session/interest/leaf_board.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/fence.h"
+#include "base/go_text.h"
+#include "leaf/domains.h"
+#include "session/interest/leaf_traffic.h"
+#include "session/interest/local_interest.h"
+
+namespace martlet::session {
+namespace {
+
+// Below those of routes and links, which are their keys doubled.
+constexpr leaf::Share kClientsShare = {.id = 0};
+constexpr leaf::Share kFixedShare = {.id = 1};
+
+}  // namespace
+
+std::string LoopSubject(const ShardContext& context, AccountId account) {
+  constexpr std::string_view kDigits =
+      "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
+  std::string subject(leaf::kLoopPrefix);
+  for (uint64_t half = 0; half < 2; ++half) {
+    uint64_t hash =
+        base::HashBytes(context.settings->info.server_id, uint64_t{account} << 1U | half);
+    for (int i = 0; i < 11; ++i, hash /= kDigits.size()) subject += kDigits[hash % kDigits.size()];
+  }
+  return subject;
+}
+
+LeafBoard::Table* LeafBoard::Find(AccountId account) {
+  const auto found = tables_.find(account);
+  return found == tables_.end() ? nullptr : found->second.get();
+}
+
+void LeafBoard::Join(LeafTraffic& link) {
+  const AccountId account = link.role().account;
+  std::unique_ptr<Table>& table = tables_[account];
+  if (table == nullptr) {
+    table = std::make_unique<Table>();
+    context_.outbox.interconnect().leaf_listeners().fetch_or(Only(context_.shard),
+                                                             std::memory_order_relaxed);
+    base::FullFence();  // the walk sees whatever was changed by those who did not see the bit
+    walks_wanted_ = table->complete_after = walks_ + (walking_ ? 2 : 1);
+    walking_ = true;
+    UpdateFixed(account, *table);
+  }
+  table->interest.Add(link);
+  telling_.push_back(&link);
+  if (telling_.size() == 1 && awaiting_walk_.empty()) Continue();
+}
+
+void LeafBoard::Leave(LeafTraffic& link) {
+  if (!link.knows_all()) {
+    std::erase(telling_, &link);
+    std::erase(blocked_, &link);
+    std::erase(awaiting_walk_, &link);
+  }
+  const auto found = tables_.find(link.role().account);
+  found->second->interest.Remove(link);
+  if (found->second->interest.has_listeners()) return;
+  dissolving_.push_back(std::move(found->second));
+  tables_.erase(found);
+  if (!tables_.empty()) return;
+  context_.outbox.interconnect().leaf_listeners().fetch_and(~Only(context_.shard),
+                                                            std::memory_order_relaxed);
+}
+
+void LeafBoard::OnLocal(const subject::Filter& filter, uint32_t weight) {
+  if (Table* const table = Find(filter.account()))
+    table->interest.Set(kClientsShare, filter.text(), filter.queue(), weight);
+}
+
+void LeafBoard::OnPeerInterest(const PeerInterest& interest) {
+  if (Table* const table = Find(interest.account))
+    table->interest.Set(interest.share, interest.subject, interest.queue, interest.weight);
+}
+
+void LeafBoard::OnAccountChanged(AccountId account) {
+  Table* const table = Find(account);
+  if (table == nullptr) return;
+  UpdateFixed(account, *table);
+  for (leaf::InterestTable::Listener* const link : table->interest.listeners())
+    static_cast<LeafTraffic*>(link)->OnImportsChanged();
+}
+
+void LeafBoard::UpdateFixed(AccountId account, Table& table) {
+  std::vector<std::string> fixed = leaf::DomainInterest(*context_.options);
+  fixed.push_back(LoopSubject(context_, account));
+  for (const char* const request : {"$SYS.REQ.ACCOUNT.PING.CONNZ", "$SYS.REQ.ACCOUNT.PING.STATZ",
+                                    "$SYS.REQ.SERVER.PING.CONNZ", "$SYS.REQ.USER.INFO"}) {
+    fixed.emplace_back(request);
+  }
+  if (const accounts::Routing* const routing = context_.versions.RoutingOf(account)) {
+    for (const accounts::LinkPointer& service : routing->services)
+      fixed.push_back(service->local());
+    for (const MappingOptions& mapping : context_.versions.Find(account)->options().mappings)
+      fixed.push_back(mapping.source);
+  }
+  std::sort(fixed.begin(), fixed.end());
+  for (const std::string& filter : fixed) table.interest.Set(kFixedShare, filter, {}, 1);
+  for (const std::string& filter : table.fixed) {
+    if (!std::binary_search(fixed.begin(), fixed.end(), filter))
+      table.interest.Set(kFixedShare, filter, {}, 0);
+  }
+  table.fixed = std::move(fixed);
+}
+
+void LeafBoard::Continue() {
+  for (size_t i = 0; i < 16 && !dissolving_.empty(); ++i) {
+    if (!dissolving_.back()->interest.Dissolve(kPieceFilters)) break;
+    dissolving_.pop_back();
+  }
+  if (walking_) ContinueWalk();
+  ContinueTelling();
+}
+
+void LeafBoard::ContinueWalk() {
+  walk_from_ = context_.index.Walk(walk_from_, kPieceFilters, [&](const subject::Filter& filter) {
+    const Table* const table = Find(filter.account());
+    if (table == nullptr || table->complete_after <= walks_) return;
+    filter.remote() ? OnPeerInterest(PeerInterest::Of(filter))
+                    : OnLocal(filter, AnnouncedWeight(filter));
+  });
+  if (walk_from_ != 0) return;
+  walking_ = ++walks_ < walks_wanted_;
+  for (LeafTraffic* const link : std::exchange(awaiting_walk_, {})) telling_.push_back(link);
+}
+
+// A slow link gets the rest when it has read some, so that it is not closed for its first output.
+void LeafBoard::ContinueTelling() {
+  constexpr size_t kLinks = 8;
+  constexpr uint64_t kBlockedMs = 5;
+  for (size_t i = 0; i < kLinks && !telling_.empty(); ++i) {
+    LeafTraffic& link = *telling_.front();
+    telling_.pop_front();
+    Table& table = *Find(link.role().account);
+    if (!link.has_room()) {
+      blocked_.push_back(&link);
+      if (!blocked_timer_.armed()) context_.timers.Arm(blocked_timer_, kBlockedMs);
+    } else if (!table.interest.Continue(link, kPieceFilters / 4)) {
+      telling_.push_back(&link);
+    } else if (table.complete_after > walks_) {
+      awaiting_walk_.push_back(&link);
+    } else {
+      link.OnToldAll();
+    }
+  }
+}
+
+void LeafBoard::TryBlocked() {
+  for (LeafTraffic* const link : std::exchange(blocked_, {})) telling_.push_back(link);
+}
+
+}  // namespace martlet::session

@@ -1,0 +1,156 @@
+#include "session/interest/leaf_publisher.h"
+
+#include <algorithm>
+#include <string>
+
+#include "base/go_text.h"
+#include "delivery/request_info.h"
+#include "session/client/audit_header.h"
+#include "session/stream_reply.h"
+#include "session/trace/traced_runs.h"
+#include "subject/domain.h"
+#include "subject/reserved.h"
+
+namespace martlet::session {
+namespace {
+
+// Whoever answered would make a request that the link may not make itself.
+bool InstructsServer(std::string_view reply) {
+  return reply.starts_with('$') && (subject::IsStreamApi(reply) || reply.starts_with("$SYS.REQ.") ||
+                                    reply.starts_with("$JS.EVENT.") || reply.starts_with("$NRG."));
+}
+
+}  // namespace
+
+bool LeafPublisher::Publish(const proto::RouteOp& op) {
+  const base::BufferRef memory(input_.OperationMemory());
+  Message message = {
+      .account = role_.account,
+      .subject = op.subject,
+      .reply = op.reply,
+      .header_size_text = op.header_bytes > 0 ? op.header_size_text : std::string_view(),
+      .size_text = op.size_text,
+      .header_bytes = op.header_bytes,
+      .payload = op.payload,
+      .memory = memory.get()};
+  message.set_leaf_origin(peer_.origin);
+  SplitStreamReply(op.reply, message);
+  queues_ = op.queues;
+  Count(message);
+  const bool is_listed = peer_.rules->Takes(op.subject);
+  if (!is_listed && !TakeUnlisted(message)) [[unlikely]]
+    return role_.is_spoke;  // a hub cannot know what this side denies
+  if (InstructsServer(op.reply)) [[unlikely]] {
+    context_.stats.refused.Add();
+    client_.Log(base::LogLevel::kError, "Publish Violation - Reply " + base::GoQuote(op.reply));
+    return true;
+  }
+
+  bool is_uniform = is_listed;
+  const accounts::Routing* const routing = context_.versions.RoutingOf(message.account);
+  if (routing != nullptr && !routing->mappings.empty()) [[unlikely]] {
+    const uint32_t place = context_.cache.Match(message.account, message.subject).mapping;
+    if (place != subject::MatchResult::kNoMapping) {
+      is_uniform &= !routing->mappings[place].is_random();
+      if (!Map(message, routing->mappings[place])) return true;
+    }
+  }
+  context_.delivery->leaves().set_hub(peer_.origin);
+  if (message.subject.front() == '$' || (message.header_bytes > 0 && !message.reply.empty())) {
+    PublishInspected(message);
+  } else {
+    subject::MatchCache::Memo memo;
+    const uint64_t steps_before = context_.Steps();
+    Deliver(message, memo);
+    if (is_uniform && !client_.Logs(base::LogLevel::kTrace))
+      PublishRuns(message, context_.Steps() - steps_before, memo);
+  }
+  context_.delivery->leaves().set_hub(kNoLeafOrigin);
+  return true;
+}
+
+void LeafPublisher::Count(const Message& message) {
+  const uint64_t bytes = message.count * message.payload.size();
+  context_.stats.leaf_in_messages.Add(message.count);
+  context_.stats.leaf_in_bytes.Add(bytes);
+  client_.CountIn(message.count, bytes);
+}
+
+bool LeafPublisher::TakeUnlisted(const Message& message) {
+  if (role_.allows_responses && client_.MayPublish(message.subject)) return true;
+  context_.stats.refused.Add();
+  return false;
+}
+
+// The peer has sent it for the mapping, and knows nothing of the groups behind that.
+bool LeafPublisher::Map(Message& message, const accounts::Mapping& mapping) {
+  unmapped_ = message.subject;
+  message.subject =
+      mapping.Apply(unmapped_, context_.cluster_name, context_.random, context_.mapped_subject);
+  if (queues_->empty()) queues_.reset();
+  return IsUsableSubject(message.subject, message.reply, *context_.options);
+}
+
+// For the server itself, or with headers that may name a client.
+void LeafPublisher::PublishInspected(Message message) {
+  const auto alias = subject::ParseDomainAlias(message.subject);
+  if (alias && alias->domain == context_.options->jetstream.domain) {
+    if (peer_.rules->DeniesAlias(alias->subject)) {
+      context_.stats.refused.Add();
+      return client_.Log(base::LogLevel::kError,
+                         "Publish Violation - Subject " + base::GoQuote(alias->subject));
+    }
+    message.subject = alias->subject;
+    if (queues_ && queues_->empty()) queues_.reset();
+  }
+  std::optional<OwnedMessage> bound;
+  const std::string_view block = message.payload.substr(0, message.header_bytes);
+  const std::string& account = context_.accounts[role_.account].name;
+  // Only the system account speaks for others.
+  if (!message.reply.empty() && account != context_.options->system_account) {
+    if (const std::optional<std::string> own = BindRequestInfo(block, account))
+      message = bound.emplace(message, *own, message.payload.substr(block.size())).view();
+  }
+  const std::optional<OwnedMessage> named = WithAuditHeader(message, client_);
+  if (named) message = named->view();
+  subject::MatchCache::Memo memo;
+  Deliver(message, memo);
+}
+
+// `steps`: that the first message took. Each piece then tells what the next will take.
+void LeafPublisher::PublishRuns(Message message, uint64_t steps, subject::MatchCache::Memo& memo) {
+  const auto piece =
+      static_cast<size_t>(std::clamp<int64_t>(context_.options->max_pending_bytes / 16, 1, 65536));
+  const size_t message_bytes = message.payload.size() + message.subject.size();
+  while (!client_.paused() && !client_.closing() && context_.outbox.deferred() == 0 &&
+         !client_.had_share()) {
+    const uint64_t messages = ShardContext::kShareSteps / std::max<uint64_t>(steps, 1);
+    const uint64_t steps_before = context_.Steps();
+    const proto::PubRun run = input_.parser().TakeRun(std::min(piece, messages * message_bytes));
+    if (run.count == 0) return;
+    message.payload = {run.payload, message.payload.size()};
+    message.stride = run.stride;
+    message.count = run.count;
+    Count(message);
+    Deliver(message, memo);
+    steps = (context_.Steps() - steps_before) / run.count;
+  }
+}
+
+void LeafPublisher::Deliver(const Message& run, subject::MatchCache::Memo& memo) {
+  const auto serve = [&](const Message& part) {
+    DeliverUntraced(part, context_.cache.MatchAgain(part.account, part.subject, memo));
+  };
+  SplitTraced(run, serve, [&](const Message& one, const proto::TraceRequest& request) {
+    if (!request.is_probe) serve(one);
+  });
+}
+
+void LeafPublisher::DeliverUntraced(const Message& run, const subject::MatchResult& match) {
+  const Source source = {&client_, client_.id(), context_.shard, UINT64_MAX,
+                         role_.is_spoke ? Origin::kUplink : Origin::kDownlink};
+  if (!context_.delivery->PublishLinked(run, queues_, source, match))
+    context_.stats.lost_interest.Add(run.count);
+}
+
+}  // namespace martlet::session

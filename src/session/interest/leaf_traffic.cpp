@@ -1,0 +1,211 @@
+#include "session/interest/leaf_traffic.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/go_text.h"
+#include "delivery/protocol_trace.h"
+#include "proto/route_lines.h"
+#include "session/client/client_session.h"
+#include "session/departures.h"
+#include "session/interest/leaf_board.h"
+#include "session/interest/leaf_publisher.h"
+#include "session/interest/local_interest.h"
+#include "session/lower_limit.h"
+#include "subject/subject.h"
+
+namespace martlet::session {
+namespace {
+
+// A link without a cluster is an origin of its own.
+uint64_t OriginIdOf(const leaf::Role& role, uint64_t link) {
+  return OriginId(role.origin.empty() ? " " + std::to_string(link) : role.origin);
+}
+
+}  // namespace
+
+LeafTraffic::LeafTraffic(ClientSession& client, LeafOutput& output, leaf::Role role)
+    : Listener(role.is_spoke, role.is_isolated, OriginIdOf(role, client.id())),
+      client_(client),
+      output_(output),
+      role_(std::move(role)),
+      wanted_(Open(nullptr, std::make_shared<const leaf::Rules>(role_))) {
+  if (role_.is_spoke) client.context().uplinks.push_back(&client);
+  client.context().interest->leaves().Join(*this);
+}
+
+LeafTraffic::~LeafTraffic() {
+  ShardContext& context = client_.context();
+  if (role_.is_spoke) std::erase(context.uplinks, &client_);
+  context.interest->leaves().Leave(*this);
+  const uint64_t steps_max = context.Steps() + ShardContext::kShareSteps;
+  Close(std::move(wanted_), steps_max);
+  for (std::unique_ptr<RemoteInterest>& shadow : shadows_) Close(std::move(shadow), steps_max);
+}
+
+std::unique_ptr<RemoteInterest> LeafTraffic::Open(accounts::LinkPointer import,
+                                                  std::shared_ptr<const leaf::Rules> rules) {
+  LeafPeerPointer peer(new LeafPeer());
+  peer->holder = role_.is_spoke ? leaf::Holder::kUplink : leaf::Holder::kDownlink;
+  peer->origin = role_.origin.empty()
+                     ? kNoLeafOrigin
+                     : std::string_view(role_.origin).substr(0, kLeafOriginBytesMax);
+  peer->origin_id = import == nullptr ? OriginIdOf(role_, client_.id()) : 0;
+  peer->link = client_.id();
+  peer->is_isolated = role_.is_isolated;
+  peer->takes_headers = role_.takes_headers;
+  peer->rules = std::move(rules);
+  peer->import = std::move(import);
+  ShardContext& context = client_.context();
+  const subject::RouteKey key = context.NextRouteKey();
+  context.leaves.emplace(key, ShardCore::LeafTarget{&output_, peer.get()});
+  return std::make_unique<RemoteInterest>(context, key, std::move(peer));
+}
+
+void LeafTraffic::Close(std::unique_ptr<RemoteInterest> interest, uint64_t steps_max) {
+  client_.context().leaves.erase(interest->key());
+  client_.context().departures->Add(std::move(interest), steps_max);
+}
+
+// What is wanted here ----------------------------------------------------------------------------
+
+void LeafTraffic::Tell(std::string_view subject, std::string_view queue, uint32_t weight) {
+  if (client_.closing() || !rules().Announces(subject)) return;
+  std::string line;
+  proto::AppendLeafInterest({}, subject, queue, weight, line);
+  if (client_.Logs(base::LogLevel::kTrace))
+    client_.Log(base::LogLevel::kTrace,
+                TraceOut(std::string_view(line).substr(0, line.size() - 2)));
+  ++client_.context().operation_steps;
+  output_.SendLine(line);
+}
+
+bool LeafTraffic::has_room() const {
+  constexpr int64_t kBytesMax = 1 << 20;
+  return static_cast<int64_t>(output_.pending_bytes()) <=
+         std::min(kBytesMax, client_.context().options->max_pending_bytes / 4);
+}
+
+void LeafTraffic::OnToldAll() {
+  knows_all_ = true;
+  for (; pongs_owed_ > 0; --pongs_owed_) output_.SendLine("PONG\r\n");
+}
+
+void LeafTraffic::AnswerPing() {
+  client_.context().drain_inbound();
+  client_.context().outbox.ClearDeferred();  // of others
+  // A peer on a slow link must not take the long wait for silence.
+  if (!knows_all_ && has_room() && pongs_owed_ == 0) {
+    ++pongs_owed_;
+    return;
+  }
+  output_.SendLine("PONG\r\n");
+}
+
+// What the peer wants ----------------------------------------------------------------------------
+
+LeafTraffic::Fault LeafTraffic::OnInterest(const proto::RouteOp& op) {
+  // As for routes; the weights of links are added up in 64 bits.
+  constexpr uint32_t kWeightMax = 1U << 20U;
+  ShardContext& context = client_.context();
+  const uint32_t before = wanted_->WeightOf(role_.account, op.subject, op.queues);
+  uint32_t now = 0;
+  if (op.kind == proto::RouteOpKind::kLeafUnsub) {
+    wanted_->Remove(role_.account, op.subject, op.queues);
+  } else {
+    if (op.subject.starts_with(leaf::kLoopPrefix) &&
+        op.subject == LoopSubject(context, role_.account)) {
+      return Fault::kLoop;
+    }
+    if (!rules().MayWant(op.subject)) {
+      // A hub cannot know what this side denies.
+      if (!role_.is_spoke) return Fault::kForbiddenInterest;
+      if (client_.Logs(base::LogLevel::kDebug))
+        client_.Log(base::LogLevel::kDebug,
+                    "Permissions Violation for Subscription to " + base::GoQuote(op.subject));
+      return Fault::kNone;
+    }
+    if (!subject::IsValidFilter(op.subject)) {
+      client_.Log(base::LogLevel::kError,
+                  "Could not insert subscription: sublist: invalid subject");
+      output_.SendLine("-ERR 'Invalid Subscription'\r\n");
+      return Fault::kNone;
+    }
+    if (before == 0 && !MayAdd()) return Fault::kNone;
+    now = op.has_queue ? std::clamp(op.weight, 1U, kWeightMax) : 1;
+    wanted_->Add(role_.account, op.subject, op.queues, now);
+  }
+  ChangeShadows(op.subject, op.queues, int64_t{now} - before,
+                [](const accounts::LinkPointer&) { return true; });
+  return Fault::kNone;
+}
+
+bool LeafTraffic::MayAdd() {
+  ShardContext& context = client_.context();
+  int64_t limit = context.options->max_subscriptions == 0 ? -1 : context.options->max_subscriptions;
+  if (const auth::Membership* const limits = client_.account_limits())
+    limit = LowerLimit(limit, limits->max_subscriptions);
+  if ((limit < 0 || static_cast<int64_t>(wanted_->size()) < limit) &&
+      !context.outbox.interconnect().memory().is_short()) {
+    return true;
+  }
+  client_.Log(base::LogLevel::kError, "maximum subscriptions exceeded");
+  output_.SendLine("-ERR 'maximum subscriptions exceeded'\r\n");
+  return false;
+}
+
+void LeafTraffic::ChangeShadows(std::string_view subject, std::string_view queue, int64_t change,
+                                absl::FunctionRef<bool(const accounts::LinkPointer&)> applies) {
+  const accounts::Routing* const routing = client_.context().versions.RoutingOf(role_.account);
+  if (routing == nullptr || change == 0 || subject.starts_with(leaf::kLoopPrefix)) return;
+  routing->stream_filters.ForEachOverlapping(subject, [&](uint32_t place) {
+    const accounts::LinkPointer& import = routing->streams[place];
+    if (!applies(import)) return true;
+    auto shadow = std::ranges::find_if(
+        shadows_, [&](const auto& known) { return known->leaf()->import == import; });
+    if (shadow == shadows_.end())
+      shadow = shadows_.insert(shadow, Open(import, wanted_->leaf()->rules));
+    const std::string filter = import->RemoteFilter(subject);
+    const int64_t weight = (*shadow)->WeightOf(import->exporter(), filter, queue) + change;
+    if (weight <= 0) {
+      (*shadow)->Remove(import->exporter(), filter, queue);
+    } else {
+      (*shadow)->Add(import->exporter(), filter, queue,
+                     static_cast<uint32_t>(std::min<int64_t>(weight, UINT32_MAX)));
+    }
+    return true;
+  });
+}
+
+// Imports that stay keep their shadows, and so lose no message.
+void LeafTraffic::OnImportsChanged() {
+  ShardContext& context = client_.context();
+  const accounts::Routing* const routing = context.versions.RoutingOf(role_.account);
+  const uint64_t steps_max = context.Steps() + ShardContext::kShareSteps;
+  std::vector<const accounts::Link*> kept;
+  for (std::unique_ptr<RemoteInterest>& shadow : std::exchange(shadows_, {})) {
+    const accounts::LinkPointer& import = shadow->leaf()->import;
+    if (routing == nullptr || std::ranges::count(routing->streams, import) == 0) {
+      Close(std::move(shadow), steps_max);
+      continue;
+    }
+    kept.push_back(import.get());
+    shadows_.push_back(std::move(shadow));
+  }
+  if (routing == nullptr || kept.size() == routing->streams.size()) return;
+  wanted_->ForEach([&](const subject::Filter& filter) {
+    ChangeShadows(filter.text(), filter.queue(), filter.weight(),
+                  [&](const accounts::LinkPointer& import) {
+                    return std::ranges::count(kept, import.get()) == 0;
+                  });
+  });
+}
+
+LeafTraffic::Fault LeafTraffic::OnMessage(const proto::RouteOp& op,
+                                          Intake<proto::RouteParser>& input) {
+  return LeafPublisher(client_, role_, *wanted_->leaf(), input).Publish(op)
+             ? Fault::kNone
+             : Fault::kForbiddenMessage;
+}
+
+}  // namespace martlet::session

@@ -1,0 +1,25 @@
+// The stored subject of a consumer's message, as it travels between servers. Pure.
+#pragma once
+
+#include <string_view>
+
+#include "delivery/message.h"
+
+namespace martlet::session {
+
+// `$JS.ACK.<eight tokens or more>@<subject>`: a message of another server's stream. Its receivers
+// read the subject behind the `@`, and answer to what stands in front of it.
+// Source: docs/internals/spec/route-protocol.md section 5.3; reference processInboundRoutedMsg.
+inline bool SplitStreamReply(std::string_view reply, delivery::Message& message) {
+  if (!reply.starts_with("$JS.ACK.")) return false;
+  // The names of the stream and the consumer, among the first eight tokens, may contain an `@`.
+  size_t at = 0;
+  for (int dots = 0; dots < 8 && at != reply.npos; ++dots) at = reply.find('.', at + 1);
+  at = reply.find('@', at);
+  if (at == reply.npos) return false;
+  message.reply = reply.substr(0, at);
+  message.shown_subject = reply.substr(at + 1);
+  return true;
+}
+
+}  // namespace martlet::session
