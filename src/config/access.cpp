@@ -67,7 +67,9 @@ AccessOptions AccessOf(const Config& config) {
          .imports = {account.imports.begin(), account.imports.end()},
          .mappings = account.mappings,
          .trace_destination = account.trace_destination,
-         .trace_sampling = account.trace_sampling > 0 ? account.trace_sampling : 100});
+         .trace_sampling = account.trace_sampling > 0 ? account.trace_sampling : 100,
+         .jetstream_tiers = {},
+         .max_leafnodes = account.max_leafnodes});
   }
   for (const User& user : config.users) {
     access.users.push_back({.name = user.name,

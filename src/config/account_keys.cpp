@@ -100,7 +100,7 @@ constexpr Key<Account> kLimitKeys[] = {
     {{"max_leafnodes", "max_leafs"},
      "integer",
      "-1",
-     kNoEffect,
+     kHot,
      &Read<&Account::max_leafnodes>,
      "Maximum number of leaf nodes"},
 };

@@ -71,7 +71,14 @@ std::vector<std::string> Adjustments(const Options& options) {
                                                      return account.jetstream.has_value();
                                                    }),
          "jetstream of an account", "while JetStream is off");
-  unused(cluster.tls.connections_per_second > 0 || options.websocket.tls.connections_per_second > 0,
+  const LeafOptions& leaf = options.leafnodes;
+  unused(leaf.port == 0 && (!leaf.users.empty() || leaf.tls.enabled || !leaf.advertise.empty()),
+         "authorization, tls or advertise of leafnodes", "without leafnodes.port");
+  unused((cluster.port == 0 || !options.jetstream.enabled) &&
+             std::ranges::any_of(leaf.remotes, &LeafRemoteOptions::migrate_leaders),
+         "jetstream_cluster_migrate", "without JetStream in a cluster");
+  unused(cluster.tls.connections_per_second > 0 || leaf.tls.connections_per_second > 0 ||
+             options.websocket.tls.connections_per_second > 0,
          "connection_rate_limit", "outside the top-level tls block");
   const AccessOptions& access = options.access;
   const bool has_operators = !access.operators.empty();
@@ -82,8 +89,9 @@ std::vector<std::string> Adjustments(const Options& options) {
   unused(options.resolver.tls.enabled && options.resolver.kind != ResolverOptions::Kind::kUrl,
          "resolver_tls", "without a URL resolver");
   WarnOfCallout(options, lines);
-  unused(options.tls.insecure || options.websocket.tls.insecure, "insecure", "outside cluster.tls");
-  for (const TlsOptions* tls : {&options.tls, &options.websocket.tls, &cluster.tls}) {
+  unused(options.tls.insecure || options.websocket.tls.insecure || leaf.tls.insecure, "insecure",
+         "outside cluster.tls and remotes");
+  for (const TlsOptions* tls : {&options.tls, &options.websocket.tls, &cluster.tls, &leaf.tls}) {
     for (const std::string& curve : tls->curve_preferences) {
       unused(transport::GroupList({curve}).empty(), "curve " + curve,
              "with this version of OpenSSL");

@@ -142,17 +142,6 @@ constexpr Key<Cluster> kClusterKeys[] = {
 };
 // clang-format on
 
-// The name that servers exchange, for each spelling that the reference accepts. Validate() refuses
-// the others.
-std::string CompressionName(const std::string& written) {
-  std::string mode = LowerCase(written);
-  if (mode == "on" || mode == "enabled" || mode == "true") return "s2_fast";
-  if (mode == "disabled" || mode == "false") return "off";
-  if (mode == "not_supported") return "not supported";
-  if (mode == "auto" || mode == "fast" || mode == "better" || mode == "best") return "s2_" + mode;
-  return mode;
-}
-
 // What the server is started with: defaults in the place of what the file does not say.
 ClusterOptions OptionsOf(const Cluster& cluster) {
   ClusterOptions options;
@@ -180,7 +169,7 @@ ClusterOptions OptionsOf(const Cluster& cluster) {
   if (cluster.pool_size != 0) options.pool_size = cluster.pool_size;
   options.pinned_accounts = cluster.pinned_accounts;
   if (!cluster.compression.mode.empty())
-    options.compression = CompressionName(cluster.compression.mode);
+    options.compression = CompressionName(cluster.compression.mode, "s2_fast");
   options.rtt_thresholds = cluster.compression.rtt_thresholds;
   options.ping_interval = cluster.ping_interval;
   options.ping_max = cluster.ping_max;

@@ -9,6 +9,7 @@
 
 #include "base/go_text.h"
 #include "config/keys.h"
+#include "config/leaf_rules.h"
 #include "config/reading.h"
 #include "config/tuning_keys.h"
 
@@ -68,6 +69,10 @@ absl::StatusOr<ReadResult> ReadConfig(const std::string& path, Environment& envi
   FinishOperators(config);
   if (config.options.resolver.kind == ResolverOptions::Kind::kUrl) {
     for (const Need& need : config.resolver_tls_needs) config.needs.push_back(need);
+  }
+  FinishLeafNodes(config.options.leafnodes);
+  if (config.options.jetstream.enabled && !config.options.leafnodes.remotes.empty()) {
+    for (const Need& need : config.extension_needs) config.needs.push_back(need);
   }
   if (!config.system_account.empty()) config.options.system_account = config.system_account;
   if (config.no_system_account) config.options.system_account.clear();

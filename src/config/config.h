@@ -1,7 +1,6 @@
 // A configuration: the settings of a server, read from a file.
 #pragma once
 
-#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -51,10 +50,11 @@ struct Config {
   bool allow_non_tls = false;
   Websocket websocket;
   std::string store_dir;
-  std::map<std::string, std::string> default_js_domains;
+  bool has_leaf_user_list = false;
 
   std::vector<Need> needs;
   std::vector<Need> resolver_tls_needs;  // they count only with a URL resolver
+  std::vector<Need> extension_needs;     // they count only with JetStream and remotes
   // Warnings for the log about keys that are not applied as written. Unlike those in Problems, they
   // do not fail -t.
   std::vector<std::string> ignored;

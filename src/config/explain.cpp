@@ -77,8 +77,9 @@ std::string FileValue(const std::string& key, const Value& value) {
   }
   const std::string* text = value.As<std::string>();
   if (text == nullptr) return value.text();
-  return FileString(key == "routes" || key == "url" || key == "resolver" ? WithoutUserInfo(*text)
-                                                                         : *text);
+  if ((key == "nkey" || key == "seed") && text->starts_with('S')) return "\"[REDACTED]\"";
+  const bool is_url = key == "routes" || key == "url" || key == "urls" || key == "resolver";
+  return FileString(is_url ? WithoutUserInfo(*text) : *text);
 }
 
 // For a value that is only known as text: a default, or one that follows from other keys.

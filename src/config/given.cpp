@@ -5,6 +5,7 @@
 
 #include "base/go_text.h"
 #include "config/keys.h"
+#include "config/leaf_rules.h"
 #include "config/operator_claims.h"
 #include "subject/account.h"
 #include "subject/subject.h"
@@ -95,6 +96,7 @@ std::string FinishGivenOperators(Config& config) {
 
 std::string FinishGiven(Config& config) {
   config.no_system_account = config.options.system_account.empty();
+  FinishLeafNodes(config.options.leafnodes);
   const std::string wrong = FinishGivenAccounts(config);
   return wrong.empty() ? FinishGivenOperators(config) : wrong;
 }

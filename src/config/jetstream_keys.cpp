@@ -90,6 +90,13 @@ void ReadStreamShards(const Entry& entry, JetStream& block) {
   block.shards = static_cast<unsigned>(*count);
 }
 
+void ReadExtensionHint(const Entry& entry, JetStream&) {
+  const std::string* hint = entry.String();
+  if (hint == nullptr || LowerCase(*hint) != "will_extend") return;
+  entry.reading.config.extension_needs.push_back(
+      {entry.value.where, std::string(entry.key), "a JetStream that extends that of the hub"});
+}
+
 // Like server tags, it is compared in lower case.
 void ReadUniqueTag(const Entry& entry, JetStream& block) {
   if (const std::string* tag = entry.String())
@@ -249,8 +256,8 @@ constexpr Key<JetStream> kJetStreamKeys[] = {
     {{"shards"}, "integer, 1 to 16", "1", kRestart, &ReadStreamShards,
      "Threads that run streams; 1 in a cluster (Martlet only)",
      {kLast, "JetStreamShards", &ShowJetStream<&JetStream::shards>}},
-    {{"extension_hint"}, "string", "", kNoEffect, &ReadOnly<std::string>,
-     "Whether a leaf node extends a domain"},
+    {{"extension_hint"}, "string", "", kNoEffect, &ReadExtensionHint,
+     "JetStream is never extended over a link; will_extend with remotes prevents the start"},
     {{"unique_tag"}, "string", "", kRestart, &ReadUniqueTag,
      "The replicas of a stream differ in the server tag that starts with this text",
      {689, "JetStreamUniqueTag", &ShowJetStream<&JetStream::unique_tag>}},

@@ -12,6 +12,7 @@ std::vector<KeyInfo> AllKeys() {
   AppendKeys("permissions", PermissionKeys(), out);
   AppendKeys("tls", TlsKeys(), out);
   AppendKeys("cluster", ClusterKeys(), out);
+  AppendLeafKeys(out);
   AppendKeys("websocket", WebsocketKeys(), out);
   AppendKeys("unix_socket", UnixSocketKeys(), out);
   AppendJetStreamKeys(out);

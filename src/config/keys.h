@@ -17,6 +17,7 @@ std::span<const Key<Authorization>> AuthorizationKeys();
 std::span<const Key<Permissions>> PermissionKeys();
 std::span<const Key<User>> UserKeys();
 std::span<const Key<Cluster>> ClusterKeys();
+std::span<const Key<LeafOptions>> LeafKeys();
 std::span<const Key<Websocket>> WebsocketKeys();
 std::span<const Key<UnixSocketOptions>> UnixSocketKeys();
 std::span<const Key<JetStreamOptions>> JetStreamKeys();
@@ -44,6 +45,8 @@ void AppendKeys(const std::string& block, std::span<const Key<Block>> keys,
 }
 /// The same for these blocks and the blocks inside them.
 void AppendJetStreamKeys(std::vector<KeyInfo>& out);
+void AppendLeafKeys(std::vector<KeyInfo>& out);
+void AppendRemoteKeys(std::vector<KeyInfo>& out);
 void AppendAccountKeys(std::vector<KeyInfo>& out);
 
 SubjectRules RulesOf(const std::optional<SubjectPermission>& permission);

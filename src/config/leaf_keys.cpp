@@ -1,77 +1,32 @@
-// The keys of the block leafnodes: checked only, leaf nodes are not there.
-#include <cstdlib>
+// The keys of the block leafnodes, without those of its remotes.
+#include <set>
+#include <utility>
 
 #include "auth/nkey.h"
-#include "base/go_parse.h"
 #include "base/go_text.h"
 #include "config/config.h"
 #include "config/keys.h"
+#include "config/leaf_reload.h"
+#include "config/leaf_rules.h"
 #include "config/reading.h"
+#include "config/show.h"
 
 namespace martlet::config {
 namespace {
-
-using base::GoQuote;
-
-struct Leaf {
-  Listen listen;
-  std::string text;
-  bool truth = false;
-  bool remotes = false;
-  nanoseconds duration{0};
-  Compression compression;
-};
-
-void CheckTls(const Entry& entry, Leaf&) {
-  Tls tls;
-  ReadTls(entry, true, tls);
-}
-
-void CheckCompression(const Entry& entry, Leaf& leaf) {
-  ReadCompression(entry, "s2_auto", leaf.compression);
-}
-
-template <const std::string_view& kField>
-void CheckDuration(const Entry& entry, Leaf&) {
-  (void)entry.Duration(kField);
-}
-constexpr std::string_view kReconnect = "reconnect";
-constexpr std::string_view kProxyTimeout = "proxy timeout";
-
-// "2.8.0" or later.
-void CheckMinVersion(const Entry& entry, Leaf&) {
-  const std::string* text = entry.String();
-  if (text == nullptr) return;
-  std::vector<int64_t> parts;
-  std::string_view rest = *text;
-  if (rest.starts_with('v')) rest.remove_prefix(1);
-  rest = rest.substr(0, rest.find_first_of("-+"));
-  for (;;) {
-    const size_t dot = rest.find('.');
-    const std::optional<int64_t> part = base::ParseGoInt(rest.substr(0, dot));
-    if (!part) break;
-    parts.push_back(*part);
-    if (dot == rest.npos) break;
-    rest.remove_prefix(dot + 1);
-  }
-  if (parts.size() != 3) {
-    return entry.Error("invalid leafnode's minimum version: invalid semver");
-  }
-  if (parts < std::vector<int64_t>{2, 8, 0}) {
-    entry.Error("the minimum version should be at least 2.8.0");
-  }
-}
-
-// Authorization.
 
 constexpr Key<User> kLeafUserKeys[] = {
     {{"user", "username"}, "string", "", kRestart, &Read<&User::name>, "Name"},
     {{"password", "pass"}, "string", "", kRestart, &Read<&User::password>, "Password"},
     {{"account"}, "string", "", kRestart, &Read<&User::account>, "Account"},
-    {{"proxy_required"}, "boolean", "false", kRestart, &Read<&User::proxy_required>, ""},
+    {{"proxy_required"},
+     "boolean",
+     "false",
+     kRestart,
+     &Read<&User::proxy_required>,
+     "Admit only through a trusted proxy"},
 };
 
-void CheckLeafUsers(const Entry& entry, Authorization& out) {
+void ReadLeafUsers(const Entry& entry, Authorization& out) {
   const Array* list = entry.value.array();
   if (list == nullptr) {
     return entry.Error("Expected users field to be an array, got " + entry.value.text());
@@ -91,8 +46,13 @@ void CheckLeafUsers(const Entry& entry, Authorization& out) {
 }
 
 constexpr Key<Authorization> kLeafAuthorizationKeys[] = {
-    {{"user", "username"}, "string", "", kRestart, &Read<&Authorization::user>, "User"},
-    {{"password", "pass"}, "string", "", kRestart, &Read<&Authorization::password>, "Password"},
+    {{"user", "username"},
+     "string",
+     "",
+     kRestart,
+     &Read<&Authorization::user>,
+     "Name of the single user"},
+    {{"password", "pass"}, "string", "", kRestart, &Read<&Authorization::password>, "Its password"},
     {{"nkey"},
      "string",
      "",
@@ -100,311 +60,203 @@ constexpr Key<Authorization> kLeafAuthorizationKeys[] = {
      [](const Entry& entry, Authorization& out) {
        const std::string* text = entry.String();
        if (text == nullptr) return;
+       if (entry.NeedsPostQuantum(*text)) return;
        const std::optional<auth::Nkey> key = auth::DecodePublicKey(*text);
        if (!key || key->kind != auth::NkeyKind::kUser) {
          entry.Error("Not a valid public nkey for leafnode authorization");
        }
        out.nkey = *text;
      },
-     "Public key"},
+     "Public key of the single user"},
     {{"timeout"},
      "seconds or duration",
      "2",
      kRestart,
-     [](const Entry& entry, Authorization&) {
-       (void)entry.Seconds("leafnode authorization config");
+     [](const Entry& entry, Authorization& out) {
+       out.timeout_seconds = entry.Seconds("leafnode authorization config").value_or(0);
      },
      "Time for CONNECT"},
-    {{"users"}, "array of maps", "", kRestart, &CheckLeafUsers, "Users"},
-    {{"account"}, "string", "", kRestart, &Read<&Authorization::account>, "Account"},
-    {{"proxy_required"}, "boolean", "false", kRestart, &Read<&Authorization::proxy_required>, ""},
+    {{"users"},
+     "array of maps",
+     "",
+     kRestart,
+     &ReadLeafUsers,
+     "Several users: user, password, account and proxy_required of each"},
+    {{"account"},
+     "string",
+     "$G",
+     kRestart,
+     &Read<&Authorization::account>,
+     "Account of the links, unless users names it"},
+    {{"proxy_required"},
+     "boolean",
+     "false",
+     kRestart,
+     &Read<&Authorization::proxy_required>,
+     "Admit the single user only through a trusted proxy"},
 };
 
-void CheckAuthorization(const Entry& entry, Leaf&) {
+UserOptions LeafUserOf(const User& from) {
+  UserOptions user;
+  user.name = from.name;
+  user.password = from.password;
+  user.nkey = from.nkey;
+  user.account = from.account;
+  user.proxy_required = from.proxy_required;
+  return user;
+}
+
+void ReadLeafUserList(const Entry& entry, const Authorization& auth, LeafOptions& leaf) {
+  entry.reading.config.has_leaf_user_list = true;
+  if (!auth.user.empty()) return entry.Error("can not have a single user/pass and a users array");
+  if (!auth.nkey.empty()) return entry.Error("can not have a single nkey and a users array");
+  if (!auth.account.empty()) entry.Ignored("names an account, which does not apply to its users");
+  std::set<std::string> names;
+  for (const User& user : *auth.users) {
+    if (!names.insert(user.name).second) {
+      return entry.Error("duplicate user " + base::GoQuote(user.name) +
+                         " detected in leafnode authorization");
+    }
+    leaf.users.push_back(LeafUserOf(user));
+  }
+}
+
+void ReadLeafAuthorization(const Entry& entry, LeafOptions& leaf) {
   const Map* map = entry.Block();
   if (map == nullptr) return;
   Authorization auth;
   ReadBlock<Authorization>(kLeafAuthorizationKeys, *map, auth, entry.reading);
-  if (!auth.users || auth.users->empty()) return;
-  if (!auth.user.empty()) {
-    return entry.Error("can not have a single user/pass and a users array");
+  leaf.users.clear();
+  leaf.account = auth.account;
+  leaf.proxy_required = auth.proxy_required;
+  leaf.auth_timeout = DurationOf(std::max(0.0, auth.timeout_seconds));
+  if (auth.users && !auth.users->empty()) return ReadLeafUserList(entry, auth, leaf);
+  if (auth.user.empty() && auth.password.empty() && auth.nkey.empty()) return;
+  // The name comes first, as in the reference.
+  if (!auth.user.empty() && !auth.nkey.empty()) {
+    entry.Ignored("has a user, so its nkey admits nobody");
+    auth.nkey.clear();
   }
-  if (!auth.nkey.empty()) return entry.Error("can not have a single nkey and a users array");
-  std::set<std::string> names;
-  for (const User& user : *auth.users) {
-    if (names.insert(user.name).second) continue;
-    return entry.Error("duplicate user " + GoQuote(user.name) +
-                       " detected in leafnode authorization");
-  }
+  User single;
+  single.name = auth.user;
+  single.password = auth.password;
+  single.nkey = auth.nkey;
+  single.account = auth.account;
+  single.proxy_required = auth.proxy_required;
+  leaf.users.push_back(LeafUserOf(single));
 }
 
-// Remotes.
-
-struct Remote {
-  std::vector<base::Url> urls;
-  std::string account;
-  std::string credentials;
-  std::string nkey;
-  bool has_tls = false;
-  std::string proxy_url;
-  std::string proxy_user;
-  std::string proxy_password;
-  bool proxy_tls = false;
-  nanoseconds proxy_timeout{0};
-  std::optional<Location> proxy_at;
-  bool truth = false;
-  nanoseconds duration{0};
-  Compression compression;
-};
-
-void CheckRemoteUrls(const Entry& entry, Remote& remote) {
-  if (const std::string* text = entry.value.As<std::string>()) {
-    if (auto url = ReadUrl(entry, *text, "leafnode")) remote.urls.push_back(*std::move(url));
-  } else if (entry.value.array() != nullptr) {
-    if (auto urls = ReadUrls(entry, "leafnode")) remote.urls = *std::move(urls);
-  } else {
-    entry.Error("Expected remote leafnode url to be an array or string, got " + entry.value.text());
-  }
+void ReadLeafListen(const Entry& entry, LeafOptions& leaf) {
+  const std::optional<Listen> listen = entry.HostAndPort();
+  if (!listen) return;
+  leaf.host = listen->host;
+  leaf.port = static_cast<int>(listen->port);
 }
 
-void CheckCredentials(const Entry& entry, Remote& remote) {
-  const std::string* path = entry.String();
-  if (path == nullptr) return;
-  if (!remote.nkey.empty()) {
-    return entry.Error("Remote leafnode can not have both creds and nkey defined");
-  }
-  remote.credentials = *path;
+void ReadLeafTls(const Entry& entry, LeafOptions& leaf) {
+  Tls tls;
+  if (!ReadTls(entry, true, tls)) return;
+  leaf.tls = TlsOf(tls);
+  leaf.map_certificates = tls.verify_and_map;
 }
 
-void CheckRemoteNkey(const Entry& entry, Remote& remote) {
-  const std::string* seed = entry.String();
-  if (seed == nullptr) return;
-  const std::optional<auth::Nkey> key = auth::DecodeSeed(*seed);
-  if (!key || key->kind != auth::NkeyKind::kUser) {
-    // Unlike the reference, which prints it: it is a secret.
-    return entry.Error("Remote leafnode nkey is not a valid seed: \"[REDACTED]\"");
+void ReadLeafVersion(const Entry& entry, LeafOptions& leaf) {
+  const std::string* text = entry.String();
+  if (text == nullptr) return;
+  if (std::string wrong = CheckLeafMinVersion(*text); !wrong.empty()) {
+    return entry.Error(std::move(wrong));
   }
-  if (!remote.credentials.empty()) {
-    return entry.Error("Remote leafnode can not have both creds and nkey defined");
-  }
-  remote.nkey = *seed;
+  leaf.min_version = *text;
 }
 
-void CheckSubjectList(const Entry& entry, Remote&) { (void)ReadSubjects(entry, false); }
-
-void CheckMigrate(const Entry& entry, Remote&) {
-  if (entry.value.As<bool>() != nullptr) return;
-  const Map* map = entry.value.map();
-  if (map == nullptr) {
-    return entry.Error("Expected boolean or map for jetstream_cluster_migrate, got " +
-                       std::string(entry.value.type_name()));
-  }
-  if (const Value* delay = map->Find("leader_migrate_delay")) {
-    const Entry one{"leader_migrate_delay", *delay, entry.reading};
-    (void)one.Duration("leader_migrate_delay");
-  }
+void ReadLeafReconnect(const Entry& entry, LeafOptions& leaf) {
+  if (const auto delay = entry.Duration("reconnect")) leaf.reconnect = *delay;
 }
 
-constexpr Key<Remote> kProxyKeys[] = {
-    {{"url"}, "URL", "", kRestart, &Read<&Remote::proxy_url>, ""},
-    {{"username"}, "string", "", kRestart, &Read<&Remote::proxy_user>, ""},
-    {{"password"}, "string", "", kRestart, &Read<&Remote::proxy_password>, ""},
-    {{"timeout"},
-     "duration",
-     "",
-     kRestart,
-     [](const Entry& entry, Remote& remote) {
-       if (const auto timeout = entry.Duration(kProxyTimeout)) remote.proxy_timeout = *timeout;
+void ReadLeafWriteTimeout(const Entry& entry, LeafOptions& leaf) {
+  std::string policy;
+  ReadWriteTimeout(entry, policy);
+  leaf.close_at_write_deadline = policy == "close";
+}
+
+template <auto kMember>
+constexpr Setting LeafSetting(std::string_view option) {
+  return {kLeafOrder, option, &show::In<&Options::leafnodes, kMember>};
+}
+
+// clang-format off
+constexpr Key<LeafOptions> kLeafKeys[] = {
+    {{"listen"}, "host:port or port", "", kRestart, &ReadLeafListen,
+     "Address for leaf nodes; sets host and port"},
+    {{"host", "net"}, "string", "0.0.0.0", kRestart, &Read<&LeafOptions::host>,
+     "Address for leaf nodes", LeafSetting<&LeafOptions::host>(R"(LeafNode: field "Host")")},
+    {{"port"}, "integer", "0", kRestart, &Read<&LeafOptions::port>,
+     "Port for leaf nodes; 0: none, -1: any free one",
+     LeafSetting<&LeafOptions::port>(R"(LeafNode: field "Port")")},
+    {{"authorization"}, "map", "", kRestart, &ReadLeafAuthorization,
+     "Who may connect; without users, the same as for clients",
+     {kLeafOrder, "LeafNode", &show::LeafAuthorization, "", {}, false, &LeafFieldsRefusal}},
+    {{"tls"}, "map", "", kHot, &ReadLeafTls,
+     "TLS for the port; a reload changes certificates and handshake_first",
+     {kLeafOrder, "LeafNode", &show::LeafTls, "", {}, false, &LeafFieldsRefusal}},
+    {{"advertise", "leafnode_advertise"}, "host:port", "", kRestart, &Read<&LeafOptions::advertise>,
+     "Address announced to leaf nodes",
+     LeafSetting<&LeafOptions::advertise>(R"(LeafNode: field "Advertise")")},
+    {{"no_advertise"}, "boolean", "false", kRestart, &Read<&LeafOptions::no_advertise>,
+     "Announce no addresses to leaf nodes",
+     LeafSetting<&LeafOptions::no_advertise>(R"(LeafNode: field "NoAdvertise")")},
+    {{"min_version", "minimum_version"}, "string, 2.8.0 or later", "", kRestart, &ReadLeafVersion,
+     "Oldest version of a leaf node that is admitted",
+     LeafSetting<&LeafOptions::min_version>(R"(LeafNode: field "MinVersion")")},
+    {{"compression"}, "boolean, string or map", "s2_auto", kHot,
+     [](const Entry& entry, LeafOptions& leaf) {
+       ReadLeafCompression(entry, leaf.compression, leaf.rtt_thresholds);
      },
-     ""},
-    {{"tls"},
-     "map",
-     "",
-     kRestart,
-     [](const Entry& entry, Remote& remote) {
-       Tls tls;
-       remote.proxy_tls = ReadTls(entry, true, tls);
-     },
-     ""},
+     "Compression of accepted links", {kLeafOrder, "LeafNode", &show::LeafCompression, ""}},
+    {{"isolate_leafnode_interest", "isolate"}, "boolean", "false", kRestart,
+     &Read<&LeafOptions::isolate>, "Tell no leaf node of the interest of another",
+     LeafSetting<&LeafOptions::isolate>(R"(LeafNode: field "IsolateLeafnodeInterest")")},
+    {{"ping_interval"}, "duration", "as for clients", kRestart,
+     &ReadDuration<&LeafOptions::ping_interval>, "Time between PINGs on a link",
+     LeafSetting<&LeafOptions::ping_interval>(R"(LeafNode: field "PingInterval")")},
+    {{"ping_max"}, "integer", "as for clients", kRestart, &Read<&LeafOptions::ping_max>,
+     "Unanswered PINGs before a link is closed as stale",
+     LeafSetting<&LeafOptions::ping_max>(R"(LeafNode: field "MaxPingsOut")")},
+    {{"write_deadline"}, "duration", "as for clients", kRestart,
+     &ReadDuration<&LeafOptions::write_deadline>, "Time a send may take",
+     LeafSetting<&LeafOptions::write_deadline>(R"(LeafNode: field "WriteDeadline")")},
+    {{"write_timeout"}, "default, close or retry", "retry", kRestart, &ReadLeafWriteTimeout,
+     "Action at the write deadline",
+     {kLeafOrder, R"(LeafNode: field "WriteTimeout")", &show::LeafWriteTimeout}},
+    {{"remotes"}, "array of maps", "", kHot, &ReadRemotes,
+     "Servers to connect to; a reload adds and removes them",
+     {kLeafOrder + 1, "LeafNode", &show::LeafRemotes, "", {}, false, &LeafRemotesRefusal}},
+    {{"reconnect", "reconnect_interval", "reconnect_delay"}, "duration", "1s", kRestart,
+     &ReadLeafReconnect, "Time before a remote is dialled again; up to twice that after a failure",
+     LeafSetting<&LeafOptions::reconnect>(R"(LeafNode: field "ReconnectInterval")")},
+    {{"dial_timeout"}, "duration", "1s", kRestart, &ReadDuration<&LeafOptions::dial_timeout>,
+     "Time for the TCP connection to a remote",
+     LeafSetting<&LeafOptions::dial_timeout>(R"(LeafNode: field "DialTimeout")")},
 };
-
-void CheckProxy(const Entry& entry, Remote& remote) {
-  const Map* map = entry.value.map();
-  if (map == nullptr) {
-    return entry.Error("Expected proxy to be a map, got " + std::string(entry.value.type_name()));
-  }
-  remote.proxy_at = entry.value.where;
-  ReadBlock<Remote>(kProxyKeys, *map, remote, entry.reading);
-}
-
-// What is wrong with a remote's proxy; empty: nothing.
-std::string WrongProxy(const Remote& remote) {
-  if (remote.proxy_url.empty()) {
-    const bool other = !remote.proxy_user.empty() || !remote.proxy_password.empty() ||
-                       remote.proxy_timeout.count() != 0 || remote.proxy_tls;
-    return other ? "proxy URL must be specified when other proxy options are set" : "";
-  }
-  const std::optional<base::Url> url = base::ParseUrl(remote.proxy_url);
-  if (!url) return "invalid proxy URL";
-  if (url->scheme != "http" && url->scheme != "https") {
-    return "proxy URL scheme must be http or https, got: " + url->scheme;
-  }
-  if (url->host.empty()) return "proxy URL must specify a host";
-  if (remote.proxy_tls && url->scheme != "https") {
-    return "proxy TLS configuration requires an https proxy URL, got: " + url->scheme;
-  }
-  if (remote.proxy_timeout.count() < 0) return "proxy timeout must be >= 0";
-  if (remote.proxy_user.empty() != remote.proxy_password.empty()) {
-    return "proxy username and password must both be specified or both be empty";
-  }
-  return {};
-}
-
-constexpr Key<Remote> kRemoteKeys[] = {
-    {{"url", "urls"}, "URL or array", "", kRestart, &CheckRemoteUrls, "Servers to connect to"},
-    {{"account", "local"}, "string", "$G", kRestart, &Read<&Remote::account>, "Local account"},
-    {{"credentials", "creds"}, "string", "", kRestart, &CheckCredentials, "Credentials file"},
-    {{"nkey", "seed"}, "string", "", kRestart, &CheckRemoteNkey, "Seed of a user"},
-    {{"tls"},
-     "map",
-     "",
-     kRestart,
-     [](const Entry& entry, Remote& remote) {
-       Tls tls;
-       remote.has_tls = ReadTls(entry, true, tls);
-     },
-     "TLS"},
-    {{"no_randomize", "dont_randomize"}, "boolean", "false", kRestart, &Read<&Remote::truth>, ""},
-    {{"hub"}, "boolean", "false", kRestart, &Read<&Remote::truth>, ""},
-    {{"deny_imports", "deny_import"}, "subject or array", "", kRestart, &CheckSubjectList, ""},
-    {{"deny_exports", "deny_export"}, "subject or array", "", kRestart, &CheckSubjectList, ""},
-    {{"ws_compression", "ws_compress", "websocket_compress", "websocket_compression"},
-     "boolean",
-     "false",
-     kRestart,
-     &Read<&Remote::truth>,
-     ""},
-    {{"ws_no_masking", "websocket_no_masking"},
-     "boolean",
-     "false",
-     kRestart,
-     &Read<&Remote::truth>,
-     ""},
-    {{"jetstream_cluster_migrate", "js_cluster_migrate"},
-     "boolean or map",
-     "false",
-     kRestart,
-     &CheckMigrate,
-     ""},
-    {{"isolate_leafnode_interest", "isolate"},
-     "boolean",
-     "false",
-     kRestart,
-     &Read<&Remote::truth>,
-     ""},
-    {{"request_isolation"}, "boolean", "false", kRestart, &Read<&Remote::truth>, ""},
-    {{"compression"},
-     "boolean, string or map",
-     "s2_auto",
-     kRestart,
-     [](const Entry& entry, Remote& remote) {
-       ReadCompression(entry, "s2_auto", remote.compression);
-     },
-     ""},
-    {{"first_info_timeout"}, "duration", "1s", kRestart, &ReadDuration<&Remote::duration>, ""},
-    {{"dial_timeout"}, "duration", "1s", kRestart, &ReadDuration<&Remote::duration>, ""},
-    {{"disabled"}, "boolean", "false", kRestart, &Read<&Remote::truth>, ""},
-    {{"proxy"}, "map", "", kRestart, &CheckProxy, ""},
-    {{"ignore_discovered_servers"}, "boolean", "false", kRestart, &Read<&Remote::truth>, ""},
-};
-
-// Two remotes are the same when all of this is.
-std::string NameOf(const Remote& remote) {
-  std::string name;
-  for (const base::Url& url : remote.urls) name += url.Redacted() + " ";
-  return name + (remote.account.empty() ? "$G" : remote.account) + " " + remote.credentials + " " +
-         remote.nkey;
-}
-
-// As the reference tells of a duplicate.
-std::string ShownNameOf(const Remote& remote) {
-  std::string urls;
-  for (const base::Url& url : remote.urls) {
-    urls += (urls.empty() ? "" : " ") + GoQuote(url.Redacted());
-  }
-  std::string out =
-      "urls=[" + urls + "], account=" + GoQuote(remote.account.empty() ? "$G" : remote.account);
-  if (!remote.credentials.empty()) {
-    out += ", credentials=" + GoQuote(remote.credentials);
-  } else if (!remote.nkey.empty()) {
-    out += ", nkey=\"[REDACTED]\"";
-  }
-  return out;
-}
-
-void CheckRemotes(const Entry& entry, Leaf& leaf) {
-  const Array* list = entry.value.array();
-  if (list == nullptr) {
-    return entry.Error("Expected remotes field to be an array, got " +
-                       std::string(entry.value.type_name()));
-  }
-  std::set<std::string> names;
-  for (const Value& element : *list) {
-    const Map* map = element.map();
-    if (map == nullptr) {
-      entry.reading.problems.Error(
-          element.where,
-          "Expected remote leafnode entry to be a map/struct, got " + element.text());
-      continue;
-    }
-    Remote remote;
-    ReadBlock<Remote>(kRemoteKeys, *map, remote, entry.reading);
-    leaf.remotes |= !remote.urls.empty();
-    if (const std::string wrong = WrongProxy(remote); !wrong.empty()) {
-      entry.reading.problems.Error(remote.proxy_at.value_or(element.where), wrong);
-    } else if (!names.insert(NameOf(remote)).second) {
-      const Location& where = map->empty() ? element.where : map->entries().back().value.where;
-      entry.reading.problems.Error(where, "duplicate remote " + ShownNameOf(remote));
-    }
-  }
-}
-
-constexpr Key<Leaf> kLeafKeys[] = {
-    {{"listen"}, "host:port or port", "", kRestart, &ReadListen<&Leaf::listen>, "Address"},
-    {{"host", "net"}, "string", "", kRestart, &ReadHost<&Leaf::listen>, "Address"},
-    {{"port"}, "integer", "", kRestart, &ReadPort<&Leaf::listen>, "Port"},
-    {{"authorization"}, "map", "", kRestart, &CheckAuthorization, "Who may connect"},
-    {{"remotes"}, "array of maps", "", kRestart, &CheckRemotes, "Servers to connect to"},
-    {{"reconnect_interval", "reconnect", "reconnect_delay"},
-     "duration",
-     "1s",
-     kRestart,
-     &CheckDuration<kReconnect>,
-     "Time between attempts"},
-    {{"dial_timeout"}, "duration", "1s", kRestart, &ReadDuration<&Leaf::duration>, ""},
-    {{"ping_interval"}, "duration", "", kRestart, &ReadDuration<&Leaf::duration>, ""},
-    {{"ping_max"}, "integer", "", kRestart, &ReadOnly<int64_t, Leaf>, ""},
-    {{"tls"}, "map", "", kRestart, &CheckTls, "TLS"},
-    {{"advertise", "leafnode_advertise"}, "host:port", "", kRestart, &Read<&Leaf::text>, ""},
-    {{"no_advertise"}, "boolean", "false", kRestart, &Read<&Leaf::truth>, ""},
-    {{"min_version", "minimum_version"}, "string", "", kRestart, &CheckMinVersion, ""},
-    {{"compression"}, "boolean, string or map", "s2_auto", kRestart, &CheckCompression, ""},
-    {{"isolate_leafnode_interest", "isolate"},
-     "boolean",
-     "false",
-     kRestart,
-     &Read<&Leaf::truth>,
-     ""},
-    {{"write_deadline"}, "duration", "10s", kRestart, &ReadDuration<&Leaf::duration>, ""},
-    {{"write_timeout"},
-     "default, close or retry",
-     "retry",
-     kRestart,
-     &ReadWriteTimeoutOf<&Leaf::text>,
-     ""},
-};
+// clang-format on
 
 }  // namespace
+
+std::span<const Key<LeafOptions>> LeafKeys() { return kLeafKeys; }
+
+void AppendLeafKeys(std::vector<KeyInfo>& out) {
+  AppendKeys("leafnodes", LeafKeys(), out);
+  AppendKeys<Authorization>("leafnodes.authorization", kLeafAuthorizationKeys, out);
+  AppendRemoteKeys(out);
+}
+
+void ReadLeafCompression(const Entry& entry, std::string& mode,
+                         std::vector<nanoseconds>& rtt_thresholds) {
+  Compression compression;
+  if (!ReadCompression(entry, "s2_auto", compression)) return;
+  if (!compression.mode.empty()) mode = CompressionName(compression.mode, "s2_auto");
+  rtt_thresholds = std::move(compression.rtt_thresholds);
+}
 
 void ReadLeafNodes(const Entry& entry, Config& config) {
   const Map* map = entry.value.map();
@@ -413,9 +265,9 @@ void ReadLeafNodes(const Entry& entry, Config& config) {
                        std::string(entry.value.type_name()));
   }
   const size_t needs = config.needs.size();
-  Leaf leaf;
-  ReadBlock<Leaf>(kLeafKeys, *map, leaf, entry.reading);
-  entry.BlockNeeds("leaf nodes", leaf.remotes || leaf.listen.port != 0, needs);
+  LeafOptions& leaf = config.options.leafnodes;
+  ReadBlock<LeafOptions>(kLeafKeys, *map, leaf, entry.reading);
+  if (leaf.port == 0 && leaf.remotes.empty()) entry.BlockNeeds({}, false, needs);
 }
 
 }  // namespace martlet::config

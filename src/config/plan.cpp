@@ -32,6 +32,7 @@ std::vector<Row> Rows() {
   AddRows("authorization.", AuthorizationKeys(), rows);
   AddRows("tls.", TlsKeys(), rows);
   AddRows("cluster.", ClusterKeys(), rows);
+  AddRows("leafnodes.", LeafKeys(), rows);
   AddRows("websocket.", WebsocketKeys(), rows);
   AddRows("unix_socket.", UnixSocketKeys(), rows);
   AddRows("jetstream.", JetStreamKeys(), rows);

@@ -305,6 +305,22 @@ std::optional<std::vector<std::string>> ReadSubjects(const Entry& entry, bool wi
   return subjects;
 }
 
+std::string CompressionName(const std::string& written, std::string_view mode_for_on) {
+  std::string mode = LowerCase(written);
+  if (mode == "on" || mode == "enabled" || mode == "true") return std::string(mode_for_on);
+  if (mode == "disabled" || mode == "false") return "off";
+  if (mode == "not_supported") return "not supported";
+  if (mode == "auto" || mode == "fast" || mode == "better" || mode == "best") return "s2_" + mode;
+  return mode;
+}
+
+bool IsCompressionName(std::string_view mode) {
+  constexpr std::string_view kModes[] = {"",          "not supported",   "off",
+                                         "accept",    "s2_uncompressed", "s2_fast",
+                                         "s2_better", "s2_best",         "s2_auto"};
+  return std::ranges::count(kModes, mode) != 0;
+}
+
 bool ReadCompression(const Entry& entry, std::string_view mode_for_on, Compression& out) {
   if (const std::string* mode = entry.value.As<std::string>()) {
     out.mode = *mode;  // checked when the server starts

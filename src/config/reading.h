@@ -242,6 +242,12 @@ void ReadSimpleAuthorization(const Entry& entry, Authorization& out);
 bool ReadPermissions(const Entry& entry, Permissions& out);
 bool ReadUsers(const Entry& entry, std::vector<User>& users, std::vector<User>& nkeys);
 bool ReadCompression(const Entry& entry, std::string_view mode_for_on, Compression& out);
+void ReadLeafCompression(const Entry& entry, std::string& mode,
+                         std::vector<nanoseconds>& rtt_thresholds);
+/// The name that servers exchange, for each spelling that the reference accepts. Validate() refuses
+/// the others.
+std::string CompressionName(const std::string& written, std::string_view mode_for_on);
+bool IsCompressionName(std::string_view mode);
 std::optional<base::Url> ReadUrl(const Entry& entry, std::string_view text, std::string_view kind);
 /// Reads an array of URLs. Returns nothing if one is wrong.
 std::optional<std::vector<base::Url>> ReadUrls(const Entry& entry, std::string_view kind);
@@ -259,6 +265,7 @@ void ReadTopAuthorization(const Entry& entry, Config& config);
 void ReadCluster(const Entry& entry, Config& config);
 void ReadGateway(const Entry& entry, Config& config);
 void ReadLeafNodes(const Entry& entry, Config& config);
+void ReadRemotes(const Entry& entry, LeafOptions& leaf);
 void ReadJetStream(const Entry& entry, Config& config);
 void ReadWebsocket(const Entry& entry, Config& config);
 void ReadUnixSocket(const Entry& entry, Config& config);

@@ -33,19 +33,6 @@ std::string RulesText(const PermissionRules& rules) {
   return text;
 }
 
-std::string TlsText(const TlsOptions& tls) {
-  if (!tls.enabled) return "disabled";
-  std::string text = "enabled";
-  for (const TlsOptions::Pair& pair : tls.certificates) {
-    text += " " + pair.cert_file + "," + pair.key_file;
-  }
-  return text + " ca_file=" + tls.ca_file +
-         " verify=" + (tls.verify_optional ? "optional" : Text(tls.verify)) +
-         " min_version=" + tls.min_version + " cipher_suites=" + Text(tls.cipher_suites) +
-         " curve_preferences=" + Text(tls.curve_preferences) +
-         " pinned_certs=" + Text(tls.pinned_certs);
-}
-
 std::string Users(const Options& options, bool nkeys) {
   std::string names;
   std::string all;
@@ -133,6 +120,19 @@ std::string Text(const std::map<std::string, std::string>& values) {
   return out + "]";
 }
 
+std::string Text(const TlsOptions& tls) {
+  if (!tls.enabled) return "disabled";
+  std::string text = "enabled";
+  for (const TlsOptions::Pair& pair : tls.certificates) {
+    text += " " + pair.cert_file + "," + pair.key_file;
+  }
+  return text + " ca_file=" + tls.ca_file +
+         " verify=" + (tls.verify_optional ? "optional" : Text(tls.verify)) +
+         " min_version=" + tls.min_version + " cipher_suites=" + Text(tls.cipher_suites) +
+         " curve_preferences=" + Text(tls.curve_preferences) +
+         " pinned_certs=" + Text(tls.pinned_certs);
+}
+
 std::string Bytes(int64_t count) {
   constexpr std::array<const char*, 5> kUnits = {"B", "KB", "MB", "GB", "TB"};
   auto size = static_cast<double>(count);
@@ -179,7 +179,7 @@ std::string ClusterRest(const Options& options) {
          thresholds + " ping_interval=" + Text(cluster.ping_interval) +
          " ping_max=" + Text(cluster.ping_max) + " write_deadline=" + Text(cluster.write_deadline) +
          " write_timeout=" + (cluster.close_at_write_deadline ? "close" : "retry") +
-         " tls=" + TlsText(cluster.tls) + " tls_timeout=" + Text(cluster.tls.timeout) +
+         " tls=" + Text(cluster.tls) + " tls_timeout=" + Text(cluster.tls.timeout) +
          " tls_insecure=" + Text(cluster.tls.insecure);
 }
 
@@ -213,7 +213,7 @@ std::string DefaultSentinel(const Options& options) {
 std::string PinnedAccounts(const Options& options) { return Text(options.access.pinned_accounts); }
 std::string ResolverTls(const Options& options) {
   const TlsOptions& tls = options.resolver.tls;
-  return TlsText(tls) + (tls.insecure ? " insecure" : "");
+  return Text(tls) + (tls.insecure ? " insecure" : "");
 }
 std::string TrustedKeys(const Options& options) {
   std::set<std::string> keys;
@@ -244,6 +244,7 @@ std::string Accounts(const Options& options) {
     limit("max_connections", account.max_connections);
     limit("max_subscriptions", account.max_subscriptions);
     limit("max_payload", account.max_payload_bytes);
+    limit("max_leafnodes", account.max_leafnodes);
     digest("exports", ExportsText(account.exports));
     digest("imports", ImportsText(account.imports));
     digest("mappings", MappingsText(account.mappings));
@@ -264,7 +265,7 @@ std::string Accounts(const Options& options) {
   return options.access.global_is_open ? text + ", anonymous clients allowed" : text;
 }
 
-std::string WebsocketTls(const Options& options) { return TlsText(options.websocket.tls); }
+std::string WebsocketTls(const Options& options) { return Text(options.websocket.tls); }
 
 // It says what has changed only for what tells no secret.
 std::string WebsocketText(const Options& options) {
@@ -296,7 +297,7 @@ std::string PinnedCerts(const Options& options) {
 std::string TlsMap(const Options& options) {
   return Text(HasCertificateUsers(options, "STANDARD"));
 }
-std::string ClientTls(const Options& options) { return TlsText(options.tls); }
+std::string ClientTls(const Options& options) { return Text(options.tls); }
 std::string TlsRateLimit(const Options& options) {
   return Text(options.tls.connections_per_second);
 }

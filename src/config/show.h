@@ -24,6 +24,7 @@ std::string Text(LogFormat value);
 std::string Text(StoreCipher value);
 std::string Text(const std::vector<std::string>& values);
 std::string Text(const std::map<std::string, std::string>& values);
+std::string Text(const TlsOptions& tls);
 /// A size as in the reference's log: "1.50 GB".
 std::string Bytes(int64_t count);
 /// A short digest, which tells only whether two secrets differ; empty for an empty one.

@@ -7,12 +7,14 @@
 
 #include "auth/bcrypt.h"
 #include "auth/directory.h"
+#include "auth/nkey.h"
 #include "base/advertised_address.h"
 #include "base/ascii.h"
 #include "base/clock.h"
 #include "base/go_text.h"
 #include "config/credentials.h"
 #include "config/keys.h"
+#include "config/leaf_rules.h"
 #include "config/operator_rules.h"
 #include "config/reading.h"
 #include "config/tuning_keys.h"
@@ -24,9 +26,7 @@ namespace {
 
 using base::GoQuote;
 
-// Source: reference validateJetStreamOptions.
-std::string CheckJetStream(const Options& options) {
-  const std::string& domain = options.jetstream.domain;
+std::string CheckDomain(const std::string& domain) {
   const std::string api = "$JS." + domain + ".API.>";
   if (!domain.empty() && !IsValidSubject(api)) {
     return "invalid domain name: derived " + GoQuote(api) + " is not a valid subject";
@@ -36,6 +36,12 @@ std::string CheckJetStream(const Options& options) {
   if (domain == "ACK" || domain == "FC" || domain == "SNAPSHOT" || domain == "EVENT") {
     return "invalid domain name: " + GoQuote(domain) + " is reserved";
   }
+  return {};
+}
+
+// Source: reference validateJetStreamOptions.
+std::string CheckJetStream(const Options& options) {
+  if (std::string wrong = CheckDomain(options.jetstream.domain); !wrong.empty()) return wrong;
   if (std::string wrong = CheckStreamShards(options.jetstream.shards); !wrong.empty()) return wrong;
   if (options.jetstream.enabled && options.jetstream.shards > 1 && options.cluster.port != 0) {
     return "jetstream shards must be 1 in a cluster, because replication runs on one thread";
@@ -53,15 +59,33 @@ std::string CheckJetStream(const Options& options) {
   return {};
 }
 
-std::string CheckDefaultDomains(const Config& config) {
-  if (!config.options.access.operators.empty()) return {};
-  for (const auto& domain : config.default_js_domains) {
-    const std::string& name = domain.first;
-    const bool known = std::any_of(config.accounts.begin(), config.accounts.end(),
-                                   [&](const Account& account) { return account.name == name; });
-    if (known || name == subject::kGlobalAccountName) continue;
+std::string CheckDefaultDomain(const Options& options, const std::string& name,
+                               const std::string& domain) {
+  const std::string about = "default_js_domain contains account ";
+  const std::vector<AccountOptions>& accounts = options.access.accounts;
+  const auto account = std::ranges::find(accounts, name, &AccountOptions::name);
+  if (!options.access.operators.empty()) {
+    const std::optional<auth::Nkey> key = auth::DecodePublicKey(name);
+    if (!key || key->kind != auth::NkeyKind::kAccount) {
+      return about + "name " + GoQuote(name) + ", which is not a valid account ID";
+    }
+  } else if (account == accounts.end() && name != subject::kGlobalAccountName) {
     return "in non operator mode, `default_js_domain` references non existing account " +
            GoQuote(name);
+  } else if (account != accounts.end() && account->jetstream && !domain.empty()) {
+    return about + "name " + GoQuote(name) + " with enabled JetStream";
+  }
+  if (name == options.system_account) {
+    return "system account " + GoQuote(name) + " can not be in default_js_domain";
+  }
+  if (CheckDomain(domain).empty()) return {};
+  return about + GoQuote(name) + " with invalid domain name " + GoQuote(domain);
+}
+
+std::string CheckDefaultDomains(const Options& options) {
+  for (const auto& [account, domain] : options.default_js_domains) {
+    if (std::string wrong = CheckDefaultDomain(options, account, domain); !wrong.empty())
+      return wrong;
   }
   return {};
 }
@@ -135,10 +159,7 @@ std::string CheckCluster(const ClusterOptions& cluster) {
   if (cluster.pool_size < 0 && !cluster.pinned_accounts.empty()) {
     return "pool_size cannot be negative if pinned accounts are specified";
   }
-  constexpr std::string_view kModes[] = {"",          "not supported",   "off",
-                                         "accept",    "s2_uncompressed", "s2_fast",
-                                         "s2_better", "s2_best",         "s2_auto"};
-  if (std::find(std::begin(kModes), std::end(kModes), cluster.compression) == std::end(kModes)) {
+  if (!IsCompressionName(cluster.compression)) {
     return "unsupported compression mode " + GoQuote(cluster.compression);
   }
   std::vector<std::string> seen;
@@ -188,11 +209,16 @@ std::string Validate(const Config& config, const Options* running) {
       !wrong.empty()) {
     return wrong;
   }
+  if (std::string wrong = CheckAdvertised("LeafNode.Advertise", options.leafnodes.advertise);
+      !wrong.empty()) {
+    return wrong;
+  }
   const int64_t now = base::UnixNanoseconds() / 1'000'000'000;
   if (std::string wrong = CheckOperatorMode(config, running, now); !wrong.empty()) return wrong;
+  if (std::string wrong = CheckLeafNodes(config); !wrong.empty()) return wrong;
   if (std::string wrong = CheckCluster(options.cluster); !wrong.empty()) return wrong;
   if (std::string wrong = CheckSystemAccount(config); !wrong.empty()) return wrong;
-  if (std::string wrong = CheckDefaultDomains(config); !wrong.empty()) return wrong;
+  if (std::string wrong = CheckDefaultDomains(options); !wrong.empty()) return wrong;
   if (std::string wrong = CheckJetStream(options); !wrong.empty()) return wrong;
   if (std::string wrong = CheckWebsocket(config); !wrong.empty()) return wrong;
   if (std::string wrong = CheckUnixSocket(options.unix_socket); !wrong.empty()) return wrong;

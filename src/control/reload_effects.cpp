@@ -11,6 +11,7 @@
 #include "base/go_text.h"
 #include "cluster/peers.h"
 #include "config/adjustments.h"
+#include "config/leaf_reload.h"
 #include "config/validate.h"
 
 namespace martlet::control {
@@ -35,6 +36,9 @@ void ReloadEffects::Perform(const Reloader::Next& next) {
     if (change.key == "ports_file_dir") move_ports_file_(next.options.ports_file_dir);
     if (change.key == "pid_file") MovePidFile(next.options.pid_file);
     if (change.key == "proxies") LogProxies(change);
+    for (const std::string& line : config::LeafReloadLines(change)) {
+      shared_.log.Write(base::LogLevel::kInfo, line);
+    }
     if (!change.line.empty()) LOG_INFO(shared_.log, "%s", change.line.c_str());
   }
   // The reference says so each time, whether they have changed or not.
@@ -82,12 +86,12 @@ void ReloadEffects::MovePidFile(const std::string& path) {
 
 // Takes from the shards in proportion to what they have.
 void ReloadEffects::CloseSurplus(int64_t connections_max) {
-  const int64_t connections = shared_.placement.connections();
+  const int64_t connections = shared_.placement.clients();
   int64_t surplus = connections - std::max<int64_t>(0, connections_max);
   if (surplus <= 0) return;
   const int64_t closed = surplus;
   for (unsigned shard = 0; shard < shared_.interconnect.shards() && surplus > 0; ++shard) {
-    const int64_t own = shared_.placement.connections(shard);
+    const int64_t own = shared_.placement.clients(shard);
     const bool last = shard + 1 == shared_.interconnect.shards();
     const int64_t share =
         last ? surplus : std::min(surplus, (closed * own + connections - 1) / connections);
