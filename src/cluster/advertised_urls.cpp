@@ -8,6 +8,13 @@
 namespace martlet::cluster {
 
 void AdvertisedUrls::Add(const Link& link, Peer& peer) {
+  // For leaf nodes only `no_advertise` of their own block counts.
+  const proto::RouteInfo& info = link.info;
+  const auto& told = info.leafnode_urls.empty() ? info.martlet_leaf_urls : info.leafnode_urls;
+  if (!core_.settings().leaf_url.empty() && told.size() == 1) {
+    peer.leaf_urls = UsableOf(link, told, "leaf nodes", "leafnodes.advertise");
+    changed_ |= leaf_urls_.Add(peer.leaf_urls);
+  }
   if (core_.settings().no_advertise) return;
   peer.urls = UsableOf(link, link.info.connect_urls);
   peer.websocket_urls = UsableOf(link, link.info.ws_connect_urls);
@@ -24,11 +31,13 @@ void AdvertisedUrls::Replace(const Link& link, Peer& peer) {
 void AdvertisedUrls::Remove(Peer& peer) {
   changed_ |= urls_.Remove(std::exchange(peer.urls, {}));
   changed_ |= websocket_urls_.Remove(std::exchange(peer.websocket_urls, {}));
+  changed_ |= leaf_urls_.Remove(std::exchange(peer.leaf_urls, {}));
 }
 
 /// A client library that is told what is no address may never return from its connect.
 std::vector<std::string> AdvertisedUrls::UsableOf(const Link& link,
-                                                  const std::vector<std::string>& told) {
+                                                  const std::vector<std::string>& told,
+                                                  const char* whom, const char* key) {
   std::vector<std::string> urls;
   for (const std::string& url : told) {
     const auto address = base::ParseAdvertisedAddress(url);
@@ -37,8 +46,8 @@ std::vector<std::string> AdvertisedUrls::UsableOf(const Link& link,
       continue;
     }
     core_.Say(base::LogLevel::kWarning, link,
-              "Not advertising " + base::GoQuote(url) +
-                  " to clients, invalid address: see client_advertise on " + link.peer_name);
+              "Not advertising " + base::GoQuote(url) + " to " + whom + ", invalid address: see " +
+                  key + " on " + link.peer_name);
   }
   return urls;
 }
@@ -49,8 +58,11 @@ void AdvertisedUrls::TellChanges() {
   using Urls = std::vector<std::string>;
   TellClients now = {
       .urls = urls_.With(without_own_ ? Urls() : settings.client_urls),
-      .websocket_urls = websocket_urls_.With(without_own_ ? Urls() : settings.websocket_urls)};
-  if (now.urls == told_.urls && now.websocket_urls == told_.websocket_urls) return;
+      .websocket_urls = websocket_urls_.With(without_own_ ? Urls() : settings.websocket_urls),
+      .leaf_urls = leaf_urls_.With({})};
+  if (now.urls == told_.urls && now.websocket_urls == told_.websocket_urls &&
+      now.leaf_urls == told_.leaf_urls)
+    return;
   told_ = now;
   core_.Do(std::move(now));
 }

@@ -1,4 +1,4 @@
-// The addresses of other servers that this server announces to its clients.
+// The addresses of other servers that this server announces to clients and leaf nodes.
 #pragma once
 
 #include <string>
@@ -28,11 +28,14 @@ class AdvertisedUrls {
   void TellChanges();
 
  private:
-  std::vector<std::string> UsableOf(const Link& link, const std::vector<std::string>& told);
+  std::vector<std::string> UsableOf(const Link& link, const std::vector<std::string>& told,
+                                    const char* whom = "clients",
+                                    const char* key = "client_advertise");
 
   MeshCore& core_;
   ClientUrls urls_;            // of all peers
   ClientUrls websocket_urls_;  // the same for WebSocket clients
+  ClientUrls leaf_urls_;       // and for leaf nodes
   bool changed_ = false;
   bool without_own_ = false;
   TellClients told_;

@@ -1,10 +1,10 @@
 #include "cluster/dialer.h"
 
 #include <algorithm>
-#include <arpa/inet.h>
 #include <utility>
 
 #include "base/go_text.h"
+#include "cluster/dialing.h"
 #include "cluster/route_url.h"
 
 namespace martlet::cluster {
@@ -27,21 +27,6 @@ std::string InSmallLetters(std::string text) {
     return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
   });
   return text;
-}
-
-bool IsNumeric(const std::string& host) {
-  unsigned char bytes[16];
-  return ::inet_pton(AF_INET, host.c_str(), bytes) == 1 ||
-         ::inet_pton(AF_INET6, host.c_str(), bytes) == 1;
-}
-
-std::optional<uint16_t> PortOf(const base::Url& url) {
-  const std::string text = url.port();
-  if (text.empty() || text.size() > 5) return std::nullopt;
-  uint32_t port = 0;
-  for (const char c : text) port = port * 10 + static_cast<uint32_t>(c - '0');
-  if (port > UINT16_MAX) return std::nullopt;
-  return static_cast<uint16_t>(port);
 }
 
 }  // namespace
@@ -122,20 +107,15 @@ void Dialer::ConnectTo(Loops::iterator at, Endpoint to, Actions& out) {
 void Dialer::OnResolved(const Resolved& event, uint64_t now_ms, Actions& out) {
   const auto at = Find(event.dial);
   if (at == loops_.end()) return;
-  if (!event.error.empty() || event.addresses.empty()) {
-    const std::string why = event.error.empty() ? "no addresses" : event.error;
-    return Fail(at, "lookup for host " + GoQuote(at->second.target.url.hostname()) + ": " + why,
-                now_ms, out);
-  }
+  const std::string failure = LookUpFailure(event, at->second.target.url.hostname());
+  if (!failure.empty()) return Fail(at, failure, now_ms, out);
   std::vector<Endpoint> others;
   for (const Endpoint& address : event.addresses) {
     if (!IsOwn(address)) others.push_back(address);
   }
   if (others.empty()) return LookAgain(at, now_ms);
   if (std::exchange(at->second.leads_here, false)) at->second.delay_ms = kRetryDelayMinMs;
-  const size_t chosen =
-      others.size() == 1 ? 0 : random_.Below(static_cast<uint32_t>(others.size()));
-  ConnectTo(at, std::move(others[chosen]), out);
+  ConnectTo(at, ChooseAddress(others, random_), out);
 }
 
 /// A route to ourselves, and nothing to say about. But where servers come and go the name may mean
@@ -199,11 +179,9 @@ void Dialer::Fail(Loops::iterator at, const std::string& error, uint64_t now_ms,
 }
 
 bool Dialer::ToBeReported(const Loop& loop) const {
-  if (loop.target.quiet) return false;
-  if (loop.failures == 1) return true;
-  const int64_t every =
-      loop.target.first ? settings_.connect_error_reports : settings_.reconnect_error_reports;
-  return every > 0 && loop.failures % static_cast<uint64_t>(every) == 0;
+  return !loop.target.quiet &&
+         IsFailureReported(loop.failures, loop.target.first ? settings_.connect_error_reports
+                                                            : settings_.reconnect_error_reports);
 }
 
 void Dialer::Wait(Loops::iterator at, uint64_t delay_ms, uint64_t now_ms) {

@@ -232,9 +232,8 @@ struct Register {
   std::vector<std::string> without;
   bool traces = false;  // the peer supports message tracing
   // The forms for leaf nodes that the peer knows. They count for both directions.
-  bool leaf_origins = false;          // LS+ and LMSG with the leaf's cluster
-  bool leaf_unsub_origins = false;    // LS- names that cluster too
-  bool leaf_unnamed_origins = false;  // `_` stands for a leaf without one
+  bool leaf_origins = false;        // LS+ and LMSG with the leaf's cluster
+  bool leaf_unsub_origins = false;  // LS- names that cluster too
 };
 /// The accounts of a registered link have changed: see Register. Announce the interest again, and
 /// drop the peer's interest in accounts that are now in `without`. Or the peer has extended its
@@ -266,7 +265,7 @@ struct RefuseRoutes {
 struct TellClients {
   std::vector<std::string> urls;
   std::vector<std::string> websocket_urls;  // the same for WebSocket clients
-  std::vector<std::string> leaf_urls = {};  // and for leaf nodes
+  std::vector<std::string> leaf_urls = {};  // for leaf nodes; only those of other servers
 };
 /// Write a log line. If it has a link, the caller adds the prefix "ip:port - rid:n - ".
 struct LogLine {
@@ -317,9 +316,16 @@ struct RelayStreamRequests {
   bool on = false;
 };
 
-using Action = std::variant<Resolve, Connect, Abandon, CheckPassword, Send, Proceed, CompressOutput,
-                            DecompressInput, Register, Reassign, WithholdJetStream, Close,
-                            RefuseRoutes, TellClients, LogLine, Rename, MeshStands, PlaceStreams,
-                            SaveStoreRecord, JoinCluster, StreamRoutes, RelayStreamRequests>;
+/// The account has lost a link for which `jetstream_cluster_migrate` is set, or has them all again.
+struct BarLeaders {
+  std::string account;
+  bool on = false;
+};
+
+using Action =
+    std::variant<Resolve, Connect, Abandon, CheckPassword, Send, Proceed, CompressOutput,
+                 DecompressInput, Register, Reassign, WithholdJetStream, Close, RefuseRoutes,
+                 TellClients, LogLine, Rename, MeshStands, PlaceStreams, SaveStoreRecord,
+                 JoinCluster, StreamRoutes, RelayStreamRequests, BarLeaders>;
 
 }  // namespace martlet::cluster

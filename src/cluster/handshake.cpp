@@ -29,7 +29,9 @@ void Handshake::BeginAccepted(LinkId id, const Endpoint& remote) {
   const Link& link = core_.links().Add(id, remote, core_.now_ms());
   core_.SendTo(link, OwnInfo(settings, {.account = {},
                                         .compression = Name(settings.compression.mode),
-                                        .apart = core_.apart()}));
+                                        .apart = core_.apart(),
+                                        .for_old_martlet =
+                                            old_martlets_.Contains(remote.ip, core_.now_ms())}));
   core_.Say(LogLevel::kInfo, link, "Route connection created");
   core_.links().AddStranger(link);
   // Whoever connects and says nothing must not keep out those who would. The reference has no such
@@ -87,6 +89,8 @@ void Handshake::BeginDialled(LinkId id, Dialer::Reached reached) {
 void Handshake::OnConnect(Link& link, const proto::RouteConnect& connect) {
   if (link.dialled) return core_.Do(Proceed{.link = link.id});
   core_.links().alarms().Clear({Links::Due::kAuthentication, link.id});
+  if (!connect.lnoc && !connect.ln && connect.lang.empty())
+    old_martlets_.Add(link.remote.ip, core_.now_ms());
   link.user = connect.user;
   link.password = connect.pass;
   link.connect = connect;

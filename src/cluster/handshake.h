@@ -10,6 +10,7 @@
 #include "cluster/lost_peers.h"
 #include "cluster/mesh_core.h"
 #include "cluster/missing_peers.h"
+#include "cluster/old_martlets.h"
 #include "cluster/route_compression.h"
 #include "proto/route_info.h"
 
@@ -63,6 +64,7 @@ class Handshake {
   LostPeers& lost_;
   MissingPeers& missing_;
   Authorization authorization_;
+  OldMartlets old_martlets_;
 };
 
 }  // namespace martlet::cluster

@@ -39,6 +39,10 @@ std::string OwnInfo(const Settings& settings, const InfoExtras& extras) {
     info.connect_urls = settings.client_urls;
     info.ws_connect_urls = settings.websocket_urls;
   }
+  if (!settings.leaf_url.empty()) {
+    (extras.for_old_martlet ? info.martlet_leaf_urls : info.leafnode_urls) = {settings.leaf_url};
+  }
+  info.lnoc = info.lnocu = info.ln = true;
   info.import = settings.import;
   info.exports = settings.exports;
   if (settings.pool_size >= 1) info.route_pool_size = settings.pool_size;
@@ -66,6 +70,7 @@ std::string OwnConnect(const Settings& settings, const base::Url& url) {
   connect.name = settings.server_id;
   connect.cluster = settings.name;
   connect.cluster_dynamic = settings.name_dynamic;
+  connect.lnoc = connect.ln = true;
   std::string line;
   proto::WriteRouteConnect(connect, line);
   return line;

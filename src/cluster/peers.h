@@ -26,6 +26,7 @@ struct Peer {
   proto::RouteInfo info;                    // the first one, prepared for gossip
   std::vector<std::string> urls;            // its addresses that are announced to clients
   std::vector<std::string> websocket_urls;  // the same for WebSocket clients
+  std::vector<std::string> leaf_urls;       // and for leaf nodes
   uint64_t since_ms = 0;                    // when its first slot was filled
   bool joined_here = false;                 // it connected here by itself, not because of gossip
   bool leaving = false;                     // in lame duck mode

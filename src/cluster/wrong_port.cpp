@@ -5,10 +5,10 @@
 namespace martlet::cluster {
 namespace {
 
-std::string_view PortOf(const proto::RouteInfo& info) {
+std::string_view PurposeOfPort(const proto::RouteInfo& info) {
   if (!info.gateway.empty()) return "gateways";
-  if (!info.leafnode_urls.empty()) return "leaf nodes";
-  return info.client_id != 0 ? "clients" : "";
+  if (info.client_id == 0) return {};
+  return info.leafnode_urls.empty() ? "clients" : "leaf nodes";
 }
 
 // In a Martlet's `-ERR`: session/login/client_admission.cpp.
@@ -30,7 +30,7 @@ bool WrongPort::Detect(Link& link, const proto::RouteInfo& info) {
     core_.Do(Proceed{.link = link.id});
     return true;
   }
-  link.port_of = PortOf(info);
+  link.port_of = PurposeOfPort(info);
   if (link.port_of.empty()) return false;
   link.peer_name = info.server_name;
   const Peer* peer = core_.peers().Find(info.server_id);

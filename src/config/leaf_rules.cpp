@@ -121,10 +121,6 @@ std::string CheckRemotes(const Options& options) {
     if (!keys.insert(base::RemoteKey(remote)).second) {
       return "duplicate remote " + base::ShownRemoteName(remote);
     }
-    if (remote.migrate_leaders && options.jetstream.enabled && options.cluster.port != 0) {
-      return "jetstream_cluster_migrate of remote " + base::ShownRemoteName(remote) +
-             " is not supported yet";
-    }
   }
   return {};
 }

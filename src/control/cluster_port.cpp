@@ -2,8 +2,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <sys/socket.h>
 #include <utility>
 #include <variant>
@@ -11,7 +9,6 @@
 #include "auth/bcrypt.h"
 #include "base/go_text.h"
 #include "base/net_address.h"
-#include "control/resolver.h"
 
 namespace martlet::control {
 namespace {
@@ -23,57 +20,6 @@ cluster::PasswordChecked Check(const cluster::CheckPassword& question) {
 }
 
 }  // namespace
-
-class ClusterPort::Dial {
- public:
-  Dial(ClusterPort& port, const cluster::Connect& action) : port_(port), action_(action) {}
-  ~Dial() { timer_.Disarm(); }
-  Dial(const Dial&) = delete;
-  Dial& operator=(const Dial&) = delete;
-
-  /// The errno of what failed at once; else 0.
-  int Start() {
-    absl::StatusOr<base::SocketAddress> address =
-        base::ResolveListen(action_.to.ip, action_.to.port);
-    if (!address.ok()) return EADDRNOTAVAIL;
-    fd_ =
-        base::UniqueFd(::socket(address->family(), SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
-    if (!fd_) return errno;
-    const int on = 1;
-    ::setsockopt(fd_.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-    ::setsockopt(fd_.get(), SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
-    port_.loop_.Connect(connect_, fd_.get(), address->get(), address->length);
-    port_.timers_.Arm(timer_, kDialTimeoutMs);
-    return 0;
-  }
-  void Abandon() {
-    abandoned_ = true;
-    if (connect_.in_flight()) port_.loop_.Cancel(connect_);
-  }
-  const cluster::Connect& action() const { return action_; }
-  base::UniqueFd TakeFd() { return std::move(fd_); }
-  bool abandoned() const { return abandoned_; }
-
- private:
-  void OnConnect(const io::Completion& done) {
-    timer_.Disarm();
-    if (done.result == 0) return port_.OnConnected(*this);
-    port_.OnDialFailed(*this,
-                       timed_out_ ? "i/o timeout" : "connect: " + base::GoErrno(-done.result));
-  }
-  void OnTimeout() {
-    timed_out_ = true;
-    if (connect_.in_flight()) port_.loop_.Cancel(connect_);
-  }
-
-  ClusterPort& port_;
-  const cluster::Connect action_;
-  base::UniqueFd fd_;
-  bool abandoned_ = false;
-  bool timed_out_ = false;
-  io::Operation connect_ = io::Operation::Bind<&Dial::OnConnect>(this);
-  base::Timer timer_ = base::Timer::Bind<&Dial::OnTimeout>(this);
-};
 
 ClusterPort::ClusterPort(shard::Shared& shared, io::Loop& loop, base::TimerWheel& timers,
                          delivery::ShardOutbox& outbox, base::UniqueFd listen_fd,
@@ -89,7 +35,11 @@ ClusterPort::ClusterPort(shard::Shared& shared, io::Loop& loop, base::TimerWheel
       rename_(std::move(rename)),
       mesh_stands_(std::move(mesh_stands)),
       mesh_(std::move(settings), loop.Now()),
-      resolver_("resolver", LookUp),
+      connector_(loop, timers, 1,
+                 {.resolved = [this](const cluster::Resolved& answer) { Handle(answer); },
+                  .connected = [this](const cluster::Connect& action,
+                                      base::UniqueFd fd) { OnConnected(action, std::move(fd)); },
+                  .failed = [this](const cluster::DialFailed& failure) { Handle(failure); }}),
       passwords_("passwords", Check),
       links_(shared.placement.open_shards()),
       acceptor_(
@@ -105,7 +55,6 @@ ClusterPort::~ClusterPort() {
 
 void ClusterPort::Open() {
   acceptor_.Start(loop_, timers_, listen_fd_.get());
-  loop_.PollReadable(answers_, resolver_.ready_fd());
   loop_.PollReadable(verdicts_, passwords_.ready_fd());
   mesh_.Start(timers_.now(), actions_);
   PerformAll();
@@ -184,44 +133,9 @@ void ClusterPort::OnEvent(const shard::RouteEventRecord& record) {
 
 // Dials ------------------------------------------------------------------------------------------
 
-void ClusterPort::StartDial(const cluster::Connect& action) {
-  auto dial = std::make_unique<Dial>(*this, action);
-  Dial& started = *dial;
-  dials_[action.dial] = std::move(dial);
-  if (const int error = started.Start(); error != 0) {
-    OnDialFailed(started, "connect: " + base::GoErrno(error));
-  }
-}
-
-void ClusterPort::OnConnected(Dial& dial) {
-  const cluster::Connect& action = dial.action();
-  gone_.push_back(action.dial);
-  base::UniqueFd fd = dial.TakeFd();
-  if (dial.abandoned() || stopping_) return;
+void ClusterPort::OnConnected(const cluster::Connect& action, base::UniqueFd fd) {
   const cluster::LinkId link = Adopt(std::move(fd), action.to, &action.host);
   Handle(cluster::Dialed{action.dial, link});
-}
-
-void ClusterPort::OnDialFailed(Dial& dial, const std::string& error) {
-  const cluster::Connect& action = dial.action();
-  gone_.push_back(action.dial);
-  if (dial.abandoned() || stopping_) return;
-  Handle(cluster::DialFailed{
-      action.dial, "dial tcp " + base::JoinHostPort(action.to.ip, action.to.port) + ": " + error});
-}
-
-void ClusterPort::Abandon(cluster::DialId dial) {
-  const auto found = dials_.find(dial);
-  if (found != dials_.end()) found->second->Abandon();
-}
-
-void ClusterPort::Reap() {
-  for (const cluster::DialId dial : std::exchange(gone_, {})) dials_.erase(dial);
-}
-
-void ClusterPort::OnAnswers(const io::Completion& done) {
-  for (const cluster::Resolved& answer : resolver_.TakeAnswers()) Handle(answer);
-  if (!done.more && !stopping_) loop_.PollReadable(answers_, resolver_.ready_fd());
 }
 
 void ClusterPort::OnVerdicts(const io::Completion& done) {
@@ -259,20 +173,19 @@ void ClusterPort::Stop() {
   retry_.Disarm();
   timer_.Disarm();
   acceptor_.Stop();
-  if (answers_.in_flight()) loop_.Cancel(answers_);
   if (verdicts_.in_flight()) loop_.Cancel(verdicts_);
   listen_fd_.Reset();
-  for (const auto& [id, dial] : dials_) dial->Abandon();
+  connector_.Stop();
 }
 
 // What each action is done with.
 struct ClusterPort::Performer {
   ClusterPort& port;
 
-  void operator()(cluster::Resolve& action) const { port.resolver_.Ask(std::move(action)); }
+  void operator()(cluster::Resolve& action) const { port.connector_.Resolve(std::move(action)); }
   void operator()(cluster::CheckPassword& action) const { port.passwords_.Ask(std::move(action)); }
-  void operator()(cluster::Connect& action) const { port.StartDial(action); }
-  void operator()(cluster::Abandon& action) const { port.Abandon(action.dial); }
+  void operator()(cluster::Connect& action) const { port.connector_.Connect(action); }
+  void operator()(cluster::Abandon& action) const { port.connector_.Abandon(action.dial); }
   void operator()(cluster::RefuseRoutes& action) const { port.RefuseFor(action.for_ms); }
   void operator()(cluster::TellClients& action) const { port.tell_clients_(action); }
   void operator()(cluster::Rename& action) const { port.rename_(action.name); }
@@ -280,6 +193,7 @@ struct ClusterPort::Performer {
   void operator()(cluster::LogLine& line) const { port.Write(line); }
   void operator()(cluster::PlaceStreams& action) const { TellStreams(std::move(action)); }
   void operator()(cluster::SaveStoreRecord& action) const { TellStreams(std::move(action)); }
+  void operator()(cluster::BarLeaders& action) const { TellStreams(std::move(action)); }
   void operator()(cluster::JoinCluster& action) const { TellStreams(std::move(action)); }
   void operator()(cluster::StreamRoutes& action) const {
     for (cluster::MemberRoute& route : action.members) {

@@ -3,15 +3,13 @@
 
 #include <cstdint>
 #include <functional>
-#include <memory>
 #include <string>
 #include <vector>
-
-#include <absl/container/flat_hash_map.h>
 
 #include "base/timer_wheel.h"
 #include "base/unique_fd.h"
 #include "cluster/mesh.h"
+#include "control/connector.h"
 #include "control/links.h"
 #include "control/worker.h"
 #include "delivery/shard_outbox.h"
@@ -51,43 +49,35 @@ class ClusterPort {
   /// Stops accepting and connecting. The shards close the links.
   void Stop();
   bool closed() const {
-    return stopping_ && !acceptor_.active() && !answers_.in_flight() && !verdicts_.in_flight() &&
-           dials_.empty();
+    return stopping_ && !acceptor_.active() && !verdicts_.in_flight() && connector_.closed();
   }
-  /// Frees closed links. Call it at the end of a turn.
-  void Reap();
+  /// Call it at the end of a turn.
+  void Reap() { connector_.Reap(); }
 
   const cluster::Mesh& mesh() const { return mesh_; }
   uint16_t port() const { return settings_.port; }
   const cluster::Settings& settings() const { return settings_; }
 
  private:
-  // One attempt to connect.
-  class Dial;
   struct Performer;
 
   void Admit(base::UniqueFd fd);
   void LogAcceptError(int error, uint64_t pause_ms) const;
   void ListenAgain();
   void RefuseOrListen();
-  void OnAnswers(const io::Completion& done);
   void OnVerdicts(const io::Completion& done);
   void OnTimer();
-  void OnConnected(Dial& dial);
-  void OnDialFailed(Dial& dial, const std::string& error);
+  void OnConnected(const cluster::Connect& action, base::UniqueFd fd);
   cluster::LinkId Adopt(base::UniqueFd fd, const cluster::Endpoint& remote,
                         const std::string* dialed_host = nullptr);
   void Handle(const cluster::Event& event);
   void PerformAll();
   void Forward(cluster::LinkId link, cluster::Action action);
-  void StartDial(const cluster::Connect& wish);
-  void Abandon(cluster::DialId dial);
   void RefuseFor(uint64_t ms);
   void TellShard(unsigned shard, cluster::Action action);
   void Write(const cluster::LogLine& line);
 
   static constexpr uint64_t kFirstPauseMs = 10;
-  static constexpr uint64_t kDialTimeoutMs = 1000;
 
   shard::Shared& shared_;
   io::Loop& loop_;
@@ -99,17 +89,14 @@ class ClusterPort {
   const Rename rename_;
   const MeshStands mesh_stands_;
   cluster::Mesh mesh_;
-  Worker<cluster::Resolve, cluster::Resolved> resolver_;
+  Connector connector_;
   Worker<cluster::CheckPassword, cluster::PasswordChecked> passwords_;
   cluster::Mesh::Actions actions_;
   Links links_;
-  absl::flat_hash_map<cluster::DialId, std::unique_ptr<Dial>> dials_;
-  std::vector<cluster::DialId> gone_;
   bool stopping_ = false;
   bool refusing_ = false;  // for a short time: see cluster::RefuseRoutes
   uint64_t refusal_left_ms_ = 0;
   shard::Acceptor acceptor_;
-  io::Operation answers_ = io::Operation::Bind<&ClusterPort::OnAnswers>(this);
   io::Operation verdicts_ = io::Operation::Bind<&ClusterPort::OnVerdicts>(this);
   base::Timer retry_ = base::Timer::Bind<&ClusterPort::RefuseOrListen>(this);
   base::Timer timer_ = base::Timer::Bind<&ClusterPort::OnTimer>(this);

@@ -114,6 +114,8 @@ void ControlShard::Open(std::unique_ptr<io::Loop> loop) {
     return shared_.streams != nullptr && shared_.streams->HasStreamsOf(account);
   });
   inquiries_->ShowUnresolved(resolver_->lookups().unresolved());
+  leaves_ = std::make_unique<LeafPort>(shared_, *loop_, timers_, outbox_);
+  inquiries_->ShowRemotes([this] { return leaves_->States(); });
   stapler_ = std::make_unique<Stapler>(*loop_, timers_, shared_.log, [this] { BeginStop(); });
   if (sockets_.monitor) {
     monitor_ = std::make_unique<MonitorPort>(*inquiries_, shared_.log, *loop_, timers_,
@@ -134,6 +136,7 @@ bool ControlShard::Run() {
   loop_->PollReadable(signals_, signal_fd_.get());
   if (monitor_ != nullptr) monitor_->Open();
   if (cluster_start_.fd) OpenCluster();
+  leaves_->Configure(options());
   PublishState();
   watchdog_.Start(watchdog_ms_);
   for (;;) {
@@ -211,7 +214,7 @@ void ControlShard::RequestPulses() {
 
 bool ControlShard::ended() const {
   return shards_stopped_ == shared_.interconnect.shards() && passwords_->closed() &&
-         layer_tasks_->closed() && stapler_->closed() && resolver_->closed() &&
+         layer_tasks_->closed() && stapler_->closed() && resolver_->closed() && leaves_->closed() &&
          (monitor_ == nullptr || monitor_->closed()) && (cluster_ == nullptr || cluster_->closed());
 }
 
@@ -224,6 +227,7 @@ void ControlShard::Turn() {
   PublishAndWake();
   if (monitor_ != nullptr) monitor_->Reap();
   if (cluster_ != nullptr) cluster_->Reap();
+  leaves_->Reap();
 }
 
 void ControlShard::Wait() {
@@ -291,6 +295,7 @@ void ControlShard::BeginLameDuck() {
   lame_duck_.Begin(options().lame_duck_grace_period);
   LOG_INFO(shared_.log, "Entering lame duck mode, stop accepting new clients");
   system_desk_->OnLameDuck();
+  leaves_->Stop();
   TellAll(RecordKind::kStopListening);
   inquiries_->SetAccepting(false);
   if (shared_.placement.connections() == 0) return BeginStop();
@@ -313,6 +318,7 @@ LameDuck::Schedule ControlShard::OnGraceOver() {
 
 void ControlShard::BeginStop() {
   if (std::exchange(stopping_, true)) return;
+  leaves_->Stop();
   resolver_->Close();
   accounts_.Close();
   lame_duck_.Cancel();
@@ -392,6 +398,7 @@ void ControlShard::OpenCluster() {
 
 void ControlShard::OnClientUrls(const cluster::TellClients& told) {
   rollout_.SetClientUrls(told.urls, told.websocket_urls);
+  rollout_.SetLeafUrls(told.leaf_urls);
   if (!stopping_) rollout_.CatchUp();
 }
 
@@ -447,6 +454,7 @@ void ControlShard::Reload() {
   resolver_->Reload(reloading_->options, *std::move(resolved));
   accounts_.Flush();
   rollout_.Begin(reloading_->options, listeners, tell_clients);
+  leaves_->Configure(options());
 }
 
 // The shards work by the new settings: the rest, and what there is to say.
@@ -520,6 +528,8 @@ void ControlShard::OnRecord(std::span<const char> record) {
     case RecordKind::kClientsChanged:
       return system_desk_->OnClientsChanged(
           *delivery::DecodePlain<session::ClientsChangedRecord>(record).account);
+    case RecordKind::kLeafEvent:
+      return leaves_->OnEvent(delivery::DecodePlain<session::LeafEventRecord>(record));
     case RecordKind::kRouteEvent:
       cluster_->OnEvent(delivery::DecodePlain<shard::RouteEventRecord>(record));
       resolver_->OnRemotes(cluster_->mesh().remotes());

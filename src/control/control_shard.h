@@ -19,6 +19,7 @@
 #include "control/embedder.h"
 #include "control/lame_duck.h"
 #include "control/layer_tasks.h"
+#include "control/leaf_port.h"
 #include "control/mesh_settings.h"
 #include "control/monitor_port.h"
 #include "control/password_checker.h"
@@ -171,6 +172,7 @@ class ControlShard {
   std::unique_ptr<MonitorPort> monitor_;  // null: no monitoring port
   ClusterStart cluster_start_;            // its socket until the port takes it
   std::unique_ptr<ClusterPort> cluster_;  // null: the server is in no cluster
+  std::unique_ptr<LeafPort> leaves_;
   const bool awaits_mesh_;
   io::Operation signals_ = io::Operation::Bind<&ControlShard::OnSignals>(this);
 

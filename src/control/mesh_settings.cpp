@@ -61,6 +61,8 @@ cluster::Settings SettingsOf(const session::ServerSettings& server, const std::s
       session::ClientUrls(options, server.listeners.ports[session::ListenerId::kClients]);
   settings.websocket_urls =
       session::WebsocketUrls(options, server.listeners.ports[session::ListenerId::kWebsocket]);
+  settings.leaf_url =
+      session::LeafUrl(options, server.listeners.ports[session::ListenerId::kLeaves]);
   settings.tls = from.tls.enabled;
   settings.no_advertise = from.no_advertise;
   settings.connect_retries = from.connect_retries;

@@ -5,6 +5,7 @@ namespace martlet::control {
 void SettingsRollout::Begin(const Options& options, session::Listeners listeners,
                             bool tell_clients) {
   listeners.websocket_urls = websocket_urls_;
+  listeners.leaf_urls = leaf_urls_;
   proto::ServerInfo info = current_->info;
   info.max_payload = options.max_payload_bytes;
   info.cluster = cluster_name_;
@@ -28,9 +29,15 @@ bool SettingsRollout::OnTaken() {
 
 void SettingsRollout::SetClientUrls(std::vector<std::string> urls,
                                     std::vector<std::string> websocket_urls) {
+  if (urls == client_urls_ && websocket_urls == websocket_urls_) return;
   client_urls_ = std::move(urls);
   websocket_urls_ = std::move(websocket_urls);
   urls_new_ = stale_ = true;
+}
+
+void SettingsRollout::SetLeafUrls(std::vector<std::string> urls) {
+  stale_ |= urls != leaf_urls_;
+  leaf_urls_ = std::move(urls);
 }
 
 void SettingsRollout::SetClusterName(std::string name) {

@@ -41,6 +41,8 @@ class SettingsRollout {
 
   /// The addresses of all servers, as announced to clients, own ones first.
   void SetClientUrls(std::vector<std::string> urls, std::vector<std::string> websocket_urls);
+  /// The leaf ports of the other servers. Clients do not hear of a change.
+  void SetLeafUrls(std::vector<std::string> urls);
   void SetClusterName(std::string name);
   /// Begins a rollout if the name or the addresses are outdated, unless one is running.
   void CatchUp();
@@ -56,6 +58,7 @@ class SettingsRollout {
   std::string cluster_name_;
   std::vector<std::string> client_urls_;
   std::vector<std::string> websocket_urls_;
+  std::vector<std::string> leaf_urls_;
   bool urls_new_ = false;  // clients have not heard of them
   bool stale_ = false;
 };

@@ -60,6 +60,7 @@ void WriteRoute(const RouteInfo& info, json::Writer& json) {
   json.OptionalMember("route_acc_add_reqid", info.route_acc_add_reqid);
   json.OptionalMember("gossip_mode", info.gossip_mode);
   json.OptionalMember("gateway", info.gateway);
+  WriteList("leafnode_urls", info.leafnode_urls, json);
 }
 
 enum class Of : uint8_t { kSelf, kOther };
@@ -76,6 +77,7 @@ void WriteInfo(const RouteInfo& info, Of of, std::string_view end, std::string& 
     json.OptionalMember("martlet_apart", info.martlet_apart);
     json.OptionalMember("martlet_store", info.martlet_store);
     json.OptionalMember("martlet_version", info.martlet_version);
+    WriteList("martlet_leaf_urls", info.martlet_leaf_urls, json);
   }
   json.EndObject();
   out += end;

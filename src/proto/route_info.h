@@ -60,7 +60,7 @@ struct RouteInfo {
   std::string gateway;      // set in an INFO for gateways, not routes
   // Only read, and sent by other ports: to clients, or to leaf nodes.
   int64_t client_id = 0;
-  std::vector<std::string> leafnode_urls;
+  std::vector<std::string> leafnode_urls;  // on a route: at most one, the sender's
   /// Not in the reference: the version of the checks below that the server understands.
   int64_t martlet_checks = 0;
   /// Not in the reference: the sender connected because of its configuration.
@@ -87,6 +87,8 @@ struct RouteInfo {
   std::vector<std::string> martlet_notice;
   /// Not in the reference: the sender's own release. Empty: it is an early one, or no Martlet.
   std::string martlet_version;
+  /// Not in the reference: `leafnode_urls` for a receiver that may take those for a wrong port.
+  std::vector<std::string> martlet_leaf_urls;
   friend bool operator==(const RouteInfo&, const RouteInfo&) = default;
 };
 

@@ -133,6 +133,7 @@ class Node final : public Network::Host {
   void Do(const cluster::JoinCluster&) {}
   void Do(const cluster::StreamRoutes&) {}
   void Do(const cluster::RelayStreamRequests&) {}
+  void Do(const cluster::BarLeaders&) {}
   void Do(const cluster::CheckPassword&) {}  // no server has a hashed password
 
   End* Find(LinkId link);

@@ -272,6 +272,7 @@ class Driver {
   void Perform(const StreamRoutes& wish) {
     for (const MemberRoute& route : wish.members) CHECK(route.link != 0);
   }
+  static void Perform(const BarLeaders&) { CHECK(false); }  // only for remotes
   void Perform(const RelayStreamRequests& wish) {
     CHECK(std::exchange(relays_, wish.on) != wish.on);
   }

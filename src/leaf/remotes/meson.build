@@ -1,1 +1,5 @@
-leaf_remotes_sources = files()
+leaf_remotes_sources = files(
+  'accepted_links.cpp',
+  'credentials.cpp',
+  'remote_urls.cpp',
+  'remotes.cpp')

@@ -108,6 +108,7 @@ std::string Shown(const Action& action) {
           },
           [](const Rename& a) { return "rename " + a.name; },
           [](const MeshStands&) { return std::string("mesh stands"); },
+          [](const BarLeaders& a) { return "bar leaders of " + a.account; },
           [](const RelayStreamRequests& a) {
             return std::string("stream requests ") + (a.on ? "go to nats-servers" : "stay");
           },

@@ -1,0 +1,75 @@
+// Performs the actions of leaf::Remotes.
+#pragma once
+
+#include <memory>
+#include <vector>
+
+#include <absl/container/flat_hash_map.h>
+
+#include <martlet/options.h>
+
+#include "base/timer_wheel.h"
+#include "base/unique_fd.h"
+#include "control/connector.h"
+#include "control/worker.h"
+#include "delivery/shard_outbox.h"
+#include "io/loop.h"
+#include "leaf/remotes/remotes.h"
+#include "monitor/snapshot.h"
+#include "session/leaf/leaf_records.h"
+#include "shard/shard.h"
+
+namespace martlet::control {
+
+/// Dials the remotes, hands their sockets to the shards, and carries events and actions between the
+/// links and the deciders. The shards accept links themselves.
+///
+/// Ownership:  owns the deciders and the pending attempts; borrows the control shard's loop, timers
+///             and outbox.
+/// Thread:     the control shard's; credentials files are read on others.
+/// Lifetime:   after Stop() until closed().
+/// Bound:      one attempt for each remote, and an entry for each link.
+class LeafPort {
+ public:
+  LeafPort(shard::Shared& shared, io::Loop& loop, base::TimerWheel& timers,
+           delivery::ShardOutbox& outbox);
+
+  /// REQUIRES: these options are the last that were sent to the shards.
+  void Configure(const Options& options);
+  /// Takes ownership of the event in the record.
+  void OnEvent(const session::LeafEventRecord& record);
+  /// Dials no more. The shards close the links.
+  void Stop();
+  bool closed() const;
+  /// Call it at the end of a turn.
+  void Reap();
+
+  std::vector<monitor::RemoteState> States() const;
+
+ private:
+  Connector& connector();
+  void Read(leaf::ReadCredentials action);
+  void OnFilesRead(const io::Completion& done);
+  void OnConnected(const cluster::Connect& action, base::UniqueFd fd);
+  void OnTimer();
+  void PerformAll();
+  void Perform(leaf::Action& action);
+  void TellStreams(cluster::BarLeaders action);
+
+  shard::Shared& shared_;
+  io::Loop& loop_;
+  base::TimerWheel& timers_;
+  delivery::ShardOutbox& outbox_;
+  leaf::Remotes remotes_;
+  leaf::Actions actions_;
+  absl::flat_hash_map<leaf::LinkId, unsigned> shards_;  // of the links
+  // Both are made when they are first needed.
+  std::unique_ptr<Connector> connector_;
+  std::unique_ptr<Worker<leaf::ReadCredentials, leaf::CredentialsRead>> files_;
+  bool is_clustered_ = false;
+  bool stopping_ = false;
+  io::Operation files_read_ = io::Operation::Bind<&LeafPort::OnFilesRead>(this);
+  base::Timer timer_ = base::Timer::Bind<&LeafPort::OnTimer>(this);
+};
+
+}  // namespace martlet::control
