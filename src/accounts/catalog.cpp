@@ -4,6 +4,7 @@
 #include <tuple>
 
 #include "base/go_text.h"
+#include "subject/domain.h"
 #include "subject/subject.h"
 
 namespace martlet::accounts {
@@ -48,6 +49,7 @@ void Index(const AccountOptions& options, Routing& routing) {
 }  // namespace
 
 void Catalog::Configure(const Options& options) {
+  default_domains_ = options.default_js_domains;
   Names listed;
   const auto put = [&](const AccountOptions& account) {
     if (!listed.insert(account.name).second) return;
@@ -82,7 +84,27 @@ void Catalog::Configure(const Options& options) {
   }
 }
 
+void Catalog::MapDefaultDomain(AccountOptions& account) {
+  const auto found = default_domains_.find(account.name);
+  if (found == default_domains_.end() || found->second.empty()) return;
+  if (account.jetstream) {
+    return warnings_.push_back("Skipping Default Domain " + base::GoQuote(found->second) +
+                               ", set for JetStream enabled account " +
+                               base::GoQuote(account.name));
+  }
+  for (const char* const rest : subject::kDomainSubjects) {
+    const std::string alias = "$JS." + found->second + ".API." + rest;
+    const std::optional<subject::DomainAlias> plain = subject::ParseDomainAlias(alias);
+    if (!plain || std::ranges::count(account.mappings, plain->subject, &MappingOptions::source) > 0)
+      continue;
+    MappingOptions& mapping = account.mappings.emplace_back();
+    mapping.source = plain->subject;
+    mapping.destinations.emplace_back().subject = alias;
+  }
+}
+
 absl::Status Catalog::Put(Definition definition) {
+  MapDefaultDomain(definition.options);
   for (const MappingOptions& mapping : definition.options.mappings) {
     const std::string wrong = Mapping::Check(mapping);
     if (wrong.empty()) continue;

@@ -66,6 +66,8 @@ class Catalog {
     int64_t expiry = 0;  // its place in expiries_; 0: none
   };
 
+  /// For `default_js_domain`: sends its plain JetStream requests to that domain.
+  void MapDefaultDomain(AccountOptions& account);
   void Define(const std::string& name, Entry& entry, std::shared_ptr<const Definition> definition);
   void TouchImporters(std::string_view name);
   VersionPointer Build(const Entry& entry, int64_t now);
@@ -77,6 +79,7 @@ class Catalog {
   NumberOf number_of_;
   std::map<std::string, Entry, std::less<>> entries_;
   std::map<std::string, Names, std::less<>> importers_;  // by exporter, which may be unknown
+  std::map<std::string, std::string> default_domains_;   // by account
   Names changed_;
   std::set<std::pair<int64_t, std::string>> expiries_;
   std::vector<std::string> warnings_;

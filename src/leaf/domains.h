@@ -33,7 +33,11 @@ struct DomainTerms {
 /// Source: docs/internals/spec/leafnodes.md section 1.7.
 DomainTerms TermsOfDomains(const Options& options, const DomainLink& link);
 
-/// The subjects under which a link reaches this server's JetStream by its domain.
+/// The subjects under which a link reaches this server's JetStream. Rules::Announces() leaves the
+/// one without a domain to hubs.
 std::vector<std::string> DomainInterest(const Options& options);
+
+/// Whether DomainInterest() stands for this filter, which is then not announced by itself.
+bool IsInDomainInterest(const Options& options, std::string_view filter);
 
 }  // namespace martlet::leaf

@@ -9,6 +9,12 @@
 
 namespace martlet::subject {
 
+/// What follows `$JS.<domain>.API.` in the subjects that servers map. Source: reference
+/// generateJSMappingTable.
+inline constexpr const char* kDomainSubjects[] = {"INFO",      "STREAM.>", "CONSUMER.>",
+                                                  "DIRECT.>",  "META.>",   "SERVER.>",
+                                                  "ACCOUNT.>", "$KV.>",    "$OBJ.>"};
+
 struct DomainAlias {
   std::string_view domain;
   std::string subject;  // what the alias stands for
