@@ -245,7 +245,7 @@ Strand* Engine::RouteToApi(bool is_whole_api, const Incoming& message, const Sen
   number = kUnanswerable;
   // Another member may lack the interest that the requester's own server has seen.
   const bool tells = context_.shard == 0 && !message.reply.empty() &&
-                     (cluster_ == nullptr || !sender.is_routed()) &&
+                     (cluster_ == nullptr || !sender.is_remote) &&
                      context_.host.HasNoResponder(message.account, message.subject);
   return tells ? &strands_.Of(api.account().name(), kAccountStrand) : nullptr;
 }
@@ -276,7 +276,8 @@ bool Engine::Take(uint64_t subscription, const Incoming& message, const Sender& 
   // Silently, because another leader may have stored it.
   if (const Replica* const replica = strand->replica) {
     if (replica->leadership.is_replaced() ||
-        (receiver->second.is_publish && replica->watch.Predates(sender)))
+        (receiver->second.is_publish && replica->watch.Predates(sender)) ||
+        (receiver->second.is_shared && sender.asks_each_member && !replica->leads()))
       return true;
   }
   const bool is_behind = strand->queued_bytes() > Strands::kStrandBytesMax ||
@@ -303,6 +304,7 @@ void Engine::ShareInterestChange(AccountId account, const std::string& filter) {
 
 void Engine::OnInterestChanged() {
   for (const auto& [account, consumers] : context_.push_consumers) OnInterestChanged(account, ">");
+  for (const auto& [account, origins] : context_.external_origins) OnInterestChanged(account, ">");
 }
 
 void Engine::Work() {

@@ -69,6 +69,9 @@ class Engine {
   void OnFrame(std::string_view frame);
   /// For lame duck mode: lets other servers lead from now on.
   void HandOver();
+  /// The accounts, sorted, that have lost their hub on this server and ask for
+  /// `jetstream_cluster_migrate`. Their leaders move to members that have not, if there are any.
+  void SetCutOff(std::vector<std::string> accounts) { context_.cut_off = std::move(accounts); }
 
   /// A message for a subscription that the host was asked for. If its stream is far behind, the
   /// sender is paused. Returns false if it is dropped instead: see Sender::may_be_dropped.

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "jetstream/consumer/consumer.h"
+#include "jetstream/sources/external_origin.h"
 #include "jetstream/strands.h"
 
 namespace martlet::jetstream {
@@ -35,6 +36,12 @@ void EngineContext::PostTo(const std::string& account, const std::string& stream
 }
 
 void EngineContext::OnInterestChanged(AccountId account, std::string_view filter) {
+  if (const auto origins = external_origins.find(account); origins != external_origins.end()) {
+    origins->second.ForEachOverlapping(filter, [](ExternalOrigin* origin) {
+      origin->OnInterestChanged();
+      return true;
+    });
+  }
   const auto found = push_consumers.find(account);
   if (found == push_consumers.end()) return;
   found->second.ForEachOverlapping(filter, [&](Consumer* consumer) {

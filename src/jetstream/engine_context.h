@@ -33,6 +33,7 @@ class Account;
 class Cluster;
 class Consumer;
 struct Context;
+class ExternalOrigin;
 class JournalKeeper;
 class Strand;
 class Strands;
@@ -76,6 +77,11 @@ struct EngineContext {
   absl::flat_hash_map<uint64_t, Receiver> receivers;  // by subscription
   // By their deliver subjects.
   absl::node_hash_map<AccountId, subject::FilterTree<Consumer*>> push_consumers;
+  // By the subjects of their requests.
+  absl::node_hash_map<AccountId, subject::FilterTree<ExternalOrigin*>> external_origins;
+  // By Host::LinkTo(), the consumers that wait for an answer to flow control.
+  absl::flat_hash_map<uint64_t, uint64_t> flows_on_links;
+  std::vector<std::string> cut_off;  // see Engine::SetCutOff()
   WorkList<Context> runnable;
   base::FiberQueue awaiting;  // see Await()
   bool closes = false;        // the engine takes no more work

@@ -31,11 +31,11 @@ struct Outgoing {
 struct Sender {
   uint64_t connection = 0;  // 0: it cannot be paused, like a route
   unsigned shard = 0;
-  bool may_be_dropped = false;  // the disk hangs, so nobody should wait for room
-  uint64_t fence = UINT64_MAX;  // it was sent after all Host::FenceRoutes() up to this one
-  bool is_follower = false;     // see Outgoing::is_request
-
-  bool is_routed() const { return fence != UINT64_MAX; }
+  bool may_be_dropped = false;    // the disk hangs, so nobody should wait for room
+  uint64_t fence = UINT64_MAX;    // it was sent after all Host::FenceRoutes() up to this one
+  bool is_follower = false;       // see Outgoing::is_request
+  bool is_remote = false;         // it has come by a route or a leaf link
+  bool asks_each_member = false;  // a hub has sent each member its own copy, whatever the groups
 };
 
 /// The kind of subscriber to look for. kExact and kGroup: one that named the subject without
@@ -86,6 +86,9 @@ class Host {
   virtual uint64_t SubscribeAsClient(AccountId account, std::string_view subject) {
     return Subscribe(account, subject);
   }
+  /// A number for the leaf link, here or on another member, behind which the subject has a
+  /// subscriber. 0: there is none.
+  virtual uint64_t LinkTo(AccountId /*account*/, std::string_view /*subject*/) { return 0; }
   /// Whether nothing but subscriptions to a whole API, on any server, matches the subject.
   virtual bool HasNoResponder(AccountId /*account*/, std::string_view /*subject*/) { return false; }
   /// Asks for an account that the engine does not know; with `has_streams` until it has come.

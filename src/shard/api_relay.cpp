@@ -63,7 +63,9 @@ void ApiRelay::Follow(subject::AccountId id) {
 }
 
 void ApiRelay::OnMessage(const delivery::Subscription&, const delivery::Message& message,
-                         const delivery::Source&) {
+                         const delivery::Source& source) {
+  // The hub sends the nats-servers their own copies.
+  if (source.origin == delivery::Origin::kUplink) return;
   for (uint32_t i = 0; i < message.count; ++i) {
     std::string_view payload = message.payload_line(i);
     payload.remove_suffix(2);

@@ -1,4 +1,4 @@
-// Which routes may still bring messages from before an election. Pure.
+// Which routes and uplinks may still bring messages from before an election. Pure.
 #pragma once
 
 #include <algorithm>
@@ -11,7 +11,8 @@
 namespace martlet::shard {
 
 /// A server that knows two leaders of a stream sends each publish to both. If the route to the old
-/// one holds it back until that is elected again, it would be stored twice.
+/// one holds it back until that is elected again, it would be stored twice. The same goes for
+/// a hub, which sends to each member over that one's uplink.
 ///
 /// Thread: that of the stream shard.
 /// Bound:  one entry for each fence and route until its PONG; a route without PONGs is closed.

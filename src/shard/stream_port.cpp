@@ -354,12 +354,16 @@ void StreamPort::OnMessage(const delivery::Subscription& subscription,
   if (!is_client && (IsForClientsOnly(source.origin) || !Hears(source))) return;
   const std::string_view subject =
       is_client && !message.shown_subject.empty() ? message.shown_subject : message.subject;
+  const bool is_from_hub = source.origin == delivery::Origin::kUplink;
   const jetstream::Sender sender = {
       .connection = source.rules().can_be_held ? source.id : 0,
       .shard = source.shard,
       .may_be_dropped = engine_->is_full() && requests_.is_hung(),
-      .fence = IsRouted(source.origin) ? fences_.Passed(source.shard, source.id) : UINT64_MAX,
-      .is_follower = source.origin == delivery::Origin::kStreamRequest};
+      .fence = IsRouted(source.origin) || is_from_hub ? fences_.Passed(source.shard, source.id)
+                                                      : UINT64_MAX,
+      .is_follower = source.origin == delivery::Origin::kStreamRequest,
+      .is_remote = IsRouted(source.origin) || IsFromLeaf(source.origin),
+      .asks_each_member = is_from_hub && !engine_->settings().options.domain.empty()};
   for (uint32_t i = 0; i < message.count; ++i) {
     std::string_view payload = message.payload_line(i);
     payload.remove_suffix(2);

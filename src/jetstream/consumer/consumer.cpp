@@ -19,10 +19,12 @@ namespace {
 struct ResetBody {
   using IsObject = void;
   uint64_t sequence = 0;
+  bool any_policy = false;  // ours, not the reference's
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
     field("seq", self.sequence);
+    field("any_policy", self.any_policy);
   }
 };
 
@@ -478,26 +480,27 @@ void Consumer::TellPause() {
   });
 }
 
-std::optional<ApiError> Consumer::Reset(uint64_t sequence, uint64_t& next) {
+std::optional<ApiError> Consumer::Reset(uint64_t sequence, uint64_t& next, bool any_policy) {
   const auto refused = [](const char* why) {
     return ApiError{10204, std::string("invalid reset: ") + why};
   };
   FollowPurges();
+  const DeliverPolicy policy = any_policy ? DeliverPolicy::kAll : config_.deliver_policy;
   if (sequence == 0) {
     sequence = acks_.state().floor().stream + 1;
-  } else if (config_.deliver_policy == DeliverPolicy::kByStartSequence) {
+  } else if (policy == DeliverPolicy::kByStartSequence) {
     if (sequence < config_.start_sequence) return refused("below start seq");
-  } else if (config_.deliver_policy == DeliverPolicy::kByStartTime) {
+  } else if (policy == DeliverPolicy::kByStartTime) {
     const int64_t start = ParseTime(config_.start_time).value_or(0);
     if (sequence < stream_.log().FromTime(start)) return refused("below start time");
-  } else if (config_.deliver_policy != DeliverPolicy::kAll) {
+  } else if (policy != DeliverPolicy::kAll) {
     return refused("not allowed");
   }
   stream_.jobs().FinishForConsumers();
   checkpoint_.ChangeAll();
   next = sequence;
   const uint64_t first_needed = FirstNeeded();
-  cursor_.Reset(config_, sequence);
+  cursor_.Reset(sequence, policy == DeliverPolicy::kLastPerSubject);
   if (config_.sourcing) push_.Start(context_.now());  // nobody answers for the old window
   acks_.Start(sequence - 1);
   stream_.OnInterestLost(filter(), first_needed);
@@ -521,7 +524,7 @@ void Consumer::OnReset(const Incoming& message) {
              !wrong.empty()) {
     error = InvalidJson(wrong);
   } else {
-    error = Reset(request.sequence, next);
+    error = Reset(request.sequence, next, request.any_policy);
   }
   if (error) {
     WriteError(*error, json);

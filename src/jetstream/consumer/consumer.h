@@ -71,7 +71,8 @@ class Consumer {
   void FillRow(ConsumerRow& row) const;
   /// The object that a backup has for it.
   void WriteBackup(json::Writer& json);
-  std::optional<ApiError> Reset(uint64_t sequence, uint64_t& next);
+  /// With `any_policy` it continues with every message from there, whatever its deliver policy.
+  std::optional<ApiError> Reset(uint64_t sequence, uint64_t& next, bool any_policy = false);
   /// Empty: it continues.
   void Pause(const std::string& until);
   bool paused() { return pause_until_ns_ > context_.now(); }

@@ -92,11 +92,11 @@ void ConsumerCursor::Record(ConsumerRecord& record) const {
   record.selected = selected_;
 }
 
-void ConsumerCursor::Reset(const ConsumerConfig& config, uint64_t sequence) {
+void ConsumerCursor::Reset(uint64_t sequence, bool selects) {
   next_ = sequence;
   selected_.clear();
   resume_ = 0;
-  if (config.deliver_policy == DeliverPolicy::kLastPerSubject) Select(sequence);
+  if (selects) Select(sequence);
   Recount();
 }
 

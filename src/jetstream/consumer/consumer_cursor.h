@@ -39,8 +39,8 @@ class ConsumerCursor {
   void Restore(const ConsumerRecord& record);
   /// Fills in the members that Restore() reads.
   void Record(ConsumerRecord& record) const;
-  /// Continues at a sequence. With `last_per_subject` it selects anew from there on.
-  void Reset(const ConsumerConfig& config, uint64_t sequence);
+  /// Continues at a sequence. With `selects`, at the last message of each subject from there on.
+  void Reset(uint64_t sequence, bool selects);
   void SetFilter(const ConsumerConfig& config);
 
   /// Moves past a message that was delivered for the first time.

@@ -10,7 +10,9 @@
 namespace martlet::jetstream {
 
 void PushDelivery::Start(int64_t now_ns) {
+  SetWaiting(false);
   if (config_.flow_control) flow_ = FlowWindow::Started();
+  flow_.Restart(link_ != 0);
   if (config_.heartbeat_ns <= 0) return;
   next_heartbeat_ns_ = After(now_ns, config_.heartbeat_ns);
   context_.ArmAt(heartbeat_timer_, next_heartbeat_ns_);
@@ -26,7 +28,36 @@ bool PushDelivery::CheckInterest() {
       !subject::IsReservedDestination(config_.deliver_subject) &&
       context_.host.IsWanted(consumer_.stream().account_id(), config_.deliver_subject,
                              group.empty() ? plain : Audience::kGroup, group);
+  const uint64_t link =
+      wanted && config_.flow_control
+          ? context_.host.LinkTo(consumer_.stream().account_id(), config_.deliver_subject)
+          : 0;
+  if (link != link_) {
+    SetWaiting(false);
+    link_ = link;
+    flow_.Restart(link != 0);
+  }
   return std::exchange(bound_, wanted) != wanted;
+}
+
+// Each member of a cluster may send as much, and shares are set one after the other.
+int64_t PushDelivery::SetWaiting(bool waits) {
+  constexpr uint64_t kParts = 8;
+  if (link_ == 0 || (!waits && !waits_on_link_)) return 0;
+  uint64_t& waiting = context_.engine.flows_on_links[link_];
+  if (std::exchange(waits_on_link_, waits) != waits) waits ? ++waiting : --waiting;
+  if (waiting == 0) {
+    context_.engine.flows_on_links.erase(link_);
+    return 0;
+  }
+  return context_.settings.max_pending_bytes /
+         static_cast<int64_t>(kParts * context_.engine.directory.shards() * waiting);
+}
+
+bool PushDelivery::AnswerFlow(std::string_view subject) {
+  if (!flow_.Answer(subject, context_.timers.now())) return false;
+  SetWaiting(false);
+  return true;
 }
 
 void PushDelivery::OnSent(int64_t bytes, int64_t now_ns) {
@@ -40,7 +71,8 @@ void PushDelivery::OnSent(int64_t bytes, int64_t now_ns) {
 }
 
 void PushDelivery::AskForFlow() {
-  flow_.Ask("$JS.FC." + consumer_.scope() + "." + context_.NewId().substr(0, 4));
+  flow_.Ask("$JS.FC." + consumer_.scope() + "." + context_.NewId().substr(0, 4),
+            context_.timers.now(), SetWaiting(true));
   consumer_.SendHeaders(config_.deliver_subject, StatusBlock("100 FlowControl Request"),
                         flow_.request());
 }

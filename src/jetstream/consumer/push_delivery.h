@@ -26,6 +26,9 @@ class PushDelivery {
         context_(consumer.context()),
         config_(consumer.config()),
         acks_(acks) {}
+  ~PushDelivery() { SetWaiting(false); }
+  PushDelivery(const PushDelivery&) = delete;
+  PushDelivery& operator=(const PushDelivery&) = delete;
 
   /// Sets up flow control and heartbeats, as configured.
   void Start(int64_t now_ns);
@@ -40,12 +43,14 @@ class PushDelivery {
   /// Whether delivery waits for the answer to a flow control request.
   bool stalls() const { return flow_.stalls(); }
   /// Takes an answer that arrived on this subject. Returns false unless it is the awaited one.
-  bool AnswerFlow(std::string_view subject) { return flow_.Answer(subject); }
+  bool AnswerFlow(std::string_view subject);
 
   /// Counts a message that was sent, and asks for flow control if that is due.
   void OnSent(int64_t bytes, int64_t now_ns);
 
  private:
+  /// Keeps its place in EngineContext::flows_on_links. Returns its share of the link in bytes.
+  int64_t SetWaiting(bool waits);
   void AskForFlow();
   void AskForAcks();
   void OnHeartbeatTimer();
@@ -55,6 +60,8 @@ class PushDelivery {
   const ConsumerConfig& config_;
   const AckState& acks_;
   bool bound_ = false;
+  bool waits_on_link_ = false;
+  uint64_t link_ = 0;  // see Host::LinkTo(); 0 without flow control
   FlowWindow flow_;
   int64_t next_heartbeat_ns_ = 0;
   Timer heartbeat_timer_ = Timer::Bind<&PushDelivery::OnHeartbeatTimer>(this);

@@ -11,6 +11,10 @@ namespace martlet::jetstream {
 
 /// Flow control: a window of bytes that grows with each answer. Pure.
 ///
+/// The consumers behind one leaf link share its output, which is closed if too much waits there. So
+/// their windows are paced: they begin small, grow only while they hold the consumer back, shrink
+/// when answers take longer, and stay within a share.
+///
 /// Source: docs/internals/spec/jetstream-consumers.md section 3.4; reference needFlowControl,
 /// processFlowControl.
 class FlowWindow {
@@ -23,7 +27,15 @@ class FlowWindow {
     return window;
   }
 
-  bool stalls() const { return limit_bytes_ > 0 && sent_bytes_ > limit_bytes_; }
+  /// Its subscriber has changed.
+  void Restart(bool is_paced) {
+    if (limit_bytes_ == 0 || (!is_paced && !is_paced_)) return;
+    is_paced_ = is_paced;
+    limit_bytes_ = is_paced ? kFirstPacedBytes : kFirstBytes;
+    fastest_ms_ = UINT64_MAX;
+  }
+
+  bool stalls() const { return !request_.empty() && sent_bytes_ > limit_bytes_; }
   /// The reply subject of the request that waits for an answer. Empty: there is none.
   const std::string& request() const { return request_; }
 
@@ -32,17 +44,26 @@ class FlowWindow {
     if (limit_bytes_ == 0) return false;
     sent_bytes_ += bytes;
     if (request_.empty()) return always_due || sent_bytes_ > limit_bytes_ / 2;
-    if (sent_bytes_ - asked_bytes_ >= limit_bytes_) asked_bytes_ += bytes;
+    if (!is_paced_ && sent_bytes_ - asked_bytes_ >= limit_bytes_) asked_bytes_ += bytes;
     return false;
   }
-  void Ask(std::string reply) {
+  /// `share_bytes` counts only if it is paced.
+  void Ask(std::string reply, uint64_t now_ms, int64_t share_bytes) {
     request_ = std::move(reply);
     asked_bytes_ = sent_bytes_;
+    asked_ms_ = now_ms;
+    if (is_paced_) limit_bytes_ = std::max(std::min(limit_bytes_, share_bytes), kLeastBytes);
   }
   /// Answers to older requests are ignored.
-  bool Answer(std::string_view subject) {
+  bool Answer(std::string_view subject, uint64_t now_ms) {
     if (request_.empty() || subject != request_) return false;
-    limit_bytes_ = std::min(limit_bytes_ * 2, kMostBytes);
+    const uint64_t took_ms = now_ms - asked_ms_;
+    fastest_ms_ = std::min(fastest_ms_, took_ms);
+    if (is_paced_ && took_ms - fastest_ms_ > kQueuedMs) {
+      limit_bytes_ = std::max(limit_bytes_ / 2, kLeastBytes);
+    } else if (!is_paced_ || stalls()) {
+      limit_bytes_ = std::min(limit_bytes_ * 2, kMostBytes);
+    }
     sent_bytes_ = std::max<int64_t>(sent_bytes_ - asked_bytes_, 0);
     request_.clear();
     return true;
@@ -51,10 +72,16 @@ class FlowWindow {
  private:
   static constexpr int64_t kFirstBytes = int64_t{2} << 20;
   static constexpr int64_t kMostBytes = int64_t{32} << 20;
+  static constexpr int64_t kFirstPacedBytes = int64_t{64} << 10;
+  static constexpr int64_t kLeastBytes = int64_t{16} << 10;
+  static constexpr uint64_t kQueuedMs = 250;
 
   int64_t limit_bytes_ = 0;  // 0: no flow control
   int64_t sent_bytes_ = 0;   // since the last answer
   int64_t asked_bytes_ = 0;  // when the request was made
+  uint64_t asked_ms_ = 0;
+  uint64_t fastest_ms_ = UINT64_MAX;  // of its answers
+  bool is_paced_ = false;
   std::string request_;
 };
 

@@ -186,7 +186,8 @@ void Cluster::SendStatus() {
       .hands_over = hands_over_ || disk_hangs() || !node_->disk_failure().empty(),
       .has_unregistered = !unregistered_.empty(),
       .unfit = {unfit_.begin(), unfit_.end()},
-      .tick_ms = pace_.wanted_ms()};
+      .tick_ms = pace_.wanted_ms(),
+      .cut_off = engine_.cut_off};
   for (auto at = replicas_.begin(); at != replicas_.end();
        at = replicas_.lower_bound({at->first.account + '\0', {}})) {
     status.usage.push_back(OwnUsage(at->first.account));
@@ -203,6 +204,11 @@ void Cluster::OnStatus(ServerId from, note::Status status) {
   const note::Status before = std::exchange(place->second, std::move(status));
   const note::Status& now = place->second;
   meta_.OnGroupSeen(now.meta_group);
+  if (from == self() && before.cut_off != now.cut_off && !now.cut_off.empty()) {
+    for (const auto& [key, replica] : replicas_) {
+      if (replica->leads() && now.IsCutOff(key.account)) replica->Poke();
+    }
+  }
   if (!is_new && before.server == now.server && before.has_unregistered == now.has_unregistered)
     return;
   WantMetaWork();

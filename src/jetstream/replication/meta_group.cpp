@@ -5,6 +5,7 @@
 
 #include "base/go_text.h"
 #include "jetstream/replication/cluster.h"
+#include "jetstream/replication/member_steps.h"
 #include "jetstream/replication/wire.h"
 
 namespace martlet::jetstream {
@@ -139,10 +140,26 @@ void MetaGroup::Work() {
     Save();
   }
   UpdateEligibility();
+  if (leads() && !engine_.cut_off.empty()) FollowHubs();
   const MemberId leader = group_->leader();
   if (leader != 0 && (leads() || !group_->is_leader()) &&
       std::exchange(known_leader_, leader) != leader) {
     cluster_.OnMetaLeader();
+  }
+}
+
+// A hub's requests reach only the members that it has a link to.
+void MetaGroup::FollowHubs() {
+  constexpr uint64_t kTransferMs = 2000;
+  if (engine_.timers.now() < hands_over_not_before_) return;
+  for (const raft::Group::Peer& peer : group_->Peers()) {
+    const ServerId server = raft::ServerOf(peer.id);
+    if (server != cluster_.self() && peer.votes && IsCurrent(peer, group_->committed()) &&
+        cluster_.CanLead(server, 0) && cluster_.StatusOf(server)->cut_off.empty() &&
+        group_->HandOver(peer.id)) {
+      hands_over_not_before_ = engine_.timers.now() + kTransferMs;
+      return;
+    }
   }
 }
 

@@ -51,6 +51,8 @@ class MetaGroup {
   /// Waits until a majority confirms that it leads. From any fiber.
   bool Confirm();
   void UpdateEligibility();
+  /// Hands over to a server on which no account is cut off; see Engine::SetCutOff().
+  void FollowHubs();
   void WakeWaiting() { waiting_.WakeAll(); }
   bool Save();
   /// The member `snapshot` of /jsz, about the last Save().
@@ -82,6 +84,7 @@ class MetaGroup {
   base::FiberQueue waiting_;
   GroupId latest_group_ = 0;
   MemberId known_leader_ = 0;
+  uint64_t hands_over_not_before_ = 0;
   uint64_t fence_ = 0;
   bool was_leader_ = false;
   bool is_malformed_ = false;  // an entry was

@@ -3,6 +3,7 @@
 // Any note may be lost, so whoever needs one repeats it.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -89,7 +90,12 @@ struct Status {
   bool has_unregistered = false;    // streams that the meta group does not know yet
   std::vector<GroupId> unfit = {};  // its members that cannot lead
   std::vector<AccountUsage> usage = {};
-  uint64_t tick_ms = 0;  // see TickPace
+  uint64_t tick_ms = 0;                   // see TickPace
+  std::vector<std::string> cut_off = {};  // see Engine::SetCutOff(); sorted
+
+  bool IsCutOff(const std::string& account) const {
+    return std::binary_search(cut_off.begin(), cut_off.end(), account);
+  }
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
@@ -102,6 +108,7 @@ struct Status {
     field("unfit", self.unfit);
     field("usage", self.usage);
     field("tick", self.tick_ms);
+    field("cut_off", self.cut_off);
   }
 };
 

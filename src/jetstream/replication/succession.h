@@ -38,8 +38,11 @@ class Succession : private ReplicaPart {
   void StayPut();
 
  private:
-  /// 0: there is none.
+  /// 0: there is none. It prefers those that are not cut off.
   MemberId Successor(ServerId wanted) const;
+  /// From the hub of the stream's account; see Engine::SetCutOff().
+  bool IsCutOff(ServerId server) const;
+  void FollowHub();
   /// Null if there is none, or it was not heard of.
   const note::Status* FirstPeer() const;
 

@@ -17,11 +17,18 @@ namespace {
 
 constexpr uint64_t kAskAgainMs = 1000;
 constexpr uint64_t kAfterGapMs = 100;
+constexpr uint64_t kCutOffMs = 3000;
 
 }  // namespace
 
 ExternalOrigin::ExternalOrigin(SourceFeed& feed, Stream& target)
-    : feed_(feed), target_(target), context_(target.context()), source_(feed.source()) {}
+    : feed_(feed),
+      target_(target),
+      context_(target.context()),
+      source_(feed.source()),
+      account_(target.account_id()) {}
+
+ExternalOrigin::~ExternalOrigin() { Watch({}); }
 
 void ExternalOrigin::Continue() {
   if (!taken_.flow_subject.empty()) {
@@ -84,6 +91,7 @@ void ExternalOrigin::BeginRound() {
 // Each request has its own deliver subject, so the consumers that are not used find no subscriber
 // and expire.
 void ExternalOrigin::Ask() {
+  if (is_cut_off_ && !CheckInterest()) return context_.timers.Arm(timer_, kCutOffMs);
   const std::string kind = target_.config().mirror ? "_nats.mirror." : "_nats.src.";
   ConsumerConfig config;
   config.sourcing = !is_old_;
@@ -93,8 +101,38 @@ void ExternalOrigin::Ask() {
   const std::string& domain = context_.settings.options.domain;
   if (!domain.empty()) config.metadata[kind + "domain"] = domain;
   const OriginRequest request = MakeConsumerRequest(source_, from_, std::move(config));
+  Watch(request.subject);
+  if (!CheckInterest()) return context_.timers.Arm(timer_, kCutOffMs);
   Send(request.subject, reply_, request.headers, request.body);
   context_.timers.Arm(timer_, kAskAgainMs);
+}
+
+void ExternalOrigin::Watch(std::string subject) {
+  if (subject == watched_) return;
+  subject::FilterTree<ExternalOrigin*>& origins = context_.engine.external_origins[account_];
+  if (!watched_.empty()) origins.Remove(watched_, this);
+  watched_ = std::move(subject);
+  if (!watched_.empty()) origins.Add(watched_, this);
+}
+
+bool ExternalOrigin::CheckInterest() {
+  is_cut_off_ = !context_.host.IsWanted(account_, watched_, Audience::kAnybodyOrStream, {});
+  return !is_cut_off_;
+}
+
+// A new link brings much interest at once, and the origin must have this server's too.
+void ExternalOrigin::OnInterestChanged() {
+  constexpr uint64_t kSettleMs = 20;
+  if (!interest_timer_.armed()) context_.timers.Arm(interest_timer_, kSettleMs);
+}
+
+// The consumer may have gone with its server, and silence would show that only seconds later.
+void ExternalOrigin::OnInterestTimer() {
+  const bool was_cut_off = is_cut_off_;
+  if (!CheckInterest() || !was_cut_off || !timer_.armed()) return;
+  silence_ms_ = kSilenceMs;
+  Detach();
+  BeginRound();
 }
 
 void ExternalOrigin::OnAnswer(const Incoming& message) {
@@ -149,7 +187,7 @@ void ExternalOrigin::OnTimer() {
   constexpr uint64_t kSecondLookMs = 250;
   constexpr uint64_t kSilenceMaxMs = 30'000;
   if (!deliveries_) {
-    if (answers_ && requests_ == kRequestsBeforeError) {
+    if (answers_ && (is_cut_off_ || requests_ == kRequestsBeforeError)) {
       Fail(SetupError("no answer from " + source_.external.value_or(ExternalStream()).api_prefix));
     }
     return answers_ && requests_ < kRoundRequests ? Ask() : BeginRound();

@@ -18,10 +18,14 @@ class SourceFeed;
 class Stream;
 
 /// Has the origin make a push consumer, and keeps its deliveries until the feed takes them. It uses
-/// only messages, so the origin may be wherever imports and routes lead, and may be a nats-server.
+/// only messages, so the origin may be wherever imports, routes and leaf links lead, and may be a
+/// nats-server.
 ///
 ///   asking    repeats its request each second; the first answer counts
 ///   attached  takes deliveries; after a gap or two seconds of silence it asks anew
+///
+/// While nobody subscribes to the origin's API it sends nothing, and when somebody does again, it
+/// asks anew at once.
 ///
 /// Flow control is answered when all before it is committed. An origin that keeps messages only
 /// until they are acknowledged takes that answer for the acknowledgement.
@@ -48,6 +52,7 @@ class ExternalOrigin {
   };
 
   ExternalOrigin(SourceFeed& feed, Stream& target);
+  ~ExternalOrigin();
   ExternalOrigin(const ExternalOrigin&) = delete;
   ExternalOrigin& operator=(const ExternalOrigin&) = delete;
 
@@ -60,6 +65,9 @@ class ExternalOrigin {
   void Detach();
   /// The origin may delete the consumer.
   void Leave();
+
+  /// In the subject of its requests. May be called outside its stream's turn.
+  void OnInterestChanged();
 
   /// Messages that the feed has not taken.
   uint64_t lag() const { return pending_ + queued_messages_; }
@@ -83,6 +91,10 @@ class ExternalOrigin {
   void QueueFlow(std::string_view subject);
   Batch& OpenBatch();
   void OnTimer();
+  void Watch(std::string subject);
+  /// Returns whether anybody takes its requests.
+  bool CheckInterest();
+  void OnInterestTimer();
   void AskAnew(uint64_t delay_ms);
   void Hear();
   void Fail(ApiError error, Progress until = Progress::kAnswer);
@@ -96,6 +108,8 @@ class ExternalOrigin {
   Stream& target_;
   Context& context_;
   const StreamSource& source_;
+  const AccountId account_;
+  std::string watched_;  // the subject of its last request; empty: there was none
 
   // Of a round of requests, which all ask for the same.
   Resumption from_;
@@ -122,6 +136,7 @@ class ExternalOrigin {
   bool is_recreated_ = false;  // the follower's position is about another stream
   bool is_old_ = false;        // the origin does not know `sourcing`
   bool is_silent_ = false;     // at the last look
+  bool is_cut_off_ = false;    // nobody took its requests at the last look
   uint64_t silence_ms_ = kSilenceMs;
   uint64_t longest_gap_ms_ = 0;  // between two messages, since the last look
   uint64_t heard_ms_ = 0;
@@ -130,6 +145,7 @@ class ExternalOrigin {
   Progress error_until_ = Progress::kAnswer;
   std::string logged_;
   Timer timer_ = Timer::Bind<&ExternalOrigin::OnTimer>(this);
+  Timer interest_timer_ = Timer::Bind<&ExternalOrigin::OnInterestTimer>(this);
 };
 
 }  // namespace martlet::jetstream

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <utility>
 
+#include "base/go_parse.h"
 #include "base/go_text.h"
 #include "jetstream/account.h"
 #include "jetstream/backup/stream_backup.h"
@@ -11,6 +12,21 @@
 #include "store/subject_filter.h"
 
 namespace martlet::jetstream {
+namespace {
+
+constexpr const char* kLastSequenceKey = "martlet.migrate.last_seq";
+
+// A mirror does not hear of deleted messages at the end of its origin, whose sequences it must not
+// use again. So whoever promotes it may name the last one. 0: nobody has.
+uint64_t LastSequenceOfOrigin(const StreamConfig& config) {
+  constexpr int64_t kMax = int64_t{1} << 62U;
+  const auto found = config.metadata.find(kLastSequenceKey);
+  if (found == config.metadata.end()) return 0;
+  const int64_t sequence = base::ParseGoInt(found->second).value_or(0);
+  return sequence > 0 && sequence < kMax ? static_cast<uint64_t>(sequence) : 0;
+}
+
+}  // namespace
 
 Stream::Stream(Account& account, Context& context, StreamConfig config,
                std::unique_ptr<StreamFiles> files, int64_t created_ns,
@@ -59,8 +75,12 @@ void Stream::OfferDirectGet() {
 void Stream::Update(StreamConfig config) {
   const Retention before = config_.retention;
   const int64_t history = config_.max_messages_per_subject;
+  // An update that was not answered is repeated.
+  const bool is_promoted =
+      !config.mirror && (config_.mirror || config_.metadata.contains(kLastSequenceKey));
   config_ = std::move(config);
   Configure();
+  if (is_promoted) SkipTo(LastSequenceOfOrigin(config_), log_.state().last_time_ns);
   retention_.EnforceAllLimits(history != config_.max_messages_per_subject);
   expiry_.Arm();
   if (config_.retention != before) OnInterestLost({}, 1);

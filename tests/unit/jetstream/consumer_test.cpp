@@ -30,6 +30,16 @@ TEST_F(Consuming, NoKindOfRemovalAcknowledgesEarlierMessages) {
   EXPECT_EQ(Stored(), 3U);
 }
 
+TEST_F(Consuming, AResetForAnyPolicyContinuesWithEveryMessage) {
+  PutStream("CREATE");
+  Fill("aabb");
+  PutConsumer(R"(,"deliver_policy":"last_per_subject","filter_subject":"s.*")");
+  EXPECT_THAT(Api("CONSUMER.RESET.S.c", R"({"seq":2})"), HasSubstr("10204"));
+  Api("CONSUMER.RESET.S.c", R"({"seq":2,"any_policy":true})");
+  Restart();
+  EXPECT_EQ(Pull(), "234");
+}
+
 TEST_F(Consuming, TermByAClientCoversEarlierMessages) {
   PutStream("CREATE", R"(,"retention":"interest")");
   PutConsumer(R"(,"ack_policy":"all")");

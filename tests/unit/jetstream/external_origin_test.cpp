@@ -114,6 +114,44 @@ TEST_F(FollowingExternal, TheTimeoutGrowsWithEachSilenceAndShrinksWhileMessagesF
   EXPECT_EQ(Requests().size(), 1U);
 }
 
+TEST_F(FollowingExternal, WithoutRespondersItIsQuietAndAsksAtOnceWhenTheyReturn) {
+  PutMirror();
+  Accept(Request());
+  Deliver(1, 1);
+  world.SetListening(false);
+  PassMs(60'000);
+  EXPECT_TRUE(Requests().empty());
+  EXPECT_THAT(world.Ask("$JS.API.STREAM.INFO.F", ""), HasSubstr("no answer from api"));
+  world.SetListening(true);
+  PassMs(50);
+  EXPECT_THAT(Request().body, HasSubstr(R"("opt_start_seq":2)"));
+}
+
+TEST_F(FollowingExternal, AShortOutageDoesNotWaitForTheSilence) {
+  PutMirror();
+  Accept(Request());
+  for (const bool listens : {true, false}) {
+    world.SetListening(listens);
+    PassMs(100);
+  }
+  EXPECT_TRUE(Requests().empty());
+  world.SetListening(true);
+  PassMs(50);
+  EXPECT_EQ(Requests().size(), 1U);
+}
+
+TEST_F(FollowingExternal, APromotedMirrorContinuesBehindTheSequenceThatItIsTold) {
+  PutMirror();
+  Accept(Request());
+  Deliver(1, 1);
+  world.Ask("$JS.API.STREAM.UPDATE.F",
+            R"({"name":"F","subjects":["f"],"metadata":{"martlet.migrate.last_seq":"7"}})");
+  disk.Crash();
+  world.Start();
+  world.Work();
+  EXPECT_THAT(world.Ask("f", "m"), HasSubstr(R"("seq":8)"));
+}
+
 TEST_F(FollowingExternal, ALateAnswerCounts) {
   PutMirror();
   const World::Sent first = Request();

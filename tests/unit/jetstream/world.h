@@ -150,8 +150,9 @@ class World {
   int64_t now_ns = int64_t{1'800'000'000} * kSecondNs;
   bool loops_back = false;  // the engine's messages reach its own subscriptions, as in the server
   bool congested = false;
-  Sender sender;   // of all messages
-  int pauses = 0;  // of that sender, which have not ended
+  uint64_t link = 0;  // behind which all subscribers are
+  Sender sender;      // of all messages
+  int pauses = 0;     // of that sender, which have not ended
   uint64_t dropped = 0;
   uint64_t calls = 0;  // for the time and for subscribers
 
@@ -193,6 +194,9 @@ class World {
                   std::string_view /*group*/) override {
       ++world.calls;
       return world.listening_;
+    }
+    uint64_t LinkTo(AccountId /*account*/, std::string_view /*subject*/) override {
+      return world.link;
     }
     bool IsCongested() override { return world.congested; }
     void WantWork() override { world.wants_work_ = true; }

@@ -433,5 +433,23 @@ TEST_F(Scenario, IdleStreamsCostNoSteps) {
   EXPECT_LE(steps_in_a_minute(), without + without / 10);
 }
 
+TEST_F(Scenario, LeadersMoveToTheMemberThatStillHasItsHub) {
+  Create();
+  Server& linked = Follower();
+  for (Server& server : world_.servers) {
+    if (&server != &linked) server.engine().SetCutOff({"$G"});
+  }
+  EXPECT_TRUE(world_.Await(
+      [&] { return world_.LeaderOf("S") == &linked && linked.cluster().meta().leads(); }, 5000));
+  linked.engine().SetCutOff({"$G"});
+  const uint64_t term = linked.Find("S")->group().term();
+  world_.Pass(10'000);
+  EXPECT_EQ(linked.Find("S")->group().term(), term);
+  EXPECT_EQ(Publish("a"), 1U);
+  Server& back = Follower();
+  back.engine().SetCutOff({"other"});
+  EXPECT_TRUE(world_.Await([&] { return world_.LeaderOf("S") == &back; }, 5000));
+}
+
 }  // namespace
 }  // namespace martlet::jetstream
