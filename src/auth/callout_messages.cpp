@@ -47,8 +47,8 @@ void WriteClientInfo(const CalloutRequest& request, json::Writer& json) {
     json.OptionalList("tags", request.sentinel->tags);
     json.OptionalMember("name_tag", request.sentinel->name);
   }
-  json.Member("kind", "Client");
-  json.Member("type", request.is_websocket ? "websocket" : "nats");
+  json.Member("kind", request.is_leaf_link ? "Leafnode" : "Client");
+  if (!request.is_leaf_link) json.Member("type", request.is_websocket ? "websocket" : "nats");
   if (!request.connect.sig.empty()) json.OptionalMember("nonce", request.nonce);
   json.EndObject();
 }

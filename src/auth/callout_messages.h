@@ -35,6 +35,7 @@ struct CalloutRequest {
   std::string_view address;
   std::string_view nonce;
   bool is_websocket = false;
+  bool is_leaf_link = false;
   const proto::TlsFacts* tls = nullptr;
   const UserClaims* sentinel = nullptr;  // of connect.jwt
   int64_t now = 0;                       // Unix seconds, as the next

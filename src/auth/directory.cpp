@@ -70,10 +70,13 @@ Directory::Directory(const AccessOptions& options, std::string_view type)
       need_certificate_.insert(user.name);
     }
     const auto account = accounts.find(user.account);
+    // In operator mode a user of the leaf port names an account that only the resolver knows.
+    AccountOptions unlisted;
+    unlisted.name = user.account;
     const bool has_nkey = !user.nkey.empty();
     (has_nkey ? nkeys_ : users_)
         .emplace(has_nkey ? user.nkey : user.name,
-                 MakeUser(user, account == accounts.end() ? global : *account->second,
+                 MakeUser(user, account == accounts.end() ? unlisted : *account->second,
                           options.auth_callout));
   }
   if (!options.no_auth_user.empty()) {

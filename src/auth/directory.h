@@ -103,6 +103,8 @@ class Directory {
   bool refuses_strangers() const { return required() && no_auth_user_ == nullptr; }
   /// Whether the first INFO contains a challenge for clients to sign.
   bool wants_nonce() const { return !nkeys_.empty() || !trusted_proxies_.empty() || takes_jwts_; }
+  bool takes_jwts() const { return takes_jwts_; }
+  bool has_callout() const { return has_callout_; }
 
   /// Decides about a client. `nonce` is the challenge that it was sent. In operator mode it accepts
   /// nobody, and only tells the proxy.

@@ -245,6 +245,12 @@ std::string NewNuid() {
   return out;
 }
 
+std::string SignNonce(const Nkey& seed, std::string_view nonce) {
+  const SignatureBytes signature = Sign(seed, nonce);
+  return EncodeBase(kBase64Url, 6,
+                    {reinterpret_cast<const char*>(signature.data()), signature.size()});
+}
+
 std::string NewNonce() {
   std::array<uint8_t, 11> random;
   FillRandom(random);

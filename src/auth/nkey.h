@@ -63,6 +63,8 @@ bool Verify(const Nkey& public_key, std::string_view message, std::string_view s
 /// signature of the nonce in base64, in the URL alphabet without padding or, as a fallback, in the
 /// standard one.
 bool VerifyNonce(std::string_view nkey, std::string_view nonce, std::string_view sig);
+/// Returns such a `sig`. REQUIRES seed.kind != kCurve.
+std::string SignNonce(const Nkey& seed, std::string_view nonce);
 
 /// The identity of a server. It is created at each start.
 struct ServerIdentity {

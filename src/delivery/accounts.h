@@ -32,6 +32,8 @@ struct Account {
   std::atomic<int64_t> clients{0};  // that have authenticated and are connected
   std::mutex seats_mutex;           // guards `seats`
   base::LinkedList seats;           // of those clients, oldest first: session/login/client_seat.h
+  std::atomic<int64_t> leaves{0};   // links to leaf nodes and hubs that are up
+  base::LinkedList leaf_seats;      // of those, also under seats_mutex
   std::atomic<bool> clients_changed{
       false};  // the control shard has been told, and has yet to count them
 

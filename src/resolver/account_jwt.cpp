@@ -65,6 +65,7 @@ void ReadLimits(const ClaimObject& limits, accounts::Definition& account, Findin
   };
   AccountOptions& options = account.options;
   options.max_connections = limit("conn");
+  options.max_leafnodes = limit("leaf");
   options.max_subscriptions = limit("subs");
   options.max_payload_bytes = limit("payload");
   account.claims->disallow_bearer = limits.Flag("disallow_bearer");

@@ -96,7 +96,8 @@ absl::Status Reader::BeginChunk(uint8_t type, size_t body_bytes) {
   if (type == kIdentifier && body_bytes != kS2Magic.size()) {
     return Error("a stream identifier has " + std::to_string(body_bytes) + " bytes");
   }
-  if (IsData(type) && (body_bytes < kChecksumBytes || body_bytes > kChunkBytesMax)) {
+  if (IsData(type) &&
+      (body_bytes < kChecksumBytes || body_bytes > std::min(kChunkBytesMax, bytes_max_))) {
     return Error("a chunk has " + std::to_string(body_bytes) + " bytes");
   }
   if (type == kUncompressed && body_bytes - kChecksumBytes > block_bytes_max_) {
@@ -161,6 +162,9 @@ absl::Status Reader::ReadBlock(std::string_view block, uint32_t checksum, Sink s
   if (*bytes > block_bytes_max_) {
     return Error("a block of " + std::to_string(*bytes) + " bytes is above Snappy's limit of " +
                  std::to_string(block_bytes_max_));
+  }
+  if (*bytes > bytes_max_) {
+    return Error("a block of " + std::to_string(*bytes) + " bytes is above the limit");
   }
   block_.Reserve(*bytes, 0);
   const std::span<char> decoded(block_.data(), *bytes);

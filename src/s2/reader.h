@@ -42,6 +42,10 @@ class Reader {
   /// Whether all input is decoded. If the stream ends while this is false, it was truncated.
   bool at_chunk_end() const { return !in_body_ && header_filled_ == 0; }
 
+  /// Makes larger chunks and blocks errors, for a peer that is not trusted yet.
+  void Limit(size_t bytes_max) { bytes_max_ = bytes_max; }
+
+  bool holds_memory() const { return partial_.capacity() + block_.capacity() > 0; }
   /// Frees unused memory.
   void Shrink();
 
@@ -77,6 +81,7 @@ class Reader {
   size_t body_bytes_ = 0;
   size_t body_filled_ = 0;  // number of received bytes, in partial_ unless they are skipped
   size_t block_bytes_max_ = kBlockBytesMax;
+  size_t bytes_max_ = SIZE_MAX;
   Buffer partial_;  // a body that arrives in several pieces
   Buffer block_;
 };

@@ -35,6 +35,7 @@ class Heartbeat {
     round_trip_ns_ = std::max<uint64_t>(1, to_ns - from_ns);  // it has been measured
   }
 
+  bool awaits_pong() const { return measures_; }
   /// When the last PING went; 0: none has.
   uint64_t last_ping_ns() const { return sent_ns_; }
   /// 0: not known.

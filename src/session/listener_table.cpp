@@ -4,6 +4,7 @@
 
 #include "base/go_text.h"
 #include "base/net_address.h"
+#include "leaf/handshake/access.h"
 
 namespace martlet::session {
 namespace {
@@ -69,6 +70,7 @@ void AdaptForLeaves(const Options& options, const Listeners& listeners, Listener
   terms.auth_timeout = leaves.tls.enabled ? leaves.tls.timeout + seconds(1) : seconds(2);
   if (leaves.auth_timeout.count() > 0) terms.auth_timeout = leaves.auth_timeout;
   if (leaves.ping_interval.count() > 0) terms.ping_interval = leaves.ping_interval;
+  terms.access = leaf::AccessOfLinks(options);
   terms.tls = listeners.leaf_tls;
   proto::ServerInfo& info = terms.info;
   SetLeafAddress(options, listeners.ports[ListenerId::kLeaves], info);
@@ -82,6 +84,7 @@ void AdaptForLeaves(const Options& options, const Listeners& listeners, Listener
 void AdaptForLeafWebsocket(const Options& options, const Listeners& listeners,
                            ListenerTerms& terms) {
   AdaptForLeaves(options, listeners, terms);
+  terms.access = leaf::AccessOfLinks(options, /*over_websocket=*/true);
   terms.tls = listeners.websocket_tls;
 }
 

@@ -5,6 +5,7 @@
 
 #include "auth/callout_rules.h"
 #include "session/client/client_session.h"
+#include "session/leaf/leaf_link.h"
 #include "session/login/jwt_login.h"
 
 namespace martlet::shard {
@@ -19,10 +20,25 @@ Clients::Clients(session::ShardContext& context) : context_(context) {
 void Clients::OnSettings(const session::ServerSettings& before, bool tell_clients) {
   const Options& options = context_.settings->options;
   if (auth::CalloutInputsDiffer(before.options, options)) CloseCalloutClients();
-  if (!(before.options.access == options.access)) {
+  const LeafOptions& leaves = options.leafnodes;
+  const LeafOptions& old_leaves = before.options.leafnodes;
+  if (before.options.access != options.access || old_leaves.users != leaves.users ||
+      old_leaves.map_certificates != leaves.map_certificates) {
     for (const auto& [id, client] : context_.clients) AsClient(*client).OnAccessChanged();
   }
-  if (before.options.tls.pinned_certs != options.tls.pinned_certs) CloseUnpinned();
+  if (before.options.tls.pinned_certs != options.tls.pinned_certs) {
+    CloseUnpinned(session::ListenerId::kClients, options.tls.pinned_certs);
+  }
+  if (old_leaves.tls.pinned_certs != leaves.tls.pinned_certs) {
+    CloseUnpinned(session::ListenerId::kLeaves, leaves.tls.pinned_certs);
+  }
+  const session::Listeners& listeners = context_.settings->listeners;
+  if (old_leaves != leaves || before.listeners.leaf_urls != listeners.leaf_urls ||
+      (leaves.port != 0 && before.listeners.websocket_urls != listeners.websocket_urls)) {
+    for (const auto& [id, client] : context_.clients) {
+      if (session::LeafLink* const link = AsClient(*client).leaf()) link->OnSettings(before);
+    }
+  }
   if (!tell_clients) return;
   for (const auto& [id, client] : context_.clients) AsClient(*client).SendInfo();
 }
@@ -38,12 +54,15 @@ void Clients::CloseCalloutClients() {
 
 // A reload has changed the list of certificates that are accepted. The port for browsers keeps its
 // own.
-void Clients::CloseUnpinned() {
-  const std::vector<std::string>& pins = context_.settings->options.tls.pinned_certs;
+void Clients::CloseUnpinned(session::ListenerId listener, const std::vector<std::string>& pins) {
   size_t closed = 0;
   for (const auto& [id, client] : context_.clients) {
     const proto::TlsFacts* const tls = AsClient(*client).identity().tls();
     if (client->closing() || AsClient(*client).identity().websocket() != nullptr) continue;
+    const bool is_concerned = listener == session::ListenerId::kLeaves
+                                  ? AsClient(*client).identity().listener() == listener
+                                  : !client->is_leaf_link();
+    if (!is_concerned) continue;
     if (tls == nullptr ? pins.empty() : tls->IsPinned(pins)) continue;
     client->Close(delivery::CloseReason::kTlsHandshakeFailure);
     ++closed;
@@ -62,6 +81,7 @@ void Clients::OnAccountChanged(subject::AccountId account, const accounts::Versi
     session::ClientSession& client = AsClient(*context_.clients.find(id)->second);
     session::ClientLogin& login = *client.login();
     if (!client.closing() && login.jwt() != nullptr) login.jwt()->OnAccountChanged(before);
+    if (client.is_leaf_link()) client.leaf()->OnAccountChanged();
     if (client.closing()) login.LeaveSeat();
   }
   remote_.OnAccountChanged(account, before);
@@ -70,8 +90,17 @@ void Clients::OnAccountChanged(subject::AccountId account, const accounts::Versi
 void Clients::OnAccountLookedUp(const session::AccountLookup& lookup) {
   const auto found = context_.clients.find(lookup.client);
   if (found == context_.clients.end() || found->second->closing()) return;
-  session::JwtLogin* const jwt = AsClient(*found->second).login()->jwt();
+  session::ClientSession& client = AsClient(*found->second);
+  // Logins number their look-ups from 1.
+  if (client.is_leaf_link() && lookup.check == 0) return client.leaf()->OnAccountLookedUp(lookup);
+  session::JwtLogin* const jwt = client.login()->jwt();
   if (jwt != nullptr) jwt->OnAccountLookedUp(lookup);
+}
+
+void Clients::CloseLink(const leaf::CloseLink& request) {
+  const auto found = context_.clients.find(request.link);
+  if (found == context_.clients.end()) return;
+  if (session::LeafLink* const link = AsClient(*found->second).leaf()) link->CloseFor(request.why);
 }
 
 void Clients::SendLameDuckInfo() {
@@ -98,7 +127,7 @@ void Clients::CloseOne() {
 void Clients::CloseSurplus(int64_t count) {
   for (const auto& [id, client] : context_.clients) {
     if (count <= 0) return;
-    if (client->closing()) continue;
+    if (client->closing() || client->is_leaf_link()) continue;
     AsClient(*client).CloseForMaximumConnections();
     --count;
   }

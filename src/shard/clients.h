@@ -1,8 +1,11 @@
-// The clients of one shard, taken together.
+// The clients and links of one shard, taken together.
 #pragma once
 
 #include <cstdint>
+#include <string>
+#include <vector>
 
+#include "leaf/events.h"
 #include "session/account_lookup.h"
 #include "session/login/auth_callouts.h"
 #include "session/login/client_login.h"
@@ -28,6 +31,7 @@ class Clients {
   /// The context has a new version of the account. `before` is null for a new one.
   void OnAccountChanged(subject::AccountId account, const accounts::Version* before);
   void OnAccountLookedUp(const session::AccountLookup& lookup);
+  void CloseLink(const leaf::CloseLink& request);
   void SendLameDuckInfo();
   /// If the piece is a command for one client.
   void Perform(monitor::Piece& piece);
@@ -39,7 +43,7 @@ class Clients {
   void CloseAll();
 
  private:
-  void CloseUnpinned();
+  void CloseUnpinned(session::ListenerId listener, const std::vector<std::string>& pins);
   void CloseCalloutClients();
 
   session::ShardContext& context_;

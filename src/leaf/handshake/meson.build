@@ -1,1 +1,6 @@
-leaf_handshake_sources = files()
+leaf_handshake_sources = files(
+  'access.cpp',
+  'greetings.cpp',
+  'link_compression.cpp',
+  'objections.cpp',
+  'roles.cpp')

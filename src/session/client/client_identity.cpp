@@ -77,6 +77,10 @@ std::string ClientIdentity::LogLine(std::string_view text) const {
     line = websocket_->forwarded_for + "/";
   }
   line += PeerText();
+  if (is_link_) {
+    line += (websocket_ == nullptr ? " - lid:" : " - lid_ws:") + std::to_string(id_) + " - ";
+    return line.append(text);
+  }
   line += (websocket_ == nullptr ? " - cid:" : " - wid:") + std::to_string(id_) + " - ";
   const Words said = words();
   std::string client = said.version.empty() ? "" : "v" + std::string(said.version);

@@ -41,6 +41,11 @@ class ClientIdentity {
   uint64_t id() const { return id_; }
   const Peer& peer() const { return peer_; }
   ListenerId listener() const { return listener_; }
+  /// For a link to a leaf node or a hub, before anything is logged.
+  void LearnLink(ListenerId listener) {
+    listener_ = listener;
+    is_link_ = true;
+  }
   /// Behind a load balancer, the client address that the balancer reports.
   void Learn(Peer address) { source_ = std::make_unique<const Source>(std::move(address)); }
   /// For a client of the Unix socket, which has no address, before anything else.
@@ -70,8 +75,9 @@ class ClientIdentity {
   using Source = std::variant<Peer, base::PeerProcess>;
 
   const uint64_t id_;
-  [[no_unique_address]] const Peer peer_;  // its padding holds the next member
-  const ListenerId listener_;
+  [[no_unique_address]] const Peer peer_;  // its padding holds the next two members
+  ListenerId listener_;
+  bool is_link_ = false;
   std::unique_ptr<char[]> words_;  // in the order of Words, each behind its length
   std::unique_ptr<const proto::WebsocketClient> websocket_;
   std::unique_ptr<proto::TlsFacts> tls_;

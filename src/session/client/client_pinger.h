@@ -1,4 +1,4 @@
-// The server's PINGs to a client.
+// The server's PINGs to a client or on a link.
 #pragma once
 
 #include <cstdint>
@@ -29,12 +29,15 @@ class ClientPinger {
   /// Takes the time since the session began as the first round trip.
   void OnFirstConnect();
   void OnPong(uint64_t now_ns) { heartbeat_.OnPong(now_ns); }
+  /// Sends a PING that only measures, unless the last one is recent or unanswered.
+  void Probe();
 
   /// 0: not known.
   uint64_t round_trip_ns() const { return heartbeat_.round_trip_ns(); }
 
  private:
   uint64_t interval_ms() const;
+  void SendPing();
   void OnTimer();
 
   ClientSession& client_;

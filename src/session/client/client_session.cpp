@@ -7,6 +7,7 @@
 #include "session/client/client_faults.h"
 #include "session/client/client_publisher.h"
 #include "session/client/client_subscriber.h"
+#include "session/leaf/leaf_link.h"
 #include "session/lower_limit.h"
 #include "session/system/system_events.h"
 
@@ -50,6 +51,20 @@ ClientSession::ClientSession(ShardContext& context, Transport& transport, uint64
       last_input_ns_(context.now_ns),
       start_ns_(context.now_ns) {}
 
+void ClientSession::AcceptLeaf(ListenerId listener) {
+  identity_.LearnLink(listener);
+  access_ = std::make_unique<LinkLogin>(*this);
+}
+
+void ClientSession::DialLeaf(leaf::Solicitation solicitation, LeafOpener& opener) {
+  identity_.LearnLink(identity_.listener());
+  access_ = std::make_unique<LinkLogin>(*this, std::move(solicitation), opener);
+}
+
+LeafLink* ClientSession::Link() const {
+  return access_ == nullptr ? nullptr : &static_cast<LinkLogin&>(*access_).link;
+}
+
 void ClientSession::SetTls(proto::TlsFacts tls) {
   if (linked() && Logs(LogLevel::kDebug)) {
     Log(LogLevel::kDebug, "TLS handshake complete");
@@ -73,13 +88,26 @@ void ClientSession::Identify(const proto::ConnectInfo& info) {
   identity_.Learn(info, label, login() == nullptr ? std::string_view() : login()->jwt_key());
 }
 
+void ClientSession::Greet() {
+  if (!is_leaf_link_) return informer_.Greet(*this);
+  if (LeafLink* const link = Link()) link->Greet();
+}
+
 void ClientSession::OnReady() {
+  if (LeafLink* const link = leaf()) return link->OnReady();
   if (login() != nullptr) login()->StartClock();
 }
 
 void ClientSession::Start(bool over_limit, const Beginning& beginning) {
   context().clients.emplace(id(), this);
   context().roster.PushBack(*this);
+  if (LeafLink* const link = leaf()) {
+    link->Start();
+    if (beginning.can_log_in) OnReady();
+    if (beginning.gets_info || over_limit) Greet();
+    if (over_limit) CloseForMaximumConnections();
+    return;
+  }
   context().stats.connections.Add();
   context().stats.total_connections.Add();
   if (Logs(LogLevel::kDebug)) Log(LogLevel::kDebug, "Client connection created");
@@ -128,7 +156,9 @@ void ClientSession::LeaveTraffic(Account& account) const {
 
 void ClientSession::Detach() {
   if (!linked()) return;  // has not started, or is gone
-  if (Logs(LogLevel::kDebug)) {
+  if (is_leaf_link_) {
+    Link()->End();
+  } else if (Logs(LogLevel::kDebug)) {
     Log(LogLevel::kDebug, "Client connection closed: " + std::string(Name(close_reason())));
   }
   ClientSubscriber(*this).DropAll();
@@ -143,24 +173,36 @@ void ClientSession::Detach() {
   context().stats.closed[static_cast<size_t>(close_reason())].Add();
   context().clients.erase(id());
   Unlink();
-  context().stats.connections.Subtract();
+  if (!is_leaf_link_) context().stats.connections.Subtract();
+}
+
+void ClientSession::PrepareOutput() {
+  if (LeafLink* const link = leaf()) link->output().Flush(context().s2);
 }
 
 void ClientSession::OnBytes(std::string_view bytes, base::KeptMemory* memory) {
   if (closing()) return;
-  if (login() != nullptr && login()->awaited() && !login()->MayBeginWith(bytes.front()))
-      [[unlikely]] {
+  if (login() != nullptr && login()->awaited() && !is_leaf_link_ &&
+      !login()->MayBeginWith(bytes.front())) [[unlikely]] {
     return ClientAdmission::CloseAsUnauthorized(*this);
   }
   throttle_.OnInput(bytes.size(), paused());
   BeginShare();
-  input_.Take(*this, bytes, memory, [this] { Process(); });
+  if (is_leaf_link_) {
+    Link()->input().OnBytes(bytes, memory);
+  } else {
+    input_.Take(*this, bytes, memory, [this] { Process(); });
+  }
   EndShare();
 }
 
 void ClientSession::OnResume() {
   BeginShare();
-  input_.Resume(*this, [this] { Process(); });
+  if (LeafLink* const link = leaf()) {
+    link->input().OnResume();
+  } else {
+    input_.Resume(*this, [this] { Process(); });
+  }
   EndShare();
   if (!paused()) throttle_.Report();
 }
@@ -270,6 +312,7 @@ void ClientSession::SendOk() {
 }
 
 void ClientSession::SendLine(std::string_view line) {
+  if (LeafLink* const link = leaf()) return link->output().SendLine(line);
   outbound().Append(line);
   AfterAppend();
 }
@@ -280,7 +323,11 @@ void ClientSession::CloseForBudget() {
 
 WriteLimit ClientSession::write_limit() const {
   const Options& options = context().settings->options;
-  return {.deadline = options.write_deadline, .whole = !options.retry_writes};
+  if (!is_leaf_link_) return {.deadline = options.write_deadline, .whole = !options.retry_writes};
+  const LeafOptions& leaves = options.leafnodes;
+  return {.deadline =
+              leaves.write_deadline.count() > 0 ? leaves.write_deadline : options.write_deadline,
+          .whole = leaves.close_at_write_deadline};
 }
 
 void ClientSession::Log(LogLevel level, std::string_view text) const {

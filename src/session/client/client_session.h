@@ -23,9 +23,16 @@
 #include "session/login/client_login.h"
 #include "session/shard_context.h"
 
+namespace martlet::leaf {
+struct Solicitation;
+}  // namespace martlet::leaf
+
 namespace martlet::session {
 
-/// One client connection.
+class LeafLink;
+class LeafOpener;
+
+/// One client connection, or a link to a leaf node or a hub, whose input goes to its LeafLink.
 ///
 /// It reads operations and passes each operation or event to the part whose job it is:
 ///
@@ -46,6 +53,12 @@ class ClientSession final : public delivery::Recipient, public base::ListNode {
   void SetWebsocket(proto::WebsocketClient client) { identity_.Learn(std::move(client)); }
   /// It is a client of the Unix socket. Before Start().
   void SetProcess(base::PeerProcess process) { identity_.Learn(process); }
+  /// It is a link whose peer has connected to `listener`. Before Start().
+  void AcceptLeaf(ListenerId listener);
+  /// It is a link that this server has dialled. Before Start().
+  void DialLeaf(leaf::Solicitation solicitation, LeafOpener& opener);
+  /// Null: it is a client, or has been detached.
+  LeafLink* leaf() const { return is_leaf_link_ ? Link() : nullptr; }
   /// The initial state of a client whose connection has intermediate layers.
   struct Beginning {
     bool can_log_in = true;     // false: not before OnReady()
@@ -57,7 +70,7 @@ class ClientSession final : public delivery::Recipient, public base::ListNode {
   void Start(bool over_limit, const Beginning& beginning);
   void Start(bool over_limit) { Start(over_limit, {}); }
   /// Sends the first INFO.
-  void Greet() { informer_.Greet(*this); }
+  void Greet();
   /// From now on it has the usual time to authenticate.
   void OnReady();
   /// Sets the TLS details of the connection.
@@ -68,6 +81,7 @@ class ClientSession final : public delivery::Recipient, public base::ListNode {
   void OnBytes(std::string_view bytes, base::KeptMemory* memory) override;
   void OnResume() override;
   void Detach() override;
+  void PrepareOutput() override;
   WriteLimit write_limit() const override;
   void Log(base::LogLevel level, std::string_view text) const override;
 
@@ -140,6 +154,7 @@ class ClientSession final : public delivery::Recipient, public base::ListNode {
   // For its parts.
   using Session::GoOn;
   using Session::Pause;
+  using Session::PauseForRings;
   /// `line` includes its CRLF.
   void SendLine(std::string_view line);
   void SetWishes(const Wishes& wishes) { wishes_ = wishes; }
@@ -157,6 +172,9 @@ class ClientSession final : public delivery::Recipient, public base::ListNode {
   uint64_t last_input_ns() const { return last_input_ns_; }
 
  private:
+  friend class LeafInput;
+
+  LeafLink* Link() const;
   void LeaveTraffic(Account& account) const;
   void Process();
   void Execute(const proto::Op& op);

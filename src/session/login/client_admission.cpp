@@ -7,6 +7,7 @@
 #include "auth/nkey.h"
 #include "session/client/client_session.h"
 #include "session/client/client_subscriber.h"
+#include "session/leaf/leaf_link.h"
 #include "session/system/system_events.h"
 
 namespace martlet::session {
@@ -70,6 +71,7 @@ void ClientAdmission::OnPasswordChecked(ClientSession& client,
 
 void ClientAdmission::OnAccessChanged(ClientSession& client) {
   if (client.closing()) return;
+  if (client.is_leaf_link() && client.leaf()->solicitation() != nullptr) return;
   if (client.login() == nullptr) {
     if (!client.listener().directory.required()) return;
     client.AddLogin();
@@ -78,6 +80,7 @@ void ClientAdmission::OnAccessChanged(ClientSession& client) {
 }
 
 void ClientAdmission::OnLogin(ClientSession& client, ClientLogin::Answer answer) {
+  if (client.is_leaf_link()) return client.leaf()->OnLogin(answer);
   if (answer == ClientLogin::Answer::kLater) return client.Pause(Wait::kControl);
   client.GoOn(Wait::kControl);
   if (const auto info = client.login()->TakeConnect()) return FinishConnect(client, *info, answer);

@@ -35,7 +35,17 @@ ClientLogin::ClientLogin(ClientSession& client, bool awaited)
   if (awaited && client.listener().directory.wants_nonce()) nonce_ = auth::NewNonce();
 }
 
+ClientLogin::ClientLogin(ClientSession& client, Link link)
+    : client_(client), awaited_(link == Link::kAccepted) {
+  if (awaited_) nonce_ = auth::NewNonce();
+}
+
 ClientLogin::~ClientLogin() = default;
+
+void ClientLogin::Bind(std::string_view account) {
+  if (!account.empty()) account_ = client_.context().accounts.NumberOf(account);
+  client_.context().account_clients.Join(account_, client_.id(), entry_);
+}
 
 void ClientLogin::StartClock() {
   if (awaited_) client_.context().timers.Arm(timer_, client_.auth_timeout_ms());
@@ -82,14 +92,11 @@ ClientLogin::Answer ClientLogin::Judge() {
   // A reload has taken the key of its proxy away.
   if (!connect_ && verdict.proxy != proxy_) return Answer::kNo;
   proxy_ = std::move(verdict.proxy);
-  const AccessOptions& access = client_.context().settings->options.access;
   if (verdict.fault == auth::Verdict::Fault::kNone) {
     if (jwt_ != nullptr) return jwt_->Recheck();
-    if (!access.operators.empty()) return JudgeJwt();
+    if (directory.takes_jwts()) return JudgeJwt();
   }
-  if (access.auth_callout && auth::GoesToCallout(*access.auth_callout, verdict)) {
-    return AskCallout(verdict);
-  }
+  if (GoesToCallout(verdict)) return AskCallout(verdict);
   switch (verdict.kind) {
     case auth::Verdict::Kind::kRefused:
       timer_.Disarm();
@@ -110,6 +117,14 @@ ClientLogin::Answer ClientLogin::Judge() {
   candidate_ = std::move(verdict.user);
   AskForCheck(verdict.password);
   return Answer::kLater;
+}
+
+bool ClientLogin::GoesToCallout(const auth::Verdict& verdict) const {
+  if (!client_.listener().directory.has_callout()) return false;
+  const AuthCalloutOptions& callout = *client_.context().settings->options.access.auth_callout;
+  if (!client_.is_leaf_link()) return auth::GoesToCallout(callout, verdict);
+  // `allowed_accounts` exempts no link.
+  return auth::GoesToCallout(callout, {.fault = verdict.fault, .named = verdict.named});
 }
 
 ClientLogin::Answer ClientLogin::JudgeJwt() {
@@ -144,14 +159,18 @@ ClientLogin::Answer ClientLogin::Accept(auth::UserPointer user) {
   timer_.Disarm();
   candidate_ = nullptr;
   Accounts& accounts = client_.context().accounts;
-  const bool is_global = user == nullptr || user->account.name.empty();
-  const AccountId account =
-      is_global ? subject::kGlobalAccount : accounts.NumberOf(user->account.name);
+  std::string_view name = user == nullptr ? std::string_view() : user->account.name;
+  if (client_.is_leaf_link() && !client_.listener().directory.required()) {
+    name = client_.context().settings->options.leafnodes.account;
+  }
+  const AccountId account = name.empty() ? subject::kGlobalAccount : accounts.NumberOf(name);
   if (!connect_ && account != account_) return Answer::kMoved;
-  int64_t room = is_global ? -1 : user->account.max_connections;
-  if (RemoteClients* remote = client_.context().remote_clients)
-    room = remote->RoomIn(account, room);
-  if (!seat_.Take(accounts[account], client_.id(), room)) return Answer::kFull;
+  if (!client_.is_leaf_link()) {  // a link takes its seat when its handshake is complete
+    int64_t room = name.empty() ? -1 : user->account.max_connections;
+    if (RemoteClients* remote = client_.context().remote_clients)
+      room = remote->RoomIn(account, SeatKind::kClient, room);
+    if (!seat_.Take(accounts[account], SeatKind::kClient, client_.id(), room)) return Answer::kFull;
+  }
   if (!entry_.linked() || account != account_) {
     client_.context().account_clients.Join(account, client_.id(), entry_);
   }
@@ -189,13 +208,12 @@ std::optional<ClientLogin::Answer> ClientLogin::OnPasswordChecked(
   if (record.right) return Accept(std::move(candidate_));
   timer_.Disarm();
   const auth::Verdict refusal = {.named = std::exchange(candidate_, nullptr)};
-  const auto& callout = client_.context().settings->options.access.auth_callout;
-  return callout && auth::GoesToCallout(*callout, refusal) ? AskCallout(refusal) : Answer::kNo;
+  return GoesToCallout(refusal) ? AskCallout(refusal) : Answer::kNo;
 }
 
 void ClientLogin::OnTimeout() {
   // A reload may have let everybody in.
-  if (awaited_ && !client_.listener().directory.required()) return;
+  if (awaited_ && !client_.is_leaf_link() && !client_.listener().directory.required()) return;
   client_.CloseForAuthenticationTimeout();
 }
 
@@ -214,7 +232,9 @@ std::string_view ClientLogin::jwt_key() const {
 
 std::string_view ClientLogin::claimed_user() const {
   if (!jwt_key().empty()) return jwt_key();
-  return nkey().empty() ? credentials_.user : nkey();
+  if (!nkey().empty()) return nkey();
+  // A leaf node sends its token as a user name, too.
+  return credentials_.user == credentials_.token ? std::string_view() : credentials_.user;
 }
 
 std::string ClientLogin::UserText() const {
@@ -224,7 +244,7 @@ std::string ClientLogin::UserText() const {
     return "User " + GoQuote(user_->options.name);
   }
   if (!credentials_.nkey.empty()) return "Nkey " + GoQuote(credentials_.nkey);
-  if (!credentials_.user.empty()) return "User " + GoQuote(credentials_.user);
+  if (!claimed_user().empty()) return "User " + GoQuote(credentials_.user);
   if (user_ != nullptr && credentials_.none()) return "User " + GoQuote(user_->options.name);
   return credentials_.token.empty() ? "" : "Token \"[REDACTED]\"";
 }

@@ -57,7 +57,7 @@ struct JwtFacts {
 /// Ownership: owned by the session, which it notifies only of a timeout.
 /// Thread:    its shard's.
 /// Source:    docs/internals/spec/client-protocol.md sections 8 and 9; reference processConnect.
-class ClientLogin final : public delivery::Access {
+class ClientLogin : public delivery::Access {
  public:
   enum class Answer : uint8_t {
     kNo,
@@ -69,6 +69,9 @@ class ClientLogin final : public delivery::Access {
 
   /// `awaited`: the client is new. If it has to authenticate, it may do nothing before its CONNECT.
   ClientLogin(ClientSession& client, bool awaited);
+  /// For a link. One that was accepted always has to send a CONNECT, and always gets a nonce.
+  enum class Link : uint8_t { kAccepted, kDialled };
+  ClientLogin(ClientSession& client, Link link);
   ~ClientLogin() override;
   ClientLogin(const ClientLogin&) = delete;
   ClientLogin& operator=(const ClientLogin&) = delete;
@@ -85,6 +88,8 @@ class ClientLogin final : public delivery::Access {
   /// A CONNECT, which is kept until TakeConnect().
   Answer OnConnect(proto::ConnectInfo info);
   std::optional<proto::ConnectInfo> TakeConnect() { return std::exchange(connect_, std::nullopt); }
+  /// Puts a dialled link into its account. Empty: the global one.
+  void Bind(std::string_view account);
   /// Asks again, after a reload of the configuration.
   Answer Judge();
   /// Returns nothing if the answer is of no interest any more.
@@ -117,6 +122,7 @@ class ClientLogin final : public delivery::Access {
  private:
   friend class JwtLogin;
 
+  bool GoesToCallout(const auth::Verdict& verdict) const;
   Answer JudgeJwt();
   Answer AskCallout(const auth::Verdict& verdict);
   Answer Accept(auth::UserPointer user);

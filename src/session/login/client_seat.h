@@ -1,4 +1,4 @@
-// Counts a client against the connection limit of its account.
+// Counts a client or a link against a limit of its account.
 #pragma once
 
 #include <cstdint>
@@ -12,6 +12,9 @@ namespace martlet::session {
 
 struct ShardContext;
 
+/// Clients and links have separate limits.
+enum class SeatKind : uint8_t { kClient, kLink };
+
 /// A client's place among those of its account, for as long as this lives.
 ///
 /// Thread: its shard's. The account's list of seats is shared, under the account's lock.
@@ -22,20 +25,21 @@ class ClientSeat : private base::ListNode {
 
   /// Returns false if the account has `clients_max` on this server already. Less than 0: no limit.
   /// A client keeps a seat that it has there.
-  bool Take(Account& account, uint64_t client, int64_t clients_max);
+  bool Take(Account& account, SeatKind kind, uint64_t client, int64_t clients_max);
   void Leave();
 
   /// The clients behind the first `clients_max`, of all shards. Each shard gets the same answer
   /// for its own clients, whether or not the others have closed theirs yet.
-  static std::vector<uint64_t> Surplus(Account& account, int64_t clients_max);
+  static std::vector<uint64_t> Surplus(Account& account, SeatKind kind, int64_t clients_max);
 
  private:
   Account* account_ = nullptr;
   uint64_t client_ = 0;
+  SeatKind kind_ = SeatKind::kClient;
 };
 
 /// Closes this shard's part of the surplus, except for clients that came before `since_ns`.
-void CloseSurplusClients(ShardContext& context, AccountId account, int64_t clients_max,
-                         uint64_t since_ns = 0);
+void CloseSurplusClients(ShardContext& context, AccountId account, SeatKind kind,
+                         int64_t clients_max, uint64_t since_ns = 0);
 
 }  // namespace martlet::session

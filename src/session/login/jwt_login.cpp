@@ -226,6 +226,7 @@ JwtLogin::Answer JwtLogin::AskService() {
                                  .address = client_.identity().address().ip,
                                  .nonce = login_.nonce(),
                                  .is_websocket = client_.identity().websocket() != nullptr,
+                                 .is_leaf_link = client_.is_leaf_link(),
                                  .tls = client_.identity().tls(),
                                  .sentinel = token_.empty() ? nullptr : &user_,
                                  .now = now_ms / 1000,

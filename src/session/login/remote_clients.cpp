@@ -15,6 +15,19 @@ namespace {
 constexpr uint64_t kConnsRepeatMs = 30'000;  // of all servers, while an account has clients there
 constexpr uint64_t kConnsLateMs = 3'000;     // the longest that an event should take
 
+constexpr SeatKind kSeatKinds[] = {SeatKind::kClient, SeatKind::kLink};
+
+int64_t SeatLimit(const accounts::Version* version, SeatKind kind) {
+  if (version == nullptr) return -1;
+  const AccountOptions& options = version->options();
+  return kind == SeatKind::kLink ? options.max_leafnodes : options.max_connections;
+}
+
+// Many JWTs allow no link at all, which takes no counting.
+bool HasSharedLimit(const accounts::Version* version) {
+  return SeatLimit(version, SeatKind::kClient) >= 0 || SeatLimit(version, SeatKind::kLink) > 0;
+}
+
 }  // namespace
 
 void RemoteClients::Open() {
@@ -32,7 +45,7 @@ void RemoteClients::Close() {
 }
 
 void RemoteClients::Follow(const accounts::Version& version) {
-  if (!is_open_ || version.options().max_connections < 0 || followed_.contains(version.id) ||
+  if (!is_open_ || !HasSharedLimit(&version) || followed_.contains(version.id) ||
       !subject::IsValidLiteral(version.name())) {
     return;
   }
@@ -47,27 +60,31 @@ void RemoteClients::Follow(const accounts::Version& version) {
 
 void RemoteClients::OnAccountChanged(AccountId account, const accounts::Version* before) {
   const accounts::Version* const version = context_.versions.Find(account);
-  const int64_t limit = version == nullptr ? -1 : version->options().max_connections;
-  if (limit >= 0) Follow(*version);
-  const auto found = followed_.find(account);
-  if (found == followed_.end()) return CloseSurplusClients(context_, account, limit);
-  Followed& followed = found->second;
-  if (limit < 0) {
-    Unsubscribe(*followed.subscription);
-    followed_.erase(found);
-    return;
+  if (version != nullptr) Follow(*version);
+  auto found = followed_.find(account);
+  if (found != followed_.end() && !HasSharedLimit(version)) {
+    Unsubscribe(*found->second.subscription);
+    followed_.erase(std::exchange(found, followed_.end()));
   }
-  if (before == nullptr || before->options().max_connections == limit) return;
-  followed.changed_until_ms = context_.timers.now() + kConnsLateMs;
-  Ask(account, followed);
-  CloseSurplusClients(context_, account, std::max<int64_t>(limit - Sum(followed, true), 0));
+  for (const SeatKind kind : kSeatKinds) {
+    int64_t room = SeatLimit(version, kind);
+    if (room < 0) continue;
+    if (found != followed_.end()) {
+      if (before == nullptr || SeatLimit(before, kind) == room) continue;
+      Followed& followed = found->second;
+      followed.changed_until_ms = context_.timers.now() + kConnsLateMs;
+      Ask(account, followed);
+      room = std::max<int64_t>(room - Sum(followed, kind, true), 0);
+    }
+    CloseSurplusClients(context_, account, kind, room);
+  }
 }
 
-int64_t RemoteClients::RoomIn(AccountId account, int64_t clients_max) {
+int64_t RemoteClients::RoomIn(AccountId account, SeatKind kind, int64_t clients_max) {
   const auto found = followed_.find(account);
   if (clients_max < 0 || found == followed_.end()) return clients_max;
   Ask(account, found->second);
-  return std::max<int64_t>(clients_max - Sum(found->second, false), 0);
+  return std::max<int64_t>(clients_max - Sum(found->second, kind, false), 0);
 }
 
 void RemoteClients::Ask(AccountId account, Followed& followed) {
@@ -76,7 +93,7 @@ void RemoteClients::Ask(AccountId account, Followed& followed) {
   WantWork();
 }
 
-int64_t RemoteClients::Sum(Followed& followed, bool only_earlier) {
+int64_t RemoteClients::Sum(Followed& followed, SeatKind kind, bool only_earlier) {
   // A server that has gone sends no last event, but its subscriptions leave with its routes.
   std::erase_if(followed.counts, [this](const Count& count) {
     return context_.timers.now() > count.heard_ms + 3 * kConnsRepeatMs ||
@@ -85,14 +102,16 @@ int64_t RemoteClients::Sum(Followed& followed, bool only_earlier) {
   });
   int64_t sum = 0;
   for (const Count& count : followed.counts) {
-    if (!only_earlier || count.server < context_.settings->info.server_id) sum += count.clients;
+    if (only_earlier && count.server >= context_.settings->info.server_id) continue;
+    sum += kind == SeatKind::kLink ? count.links : count.clients;
   }
   return sum;
 }
 
 void RemoteClients::OnMessage(const Subscription&, const Message& message,
                               const delivery::Source& source) {
-  if (!IsRouted(source.origin)) return;
+  // A leaf node that shares the system account is no member of the cluster.
+  if (!IsRouted(source.origin) || !message.leaf_origin().empty()) return;
   for (uint32_t i = 0; i < message.count && event_bytes_ < kBytesMax; ++i) {
     events_.emplace_back(message.payload_line(i).substr(message.header_bytes));
     event_bytes_ += events_.back().size() + sizeof(std::string);
@@ -115,21 +134,28 @@ void RemoteClients::Read(std::string_view event) {
     field.TakeObject("server", [&](auth::ClaimField& server) { server.Take("id", count.server); });
     field.Take("acc", name);
     field.Take("conns", count.clients);
+    field.Take("leafnodes", count.links);
   });
-  if (!is_good || !auth::DecodePublicKey(count.server) || count.clients > INT32_MAX) return;
+  if (!is_good || !auth::DecodePublicKey(count.server)) return;
+  if (std::min(count.clients, count.links) < 0 || std::max(count.clients, count.links) > INT32_MAX)
+    return;
   const auto account = context_.accounts.Find(name);
   const auto found = account ? followed_.find(*account) : followed_.end();
   if (found == followed_.end()) return;
   Followed& followed = found->second;
   std::erase_if(followed.counts, [&](const Count& old) { return old.server == count.server; });
-  if (count.clients <= 0 || followed.counts.size() >= kServersMax) return;
+  if (count.clients + count.links == 0 || followed.counts.size() >= kServersMax) return;
   followed.counts.push_back(std::move(count));
 
   const bool is_new_limit = context_.timers.now() < followed.changed_until_ms;
-  const int64_t limit = context_.versions.Find(*account)->options().max_connections;
   const uint64_t late_ns = std::min(context_.now_ns, kConnsLateMs * 1'000'000);
-  CloseSurplusClients(context_, *account, std::max<int64_t>(limit - Sum(followed, is_new_limit), 0),
-                      is_new_limit ? 0 : context_.now_ns - late_ns);
+  for (const SeatKind kind : kSeatKinds) {
+    const int64_t limit = SeatLimit(context_.versions.Find(*account), kind);
+    if (limit < 0) continue;
+    const int64_t room = std::max<int64_t>(limit - Sum(followed, kind, is_new_limit), 0);
+    CloseSurplusClients(context_, *account, kind, room,
+                        is_new_limit ? 0 : context_.now_ns - late_ns);
+  }
 }
 
 }  // namespace martlet::session

@@ -1,4 +1,4 @@
-// The clients that accounts with a connection limit have on other servers.
+// The clients and links that accounts with a limit on them have on other servers.
 #pragma once
 
 #include <cstddef>
@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "session/login/client_seat.h"
 #include "session/system/service.h"
 #include "session/vocabulary.h"
 
@@ -36,7 +37,7 @@ class RemoteClients final : public Service {
   /// Starts or stops following the account, and closes this shard's surplus over its limit.
   void OnAccountChanged(AccountId account, const accounts::Version* before);
   /// What other servers leave of the limit, for a login. Less than 0: no limit.
-  int64_t RoomIn(AccountId account, int64_t clients_max);
+  int64_t RoomIn(AccountId account, SeatKind kind, int64_t clients_max);
 
   void OnMessage(const Subscription& subscription, const Message& message,
                  const delivery::Source& source) override;
@@ -46,6 +47,7 @@ class RemoteClients final : public Service {
   struct Count {
     std::string server;
     int64_t clients = 0;
+    int64_t links = 0;
     uint64_t heard_ms = 0;
   };
   struct Followed {
@@ -59,7 +61,7 @@ class RemoteClients final : public Service {
   void Ask(AccountId account, Followed& followed);
   void Read(std::string_view event);
   // Of all servers, or of those whose id is lower than that of this one.
-  int64_t Sum(Followed& followed, bool only_earlier);
+  int64_t Sum(Followed& followed, SeatKind kind, bool only_earlier);
 
   bool is_open_ = false;
   AccountId system_ = 0;

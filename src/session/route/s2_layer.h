@@ -22,6 +22,8 @@ class S2Input {
   /// Starts decompressing; `unread` is the input already received.
   void Begin(UnreadInput& unread);
   bool active() const { return reader_ != nullptr; }
+  /// REQUIRES: active().
+  s2::Reader& reader() { return *reader_; }
 
   /// Takes one block off the front of `bytes` and passes it, decompressed, to `sink`.
   absl::Status ReadSome(std::string_view& bytes, uint64_t now_ns, s2::Reader::Sink sink);
