@@ -5,9 +5,19 @@
 #include <span>
 
 #include "session/client/client_session.h"
+#include "session/leaf/leaf_link.h"
 #include "session/route/route_session.h"
 
 namespace martlet::session {
+namespace {
+
+// While its socket is full, the output of a link waits in front of the compression.
+uint64_t BacklogOf(const ClientSession& client) {
+  const LeafLink* const link = client.leaf();
+  return link == nullptr ? client.outbound().pending_bytes() : link->pending_bytes();
+}
+
+}  // namespace
 
 void OutputWatch::Look() {
   base::Counter& own = context_.backlog().bytes;
@@ -30,7 +40,7 @@ void OutputWatch::CloseFurthest() {
   if (tight_since_ms_ == 0) tight_since_ms_ = looked_ms_;
   if (context_.slow_outputs != 0) return;
   ClientSession* const client = Furthest();
-  context_.backlog().furthest.Set(client == nullptr ? 0 : client->outbound().pending_bytes());
+  context_.backlog().furthest.Set(client == nullptr ? 0 : BacklogOf(*client));
   // Shards that had no reason to look have one by then, and have told.
   if (!context_.output_budget.spent() || looked_ms_ - tight_since_ms_ < 2 * kLookMs) return;
 
@@ -66,7 +76,7 @@ void OutputWatch::FindThoseBehind() {
   next_walk_ms_ = looked_ms_ + 1 + context_.clients.size() / kClientsInMs;
   behind_.clear();
   for (const auto& [id, client] : context_.clients) {
-    if (client->is_behind()) behind_.push_back({client->outbound().pending_bytes(), id});
+    if (client->is_behind()) behind_.push_back({BacklogOf(AsClient(*client)), id});
   }
   const auto further = [](const Behind& a, const Behind& b) { return a.bytes > b.bytes; };
   const size_t found = std::min(behind_.size(), kFound);

@@ -35,7 +35,7 @@ bool LinkCompression::Settle(std::string_view peer_mode, Duration round_trip) {
 void LinkCompression::Decline(std::string_view peer_mode) {
   // "off" is also what a peer says that has only followed this side.
   if (cluster::ParseCompression(peer_mode) != Mode::kNotSupported) {
-    peer_ = is_offered() ? Mode::kOff : Mode::kAccept;
+    peer_ = is_offered() && own_ != Mode::kAccept ? Mode::kOff : Mode::kAccept;
   }
   is_settled_ = true;
 }

@@ -11,13 +11,10 @@ namespace martlet::session {
 
 void CloseForParseError(LeafLink& link, const proto::RouteErrorDetail& detail,
                         const proto::RouteParserLimits& limits) {
-  std::string text = proto::RouteErrorText(detail);
+  const std::string text = proto::LeafErrorText(detail);
   switch (detail.error) {
-    case proto::RouteParseError::kUnknownOperation: {
-      constexpr std::string_view kOfRoutes = "Router";
-      if (text.starts_with(kOfRoutes)) text.replace(0, kOfRoutes.size(), "Leafnode");
+    case proto::RouteParseError::kUnknownOperation:
       return link.Refuse({.error = "Unknown Protocol Operation", .log = text});
-    }
     case proto::RouteParseError::kControlLine:
       return link.Refuse(
           {.error = text, .log = text, .reason = CloseReason::kMaximumControlLineExceeded});

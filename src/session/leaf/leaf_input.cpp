@@ -78,19 +78,17 @@ void LeafInput::OnOthersHadTurn() {
 }
 
 proto::RouteParserLimits LeafInput::parser_limits() const {
-  constexpr size_t kTimesThatOfClients = 16;
+  constexpr size_t kLineBytes = 65536;  // a subject has to fit into the rings between shards
   const proto::ParserLimits of_client = client().parser_limits();
   int64_t payload = of_client.payload_bytes_max;
   if (const accounts::Version* account = client().context().versions.Find(client().account())) {
     payload = LowerLimit(payload, account->options().max_payload_bytes);
   }
   if (!link_.is_up()) payload = 0;
-  return {
-      .control_line_bytes_max = std::max<size_t>(
-          kTimesThatOfClients * of_client.control_line_bytes_max, of_client.connect_line_bytes_max),
-      .is_leaf_link = true,
-      .payload_bytes_max =
-          static_cast<uint32_t>(std::min<uint64_t>(static_cast<uint64_t>(payload), UINT32_MAX))};
+  return {.control_line_bytes_max = std::max(kLineBytes, of_client.control_line_bytes_max),
+          .is_leaf_link = true,
+          .payload_bytes_max = static_cast<uint32_t>(
+              std::min<uint64_t>(static_cast<uint64_t>(payload), UINT32_MAX))};
 }
 
 void LeafInput::Process() {
