@@ -11,6 +11,12 @@ namespace {
 using base::GoQuote;
 using base::LogLevel;
 
+// A member without JetStream passes the requests for its domain on to those that have it.
+bool ServesDomain(const Options& options) {
+  return !options.jetstream.domain.empty() &&
+         (options.jetstream.enabled || options.cluster.port != 0);
+}
+
 void LogSystemAccount(const Options& options, const DomainLink& link, bool domains_differ,
                       DomainTerms& terms) {
   const bool has_empty_default = std::ranges::any_of(
@@ -60,7 +66,7 @@ DomainTerms TermsOfDomains(const Options& options, const DomainLink& link) {
     terms.log = {{LogLevel::kDebug, "Adding deny [$JS.API.> $KV.> $OBJ.>] for account " + account}};
   }
   // Also with equal domains, where two JetStreams would perform one request.
-  if (!domain.empty() && options.jetstream.enabled) {
+  if (ServesDomain(options)) {
     terms.denied_out = {"$JS." + domain + ".API.>"};
     terms.log.push_back({LogLevel::kDebug, "Adding deny " + GoQuote(terms.denied_out.front()) +
                                                " for outgoing messages to account " + account});
@@ -69,9 +75,9 @@ DomainTerms TermsOfDomains(const Options& options, const DomainLink& link) {
 }
 
 std::vector<std::string> DomainInterest(const Options& options) {
-  if (!options.jetstream.enabled) return {};
-  std::vector<std::string> filters = {"$JS.API.>"};
-  if (options.jetstream.domain.empty()) return filters;
+  std::vector<std::string> filters;
+  if (options.jetstream.enabled) filters.emplace_back("$JS.API.>");
+  if (!ServesDomain(options)) return filters;
   for (const char* const rest : subject::kDomainSubjects) {
     filters.push_back("$JS." + options.jetstream.domain + ".API." + rest);
   }
@@ -79,8 +85,8 @@ std::vector<std::string> DomainInterest(const Options& options) {
 }
 
 bool IsInDomainInterest(const Options& options, std::string_view filter) {
-  if (!options.jetstream.enabled || !subject::IsStreamApi(filter)) return false;
-  return filter == "$JS.API.>" || filter.starts_with("$JS." + options.jetstream.domain + ".API.");
+  return subject::IsStreamApi(filter) && ServesDomain(options) &&
+         filter.starts_with("$JS." + options.jetstream.domain + ".API.");
 }
 
 }  // namespace martlet::leaf

@@ -12,9 +12,11 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/hash.h"
 #include "config/tuning_keys.h"
 #include "delivery/accounts.h"
 #include "delivery/delivery.h"
+#include "delivery/leaf_peer.h"
 #include "raft/types.h"
 #include "shard/api_relay.h"
 #include "shard/open_store.h"
@@ -37,6 +39,26 @@ bool ImportsService(const accounts::Version* account, std::string_view filter) {
                                                              [](uint32_t) { return false; });
 }
 
+bool MaySendTo(const subject::Filter& of_leaf, std::string_view subject) {
+  const delivery::LeafPeer& peer = delivery::PeerOf(of_leaf);
+  return peer.rules == nullptr || peer.import != nullptr || peer.rules->Sends(subject);
+}
+
+jetstream::Settings SettingsWith(session::ShardContext& context, JetStreamOptions options) {
+  const session::ServerSettings& server = *context.settings;
+  jetstream::Settings settings = {.options = Complete(std::move(options)),
+                                  .server_name = server.info.server_name,
+                                  .cluster_name = server.info.cluster,
+                                  .server_tags = server.options.server_tags,
+                                  .system_account_name = server.options.system_account,
+                                  .max_payload_bytes = server.options.max_payload_bytes,
+                                  .max_pending_bytes = server.options.max_pending_bytes};
+  if (!settings.system_account_name.empty()) {
+    settings.system_account = context.accounts.NumberOf(settings.system_account_name);
+  }
+  return settings;
+}
+
 }  // namespace
 
 StreamPort::StreamPort(session::ShardContext& context, io::Loop& loop, DropReport& drops,
@@ -54,33 +76,19 @@ StreamPort::StreamPort(session::ShardContext& context, io::Loop& loop, DropRepor
       frames_(lanes, DrawSeed(), std::move(wake)),
       routes_{.obstacle = "the other servers have not answered yet"} {}
 
-jetstream::Settings StreamPort::SettingsWith(JetStreamOptions options) {
-  const session::ServerSettings& server = *context_.settings;
-  jetstream::Settings settings = {.options = Complete(std::move(options)),
-                                  .server_name = server.info.server_name,
-                                  .cluster_name = server.info.cluster,
-                                  .server_tags = server.options.server_tags,
-                                  .system_account_name = server.options.system_account,
-                                  .max_payload_bytes = server.options.max_payload_bytes,
-                                  .max_pending_bytes = server.options.max_pending_bytes};
-  if (!settings.system_account_name.empty()) {
-    settings.system_account = context_.accounts.NumberOf(settings.system_account_name);
-  }
-  return settings;
-}
-
 void StreamPort::Open(const cluster::StoreRecord& record) {
   const bool is_new = engine_ == nullptr;
   if (is_new) {
     jetstream::Host& host = *this;
-    engine_ =
-        std::make_unique<jetstream::Engine>(host, context_.timers, disk_.get(), DrawSeed(),
-                                            SettingsWith(context_.settings->options.jetstream),
-                                            directory_, context_.shard - first_shard_);
+    engine_ = std::make_unique<jetstream::Engine>(
+        host, context_.timers, disk_.get(), DrawSeed(),
+        SettingsWith(context_, context_.settings->options.jetstream), directory_,
+        context_.shard - first_shard_);
     context_.outbox.interconnect().interest_listeners().fetch_or(
         subject::ShardSet{1} << context_.shard, std::memory_order_relaxed);
   }
   serves_ = true;
+  engine_->SetCutOff(cut_off_);
   SetAccounts();
   if (record.cluster != 0) {
     membership_ = record;
@@ -142,7 +150,7 @@ void StreamPort::OnSettings(const Options& before) {
   if (options.max_store_bytes == before.jetstream.max_store_bytes) {
     options.max_store_bytes = engine_->settings().options.max_store_bytes;
   }
-  engine_->SetSettings(SettingsWith(std::move(options)));
+  engine_->SetSettings(SettingsWith(context_, std::move(options)));
   SetAccount(subject::kGlobalAccount);
   context_.timers.Arm(control_timer_, kControlTimeoutMs);
 }
@@ -175,6 +183,12 @@ bool StreamPort::WantAccount(const std::string& name, bool has_streams) {
 void StreamPort::Perform(const cluster::Action& action) {
   if (const auto* routes = std::get_if<cluster::StreamRoutes>(&action)) return SetRoutes(*routes);
   if (is_stopping_) return;
+  if (const auto* bar = std::get_if<cluster::BarLeaders>(&action)) {
+    std::erase(cut_off_, bar->account);
+    if (bar->on) cut_off_.insert(std::ranges::lower_bound(cut_off_, bar->account), bar->account);
+    if (engine_ != nullptr) engine_->SetCutOff(cut_off_);
+    return;
+  }
   if (const auto* place = std::get_if<cluster::PlaceStreams>(&action)) return Place(*place);
   if (const auto* save = std::get_if<cluster::SaveStoreRecord>(&action)) {
     return files_.Save(save->record, [this] { Tell(cluster::StoreRecordSaved{}); });
@@ -262,7 +276,8 @@ uint64_t StreamPort::FenceRoutes() {
   ++last_fence_;
   delivery::Interconnect& interconnect = context_.outbox.interconnect();
   const subject::ShardSet shards =
-      interconnect.interest_listeners().load(std::memory_order_relaxed) &
+      (interconnect.interest_listeners().load(std::memory_order_relaxed) |
+       interconnect.leaf_listeners().load(std::memory_order_relaxed)) &
       ~interconnect.stream_shards();
   for (subject::ShardSet left = shards; left != 0; left &= left - 1) {
     const auto shard = static_cast<unsigned>(std::countr_zero(left));
@@ -426,6 +441,7 @@ bool StreamPort::HasNoResponder(subject::AccountId account, std::string_view sub
   const auto is_api = [](const subject::Filter* one) { return one->text().ends_with(".API.>"); };
   return match.groups.empty() && (match.plain_shards & others) == 0 &&
          std::ranges::all_of(match.plain, is_api) && std::ranges::all_of(match.remote, is_api) &&
+         std::ranges::none_of(match.leaves, [&](auto* one) { return MaySendTo(*one, subject); }) &&
          !ImportsService(context_.versions.Find(account), subject);
 }
 
@@ -464,8 +480,9 @@ bool StreamPort::IsWanted(subject::AccountId account, std::string_view subject,
   const subject::MatchResult& match = context_.cache.Match(account, subject);
   // Stream shards have no connections, so their subscribers are streams and the API.
   const subject::ShardSet others = ~context_.outbox.interconnect().stream_shards();
-  const bool plain =
-      (match.plain_shards & others) != 0 || !match.remote.empty() || !match.imports.empty();
+  const auto is_reached = [&](const subject::Filter* one) { return MaySendTo(*one, subject); };
+  const bool plain = (match.plain_shards & others) != 0 || !match.remote.empty() ||
+                     !match.imports.empty() || std::ranges::any_of(match.leaves, is_reached);
   // A leaving member stays in the index for a moment, but takes no message.
   const auto is_open = [&](const subject::MatchResult::Group& one) {
     return context_.delivery->queue_members().IsOpen(one);
@@ -473,6 +490,10 @@ bool StreamPort::IsWanted(subject::AccountId account, std::string_view subject,
   const auto is_exact = [&](const subject::Filter* one) { return one->text() == subject; };
   const auto any_exact = [&](const subject::MatchResult::Filters& filters) {
     return std::ranges::any_of(filters, is_exact);
+  };
+  const auto any_exact_leaf = [&](const subject::LeafFilters& filters) {
+    return std::ranges::any_of(filters,
+                               [&](auto* one) { return is_exact(one) && is_reached(one); });
   };
   switch (audience) {
     case jetstream::Audience::kAnybodyOrStream:
@@ -486,15 +507,26 @@ bool StreamPort::IsWanted(subject::AccountId account, std::string_view subject,
         return is_exact(one) && (one->Shards() & others) != 0;
       };
       return std::any_of(match.plain.begin(), match.plain.end(), is_client) ||
-             any_exact(match.remote) || !match.imports.empty();
+             any_exact(match.remote) || any_exact_leaf(match.leaves) || !match.imports.empty();
     }
     case jetstream::Audience::kGroup: {
       const auto* const found = match.FindGroup(group);
-      return found != nullptr && (any_exact(found->filters) || any_exact(found->remote)) &&
+      return found != nullptr &&
+             (any_exact(found->filters) || any_exact(found->remote) ||
+              any_exact_leaf(found->leaves)) &&
              is_open(*found);
     }
   }
   return false;
+}
+
+// The links to one cluster count as one, because another member knows them only by that.
+uint64_t StreamPort::LinkTo(subject::AccountId account, std::string_view subject) {
+  for (const subject::Filter* const filter : context_.cache.Match(account, subject).leaves) {
+    if (MaySendTo(*filter, subject))
+      return base::HashBytes(delivery::PeerOf(*filter).origin, account) | 1U;
+  }
+  return 0;
 }
 
 int64_t StreamPort::Now() { return base::UnixNanoseconds(); }

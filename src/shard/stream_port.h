@@ -7,6 +7,7 @@
 #include <memory>
 #include <span>
 #include <string>
+#include <vector>
 
 #include <absl/container/flat_hash_map.h>
 
@@ -95,6 +96,7 @@ class StreamPort final : public session::Service, private jetstream::Host {
   uint64_t SubscribeInGroup(subject::AccountId account, std::string_view subject) override;
   uint64_t SubscribeAsClient(subject::AccountId account, std::string_view subject) override;
   bool HasNoResponder(subject::AccountId account, std::string_view subject) override;
+  uint64_t LinkTo(subject::AccountId account, std::string_view subject) override;
   bool WantAccount(const std::string& name, bool has_streams) override;
   void ShareInterestChange(subject::AccountId account, const std::string& subject);
   uint64_t Number(delivery::Subscription& subscription);
@@ -118,7 +120,6 @@ class StreamPort final : public session::Service, private jetstream::Host {
   void Place(const cluster::PlaceStreams& place);
   void SetRoutes(const cluster::StreamRoutes& routes);
   bool Hears(const delivery::Source& source) const;
-  jetstream::Settings SettingsWith(JetStreamOptions options);
   void Tell(cluster::Event event);
   void SetAccounts();
   void SetAccount(subject::AccountId id);
@@ -143,6 +144,7 @@ class StreamPort final : public session::Service, private jetstream::Host {
   FramePort frames_;
   cluster::StoreRecord membership_;  // once the engine has joined
   cluster::StreamRoutes routes_;
+  std::vector<std::string> cut_off_;  // also while there is no engine
   bool is_stopping_ = false;
   // Both only end the shard's sleep.
   base::Timer control_timer_ = base::Timer::Bind<&StreamPort::OnCall>(this);

@@ -69,12 +69,14 @@ void LeafBoard::Leave(LeafTraffic& link) {
 }
 
 void LeafBoard::OnLocal(const subject::Filter& filter, uint32_t weight) {
-  if (Table* const table = Find(filter.account()))
+  Table* const table = Find(filter.account());
+  if (table != nullptr && !leaf::IsInDomainInterest(*context_.options, filter.text()))
     table->interest.Set(kClientsShare, filter.text(), filter.queue(), weight);
 }
 
 void LeafBoard::OnPeerInterest(const PeerInterest& interest) {
-  if (Table* const table = Find(interest.account))
+  Table* const table = Find(interest.account);
+  if (table != nullptr && !leaf::IsInDomainInterest(*context_.options, interest.subject))
     table->interest.Set(interest.share, interest.subject, interest.queue, interest.weight);
 }
 

@@ -1,10 +1,12 @@
 #include "session/system/barriers.h"
 
 #include <utility>
+#include <vector>
 
 #include "delivery/delivery.h"
 #include "json/writer.h"
 #include "session/client/client_session.h"
+#include "session/leaf/leaf_link.h"
 #include "session/route/route_session.h"
 #include "session/shard_context.h"
 
@@ -62,12 +64,18 @@ void Barriers::Ask(unsigned origin, uint64_t request, subject::AccountId account
 }
 
 void Barriers::OnRecord(const delivery::RouteFenceRecord& record) {
-  for (const auto& [key, route] : context_.routes) {
-    if (route->closing()) continue;
+  const auto await = [&](uint64_t connection) {
     delivery::RouteFenceRecord& asked = fences_[++last_id_] = record;
-    asked.route = AsRoute(*route).id();
+    asked.route = connection;
     AnswerFence(asked, delivery::RouteFenceRecord::Step::kAwaited);
-    AsRoute(*route).AskPong(last_id_);
+    return last_id_;
+  };
+  for (const auto& [key, route] : context_.routes) {
+    if (!route->closing()) AsRoute(*route).AskPong(await(AsRoute(*route).id()));
+  }
+  // A PING may close its link, which then leaves the list.
+  for (ClientSession* const uplink : std::vector(context_.uplinks)) {
+    if (!uplink->closing()) uplink->leaf()->AskPong(await(uplink->id()));
   }
   AnswerFence(record, delivery::RouteFenceRecord::Step::kPassed);
 }

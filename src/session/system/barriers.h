@@ -47,7 +47,7 @@ class Barriers {
 
   void OnRecord(const BarrierRecord& record);
   void OnRecord(const BarrierDoneRecord& record);
-  /// A stream shard asks for the same PINGs, and learns of each PONG.
+  /// A stream shard asks for the same PINGs, also on uplinks, and learns of each PONG.
   void OnRecord(const delivery::RouteFenceRecord& record);
 
   /// From a route of this shard: the PONG has come, or never will.
