@@ -22,6 +22,11 @@ groups:
         for: 3m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} has no route to {{ $labels.peer }}"}
+      - alert: MartletLeafRemoteDown
+        expr: martlet_leaf_remotes{state="down"} > 0
+        for: 3m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $value }} remotes of the leaf node {{ $labels.instance }} have no link"}
       - alert: MartletStreamWithoutLeader
         expr: martlet_replicas{state="leaderless"} > 0
         for: 30s

@@ -35,7 +35,7 @@ void AccountEvents::Walk() {
   inquiries_.Summarize(
       *this, [this](const monitor::Summary& summary, const monitor::ServerSnapshot& server) {
         for (const auto& [name, sum] : summary.accounts) {
-          if (repeats_ && sum.connections > 0 && name != subject::kGlobalAccountName)
+          if (repeats_ && sum.total_connections() > 0 && name != subject::kGlobalAccountName)
             due_.emplace(name);
         }
         repeats_ = false;

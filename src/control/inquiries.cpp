@@ -1,6 +1,7 @@
 #include "control/inquiries.h"
 
 #include <algorithm>
+#include <chrono>
 #include <functional>
 #include <optional>
 #include <utility>
@@ -105,7 +106,7 @@ void Inquiries::Ask(Asker& asker, monitor::Wish wish) {
                 asker,
                 [this, query](const monitor::Summary& summary,
                               const monitor::ServerSnapshot& server) {
-                  return monitor::Diagz(query, summary, Peers(summary), server);
+                  return monitor::Diagz(query, summary, Peers(summary), Remotes(), server);
                 },
                 query.question);
           },
@@ -124,16 +125,20 @@ void Inquiries::Ask(Asker& asker, monitor::Wish wish) {
           [&](monitor::RoutezQuery& query) {
             Begin(asker, std::make_unique<monitor::RoutezInquiry>(query, shards, Links()));
           },
+          [&](monitor::LeafzQuery& query) {
+            Begin(asker, std::make_unique<monitor::LeafzInquiry>(std::move(query), shards));
+          },
           [&](monitor::HealthzQuery& query) {
             monitor::StreamQuestion question = query.question;
             question.is_health_check = true;
             const bool needs_streams = !question.account.empty() ||
                                        (query.checks_cluster && IsMember()) ||
                                        (query.checks_streams && Streams().offline > 0);
-            AnswerWithStreams(asker, question, needs_streams,
-                              [query = std::move(query)](const monitor::ServerSnapshot& server) {
-                                return monitor::Healthz(query, server);
-                              });
+            AnswerWithStreams(
+                asker, question, needs_streams,
+                [this, query = std::move(query)](const monitor::ServerSnapshot& server) {
+                  return monitor::Healthz(query, server, Remotes());
+                });
           },
           [&](monitor::JszQuery& query) {
             AnswerWithStreams(asker, query.question,
@@ -150,7 +155,8 @@ void Inquiries::Ask(Asker& asker, monitor::Wish wish) {
           },
           [&](monitor::ConnzQuery& query) {
             const int64_t now_ns = unix_times_.Of(loop_.Now());
-            Begin(asker, std::make_unique<monitor::ConnzInquiry>(std::move(query), shards, now_ns));
+            Begin(asker, std::make_unique<monitor::ConnzInquiry>(std::move(query), shards, now_ns,
+                                                                 Sums().leaves > 0));
           },
           [&](monitor::SubszQuery& query) {
             Begin(asker, std::make_unique<monitor::SubszInquiry>(std::move(query), shards));
@@ -178,7 +184,8 @@ void Inquiries::AskMetrics(Asker& asker, const monitor::MetricsQuery& query) {
                   const monitor::Summary& summary, const monitor::ServerSnapshot& server) {
     account_traffic_.Update(closed, summary);
     const std::vector<monitor::PeerSum> peers = Peers(summary);
-    const monitor::MetricsInput input = {query, server, summary, account_traffic_, peers};
+    const std::vector<monitor::RemoteState> remotes = Remotes();
+    const monitor::MetricsInput input = {query, server, summary, account_traffic_, peers, remotes};
     http::Response response = {.type = monitor::kMetricsType, .no_sniff = true};
     metrics::Exposition out(response.body);
     monitor::WriteServerMetrics(input, out);
@@ -193,6 +200,10 @@ void Inquiries::AskMetrics(Asker& asker, const monitor::MetricsQuery& query) {
 std::vector<monitor::PeerSum> Inquiries::Peers(const monitor::Summary& summary) const {
   if (cluster_ == nullptr) return {};
   return monitor::SumPeers(cluster_->mesh().Members(timers_.now()), Links(), summary);
+}
+
+std::vector<monitor::RemoteState> Inquiries::Remotes() const {
+  return remotes_ ? remotes_() : std::vector<monitor::RemoteState>();
 }
 
 // JetStream's disk may hang: only those wait for it who want to know about streams.
@@ -341,6 +352,16 @@ monitor::Totals Inquiries::Sums() const {
     sums.remote_subscriptions += stats->remote_subscriptions.Get();
     sums.remote_subscriptions_made += stats->remote_subscriptions_made.Get();
     sums.interest_differences += stats->interest_differences.Get();
+    sums.leaves += stats->leaves.Get();
+    sums.leaf_in_msgs += stats->leaf_in_messages.Get();
+    sums.leaf_in_bytes += stats->leaf_in_bytes.Get();
+    sums.leaf_out_msgs += stats->leaf_out_messages.Get();
+    sums.leaf_out_bytes += stats->leaf_out_bytes.Get();
+    sums.slow_leaves += stats->slow_leaves.Get();
+    sums.stale_leaves += stats->stale_leaves.Get();
+    sums.leaf_subscriptions += stats->leaf_subscriptions.Get();
+    sums.leaf_subscriptions_made += stats->leaf_subscriptions_made.Get();
+    sums.linked_servers += stats->linked_servers.Get();
     sums.lost_interest += stats->lost_interest.Get();
     sums.lost_routes += stats->lost_routes.Get();
     sums.longest_turn_ns = std::max(sums.longest_turn_ns, stats->longest_turn_ns.Get());
@@ -420,9 +441,14 @@ monitor::ServerSnapshot Inquiries::Look() {
       .cores = static_cast<unsigned>(shared_.cpus != 0 ? shared_.cpus : base::AllowedCpus().size()),
       .shards = shared_.placement.open_shards(),
       .websocket_port = settings_->listeners.ports[session::ListenerId::kWebsocket],
+      .leaf_port = settings_->listeners.ports[session::ListenerId::kLeaves],
+      .leaf_auth_timeout_seconds =
+          std::chrono::duration<double>(settings_->Of(session::ListenerId::kLeaves).auth_timeout)
+              .count(),
       .tls_not_after_ns = NotAfter(settings_->listeners.tls),
       .websocket_tls_not_after_ns = NotAfter(settings_->listeners.websocket_tls),
       .route_tls_not_after_ns = NotAfter(settings_->listeners.route_tls),
+      .leaf_tls_not_after_ns = NotAfter(settings_->listeners.leaf_tls),
       .pending_bytes = shared_.interconnect.waiting_bytes(),
       .pending_bytes_max = shared_.output_bytes_max,
       .accepts = accepts_,

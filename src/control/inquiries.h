@@ -134,6 +134,7 @@ class Inquiries {
   void FinishWithoutStreams(const Queue& queue, const Work& work);
   void AskMetrics(Asker& asker, const monitor::MetricsQuery& query);
   std::vector<monitor::PeerSum> Peers(const monitor::Summary& summary) const;
+  std::vector<monitor::RemoteState> Remotes() const;
   monitor::Totals Sums() const;
   std::vector<monitor::RouteLink> Links() const;
   monitor::AccountView LookAtAccounts() const;

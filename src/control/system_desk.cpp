@@ -19,7 +19,8 @@ namespace {
 // A single server stays asleep unless somebody can log in to its system account.
 bool MayHaveListeners(const Options& options) {
   return !options.system_account.empty() &&
-         (options.cluster.port != 0 || !options.access.operators.empty() ||
+         (options.cluster.port != 0 || options.leafnodes.port != 0 ||
+          !options.leafnodes.remotes.empty() || !options.access.operators.empty() ||
           std::ranges::count(options.access.accounts, options.system_account,
                              &AccountOptions::name) > 0);
 }
@@ -85,6 +86,7 @@ void SystemDesk::Close() {
 void SystemDesk::OnRequest(const session::SystemRequestRecord& record) {
   Request request(record.request);
   if (is_closed_) return;
+  if (request->tells_of_newcomer) return OnNewcomer();
   if (!request->is_of_account()) return Perform(std::move(request));
   of_accounts_.push_back(std::move(request));
   if (!of_accounts_timer_.armed()) PerformOfAccounts();
@@ -132,7 +134,7 @@ void SystemDesk::Perform(Request request) {
   inquiries_.Summarize(
       asker, [this, account = conns->account](const monitor::Summary& summary,
                                               const monitor::ServerSnapshot& server) {
-        if (summary.Of(account).connections == 0 || !server.accounts.contains(account))
+        if (summary.Of(account).total_connections() == 0 || !server.accounts.contains(account))
           return monitor::NoAnswer();
         return http::JsonResponse(
             monitor::ConnsEvent(account, summary, server, ++sequence_, auth::NewNuid()));
@@ -176,8 +178,11 @@ void SystemDesk::Announce(std::string_view event) {
 }
 
 void SystemDesk::OnRemotes(size_t remotes) {
+  if (std::exchange(remotes_, remotes) < remotes) OnNewcomer();
+}
+
+void SystemDesk::OnNewcomer() {
   constexpr uint64_t kFirstMs = 250;
-  if (std::exchange(remotes_, remotes) >= remotes) return;
   if (!statsz_timer_.armed() || statsz_ms_ == kFirstMs) return;
   statsz_ms_ = kFirstMs;
   timers_.Arm(statsz_timer_, statsz_ms_);

@@ -62,6 +62,7 @@ class SystemDesk {
   /// One that nobody has sent, with an event's subject as its reply.
   Request Unasked(std::string_view event) const;
   void Announce(std::string_view event);
+  void OnNewcomer();
   void OnStatszTimer();
   void StartTimers();
   void PublishConns(const std::string& account, const monitor::Summary& summary,

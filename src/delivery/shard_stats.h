@@ -42,8 +42,9 @@ struct ShardStats {
   base::Counter leaf_in_bytes;
   base::Counter leaf_out_messages;
   base::Counter leaf_out_bytes;
-  base::Counter leaves;              // up now
-  base::Counter leaf_subscriptions;  // what their peers want, now
+  base::Counter leaves;                   // up now
+  base::Counter leaf_subscriptions;       // what their peers want, now
+  base::Counter leaf_subscriptions_made;  // ever
   base::Counter slow_leaves;
   base::Counter stale_leaves;
   base::Counter linked_servers;  // that share the system account through links, now

@@ -19,15 +19,17 @@ std::string_view NameTag(const accounts::Version& account) {
   return has_tag ? account.claims()->name : account.name();
 }
 
-void WriteData(std::string_view name, uint64_t messages, uint64_t bytes, uint64_t route_messages,
-               uint64_t route_bytes, json::Writer& json) {
+using TrafficMember = uint64_t AccountTotals::*;
+
+void WriteData(std::string_view name, const AccountTotals& clients, const AccountSum& sum,
+               TrafficMember messages, TrafficMember bytes, json::Writer& json) {
   json.Key(name);
   json.BeginObject();
-  json.Member("msgs", messages + route_messages);
-  json.Member("bytes", bytes + route_bytes);
+  json.Member("msgs", clients.*messages + sum.routes.*messages);
+  json.Member("bytes", clients.*bytes + sum.routes.*bytes);
   proto::WriteTraffic("gateways", 0, 0, json);
-  proto::WriteTraffic("routes", route_messages, route_bytes, json);
-  proto::WriteTraffic("leafs", 0, 0, json);
+  proto::WriteTraffic("routes", sum.routes.*messages, sum.routes.*bytes, json);
+  proto::WriteTraffic("leafs", sum.of_links.*messages, sum.of_links.*bytes, json);
   json.EndObject();
 }
 
@@ -38,13 +40,11 @@ void WriteStatz(const accounts::Version& account, const AccountSum& sum, const A
   json.Member("acc", account.name());
   json.Member("name", NameTag(account));
   json.Member("conns", sum.connections);
-  json.Member("leafnodes", 0);
-  json.Member("total_conns", sum.connections);
+  json.Member("leafnodes", sum.links);
+  json.Member("total_conns", sum.total_connections());
   json.Member("num_subscriptions", sum.subscriptions);
-  WriteData("sent", clients.out_msgs, clients.out_bytes, sum.routes.out_msgs, sum.routes.out_bytes,
-            json);
-  WriteData("received", clients.in_msgs, clients.in_bytes, sum.routes.in_msgs, sum.routes.in_bytes,
-            json);
+  WriteData("sent", clients, sum, &AccountTotals::out_msgs, &AccountTotals::out_bytes, json);
+  WriteData("received", clients, sum, &AccountTotals::in_msgs, &AccountTotals::in_bytes, json);
   json.Member("slow_consumers", clients.slow_consumers);
 }
 
@@ -110,7 +110,7 @@ http::Response AccountDetails(const AccountzQuery& query, const Summary& summary
   json.Member("expired", version->is_expired);
   json.Member("complete", version->refusals.empty());
   json.Member("jetstream_enabled", HasJetStream(server.options, *version));
-  json.Member("leafnode_connections", 0);
+  json.Member("leafnode_connections", sum.links);
   json.Member("client_connections", sum.connections);
   json.Member("subscriptions", sum.subscriptions);
   json.Member("name_tag", NameTag(*version));
@@ -131,7 +131,7 @@ http::Response Accstatz(const AccstatzQuery& query, const Summary& summary,
   const auto write = [&](const accounts::VersionPointer& account) {
     if (account == nullptr) return;
     const AccountSum sum = summary.Of(account->name());
-    if (sum.connections == 0 && !query.unused) return;
+    if (sum.total_connections() == 0 && !query.unused) return;
     is_empty = false;
     json.BeginObject();
     WriteStatz(*account, sum, server.accounts, json);

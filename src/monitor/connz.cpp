@@ -7,6 +7,7 @@
 #include "base/go_text.h"
 #include "json/writer.h"
 #include "monitor/go_values.h"
+#include "monitor/pages.h"
 #include "monitor/subscription_json.h"
 #include "subject/account.h"
 #include "subject/subject.h"
@@ -82,8 +83,8 @@ void WriteConnection(const ConnectionInfo& info, const ConnzQuery& query,
   const int64_t now_ns = is_open ? server.now_ns : info.stop_ns;
   json.BeginObject();
   json.Member("cid", info.cid);
-  json.Member("kind", "Client");
-  json.Member("type", info.websocket ? "websocket" : "nats");
+  json.Member("kind", info.link ? "Leafnode" : "Client");
+  if (!info.link) json.Member("type", info.websocket ? "websocket" : "nats");
   json.Member("ip", info.ip);
   json.Member("port", info.port);
   if (info.process) {
@@ -110,12 +111,7 @@ void WriteConnection(const ConnectionInfo& info, const ConnzQuery& query,
   json.OptionalMember("lang", info.lang);
   json.OptionalMember("version", info.version);
   if (info.tls) WriteTls(*info.tls, query.auth, json);
-  if (!info.proxy.empty()) {
-    json.Key("proxy");
-    json.BeginObject();
-    json.Member("key", std::string_view(info.proxy));
-    json.EndObject();
-  }
+  WriteProxy(info.proxy, json);
   if (query.auth) {
     json.OptionalMember("authorized_user", info.user);
     if (info.account != kGlobalAccountName) json.OptionalMember("account", info.account);
@@ -144,6 +140,14 @@ void WriteConnection(const ConnectionInfo& info, const ConnzQuery& query,
 }
 
 }  // namespace
+
+void WriteProxy(std::string_view key, json::Writer& json) {
+  if (key.empty()) return;
+  json.Key("proxy");
+  json.BeginObject();
+  json.Member("key", key);
+  json.EndObject();
+}
 
 void ReadSubs(Query& query, bool& subs, bool& detail) {
   detail =
@@ -185,10 +189,11 @@ std::variant<ConnzQuery, BadQuery> ReadConnz(Query& query) {
   return out;
 }
 
-ConnzInquiry::ConnzInquiry(ConnzQuery query, unsigned shards, int64_t now_ns)
+ConnzInquiry::ConnzInquiry(ConnzQuery query, unsigned shards, int64_t now_ns, bool has_links)
     : query_(std::move(query)), shards_(shards), now_ns_(now_ns) {
   if (!query_.open) step_ = Step::kClosed;
-  if (query_.open && !query_.filter_subject.empty()) step_ = Step::kFilter;
+  if (query_.open && !query_.filter_subject.empty())
+    step_ = has_links ? Step::kLinkFilter : Step::kFilter;
 }
 
 std::optional<unsigned> ConnzInquiry::Next(Piece& piece) {
@@ -213,6 +218,12 @@ std::optional<unsigned> ConnzInquiry::Next(Piece& piece) {
       piece.skip = 0;
       piece.take = UINT64_MAX;
       return shard_;
+    case Step::kLinkFilter:
+    case Step::kLinkInterest:
+      LinkInterest::Prepare(first_, query_.account,
+                            step_ == Step::kLinkFilter ? query_.filter_subject : std::string(),
+                            piece);
+      return 0;
     case Step::kDone:
       break;
   }
@@ -222,6 +233,10 @@ std::optional<unsigned> ConnzInquiry::Next(Piece& piece) {
 void ConnzInquiry::Take(Piece& piece) {
   if (step_ == Step::kFilter) {
     for (const SubscriptionInfo& one : piece.subscriptions) subscribers_.insert(one.cid);
+  } else if (step_ == Step::kLinkFilter) {
+    for (const InterestInfo& one : piece.interest) subscribed_links_.insert(one.key);
+  } else if (step_ == Step::kLinkInterest) {
+    link_interest_.Take(piece);
   } else if (step_ == Step::kSubscriptions) {
     TakeSubscriptions(piece);
   } else {
@@ -257,7 +272,8 @@ void ConnzInquiry::TakeSubscriptions(Piece& piece) {
 
 bool ConnzInquiry::Wants(const ConnectionInfo& info) const {
   return query_.mqtt_client.empty() && (query_.user.empty() || info.user == query_.user) &&
-         (query_.filter_subject.empty() || subscribers_.contains(info.cid));
+         (query_.filter_subject.empty() || subscribers_.contains(info.cid) ||
+          (info.link && info.stop_ns == 0 && subscribed_links_.contains(info.link->key)));
 }
 
 // The connection behind the page, counted from the front.
@@ -276,6 +292,10 @@ void ConnzInquiry::KeepBest() {
 
 // What was asked of one shard is known.
 void ConnzInquiry::EndStep() {
+  if (step_ == Step::kLinkFilter || step_ == Step::kLinkInterest) {
+    step_ = step_ == Step::kLinkFilter ? Step::kFilter : Step::kDone;
+    return;
+  }
   ++shard_;
   if (step_ != Step::kSubscriptions) {
     if (shard_ < shards_) return;
@@ -287,7 +307,11 @@ void ConnzInquiry::EndStep() {
     CutPage();
     step_ = Step::kSubscriptions;
   }
-  if (!SeekSubscriptions()) step_ = Step::kDone;
+  if (SeekSubscriptions()) return;
+  if (query_.subs || query_.subs_detail) {
+    for (Found& found : found_) link_interest_.Want(found.info);
+  }
+  step_ = link_interest_.is_wanted() ? Step::kLinkInterest : Step::kDone;
 }
 
 void ConnzInquiry::CutPage() {
@@ -308,7 +332,7 @@ bool ConnzInquiry::SeekSubscriptions() {
     at_ = 0;
     for (size_t i = 0; i < found_.size(); ++i) {
       const ConnectionInfo& info = found_[i].info;
-      const bool tells = info.stop_ns == 0 && info.subscriptions > 0;
+      const bool tells = info.stop_ns == 0 && info.subscriptions > 0 && !info.link;
       if (tells && found_[i].shard == shard_) wanted_.push_back(i);
     }
     if (!wanted_.empty()) return true;

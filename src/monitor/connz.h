@@ -12,6 +12,7 @@
 
 #include "http/response.h"
 #include "monitor/inquiry.h"
+#include "monitor/link_interest.h"
 #include "monitor/query.h"
 #include "monitor/snapshot.h"
 
@@ -71,14 +72,22 @@ bool HasAccount(const ServerSnapshot& server, std::string_view account);
 class ConnzInquiry final : public Inquiry {
  public:
   /// `now_ns` is the time since 1970. The duration of connections is measured up to it.
-  ConnzInquiry(ConnzQuery query, unsigned shards, int64_t now_ns);
+  ConnzInquiry(ConnzQuery query, unsigned shards, int64_t now_ns, bool has_links = false);
 
   std::optional<unsigned> Next(Piece& piece) override;
   void Take(Piece& piece) override;
   http::Response Answer(const ServerSnapshot& server) override;
 
  private:
-  enum class Step : uint8_t { kFilter, kOpen, kClosed, kSubscriptions, kDone };
+  enum class Step : uint8_t {
+    kLinkFilter,
+    kFilter,
+    kOpen,
+    kClosed,
+    kSubscriptions,
+    kLinkInterest,
+    kDone
+  };
 
   // The place of a connection, for the request for its subscriptions.
   struct Found {
@@ -110,7 +119,9 @@ class ConnzInquiry final : public Inquiry {
   size_t at_ = 0;               // ... and the present one among them
   uint64_t total_ = 0;          // of the account, before paging
   std::vector<Found> found_;
-  absl::flat_hash_set<uint64_t> subscribers_;  // of `filter_subject`
+  absl::flat_hash_set<uint64_t> subscribers_;       // of `filter_subject`
+  absl::flat_hash_set<uint64_t> subscribed_links_;  // the same, by key
+  LinkInterest link_interest_;
 };
 
 }  // namespace martlet::monitor

@@ -27,6 +27,10 @@ std::string SecondText(int64_t unix_ns) { return base::GoTime(unix_ns - unix_ns 
 
 std::string WhoIs(const SlowReader& reader) {
   if (reader.is_route) return "The route to " + reader.name + " (" + reader.address + ")";
+  if (reader.is_link) {
+    return "The link to " + GoQuote(reader.name) + " (" + reader.address + ", account " +
+           std::string(reader.account) + ")";
+  }
   std::string text = "Client " + std::to_string(reader.id) + " (";
   if (!reader.name.empty()) text += GoQuote(reader.name) + ", ";
   text += reader.address;
@@ -39,9 +43,10 @@ std::string WhoIs(const SlowReader& reader) {
 metrics::Diagnosis DiagnoseReader(const SlowReader& reader, int64_t now_ns) {
   const bool is_open = reader.closed_ns == 0;
   const std::string behind = BytesText(reader.backlog_bytes) + " behind";
-  metrics::Diagnosis out = {.kind = reader.is_route ? "slow_route"
-                                    : is_open       ? "slow_consumer"
-                                                    : "slow_consumer_closed",
+  metrics::Diagnosis out = {.kind = reader.is_route  ? "slow_route"
+                                    : !is_open       ? "slow_consumer_closed"
+                                    : reader.is_link ? "slow_link"
+                                                     : "slow_consumer",
                             .severity = is_open ? Severity::kWarning : Severity::kInfo,
                             .text = WhoIs(reader)};
   out.text += is_open ? " is " + behind
@@ -51,14 +56,15 @@ metrics::Diagnosis DiagnoseReader(const SlowReader& reader, int64_t now_ns) {
   out.text += ". The backlog began at " + SecondText(reader.since_ns) + ", " +
               UptimeText((is_open ? now_ns : reader.closed_ns) - reader.since_ns) +
               (is_open ? " ago. " : " before that. ");
+  const bool is_server = reader.is_route || reader.is_link;
   const std::string is = is_open ? " is" : " was";
   switch (reader.cause) {
     case SlowReader::Cause::kReader:
-      out.text += (reader.is_route ? "That server" : "The client") + is +
+      out.text += (is_server ? "That server" : "The client") + is +
                   " slow, not the network: its receive buffer" + is + " full.";
-      out.fix = reader.is_route ? "Look at the CPU and the diagnoses of that server."
-                                : "Make its handler faster, spread the subject over a queue group, "
-                                  "or read from a stream.";
+      out.fix = is_server ? "Look at the CPU and the diagnoses of that server."
+                          : "Make its handler faster, spread the subject over a queue group, "
+                            "or read from a stream.";
       break;
     case SlowReader::Cause::kNetwork:
       out.text += "The network" + is + " slow: the receiver" + (is_open ? " has" : " had") +
@@ -120,14 +126,22 @@ metrics::Diagnosis DiagnosePeer(const proto::MemberView& member) {
 
 void DiagnoseReaders(const Summary& summary, int64_t now_ns, Diagnoses& out) {
   uint64_t listed = 0;
+  uint64_t listed_links = 0;
   for (const SlowReader& reader : summary.slow) {
-    listed += !reader.is_route;
+    listed += !reader.is_route && !reader.is_link;
+    listed_links += reader.is_link;
     out.push_back(DiagnoseReader(reader, now_ns));
   }
   if (summary.slow_clients > listed) {
     out.push_back(
         {"slow_consumer", Severity::kWarning,
          "More clients are behind: " + std::to_string(summary.slow_clients - listed) + ".",
+         "/connz?sort=pending lists them."});
+  }
+  if (summary.slow_links > listed_links) {
+    out.push_back(
+        {"slow_link", Severity::kWarning,
+         "More links are behind: " + std::to_string(summary.slow_links - listed_links) + ".",
          "/connz?sort=pending lists them."});
   }
   for (const SlowReader& reader : summary.closed) out.push_back(DiagnoseReader(reader, now_ns));

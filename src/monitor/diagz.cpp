@@ -4,8 +4,10 @@
 
 #include <martlet/version.h>
 
+#include "base/net_address.h"
 #include "monitor/diagnoses.h"
 #include "monitor/pages.h"
+#include "monitor/remotes.h"
 
 namespace martlet::monitor {
 namespace {
@@ -50,6 +52,37 @@ void WritePeerList(const std::vector<PeerSum>& peers, json::Writer& json) {
   json.EndArray();
 }
 
+void WriteLinkList(const Summary& summary, const std::vector<RemoteState>& remotes,
+                   json::Writer& json) {
+  json.Key("links");
+  json.BeginArray();
+  size_t down = 0;
+  for (const RemoteState& remote : remotes) {
+    if (remote.is_connected || ++down > Summary::kLinksMax) continue;
+    json.BeginObject();
+    json.Member("role", "remote");
+    json.Member("account", remote.account);
+    json.Member("address", AddressesOf(remote));
+    json.Member("state", "down");
+    json.Member("pending_bytes", 0);
+    json.EndObject();
+  }
+  for (const auto* const list : {&summary.hubs, &summary.leaves}) {
+    for (const ConnectionInfo& link : *list) {
+      json.BeginObject();
+      json.OptionalMember("name", link.link->peer_name);
+      json.Member("role", link.link->is_spoke ? "hub" : "leaf");
+      json.Member("account", link.account);
+      json.Member("address", base::JoinHostPort(link.ip, link.port));
+      json.Member("state", "connected");
+      json.OptionalMember("rtt", link.rtt_ns);
+      json.Member("pending_bytes", link.pending_bytes);
+      json.EndObject();
+    }
+  }
+  json.EndArray();
+}
+
 }  // namespace
 
 std::optional<DiagzQuery> ReadDiagz(Query& query) {
@@ -61,7 +94,8 @@ std::optional<DiagzQuery> ReadDiagz(Query& query) {
 }
 
 http::Response Diagz(const DiagzQuery& query, const Summary& summary,
-                     const std::vector<PeerSum>& peers, const ServerSnapshot& server) {
+                     const std::vector<PeerSum>& peers, const std::vector<RemoteState>& remotes,
+                     const ServerSnapshot& server) {
   const std::string software = std::string("Martlet ") + kVersion;
   const StreamAnswer* const streams = server.stream_details;
   Diagnoses diagnoses = streams != nullptr ? streams->diagnoses : Diagnoses();
@@ -75,6 +109,7 @@ http::Response Diagz(const DiagzQuery& query, const Summary& summary,
   }
   DiagnoseServer(server, diagnoses);
   DiagnoseMesh(peers, server.info.server_name, software, diagnoses);
+  DiagnoseRemotes(remotes, diagnoses);
   DiagnoseReaders(summary, server.now_ns, diagnoses);
 
   std::string body;
@@ -87,6 +122,8 @@ http::Response Diagz(const DiagzQuery& query, const Summary& summary,
   json.Member("can_stop", stop_reasons.empty());
   WriteDiagnoses("stop_reasons", stop_reasons, json);
   WritePeerList(peers, json);
+  json.Member("leafnodes", server.totals.leaves);
+  WriteLinkList(summary, remotes, json);
   if (server.cluster) json.OptionalMember("jetstream_server", server.cluster->streams_elsewhere);
   if (query.question.streams_max > 0 && streams != nullptr && !streams->listing.empty()) {
     json.Key("streams");

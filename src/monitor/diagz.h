@@ -17,6 +17,7 @@ std::optional<DiagzQuery> ReadDiagz(Query& query);
 
 /// The diagnoses, whether the server can stop, and its view of the cluster.
 http::Response Diagz(const DiagzQuery& query, const Summary& summary,
-                     const std::vector<PeerSum>& peers, const ServerSnapshot& server);
+                     const std::vector<PeerSum>& peers, const std::vector<RemoteState>& remotes,
+                     const ServerSnapshot& server);
 
 }  // namespace martlet::monitor

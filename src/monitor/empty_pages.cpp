@@ -14,17 +14,6 @@ void BeginAnswer(const ServerSnapshot& server, json::Writer& json) {
   json.Member("now", base::GoTime(server.now_ns));
 }
 
-http::Response Leafz(const ServerSnapshot& server) {
-  std::string body;
-  json::Writer json(body, server.layout());
-  BeginAnswer(server, json);
-  json.Member("leafnodes", 0);
-  json.Key("leafs");
-  json.Json("[]");
-  json.EndObject();
-  return http::JsonResponse(std::move(body));
-}
-
 http::Response Gatewayz(const ServerSnapshot& server) {
   std::string body;
   json::Writer json(body, server.layout());

@@ -14,7 +14,6 @@ Asked Refuse(const BadQuery& bad, std::string_view path) {
 Asked AskRoot(Query& /*query*/) { return {RootQuery(), "/"}; }
 
 Asked AskVarz(Query& /*query*/) { return {PlainQuery{&Varz}, "/varz"}; }
-Asked AskLeafz(Query& /*query*/) { return {PlainQuery{&Leafz}, "/leafz"}; }
 Asked AskGatewayz(Query& /*query*/) { return {PlainQuery{&Gatewayz}, "/gatewayz"}; }
 Asked AskIpqueuesz(Query& /*query*/) { return {PlainQuery{&Ipqueuesz}, "/ipqueuesz"}; }
 Asked AskProfilez(Query& /*query*/) { return {PlainQuery{&Profilez}, {}}; }
@@ -34,6 +33,13 @@ Asked AskRoutez(Query& query) {
   std::variant<RoutezQuery, BadQuery> read = ReadRoutez(query);
   if (const auto* bad = std::get_if<BadQuery>(&read)) return Refuse(*bad, "/routez");
   return {std::get<RoutezQuery>(read), "/routez"};
+}
+
+Asked AskLeafz(Query& query) {
+  LeafzQuery read = {query.Bool({"subs", "subscriptions"}),
+                     std::string(query.Text({"acc", "account"}))};
+  if (!query.error().empty()) return {http::TextResponse(400, query.error()), "/leafz"};
+  return {std::move(read), "/leafz"};
 }
 
 Asked AskConnz(Query& query) {
@@ -95,7 +101,9 @@ Asked AskNsubs(Query& query) { return {ReadSubscriberQuery(query), {}}; }
 void ConnzOf(const std::string& account, Wish& wish) {
   std::get<ConnzQuery>(wish).account = account;
 }
-void LeafzOf(const std::string& /*account*/, Wish& /*wish*/) {}
+void LeafzOf(const std::string& account, Wish& wish) {
+  std::get<LeafzQuery>(wish).account = account;
+}
 void ConnsOf(const std::string& account, Wish& wish) { wish = ConnsQuery{account}; }
 void InfoOf(const std::string& account, Wish& wish) { wish = AccountzQuery{account, true}; }
 void StatzOf(const std::string& account, Wish& wish) {
@@ -132,12 +140,12 @@ constexpr Endpoint kEndpoints[] = {
     {"/subsz", "Subscriptions", "SUBSZ", &AskSubsz, "SUBSZ", &SubszOf},
     {"/subscriptionsz", "", "", &AskSubsz},
     {"/routez", "Routes", "ROUTEZ", &AskRoutez},
+    {"/leafz", "Leaf Nodes", "LEAFZ", &AskLeafz, "LEAFZ", &LeafzOf},
     {"/accountz", "Accounts", "ACCOUNTZ", &AskAccountz, "INFO", &InfoOf},
     {"/accstatz", "Account Stats", "", &AskAccstatz, "STATZ", &StatzOf},
     {"/jsz", "JetStream", "JSZ", &AskJsz, "JSZ", &JszOf},
     {"/raftz", "Raft Groups", "RAFTZ", &AskRaftz},
     {"/healthz", "Health Probe", "HEALTHZ", &AskHealthz},
-    {"/leafz", "", "LEAFZ", &AskLeafz, "LEAFZ", &LeafzOf},
     {"/gatewayz", "", "GATEWAYZ", &AskGatewayz},
     {"/ipqueuesz", "", "IPQUEUESZ", &AskIpqueuesz},
     {"/stacksz", "", "", &AskGoRuntime},

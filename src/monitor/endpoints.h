@@ -15,6 +15,7 @@
 #include "monitor/console.h"
 #include "monitor/diagz.h"
 #include "monitor/jsz.h"
+#include "monitor/leafz.h"
 #include "monitor/pages.h"
 #include "monitor/raftz.h"
 #include "monitor/routez.h"
@@ -34,10 +35,11 @@ struct PlainQuery {
 };
 
 /// The parsed request, or a http::Response if the path is unknown or a parameter is invalid.
-using Wish = std::variant<http::Response, RootQuery, PlainQuery, RoutezQuery, HealthzQuery,
-                          ConnzQuery, SubszQuery, AccountzQuery, AccstatzQuery, JszQuery,
-                          RaftzQuery, IdzQuery, StatszQuery, ReloadCommand, ClientCommand,
-                          MetricsQuery, DiagzQuery, ConsoleQuery, ConnsQuery, SubscriberQuery>;
+using Wish =
+    std::variant<http::Response, RootQuery, PlainQuery, RoutezQuery, HealthzQuery, ConnzQuery,
+                 SubszQuery, AccountzQuery, AccstatzQuery, JszQuery, RaftzQuery, IdzQuery,
+                 StatszQuery, ReloadCommand, ClientCommand, MetricsQuery, DiagzQuery, ConsoleQuery,
+                 ConnsQuery, SubscriberQuery, LeafzQuery>;
 
 struct Asked {
   Wish wish;

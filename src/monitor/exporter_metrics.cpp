@@ -58,12 +58,16 @@ void WriteAccstatz(const MetricsInput& in, const Labels& server, metrics::Exposi
   };
   write_sum({"gnatsd_accstatz_current_connections", "Clients of an account."},
             &AccountSum::connections);
-  write_sum({"gnatsd_accstatz_total_connections", "The same."}, &AccountSum::connections);
+  write_sum({"gnatsd_accstatz_leaf_nodes", "Its links to leaf nodes and hubs."},
+            &AccountSum::links);
+  out.Family({"gnatsd_accstatz_total_connections", "Its clients and links."});
+  for (size_t i = 0; i < labels.size(); ++i)
+    out.Sample(labels[i], in.summary.Of(accounts[i]->first).total_connections());
   write_sum({"gnatsd_accstatz_subscriptions", "Their subscriptions."}, &AccountSum::subscriptions);
-  write_total({"gnatsd_accstatz_received_messages", "Messages from its clients and routes."},
+  write_total({"gnatsd_accstatz_received_messages", "Messages from its clients, routes and links."},
               &AccountTotals::in_msgs);
   write_total({"gnatsd_accstatz_received_bytes", "Their bytes."}, &AccountTotals::in_bytes);
-  write_total({"gnatsd_accstatz_sent_messages", "Messages to its clients and routes."},
+  write_total({"gnatsd_accstatz_sent_messages", "Messages to its clients, routes and links."},
               &AccountTotals::out_msgs);
   write_total({"gnatsd_accstatz_sent_bytes", "Their bytes."}, &AccountTotals::out_bytes);
   write_total({"gnatsd_accstatz_slow_consumers", "Its clients that were closed as slow."},
@@ -73,10 +77,10 @@ void WriteAccstatz(const MetricsInput& in, const Labels& server, metrics::Exposi
 void WriteConnzSums(const Summary& summary, const Labels& server, metrics::Exposition& out) {
   AccountSum all;
   for (const auto& [name, sum] : summary.accounts) all.Add(sum);
-  out.Single({"gnatsd_connz_total", "Open clients."}, all.connections, server);
+  out.Single({"gnatsd_connz_total", "Open clients and links."}, all.total_connections(), server);
   out.Single(
       {"gnatsd_connz_num_connections", "The same: these sums are over all, not over one page."},
-      all.connections, server);
+      all.total_connections(), server);
   out.Single({"gnatsd_connz_subscriptions", "Their subscriptions."}, all.subscriptions, server);
   out.Single({"gnatsd_connz_pending_bytes", "Their unsent output."}, all.pending_bytes, server);
   out.Single({"gnatsd_connz_in_msgs", "Messages from them."}, all.clients.in_msgs, server);
@@ -87,8 +91,8 @@ void WriteConnzSums(const Summary& summary, const Labels& server, metrics::Expos
 
 void WriteSubszSums(const MetricsInput& in, const Labels& server, metrics::Exposition& out) {
   const Totals& totals = in.server.totals;
-  const uint64_t there = totals.subscriptions + totals.remote_subscriptions;
-  const uint64_t made = totals.subscriptions_made + totals.remote_subscriptions_made;
+  const uint64_t there = totals.all_subscriptions();
+  const uint64_t made = totals.all_subscriptions_made();
   const uint64_t matches = in.summary.cache_hits + in.summary.cache_misses;
   out.Single(
       {"gnatsd_subsz_num_subscriptions", "Subscriptions, with the interest of other servers."},
@@ -120,6 +124,8 @@ void WriteExporterMetrics(const MetricsInput& in, metrics::Exposition& out) {
              is_healthy, server.With("value", is_healthy ? "ok" : "unavailable"));
   out.Single({"gnatsd_routez_num_routes", "Connections to other servers."},
              in.summary.routes.size(), server);
+  out.Single({"gnatsd_leafz_conn_nodes_total", "Links to leaf nodes and hubs."},
+             snapshot.totals.leaves, server);
   WriteConnzSums(in.summary, server, out);
   WriteSubszSums(in, server, out);
   WriteAccstatz(in, server, out);

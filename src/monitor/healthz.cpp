@@ -1,6 +1,7 @@
 #include "base/go_text.h"
 #include "json/writer.h"
 #include "monitor/pages.h"
+#include "monitor/remotes.h"
 
 namespace martlet::monitor {
 namespace {
@@ -49,8 +50,8 @@ http::Response NotFound(const ServerSnapshot& server, const HealthzQuery& query)
   return Unhealthy(server, query.details, 404, type, error, about);
 }
 
-http::Response OfflineStreams(const ServerSnapshot& server, bool details, std::string_view type,
-                              const std::vector<OfflineStream>& streams) {
+http::Response Unavailable(const ServerSnapshot& server, bool details, std::string_view type,
+                           const std::vector<OfflineStream>& streams) {
   std::string body;
   json::Writer json(body);
   Begin(server, details ? "error" : "unavailable", 503, json);
@@ -120,6 +121,7 @@ std::optional<HealthzQuery> ReadHealthz(Query& query) {
     if (query.Bool(name)) out.checks_cluster = false;
   }
   out.checks_streams = !query.Bool("js-meta-only") && out.checks_cluster;
+  out.checks_remotes = query.Bool("leaf-remotes-connected");
   out.checks_operators = query.Bool("operators-valid");
   out.details = query.Bool("details");
   if (!query.error().empty()) return std::nullopt;
@@ -129,7 +131,8 @@ std::optional<HealthzQuery> ReadHealthz(Query& query) {
   return out;
 }
 
-http::Response Healthz(const HealthzQuery& query, const ServerSnapshot& server) {
+http::Response Healthz(const HealthzQuery& query, const ServerSnapshot& server,
+                       const std::vector<RemoteState>& remotes) {
   const StreamQuestion& question = query.question;
   if (!question.stream.empty() && question.account.empty()) {
     return Unhealthy(server, query.details, 400, "BAD_REQUEST",
@@ -142,6 +145,11 @@ http::Response Healthz(const HealthzQuery& query, const ServerSnapshot& server) 
   if (!server.accepts) {
     return Unhealthy(server, query.details, 500, "CONNECTION",
                      "failed to be ready for connections after 1ms: server");
+  }
+  if (query.checks_remotes) {
+    std::vector<OfflineStream> down;
+    for (std::string& error : RemoteErrors(remotes)) down.push_back({{}, {}, std::move(error)});
+    if (!down.empty()) return Unavailable(server, query.details, "CONNECTION", down);
   }
   if (const std::string error = OperatorsError(server); query.checks_operators && !error.empty()) {
     return Unhealthy(server, query.details, 503, "CONNECTION", error);
@@ -156,11 +164,11 @@ http::Response Healthz(const HealthzQuery& query, const ServerSnapshot& server) 
   }
   if (query.checks_streams && server.unresolved_accounts != nullptr) {
     const auto unresolved = UnresolvedAccounts(*server.unresolved_accounts, question.account);
-    if (!unresolved.empty()) return OfflineStreams(server, query.details, "ACCOUNT", unresolved);
+    if (!unresolved.empty()) return Unavailable(server, query.details, "ACCOUNT", unresolved);
   }
   if (query.checks_streams && server.stream_details != nullptr &&
       !server.stream_details->offline.empty()) {
-    return OfflineStreams(server, query.details, "STREAM", server.stream_details->offline);
+    return Unavailable(server, query.details, "STREAM", server.stream_details->offline);
   }
   if (server.stream_details != nullptr && !server.stream_details->missing.empty()) {
     return NotFound(server, query);

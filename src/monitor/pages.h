@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "http/response.h"
 #include "monitor/query.h"
@@ -18,10 +19,12 @@ http::Response Varz(const ServerSnapshot& server);
 /// Opens the object, with `server_id` and `now`.
 void BeginAnswer(const ServerSnapshot& server, json::Writer& json);
 /// A count for each kind of connection.
-void WriteByKind(std::string_view name, uint64_t clients, uint64_t routes, json::Writer& json);
+void WriteSlowByKind(const Totals& totals, json::Writer& json);
+void WriteStaleByKind(const Totals& totals, json::Writer& json);
+/// The trusted proxy of a connection, if `key` is not empty.
+void WriteProxy(std::string_view key, json::Writer& json);
 
 // As a nats-server answers that has none of these.
-http::Response Leafz(const ServerSnapshot& server);
 http::Response Gatewayz(const ServerSnapshot& server);
 http::Response Ipqueuesz(const ServerSnapshot& server);
 
@@ -34,6 +37,7 @@ http::Response Profilez(const ServerSnapshot& server);
 struct HealthzQuery {
   bool details = false;
   bool checks_operators = false;  // operators-valid
+  bool checks_remotes = false;    // leaf-remotes-connected
   StreamQuestion question;        // what has to be there
   bool checks_cluster = true;     // false for liveness and readiness probes
   bool checks_streams = true;     // false for those too, and with js-meta-only
@@ -41,7 +45,8 @@ struct HealthzQuery {
 /// Returns nothing if a parameter is invalid; query.error() has the reason.
 std::optional<HealthzQuery> ReadHealthz(Query& query);
 /// Source: reference healthz.
-http::Response Healthz(const HealthzQuery& query, const ServerSnapshot& server);
+http::Response Healthz(const HealthzQuery& query, const ServerSnapshot& server,
+                       const std::vector<RemoteState>& remotes = {});
 
 /// Links to the endpoints; `base_path` as in Endpoints.
 http::Response RootPage(std::string_view base_path, bool has_console = true);

@@ -58,7 +58,7 @@ void WriteAccounts(const MetricsInput& in, metrics::Exposition& out) {
       out.Sample(Labels().With("account", one->first), one->second.*value);
   };
   write({"martlet_account_received_messages_total",
-         "Messages from the clients and routes of an account."},
+         "Messages from the clients, routes and links of an account."},
         &AccountTotals::in_msgs);
   write({"martlet_account_sent_messages_total", "Messages to them."}, &AccountTotals::out_msgs);
   out.Family({"martlet_account_connections", "Clients of an account."});
@@ -93,6 +93,17 @@ void WritePeers(const std::vector<PeerSum>& peers, metrics::Exposition& out) {
         });
   write({"martlet_route_queue_bytes", "Output that waits for a server."},
         [](const PeerSum& one) { return std::optional(static_cast<double>(one.pending_bytes)); });
+}
+
+// Sums only: a hub may have ten thousand links, and their peers choose the names.
+void WriteLinks(const MetricsInput& in, metrics::Exposition& out) {
+  out.Single({"martlet_slow_links", "Links whose output has been waiting for a second or more."},
+             in.summary.slow_links);
+  const auto up =
+      static_cast<size_t>(std::ranges::count(in.remotes, true, &RemoteState::is_connected));
+  out.Single({"martlet_leaf_remotes", "Entries of leafnodes.remotes that are not disabled."}, up,
+             Labels().With("state", "up"));
+  out.Sample(Labels().With("state", "down"), in.remotes.size() - up);
 }
 
 void WriteStore(const ServerSnapshot& server, metrics::Exposition& out) {
@@ -156,7 +167,7 @@ std::vector<const AccountTraffic::ByName::value_type*> ListedAccounts(const Metr
   for (const bool has_clients : {true, false}) {
     for (const auto& one : in.traffic.totals()) {
       if (listed.size() == in.query.accounts_max) return listed;
-      if ((in.summary.Of(one.first).connections > 0) == has_clients) listed.push_back(&one);
+      if ((in.summary.Of(one.first).total_connections() > 0) == has_clients) listed.push_back(&one);
     }
   }
   return listed;
@@ -171,6 +182,7 @@ void WriteServerMetrics(const MetricsInput& in, metrics::Exposition& out) {
   WriteProcess(in.server, out);
   WriteAccounts(in, out);
   WritePeers(in.peers, out);
+  WriteLinks(in, out);
   WriteStore(in.server, out);
 }
 

@@ -45,6 +45,7 @@ struct MetricsInput {
   const Summary& summary;
   const AccountTraffic& traffic;
   const std::vector<PeerSum>& peers;
+  const std::vector<RemoteState>& remotes;
 };
 
 void WriteServerMetrics(const MetricsInput& in, metrics::Exposition& out);

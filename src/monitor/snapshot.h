@@ -50,12 +50,37 @@ struct Totals {
   uint64_t remote_subscriptions = 0;
   uint64_t remote_subscriptions_made = 0;
   uint64_t interest_differences = 0;
+  // For links to leaf nodes and hubs.
+  uint64_t leaves = 0;
+  uint64_t leaf_in_msgs = 0;
+  uint64_t leaf_in_bytes = 0;
+  uint64_t leaf_out_msgs = 0;
+  uint64_t leaf_out_bytes = 0;
+  uint64_t slow_leaves = 0;
+  uint64_t stale_leaves = 0;
+  uint64_t leaf_subscriptions = 0;
+  uint64_t leaf_subscriptions_made = 0;
+  uint64_t linked_servers = 0;  // that share the system account
   // Messages that arrived too late.
   uint64_t lost_interest = 0;
   uint64_t lost_routes = 0;
   /// Turns of shards that lasted too long, by what they were busy with.
   std::vector<std::pair<std::string_view, uint64_t>> long_turns;
   uint64_t longest_turn_ns = 0;
+
+  // For connections of all kinds.
+  uint64_t all_in_msgs() const { return in_msgs + route_in_msgs + leaf_in_msgs; }
+  uint64_t all_in_bytes() const { return in_bytes + route_in_bytes + leaf_in_bytes; }
+  uint64_t all_out_msgs() const { return out_msgs + route_out_msgs + leaf_out_msgs; }
+  uint64_t all_out_bytes() const { return out_bytes + route_out_bytes + leaf_out_bytes; }
+  uint64_t all_slow() const { return slow_consumers + slow_routes + slow_leaves; }
+  uint64_t all_stale() const { return stale_connections + stale_routes + stale_leaves; }
+  uint64_t all_subscriptions() const {
+    return subscriptions + remote_subscriptions + leaf_subscriptions;
+  }
+  uint64_t all_subscriptions_made() const {
+    return subscriptions_made + remote_subscriptions_made + leaf_subscriptions_made;
+  }
 };
 
 /// The traffic of an account.
@@ -95,18 +120,23 @@ struct AccountView {
 
 /// What one shard, or all, have of an account.
 struct AccountSum {
-  uint64_t connections = 0;
+  uint64_t connections = 0;  // clients
   uint64_t subscriptions = 0;
-  AccountTotals clients;  // that are connected
-  AccountTotals routes;
-  uint64_t pending_bytes = 0;  // for its clients
+  AccountTotals clients = {};  // and links, that are connected
+  AccountTotals routes = {};
+  uint64_t pending_bytes = 0;  // for its clients and links
+  uint64_t links = 0;
+  AccountTotals of_links = {};  // their share of all its traffic, closed ones included
 
+  uint64_t total_connections() const { return connections + links; }
   void Add(const AccountSum& more) {
     connections += more.connections;
     subscriptions += more.subscriptions;
     clients.Add(more.clients);
     routes.Add(more.routes);
     pending_bytes += more.pending_bytes;
+    links += more.links;
+    of_links.Add(more.of_links);
   }
 };
 
@@ -232,10 +262,13 @@ struct ServerSnapshot {
   unsigned cores = 0;
   unsigned shards = 0;
   int websocket_port = 0;
+  int leaf_port = 0;
+  double leaf_auth_timeout_seconds = 0;
   // When certificates end, since 1970. 0: there is none.
   int64_t tls_not_after_ns = 0;
   int64_t websocket_tls_not_after_ns = 0;
   int64_t route_tls_not_after_ns = 0;
+  int64_t leaf_tls_not_after_ns = 0;
   uint64_t pending_bytes = 0;  // output that slow readers have not taken yet
   uint64_t pending_bytes_max = 0;
   bool accepts = true;  // whether clients can connect
@@ -249,10 +282,11 @@ struct ServerSnapshot {
   TuningSnapshot tuning;
   bool over_nats = false;  // the answer is for the system account, not for the monitoring port
 
-  std::array<std::pair<std::string_view, int64_t>, 3> certificates() const {
+  std::array<std::pair<std::string_view, int64_t>, 4> certificates() const {
     return {{{"client", tls_not_after_ns},
              {"websocket", websocket_tls_not_after_ns},
-             {"cluster", route_tls_not_after_ns}}};
+             {"cluster", route_tls_not_after_ns},
+             {"leafnodes", leaf_tls_not_after_ns}}};
   }
   json::Writer::Layout layout() const {
     return over_nats ? json::Writer::Layout::kCompact : json::Writer::Layout::kIndented;
@@ -268,6 +302,15 @@ struct SubscriptionInfo {
   uint64_t cid = 0;
   std::string_view account =
       subject::kGlobalAccountName;  // of its client; lives as long as the server
+};
+
+/// What a link to a leaf node or a hub has besides the data of a client.
+struct LinkInfo {
+  std::string peer_name;
+  std::string_view compression;  // static text
+  uint32_t key = 0;              // identifies the interest received through this link
+  bool is_spoke = false;
+  bool is_isolated = false;
 };
 
 struct ConnectionInfo {
@@ -299,6 +342,7 @@ struct ConnectionInfo {
   std::string proxy;                         // the key of the trusted proxy between; empty: none
   std::optional<base::PeerProcess> process;  // of a client of the Unix socket
   std::optional<proto::TlsFacts> tls;
+  std::optional<LinkInfo> link;                     // none: it is a client
   std::vector<SubscriptionInfo> subscription_list;  // if it was requested
 };
 
@@ -333,9 +377,9 @@ struct RouteInfo {
   int64_t silent_ns = 0;  // how long a PING has been waiting for its PONG
 };
 
-/// One subscription interest of the server behind a route.
+/// One subscription interest of the server behind a route or a link.
 struct InterestInfo {
-  uint32_t key = 0;          // of the route
+  uint32_t key = 0;          // of the route or link
   std::string_view account;  // lives as long as the server
   std::string subject;
   std::string queue;  // empty: none
@@ -346,6 +390,7 @@ struct SlowReader {
   enum class Cause : uint8_t { kUnknown, kReader, kNetwork };
 
   bool is_route = false;
+  bool is_link = false;
   uint64_t id = 0;
   std::string name;
   std::string address;
@@ -371,12 +416,15 @@ struct Piece {
     kClosed,         // the most recently closed ones
     kSubscriptions,  // of open connections: of all, or of `cids`, one after the other
     kCache,
-    kSummary,   // `accounts` and `slow`; the last piece also has the cache and the routes
-    kRoutes,    // registered ones
-    kInterest,  // of other servers; any shard knows it
-    kStreams,   // of the stream shards
-    kKick,      // closes the client `cid`
-    kLameDuck,  // asks it to move to another server
+    kSummary,  // `accounts`, `slow`, and the first links in `connections`; the last piece also has
+               // the cache and the routes
+    kLinks,    // in `connections`: those of `account` that are up
+    kLinkInterest,  // of their peers, by `account` and `test`; any shard knows it
+    kRoutes,        // registered ones
+    kInterest,      // of other servers; any shard knows it
+    kStreams,       // of the stream shards
+    kKick,          // closes the client `cid`
+    kLameDuck,      // asks it to move to another server
   };
 
   // The request.
@@ -402,6 +450,7 @@ struct Piece {
   std::vector<std::pair<std::string_view, AccountSum>> accounts;
   std::vector<SlowReader> slow;  // the furthest behind
   uint64_t slow_clients = 0;     // that are open, listed or not
+  uint64_t slow_links = 0;
   uint64_t matched = 0;  // kSubscriptions: in this piece, returned or not; 1 if it has `cid`
   bool refused = false;  // kLameDuck: the client would not understand
   uint64_t cache_hits = 0;
@@ -429,7 +478,7 @@ struct Piece {
   void ClearAnswer() {
     last = true;
     refused = false;
-    matched = slow_clients = cache_hits = cache_misses = cache_entries = 0;
+    matched = slow_clients = slow_links = cache_hits = cache_misses = cache_entries = 0;
     connections.clear();
     subscriptions.clear();
     routes.clear();

@@ -41,24 +41,23 @@ http::Response Statsz(const ServerSnapshot& server, const std::vector<RouteLoad>
   json.Member("connections", totals.connections);
   json.Member("total_connections", totals.total_connections);
   json.Member("active_accounts", server.accounts.CountActive());
-  json.Member("subscriptions", totals.subscriptions + totals.remote_subscriptions);
-  proto::WriteTraffic("sent", totals.out_msgs + totals.route_out_msgs,
-                      totals.out_bytes + totals.route_out_bytes, json);
+  json.Member("subscriptions", totals.all_subscriptions());
+  proto::WriteTraffic("sent", totals.all_out_msgs(), totals.all_out_bytes(), json);
   proto::WriteTraffic("sent_to_clients", totals.out_msgs, totals.out_bytes, json);
-  proto::WriteTraffic("received", totals.in_msgs + totals.route_in_msgs,
-                      totals.in_bytes + totals.route_in_bytes, json);
+  proto::WriteTraffic("received", totals.all_in_msgs(), totals.all_in_bytes(), json);
   proto::WriteTraffic("received_from_clients", totals.in_msgs, totals.in_bytes, json);
-  json.Member("slow_consumers", totals.slow_consumers + totals.slow_routes);
-  if (totals.slow_consumers + totals.slow_routes > 0) {
-    WriteByKind("slow_consumer_stats", totals.slow_consumers, totals.slow_routes, json);
+  json.Member("slow_consumers", totals.all_slow());
+  if (totals.all_slow() > 0) {
+    WriteSlowByKind(totals, json);
   }
-  if (const uint64_t stale = totals.stale_connections + totals.stale_routes; stale > 0) {
+  if (const uint64_t stale = totals.all_stale(); stale > 0) {
     json.Member("stale_connections", stale);
-    WriteByKind("stale_connection_stats", totals.stale_connections, totals.stale_routes, json);
+    WriteStaleByKind(totals, json);
   }
   json.OptionalMember("stalled_clients", totals.stalled_clients);
   WriteRoutes(routes, json);
-  json.Member("active_servers", server.cluster ? server.cluster->remotes + 1 : 1);
+  json.Member("active_servers",
+              1 + (server.cluster ? server.cluster->remotes : 0) + totals.linked_servers);
   if (RunsJetStream(server)) WriteJetStream(server, json);
   json.Member("gomaxprocs", server.shards);
   json.EndObject();

@@ -60,8 +60,8 @@ http::Response SubszInquiry::Answer(const ServerSnapshot& server) {
   const Totals& totals = server.totals;
   const uint64_t matches = cache_hits_ + cache_misses_;
   // What other servers want is counted, and not told.
-  uint64_t there = totals.subscriptions + totals.remote_subscriptions;
-  uint64_t made = totals.subscriptions_made + totals.remote_subscriptions_made;
+  uint64_t there = totals.all_subscriptions();
+  uint64_t made = totals.all_subscriptions_made();
   if (!query_.account.empty() && query_.test.empty()) there = made = matched_;
   if (!HasAccount(server, query_.account)) there = made = 0;
   std::string body;

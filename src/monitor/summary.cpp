@@ -29,6 +29,13 @@ void Summary::Take(Piece& piece) {
     }
   }
   slow_clients += piece.slow_clients;
+  slow_links += piece.slow_links;
+  for (ConnectionInfo& link : piece.connections) {
+    std::vector<ConnectionInfo>& list = link.link->is_spoke ? hubs : leaves;
+    const auto place = std::ranges::upper_bound(list, link.cid, {}, &ConnectionInfo::cid);
+    list.insert(place, std::move(link));
+    if (list.size() > kLinksMax) list.pop_back();
+  }
   for (RouteInfo& route : piece.routes) routes.push_back(std::move(route));
   cache_hits += piece.cache_hits;
   cache_misses += piece.cache_misses;

@@ -14,9 +14,10 @@
 
 namespace martlet::monitor {
 
-/// Bound: kSlowMax open slow readers and as many closed ones.
+/// Bound: kSlowMax open slow readers and as many closed ones; kLinksMax links of each role.
 struct Summary {
   static constexpr size_t kSlowMax = 16;
+  static constexpr size_t kLinksMax = 32;
 
   void Take(Piece& piece);
   /// All zero if it has had no connection.
@@ -26,6 +27,9 @@ struct Summary {
   std::vector<SlowReader> slow;    // the furthest behind first
   std::vector<SlowReader> closed;  // the latest first
   uint64_t slow_clients = 0;
+  uint64_t slow_links = 0;
+  std::vector<ConnectionInfo> hubs;    // the oldest links on which this server is the spoke
+  std::vector<ConnectionInfo> leaves;  // and of the others
   std::vector<RouteInfo> routes;
   uint64_t cache_hits = 0;
   uint64_t cache_misses = 0;

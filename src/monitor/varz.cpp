@@ -9,6 +9,7 @@
 #include "monitor/go_values.h"
 #include "monitor/jsz.h"
 #include "monitor/pages.h"
+#include "monitor/remotes.h"
 #include "proto/event_source.h"
 
 namespace martlet::monitor {
@@ -68,6 +69,25 @@ void WriteCluster(const ServerSnapshot& server, Writer& json) {
   json.OptionalMember("pool_size", options.pool_size);
   json.OptionalMember("write_deadline", options.write_deadline.count());
   if (options.close_at_write_deadline) json.Member("write_timeout", "close");
+  json.EndObject();
+}
+
+void WriteLeafOptions(const ServerSnapshot& server, Writer& json) {
+  const LeafOptions& options = server.options.leafnodes;
+  json.Key("leaf");
+  json.BeginObject();
+  if (options.port != 0) {
+    json.Member("host", options.host);
+    json.Member("port", server.leaf_port);
+    json.Member("auth_timeout", server.leaf_auth_timeout_seconds);
+    json.Member("tls_timeout", Seconds(options.tls.timeout));
+  }
+  json.OptionalMember("tls_required", options.tls.enabled);
+  json.OptionalMember("tls_verify", options.tls.enabled && options.tls.verify);
+  WriteRemoteOptions(options.remotes, json);
+  json.OptionalMember("write_deadline", options.write_deadline.count());
+  if (options.close_at_write_deadline) json.Member("write_timeout", "close");
+  WriteNotAfter(server.leaf_tls_not_after_ns, json);
   json.EndObject();
 }
 
@@ -139,7 +159,9 @@ void WriteSettings(const ServerSnapshot& server, Writer& json) {
   json.Member("max_payload", options.max_payload_bytes);
   json.Member("max_pending", options.max_pending_bytes);
   WriteCluster(server, json);
-  for (const std::string_view off : {"gateway", "leaf", "mqtt"}) WriteEmptyObject(off, json);
+  WriteEmptyObject("gateway", json);
+  WriteLeafOptions(server, json);
+  WriteEmptyObject("mqtt", json);
   WriteWebsocket(server, json);
   WriteJetStream(server, json);
   WriteProxies(options.access.trusted_proxies, json);
@@ -155,19 +177,19 @@ void WriteTraffic(const ServerSnapshot& server, Writer& json) {
   json.Member("total_connections", totals.total_connections);
   json.Member("routes", server.cluster ? server.cluster->routes : 0);
   json.Member("remotes", server.cluster ? server.cluster->remotes : 0);
-  json.Member("leafnodes", 0);
-  json.Member("in_msgs", totals.in_msgs + totals.route_in_msgs);
-  json.Member("in_bytes", totals.in_bytes + totals.route_in_bytes);
+  json.Member("leafnodes", totals.leaves);
+  json.Member("in_msgs", totals.all_in_msgs());
+  json.Member("in_bytes", totals.all_in_bytes());
   json.Member("in_client_msgs", totals.in_msgs);
   json.Member("in_client_bytes", totals.in_bytes);
-  json.Member("out_msgs", totals.out_msgs + totals.route_out_msgs);
-  json.Member("out_bytes", totals.out_bytes + totals.route_out_bytes);
+  json.Member("out_msgs", totals.all_out_msgs());
+  json.Member("out_bytes", totals.all_out_bytes());
   json.Member("out_client_msgs", totals.out_msgs);
   json.Member("out_client_bytes", totals.out_bytes);
-  json.Member("slow_consumers", totals.slow_consumers + totals.slow_routes);
-  json.Member("stale_connections", totals.stale_connections + totals.stale_routes);
+  json.Member("slow_consumers", totals.all_slow());
+  json.Member("stale_connections", totals.all_stale());
   json.Member("stalled_clients", totals.stalled_clients);
-  json.Member("subscriptions", totals.subscriptions + totals.remote_subscriptions);
+  json.Member("subscriptions", totals.all_subscriptions());
 }
 
 void WriteRequests(const RequestCounts& requests, Writer& json) {
@@ -229,15 +251,27 @@ void WriteTuning(const TuningSnapshot& tuning, Writer& json) {
   json.EndObject();
 }
 
-}  // namespace
-
-void WriteByKind(std::string_view name, uint64_t clients, uint64_t routes, Writer& json) {
+void WriteByKind(std::string_view name, uint64_t clients, uint64_t routes, uint64_t leaves,
+                 Writer& json) {
   json.Key(name);
   json.BeginObject();
   json.Member("clients", clients);
   json.Member("routes", routes);
-  for (const std::string_view none : {"gateways", "leafs"}) json.Member(none, 0);
+  json.Member("gateways", 0);
+  json.Member("leafs", leaves);
   json.EndObject();
+}
+
+}  // namespace
+
+void WriteSlowByKind(const Totals& totals, Writer& json) {
+  WriteByKind("slow_consumer_stats", totals.slow_consumers, totals.slow_routes, totals.slow_leaves,
+              json);
+}
+
+void WriteStaleByKind(const Totals& totals, Writer& json) {
+  WriteByKind("stale_connection_stats", totals.stale_connections, totals.stale_routes,
+              totals.stale_leaves, json);
 }
 
 http::Response Varz(const ServerSnapshot& server) {
@@ -264,8 +298,8 @@ http::Response Varz(const ServerSnapshot& server) {
   json.OptionalList("key_algorithms", std::vector<std::string>{"ed25519"});
   json.OptionalMember("system_account", server.options.system_account);
   const Totals& totals = server.totals;
-  WriteByKind("slow_consumer_stats", totals.slow_consumers, totals.slow_routes, json);
-  WriteByKind("stale_connection_stats", totals.stale_connections, totals.stale_routes, json);
+  WriteSlowByKind(totals, json);
+  WriteStaleByKind(totals, json);
   json.Key("disk_io_wait_stats");
   json.BeginObject();
   for (const std::string_view none : {"waiters", "waits", "wait_time", "max_wait_time"}) {

@@ -4,6 +4,9 @@
 #include <utility>
 
 #include "delivery/subscription.h"
+#include "monitor/summary.h"
+#include "session/interest/leaf_traffic.h"
+#include "session/leaf/leaf_link.h"
 #include "subject/subject.h"
 
 namespace martlet::shard {
@@ -11,6 +14,50 @@ namespace martlet::shard {
 using delivery::Subscription;
 using monitor::Piece;
 using session::ClientSession;
+
+namespace {
+
+// Null unless it is a link that is up.
+const session::LeafTraffic* LinkTrafficOf(const ClientSession& client) {
+  return client.leaf() == nullptr ? nullptr : client.leaf()->traffic();
+}
+
+// A link is shown from the end of its handshake on.
+bool IsShown(const ClientSession& client) {
+  return client.leaf() == nullptr || LinkTrafficOf(client) != nullptr;
+}
+
+monitor::AccountTotals TotalsOf(const delivery::Traffic& traffic) {
+  return {traffic.in_msgs, traffic.in_bytes, traffic.out_msgs, traffic.out_bytes};
+}
+
+monitor::AccountSum SumOf(const ClientSession& client) {
+  const monitor::AccountTotals totals = TotalsOf(client.traffic());
+  if (const session::LeafTraffic* const link = LinkTrafficOf(client)) {
+    return {.subscriptions = link->subscriptions(),
+            .clients = totals,
+            .pending_bytes = client.leaf()->pending_bytes(),
+            .links = 1,
+            .of_links = totals};
+  }
+  return {.connections = 1,
+          .subscriptions = client.subscriptions().size(),
+          .clients = totals,
+          .pending_bytes = client.outbound().pending_bytes()};
+}
+
+void AddLinkFacts(const session::LeafLink& link, monitor::ConnectionInfo& info) {
+  info.pending_bytes = link.pending_bytes();
+  info.link = {.peer_name = std::string(link.peer_name()), .compression = link.compression()};
+  const session::LeafTraffic* const traffic = link.traffic();
+  if (traffic == nullptr) return;
+  info.subscriptions = static_cast<uint32_t>(traffic->subscriptions());
+  info.link->key = traffic->key();
+  info.link->is_spoke = traffic->role().is_spoke;
+  info.link->is_isolated = traffic->role().is_isolated;
+}
+
+}  // namespace
 
 void Snapshots::Answer(Piece& piece) {
   piece.ClearAnswer();
@@ -25,6 +72,10 @@ void Snapshots::Answer(Piece& piece) {
       return TellCache(piece);
     case Piece::Kind::kSummary:
       return TellSummary(piece);
+    case Piece::Kind::kLinks:
+      return TellLinks(piece);
+    case Piece::Kind::kLinkInterest:
+      return TellLinkInterest(piece);
     case Piece::Kind::kRoutes:
       return TellRoutes(piece);
     case Piece::Kind::kInterest:
@@ -66,6 +117,7 @@ void Snapshots::BeginWalk() {
   marker_.Unlink();
   context_.roster.PushFront(marker_);
   began_ns_ = context_.now_ns;
+  links_listed_ = {};
 }
 
 void Snapshots::TellSummary(Piece& piece) {
@@ -82,16 +134,15 @@ void Snapshots::TellSummary(Piece& piece) {
   for (size_t i = 0; i < kSummedMax && marker_.linked(); ++i) {
     const ClientSession* const client = Next();
     if (client == nullptr) break;
-    const delivery::Traffic& traffic = client->traffic();
-    sum_of(client->account())
-        .Add({1,
-              client->subscriptions().size(),
-              {traffic.in_msgs, traffic.in_bytes, traffic.out_msgs, traffic.out_bytes},
-              {},
-              client->outbound().pending_bytes()});
-    if (SlowReaders::IsSlow(*client)) slow.push_back(client);
+    if (!IsShown(*client)) continue;
+    sum_of(client->account()).Add(SumOf(*client));
+    const session::LeafTraffic* const link = LinkTrafficOf(*client);
+    if (link != nullptr && links_listed_[link->role().is_spoke]++ < monitor::Summary::kLinksMax)
+      piece.connections.push_back(Describe(*client, false));
+    if (!SlowReaders::IsSlow(*client)) continue;
+    slow.push_back(client);
+    ++(link == nullptr ? piece.slow_clients : piece.slow_links);
   }
-  piece.slow_clients = slow.size();
   SlowReaders::List(std::move(slow), piece.slow);
   piece.last = !marker_.linked();
   if (!piece.last) return;
@@ -107,18 +158,32 @@ void Snapshots::TellSummary(Piece& piece) {
     const auto& [in_msgs, in_bytes, out_msgs, out_bytes] = context_.route_traffic[account];
     if (in_msgs + out_msgs > 0) sum_of(account).routes = {in_msgs, in_bytes, out_msgs, out_bytes};
   }
+  for (const auto& [account, totals] : closed_link_traffic_) sum_of(account).of_links.Add(totals);
+}
+
+void Snapshots::TellLinks(Piece& piece) {
+  if (context_.stats.leaves.Get() == 0) return marker_.Unlink();
+  if (piece.first) BeginWalk();
+  for (size_t i = 0;
+       i < kSummedMax && marker_.linked() && piece.connections.size() < kConnectionsMax; ++i) {
+    const ClientSession* const client = Next();
+    if (client == nullptr || LinkTrafficOf(*client) == nullptr) continue;
+    if (piece.account.empty() || piece.account == context_.accounts[client->account()].name)
+      piece.connections.push_back(Describe(*client, false));
+  }
+  piece.last = !marker_.linked();
 }
 
 void Snapshots::TellConnections(Piece& piece) {
   if (piece.cid != 0) {
-    if (const ClientSession* client = Find(piece.cid)) {
+    if (const ClientSession* client = Find(piece.cid); client != nullptr && IsShown(*client)) {
       piece.connections.push_back(Describe(*client, piece.auth));
     }
     return;
   }
   if (piece.first) BeginWalk();
-  while (marker_.linked() && piece.connections.size() < kConnectionsMax) {
-    if (const ClientSession* client = Next())
+  for (size_t i = 0; i < kConnectionsMax && marker_.linked(); ++i) {
+    if (const ClientSession* client = Next(); client != nullptr && IsShown(*client))
       piece.connections.push_back(Describe(*client, piece.auth));
   }
   piece.last = !marker_.linked();
@@ -151,6 +216,7 @@ monitor::ConnectionInfo Snapshots::Describe(const ClientSession& client, bool wi
   info.lang = words.lang;
   info.version = words.version;
   info.user = words.user;
+  if (client.leaf() != nullptr) AddLinkFacts(*client.leaf(), info);
   if (!with_jwt) return info;
   session::JwtFacts facts = client.jwt_facts();
   info.jwt = std::move(facts.jwt);
@@ -161,6 +227,8 @@ monitor::ConnectionInfo Snapshots::Describe(const ClientSession& client, bool wi
 
 void Snapshots::Remember(const ClientSession& client) {
   slow_.OnClosed(client);
+  if (client.leaf() != nullptr && client.traffic().in_msgs + client.traffic().out_msgs > 0)
+    closed_link_traffic_[client.account()].Add(TotalsOf(client.traffic()));
   if (closed_max_ == 0) return;
   monitor::ConnectionInfo info = Describe(client, true);
   std::string().swap(info.jwt);  // thousands are kept, and each may be as large as a CONNECT
@@ -315,6 +383,22 @@ void Snapshots::TellInterest(Piece& piece) {
     if (!filter.remote()) return;
     piece.interest.push_back({.key = filter.route(),
                               .account = context_.accounts[filter.account()].name,
+                              .subject = std::string(filter.text()),
+                              .queue = std::string(filter.queue())});
+  });
+  piece.last = interest_from_ == 0;
+}
+
+void Snapshots::TellLinkInterest(Piece& piece) {
+  const uint32_t from = piece.first ? 0 : interest_from_;
+  interest_from_ = context_.index.Walk(from, kSubscriptionsMax, [&](const subject::Filter& filter) {
+    const std::string& account = context_.accounts[filter.account()].name;
+    if (!filter.remote() || (!piece.account.empty() && piece.account != account) ||
+        (!piece.test.empty() && !subject::Overlap(filter.text(), piece.test))) {
+      return;
+    }
+    piece.interest.push_back({.key = filter.route(),
+                              .account = account,
                               .subject = std::string(filter.text()),
                               .queue = std::string(filter.queue())});
   });

@@ -1,9 +1,11 @@
 // One shard's answers to the monitor.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <vector>
 
 #include "base/linked_list.h"
@@ -49,6 +51,8 @@ class Snapshots {
   void TellCache(monitor::Piece& piece) const;
   void BeginWalk();
   void TellSummary(monitor::Piece& piece);
+  void TellLinks(monitor::Piece& piece);
+  void TellLinkInterest(monitor::Piece& piece);
   void TellRoutes(monitor::Piece& piece);
   void TellInterest(monitor::Piece& piece);
   static monitor::RouteInfo Describe(const session::RouteSession& route);
@@ -69,10 +73,11 @@ class Snapshots {
   // The walk.
   base::ListNode marker_;  // behind the last connection that is done; off the list: no walk
   uint64_t began_ns_ = 0;
-  size_t next_cid_ = 0;   // of those that were asked for by number
-  uint64_t cid_ = 0;      // whose subscriptions are being listed; 0: none
-  size_t told_ = 0;       // of them
-  uint32_t changes_ = 0;  // of their set, when the last piece ended
+  std::array<size_t, 2> links_listed_{};  // by is_spoke
+  size_t next_cid_ = 0;                   // of those that were asked for by number
+  uint64_t cid_ = 0;                      // whose subscriptions are being listed; 0: none
+  size_t told_ = 0;                       // of them
+  uint32_t changes_ = 0;                  // of their set, when the last piece ended
   SubscriptionPlace place_;
 
   std::vector<subject::RouteKey> route_keys_;  // of those there were when a walk began
@@ -80,9 +85,10 @@ class Snapshots {
   uint32_t interest_from_ = 0;  // a place in the index
 
   std::deque<monitor::ConnectionInfo> closed_;  // a ring once it is full
-  uint64_t closed_count_ = 0;                   // ever; the next one's place, modulo the size
-  uint64_t closed_next_ = 0;                    // the walk's
-  uint64_t closed_end_ = 0;                     // ... and where it ends
+  std::map<subject::AccountId, monitor::AccountTotals> closed_link_traffic_;
+  uint64_t closed_count_ = 0;  // ever; the next one's place, modulo the size
+  uint64_t closed_next_ = 0;   // the walk's
+  uint64_t closed_end_ = 0;    // ... and where it ends
 };
 
 }  // namespace martlet::shard

@@ -4,14 +4,17 @@
  * @typedef {{kind: string, severity: string, text: string, fix: string}} Diagnosis
  * @typedef {{name?: string, address: string, state: string, software?: string, rtt?: number,
  *   pending_bytes: number}} Peer
+ * @typedef {{name?: string, role: string, account: string, address: string, state: string, rtt?: number,
+ *   pending_bytes: number}} Link
  * @typedef {{name: string, num_pending: number, num_ack_pending: number, num_redelivered: number,
  *   num_waiting: number}} Consumer
  * @typedef {{account: string, name: string, leader?: string, replicas: number, messages: number, bytes: number,
  *   consumer_count: number, followers: {name: string, lag: number, current: boolean}[],
  *   consumers: Consumer[]}} Stream
  * @typedef {{server_name: string, software: string, cluster?: string, diagnoses: Diagnosis[], can_stop: boolean,
- *   stop_reasons: Diagnosis[], peers: Peer[], jetstream_server?: string, streams?: Stream[]}} Diagz
- * @typedef {{cid: number, name?: string, ip: string, port: number, account?: string, authorized_user?: string,
+ *   stop_reasons: Diagnosis[], peers: Peer[], leafnodes: number, links: Link[], jetstream_server?: string,
+ *   streams?: Stream[]}} Diagz
+ * @typedef {{cid: number, kind: string, name?: string, ip: string, port: number, account?: string, authorized_user?: string,
  *   lang?: string, version?: string, rtt?: string, uptime: string, pending_bytes: number, in_msgs: number,
  *   out_msgs: number, subscriptions: number}} Connection
  * @typedef {{total: number, connections: Connection[] | null}} Connz

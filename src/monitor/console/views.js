@@ -21,6 +21,26 @@ const stopVerdict = (diagz) => [
   ...diagz.stop_reasons.map(diagnosis),
 ];
 
+/** @type {(diagz: Diagz) => boolean} */
+const isAlone = (diagz) => diagz.cluster === undefined && diagz.links.length === 0;
+
+/** @type {(diagz: Diagz) => Element[]} */
+function links(diagz) {
+  if (diagz.links.length === 0) return [];
+  const listed = diagz.links.filter((link) => link.state === "connected").length;
+  return [
+    wideCard("Hubs and leaf nodes", table(diagz.links, [
+      { title: "Name", cell: (link) => link.name ?? "" },
+      { title: "Role", cell: (link) => link.role },
+      { title: "State", cell: (link) => state(severityOf(link), link.state) },
+      { title: "Account", cell: (link) => link.account },
+      { title: "Address", cell: (link) => link.address },
+      { title: "Round trip", cell: (link) => format.duration((link.rtt ?? NaN) / 1e9), number: true },
+      { title: "Backlog", cell: (link) => format.bytes(link.pending_bytes), number: true },
+    ]), listed < diagz.leafnodes ? note(`The oldest ${listed} of ${format.exact(diagz.leafnodes)} links. /leafz lists all.`) : ""),
+  ];
+}
+
 /** @type {(model: Model) => Element[]} */
 function overview({ diagz, points }) {
   const now = points[points.length - 1];
@@ -41,7 +61,7 @@ function overview({ diagz, points }) {
       { name: "p99", value: (point) => point.p99 },
     ], format.duration)),
     card("Diagnoses", ...diagnosesOrNone(diagz.diagnoses.slice(0, 3))),
-    diagz.cluster === undefined ? "" : card("Cluster", topology(diagz)),
+    isAlone(diagz) ? "" : card("Topology", topology(diagz)),
     card("Load of the shards", ...now.shards.map(({ name, load }) =>
       html("label", { class: "load" }, name, html("progress", { value: load || 0 }),
         html("span", { class: "number" }, format.percent(load))))),
@@ -56,7 +76,7 @@ function overview({ diagz, points }) {
 /** @type {(model: Model) => Element[]} */
 function cluster({ diagz }) {
   return [
-    card(diagz.cluster === undefined ? "This server is in no cluster" : "Routes and round trips", topology(diagz)),
+    card(isAlone(diagz) ? "This server is in no cluster" : "Routes, links and round trips", topology(diagz)),
     card("Can this server stop now?", ...stopVerdict(diagz)),
     wideCard("Other servers", table(diagz.peers, [
       { title: "Name", cell: (peer) => peer.name ?? "" },
@@ -66,6 +86,7 @@ function cluster({ diagz }) {
       { title: "Round trip", cell: (peer) => format.duration((peer.rtt ?? NaN) / 1e9), number: true },
       { title: "Backlog", cell: (peer) => format.bytes(peer.pending_bytes), number: true },
     ])),
+    ...links(diagz),
   ];
 }
 
@@ -75,7 +96,7 @@ function connections({ connz, sort }) {
   const choices = [...SORTS].map(([key, text]) =>
     html("a", { href: `#connections/${key}`, ...(key === sort ? { "aria-current": "true" } : {}) }, text));
   return [
-    wideCard(`Clients: ${rows.length} of ${format.exact(connz?.total ?? 0)}`,
+    wideCard(`Connections: ${rows.length} of ${format.exact(connz?.total ?? 0)}`,
       html("div", { class: "choices" }, "Sort by", ...choices),
       table(rows, [
         { title: "Id", cell: (one) => String(one.cid) },
@@ -87,7 +108,7 @@ function connections({ connz, sort }) {
         { title: "Account", cell: (one) => one.account ?? "" },
         { title: "User", cell: (one) => one.authorized_user ?? "" },
         { title: "Address", cell: (one) => `${one.ip.includes(":") ? `[${one.ip}]` : one.ip}:${one.port}` },
-        { title: "Library", cell: (one) => `${one.lang ?? ""} ${one.version ?? ""}` },
+        { title: "Library", cell: (one) => `${one.lang ?? (one.kind === "Leafnode" ? "leaf link" : "")} ${one.version ?? ""}` },
         { title: "Round trip", cell: (one) => one.rtt ?? "", number: true },
         { title: "Uptime", cell: (one) => one.uptime, number: true },
       ])),

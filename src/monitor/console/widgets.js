@@ -92,37 +92,82 @@ export function chart(points, lines, text) {
   return [html("p", {}, ...legend), svg("svg", { viewBox: "0 0 520 168", role: "img", "aria-label": label }, ...parts)];
 }
 
-/** @type {(peer: import("./data.js").Peer) => string} */
+/** @type {(peer: {state: string}) => string} */
 export const severityOf = (peer) => ({ connected: "ok", leaving: "warning" })[peer.state] ?? "error";
 
+/** @typedef {{name: string, detail: string, severity: string, label: string, kind: string}} Neighbour */
+
+const PER_ROW = 3;
+const DRAWN_LINKS = 6;
+
+/** @type {(peer: {state: string, rtt?: number}, down: string) => {severity: string, label: string}} */
+function edge(peer, down) {
+  const severity = severityOf(peer);
+  return { severity, label: severity === "error" ? down : format.duration((peer.rtt ?? NaN) / 1e9) };
+}
+
 /**
- * This server on top, and its routes to the others. It cannot see the routes among those.
+ * One box for each peer, however many accounts it links. The last one stands for those that do not fit.
+ * @type {(links: import("./data.js").Link[], unlisted: number) => Neighbour[]}
+ */
+function linked(links, unlisted) {
+  /** @type {Map<string, import("./data.js").Link[]>} */
+  const peers = new Map();
+  for (const link of links) {
+    const key = `${link.role} ${link.name ?? link.address}`;
+    peers.set(key, [...(peers.get(key) ?? []), link]);
+  }
+  const all = [...peers.values()];
+  const drawn = all.length + (unlisted > 0 ? 1 : 0) > DRAWN_LINKS ? DRAWN_LINKS - 1 : all.length;
+  const more = unlisted + all.slice(drawn).flat().length;
+  const boxes = all.slice(0, drawn).map(([link, ...others]) => ({
+    name: link.name ?? link.address,
+    detail: `${link.role} · ${others.length > 0 ? `${others.length + 1} links` : link.account}`,
+    kind: "link",
+    ...edge(link, "no link"),
+  }));
+  return more === 0 ? boxes : [...boxes, { name: `${format.exact(more)} more`, detail: "links", kind: "link", severity: "info", label: "" }];
+}
+
+/**
+ * This server, with its hubs above it, and its routes and leaf nodes below. It cannot see what connects the others.
  * @type {(diagz: import("./data.js").Diagz) => Element}
  */
 export function topology(diagz) {
-  const PER_ROW = 3;
-  const rows = Math.ceil(diagz.peers.length / PER_ROW);
-  const own = { x: 260, y: 30 };
-  /** @type {(at: {x: number, y: number}, name: string, detail: string, severity: string) => Element} */
-  const server = ({ x, y }, name, detail, severity) =>
-    svg("g", { class: `server ${severity}` },
+  const unlisted = Math.max(0, diagz.leafnodes - diagz.links.filter((link) => link.state === "connected").length);
+  const leaves = diagz.links.filter(({ role }) => role === "leaf");
+  const above = linked(diagz.links.filter(({ role }) => role !== "leaf"), leaves.length === 0 ? unlisted : 0);
+  const below = [
+    ...diagz.peers.map((peer) => ({ name: peer.name ?? peer.address, detail: peer.software ?? peer.state, kind: "", ...edge(peer, "no route") })),
+    ...linked(leaves, leaves.length === 0 ? 0 : unlisted),
+  ];
+  /** @type {(list: Neighbour[]) => number} */
+  const height = (list) => (list.length === 0 ? 0 : 14 + 96 * Math.ceil(list.length / PER_ROW));
+  const own = { x: 260, y: 30 + height(above) };
+  /** @type {(text: string, most: number) => string} */
+  const cut = (text, most) => (text.length > most ? `${text.slice(0, most - 1)}…` : text);
+  /** @type {(at: {x: number, y: number}, name: string, detail: string, classes: string) => Element} */
+  const server = ({ x, y }, name, detail, classes) =>
+    svg("g", { class: `server ${classes}` },
       svg("title", {}, name),
-      svg("rect", { x: x - 80, y: y - 24, width: 160, height: 48, rx: 8 }),
-      svg("text", { class: "name", x, y: y - 3 }, name.length > 17 ? `${name.slice(0, 16)}…` : name),
-      svg("text", { x, y: y + 14 }, detail));
+      svg("rect", { x: x - 80, y: y - 24, width: 160, height: 48, rx: classes.endsWith("link") ? 24 : 8 }),
+      svg("text", { class: "name", x, y: y - 3 }, cut(name, 17)),
+      svg("text", { x, y: y + 14 }, cut(detail, 22)));
   /** @type {Element[][]} */
   const [routes, servers] = [[], []];
-  diagz.peers.forEach((peer, index) => {
+  /** @type {(list: Neighbour[], down: number) => void} */
+  const draw = (list, down) => list.forEach(({ name, detail, severity, label, kind }, index) => {
     const row = Math.floor(index / PER_ROW);
-    const inRow = Math.min(PER_ROW, diagz.peers.length - row * PER_ROW);
-    const at = { x: (520 * ((index % PER_ROW) + 0.5)) / inRow, y: 140 + 96 * row };
-    const severity = severityOf(peer);
-    routes.push(svg("line", { class: `route ${severity}`, x1: own.x, y1: own.y, x2: at.x, y2: at.y - 24 }));
-    const label = severity === "error" ? "no route" : format.duration((peer.rtt ?? NaN) / 1e9);
-    const along = 24 / (at.y - 24 - own.y);
-    servers.push(svg("text", { class: "route-label", x: at.x + (own.x - at.x) * along, y: at.y - 44 }, label));
-    servers.push(server(at, peer.name ?? peer.address, peer.software ?? peer.state, severity));
+    const inRow = Math.min(PER_ROW, list.length - row * PER_ROW);
+    const distance = 110 + 96 * row;
+    const at = { x: (520 * ((index % PER_ROW) + 0.5)) / inRow, y: own.y + down * distance };
+    routes.push(svg("line", { class: `route ${severity}`, x1: own.x, y1: own.y, x2: at.x, y2: at.y - down * 24 }));
+    const along = 24 / (distance - 24);
+    servers.push(svg("text", { class: "route-label", x: at.x + (own.x - at.x) * along, y: at.y - down * 48 + 4 }, label));
+    servers.push(server(at, name, detail, `${severity} ${kind}`));
   });
-  return svg("svg", { viewBox: `0 0 520 ${rows === 0 ? 60 : 74 + 96 * rows}`, role: "img", "aria-label": "The cluster" },
+  draw(above, -1);
+  draw(below, 1);
+  return svg("svg", { viewBox: `0 0 520 ${own.y + 30 + height(below)}`, role: "img", "aria-label": "This server and its neighbours" },
     ...routes, ...servers, server(own, diagz.server_name, diagz.software, "ok"));
 }

@@ -7,6 +7,8 @@
 #include "delivery/request_info.h"
 #include "session/client/audit_header.h"
 #include "session/stream_reply.h"
+#include "session/system/link_requests.h"
+#include "session/trace/link_trace.h"
 #include "session/trace/traced_runs.h"
 #include "subject/domain.h"
 #include "subject/reserved.h"
@@ -103,6 +105,7 @@ void LeafPublisher::PublishInspected(Message message) {
     message.subject = alias->subject;
     if (queues_ && queues_->empty()) queues_.reset();
   }
+  AnswerLinkRequest(message, client_);
   std::optional<OwnedMessage> bound;
   const std::string_view block = message.payload.substr(0, message.header_bytes);
   const std::string& account = context_.accounts[role_.account].name;
@@ -142,14 +145,17 @@ void LeafPublisher::Deliver(const Message& run, subject::MatchCache::Memo& memo)
     DeliverUntraced(part, context_.cache.MatchAgain(part.account, part.subject, memo));
   };
   SplitTraced(run, serve, [&](const Message& one, const proto::TraceRequest& request) {
-    if (!request.is_probe) serve(one);
+    TraceFromLink(one, request, queues_, LinkSource(), unmapped_);
   });
 }
 
+Source LeafPublisher::LinkSource() const {
+  return {&client_, client_.id(), context_.shard, UINT64_MAX,
+          role_.is_spoke ? Origin::kUplink : Origin::kDownlink};
+}
+
 void LeafPublisher::DeliverUntraced(const Message& run, const subject::MatchResult& match) {
-  const Source source = {&client_, client_.id(), context_.shard, UINT64_MAX,
-                         role_.is_spoke ? Origin::kUplink : Origin::kDownlink};
-  if (!context_.delivery->PublishLinked(run, queues_, source, match))
+  if (!context_.delivery->PublishLinked(run, queues_, LinkSource(), match))
     context_.stats.lost_interest.Add(run.count);
 }
 

@@ -133,7 +133,8 @@ LeafTraffic::Fault LeafTraffic::OnInterest(const proto::RouteOp& op) {
     }
     if (before == 0 && !MayAdd()) return Fault::kNone;
     now = op.has_queue ? std::clamp(op.weight, 1U, kWeightMax) : 1;
-    wanted_->Add(role_.account, op.subject, op.queues, now);
+    if (wanted_->Add(role_.account, op.subject, op.queues, now))
+      context.stats.leaf_subscriptions_made.Add();
   }
   ChangeShadows(op.subject, op.queues, int64_t{now} - before,
                 [](const accounts::LinkPointer&) { return true; });

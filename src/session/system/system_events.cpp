@@ -9,6 +9,7 @@
 #include "delivery/delivery.h"
 #include "proto/event_source.h"
 #include "session/client/client_session.h"
+#include "session/system/linked_servers.h"
 
 namespace martlet::session {
 namespace {
@@ -49,8 +50,9 @@ void WriteClient(const ClientSession& client, AccountId account, Occasion occasi
   // In events the reference means the account by this, and elsewhere the user.
   json.OptionalMember("name_tag", is_event ? NameTagOf(context, account) : facts.name);
   json.OptionalList("tags", facts.tags);
-  json.Member("kind", "Client");
-  json.Member("client_type", identity.websocket() == nullptr ? "nats" : "websocket");
+  json.Member("kind", client.is_leaf_link() ? "Leafnode" : "Client");
+  if (!client.is_leaf_link())
+    json.Member("client_type", identity.websocket() == nullptr ? "nats" : "websocket");
   json.EndObject();
 }
 
@@ -153,6 +155,11 @@ std::string DescribeForAudit(const ClientSession& client) {
 }
 
 void TellConnect(ClientSession& client) {
+  ShardContext& context = client.context();
+  if (client.is_leaf_link() &&
+      context.accounts[client.account()].name == context.settings->options.system_account) {
+    TellOfNewcomer(context);
+  }
   if (client.account() == subject::kGlobalAccount) return;
   Tell(client, OfAccount(client, "CONNECT"), {});
   TellClientsChanged(client);

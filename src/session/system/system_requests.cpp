@@ -13,6 +13,7 @@
 #include "proto/trace_headers.h"
 #include "session/client/client_session.h"
 #include "session/owned_message.h"
+#include "session/system/link_requests.h"
 #include "subject/subject.h"
 
 namespace martlet::session {
@@ -65,14 +66,15 @@ bool AskForOwnAccount(const Message& request, ClientSession& client) {
              : "$SYS.REQ.ACCOUNT." + name + std::string(subject.substr(subject.rfind('.')));
   const std::string reply = InboxOf(*context.settings) +
                             (counts ? std::string(kCounted) + auth::NewNuid() + "." : "") +
-                            (client.HasPublishPermission(request.reply) ? kTrusted : kUntrusted) +
-                            "." + name + "." + std::string(request.reply);
+                            (IsTrustedReply(request.reply, client) ? kTrusted : kUntrusted) + "." +
+                            name + "." + std::string(request.reply);
   if (reply.size() > kReplyBytesMax) return false;
   // Without headers: nats-server would believe a Nats-Request-Info.
   const std::string_view options = request.payload.substr(request.header_bytes);
   const OwnedMessage message({.account = *system, .subject = forwarded, .reply = reply}, {},
                              counts ? SubscriberRequest(name, options) : std::string(options));
   context.delivery->Publish(message.view(), nullptr);
+  if (!counts) PassRequestToLinks(request, client);
   return true;
 }
 
@@ -90,6 +92,14 @@ void SystemRequests::Open() {
   Subscribe(account, "$SYS.REQ.SERVER." + context_.settings->info.server_id + ".*");
   Subscribe(account, "$SYS.REQ.ACCOUNT.*.*");
   Subscribe(account, "$SYS.REQ.ACCOUNT.NSUBS");
+  linked_servers_.Open(account);
+}
+
+// Only an import adds this header, so a user outside the system account is asking. Beyond a link
+// the name of its account may be that of a stranger here, unless names are public keys.
+bool SystemRequests::IsOfForeignUser(std::string_view headers) const {
+  return context_.settings->options.access.operators.empty() &&
+         !proto::FindHeader(headers, "Nats-Request-Info").empty();
 }
 
 void SystemRequests::OnMessage(const Subscription&, const Message& message,
@@ -101,6 +111,8 @@ void SystemRequests::OnMessage(const Subscription&, const Message& message,
     const std::string_view headers = body.substr(0, message.header_bytes);
     body.remove_prefix(headers.size());
     if (message.subject.starts_with(inbox_)) {
+      // An account of that name beyond a link need not be the client's. Its own link answers it.
+      if (HasCrossedLink(message, source)) return;
       returned_.push_back({std::string(message.subject.substr(inbox_.size())), std::string(body),
                            !IsRouted(source.origin)});
       WantWork();
@@ -108,6 +120,8 @@ void SystemRequests::OnMessage(const Subscription&, const Message& message,
     }
     auto request = std::make_unique<SystemRequest>();
     request->subject = message.subject;
+    if (request->is_of_account() && HasCrossedLink(message, source) && IsOfForeignUser(headers))
+      continue;
     size_t& under_way = bytes_[request->is_of_account()];
     if (under_way >= kBytesMax) return;
     request->reply = message.reply;
@@ -128,6 +142,7 @@ void SystemRequests::OnAnswer(const SystemRequestRecord& record) {
 }
 
 void SystemRequests::Work() {
+  if (account_) linked_servers_.Open(*account_);  // a reload may have added the first remote
   for (const auto& request : std::exchange(answered_, {})) {
     if (request->answer.empty() || !account_) continue;
     // The requester may be on another server, and the system account has no streams.

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "delivery/shard_messages.h"
+#include "session/system/linked_servers.h"
 #include "session/system/service.h"
 #include "session/vocabulary.h"
 
@@ -21,8 +22,9 @@ struct SystemRequest {
   std::string body;
   std::string accepted_encoding;
   std::string answer_headers;
-  std::string answer;  // empty: none
-  size_t bytes = 0;    // that it counts for; 0: the server has made it itself
+  std::string answer;              // empty: none
+  size_t bytes = 0;                // that it counts for; 0: the server has made it itself
+  bool tells_of_newcomer = false;  // it is no request: see TellOfNewcomer()
 
   bool is_of_account() const { return subject.starts_with("$SYS.REQ.ACCOUNT."); }
 };
@@ -55,6 +57,7 @@ class SystemRequests final : public Service {
   void Open();
   void Close() {
     UnsubscribeAll();
+    linked_servers_.Close();
     counts_timer_.Disarm();
   }
 
@@ -77,10 +80,12 @@ class SystemRequests final : public Service {
     bool has_local = false;  // else it is late for one that is answered
   };
 
+  bool IsOfForeignUser(std::string_view headers) const;
   void Return(const Returned& answer);
   void AddToCount(const Returned& answer);
   void OnCountsTimer();
 
+  LinkedServers linked_servers_{context_};
   std::optional<AccountId> account_;
   std::string inbox_;
   std::array<size_t, 2> bytes_{};  // by is_of_account()

@@ -8,6 +8,7 @@
 #include "json/writer.h"
 #include "proto/event_source.h"
 #include "session/client/client_session.h"
+#include "session/system/link_requests.h"
 #include "session/system/system_events.h"
 
 namespace martlet::session {
@@ -72,7 +73,8 @@ void AnswerUserInfo(const Message& request, ClientSession& client) {
                           .subject = request.reply,
                           .size_text = size,
                           .payload = std::string_view(body).substr(0, body_bytes)};
-  client.context().delivery->Respond(answer, client.HasPublishPermission(request.reply));
+  client.context().delivery->Respond(answer, IsTrustedReply(request.reply, client));
+  PassRequestToLinks(request, client);
 }
 
 }  // namespace martlet::session

@@ -16,7 +16,8 @@ void BeginStep(std::string_view type, json::Writer& json) {
 }
 
 void WriteTraced(const TracedConnection& connection, json::Writer& json) {
-  json.Member("kind", connection.is_route ? 1 : 0);
+  enum Kind : uint8_t { kClient = 0, kRoute = 1, kLink = 4 };  // the reference's numbers
+  json.Member("kind", int{connection.is_link ? kLink : (connection.is_route ? kRoute : kClient)});
   json.Member("cid", connection.id);
   json.OptionalMember("name", connection.name);
 }

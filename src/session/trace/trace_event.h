@@ -10,11 +10,12 @@
 
 namespace martlet::session {
 
-/// A client or a route that a traced message comes from or goes to.
+/// A client, route or link that a traced message comes from or goes to.
 struct TracedConnection {
   bool is_route = false;
   uint64_t id = 0;
   std::string_view name;
+  bool is_link = false;
 };
 
 /// A part of the array `events`.

@@ -2,8 +2,11 @@
 
 #include <utility>
 
+#include "delivery/leaf_output.h"
+#include "delivery/leaf_peer.h"
 #include "delivery/service_recipient.h"
 #include "session/client/client_session.h"
+#include "session/leaf/leaf_link.h"
 #include "session/route/route_session.h"
 
 namespace martlet::session {
@@ -33,7 +36,7 @@ class PartRun : public std::enable_shared_from_this<PartRun> {
         message_(part_->traced->message.view()),
         source_(part_->traced->source),
         delivers_(!part_->traced->is_probe) {
-    if (source_.shard != context.shard || source_.origin != Origin::kClient) return;
+    if (source_.shard != context.shard || IsRouted(source_.origin)) return;
     const auto publisher = context.clients.find(source_.id);
     if (publisher != context.clients.end()) source_.client = publisher->second;
   }
@@ -144,21 +147,50 @@ class PartRun : public std::enable_shared_from_this<PartRun> {
 
   void VisitRoute(const TracePart::Route& wanted) {
     const auto found = context_.routes.find(wanted.key);
-    if (found == context_.routes.end()) return context_.stats.lost_routes.Add(delivers_);
-    is_taken_ = true;
+    if (found == context_.routes.end()) return VisitLink(wanted);
     const RouteSession& route = AsRoute(*found->second);
-    TraceSteps::Egress egress = {.to = {true, route.id(), route.peer_name()}, .hop = wanted.hop};
-    if (!route.peer_traces()) {
+    VisitPeer(wanted, {.to = {true, route.id(), route.peer_name()}}, route.peer_traces());
+  }
+
+  void VisitLink(const TracePart::Route& wanted) {
+    const auto found = context_.leaves.find(wanted.key);
+    if (found == context_.leaves.end() || found->second.output->connection().closing())
+      return context_.stats.lost_routes.Add(delivers_);
+    context_.operation_steps += ShardContext::kLogSteps;
+    const ClientSession& client = AsClient(found->second.output->connection());
+    const leaf::Role& role = client.leaf()->traffic()->role();
+    const TraceSteps::Egress egress = {
+        .to = {.id = client.id(), .name = role.peer_name, .is_link = true},
+        .account = OtherAccount(role.account)};
+    const accounts::LinkPointer& import = found->second.peer->import;
+    // Without its headers a probe would be an ordinary message there.
+    if (import == nullptr) return VisitPeer(wanted, egress, role.traces && role.takes_headers);
+    // The peer's events would be published in the importer's account, where nobody expects them.
+    is_taken_ = true;
+    std::string buffer;
+    part_->steps.AddStreamExport(context_.accounts[role.account].name,
+                                 import->ToLocal(message_.subject, buffer));
+    if (import->terms().allow_trace) part_->steps.AddEgress(egress);
+    if (delivers_) Send(wanted, Untraced(message_));
+  }
+
+  void VisitPeer(const TracePart::Route& wanted, TraceSteps::Egress egress, bool peer_traces) {
+    is_taken_ = true;
+    egress.hop = wanted.hop;
+    if (!peer_traces) {
       egress.error = delivers_ ? "Message delivered but remote does not support message tracing so "
                                  "no trace event generated from there"
                                : "Not delivered because remote does not support message tracing";
     }
     part_->steps.AddEgress(egress);
-    if (!route.peer_traces() && !delivers_) return;
-    SharedPayload* shared = nullptr;  // the route is on this shard, so none is made
-    context_.delivery->peers().SendToRoute(
-        wanted.key, wanted.queues,
-        WithOwnHeader(message_, proto::kTraceHopHeader, wanted.hop).view(), source_, shared);
+    if (peer_traces || delivers_)
+      Send(wanted, WithOwnHeader(message_, proto::kTraceHopHeader, wanted.hop));
+  }
+
+  void Send(const TracePart::Route& wanted, const OwnedMessage& message) {
+    SharedPayload* shared = nullptr;  // the peer is on this shard, so none is made
+    context_.delivery->peers().SendToRoute(wanted.key, wanted.queues, message.view(), source_,
+                                           shared);
   }
 
   std::unique_ptr<TracePart> part_;

@@ -29,10 +29,11 @@ struct TracePart final : TraceRecord::Part {
     std::string queue;
     uint32_t reserved = 0;
   };
+  /// Or a link.
   struct Route {
     subject::RouteKey key = 0;
     std::string queues;  // a blank between two
-    std::string hop;
+    std::string hop;     // empty: the trace ends at this link
   };
 
   std::shared_ptr<const TracedMessage> traced;

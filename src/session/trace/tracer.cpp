@@ -1,12 +1,10 @@
 #include "session/trace/tracer.h"
 
-#include <algorithm>
-#include <bit>
 #include <utility>
 
 #include "base/clock.h"
 #include "proto/event_source.h"
-#include "proto/route_parser.h"
+#include "session/trace/trace_division.h"
 #include "subject/reserved.h"
 #include "subject/subject.h"
 
@@ -24,8 +22,10 @@ bool Tracer::Trace(const Message& message, const proto::TraceRequest& request,
   constexpr size_t kBytesOfTrace = 4096;
   constexpr uint64_t kSteps = 128;
   context_.operation_steps += kSteps;
-  const Source source = {nullptr, ingress.from.id, context_.shard, UINT64_MAX,
-                         ingress.from.is_route ? Origin::kRoute : Origin::kClient};
+  Source source = {nullptr, ingress.from.id, context_.shard};
+  if (ingress.from.is_route) source.origin = Origin::kRoute;
+  if (ingress.from.is_link)
+    source.origin = ingress.is_from_hub ? Origin::kUplink : Origin::kDownlink;
   const uint64_t number = ++traces_;
   Pending& pending = pending_[number];
   pending.traced = std::make_shared<TracedMessage>(
@@ -46,7 +46,7 @@ bool Tracer::Trace(const Message& message, const proto::TraceRequest& request,
 }
 
 // Within one account, and then through its service imports.
-bool Tracer::Spread(const Message& message, Source source, std::string_view queues,
+bool Tracer::Spread(const Message& message, Source source, std::optional<std::string_view> queues,
                     Pending& pending) {
   const subject::MatchResult& match = context_.cache.Match(message.account, message.subject);
   source.as_of = match.as_of;
@@ -59,7 +59,7 @@ bool Tracer::Spread(const Message& message, Source source, std::string_view queu
                     pending.traced->message.view().account});
   bytes_ += message.payload.size();
   pending.bytes += message.payload.size();
-  Parts parts = Divide(match, queues, traced, pending.hops);
+  TraceParts parts = DivideTrace(match, queues, traced, context_, pending.hops);
   pending.awaited += parts.size();
   auto own = parts.extract(context_.shard);
   bool is_taken = !parts.empty();
@@ -100,53 +100,6 @@ bool Tracer::FollowImports(const Message& message, const Source& source, Pending
   };
   return imports.Follow(followed, publisher, context_.cache.Match(message.account, message.subject),
                         deliver);
-}
-
-// As Delivery::Publish() and PublishRouted().
-Tracer::Parts Tracer::Divide(const subject::MatchResult& match, std::string_view queues,
-                             const std::shared_ptr<const TracedMessage>& traced, uint64_t& hops) {
-  const Message message = traced->message.view();
-  Source source = traced->source;
-  const bool is_routed = IsRouted(source.origin);
-  if (!is_routed) source.client = context_.clients.at(source.id);
-  const std::string_view own_hop =
-      is_routed ? proto::FindHeader(message.payload.substr(0, message.header_bytes),
-                                    proto::kTraceHopHeader)
-                : "";
-  Parts parts;
-  const auto part_of = [&](unsigned shard) -> TracePart& {
-    std::unique_ptr<TracePart>& part = parts[shard];
-    if (part == nullptr) part = std::make_unique<TracePart>();
-    part->traced = traced;
-    return *part;
-  };
-  const auto add_route = [&](subject::RouteKey key, std::string_view queue) {
-    std::vector<TracePart::Route>& routes = part_of(subject::ShardOf(key)).routes;
-    auto route = std::ranges::find(routes, key, &TracePart::Route::key);
-    if (route == routes.end()) {
-      const std::string hop =
-          std::string(own_hop) + (own_hop.empty() ? "" : ".") + std::to_string(++hops);
-      route = routes.insert(routes.end(), {key, {}, hop});
-    }
-    if (!queue.empty()) route->queues.append(route->queues.empty() ? "" : " ").append(queue);
-  };
-  const auto add_group = [&](const subject::MatchResult::Group& group) {
-    const auto pick = context_.delivery->queues().Draw(group, message, source, !traced->is_probe);
-    if (!pick) return;
-    if (pick->route != 0) return add_route(pick->route, group.queue);
-    part_of(pick->shard).groups.push_back({std::string(group.queue), pick->reserved});
-  };
-  for (subject::ShardSet left = match.plain_shards; left != 0; left &= left - 1) {
-    part_of(static_cast<unsigned>(std::countr_zero(left))).has_plain = true;
-  }
-  if (!is_routed) {
-    for (const subject::Filter* filter : match.remote) add_route(filter->route(), {});
-    for (const subject::MatchResult::Group& group : match.groups) add_group(group);
-  }
-  for (std::string_view name; !(name = proto::TakeQueue(queues)).empty();) {
-    if (const auto* const group = match.FindGroup(name)) add_group(*group);
-  }
-  return parts;
 }
 
 void Tracer::OnRecord(const TraceRecord& record) {

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -28,9 +29,10 @@ class Tracer {
 
   struct Ingress {
     TracedConnection from;
-    std::string_view queues = {};    // that a route has named
-    std::string_view error = {};     // why the message goes no further; empty: it does
+    std::optional<std::string_view> queues = {};  // that a peer has named; nothing: all groups
+    std::string_view error = {};                  // why the message goes no further; empty: it does
     std::string_view unmapped = {};  // the subject as published; empty: no mapping has applied
+    bool is_from_hub = false;        // of a link
   };
   /// Whether Trace() would take it. If not, the caller treats it as any other, or drops a probe.
   bool Takes(const proto::TraceRequest& request) const;
@@ -40,7 +42,6 @@ class Tracer {
   void OnRecord(const TraceRecord& record);
 
  private:
-  using Parts = std::map<unsigned, std::unique_ptr<TracePart>>;  // by shard
   struct Pending {
     std::shared_ptr<const TracedMessage> traced;
     std::string destination;
@@ -50,10 +51,9 @@ class Tracer {
     TraceSteps steps;
   };
 
-  bool Spread(const Message& message, Source source, std::string_view queues, Pending& pending);
+  bool Spread(const Message& message, Source source, std::optional<std::string_view> queues,
+              Pending& pending);
   bool FollowImports(const Message& message, const Source& source, Pending& pending);
-  Parts Divide(const subject::MatchResult& match, std::string_view queues,
-               const std::shared_ptr<const TracedMessage>& traced, uint64_t& hops);
   bool Perform(std::unique_ptr<TracePart> part);
   void OnDone(const TracePart& part);
   void OnAnswered(uint64_t number);

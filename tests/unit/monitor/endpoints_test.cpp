@@ -37,7 +37,7 @@ TEST(Endpoints, EachHasItsPath) {
   EXPECT_TRUE(Is<HealthzQuery>(Ask("", "/healthz")));
   EXPECT_TRUE(Is<JszQuery>(Ask("", "/jsz")));
   EXPECT_TRUE(Is<RaftzQuery>(Ask("", "/raftz")));
-  EXPECT_TRUE(Is<PlainQuery>(Ask("", "/leafz")));
+  EXPECT_TRUE(Is<LeafzQuery>(Ask("", "/leafz")));
   for (const std::string_view path : {"/varz/", "/Varz", "/varzx", "/mqttz"}) {
     EXPECT_TRUE(IsNotFound(Ask("", path))) << path;
   }

@@ -84,6 +84,7 @@ struct SampleShard {
     if (piece.first) next = 0;
     switch (piece.kind) {
       case Piece::Kind::kConnections:
+      case Piece::Kind::kLinks:
         return Tell(open, piece, piece_size);
       case Piece::Kind::kClosed:
         return Tell(closed, piece, piece_size);
@@ -105,6 +106,7 @@ struct SampleShard {
       case Piece::Kind::kRoutes:
         return TellRoutes(piece, piece_size);
       case Piece::Kind::kInterest:
+      case Piece::Kind::kLinkInterest:
         return TellInterest(piece, piece_size);
       case Piece::Kind::kStreams:
       case Piece::Kind::kKick:

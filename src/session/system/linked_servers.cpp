@@ -1,0 +1,65 @@
+#include "session/system/linked_servers.h"
+
+#include <memory>
+#include <string_view>
+
+#include "session/system/system_requests.h"
+
+namespace martlet::session {
+
+void LinkedServers::Open(AccountId system) {
+  const LeafOptions& options = context_.settings->options.leafnodes;
+  if (!may_open_ || (options.port == 0 && options.remotes.empty())) return;
+  may_open_ = false;
+  Subscribe(system, "$SYS.SERVER.*.STATSZ");
+  Subscribe(system, "$SYS.SERVER.*.SHUTDOWN");
+}
+
+void LinkedServers::Close() {
+  may_open_ = false;
+  UnsubscribeAll();
+  sweep_timer_.Disarm();
+}
+
+void LinkedServers::OnMessage(const Subscription&, const Message& message,
+                              const delivery::Source& source) {
+  constexpr size_t kIdBytesMax = 128;
+  constexpr size_t kPrefixBytes = std::string_view("$SYS.SERVER.").size();
+  const std::string_view id =
+      message.subject.substr(kPrefixBytes, message.subject.rfind('.') - kPrefixBytes);
+  if (!HasCrossedLink(message, source) || id.size() > kIdBytesMax) return;
+  const auto known = heard_ms_.find(std::string(id));
+  if (message.subject.ends_with(".SHUTDOWN")) {
+    if (known == heard_ms_.end()) return;
+    heard_ms_.erase(known);
+    context_.stats.linked_servers.Subtract();
+  } else if (known != heard_ms_.end()) {
+    known->second = context_.timers.now();
+  } else if (heard_ms_.size() < kServersMax) {
+    heard_ms_.emplace(id, context_.timers.now());
+    context_.stats.linked_servers.Add();
+    WantWork();
+  }
+}
+
+void LinkedServers::Work() {
+  TellOfNewcomer(context_);
+  if (!sweep_timer_.armed()) context_.timers.Arm(sweep_timer_, kSilentMs);
+}
+
+void LinkedServers::OnSweepTimer() {
+  constexpr uint64_t kSweepMs = 10'000;
+  const uint64_t now = context_.timers.now();
+  context_.stats.linked_servers.Subtract(
+      absl::erase_if(heard_ms_, [now](const auto& one) { return now - one.second >= kSilentMs; }));
+  if (!heard_ms_.empty()) context_.timers.Arm(sweep_timer_, kSweepMs);
+}
+
+void TellOfNewcomer(ShardContext& context) {
+  auto notice = std::make_unique<SystemRequest>();
+  notice->tells_of_newcomer = true;
+  context.outbox.SendPlain(context.outbox.interconnect().control(),
+                           SystemRequestRecord{RecordKind::kSystemRequest, notice.release()});
+}
+
+}  // namespace martlet::session
