@@ -56,8 +56,8 @@ class Layer {
   /// Whether the layer will change no more bytes, so that the connection can drop it.
   virtual bool is_transparent() const { return false; }
 
-  /// The connection begins.
-  virtual void Open() {}
+  /// The connection begins. `wire` receives what the layer says first.
+  virtual void Open(Sink wire) { (void)wire; }
 
   /// Whether output can be encoded already.
   virtual bool is_open() const = 0;

@@ -96,7 +96,7 @@ std::optional<Layer::End> TlsLayer::Begin(std::string_view bytes, Sink plain, Si
   return std::nullopt;
 }
 
-void TlsLayer::Open() {
+void TlsLayer::Open(Sink) {
   if (state_ != State::kDialing) return;
   state_ = State::kHandshake;
   host_.OnHandshake();
@@ -153,45 +153,6 @@ bool TlsLayer::OnTimeout(Sink plain) {
   const std::string first = std::exchange(held_, {});
   if (!first.empty()) plain(first);
   return true;
-}
-
-template <class Outer>
-std::optional<Layer::End> LayerStack::Inward(Outer decode, Sink plain, Sink wire) {
-  std::optional<End> inner_end;
-  auto end = decode([&](std::string_view text) {
-    if (inner_end) return;
-    inner_end = inner_->Decode(text, plain, [this](std::string_view out) { between_ += out; });
-  });
-  Pass(wire);
-  return inner_end ? inner_end : end;
-}
-
-std::optional<Layer::End> LayerStack::Decode(std::string_view bytes, Sink plain, Sink wire) {
-  return Inward([&](Sink inner) { return outer_->Decode(bytes, inner, wire); }, plain, wire);
-}
-
-std::optional<Layer::End> LayerStack::Finish(Task& task, Sink plain, Sink wire) {
-  return Inward([&](Sink inner) { return outer_->Finish(task, inner, wire); }, plain, wire);
-}
-
-void LayerStack::Encode(std::span<const iovec> plain, Sink wire) {
-  inner_->Encode(plain, [this](std::string_view out) { between_ += out; });
-  Pass(wire);
-}
-
-void LayerStack::Close(proto::CloseReason reason, Sink wire) {
-  if (outer_->is_open()) {
-    inner_->Close(reason, [this](std::string_view out) { between_ += out; });
-    Pass(wire);
-  }
-  outer_->Close(reason, wire);
-}
-
-void LayerStack::Pass(Sink wire) {
-  if (between_.empty() || !outer_->is_open()) return;
-  const iovec part = {between_.data(), between_.size()};
-  outer_->Encode({&part, 1}, wire);
-  between_.clear();
 }
 
 }  // namespace martlet::transport

@@ -62,7 +62,7 @@ class TlsLayer final : public Layer {
   /// All of the handshake is left to other threads.
   std::shared_ptr<Task> TakeTask() override { return std::exchange(task_, nullptr); }
   std::optional<End> Finish(Task& task, Sink plain, Sink wire) override;
-  void Open() override;
+  void Open(Sink wire) override;
   bool is_open() const override {
     return state_ == State::kGreeting || state_ == State::kOpen || state_ == State::kPlain;
   }
@@ -101,30 +101,6 @@ class TlsLayer final : public Layer {
   std::shared_ptr<TlsChannel> channel_;  // a step has it, too
   std::shared_ptr<Task> task_;
   bool in_step_ = false;
-};
-
-/// One layer on top of another: that on the side of the session is `inner`.
-class LayerStack final : public Layer {
- public:
-  LayerStack(std::unique_ptr<Layer> outer, std::unique_ptr<Layer> inner)
-      : outer_(std::move(outer)), inner_(std::move(inner)) {}
-
-  std::optional<End> Decode(std::string_view bytes, Sink plain, Sink wire) override;
-  std::shared_ptr<Task> TakeTask() override { return outer_->TakeTask(); }
-  std::optional<End> Finish(Task& task, Sink plain, Sink wire) override;
-  bool is_open() const override { return outer_->is_open() && inner_->is_open(); }
-  void Encode(std::span<const iovec> plain, Sink wire) override;
-  void Close(proto::CloseReason reason, Sink wire) override;
-
- private:
-  /// Passes the outer layer's output during `decode` to the inner layer.
-  template <class Outer>
-  std::optional<End> Inward(Outer decode, Sink plain, Sink wire);
-  void Pass(Sink wire);
-
-  const std::unique_ptr<Layer> outer_;
-  const std::unique_ptr<Layer> inner_;
-  std::string between_;  // output of the inner layer
 };
 
 }  // namespace martlet::transport

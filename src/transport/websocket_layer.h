@@ -1,4 +1,4 @@
-// A WebSocket connection, from the HTTP request to the close frame.
+// An accepted WebSocket connection, from the HTTP request to the close frame.
 #pragma once
 
 #include <cstddef>
@@ -11,9 +11,8 @@
 
 #include "http/request.h"
 #include "transport/layer.h"
-#include "transport/websocket_reader.h"
+#include "transport/websocket_frames.h"
 #include "transport/websocket_upgrade.h"
-#include "transport/websocket_writer.h"
 
 namespace martlet::transport {
 
@@ -26,8 +25,8 @@ class WebsocketHost {
   virtual void OnOpen(proto::WebsocketClient client) = 0;
   /// A request was refused, for this reason.
   virtual void OnRefused(std::string_view why) = 0;
-  /// It wants to be a leaf node, which is not possible here.
-  virtual void OnLeafNode() = 0;
+  /// It wants to be a leaf node. Before OnOpen(). False: that is not possible here.
+  virtual bool OnLeafNode() = 0;
 
  protected:
   ~WebsocketHost() = default;
@@ -42,30 +41,22 @@ class WebsocketLayer final : public Layer {
 
   std::optional<End> Decode(std::string_view bytes, Sink plain, Sink wire) override;
   bool is_open() const override { return open_ != nullptr; }
-  void Encode(std::span<const iovec> plain, Sink wire) override;
-  void Close(proto::CloseReason reason, Sink wire) override;
+  void Encode(std::span<const iovec> plain, Sink wire) override { open_->Encode(plain, wire); }
+  void Close(proto::CloseReason reason, Sink wire) override {
+    if (open_ != nullptr) open_->Close(reason, wire);
+  }
 
  private:
   // Headers can hold cookies of several kilobytes.
   static constexpr size_t kHeadBytesMax = size_t{1} << 20U;
 
-  struct Open {
-    Open(const WebsocketTerms& terms, size_t payload_bytes_max)
-        : reader(terms, payload_bytes_max), writer(terms) {}
-    WebsocketReader reader;
-    WebsocketWriter writer;
-    bool closed = false;  // a close frame was sent
-  };
-
   std::optional<End> ReadRequests(std::string_view bytes, Sink wire);
   std::optional<End> OnRequest(const http::Request& request, Sink wire);
-  std::optional<End> OnClose(std::string_view payload, Sink wire);
-  End Fail(const std::string& text, uint16_t close_code, Sink wire);
 
   WebsocketHost* host_;  // null once it is open
   const size_t payload_bytes_max_;
   std::unique_ptr<http::Parser> requests_ = std::make_unique<http::Parser>(true, kHeadBytesMax);
-  std::unique_ptr<Open> open_;
+  std::unique_ptr<WebsocketFrames> open_;
 };
 
 }  // namespace martlet::transport

@@ -16,7 +16,7 @@ std::optional<Fault> WebsocketReader::Read(std::string_view bytes, Sink plain, C
       if (!in_payload_) return std::nullopt;
     }
     ReadPayload(bytes, plain);
-    if (collected_.size() > std::min(8 * payload_bytes_max_, kPackedBytesMax)) {
+    if (collected_.size() > packed_bytes_max()) {
       return Fault{"maximum payload exceeded", 0};
     }
     if (frame_.left > 0) continue;
@@ -144,7 +144,8 @@ std::optional<Fault> WebsocketReader::EndFrame(Sink plain, Control control) {
   if (!packed_ || !frame_.final) return std::nullopt;
   packed_ = false;
   const std::string message = std::exchange(collected_, {});
-  std::string fault = Inflate(message, payload_bytes_max_, plain);
+  std::string fault =
+      Inflate(message, terms_.is_link ? packed_bytes_max() : payload_bytes_max_, plain);
   if (fault.empty()) return std::nullopt;
   return Fault{std::move(fault), 0};
 }

@@ -1,6 +1,7 @@
-// Frames from a WebSocket client.
+// Frames from the other end of a WebSocket connection.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -29,7 +30,8 @@ enum class WebsocketOpcode : uint8_t {
 /// memory. A compressed message is collected first.
 ///
 /// Bound:      eight times `payload_bytes_max` for a compressed message, and `payload_bytes_max`
-///             for its content.
+///             for its content. A link sends many payloads in one message, so there the first bound
+///             holds for both.
 /// Invariants: the output does not depend on how the input is divided into chunks. After a fault,
 ///             Read() must not be called.
 /// Source:     RFC 6455; docs/internals/spec/tls-and-websocket.md section 3.4.
@@ -62,6 +64,7 @@ class WebsocketReader {
     bool is_control() const { return opcode >= WebsocketOpcode::kClose; }
   };
 
+  size_t packed_bytes_max() const { return std::min(8 * payload_bytes_max_, kPackedBytesMax); }
   std::optional<Fault> ReadHeader(std::string_view& bytes);
   std::optional<Fault> CheckFlags(uint8_t first);
   std::optional<Fault> CheckData(WebsocketOpcode opcode, bool packed);

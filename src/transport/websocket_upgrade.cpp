@@ -64,14 +64,6 @@ bool IsKey(std::string_view key) {
   });
 }
 
-// RFC 6455 section 4.2.2.
-std::string AnswerToKey(std::string_view key) {
-  const std::string text = std::string(key) + "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
-  std::array<unsigned char, SHA_DIGEST_LENGTH> digest;
-  ::SHA1(reinterpret_cast<const unsigned char*>(text.data()), text.size(), digest.data());
-  return Base64({reinterpret_cast<const char*>(digest.data()), digest.size()});
-}
-
 struct Origin {
   std::string scheme;
   std::string host;  // in lower case
@@ -164,6 +156,13 @@ void FitBrowser(std::string_view agent, WebsocketTerms& terms) {
 
 }  // namespace
 
+std::string AnswerToKey(std::string_view key) {
+  const std::string text = std::string(key) + "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
+  std::array<unsigned char, SHA_DIGEST_LENGTH> digest;
+  ::SHA1(reinterpret_cast<const unsigned char*>(text.data()), text.size(), digest.data());
+  return Base64({reinterpret_cast<const char*>(digest.data()), digest.size()});
+}
+
 std::string CheckOrigin(std::string_view origin) {
   const std::string about = "unable to parse allowed origin";
   const std::optional<base::Url> url = ParseRequestUri(origin);
@@ -198,7 +197,7 @@ std::variant<WebsocketAccepted, WebsocketRefused> JudgeWebsocketRequest(
   }
 
   WebsocketAccepted accepted;
-  accepted.is_leaf = request.path.ends_with("/leafnode");
+  accepted.terms.is_link = request.path.ends_with("/leafnode");
   accepted.client = {.forwarded_for = ForwardedFor(request),
                      .user = Cookie(request, rules.user_cookie),
                      .password = Cookie(request, rules.password_cookie),
@@ -207,6 +206,7 @@ std::variant<WebsocketAccepted, WebsocketRefused> JudgeWebsocketRequest(
   WebsocketTerms& terms = accepted.terms;
   terms.compressed =
       rules.compression && HasWord(request, "sec-websocket-extensions", "permessage-deflate");
+  accepted.client.compresses = terms.compressed;
   terms.masked = Header(request, "nats-no-masking") != "true";
   FitBrowser(Header(request, "user-agent"), terms);
   std::string& answer = accepted.answer;
@@ -214,11 +214,7 @@ std::variant<WebsocketAccepted, WebsocketRefused> JudgeWebsocketRequest(
       "HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
       "Sec-WebSocket-Accept: " +
       AnswerToKey(key) + "\r\n";
-  if (terms.compressed) {
-    answer +=
-        "Sec-WebSocket-Extensions: permessage-deflate; server_no_context_takeover; "
-        "client_no_context_takeover\r\n";
-  }
+  if (terms.compressed) answer += kDeflateHeader;
   if (!terms.masked) answer += "Nats-No-Masking: true\r\n";
   for (const auto& [name, value] : rules.headers) {
     answer.append(name).append(": ").append(value).append("\r\n");

@@ -30,16 +30,25 @@ struct WebsocketRules {
 /// The protocol after an accepted request.
 struct WebsocketTerms {
   bool compressed = false;
-  bool masked = true;          // the client's frames
+  bool masked = true;          // the peer's frames
   size_t frame_bytes_max = 0;  // to the client; 0: no limit
   bool fragments = true;       // whether a compressed message can be divided into frames
+  bool masks = false;          // this side's frames
+  bool is_link = false;        // between a leaf node and a hub
 };
+
+/// Asks for compression, and grants it.
+inline constexpr std::string_view kDeflateHeader =
+    "Sec-WebSocket-Extensions: permessage-deflate; server_no_context_takeover; "
+    "client_no_context_takeover\r\n";
+
+/// The value of Sec-WebSocket-Accept. Source: RFC 6455 section 4.2.2.
+std::string AnswerToKey(std::string_view key);
 
 struct WebsocketAccepted {
   std::string answer;
   WebsocketTerms terms;
   proto::WebsocketClient client;
-  bool is_leaf = false;  // the path asks for a leaf node connection
 };
 struct WebsocketRefused {
   int status = 400;

@@ -1,4 +1,4 @@
-// Frames to a WebSocket client.
+// Frames to the other end of a WebSocket connection.
 #pragma once
 
 #include <cstdint>
@@ -14,7 +14,7 @@
 
 namespace martlet::transport {
 
-/// Writes frames as a connection's terms demand. Pure.
+/// Writes frames as a connection's terms demand. Pure, except for the random keys of masks.
 ///
 /// Source: RFC 6455; docs/internals/spec/tls-and-websocket.md sections 3.5 and 3.6.
 class WebsocketWriter {
@@ -26,11 +26,12 @@ class WebsocketWriter {
   /// Writes the parts as one message, or as several where the client wants small frames.
   void WriteMessage(std::span<const iovec> parts, Sink wire) const;
 
-  static void WriteControl(WebsocketOpcode opcode, std::string_view payload, Sink wire);
+  void WriteControl(WebsocketOpcode opcode, std::string_view payload, Sink wire) const;
   /// The status code and text of a close frame. Long texts are cut.
-  static void WriteClose(uint16_t code, std::string_view text, Sink wire);
+  void WriteClose(uint16_t code, std::string_view text, Sink wire) const;
 
  private:
+  void WriteCompressed(std::string_view bytes, Sink wire) const;
   void WritePacked(std::string_view packed, Sink wire) const;
 
   const WebsocketTerms terms_;

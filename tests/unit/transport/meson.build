@@ -1,6 +1,7 @@
 # Tests of src/transport; sources by hand, in alphabetical order.
 test('transport', executable('transport_test',
   ['deflate_test.cpp',
+   'dialing_test.cpp',
    'proxy_layer_test.cpp',
    'tls_layer_test.cpp',
    'websocket_layer_test.cpp',

@@ -21,7 +21,7 @@ class WebsocketLayerTest : public testing::Test, public WebsocketHost {
   int64_t unix_seconds() const override { return 0; }
   void OnOpen(proto::WebsocketClient client) override { client_ = std::move(client); }
   void OnRefused(std::string_view why) override { refusals_.emplace_back(why); }
-  void OnLeafNode() override {}
+  bool OnLeafNode() override { return false; }
 
   std::optional<Layer::End> Decode(std::string_view bytes) {
     return layer_.Decode(

@@ -51,8 +51,8 @@ TEST(WebsocketWriter, PartsBecomeFramesOfTheSizeThatTheClientWants) {
 
 TEST(WebsocketWriter, LongReasonsAreCut) {
   std::string wire;
-  WebsocketWriter::WriteClose(1011, std::string(200, 'x'),
-                              [&](std::string_view piece) { wire += piece; });
+  WebsocketWriter({}).WriteClose(1011, std::string(200, 'x'),
+                                 [&](std::string_view piece) { wire += piece; });
   ASSERT_EQ(wire.size(), 127u);
   EXPECT_TRUE(wire.ends_with("xxx..."));
 }

@@ -1,0 +1,92 @@
+#include "transport/websocket_frames.h"
+
+#include <utility>
+
+namespace martlet::transport {
+namespace {
+
+// RFC 6455 section 7.4.
+bool IsCloseCode(unsigned code) {
+  return (code >= 1000 && code <= 1014 && (code < 1004 || code > 1006)) ||
+         (code >= 3000 && code < 5000);
+}
+
+bool IsUtf8(std::string_view text) {
+  for (size_t i = 0; i < text.size();) {
+    const auto first = static_cast<unsigned char>(text[i]);
+    const size_t more = first < 0x80 ? 0 : first >= 0xf0 ? 3 : first >= 0xe0 ? 2 : 1;
+    if ((first >= 0x80 && first < 0xc2) || first > 0xf4 || i + more >= text.size()) return false;
+    for (size_t j = 1; j <= more; ++j) {
+      const auto next = static_cast<unsigned char>(text[i + j]);
+      if ((next & 0xc0U) != 0x80U) return false;
+      if (j > 1) continue;
+      // Overlong forms, surrogates, and what is beyond the last character.
+      if ((first == 0xe0 && next < 0xa0) || (first == 0xed && next >= 0xa0) ||
+          (first == 0xf0 && next < 0x90) || (first == 0xf4 && next >= 0x90)) {
+        return false;
+      }
+    }
+    i += more + 1;
+  }
+  return true;
+}
+
+}  // namespace
+
+std::optional<Layer::End> WebsocketFrames::Decode(std::string_view bytes, Sink plain, Sink wire) {
+  std::optional<End> end;
+  const auto control = [&](WebsocketOpcode opcode, std::string_view payload) {
+    if (end) return;
+    if (opcode == WebsocketOpcode::kPing) {
+      writer_.WriteControl(WebsocketOpcode::kPong, payload, wire);
+    } else if (opcode == WebsocketOpcode::kClose) {
+      end = OnClose(payload, wire);
+    }
+  };
+  const auto unless_ended = [&](std::string_view text) {
+    if (!end) plain(text);
+  };
+  const auto fault = reader_.Read(bytes, unless_ended, control);
+  if (end || !fault) return end;
+  return Fail(fault->text, fault->close_code, wire);
+}
+
+Layer::End WebsocketFrames::Fail(const std::string& text, uint16_t close_code, Sink wire) {
+  closed_ = true;
+  if (close_code != 0) writer_.WriteClose(close_code, text, wire);
+  return {.error = "read error: " + text};
+}
+
+// The answer repeats what the peer said.
+std::optional<Layer::End> WebsocketFrames::OnClose(std::string_view payload, Sink wire) {
+  if (payload.size() == 1) return Fail("close frame payload cannot be 1 byte", 1002, wire);
+  closed_ = true;
+  End by_peer = {.reason = proto::CloseReason::kClientClosed, .error = {}};
+  if (payload.empty()) {
+    writer_.WriteControl(WebsocketOpcode::kClose, {}, wire);
+    return by_peer;
+  }
+  const unsigned code = static_cast<unsigned>(static_cast<unsigned char>(payload[0])) << 8U |
+                        static_cast<unsigned char>(payload[1]);
+  if (!IsCloseCode(code)) {
+    return Fail("invalid close status code " + std::to_string(code), 1002, wire);
+  }
+  if (!IsUtf8(payload.substr(2))) {
+    writer_.WriteClose(1007, "invalid utf8 body in close frame", wire);
+  } else {
+    writer_.WriteControl(WebsocketOpcode::kClose, payload, wire);
+  }
+  return by_peer;
+}
+
+void WebsocketFrames::Encode(std::span<const iovec> plain, Sink wire) {
+  if (!closed_) writer_.WriteMessage(plain, wire);
+}
+
+void WebsocketFrames::Close(proto::CloseReason reason, Sink wire) {
+  if (std::exchange(closed_, true)) return;
+  const uint16_t code = CloseCodeOf(reason);
+  if (code != 0) writer_.WriteClose(code, proto::Name(reason), wire);
+}
+
+}  // namespace martlet::transport
