@@ -8,6 +8,8 @@
 #include "base/unix_socket.h"
 #include "session/listener_table.h"
 #include "shard/shard.h"
+#include "shard/socket_options.h"
+#include "transport/layer_stack.h"
 #include "transport/proxy_layer.h"
 #include "transport/tls_layer.h"
 #include "transport/websocket_layer.h"
@@ -16,6 +18,7 @@ namespace martlet::shard {
 namespace {
 
 using delivery::CloseReason;
+using session::ListenerId;
 using session::TlsPointer;
 
 transport::WebsocketRules RulesOf(const WebsocketOptions& options) {
@@ -115,7 +118,8 @@ class ClientConnection::Opening final : public transport::TlsHost,
     if (tls_ == nullptr) return true;
     if (!MayShakeHands()) return false;
     if (session().Logs(base::LogLevel::kDebug)) {
-      session().Log(base::LogLevel::kDebug, "Starting TLS client connection handshake");
+      session().Log(base::LogLevel::kDebug, is_link() ? "Starting TLS leafnode server handshake"
+                                                      : "Starting TLS client connection handshake");
     }
     return true;
   }
@@ -139,7 +143,16 @@ class ClientConnection::Opening final : public transport::TlsHost,
   void OnRefused(std::string_view why) override {
     LogError(PeerText() + " - websocket handshake error: " + std::string(why));
   }
-  void OnLeafNode() override { LogError("Not configured to accept leaf node connections"); }
+  bool OnLeafNode() override {
+    if (!session::IsServed(ListenerId::kLeafWebsocket, session().context().settings->options)) {
+      LogError("Not configured to accept leaf node connections");
+      return false;
+    }
+    over_limit_ = false;
+    connection_.shard_.admission().TurnIntoLink();
+    connection_.BecomeLink(ListenerId::kLeafWebsocket);
+    return true;
+  }
 
   std::string PeerText() const { return connection_.session_.identity().PeerText(); }
   void LogError(const std::string& line) {
@@ -150,6 +163,7 @@ class ClientConnection::Opening final : public transport::TlsHost,
   static constexpr uint64_t kProxyMs = 5000;  // for the first bytes, and again for the rest
 
   session::ClientSession& session() { return connection_.session_; }
+  bool is_link() { return session().leaf() != nullptr; }
   void Arm(uint64_t ms) { session().context().timers.Arm(timer_, ms); }
 
   std::unique_ptr<transport::Layer> MakeTls(TlsPointer context, bool allows_plain) {
@@ -164,9 +178,10 @@ class ClientConnection::Opening final : public transport::TlsHost,
     return layer;
   }
 
-  /// Each connection counts once: see connection_rate_limit.
+  /// Each client counts once: see connection_rate_limit.
   bool MayShakeHands() {
-    if (std::exchange(counted_, true) || connection_.shard_.AdmitHandshake()) return true;
+    if (is_link() || std::exchange(counted_, true)) return true;
+    if (connection_.shard_.admission().AdmitHandshake()) return true;
     session().CloseForThrottling();
     return false;
   }
@@ -188,10 +203,8 @@ class ClientConnection::Opening final : public transport::TlsHost,
     if (tls_ == nullptr) return session().Close(CloseReason::kReadError);
     const auto plain = [this](std::string_view bytes) { session().OnBytes(bytes, nullptr); };
     if (tls_->OnTimeout(plain)) return;
-    if (session().Logs(base::LogLevel::kDebug)) {
-      session().Log(base::LogLevel::kDebug,
-                    "TLS handshake error: read tcp ->" + PeerText() + ": i/o timeout");
-    }
+    connection_.LogEnd({.error = "TLS handshake error: read tcp ->" + PeerText() + ": i/o timeout",
+                        .level = base::LogLevel::kDebug});
     session().Close(CloseReason::kTlsHandshakeFailure);
   }
 
@@ -228,12 +241,19 @@ void ClientConnection::SetUnixPeer() {
   if (const auto process = base::PeerProcessOf(descriptor())) session_.SetProcess(*process);
 }
 
+void ClientConnection::BecomeLink(ListenerId listener) {
+  FitForLink(descriptor(), session_.context().settings->options);
+  session_.AcceptLeaf(listener);
+}
+
 void ClientConnection::Start(bool over_limit) {
   using Protocol = session::ListenerRow::Protocol;
   const session::ListenerSettings& settings = session_.listener();
   switch (session::RowOf(session_.identity().listener()).protocol) {
-    case Protocol::kNats:
     case Protocol::kLeaf:
+      BecomeLink(ListenerId::kLeaves);
+      [[fallthrough]];
+    case Protocol::kNats:
       if (settings.tls == nullptr && !settings.proxy_protocol) {
         session_.Start(over_limit);
         break;
@@ -250,16 +270,21 @@ void ClientConnection::Start(bool over_limit) {
 }
 
 void ClientConnection::LeaveBooks() {
+  const bool is_link = session_.leaf() != nullptr;
   opening_.reset();
   if (session_.linked()) shard_.RecordClosed(session_);  // else it has not begun
   session_.Detach();
-  shard_.ReleaseSlot();
+  shard_.admission().Leave(is_link);
 }
 
 void ClientConnection::LogEnd(const transport::Layer::End& end) {
-  if (session_.linked()) return Connection::LogEnd(end);
   constexpr std::string_view kTls = "TLS handshake error: ";
   std::string text = end.error;
+  if (session_.linked()) {
+    if (session_.leaf() != nullptr && text.starts_with(kTls))
+      text.insert(std::string_view("TLS ").size(), "leafnode ");
+    return Connection::LogEnd({.error = std::move(text), .level = end.level});
+  }
   if (text.starts_with(kTls)) text.insert(kTls.size() - 2, " from " + opening_->PeerText());
   opening_->LogError("websocket: " + text);
 }

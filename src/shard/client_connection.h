@@ -1,4 +1,4 @@
-// A client's connection.
+// An accepted connection of a client or a leaf node.
 #pragma once
 
 #include <memory>
@@ -25,6 +25,7 @@ class ClientConnection final : public Connection {
  private:
   class Opening;
 
+  void BecomeLink(session::ListenerId listener);
   void LeaveBooks() override;
   void LogEnd(const transport::Layer::End& end) override;
 

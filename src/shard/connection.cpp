@@ -11,6 +11,7 @@
 #include "io/send_now.h"
 #include "io/tcp_progress.h"
 #include "shard/shard.h"
+#include "transport/layer_stack.h"
 
 namespace martlet::shard {
 
@@ -33,10 +34,18 @@ size_t CutParts(std::span<iovec> parts, size_t bytes) {
 void Connection::Open() {
   arrival_ = shard_.arrivals().NewWatch(fd_.get());
   if (layered_ != nullptr) {
-    layered_->layer->Open();
+    layered_->layer->Open([this](std::string_view first) { layered_->wire.Append(first); });
     Offload();
   }
   shard_.loop().Receive(receive_, fd_.get());
+}
+
+void Connection::PushLayer(std::unique_ptr<transport::Layer> layer) {
+  if (layered_ == nullptr) SetLayer(std::make_unique<transport::LayerStack>());
+  static_cast<transport::LayerStack&>(*layered_->layer)
+      .Push(std::move(layer), [this](std::string_view first) { layered_->wire.Append(first); });
+  Offload();
+  session_.Touch();
 }
 
 void Connection::OnReceive(const io::Completion& done) {

@@ -19,8 +19,9 @@ namespace martlet::shard {
 
 class Shard;
 
-/// One connection's socket. Derived classes add the session of a client (client_connection.h) or a
-/// route (route_connection.h). There can be a layer between socket and session.
+/// One connection's socket. Derived classes add the session of a client (client_connection.h), a
+/// link (dialed_link.h) or a route (route_connection.h). There can be a layer between socket and
+/// session.
 ///
 ///   socket ──> Decode ──> session ──> its output ──> Encode ──> wire ──> socket
 ///
@@ -66,6 +67,14 @@ class Connection : public delivery::Transport {
   void SetLayer(std::unique_ptr<transport::Layer> layer) {
     layered_ = std::make_unique<Layered>(std::move(layer), session_.core().pool);
   }
+  /// After Open(), instead of SetLayer(): adds a layer on the side of the session.
+  /// REQUIRES: !is_sending(), if it is the first.
+  void PushLayer(std::unique_ptr<transport::Layer> layer);
+  /// Whether output of the session waits, or is with the kernel.
+  bool is_sending() const {
+    return !session_.outbound().empty() || (layered_ == nullptr && send_.in_flight());
+  }
+  bool has_input_ended() const { return input_end_.has_value(); }
   /// Before Open(). The socket has no acknowledgements, and refuses output as soon as its peer has
   /// closed.
   void SetUnixSocket() { is_unix_ = true; }

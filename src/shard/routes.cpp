@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <chrono>
 #include <memory>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <sys/socket.h>
 #include <utility>
 #include <variant>
@@ -13,6 +11,7 @@
 #include "base/net_address.h"
 #include "shard/route_connection.h"
 #include "shard/shard.h"
+#include "shard/socket_options.h"
 
 namespace martlet::shard {
 namespace {
@@ -30,34 +29,13 @@ s2::Level LevelOf(cluster::CompressionMode mode) {
   }
 }
 
-#ifndef TCP_RTO_MAX_MS
-#define TCP_RTO_MAX_MS 44
-#endif
-
-constexpr std::chrono::milliseconds kPingIntervalMax{30'000};
-
-// The kernel tries ever more seldom to send again what was lost: when a cut of three seconds is
-// over, a connection may stand still for three more. On a route it tries every second. It would
-// also give up sooner then, after 13 s; but that is for the pings to do, as in the reference.
-void HealSoon(int fd, const Options& options) {
-  constexpr int kRetryMs = 1000;
-  // Linux 6.15 has it; before, all stays as it was.
-  if (::setsockopt(fd, IPPROTO_TCP, TCP_RTO_MAX_MS, &kRetryMs, sizeof kRetryMs) != 0) return;
+void FitForRoute(int fd, const Options& options) {
+  constexpr std::chrono::nanoseconds kPingIntervalMax = std::chrono::seconds(30);
   const ClusterOptions& cluster = options.cluster;
   const auto set =
       cluster.ping_interval.count() > 0 ? cluster.ping_interval : options.ping_interval;
-  const int pings = std::max(cluster.ping_max > 0 ? cluster.ping_max : options.ping_max, 0) + 1;
-  const auto stale = std::min<std::chrono::nanoseconds>(set, kPingIntervalMax) * pings;
-  const auto patience = static_cast<unsigned>(std::clamp<int64_t>(
-      std::chrono::ceil<std::chrono::milliseconds>(stale).count(), kRetryMs, INT32_MAX));
-  ::setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &patience, sizeof patience);
-}
-
-// What waits inside the kernel delays each PING and PONG: on a slow link its usual megabytes would
-// do so for minutes. What is on its way and not acknowledged does not count.
-void KeepLittleUnsent(int fd) {
-  constexpr int kBytes = 256 << 10;
-  ::setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &kBytes, sizeof kBytes);
+  FitForServer(fd, std::min(set, kPingIntervalMax),
+               cluster.ping_max > 0 ? cluster.ping_max : options.ping_max);
 }
 
 }  // namespace
@@ -65,8 +43,7 @@ void KeepLittleUnsent(int fd) {
 RouteConnection* Routes::Adopt(const AdoptRouteRecord& record) {
   base::UniqueFd fd(record.fd);
   const std::unique_ptr<const std::string> dialed_host(record.dialed_host);
-  HealSoon(fd.get(), shard_.context().settings->options);
-  KeepLittleUnsent(fd.get());
+  FitForRoute(fd.get(), shard_.context().settings->options);
   base::SocketAddress address;
   if (::getpeername(fd.get(), address.get(), &address.length) != 0) {
     Tell(cluster::LinkClosed{record.link, proto::CloseReason::kClientClosed});

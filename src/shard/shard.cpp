@@ -89,7 +89,7 @@ void Shard::Run(const std::function<void()>& begun) {
   for (;;) {
     Turn();
     // Whoever waits for his departure alone waits no longer: nobody needs the index any more.
-    if (routes_stop_ && connections_.size() == gone_.size() && !is_listening() &&
+    if (routes_stop_ && connections_.size() == gone_.size() && !admission_.is_listening() &&
         (streams_ == nullptr || streams_->Close())) {
       break;
     }
@@ -103,7 +103,7 @@ void Shard::Run(const std::function<void()>& begun) {
   imports_.Close();
   Reap();
   stop_timer_.Disarm();
-  refusals_timer_.Disarm();
+  admission_.Close();
   drops_.Stop();
   trimmer_.Stop();
   Tell(RecordKind::kStopped);

@@ -29,6 +29,7 @@
 #include "session/system/barriers.h"
 #include "session/system/system_requests.h"
 #include "session/trace/tracer.h"
+#include "shard/admission.h"
 #include "shard/affinity.h"
 #include "shard/api_relay.h"
 #include "shard/arrivals.h"
@@ -37,7 +38,6 @@
 #include "shard/connection.h"
 #include "shard/control_messages.h"
 #include "shard/drop_report.h"
-#include "shard/listener.h"
 #include "shard/placement.h"
 #include "shard/resolver_port.h"
 #include "shard/resource_watch.h"
@@ -116,16 +116,9 @@ class Shard {
   io::Loop& loop() { return *loop_; }
   session::ShardContext& context() { return context_; }
   uint64_t now_ms() const { return now_ns_ / 1'000'000; }
-  void OnAccepted(base::UniqueFd fd, session::ListenerId listener);
-  void OnListenerClosed();
-  bool MayReportAcceptError(uint64_t pause_ms) {
-    return shared_.placement.MayReportAcceptError(now_ms(), pause_ms);
-  }
   void ResumeLater(Connection& connection) { resume_.push_back(&connection); }
   /// Runs the task on another thread, then calls FinishTask() if the connection still exists.
   void Offload(Connection& connection, std::shared_ptr<transport::Layer::Task> task);
-  /// Whether a client may begin a TLS handshake: see connection_rate_limit.
-  bool AdmitHandshake();
   /// Whether so many connections wait that some may need several turns.
   bool ManyAwaitTurns() const { return resume_.size() > 4; }
   /// It has more to send than one turn gives it.
@@ -136,10 +129,12 @@ class Shard {
   bool sends_itself() const { return sends_itself_; }
   /// A client closes; it is still in the books.
   void RecordClosed(const session::ClientSession& client) { snapshots_.Remember(client); }
-  void ReleaseSlot() { shared_.placement.Leave(id_); }
   void ReapLater(Connection& connection) { gone_.push_back(&connection); }
   /// Takes ownership of a new connection of any kind.
   void Own(Connection* connection) { connections_.insert(connection); }
+  /// Sends a notice to the control shard.
+  void Tell(delivery::RecordKind kind);
+  Admission& admission() { return admission_; }
   Routes& routes() { return routes_; }
   io::HangupWatch& hangups() { return hangups_; }
   Arrivals& arrivals() { return arrivals_; }
@@ -190,14 +185,6 @@ class Shard {
   TurnWatch::Clocks Clocks() const;
   void ReportTurn(const TurnWatch::LongTurn& turn);
 
-  // shard_admission.cpp
-  void Listen(const ListenRecord& record);
-  bool is_listening() const;
-  void StopListening();
-  void Adopt(const AdoptRecord& record);
-  void ReportRefusedHandshakes();
-  void AdoptRoute(const AdoptRouteRecord& record);
-
   // shard_records.cpp
   void DrainInbound();
   void DrainControl();
@@ -213,7 +200,6 @@ class Shard {
   void TellClientsGone();
   void StopRoutes();
   void OnStopPatience();
-  void Tell(delivery::RecordKind kind);
 
   const unsigned id_;
   Shared& shared_;
@@ -228,7 +214,6 @@ class Shard {
   session::Tracer tracer_{context_};
   Clients clients_;
   Routes routes_;
-  std::vector<std::unique_ptr<Listener>> listeners_;
   Snapshots snapshots_;
   session::SystemRequests system_requests_;
   ResolverPort resolver_port_{context_};
@@ -259,12 +244,12 @@ class Shard {
   BatchPolicy batch_policy_;
   uint64_t busy_poll_ns_ = 0;  // 0: the loop does not poll the card
   ResourceWatch resources_;
+  Admission admission_{id_, *this, shared_.placement, resources_};
   uint64_t now_ns_ = 0;  // at the beginning of the turn
   base::RunningTime running_{0};
   uint64_t waited_ns_ = 0;  // since measured_since_ns_
   uint64_t measured_since_ns_ = 0;
   base::Timer stop_timer_ = base::Timer::Bind<&Shard::OnStopPatience>(this);
-  base::Timer refusals_timer_ = base::Timer::Bind<&Shard::ReportRefusedHandshakes>(this);
 };
 
 }  // namespace martlet::shard

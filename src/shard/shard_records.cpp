@@ -70,7 +70,7 @@ void Shard::OnRecord(std::span<const char> record) {
     case RecordKind::kBarrierDone:
       return barriers_.OnRecord(delivery::DecodePlain<delivery::BarrierDoneRecord>(record));
     case RecordKind::kAdoptRoute:
-      return AdoptRoute(delivery::DecodePlain<AdoptRouteRecord>(record));
+      return admission_.Adopt(delivery::DecodePlain<AdoptRouteRecord>(record));
     case RecordKind::kRouteAction:
       if (delivery::DecodePlain<RouteActionRecord>(record).link == 0) {
         return Perform(delivery::DecodePlain<RouteActionRecord>(record));
@@ -78,11 +78,16 @@ void Shard::OnRecord(std::span<const char> record) {
       return Measured(Labour::kRoutes,
                       [&] { routes_.Perform(delivery::DecodePlain<RouteActionRecord>(record)); });
     case RecordKind::kAdopt:
-      return Adopt(delivery::DecodePlain<AdoptRecord>(record));
+      return admission_.Adopt(delivery::DecodePlain<AdoptRecord>(record));
+    case RecordKind::kAdoptLeaf:
+      return admission_.Adopt(delivery::DecodePlain<session::AdoptLeafRecord>(record));
+    case RecordKind::kCloseLeaf:
+      return clients_.CloseLink(delivery::DecodePlain<session::CloseLeafRecord>(record).close);
     case RecordKind::kListen:
-      return Listen(delivery::DecodePlain<ListenRecord>(record));
+      return admission_.Listen(delivery::DecodePlain<ListenRecord>(record));
     case RecordKind::kStopListening:
-      return StopListening();
+      if (streams_ == nullptr) admission_.StopListening();  // a stream shard has never listened
+      return;
     case RecordKind::kLameDuck:
       return streams_ != nullptr ? streams_->HandOver() : clients_.SendLameDuckInfo();
     case RecordKind::kCloseOne:
@@ -196,7 +201,8 @@ void Shard::AnswerSnapshot(const SnapshotRecord& record) {
 void Shard::BeginStop() {
   if (std::exchange(stopping_, true)) return;
   if (streams_ != nullptr) streams_->Stop();
-  if (is_listening()) StopListening();
+  admission_.BeginStop();
+  if (admission_.is_listening()) admission_.StopListening();
   clients_.CloseAll();
   context_.timers.Arm(stop_timer_, kStopPatienceMs);
 }

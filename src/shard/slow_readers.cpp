@@ -4,6 +4,7 @@
 
 #include "base/net_address.h"
 #include "io/tcp_progress.h"
+#include "session/leaf/leaf_link.h"
 
 namespace martlet::shard {
 namespace {
@@ -46,6 +47,8 @@ SlowReader DescribeSlowClient(const session::ClientSession& client) {
   const session::ClientIdentity::Words words = client.identity().words();
   reader.id = client.id();
   reader.name = words.name.substr(0, kTextBytesMax);
+  reader.is_link = client.leaf() != nullptr;
+  if (reader.is_link) reader.name = client.leaf()->peer_name().substr(0, kTextBytesMax);
   reader.user = words.user.substr(0, kTextBytesMax);
   reader.account = client.core().accounts[client.account()].name;
   reader.subject = client.core().backlog_subjects.Of(client.id(), client.backlog_episode());

@@ -31,6 +31,24 @@ TEST(Placement, IdleConnectionsSpreadEvenly) {
   EXPECT_EQ(placement.connections(), 400);
 }
 
+TEST(Placement, LinksAreLoadButDoNotCountForTheLimit) {
+  Placement placement(2);
+  const unsigned with_link = placement.AdmitLink();
+  bool over_limit = true;
+  const unsigned other = placement.Admit(1, &over_limit);
+  EXPECT_FALSE(over_limit);
+  EXPECT_NE(other, with_link);
+  EXPECT_EQ(placement.clients(with_link), 0);
+
+  placement.TurnIntoLink(other);
+  EXPECT_EQ(placement.clients(), 0);
+  EXPECT_EQ(placement.connections(), 2);
+  placement.LeaveLink(other);
+  placement.LeaveLink(with_link);
+  EXPECT_EQ(placement.connections(), 0);
+  EXPECT_EQ(placement.clients(other), 0);
+}
+
 TEST(Placement, OneShardTakesAll) {
   Placement placement(1);
   placement.SetBusy(0, 1000);
