@@ -29,10 +29,8 @@ from replay import Fail, cannot_match, escape, expand, match_json, to_regex  # n
 from security_peer import OPCODES, Peer, deflated, frame, make_certificates  # noqa: E402
 from server_process import PATIENCE_SECONDS, Server, free_port  # noqa: E402
 
-FOLDER = os.path.join(HERE, "security")
-PENDING = os.path.join(FOLDER, "pending.txt")
-LINE = re.compile(r"^(C|S|N|OPEN|CLOSE|PAUSE|SIGNAL|RELOAD|TIMEOUT|SKIP|TLS|WS|LOG|HTTP|F|W|V|E|ALERT|CHECK|REFUSE|PKI)"
-                  r"(\d*)(?::(?: (.*))?)?$")
+LINE = re.compile(r"^(C|S|N|OPEN|CLOSE|PAUSE|SIGNAL|RELOAD|TIMEOUT|SKIP|TLS|WS|LOG|HTTP|F|W|V|E|ALERT|CHECK|REFUSE|PKI"
+                  r"|A|ZIP)(\d*)(?::(?: (.*))?)?$")
 NOISE = "".join(hashlib.sha256(b"%d" % i).hexdigest() for i in range(250))  # packs to half
 
 
@@ -59,7 +57,7 @@ class Transcript:
         self.name, self.texts, self.args, self.items, self.kinds = os.path.basename(path), {}, "", [], {}
         with open(path, encoding="utf-8") as file:
             for number, line in enumerate(file.read().splitlines(), 1):
-                comment = re.match(r"#\s*(conf\d*|args|conn(\d+)):\s?(.*)$", line)
+                comment = re.match(r"#\s*(conf\d*|creds|args|conn(\d+)):\s?(.*)$", line)
                 if comment and comment[2]:
                     self.kinds[int(comment[2])] = comment[3].split()[0]
                 elif comment and comment[1] == "args":
@@ -77,6 +75,9 @@ class Transcript:
 
 class Player:
     """One transcript against one server: a method for each kind of line."""
+
+    FOLDER = "security"
+    PEER = Peer
 
     def __init__(self, transcript, command, certificates, patience):
         self.transcript, self.command, self.patience = transcript, command, patience
@@ -107,7 +108,7 @@ class Player:
             if any("state=closed" in text for *_, text in self.transcript.items):
                 Peer(self.env["port"]).sock.close()  # the recorder looked first whether somebody listens
             for number, kind, which, text in self.transcript.items:
-                self.end = time.monotonic() + self.patience
+                self.number, self.end = number, time.monotonic() + self.patience
                 try:
                     getattr(self, "on_" + kind.lower())(which, text)
                 except Fail as why:
@@ -154,10 +155,11 @@ class Player:
 
     # Connections.
 
+    def connect(self, kind):
+        return self.PEER(self.env[{"client": "port", "route": "cluster_port"}.get(kind, kind + "_port")])
+
     def on_open(self, which, _):
-        kind = self.transcript.kinds.get(which, "client")
-        port = {"client": "port", "ws": "ws_port", "http": "http_port", "route": "cluster_port"}[kind]
-        self.peers[which] = Peer(self.env[port])
+        self.peers[which] = self.connect(self.transcript.kinds.get(which, "client"))
         self.all_peers.append(self.peers[which])
         return self.peers[which]
 
@@ -206,7 +208,9 @@ class Player:
             self.expect(self.wait(peer, lambda: b"\r\n" in peer.buf), text, peer)
             if not pattern.match(peer.buf):
                 peer.buf = peer.buf.partition(b"\r\n")[2]
-        peer.buf = peer.buf[pattern.match(peer.buf).end():]
+        found = pattern.match(peer.buf)
+        self.bind(found)
+        peer.buf = peer.buf[found.end():]
 
     def on_e(self, which, text):
         peer = self.peer(which)
@@ -353,25 +357,25 @@ class Player:
         self.run_with(text, "-a", "127.0.0.1", "-p", str(free_port()))
 
 
-def play(transcript, command, certificates, patience):
+def play(player, transcript, command, certificates, patience):
     """The first difference, or ""."""
     try:
-        Player(transcript, command, certificates, patience).play()
+        player(transcript, command, certificates, patience).play()
         return ""
     except (Fail, OSError) as why:
         return str(why) or repr(why)
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+def main(player=Player, usage=__doc__):
+    parser = argparse.ArgumentParser(description=usage, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("names", nargs="*", help="those that begin so; else all that are not in pending.txt")
     parser.add_argument("--server", required=True, help="server command")
     parser.add_argument("--backends", default="io_uring,epoll")
     parser.add_argument("--half", choices=HALVES, default="both", help="only every second transcript")
     verdicts.add_arguments(parser)
     options = parser.parse_args()
-    everything = sorted(glob.glob(os.path.join(FOLDER, "[0-9]*.txt")))
-    pending = read_pending(PENDING)
+    everything = sorted(glob.glob(os.path.join(HERE, player.FOLDER, "[0-9]*.txt")))
+    pending = read_pending(os.path.join(HERE, player.FOLDER, "pending.txt"))
     if options.names:
         chosen = [path for path in everything if os.path.basename(path).startswith(tuple(options.names))]
     else:
@@ -389,11 +393,11 @@ def main():
             skipped += len(chosen)
             continue
         for path in chosen:
-            once = functools.partial(play, Transcript(path), [*command, *flags], certificates)
+            once = functools.partial(play, player, Transcript(path), [*command, *flags], certificates)
             cases.append(verdicts.Case(f"{backend}: {os.path.basename(path)}", path in timed, once))
     counts = verdicts.judge_all(cases, options)
     if not options.names:
-        print(f"PENDING {len(pending)} of {len(everything)} transcripts wait for features, see security/pending.txt")
+        print(f"PENDING {len(pending)} of {len(everything)} transcripts wait for features, see {player.FOLDER}/pending.txt")
     return verdicts.close(counts, skipped)
 
 

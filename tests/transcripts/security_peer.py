@@ -108,9 +108,11 @@ def deflated(data):
 class Peer:
     """One connection. `buf` is what the server has said, out of its frames and records."""
 
-    def __init__(self, port):
+    def __init__(self, port=None, sock=None):
+        """With `sock` the server has dialled, and is the client of TLS and WebSocket."""
+        self.sock, self.is_dialed = sock, sock is not None
         deadline = time.monotonic() + 3
-        while True:  # some ports open a moment after that for clients
+        while not self.is_dialed:  # some ports open a moment after that for clients
             try:
                 self.sock = socket.create_connection(("127.0.0.1", port), 5)
                 break
@@ -118,6 +120,7 @@ class Peer:
                 if time.monotonic() > deadline:
                     raise
                 time.sleep(0.03)
+        self.sock.settimeout(5)
         self.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.buf, self.raw, self.eof, self.alert = b"", b"", False, ""
         self.tls = self.framed = False
@@ -140,7 +143,7 @@ class Peer:
         self.feed(data)
 
     def begin_tls(self, context, name):
-        self.sock = context.wrap_socket(self.sock, server_hostname=name)
+        self.sock = context.wrap_socket(self.sock, server_side=self.is_dialed, server_hostname=name)
         self.tls = True
 
     def fill(self, seconds):
@@ -167,7 +170,7 @@ class Peer:
 
     def feed(self, data):
         if not self.framed:
-            self.buf += data
+            self.take(data)
             return
         self.raw += data
         while len(self.raw) >= 2:
@@ -175,11 +178,14 @@ class Peer:
             width = {126: 2, 127: 8}.get(count, 0)
             if width:
                 count, begin = int.from_bytes(self.raw[2:2 + width], "big"), 2 + width
-            if self.raw[1] & 128:
-                raise Fail("masked frame from the server")
+            if bool(self.raw[1] & 128) != self.is_dialed:
+                raise Fail("unmasked frame from a leaf node" if self.is_dialed else "masked frame from the server")
+            begin += 4 * self.is_dialed
             if len(self.raw) < begin + count:
                 return
             first, payload = self.raw[0], self.raw[begin:begin + count]
+            if self.is_dialed:
+                payload = bytes(byte ^ self.raw[begin - 4 + at % 4] for at, byte in enumerate(payload))
             self.raw = self.raw[begin + count:]
             self.take_frame(first, payload)
 
@@ -194,7 +200,11 @@ class Peer:
             if not first & 128:
                 return
             payload, self.part = zlib.decompressobj(-15).decompress(self.part + b"\0\0\xff\xff"), b""
-        self.buf += payload
+        self.take(payload)
+
+    def take(self, data):
+        """What the frames and records held."""
+        self.buf += data
 
     def take_control(self):
         """The next control frame in words: `close 1002 why`."""
