@@ -76,7 +76,9 @@ struct Routes::Performer {
                     .exports = std::move(wish.exports),
                     .without = std::move(wish.without),
                     .checks = wish.checks,
-                    .traces = wish.traces});
+                    .traces = wish.traces,
+                    .leaf_origins = wish.leaf_origins,
+                    .leaf_unsub_origins = wish.leaf_unsub_origins});
   }
   void operator()(cluster::Reassign& wish) const {
     route.interest().OnPeerPermissions(std::move(wish.exports));

@@ -123,6 +123,7 @@ void Shard::OnRecord(std::span<const char> record) {
     case RecordKind::kStopped:
     case RecordKind::kSettingsTaken:
     case RecordKind::kRouteEvent:
+    case RecordKind::kLeafEvent:
     case RecordKind::kCheckPassword:
     case RecordKind::kClientsChanged:
     case RecordKind::kAccountsTaken:
