@@ -1,10 +1,11 @@
-// A stranger's bytes against the parser of routes: whole, and cut into pieces.
+// A stranger's bytes against the parser of routes and links: whole, and cut into pieces.
 //
 // Input: one byte of settings, one of cuts (fuzz::Cuts), then the stream.
 //   bits 0-1  control line limit     bit 3  LS- names its origin
 //   bit 2     the route is dedicated to an account, no account token
 //   bit 4     a CONNECT turns that over
 //   bit 5     the caller of the second parser stops after each operation
+//   bit 6     it is a link to a leaf node or a hub, with a payload limit
 //
 // The first parser takes runs, the second one operation after the other.
 //
@@ -36,6 +37,8 @@ struct Settings {
     limits.control_line_bytes_max = kLines[bits & 3];
     limits.account_omitted = (bits & 4) != 0;
     limits.leaf_unsub_origin = (bits & 8) != 0;
+    limits.is_leaf_link = (bits & 64) != 0;
+    limits.payload_bytes_max = 100;
   }
 };
 
@@ -118,6 +121,7 @@ class Run {
       case RouteParser::Result::kError:
         CHECK(parser_.error().error != RouteParseError::kNone);
         CHECK(!RouteErrorText(parser_.error()).empty());
+        CHECK(!LeafErrorText(parser_.error()).empty());
         transcript_.Add(parser_.error());
         CHECK(parser_.Next(limits_, op) == RouteParser::Result::kError);
         failed_ = true;
@@ -147,6 +151,8 @@ class Run {
     CHECK(op.has_queue == (names > 0));
     CHECK(op.weight == 0 || names == 1);
     CHECK(!limits_.account_omitted || op.account.empty());
+    CHECK(!limits_.is_leaf_link || (op.account.empty() && op.origin.empty() &&
+                                    op.payload.size() <= limits_.payload_bytes_max));
     if (!IsMessage(op.kind)) return;
     CHECK(!op.subject.empty());
     CHECK(op.payload.data()[op.payload.size()] == '\r');

@@ -1,4 +1,5 @@
 """Imports whose two sides are on different members, either of which may be nats-server."""
+import contextlib
 import json
 
 import pytest
@@ -104,15 +105,17 @@ def test_a_trace_follows_the_imports_that_allow_it(members, user):
         assert subscriber.next().subject.endswith(subject)
 
 
+BOTH = accounts("{user: deaf, password: p, permissions: {subscribe: {deny: 'own.secret'}}}",
+                A="exports: [{stream: 'd.*'}, {service: 'd.*'}]",
+                B="exports: [{stream: 'in'}], imports: [{service: {account: A, subject: 'd.*'}}]",
+                C="imports: [{stream: {account: A, subject: 'd.*'}}, {stream: {account: B, subject: 'in'}}]")
+
+
 @pytest.fixture
 def martlets(server_command):
     """Two members with two shards each, and a user `deaf` in account B."""
-    top = accounts("{user: deaf, password: p, permissions: {subscribe: {deny: 'own.secret'}}}",
-                   A="exports: [{stream: 'd.*'}, {service: 'd.*'}]",
-                   B="exports: [{stream: 'in'}], imports: [{service: {account: A, subject: 'd.*'}}]",
-                   C="imports: [{stream: {account: A, subject: 'd.*'}}, {stream: {account: B, subject: 'in'}}]")
     kind = own_kind([*server_command, "--shards", "2"])
-    with Configured(kind, "one", top=top) as first, Configured(kind, "two", [first.route_port], top=top) as second:
+    with Configured(kind, "one", top=BOTH) as first, Configured(kind, "two", [first.route_port], top=BOTH) as second:
         mesh([first, second])
         yield first, second
 
@@ -151,3 +154,28 @@ def test_a_queue_message_that_all_refuse_does_not_circle(martlets, user, member_
 
     assert routed(martlets[1].json("/routez")) - routed(before) < 70
     assert [member.received() for member in members] == [[], []]
+
+
+@pytest.mark.parametrize("service_at", range(4))
+def test_importers_with_the_queue_name_of_a_service_take_none_of_its_requests(server_command, user, service_at):
+    with contextlib.ExitStack() as stack:
+        members = []
+        for number in range(4):
+            members.append(stack.enter_context(
+                Configured(own_kind(server_command), f"M{number}", [m.route_port for m in members[:1]], top=BOTH)))
+        mesh(members)
+        caller, exporter = user(members[0], "b"), user(members[0], "a")
+        importers = [user(member, "c").subscribe("d.*", queue="q") for member in members]
+        service = user(members[service_at], "a").subscribe("d.ask", queue="q")
+        watchers = [user(member, "a").subscribe("d.ask").subscribe("mark", 2) for member in members]
+        for watcher in watchers:
+            wait_for_path(exporter, "mark", watcher)
+        for watcher in watchers:
+            watcher.received()
+        for number in range(200):
+            caller.publish("d.ask", b"%d" % number)
+        assert sorted(int(service.next().body) for _ in range(200)) == list(range(200))
+        caller.publish("d.ask", b"200")
+        for watcher in watchers:
+            assert [int(watcher.next().body) for _ in range(201)] == list(range(201))
+        assert [importer.received() for importer in importers] == [[]] * 4

@@ -2,6 +2,8 @@
 test('delivery', executable('delivery_test',
   ['carried_accounts_test.cpp',
    'chunk_pool_test.cpp',
+   'interest_table_test.cpp',
+   'link_rules_test.cpp',
    'message_writer_test.cpp',
    'outbound_test.cpp',
    'output_budget_test.cpp',

@@ -1,0 +1,116 @@
+#include "leaf/interest_table.h"
+
+#include <map>
+#include <memory>
+#include <string>
+#include <tuple>
+#include <vector>
+
+#include <gtest/gtest.h>
+
+#include "base/random.h"
+
+namespace martlet::leaf {
+namespace {
+
+using Known = std::map<std::pair<std::string, std::string>, uint32_t>;
+
+// Holds the peer to the protocol: nats-server counts a repeated LS+ twice.
+struct Peer final : InterestTable::Listener {
+  Peer(bool spoke, bool isolated, uint64_t its_origin)
+      : Listener(spoke, isolated, its_origin),
+        is_spoke(spoke),
+        is_isolated(isolated),
+        origin(its_origin) {}
+  void Tell(std::string_view subject, std::string_view queue, uint32_t weight) override {
+    const Known::key_type key(subject, queue);
+    EXPECT_NE(known.contains(key) ? known[key] : 0, weight) << subject << " " << queue;
+    known[key] = weight;
+    if (weight == 0) known.erase(key);
+  }
+  const bool is_spoke, is_isolated;
+  const uint64_t origin;
+  bool knows_all = false;
+  Known known;
+};
+
+using Shares = std::map<std::tuple<size_t, std::string, std::string>, uint32_t>;
+
+// The table of docs/internals/spec/leafnodes.md section 2.2.
+Known Expected(const Peer& peer, const std::vector<Share>& sources, const Shares& shares) {
+  Known expected;
+  for (const auto& [key, weight] : shares) {
+    const auto& [number, subject, queue] = key;
+    const Share& share = sources[number];
+    const bool is_of_link = share.holder != Holder::kOwn && share.holder != Holder::kRoute;
+    const bool goes_up = share.holder == Holder::kOwn || share.holder == Holder::kDownlink ||
+                         (is_of_link && subject == "$LDS.x");
+    if (weight == 0 || share.origin == peer.origin || (is_of_link && peer.is_isolated) ||
+        (peer.is_spoke && !goes_up)) {
+      continue;
+    }
+    uint32_t& sum = expected[{subject, queue}];
+    sum = queue.empty() ? 1 : sum + weight;
+  }
+  return expected;
+}
+
+TEST(InterestTable, EachLinkKnowsExactlyWhatItShould) {
+  std::vector<Share> sources = {{Holder::kOwn, 0, 0},      {Holder::kOwn, 1, 0},
+                                {Holder::kRoute, 2, 0},    {Holder::kRoute, 3, 0},
+                                {Holder::kDownlink, 4, 0}, {Holder::kUplink, 5, 0}};
+  for (uint64_t i = 0; i < 15; ++i)
+    sources.push_back({i < 3   ? Holder::kRoutedLink
+                       : i < 5 ? Holder::kUplink
+                               : Holder::kDownlink,
+                       10 + i, 1 + i % 4});
+  const std::vector<std::string> subjects = {"a", "a.b", "a.>", "b", "$LDS.x"};
+  for (uint64_t seed = 1; seed <= 60; ++seed) {
+    SCOPED_TRACE(seed);
+    base::Random random(seed);
+    InterestTable table;
+    Shares shares;
+    std::vector<std::unique_ptr<Peer>> peers;
+    for (int step = 0; step < 600 && !HasFailure(); ++step) {
+      const uint32_t what = random.Below(20);
+      if (what == 0 && peers.size() < 8) {
+        table.Add(*peers.emplace_back(std::make_unique<Peer>(
+            random.Below(3) == 0, random.Below(4) == 0, 1 + random.Below(5))));
+      } else if (what < 5 && !peers.empty()) {
+        const auto peer = peers.begin() + random.Below(static_cast<uint32_t>(peers.size()));
+        (*peer)->knows_all = table.Continue(**peer, 1 + random.Below(3));
+        if (random.Below(12) != 0) continue;
+        table.Remove(**peer);
+        peers.erase(peer);
+      } else {
+        const size_t number = random.Below(static_cast<uint32_t>(sources.size()));
+        const std::string& subject = subjects[random.Below(5)];
+        const std::string queue = random.Below(3) == 0 ? "q" : "";
+        // Seeds differ in how crowded their filters are.
+        const bool wants = random.Below(static_cast<uint32_t>(2 + seed % 12)) == 0;
+        const uint32_t weight = !wants ? 0 : queue.empty() ? 1 : 1 + random.Below(3);
+        shares[{number, subject, queue}] = weight;
+        if (weight == 0) shares.erase({number, subject, queue});
+        table.Set(sources[number], subject, queue, weight);
+      }
+      for (const auto& peer : peers) {
+        if (!peer->knows_all) continue;
+        EXPECT_EQ(peer->known, Expected(*peer, sources, shares));
+      }
+    }
+  }
+}
+
+TEST(InterestTable, ANewLinkHearsOfNewInterestBeforeTheRest) {
+  InterestTable table;
+  table.Set({}, "old", "", 1);
+  Peer peer(false, false, 1);
+  table.Add(peer);
+  table.Set({}, "reply", "", 1);
+  EXPECT_EQ(peer.known, (Known{{{"reply", ""}, 1}}));
+  EXPECT_TRUE(table.Continue(peer, 10));
+  EXPECT_EQ(peer.known.size(), 2U);
+}
+
+}  // namespace
+}  // namespace martlet::leaf
