@@ -139,8 +139,8 @@ void Delivery::PublishRouted(const Message& message, std::string_view queues, ui
   Source source = {.client = nullptr, .id = route, .shard = core_.shard, .origin = Origin::kRoute};
   if (TakeMark(kForClientsOnly, queues)) source.origin = Origin::kRoutedResponse;
   if (queues.starts_with(kPassedOnMark)) [[unlikely]] {
-    if (const uint32_t rank = PeerFanout::TakeRank(queues))
-      return PublishPassedOn(message, proto::TakeQueue(queues), source, rank);
+    source.passed_rank = PeerFanout::TakeRank(queues);
+    if (source.passed_rank != 0) return PublishPassedOn(message, proto::TakeQueue(queues), source);
   }
   const bool in_one = message.count == 1 || (queues.empty() && local_.RunGoesInOneToPlain(match));
   if (in_one) return PublishRoutedOne(message, queues, source, match);
@@ -173,7 +173,7 @@ void Delivery::PublishRoutedOne(const Message& message, std::string_view queues,
     core_.delivery_steps += kFindGroupSteps;
     if (group == nullptr) continue;
     delivered |= queues_.DeliverOneToGroup(*group, message, source, 0) ||
-                 queues_.PassOn(*group, message, source, 0);
+                 queues_.PassOn(*group, message, source);
   }
   if (peers_.has_targets()) {
     peers_.SendToTargets(message, source);
@@ -187,14 +187,13 @@ void Delivery::PublishRoutedOne(const Message& message, std::string_view queues,
 }
 
 // The plain subscriptions have had their copy from the first server.
-void Delivery::PublishPassedOn(const Message& run, std::string_view queue, const Source& source,
-                               uint32_t rank) {
+void Delivery::PublishPassedOn(const Message& run, std::string_view queue, const Source& source) {
   for (uint32_t i = 0; i < run.count; ++i) {
     const Message message = run.Part(i, 1);
     const MatchResult::Group* const group =
         core_.cache.Match(message.account, message.subject).FindGroup(queue);
     if (group == nullptr || !(queues_.DeliverOneToGroup(*group, message, source, 0) ||
-                              queues_.PassOn(*group, message, source, rank))) {
+                              queues_.PassOn(*group, message, source))) {
       core_.stats.lost_interest.Add();
     }
     peers_.SendToTargets(message, source);

@@ -108,7 +108,7 @@ class Delivery {
   void PublishRoutedOne(const Message& message, std::string_view queues, const Source& source,
                         const subject::MatchResult& match);
   [[gnu::cold]] void PublishPassedOn(const Message& run, std::string_view queue,
-                                     const Source& source, uint32_t rank);
+                                     const Source& source);
   void OnMessage(const MessageRecord& record);
 
   ShardCore& core_;

@@ -85,6 +85,7 @@ struct Source {
   /// The message goes only to filters that the match on the publisher's shard is sure to have seen.
   uint64_t as_of = UINT64_MAX;
   Origin origin = Origin::kClient;
+  uint32_t passed_rank = 0;  // of a message that a peer has passed on; see PeerFanout::PassOn()
 
   const OriginRules& rules() const { return kOriginRules[static_cast<size_t>(origin)]; }
 };

@@ -87,13 +87,14 @@ void PeerFanout::SendToRoute(RouteKey route, std::string_view queues, const Mess
 }
 
 bool PeerFanout::PassOn(const MatchResult::Group& group, const Message& message,
-                        const Source& source, uint32_t rank, bool have_left) {
+                        const Source& source, bool have_left) {
   const Filter* next = nullptr;
   const Filter* other = nullptr;
   const auto consider = [&](const Filter& filter) {
     if (filter.weight() == 0) return;
     if (filter.rank() == 0 && other == nullptr) other = &filter;
-    if (filter.rank() > rank && (next == nullptr || filter.rank() < next->rank())) next = &filter;
+    if (filter.rank() > source.passed_rank && (next == nullptr || filter.rank() < next->rank()))
+      next = &filter;
   };
   for (const Filter* filter : group.remote) consider(*filter);
   for (const Filter* filter : group.leaves) {

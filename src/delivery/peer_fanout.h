@@ -34,11 +34,12 @@ class PeerFanout {
   /// ShardFanout::Forward.
   void SendToRoute(subject::RouteKey route, std::string_view queues, const Message& message,
                    const Source& source, SharedPayload*& shared);
-  /// Nobody here has taken the message: the next Martlet above `rank` that has members gets it,
-  /// maybe the one that it came from. So it visits each of them at most once. Another kind of
-  /// server would not keep that order, and gets it only if the members here `have_left`.
+  /// Nobody here has taken the message: the next Martlet above the source's `passed_rank` that has
+  /// members gets it, maybe the one that it came from. So it visits each of them at most once.
+  /// Another kind of server would not keep that order, and gets it only if the members here
+  /// `have_left`.
   bool PassOn(const subject::MatchResult::Group& group, const Message& message,
-              const Source& source, uint32_t rank, bool have_left);
+              const Source& source, bool have_left);
   /// Removes the mark of PassOn() from the front, and returns its rank. 0: there is none.
   static uint32_t TakeRank(std::string_view& queues);
   /// A message of another shard for a route of this one.

@@ -86,15 +86,16 @@ bool QueueDelivery::FindConditionalTaker(const MatchResult::Group& group, unsign
                                                            Search search) {
   uint32_t reserved = 0;
   if (!FindTaker(group, shard, message, search, reserved)) return false;
-  MessageRecord record = {.kind = RecordKind::kQueuePick,
-                          .publisher = source.id,
-                          .tried = tried,
-                          .publisher_shard = static_cast<uint8_t>(source.shard),
-                          .as_of = source.client == nullptr ? 0 : source.client->traffic().in_msgs,
-                          .route = reserved,
-                          .origin = source.origin,
-                          .queue = group.queue,
-                          .message = message};
+  MessageRecord record = {
+      .kind = RecordKind::kQueuePick,
+      .publisher = source.id,
+      .tried = tried,
+      .publisher_shard = static_cast<uint8_t>(source.shard),
+      .as_of = source.client == nullptr ? source.passed_rank : source.client->traffic().in_msgs,
+      .route = reserved,
+      .origin = source.origin,
+      .queue = group.queue,
+      .message = message};
   SharedPayload* shared = nullptr;
   shards_.Forward(shard, record, shared);
   if (shared != nullptr) shared->Release();
@@ -240,7 +241,10 @@ void QueueDelivery::OnQueuePick(const MessageRecord& record) {
 void QueueDelivery::OnBounce(const MessageRecord& record) {
   const auto client = core_.clients.find(record.publisher);
   Recipient* publisher = client == core_.clients.end() ? nullptr : client->second;
-  const Source source = {publisher, record.publisher, core_.shard, UINT64_MAX, record.origin};
+  const Source source = {
+      publisher,     record.publisher,
+      core_.shard,   UINT64_MAX,
+      record.origin, IsRouted(record.origin) ? static_cast<uint32_t>(record.as_of) : 0};
   const MatchResult& match = core_.cache.Match(record.message.account, record.message.subject);
   if (const MatchResult::Group* group = match.FindGroup(record.queue)) {
     // It cannot be delivered in order any more, so it shares the fate of the broken connection's
@@ -251,8 +255,8 @@ void QueueDelivery::OnBounce(const MessageRecord& record) {
     if (DeliverOneToGroup(*group, record.message, source, record.tried)) {
       return peers_.SendToTargets(record.message, source);
     }
-    if (IsRouted(source.origin) && record.route != kRefusedByMembers &&
-        PassOn(*group, record.message, source, 0))
+    if (IsRouted(source.origin) &&
+        PassOn(*group, record.message, source, record.route == kRefusedByMembers))
       return;
   }
   core_.stats.lost_interest.Add();
@@ -262,15 +266,15 @@ void QueueDelivery::OnBounce(const MessageRecord& record) {
 }
 
 bool QueueDelivery::PassOn(const MatchResult::Group& group, const Message& message,
-                           const Source& source, uint32_t rank) {
-  bool refuses = HasRefusingMember(group, core_.shard, message);
+                           const Source& source, bool was_refused) {
+  bool refuses = was_refused || HasRefusingMember(group, core_.shard, message);
   for (const Filter* filter : group.filters) {
     for (unsigned shard = 0; shard < core_.index.shards(); ++shard) {
       const QueueRoster* const roster = RosterOf(*filter, shard);
       refuses |= roster != nullptr && roster->Refuses(message, group.queue);
     }
   }
-  return peers_.PassOn(group, message, source, rank, !refuses && group.leaves.empty());
+  return peers_.PassOn(group, message, source, !refuses && group.leaves.empty());
 }
 
 // Fills `draw_` with the members of this shard that take messages. False when one of them may

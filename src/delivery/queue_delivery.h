@@ -70,7 +70,7 @@ class QueueDelivery {
 
   /// For a message from another server that nobody here has taken; see PeerFanout::PassOn().
   bool PassOn(const subject::MatchResult::Group& group, const Message& message,
-              const Source& source, uint32_t rank);
+              const Source& source, bool was_refused = false);
 
  private:
   bool FindTaker(const subject::MatchResult::Group& group, unsigned shard, const Message& message,

@@ -106,8 +106,9 @@ struct MessageRecord {
   subject::ShardSet tried = 0;  // kQueuePick, kBounce: shards that had no member left
   uint8_t publisher_shard = 0;
   uint32_t copies = 0;  // that the receiver makes, if it is known that there are many
-  // A pick has the number of messages that its client has published in place of `as_of`, and the
-  // member that it is reserved for (MemberConditions::id) in place of `route`.
+  // A pick has the number of messages that its client has published, or Source::passed_rank, in
+  // place of `as_of`, and the member that it is reserved for (MemberConditions::id) in place of
+  // `route`.
   uint64_t as_of = 0;           // of the match that sent it here (subject_index.h, Beginnings)
   subject::RouteKey route = 0;  // kRouted
   uint64_t read_ns = 0;         // when the turn began that has sent it

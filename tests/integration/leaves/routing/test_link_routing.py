@@ -110,11 +110,11 @@ def test_a_late_route_hears_of_links_and_a_lost_link_leaves_nothing(nodes, flags
     leaf = nodes.leaf(first, more="ignore_discovered_servers: true")
     subscriber = user(leaf).subscribe("news")
     local = user(first).subscribe("news")
-    second.stop()
+    second.kill()
     second.start()
     publisher = user(second).subscribe("in")
     wait_for_path(publisher, "news", subscriber)
-    leaf.stop()
+    leaf.kill()
     first.wait_for_links(0)
     local.received()
     wait_for_path(publisher, "news", local)
@@ -127,7 +127,7 @@ def sharing(imports="{stream: {account: A, subject: 'ev.>'}, prefix: a}"):
                     B=f"imports: [{{service: {{account: A, subject: svc}}, to: call}}, {imports}]")
 
 
-def test_imports_reach_a_leaf_once_from_any_member_and_follow_reloads(nodes, flags, user):
+def test_imports_reach_a_leaf_once_from_any_member_and_follow_reloads(nodes, flags, user, own):
     hubs = nodes.cluster("H", (None, None), accepts=True, top=sharing(), flags=flags)
     leaf = nodes.leaf(hubs[1], user="b", more="ignore_discovered_servers: true")
     subscriber, wide, stranger = user(leaf).subscribe("a.ev.*"), user(leaf).subscribe("*.ev.>"), user(hubs[1], "c")
@@ -176,7 +176,7 @@ def test_one_cluster_may_talk_to_itself_through_an_import(nodes, flags, user):
     assert until_last(subscriber) == [b"one"]
 
 
-def test_a_mapping_reaches_the_groups_behind_it_and_follows_reloads(nodes, flags, user):
+def test_a_mapping_reaches_the_groups_behind_it_and_follows_reloads(nodes, flags, user, own):
     hub = nodes.hub(flags=flags)
     publisher, worker = user(nodes.leaf(hub).wait_for_links()).subscribe("in"), user(hub).subscribe("new.*", queue="q")
     hub.change(top="mappings: {'old.*': 'new.$1'}")
