@@ -17,6 +17,7 @@ fuzz_targets = [
   ['jetstream', jetstream_dep],
   ['jetstream_turns', jetstream_dep],
   ['journal', store_dep],
+  ['leaf_info', leaf_dep],
   ['mesh', cluster_dep],
   ['message_log', store_dep],
   ['notes', jetstream_dep],
@@ -25,6 +26,7 @@ fuzz_targets = [
   ['proxy_header', transport_dep],
   ['raft_frames', raft_dep],
   ['request_headers', session_dep],
+  ['response_head', transport_dep],
   ['route_info', proto_dep],
   ['route_parser', proto_dep],
   ['s2_block', s2_dep],
@@ -38,6 +40,7 @@ fuzz_targets = [
   ['transform', subject_dep],
   ['url', base_dep],
   ['user_jwt', auth_dep],
+  ['websocket_answer', transport_dep],
   ['websocket_frames', transport_dep],
   ['websocket_upgrade', transport_dep],
 ]
