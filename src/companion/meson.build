@@ -7,5 +7,6 @@ if get_option('companion')
   subdir('tune')
   subdir('report')
   subdir('compare')
+  subdir('migrate')
   subdir('cli')
 endif

@@ -180,7 +180,7 @@ absl::StatusOr<int> Import(const ImportFlags& flags) {
 
 void AddJetStreamCommand(CLI::App& app, Program& program) {
   auto flags = std::make_shared<ImportFlags>();
-  CLI::App* jetstream = app.add_subcommand("jetstream", "Streams in the files of a server");
+  CLI::App* jetstream = app.add_subcommand("jetstream", "Take over the streams of a nats-server");
   jetstream->require_subcommand(1);
   CLI::App* command = jetstream->add_subcommand(
       "import",
@@ -198,6 +198,7 @@ void AddJetStreamCommand(CLI::App& app, Program& program) {
   command->add_flag("--keep-replicas", flags->keeps_replicas,
                     "For a cluster: keep the replica counts, instead of reducing them to one");
   command->callback([&program, flags] { program.run = [flags] { return Import(*flags); }; });
+  AddMigrateCommand(*jetstream, program);
 }
 
 }  // namespace martlet::cli

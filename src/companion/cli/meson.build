@@ -21,6 +21,8 @@ cli_lib = static_library('cli',
   'log.cpp',
   'main_command.cpp',
   'message_source.cpp',
+  'migrate_api.cpp',
+  'migrate_command.cpp',
   'program.cpp',
   'pub_command.cpp',
   'reply_command.cpp',
@@ -37,6 +39,6 @@ cli_lib = static_library('cli',
   'tune_command.cpp',
   'units.cpp',
   # Each block compiles all of CLI11, so there are only two.
-  override_options: cold_options + ['unity_size=19'],
-  dependencies: [precompiled_dep, compare_dep, report_dep, config_dep, ops_dep, jetstream_dep, sim_dep, tune_dep, cli11_dep])
-cli_dep = declare_dependency(link_with: cli_lib, dependencies: [compare_dep, report_dep, config_dep, ops_dep, jetstream_dep, sim_dep, tune_dep, cli11_dep])
+  override_options: cold_options + ['unity_size=20'],
+  dependencies: [precompiled_dep, compare_dep, report_dep, config_dep, ops_dep, migrate_dep, sim_dep, tune_dep, cli11_dep])
+cli_dep = declare_dependency(link_with: cli_lib, dependencies: [compare_dep, report_dep, config_dep, ops_dep, migrate_dep, sim_dep, tune_dep, cli11_dep])

@@ -19,6 +19,7 @@ void AddDiagnoseCommands(CLI::App& app, Program& program);
 void AddDoctorCommand(CLI::App& app, Program& program);
 void AddTuneCommand(CLI::App& app, Program& program);
 void AddJetStreamCommand(CLI::App& app, Program& program);
+void AddMigrateCommand(CLI::App& jetstream, Program& program);
 void AddSimCommand(CLI::App& app, Program& program);
 
 }  // namespace martlet::cli

@@ -1,0 +1,15 @@
+migrate_lib = static_library('migrate',
+  'answers.cpp',
+  'comparison.cpp',
+  'consumer_plan.cpp',
+  'json_object.cpp',
+  'link_probe.cpp',
+  'migration.cpp',
+  'positions.cpp',
+  'stream_plan.cpp',
+  'survey.cpp',
+  'transfer.cpp',
+  'verifier.cpp',
+  override_options: cold_options + ['unity_size=20'],
+  dependencies: [precompiled_dep, client_dep, jetstream_dep])
+migrate_dep = declare_dependency(link_with: migrate_lib, dependencies: [client_dep, jetstream_dep])
