@@ -11,6 +11,9 @@
 #include "companion/cli/indented_json.h"
 #include "companion/cli/jetstream_text.h"
 #include "companion/client/jetstream_answers.h"
+#include "companion/migrate/comparison.h"
+#include "companion/migrate/consumer_plan.h"
+#include "companion/migrate/stream_plan.h"
 #include "input.h"
 
 namespace {
@@ -19,6 +22,24 @@ void CheckPrintable(std::string_view text) {
   CHECK(std::none_of(text.begin(), text.end(), [](char c) {
     return (static_cast<unsigned char>(c) < ' ' && c != '\n') || c == '\x7f';
   }));
+}
+
+void CheckMigration(std::string_view text) {
+  using namespace martlet::migrate;
+  const Answer answer = ReadAnswer(text);
+  if (const auto stream = ReadStream(answer); stream.ok()) {
+    CHECK(PlanStream(*stream, nullptr).action != Action::kNothing);
+    CHECK(StrideFor(stream->state) > 0);
+    const auto copy = JsonObject::Read(MirrorConfig(*stream, {"api", ""}, 7, true).Write());
+    CHECK(copy && ReadMarker(*copy).verified == 7);
+  }
+  if (const auto consumer = ReadConsumer(answer); consumer.ok()) {
+    CHECK(JsonObject::Read(ConsumerRequest("S", *consumer, true)).has_value());
+  }
+  if (const auto message = ReadMessage(answer, 1); message.ok()) {
+    CHECK(DifferenceOf(*message, *message).empty());
+    CHECK(!IsExpiring(*message, 0) || !message->headers.empty());
+  }
 }
 
 }  // namespace
@@ -38,6 +59,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (const auto answer = client::ReadApiAnswer(text); !answer.ok()) {
     CHECK(!answer.status().message().empty());
   }
+  CheckMigration(text);
   const auto info = client::Members::Read(text);
   if (!info.ok()) return 0;
   CheckPrintable(cli::StreamText(*info, false));

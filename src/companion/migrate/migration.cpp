@@ -474,10 +474,12 @@ absl::StatusOr<Outcome> Migration::Promote() {
   for (const Answer& answer : target_.AskAll(updates, Api::kWindowMax)) {
     const absl::StatusOr<StreamFacts> copy = ReadStream(answer);
     if (!copy.ok()) return copy.status();
-    if (copy->state.last >= ReadMarker(copy->config).promoted.last) continue;
-    return absl::DataLossError("stream " + copy->name +
-                               " would reuse sequences: the target is not a current "
-                               "martlet-server. Delete the stream there");
+    const Fingerprint wanted = ReadMarker(copy->config).promoted;
+    const std::string difference =
+        Movement({wanted.last, wanted.messages}, {copy->state.last, FingerprintOf(*copy).messages});
+    if (difference.empty()) continue;
+    return absl::DataLossError("the promotion has changed the copy of " + copy->name + ": " +
+                               difference + "; delete it on the target");
   }
   for (const std::string& note : placed.notes) options_.print(note);
   for (const std::string& warning : placed.warnings) options_.print("warning: " + warning);

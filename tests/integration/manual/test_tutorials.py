@@ -32,7 +32,7 @@ def with_reference(programs):
             "nats-server": [required(server_process.reference_server(), "nats-server (tools/install-interop)")]}
 
 
-@pytest.mark.parametrize("name", [name for name in TUTORIALS if name not in ("replace-nats-server", "upgrade")])
+@pytest.mark.parametrize("name", sorted(TUTORIALS.keys() - {"migrate", "replace-nats-server", "upgrade"}))
 def test_tutorial(name, programs, tmp_path):
     follow(TUTORIALS[name], tmp_path, programs)
 
@@ -46,6 +46,14 @@ def test_upgrading(programs, tmp_path):
 @needs_replication
 def test_replacing_the_reference_with_streams(with_reference, tmp_path):
     follow(TUTORIALS["replace-nats-server"], tmp_path, with_reference)
+
+
+@needs_replication
+def test_migrating_from_the_running_reference(with_reference, tmp_path):
+    folder = follow(TUTORIALS["migrate"], tmp_path, with_reference)
+    orders = len((folder / "orders.txt").read_text().splitlines())
+    assert orders > 100
+    print(f"{orders} acknowledged orders;", (folder / "pause.txt").read_text())
 
 
 def test_rolling_from_the_reference_and_back(with_reference, tmp_path):
