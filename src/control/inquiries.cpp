@@ -32,6 +32,12 @@ int64_t NotAfter(const session::TlsPointer& tls) {
   return tls == nullptr ? 0 : tls->not_after() * 1'000'000'000;
 }
 
+double LeafAuthSeconds(const session::ServerSettings& settings) {
+  if (settings.options.leafnodes.port == 0) return 0;  // it has no such listener
+  const auto timeout = settings.Of(session::ListenerId::kLeaves).auth_timeout;
+  return std::chrono::duration<double>(timeout).count();
+}
+
 monitor::TuningSnapshot LookAtTuning(const shard::Shared& shared) {
   if (shared.tuning_outcomes.empty()) return {};
   monitor::TuningSnapshot tuning = {.outcomes = shared.tuning_outcomes};
@@ -442,9 +448,7 @@ monitor::ServerSnapshot Inquiries::Look() {
       .shards = shared_.placement.open_shards(),
       .websocket_port = settings_->listeners.ports[session::ListenerId::kWebsocket],
       .leaf_port = settings_->listeners.ports[session::ListenerId::kLeaves],
-      .leaf_auth_timeout_seconds =
-          std::chrono::duration<double>(settings_->Of(session::ListenerId::kLeaves).auth_timeout)
-              .count(),
+      .leaf_auth_timeout_seconds = LeafAuthSeconds(*settings_),
       .tls_not_after_ns = NotAfter(settings_->listeners.tls),
       .websocket_tls_not_after_ns = NotAfter(settings_->listeners.websocket_tls),
       .route_tls_not_after_ns = NotAfter(settings_->listeners.route_tls),
