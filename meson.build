@@ -36,6 +36,9 @@ endif
 # time with -O1, and code that waits for a disk in three quarters with -O2.
 cold_options = get_option('optimization') == '3' ? ['optimization=1'] : []
 warm_options = get_option('optimization') == '3' ? ['optimization=2'] : []
+if cxx.get_id() == 'gcc' and get_option('optimization') == '3'
+  add_project_arguments('-specs=' + meson.project_source_root() / 'tools/skipped_passes.specs', language: 'cpp')
+endif
 # Each block instantiates the templates of its headers again, which costs GCC up to six seconds in the upper layers.
 # So a library there is one block, except in unoptimized builds, where smaller blocks make a change quicker to try.
 one_block = get_option('optimization') == '0' ? [] : ['unity_size=80']
@@ -70,6 +73,8 @@ subdir('src')
 
 # Declared here so that it lands in the top of the build directory.
 martlet_server = executable('martlet-server', 'src/main.cpp',
+  # Of a template that several libraries instantiate, the linker keeps the first copy: these have the fastest.
+  link_whole: [delivery_lib, session_lib, shard_lib, jetstream_lib, store_lib],
   dependencies: [precompiled_dep, server_dep, mimalloc_dep],
   override_options: cold_options,
   install: true)
