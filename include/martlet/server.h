@@ -34,6 +34,7 @@ struct BoundPorts {
   int websocket = 0;
   int cluster = 0;
   int monitor = 0;
+  int leafnodes = 0;
 };
 
 /// kFatal means that the server ends. The process does not.

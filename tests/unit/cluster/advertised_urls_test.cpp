@@ -87,5 +87,45 @@ TEST(AdvertisedUrls, AreNotToldWithNoAdvertise) {
   EXPECT_EQ(b.TakeActions(), Lines{"#1 register ID_B all"});
 }
 
+Settings WithLeafPort(Settings settings) {
+  settings.leaf_url = "127.0.0.1:7001";
+  return settings;
+}
+
+TEST(AdvertisedUrls, LeafPortsAreExchangedWhateverTheClusterAdvertises) {
+  Settings settings = WithLeafPort(WithRoute(Plain()));
+  settings.no_advertise = true;
+  Script a(settings);
+  a.Start();
+  a.Dialed(1);
+  EXPECT_NE(a.last_sent().find(R"("leafnode_urls":["127.0.0.1:7001"])"), std::string::npos);
+  a.Hear(1, InfoOf("B", R"("leafnode_urls":["127.0.0.1:7002"])"));
+  EXPECT_EQ(a.TakeActions().back(), "clients 127.0.0.1:21001 leaves 127.0.0.1:7002");
+  a.Hear(1, "[FIN]");
+  EXPECT_EQ(a.TakeActions().back(), "clients 127.0.0.1:21001");
+}
+
+TEST(AdvertisedUrls, LeafPortsOfOthersAreNotKeptWithoutAnOwnToAnnounce) {
+  Script a(Plain());
+  AcceptFrom(a, 1, "B", R"("leafnode_urls":["127.0.0.1:7002"])");
+  EXPECT_EQ(a.TakeActions().back(), "clients 127.0.0.1:21001 127.0.0.1:21002");
+}
+
+TEST(AdvertisedUrls, TheNextAttemptOfAMartletWithoutLeafNodesSeesNoLeafPort) {
+  Script a(WithLeafPort(Plain()));
+  const auto greets_with = [&a](LinkId link, const char* member) {
+    a.Accept(link);
+    return a.last_sent().find(member) != std::string::npos;
+  };
+  EXPECT_TRUE(greets_with(1, "leafnode_urls"));
+  a.Hear(1, R"(CONNECT {"name":"ID_B","cluster":"C1","lnoc":true})");
+  EXPECT_TRUE(greets_with(2, "leafnode_urls"));
+  a.Hear(2, R"(CONNECT {"name":"ID_C","cluster":"C1"})");
+  EXPECT_FALSE(greets_with(3, "leafnode_urls"));
+  EXPECT_TRUE(greets_with(4, "martlet_leaf_urls"));
+  a.Pass(120'000);
+  EXPECT_TRUE(greets_with(5, "leafnode_urls"));
+}
+
 }  // namespace
 }  // namespace martlet::cluster

@@ -100,6 +100,7 @@ std::string Shown(const Action& action) {
           [](const TellClients& a) {
             std::string text = "clients";
             for (const std::string& url : a.urls) text += " " + url;
+            for (const std::string& url : a.leaf_urls) text += " leaves " + url;
             return text;
           },
           [](const LogLine& a) {

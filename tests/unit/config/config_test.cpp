@@ -284,7 +284,6 @@ TEST(ReadConfig, AllThatIsMissedIsNamedInOrder) {
       "prof_port: 1\n";
   EXPECT_EQ(MissingFeatures(ReadText(text).config),
             "main.conf:2:47: \"ocsp_peer\" asks for OCSP: not supported yet\n"
-            "main.conf:6:1: \"leafnodes\" asks for leaf nodes: not supported yet\n"
             "main.conf:6:31: \"ocsp_peer\" asks for OCSP: not supported yet\n"
             "main.conf:7:1: \"prof_port\" asks for a profiling port: not supported yet\n");
   EXPECT_EQ(MissingFeatures(ReadText("jetstream: true\ncluster { port: 6222 }\n").config), "");
