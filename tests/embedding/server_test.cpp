@@ -100,6 +100,28 @@ TEST(EmbeddedServer, TwoServersFormACluster) {
   }));
 }
 
+TEST(EmbeddedServer, AReloadMakesItTheLeafOfAnother) {
+  Options options = OnLoopback();
+  Server leaf;
+  ASSERT_EQ(StartAndWait(leaf, options), "");
+  Options of_hub = options;
+  of_hub.leafnodes.host = "127.0.0.1";
+  of_hub.leafnodes.port = -1;
+  Server hub;
+  ASSERT_EQ(StartAndWait(hub, of_hub), "");
+  LeafRemoteOptions& remote = options.leafnodes.remotes.emplace_back();
+  EXPECT_EQ(leaf.Reload(options).message, "a remote of leafnodes needs a URL");
+  remote.urls = {"nats-leaf://127.0.0.1:" + std::to_string(hub.ports().leafnodes)};
+  ASSERT_EQ(leaf.Reload(options).message, "");
+  const Talker one(hub);
+  const Talker two(leaf);
+  one.Say("SUB a 1\r\n");
+  EXPECT_TRUE(Eventually([&] {
+    two.Say("PUB a 0\r\n\r\n");
+    return one.Say().find("MSG a 1 0") != std::string::npos;
+  }));
+}
+
 TEST(EmbeddedServer, IsNotReadyWhileItWaitsForRoutes) {
   Options options = OnLoopback();
   options.cluster.port = -1;
