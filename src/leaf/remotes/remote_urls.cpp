@@ -93,10 +93,8 @@ size_t RemoteUrls::Discover(const UrlsCame& event, base::Random& random) {
     }
   }
   // A hub that sends its list and then refuses the link must not keep the others from their turn.
-  const auto was_known = [this](const base::Url& url) {
-    return std::ranges::count(discovered_, url.host, &base::Url::host) != 0;
-  };
-  if (urls.size() == discovered_.size() && std::ranges::all_of(urls, was_known)) return unusable;
+  const auto stays = [&known](const base::Url& url) { return known.contains(url.host); };
+  if (urls.size() == discovered_.size() && std::ranges::all_of(discovered_, stays)) return unusable;
   Order(urls, random);
   discovered_ = std::move(urls);
   next_ = 0;

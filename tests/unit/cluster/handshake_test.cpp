@@ -55,7 +55,8 @@ TEST(Handshake, DialsAPlainPeer) {
             "INFO {\"server_id\":\"ID_A\",\"server_name\":\"A\",\"version\":\"2.15.1\",\"proto\":3,"
             "\"go\":\"c++20\",\"host\":\"127.0.0.1\",\"port\":21101,\"headers\":true,"
             "\"max_payload\":1048576,\"cluster\":\"C1\",\"connect_urls\":[\"127.0.0.1:21001\"],"
-            "\"compression\":\"off\",\"martlet_checks\":1,\"martlet_configured\":true,"
+            "\"compression\":\"off\",\"lnoc\":true,\"lnocu\":true,\"ln\":true,"
+            "\"martlet_checks\":1,\"martlet_configured\":true,"
             "\"martlet_store\":\"absent\",\"martlet_version\":\"" +
                 std::string(kVersion) + "\"} \r\n");
   b.Hear(1, InfoOf("B", R"("compression":"off")"));
