@@ -42,6 +42,7 @@ if get_option('pure_tests')
   if get_option('companion')
     subdir('companion/report')
     subdir('companion/compare')
+    subdir('companion/migrate')
     subdir('companion/cli')
   endif
 endif
