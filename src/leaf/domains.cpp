@@ -65,8 +65,8 @@ DomainTerms TermsOfDomains(const Options& options, const DomainLink& link) {
   } else {
     terms.log = {{LogLevel::kDebug, "Adding deny [$JS.API.> $KV.> $OBJ.>] for account " + account}};
   }
-  // Also with equal domains, where two JetStreams would perform one request.
-  if (ServesDomain(options)) {
+  // A peer with the same domain announces these subjects, which must not end the link.
+  if (ServesDomain(options) && domains_differ) {
     terms.denied_out = {"$JS." + domain + ".API.>"};
     terms.log.push_back({LogLevel::kDebug, "Adding deny " + GoQuote(terms.denied_out.front()) +
                                                " for outgoing messages to account " + account});
