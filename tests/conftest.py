@@ -32,12 +32,12 @@ def pytest_addoption(parser):
     parser.addoption("--nothing-missing", action="store_true", default=server_process.STRICT,
                      help="a client or a server that is not here is a failure (for CI)")
     parser.addoption("--full", action="store_true", help="the sizes and counts of the suite `long`")
+    parser.addoption("--seed", type=int, help="of the faults and the io backend, in tests that inject faults")
     parser.addoption("--part", default="1/1", metavar="I/N", help="every Nth test, beginning with the Ith")
     store_variation.add_options(parser.addoption)
     faults = parser.getgroup("test_histories.py")
     faults.addoption("--forgetful-disk", help="the program of that name")
     faults.addoption("--seconds", type=float, help="no round begins after this time")
-    faults.addoption("--seed", type=int, help="of the faults and the io backend")
     faults.addoption("--members", type=int, default=3, choices=(3, 5), help="servers, and replicas of each stream")
     faults.addoption("--faults", help="only these kinds, separated by commas")
     faults.addoption("--jetstream", default="", help="more settings for that block, such as 'sync_interval: always'")

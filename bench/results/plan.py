@@ -137,6 +137,10 @@ REPORTS = [
     Report("Accounts", "Server CPU time and memory. Messages have 128 bytes, and 1,000 are in flight. Each account "
            "imports a stream and a service, and has one connection. Medians of three rounds; for 10,000 accounts one "
            "run. The ratio is Martlet over nats-server.", f"/usr/bin/python3 bench/tenants/tenant_bench.py {BOTH}"),
+    Report("Leaf nodes", "CPU time of hub and leaf together for a message of 128 bytes, as medians of three rounds; "
+           "resident memory of a hub with `isolate_leafnode_interest`, in one run. On loopback the default compression "
+           "means S2 frames whose content is not compressed. The ratio is Martlet over nats-server.",
+           f"bench/leaves/leaf_bench.py --martlet martlet {BOTH} --links {{count}}", count=10_000),
     Report("Noisy neighbours", "The longest round trip of two other clients, and the growth of the server's memory, "
            "while one connection causes much work. One run; without `-k` there are some forty cases.",
            "/usr/bin/python3 -m pytest tests/integration/test_neighbours.py --server martlet-server "

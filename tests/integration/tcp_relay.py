@@ -14,7 +14,8 @@ class Relay:
         self.whole = threading.Event()
         self.whole.set()
         self.refusing = False
-        self._sockets, self._lock = set(), threading.Lock()
+        self._pairs, self._lock = set(), threading.Lock()  # (near, far)
+        self._stranded = set()
         self.port = free_port()
         self.listener = socket.create_server(("127.0.0.1", self.port), backlog=64)
         threading.Thread(target=self._accept, daemon=True).start()
@@ -26,11 +27,22 @@ class Relay:
         """Closes all connections, and each new one until heal()."""
         with self._lock:
             self.refusing = True
-            _shut_down(self._sockets)
+            for pair in self._pairs:
+                _shut_down(pair)
         self.whole.set()
 
+    def strand(self):
+        """Closes the connections towards those that dialled. The target learns of it at heal()."""
+        with self._lock:
+            for near, far in self._pairs:
+                self._stranded.add(far)
+                _shut_down([near])
+
     def heal(self):
-        self.refusing = False
+        with self._lock:
+            _shut_down(self._stranded)
+            self._stranded.clear()
+            self.refusing = False
         self.whole.set()
 
     def close(self):
@@ -52,22 +64,23 @@ class Relay:
             with self._lock:
                 if self.refusing:
                     return
-                self._sockets |= {near, far}
+                self._pairs.add((near, far))
             back = threading.Thread(target=self._pump, args=(far, near), daemon=True)
             back.start()
             self._pump(near, far)
             back.join()
             with self._lock:
-                self._sockets -= {near, far}
+                self._pairs.remove((near, far))
 
     def _pump(self, source, sink):
         with contextlib.suppress(OSError):
             sink.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             while data := source.recv(1 << 16):
                 self.whole.wait()
-                sink.sendall(data)
+                if source not in self._stranded:
+                    sink.sendall(data)
         self.whole.wait()
-        _shut_down([source, sink])
+        _shut_down({source, sink} - self._stranded)
 
 
 def _shut_down(sockets):

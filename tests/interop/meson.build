@@ -9,6 +9,7 @@ foreach name : [
   'browser',
   'cluster_guides',
   'history_checker',
+  'old_leaf_peers',
   'real_credentials',
   'same_access',
   'same_streams',
