@@ -1,11 +1,13 @@
 """Headless Chromium drives each view of the console under load. MARTLET_SCREENSHOTS names a folder for pictures."""
 import importlib.util
+import json
 import os
 import shutil
 
 import pytest
 
-from harness import wait_for
+from harness import free_port, wait_for
+from leaf_nodes import Nodes, remote
 from observed import HOSTILE, log_in, slow_consumer, start_cluster, steady_load
 from replicated import accounts
 
@@ -109,3 +111,25 @@ def test_each_view_under_load_with_a_slow_consumer_and_a_killed_member(browser, 
     assert browser.run("performance.getEntriesByType('resource').every(one => one.name.startsWith(location.origin))")
     first.kill()
     browser.wait_for("No answer", selector="#status")
+
+
+def test_the_topology_has_hubs_above_and_leaf_nodes_below(browser, server_command):
+    nodes = Nodes(server_command)
+    try:
+        hub = nodes.hub("top")
+        middle = nodes.hub("middle", remotes=[remote(hub), remote(free_port())])
+        nodes.leaf(middle, name=json.dumps("<i>edge")).wait_for_links()
+        for number in range(7):
+            nodes.leaf(middle, name=f"n{number}")
+        middle.wait_for_links(9)
+        browser.look(1280, "light")
+        browser.driver.get(f"http://127.0.0.1:{middle.monitor_port}/console#cluster")
+        browser.wait_for("top", "hub · $G", "<i>edge", "3 more", "no link", selector="svg text")
+        browser.wait_for("<i>edge", "n6", "down", selector="td")
+        height = browser.run("Object.fromEntries([...document.querySelectorAll('svg .name')]"
+                             ".map(one => [one.textContent, Number(one.getAttribute('y'))]))")
+        assert height["top"] < height["middle"] < height["<i>edge"] and not browser.run("document.querySelector('i')")
+        browser.save("leaves")
+        assert browser.driver.get_log("browser") == []
+    finally:
+        nodes.stop()
