@@ -52,6 +52,7 @@ void AddMigrateCommand(CLI::App& jetstream, Program& program) {
       "migrate",
       "Copy the streams and consumers of a running server to the one named by --server (exit "
       "status 0, 1, 2 after warnings, or 3 if the source was used after the promotion)");
+  command->fallthrough();
   const auto text = [&](const char* name, std::string& value, const char* type, const char* help) {
     return command->add_option(name, value, help)->type_name(type);
   };
