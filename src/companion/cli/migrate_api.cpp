@@ -25,10 +25,15 @@ absl::Status MigrateApi::Connect() {
   if (session_ != nullptr && session_->lost().ok()) return absl::OkStatus();
   auto session = Session::Open(flags_, Session::WhenLost::kFail);
   if (!session.ok()) return session.status();
-  session_ = *std::move(session);
+  Adopt(*std::move(session));
+  return session_->Flush();
+}
+
+void MigrateApi::Adopt(std::unique_ptr<Session> session) {
+  session_ = std::move(session);
+  exact_sid_ = 0;
   if (inbox_.empty()) inbox_ = session_->NewInbox() + ".";
   session_->Subscribe(inbox_ + "*", "");
-  return session_->Flush();
 }
 
 std::optional<Received> MigrateApi::NextAnswer(uint64_t deadline_ns) {
@@ -46,8 +51,7 @@ absl::Status MigrateApi::WhySilent() {
   if (flushed.ok()) return absl::UnavailableError("no answer");
   // Another server may be alive.
   if (auto other = Session::Open(flags_, Session::WhenLost::kFail); other.ok()) {
-    session_ = *std::move(other);
-    session_->Subscribe(inbox_ + "*", "");
+    Adopt(*std::move(other));
   }
   return absl::UnavailableError(flushed.message());
 }
@@ -130,9 +134,12 @@ absl::StatusOr<std::string> MigrateApi::AskOnce(const std::string& subject, std:
   return migrate::Within(side_, status);
 }
 
-std::string MigrateApi::Listen() {
+std::string MigrateApi::Listen(bool is_exact) {
   heard_.clear();
-  return listening_ = inbox_ + std::to_string(number_++);
+  session_->Unsubscribe(exact_sid_, 0);
+  listening_ = inbox_ + std::to_string(number_++) + (is_exact ? ".exact" : "");
+  exact_sid_ = is_exact ? session_->Subscribe(listening_, "") : 0;
+  return listening_;
 }
 
 absl::StatusOr<migrate::Api::Message> MigrateApi::Next(uint64_t wait_ns) {

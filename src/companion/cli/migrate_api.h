@@ -28,7 +28,7 @@ class MigrateApi final : public migrate::Api {
   std::vector<migrate::Answer> AskAll(const std::vector<migrate::Request>& requests,
                                       size_t window) override;
   absl::StatusOr<std::string> AskOnce(const std::string& subject, std::string_view body) override;
-  std::string Listen() override;
+  std::string Listen(bool is_exact) override;
   absl::StatusOr<Message> Next(uint64_t wait_ns) override;
   absl::Status Publish(const std::string& subject) override;
   absl::Status Sleep(uint64_t ns) override;
@@ -39,6 +39,7 @@ class MigrateApi final : public migrate::Api {
                        std::vector<migrate::Answer>& answers);
   std::optional<Received> NextAnswer(uint64_t deadline_ns);
   absl::Status WhySilent();
+  void Adopt(std::unique_ptr<Session> session);
 
   const std::string side_;
   const ConnectionFlags flags_;
@@ -47,6 +48,7 @@ class MigrateApi final : public migrate::Api {
   std::string inbox_;    // with its last dot
   uint64_t number_ = 0;  // the next subject in the inbox
   std::string listening_;
+  uint64_t exact_sid_ = 0;      // 0: none
   std::deque<Received> heard_;  // for `listening_`; its sender waits for acknowledgements
 };
 

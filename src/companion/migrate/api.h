@@ -38,7 +38,9 @@ class Api {
                                               std::string_view body) = 0;
 
   /// Returns a new subject whose messages Next() returns. Those for the one before are dropped.
-  virtual std::string Listen() = 0;
+  /// Without `is_exact` a wildcard covers it, which other servers have long known. A snapshot waits
+  /// two seconds for a subscriber of its exact subject.
+  virtual std::string Listen(bool is_exact) = 0;
   /// kDeadlineExceeded if none arrives within that time.
   virtual absl::StatusOr<Message> Next(uint64_t wait_ns) = 0;
   /// Returns when the server has taken or refused the message.

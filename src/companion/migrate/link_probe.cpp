@@ -7,8 +7,8 @@ namespace martlet::migrate {
 absl::Status CheckLinkIsNarrow(Api& source, Api& target) {
   constexpr int kRounds = 4;
   constexpr uint64_t kWaitNs = 40'000'000;
-  const std::string on_source = source.Listen();
-  const std::string on_target = target.Listen();
+  const std::string on_source = source.Listen(false);
+  const std::string on_target = target.Listen(false);
   const auto probe = [](Api& from, Api& to, const std::string& subject) {
     absl::Status status = from.Publish(subject);
     if (status.ok()) {

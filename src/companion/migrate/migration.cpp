@@ -57,6 +57,7 @@ class Migration {
   absl::StatusOr<std::vector<StreamFacts>> SurveySource();
   absl::Status Plan();
   absl::Status CheckOtherStreams(const std::vector<std::string>& others);
+  void CheckOrigins(const std::vector<std::string>& on_target);
   absl::Status ShowPlan();
   bool ReportMoved();
   absl::StatusOr<Outcome> Attempt();
@@ -70,6 +71,7 @@ class Migration {
 
   absl::Status TakeSnapshots();
   absl::Status CheckUnchanged();
+  absl::Status CompareWithPlan();
   absl::Status CheckFollowers();
   absl::Status Prepare(Placed& placed);
   absl::StatusOr<Outcome> Promote();
@@ -142,9 +144,23 @@ absl::Status Migration::Plan() {
     StreamPlan plan = PlanStream(stream, exists ? &*copy++ : nullptr);
     items_.push_back({std::move(stream), std::move(plan)});
   }
+  CheckOrigins(*names);
   std::vector<std::string> others = *names;
   std::erase_if(others, [&](const std::string& name) { return Lists(shared, name); });
   return others.empty() ? absl::OkStatus() : CheckOtherStreams(others);
+}
+
+// An origin that came later would count as a new stream, and be copied from its beginning.
+void Migration::CheckOrigins(const std::vector<std::string>& on_target) {
+  for (Item& item : items_) {
+    if (item.plan.action != Action::kSnapshot) continue;
+    for (const std::string& origin : LocalOrigins(item.stream.config)) {
+      const bool is_left_out = Lists(options_.skipped, origin) ||
+                               (!options_.streams.empty() && !Lists(options_.streams, origin));
+      if (!is_left_out || Lists(on_target, origin)) continue;
+      item.plan = {.refusal = "its origin " + origin + " must be migrated with it"};
+    }
+  }
 }
 
 // Their subjects would fail a promotion when others have already succeeded.
@@ -394,10 +410,17 @@ absl::Status Migration::TakeSnapshots() {
   return absl::OkStatus();
 }
 
-// Waits until the last survey is old enough, and repeats it.
+// Repeats the survey until one begins a quiet time after the plan's.
 absl::Status Migration::CheckUnchanged() {
-  const uint64_t left_ns = options_.quiet_ns - std::min(options_.quiet_ns, Now() - surveyed_ns_);
-  if (absl::Status slept = source_.Sleep(left_ns); !slept.ok()) return slept;
+  for (uint64_t step_ns = kOneSecondNs / 4;; step_ns *= 2) {
+    const uint64_t left_ns = options_.quiet_ns - std::min(options_.quiet_ns, Now() - surveyed_ns_);
+    absl::Status status = source_.Sleep(std::min(left_ns, step_ns));
+    if (status.ok()) status = CompareWithPlan();
+    if (!status.ok() || left_ns <= step_ns) return status;
+  }
+}
+
+absl::Status Migration::CompareWithPlan() {
   const auto streams = SurveySource();
   if (!streams.ok()) return streams.status();
   if (!std::ranges::equal(*streams, items_, {}, &StreamFacts::name,

@@ -50,6 +50,15 @@ void MakePassive(JsonObject& config) {
   Widen(config, "max_age", kMinuteNs);
 }
 
+std::vector<JsonObject> OriginsOf(const JsonObject& config) {
+  std::vector<JsonObject> origins;
+  if (config.Has("mirror")) origins.push_back(config.Object("mirror"));
+  for (const std::string& one : config.List("sources")) {
+    origins.push_back(JsonObject::Read(one).value_or(JsonObject()));
+  }
+  return origins;
+}
+
 std::vector<std::string> NotesOn(const StreamFacts& source) {
   const JsonObject& config = source.config;
   std::vector<std::string> notes;
@@ -61,10 +70,7 @@ std::vector<std::string> NotesOn(const StreamFacts& source) {
   note(config.Text("storage") == "memory" && !WhyNotMirrored(config).empty(),
        "older servers have no snapshots of memory streams: there it must be empty in the pause");
   note(config.IsTrue("allow_msg_schedules"), "its schedules also go on firing on the source");
-  bool is_external = config.Object("mirror").Has("external");
-  for (const std::string& one : config.List("sources")) {
-    is_external |= JsonObject::Read(one).value_or(JsonObject()).Has("external");
-  }
+  const bool is_external = LocalOrigins(config).size() < OriginsOf(config).size();
   note(is_external, "its external origin must pause too, and the target must reach it");
   for (const ConsumerFacts& consumer : source.consumers) {
     note(consumer.config.IsTrue("sourcing") && !consumer.config.IsTrue("direct"),
@@ -78,6 +84,14 @@ std::vector<std::string> NotesOn(const StreamFacts& source) {
 
 bool FollowsOthers(const JsonObject& config) {
   return config.Has("mirror") || !config.List("sources").empty();
+}
+
+std::vector<std::string> LocalOrigins(const JsonObject& config) {
+  std::vector<std::string> names;
+  for (const JsonObject& origin : OriginsOf(config)) {
+    if (!origin.Has("external")) names.emplace_back(origin.Text("name"));
+  }
+  return names;
 }
 
 bool Expires(const JsonObject& config) {

@@ -21,6 +21,8 @@ struct CopySettings {
 /// is mirrored.
 std::string_view WhyNotMirrored(const JsonObject& config);
 bool FollowsOthers(const JsonObject& config);
+/// The streams of its own account that it mirrors or sources.
+std::vector<std::string> LocalOrigins(const JsonObject& config);
 /// Whether messages disappear by themselves.
 bool Expires(const JsonObject& config);
 

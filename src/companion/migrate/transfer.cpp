@@ -38,7 +38,7 @@ absl::Status TransferOnce(Api& source, Api& target, const StreamFacts& stream,
                           absl::FunctionRef<void(uint64_t bytes)> on_bytes) {
   constexpr uint64_t kNameInUse = 10130;  // by the restore of a command that was killed
   JsonObject request;
-  request.SetText("deliver_subject", source.Listen());
+  request.SetText("deliver_subject", source.Listen(true));
   const Answer snapshot =
       AnswerOf("source", source.AskOnce("$JS.API.STREAM.SNAPSHOT." + stream.name, request.Write()));
   if (!snapshot.status.ok()) return snapshot.status;

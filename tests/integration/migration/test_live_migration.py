@@ -214,6 +214,7 @@ def test_consumers_and_streams_that_cannot_be_mirrored(sides, release):
         old.wait_for_count(name, 10)
     wait_for(lambda: [old.count(name) for name in ("QUEUE", "INTEREST", "DRAINED")] == [5, 5, 0], "the removals")
     assert "QUEUE: snapshot in the pause (a work queue)" in both.migrate("--dry-run")
+    assert "its origin S must be migrated with it" in both.migrate("--skip", "S", status=1)
     assert "to copy in the pause: 5 streams" in both.migrate()
 
     output = both.promote_and_compare()
