@@ -20,10 +20,8 @@ void CloseForParseError(LeafLink& link, const proto::RouteErrorDetail& detail,
           {.error = text, .log = text, .reason = CloseReason::kMaximumControlLineExceeded});
     case proto::RouteParseError::kPayload: {
       if (!link.is_up()) return CloseForOperation(link, {.kind = detail.kind});
-      const std::string_view size = detail.input.substr(detail.input.find_last_of(" \t") + 1);
       return link.Refuse({.error = "Maximum Payload Violation",
-                          .log = "maximum payload exceeded: " + std::string(size) + " vs " +
-                                 std::to_string(limits.payload_bytes_max),
+                          .log = text + " vs " + std::to_string(limits.payload_bytes_max),
                           .reason = CloseReason::kMaximumMessagePayloadExceeded});
     }
     default:
