@@ -1,5 +1,6 @@
 #include "shard/clients.h"
 
+#include <algorithm>
 #include <string>
 #include <vector>
 
@@ -15,6 +16,18 @@ using session::AsClient;
 Clients::Clients(session::ShardContext& context) : context_(context) {
   context.callouts = &callouts_;
   context.remote_clients = &remote_;
+}
+
+bool Clients::IsSystemLink(delivery::Recipient& client) const {
+  const session::LeafLink* const link = AsClient(client).leaf();
+  return link != nullptr && link->is_up() &&
+         context_.accounts[AsClient(client).account()].name ==
+             context_.settings->options.system_account;
+}
+
+bool Clients::none() const {
+  return std::all_of(context_.clients.begin(), context_.clients.end(),
+                     [this](const auto& entry) { return IsSystemLink(*entry.second); });
 }
 
 void Clients::OnSettings(const session::ServerSettings& before, bool tell_clients) {
@@ -135,6 +148,12 @@ void Clients::CloseSurplus(int64_t count) {
 
 void Clients::CloseAll() {
   remote_.Close();
+  for (const auto& [id, client] : context_.clients) {
+    if (!IsSystemLink(*client)) client->Close(delivery::CloseReason::kServerShutdown);
+  }
+}
+
+void Clients::CloseSystemLinks() {
   for (const auto& [id, client] : context_.clients) {
     client->Close(delivery::CloseReason::kServerShutdown);
   }

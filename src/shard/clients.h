@@ -24,7 +24,8 @@ class Clients {
 
   /// The shard serves clients, and has the first versions of the accounts.
   void Open() { remote_.Open(); }
-  bool none() const { return context_.clients.empty(); }
+  /// Apart from the links of the system account.
+  bool none() const;
   /// The settings have changed from `before` to those of the context.
   void OnSettings(const session::ServerSettings& before, bool tell_clients);
   void OnPasswordChecked(const session::PasswordCheckedRecord& record);
@@ -39,10 +40,12 @@ class Clients {
   void CloseOne();
   /// Closes the connections that exceed a new limit.
   void CloseSurplus(int64_t count);
-  /// All of them, for the end of the server.
+  /// For the end of the server. Links of the system account stay, to carry its last event.
   void CloseAll();
+  void CloseSystemLinks();
 
  private:
+  bool IsSystemLink(delivery::Recipient& client) const;
   void CloseUnpinned(session::ListenerId listener, const std::vector<std::string>& pins);
   void CloseCalloutClients();
 

@@ -218,6 +218,7 @@ void Shard::TellClientsGone() {
 void Shard::StopRoutes() {
   routes_stop_ = true;
   routes_.CloseAll();
+  clients_.CloseSystemLinks();
 }
 
 void Shard::OnStopPatience() {

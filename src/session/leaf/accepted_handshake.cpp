@@ -67,6 +67,10 @@ class AcceptedHandshake final : public LeafHandshake {
   void OnLogin(ClientLogin::Answer answer) override {
     if (answer == ClientLogin::Answer::kLater) return client_.Pause(Wait::kControl);
     if (answer != ClientLogin::Answer::kYes) {
+      proto::ConnectInfo peer;  // for the event
+      peer.name = connect_.name;
+      peer.version = connect_.version;
+      client_.Identify(peer);
       return ClientAdmission::CloseAsUnauthorized(client_, client_.login()->refusal());
     }
     std::optional<proto::ConnectInfo> login = client_.login()->TakeConnect();

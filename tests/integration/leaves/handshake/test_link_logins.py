@@ -51,7 +51,7 @@ def test_a_token_stays_secret(nodes, own):
     link = Leaf(hub, "s3cret", "", auth_token="s3cret").admitted()
     assert Leaf(hub, "s3cret2", "", auth_token="s3cret2").ending() == VIOLATION
     hub.wait_for_log("authentication error")
-    assert b"s3cret" not in hub.get("/connz?auth=1").body
+    assert "s3cret" not in hub.get("/connz?auth=1").body
     assert "s3cret" not in hub.log(since_start=True)
     assert link.is_alive()
 
