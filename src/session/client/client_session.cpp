@@ -296,6 +296,14 @@ void ClientSession::OnPing() {
   if (admission_.connected()) informer_.OnPongSent(*this);
 }
 
+// Here because it runs for each message, and the other login code is compiled for size.
+bool ClientLogin::MayPublish(std::string_view subject) {
+  if (user_ == nullptr || !user_->permissions.limits_publish()) return true;
+  ShardContext& context = client_.context();
+  return context.publish_cache.MayPublish(user_->permissions, subject) ||
+         (replies_ && replies_->Use(subject, context.now_ns));
+}
+
 void ClientSession::Expire(Subscription& subscription) {
   ClientSubscriber(*this).Expire(subscription);
 }

@@ -222,14 +222,15 @@ bool LeafLink::Negotiate(std::string_view peer_mode) {
 
 void LeafLink::BeginCompression() {
   ApplyLevel();
-  input_.BeginCompression();
+  if (frames_ == nullptr) input_.BeginCompression();
 }
 
 // Each flush is a stream of its own, so the level can change at any time.
 void LeafLink::ApplyLevel() {
   if (!compression_.is_on()) return;
   const bool is_stored = compression_.mode() == cluster::CompressionMode::kS2Uncompressed;
-  output_.Compress(is_stored ? s2::Level::kUncompressed : s2::Level::kFast);
+  const s2::Level level = is_stored ? s2::Level::kUncompressed : s2::Level::kFast;
+  frames_ != nullptr ? frames_->CompressFrames(level) : output_.Compress(level);
 }
 
 void LeafLink::OnSettings(const ServerSettings& before) {
@@ -341,6 +342,7 @@ void LeafLink::SetPeer(std::string name, std::string id) {
 }
 
 void LeafLink::ComeUp(leaf::Role role, std::string_view peer_domain) {
+  if (frames_ != nullptr) frames_->TrustFrames();
   ShardContext& context = client_.context();
   const Options& options = context.settings->options;
   role.account = client_.account();

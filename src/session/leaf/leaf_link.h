@@ -12,6 +12,7 @@
 #include "leaf/handshake/link_compression.h"
 #include "leaf/handshake/objections.h"
 #include "session/interest/leaf_traffic.h"
+#include "session/leaf/frame_compressor.h"
 #include "session/leaf/leaf_input.h"
 #include "session/leaf/leaf_opener.h"
 #include "session/login/client_login.h"
@@ -71,6 +72,8 @@ class LeafLink {
   delivery::LeafOutput& output() { return output_; }
 
   // Called by the shard.
+  /// For a link over WebSocket, before its first input.
+  void SetFrameCompressor(FrameCompressor& frames) { frames_ = &frames; }
   void OnSettings(const ServerSettings& before);
   void OnAccountChanged();
   void OnAccountLookedUp(const AccountLookup& lookup);
@@ -112,6 +115,7 @@ class LeafLink {
   ClientSession& client_;
   delivery::LeafOutput output_;
   LeafInput input_{*this};
+  FrameCompressor* frames_ = nullptr;  // null: no WebSocket
   std::unique_ptr<leaf::Solicitation> solicitation_;
   std::unique_ptr<LeafHandshake> handshake_;  // freed after the call that has completed it
   std::unique_ptr<LeafTraffic> traffic_;

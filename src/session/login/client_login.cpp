@@ -217,13 +217,6 @@ void ClientLogin::OnTimeout() {
   client_.CloseForAuthenticationTimeout();
 }
 
-bool ClientLogin::MayPublish(std::string_view subject) {
-  if (user_ == nullptr || !user_->permissions.limits_publish()) return true;
-  ShardContext& context = client_.context();
-  return context.publish_cache.MayPublish(user_->permissions, subject) ||
-         (replies_ && replies_->Use(subject, context.now_ns));
-}
-
 JwtFacts ClientLogin::jwt_facts() const { return jwt_ == nullptr ? JwtFacts() : jwt_->facts(); }
 
 std::string_view ClientLogin::jwt_key() const {
