@@ -63,6 +63,10 @@ void ExternalOrigin::Detach() {
 void ExternalOrigin::Leave() {
   Detach();
   if (CheckExternal(context_.settings, source_)) return;
+  DeleteConsumer();
+}
+
+void ExternalOrigin::DeleteConsumer() {
   Send(source_.external.value_or(ExternalStream()).api_prefix + ".CONSUMER.DELETE." + source_.name +
            "." + (consumer_.empty() ? feed_.consumer() : consumer_),
        "$JSC.R." + context_.NewId(), {}, {});
@@ -103,6 +107,8 @@ void ExternalOrigin::Ask() {
   const OriginRequest request = MakeConsumerRequest(source_, from_, std::move(config));
   Watch(request.subject);
   if (!CheckInterest()) return context_.timers.Arm(timer_, kCutOffMs);
+  // It would count against the origin's limit until it expires.
+  if (std::exchange(is_direct_, false)) DeleteConsumer();
   Send(request.subject, reply_, request.headers, request.body);
   context_.timers.Arm(timer_, kAskAgainMs);
 }
@@ -148,6 +154,7 @@ void ExternalOrigin::OnAnswer(const Incoming& message) {
   }
   is_old_ = !answer->is_sourcing;
   consumer_ = std::move(answer->consumer);
+  is_direct_ = answer->is_direct && consumer_ != feed_.consumer();
   delivered_ = 0;
   last_sequence_ = answer->passed;
   pending_ = answer->pending;

@@ -82,6 +82,7 @@ class ExternalOrigin {
   /// What shows that an error is over. Each also ends those before it.
   enum class Progress : uint8_t { kAnswer, kDelivery, kFlow };
 
+  void DeleteConsumer();
   void BeginRound();
   void Ask();
   void OnAnswer(const Incoming& message);
@@ -120,6 +121,7 @@ class ExternalOrigin {
 
   // Of the consumer.
   std::string consumer_;
+  bool is_direct_ = false;  // and no later request makes one of that name
   std::optional<Inlet> deliveries_;
   uint64_t delivered_ = 0;
   uint64_t last_sequence_ = 0;

@@ -95,6 +95,7 @@ std::optional<OriginAnswer> ReadConsumerAnswer(std::string_view body) {
         if (name == "description") answer.error.text = value.text.substr(0, kDescriptionBytesMax);
       } else if (outer == "config") {
         if (name == "deliver_subject") answer.deliver_subject = value.text;
+        if (name == "direct") answer.is_direct = value.boolean;
         if (name == "sourcing") answer.is_sourcing = value.boolean;
       } else if (outer == "delivered" && name == "stream_seq") {
         if (!ReadOriginNumber(value.text, answer.passed)) is_sound = false;

@@ -39,6 +39,7 @@ struct OriginAnswer {
   std::string consumer;
   std::string deliver_subject;
   bool is_sourcing = false;  // the origin knows that kind of consumer
+  bool is_direct = false;    // it holds no messages back, so nothing is lost with it
   uint64_t passed = 0;       // it begins behind this message
   uint64_t pending = 0;
 };
