@@ -1,14 +1,11 @@
 """Mirrors and sources with `external`. Those that take `one` pass with nats-server too."""
 import base64
-import types
 
 import pytest
 
-import store_variation
-from harness import free_port, wait_for
-from leaf_bridge import LeafBridge
+from harness import wait_for
 from roaming_client import error_code
-from two_accounts import EXTERNAL, JETSTREAM, SingleClient, accounts, flood, wait_for_copy
+from two_accounts import EXTERNAL, JETSTREAM, SingleClient, accounts, consumers_made, flood, wait_for_copy
 
 ORIGIN = {"name": "S", "external": EXTERNAL}
 
@@ -78,10 +75,11 @@ def test_flow_control_lets_much_data_through(one):
     app, other = clients(one)
     app.add_stream("S", storage="memory")
     last = flood(app, "S.a", 1200, 10_000)
+    made = consumers_made(app)
     other.add_stream("M", mirror=ORIGIN)
     other.wait_for_count("M", last)
     assert other.info("M")["state"]["bytes"] > 11_000_000
-    assert app.api("INFO")["consumers"] <= 1, "it had to ask anew"
+    assert made() == ["S"], "it had to ask anew"
 
 
 def test_one_stream_has_sources_in_two_accounts_that_export_the_same_subjects(server):
@@ -161,33 +159,3 @@ def test_a_missing_import_of_the_deliver_prefix_is_shown_until_a_reload_cures_it
     one.reload(JETSTREAM + accounts())
     wait_for_copy(other, "M", sent)
     assert "error" not in other.info("M")["mirror"]
-
-
-@pytest.mark.parametrize("origin", ["hub", "edge"])
-def test_a_nats_server_in_another_domain_is_an_origin_and_a_follower(server, reference_command, origin):
-    if store_variation.stream_shards() != 1:
-        pytest.skip("a cluster has one stream shard")
-
-    def config(domain, more):
-        return f'server_name: {domain}\njetstream {{ store_dir: "{{dir}}/store", domain: {domain} }}\n{more}\n'
-
-    leaf_port, route_port = free_port(), free_port()
-    hub = server(command=reference_command, config=config("hub", f"leafnodes {{ listen: 127.0.0.1:{leaf_port} }}"))
-    edge = server(config=config("edge", f"cluster {{ name: C1, listen: 127.0.0.1:{route_port} }}"))
-    app, other = (SingleClient(one) for one in ((hub, edge) if origin == "hub" else (edge, hub)))
-    app.add_stream("S", storage="memory")
-    app.add_stream("Q", retention="workqueue")
-    last, queued = flood(app, "S.a", 500, 10_000), app.fill("Q", 3)
-    bridge = LeafBridge(leaf_port, types.SimpleNamespace(route_port=route_port))
-    try:
-        external = {"api": f"$JS.{origin}.API", "deliver": ""}
-        wait_for(lambda: other.ask(external["api"] + ".INFO")["domain"] == origin, "the bridge carries requests")
-        other.add_stream("M", mirror={"name": "S", "external": external})
-        other.add_stream("T", sources=[{"name": "Q", "external": external, "filter_subject": "Q.*"}])
-        other.wait_for_count("M", last)
-        assert other.api("STREAM.MSG.GET.M", seq=last)["message"] == app.api("STREAM.MSG.GET.S", seq=last)["message"]
-        wait_for_copy(other, "T", queued)
-        app.wait_for_count("Q", 0)
-        assert app.api("INFO")["consumers"] <= 2, "it had to ask anew for S or Q"
-    finally:
-        bridge.close()

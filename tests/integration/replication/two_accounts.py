@@ -1,4 +1,6 @@
 """The account APP has streams, and OTHER imports them as the NATS documentation describes."""
+import json
+
 from harness import wait_for
 from roaming_client import RoamingClient
 
@@ -54,3 +56,15 @@ def wait_for_copy(client, stream, expected):
     """`expected` has the bodies by sequence."""
     wait_for(lambda: client.count(stream) >= len(expected), lambda: client.info(stream))
     assert client.messages(stream) == expected
+
+
+def consumers_made(client):
+    """Returns a function that lists the streams on which the client's server has been asked for a consumer since."""
+    sid = client.subscribe("$JS.EVENT.ADVISORY.API")
+
+    def streams():
+        client.flush()
+        audits = [message.json() for message in client.queues[sid]]
+        return sorted(json.loads(one["request"])["stream_name"] for one in audits
+                      if ".CONSUMER.CREATE." in one["subject"])
+    return streams
