@@ -199,4 +199,5 @@ def test_a_leaf_in_lame_duck_mode_dials_no_more(nodes, own):
         hub.kill()
         witness.wait_for_log("(attempt 3)")
         client.flush()
+    leaf.kill()
     assert "Error trying to connect" not in leaf.log()
