@@ -9,8 +9,7 @@ namespace martlet::cluster {
 
 void AdvertisedUrls::Add(const Link& link, Peer& peer) {
   // For leaf nodes only `no_advertise` of their own block counts.
-  const proto::RouteInfo& info = link.info;
-  const auto& told = info.leafnode_urls.empty() ? info.martlet_leaf_urls : info.leafnode_urls;
+  const std::vector<std::string>& told = link.info.leafnode_urls;
   if (!core_.settings().leaf_url.empty() && told.size() == 1) {
     peer.leaf_urls = UsableOf(link, told, "leaf nodes", "leafnodes.advertise");
     changed_ |= leaf_urls_.Add(peer.leaf_urls);

@@ -26,12 +26,15 @@ bool IsAnyAddress(const std::string& host) {
 
 void Handshake::BeginAccepted(LinkId id, const Endpoint& remote) {
   const Settings& settings = core_.settings();
-  const Link& link = core_.links().Add(id, remote, core_.now_ms());
-  core_.SendTo(link, OwnInfo(settings, {.account = {},
-                                        .compression = Name(settings.compression.mode),
-                                        .apart = core_.apart(),
-                                        .for_old_martlet =
-                                            old_martlets_.Contains(remote.ip, core_.now_ms())}));
+  Link& link = core_.links().Add(id, remote, core_.now_ms());
+  link.owes_greeting = true;
+  if (settings.leaf_url.empty()) {
+    Greet(link);
+  } else {
+    // The CONNECT tells whether the peer can take our leaf port. A server sends it at once.
+    const uint64_t wait_ms = settings.tls ? 1000 : 250;
+    core_.links().alarms().Set({Links::Due::kGreeting, id}, core_.now_ms() + wait_ms);
+  }
   core_.Say(LogLevel::kInfo, link, "Route connection created");
   core_.links().AddStranger(link);
   // Whoever connects and says nothing must not keep out those who would. The reference has no such
@@ -42,7 +45,18 @@ void Handshake::BeginAccepted(LinkId id, const Endpoint& remote) {
   core_.links().alarms().Set({Links::Due::kAuthentication, id}, core_.now_ms() + patience);
 }
 
+void Handshake::Greet(Link& link) {
+  if (!std::exchange(link.owes_greeting, false)) return;
+  const Settings& settings = core_.settings();
+  core_.links().alarms().Clear({Links::Due::kGreeting, link.id});
+  core_.SendTo(link, OwnInfo(settings, {.account = {},
+                                        .compression = Name(settings.compression.mode),
+                                        .apart = core_.apart(),
+                                        .hides_leaf_port = link.hides_leaf_port}));
+}
+
 void Handshake::OnTimeout(Link& link) {
+  Greet(link);
   core_.Say(LogLevel::kDebug, link, "Authentication Timeout");
   core_.SendError(link, "Authentication Timeout");
   closer_.Close(link, CloseReason::kAuthenticationTimeout);
@@ -89,8 +103,8 @@ void Handshake::BeginDialled(LinkId id, Dialer::Reached reached) {
 void Handshake::OnConnect(Link& link, const proto::RouteConnect& connect) {
   if (link.dialled) return core_.Do(Proceed{.link = link.id});
   core_.links().alarms().Clear({Links::Due::kAuthentication, link.id});
-  if (!connect.lnoc && !connect.ln && connect.lang.empty())
-    old_martlets_.Add(link.remote.ip, core_.now_ms());
+  link.hides_leaf_port = !connect.lnoc && !connect.ln;
+  Greet(link);
   link.user = connect.user;
   link.password = connect.pass;
   link.connect = connect;
@@ -136,6 +150,7 @@ void Handshake::ReloadAuthorization() {
 
 bool Handshake::OnInfo(Link& link, const proto::RouteInfo& info) {
   if (!link.dialled && !link.connect_came) {
+    Greet(link);
     authorization_.Violate(link, "");
     return false;
   }

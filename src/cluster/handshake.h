@@ -10,7 +10,6 @@
 #include "cluster/lost_peers.h"
 #include "cluster/mesh_core.h"
 #include "cluster/missing_peers.h"
-#include "cluster/old_martlets.h"
 #include "cluster/route_compression.h"
 #include "proto/route_info.h"
 
@@ -39,6 +38,8 @@ class Handshake {
         authorization_(core, closer) {}
 
   void BeginAccepted(LinkId id, const Endpoint& remote);
+  /// Sends the first INFO of an accepted link, unless that has been done.
+  void Greet(Link& link);
   void BeginDialled(LinkId id, Dialer::Reached reached);
   void OnConnect(Link& link, const proto::RouteConnect& connect);
   void OnPasswordChecked(Link& link, const PasswordChecked& event);
@@ -64,7 +65,6 @@ class Handshake {
   LostPeers& lost_;
   MissingPeers& missing_;
   Authorization authorization_;
-  OldMartlets old_martlets_;
 };
 
 }  // namespace martlet::cluster

@@ -51,7 +51,10 @@ struct Link {
 
   // The handshake.
   bool connect_came = false;
-  bool owes_info = false;  // dialled, and its content depends on the peer's INFO
+  bool owes_info = false;      // dialled, and its content depends on the peer's INFO
+  bool owes_greeting = false;  // accepted, and the content of its INFO depends on the CONNECT
+  // A Martlet without leaf nodes takes `leafnode_urls` for the sign of a wrong port.
+  bool hides_leaf_port = false;
   bool negotiated = false;
   CompressionMode compression = CompressionMode::kOff;  // of this server's writer
   bool compresses = false;  // it has started to, even if with "uncompressed" blocks

@@ -27,6 +27,7 @@ Link* Links::StrangerBeyond(size_t max) {
 void Links::Settle(const Link& link) {
   strangers_.erase(link.id);
   alarms_.Clear({Due::kAuthentication, link.id});
+  alarms_.Clear({Due::kGreeting, link.id});
   alarms_.Clear({Due::kProbe, link.id});
 }
 

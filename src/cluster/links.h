@@ -19,6 +19,7 @@ class Links {
   using Map = std::map<LinkId, Link>;
   enum class Due : uint8_t {
     kAuthentication,  // an accepted link must send its CONNECT
+    kGreeting,        // it gets our INFO even without that
     kProbe,           // a PONG must show that the link is alive
   };
   using Alarm = std::pair<Due, LinkId>;

@@ -275,6 +275,8 @@ void Mesh::State::OnTimer() {
     if (link == nullptr) continue;
     if (due->first == Links::Due::kAuthentication) {
       handshake_.OnTimeout(*link);
+    } else if (due->first == Links::Due::kGreeting) {
+      handshake_.Greet(*link);
     } else if (Link* newcomer = duplicates_.OnTimeout(*link)) {
       Admit(*newcomer);
     }

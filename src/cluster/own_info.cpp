@@ -39,9 +39,8 @@ std::string OwnInfo(const Settings& settings, const InfoExtras& extras) {
     info.connect_urls = settings.client_urls;
     info.ws_connect_urls = settings.websocket_urls;
   }
-  if (!settings.leaf_url.empty()) {
-    (extras.for_old_martlet ? info.martlet_leaf_urls : info.leafnode_urls) = {settings.leaf_url};
-  }
+  if (!settings.leaf_url.empty() && !extras.hides_leaf_port)
+    info.leafnode_urls = {settings.leaf_url};
   info.lnoc = info.lnocu = info.ln = true;
   info.import = settings.import;
   info.exports = settings.exports;

@@ -24,7 +24,7 @@ struct InfoExtras {
   bool lame_duck = false;
   bool configured = false;  // the route is in this server's configuration
   bool apart = false;
-  bool for_old_martlet = false;  // see OldMartlets
+  bool hides_leaf_port = false;
 };
 
 /// Returns the INFO line. For peers that already know this server, `extras` contains at most

@@ -49,7 +49,8 @@ void RouteCompression::Begin(Link& link, CompressionMode chosen) {
   const Settings& settings = core_.settings();
   const std::string info = OwnInfo(
       settings, {.account = link.account,
-                 .compression = AnnouncedCompression(settings.compression.mode, link.compression)});
+                 .compression = AnnouncedCompression(settings.compression.mode, link.compression),
+                 .hides_leaf_port = link.hides_leaf_port});
   if (link.dialled) core_.SendTo(link, info);
   if (link.follows_round_trip) core_.Do(CompressOutput{.link = link.id, .mode = chosen});
   core_.Do(CompressOutput{.link = link.id, .mode = link.compression});

@@ -77,7 +77,6 @@ void WriteInfo(const RouteInfo& info, Of of, std::string_view end, std::string& 
     json.OptionalMember("martlet_apart", info.martlet_apart);
     json.OptionalMember("martlet_store", info.martlet_store);
     json.OptionalMember("martlet_version", info.martlet_version);
-    WriteList("martlet_leaf_urls", info.martlet_leaf_urls, json);
   }
   json.EndObject();
   out += end;

@@ -87,8 +87,6 @@ struct RouteInfo {
   std::vector<std::string> martlet_notice;
   /// Not in the reference: the sender's own release. Empty: it is an early one, or no Martlet.
   std::string martlet_version;
-  /// Not in the reference: `leafnode_urls` for a receiver that may take those for a wrong port.
-  std::vector<std::string> martlet_leaf_urls;
   friend bool operator==(const RouteInfo&, const RouteInfo&) = default;
 };
 

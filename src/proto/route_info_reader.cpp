@@ -80,7 +80,6 @@ constexpr Member<RouteInfo> kInfoMembers[] = {
     {"gateway", kInfo, &RouteInfo::gateway},
     {"client_id", kInfo, IntField<RouteInfo>{&RouteInfo::client_id, kInt}},
     {"leafnode_urls", kInfo, &RouteInfo::leafnode_urls},
-    {"martlet_leaf_urls", kInfo, &RouteInfo::martlet_leaf_urls},
     {"martlet_checks", kInfo, IntField<RouteInfo>{&RouteInfo::martlet_checks, kInt}},
     {"martlet_configured", kInfo, &RouteInfo::martlet_configured},
     {"martlet_apart", kInfo, &RouteInfo::martlet_apart},

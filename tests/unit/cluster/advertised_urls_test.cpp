@@ -111,20 +111,16 @@ TEST(AdvertisedUrls, LeafPortsOfOthersAreNotKeptWithoutAnOwnToAnnounce) {
   EXPECT_EQ(a.TakeActions().back(), "clients 127.0.0.1:21001 127.0.0.1:21002");
 }
 
-TEST(AdvertisedUrls, TheNextAttemptOfAMartletWithoutLeafNodesSeesNoLeafPort) {
+TEST(AdvertisedUrls, AMartletWithoutLeafNodesIsNotToldOfTheLeafPort) {
   Script a(WithLeafPort(Plain()));
-  const auto greets_with = [&a](LinkId link, const char* member) {
-    a.Accept(link);
-    return a.last_sent().find(member) != std::string::npos;
-  };
-  EXPECT_TRUE(greets_with(1, "leafnode_urls"));
+  for (const LinkId link : {1U, 2U, 3U}) a.Accept(link);
+  EXPECT_EQ(a.TakeActions(), Lines{});
   a.Hear(1, R"(CONNECT {"name":"ID_B","cluster":"C1","lnoc":true})");
-  EXPECT_TRUE(greets_with(2, "leafnode_urls"));
+  EXPECT_NE(a.last_sent().find("leafnode_urls"), std::string::npos);
   a.Hear(2, R"(CONNECT {"name":"ID_C","cluster":"C1"})");
-  EXPECT_FALSE(greets_with(3, "leafnode_urls"));
-  EXPECT_TRUE(greets_with(4, "martlet_leaf_urls"));
-  a.Pass(120'000);
-  EXPECT_TRUE(greets_with(5, "leafnode_urls"));
+  EXPECT_EQ(a.last_sent().find("leafnode_urls"), std::string::npos);
+  a.Pass(250);
+  EXPECT_EQ(a.TakeActions(), (Lines{"#1 > INFO off", "#2 > INFO off", "#3 > INFO off"}));
 }
 
 }  // namespace
