@@ -1,5 +1,6 @@
 #include "session/trace/trace_event.h"
 
+#include <algorithm>
 #include <map>
 
 #include "base/clock.h"
@@ -85,7 +86,13 @@ void TraceSteps::AddStream(const proto::StreamTrial& trial) {
   json.EndObject();
 }
 
-void TraceSteps::Append(const TraceSteps& more) { text_ += more.text_; }
+void TraceSteps::Append(const TraceSteps& more) {
+  const size_t room = kBytesMax - std::min(kBytesMax, text_.size());
+  // Quotes within strings are escaped, so this is the start of a step.
+  const size_t end =
+      more.text_.size() <= room ? more.text_.size() : more.text_.rfind(R"(,{"type")", room);
+  text_.append(more.text_, 0, end);
+}
 
 std::string TraceEvent(std::string_view server, const delivery::Message& message, uint64_t hops,
                        const TraceSteps& steps) {

@@ -20,11 +20,12 @@ struct TracedConnection {
 
 /// A part of the array `events`.
 ///
-/// Bound:  kMax; further ones are omitted.
-/// Source: reference msgtrace.go.
+/// Bound:  kMax from one shard and kBytesMax from all, since a peer closes a link for a message
+/// above its limit; further ones are omitted. Source: reference msgtrace.go.
 class TraceSteps {
  public:
   static constexpr size_t kMax = 1024;
+  static constexpr size_t kBytesMax = size_t{512} << 10;
 
   void AddIngress(const TracedConnection& from, std::string_view account, std::string_view subject,
                   std::string_view error);

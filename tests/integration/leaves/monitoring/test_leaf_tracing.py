@@ -122,6 +122,16 @@ def test_a_trace_obeys_the_permissions_of_a_link(nodes):
     assert guard.received() == []
 
 
+def test_the_event_about_many_links_stays_below_the_payload_limit(nodes, own):
+    hub = nodes.hub(top="max_control_line: 16384\n" + tenants("A"), flags=["--shards", "2"])
+    links = [PlayedLeaf(hub, f"{number:04000}", cluster=f"c{number}", interest=["a"], protocol=1)
+             for number in range(150)]
+    user = User(hub, "a")
+    (event,) = trace(user, "a").values()
+    assert event["hops"] == 150 and 100 < len(event["events"]) < 150
+    assert all(b"traced" in link.received() for link in links)
+
+
 def test_a_trace_follows_an_import_from_a_link_to_a_link(nodes, own):
     hub = nodes.hub(top=tenants("A", "B", A="imports: [{service: {account: B, subject: help}}]",
                                 B="exports: [{service: help, allow_trace: true}]"))
