@@ -23,7 +23,8 @@ class PlayedLeaf(Client):
         self.read_info()
         connect = {"name": name, "cluster": name, "user": user, "pass": password, "headers": True, "protocol": 3,
                    "version": "2.15.4", **members}
-        self.send(f"CONNECT {json.dumps(connect)}\r\n".encode() + "".join(f"LS+ {one}\r\n" for one in interest).encode())
+        lines = [f"CONNECT {json.dumps(connect)}", *(f"LS+ {one}" for one in interest)]
+        self.send("".join(line + "\r\n" for line in lines).encode())
         if password == "p":
             self.received()
 
