@@ -2,11 +2,12 @@
 import contextlib
 import socket
 
+from watched_links import PlayedLeaf, tenants, wait_for_subject
+
 from account_user import User
 from harness import free_port, wait_for
 from leaf_nodes import remote
 from observed import HOSTILE, diagnoses, flood, scrape, wait_for_diagnosis
-from watched_links import PlayedLeaf, tenants, wait_for_subject
 
 
 def test_a_link_and_its_traffic_are_on_each_page(nodes):

@@ -3,11 +3,11 @@ import json
 import subprocess
 
 import pytest
+from watched_links import PlayedLeaf, answers, inbox, next_event, tenants, wait_for_subject
 
 from account_user import User, request_info
 from harness import wait_for
 from leaf_nodes import remote
-from watched_links import PlayedLeaf, answers, inbox, next_event, tenants, wait_for_subject
 
 
 @pytest.fixture(params=["martlets", "nats-server as hub", "nats-server as leaf"])

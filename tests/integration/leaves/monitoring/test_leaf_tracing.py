@@ -3,10 +3,10 @@ import json
 import subprocess
 
 import pytest
+from watched_links import PlayedLeaf, inbox, tenants, wait_for_subject
 
 from account_user import User, wait_for_path
 from leaf_nodes import remote
-from watched_links import PlayedLeaf, inbox, tenants, wait_for_subject
 
 CLIENT, LEAF = 0, 4
 
