@@ -41,7 +41,7 @@ if cxx.get_id() == 'gcc' and get_option('optimization') == '3'
 endif
 # Each block instantiates the templates of its headers again, which costs GCC up to six seconds in the upper layers.
 # So a library there is one block, except in unoptimized builds, where smaller blocks make a change quicker to try.
-one_block = get_option('optimization') == '0' ? [] : ['unity_size=80']
+one_block = get_option('optimization') == '0' ? [] : ['unity_size=200']
 if cxx.get_id() == 'gcc' and get_option('unity') == 'on' and get_option('optimization') != '0'
   # The same code in 15 % less time: GCC collects its own garbage only above 768 MiB.
   add_project_arguments('--param=ggc-min-heapsize=786432', language: 'cpp')

@@ -20,6 +20,18 @@ subdir('resolver')
 subdir('config')
 subdir('ops')
 subdir('monitor')
+
+# Folders that are cold throughout. As one block they instantiate the templates that they share only once.
+management_needs = [auth_dep, base_dep, http_dep, json_dep, metrics_dep, proto_dep, subject_dep, transport_dep]
+management_lib = static_library('management',
+  accounts_sources, cluster_sources, config_sources, host_sources, leaf_sources, monitor_sources, ops_sources,
+  resolver_sources,
+  override_options: cold_options + one_block,
+  dependencies: [precompiled_dep, management_needs])
+foreach folder : ['accounts', 'cluster', 'config', 'host', 'leaf', 'monitor', 'ops', 'resolver']
+  set_variable(folder + '_dep', declare_dependency(link_with: management_lib, dependencies: management_needs))
+endforeach
+
 subdir('delivery')
 subdir('session')
 subdir('store')

@@ -1,4 +1,5 @@
-cluster_lib = static_library('cluster',
+# Compiled in management_lib; src/meson.build says why.
+cluster_sources = files(
   'advertised_urls.cpp',
   'authorization.cpp',
   'census.cpp',
@@ -35,7 +36,4 @@ cluster_lib = static_library('cluster',
   'stream_conflict.cpp',
   'stream_host.cpp',
   'stream_neighbours.cpp',
-  'wrong_port.cpp',
-  override_options: cold_options + ['unity_size=40'],
-  dependencies: [precompiled_dep, base_dep, proto_dep])
-cluster_dep = declare_dependency(link_with: cluster_lib, dependencies: [base_dep, proto_dep])
+  'wrong_port.cpp')

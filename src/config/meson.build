@@ -1,4 +1,5 @@
-config_lib = static_library('config',
+# Compiled in management_lib; src/meson.build says why.
+config_sources = files(
   'access.cpp',
   'account_keys.cpp',
   'adjustments.cpp',
@@ -38,8 +39,4 @@ config_lib = static_library('config',
   'unix_socket_keys.cpp',
   'validate.cpp',
   'value.cpp',
-  'websocket_keys.cpp',
-  override_options: cold_options + one_block,
-  dependencies: [precompiled_dep, base_dep, json_dep, subject_dep, auth_dep, accounts_dep, transport_dep])
-config_dep = declare_dependency(link_with: config_lib,
-  dependencies: [base_dep, json_dep, subject_dep, auth_dep, accounts_dep, transport_dep])
+  'websocket_keys.cpp')

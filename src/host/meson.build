@@ -1,10 +1,8 @@
-host_lib = static_library('host',
+# Compiled in management_lib; src/meson.build says why.
+host_sources = files(
   'exam.cpp',
   'kernel_text.cpp',
   'quick_checks.cpp',
   'setup.cpp',
   'topology.cpp',
-  'tree.cpp',
-  override_options: cold_options,
-  dependencies: [precompiled_dep, base_dep])
-host_dep = declare_dependency(link_with: host_lib, dependencies: [base_dep])
+  'tree.cpp')

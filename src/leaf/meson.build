@@ -1,12 +1,8 @@
 subdir('handshake')
 subdir('remotes')
 
-leaf_lib = static_library('leaf',
+# Compiled in management_lib; src/meson.build says why.
+leaf_sources = files(
   'domains.cpp',
   'interest_table.cpp',
-  'rules.cpp',
-  leaf_handshake_sources,
-  leaf_remotes_sources,
-  override_options: cold_options + one_block,
-  dependencies: [precompiled_dep, auth_dep, cluster_dep])
-leaf_dep = declare_dependency(link_with: leaf_lib, dependencies: [auth_dep, cluster_dep])
+  'rules.cpp') + leaf_handshake_sources + leaf_remotes_sources

@@ -5,7 +5,8 @@ foreach name : ['index.html', 'console.css', 'main.js', 'data.js', 'format.js', 
 endforeach
 configure_file(input: 'console_files.h.in', output: 'console_files.h', configuration: {'FILES': '\n'.join(console_files)})
 
-monitor_lib = static_library('monitor',
+# Compiled in management_lib; src/meson.build says why.
+monitor_sources = files(
   'account_definition.cpp',
   'accounts.cpp',
   'client_command.cpp',
@@ -32,7 +33,4 @@ monitor_lib = static_library('monitor',
   'subsz.cpp',
   'summary.cpp',
   'system_requests.cpp',
-  'varz.cpp',
-  override_options: cold_options + one_block,
-  dependencies: [precompiled_dep, http_dep, metrics_dep, subject_dep, proto_dep, accounts_dep])
-monitor_dep = declare_dependency(link_with: monitor_lib, dependencies: [http_dep, metrics_dep, subject_dep, proto_dep, accounts_dep])
+  'varz.cpp')

@@ -1,4 +1,5 @@
-ops_lib = static_library('ops',
+# Compiled in management_lib; src/meson.build says why.
+ops_sources = files(
   'cluster_flags.cpp',
   'command_line.cpp',
   'flag_value.cpp',
@@ -15,7 +16,4 @@ ops_lib = static_library('ops',
   'signals.cpp',
   'socket_file.cpp',
   'tls_help.cpp',
-  'usage.cpp',
-  override_options: cold_options + one_block,
-  dependencies: [precompiled_dep, base_dep, json_dep])
-ops_dep = declare_dependency(link_with: ops_lib, dependencies: [base_dep, json_dep])
+  'usage.cpp')

@@ -1,4 +1,5 @@
-resolver_lib = static_library('resolver',
+# Compiled in management_lib; src/meson.build says why.
+resolver_sources = files(
   'account_jwt.cpp',
   'claim_object.cpp',
   'deletion.cpp',
@@ -6,7 +7,4 @@ resolver_lib = static_library('resolver',
   'preload.cpp',
   'sharing.cpp',
   'store.cpp',
-  'trust.cpp',
-  override_options: cold_options + one_block,
-  dependencies: [precompiled_dep, accounts_dep])
-resolver_dep = declare_dependency(link_with: resolver_lib, dependencies: accounts_dep)
+  'trust.cpp')
