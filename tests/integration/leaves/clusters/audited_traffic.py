@@ -4,7 +4,7 @@ import json
 import select
 import time
 
-from linked_clusters import ACCOUNTS
+from linked_clusters import ACCOUNTS, SIZE
 
 from account_user import User
 from harness import PATIENCE_SECONDS, expect_delivery
@@ -32,13 +32,14 @@ class Participant(User):
 
 
 class Traffic:
-    """`groups` says for each account and server in which queue groups its client is."""
+    """`servers` are the hubs, then the leaves. `groups` says in which queue groups each client is."""
 
     def __init__(self, servers, groups):
         self.servers, self.groups = servers, groups
         self.clients = {}
         self.rounds = 0
         self.seen = set()  # (kind, message, receiver); for the kinds that one client gets, without the receiver
+        self.repeatable = set()  # arrivals that may happen twice
 
     def close(self):
         for client in self.clients.values():
@@ -88,10 +89,19 @@ class Traffic:
         expect_delivery(kind == "answer" or (f"Number: {number}" in message.headers) == bool(number % 2),
                         f"{client.name} got {message} with wrong headers")
         arrival = (kind, message.body, client.name if kind == "plain" else "")
-        expect_delivery(arrival not in self.seen, f"{client.name} got {message}, which had been delivered before")
+        if arrival in self.seen:
+            expect_delivery(arrival in self.repeatable, f"{client.name} got {message}, which had been delivered before")
+            self.repeatable.remove(arrival)
         self.seen.add(arrival)
         if kind == "request":
             client.publish(message.reply, message.body)
+
+    def allow_repeats(self, first_round):
+        """A leaf's client may get once more the plain messages that a hub's client has published since that round."""
+        self.repeatable |= {
+            ("plain", json.dumps([sent, account, hub.name, number]).encode(), f"{leaf}-{account}")
+            for sent in range(first_round, self.rounds + 1) for account in ACCOUNTS for number in range(BURST)
+            for hub in self.servers[:SIZE] for leaf in self.servers[SIZE:]}
 
     def _collect(self, due, seconds):
         """Returns what is still missing."""

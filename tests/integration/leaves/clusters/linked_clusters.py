@@ -62,6 +62,7 @@ class LinkedClusters:
         for relay in [*self.routes.values(), *self.links.values()]:
             relay.heal()
         self.isolated = set()  # from their own cluster
+        self.has_lost_links = False
         for server in self.servers:
             if not server.alive():
                 server.start()
@@ -71,6 +72,15 @@ class LinkedClusters:
             leaf.wait_for_links(len(ACCOUNTS))
         wait_for(lambda: sum(len(hub.links()) for hub in self.hubs) == SIZE * len(ACCOUNTS), "the hubs' links")
 
+    def can_repeat_messages(self):
+        """Whether a leaf has dialled anew while messages wait in a route between hubs.
+
+        The protocol has no message ids, so its new hub passes on what its old one may have delivered. nats-server
+        does the same.
+        """
+        is_held = any(pair[0].startswith("hub") and not relay.whole.is_set() for pair, relay in self.routes.items())
+        return is_held and self.has_lost_links
+
     # Faults. Each returns what it did.
 
     def _busiest_hub(self):
@@ -78,6 +88,7 @@ class LinkedClusters:
 
     def kill_hub(self):
         (hub := self._busiest_hub()).kill()
+        self.has_lost_links = True
         return f"killed {hub}"
 
     def kill_leaf(self):
@@ -94,6 +105,7 @@ class LinkedClusters:
     def cut_all_links(self):
         for relay in self.links.values():
             relay.cut()
+        self.has_lost_links = True
         return "cut all links"
 
     def cut_routes(self):
@@ -106,11 +118,13 @@ class LinkedClusters:
         for (name, _), relay in self.links.items():
             if name == leaf.name:
                 relay.strand()
+        self.has_lost_links = True
         return f"stranded the links of {leaf}"
 
     def _partition(self, relays, server, what):
         """Half of the time the bytes are only held back, and arrive late."""
         closes = self.random.random() < 0.5
+        self.has_lost_links |= closes and relays is self.links
         for pair, relay in relays.items():
             if server.name in pair:
                 relay.cut() if closes else relay.freeze()

@@ -51,11 +51,14 @@ def test_messages_arrive_once_and_in_their_account(nodes, commands, dice, full, 
     with contextlib.closing(Traffic(clusters.servers, queue_groups(clusters, dice))) as traffic:
         traffic.expect_complete()
         for _ in range(50 if full else 2):
+            first_round = traffic.rounds + 1
             for fault in itertools.islice(faults, 2):
                 traffic.send_round()  # in flight when the fault strikes
                 print(fault())
                 traffic.run(dice.uniform(0.1, 2) if full else 0.3)
             traffic.send_round()
+            if clusters.can_repeat_messages():
+                traffic.allow_repeats(first_round)
             clusters.heal()
             traffic.expect_complete()
 
