@@ -198,14 +198,9 @@ ServerSettings::ServerSettings(const Options& options_in, const proto::ServerInf
       listeners(WithOwnLeafUrl(listeners_in, options_in)),
       connect_line_bytes_max(ConnectLineBytesMax(options)) {
   for (const ListenerRow& row : ListenerTable()) {
-    if (row.id == ListenerId::kClients) continue;
-    const bool is_served = IsServed(row.id, options);
-    // The monitor shows the timeout of the leaf port even if there is none. Users would cost
-    // memory.
-    if (!is_served && row.id != ListenerId::kLeaves) continue;
-    ListenerTerms terms = TermsOf(row.id, options, info_in, listeners, own_urls);
-    if (!is_served) terms.access = {};
-    others_[row.id] = std::make_shared<const ListenerSettings>(terms);
+    if (row.id == ListenerId::kClients || !IsServed(row.id, options)) continue;
+    others_[row.id] = std::make_shared<const ListenerSettings>(
+        TermsOf(row.id, options, info_in, listeners, own_urls));
   }
 }
 
