@@ -271,7 +271,7 @@ int Server::Run() {
 
   if (embedded) {
     embedder_->OnStarted({ports_[ListenerId::kClients], ports_[ListenerId::kWebsocket],
-                          cluster_port_, monitor_port_});
+                          cluster_port_, monitor_port_, ports_[ListenerId::kLeaves]});
   }
   bool served = false;
   base::ContainFaults([&] { served = running.control->Run(); });
