@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/unix_socket.h"
+#include "session/leaf/leaf_link.h"
 #include "session/listener_table.h"
 #include "shard/shard.h"
 #include "shard/socket_options.h"
@@ -39,7 +40,8 @@ transport::WebsocketRules RulesOf(const WebsocketOptions& options) {
 /// TLS handshake, an HTTP request, and the time that each may take.
 class ClientConnection::Opening final : public transport::TlsHost,
                                         public transport::WebsocketHost,
-                                        public transport::ProxyHost {
+                                        public transport::ProxyHost,
+                                        public session::FrameCompressor {
  public:
   explicit Opening(ClientConnection& connection) : connection_(connection) {}
   ~Opening() { timer_.Disarm(); }
@@ -85,6 +87,7 @@ class ClientConnection::Opening final : public transport::TlsHost,
     if (timeout.count() > 0) Arm(delivery::ToMs(timeout));
     auto websocket = std::make_unique<transport::WebsocketLayer>(
         *this, static_cast<size_t>(payload_max < 0 ? kUnlimitedBytes : payload_max));
+    websocket_ = websocket.get();
     if (tls == nullptr) return websocket;
     return std::make_unique<transport::LayerStack>(
         std::make_unique<transport::TlsLayer>(
@@ -151,8 +154,14 @@ class ClientConnection::Opening final : public transport::TlsHost,
     over_limit_ = false;
     connection_.shard_.admission().TurnIntoLink();
     connection_.BecomeLink(ListenerId::kLeafWebsocket);
+    session().leaf()->SetFrameCompressor(*this);
     return true;
   }
+  void CompressFrames(s2::Level level) override {
+    connection_.Encode();
+    websocket_->frames().Compress(level, session().context().s2);
+  }
+  void TrustFrames() override { websocket_->frames().Trust(); }
 
   std::string PeerText() const { return connection_.session_.identity().PeerText(); }
   void LogError(const std::string& line) {
@@ -218,6 +227,7 @@ class ClientConnection::Opening final : public transport::TlsHost,
   ClientConnection& connection_;
   transport::ProxyLayer* proxy_ = nullptr;  // until its header has come
   transport::TlsLayer* tls_ = nullptr;      // of the ordinary port
+  transport::WebsocketLayer* websocket_ = nullptr;
   uint64_t tls_ms_ = 0;
   bool allows_plain_ = false;
   bool falls_back_ = false;  // the timer ends the wait for a client that begins with TLS

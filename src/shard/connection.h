@@ -74,6 +74,8 @@ class Connection : public delivery::Transport {
   bool is_sending() const {
     return !session_.outbound().empty() || (layered_ == nullptr && send_.in_flight());
   }
+  /// Passes the output that waits to the layer. REQUIRES: there is one.
+  void Encode();
   bool has_input_ended() const { return input_end_.has_value(); }
   /// Before Open(). The socket has no acknowledgements, and refuses output as soon as its peer has
   /// closed.
@@ -118,7 +120,6 @@ class Connection : public delivery::Transport {
   template <class Decoding>
   void Decoded(Decoding decode);
   void Offload();
-  void Encode();
   /// The output for the socket.
   delivery::Outbound& wire() { return layered_ == nullptr ? session_.outbound() : layered_->wire; }
   bool HasOutput() { return !wire().empty() || (layered_ != nullptr && !layered_->closed); }

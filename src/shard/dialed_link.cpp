@@ -101,8 +101,14 @@ void DialedLink::BeginUpgrade() {
   const WebsocketDialLayer::Wishes wishes = {.compression = remote.ws_compression,
                                              .no_masking = remote.ws_no_masking};
   transport::WebsocketDialHost& host = *this;
-  Begin(Step::kUpgrade, remote.first_info_timeout,
-        std::make_unique<WebsocketDialLayer>(solicitation().url, wishes, host));
+  auto layer = std::make_unique<WebsocketDialLayer>(solicitation().url, wishes, host);
+  websocket_ = layer.get();
+  Begin(Step::kUpgrade, remote.first_info_timeout, std::move(layer));
+}
+
+void DialedLink::CompressFrames(s2::Level level) {
+  Encode();  // the INFO that announces it
+  websocket_->frames().Compress(level, shard_.context().s2);
 }
 
 void DialedLink::OnUpgraded(const transport::WebsocketTerms& terms) {
@@ -112,6 +118,7 @@ void DialedLink::OnUpgraded(const transport::WebsocketTerms& terms) {
                                        " masking=" + word(terms.masks));
   }
   session_.SetWebsocket({.compresses = terms.compressed});
+  session_.leaf()->SetFrameCompressor(*this);
   HandOver();
 }
 

@@ -8,6 +8,7 @@
 
 #include "leaf/events.h"
 #include "session/client/client_session.h"
+#include "session/leaf/frame_compressor.h"
 #include "session/leaf/leaf_opener.h"
 #include "shard/connection.h"
 #include "transport/tls_layer.h"
@@ -24,6 +25,7 @@ namespace martlet::shard {
 /// Source: docs/internals/spec/leafnodes.md section 1.4.
 class DialedLink final : public Connection,
                          private session::LeafOpener,
+                         private session::FrameCompressor,
                          private transport::TlsHost,
                          private transport::TunnelHost,
                          private transport::WebsocketDialHost {
@@ -46,6 +48,8 @@ class DialedLink final : public Connection,
   void LogFailure(std::string why) const;
 
   void BeginTls() override;
+  void CompressFrames(s2::Level level) override;
+  void TrustFrames() override { websocket_->frames().Trust(); }
   bool OnHandshake() override;
   void OnSecured(proto::TlsFacts tls) override;
   void OnTunnel() override;
@@ -55,6 +59,7 @@ class DialedLink final : public Connection,
 
   session::ClientSession session_;
   session::RemoteTls tls_;  // as they were at the start, whatever a reload does to the remotes
+  transport::WebsocketDialLayer* websocket_ = nullptr;  // among the layers
   Step step_ = Step::kNothing;
   base::Timer step_timer_ = base::Timer::Bind<&DialedLink::OnTimeout>(this);
 };

@@ -44,6 +44,9 @@ class WebsocketDialLayer final : public Layer {
     if (frames_ != nullptr) frames_->Close(reason, wire);
   }
 
+  /// REQUIRES: is_open().
+  WebsocketFrames& frames() { return *frames_; }
+
  private:
   struct Upgrade {
     std::string key;

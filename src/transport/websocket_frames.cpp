@@ -33,7 +33,47 @@ bool IsUtf8(std::string_view text) {
 
 }  // namespace
 
+void WebsocketFrames::Compress(s2::Level level, s2::Writer& writer) {
+  if (s2_ == nullptr) s2_ = std::make_unique<S2>();
+  s2_->writer = &writer;
+  s2_->level = level;
+}
+
+void WebsocketFrames::Write(absl::FunctionRef<void(Sink frames)> write, Sink wire) {
+  if (s2_ == nullptr) return write(wire);
+  std::string frames;
+  write([&](std::string_view piece) { frames += piece; });
+  const iovec part = {frames.data(), frames.size()};
+  s2_->writer->Flush(s2_->level, {&part, 1}, wire);
+}
+
 std::optional<Layer::End> WebsocketFrames::Decode(std::string_view bytes, Sink plain, Sink wire) {
+  if (s2_ == nullptr) return ReadFrames(bytes, plain, wire);
+  std::optional<End> end;
+  Write([&](Sink answers) { end = Decompress(bytes, plain, answers); }, wire);
+  return end;
+}
+
+std::optional<Layer::End> WebsocketFrames::Decompress(std::string_view bytes, Sink plain,
+                                                      Sink wire) {
+  std::optional<End> end;
+  size_t unpacked_bytes = 0;
+  while (!bytes.empty() && !end) {
+    s2_->reader.Limit(unpacked_bytes_max_);
+    const absl::Status status = s2_->reader.ReadSome(bytes, [&](std::string_view frames) {
+      unpacked_bytes += frames.size();
+      end = unpacked_bytes <= unpacked_bytes_max_
+                ? ReadFrames(frames, plain, wire)
+                : Fail("too much compressed data at a time", 0, wire);
+    });
+    if (!status.ok()) end = Fail(std::string(status.message()), 0, wire);
+  }
+  s2_->reader.Shrink();  // an idle link keeps no buffers
+  return end;
+}
+
+std::optional<Layer::End> WebsocketFrames::ReadFrames(std::string_view bytes, Sink plain,
+                                                      Sink wire) {
   std::optional<End> end;
   const auto control = [&](WebsocketOpcode opcode, std::string_view payload) {
     if (end) return;
@@ -80,13 +120,14 @@ std::optional<Layer::End> WebsocketFrames::OnClose(std::string_view payload, Sin
 }
 
 void WebsocketFrames::Encode(std::span<const iovec> plain, Sink wire) {
-  if (!closed_) writer_.WriteMessage(plain, wire);
+  if (!closed_) Write([&](Sink frames) { writer_.WriteMessage(plain, frames); }, wire);
 }
 
 void WebsocketFrames::Close(proto::CloseReason reason, Sink wire) {
   if (std::exchange(closed_, true)) return;
   const uint16_t code = CloseCodeOf(reason);
-  if (code != 0) writer_.WriteClose(code, proto::Name(reason), wire);
+  if (code == 0) return;
+  Write([&](Sink frames) { writer_.WriteClose(code, proto::Name(reason), frames); }, wire);
 }
 
 }  // namespace martlet::transport

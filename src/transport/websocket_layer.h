@@ -46,6 +46,9 @@ class WebsocketLayer final : public Layer {
     if (open_ != nullptr) open_->Close(reason, wire);
   }
 
+  /// REQUIRES: is_open().
+  WebsocketFrames& frames() { return *open_; }
+
  private:
   // Headers can hold cookies of several kilobytes.
   static constexpr size_t kHeadBytesMax = size_t{1} << 20U;

@@ -92,5 +92,27 @@ TEST_F(DialingTest, CompressionThatKeepsItsContextIsRefused) {
   EXPECT_EQ(end->error, "compression negotiation error");
 }
 
+TEST(WebsocketFrames, S2WrapsTheFramesAndIsBoundedForStrangers) {
+  s2::Writer writer;
+  WebsocketFrames sender({}, 100);
+  sender.Compress(s2::Level::kFast, writer);
+  std::string message(size_t{1} << 20, 'x');
+  const iovec part = {message.data(), message.size()};
+  std::string wire;
+  sender.Encode({&part, 1}, [&](std::string_view bytes) { wire += bytes; });
+  EXPECT_TRUE(wire.starts_with('\xff'));
+
+  for (const bool is_trusted : {true, false}) {
+    WebsocketFrames receiver({.masked = false}, 100);
+    receiver.Compress(s2::Level::kFast, writer);
+    if (is_trusted) receiver.Trust();
+    std::string read;
+    const auto end = receiver.Decode(
+        wire, [&](std::string_view bytes) { read += bytes; }, [](std::string_view) {});
+    EXPECT_EQ(end.has_value(), !is_trusted);
+    EXPECT_EQ(read == message, is_trusted);
+  }
+}
+
 }  // namespace
 }  // namespace martlet::transport

@@ -20,6 +20,7 @@ WAYS = {
     "tls": ("nats-leaf", pair(HUB), "", f"tls {{{TRUST}}}", ""),
     "tls_first": ("tls", f"{pair(HUB)}, handshake_first: true", "", f"tls {{{TRUST}, handshake_first: true}}", ""),
     "ws": ("ws", "", "no_tls: true", "", ""),
+    "ws_s2": ("ws", "", "no_tls: true", "compression: s2_best", ""),
     "ws_unmasked": ("ws", "", "no_tls: true", "ws_no_masking: true, compression: off", ""),
     "ws_deflate": ("ws", "", "no_tls: true, compression: true", "ws_compression: true", ""),
     "proxy": ("nats-leaf", "", "", "", "http"),
