@@ -5,7 +5,7 @@ Intended differences, which are not looked at:
   INFO     version, go, git_commit      Martlet says what it is
            nonce                        nothing reads it on routes; not sent
            proto                        3, also where the transcript's server is older
-           lnoc, lnocu, ln              no leaf nodes yet, so their forms are not asked for
+           lnoc, lnocu, ln              always, also where the transcript's server is older
            jetstream, domain, xkey      not there
            martlet_checks               Martlet's own: it takes checks of interest
            martlet_configured           Martlet's own: it has dialled a route of its configuration
