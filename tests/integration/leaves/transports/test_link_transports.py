@@ -3,10 +3,10 @@ import contextlib
 import random
 
 import pytest
+from link_proxy import FixedAnswer, Proxy
 
 from account_user import User, wait_for_path
 from harness import free_port, wait_for
-from link_proxy import FixedAnswer, Proxy
 from tls_pki import Cert, authority, bundle, common_name, pair, trusting
 
 CA = authority()
