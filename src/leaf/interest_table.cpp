@@ -61,10 +61,12 @@ void InterestTable::Set(const Share& share, std::string_view subject, std::strin
                         uint32_t weight) {
   key_ = subject;
   if (!queue.empty()) key_.append(" ").append(queue);
-  auto found = entries_.find(key_);
-  if (found == entries_.end()) {
+  Entries* home = &of_cluster_;
+  auto found = home->find(key_);
+  if (found == home->end()) found = (home = &of_links_)->find(key_);
+  if (found == home->end()) {
     if (weight == 0) return;
-    found = entries_.emplace(key_, Entry{.number = next_number_++}).first;
+    found = home->emplace(key_, Entry{.number = next_number_++}).first;
   }
   Entry& entry = found->second;
   const int64_t delta = int64_t{weight} - static_cast<int64_t>(SumOf(entry, share.id << 1U));
@@ -79,7 +81,14 @@ void InterestTable::Set(const Share& share, std::string_view subject, std::strin
     }
   }
   TellChange(*found, share, delta);
-  if (entry.weights == decltype(entry.weights){}) entries_.erase(found);
+  const uint64_t of_cluster = entry.weights[static_cast<size_t>(Holder::kOwn)] +
+                              entry.weights[static_cast<size_t>(Holder::kRoute)];
+  Entries& due = of_cluster != 0 ? of_cluster_ : of_links_;
+  if (entry.weights == decltype(entry.weights){}) {
+    home->erase(found);
+  } else if (&due != home) {
+    due.insert(home->extract(found));
+  }
 }
 
 void InterestTable::TellChange(const Entries::value_type& changed, const Share& share,
@@ -127,16 +136,19 @@ std::vector<InterestTable::Listener*> InterestTable::listeners() const {
 
 bool InterestTable::Continue(Listener& listener, size_t entries) {
   if (listener.knows_from_ == 0) return true;
-  auto next = entries_.upper_bound(listener.told_);
-  for (; next != entries_.end() && entries > 0; ++next, --entries) {
-    if (next->second.number >= listener.knows_from_) continue;
-    const auto [subject, queue] = SplitKey(next->first);
-    const uint64_t weight = WeightFor(listener, next->second, subject);
+  auto near = of_cluster_.upper_bound(listener.told_);
+  auto far =
+      (listener.kind_ & kIsolated) != 0 ? of_links_.end() : of_links_.upper_bound(listener.told_);
+  for (; near != of_cluster_.end() || far != of_links_.end(); --entries) {
+    if (entries == 0) return false;
+    const bool takes_near =
+        far == of_links_.end() || (near != of_cluster_.end() && near->first < far->first);
+    const auto& [key, entry] = *(takes_near ? near : far)++;
+    if (entries == 1) listener.told_ = key;
+    if (entry.number >= listener.knows_from_) continue;
+    const auto [subject, queue] = SplitKey(key);
+    const uint64_t weight = WeightFor(listener, entry, subject);
     if (weight > 0) listener.Tell(subject, queue, AsTold(weight, queue));
-  }
-  if (next != entries_.end()) {
-    listener.told_ = std::prev(next)->first;
-    return false;
   }
   listener.knows_from_ = 0;
   std::string().swap(listener.told_);
@@ -144,8 +156,10 @@ bool InterestTable::Continue(Listener& listener, size_t entries) {
 }
 
 bool InterestTable::Dissolve(size_t entries) {
-  for (; !entries_.empty() && entries > 0; --entries) entries_.erase(entries_.begin());
-  return entries_.empty();
+  for (Entries* const all : {&of_cluster_, &of_links_}) {
+    for (; !all->empty() && entries > 0; --entries) all->erase(all->begin());
+  }
+  return of_cluster_.empty() && of_links_.empty();
 }
 
 }  // namespace martlet::leaf

@@ -94,7 +94,9 @@ class InterestTable {
   uint64_t WeightFor(const Listener& listener, const Entry& entry, std::string_view subject) const;
   void TellChange(const Entries::value_type& changed, const Share& share, int64_t delta);
 
-  Entries entries_;
+  // Apart, so that an isolated link does not have to pass what thousands of others want.
+  Entries of_cluster_;  // that this server or a peer wants for itself
+  Entries of_links_;    // the rest
   // By the entry's number and a share's id, or an origin and holder.
   absl::flat_hash_map<std::pair<uint64_t, uint64_t>, uint64_t> sums_;
   std::array<std::vector<Listener*>, 4> listeners_;  // by kind
