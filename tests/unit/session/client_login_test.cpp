@@ -325,7 +325,8 @@ TEST_F(ClientLoginTest, ALowerLimitClosesTheNewestOfAnAccount) {
   Begin(options);
   const std::vector<Client*> clients = {&With(ConnectAs("a", "b")), &With(ConnectAs("a", "b")),
                                         &With(ConnectAs("a", "b"))};
-  CloseSurplusClients(clients[0]->session.context(), clients[0]->session.account(), 1);
+  CloseSurplusClients(clients[0]->session.context(), clients[0]->session.account(),
+                      SeatKind::kClient, 1);
   for (Client* client : {clients[1], clients[2]}) {
     EXPECT_EQ(client->Take(), "-ERR 'maximum account active connections exceeded'\r\n");
     EXPECT_TRUE(client->closed(CloseReason::kMaximumAccountConnectionsExceeded));

@@ -73,7 +73,8 @@ class Leaf(Stranger):
             members.update({"user": user, "pass": password})
         if key:
             members["sig"] = key.sign(self.info["nonce"])
-        self.send(line_of("CONNECT", {"version": "2.15.4", "name": f"L{Leaf.count}", "remote_account": "$G", **members}))
+        usual = {"version": "2.15.4", "name": f"L{Leaf.count}", "remote_account": "$G"}
+        self.send(line_of("CONNECT", {**usual, **members}))
 
     def admitted(self):
         self.answer = self.members_of("INFO")

@@ -1,11 +1,11 @@
 """The handshake of the side that dials. With nats-server as --server, pass --is-reference."""
 import pytest
+from link_peers import Call, Hub, line_of
 
 from account_user import User, accounts
 from harness import wait_for
 from jwts import Key, credentials, user_jwt
 from leaf_nodes import remote
-from link_peers import Call, Hub, line_of
 from login_stage import Realm, log_in
 
 SOON = 'reconnect: "50ms"'

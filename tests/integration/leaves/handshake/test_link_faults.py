@@ -1,10 +1,10 @@
 """Bad input and silence on an accepted link, and its compression. With nats-server as --server, pass --is-reference."""
 import pytest
+from link_peers import S2_IDENTIFIER, VIOLATION, Leaf, Stranger, line_of, s2_stored
 
 from account_user import User, wait_for_path
 from harness import wait_for
 from leaf_nodes import remote
-from link_peers import S2_IDENTIFIER, VIOLATION, Leaf, Stranger, line_of, s2_stored
 
 WANTS_S2 = line_of("INFO", {"compression": "s2_auto"})
 

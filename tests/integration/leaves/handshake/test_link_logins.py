@@ -2,11 +2,11 @@
 import time
 
 import pytest
+from link_peers import VIOLATION, Leaf
 
 from account_user import User, accounts
 from harness import wait_for
 from jwts import Key, user_jwt
-from link_peers import VIOLATION, Leaf
 from login_stage import Login, Realm, Request
 
 FULL = "maximum account active connections exceeded"
@@ -94,7 +94,8 @@ def test_a_reload_closes_only_links_whose_user_has_changed(nodes, own):
         users = {"same": "password: p", "narrowed": "password: p", "locked": "password: p", **changed}
         lines = ", ".join(f"{{user: {name}, {rest}}}" for name, rest in users.items())
         mover = "{user: moved, password: p}"
-        return f"accounts {{A: {{users: [{lines}, {'' if changed else mover}]}}, B: {{users: [{mover if changed else ''}]}}}}"
+        in_a, in_b = ("", mover) if changed else (mover, "")
+        return f"accounts {{A: {{users: [{lines}, {in_a}]}}, B: {{users: [{in_b}]}}}}"
 
     hub = nodes.hub(top=top())
     same, narrowed, locked, moved = (Leaf(hub, name).admitted() for name in ("same", "narrowed", "locked", "moved"))
