@@ -1,6 +1,7 @@
 """The other end of a link, played by the test."""
 import json
 import socket
+from types import MappingProxyType
 
 from harness import PATIENCE_SECONDS, Client
 
@@ -21,7 +22,7 @@ def s2_stored(data):
 
 
 def line_of(verb, members):
-    return f"{verb} {json.dumps(members)}\r\n".encode()
+    return f"{verb} {json.dumps(dict(members))}\r\n".encode()
 
 
 class Peer(Client):
@@ -89,8 +90,9 @@ class Leaf(Stranger):
 class Call(Peer):
     """A connection that a leaf node has made to a Hub."""
 
-    INFO = {"server_id": "HUBID", "server_name": "H", "proto": 3, "headers": True, "max_payload": 1 << 20,
-            "client_id": 7, "nonce": "pcxbUKzcn2rZO7w", "info_on_connect": True}
+    INFO = MappingProxyType({
+        "server_id": "HUBID", "server_name": "H", "proto": 3, "headers": True, "max_payload": 1 << 20,
+        "client_id": 7, "nonce": "pcxbUKzcn2rZO7w", "info_on_connect": True})
 
     def __init__(self, sock):
         self.sock, self.timeout, self.buffer = sock, PATIENCE_SECONDS, b""

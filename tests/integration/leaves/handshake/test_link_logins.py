@@ -1,4 +1,5 @@
 """Who may connect as a leaf node, and for how long. With nats-server as --server, pass --is-reference."""
+import json
 import time
 
 import pytest
@@ -77,8 +78,15 @@ def test_a_lower_limit_closes_the_newest_link(nodes, own):
 
 
 def test_the_limit_holds_for_the_cluster(nodes):
-    one, other = nodes.cluster("H", (None, None), accepts=True, top=accounts(A="limits {max_leafnodes: 1}"))
+    top = accounts(A="limits {max_leafnodes: 1}").replace("SYS: {}", "SYS: {users: [{user: sys, password: p}]}")
+    one, other = nodes.cluster("H", (None, None), accepts=True, top=top)
+    # An event from before the system account's route is up would be repeated only after 30 s.
+    events = "$SYS.ACCOUNT.A.SERVER.CONNS"
+    admin = User(other, "sys").subscribe(events)
+    wait_for(lambda: events in one.get("/routez?subs=1").body, "the interest in the events")
     first = Leaf(one, "a").admitted()
+    while json.loads(admin.next().body)["leafnodes"] != 1:
+        pass
 
     def is_refused():
         with Leaf(other, "a") as second:
