@@ -119,7 +119,7 @@ def test_error_is_an_event(one, service):
     assert client.is_refused()
     event = json.loads(service.message()[2])
     assert (event["reason"], event["client"]["user"]) == ("Auth callout service returned an error: on leave", "eve")
-    assert "on leave" in one.log()
+    wait_for(lambda: "on leave" in one.log(), "the reason in the log")
 
 
 def test_who_is_sent_to_the_service(one, service):
@@ -153,7 +153,7 @@ def test_subjects_of_the_service_are_protected(server):
 def test_no_service(server):
     alone = server("-D", config=config(timeout=0.5))
     assert Login(alone, auth_token="t").answer() == b"-ERR 'Authorization Violation'"
-    assert "callout response not received in time" in alone.log()
+    wait_for(lambda: "callout response not received in time" in alone.log(), "the reason in the log")
 
 
 def test_encryption(server):
