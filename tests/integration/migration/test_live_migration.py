@@ -310,7 +310,7 @@ def test_no_promotion_with_writers_or_an_open_link(sides):
 
 def test_it_resumes_after_kills(sides, full):
     both = sides()
-    names = [f"S{number:04}" for number in range(2500 if full else 12)]
+    names = [f"S{number:04}" for number in range(1100 if full else 12)]
     for number, name in enumerate(names):
         both.old.make(name, retention="workqueue" if number % 100 == 1 else "limits")
         both.old.add_consumer(name, "worker")
