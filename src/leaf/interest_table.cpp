@@ -57,10 +57,19 @@ uint64_t InterestTable::WeightFor(const Listener& listener, const Entry& entry,
   return weight;
 }
 
-void InterestTable::Set(const Share& share, std::string_view subject, std::string_view queue,
-                        uint32_t weight) {
+void InterestTable::SetKey(std::string_view subject, std::string_view queue) {
   key_ = subject;
   if (!queue.empty()) key_.append(" ").append(queue);
+}
+
+bool InterestTable::Has(std::string_view subject, std::string_view queue) {
+  SetKey(subject, queue);
+  return of_cluster_.contains(key_) || of_links_.contains(key_);
+}
+
+void InterestTable::Set(const Share& share, std::string_view subject, std::string_view queue,
+                        uint32_t weight) {
+  SetKey(subject, queue);
   Entries* home = &of_cluster_;
   auto found = home->find(key_);
   if (found == home->end()) found = (home = &of_links_)->find(key_);

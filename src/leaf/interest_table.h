@@ -63,6 +63,8 @@ class InterestTable {
 
   /// The share's weight from now on; 0: it has none. Repeating a call changes nothing.
   void Set(const Share& share, std::string_view subject, std::string_view queue, uint32_t weight);
+  /// Whether anybody wants the filter.
+  bool Has(std::string_view subject, std::string_view queue);
 
   /// It hears of new interest at once, and of the rest by Continue().
   void Add(Listener& listener);
@@ -88,6 +90,7 @@ class InterestTable {
   using Entries = std::map<std::string, Entry, std::less<>>;  // by "subject" or "subject queue"
 
   static bool Hears(unsigned kind, Holder holder, std::string_view subject);
+  void SetKey(std::string_view subject, std::string_view queue);
   // Returns the sum before.
   uint64_t Change(const Entry& entry, uint64_t id, int64_t delta);
   uint64_t SumOf(const Entry& entry, uint64_t id) const;

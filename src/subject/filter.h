@@ -2,6 +2,7 @@
 #pragma once
 
 #include <atomic>
+#include <compare>
 #include <cstdint>
 #include <cstring>
 #include <span>
@@ -173,12 +174,26 @@ class Filter : public BasicListNode<StdSync> {
            EqualText(text(), identity.text) && queue() == identity.queue;
   }
 
-  /// Filters of one key are sorted by their queue groups, plain ones first.
-  bool SortsBefore(const Filter& other) const { return queue() < other.queue(); }
+  /// Filters of one key are sorted by their queue groups, plain ones first, then by their holders.
+  struct Order {
+    std::string_view queue;
+    RouteKey route = 0;
+    uintptr_t leaf = 0;
+    friend auto operator<=>(const Order&, const Order&) = default;
+  };
+  static Order OrderOf(const Identity& identity) {
+    return {identity.queue, identity.route, reinterpret_cast<uintptr_t>(identity.leaf)};
+  }
+  Order order() const {
+    return remote_ ? Order{queue(), route(), reinterpret_cast<uintptr_t>(leaf())} : Order{queue()};
+  }
+  bool SortsBefore(const Filter& other) const { return order() < other.order(); }
   /// The position of this filter relative to the one with that identity.
   Place PlaceFrom(const Identity& identity) const {
-    const int order = queued_ || !identity.queue.empty() ? queue().compare(identity.queue) : 0;
-    if (order != 0) return order < 0 ? Place::kBefore : Place::kBehind;
+    if (queued_ || remote_ || !identity.queue.empty() || identity.route != 0) {
+      const auto place = order() <=> OrderOf(identity);
+      if (place != 0) return place < 0 ? Place::kBefore : Place::kBehind;
+    }
     return Is(identity) ? Place::kThere : Place::kBefore;
   }
 

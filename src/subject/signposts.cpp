@@ -9,8 +9,8 @@ constexpr uint32_t kOneOf = 4;  // filters at the end of a long walk
 
 }  // namespace
 
-Filter* Signposts::Nearest(uint32_t key, std::string_view queue) const {
-  const auto behind = posts_.lower_bound(Key{key, queue});
+Filter* Signposts::Nearest(uint32_t key, const Filter::Order& order) const {
+  const auto behind = posts_.lower_bound(Key{key, order});
   if (behind == posts_.begin()) return nullptr;
   Filter* const nearest = *std::prev(behind);
   return nearest->key == key ? nearest : nullptr;
@@ -21,7 +21,7 @@ void Signposts::Consider(Filter& filter) {
 }
 
 void Signposts::Erase(const Filter& filter) {
-  // Another filter may be remembered at this place: a route's interest in the same group.
+  // Another filter may be remembered at this place: one of another subject with the same key.
   const auto found = posts_.find(Order::KeyOf(&filter));
   if (found != posts_.end() && *found == &filter) posts_.erase(found);
 }

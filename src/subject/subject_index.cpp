@@ -93,7 +93,7 @@ Filter& SubjectIndex::Begin(unsigned shard, const Filter::Identity& identity, He
   Filter& filter = filters_.Begin(
       shard, identity.key, [&](const Filter& entry) { return entry.PlaceFrom(identity); }, held,
       make, discard, enter, begun, [&](Filter& entry) { Bump(entry); },
-      signposts.Before(identity.key, identity.queue));
+      signposts.Before(identity.key, Filter::OrderOf(identity)));
   signposts.Reached(filter, filters_.nodes().passed(shard) - passed);
   return filter;
 }
@@ -104,7 +104,7 @@ void SubjectIndex::End(unsigned shard, Filter& filter) {
   filters_.End(
       shard, filter, [&](Filter& gone) { ForgetShape(shard, gone); },
       [&](Filter& gone) { Bump(gone); }, &SubjectIndex::Free,
-      signposts.Before(filter.key, filter.queue()));
+      signposts.Before(filter.key, filter.order()));
 }
 
 void SubjectIndex::NoteWildcards(AccountId account, const FilterForm& form, char first) {

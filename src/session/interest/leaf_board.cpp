@@ -70,8 +70,12 @@ void LeafBoard::Leave(LeafTraffic& link) {
 
 void LeafBoard::OnLocal(const subject::Filter& filter, uint32_t weight) {
   Table* const table = Find(filter.account());
-  if (table != nullptr && !leaf::IsInDomainInterest(*context_.options, filter.text()))
-    table->interest.Set(kClientsShare, filter.text(), filter.queue(), weight);
+  if (table == nullptr || leaf::IsInDomainInterest(*context_.options, filter.text())) return;
+  // As for routes: nats-server counts a new group as one member until another weight follows.
+  if (weight > 1 && table->complete_after <= walks_ &&
+      !table->interest.Has(filter.text(), filter.queue()))
+    table->interest.Set(kClientsShare, filter.text(), filter.queue(), 1);
+  table->interest.Set(kClientsShare, filter.text(), filter.queue(), weight);
 }
 
 void LeafBoard::OnPeerInterest(const PeerInterest& interest) {

@@ -419,5 +419,21 @@ TEST(SubjectIndex, MayDieWithSubscribersInIt) {
   index.Add(1, kGlobalAccount, "*.*.>", {}, d);
 }
 
+TEST(ManyLinks, OneMoreHolderOfASubjectCostsNoWalkPastTheOthers) {
+  constexpr uint32_t kLinks = 10000;
+  SubjectIndex index(1);
+  std::vector<Filter*> filters;
+  filters.reserve(kLinks);
+  for (RouteKey key = 1; key <= kLinks; ++key)
+    filters.push_back(&index.AddRemote(0, kGlobalAccount, "all", "", key, 1));
+  MatchResult match;
+  index.Match(kGlobalAccount, "all", match);
+  EXPECT_EQ(match.remote.size(), kLinks);
+  for (uint32_t i = 0; i < kLinks; ++i) index.RemoveRemote(0, *filters[i * 7919 % kLinks]);
+  index.Match(kGlobalAccount, "all", match);
+  EXPECT_TRUE(match.empty());
+  EXPECT_LT(index.steps(0), uint64_t{kLinks} * 2 * 200);
+}
+
 }  // namespace
 }  // namespace martlet::subject
