@@ -17,6 +17,7 @@ fuzz_targets = [
   ['jetstream', jetstream_dep],
   ['jetstream_turns', jetstream_dep],
   ['journal', store_dep],
+  ['leaf_credentials', leaf_dep],
   ['leaf_info', leaf_dep],
   ['mesh', cluster_dep],
   ['message_log', store_dep],

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <utility>
 
 #include "auth/nkey.h"
 #include "base/go_parse.h"

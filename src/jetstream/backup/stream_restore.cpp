@@ -22,8 +22,12 @@ void AdoptPositions(Stream& stream, std::string_view origin) {
   for (const StreamSource& source : stream.config().sources) {
     if (!origin.empty() && source.name != origin) continue;
     const StreamCatalog::Listed listed = stream.account().listing().Find(source.name);
-    if (listed.config != nullptr)
-      changed |= AdoptSourcePosition(source, listed.created_ns, positions);
+    if (listed.config == nullptr) continue;
+    // `martlet jetstream migrate` has verified that the origin has the sequences of the former one.
+    const auto stage = stream.config().metadata.find("martlet.migrate.stage");
+    if (stage != stream.config().metadata.end() && stage->second == "restored" && !source.external)
+      positions.Of(source.Key()).identity.clear();
+    changed |= AdoptSourcePosition(source, listed.created_ns, positions);
   }
   if (changed && stream.context().replica != nullptr) {
     for (const SourceRecord& one : positions.Records()) {
