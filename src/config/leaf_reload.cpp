@@ -44,9 +44,9 @@ std::string FixedDifference(std::string_view before, std::string_view after) {
     const std::string_view name = TakePart(value, '=');
     const std::string wanted = FieldOf(after, name);
     if (value == wanted) continue;
-    const std::string about = "field " + base::GoQuote(name) + ": ";
+    std::string about = "field " + base::GoQuote(name) + ": ";
     if (name == "Proxy") return about + "only the proxy TLS configuration can be changed";
-    return about + "old=" + std::string(value) + ", new=" + wanted;
+    return about.append("old=").append(value).append(", new=").append(wanted);
   }
   return {};
 }
@@ -57,6 +57,7 @@ std::string SecondsText(nanoseconds time) {
 
 std::string CompressionText(const std::string& mode, const std::vector<nanoseconds>& thresholds) {
   std::vector<std::string> shown;
+  shown.reserve(thresholds.size());
   for (const nanoseconds threshold : thresholds) shown.push_back(show::Text(threshold));
   if (shown.empty() && mode == "s2_auto") shown = {"10ms", "50ms", "100ms"};
   return "{" + mode + " " + show::Text(shown) + "}";

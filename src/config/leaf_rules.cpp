@@ -50,6 +50,7 @@ std::string CheckLeafCompression(const std::string& mode, const std::vector<nano
   }
   if (mode != "s2_auto" || rtts.empty()) return {};
   std::vector<std::string> shown;
+  shown.reserve(rtts.size());
   for (const nanoseconds rtt : rtts) shown.push_back(show::Text(rtt));
   nanoseconds highest{0};
   size_t used = 0;

@@ -141,7 +141,8 @@ absl::Status Migration::Plan() {
   auto copy = copies->begin();
   for (StreamFacts& stream : *streams) {
     const bool exists = copy != copies->end() && copy->name == stream.name;
-    StreamPlan plan = PlanStream(stream, exists ? &*copy++ : nullptr);
+    StreamPlan plan = PlanStream(stream, exists ? &*copy : nullptr);
+    if (exists) CheckPrefixes(*copy++, options_.copies, plan);
     items_.push_back({std::move(stream), std::move(plan)});
   }
   CheckOrigins(*names);
@@ -323,14 +324,18 @@ absl::Status Migration::Converge(Writers writers, std::vector<Check>& checks) {
              "; " + waiting);
     const bool has_advanced = std::exchange(before, position) != position;
     if (has_advanced) advanced_ns = Now();
-    const bool is_stuck = Now() - advanced_ns > options_.wait_ns;
+    // Writers must not wait for what cannot heal; a change of leader only looks so for a moment.
+    const uint64_t wait_ns = writers == Writers::kPaused && slowest->needs_new_copy()
+                                 ? std::min(options_.wait_ns, 3 * kOneSecondNs)
+                                 : options_.wait_ns;
+    const bool is_stuck = Now() - advanced_ns > wait_ns;
     if (is_stuck || Now() - saved_ns > kSaveEveryNs) {
       if (absl::Status saved = SaveProgress(checks); !saved.ok()) return saved;
       saved_ns = Now();
     }
     if (is_stuck) {
       return absl::FailedPreconditionError(Counted(open, "stream") + " made no progress for " +
-                                           Lasting(options_.wait_ns) + "; " + waiting);
+                                           Lasting(wait_ns) + "; " + waiting);
     }
     if (absl::Status slept = target_.Sleep(has_advanced ? 0 : kPollNs); !slept.ok()) return slept;
   }

@@ -190,6 +190,21 @@ StreamPlan PlanStream(const StreamFacts& source, const StreamFacts* target) {
   return plan;
 }
 
+void CheckPrefixes(const StreamFacts& target, const CopySettings& settings, StreamPlan& plan) {
+  if (plan.action != Action::kContinueMirror) return;
+  const JsonObject external = target.config.Object("mirror").Object("external");
+  const std::string api(external.Text("api"));
+  const std::string deliver(external.Text("deliver"));
+  if (api == settings.link_api && deliver == settings.link_deliver) return;
+  if (target.state.messages == 0) {
+    plan = {.action = Action::kCreateMirror, .deletes_copy = true, .notes = plan.notes};
+    return;
+  }
+  plan = {.refusal = "its copy was made with --link-api '" + api + "'" +
+                     (deliver.empty() ? "" : " --link-deliver '" + deliver + "'") +
+                     "; pass the same, or delete the copy on the target"};
+}
+
 JsonObject MirrorConfig(const StreamFacts& source, const CopySettings& settings, uint64_t verified,
                         bool spare_bytes) {
   JsonObject config = TargetConfig(source, settings,

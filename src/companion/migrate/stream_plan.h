@@ -69,6 +69,9 @@ struct StreamPlan {
 };
 /// `target` is the stream of the same name there, or null.
 StreamPlan PlanStream(const StreamFacts& source, const StreamFacts* target);
+/// A mirror cannot change its prefixes. If the copy has others than `settings`, it is made again
+/// while it is empty, and else refused.
+void CheckPrefixes(const StreamFacts& target, const CopySettings& settings, StreamPlan& plan);
 
 /// The configuration of a copy until its promotion: it takes no publishes, repeats none, and
 /// removes nothing that the source may keep. `spare_bytes` asks for room beyond max_bytes.

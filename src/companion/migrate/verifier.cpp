@@ -209,6 +209,8 @@ absl::Status SettleAll(Api& source, Api& target, Writers writers, const Checks& 
 
 }  // namespace
 
+bool Check::needs_new_copy() const { return problem.ends_with(kCopyAgain); }
+
 absl::Status Verify(Api& source, Api& target, Writers writers, std::vector<Check>& checks) {
   Checks open;
   for (Check& check : checks) {

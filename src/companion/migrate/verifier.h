@@ -24,6 +24,9 @@ struct Check {
   bool is_aligned = false;   // whether the lists of gaps were compared
   bool is_repeated = false;  // whether all messages are being compared again
   std::string problem = {};  // why it does not advance, if that is known
+
+  /// The problem is of a kind that only a new copy solves.
+  bool needs_new_copy() const;
 };
 
 enum class Writers : uint8_t {

@@ -352,3 +352,17 @@ def test_clusters_whose_leaders_are_killed(sides, release, full):
     stored = {one["seq"]: base64.b64decode(one["data"]) for one in both.new.contents("S")[1]}
     assert acknowledged.items() <= stored.items()
     assert both.new.pull("S", "worker", 1)[0].sequence == 5 and both.new.rest("QUEUE", "worker") == list(range(5, 11))
+
+
+def test_a_mistyped_prefix_can_be_corrected_until_the_copy_has_messages(sides):
+    both = sides()
+    both.old.make("S")
+    both.old.fill("S", 3)
+    right, wrong = both.link_api, ["--link-api", "$JS.olt.API"]
+    both.link_api = wrong
+    both.migrate("--wait", "200ms", status=1)
+    both.link_api = right
+    both.migrate()
+    both.link_api = wrong
+    assert "its copy was made with --link-api '$JS.old.API'" in both.migrate(status=1)
+    assert both.new.contents("S") == both.old.contents("S")
