@@ -115,6 +115,7 @@ ApiError Account::Create(Context& context, StreamConfig config, bool pedantic, S
   if (config.replicas > 1) return NotClustered();
   stream = Find(config.name);
   if (stream != nullptr) {
+    KeepMigrationState(stream->config(), config);
     if (stream->config() == config) return {};
     return NameInUse();
   }

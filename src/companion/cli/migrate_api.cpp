@@ -46,7 +46,7 @@ std::optional<Received> MigrateApi::NextAnswer(uint64_t deadline_ns) {
 
 absl::Status MigrateApi::WhySilent() {
   if (Interrupted()) return absl::CancelledError("interrupted");
-  const absl::Status flushed = session_->Flush();
+  absl::Status flushed = session_->Flush();
   if (absl::IsPermissionDenied(flushed)) return flushed;
   if (flushed.ok()) return absl::UnavailableError("no answer");
   // Another server may be alive.

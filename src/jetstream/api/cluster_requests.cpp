@@ -79,6 +79,7 @@ void CreateInCluster(const ApiRequest& request, StreamConfig config, bool pedant
   Cluster& cluster = *request.context.engine.cluster;
   if (ApiError error = request.account.CheckNew(pedantic, config)) return answer.Fail(error);
   if (const auto present = cluster.state().Find(KeyOf(request))) {
+    KeepMigrationState(present->config, config);
     if (present->config != config) return answer.Fail(NameInUse());
     return LeaveToLeader(request, *present, answer);
   }

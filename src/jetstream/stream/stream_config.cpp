@@ -300,7 +300,19 @@ ApiError Normalize(const Settings& settings, const AccountLimits& limits, const 
   return {};
 }
 
+void KeepMigrationState(const StreamConfig& present, StreamConfig& wanted) {
+  const auto stage = present.metadata.find("martlet.migrate.stage");
+  if (stage == present.metadata.end() || stage->second != "promoted" ||
+      wanted.metadata.contains(stage->first)) {
+    return;
+  }
+  for (const auto& entry : present.metadata) {
+    if (entry.first.starts_with("martlet.migrate.")) wanted.metadata.insert(entry);
+  }
+}
+
 ApiError CheckUpdate(const StreamConfig& before, StreamConfig& after) {
+  KeepMigrationState(before, after);
   const auto refused = [](const std::string& what) {
     return InvalidStream("stream configuration update can not " + what);
   };

@@ -241,6 +241,9 @@ ApiError Normalize(const Settings& settings, const AccountLimits& limits, const 
 /// Whether a normalized configuration may take the place of another one; adjusts it if the stream
 /// is sealed. Source: reference configUpdateCheck.
 ApiError CheckUpdate(const StreamConfig& before, StreamConfig& after);
+/// Applications that declare or update a migrated stream know nothing of the metadata that
+/// `martlet jetstream migrate` has left there. Adds it to theirs, unless they name a stage.
+void KeepMigrationState(const StreamConfig& present, StreamConfig& wanted);
 
 /// One sentence for each setting that is accepted for compatibility but has no effect.
 /// `lacks_origin`: the stream mirrors one that does not exist. `is_placed`: by a cluster.

@@ -366,3 +366,17 @@ def test_a_mistyped_prefix_can_be_corrected_until_the_copy_has_messages(sides):
     both.link_api = wrong
     assert "its copy was made with --link-api '$JS.old.API'" in both.migrate(status=1)
     assert both.new.contents("S") == both.old.contents("S")
+
+
+@pytest.mark.parametrize("size", [1] if "MARTLET_WITHOUT_REPLICATION" in os.environ else [1, 3])
+def test_applications_declare_and_update_a_promoted_stream_as_before(sides, size):
+    both = sides(size=size)
+    config = {"name": "S", "subjects": ["S.*"], "num_replicas": size}
+    both.old.change("STREAM.CREATE.S", **config)
+    both.old.fill("S", 3)
+    both.migrate("--promote")
+    both.new.api("STREAM.CREATE.S", **config)
+    assert both.new.try_api("STREAM.CREATE.S", **config, max_msgs=9)["error"]["err_code"] == 10058
+    both.new.api("STREAM.UPDATE.S", **config, max_msgs=9)
+    assert both.new.contents("S") == both.old.contents("S")
+    assert "all streams are promoted" in both.migrate()
