@@ -44,6 +44,8 @@ inline constexpr std::string_view kPrivateMark = "? ?";
 /// In front of its group, a message that a server has passed on has this and the receiver's rank,
 /// twice.
 inline constexpr char kPassedOnMark = '~';
+/// Below the rank of every server.
+inline constexpr uint32_t kLowestRank = 1;
 
 /// Removes the mark from the front of a list of queue groups, if it is there.
 constexpr bool TakeMark(std::string_view mark, std::string_view& queues) {

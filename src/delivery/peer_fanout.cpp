@@ -1,8 +1,6 @@
 #include "delivery/peer_fanout.h"
 
-#include <array>
 #include <charconv>
-#include <cstdio>
 
 #include "delivery/leaf_output.h"
 #include "delivery/leaf_peer.h"
@@ -15,6 +13,15 @@ namespace martlet::delivery {
 using subject::Filter;
 using subject::MatchResult;
 using subject::RouteKey;
+
+namespace {
+
+std::string PassedOn(uint32_t rank, std::string_view queue) {
+  const std::string mark = kPassedOnMark + std::to_string(rank) + ' ';
+  return mark + mark + std::string(queue);
+}
+
+}  // namespace
 
 void PeerFanout::AddTarget(RouteKey route, std::string_view queue) {
   size_t i = 0;
@@ -59,6 +66,12 @@ void PeerFanout::SendToTargets(const Message& message, const Source& source) {
   targets_used_ = 0;
 }
 
+void PeerFanout::SendPickAgain(const Message& message, const Source& source) {
+  for (size_t i = 0; i < targets_used_; ++i)
+    targets_[i].queues = PassedOn(kLowestRank, targets_[i].queues);
+  SendToTargets(message, source);
+}
+
 void PeerFanout::SendToRoute(RouteKey route, std::string_view queues, const Message& message,
                              const Source& source, SharedPayload*& shared) {
   const unsigned shard = subject::ShardOf(route);
@@ -101,13 +114,9 @@ bool PeerFanout::PassOn(const MatchResult::Group& group, const Message& message,
     if (filter->rank() != 0) consider(*filter);
   }
   if (next == nullptr && (other == nullptr || !have_left)) return false;
-  std::array<char, 32> mark = {};
-  if (next != nullptr) {
-    std::snprintf(mark.data(), mark.size(), "%c%u %c%u ", kPassedOnMark, next->rank(),
-                  kPassedOnMark, next->rank());
-  }
   SharedPayload* shared = nullptr;
-  SendToRoute((next != nullptr ? next : other)->route(), mark.data() + std::string(group.queue),
+  SendToRoute((next != nullptr ? next : other)->route(),
+              next != nullptr ? PassedOn(next->rank(), group.queue) : std::string(group.queue),
               message, source, shared);
   if (shared != nullptr) shared->Release();
   return true;

@@ -30,6 +30,9 @@ class PeerFanout {
   bool PickRemote(const subject::MatchResult::Group& group, uint32_t pick);
   /// Sends one copy to each noted route, and forgets them.
   void SendToTargets(const Message& message, const Source& source);
+  /// The same for a second pick, after the plain subscriptions have had their copies. It has the
+  /// mark of PassOn(), so that a Martlet gives it only to the group.
+  [[gnu::cold]] void SendPickAgain(const Message& message, const Source& source);
   /// Writes to a route of this shard, or sends records to its shard. For `shared` see
   /// ShardFanout::Forward.
   void SendToRoute(subject::RouteKey route, std::string_view queues, const Message& message,

@@ -253,7 +253,7 @@ void QueueDelivery::OnBounce(const MessageRecord& record) {
       return core_.stats.lost_interest.Add();
     }
     if (DeliverOneToGroup(*group, record.message, source, record.tried)) {
-      return peers_.SendToTargets(record.message, source);
+      return peers_.SendPickAgain(record.message, source);
     }
     if (IsRouted(source.origin) &&
         PassOn(*group, record.message, source, record.route == kRefusedByMembers))

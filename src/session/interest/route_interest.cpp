@@ -43,7 +43,9 @@ void RouteInterest::Join(RouteRole& role) {
   checks_ = role.checks;
   has_origins_ = role.leaf_origins;
   has_unsub_origins_ = role.leaf_unsub_origins;
-  rank_ = checks_ ? static_cast<uint32_t>(base::HashBytes(route_.peer_name(), 0)) | 1U : 0;
+  rank_ = checks_
+              ? static_cast<uint32_t>(base::HashBytes(route_.peer_name(), 0)) | (kLowestRank + 1)
+              : 0;
   wanted_->set_rank(rank_);
   joined_ = true;
   context_.interest->Join(*this);

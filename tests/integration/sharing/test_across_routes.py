@@ -157,14 +157,19 @@ def test_a_queue_message_that_all_refuse_does_not_circle(martlets, user, member_
 
 
 @pytest.mark.parametrize("service_at", range(4))
-def test_importers_with_the_queue_name_of_a_service_take_none_of_its_requests(server_command, user, service_at):
+@pytest.mark.parametrize("idle_clients", [0, 1])  # before the importers, which moves them to the other shard
+def test_importers_with_the_queue_name_of_a_service_take_none_of_its_requests(
+        server_command, user, service_at, idle_clients):
+    kind = own_kind([*server_command, "--shards", "2"])
     with contextlib.ExitStack() as stack:
         members = []
         for number in range(4):
             members.append(stack.enter_context(
-                Configured(own_kind(server_command), f"M{number}", [m.route_port for m in members[:1]], top=BOTH)))
+                Configured(kind, f"M{number}", [m.route_port for m in members[:1]], top=BOTH)))
         mesh(members)
         caller, exporter = user(members[0], "b"), user(members[0], "a")
+        for member in members * idle_clients:
+            user(member, "a")
         importers = [user(member, "c").subscribe("d.*", queue="q") for member in members]
         service = user(members[service_at], "a").subscribe("d.ask", queue="q")
         watchers = [user(member, "a").subscribe("d.ask").subscribe("mark", 2) for member in members]
