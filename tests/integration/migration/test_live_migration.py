@@ -372,7 +372,7 @@ def test_a_mistyped_prefix_can_be_corrected_until_the_copy_has_messages(sides):
 def test_applications_declare_and_update_a_promoted_stream_as_before(sides, size):
     both = sides(size=size)
     config = {"name": "S", "subjects": ["S.*"], "num_replicas": size}
-    both.old.change("STREAM.CREATE.S", **config)
+    both.old.make("S", subjects=["S.*"])
     both.old.fill("S", 3)
     both.migrate("--promote")
     both.new.api("STREAM.CREATE.S", **config)

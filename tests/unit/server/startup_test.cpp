@@ -52,9 +52,9 @@ TEST(Prepare, ChecksAFile) {
 }
 
 TEST(Prepare, NamesAllThatIsMissingAtOnce) {
-  const std::string file = "leafnodes { port: 1 }\nport: 1\nmqtt { port: 1 }\n";
+  const std::string file = "gateway { name: g, port: 1 }\nport: 1\nmqtt { port: 1 }\n";
   const std::string missing =
-      "main.conf:1:0: \"leafnodes\" asks for leaf nodes: not supported yet\n"
+      "main.conf:1:0: \"gateway\" asks for gateways: not supported yet\n"
       "main.conf:3:1: \"mqtt\" asks for MQTT: not supported yet\n"
       "flag -profile is not supported yet\n";
   const Arguments flags = {"-c", "main.conf", "-profile", "1"};
