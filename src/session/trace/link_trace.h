@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "delivery/message.h"
+#include "delivery/origin.h"
 #include "proto/trace_headers.h"
 #include "session/vocabulary.h"
 
