@@ -6,7 +6,7 @@
 #include "base/go_text.h"
 #include "delivery/request_info.h"
 #include "session/client/audit_header.h"
-#include "session/stream_reply.h"
+#include "session/routed_message.h"
 #include "session/system/link_requests.h"
 #include "session/trace/link_trace.h"
 #include "session/trace/traced_runs.h"
@@ -26,17 +26,8 @@ bool InstructsServer(std::string_view reply) {
 
 bool LeafPublisher::Publish(const proto::RouteOp& op) {
   const base::BufferRef memory(input_.OperationMemory());
-  Message message = {
-      .account = role_.account,
-      .subject = op.subject,
-      .reply = op.reply,
-      .header_size_text = op.header_bytes > 0 ? op.header_size_text : std::string_view(),
-      .size_text = op.size_text,
-      .header_bytes = op.header_bytes,
-      .payload = op.payload,
-      .memory = memory.get()};
+  Message message = MessageOf(op, role_.account, memory.get());
   message.set_leaf_origin(peer_.origin);
-  SplitStreamReply(op.reply, message);
   queues_ = op.queues;
   Count(message);
   const bool is_listed = peer_.rules->Takes(op.subject);

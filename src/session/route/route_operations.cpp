@@ -6,7 +6,7 @@
 #include "delivery/protocol_trace.h"
 #include "proto/connect_info.h"
 #include "session/route/route_session.h"
-#include "session/stream_reply.h"
+#include "session/routed_message.h"
 #include "session/system/barriers.h"
 #include "session/trace/traced_runs.h"
 #include "session/trace/tracer.h"
@@ -166,18 +166,9 @@ void RouteSession::OnMessage(const RouteOp& op) {
   const auto account = accounts_.Find(op.account);
   if (!account || !registered_) return;  // nobody here has it
   const base::BufferRef memory(input_.OperationMemory());
-  Message message = {
-      .account = *account,
-      .subject = op.subject,
-      .reply = op.reply,
-      .header_size_text = op.header_bytes > 0 ? op.header_size_text : std::string_view(),
-      .size_text = op.size_text,
-      .header_bytes = op.header_bytes,
-      .payload = op.payload,
-      .memory = memory.get()};
+  Message message = MessageOf(op, *account, memory.get());
   std::string_view queues = op.queues;
   message.is_private = TakeMark(kPrivateMark, queues);
-  SplitStreamReply(op.reply, message);
   if (!op.origin.empty()) [[unlikely]]
     message.set_leaf_origin(op.origin.substr(0, kLeafOriginBytesMax));
   subject::MatchCache::Memo memo;

@@ -1,9 +1,10 @@
-// The stored subject of a consumer's message, as it travels between servers. Pure.
+// The message in an operation of a route or a link. Pure.
 #pragma once
 
 #include <string_view>
 
 #include "delivery/message.h"
+#include "proto/route_parser.h"
 
 namespace martlet::session {
 
@@ -20,6 +21,22 @@ inline bool SplitStreamReply(std::string_view reply, delivery::Message& message)
   message.reply = reply.substr(0, at);
   message.shown_subject = reply.substr(at + 1);
   return true;
+}
+
+[[gnu::always_inline]] inline delivery::Message MessageOf(const proto::RouteOp& op,
+                                                          subject::AccountId account,
+                                                          base::KeptMemory* memory) {
+  delivery::Message message = {
+      .account = account,
+      .subject = op.subject,
+      .reply = op.reply,
+      .header_size_text = op.header_bytes > 0 ? op.header_size_text : std::string_view(),
+      .size_text = op.size_text,
+      .header_bytes = op.header_bytes,
+      .payload = op.payload,
+      .memory = memory};
+  SplitStreamReply(op.reply, message);
+  return message;
 }
 
 }  // namespace martlet::session
