@@ -7,7 +7,7 @@ sends 128 bytes from one publisher to one subscriber as fast as it can, and a lo
 The idle links are played by this program, with the lines of a nats-server, and the hub's resident memory is measured
 once. A hub tells each leaf of every other leaf's interest, which includes a subject for loop detection: 10^8 lines for
 10,000 links. So the hub has `isolate_leafnode_interest`, as any of that size needs. With the default compression,
-nats-server needs about 8 GiB for so many links.
+nats-server needs about 13 GiB for so many links, and minutes to accept them.
 """
 import argparse
 import contextlib
