@@ -161,6 +161,11 @@ class Server:
                 raise TimeoutError(f"the reload did not end: {self.log()[-2000:]}")
             time.sleep(0.005)
 
+    def upgrade(self, action="upgrade", seconds=60):
+        """Runs `-sl upgrade`, which starts the binary that is now at the server's path. Returns the ended command."""
+        return subprocess.run([f"/proc/{self.pid}/exe", "-sl", f"{action}={self.pid}"],
+                              capture_output=True, text=True, timeout=seconds, check=False)
+
     def start(self, wait=True):
         """Called again after its end, it starts with the same command line; the log goes on."""
         hard = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
