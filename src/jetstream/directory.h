@@ -49,7 +49,7 @@ class Directory {
 
   unsigned shards() const { return shards_; }
   /// It follows from the names alone, so shards agree without asking each other. Nothing on disk
-  /// depends on it.
+  /// depends on it, but handover::kFormat does.
   unsigned ShardOf(std::string_view account, std::string_view stream) const;
 
   /// Valid as long as this.

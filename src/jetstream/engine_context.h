@@ -35,6 +35,7 @@ class Consumer;
 struct Context;
 class ExternalOrigin;
 class JournalKeeper;
+class KeptMemory;
 class Strand;
 class Strands;
 class StreamLoader;
@@ -70,8 +71,9 @@ struct EngineContext {
   Strands* strands = nullptr;
   JournalKeeper* keeper = nullptr;
   StreamLoader* loader = nullptr;
-  Cluster* cluster = nullptr;                                   // null: streams are not replicated
-  std::function<Account*(std::string_view name)> find_account;  // also one without JetStream
+  KeptMemory* kept = nullptr;  // across an upgrade; null: the host has none
+  Cluster* cluster = nullptr;  // null: streams are not replicated
+  std::function<Account*(std::string_view name)> find_account;    // also one without JetStream
   std::function<std::vector<const Account*>()> enabled_accounts;  // by name
 
   absl::flat_hash_map<uint64_t, Receiver> receivers;  // by subscription

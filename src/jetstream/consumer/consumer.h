@@ -132,6 +132,8 @@ class Consumer {
   void RetryInactive() { context_.ArmAt(idle_timer_, context_.now() + kSecondNs); }
 
  private:
+  friend class StreamMemory;
+
   enum class Found : uint8_t { kMessage, kNothing, kBlocked };
 
   void Begin();
