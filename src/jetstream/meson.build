@@ -113,7 +113,7 @@ jetstream_lib = static_library('jetstream',
   'stream/stream_writer.cpp',
   # With the address sanitizer GCC takes an empty std::optional for uninitialized (GCC bug 80635).
   cpp_args: get_option('b_sanitize').contains('address') ? cxx.get_supported_arguments('-Wno-maybe-uninitialized') : [],
-  override_options: one_block,
+  override_options: warm_options + one_block,
   dependencies: jetstream_needs)
 jetstream_dep = declare_dependency(
   link_with: [jetstream_lib, jetstream_cold_lib],
