@@ -68,7 +68,8 @@ class Cluster final : private raft::Surroundings {
   void Work();
   void OnSettings();
   void OnAccountChanged(const std::string& account);
-  void HandOver();
+  /// False: it may lead again.
+  void HandOver(bool on);
   bool hands_over() const { return hands_over_; }
   /// Whether it leads no group that another server could.
   bool has_handed_over() const;

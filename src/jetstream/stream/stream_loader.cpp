@@ -99,6 +99,14 @@ void StreamLoader::AddClosed(const std::string& account, Closed stream) {
   closed_[account].push_back(std::move(stream));
 }
 
+void StreamLoader::Withdraw() {
+  for (const auto& [account, streams] : std::exchange(closed_, {})) {
+    for (const Closed& stream : streams)
+      engine_.directory.CatalogOf(account).DropClaim(stream.name);
+    engine_.directory.closed_streams -= std::ssize(streams);
+  }
+}
+
 void StreamLoader::LoadClosed(const std::string& account) {
   const auto closed = engine_.closes ? decltype(closed_)::node_type() : closed_.extract(account);
   if (!closed) return;

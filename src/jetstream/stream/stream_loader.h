@@ -38,6 +38,8 @@ class StreamLoader {
   bool has_closed(const std::string& account) const { return closed_.contains(account); }
   /// A stream that was loaded is offline until its files can be read again.
   void RetryLater(const OfflineStream& stream) { KeepOffline(stream, {}); }
+  /// Forgets the closed streams, which the next engine will find again.
+  void Withdraw();
   /// Whether streams of LoadClosed() are still on their way.
   bool is_loading() const { return loading_ > 0; }
 
