@@ -1,13 +1,13 @@
 // martlet-server: the drop-in server. Command line in, exit code out; all else is server/.
 #include <cstddef>
 #include <cstdio>
+#include <exception>
 #include <span>
 #include <string_view>
 #include <utility>
 #include <variant>
 #include <vector>
 
-#include "base/exceptions.h"
 #include "base/out_of_memory.h"
 #include "base/standard_streams.h"
 #include "config/system_environment.h"
@@ -40,5 +40,10 @@ int main(int argc, char** argv) {
   martlet::base::OpenStandardStreams();
   martlet::base::EndWhenMemoryRunsOut();
   martlet::transport::KeepOpensslAtExit();
-  return martlet::base::EndOnException([=] { return Run({argv, static_cast<std::size_t>(argc)}); });
+  try {
+    return Run({argv, static_cast<std::size_t>(argc)});
+  } catch (const std::exception& error) {  // a thread could not be made
+    std::fprintf(stderr, "martlet-server: %s\n", error.what());
+    return 1;
+  }
 }

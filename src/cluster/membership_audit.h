@@ -10,7 +10,6 @@
 #include "cluster/link.h"
 #include "cluster/mesh_core.h"
 #include "cluster/missing_peers.h"
-#include "handover/fields.h"
 #include "proto/route_info.h"
 
 namespace martlet::cluster {
@@ -41,10 +40,6 @@ class MembershipAudit {
 
   /// How often a peer was found to know other servers.
   uint64_t differences() const { return differences_; }
-
-  /// Only that count. The checks begin again.
-  void Export(handover::Writer& out) const;
-  void Import(handover::Reader& in);
 
  private:
   struct Findings {

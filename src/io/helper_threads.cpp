@@ -1,7 +1,9 @@
 #include "io/helper_threads.h"
 
+#include <system_error>
+
 #include "base/cpus.h"
-#include "base/exceptions.h"
+#include "base/guest.h"
 #include "io/wake.h"
 
 namespace martlet::io {
@@ -17,7 +19,11 @@ HelperThreads::~HelperThreads() {
 
 bool HelperThreads::Start(Job& job) {
   if (unfinished_ >= threads_.size() && threads_.size() < kThreadsMax) {
-    if (base::StartThread(threads_, [this] { Serve(); }) != 0 && threads_.empty()) return false;
+    try {
+      threads_.emplace_back(base::AsGuest([this] { Serve(); }));
+    } catch (const std::system_error&) {
+      if (threads_.empty()) return false;
+    }
   }
   ++unfinished_;
   {

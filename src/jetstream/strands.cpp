@@ -1,7 +1,5 @@
 #include "jetstream/strands.h"
 
-#include <algorithm>
-
 namespace martlet::jetstream {
 namespace {
 
@@ -27,10 +25,6 @@ Strand& Strands::Current() {
 
 void Strands::ForEach(const std::function<void(Strand&)>& each) const {
   for (const auto& [key, strand] : strands_) each(*strand);
-}
-
-bool Strands::AllOf(const std::function<bool(Strand&)>& holds) const {
-  return std::ranges::all_of(strands_, [&](const auto& one) { return holds(*one.second); });
 }
 
 void Strands::Start(Strand& strand) {

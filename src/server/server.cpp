@@ -7,6 +7,7 @@
 #include <functional>
 #include <latch>
 #include <sys/socket.h>
+#include <system_error>
 #include <unistd.h>
 #include <utility>
 
@@ -15,7 +16,6 @@
 #include "auth/nkey.h"
 #include "base/clock.h"
 #include "base/cpus.h"
-#include "base/exceptions.h"
 #include "base/go_text.h"
 #include "base/guest.h"
 #include "base/memory_limit.h"
@@ -61,9 +61,11 @@ control::ServiceManager ServiceManagerOf(config::Environment& environment) {
 }
 
 absl::Status StartThread(std::vector<std::thread>& threads, std::function<void()> run) {
-  if (const int error = base::StartThread(threads, std::move(run)); error != 0) {
+  try {
+    threads.emplace_back(base::AsGuest(std::move(run)));
+  } catch (const std::system_error& error) {
     return absl::ResourceExhaustedError(
-        "cannot start a thread: " + base::GoErrno(error) +
+        "cannot start a thread: " + base::GoErrno(error.code().value()) +
         ": see ulimit -u and -v, and the container's limits of pids and memory");
   }
   return absl::OkStatus();

@@ -254,7 +254,6 @@ endif
 # One folder for each feature.
 subdir('delivery')
 subdir('leaves')
-subdir('upgrade')
 subdir('login')
 subdir('manual')
 subdir('migration')

@@ -87,9 +87,8 @@ void ConsumerSet::OnPurged(uint64_t first) {
 }
 
 std::string ConsumerSet::Load(const std::vector<ConsumerRecord>& records) {
-  if (std::string error = files_ != nullptr ? LoadFiles() : ""; !error.empty()) return error;
+  if (files_ != nullptr) return LoadFiles();
   for (const ConsumerRecord& record : records) {
-    if (Find(record.name) != nullptr) continue;
     Add(std::make_unique<Consumer>(stream_, record, std::nullopt));
   }
   return {};

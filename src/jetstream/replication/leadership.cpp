@@ -11,7 +11,6 @@
 #include "jetstream/replication/replica.h"
 #include "jetstream/strand.h"
 #include "jetstream/stream/stream.h"
-#include "jetstream/upgrade/engine_handover.h"
 
 namespace martlet::jetstream {
 
@@ -51,7 +50,6 @@ void Leadership::TryToBegin() {
     return;
   }
   RecallRemovedIds();
-  strand_.engine.handover->Resume(*strand_.stream);
   if (replica_.has_other_voters()) {
     strand_.host.Report(base::LogLevel::kInfo,
                         "JetStream cluster new stream leader for '" + replica_.key().Label() + "'");

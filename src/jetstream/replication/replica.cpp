@@ -9,8 +9,7 @@
 
 namespace martlet::jetstream {
 
-Replica::Replica(Cluster& cluster, Strand& strand, std::unique_ptr<ReplicaStore> store,
-                 std::optional<std::string_view> exported)
+Replica::Replica(Cluster& cluster, Strand& strand, std::unique_ptr<ReplicaStore> store)
     : files(*this, cluster, strand),
       damage(*this, cluster, strand),
       watch(*this, cluster, strand),
@@ -27,7 +26,7 @@ Replica::Replica(Cluster& cluster, Strand& strand, std::unique_ptr<ReplicaStore>
   cluster_.Add(*this);
   List();
   store_->CountUsage(true);
-  OpenGroup(exported);
+  OpenGroup();
 }
 
 Replica::~Replica() {
@@ -46,14 +45,13 @@ void Replica::List() {
   strand_.engine.directory.CatalogOf(key_.account).List(store_->config(), store_->created_ns());
 }
 
-void Replica::OpenGroup(std::optional<std::string_view> exported) {
+void Replica::OpenGroup() {
   const MemberRecord& member = store_->head().member;
   group_ = &cluster_.node().Open({.id = member.group,
                                   .self = member.id,
                                   .start = member.position(),
                                   .in_memory = store_->files() == nullptr,
-                                  .on_change = [this] { OnGroupChanged(); },
-                                  .exported = exported});
+                                  .on_change = [this] { OnGroupChanged(); }});
   is_malformed_ = false;
   damage.OnGroupOpened();
   watch.OnGroupOpened();
