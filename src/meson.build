@@ -5,6 +5,7 @@ subdir('precompiled')
 subdir('base')
 subdir('json')
 subdir('metrics')
+subdir('handover')
 subdir('proto')
 subdir('s2')
 subdir('http')
@@ -22,7 +23,7 @@ subdir('ops')
 subdir('monitor')
 
 # Folders that are cold throughout. As one block they instantiate the templates that they share only once.
-management_needs = [auth_dep, base_dep, http_dep, json_dep, metrics_dep, proto_dep, subject_dep, transport_dep]
+management_needs = [auth_dep, base_dep, handover_dep, http_dep, json_dep, metrics_dep, proto_dep, subject_dep, transport_dep]
 management_lib = static_library('management',
   accounts_sources, cluster_sources, config_sources, host_sources, leaf_sources, monitor_sources, ops_sources,
   resolver_sources,

@@ -108,6 +108,19 @@ def prefer(cpus, nice):
         pass
 
 
+def install(program, path):
+    """Puts a program at `path` as a package manager does: a new file takes the name, the old one stays intact.
+
+    `program` is the path of a file, or the bytes of one.
+    """
+    # Another process writes the file. A child that one of our threads forks would inherit our descriptor for a
+    # moment, and a file that is open for writing cannot be executed.
+    given = isinstance(program, bytes)
+    subprocess.run(["install", "-m", "755", "/dev/stdin" if given else program, f"{path}.new"],
+                   input=program if given else None, check=True)
+    os.rename(f"{path}.new", path)
+
+
 Reply = collections.namedtuple("Reply", "status headers body")
 
 
@@ -116,17 +129,22 @@ class Server:
 
     `config` is the text of its configuration file; `{dir}` in that and in `extra` is the folder. With
     `port=None` the command line is these and nothing else. `limits` maps resource.RLIMIT_* to a value set,
-    soft and hard, before the program starts; `cpus` pins it; `nice` is best effort.
+    soft and hard, before the program starts; `cpus` pins it; `nice` is best effort. With `own_binary` it runs
+    from a copy of the program in its folder, `binary`, which install() replaces.
 
     That it crashed, or found something wrong with itself, is told as fatal() by whatever notices its end.
     """
 
     def __init__(self, command, extra=(), limits=None, port=-1, env=None, wait=True, cpus=None, nice=0,
-                 config=None):
+                 config=None, own_binary=False):
         self.dir = tempfile.mkdtemp(prefix="martlet-test-")
         self.log_path = os.path.join(self.dir, "server.log")
         self.config_path = os.path.join(self.dir, "server.conf")
         self.command = list(command)
+        self.binary = None
+        if own_binary:
+            self.binary = self.command[0] = os.path.join(self.dir, os.path.basename(command[0]))
+            self.install(command[0])
         own = ["-a", "127.0.0.1", "-p", str(port), "--ports_file_dir", self.dir]
         self.args = [] if port is None else own
         self.words = [str(word) for word in [*command, *extra]]
@@ -160,6 +178,20 @@ class Server:
             if time.monotonic() > deadline or not self.alive():
                 raise TimeoutError(f"the reload did not end: {self.log()[-2000:]}")
             time.sleep(0.005)
+
+    def install(self, program):
+        """Replaces its `binary` with another program: a path, or bytes. The running process is not affected."""
+        assert self.binary, "only a server that was started with own_binary=True"
+        install(program, self.binary)
+
+    def runs_installed_binary(self):
+        """Whether the process executes the file that is now at its path."""
+        return os.path.samefile(f"/proc/{self.pid}/exe", self.binary or self.command[0])
+
+    def upgrade(self, action="upgrade", seconds=60):
+        """Runs `-sl upgrade`, which starts the binary that is now at the server's path. Returns the ended command."""
+        return subprocess.run([f"/proc/{self.pid}/exe", "-sl", f"{action}={self.pid}"],
+                              capture_output=True, text=True, timeout=seconds, check=False)
 
     def start(self, wait=True):
         """Called again after its end, it starts with the same command line; the log goes on."""

@@ -113,6 +113,7 @@ Verdict Directory::Judge(const Credentials& credentials, std::string_view nonce)
   if (!trusted_proxies_.empty() && !credentials.proxy_signature.empty()) {
     const auto signer =
         std::find_if(trusted_proxies_.begin(), trusted_proxies_.end(), [&](const std::string& key) {
+          if (!credentials.proven_proxy.empty()) return key == credentials.proven_proxy;
           return VerifyNonce(key, nonce, credentials.proxy_signature);
         });
     if (signer == trusted_proxies_.end()) {
@@ -148,7 +149,8 @@ Verdict Directory::JudgeUser(const Credentials& credentials, std::string_view no
   if (!credentials.nkey.empty() && !nkeys_.empty()) {
     const UserPointer user = Find(nkeys_, credentials.nkey);
     return VerdictOn(user, user != nullptr && user->MayUse(type_) &&
-                               VerifyNonce(credentials.nkey, nonce, credentials.signature));
+                               (credentials.is_nkey_proven ||
+                                VerifyNonce(credentials.nkey, nonce, credentials.signature)));
   }
   if (!credentials.user.empty() && !users_.empty()) {
     const UserPointer user = Find(users_, credentials.user);

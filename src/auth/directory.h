@@ -31,6 +31,9 @@ struct Credentials {
   // The client's, which tells its user where `verify_and_map` is on. Null: none.
   const proto::TlsFacts::Certificate* certificate = nullptr;
   std::string proxy_signature;  // of the nonce, by the proxy between
+  // What an earlier verdict has found, so that each signature is checked once.
+  std::string proven_proxy;  // the key that has made `proxy_signature`; empty: not known
+  bool is_nkey_proven = false;
 
   bool none() const { return user.empty() && password.empty() && token.empty() && nkey.empty(); }
 };

@@ -96,7 +96,15 @@ absl::StatusOr<Jwt> ParseJwt(std::string_view token, bool verifies) {
 
 }  // namespace
 
-absl::StatusOr<Jwt> DecodeJwt(std::string_view token) { return ParseJwt(token, true); }
+absl::StatusOr<Jwt> DecodeJwt(std::string_view token, Signatures signatures) {
+  if (signatures == Signatures::kCheck) return ParseJwt(token, true);
+  absl::StatusOr<Jwt> jwt = ParseJwt(token, false);
+  if (!jwt.ok()) return jwt;
+  const auto issuer = DecodePublicKey(jwt->issuer);
+  if (!issuer) return absl::InvalidArgumentError("invalid JWT issuer");
+  jwt->issuer_kind = issuer->kind;
+  return jwt;
+}
 
 absl::StatusOr<Jwt> PeekJwt(std::string_view token) { return ParseJwt(token, false); }
 

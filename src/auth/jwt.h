@@ -32,8 +32,13 @@ struct Jwt {
   }
 };
 
+enum class Signatures : uint8_t {
+  kCheck,
+  kProven,  // this server has checked them before an upgrade
+};
+
 /// The error says what is wrong, without any part of the token.
-absl::StatusOr<Jwt> DecodeJwt(std::string_view token);
+absl::StatusOr<Jwt> DecodeJwt(std::string_view token, Signatures signatures = Signatures::kCheck);
 
 /// The same without a look at the signature, for a token whose signature is checked elsewhere.
 absl::StatusOr<Jwt> PeekJwt(std::string_view token);

@@ -15,8 +15,10 @@ auth_lib = static_library('auth',
   'permissions.cpp',
   'reply_permits.cpp',
   'user_claims.cpp',
+  'user_fields.cpp',
   'xkey.cpp',
   override_options: warm_options + one_block,
-  dependencies: [precompiled_dep, base_dep, json_dep, subject_dep, openssl_dep, crypt_dep, sodium_dep,
+  dependencies: [precompiled_dep, base_dep, handover_dep, json_dep, subject_dep, openssl_dep, crypt_dep, sodium_dep,
                  absl_time_dep])
-auth_dep = declare_dependency(link_with: auth_lib, dependencies: [base_dep, json_dep, subject_dep, openssl_dep])
+auth_dep = declare_dependency(link_with: auth_lib,
+  dependencies: [base_dep, handover_dep, json_dep, subject_dep, openssl_dep])

@@ -26,6 +26,25 @@ bool ReplyPermits::Use(std::string_view subject, uint64_t now_ns) {
   return permitted;
 }
 
+void ReplyPermits::Export(handover::Writer& out) const {
+  const handover::Writer::Group all(out);
+  for (const Permit& permit : permits_) {
+    const handover::Writer::Group one(out);
+    out.Text(permit.subject);
+    out.Number(permit.granted_ns);
+    out.Number(static_cast<uint64_t>(permit.messages));
+  }
+}
+
+void ReplyPermits::Import(handover::Reader& in) {
+  for (handover::Reader all = in.Group(); all.more();) {
+    handover::Reader one = all.Group();
+    const std::string_view subject = one.Text();
+    Grant(subject, one.Number());
+    permits_.back().messages = static_cast<int64_t>(one.Number(INT64_MAX - 1));
+  }
+}
+
 void ReplyPermits::Remove(Permits::iterator permit) {
   by_subject_.erase(permit->subject);
   permits_.erase(permit);

@@ -13,6 +13,7 @@
 #include <martlet/options.h>
 
 #include "base/hash.h"
+#include "handover/fields.h"
 
 namespace martlet::auth {
 
@@ -34,6 +35,10 @@ class ReplyPermits {
   bool Use(std::string_view subject, uint64_t now_ns);
 
   size_t size() const { return by_subject_.size(); }
+
+  [[gnu::cold]] void Export(handover::Writer& out) const;
+  /// REQUIRES: it has no permits yet.
+  [[gnu::cold]] void Import(handover::Reader& in);
 
  private:
   struct Permit {

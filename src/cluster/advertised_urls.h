@@ -1,6 +1,7 @@
 // The addresses of other servers that this server announces to clients and leaf nodes.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -8,12 +9,17 @@
 #include "cluster/link.h"
 #include "cluster/mesh_core.h"
 #include "cluster/peers.h"
+#include "handover/fields.h"
 
 namespace martlet::cluster {
 
-/// Collects changes, and announces them at the end of each call of the mesh.
+/// Collects changes, and announces them at the end of each call of the mesh. A server whose
+/// routes an upgrade has closed is still announced for kHeldMs afterwards, so that clients do not
+/// forget it while the routes are made again.
 class AdvertisedUrls {
  public:
+  static constexpr uint64_t kHeldMs = 5000;
+
   explicit AdvertisedUrls(MeshCore& core) : core_(core) {}
 
   /// Adds the addresses of the peer in the INFO of `link`, unless this server does not advertise.
@@ -26,8 +32,16 @@ class AdvertisedUrls {
   /// Call this when the addresses of this server itself have changed.
   void OnOwnChanged() { changed_ |= !told_.urls.empty(); }
   void TellChanges();
+  void OnTimer();
+  uint64_t NextTimer() const { return held_until_ms_; }
+
+  void Export(handover::Writer& out) const;
+  /// REQUIRES: the core has its peers.
+  void Import(handover::Reader& in);
+  void Resume();
 
  private:
+  void Forget(Peer& peer);
   std::vector<std::string> UsableOf(const Link& link, const std::vector<std::string>& told,
                                     const char* whom = "clients",
                                     const char* key = "client_advertise");
@@ -39,6 +53,8 @@ class AdvertisedUrls {
   bool changed_ = false;
   bool without_own_ = false;
   TellClients told_;
+  TellClients held_;  // counted above, though their servers are not connected
+  uint64_t held_until_ms_ = UINT64_MAX;
 };
 
 }  // namespace martlet::cluster

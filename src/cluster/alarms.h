@@ -30,6 +30,8 @@ class Alarms {
     order_.clear();
   }
   bool IsSet(const Key& key) const { return at_.contains(key); }
+  /// REQUIRES: IsSet(key).
+  uint64_t at(const Key& key) const { return at_.at(key); }
   /// The earliest time, or UINT64_MAX if there is none.
   uint64_t next() const { return order_.empty() ? UINT64_MAX : order_.begin()->first; }
   /// Removes the first entry that is due and returns its key.

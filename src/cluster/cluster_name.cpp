@@ -89,4 +89,11 @@ void ClusterName::TellChange() {
   core_.Say(LogLevel::kInfo, "Cluster name updated to " + name);
 }
 
+void ClusterName::Export(handover::Writer& out) const {
+  const handover::Writer::Group group(out);
+  out.Flag(generated_);
+}
+
+void ClusterName::Import(handover::Reader& in) { generated_ = in.Group().Flag(); }
+
 }  // namespace martlet::cluster

@@ -6,6 +6,7 @@
 #include "cluster/link.h"
 #include "cluster/link_closer.h"
 #include "cluster/mesh_core.h"
+#include "handover/fields.h"
 #include "proto/route_info.h"
 
 namespace martlet::cluster {
@@ -29,6 +30,9 @@ class ClusterName {
   bool Agree(Link& link, const proto::RouteInfo& info);
   /// Applies new settings, with the name in the configuration.
   void Reload(const Settings& before);
+
+  void Export(handover::Writer& out) const;
+  void Import(handover::Reader& in);
 
  private:
   bool GivesWayTo(const std::string& theirs, bool theirs_dynamic) const;

@@ -48,8 +48,9 @@ bool Dialer::Start(Target target, uint64_t delay_ms, uint64_t now_ms, Actions& o
     loop.target.left &= target.left;
   }
   if (loop.dial != 0) return false;
+  if (suspended_) delay_ms = 0;
   if (!fresh && loop.due_ms <= now_ms + delay_ms) return false;
-  if (delay_ms == 0) {
+  if (delay_ms == 0 && !suspended_) {
     Try(at, now_ms, out);
   } else {
     Wait(at, delay_ms, now_ms);
@@ -227,6 +228,74 @@ void Dialer::End(Loops::iterator at) {
 Dialer::Loops::iterator Dialer::Find(DialId dial) {
   const auto found = dials_.find(dial);
   return found == dials_.end() ? loops_.end() : loops_.find(found->second);
+}
+
+// An upgrade -------------------------------------------------------------------------------------
+
+void ExportTarget(const Target& target, handover::Writer& out) {
+  const handover::Writer::Group group(out);
+  ExportUrl(target.url, out);
+  out.Flag(target.configured);
+  out.Text(target.account);
+  out.Signed(target.gossip_mode);
+  out.Flag(target.first);
+  out.Flag(target.quiet);
+  out.Flag(target.left);
+  out.Number(target.early_ends);
+  out.Text(target.sought);
+  out.Text(target.told_by);
+}
+
+Target ImportTarget(handover::Reader& in) {
+  handover::Reader fields = in.Group();
+  return {.url = ImportUrl(fields),
+          .configured = fields.Flag(),
+          .account = std::string(fields.Text()),
+          .gossip_mode = fields.Signed(),
+          .first = fields.Flag(),
+          .quiet = fields.Flag(),
+          .left = fields.Flag(),
+          .early_ends = fields.Number(),
+          .sought = std::string(fields.Text()),
+          .told_by = std::string(fields.Text())};
+}
+
+void Dialer::Suspend(uint64_t now_ms, Actions& out) {
+  suspended_ = true;
+  for (const auto& [dial, key] : std::exchange(dials_, {})) {
+    out.emplace_back(Abandon{.dial = dial});
+    const auto at = loops_.find(key);
+    at->second.dial = 0;
+    Wait(at, 0, now_ms);
+  }
+}
+
+void Dialer::Export(handover::Writer& out) const {
+  const handover::Writer::Group group(out);
+  for (const auto& [key, loop] : loops_) {
+    const handover::Writer::Group one(out);
+    ExportTarget(loop.target, out);
+    out.Number(loop.failures);
+    out.Number(loop.delay_ms);
+    out.Flag(loop.leads_here);
+    out.Number(loop.due_ms);
+  }
+}
+
+void Dialer::Import(handover::Reader& in, const TimeShift& times) {
+  suspended_ = true;
+  for (handover::Reader loops = in.Group(); loops.more();) {
+    handover::Reader fields = loops.Group();
+    Target target = ImportTarget(fields);
+    const std::string key = Key(target.url, target.account);
+    Loop& loop = loops_[key];
+    loop.target = std::move(target);
+    loop.failures = fields.Number();
+    loop.delay_ms = std::clamp(fields.Number(), kRetryDelayMinMs, kRetryDelayMaxMs);
+    loop.leads_here = fields.Flag();
+    loop.due_ms = times.Read(fields);
+    waiting_.Set(key, loop.due_ms);
+  }
 }
 
 }  // namespace martlet::cluster

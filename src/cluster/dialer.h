@@ -13,6 +13,8 @@
 #include "base/url.h"
 #include "cluster/alarms.h"
 #include "cluster/events.h"
+#include "cluster/exported_values.h"
+#include "handover/fields.h"
 
 namespace martlet::cluster {
 
@@ -29,6 +31,9 @@ struct Target {
   std::string sought;       // server id, if known
   std::string told_by;      // server id of the peer whose gossip named this server
 };
+
+void ExportTarget(const Target& target, handover::Writer& out);
+Target ImportTarget(handover::Reader& in);
 
 /// Returns a target for the known server `id`. Both sides may have learnt of other servers
 /// meanwhile, and no third server announces the new connection, so it takes part in all gossip.
@@ -69,6 +74,15 @@ class Dialer {
   /// Ends all loops except those for configured routes.
   void ForgetGossip(Actions& out);
   void Stop(Actions& out);
+
+  /// Abandons the attempts, and begins no more. Their loops, and all that start from now on, are
+  /// due at once after Resume().
+  void Suspend(uint64_t now_ms, Actions& out);
+  void Resume() { suspended_ = false; }
+  bool suspended() const { return suspended_; }
+  void Export(handover::Writer& out) const;
+  /// Leaves it suspended.
+  void Import(handover::Reader& in, const TimeShift& times);
 
   bool IsConfigured(const base::Url& url) const;
   /// Whether the last look-up of a configured route found only addresses of this server.
@@ -124,6 +138,7 @@ class Dialer {
   std::vector<GivenUp> given_up_;
   std::vector<Failure> failures_;
   DialId last_dial_ = 0;
+  bool suspended_ = false;
 };
 
 }  // namespace martlet::cluster

@@ -283,4 +283,28 @@ void Founding::Announce(const Own& own) {
   notice_ = std::move(next);
 }
 
+void Founding::Export(handover::Writer& out) const {
+  const handover::Writer::Group group(out);
+  out.Number(notice_.sequence);
+  out.Text(EncodeStoreRecord(record_));
+  out.Text(saving_ ? EncodeStoreRecord(*saving_) : std::string());
+  out.Flag(asks_);
+  out.Flag(wanted_);
+}
+
+void Founding::Import(handover::Reader& in) {
+  handover::Reader fields = in.Group();
+  notice_.sequence = fields.Number();
+  std::optional<StoreRecord> record = DecodeStoreRecord(fields.Text());
+  const std::string_view text = fields.Text();
+  std::optional<StoreRecord> saving = DecodeStoreRecord(text);
+  if (!record || (!saving && !text.empty())) return in.Fail("the record of the store is invalid");
+  // Only the disk says whether the store is a member: the engine opens by it, and changes it.
+  if (record_.cluster != 0 || record->cluster != 0) return;
+  record_ = *std::move(record);
+  if (saving) Save(*std::move(saving));
+  asks_ = fields.Flag();
+  wanted_ = fields.Flag();
+}
+
 }  // namespace martlet::cluster

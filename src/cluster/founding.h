@@ -10,6 +10,7 @@
 
 #include "cluster/census.h"
 #include "cluster/store_record.h"
+#include "handover/fields.h"
 
 namespace martlet::cluster {
 
@@ -57,6 +58,11 @@ class Founding {
   const std::string& obstacle() const { return obstacle_; }
   /// The obstacle is a grant whose candidate is gone.
   bool is_stuck() const { return is_stuck_; }
+
+  void Export(handover::Writer& out) const;
+  /// For a new one, with the record that is on the disk now. A record that was being saved is saved
+  /// again, and the next notice is newer than all before the upgrade.
+  void Import(handover::Reader& in);
 
  private:
   using Servers = std::span<const Neighbour>;  // this one first

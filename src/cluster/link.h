@@ -12,6 +12,8 @@
 #include "cluster/compression.h"
 #include "cluster/dialer.h"
 #include "cluster/events.h"
+#include "cluster/exported_values.h"
+#include "handover/fields.h"
 #include "proto/close_reason.h"
 #include "proto/route_info.h"
 
@@ -97,6 +99,10 @@ struct Link {
   void Inherit(const Link& closed);
   /// Whether the end was not intended.
   bool EndedByError(proto::CloseReason reason) const;
+
+  /// Of a link that is up, without `peer_id`.
+  void Export(handover::Writer& out) const;
+  void Import(handover::Reader& in, const TimeShift& times);
 };
 
 }  // namespace martlet::cluster

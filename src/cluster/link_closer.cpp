@@ -33,7 +33,9 @@ void LinkCloser::Refuse(Link& link, const std::string& text, CloseReason reason)
 }
 
 void LinkCloser::OnClosed(Link& link, CloseReason reason) {
-  Detach(link, link.EndedByError(reason));
+  // If the other side fails to come back after an upgrade here, this one has to look for it.
+  const bool for_upgrade = core_.suspended() && reason == CloseReason::kServerShutdown;
+  Detach(link, for_upgrade || link.EndedByError(reason));
   std::string text = "Router connection closed: " + std::string(proto::Name(reason));
   if (!link.peer_name.empty()) text += " - Remote: " + link.peer_name;
   core_.Say(base::LogLevel::kInfo, link, std::move(text));

@@ -32,6 +32,7 @@ class Links {
   Link* FindOpen(LinkId id);
   Link& at(LinkId id) { return links_.at(id); }
   Map& all() { return links_; }
+  const Map& all() const { return links_; }
 
   /// Adds an accepted link whose peer is not yet known.
   void AddStranger(const Link& link) { strangers_.insert(link.id); }

@@ -65,4 +65,29 @@ void LostPeers::OnTimer() {
   }
 }
 
+void LostPeers::Export(handover::Writer& out) const {
+  const handover::Writer::Group group(out);
+  for (const auto& [id, entry] : peers_) {
+    const handover::Writer::Group one(out);
+    out.Text(id);
+    ExportUrl(entry.url, out);
+    out.Number(entry.delay_ms);
+    out.Number(static_cast<uint64_t>(entry.quick_tries));
+    out.Number(entry.forget_at_ms);
+    out.Number(due_.at(id));
+  }
+}
+
+void LostPeers::Import(handover::Reader& in, const TimeShift& times) {
+  for (handover::Reader peers = in.Group(); peers.more();) {
+    handover::Reader fields = peers.Group();
+    const std::string id(fields.Text());
+    peers_[id] = {.url = ImportUrl(fields),
+                  .delay_ms = std::clamp(fields.Number(), kDelayMinMs, kDelayMaxMs),
+                  .quick_tries = static_cast<int>(std::min<uint64_t>(fields.Number(), kQuickTries)),
+                  .forget_at_ms = times.Read(fields)};
+    due_.Set(id, times.Read(fields));
+  }
+}
+
 }  // namespace martlet::cluster

@@ -8,8 +8,10 @@
 
 #include "base/url.h"
 #include "cluster/alarms.h"
+#include "cluster/exported_values.h"
 #include "cluster/link.h"
 #include "cluster/mesh_core.h"
+#include "handover/fields.h"
 
 namespace martlet::cluster {
 
@@ -39,6 +41,9 @@ class LostPeers {
 
   void OnTimer();
   uint64_t NextTimer() const { return due_.next(); }
+
+  void Export(handover::Writer& out) const;
+  void Import(handover::Reader& in, const TimeShift& times);
 
  private:
   struct Entry {

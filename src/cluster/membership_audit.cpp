@@ -76,4 +76,11 @@ void MembershipAudit::OnSum(const Link& link, const proto::RouteInfo& info) {
   gossip_.Repeat(*peer);
 }
 
+void MembershipAudit::Export(handover::Writer& out) const {
+  const handover::Writer::Group group(out);
+  out.Number(differences_);
+}
+
+void MembershipAudit::Import(handover::Reader& in) { differences_ = in.Group().Number(); }
+
 }  // namespace martlet::cluster

@@ -10,6 +10,7 @@
 #include "cluster/link.h"
 #include "cluster/mesh_core.h"
 #include "cluster/missing_peers.h"
+#include "handover/fields.h"
 #include "proto/route_info.h"
 
 namespace martlet::cluster {
@@ -40,6 +41,10 @@ class MembershipAudit {
 
   /// How often a peer was found to know other servers.
   uint64_t differences() const { return differences_; }
+
+  /// Only that count. The checks begin again.
+  void Export(handover::Writer& out) const;
+  void Import(handover::Reader& in);
 
  private:
   struct Findings {

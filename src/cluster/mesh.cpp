@@ -50,6 +50,24 @@ void Mesh::Stop(Actions& out) {
   state_->End();
 }
 
+void Mesh::Suspend(uint64_t now_ms, Actions& out) {
+  state_->core().Begin(now_ms, out);
+  state_->core().dialer().Suspend(state_->core().now_ms(), out);
+}
+
+void Mesh::Export(uint64_t now_ms, handover::Writer& out) const { state_->Export(now_ms, out); }
+
+void Mesh::Import(uint64_t now_ms, handover::Reader& in) {
+  state_->core().set_now_ms(now_ms);
+  state_->Import(in);
+}
+
+void Mesh::Resume(uint64_t now_ms, Actions& out) {
+  state_->core().Begin(now_ms, out);
+  state_->Resume();
+  state_->End();
+}
+
 const std::string& Mesh::cluster_name() const { return state_->core().settings().name; }
 size_t Mesh::links() const { return state_->core().peers().links(); }
 size_t Mesh::remotes() const { return state_->core().peers().known(); }

@@ -9,6 +9,7 @@
 
 #include "base/random.h"
 #include "cluster/events.h"
+#include "handover/fields.h"
 #include "proto/member_view.h"
 
 namespace martlet::cluster {
@@ -63,6 +64,20 @@ class Mesh {
   void EnterLameDuck(Actions& out);
   /// Stops connecting, and closes all links with kServerShutdown.
   void Stop(Actions& out);
+
+  /// For an upgrade. From now on it handles events, but it dials nobody, has no timers, and tells
+  /// neither clients nor JetStream of changes. A link that ends with kServerShutdown counts as one
+  /// that could not be handed over.
+  void Suspend(uint64_t now_ms, Actions& out);
+  /// Only registered links are exported. The caller closes the others; those that this server has
+  /// dialled are dialled again. REQUIRES: Suspend().
+  void Export(uint64_t now_ms, handover::Writer& out) const;
+  /// For a new mesh, whose settings come from the configuration of the exported one and from the
+  /// store as it is now. After a failure the mesh can only be destroyed.
+  void Import(uint64_t now_ms, handover::Reader& in);
+  /// Instead of Start(), after Import(). It repeats what the mesh has told clients and JetStream,
+  /// but no action of a link.
+  void Resume(uint64_t now_ms, Actions& out);
 
   // For the monitor and log lines.
   const std::string& cluster_name() const;

@@ -13,9 +13,11 @@
 #include "base/url.h"
 #include "cluster/dialer.h"
 #include "cluster/events.h"
+#include "cluster/exported_values.h"
 #include "cluster/link.h"
 #include "cluster/links.h"
 #include "cluster/peers.h"
+#include "handover/fields.h"
 
 namespace martlet::cluster {
 
@@ -37,10 +39,11 @@ class MeshCore {
   /// Starts each call of the mesh, with the time and the list for actions. 0: the time of the
   /// previous call.
   void Begin(uint64_t now_ms, Actions& out) {
-    now_ms_ = now_ms > now_ms_ ? now_ms : now_ms_;
+    set_now_ms(now_ms);
     out_ = &out;
   }
   uint64_t now_ms() const { return now_ms_; }
+  void set_now_ms(uint64_t now_ms) { now_ms_ = now_ms > now_ms_ ? now_ms : now_ms_; }
   Actions& out() { return *out_; }
 
   /// With the present name of the cluster.
@@ -76,6 +79,11 @@ class MeshCore {
   /// Stops connecting.
   void Stop();
   bool stopped() const { return stopped_; }
+  /// From Mesh::Suspend() here until Mesh::Resume() in the next binary.
+  bool suspended() const { return dialer_.suspended(); }
+
+  void Export(handover::Writer& out) const;
+  void Import(handover::Reader& in, const TimeShift& times);
 
   void Do(Action action) { out_->push_back(std::move(action)); }
   void Say(base::LogLevel level, const Link& link, std::string text);
@@ -85,6 +93,8 @@ class MeshCore {
   void Ping(const Link& link);
 
  private:
+  void ImportPeer(handover::Reader& in, const TimeShift& times);
+
   Settings settings_;
   std::set<std::string> dedicated_;
   base::Random random_;

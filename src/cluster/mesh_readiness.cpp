@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "cluster/exported_values.h"
 #include "cluster/route_url.h"
 
 namespace martlet::cluster {
@@ -39,6 +40,26 @@ bool MeshReadiness::HasAnswered(const Peer& peer) const {
   const std::vector<LinkId> ids = peer.Links();
   return std::all_of(ids.begin(), ids.end(),
                      [this](LinkId id) { return core_.links().at(id).answered; });
+}
+
+void MeshReadiness::Export(handover::Writer& out) const {
+  const handover::Writer::Group group(out);
+  for (const Route& route : routes_) {
+    const handover::Writer::Group one(out);
+    ExportUrl(route.url, out);
+    out.Text(route.peer_id);
+  }
+}
+
+void MeshReadiness::Import(handover::Reader& in) {
+  for (handover::Reader routes = in.Group(); routes.more();) {
+    handover::Reader fields = routes.Group();
+    routes_.push_back({.url = ImportUrl(fields), .peer_id = std::string(fields.Text())});
+  }
+}
+
+void MeshReadiness::Resume() {
+  if (core_.settings().awaits_mesh && routes_.empty()) core_.Do(MeshStands{});
 }
 
 }  // namespace martlet::cluster

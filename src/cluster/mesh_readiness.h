@@ -9,6 +9,7 @@
 #include "cluster/mesh_core.h"
 #include "cluster/peers.h"
 #include "cluster/pool_repair.h"
+#include "handover/fields.h"
 
 namespace martlet::cluster {
 
@@ -26,6 +27,11 @@ class MeshReadiness {
   void OnReached(const Link& link);
   /// Emits MeshStands when the mesh is complete.
   void Check();
+
+  void Export(handover::Writer& out) const;
+  void Import(handover::Reader& in);
+  /// Repeats MeshStands if the mesh was complete before the upgrade.
+  void Resume();
 
  private:
   struct Route {

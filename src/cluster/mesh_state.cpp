@@ -65,6 +65,7 @@ void Mesh::State::Start() {
 void Mesh::State::End() {
   for (const auto& [target, error] : core_.dialer().TakeFailures())
     failures_.OnDialFailed(target, error);
+  if (core_.suspended()) return;
   stream_host_.Check();
   readiness_.Check();
   urls_.TellChanges();
@@ -270,6 +271,7 @@ void Mesh::State::OnUp(Link& link) {
 // Timers -----------------------------------------------------------------------------------------
 
 void Mesh::State::OnTimer() {
+  if (core_.suspended()) return;
   while (const auto due = core_.links().alarms().TakeDue(core_.now_ms())) {
     Link* link = core_.links().FindOpen(due->second);
     if (link == nullptr) continue;
@@ -285,14 +287,16 @@ void Mesh::State::OnTimer() {
   repair_.OnTimer();
   audit_.OnTimer();
   lost_.OnTimer();
+  urls_.OnTimer();
   core_.dialer().OnTimer(core_.now_ms(), core_.out());
   RememberGivenUp();
 }
 
 uint64_t Mesh::State::NextTimer() {
+  if (core_.suspended()) return UINT64_MAX;
   return std::min({core_.dialer().NextTimer(), lost_.NextTimer(), core_.links().alarms().next(),
                    repair_.NextTimer(), audit_.NextTimer(), accounts_.NextTimer(),
-                   stream_host_.NextTimer()});
+                   stream_host_.NextTimer(), urls_.NextTimer()});
 }
 
 // A change of the configuration, and the end -----------------------------------------------------

@@ -47,6 +47,10 @@ class Mesh::State {
   void EnterLameDuck();
   void Stop();
 
+  void Export(uint64_t now_ms, handover::Writer& out) const;
+  void Import(handover::Reader& in);
+  void Resume();
+
   void On(const Resolved& event);
   void On(const Dialed& event);
   void On(const DialFailed& event);

@@ -53,4 +53,25 @@ std::string MissingPeers::Description() const {
   return text.empty() ? text : text + ")";
 }
 
+void MissingPeers::Export(handover::Writer& out) const {
+  const handover::Writer::Group group(out);
+  for (const auto& [id, missing] : missing_) {
+    const handover::Writer::Group one(out);
+    out.Text(id);
+    out.Text(missing.name);
+    out.Text(missing.address);
+    out.Text(missing.leads_to);
+  }
+}
+
+void MissingPeers::Import(handover::Reader& in) {
+  for (handover::Reader all = in.Group(); all.more();) {
+    handover::Reader fields = all.Group();
+    Missing& missing = missing_[std::string(fields.Text())];
+    missing.name = fields.Text();
+    missing.address = fields.Text();
+    missing.leads_to = fields.Text();
+  }
+}
+
 }  // namespace martlet::cluster

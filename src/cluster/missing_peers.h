@@ -5,6 +5,7 @@
 #include <string>
 
 #include "cluster/mesh_core.h"
+#include "handover/fields.h"
 #include "proto/route_info.h"
 
 namespace martlet::cluster {
@@ -35,6 +36,9 @@ class MissingPeers {
     std::string leads_to;  // another server, as the log has reported; empty: it has not
   };
   const std::map<std::string, Missing>& all() const { return missing_; }
+
+  void Export(handover::Writer& out) const;
+  void Import(handover::Reader& in);
 
  private:
   MeshCore& core_;

@@ -17,6 +17,39 @@ std::vector<LinkId> Peer::Links() const {
   return links;
 }
 
+void Peer::Export(handover::Writer& out) const {
+  const handover::Writer::Group group(out);
+  out.Text(id);
+  out.Flag(no_pool);
+  out.Signed(pool_size);
+  out.Signed(their_pool_size);
+  out.Texts({pinned_by_peer.begin(), pinned_by_peer.end()});
+  ExportInfo(info, out);
+  out.Texts(urls);
+  out.Texts(websocket_urls);
+  out.Texts(leaf_urls);
+  out.Number(since_ms);
+  out.Flag(joined_here);
+  out.Flag(leaving);
+}
+
+void Peer::Import(handover::Reader& in, const TimeShift& times) {
+  handover::Reader fields = in.Group();
+  id = fields.Text();
+  no_pool = fields.Flag();
+  pool_size = fields.Signed();
+  their_pool_size = fields.Signed();
+  for (const std::string& account : fields.Texts()) pinned_by_peer.insert(account);
+  info = ImportInfo(fields);
+  urls = fields.Texts();
+  websocket_urls = fields.Texts();
+  leaf_urls = fields.Texts();
+  since_ms = times.ReadPast(fields);
+  joined_here = fields.Flag();
+  leaving = fields.Flag();
+  if (pool_size < 1 || pool_size > kPoolMax) in.Fail("a pool of routes has an invalid size");
+}
+
 Peer* Peers::Find(const std::string& id) {
   const auto found = peers_.find(id);
   return found == peers_.end() ? nullptr : &found->second;

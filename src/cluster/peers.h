@@ -8,6 +8,8 @@
 #include <vector>
 
 #include "cluster/events.h"
+#include "cluster/exported_values.h"
+#include "handover/fields.h"
 
 namespace martlet::cluster {
 
@@ -37,6 +39,10 @@ struct Peer {
   /// The link in the first used slot, or 0.
   LinkId AnyLink() const { return slots.empty() ? 0 : slots.begin()->second; }
   std::vector<LinkId> Links() const;
+
+  /// Without `slots` and `dedicated`, which follow from the links.
+  void Export(handover::Writer& out) const;
+  void Import(handover::Reader& in, const TimeShift& times);
 };
 
 /// Found by server id.

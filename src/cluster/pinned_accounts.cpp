@@ -152,4 +152,23 @@ void PinnedAccounts::Finish() {
   for (const auto& [id, peer] : core_.peers().all()) repair_.Check(peer);
 }
 
+void PinnedAccounts::Export(handover::Writer& out) const {
+  const handover::Writer::Group group(out);
+  out.Texts({requested_.begin(), requested_.end()});
+  out.Text(request_);
+  out.Texts(accounts_);
+  out.Number(answers_missing_);
+  out.Number(until_ms_);
+}
+
+void PinnedAccounts::Import(handover::Reader& in, const TimeShift& times) {
+  handover::Reader fields = in.Group();
+  for (const std::string& account : fields.Texts()) requested_.insert(account);
+  request_ = fields.Text();
+  accounts_ = fields.Texts();
+  answers_missing_ = fields.As<size_t>();
+  until_ms_ = times.Read(fields);
+  Refresh();
+}
+
 }  // namespace martlet::cluster

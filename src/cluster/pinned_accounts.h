@@ -7,11 +7,13 @@
 #include <string>
 #include <vector>
 
+#include "cluster/exported_values.h"
 #include "cluster/link.h"
 #include "cluster/link_closer.h"
 #include "cluster/mesh_core.h"
 #include "cluster/peers.h"
 #include "cluster/pool_repair.h"
+#include "handover/fields.h"
 #include "proto/route_info.h"
 
 namespace martlet::cluster {
@@ -39,6 +41,9 @@ class PinnedAccounts {
   void OnTimer();
   uint64_t NextTimer() const { return until_ms_; }
   void Stop() { until_ms_ = UINT64_MAX; }
+
+  void Export(handover::Writer& out) const;
+  void Import(handover::Reader& in, const TimeShift& times);
 
  private:
   void Refresh();

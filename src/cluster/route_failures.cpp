@@ -134,4 +134,32 @@ std::vector<MemberView> RouteFailures::Members(uint64_t now_ms) const {
   return members;
 }
 
+void RouteFailures::Export(handover::Writer& out) const {
+  const handover::Writer::Group group(out);
+  for (const auto& [address, entry] : entries_) {
+    const handover::Writer::Group one(out);
+    ExportUrl(entry.url, out);
+    out.Text(entry.peer_id);
+    out.Text(entry.name);
+    out.Text(entry.error);
+    out.Number(entry.since_ms);
+    out.Number(entry.last_ms);
+    out.Flag(entry.was_up);
+  }
+}
+
+void RouteFailures::Import(handover::Reader& in, const TimeShift& times) {
+  for (handover::Reader all = in.Group(); all.more();) {
+    handover::Reader fields = all.Group();
+    const base::Url url = ImportUrl(fields);
+    entries_[url.host] = {.url = url,
+                          .peer_id = std::string(fields.Text()),
+                          .name = std::string(fields.Text()),
+                          .error = std::string(fields.Text()),
+                          .since_ms = times.ReadPast(fields),
+                          .last_ms = times.ReadPast(fields),
+                          .was_up = fields.Flag()};
+  }
+}
+
 }  // namespace martlet::cluster

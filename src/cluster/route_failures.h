@@ -6,9 +6,11 @@
 #include <string>
 #include <vector>
 
+#include "cluster/exported_values.h"
 #include "cluster/mesh.h"
 #include "cluster/mesh_core.h"
 #include "cluster/missing_peers.h"
+#include "handover/fields.h"
 
 namespace martlet::cluster {
 
@@ -31,6 +33,9 @@ class RouteFailures {
 
   /// The servers that are connected or should be, without this one.
   std::vector<MemberView> Members(uint64_t now_ms) const;
+
+  void Export(handover::Writer& out) const;
+  void Import(handover::Reader& in, const TimeShift& times);
 
  private:
   struct Entry {

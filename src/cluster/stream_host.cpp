@@ -216,4 +216,42 @@ void StreamHost::LogWaiting() {
   core_.Say(LogLevel::kWarning, std::move(text));
 }
 
+// An upgrade --------------------------------------------------------------------------------------
+
+void StreamHost::Export(handover::Writer& out) const {
+  const handover::Writer::Group group(out);
+  out.Enum(role_);
+  out.Flag(some_);
+  out.Text(elsewhere_);
+  out.Flag(some_elsewhere_);
+  out.Flag(relays_);
+  out.Text(conflict_);
+  out.Text(logged_obstacle_);
+  neighbours_.Export(out);
+  founding_.Export(out);
+}
+
+void StreamHost::Import(handover::Reader& in) {
+  handover::Reader fields = in.Group();
+  role_ = fields.Enum(Role::kMember);
+  some_ = fields.Flag() || at_start_.some;
+  elsewhere_ = fields.Text();
+  some_elsewhere_ = fields.Flag();
+  relays_ = fields.Flag();
+  conflict_ = fields.Text();
+  logged_obstacle_ = fields.Text();
+  neighbours_.Import(fields);
+  founding_.Import(fields);
+  if (at_start_.enabled == (role_ == Role::kOff)) in.Fail("JetStream was turned on or off");
+}
+
+void StreamHost::Resume() {
+  if (relays_) core_.Do(RelayStreamRequests{.on = true});
+  if (role_ == Role::kOff) return;
+  if (founding_.verdict() == Verdict::kMember) return BeMember();
+  if (some_ || role_ == Role::kHere) return BeHere();
+  if (role_ == Role::kElsewhere) return StandAside(elsewhere_, some_elsewhere_);
+  BeUndecided();
+}
+
 }  // namespace martlet::cluster

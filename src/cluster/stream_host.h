@@ -9,6 +9,7 @@
 #include "cluster/link.h"
 #include "cluster/mesh_core.h"
 #include "cluster/stream_neighbours.h"
+#include "handover/fields.h"
 #include "proto/route_info.h"
 
 namespace martlet::cluster {
@@ -41,6 +42,12 @@ class StreamHost {
   uint64_t NextTimer() const;
 
   StreamHostView view() const;
+
+  void Export(handover::Writer& out) const;
+  void Import(handover::Reader& in);
+  /// Instead of Start(). The new stream shard knows only what is on its disk, so it is told all
+  /// again.
+  void Resume();
 
  private:
   enum class Role : uint8_t { kOff, kUndecided, kHere, kElsewhere, kMember };

@@ -177,4 +177,54 @@ std::vector<LinkId> StreamNeighbours::MemberLinks(const StoreRecord& own) const 
   return links;
 }
 
+void StreamNeighbours::Export(handover::Writer& out) const {
+  const handover::Writer::Group group(out);
+  out.Flag(withholds_);
+  {
+    const handover::Writer::Group others(out);
+    for (const auto& [id, other] : others_) {
+      const handover::Writer::Group one(out);
+      out.Text(id);
+      out.Text(other.name);
+      out.Enum(other.kind);
+      out.Flag(other.martlet);
+      out.Enum(other.claim);
+      out.Flag(other.claim_is_due);
+      out.Number(other.told_on);
+      out.Enum(other.told_claim);
+      out.Texts(other.notice ? EncodeStoreNotice(*other.notice) : std::vector<std::string>());
+    }
+  }
+  const handover::Writer::Group reached(out);
+  for (const auto& [address, id] : reached_) {
+    out.Text(address);
+    out.Text(id);
+  }
+}
+
+void StreamNeighbours::Import(handover::Reader& in) {
+  handover::Reader fields = in.Group();
+  withholds_ = fields.Flag();
+  for (handover::Reader others = fields.Group(); others.more();) {
+    handover::Reader one = others.Group();
+    Other& other = others_[std::string(one.Text())];
+    other.name = one.Text();
+    other.kind = one.Enum(Neighbour::Kind::kForeign);
+    other.martlet = one.Flag();
+    other.claim = one.Enum(Claim::kSome);
+    other.claim_is_due = one.Flag();
+    other.told_on = one.Number();
+    other.told_claim = one.Enum(Claim::kSome);
+    const std::vector<std::string> words = one.Texts();
+    other.notice = DecodeStoreNotice(words);
+    if (!words.empty() && (!other.notice || other.kind != Neighbour::Kind::kStore)) {
+      in.Fail("the notice of another store is invalid");
+    }
+  }
+  for (handover::Reader reached = fields.Group(); reached.more();) {
+    const std::string address(reached.Text());
+    reached_[address] = reached.Text();
+  }
+}
+
 }  // namespace martlet::cluster

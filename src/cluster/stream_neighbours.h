@@ -12,6 +12,7 @@
 #include "cluster/link.h"
 #include "cluster/mesh_core.h"
 #include "cluster/store_record.h"
+#include "handover/fields.h"
 #include "proto/route_info.h"
 
 namespace martlet::cluster {
@@ -59,6 +60,9 @@ class StreamNeighbours {
   std::vector<MemberRoute> MemberRoutes(const StoreRecord& own) const;
   /// All connections to them.
   std::vector<LinkId> MemberLinks(const StoreRecord& own) const;
+
+  void Export(handover::Writer& out) const;
+  void Import(handover::Reader& in);
 
  private:
   Other& Add(const Peer& peer);

@@ -1,6 +1,8 @@
 #include "control/account_events.h"
 
+#include <algorithm>
 #include <utility>
+#include <vector>
 
 namespace martlet::control {
 
@@ -26,7 +28,7 @@ void AccountEvents::OnRepeatTimer() {
 }
 
 void AccountEvents::Walk() {
-  if (walks_ || (changed_.empty() && due_.empty() && !repeats_)) return;
+  if (walks_ || is_suspended_ || (changed_.empty() && due_.empty() && !repeats_)) return;
   walks_ = true;
   for (delivery::Account* const account : std::exchange(changed_, {})) {
     account->clients_changed.store(false);
@@ -49,6 +51,25 @@ void AccountEvents::Walk() {
 void AccountEvents::Respond(http::Response /*response*/) {
   walks_ = false;
   timers_.Arm(gap_timer_, kGapMs);
+}
+
+void AccountEvents::Export(handover::Writer& out) const {
+  const handover::Writer::Group group(out);
+  std::vector<std::string> names(due_.begin(), due_.end());
+  for (const delivery::Account* const account : changed_) names.push_back(account->name);
+  out.Texts(names);
+  out.Flag(repeats_);
+  const uint64_t now = timers_.now();
+  out.Number(repeat_timer_.armed() ? std::max(repeat_timer_.expires(), now) - now : kRepeatMs);
+}
+
+void AccountEvents::Import(handover::Reader& in) {
+  handover::Reader fields = in.Group();
+  for (const std::string& name : fields.Texts()) due_.insert(name);
+  repeats_ = fields.Flag();
+  const uint64_t left_ms = std::min(fields.Number(), kRepeatMs);
+  if (repeat_timer_.armed()) timers_.Arm(repeat_timer_, left_ms);
+  if (repeats_ || !due_.empty()) timers_.Arm(gap_timer_, kGapMs);
 }
 
 }  // namespace martlet::control

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "control/inquiries.h"
+#include "handover/fields.h"
 
 namespace martlet::control {
 
@@ -34,6 +35,12 @@ class AccountEvents final : private Asker {
   /// The account has set `clients_changed`, and so sends no further notice until that is cleared.
   void OnChanged(delivery::Account& account);
 
+  /// For an upgrade: begins no more walks. The next binary publishes what is due.
+  void Suspend() { is_suspended_ = true; }
+  bool is_idle() const { return !walks_; }
+  void Export(handover::Writer& out) const;
+  void Import(handover::Reader& in);
+
  private:
   void Walk();
   void OnRepeatTimer();
@@ -46,6 +53,7 @@ class AccountEvents final : private Asker {
   std::set<std::string> due_;  // until a walk has succeeded
   bool repeats_ = false;       // the next walk is for all accounts with clients
   bool walks_ = false;
+  bool is_suspended_ = false;
   base::Timer gap_timer_ = base::Timer::Bind<&AccountEvents::Walk>(this);
   base::Timer repeat_timer_ = base::Timer::Bind<&AccountEvents::OnRepeatTimer>(this);
 };

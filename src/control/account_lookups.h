@@ -73,6 +73,12 @@ class AccountLookups {
   /// The accounts with streams whose last lookup has failed, except the deleted ones.
   const std::set<std::string, std::less<>>& unresolved() const { return unresolved_; }
 
+  const std::set<std::string, std::less<>>& deleted() const { return deleted_; }
+  /// Those of the binary before an upgrade.
+  void RestoreDeleted(const std::vector<std::string>& accounts) {
+    deleted_.insert(accounts.begin(), accounts.end());
+  }
+
   resolver::Operators operators() const { return operators_; }
   accounts::Catalog& catalog() { return rollout_.catalog(); }
   /// As of the last Commit(). Null: the server has no JWT of it.

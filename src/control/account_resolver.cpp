@@ -30,7 +30,9 @@ AccountResolver::AccountResolver(AccountSources sources, shard::Shared& shared, 
       accounts_(rollout, timers, outbox, shared.log, shared.settings.options,
                 [this](const std::string& account) { Fetch(account); }),
       not_valid_yet_(std::move(sources.not_valid_yet)),
-      url_(std::move(sources.url)) {
+      url_(std::move(sources.url)),
+      needs_scan_(sources.needs_scan) {
+  accounts_.RestoreDeleted(sources.deleted);
   if (url_ != nullptr) {
     url_jobs_ = std::make_unique<JobThreads>(loop, "resolver", kUrlThreads, OpenWork::kAbandon);
   }
@@ -38,6 +40,37 @@ AccountResolver::AccountResolver(AccountSources sources, shard::Shared& shared, 
     store_ = std::make_unique<StoreRequests>(loop, std::move(sources.store), accounts_, sender_,
                                              timers, log_, shared.settings);
   }
+}
+
+void AccountResolver::Open() {
+  if (needs_scan_) store_->CatchUp();
+  accounts_.Open();
+}
+
+void AccountResolver::Export(handover::Writer& out) {
+  using Group = handover::Writer::Group;
+  const Group group(out);
+  {
+    const Group all(out);
+    accounts_.catalog().ForEach([&](const accounts::VersionPointer& version) {
+      if (version->claims() == nullptr) return;
+      const Group one(out);
+      out.Text(version->name());
+      out.Text(version->claims()->jwt);
+    });
+  }
+  {
+    const Group all(out);
+    for (const auto& [account, token] : not_valid_yet_) {
+      const Group one(out);
+      out.Text(account);
+      out.Text(token);
+    }
+  }
+  out.Texts({accounts_.deleted().begin(), accounts_.deleted().end()});
+  const resolver::Store* const store = store_ == nullptr ? nullptr : store_->idle_store();
+  const Group directory(out);
+  if (store != nullptr) store->Export(out);
 }
 
 void AccountResolver::Close() {

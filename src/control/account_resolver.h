@@ -33,7 +33,7 @@ class AccountResolver {
                   base::TimerWheel& timers, delivery::ShardOutbox& outbox, AccountRollout& rollout,
                   ResolverSender::Envelope envelope);
 
-  void Open() { accounts_.Open(); }
+  void Open();
   void OnLookup(const session::AccountLookupRecord& record) { accounts_.Ask(record); }
   void OnRecord(const shard::ResolverRecord& record);
   void OnRemotes(size_t remotes);
@@ -42,6 +42,12 @@ class AccountResolver {
   /// Changes nothing. An error refuses the reload.
   absl::StatusOr<Plan> Prepare(const Options& options, const Preload& preload);
   void Reload(const Options& options, Plan plan);
+
+  /// Whether no change of an account is on its way through the directory. Look-ups do not count:
+  /// whoever waits for one asks again after an upgrade.
+  bool is_idle() const { return store_ == nullptr || store_->idle_store() != nullptr; }
+  /// One group, for ResumeAccounts().
+  void Export(handover::Writer& out);
 
   void Close();
   bool closed() const;
@@ -62,6 +68,7 @@ class AccountResolver {
   std::unique_ptr<JobThreads> url_jobs_;  // null: it is no URL resolver
   std::unique_ptr<StoreRequests> store_;  // null: it has no directory
   size_t remotes_ = 0;
+  const bool needs_scan_;
   bool is_closed_ = false;
 };
 

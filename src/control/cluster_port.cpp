@@ -54,16 +54,64 @@ ClusterPort::~ClusterPort() {
 }
 
 void ClusterPort::Open() {
-  acceptor_.Start(loop_, timers_, listen_fd_.get());
   loop_.PollReadable(verdicts_, passwords_.ready_fd());
+  if (std::exchange(suspended_, false)) return Resume();
+  acceptor_.Start(loop_, timers_, listen_fd_.get());
   mesh_.Start(timers_.now(), actions_);
+  PerformAll();
+}
+
+// An upgrade -------------------------------------------------------------------------------------
+
+void ClusterPort::Suspend() {
+  suspended_ = true;
+  retry_.Disarm();
+  acceptor_.Stop();
+  mesh_.Suspend(timers_.now(), actions_);
+  PerformAll();
+  connector_.Stop();
+}
+
+void ClusterPort::Export(handover::Writer& out) const {
+  const handover::Writer::Group group(out);
+  out.Flag(settings_.name_dynamic);
+  out.Flag(refusing_);
+  out.Number(refusal_left_ms_);
+  links_.Export(out);
+  mesh_.Export(timers_.now(), out);
+}
+
+void ClusterPort::Import(handover::Reader& in) {
+  handover::Reader fields = in.Group();
+  suspended_ = true;
+  settings_.name_dynamic = fields.Flag();
+  refusing_ = fields.Flag();
+  refusal_left_ms_ = fields.As<uint16_t>();
+  links_.Import(fields);
+  mesh_.Import(timers_.now(), fields);
+  if (!in.ok()) return;
+  for (const cluster::LinkView& view : mesh_.Registered()) {
+    if (links_.Find(view.link) == nullptr) return in.Fail("a route has no shard");
+  }
+}
+
+void ClusterPort::Resume() {
+  refusing_ ? RefuseOrListen() : acceptor_.Start(loop_, timers_, listen_fd_.get());
+  // A link that the mesh was closing can have reached its shard's export before that action.
+  std::vector<cluster::LinkId> unregistered = links_.Ids();
+  for (const cluster::LinkView& view : mesh_.Registered()) std::erase(unregistered, view.link);
+  for (const cluster::LinkId link : unregistered) {
+    Forward(link, cluster::Close{.link = link});
+    links_.Remove(link);
+  }
+  mesh_.Resume(timers_.now(), actions_);
   PerformAll();
 }
 
 // Links ------------------------------------------------------------------------------------------
 
 void ClusterPort::Admit(base::UniqueFd fd) {
-  if (stopping_ || links_.size() >= kLinksMax) return;
+  if (stopping_ || suspended_ || links_.size() >= kLinksMax) return;
   base::SocketAddress address;
   if (::getpeername(fd.get(), address.get(), &address.length) != 0) return;
   const cluster::Endpoint remote{address.host(), address.port()};
@@ -77,7 +125,7 @@ void ClusterPort::LogAcceptError(int error, uint64_t pause_ms) const {
 }
 
 void ClusterPort::ListenAgain() {
-  if (stopping_) return;
+  if (stopping_ || suspended_) return;
   if (::listen(listen_fd_.get(), base::kListenBacklog) != 0) {
     LOG_ERROR(shared_.log, "Error listening on router port: %u - listen: %s", settings_.port,
               base::GoErrno(errno).c_str());

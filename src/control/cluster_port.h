@@ -13,6 +13,7 @@
 #include "control/links.h"
 #include "control/worker.h"
 #include "delivery/shard_outbox.h"
+#include "handover/fields.h"
 #include "io/loop.h"
 #include "shard/acceptor.h"
 #include "shard/control_messages.h"
@@ -41,6 +42,7 @@ class ClusterPort {
               TellClients tell_clients, Rename rename, MeshStands mesh_stands);
   ~ClusterPort();
 
+  /// After Import() it continues where the previous binary was suspended.
   void Open();
   /// Takes ownership of the event in the record.
   void OnEvent(const shard::RouteEventRecord& record);
@@ -54,6 +56,15 @@ class ClusterPort {
   /// Call it at the end of a turn.
   void Reap() { connector_.Reap(); }
 
+  /// For an upgrade: accepts and dials no more. Connections wait in the socket's backlog.
+  void Suspend();
+  bool is_idle() const { return !acceptor_.active() && connector_.closed(); }
+  /// Without the listening socket. REQUIRES: Suspend().
+  void Export(handover::Writer& out) const;
+  /// Before Open(). It sends nothing.
+  void Import(handover::Reader& in);
+  int listen_fd() const { return listen_fd_.get(); }
+
   const cluster::Mesh& mesh() const { return mesh_; }
   uint16_t port() const { return settings_.port; }
   const cluster::Settings& settings() const { return settings_; }
@@ -61,6 +72,7 @@ class ClusterPort {
  private:
   struct Performer;
 
+  void Resume();
   void Admit(base::UniqueFd fd);
   void LogAcceptError(int error, uint64_t pause_ms) const;
   void ListenAgain();
@@ -94,7 +106,8 @@ class ClusterPort {
   cluster::Mesh::Actions actions_;
   Links links_;
   bool stopping_ = false;
-  bool refusing_ = false;  // for a short time: see cluster::RefuseRoutes
+  bool suspended_ = false;  // until Open() in the next binary
+  bool refusing_ = false;   // for a short time: see cluster::RefuseRoutes
   uint64_t refusal_left_ms_ = 0;
   shard::Acceptor acceptor_;
   io::Operation verdicts_ = io::Operation::Bind<&ClusterPort::OnVerdicts>(this);

@@ -13,6 +13,7 @@
 #include "control/connector.h"
 #include "control/worker.h"
 #include "delivery/shard_outbox.h"
+#include "handover/fields.h"
 #include "io/loop.h"
 #include "leaf/remotes/remotes.h"
 #include "monitor/snapshot.h"
@@ -43,6 +44,15 @@ class LeafPort {
   bool closed() const;
   /// Call it at the end of a turn.
   void Reap();
+
+  /// For an upgrade: dials no more. The shards close the links.
+  void Suspend() { Stop(); }
+  bool is_idle() const { return closed(); }
+  void Export(handover::Writer& out) const { remotes_.Export(timers_.now(), out); }
+  /// Before the first Configure(), which then dials all remotes at once.
+  void Import(handover::Reader& in, const Options& options) {
+    remotes_.Import(in, options, timers_.now(), actions_);
+  }
 
   std::vector<monitor::RemoteState> States() const;
 

@@ -7,6 +7,7 @@
 #include <absl/container/flat_hash_map.h>
 
 #include "cluster/events.h"
+#include "handover/fields.h"
 
 namespace martlet::control {
 
@@ -24,11 +25,15 @@ class Links {
 
   /// Gives a new link to the shard that has the fewest, and returns that shard.
   unsigned Add(cluster::LinkId link, const cluster::Endpoint& remote);
-  /// REQUIRES: the link was added.
+  /// Does nothing for an unknown link.
   void Remove(cluster::LinkId link);
   /// Returns null for a link that has closed. Valid until the next change.
   const Link* Find(cluster::LinkId link) const;
   size_t size() const { return links_.size(); }
+  std::vector<cluster::LinkId> Ids() const;
+
+  void Export(handover::Writer& out) const;
+  void Import(handover::Reader& in);
 
  private:
   absl::flat_hash_map<cluster::LinkId, Link> links_;

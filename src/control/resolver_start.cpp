@@ -29,10 +29,8 @@ class AccountLoader {
 
   absl::Status OpenStore() {
     std::string path = options_.resolver.directory;
-    auto files = OpenJwtDirectory(path);
-    if (!files.ok()) return files.status();
-    sources.store = std::make_unique<resolver::Store>(*std::move(files), options_);
-    absl::Status status;
+    absl::Status status = CreateStore(path);
+    if (!status.ok()) return status;
     status.Update(sources.store->Scan(/*all=*/true, now_, [&](resolver::AccountJwt jwt) {
       if (jwt.ok()) return status.Update(Put(std::move(jwt)));
       log_.Write(base::LogLevel::kWarning, SkippedFileLine(jwt));
@@ -44,9 +42,7 @@ class AccountLoader {
   }
 
   absl::Status OpenUrl() {
-    auto url = UrlSource::Create(options_.resolver);
-    if (!url.ok()) return url.status();
-    sources.url = *std::move(url);
+    if (absl::Status status = CreateUrl(); !status.ok()) return status;
     const auto fetch = [this](std::string_view account) {
       return sources.url->Fetch(
           account,
@@ -90,16 +86,71 @@ class AccountLoader {
     if (sources.store == nullptr && sources.url == nullptr) {
       return absl::NotFoundError("Can't set system account: account missing");
     }
-    const auto& operators = options_.access.operators;
-    const bool is_strict = std::ranges::any_of(operators, &TrustedOperator::strict_signing_keys);
-    return catalog_.Put(
-        {{.name = name},
-         auth::AccountClaims{.issuer = operators.front().key, .strict_signing_keys = is_strict}});
+    return PutStandIn();
+  }
+
+  absl::Status Resume(handover::Reader& in) {
+    using Kind = ResolverOptions::Kind;
+    const Kind kind = options_.resolver.kind;
+    std::string path = options_.resolver.directory;
+    absl::Status status;
+    if (kind == Kind::kUrl) status = CreateUrl();
+    if (kind == Kind::kFull || kind == Kind::kCache) status = CreateStore(path);
+    for (handover::Reader all = in.Group(); all.more() && status.ok();) {
+      handover::Reader one = all.Group();
+      const std::string_view account = one.Text();
+      status = ResumeAccount(account, one.Text());
+    }
+    for (handover::Reader all = in.Group(); all.more();) {
+      handover::Reader one = all.Group();
+      const std::string account(one.Text());
+      sources.not_valid_yet.emplace(account, std::string(one.Text()));
+    }
+    sources.deleted = in.Texts();
+    if (handover::Reader directory = in.Group(); sources.store != nullptr) {
+      sources.needs_scan = !directory.more();
+      sources.store->Import(directory);
+    }
+    return status;
   }
 
   AccountSources sources;
 
  private:
+  absl::Status CreateStore(std::string& path) {
+    auto files = OpenJwtDirectory(path);
+    if (!files.ok()) return files.status();
+    sources.store = std::make_unique<resolver::Store>(*std::move(files), options_);
+    return absl::OkStatus();
+  }
+
+  absl::Status CreateUrl() {
+    auto url = UrlSource::Create(options_.resolver);
+    if (!url.ok()) return url.status();
+    sources.url = *std::move(url);
+    return absl::OkStatus();
+  }
+
+  absl::Status PutStandIn() {
+    const auto& operators = options_.access.operators;
+    const bool is_strict = std::ranges::any_of(operators, &TrustedOperator::strict_signing_keys);
+    return catalog_.Put(
+        {{.name = options_.system_account},
+         auth::AccountClaims{.issuer = operators.front().key, .strict_signing_keys = is_strict}});
+  }
+
+  // One that this binary or its configuration does not accept is left out, as at a start. Its
+  // clients are closed then.
+  absl::Status ResumeAccount(std::string_view account, std::string_view token) {
+    if (token.empty() && account == options_.system_account) return PutStandIn();
+    auto jwt = resolver::DecodeAccount(token, options_.access.operators, resolver::kAnyTime,
+                                       auth::Signatures::kProven);
+    if (jwt.ok() && jwt.account() == account) return catalog_.Put(std::move(jwt.definition));
+    LOG_WARN(log_, "Skipping account [%s] after the upgrade: %s", std::string(account).c_str(),
+             jwt.ok() ? "it has the JWT of another account" : jwt.error.c_str());
+    return absl::OkStatus();
+  }
+
   absl::Status Put(resolver::AccountJwt jwt) {
     if (jwt.not_before > now_) return absl::OkStatus();  // a look-up finds it later
     has_system_account_ |= jwt.account() == options_.system_account;
@@ -131,6 +182,15 @@ absl::StatusOr<AccountSources> LoadAccounts(const Options& options, Preload prel
   if (status.ok() && loader.sources.store != nullptr) status = loader.sources.store->Sync();
   if (status.ok()) status = loader.EnsureSystemAccount();
   if (!status.ok()) return status;
+  return std::move(loader.sources);
+}
+
+absl::StatusOr<AccountSources> ResumeAccounts(const Options& options, handover::Reader& in,
+                                              accounts::Catalog& catalog, base::Log& log) {
+  handover::Reader fields = in.Group();
+  if (options.access.operators.empty()) return AccountSources();
+  AccountLoader loader(options, catalog, log);
+  if (absl::Status status = loader.Resume(fields); !status.ok()) return status;
   return std::move(loader.sources);
 }
 

@@ -50,4 +50,25 @@ void SettingsRollout::CatchUp() {
   Begin(current_->options, current_->listeners, std::exchange(urls_new_, false));
 }
 
+void SettingsRollout::Export(handover::Writer& out) const {
+  const handover::Writer::Group group(out);
+  out.Text(cluster_name_);
+  out.Texts(client_urls_);
+  out.Texts(websocket_urls_);
+  out.Texts(leaf_urls_);
+  out.Flag(urls_new_);
+}
+
+void SettingsRollout::Import(handover::Reader& in) {
+  handover::Reader fields = in.Group();
+  const std::string_view name = fields.Text();
+  if (name != cluster_name_) SetClusterName(std::string(name));
+  std::vector<std::string> urls = fields.Texts();
+  SetClientUrls(std::move(urls), fields.Texts());
+  SetLeafUrls(fields.Texts());
+  urls_new_ = fields.Flag();
+  stale_ |= urls_new_;
+  if (in.ok()) CatchUp();
+}
+
 }  // namespace martlet::control

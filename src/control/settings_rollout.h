@@ -9,6 +9,7 @@
 
 #include <martlet/options.h>
 
+#include "handover/fields.h"
 #include "session/server_settings.h"
 
 namespace martlet::control {
@@ -46,6 +47,12 @@ class SettingsRollout {
   void SetClusterName(std::string name);
   /// Begins a rollout if the name or the addresses are outdated, unless one is running.
   void CatchUp();
+
+  /// The name and the addresses.
+  void Export(handover::Writer& out) const;
+  /// Begins a rollout if they are not those of the first settings. Clients get an INFO only if the
+  /// previous binary still owed them one.
+  void Import(handover::Reader& in);
 
  private:
   const unsigned shards_;

@@ -30,6 +30,13 @@ std::string DecodeFetched(const Store& store, const std::string& account, std::s
   return jwt.account() == account ? "" : "jwt subject nkey and provided nkey do not match";
 }
 
+absl::Status ScanForNews(Store& store, bool all, News& news) {
+  return store.Scan(all, SecondsNow(), [&](AccountJwt jwt) {
+    if (jwt.ok()) return news.accounts.push_back(std::move(jwt));
+    news.errors.push_back(SkippedFileLine(jwt));
+  });
+}
+
 ResolverSender::Result DeleteAccounts(Store& store, const resolver::Deletion& deletion,
                                       std::string_view proof, News& news) {
   const std::vector<std::string> errors = store.Delete(deletion, proof, news);
@@ -260,10 +267,7 @@ void StoreRequests::Reload(const std::vector<TrustedOperator>& operators,
   store_.Run(0, [operators, offered = std::move(preloaded)](Store& store, News& news) mutable {
     const bool all = !std::ranges::equal(operators, store.operators());
     store.Trust(operators);
-    absl::Status status = store.Scan(all, SecondsNow(), [&](AccountJwt jwt) {
-      if (jwt.ok()) return news.accounts.push_back(std::move(jwt));
-      news.errors.push_back(SkippedFileLine(jwt));
-    });
+    absl::Status status = ScanForNews(store, all, news);
     for (AccountJwt& jwt : offered) status.Update(store.Offer(std::move(jwt), SecondsNow(), news));
     if (!status.ok()) {
       news.errors.push_back("Reloaded: failed to configure account resolver: " +
@@ -273,6 +277,15 @@ void StoreRequests::Reload(const std::vector<TrustedOperator>& operators,
   });
   // Other servers may have JWTs that were not trusted until now.
   if (remotes_ > 0) sync_.Hurry();
+}
+
+void StoreRequests::CatchUp() {
+  store_.Run(0, [](Store& store, News& news) {
+    const absl::Status status = ScanForNews(store, /*all=*/true, news);
+    if (!status.ok()) news.errors.push_back("DirResolver - " + std::string(status.message()));
+    news.removals = store.Deletions();
+    return StoreThread::Then();
+  });
 }
 
 void StoreRequests::OnExpiryTimer() {

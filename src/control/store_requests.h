@@ -31,6 +31,9 @@ class StoreRequests {
   /// Reads the directory again, and adds `preloaded`.
   void Reload(const std::vector<TrustedOperator>& operators,
               std::vector<resolver::AccountJwt> preloaded);
+  /// Reads the whole directory, after an upgrade that has interrupted a job.
+  void CatchUp();
+  const resolver::Store* idle_store() const { return store_.idle_store(); }
   void Close();
   bool closed() const { return store_.closed(); }
 

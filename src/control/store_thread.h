@@ -33,6 +33,8 @@ class StoreThread {
   /// `bytes` is what the job holds.
   void Run(size_t bytes, Job job);
   bool is_full() const { return jobs_.bytes() >= kBytesMax; }
+  /// Null: it has a job, so the thread may be using it, or the catalog lacks its news.
+  const resolver::Store* idle_store() const { return jobs_.bytes() == 0 ? store_.get() : nullptr; }
   void Close() { jobs_.Close(); }
   bool closed() const { return jobs_.closed(); }
 

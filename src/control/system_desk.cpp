@@ -189,6 +189,7 @@ void SystemDesk::OnNewcomer() {
 }
 
 void SystemDesk::OnStatszTimer() {
+  if (is_suspended_) return;
   statsz_ms_ = std::min(2 * statsz_ms_, kStatszMs);
   timers_.Arm(statsz_timer_, statsz_ms_);
   Request request = Unasked("STATSZ");
@@ -217,6 +218,46 @@ void SystemDesk::Answer(Request request, std::string answer) {
   constexpr unsigned kPublishingShard = 0;
   outbox_.SendPlain(kPublishingShard, session::SystemRequestRecord{
                                           delivery::RecordKind::kSystemRequest, request.release()});
+}
+
+void SystemDesk::Suspend() {
+  is_suspended_ = true;
+  account_events_.Suspend();
+}
+
+// The time of the next STATSZ stays, or upgrades in quick succession would put it off until other
+// servers take this one for gone.
+void SystemDesk::Export(handover::Writer& out) const {
+  const handover::Writer::Group group(out);
+  out.Number(sequence_);
+  out.Number(remotes_);
+  out.Number(statsz_ms_);
+  const uint64_t now = timers_.now();
+  out.Number(statsz_timer_.armed() ? std::max(statsz_timer_.expires(), now) - now : 0);
+  account_events_.Export(out);
+  const handover::Writer::Group reloads(out);
+  for (const Request& request : reloads_waiting_) {
+    const handover::Writer::Group one(out);
+    out.Text(request->reply);
+    out.Text(request->accepted_encoding);
+  }
+}
+
+void SystemDesk::Import(handover::Reader& in) {
+  handover::Reader fields = in.Group();
+  sequence_ = fields.Number();
+  remotes_ = fields.As<size_t>();
+  statsz_ms_ = std::clamp<uint64_t>(fields.Number(), 1, kStatszMs);
+  const uint64_t left_ms = std::min(fields.Number(), kStatszMs);
+  if (statsz_timer_.armed()) timers_.Arm(statsz_timer_, left_ms);
+  account_events_.Import(fields);
+  for (handover::Reader reloads = fields.Group(); reloads.more();) {
+    handover::Reader one = reloads.Group();
+    auto request = std::make_unique<session::SystemRequest>();
+    request->reply = one.Text();
+    request->accepted_encoding = one.Text();
+    reloads_waiting_.push_back(std::move(request));
+  }
 }
 
 }  // namespace martlet::control

@@ -14,6 +14,7 @@
 
 #include "control/account_events.h"
 #include "control/inquiries.h"
+#include "handover/fields.h"
 #include "session/system/system_requests.h"
 
 namespace martlet::control {
@@ -50,6 +51,15 @@ class SystemDesk {
   /// Before the shards are told to stop.
   void Close();
 
+  /// For an upgrade, of which no event tells: it still answers requests, but begins nothing itself.
+  void Suspend();
+  bool is_idle() const {
+    return questions_.empty() && of_accounts_.empty() && account_events_.is_idle();
+  }
+  /// Requests to reload are among it: the reload that follows an upgrade answers them.
+  void Export(handover::Writer& out) const;
+  void Import(handover::Reader& in);
+
  private:
   class Question;
   static constexpr size_t kReloadsWaitingMax = 256;
@@ -82,6 +92,7 @@ class SystemDesk {
   std::deque<Request> of_accounts_;  // that wait
   size_t of_accounts_running_ = 0;
   bool is_closed_ = false;
+  bool is_suspended_ = false;
   AccountEvents account_events_;
   base::Timer of_accounts_timer_ = base::Timer::Bind<&SystemDesk::PerformOfAccounts>(this);
   base::Timer statsz_timer_ = base::Timer::Bind<&SystemDesk::OnStatszTimer>(this);

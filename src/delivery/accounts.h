@@ -17,6 +17,7 @@
 
 #include "base/hash.h"
 #include "base/linked_list.h"
+#include "handover/fields.h"
 #include "subject/filter.h"
 
 namespace martlet::delivery {
@@ -69,6 +70,13 @@ class Accounts {
   std::optional<AccountId> NumberOfMentioned(std::string_view name);
   /// Returns nothing if nobody has mentioned it.
   std::optional<AccountId> Find(std::string_view name) const;
+
+  /// All names with their numbers, so that the rest of a hand-over record can use the numbers.
+  [[gnu::cold]] void Export(handover::Writer& out) const;
+  /// REQUIRES: before any other name is added.
+  [[gnu::cold]] void Import(handover::Reader& in);
+  /// Reads the number of an account, and fails the reader if there is no such one.
+  AccountId Read(handover::Reader& in) const;
 
   Account& operator[](AccountId account) const {
     return *(*blocks_[account / kBlock])[account % kBlock];

@@ -55,4 +55,22 @@ std::optional<AccountId> CarriedAccounts::Remember(std::optional<AccountId> acco
   return account;
 }
 
+void CarriedAccounts::Export(handover::Writer& out) const {
+  const handover::Writer::Group group(out);
+  out.Text(rule_.dedicated);
+  out.Signed(rule_.slot);
+  out.Signed(rule_.pool_size);
+  out.Texts(rule_.without);
+}
+
+void CarriedAccounts::Import(handover::Reader& in) {
+  handover::Reader fields = in.Group();
+  rule_.dedicated = fields.Text();
+  rule_.slot = fields.Signed();
+  rule_.pool_size = fields.Signed();
+  rule_.without = fields.Texts();
+  assigned_ = true;
+  known_.clear();
+}
+
 }  // namespace martlet::delivery

@@ -48,6 +48,9 @@ class CarriedAccounts {
     return rule_.dedicated.empty() ? std::string_view(accounts_[account].name) : std::string_view();
   }
 
+  [[gnu::cold]] void Export(handover::Writer& out) const;
+  [[gnu::cold]] void Import(handover::Reader& in);
+
  private:
   struct Rule {
     std::string dedicated;

@@ -18,6 +18,8 @@ class S2Output {
 
   /// Starts compressing, or changes the level.
   void Begin(s2::Level level) { level_ = level; }
+  /// Nothing: output is not compressed.
+  std::optional<s2::Level> level() const { return level_; }
 
   /// Where to write: the socket's own output, or in front of the compression.
   Outbound& in_front_of(Outbound& socket) { return level_ ? plain_ : socket; }

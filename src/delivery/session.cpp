@@ -1,5 +1,6 @@
 #include "delivery/session.h"
 
+#include <array>
 #include <string>
 #include <vector>
 
@@ -63,6 +64,35 @@ void ShardCore::FlushOutbox() {
       wait.session->OnRingsFree();
     }
   }
+}
+
+void Session::ExportOutput(handover::Writer& out) {
+  const handover::Writer::Group group(out);
+  for (const uint64_t count : {traffic_.in_msgs, traffic_.in_bytes, traffic_.out_msgs,
+                               traffic_.out_bytes, traffic_.last_out_ns, sent_bytes_}) {
+    out.Number(count);
+  }
+  const handover::Writer::Group unsent(out);
+  while (!outbound_.empty()) {
+    std::array<iovec, 64> parts;
+    size_t bytes = 0;
+    for (const iovec& part : std::span(parts).first(outbound_.Gather(parts, SIZE_MAX))) {
+      out.Text({static_cast<const char*>(part.iov_base), part.iov_len});
+      bytes += part.iov_len;
+    }
+    outbound_.Consume(bytes);
+  }
+}
+
+void Session::ImportOutput(handover::Reader& in) {
+  handover::Reader fields = in.Group();
+  for (uint64_t* count : {&traffic_.in_msgs, &traffic_.in_bytes, &traffic_.out_msgs,
+                          &traffic_.out_bytes, &traffic_.last_out_ns, &sent_bytes_}) {
+    *count = fields.Number();
+  }
+  for (handover::Reader unsent = fields.Group(); unsent.more();) outbound_.Append(unsent.Text());
+  resume_due_ = true;
+  Touch();
 }
 
 }  // namespace martlet::delivery

@@ -9,6 +9,7 @@
 
 #include "delivery/outbound.h"
 #include "delivery/shard_core.h"
+#include "handover/fields.h"
 #include "proto/close_reason.h"
 
 namespace martlet::delivery {
@@ -54,13 +55,14 @@ struct WriteLimit {
 
 /// Why a session takes no input now.
 enum class Wait : uint8_t {
-  kRings = 1,    // a ring that it has sent to is full
-  kStall = 2,    // a subscriber of its messages is slow
-  kControl = 4,  // the control shard has to decide first
-  kOthers = 8,   // it has had its share of the turn
-  kShare = 16,   // the same, until the turn ends
-  kRoute = 32,   // another server is behind with its messages
-  kPicks = 64,   // an UNSUB waits for the messages that other shards have picked it for
+  kRings = 1,       // a ring that it has sent to is full
+  kStall = 2,       // a subscriber of its messages is slow
+  kControl = 4,     // the control shard has to decide first
+  kOthers = 8,      // it has had its share of the turn
+  kShare = 16,      // the same, until the turn ends
+  kRoute = 32,      // another server is behind with its messages
+  kPicks = 64,      // an UNSUB waits for the messages that other shards have picked it for
+  kHandover = 128,  // another binary is about to take over
 };
 
 /// The protocol of one connection: bytes in, output and requests out. It touches no socket: it
@@ -177,6 +179,13 @@ class Session {
     traffic_.in_msgs += messages;
     traffic_.in_bytes += bytes;
   }
+
+  /// Takes no input any more, because another binary is about to take over.
+  void Freeze() { Pause(Wait::kHandover); }
+  /// Its traffic and its unsent output, which is gone afterwards. REQUIRES: no send is in flight.
+  [[gnu::cold]] void ExportOutput(handover::Writer& out);
+  /// The session resumes in the first turn, with the input that was handed over.
+  [[gnu::cold]] void ImportOutput(handover::Reader& in);
 
   /// For the shard: the session has been looked at.
   void ClearTouched() { touched_ = false; }

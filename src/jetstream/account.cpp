@@ -5,6 +5,8 @@
 
 #include "jetstream/advisory.h"
 #include "jetstream/replication/cluster.h"
+#include "jetstream/upgrade/keep_memory.h"
+#include "jetstream/upgrade/kept_stream.h"
 
 namespace martlet::jetstream {
 namespace {
@@ -159,8 +161,18 @@ void Account::Unload(Stream& stream) {
 
 std::string Account::Restore(Context& context, StreamRecord record,
                              std::unique_ptr<StreamFiles> files) {
-  Stream& stream = Add(context, std::move(record.config), std::move(files), record.created_ns);
-  std::string error = stream.Load();
+  const KeptStream none;
+  const KeptStream* const found = FindKept(context, record);
+  const KeptStream& kept = found != nullptr ? *found : none;
+  const bool in_memory = files == nullptr;
+  Stream& stream = Add(context, std::move(record.config), std::move(files), record.created_ns,
+                       in_memory ? kept.log : nullptr);
+  stream.storage().positions().Restore(kept.sources);
+  std::string error = in_memory ? stream.TakeOver(kept.consumers) : stream.Load(kept.consumers);
+  if (found != nullptr && error.empty()) {
+    StreamMemory::Resume(kept, stream);
+    ForgetKept(context);
+  }
   error.empty() ? List(stream) : Unload(stream);
   return error;
 }

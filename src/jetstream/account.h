@@ -106,7 +106,7 @@ class Account {
   /// The draft becomes a stream.
   ApiError Adopt(Context& context, StreamDraft& draft, int64_t created_ns, Stream*& stream);
   /// Adds a stream from an earlier run. Its name must not be in use. Returns why it cannot be
-  /// loaded, or an empty text.
+  /// loaded, or an empty text. REQUIRES: without `files`, EngineContext::kept has its log.
   std::string Restore(Context& context, StreamRecord record, std::unique_ptr<StreamFiles> files);
   /// Runs the stream of a replica that has become the leader. If it returns an error, the caller
   /// must Unload() it.

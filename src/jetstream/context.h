@@ -32,6 +32,8 @@ class Task {
   virtual ~Task() = default;
   /// Its messages are sent at once. After kWaits it calls Context::WantWork() when it can continue.
   virtual Progress Continue() = 0;
+  /// An upgrade is about to end it. One more Continue() follows, which can tell its client.
+  virtual void Interrupt() {}
 };
 
 /// How soon a message is read again after the disk has refused it.
@@ -91,7 +93,7 @@ struct Context {
   }
   /// Whether its turn has begun and waits, as seen from another fiber. Its stream may then be read
   /// without the disk, and nothing else.
-  bool is_suspended() const { return in_turn_ && !is_current(); }
+  bool is_suspended() const { return (in_turn_ || engine.is_loading) && !is_current(); }
   /// Whether this is its turn.
   bool is_current() const;
 

@@ -71,8 +71,17 @@ std::vector<Directory::Call> Directory::TakeCalls(unsigned shard) {
 
 std::vector<std::string> Directory::TakeIds(unsigned shard,
                                             const std::function<void(IdsByShard&)>& find) {
-  std::call_once(ids_found_, find, ids_);
+  std::call_once(*ids_found_, find, ids_);
   return std::exchange(ids_[shard], {});
+}
+
+void Directory::BeginRound() {
+  for (unsigned shard = 0; shard < shards_; ++shard) {
+    TakeCalls(shard);
+    set_disk_error(shard, 0);
+  }
+  ids_found_.emplace();
+  agreement_.BeginRound();
 }
 
 }  // namespace martlet::jetstream

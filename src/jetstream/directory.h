@@ -8,6 +8,7 @@
 #include <functional>
 #include <map>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -15,6 +16,7 @@
 #include "jetstream/stream/offline_streams.h"
 #include "jetstream/stream_catalog.h"
 #include "jetstream/totals.h"
+#include "jetstream/upgrade/shard_agreement.h"
 
 namespace martlet::jetstream {
 
@@ -45,11 +47,11 @@ class Directory {
   static constexpr unsigned kShardsMax = 16;
   using Call = std::function<void(EngineContext& engine)>;
 
-  explicit Directory(unsigned shards) : shards_(shards) {}
+  explicit Directory(unsigned shards) : shards_(shards), agreement_(shards) {}
 
   unsigned shards() const { return shards_; }
   /// It follows from the names alone, so shards agree without asking each other. Nothing on disk
-  /// depends on it.
+  /// depends on it, but handover::kFormat does.
   unsigned ShardOf(std::string_view account, std::string_view stream) const;
 
   /// Valid as long as this.
@@ -75,6 +77,9 @@ class Directory {
   /// A shard has closed its files, leaving nothing that needs a later format or not. Returns true
   /// for the last one if all have.
   bool NoteClosed(bool cleanly) { return cleanly && ++cleanly_closed_ == shards_; }
+  ShardAgreement& agreement() { return agreement_; }
+  /// All engines have gone after a cancelled upgrade, and new ones will load the streams.
+  void BeginRound();
   void set_meta(std::string meta);
   void set_disk_error(unsigned shard, int error) { of_shard_[shard].disk_error = error; }
 
@@ -101,7 +106,8 @@ class Directory {
   std::mutex mutex_;  // for all catalogs, because reservations count for the server as well
   std::map<std::string, StreamCatalog> catalogs_;
   std::array<OfShard, kShardsMax> of_shard_;
-  std::once_flag ids_found_;
+  ShardAgreement agreement_;
+  std::optional<std::once_flag> ids_found_{std::in_place};
   IdsByShard ids_;
   std::atomic<unsigned> cleanly_closed_{0};
 };

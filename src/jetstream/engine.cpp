@@ -8,6 +8,7 @@
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/replica.h"
 #include "jetstream/stream/stream_files.h"
+#include "jetstream/upgrade/keep_memory.h"
 #include "store/store_format.h"
 
 namespace martlet::jetstream {
@@ -79,7 +80,7 @@ void Engine::OnFrame(std::string_view frame) {
 }
 
 void Engine::HandOver() {
-  if (cluster_ != nullptr) cluster_->HandOver();
+  if (cluster_ != nullptr) cluster_->HandOver(true);
 }
 
 bool Engine::is_settled() const {
@@ -113,7 +114,7 @@ void Engine::SetAccount(const AccountSettings& settings) {
   if (!settings.has_api) {
     api->Unsubscribe();
   } else if (!api->is_subscribed()) {
-    accounts_.size() <= kAwakeAccountsMin ? api->SubscribeToParts() : api->SubscribeToWhole();
+    Subscribe(*api);
   }
   if (settings.limits != nullptr) {
     if (!account.enabled()) context_.directory.accounts = ++enabled_;
@@ -123,6 +124,18 @@ void Engine::SetAccount(const AccountSettings& settings) {
     Disable(account, false);
   }
   if (cluster_ != nullptr) cluster_->OnAccountChanged(account.name());
+}
+
+// After an upgrade it does as the engine before, whose subscriptions the held messages have.
+void Engine::Subscribe(AccountApi& api) {
+  const auto had = [&](const char* subjects) {
+    return context_.host.HadSubscribed(api.account().id(), std::string("$JS.API.") + subjects);
+  };
+  const bool had_parts = had(kApiSubjects[0]);
+  if (!had(">") && (had_parts || accounts_.size() <= kAwakeAccountsMin))
+    return api.SubscribeToParts();
+  api.SubscribeToWhole();
+  if (had_parts) to_wake_.Add(api.entry());
 }
 
 void Engine::RemoveAccount(AccountId id) {
@@ -166,7 +179,7 @@ void Engine::Wake() {
 
 void Engine::OnWoken() {
   // While the engine is full, older messages may wait outside.
-  if (!is_full()) {
+  if (!is_full() && !context_.is_held) {
     waking_first_.Drain([](AccountApi& api) { api.UnsubscribeFromWhole(); });
     waking_first_.TakeFrom(waking_);
   }
@@ -201,9 +214,11 @@ Account* Engine::FindAccount(std::string_view name) const {
 }
 
 void Engine::Load() {
-  is_loaded_ = true;
+  is_loaded_ = context_.is_loading = true;
   if (cluster_ != nullptr) cluster_->Start();
   if (context_.disk != nullptr) loader_.LoadAll();
+  loader_.LoadKept();
+  context_.is_loading = false;
   cluster_ != nullptr ? cluster_->OnLoaded() : WantReplicas();
 }
 
@@ -369,7 +384,14 @@ void Engine::Close() {
   strands_.Of({}, kJournalStrand);  // so that there is one
   strands_.ForEach([&](Strand& strand) {
     ++unclosed_;
-    strand.Post([on_closed](Strand& own) { own.Close(on_closed); });
+    strand.Post([on_closed](Strand& own) {
+      if (!own.engine.is_held) return own.Close(on_closed);
+      for (const std::unique_ptr<Task>& task : own.tasks) task->Interrupt();
+      own.Close([on_closed, &own](bool cleanly) {
+        KeepMemory(own);
+        on_closed(cleanly);
+      });
+    });
   });
 }
 
@@ -378,7 +400,7 @@ void Engine::CloseJournal() {
   Directory& directory = context_.directory;
   const bool cleanly = keeper_.Close() && closed_cleanly_;
   // No checkpoint ends with changes now, so earlier releases can open the store again.
-  if (directory.NoteClosed(cleanly) && directory.closed_streams == 0 &&
+  if (!context_.is_held && directory.NoteClosed(cleanly) && directory.closed_streams == 0 &&
       directory.offline().size() == 0) {
     (void)store::LowerFormat(*context_.disk);
   }

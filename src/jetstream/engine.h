@@ -22,6 +22,7 @@
 #include "jetstream/settings.h"
 #include "jetstream/strands.h"
 #include "jetstream/stream/stream_loader.h"
+#include "jetstream/upgrade/engine_handover.h"
 
 namespace martlet::jetstream {
 
@@ -56,7 +57,8 @@ class Engine {
   /// After a reload. The directory, the domain and the sync interval must not have changed.
   void SetSettings(Settings settings);
   const Settings& settings() const { return context_.settings; }
-  /// Takes its streams from the disk. Once, after the first SetAccounts().
+  /// Takes its streams from the disk. Once, after the first SetAccounts(). If it runs on a fiber,
+  /// Work(), SetServers() and OnFrame() must wait for its end.
   void Load();
 
   /// From now on the cluster places and replicates the streams, also those that are here already.
@@ -100,6 +102,8 @@ class Engine {
   void Close();
   bool is_closed() const;
 
+  EngineHandover& handover() { return handover_; }
+
   /// Calls `done` in a later Work().
   void MakeReport(ReportRequest request, std::function<void(Report)> done);
   /// See EngineContext::steps.
@@ -120,6 +124,7 @@ class Engine {
                      uint64_t& number);
   void OnRequest(const Incoming& message);
   void OnUnanswerable(const Incoming& message);
+  void Subscribe(AccountApi& api);
   void Wake();
   void OnWoken();
   void Disable(Account& account, bool keeps_memory);
@@ -139,6 +144,7 @@ class Engine {
   absl::flat_hash_map<AccountId, AccountApi*> accounts_by_id_;
   size_t enabled_ = 0;
   StreamLoader loader_{context_};
+  EngineHandover handover_{context_};
   std::unique_ptr<Cluster> cluster_;
   base::Timer replicas_timer_ = base::Timer::Bind<&Engine::WantReplicas>(this);
   bool is_loaded_ = false;

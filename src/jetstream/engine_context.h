@@ -33,8 +33,10 @@ class Account;
 class Cluster;
 class Consumer;
 struct Context;
+class EngineHandover;
 class ExternalOrigin;
 class JournalKeeper;
+class KeptMemory;
 class Strand;
 class Strands;
 class StreamLoader;
@@ -70,8 +72,10 @@ struct EngineContext {
   Strands* strands = nullptr;
   JournalKeeper* keeper = nullptr;
   StreamLoader* loader = nullptr;
-  Cluster* cluster = nullptr;                                   // null: streams are not replicated
-  std::function<Account*(std::string_view name)> find_account;  // also one without JetStream
+  EngineHandover* handover = nullptr;
+  KeptMemory* kept = nullptr;  // across an upgrade; null: the host has none
+  Cluster* cluster = nullptr;  // null: streams are not replicated
+  std::function<Account*(std::string_view name)> find_account;    // also one without JetStream
   std::function<std::vector<const Account*>()> enabled_accounts;  // by name
 
   absl::flat_hash_map<uint64_t, Receiver> receivers;  // by subscription
@@ -85,6 +89,8 @@ struct EngineContext {
   WorkList<Context> runnable;
   base::FiberQueue awaiting;  // see Await()
   bool closes = false;        // the engine takes no more work
+  bool is_held = false;       // see EngineHandover
+  bool is_loading = false;    // in Engine::Load(), which may wait on a fiber
   MessageBuffers spare_buffers;
   bool has_changes_format = false;     // the store is known to have format 2
   bool sends_to_clients_only = false;  // streams must ignore the message that is being published

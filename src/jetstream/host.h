@@ -86,6 +86,8 @@ class Host {
   virtual uint64_t SubscribeAsClient(AccountId account, std::string_view subject) {
     return Subscribe(account, subject);
   }
+  /// Whether the engine before an upgrade had this subscription, and this one has not made it yet.
+  virtual bool HadSubscribed(AccountId /*account*/, std::string_view /*subject*/) { return false; }
   /// A number for the leaf link, here or on another member, behind which the subject has a
   /// subscriber. 0: there is none.
   virtual uint64_t LinkTo(AccountId /*account*/, std::string_view /*subject*/) { return 0; }

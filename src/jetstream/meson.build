@@ -1,4 +1,5 @@
-jetstream_needs = [precompiled_dep, store_dep, raft_dep, archive_dep, auth_dep, config_dep, json_dep, metrics_dep, absl_time_dep]
+jetstream_needs = [precompiled_dep, store_dep, raft_dep, archive_dep, auth_dep, config_dep, json_dep, metrics_dep, handover_dep,
+  absl_time_dep]
 # What runs for a request to the API, a backup or an import, and not for each message.
 jetstream_cold_lib = static_library('jetstream_cold',
   'account_api.cpp',
@@ -53,6 +54,10 @@ jetstream_cold_lib = static_library('jetstream_cold',
   'stream/stream_files.cpp',
   'stream/stream_loader.cpp',
   'stream_catalog.cpp',
+  'upgrade/client_state.cpp',
+  'upgrade/engine_handover.cpp',
+  'upgrade/keep_memory.cpp',
+  'upgrade/kept_memory.cpp',
   override_options: cold_options + one_block,
   dependencies: jetstream_needs)
 jetstream_lib = static_library('jetstream',
@@ -114,4 +119,4 @@ jetstream_lib = static_library('jetstream',
   dependencies: jetstream_needs)
 jetstream_dep = declare_dependency(
   link_with: [jetstream_lib, jetstream_cold_lib],
-  dependencies: [store_dep, raft_dep, archive_dep, auth_dep, config_dep, json_dep, metrics_dep])
+  dependencies: [store_dep, raft_dep, archive_dep, auth_dep, config_dep, json_dep, metrics_dep, handover_dep])

@@ -160,21 +160,22 @@ void Strand::Turn() {
   in_turn_ = true;
   outbox.Collect();
   if (replica != nullptr) replica->BeginTurn();
-  timers.RunDue();
+  const bool held = is_held();
+  if (!held && !std::exchange(takes_input_first_, false)) timers.RunDue();
   for (const auto& call : std::exchange(next_calls_, {})) call(*this);
   // One that comes while another waits is still older than some of the input.
   while (!calls_.empty()) {
     for (const auto& call : std::exchange(calls_, {})) call(*this);
   }
   HandleMessages();
-  CheckConsumers();
+  if (!held) CheckConsumers();
   if (stream != nullptr) stream->ContinueWork();
   // A replica commits its deliveries before it sends them.
   const bool delivers_first = replica != nullptr;
-  if (delivers_first) Deliver();
+  if (delivers_first && !held) Deliver();
   Commit();
   wants_work_ = false;
-  if (!delivers_first) Deliver();
+  if (!delivers_first && !held) Deliver();
   const bool tasks_go_on = ContinueTasks();
   outbox.Close();
   followers_.Serve();
@@ -195,11 +196,14 @@ void Strand::EndTurn(bool tasks_go_on) {
   if (replica == nullptr) committer_.SaveLater();
   // Deliveries may change the stream as well, but nobody waits for that.
   if (wants_work_ || !input_.empty() || !calls_.empty() || !next_calls_.empty() ||
-      timers.has_due() || !idle_consumers.empty() || !unchecked_consumers.empty() ||
       committer_.has_work() || (stream != nullptr && stream->has_work()) ||
       (replica != nullptr && replica->has_work())) {
     return WantWork();
   }
+  if (is_held()) return;
+  if (takes_input_first_ || timers.has_due() || !idle_consumers.empty() ||
+      !unchecked_consumers.empty())
+    return WantWork();
   if (ready.empty() && !tasks_go_on) return;
   // Who cannot take more now is not helped by asking all the time.
   host.IsCongested() ? timers.Arm(retry_timer_, 1) : WantWork();

@@ -71,6 +71,12 @@ class Strand final : public Context {
   void Close(std::function<void(bool)> done) { on_closed_ = std::move(done); }
   bool is_closed() const { return closed_; }
 
+  /// See EngineHandover::Release().
+  void OnReleased() {
+    takes_input_first_ = true;
+    WantWork();
+  }
+
   /// On a fiber that this owns.
   void Turn();
   /// Whether nothing refers to it any more.
@@ -92,6 +98,7 @@ class Strand final : public Context {
   void Deliver();
   bool ContinueTasks();
   void EndTurn(bool tasks_go_on);
+  bool is_held() const { return engine.is_held && stream != nullptr; }
 
   Committer committer_{*this};
   Followers followers_{*this};
@@ -105,6 +112,7 @@ class Strand final : public Context {
   std::function<void(bool)> on_closed_;
   bool closed_ = false;
   bool stays_ = false;
+  bool takes_input_first_ = false;
   Timer retry_timer_ = Timer::Bind<&Context::WantWork>(static_cast<Context*>(this));
 };
 

@@ -1,5 +1,7 @@
 #include "jetstream/strands.h"
 
+#include <algorithm>
+
 namespace martlet::jetstream {
 namespace {
 
@@ -25,6 +27,10 @@ Strand& Strands::Current() {
 
 void Strands::ForEach(const std::function<void(Strand&)>& each) const {
   for (const auto& [key, strand] : strands_) each(*strand);
+}
+
+bool Strands::AllOf(const std::function<bool(Strand&)>& holds) const {
+  return std::ranges::all_of(strands_, [&](const auto& one) { return holds(*one.second); });
 }
 
 void Strands::Start(Strand& strand) {

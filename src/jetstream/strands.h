@@ -48,6 +48,7 @@ class Strands {
   /// That whose turn this is.
   static Strand& Current();
   void ForEach(const std::function<void(Strand&)>& each) const;
+  bool AllOf(const std::function<bool(Strand&)>& holds) const;
   void ForEachOf(std::string_view account, const std::function<void(Strand&)>& each) const;
 
   /// Continues and starts turns, for about one slice each.

@@ -124,6 +124,8 @@ class ClientParser {
   std::string TakeHeld() { return input_.TakeHeld(); }
   /// The number of bytes held for an operation that is incomplete or was not yet read.
   size_t held_bytes() const { return input_.held_bytes(); }
+  /// Those of an incomplete operation, which a new parser can begin with. REQUIRES: after Save().
+  std::string_view unfinished() const { return input_.unfinished(); }
 
  private:
   using Step = PendingInput::Step;

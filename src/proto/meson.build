@@ -19,4 +19,4 @@ proto_lib = static_library('proto',
   'trace_headers.cpp',
   override_options: one_block,
   dependencies: [precompiled_dep, base_dep, json_dep])
-proto_dep = declare_dependency(link_with: proto_lib, dependencies: [base_dep, json_dep])
+proto_dep = declare_dependency(link_with: proto_lib, dependencies: [base_dep, handover_dep, json_dep])

@@ -67,6 +67,8 @@ class PendingInput {
   /// string.
   std::string TakeHeld();
   size_t held_bytes() const { return held_.size() - held_start_; }
+  /// The start of an operation whose end has not come. REQUIRES: after Save().
+  std::string_view unfinished() const { return held(); }
   /// The offset of `at` in the pushed bytes, or 0 if it is not there.
   size_t OffsetOf(const char* at) const;
 

@@ -105,6 +105,10 @@ class Group {
   /// hand-over, and hands over if it leads and can.
   void SetEligible(bool eligible);
 
+  /// For GroupOptions::exported. The member must not send anything afterwards. One that has failed
+  /// fails there too.
+  std::string Export() const { return failed() ? std::string() : log_->Export(); }
+
   /// Whether it needs no ticks at present.
   bool rests() const { return timers_.rests(); }
 

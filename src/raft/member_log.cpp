@@ -102,6 +102,29 @@ void MemberLog::StartAt(const Position& position) {
   durable_commit = std::max(durable_commit, position.index);
 }
 
+std::string MemberLog::Export() const {
+  std::string bytes;
+  AppendNumbers(bytes, term, vote, commit, entries.last() - applied);
+  for (uint64_t index = applied; index < entries.last(); ++index) {
+    AppendEntry(*entries.At(index + 1), bytes);
+  }
+  return bytes;
+}
+
+void MemberLog::Import(std::string_view bytes, const Position& position) {
+  FieldReader reader(bytes);
+  term = reader.Ordinal();
+  vote = reader.Number();
+  commit = reader.Ordinal();
+  const uint64_t count = reader.Ordinal();
+  std::vector<EntryPtr> behind = TakeEntries(reader, count, position.index, position.term, term);
+  lost = !reader.ok() || position.index > UINT64_MAX >> 2U || commit > position.index + count;
+  if (lost) return;
+  entries.Reset(position.index, position.term);
+  for (EntryPtr& entry : behind) entries.Append(std::move(entry));
+  persisted = written = entries.last();
+}
+
 void MemberLog::CutAt(uint64_t index) {
   entries.DropBehind(index - 1);
   persisted = std::min(persisted, index - 1);

@@ -86,6 +86,10 @@ struct MemberLog {
   void StartAt(const Position& position);
   /// Makes room for entries from `index` on.
   void CutAt(uint64_t index);
+  /// For a member in memory that outlasts an upgrade: what a durable log would have behind the
+  /// applied entry. After Import() of anything else it is `lost`.
+  std::string Export() const;
+  void Import(std::string_view bytes, const Position& position);
 
   GroupId group = 0;
   MemberId id = 0;

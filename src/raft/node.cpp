@@ -39,6 +39,7 @@ Group& Node::Open(GroupOptions options) {
   options.in_memory |= log_ == nullptr;
   auto log = options.in_memory ? std::make_shared<MemberLog>(MemberLog{options.id, options.self})
                                : log_->Open(options.id, options.self, options.start.index > 0);
+  if (options.in_memory && options.exported) log->Import(*options.exported, options.start);
   std::unique_ptr<Group>& group = groups_[options.id];
   group = std::make_unique<Group>(*this, std::move(options), std::move(log));
   group->Begin();

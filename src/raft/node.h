@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -33,6 +34,8 @@ struct GroupOptions {
   bool in_memory = false;  // nothing of it is written, so `self` must be new after each start
   /// Something that the group tells has changed. It may call the group, but not Close() it.
   std::function<void()> on_change;
+  /// Group::Export() of a member in memory whose applied() was `start`. With it `self` may stay.
+  std::optional<std::string_view> exported = {};
 };
 
 /// The services that a node needs.
@@ -79,6 +82,7 @@ class Node {
   /// Never null. If the log of this member is damaged or does not fit `start`, the group has a
   /// failure(). REQUIRES: no group with that id is open.
   Group& Open(GroupOptions options);
+  bool IsOpen(GroupId id) const { return groups_.contains(id); }
   /// With `forget` the member is gone for good, and its part of the log may go too. Without, it
   /// can be opened again before the next Load() only at its last applied(), or later.
   void Close(Group& group, bool forget);

@@ -213,7 +213,7 @@ void ReadVersion2(const ClaimObject& nats, accounts::Definition& account, Findin
 
 }  // namespace
 
-AccountJwt ReadAccount(const auth::Jwt& jwt) {
+AccountJwt ReadAccount(const auth::Jwt& jwt, auth::Signatures signatures) {
   using Fault = AccountJwt::Fault;
   if (!IsAccountKey(jwt.subject)) {
     return Faulty(Fault::kMalformed, auth::IsPostQuantumKey(jwt.subject)
@@ -230,7 +230,7 @@ AccountJwt ReadAccount(const auth::Jwt& jwt) {
   std::string fault;
   Findings findings;
   const ClaimObject nats(jwt.nats, fault);
-  ReadImports(nats, account, findings);
+  ReadImports(nats, signatures, account, findings);
   ReadExports(nats, account, findings);
   ReadLimits(nats.Object("limits"), account, findings);
   ReadSigningKeys(nats, *account.claims, findings);
@@ -245,9 +245,10 @@ AccountJwt ReadAccount(const auth::Jwt& jwt) {
   return Faulty(Fault::kInvalid, "validation errors: [" + findings.text() + "]", jwt.subject);
 }
 
-AccountJwt DecodeAccount(std::string_view token, Operators operators, int64_t now) {
+AccountJwt DecodeAccount(std::string_view token, Operators operators, int64_t now,
+                         auth::Signatures signatures) {
   using Fault = AccountJwt::Fault;
-  const absl::StatusOr<auth::Jwt> jwt = auth::DecodeJwt(token);
+  const absl::StatusOr<auth::Jwt> jwt = auth::DecodeJwt(token, signatures);
   if (!jwt.ok()) return Faulty(Fault::kMalformed, std::string(jwt.status().message()));
   if (jwt->type != "account") return Faulty(Fault::kMalformed, "not account claim");
   const TrustedOperator* const signer = OperatorOf(operators, jwt->issuer, now);
@@ -257,7 +258,7 @@ AccountJwt DecodeAccount(std::string_view token, Operators operators, int64_t no
                   expired != nullptr ? ExpiryText(*expired) : "account JWT issuer is not trusted",
                   jwt->subject);
   }
-  AccountJwt result = ReadAccount(*jwt);
+  AccountJwt result = ReadAccount(*jwt, signatures);
   if (!result.ok()) return result;
   auth::AccountClaims& claims = *result.definition.claims;
   claims.jwt = std::string(token);

@@ -31,9 +31,11 @@ struct AccountJwt {
 /// The issuer must be trusted at `now`, in Unix seconds. Versions 1 and 2 are accepted.
 ///
 /// Source: the jwt library, account_claims.go; reference updateAccountClaimsWithRefresh.
-AccountJwt DecodeAccount(std::string_view token, Operators operators, int64_t now);
+AccountJwt DecodeAccount(std::string_view token, Operators operators, int64_t now,
+                         auth::Signatures signatures = auth::Signatures::kCheck);
 
 /// The part of it after the signature and the issuer are checked. The claims have no `jwt`.
-AccountJwt ReadAccount(const auth::Jwt& jwt);
+AccountJwt ReadAccount(const auth::Jwt& jwt,
+                       auth::Signatures signatures = auth::Signatures::kCheck);
 
 }  // namespace martlet::resolver

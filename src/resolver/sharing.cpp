@@ -159,10 +159,11 @@ void CheckRenaming(std::string_view local, std::string_view remote, Findings& fi
 
 // `import` still has its placeholders, as the token does.
 std::optional<auth::Activation> ReadActivation(const std::string& token,
+                                               auth::Signatures signatures,
                                                const ImportOptions& import,
                                                std::string_view importer, Findings& findings) {
   if (token.empty()) return std::nullopt;
-  const absl::StatusOr<auth::Jwt> jwt = auth::DecodeJwt(token);
+  const absl::StatusOr<auth::Jwt> jwt = auth::DecodeJwt(token, signatures);
   std::string fault;
   const bool is_old = jwt.ok() && jwt->version <= 1;
   const ClaimObject nats(jwt.ok() ? jwt->nats : "", fault);
@@ -277,7 +278,8 @@ void ReadExports(const ClaimObject& nats, accounts::Definition& account, Finding
     one.subject = findings.Expand(one.subject, account.options.name);
 }
 
-void ReadImports(const ClaimObject& nats, accounts::Definition& account, Findings& findings) {
+void ReadImports(const ClaimObject& nats, auth::Signatures signatures,
+                 accounts::Definition& account, Findings& findings) {
   const std::string& name = account.options.name;
   std::vector<ImportOptions>& imports = account.options.imports;
   const std::vector<ClaimObject::Item> list = SharesOf(nats, "imports", findings);
@@ -288,7 +290,7 @@ void ReadImports(const ClaimObject& nats, accounts::Definition& account, Finding
     const ClaimObject object = nats.ObjectOf(item);
     ImportOptions& one = imports.emplace_back(ReadImport(object, findings));
     account.claims->activations.push_back(
-        ReadActivation(object.Text("token"), one, name, findings));
+        ReadActivation(object.Text("token"), signatures, one, name, findings));
     names.push_back(one.to.empty() || !object.Text("to").empty() ? one.subject : WithStars(one.to));
     one.subject = findings.Expand(one.subject, name, one.account);
     one.to = findings.Expand(one.to, name, one.account);

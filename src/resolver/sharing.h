@@ -4,6 +4,7 @@
 #include <cstddef>
 
 #include "accounts/version.h"
+#include "auth/jwt.h"
 #include "resolver/claim_object.h"
 #include "resolver/findings.h"
 
@@ -17,7 +18,8 @@ inline constexpr size_t kSharesMax = 8192;
 /// Source: the jwt library, exports.go, imports.go and activation_claims.go; reference
 /// updateAccountClaimsWithRefresh.
 void ReadExports(const ClaimObject& nats, accounts::Definition& account, Findings& findings);
-void ReadImports(const ClaimObject& nats, accounts::Definition& account, Findings& findings);
+void ReadImports(const ClaimObject& nats, auth::Signatures signatures,
+                 accounts::Definition& account, Findings& findings);
 
 /// The member `revocations`.
 auth::Revocations ReadRevocations(const ClaimObject& parent);

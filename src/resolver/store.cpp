@@ -364,4 +364,47 @@ absl::Status Store::Expire(int64_t now) {
   return status;
 }
 
+void Store::Export(handover::Writer& out) const {
+  const handover::Writer::Group all(out);
+  for (const auto& [account, entry] : entries_) {
+    const handover::Writer::Group one(out);
+    out.Text(account);
+    out.Text({reinterpret_cast<const char*>(entry.digest.data()), entry.digest.size()});
+    for (const int64_t time : {entry.issued_at, entry.expires, entry.deleted_at}) out.Signed(time);
+    out.Number(static_cast<uint64_t>(std::max<int64_t>(entry.used_at, 0)));
+    out.Flag(entry.has_jwt);
+    out.Flag(entry.has_proof);
+  }
+}
+
+void Store::Import(handover::Reader& in) {
+  for (handover::Reader all = in.Group(); all.more();) {
+    handover::Reader one = all.Group();
+    const std::string_view account = one.Text();
+    const std::string_view digest = one.Text();
+    Entry entry;
+    // The key becomes the name of a file.
+    if (!IsAccountKey(account) || digest.size() != entry.digest.size()) {
+      return one.Fail("an entry of the resolver is invalid");
+    }
+    std::ranges::copy(digest, entry.digest.begin());
+    for (int64_t* time : {&entry.issued_at, &entry.expires, &entry.deleted_at}) {
+      *time = one.Signed();
+    }
+    entry.used_at = static_cast<int64_t>(one.Number(INT64_MAX));
+    entry.has_jwt = one.Flag();
+    entry.has_proof = one.Flag();
+    if (entries_.try_emplace(std::string(account), entry).second && entry.has_jwt) ++jwts_;
+  }
+}
+
+std::vector<News::Removal> Store::Deletions() const {
+  std::vector<News::Removal> removals;
+  for (const auto& [account, entry] : entries_) {
+    if (!entry.has_jwt && entry.deleted_at != kNever)
+      removals.push_back({account, entry.deleted_at});
+  }
+  return removals;
+}
+
 }  // namespace martlet::resolver

@@ -15,6 +15,7 @@
 #include <absl/status/status.h>
 #include <absl/status/statusor.h>
 
+#include "handover/fields.h"
 #include "resolver/account_jwt.h"
 #include "resolver/deletion.h"
 #include "resolver/files.h"
@@ -84,6 +85,13 @@ class Store {
 
   /// Of a cache: removes the files that have not been used for their time to live.
   absl::Status Expire(int64_t now);
+
+  /// What it knows of the directory, and the deletions that have left no proof there.
+  void Export(handover::Writer& out) const;
+  /// In place of the first Scan(). It touches no file.
+  void Import(handover::Reader& in);
+  /// The deletions that have not been followed by a newer JWT.
+  std::vector<News::Removal> Deletions() const;
 
  private:
   using Digest = std::array<uint8_t, 32>;

@@ -73,6 +73,28 @@ absl::Status Reader::ReadSome(std::string_view& bytes, Sink sink) {
   return status_;
 }
 
+std::string Reader::Unfinished() const {
+  std::string bytes;
+  const auto add_header = [&bytes](uint8_t type, size_t body_bytes) {
+    bytes += static_cast<char>(type);
+    for (size_t i = 0; i + 1 < kChunkHeaderBytes; ++i)
+      bytes += static_cast<char>(body_bytes >> (8 * i));
+  };
+  if (identified_) {
+    add_header(kIdentifier, kS2Magic.size());
+    bytes += block_bytes_max_ == kBlockBytesMax ? kS2Magic : kSnappyMagic;
+  }
+  if (!in_body_) {
+    bytes.append(reinterpret_cast<const char*>(header_), header_filled_);
+  } else if (IsSkippable(type_)) {
+    add_header(type_, body_bytes_ - body_filled_);
+  } else {
+    add_header(type_, body_bytes_);
+    if (body_filled_ > 0) bytes.append(partial_.data(), body_filled_);
+  }
+  return bytes;
+}
+
 void Reader::Shrink() {
   block_.Free();
   if (!in_body_ || body_filled_ == 0) partial_.Free();

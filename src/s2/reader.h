@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <memory>
 #include <span>
+#include <string>
 #include <string_view>
 
 #include <absl/functional/function_ref.h>
@@ -42,6 +43,9 @@ class Reader {
   /// Whether all input is decoded. If the stream ends while this is false, it was truncated.
   bool at_chunk_end() const { return !in_body_ && header_filled_ == 0; }
 
+  /// The input that brings a new reader to the present state. REQUIRES: there was no error.
+  std::string Unfinished() const;
+
   /// Makes larger chunks and blocks errors, for a peer that is not trusted yet.
   void Limit(size_t bytes_max) { bytes_max_ = bytes_max; }
 
@@ -53,7 +57,7 @@ class Reader {
   /// A growing buffer.
   class Buffer {
    public:
-    char* data() { return bytes_.get(); }
+    char* data() const { return bytes_.get(); }
     size_t capacity() const { return capacity_; }
     /// Ensures room for `bytes` in total and preserves the first `kept_bytes`.
     void Reserve(size_t bytes, size_t kept_bytes);

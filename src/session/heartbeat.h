@@ -5,6 +5,8 @@
 #include <cstdint>
 #include <utility>
 
+#include "handover/fields.h"
+
 namespace martlet::session {
 
 /// Tracks unanswered PINGs and how long the last answer took. Pure: each call passes the time in
@@ -40,6 +42,21 @@ class Heartbeat {
   uint64_t last_ping_ns() const { return sent_ns_; }
   /// 0: not known.
   uint64_t round_trip_ns() const { return round_trip_ns_; }
+
+  void Export(handover::Writer& out) const {
+    const handover::Writer::Group group(out);
+    out.Number(unanswered_);
+    out.Flag(measures_);
+    out.Number(sent_ns_);
+    out.Number(round_trip_ns_);
+  }
+  void Import(handover::Reader& in) {
+    handover::Reader fields = in.Group();
+    unanswered_ = fields.As<uint32_t>();
+    measures_ = fields.Flag();
+    sent_ns_ = fields.Number();
+    round_trip_ns_ = fields.Number();
+  }
 
  private:
   uint32_t unanswered_ = 0;

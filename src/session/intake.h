@@ -41,6 +41,19 @@ class Intake {
     });
   }
 
+  /// All input that has come and was not executed.
+  void Export(handover::Writer& out) const {
+    const handover::Writer::Group group(out);
+    if (!parser_.unfinished().empty()) out.Text(parser_.unfinished());
+    unread_.Export(out);
+  }
+  /// The input waits until the session resumes.
+  void Import(handover::Reader& in) {
+    for (handover::Reader pieces = in.Group(); pieces.more();) {
+      if (const std::string_view bytes = pieces.Text(); !bytes.empty()) unread_.Add(bytes, nullptr);
+    }
+  }
+
   /// Of the present chunk; null: it cannot be kept.
   base::KeptMemory* memory() const { return memory_; }
   /// The memory that holds the last operation, if it can be retained. The caller may keep it.

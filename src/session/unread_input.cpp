@@ -19,4 +19,8 @@ void UnreadInput::Add(std::string_view bytes, base::KeptMemory* memory) {
   pieces_.push_back({base::BufferRef(memory), bytes});
 }
 
+void UnreadInput::Export(handover::Writer& out) const {
+  for (const Piece& piece : pieces_) out.Text(piece.bytes);
+}
+
 }  // namespace martlet::session

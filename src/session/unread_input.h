@@ -7,6 +7,7 @@
 
 #include "base/kept_memory.h"
 #include "delivery/session.h"
+#include "handover/fields.h"
 #include "session/vocabulary.h"
 
 namespace martlet::session {
@@ -20,6 +21,8 @@ class UnreadInput {
   bool empty() const { return pieces_.empty(); }
   size_t bytes() const;
   void Clear() { pieces_.clear(); }
+  /// Writes a text for each piece.
+  void Export(handover::Writer& out) const;
 
   /// `memory` holds the bytes; null: it cannot be retained.
   void Add(std::string_view bytes, base::KeptMemory* memory);

@@ -9,6 +9,7 @@
 #include "jetstream/api/api.h"
 #include "jetstream/headers.h"
 #include "json/writer.h"
+#include "subject/subject.h"
 
 namespace martlet::shard {
 
@@ -125,6 +126,37 @@ void ApiRelay::Work() {
               /*trusted=*/item.subject.starts_with("_INBOX."));
     }
   }
+}
+
+void ApiRelay::Export(handover::Writer& out) const {
+  const handover::Writer::Group group(out);
+  out.Flag(on_);
+  out.Text(inbox_);
+  const handover::Writer::Group items(out);
+  for (const Item& item : items_) {
+    const handover::Writer::Group one(out);
+    out.Number(item.account);
+    for (const std::string* text : {&item.subject, &item.reply, &item.headers, &item.body})
+      out.Text(*text);
+  }
+}
+
+void ApiRelay::Import(handover::Reader& in) {
+  handover::Reader fields = in.Group();
+  const bool on = fields.Flag();
+  const std::string inbox(fields.Text());
+  if (!subject::IsValidFilter(inbox + ">") || !inbox.ends_with('.'))
+    return fields.Fail("the inbox for JetStream's answers is invalid");
+  inbox_ = inbox;
+  Set(on);
+  for (handover::Reader items = fields.Group(); items.more();) {
+    handover::Reader one = items.Group();
+    Item& item = items_.emplace_back();
+    item.account = context_.accounts.Read(one);
+    for (std::string* text : {&item.subject, &item.reply, &item.headers, &item.body})
+      *text = one.Text();
+  }
+  if (!items_.empty()) WantWork();
 }
 
 }  // namespace martlet::shard

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "accounts/version.h"
+#include "handover/fields.h"
 #include "session/system/service.h"
 
 namespace martlet::shard {
@@ -35,6 +36,11 @@ class ApiRelay final : public session::Service {
   void OnAccountsChanged(const accounts::Changes& changes);
   void Close() { UnsubscribeAll(); }
 
+  /// The inbox stays the same, so that answers to earlier requests arrive.
+  [[gnu::cold]] void Export(handover::Writer& out) const;
+  /// REQUIRES: the shard has the versions of the accounts.
+  [[gnu::cold]] void Import(handover::Reader& in);
+
   void OnMessage(const delivery::Subscription& subscription, const delivery::Message& message,
                  const delivery::Source& source) override;
   void Work() override;
@@ -54,7 +60,7 @@ class ApiRelay final : public session::Service {
   void TakeAnswer(const delivery::Message& message, std::string_view headers,
                   std::string_view body);
 
-  const std::string inbox_;  // with its dot
+  std::string inbox_;  // with its dot
   bool on_ = false;
   subject::AccountId system_account_ = subject::kGlobalAccount;
   std::map<subject::AccountId, std::vector<delivery::Subscription*>> accounts_;

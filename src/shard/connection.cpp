@@ -40,6 +40,11 @@ void Connection::Open() {
   shard_.loop().Receive(receive_, fd_.get());
 }
 
+void Connection::OpenHandedOver() {
+  arrival_ = shard_.arrivals().NewWatch(fd_.get());
+  session_.Touch();
+}
+
 void Connection::PushLayer(std::unique_ptr<transport::Layer> layer) {
   if (layered_ == nullptr) SetLayer(std::make_unique<transport::LayerStack>());
   static_cast<transport::LayerStack&>(*layered_->layer)

@@ -53,6 +53,9 @@ class Connection : public delivery::Transport {
   /// Ends it without any more patience.
   void Abort();
 
+  /// Whether another binary could go on with it: it is open, and has no layer with state.
+  bool is_plain() const { return state_ == State::kOpen && layered_ == nullptr; }
+
   delivery::Session& session() { return session_; }
   int descriptor() const final { return fd_.get(); }
   /// Its socket is in the shard's HangupWatch, from which it removes it at its end.
@@ -80,6 +83,9 @@ class Connection : public delivery::Transport {
   /// Before Open(). The socket has no acknowledgements, and refuses output as soon as its peer has
   /// closed.
   void SetUnixSocket() { is_unix_ = true; }
+  /// Instead of Open(), for a socket that the previous binary has handed over. Nothing is read or
+  /// sent before the first turn.
+  void OpenHandedOver();
   /// Begins to receive.
   void Open();
   /// Unregisters the session from the shard, once. After that, only the socket has work left.

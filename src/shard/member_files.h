@@ -42,6 +42,7 @@ class MemberFiles {
     fibers_.RunReady([] { return true; });
   }
   bool is_idle() const { return fibers_.busy() == 0; }
+  bool is_saved() const { return is_idle() && !retry_.armed(); }
 
  private:
   void TrySave();

@@ -40,6 +40,20 @@ RouteConnection::RouteConnection(Shard& shard, base::UniqueFd fd, cluster::LinkI
                          std::move(tls), transport::TlsLayer::Terms{.first = true}, *this));
 }
 
+RouteConnection::RouteConnection(Shard& shard, base::UniqueFd fd,
+                                 session::RouteHandover::Identity identity)
+    : Connection(shard, std::move(fd), session_),
+      session_(shard.context(), *this, *this, identity.id, std::move(identity.peer),
+               identity.solicited),
+      dialed_(identity.solicited) {}
+
+RouteConnection::~RouteConnection() { shard_.routes().OnDestroyed(*this); }
+
+void RouteConnection::Import(handover::Reader& in) {
+  session::RouteHandover::Import(session_, in);
+  OpenHandedOver();
+}
+
 void RouteConnection::Start() {
   session_.Start();
   Open();

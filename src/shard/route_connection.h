@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "cluster/events.h"
+#include "session/route/route_handover.h"
 #include "session/route/route_session.h"
 #include "shard/connection.h"
 #include "transport/tls_layer.h"
@@ -19,8 +20,15 @@ class RouteConnection final : public Connection,
   /// `dialed_host` is null if the other server has connected.
   RouteConnection(Shard& shard, base::UniqueFd fd, cluster::LinkId link, session::Peer peer,
                   const std::string* dialed_host);
+  /// For one that was handed over; it has no TLS, whatever the settings say by now.
+  RouteConnection(Shard& shard, base::UniqueFd fd, session::RouteHandover::Identity identity);
+  ~RouteConnection() override;
 
   void Start();
+  /// Instead of Start().
+  void Import(handover::Reader& in);
+  /// Whether it would outlast an upgrade.
+  bool can_stay() const { return is_plain() && session::RouteHandover::CanStay(session_); }
   session::RouteSession& route() { return session_; }
   cluster::LinkId link() const { return session_.id(); }
   /// The hash that `pinned_certs` would list. Empty before a TLS handshake has succeeded.

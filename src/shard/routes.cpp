@@ -53,6 +53,7 @@ RouteConnection* Routes::Adopt(const AdoptRouteRecord& record) {
                                          {address.host(), address.port()}, dialed_host.get());
   links_.emplace(record.link, connection);
   connection->Start();
+  if (flush_until_ms_ != 0) connection->route().Close(proto::CloseReason::kServerShutdown);
   return connection;
 }
 
@@ -119,7 +120,10 @@ void Routes::Tell(cluster::Event event) {
       RouteEventRecord{delivery::RecordKind::kRouteEvent, new cluster::Event(std::move(event))});
 }
 
-void Routes::Forget(RouteConnection& connection) { links_.erase(connection.link()); }
+void Routes::Forget(RouteConnection& connection) {
+  links_.erase(connection.link());
+  ending_.push_back(&connection);
+}
 
 void Routes::OnSettings(const ClusterOptions& before) {
   const auto& pins = shard_.context().settings->options.cluster.tls.pinned_certs;

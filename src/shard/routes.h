@@ -1,15 +1,19 @@
 // The routes of one shard.
 #pragma once
 
+#include <cstdint>
 #include <string_view>
+#include <vector>
 
 #include <absl/container/flat_hash_map.h>
 
 #include <martlet/options.h>
 
 #include "cluster/events.h"
+#include "handover/fields.h"
 #include "shard/control_messages.h"
 #include "shard/frame_lane.h"
+#include "shard/handover_record.h"
 
 namespace martlet::shard {
 
@@ -30,7 +34,9 @@ class Routes {
   /// Owns the action.
   void Perform(const RouteActionRecord& record);
   void Tell(cluster::Event event);
+  /// Its session has ended. The socket may still have output to send.
   void Forget(RouteConnection& connection);
+  void OnDestroyed(RouteConnection& connection) { std::erase(ending_, &connection); }
   /// Closes the routes that a reload has taken out of `pinned_certs`.
   void OnSettings(const ClusterOptions& before);
   /// All of them, for the end of the server.
@@ -44,12 +50,29 @@ class Routes {
   /// Returns whether there were any.
   bool PublishFrames() { return frames_ != nullptr && frames_->inbound.Publish(); }
 
+  // For an upgrade (routes_handover.cpp). Routes stay unless they have TLS or are in their
+  // handshake.
+
+  [[gnu::cold]] Staying::Count Count() const;
+  /// To be called until it returns true: their sockets are gone. That takes at most a second.
+  [[gnu::cold]] bool CloseThoseThatCannotStay();
+  /// Whether the routes have been told all interest, and none is about to end.
+  [[gnu::cold]] bool is_idle() const;
+  /// With the interest that they have been told, and the barriers that wait for them.
+  /// REQUIRES: no send is in flight. They are of no use afterwards.
+  [[gnu::cold]] void Export(handover::Writer& out);
+  [[gnu::cold]] void Import(handover::Reader& in);
+  /// REQUIRES: all shards have put their subscriptions into the index.
+  [[gnu::cold]] void FinishImport();
+
  private:
   struct Performer;
 
   Shard& shard_;
   FrameLanes* const frames_;
   absl::flat_hash_map<cluster::LinkId, RouteConnection*> links_;  // that are still in the books
+  std::vector<RouteConnection*> ending_;                          // that are not
+  uint64_t flush_until_ms_ = 0;                                   // 0: no upgrade is closing routes
 };
 
 }  // namespace martlet::shard

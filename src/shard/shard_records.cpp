@@ -127,6 +127,7 @@ void Shard::OnRecord(std::span<const char> record) {
     case RecordKind::kCheckPassword:
     case RecordKind::kClientsChanged:
     case RecordKind::kAccountsTaken:
+    case RecordKind::kHandover:
       break;
   }
   CHECK(false);

@@ -77,13 +77,23 @@ StreamPort::StreamPort(session::ShardContext& context, io::Loop& loop, DropRepor
       routes_{.obstacle = "the other servers have not answered yet"} {}
 
 void StreamPort::Open(const cluster::StoreRecord& record) {
+  if (handover_.Open(record)) return;
   const bool is_new = engine_ == nullptr;
-  if (is_new) {
+  StartEngine(record);
+  if (is_new) engine_->Load();
+  Service::WantWork();
+}
+
+void StreamPort::StartEngine(const cluster::StoreRecord& record) {
+  if (engine_ == nullptr) {
+    JetStreamOptions options = context_.settings->options.jetstream;
+    if (options.max_store_bytes < 0)
+      options.max_store_bytes = handover_.max_store_bytes().value_or(-1);
     jetstream::Host& host = *this;
-    engine_ = std::make_unique<jetstream::Engine>(
-        host, context_.timers, disk_.get(), DrawSeed(),
-        SettingsWith(context_, context_.settings->options.jetstream), directory_,
-        context_.shard - first_shard_);
+    engine_ = std::make_unique<jetstream::Engine>(host, context_.timers, disk_.get(), DrawSeed(),
+                                                  SettingsWith(context_, std::move(options)),
+                                                  directory_, context_.shard - first_shard_);
+    engine_->handover().SetMemory(handover_.memory());
     context_.outbox.interconnect().interest_listeners().fetch_or(
         subject::ShardSet{1} << context_.shard, std::memory_order_relaxed);
   }
@@ -94,13 +104,14 @@ void StreamPort::Open(const cluster::StoreRecord& record) {
     membership_ = record;
     engine_->Join({.cluster = record.cluster, .server = record.store, .founds = record.founds});
   }
-  if (is_new) engine_->Load();
-  Service::WantWork();
 }
 
 void StreamPort::Stop() {
   is_stopping_ = true;
   finder_.Stop();
+  // The held messages are stored first.
+  handover_.Cancel();
+  if (handover_.is_active()) return handover_.Defer([this] { Stop(); });
   if (engine_ == nullptr) return;
   engine_->Stop();
   context_.timers.Arm(control_timer_, kControlTimeoutMs);
@@ -108,12 +119,14 @@ void StreamPort::Stop() {
 
 bool StreamPort::Close() {
   is_stopping_ = true;
+  if (handover_.is_active()) return false;
   if (engine_ != nullptr) engine_->Close();
   return (engine_ == nullptr || engine_->is_closed()) && files_.is_idle();
 }
 
 bool StreamPort::takes_input() {
   constexpr uint64_t kCheckMs = 100;
+  if (handover_.holds()) return !handover_.is_full();
   if (engine_ == nullptr || !engine_->is_full() || requests_.is_hung()) return true;
   if (!full_timer_.armed()) context_.timers.Arm(full_timer_, kCheckMs);
   return false;
@@ -189,6 +202,7 @@ void StreamPort::Perform(const cluster::Action& action) {
     if (engine_ != nullptr) engine_->SetCutOff(cut_off_);
     return;
   }
+  if (handover_.holds()) return handover_.Defer([this, action] { Perform(action); });
   if (const auto* place = std::get_if<cluster::PlaceStreams>(&action)) return Place(*place);
   if (const auto* save = std::get_if<cluster::SaveStoreRecord>(&action)) {
     return files_.Save(save->record, [this] { Tell(cluster::StoreRecordSaved{}); });
@@ -211,7 +225,7 @@ void StreamPort::SetRoutes(const cluster::StreamRoutes& routes) {
   routes_ = routes;
   const std::vector<uint64_t> before = frames_.Servers();
   frames_.SetRoutes(routes.members);
-  if (membership_.cluster == 0 || frames_.Servers() == before) return;
+  if (membership_.cluster == 0 || handover_.awaits_engine() || frames_.Servers() == before) return;
   engine_->SetServers(frames_.Servers());
 }
 
@@ -224,7 +238,7 @@ bool StreamPort::Hears(const delivery::Source& source) const {
 
 void StreamPort::TakeFrames() {
   frames_.Receive(context_.timers.now(), [this](std::string_view frame) {
-    if (membership_.cluster != 0) engine_->OnFrame(frame);
+    if (membership_.cluster != 0 && !handover_.awaits_engine()) engine_->OnFrame(frame);
   });
 }
 
@@ -244,11 +258,12 @@ void StreamPort::OnFounded() {
 }
 
 void StreamPort::HandOver() {
-  if (membership_.cluster != 0) engine_->HandOver();
+  is_leaving_ = true;
+  if (membership_.cluster != 0 && !handover_.holds()) engine_->HandOver();
 }
 
 void StreamPort::TellCluster() {
-  if (!is_clustered_ || membership_.cluster != 0) return;
+  if (!is_clustered_ || membership_.cluster != 0 || handover_.holds()) return;
   const bool has_streams = directory_.has_streams();
   if (directory_.told_streams == has_streams) return;
   directory_.told_streams = has_streams;
@@ -264,7 +279,8 @@ void StreamPort::Tell(cluster::Event event) {
 
 void StreamPort::Work() {
   files_.Work();
-  if (engine_ == nullptr) return;
+  if (handover_.is_active()) handover_.Work();
+  if (engine_ == nullptr || handover_.awaits_engine()) return;
   engine_->Work();
   fence_is_new_ = false;
   TellCluster();
@@ -289,6 +305,7 @@ uint64_t StreamPort::FenceRoutes() {
 }
 
 void StreamPort::Answer(const SnapshotRecord& record) {
+  if (handover_.holds()) return handover_.Defer([this, record] { Answer(record); });
   const monitor::StreamQuestion& question = record.piece->stream_question;
   const auto send = [this, record](jetstream::Report report) {
     record.piece->ClearAnswer();
@@ -370,15 +387,16 @@ void StreamPort::OnMessage(const delivery::Subscription& subscription,
   const std::string_view subject =
       is_client && !message.shown_subject.empty() ? message.shown_subject : message.subject;
   const bool is_from_hub = source.origin == delivery::Origin::kUplink;
+  const bool is_held = handover_.holds();
   const jetstream::Sender sender = {
       .connection = source.rules().can_be_held ? source.id : 0,
       .shard = source.shard,
-      .may_be_dropped = engine_->is_full() && requests_.is_hung(),
+      .may_be_dropped = !is_held && engine_->is_full() && requests_.is_hung(),
       .fence = IsRouted(source.origin) || is_from_hub ? fences_.Passed(source.shard, source.id)
                                                       : UINT64_MAX,
       .is_follower = source.origin == delivery::Origin::kStreamRequest,
       .is_remote = IsRouted(source.origin) || IsFromLeaf(source.origin),
-      .asks_each_member = is_from_hub && !engine_->settings().options.domain.empty()};
+      .asks_each_member = is_from_hub && !context_.settings->options.jetstream.domain.empty()};
   for (uint32_t i = 0; i < message.count; ++i) {
     std::string_view payload = message.payload_line(i);
     payload.remove_suffix(2);
@@ -387,7 +405,11 @@ void StreamPort::OnMessage(const delivery::Subscription& subscription,
                                           .reply = message.reply,
                                           .headers = payload.substr(0, message.header_bytes),
                                           .body = payload.substr(message.header_bytes)};
-    if (!engine_->Take(number->second, incoming, sender)) drops_.Add();
+    if (is_held) [[unlikely]] {
+      handover_.Hold(number->second, is_client, incoming, sender);
+    } else if (!engine_->Take(number->second, incoming, sender)) {
+      drops_.Add();
+    }
   }
 }
 
@@ -395,7 +417,7 @@ bool StreamPort::Try(const delivery::Subscription& subscription, const delivery:
                      const delivery::Source& source,
                      const std::function<void(proto::StreamTrial)>& done) {
   const auto number = numbers_.find(&subscription);
-  if (number == numbers_.end() || !Hears(source)) return false;
+  if (number == numbers_.end() || !Hears(source) || handover_.holds()) return false;
   return engine_->TryPublish(number->second,
                              {.account = message.account,
                               .subject = message.subject,
@@ -405,12 +427,14 @@ bool StreamPort::Try(const delivery::Subscription& subscription, const delivery:
 }
 
 uint64_t StreamPort::Subscribe(subject::AccountId account, std::string_view subject) {
-  return Number(Service::Subscribe(account, subject));
+  const uint64_t kept = handover_.Claim(account, subject, StreamHandover::Kind::kPlain);
+  return kept != 0 ? kept : Number(Service::Subscribe(account, subject));
 }
 
 // The name is the reference's.
 uint64_t StreamPort::SubscribeInGroup(subject::AccountId account, std::string_view subject) {
-  return Number(Service::SubscribeInGroup(account, subject, "_sys_"));
+  const uint64_t kept = handover_.Claim(account, subject, StreamHandover::Kind::kShared);
+  return kept != 0 ? kept : Number(Service::SubscribeInGroup(account, subject, "_sys_"));
 }
 
 uint64_t StreamPort::SubscribeAsClient(subject::AccountId account, std::string_view subject) {
@@ -452,11 +476,13 @@ uint64_t StreamPort::Number(delivery::Subscription& subscription) {
 }
 
 void StreamPort::Unsubscribe(uint64_t subscription) {
+  if (handover_.keeps_subscriptions()) return;
   const auto found = subscriptions_.extract(subscription);
   if (found.empty()) return;
   numbers_.erase(found.mapped());
   Service::Unsubscribe(*found.mapped());
-  if (const auto client = as_client_.extract(subscription); client && !is_stopping_) {
+  if (const auto client = as_client_.extract(subscription);
+      client && !is_stopping_ && engine_ != nullptr) {
     ShareInterestChange(client.mapped().first, client.mapped().second);
   }
 }

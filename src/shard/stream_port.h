@@ -25,6 +25,7 @@
 #include "shard/frame_port.h"
 #include "shard/member_files.h"
 #include "shard/route_fences.h"
+#include "shard/stream_handover.h"
 #include "store/disk.h"
 
 namespace martlet::shard {
@@ -46,6 +47,7 @@ class StreamPort final : public session::Service, private jetstream::Host {
              std::span<FrameLanes> lanes, std::function<void(unsigned shard)> wake);
 
   /// Returns when its streams of earlier runs are loaded. It joins the cluster of `record`, if any.
+  /// After an upgrade it returns at once, and they are loaded in later turns.
   void Open(const cluster::StoreRecord& record = {});
   /// One of the mesh's actions for JetStream.
   void Perform(const cluster::Action& action);
@@ -62,7 +64,9 @@ class StreamPort final : public session::Service, private jetstream::Host {
   void Stop();
   /// Whether the control shard should not hear yet that a reload or Stop() is done. It waits for no
   /// more than a second.
-  bool holds_control() const { return control_timer_.armed() && !engine_->is_settled(); }
+  bool holds_control() const {
+    return control_timer_.armed() && !handover_.holds() && !engine_->is_settled();
+  }
   /// Begins to close all files. Returns whether that has ended.
   bool Close();
   /// Answers a piece of the kind kStreams, in a later turn.
@@ -76,7 +80,11 @@ class StreamPort final : public session::Service, private jetstream::Host {
   /// this shard. If the disk hangs, what cannot be paused is dropped instead.
   bool takes_input();
 
+  StreamHandover& handover() { return handover_; }
+
   bool is_clustered() const { return is_clustered_; }
+  /// Whether it must hear the control shard also while it takes no other input.
+  bool reads_control() const { return is_clustered_ || handover_.holds(); }
   bool has_frames() const { return frames_.HasWork(); }
   /// In each turn, also while it takes no other input.
   void TakeFrames();
@@ -90,11 +98,16 @@ class StreamPort final : public session::Service, private jetstream::Host {
   void Work() override;
 
  private:
+  friend StreamHandover;
+
   static constexpr uint64_t kControlTimeoutMs = 1000;
 
   uint64_t Subscribe(subject::AccountId account, std::string_view subject) override;
   uint64_t SubscribeInGroup(subject::AccountId account, std::string_view subject) override;
   uint64_t SubscribeAsClient(subject::AccountId account, std::string_view subject) override;
+  bool HadSubscribed(subject::AccountId account, std::string_view subject) override {
+    return handover_.HasPlaceholder(account, subject);
+  }
   bool HasNoResponder(subject::AccountId account, std::string_view subject) override;
   uint64_t LinkTo(subject::AccountId account, std::string_view subject) override;
   bool WantAccount(const std::string& name, bool has_streams) override;
@@ -117,6 +130,8 @@ class StreamPort final : public session::Service, private jetstream::Host {
   std::string WantCluster() override;
   void OnFounded() override;
 
+  /// Also makes the engine, if there is none. It does not load.
+  void StartEngine(const cluster::StoreRecord& record);
   void Place(const cluster::PlaceStreams& place);
   void SetRoutes(const cluster::StreamRoutes& routes);
   bool Hears(const delivery::Source& source) const;
@@ -145,12 +160,14 @@ class StreamPort final : public session::Service, private jetstream::Host {
   cluster::StoreRecord membership_;  // once the engine has joined
   cluster::StreamRoutes routes_;
   std::vector<std::string> cut_off_;  // also while there is no engine
+  bool is_leaving_ = false;           // in lame duck mode
   bool is_stopping_ = false;
   // Both only end the shard's sleep.
   base::Timer control_timer_ = base::Timer::Bind<&StreamPort::OnCall>(this);
   base::Timer full_timer_ = base::Timer::Bind<&StreamPort::OnCall>(this);
+  StreamHandover handover_{*this};
   bool serves_ = false;                        // JetStream runs on this server
-  std::unique_ptr<jetstream::Engine> engine_;  // null: it never has
+  std::unique_ptr<jetstream::Engine> engine_;  // null: it never has, or an upgrade replaces it
 };
 
 }  // namespace martlet::shard

@@ -31,6 +31,19 @@ void Faults::Plan() {
   PlanInterest();
 }
 
+void Faults::PlanUpgrades() {
+  constexpr uint32_t kPauseMaxMs = 400;
+  const auto until_ms = static_cast<uint32_t>(kStartMs + scenario_.faults_ms);
+  for (uint32_t left = 1 + world_.random.Below(12); left > 0; --left) {
+    // The handshakes of the start are the most likely to be interrupted.
+    const uint64_t at_ms = world_.random.Below(left % 3 == 0 ? kStartMs : until_ms);
+    const auto routes = world_.random.Below(3) == 0 ? Node::Routes::kClose : Node::Routes::kStay;
+    world_.time.At(at_ms, [this, routes] {
+      At(AnyServer()).BeginUpgrade(routes, 1 + world_.random.Below(kPauseMaxMs));
+    });
+  }
+}
+
 cluster::Settings Faults::WithNewId(const cluster::Settings& settings, size_t server) {
   cluster::Settings own = settings;
   // Ids are in no order that anything else has.

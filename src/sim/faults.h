@@ -25,6 +25,8 @@ class Faults {
   /// Schedules the start of all servers, within two seconds, then the faults, and the changes of
   /// subscribers.
   void Plan();
+  /// Adds upgrades, from the start of the servers until the faults end.
+  void PlanUpgrades();
 
  private:
   void PlanOne(uint64_t at_ms, uint64_t lasts_ms);

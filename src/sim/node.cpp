@@ -24,6 +24,7 @@ Node::Node(const Surroundings& world, int number) : world_(world), number_(numbe
 void Node::Start(cluster::Settings settings) {
   settings_ = std::move(settings);
   ++life_;
+  ++meshes_;
   up_ = powered_ = true;
   armed_ms_ = UINT64_MAX;
   recent_dials_.clear();  // a process at its start may dial at once what another had just dialled
@@ -38,6 +39,7 @@ void Node::Start(cluster::Settings settings) {
 
 void Node::ShutDown(bool lame_duck) {
   if (!up_) return;
+  FinishUpgrade();
   Trace("shuts down");
   Actions actions;
   if (lame_duck) mesh_->EnterLameDuck(actions);
@@ -53,7 +55,8 @@ void Node::ShutDown(bool lame_duck) {
 void Node::Die(Death death) {
   if (!up_) return;
   Trace(death == Death::kProcess ? "dies" : "loses power");
-  up_ = false;
+  up_ = upgrading_ = false;
+  backlog_.clear();
   powered_ = death == Death::kProcess;
   ++life_;
   for (const auto& [link, end] : ends_) {
@@ -68,6 +71,7 @@ void Node::Die(Death death) {
 }
 
 void Node::Reload(const cluster::Settings& settings) {
+  FinishUpgrade();
   settings_ = settings;
   if (!up_) return;
   Trace("reloads");
@@ -167,7 +171,10 @@ Node::LinkId Node::AddEnd(WireId wire, int side) {
 void Node::OnAccepted(WireId wire, int from) {
   if (!up_) return world_.network.Close(wire, 1, true);
   const LinkId link = AddEnd(wire, 1);
-  Give(cluster::Accepted{.link = link, .remote = {.ip = AddressOf(from), .port = 40000}});
+  const cluster::Accepted accepted = {.link = link, .remote = {AddressOf(from), 40000}};
+  if (!upgrading_) return Give(accepted);
+  ends_.at(link).stalled = true;
+  backlog_.push_back(accepted);
 }
 
 void Node::OnPacket(WireId wire, int side, Packet packet) {

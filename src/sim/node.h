@@ -48,6 +48,10 @@ class Node final : public Network::Host {
   enum class Death : uint8_t { kProcess, kMachine };
   void Die(Death death);
   void Reload(const cluster::Settings& settings);
+  /// With kClose as if they all had TLS.
+  enum class Routes : uint8_t { kStay, kClose };
+  /// The mesh is suspended for this time, or until a reload or a shutdown, and then replaced.
+  void BeginUpgrade(Routes routes, uint64_t lasts_ms);
   void JumpClock(uint64_t ms) { clock_ahead_ms_ += ms; }
   bool up() const { return up_; }
 
@@ -104,6 +108,7 @@ class Node final : public Network::Host {
   using LinkId = cluster::LinkId;
 
   uint64_t Clock() const { return world_.time.now_ms() + clock_ahead_ms_; }
+  void FinishUpgrade();
   LinkId AddEnd(WireId wire, int side);
   void Give(const cluster::Event& event);
   void GiveLater(cluster::Event event);
@@ -153,6 +158,9 @@ class Node final : public Network::Host {
   bool up_ = false;
   bool powered_ = true;
   uint64_t life_ = 0;
+  uint64_t meshes_ = 0;  // so far; unlike life_, an upgrade counts
+  bool upgrading_ = false;
+  std::vector<cluster::Accepted> backlog_;  // of the listening socket, during an upgrade
   uint64_t clock_ahead_ms_ = 0;
   uint64_t refuses_until_ms_ = 0;
   uint64_t armed_ms_ = UINT64_MAX;

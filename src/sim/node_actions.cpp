@@ -33,14 +33,16 @@ void Node::Do(const cluster::Resolve& action) {
 }
 
 void Node::Do(const cluster::Connect& action) {
+  if (upgrading_)
+    return world_.fail("server " + std::to_string(number_) + " dials while suspended");
   NoteDial(action.to);
   const int target = ServerAt(action.to.ip);
   const std::string where = "dial tcp " + action.to.ip + ":" + std::to_string(action.to.port);
   dialling_.insert(action.dial);
-  const uint64_t life = life_;
+  const uint64_t meshes = meshes_;
   world_.network.Dial(number_, target, [=, this, dial = action.dial](auto result, WireId wire) {
     using Dialled = Network::DialResult;
-    const bool wanted = life == life_ && dialling_.erase(dial) > 0;
+    const bool wanted = meshes == meshes_ && dialling_.erase(dial) > 0;
     if (result == Dialled::kConnected) {
       if (!wanted) return world_.network.Close(wire, 0, true);
       return Give(cluster::Dialed{.dial = dial, .link = AddEnd(wire, 0)});

@@ -29,6 +29,7 @@ struct Options {
   uint64_t seed = 1;
   int servers = 0;  // 0: the seed determines it
   Mutant mutant = Mutant::kNone;
+  bool upgrades = false;  // in place, among the faults and after them
   /// Called for each event; may be empty.
   std::function<void(const std::string&)> trace;
 };

@@ -38,7 +38,8 @@ class World {
   explicit World(const Options& options)
       : random_(options.seed),
         network_(time_, random_),
-        scenario_(MakeScenario(random_, options.servers)) {
+        scenario_(MakeScenario(random_, options.servers)),
+        upgrades_(options.upgrades) {
     world_.mutant = options.mutant;
     world_.ping_ms = scenario_.ping_ms;
     world_.fail = [this](const std::string& what) {
@@ -67,6 +68,7 @@ class World {
     result_.bound_ms = kWorkMs + stale_ms + (backs_off ? kBackOffMs : 0);
     Faults faults(world_, scenario_, nodes_);
     faults.Plan();
+    if (upgrades_) faults.PlanUpgrades();
     const uint64_t well_ms = 2000 + scenario_.faults_ms;
     time_.RunUntil(well_ms);
     std::string wrong = "nothing seen";
@@ -80,6 +82,7 @@ class World {
     }
     result_.settled_ms = time_.now_ms() - well_ms;
     if (result_.failure.empty()) CheckQuiet();
+    if (result_.failure.empty() && upgrades_) CheckUpgrades();
     if (result_.failure.empty()) CheckLimits();
     CheckGossip();
     if (result_.failure.empty()) CheckTakenOut(world_, nodes_);
@@ -113,6 +116,23 @@ class World {
       return world_.fail("not whole any more: " + wrong);
     }
     if (Sum(&Node::dials) != dials) world_.fail("dials though the cluster is whole");
+  }
+
+  /// In a cluster that is whole, nobody notices them.
+  void CheckUpgrades() {
+    const auto traces = [this] {
+      return Sum(&Node::dials) + Sum(&Node::occasions) + Sum(&Node::gossip);
+    };
+    const uint64_t before = traces();
+    for (const auto& node : nodes_) {
+      node->BeginUpgrade(Node::Routes::kStay, kLookMs / 2);
+      time_.RunUntil(time_.now_ms() + kLookMs);
+      if (const std::string wrong = WhatIsWrong(nodes_, network_); !wrong.empty()) {
+        return world_.fail("after an upgrade: " + wrong);
+      }
+    }
+    time_.RunUntil(time_.now_ms() + kQuietMs);
+    if (traces() != before) world_.fail("dials, closes or gossip because of an upgrade");
   }
 
   /// Whoever wants so many messages of another server gets as many, and then is forgotten there.
@@ -151,6 +171,7 @@ class World {
   TimeLine time_;
   Network network_;
   Scenario scenario_;
+  const bool upgrades_;
   Surroundings world_{
       .time = time_, .random = random_, .network = network_, .trace = {}, .fail = {}};
   Nodes nodes_;

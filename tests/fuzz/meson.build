@@ -20,6 +20,7 @@ fuzz_targets = [
   ['leaf_credentials', leaf_dep],
   ['leaf_info', leaf_dep],
   ['mesh', cluster_dep],
+  ['mesh_import', leaf_dep],
   ['message_log', store_dep],
   ['notes', jetstream_dep],
   ['message_parser', proto_dep],

@@ -254,6 +254,7 @@ endif
 # One folder for each feature.
 subdir('delivery')
 subdir('leaves')
+subdir('upgrade')
 subdir('login')
 subdir('manual')
 subdir('migration')

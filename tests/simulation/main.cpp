@@ -1,6 +1,6 @@
 // Many seeds of the simulated cluster, without the companion command.
 //
-//   simulation_run [--seed N | --seeds A..B] [--servers K] [--mutant WORD] [--trace]
+//   simulation_run [--seed N | --seeds A..B] [--servers K] [--mutant WORD] [--upgrades] [--trace]
 #include <cstdio>
 #include <cstdlib>
 #include <string>
@@ -19,6 +19,10 @@ int main(int argc, char** argv) {
   SeedRange seeds;
   for (int i = 1; i < argc; ++i) {
     const std::string_view word = argv[i];
+    if (word == "--upgrades") {
+      options.upgrades = true;
+      continue;
+    }
     if (word == "--trace") {
       options.trace = [](const std::string& line) { std::puts(line.c_str()); };
       continue;

@@ -21,11 +21,17 @@ void ExpectWell(const Options& options) {
   const Result result = Run(options);
   EXPECT_EQ(result.failure, "") << "seed " << options.seed << ", " << result.servers
                                 << " servers; look with simulation_run --trace --seed "
-                                << options.seed;
+                                << options.seed << (options.upgrades ? " --upgrades" : "");
 }
 
 TEST(Simulation, EveryClusterBecomesWhole) {
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) ExpectWell({.seed = seed, .trace = {}});
+}
+
+TEST(Simulation, SoDoThoseWhoseMembersAreUpgraded) {
+  for (uint64_t seed = 1; seed <= kSeeds / 4; ++seed) {
+    ExpectWell({.seed = seed, .upgrades = true, .trace = {}});
+  }
 }
 
 TEST(Simulation, SoDoLargeOnes) {

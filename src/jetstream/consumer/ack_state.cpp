@@ -108,6 +108,13 @@ void AckState::ForgetBelow(uint64_t sequence) {
   if (pending_.empty()) floor_ = delivered_;
 }
 
+std::vector<uint64_t> AckState::ListAgain() const {
+  std::vector<uint64_t> sequences;
+  sequences.reserve(again_.size());
+  for (const auto& [ticket, sequence] : again_) sequences.push_back(sequence);
+  return sequences;
+}
+
 void AckState::Again(uint64_t sequence) {
   const uint64_t ticket = again_.empty() ? 0 : again_.rbegin()->first + 1;
   if (tickets_.emplace(sequence, ticket).second) again_.emplace(ticket, sequence);

@@ -67,6 +67,7 @@ class AckState {
   size_t again() const { return again_.size(); }
   uint64_t next_again() const { return again_.begin()->second; }
   bool IsAgain(uint64_t sequence) const { return tickets_.contains(sequence); }
+  std::vector<uint64_t> ListAgain() const;
   void Again(uint64_t sequence);
   void NotAgain(uint64_t sequence);
   /// Counts another delivery of the message.

@@ -95,6 +95,10 @@ class Consumer {
   /// Whether its state goes through the journal even if no client waits for it.
   bool prefers_journal() const { return is_durable() || checkpoint_.TakesChange(true); }
 
+  /// For an upgrade: moves its waiting requests into `out`, with all else that it knows of clients.
+  void HandOver(handover::Writer& out);
+  void Import(handover::Reader& in);
+
   ConsumerRecord Record() const;
   /// For a replica: what has changed since the last call of either. Nothing: it takes the record.
   std::optional<ConsumerChange> TakeChange();
@@ -132,6 +136,8 @@ class Consumer {
   void RetryInactive() { context_.ArmAt(idle_timer_, context_.now() + kSecondNs); }
 
  private:
+  friend class StreamMemory;
+
   enum class Found : uint8_t { kMessage, kNothing, kBlocked };
 
   void Begin();

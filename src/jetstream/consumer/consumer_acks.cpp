@@ -85,6 +85,16 @@ void ConsumerAcks::Restore(const ConsumerRecord& record) {
   ListDeadlines();
 }
 
+void ConsumerAcks::Resume(int64_t delivered_at_ns, int64_t acked_at_ns,
+                          const std::vector<uint64_t>& again) {
+  delivered_at_ns_ = delivered_at_ns;
+  acked_at_ns_ = acked_at_ns;
+  for (const uint64_t sequence : again) {
+    if (state_.IsPending(sequence)) state_.Again(sequence);
+  }
+  if (state_.has_again()) consumer_.WantDelivery();
+}
+
 void ConsumerAcks::Record(ConsumerRecord& record) const {
   record.delivered = {state_.delivered().consumer, state_.delivered().stream};
   record.floor = {state_.floor().consumer, state_.floor().stream};

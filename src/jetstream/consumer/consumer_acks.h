@@ -65,6 +65,9 @@ class ConsumerAcks {
   void Start(uint64_t floor);
   /// Does not start the timer: see AwaitAcks().
   void Restore(const ConsumerRecord& record);
+  /// After that, in an upgrade: the two times, and AckState::ListAgain().
+  [[gnu::cold]] void Resume(int64_t delivered_at_ns, int64_t acked_at_ns,
+                            const std::vector<uint64_t>& again);
   /// Fills in the members that Restore() reads.
   void Record(ConsumerRecord& record) const;
   /// The same for what has changed. REQUIRES: state().changed().

@@ -38,6 +38,7 @@ class ConsumerCheckpoint {
     needs_whole_ = true;
     Change(true);
   }
+  bool has_file() const { return file_.has_value(); }
   bool TakesChange(bool journaled) const { return file_ && file_->TakesChange(journaled); }
 
   /// Writes what `text(change)` returns. It is called only if there is a file, and with true if

@@ -87,8 +87,9 @@ void ConsumerSet::OnPurged(uint64_t first) {
 }
 
 std::string ConsumerSet::Load(const std::vector<ConsumerRecord>& records) {
-  if (files_ != nullptr) return LoadFiles();
+  if (std::string error = files_ != nullptr ? LoadFiles() : ""; !error.empty()) return error;
   for (const ConsumerRecord& record : records) {
+    if (Find(record.name) != nullptr) continue;
     Add(std::make_unique<Consumer>(stream_, record, std::nullopt));
   }
   return {};

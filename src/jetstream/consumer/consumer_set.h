@@ -62,7 +62,7 @@ class ConsumerSet {
   uint64_t purges() const { return purges_; }
   uint64_t purged_below() const { return purged_below_; }
 
-  /// Takes the consumers from the stream's files, or from `records` if it has no files.
+  /// Takes the consumers from the stream's files, and those of `records` that these lack.
   /// Returns an empty text, or why the stream must stay offline.
   std::string Load(const std::vector<ConsumerRecord>& records);
   /// Creates or updates one as `action` says: "", "create" or "update". `config` is as it was sent.

@@ -39,6 +39,9 @@ class DeliveryPace {
     last_sent_ns_ = now_ns;
   }
 
+  void Export(handover::Writer& out) const;
+  void Import(handover::Reader& in);
+
  private:
   RateLimit rate_;
   std::optional<int64_t> paid_until_ns_;  // the rate limit's verdict on the next message

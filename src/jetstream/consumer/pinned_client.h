@@ -39,6 +39,9 @@ class PinnedClient {
   /// Ends the pin without an advisory.
   void Forget();
 
+  void Export(handover::Writer& out) const;
+  void Import(handover::Reader& in);
+
  private:
   void OnTimeout() { Unpin({}); }
 

@@ -51,6 +51,9 @@ class PullDelivery {
   void CheckRequests(bool at_end);
   /// Ends all requests. `with_rest`: the status says how many messages and bytes were still wanted.
   void Finish(std::string_view status, bool with_rest);
+  /// Moves all requests into `out`; their clients are told nothing.
+  void HandOver(handover::Writer& out);
+  void Import(handover::Reader& in);
 
  private:
   bool Refuses(const PullRequest& request, std::string& status);

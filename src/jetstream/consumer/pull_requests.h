@@ -7,6 +7,8 @@
 #include <string>
 #include <string_view>
 
+#include "handover/fields.h"
+
 namespace martlet::jetstream {
 
 /// Times are nanoseconds since 1970; 0: none.
@@ -30,6 +32,8 @@ struct PullRequest {
 
   /// "Nats-Pending-Messages: 1\r\nNats-Pending-Bytes: 0\r\n"
   std::string Rest() const;
+  void Export(handover::Writer& out) const;
+  void Import(handover::Reader& in);
 };
 
 /// Reads the text of a request. Returns the fault, or an empty text. Source: reference

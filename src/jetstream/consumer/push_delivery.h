@@ -48,6 +48,9 @@ class PushDelivery {
   /// Counts a message that was sent, and asks for flow control if that is due.
   void OnSent(int64_t bytes, int64_t now_ns);
 
+  void Export(handover::Writer& out) const;
+  void Import(handover::Reader& in);
+
  private:
   /// Keeps its place in EngineContext::flows_on_links. Returns its share of the link in bytes.
   int64_t SetWaiting(bool waits);

@@ -7,6 +7,8 @@
 #include <string_view>
 #include <utility>
 
+#include "handover/fields.h"
+
 namespace martlet::jetstream {
 
 /// Flow control: a window of bytes that grows with each answer. Pure.
@@ -68,6 +70,9 @@ class FlowWindow {
     request_.clear();
     return true;
   }
+
+  void Export(handover::Writer& out) const;
+  void Import(handover::Reader& in, uint64_t now_ms);
 
  private:
   static constexpr int64_t kFirstBytes = int64_t{2} << 20;

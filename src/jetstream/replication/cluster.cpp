@@ -113,6 +113,7 @@ void Cluster::OnTick() {
   constexpr uint64_t kStartTicks = 10;
   if (engine_.closes) return;
   ArmTick();
+  if (engine_.is_loading) return;
   ++ticks_;
   if (!is_started_) {
     router_.Retry();
@@ -195,8 +196,8 @@ void Cluster::OnMetaLeader() {
   }
 }
 
-void Cluster::HandOver() {
-  if (std::exchange(hands_over_, true) || !is_started_) return;
+void Cluster::HandOver(bool on) {
+  if (std::exchange(hands_over_, on) == on || !is_started_) return;
   status_is_outdated_ = true;
   for (const auto& [key, replica] : replicas_) replica->Poke();
   WantMetaWork();

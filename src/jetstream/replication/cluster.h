@@ -39,8 +39,10 @@ class Cluster final : private raft::Surroundings {
 
   EngineContext& engine() const { return engine_; }
   ServerId self() const { return membership_.server; }
-  /// Another one after each start.
+  /// Another one after each start, which tells the others that its replicas in memory are gone.
   uint64_t run() const { return run_; }
+  /// After an upgrade they are not. Before the first Work().
+  void ContinueRun(uint64_t run) { run_ = run; }
   uint64_t uptime_ms() const { return uptime_ms_; }
   /// The longest that this server or a connected one wants.
   uint64_t TickMs() const;
@@ -66,7 +68,8 @@ class Cluster final : private raft::Surroundings {
   void Work();
   void OnSettings();
   void OnAccountChanged(const std::string& account);
-  void HandOver();
+  /// False: it may lead again.
+  void HandOver(bool on);
   bool hands_over() const { return hands_over_; }
   /// Whether it leads no group that another server could.
   bool has_handed_over() const;
@@ -144,7 +147,7 @@ class Cluster final : private raft::Surroundings {
 
   EngineContext& engine_;
   const Membership membership_;
-  const uint64_t run_;
+  uint64_t run_;
   std::optional<raft::Node> node_;
   base::Fibers writer_{[this] { engine_.host.WantWork(); }};
   MetaGroup meta_{*this};

@@ -11,6 +11,7 @@
 #include "jetstream/replication/replica.h"
 #include "jetstream/strand.h"
 #include "jetstream/stream/stream.h"
+#include "jetstream/upgrade/engine_handover.h"
 
 namespace martlet::jetstream {
 
@@ -50,6 +51,7 @@ void Leadership::TryToBegin() {
     return;
   }
   RecallRemovedIds();
+  strand_.engine.handover->Resume(*strand_.stream);
   if (replica_.has_other_voters()) {
     strand_.host.Report(base::LogLevel::kInfo,
                         "JetStream cluster new stream leader for '" + replica_.key().Label() + "'");

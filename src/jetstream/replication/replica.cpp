@@ -9,7 +9,8 @@
 
 namespace martlet::jetstream {
 
-Replica::Replica(Cluster& cluster, Strand& strand, std::unique_ptr<ReplicaStore> store)
+Replica::Replica(Cluster& cluster, Strand& strand, std::unique_ptr<ReplicaStore> store,
+                 std::optional<std::string_view> exported)
     : files(*this, cluster, strand),
       damage(*this, cluster, strand),
       watch(*this, cluster, strand),
@@ -26,7 +27,7 @@ Replica::Replica(Cluster& cluster, Strand& strand, std::unique_ptr<ReplicaStore>
   cluster_.Add(*this);
   List();
   store_->CountUsage(true);
-  OpenGroup();
+  OpenGroup(exported);
 }
 
 Replica::~Replica() {
@@ -45,13 +46,14 @@ void Replica::List() {
   strand_.engine.directory.CatalogOf(key_.account).List(store_->config(), store_->created_ns());
 }
 
-void Replica::OpenGroup() {
+void Replica::OpenGroup(std::optional<std::string_view> exported) {
   const MemberRecord& member = store_->head().member;
   group_ = &cluster_.node().Open({.id = member.group,
                                   .self = member.id,
                                   .start = member.position(),
                                   .in_memory = store_->files() == nullptr,
-                                  .on_change = [this] { OnGroupChanged(); }});
+                                  .on_change = [this] { OnGroupChanged(); },
+                                  .exported = exported});
   is_malformed_ = false;
   damage.OnGroupOpened();
   watch.OnGroupOpened();

@@ -4,7 +4,9 @@
 #include <algorithm>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
+#include <string_view>
 
 #include "base/fiber.h"
 #include "jetstream/context.h"
@@ -30,8 +32,10 @@ namespace martlet::jetstream {
 /// Thread:    that of the engine. What may wait runs in the turn of its strand.
 class Replica {
  public:
-  /// REQUIRES: the store is loaded, and its files name the member.
-  Replica(Cluster& cluster, Strand& strand, std::unique_ptr<ReplicaStore> store);
+  /// REQUIRES: the store is loaded, and its files name the member. For `exported` see
+  /// raft::GroupOptions.
+  Replica(Cluster& cluster, Strand& strand, std::unique_ptr<ReplicaStore> store,
+          std::optional<std::string_view> exported = {});
   ~Replica();
   Replica(const Replica&) = delete;
   Replica& operator=(const Replica&) = delete;
@@ -98,7 +102,7 @@ class Replica {
  private:
   // Each turn looks at what is due.
   void OnTimer() { timer_at_ = kNotDue; }
-  void OpenGroup();
+  void OpenGroup(std::optional<std::string_view> exported = {});
   void OnGroupChanged();
   void Follow();
   /// Returns when it should be called again.

@@ -11,6 +11,7 @@
 #include "jetstream/replication/replica.h"
 #include "jetstream/strand.h"
 #include "jetstream/stream/stream_loader.h"
+#include "jetstream/upgrade/keep_memory.h"
 
 namespace martlet::jetstream {
 namespace {
@@ -39,6 +40,7 @@ class ReplicaSync {
         peer_(assignment_ == nullptr ? nullptr : assignment_->On(cluster.self())) {}
 
   Synced Run() {
+    if (!strand_.replica) ResumeReplica(cluster_, strand_);
     if (!cluster_.meta().has_state()) return strand_.replica ? Synced::kLater : Later();
     if (strand_.replica) {
       const Synced synced = FollowWith(*strand_.replica);
@@ -230,8 +232,14 @@ std::string LoadReplica(Cluster& cluster, Strand& strand, StreamRecord record,
   }
   // After a failed sync only the page cache has the newer copy, and the log is about to rely on it.
   if (!files->copies_agree() && !files->SaveOnce(record)) return strand.disk->error();
+  const KeptStream* const kept = FindKept(strand, record);
+  if (kept != nullptr) ResumeConsumers(*kept, record);
   auto store = std::make_unique<ReplicaStore>(strand, std::move(record), std::move(files));
   if (!store->Load()) return strand.disk->error();
+  if (kept != nullptr) {
+    ResumeIds(*kept, *store);
+    ForgetKept(strand);
+  }
   if (strand.stream != nullptr) SetAside(strand);
   strand.SetReplica(std::make_unique<Replica>(cluster, strand, std::move(store)));
   cluster.WantSync(strand.replica->key());

@@ -115,7 +115,8 @@ void StreamSources::StoreFetched() {
 }
 
 void StreamSources::Fetch() {
-  if (!stream_.storage().failed()) idle_.Drain([](SourceFeed& feed) { feed.Fetch(); });
+  if (stream_.storage().failed() || context_.engine.is_held) return;
+  idle_.Drain([](SourceFeed& feed) { feed.Fetch(); });
 }
 
 Copied StreamSources::Copy(const store::StoredMessage& original, std::string_view subject,

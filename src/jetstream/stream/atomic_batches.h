@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "handover/fields.h"
 #include "jetstream/api_error.h"
 #include "jetstream/context.h"
 #include "jetstream/stream/open_batches.h"
@@ -42,6 +43,10 @@ class AtomicBatches {
   std::vector<std::string> Expire(uint64_t now_ms);
   void Clear();
   uint64_t next_timeout_ms() const { return open_.next_timeout_ms(); }
+
+  /// Leaves out the batches that do not fit into `bytes_left`, which it reduces.
+  void Export(handover::Writer& out, size_t& bytes_left) const;
+  void Import(handover::Reader& in, uint64_t now_ms);
 
  private:
   static constexpr int64_t kMessagesMax = 1000;

@@ -35,6 +35,16 @@ class Duplicates {
     ids_->by_id.emplace(ids_->by_time.back().id, &ids_->by_time.back());
   }
 
+  /// Calls `visit(id, sequence, time_ns)` for each that Find() would find, the oldest first.
+  template <class Visit>
+  void ForEach(int64_t now_ns, Visit&& visit) const {
+    if (ids_ == nullptr) return;
+    for (const Entry& entry : ids_->by_time) {
+      if (!IsOld(entry, now_ns) && ids_->by_id.at(entry.id) == &entry)
+        visit(entry.id, entry.sequence, entry.time_ns);
+    }
+  }
+
   int64_t next_expiry_ns() const {
     return ids_ == nullptr ? kNever : After(ids_->by_time.front().time_ns, window_ns_);
   }

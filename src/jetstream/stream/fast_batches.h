@@ -11,6 +11,7 @@
 
 #include <absl/functional/function_ref.h>
 
+#include "handover/fields.h"
 #include "jetstream/api_error.h"
 #include "jetstream/stream/open_batches.h"
 
@@ -83,6 +84,9 @@ class FastBatches {
   void Expire(uint64_t now_ms);
   void Clear() { open_.Clear(); }
   uint64_t next_timeout_ms() const { return open_.next_timeout_ms(); }
+
+  void Export(handover::Writer& out) const;
+  void Import(handover::Reader& in, uint64_t now_ms);
 
  private:
   struct Batch {

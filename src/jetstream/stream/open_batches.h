@@ -84,6 +84,12 @@ class OpenBatches {
     entries_.clear();
   }
 
+  /// Calls `each(id, batch)`, for the least recently used one first.
+  template <class Each>
+  void ForEach(Each each) const {
+    for (const Entry& entry : entries_) each(entry.id, entry.batch);
+  }
+
   size_t size() const { return entries_.size(); }
   /// UINT64_MAX if no batch is open.
   uint64_t next_timeout_ms() const {

@@ -105,14 +105,14 @@ void Stream::EndTurn() {
   storage_.EndTurn();
 }
 
-std::string Stream::Load() {
+std::string Stream::Load(const std::vector<ConsumerRecord>& consumers) {
   const std::string label = "stream '" + Label() + "'";
   const int64_t began = context_.now();
   if (!storage_.Load()) {
     return storage_.damage().locked ? "a block is encrypted with another key, or was changed"
                                     : context_.disk->error();
   }
-  if (std::string error = TakeOver({}); !error.empty()) return error;
+  if (std::string error = TakeOver(consumers); !error.empty()) return error;
   const std::chrono::nanoseconds took(context_.now() - began);
   context_.host.Report(base::LogLevel::kInfo,
                        "  Restored " + std::to_string(log_.state().messages) + " messages for " +

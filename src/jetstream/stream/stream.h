@@ -72,9 +72,9 @@ class Stream {
   const StreamSources& sources() const { return sources_; }
 
   /// Takes messages and consumers from the files. Once, after a start. Returns an empty text, or
-  /// why it cannot read all of them; the stream must not be used then.
-  std::string Load();
-  /// The same for a stream that came with its log. Without files `consumers` are its consumers.
+  /// why it cannot read all of them; the stream must not be used then. `consumers` have no files.
+  std::string Load(const std::vector<ConsumerRecord>& consumers);
+  /// The same for a stream that came with its log.
   std::string TakeOver(const std::vector<ConsumerRecord>& consumers);
   /// After that: the id of a message that an earlier leader has stored and removed.
   void RecallRemovedId(std::string_view id, uint64_t sequence, int64_t time_ns) {
@@ -148,6 +148,8 @@ class Stream {
   void OnInterestLost(store::SubjectFilter filter, uint64_t from);
 
  private:
+  friend class StreamMemory;
+
   void Replicate(const Operation& operation);
   void Configure();
   void Recall();

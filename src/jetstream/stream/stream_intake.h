@@ -38,6 +38,10 @@ class StreamIntake {
   /// What would become of the message. It changes nothing.
   proto::StreamTrial Try(const Incoming& message);
 
+  /// Its open batches; see AtomicBatches::Export().
+  void Export(handover::Writer& out, size_t& bytes_left) const;
+  void Import(handover::Reader& in);
+
  private:
   void OnPublish(const Incoming& message);
   void OnAtomicBatch(std::string_view id, const Incoming& message);

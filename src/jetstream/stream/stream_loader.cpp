@@ -5,13 +5,18 @@
 #include <utility>
 
 #include "jetstream/account.h"
+#include "jetstream/replication/cluster.h"
 #include "jetstream/replication/replica_sync.h"
 #include "jetstream/strands.h"
 #include "jetstream/stream/stream_files.h"
+#include "jetstream/upgrade/keep_memory.h"
+#include "jetstream/upgrade/kept_memory.h"
+#include "jetstream/upgrade/kept_stream.h"
 
 namespace martlet::jetstream {
 
 void StreamLoader::LoadAll() {
+  ReadKept();
   Directory& directory = engine_.directory;
   store::Disk& disk = *engine_.disk;
   const auto find = [&](Directory::IdsByShard& by_shard) {
@@ -26,9 +31,80 @@ void StreamLoader::LoadAll() {
   for (const std::string& id : directory.TakeIds(engine_.shard, find)) Load(id, nullptr);
 }
 
+void StreamLoader::ReadKept() {
+  const std::string lost = engine_.kept == nullptr ? std::string() : engine_.kept->Read();
+  if (lost.empty()) return;
+  engine_.host.Report(base::LogLevel::kError,
+                      "JetStream has lost streams in memory in the upgrade: " + lost);
+}
+
+void StreamLoader::LoadKept() {
+  if (engine_.kept == nullptr) return;
+  ReadKept();
+  const uint64_t run = std::exchange(engine_.kept->run, 0);
+  if (engine_.cluster != nullptr && run != 0) engine_.cluster->ContinueRun(run);
+  size_t streams = 0;
+  uint64_t messages = 0;
+  for (const KeptStream* const kept : engine_.kept->List()) {
+    if (!kept->record) continue;
+    const StreamKey key = {kept->account, kept->name};
+    const uint64_t own = kept->totals.messages;
+    if (!LoadFromMemory(key.account, key.name)) continue;
+    ++streams;
+    messages += own;
+  }
+  if (streams == 0) return;
+  engine_.host.Report(base::LogLevel::kInfo, "  Kept " + std::to_string(messages) +
+                                                 " messages of " + std::to_string(streams) +
+                                                 " streams in memory");
+}
+
+bool StreamLoader::LoadFromMemory(const std::string& account, const std::string& name) {
+  const KeptStream* const kept = engine_.kept->Find(account, name);
+  if (kept == nullptr || !kept->record) return false;
+  const auto lose = [&](const std::string& why) {
+    engine_.kept->Take(account, name);
+    engine_.host.Report(base::LogLevel::kError, "JetStream has lost stream '" + account + " > " +
+                                                    name + "' in the upgrade: " + why);
+    return false;
+  };
+  const StreamRecord& record = *kept->record;
+  if (!IsAssetName(name) || record.config.name != name || record.created_ns != kept->created_ns ||
+      engine_.directory.ShardOf(account, name) != engine_.shard) {
+    return lose("its record is invalid");
+  }
+  if (record.replica) {
+    Cluster* const cluster = engine_.cluster;
+    if (cluster == nullptr) return lose("it is a replica, and this server is in no cluster");
+    // If the log of the cluster cannot be read yet, this resumes the replica later.
+    cluster->WantSync({account, name});
+    Strand& strand = engine_.strands->Of(account, name);
+    if (cluster->is_started() && strand.replica == nullptr) ResumeReplica(*cluster, strand);
+    return strand.replica != nullptr;
+  }
+  Account* const owner = engine_.find_account(account);
+  if (owner == nullptr || !owner->enabled()) {
+    if (owner == nullptr || !owner->is_known()) engine_.host.WantAccount(account, true);
+    AddClosed(account, {{}, name});
+    engine_.directory.CatalogOf(account).Hold(name, record.config.subjects);
+    return false;
+  }
+  if (owner->catalog().Find(name).config != nullptr) return lose("another one has its name");
+  const std::string error = owner->Restore(engine_.strands->Of(account, name), record, nullptr);
+  return error.empty() || lose(error);
+}
+
 void StreamLoader::AddClosed(const std::string& account, Closed stream) {
   ++engine_.directory.closed_streams;
   closed_[account].push_back(std::move(stream));
+}
+
+void StreamLoader::Withdraw() {
+  for (const auto& [account, streams] : std::exchange(closed_, {})) {
+    for (const Closed& stream : streams)
+      engine_.directory.CatalogOf(account).DropClaim(stream.name);
+    engine_.directory.closed_streams -= std::ssize(streams);
+  }
 }
 
 void StreamLoader::LoadClosed(const std::string& account) {
@@ -39,7 +115,7 @@ void StreamLoader::LoadClosed(const std::string& account) {
     Strand& strand = engine_.strands->Of(account, stream.name);
     strand.ExpectFiles();
     strand.Post([this, id = stream.id](Strand& turn) {
-      Load(id, &turn);
+      id.empty() ? (void)LoadFromMemory(turn.account_name, turn.name) : Load(id, &turn);
       if (engine_.find_account(turn.account_name)->enabled()) {
         engine_.directory.CatalogOf(turn.account_name).DropClaim(turn.name);
       }

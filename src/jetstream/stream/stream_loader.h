@@ -1,4 +1,4 @@
-// Brings the streams on disk into their accounts.
+// Brings the streams on disk, and those that an upgrade has kept in memory, into their accounts.
 #pragma once
 
 #include <cstddef>
@@ -22,7 +22,7 @@ namespace martlet::jetstream {
 class StreamLoader {
  public:
   struct Closed {
-    std::string id;
+    std::string id;  // empty: it is in EngineContext::kept
     std::string name;
   };
 
@@ -30,12 +30,16 @@ class StreamLoader {
 
   /// Once, at the start, outside of any turn. REQUIRES: there is a disk.
   void LoadAll();
+  /// After that, also without a disk: the streams in memory that the engine before has kept.
+  void LoadKept();
   void AddClosed(const std::string& account, Closed stream);
   /// The account has JetStream now.
   void LoadClosed(const std::string& account);
   bool has_closed(const std::string& account) const { return closed_.contains(account); }
   /// A stream that was loaded is offline until its files can be read again.
   void RetryLater(const OfflineStream& stream) { KeepOffline(stream, {}); }
+  /// Forgets the closed streams, which the next engine will find again.
+  void Withdraw();
   /// Whether streams of LoadClosed() are still on their way.
   bool is_loading() const { return loading_ > 0; }
 
@@ -45,6 +49,9 @@ class StreamLoader {
   /// An empty `id` stands for the list of all streams. `turn` is null during the start. A failure
   /// for the `known_reason` is not logged again.
   void Load(const std::string& id, Context* turn, const std::string& known_reason = {});
+  void ReadKept();
+  /// Returns whether it runs now.
+  bool LoadFromMemory(const std::string& account, const std::string& name);
   std::optional<OfflineStream> TryList();
   /// `moves` says that it was not tried, because it needs the turn of its name.
   std::optional<OfflineStream> TryOne(const std::string& id, Context* turn, bool is_retry,

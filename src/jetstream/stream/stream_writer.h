@@ -38,6 +38,8 @@ class StreamWriter {
   void RecallId(std::string_view id, uint64_t sequence, int64_t time_ns);
   /// After a start: the id of the last message.
   void RecallLastId(std::string_view id) { last_id_ = id; }
+  const Duplicates& duplicates() const { return duplicates_; }
+  const std::string& last_id() const { return last_id_; }
 
   /// The subject after the stream's transform: the argument, or valid until the next call.
   std::string_view StoredSubject(std::string_view subject);

@@ -101,4 +101,27 @@ size_t RemoteUrls::Discover(const UrlsCame& event, base::Random& random) {
   return unusable;
 }
 
+void RemoteUrls::Export(handover::Writer& out) const {
+  const handover::Writer::Group group(out);
+  std::vector<std::string> addresses;
+  addresses.reserve(discovered_.size());
+  for (const base::Url& url : discovered_) addresses.push_back(url.host);
+  out.Texts(addresses);
+  out.Text(current_.host);
+}
+
+void RemoteUrls::Import(handover::Reader& in, base::Random& random) {
+  handover::Reader fields = in.Group();
+  const std::vector<std::string> addresses = fields.Texts();
+  Discover({.urls = addresses, .websocket_urls = addresses}, random);
+  const std::string_view last = fields.Text();
+  size_t at = 0;
+  for (const std::vector<base::Url>* const urls : {&discovered_, &configured_}) {
+    for (const base::Url& url : *urls) {
+      if (url.host == last) next_ = at;
+      ++at;
+    }
+  }
+}
+
 }  // namespace martlet::leaf

@@ -9,6 +9,7 @@
 
 #include "base/random.h"
 #include "base/url.h"
+#include "handover/fields.h"
 #include "leaf/events.h"
 
 namespace martlet::leaf {
@@ -31,6 +32,10 @@ class RemoteUrls {
   std::vector<std::string> TlsHosts() const;
   /// Replaces the discovered addresses. Returns the number of those that are not usable.
   size_t Discover(const UrlsCame& event, base::Random& random);
+
+  void Export(handover::Writer& out) const;
+  /// The next attempt goes to the address of the last one, so that a leaf returns to its hub.
+  void Import(handover::Reader& in, base::Random& random);
 
  private:
   void Order(std::vector<base::Url>& urls, base::Random& random) const;

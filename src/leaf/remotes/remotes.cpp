@@ -7,6 +7,7 @@
 #include "base/go_text.h"
 #include "base/leaf_remote.h"
 #include "cluster/dialing.h"
+#include "cluster/exported_values.h"
 #include "cluster/route_url.h"
 
 namespace martlet::leaf {
@@ -307,6 +308,49 @@ void Remotes::SetBarsLeaders(Remote& remote, bool bars, Actions& out) {
   const int count = barred_[account] += bars ? 1 : -1;
   if (count == 0) barred_.erase(account);
   if (count == (bars ? 1 : 0)) out.emplace_back(cluster::BarLeaders{account, bars});
+}
+
+// An upgrade -------------------------------------------------------------------------------------
+
+void Remotes::Export(uint64_t now_ms, handover::Writer& out) const {
+  const handover::Writer::Group group(out);
+  out.Number(now_ms);
+  const handover::Writer::Group all(out);
+  for (const RemoteId id : order_) {
+    const Remote& remote = remotes_.at(id);
+    const handover::Writer::Group one(out);
+    remote.urls.Export(out);
+    out.Flag(remote.is_first);
+    out.Number(remote.failures);
+    out.Flag(remote.file_failed);
+    out.Number(remote.is_up ? now_ms : remote.down_since_ms);
+    out.Text(remote.error);
+    out.Flag(remote.bars_leaders);
+  }
+}
+
+void Remotes::Import(handover::Reader& in, const Options& options, uint64_t now_ms, Actions& out) {
+  stopped_ = true;  // so that Configure() dials nobody
+  Actions logged_before;
+  Configure(options, now_ms, logged_before);
+  stopped_ = false;
+  handover::Reader fields = in.Group();
+  const cluster::TimeShift times(fields.Number(), now_ms);
+  handover::Reader all = fields.Group();
+  for (const RemoteId id : order_) {
+    Remote& remote = remotes_.at(id);
+    handover::Reader one = all.Group();
+    if (remote.options->disabled) continue;
+    remote.urls.Import(one, random_);
+    remote.is_first = one.Flag();
+    remote.failures = one.Number();
+    remote.file_failed = one.Flag();
+    remote.down_since_ms = times.ReadPast(one);
+    remote.error = one.Text();
+    SetBarsLeaders(remote, one.Flag(), out);
+    Wait(remote, now_ms);
+  }
+  if (all.more()) in.Fail("there are more remotes than in the configuration");
 }
 
 // Look-ups ---------------------------------------------------------------------------------------

@@ -14,6 +14,7 @@
 #include "base/random.h"
 #include "cluster/alarms.h"
 #include "cluster/events.h"
+#include "handover/fields.h"
 #include "leaf/events.h"
 #include "leaf/remotes/accepted_links.h"
 #include "leaf/remotes/actions.h"
@@ -44,6 +45,11 @@ class Remotes {
   void Configure(const Options& options, uint64_t now_ms, Actions& out);
   /// Ends all attempts and begins no more. Links stay.
   void Stop(Actions& out);
+  /// Links are not handed over, but what each remote has learned is.
+  void Export(uint64_t now_ms, handover::Writer& out) const;
+  /// For a new one, with the options of the exported one. All remotes are due at once, and are
+  /// dialled by the next Configure() or OnTimer(). `out` gets the bars to leaders again.
+  void Import(handover::Reader& in, const Options& options, uint64_t now_ms, Actions& out);
 
   void OnCredentials(CredentialsRead event, uint64_t now_ms, Actions& out);
   void OnResolved(const cluster::Resolved& event, uint64_t now_ms, Actions& out);

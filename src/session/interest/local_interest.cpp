@@ -14,6 +14,14 @@ namespace martlet::session {
 using subject::Filter;
 using subject::ShardSet;
 
+namespace {
+
+Announcement AnnouncementOf(const Filter& filter, uint32_t weight) {
+  return {filter.account(), filter.text(), filter.queue(), weight};
+}
+
+}  // namespace
+
 uint32_t AnnouncedWeight(const Filter& filter) {
   if (!filter.queued()) return uint32_t{filter.Shards() != 0};
   return filter.queue() == kPrivateGroup ? 0 : filter.TotalMembers();
@@ -86,19 +94,10 @@ void LocalInterest::Look(Filter& pinned) {
   if (its_table == nullptr) return Unpin(pinned);
   Table& table = *its_table;
   const auto found = table.places.find(&pinned);
-  if (found == table.places.end()) {
-    if (weight == 0) return Unpin(pinned);
-    table.places.emplace(&pinned, static_cast<uint32_t>(table.entries.size()));
-    table.entries.push_back({&pinned, weight});
-    table.sum.Add(pinned.text(), pinned.queue(), weight);
-    // nats-server, where it remembers who matches a subject, adds a new group there as one member,
-    // whatever its weight; only another weight makes it count. Its own servers tell every step.
-    if (weight > 1 && !walking_) Tell(pinned, 1);
-    return Tell(pinned, weight);
-  }
+  if (found == table.places.end()) return Enter(table, pinned, weight);
   Entry& entry = table.entries[found->second];
   if (entry.weight != weight) {
-    Tell(pinned, weight);
+    Tell(AnnouncementOf(pinned, weight));
     table.sum.Remove(pinned.text(), pinned.queue(), entry.weight);
     entry.weight = weight;
     if (weight == 0) {
@@ -108,6 +107,28 @@ void LocalInterest::Look(Filter& pinned) {
     }
   }
   Unpin(pinned);
+}
+
+// For a filter that has no entry. Takes over the pin.
+void LocalInterest::Enter(Table& table, Filter& pinned, uint32_t weight) {
+  const bool inherits = table.inherited != nullptr;
+  const uint32_t told = inherits ? table.inherited->Take(pinned.text(), pinned.queue()) : 0;
+  if (weight != told) {
+    // nats-server, where it remembers who matches a subject, adds a new group there as one member,
+    // whatever its weight; only another weight makes it count. Its own servers tell every step.
+    if (told == 0 && weight > 1 && (!walking_ || inherits)) Tell(AnnouncementOf(pinned, 1));
+    Tell(AnnouncementOf(pinned, weight));
+    if (told != 0) table.sum.Remove(pinned.text(), pinned.queue(), told);
+    if (weight != 0) table.sum.Add(pinned.text(), pinned.queue(), weight);
+  } else if (weight != 0) {
+    for (const Newcomer& newcomer : newcomers_) {
+      if (newcomer.route->Carries(pinned.account()))
+        newcomer.route->Tell(AnnouncementOf(pinned, weight));
+    }
+  }
+  if (weight == 0) return Unpin(pinned);
+  table.places.emplace(&pinned, static_cast<uint32_t>(table.entries.size()));
+  table.entries.push_back({&pinned, weight});
 }
 
 void LocalInterest::OnPeerInterest(const PeerInterest& interest) {
@@ -120,10 +141,19 @@ void LocalInterest::OnPeerInterest(const PeerInterest& interest) {
   for (RouteInterest* route : routes_) route->TellDownlink(sum);
 }
 
-void LocalInterest::Tell(const Filter& filter, uint32_t weight) {
+void LocalInterest::Tell(const Announcement& announcement) {
   for (RouteInterest* route : routes_) {
-    if (route->Carries(filter.account())) route->Tell(filter, weight);
+    if (route->Carries(announcement.account)) route->Tell(announcement);
   }
+}
+
+void LocalInterest::Visit(const Table& table, absl::FunctionRef<void(const Announcement&)> each) {
+  for (const Entry& entry : table.entries) each(AnnouncementOf(*entry.filter, entry.weight));
+  if (table.inherited != nullptr) table.inherited->ForEach(each);
+}
+
+void LocalInterest::ForEach(absl::FunctionRef<void(const Announcement&)> each) const {
+  for (const auto& [account, table] : tables_) Visit(table, each);
 }
 
 void LocalInterest::Erase(Table& table, uint32_t place) {
@@ -152,13 +182,24 @@ void LocalInterest::Join(RouteInterest& route) {
   if (std::find(routes_.begin(), routes_.end(), &route) == routes_.end()) {
     routes_.push_back(&route);
   }
+  AddNewcomer(route);
+  if (!known) BeginWalk();
+}
+
+// The tables of accounts that it still carries stay, so that the peer hears of what leaves them.
+void LocalInterest::JoinAgain(RouteInterest& route) {
+  DropTablesOfNobody();
+  AddNewcomer(route);
+  BeginWalk();
+}
+
+void LocalInterest::AddNewcomer(RouteInterest& route) {
   std::erase_if(newcomers_, [&](const Newcomer& newcomer) { return newcomer.route == &route; });
   Newcomer newcomer{&route, {}};
   for (const auto& [account, table] : tables_) {
     if (route.Carries(account)) newcomer.missing.emplace(account, table.entries.size());
   }
   newcomers_.push_back(std::move(newcomer));
-  if (!known) BeginWalk();
 }
 
 void LocalInterest::Leave(RouteInterest& route) {
@@ -220,7 +261,21 @@ bool LocalInterest::ContinueWalk() {
     if (context_.index.TryPin(filter)) Look(filter);
   });
   walking_ = walk_from_ != 0;
+  if (!walking_) WithdrawInherited();
   return walking_;
+}
+
+// What the walk has not found is gone. These are few, because clients keep their subscriptions.
+void LocalInterest::WithdrawInherited() {
+  for (auto& [account, table] : tables_) {
+    const std::unique_ptr<InheritedInterest> gone = std::move(table.inherited);
+    if (gone == nullptr) continue;
+    InterestSum& sum = table.sum;
+    gone->ForEach([&](const Announcement& told) {
+      sum.Remove(told.subject, told.queue, told.weight);
+      Tell({told.account, told.subject, told.queue, 0});
+    });
+  }
 }
 
 bool LocalInterest::ContinueNewcomers() {
@@ -231,7 +286,7 @@ bool LocalInterest::ContinueNewcomers() {
       const std::vector<Entry>& entries = tables_.at(account).entries;
       for (; missing > 0 && left > 0; --left) {
         const Entry& entry = entries[--missing];
-        newcomer.route->Tell(*entry.filter, entry.weight);
+        newcomer.route->Tell(AnnouncementOf(*entry.filter, entry.weight));
       }
       done = done && missing == 0;
     }
@@ -244,6 +299,38 @@ bool LocalInterest::ContinueNewcomers() {
     return true;
   });
   return !newcomers_.empty();
+}
+
+void LocalInterest::Export(handover::Writer& out) const {
+  const handover::Writer::Group all(out);
+  for (const auto& [account, table] : tables_) {
+    const handover::Writer::Group one(out);
+    out.Number(account);
+    const handover::Writer::Group entries(out);
+    Visit(table, [&](const Announcement& told) { InheritedInterest::Export(told, out); });
+  }
+}
+
+void LocalInterest::Import(handover::Reader& in) {
+  for (handover::Reader all = in.Group(); all.more();) {
+    handover::Reader one = all.Group();
+    const AccountId account = context_.accounts.Read(one);
+    Table& table = tables_[account];
+    if (table.inherited != nullptr) return one.Fail("an account's interest is listed twice");
+    table.inherited = std::make_unique<InheritedInterest>(account, one.Group());
+    table.inherited->ForEach(
+        [&](const Announcement& told) { table.sum.Add(told.subject, told.queue, told.weight); });
+  }
+}
+
+void LocalInterest::Inherit(RouteInterest& route) { routes_.push_back(&route); }
+
+void LocalInterest::FinishImport() {
+  DropTablesOfNobody();
+  for (RouteInterest* route : routes_) {
+    if (!route->told_all()) AddNewcomer(*route);
+  }
+  if (!routes_.empty()) BeginWalk();
 }
 
 }  // namespace martlet::session

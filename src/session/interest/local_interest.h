@@ -10,10 +10,12 @@
 #include <vector>
 
 #include <absl/container/flat_hash_map.h>
+#include <absl/functional/function_ref.h>
 
 #include "delivery/accounts.h"
 #include "delivery/shard_messages.h"
 #include "session/interest/downlink_sums.h"
+#include "session/interest/inherited_interest.h"
 #include "session/interest/interest_sum.h"
 #include "session/vocabulary.h"
 #include "subject/subject_index.h"
@@ -41,6 +43,10 @@ uint32_t AnnouncedWeight(const subject::Filter& local);
 ///
 /// A new route receives the whole board in pieces between turns, and receives every change
 /// immediately.
+///
+/// After an upgrade the board begins with what the previous binary has told. A walk through the
+/// index, again in pieces, matches that with the present filters, and the routes get only the
+/// differences.
 ///
 /// Thread: its shard's, always.
 /// Memory: 12 to 30 bytes for each filter of an account that some route of the shard carries; the
@@ -77,13 +83,8 @@ class LocalInterest {
   LeafBoard& leaves() { return *leaves_; }
   const DownlinkSums& downlinks() const { return downlinks_; }
 
-  /// Calls `each(filter, weight)` for every entry on the board.
-  template <class Each>
-  void ForEach(Each&& each) const {
-    for (const auto& [account, table] : tables_) {
-      for (const Entry& entry : table.entries) each(*entry.filter, entry.weight);
-    }
-  }
+  /// Calls `each` for every entry on the board.
+  void ForEach(absl::FunctionRef<void(const Announcement&)> each) const;
   /// Calls `each(account, sum)` for every account that has had an entry on the board. `sum` covers
   /// the interest sent to a route that carries the account, once that route is up to date.
   template <class Each>
@@ -93,13 +94,27 @@ class LocalInterest {
 
   // Routes of this shard.
 
-  /// The route was registered, or its accounts changed. Sends it all interest incrementally.
+  /// The route was registered, or its peer asks for a replay. Sends it all interest incrementally.
   void Join(RouteInterest& route);
+  /// The same after its accounts have changed.
+  void JoinAgain(RouteInterest& route);
   void Leave(RouteInterest& route);
   /// Whether there is more interest to send.
   bool busy() const;
   /// Continues sending; returns true while there is more to do.
   bool Continue();
+
+  // For an upgrade.
+
+  /// What the routes have been told.
+  [[gnu::cold]] void Export(handover::Writer& out) const;
+  /// REQUIRES: the shard has had no route.
+  [[gnu::cold]] void Import(handover::Reader& in);
+  /// For a route that was imported: like Join(), but nothing happens before FinishImport().
+  [[gnu::cold]] void Inherit(RouteInterest& route);
+  /// REQUIRES: the subscriptions that stay are in the index, on all shards. Until now no shard has
+  /// announced them to this one.
+  [[gnu::cold]] void FinishImport();
 
  private:
   struct Entry {
@@ -111,6 +126,7 @@ class LocalInterest {
     InterestSum sum;
     std::vector<Entry> entries;
     absl::flat_hash_map<const subject::Filter*, uint32_t> places;
+    std::unique_ptr<InheritedInterest> inherited;  // also in `sum`; null after the first walk
   };
   // A route that has not been told everything. Entries below the number are still missing; a hole
   // is filled with the last entry, so what moves down was told already.
@@ -125,7 +141,11 @@ class LocalInterest {
   unsigned shard_id() const;
   void Announce(subject::Filter& filter);
   void Look(subject::Filter& pinned);
-  void Tell(const subject::Filter& filter, uint32_t weight);
+  void Enter(Table& table, subject::Filter& pinned, uint32_t weight);
+  void Tell(const Announcement& announcement);
+  void AddNewcomer(RouteInterest& route);
+  void WithdrawInherited();
+  static void Visit(const Table& table, absl::FunctionRef<void(const Announcement&)> each);
   Table* TableOf(AccountId account);
   bool IsCarried(AccountId account) const;
   void Erase(Table& table, uint32_t place);

@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "delivery/accounts.h"
 #include "session/interest/peer_interest.h"
+#include "subject/subject.h"
 
 namespace martlet::session {
 
@@ -20,8 +21,8 @@ bool RemoteInterest::Add(AccountId account, std::string_view subject, std::strin
                          uint32_t weight) {
   Set& set = SetOf(queue);
   const auto known = set.find(Key{account, subject, queue});
-  InterestSum& sum = sums_[account];
   if (known != set.end()) {
+    InterestSum& sum = sums_[account];
     Filter& filter = **known;
     sum.Remove(subject, queue, filter.weight());
     sum.Add(subject, queue, weight);
@@ -30,14 +31,19 @@ bool RemoteInterest::Add(AccountId account, std::string_view subject, std::strin
     doubtful_.erase(&filter);
     return false;
   }
-  sum.Add(subject, queue, weight);
-  Filter& filter =
-      context_.index.AddRemote(context_.shard, account, subject, queue, remote_, weight);
-  set.insert(&filter);
-  if (base::Counter* const count = Count()) count->Add();
+  const Filter& filter = Insert({account, subject, queue}, weight);
   context_.outbox.TellStreams(account, subject);
   AnnouncePeerInterest(context_, filter);
   return true;
+}
+
+Filter& RemoteInterest::Insert(const Key& key, uint32_t weight) {
+  sums_[key.account].Add(key.subject, key.queue, weight);
+  Filter& filter = context_.index.AddRemote(context_.shard, key.account, key.subject, key.queue,
+                                            remote_, weight);
+  SetOf(key.queue).insert(&filter);
+  if (base::Counter* const count = Count()) count->Add();
+  return filter;
 }
 
 bool RemoteInterest::Remove(AccountId account, std::string_view subject, std::string_view queue) {
@@ -89,6 +95,28 @@ size_t RemoteInterest::RemoveDoubtful(AccountId account) {
   return RemoveIf([this, account](const Filter& filter) {
     return filter.account() == account && doubtful_.contains(&filter);
   });
+}
+
+void RemoteInterest::Export(handover::Writer& out) const {
+  const handover::Writer::Group group(out);
+  ForEach([&](const Filter& filter) {
+    out.Number(filter.account());
+    out.Text(filter.text());
+    out.Text(filter.queue());
+    out.Number(filter.weight());
+  });
+}
+
+void RemoteInterest::Import(handover::Reader& in) {
+  for (handover::Reader filters = in.Group(); filters.more();) {
+    const Key key = {context_.accounts.Read(filters), filters.Text(), filters.Text()};
+    const auto weight = static_cast<uint32_t>(filters.Number(key.queue.empty() ? 1 : kWeightMax));
+    if (weight == 0 || !subject::IsValidFilter(key.subject) ||
+        WeightOf(key.account, key.subject, key.queue) != 0) {
+      return filters.Fail("a filter of another server is invalid");
+    }
+    Insert(key, weight);
+  }
 }
 
 }  // namespace martlet::session

@@ -29,6 +29,10 @@ namespace martlet::session {
 ///             processRemoteUnsub.
 class RemoteInterest {
  public:
+  /// Of a route's filter. A draw adds up weights in 32 bits; this leaves room for 4,000 filters of
+  /// one group at the limit.
+  static constexpr uint32_t kWeightMax = 1U << 20U;
+
   /// All its filters are indexed under the number `route`. `leaf` is null for the clients of a
   /// peer.
   RemoteInterest(ShardContext& context, subject::RouteKey route, LeafPeerPointer leaf = nullptr)
@@ -108,6 +112,10 @@ class RemoteInterest {
   /// Ends the replay for an account; returns the number of wrong filters removed.
   size_t RemoveDoubtful(subject::AccountId account);
 
+  [[gnu::cold]] void Export(handover::Writer& out) const;
+  /// Notifies nobody: links and streams begin later, and then look at the index.
+  [[gnu::cold]] void Import(handover::Reader& in);
+
  private:
   struct Key {
     subject::AccountId account;
@@ -138,6 +146,7 @@ class RemoteInterest {
 
   using Set = base::SpreadSet<subject::Filter*, Hash, Equal>;
   Set& SetOf(std::string_view queue) { return queue.empty() ? plain_ : groups_; }
+  subject::Filter& Insert(const Key& key, uint32_t weight);
   void Drop(subject::Filter& filter);
   /// Null: its filters are not counted.
   base::Counter* Count() const;

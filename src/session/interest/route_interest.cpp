@@ -20,9 +20,6 @@ using base::GoQuote;
 using base::LogLevel;
 using proto::RouteOpKind;
 
-// A draw adds up weights in 32 bits; this leaves room for 4,000 filters of one group at the limit.
-constexpr uint32_t kWeightMax = 1U << 20U;
-
 // A wildcard has to be covered as it stands.
 template <class Rules>
 bool MayPass(const Rules& rules, std::string_view subject) {
@@ -43,18 +40,21 @@ void RouteInterest::Join(RouteRole& role) {
   checks_ = role.checks;
   has_origins_ = role.leaf_origins;
   has_unsub_origins_ = role.leaf_unsub_origins;
-  rank_ = checks_
-              ? static_cast<uint32_t>(base::HashBytes(route_.peer_name(), 0)) | (kLowestRank + 1)
-              : 0;
-  wanted_->set_rank(rank_);
+  SetRank();
   joined_ = true;
   context_.interest->Join(*this);
 }
 
+void RouteInterest::SetRank() {
+  rank_ = checks_
+              ? static_cast<uint32_t>(base::HashBytes(route_.peer_name(), 0)) | (kLowestRank + 1)
+              : 0;
+  wanted_->set_rank(rank_);
+}
+
 void RouteInterest::JoinAgain() {
-  context_.interest->Leave(*this);
   told_all_ = false;
-  context_.interest->Join(*this);
+  context_.interest->JoinAgain(*this);
 }
 
 void RouteInterest::Leave() {
@@ -95,19 +95,20 @@ void RouteInterest::Forget(subject::AccountId account) {
 
 const CarriedAccounts& RouteInterest::accounts() const { return route_.accounts(); }
 
-void RouteInterest::Tell(const subject::Filter& filter, uint32_t weight) {
-  if (MayPass(context_.settings->options.cluster.import, filter.text())) Write(filter, weight);
+void RouteInterest::Tell(const Announcement& announcement) {
+  if (MayPass(context_.settings->options.cluster.import, announcement.subject)) Write(announcement);
 }
 
-void RouteInterest::Write(const subject::Filter& filter, uint32_t weight) {
-  const std::string_view account = route_.accounts().NameInLine(filter.account());
+void RouteInterest::Write(const Announcement& announcement) {
+  const auto& [id, subject, queue, weight] = announcement;
+  const std::string_view account = route_.accounts().NameInLine(id);
   std::string line;
   if (weight == 0) {
-    proto::AppendRoutedUnsub(account, filter.text(), filter.queue(), line);
-  } else if (filter.queued()) {
-    proto::AppendRoutedSub(account, filter.text(), filter.queue(), weight, line);
+    proto::AppendRoutedUnsub(account, subject, queue, line);
+  } else if (!queue.empty()) {
+    proto::AppendRoutedSub(account, subject, queue, weight, line);
   } else {
-    proto::AppendRoutedSub(account, filter.text(), line);
+    proto::AppendRoutedSub(account, subject, line);
   }
   if (route_.Logs(LogLevel::kTrace)) {
     route_.Log(LogLevel::kTrace, TraceOut(std::string_view(line).substr(0, line.size() - 2)));
@@ -153,9 +154,9 @@ void RouteInterest::OnPeerPermissions(proto::SubjectLists exports) {
   if (!joined_) return;
   const proto::SubjectLists before = std::exchange(peer_exports_, std::move(exports));
   if (before == peer_exports_) return;
-  context_.interest->ForEach([&](const subject::Filter& filter, uint32_t weight) {
-    if (!Carries(filter.account()) || MayPass(before, filter.text())) return;
-    if (MayPass(peer_exports_, filter.text())) Tell(filter, weight);
+  context_.interest->ForEach([&](const Announcement& told) {
+    if (!Carries(told.account) || MayPass(before, told.subject)) return;
+    if (MayPass(peer_exports_, told.subject)) Tell(told);
   });
   std::string cursor;
   context_.interest->downlinks().Visit(cursor, SIZE_MAX, [&](const PeerInterest& sum) {
@@ -167,10 +168,10 @@ void RouteInterest::OnPermissions(const ClusterOptions& before) {
   const ClusterOptions& now = context_.settings->options.cluster;
   if (!joined_) return;
   if (!(before.import == now.import)) {
-    context_.interest->ForEach([&](const subject::Filter& filter, uint32_t weight) {
-      const bool may = MayPass(now.import, filter.text());
-      if (!Carries(filter.account()) || may == MayPass(before.import, filter.text())) return;
-      Write(filter, may ? weight : 0);
+    context_.interest->ForEach([&](Announcement told) {
+      const bool may = MayPass(now.import, told.subject);
+      if (!may) told.weight = 0;
+      if (Carries(told.account) && may != MayPass(before.import, told.subject)) Write(told);
     });
     std::string cursor;
     context_.interest->downlinks().Visit(cursor, SIZE_MAX, [&](PeerInterest sum) {
@@ -207,7 +208,7 @@ void RouteInterest::OnOperation(const proto::RouteOp& op) {
     }
     return;
   }
-  const uint32_t weight = op.has_queue ? std::clamp(op.weight, 1U, kWeightMax) : 1;
+  const uint32_t weight = op.has_queue ? std::clamp(op.weight, 1U, RemoteInterest::kWeightMax) : 1;
   RemoteInterest& wanted = op.origin.empty() ? *wanted_ : Behind(op.origin);
   if (wanted.Add(*account, op.subject, op.queues, weight))
     context_.stats.remote_subscriptions_made.Add();
@@ -301,6 +302,54 @@ void RouteInterest::Compare(const proto::InterestCheck& check, subject::AccountI
   std::string line;
   proto::WriteInterestCheck({.replay = true}, line);
   route_.SendLine(line);
+}
+
+// Upgrades ---------------------------------------------------------------------------------------
+
+void RouteInterest::WithdrawDownlinks() {
+  std::string cursor;
+  context_.interest->downlinks().Visit(cursor, SIZE_MAX, [&](PeerInterest sum) {
+    sum.weight = 0;
+    TellDownlink(sum);
+  });
+}
+
+void RouteInterest::Export(handover::Writer& out) const {
+  const handover::Writer::Group group(out);
+  for (const bool flag :
+       {checks_, has_origins_, has_unsub_origins_, has_warned_, told_all_, peer_exports_.given}) {
+    out.Flag(flag);
+  }
+  out.Texts(peer_exports_.allow);
+  out.Texts(peer_exports_.deny);
+  wanted_->Export(out);
+  const handover::Writer::Group origins(out);
+  for (const auto& [origin, wanted] : behind_) {
+    const handover::Writer::Group one(out);
+    out.Text(origin);
+    wanted->Export(out);
+  }
+}
+
+void RouteInterest::Import(handover::Reader& in) {
+  handover::Reader fields = in.Group();
+  for (bool* flag : {&checks_, &has_origins_, &has_unsub_origins_, &has_warned_, &told_all_,
+                     &peer_exports_.given}) {
+    *flag = fields.Flag();
+  }
+  peer_exports_.allow = fields.Texts();
+  peer_exports_.deny = fields.Texts();
+  SetRank();
+  wanted_->Import(fields);
+  for (handover::Reader origins = fields.Group(); origins.more();) {
+    handover::Reader one = origins.Group();
+    const std::string_view origin = one.Text();
+    if (origin.empty()) one.Fail("the interest of a leaf node has no origin");
+    Behind(origin).Import(one);
+  }
+  joined_ = true;
+  context_.interest->Inherit(*this);
+  if (checks_) context_.timers.Arm(check_timer_, InterestAudit::kPeriodMs);
 }
 
 }  // namespace martlet::session

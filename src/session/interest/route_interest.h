@@ -17,6 +17,7 @@
 #include "delivery/carried_accounts.h"
 #include "proto/route_info.h"
 #include "proto/route_parser.h"
+#include "session/interest/inherited_interest.h"
 #include "session/interest/interest_audit.h"
 #include "session/interest/peer_interest.h"
 #include "session/interest/remote_interest.h"
@@ -51,7 +52,7 @@ class RouteInterest {
   const CarriedAccounts& accounts() const;
   bool Carries(AccountId account) const { return accounts().has(account); }
   /// RS+, or RS- for a weight of 0.
-  void Tell(const subject::Filter& filter, uint32_t weight);
+  void Tell(const Announcement& announcement);
   /// LS+ or LS-, with the sum of an origin.
   void TellDownlink(const PeerInterest& sum);
   /// The peer knows everything now.
@@ -75,8 +76,15 @@ class RouteInterest {
   /// Whether LS- names its origin.
   bool has_unsub_origins() const { return has_unsub_origins_; }
 
+  /// Before Export(): no link outlasts an upgrade, so the peer must forget those that are left.
+  [[gnu::cold]] void WithdrawDownlinks();
+  [[gnu::cold]] void Export(handover::Writer& out) const;
+  /// Instead of Join(). REQUIRES: the route has its peer's name.
+  [[gnu::cold]] void Import(handover::Reader& in);
+
  private:
-  void Write(const subject::Filter& filter, uint32_t weight);
+  void Write(const Announcement& announcement);
+  void SetRank();
   void Replay();
   void SendChecks();
   void Compare(const proto::InterestCheck& check, subject::AccountId account);

@@ -3,6 +3,7 @@
 
 #include <string_view>
 
+#include "handover/fields.h"
 #include "proto/close_reason.h"
 #include "proto/connect_info.h"
 #include "session/login/client_login.h"
@@ -29,6 +30,15 @@ class ClientAdmission {
   void OnLogin(ClientSession& client, ClientLogin::Answer answer);
   /// Judges the client again after a reload.
   void OnAccessChanged(ClientSession& client);
+
+  /// For an upgrade: with the client's login, if it has one.
+  void Export(const ClientSession& client, handover::Writer& out) const;
+  /// Checks no signature and no hash, and closes nothing. REQUIRES: the client knows its listener,
+  /// and the shard has its accounts.
+  void Import(ClientSession& client, handover::Reader& in);
+  /// Before the client's first input after an upgrade: asks again what the login was waiting for,
+  /// and closes a client whose login is not valid any more or could not be restored.
+  void OnTakenOver(ClientSession& client);
 
   /// Reports an authorization violation to the log, the client and the system account, and closes.
   [[gnu::cold]] static void CloseAsUnauthorized(

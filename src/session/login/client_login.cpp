@@ -67,6 +67,8 @@ ClientLogin::Answer ClientLogin::OnConnect(proto::ConnectInfo info) {
   Merge(info.nkey, credentials_.nkey);
   Merge(info.sig, credentials_.signature);
   Merge(info.proxy_sig, credentials_.proxy_signature);
+  credentials_.proven_proxy.clear();
+  credentials_.is_nkey_proven = false;
   if (jwt_ != nullptr && info.jwt.empty()) info.jwt = jwt_->token();
   jwt_.reset();
   connect_ = std::move(info);
@@ -74,6 +76,7 @@ ClientLogin::Answer ClientLogin::OnConnect(proto::ConnectInfo info) {
 }
 
 ClientLogin::Answer ClientLogin::Judge() {
+  if (is_lost_) return Answer::kMoved;
   if (jwt_ == nullptr) ++check_;  // the answer to an earlier check does not count any more
   const auth::Directory& directory = client_.listener().directory;
   const proto::TlsFacts* const tls = client_.identity().tls();
@@ -90,8 +93,11 @@ ClientLogin::Answer ClientLogin::Judge() {
   }
   refusal_ = ReasonOf(verdict.fault);
   // A reload has taken the key of its proxy away.
-  if (!connect_ && verdict.proxy != proxy_) return Answer::kNo;
-  proxy_ = std::move(verdict.proxy);
+  if (!connect_ && verdict.proxy != proxy()) return Answer::kNo;
+  credentials_.proven_proxy = std::move(verdict.proxy);
+  if (verdict.user != nullptr && !nkey().empty() && verdict.user->options.nkey == nkey()) {
+    credentials_.is_nkey_proven = true;
+  }
   if (verdict.fault == auth::Verdict::Fault::kNone) {
     if (jwt_ != nullptr) return jwt_->Recheck();
     if (directory.takes_jwts()) return JudgeJwt();
@@ -169,7 +175,10 @@ ClientLogin::Answer ClientLogin::Accept(auth::UserPointer user) {
     int64_t room = name.empty() ? -1 : user->account.max_connections;
     if (RemoteClients* remote = client_.context().remote_clients)
       room = remote->RoomIn(account, SeatKind::kClient, room);
-    if (!seat_.Take(accounts[account], SeatKind::kClient, client_.id(), room)) return Answer::kFull;
+    if (!seat_.Take(accounts[account], SeatKind::kClient, client_.id(), room,
+                    client_.context().now_ns)) {
+      return Answer::kFull;
+    }
   }
   if (!entry_.linked() || account != account_) {
     client_.context().account_clients.Join(account, client_.id(), entry_);

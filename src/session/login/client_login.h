@@ -15,6 +15,7 @@
 #include "delivery/accounts.h"
 #include "delivery/recipient.h"
 #include "delivery/shard_messages.h"
+#include "handover/fields.h"
 #include "proto/close_reason.h"
 #include "proto/connect_info.h"
 #include "session/account_clients.h"
@@ -99,7 +100,7 @@ class ClientLogin : public delivery::Access {
   /// After the answer kNo: the reason.
   proto::CloseReason refusal() const { return refusal_; }
   /// The key of the client's trusted proxy. Empty: there is none.
-  const std::string& proxy() const { return proxy_; }
+  const std::string& proxy() const { return credentials_.proven_proxy; }
 
   /// Null: neither a JWT nor a callout decides about it.
   JwtLogin* jwt() const { return jwt_.get(); }
@@ -119,9 +120,19 @@ class ClientLogin : public delivery::Access {
   /// The key of its JWT, that key, or else the name that it has sent. Never a token.
   std::string_view claimed_user() const;
 
+  void Export(handover::Writer& out) const;
+  /// REQUIRES: it is new. If it is not settled afterwards, the client has to wait for Judge().
+  void Import(handover::Reader& in);
+  /// It cannot be restored after an upgrade: the client may do nothing, and has to be closed.
+  void MarkLost();
+  bool is_lost() const { return is_lost_; }
+  /// Whether it waits for no comparison, look-up or callout.
+  bool is_settled() const { return !connect_ && candidate_ == nullptr && !is_lost_; }
+
  private:
   friend class JwtLogin;
 
+  bool FindListedUser(std::string_view name, std::string_view password);
   bool GoesToCallout(const auth::Verdict& verdict) const;
   Answer JudgeJwt();
   Answer AskCallout(const auth::Verdict& verdict);
@@ -133,9 +144,9 @@ class ClientLogin : public delivery::Access {
   bool awaited_;
   bool begun_ = false;
   bool user_is_gone_ = false;
+  bool is_lost_ = false;
   proto::CloseReason refusal_ = proto::CloseReason::kAuthenticationFailure;
   std::string nonce_;
-  std::string proxy_;
   auth::Credentials credentials_;
   std::optional<proto::ConnectInfo> connect_;
   AccountId account_ = subject::kGlobalAccount;

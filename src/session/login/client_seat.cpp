@@ -1,6 +1,8 @@
 #include "session/login/client_seat.h"
 
+#include <algorithm>
 #include <mutex>
+#include <utility>
 
 #include "session/client/client_session.h"
 
@@ -16,17 +18,31 @@ base::LinkedList& SeatList(Account& account, SeatKind kind) {
 
 }  // namespace
 
-bool ClientSeat::Take(Account& account, SeatKind kind, uint64_t client, int64_t clients_max) {
+bool ClientSeat::Take(Account& account, SeatKind kind, uint64_t client, int64_t clients_max,
+                      uint64_t now_ns) {
   if (account_ == &account) return true;
   Leave();
   const std::lock_guard lock(account.seats_mutex);
   if (clients_max >= 0 && SeatCount(account, kind).load() >= clients_max) return false;
+  // The clocks of the shards differ by a turn, so the time alone would not keep the order.
+  const auto* const last = static_cast<const ClientSeat*>(SeatList(account, kind).First());
+  Join(account, kind, client, std::max(now_ns, last == nullptr ? 0 : last->ticket_) + 1);
+  return true;
+}
+
+void ClientSeat::Restore(Account& account, uint64_t client, uint64_t ticket) {
+  Leave();
+  const std::lock_guard lock(account.seats_mutex);
+  Join(account, SeatKind::kClient, client, ticket);
+}
+
+void ClientSeat::Join(Account& account, SeatKind kind, uint64_t client, uint64_t ticket) {
   ++SeatCount(account, kind);
-  SeatList(account, kind).PushBack(*this);
+  SeatList(account, kind).PushFront(*this);
   account_ = &account;
   client_ = client;
+  ticket_ = ticket;
   kind_ = kind;
-  return true;
 }
 
 void ClientSeat::Leave() {
@@ -41,10 +57,15 @@ std::vector<uint64_t> ClientSeat::Surplus(Account& account, SeatKind kind, int64
   std::vector<uint64_t> surplus;
   if (clients_max < 0 || SeatCount(account, kind).load() <= clients_max) return surplus;
   const std::lock_guard lock(account.seats_mutex);
-  int64_t place = 0;
+  std::vector<std::pair<uint64_t, uint64_t>> clients;  // behind their tickets
   base::LinkedList& seats = SeatList(account, kind);
   for (ListNode* node = seats.First(); node != nullptr; node = seats.Next(*node)) {
-    if (++place > clients_max) surplus.push_back(static_cast<ClientSeat*>(node)->client_);
+    const auto* const seat = static_cast<const ClientSeat*>(node);
+    clients.emplace_back(seat->ticket_, seat->client_);
+  }
+  std::sort(clients.begin(), clients.end());
+  for (auto place = static_cast<size_t>(clients_max); place < clients.size(); ++place) {
+    surplus.push_back(clients[place].second);
   }
   return surplus;
 }

@@ -48,6 +48,13 @@ class JwtLogin {
   /// Closes the client or changes its user, as the new version of its account demands.
   void OnAccountChanged(const accounts::Version* before);
 
+  /// Writes fields into the caller's group.
+  void Export(handover::Writer& out) const;
+  /// Returns false unless the client had been admitted.
+  bool Import(handover::Reader& in);
+  /// Compares an imported login with its account as that is now.
+  void OnTakenOver();
+
   /// The client's own JWT, or the default sentinel.
   const std::string& token() const { return token_; }
   /// The public key in that. Empty if it is not valid, and after a callout.
@@ -82,6 +89,7 @@ class JwtLogin {
   Stage stage_ = Stage::kRefused;
   bool is_from_callout_ = false;
   bool is_bearer_ = false;
+  bool has_missed_change_ = false;  // of its account, during an upgrade
   // That of its own JWT, or of the service. It is told of a refusal.
   std::optional<AccountId> first_account_;
   std::string token_;

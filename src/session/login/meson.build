@@ -4,5 +4,6 @@ login_sources = files(
   'client_login.cpp',
   'client_seat.cpp',
   'jwt_login.cpp',
+  'login_handover.cpp',
   'remote_clients.cpp',
 )

@@ -14,6 +14,7 @@ namespace {
 
 constexpr uint64_t kConnsRepeatMs = 30'000;  // of all servers, while an account has clients there
 constexpr uint64_t kConnsLateMs = 3'000;     // the longest that an event should take
+constexpr uint64_t kConnsValidMs = 3 * kConnsRepeatMs;
 
 constexpr SeatKind kSeatKinds[] = {SeatKind::kClient, SeatKind::kLink};
 
@@ -96,7 +97,7 @@ void RemoteClients::Ask(AccountId account, Followed& followed) {
 int64_t RemoteClients::Sum(Followed& followed, SeatKind kind, bool only_earlier) {
   // A server that has gone sends no last event, but its subscriptions leave with its routes.
   std::erase_if(followed.counts, [this](const Count& count) {
-    return context_.timers.now() > count.heard_ms + 3 * kConnsRepeatMs ||
+    return context_.timers.now() > count.until_ms ||
            context_.cache.Match(system_, "$SYS.REQ.SERVER." + count.server + ".VARZ")
                .remote.empty();
   });
@@ -106,6 +107,36 @@ int64_t RemoteClients::Sum(Followed& followed, SeatKind kind, bool only_earlier)
     sum += kind == SeatKind::kLink ? count.links : count.clients;
   }
   return sum;
+}
+
+void RemoteClients::Export(handover::Writer& out) const {
+  const uint64_t now_ms = context_.timers.now();
+  const handover::Writer::Group all(out);
+  for (const auto& [account, followed] : followed_) {
+    for (const Count& count : followed.counts) {
+      if (count.until_ms < now_ms) continue;
+      const handover::Writer::Group one(out);
+      out.Number(account);
+      out.Text(count.server);
+      out.Number(static_cast<uint64_t>(count.clients));
+      out.Number(static_cast<uint64_t>(count.links));
+      out.Number(count.until_ms - now_ms);
+    }
+  }
+}
+
+void RemoteClients::Import(handover::Reader& in) {
+  for (handover::Reader all = in.Group(); all.more();) {
+    handover::Reader one = all.Group();
+    const auto found = followed_.find(context_.accounts.Read(one));
+    Count count = {.server = std::string(one.Text()),
+                   .clients = static_cast<int64_t>(one.Number(INT32_MAX)),
+                   .links = static_cast<int64_t>(one.Number(INT32_MAX)),
+                   .until_ms = context_.timers.now() + std::min(one.Number(), kConnsValidMs)};
+    if (!auth::DecodePublicKey(count.server)) return one.Fail("a server has an invalid id");
+    if (found == followed_.end() || found->second.counts.size() >= kServersMax) continue;
+    found->second.counts.push_back(std::move(count));
+  }
 }
 
 void RemoteClients::OnMessage(const Subscription&, const Message& message,
@@ -128,7 +159,7 @@ void RemoteClients::Work() {
 }
 
 void RemoteClients::Read(std::string_view event) {
-  Count count = {.heard_ms = context_.timers.now()};
+  Count count = {.until_ms = context_.timers.now() + kConnsValidMs};
   std::string name;
   const bool is_good = auth::ClaimField::ReadAll(event, [&](auth::ClaimField& field) {
     field.TakeObject("server", [&](auth::ClaimField& server) { server.Take("id", count.server); });

@@ -39,6 +39,11 @@ class RemoteClients final : public Service {
   /// What other servers leave of the limit, for a login. Less than 0: no limit.
   int64_t RoomIn(AccountId account, SeatKind kind, int64_t clients_max);
 
+  /// What the other servers have told, so that the limits hold from the first login on.
+  void Export(handover::Writer& out) const;
+  /// REQUIRES: after Open().
+  void Import(handover::Reader& in);
+
   void OnMessage(const Subscription& subscription, const Message& message,
                  const delivery::Source& source) override;
   void Work() override;
@@ -48,7 +53,7 @@ class RemoteClients final : public Service {
     std::string server;
     int64_t clients = 0;
     int64_t links = 0;
-    uint64_t heard_ms = 0;
+    uint64_t until_ms = 0;  // then it is too old
   };
   struct Followed {
     Subscription* subscription = nullptr;

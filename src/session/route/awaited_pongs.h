@@ -5,6 +5,8 @@
 #include <deque>
 #include <utility>
 
+#include "handover/fields.h"
+
 namespace martlet::session {
 
 /// PONGs arrive in the order of the PINGs, some of which are sent for a requester. Pure.
@@ -29,6 +31,26 @@ class AwaitedPongs {
   template <class Drop>
   void Clear(Drop&& drop) {
     for (const Awaited& awaited : std::exchange(awaited_, {})) drop(awaited.asker);
+  }
+
+  void Export(handover::Writer& out) const {
+    const handover::Writer::Group group(out);
+    out.Number(sent_);
+    out.Number(got_);
+    const handover::Writer::Group all(out);
+    for (const Awaited& awaited : awaited_) {
+      out.Number(awaited.ping);
+      out.Number(awaited.asker);
+    }
+  }
+  void Import(handover::Reader& in) {
+    handover::Reader fields = in.Group();
+    sent_ = fields.Number();
+    got_ = fields.Number();
+    for (handover::Reader all = fields.Group(); all.more();) {
+      const uint64_t ping = all.Number(sent_);
+      awaited_.push_back({ping, all.Number()});
+    }
   }
 
  private:

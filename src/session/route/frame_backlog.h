@@ -5,6 +5,8 @@
 #include <cstdint>
 #include <utility>
 
+#include "handover/fields.h"
+
 namespace martlet::session {
 
 /// An upper bound, without a record for each frame. Frames have their own allowance, so that
@@ -22,6 +24,15 @@ class FrameBacklog {
     if (std::min(older_ + newer_, pending) + bytes > kBytesMax) return false;
     newer_ += bytes;
     return true;
+  }
+
+  void Export(handover::Writer& out) const {
+    const handover::Writer::Group group(out);
+    for (const uint64_t bytes : {older_, older_end_, newer_}) out.Number(bytes);
+  }
+  void Import(handover::Reader& in) {
+    handover::Reader fields = in.Group();
+    for (uint64_t* bytes : {&older_, &older_end_, &newer_}) *bytes = fields.Number();
   }
 
  private:

@@ -247,6 +247,12 @@ void RouteSession::OnParseError() {
 
 // PING and PONG: whether the peer lives, how far it is, and what it knows by now ------------------
 
+uint64_t RouteSession::PingIntervalMs() const {
+  const Options& options = context().settings->options;
+  const auto own = options.cluster.ping_interval;
+  return std::min(ToMs(own.count() > 0 ? own : options.ping_interval), kPingIntervalMaxMs);
+}
+
 // Source: docs/internals/spec/route-protocol.md section 9; reference processPingTimer, for routes.
 void RouteSession::OnPingTimer() {
   const Options& options = context().settings->options;
@@ -262,9 +268,7 @@ void RouteSession::OnPingTimer() {
   heartbeat_.OnPingSent(context().now_ns);
   awaited_pongs_.OnPingSent();
   SendPing();
-  const auto interval =
-      cluster.ping_interval.count() > 0 ? cluster.ping_interval : options.ping_interval;
-  context().timers.Arm(ping_timer_, std::min(ToMs(interval), kPingIntervalMaxMs));
+  context().timers.Arm(ping_timer_, PingIntervalMs());
 }
 
 void RouteSession::Probe() {

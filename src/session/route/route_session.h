@@ -124,6 +124,8 @@ class RouteSession final : public delivery::RouteRecipient {
   }
 
  private:
+  friend class RouteHandover;
+
   void TakeCompressed(std::string_view bytes, base::KeptMemory* memory);
   std::string_view ReadCompressed(std::string_view bytes);
   void Process();
@@ -143,6 +145,7 @@ class RouteSession final : public delivery::RouteRecipient {
 
   void RestWhileSpent();
   void OnOthersHadTurn();
+  uint64_t PingIntervalMs() const;
   void OnPingTimer();
   void SendPing();
 
@@ -172,7 +175,7 @@ class RouteSession final : public delivery::RouteRecipient {
 
   uint64_t last_active_ns_;
   uint64_t silent_since_ns_ = 0;
-  const uint64_t start_ns_;
+  uint64_t start_ns_;
   base::Timer ping_timer_ = base::Timer::Bind<&RouteSession::OnPingTimer>(this);
   base::Timer others_timer_ = base::Timer::Bind<&RouteSession::OnOthersHadTurn>(this);
 };

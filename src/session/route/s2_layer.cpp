@@ -18,4 +18,22 @@ absl::Status S2Input::ReadSome(std::string_view& bytes, uint64_t now_ns, s2::Rea
   });
 }
 
+void S2Input::Export(handover::Writer& out) const {
+  const handover::Writer::Group group(out);
+  out.Flag(active());
+  if (!active()) return;
+  const handover::Writer::Group pieces(out);
+  out.Text(reader_->Unfinished());
+  unread_.Export(out);
+}
+
+void S2Input::Import(handover::Reader& in) {
+  handover::Reader fields = in.Group();
+  if (!fields.Flag()) return;
+  reader_ = std::make_unique<s2::Reader>();
+  for (handover::Reader pieces = fields.Group(); pieces.more();) {
+    if (const std::string_view bytes = pieces.Text(); !bytes.empty()) unread_.Add(bytes, nullptr);
+  }
+}
+
 }  // namespace martlet::session

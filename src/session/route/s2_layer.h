@@ -8,6 +8,7 @@
 
 #include <absl/status/status.h>
 
+#include "handover/fields.h"
 #include "s2/reader.h"
 #include "session/unread_input.h"
 
@@ -36,6 +37,10 @@ class S2Input {
   /// The pending compressed input.
   UnreadInput& unread() { return unread_; }
   const UnreadInput& unread() const { return unread_; }
+
+  /// All input that has come and was not decompressed.
+  [[gnu::cold]] void Export(handover::Writer& out) const;
+  [[gnu::cold]] void Import(handover::Reader& in);
 
  private:
   static constexpr size_t kShareBytes = size_t{8} << 20;

@@ -1,5 +1,6 @@
 #include "session/system/barriers.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -149,6 +150,64 @@ void Barriers::OnTimer() {
     const Request late = std::move(found->second);
     requests_.erase(found);
     Answer(late, false);
+  }
+  ArmTimer();
+}
+
+void Barriers::Export(handover::Writer& out) const {
+  const handover::Writer::Group group(out);
+  out.Number(last_id_);
+  {
+    const handover::Writer::Group requests(out);
+    const uint64_t now = context_.timers.now();
+    for (const Deadline& deadline : deadlines_) {
+      const auto found = requests_.find(deadline.request);
+      if (found == requests_.end()) continue;
+      const Request& request = found->second;
+      const handover::Writer::Group one(out);
+      out.Number(deadline.request);
+      out.Number(deadline.at_ms - std::min(deadline.at_ms, now));
+      out.Number(request.account);
+      out.Text(request.reply);
+      out.Flag(request.trusted);
+      out.Number(request.shards_missing);
+      out.Number(request.routes);
+    }
+  }
+  const handover::Writer::Group parts(out);
+  for (const auto& [id, part] : parts_) {
+    const handover::Writer::Group one(out);
+    out.Number(id);
+    out.Number(part.origin);
+    out.Number(part.request);
+    out.Number(part.missing);
+    out.Number(part.routes);
+  }
+}
+
+void Barriers::Import(handover::Reader& in) {
+  handover::Reader fields = in.Group();
+  last_id_ = fields.Number(INT64_MAX);
+  for (handover::Reader requests = fields.Group(); requests.more();) {
+    handover::Reader one = requests.Group();
+    const uint64_t id = one.Number(last_id_);
+    deadlines_.push_back({id, context_.timers.now() + std::min(one.Number(), kPatienceMs)});
+    Request request = {.account = context_.accounts.Read(one),
+                       .reply = std::string(one.Text()),
+                       .trusted = one.Flag(),
+                       .shards_missing = one.As<uint32_t>(),
+                       .routes = one.As<uint32_t>()};
+    if (request.reply.empty()) return one.Fail("a barrier has no reply subject");
+    requests_.emplace(id, std::move(request));
+  }
+  const unsigned last_shard = context_.outbox.interconnect().shards() - 1;
+  for (handover::Reader parts = fields.Group(); parts.more();) {
+    handover::Reader one = parts.Group();
+    const uint64_t id = one.Number(last_id_);
+    parts_.emplace(id, Part{.origin = static_cast<unsigned>(one.Number(last_shard)),
+                            .request = one.Number(),
+                            .missing = one.As<uint32_t>(),
+                            .routes = one.As<uint32_t>()});
   }
   ArmTimer();
 }

@@ -11,6 +11,7 @@
 #include "base/timer_wheel.h"
 #include "delivery/message.h"
 #include "delivery/shard_messages.h"
+#include "handover/fields.h"
 #include "session/vocabulary.h"
 
 namespace martlet::session {
@@ -52,6 +53,10 @@ class Barriers {
 
   /// From a route of this shard: the PONG has come, or never will.
   void OnPong(uint64_t part, bool came);
+
+  /// The requests that wait. Fences are left out, because the streams that asked have closed.
+  void Export(handover::Writer& out) const;
+  void Import(handover::Reader& in);
 
  private:
   // A request of this shard's client.

@@ -187,10 +187,11 @@ Settings WithRoute(Settings settings, std::string_view url) {
   return settings;
 }
 
-Script::Script(Settings settings, uint64_t seed) : mesh_(std::move(settings), seed) {}
+Script::Script(Settings settings, uint64_t seed)
+    : mesh_(std::in_place, std::move(settings), seed) {}
 
 void Script::Start() {
-  mesh_.Start(now_ms_, actions_);
+  mesh_->Start(now_ms_, actions_);
   Note();
 }
 
@@ -254,32 +255,51 @@ void Script::RoundTripIs(LinkId link, std::chrono::nanoseconds time) {
 }
 
 void Script::Reload(const Settings& settings) {
-  mesh_.Reload(settings, now_ms_, actions_);
+  mesh_->Reload(settings, now_ms_, actions_);
   Note();
 }
 
 void Script::LameDuck() {
-  mesh_.EnterLameDuck(actions_);
+  mesh_->EnterLameDuck(actions_);
   Note();
 }
 
 void Script::Stop() {
-  mesh_.Stop(actions_);
+  mesh_->Stop(actions_);
+  Note();
+}
+
+void Script::Suspend() {
+  mesh_->Suspend(now_ms_, actions_);
+  Note();
+}
+
+void Script::Resume(const Settings& settings) {
+  handover::Writer record;
+  mesh_->Export(now_ms_, record);
+  resolving_.clear();
+  connecting_.clear();
+  now_ms_ += 3'600'000;
+  handover::Failure failure;
+  handover::Reader reader(record.bytes(), failure);
+  mesh_.emplace(settings, 2).Import(now_ms_, reader);
+  ASSERT_EQ(failure.reason, "");
+  mesh_->Resume(now_ms_, actions_);
   Note();
 }
 
 void Script::Pass(uint64_t ms) {
   const uint64_t until_ms = now_ms_ + ms;
-  while (mesh_.NextTimer() <= until_ms) {
-    now_ms_ = std::max(now_ms_, mesh_.NextTimer());
-    mesh_.OnTimer(now_ms_, actions_);
+  while (mesh_->NextTimer() <= until_ms) {
+    now_ms_ = std::max(now_ms_, mesh_->NextTimer());
+    mesh_->OnTimer(now_ms_, actions_);
     Note();
   }
   now_ms_ = until_ms;
 }
 
 void Script::Give(const Event& event) {
-  mesh_.OnEvent(event, now_ms_, actions_);
+  mesh_->OnEvent(event, now_ms_, actions_);
   Note();
 }
 

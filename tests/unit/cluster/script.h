@@ -65,6 +65,9 @@ class Script {
   void Reload(const Settings& settings);
   void LameDuck();
   void Stop();
+  void Suspend();
+  /// Replaces the suspended mesh with one that imports it, and whose clock differs.
+  void Resume(const Settings& settings);
   /// Time passes; timers fire when they are due.
   void Pass(uint64_t ms);
 
@@ -78,7 +81,7 @@ class Script {
   const std::string& last_connect() const { return last_connect_; }
   bool proceeded(LinkId link) const { return proceeded_.contains(link); }
   uint64_t now_ms() const { return now_ms_; }
-  Mesh& mesh() { return mesh_; }
+  Mesh& mesh() { return *mesh_; }
 
   bool hold_closes = false;
 
@@ -87,7 +90,7 @@ class Script {
   void Note();
   void Note(const Action& action);
 
-  Mesh mesh_;
+  std::optional<Mesh> mesh_;
   uint64_t now_ms_ = 1000;
   Mesh::Actions actions_;
   Lines happened_;

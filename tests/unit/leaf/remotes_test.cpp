@@ -1,6 +1,7 @@
 #include "leaf/remotes/remotes.h"
 
 #include <chrono>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -26,30 +27,42 @@ class RemotesTest : public testing::Test {
   }
 
   Lines Configure() {
-    remotes_.Configure(options_, now_ms_, out_);
+    remotes_->Configure(options_, now_ms_, out_);
     return Take();
   }
   Lines Fail() {
-    remotes_.OnDialFailed({dial_, "refused"}, now_ms_, out_);
+    remotes_->OnDialFailed({dial_, "refused"}, now_ms_, out_);
     return Take();
   }
   Solicitation Connect() {
-    Solicitation solicitation = remotes_.OnDialed({dial_, ++link_}).value_or(Solicitation());
+    Solicitation solicitation = remotes_->OnDialed({dial_, ++link_}).value_or(Solicitation());
     id_ = solicitation.remote;
     return solicitation;
   }
   Lines Give(const Event& event) {
-    remotes_.OnEvent(event, now_ms_, out_);
+    remotes_->OnEvent(event, now_ms_, out_);
     return Take();
   }
   Lines Up() { return Give(LinkUp{link_, id_, "$G", "H1", "H", "A"}); }
   Lines Lose(Refusal refusal = Refusal::kNone) { return Give(LinkClosed{link_, id_, refusal}); }
   Lines AtNextTimer() {
-    now_ms_ = std::max(now_ms_, remotes_.NextTimer());
-    remotes_.OnTimer(now_ms_, out_);
+    now_ms_ = std::max(now_ms_, remotes_->NextTimer());
+    remotes_->OnTimer(now_ms_, out_);
     return Take();
   }
-  uint64_t delay_ms() const { return remotes_.NextTimer() - now_ms_; }
+  /// Returns what the next binary does first.
+  Lines Upgrade() {
+    remotes_->Stop(out_);
+    Lose();
+    handover::Writer record;
+    remotes_->Export(now_ms_, record);
+    handover::Failure failure;
+    handover::Reader reader(record.bytes(), failure);
+    remotes_.emplace(2).Import(reader, options_, now_ms_, out_);
+    EXPECT_EQ(failure.reason, "");
+    return Configure();
+  }
+  uint64_t delay_ms() const { return remotes_->NextTimer() - now_ms_; }
 
   Lines Take() {
     Lines lines;
@@ -79,7 +92,7 @@ class RemotesTest : public testing::Test {
   }
 
   Options options_;
-  Remotes remotes_{1};
+  std::optional<Remotes> remotes_{1};
   Actions out_;
   uint64_t now_ms_ = 1000;
   uint64_t timeout_ms_ = 0;
@@ -105,6 +118,29 @@ TEST_F(RemotesTest, TriesTheUrlsInTurnWithDelaysThatVaryButDoNotGrow) {
   EXPECT_GT(delays.size(), 10U);
   EXPECT_GE(*delays.begin(), 1000U);
   EXPECT_LT(*delays.rbegin(), 2000U);
+}
+
+TEST_F(RemotesTest, AfterAnUpgradeItReturnsToItsHubAtOnceAndKnowsTheOthers) {
+  Configure();
+  Connect();
+  Up();
+  Give(UrlsCame{id_, {"10.0.0.2:7422", "10.0.0.3:7422"}, {}});
+  EXPECT_EQ(Upgrade(), Lines{"connect 10.0.0.1"});
+  Fail();
+  EXPECT_EQ(AtNextTimer(), Lines{"connect 10.0.0.2"});
+  Connect();
+  Up();
+  EXPECT_EQ(Upgrade(), Lines{"connect 10.0.0.2"});
+}
+
+TEST_F(RemotesTest, LeadersStayBarredOverAnUpgradeUntilTheLinkIsUp) {
+  remote().migrate_leaders = true;
+  Configure();
+  Fail();
+  ASSERT_EQ(AtNextTimer(), Lines{"bar $G"});
+  EXPECT_EQ(Upgrade(), (Lines{"bar $G", "connect 10.0.0.1"}));
+  Connect();
+  EXPECT_EQ(Up(), Lines{"allow $G"});
 }
 
 TEST_F(RemotesTest, LeavesSpreadOverTheUrls) {
@@ -149,7 +185,7 @@ TEST_F(RemotesTest, WaitsLongerAfterARefusal) {
 TEST_F(RemotesTest, DiscoveredAddressesComeFirstWithTheUserTlsAndNameOfTheConfigured) {
   Use({"tls://u:p@hub.test:7422"});
   EXPECT_EQ(Configure(), Lines{"resolve hub.test:7422"});
-  remotes_.OnResolved({dial_, {{"10.0.0.1", 7422}}, ""}, now_ms_, out_);
+  remotes_->OnResolved({dial_, {{"10.0.0.1", 7422}}, ""}, now_ms_, out_);
   EXPECT_EQ(Take(), Lines{"connect 10.0.0.1"});
   EXPECT_EQ(Connect().tls_hosts, Lines{"hub.test"});
   const Lines log =
@@ -198,14 +234,14 @@ TEST_F(RemotesTest, HubsThatRefuseDoNotKeepAnotherFromItsTurn) {
 TEST_F(RemotesTest, ReadsTheCredentialsForEachAttemptAndReportsWhatFailsNext) {
   remote().credentials_file = "a.creds";
   EXPECT_EQ(Configure(), Lines{"read a.creds"});
-  remotes_.OnCredentials({dial_, "", "", "missing"}, now_ms_, out_);
+  remotes_->OnCredentials({dial_, "", "", "missing"}, now_ms_, out_);
   EXPECT_EQ(Take(), Lines{FailureLine(1, "missing")});
   EXPECT_EQ(AtNextTimer(), Lines{"read a.creds"});
-  remotes_.OnCredentials({dial_, "old", "S1", ""}, now_ms_, out_);
+  remotes_->OnCredentials({dial_, "old", "S1", ""}, now_ms_, out_);
   Take();
   EXPECT_EQ(Fail(), Lines{FailureLine(2)});
   AtNextTimer();
-  remotes_.OnCredentials({dial_, "new", "S2", ""}, now_ms_, out_);
+  remotes_->OnCredentials({dial_, "new", "S2", ""}, now_ms_, out_);
   const Solicitation solicitation = Connect();
   EXPECT_EQ(solicitation.jwt + solicitation.seed, "newS2");
 }
@@ -215,7 +251,7 @@ TEST_F(RemotesTest, WithAProxyOnlyTheProxyIsLookedUp) {
   remote().proxy.url = "https://proxy.test";
   remote().proxy.timeout = std::chrono::seconds(7);
   EXPECT_EQ(Configure(), Lines{"resolve proxy.test:443"});
-  remotes_.OnResolved({dial_, {{"10.0.0.8", 443}}, ""}, now_ms_, out_);
+  remotes_->OnResolved({dial_, {{"10.0.0.8", 443}}, ""}, now_ms_, out_);
   EXPECT_EQ(Take(), Lines{"connect 10.0.0.8"});
   EXPECT_EQ(timeout_ms_, 7000U);
   EXPECT_EQ(Connect().url.host, "hub.test:7422");
@@ -232,7 +268,7 @@ TEST_F(RemotesTest, AReloadLeavesAnUnchangedRemoteAloneAndTellsItsNewPlace) {
   options_.leafnodes.remotes.clear();
   EXPECT_EQ(Configure(), (Lines{"close 1", "abandon"}));
   Lose();
-  EXPECT_EQ(remotes_.NextTimer(), UINT64_MAX);
+  EXPECT_EQ(remotes_->NextTimer(), UINT64_MAX);
 }
 
 TEST_F(RemotesTest, OneThatIsEnabledAgainWaitsForTheEndOfItsOldLink) {
@@ -240,11 +276,11 @@ TEST_F(RemotesTest, OneThatIsEnabledAgainWaitsForTheEndOfItsOldLink) {
   Connect();
   remote().disabled = true;
   EXPECT_EQ(Configure(), Lines{"close 1"});
-  EXPECT_TRUE(remotes_.States(now_ms_).empty());
+  EXPECT_TRUE(remotes_->States(now_ms_).empty());
   remote().disabled = false;
   EXPECT_EQ(Configure(), Lines{});
   Up();
-  EXPECT_FALSE(remotes_.States(now_ms_).at(0).is_connected);
+  EXPECT_FALSE(remotes_->States(now_ms_).at(0).is_connected);
   Lose();
   EXPECT_EQ(AtNextTimer(), Lines{"connect 10.0.0.1"});
 }
@@ -275,12 +311,12 @@ TEST_F(RemotesTest, AHubThatIsAlsoALeafOfTheAccountIsALoop) {
 
 TEST_F(RemotesTest, DialsNoMoreInLameDuckMode) {
   Configure();
-  remotes_.Stop(out_);
+  remotes_->Stop(out_);
   EXPECT_EQ(Take(), Lines{"abandon"});
-  EXPECT_FALSE(remotes_.OnDialed({dial_, 1}).has_value());
+  EXPECT_FALSE(remotes_->OnDialed({dial_, 1}).has_value());
   Use({"nats://10.0.0.2:7422"});
   EXPECT_EQ(Configure(), Lines{});
-  EXPECT_EQ(remotes_.NextTimer(), UINT64_MAX);
+  EXPECT_EQ(remotes_->NextTimer(), UINT64_MAX);
 }
 
 TEST_F(RemotesTest, TheSystemAccountOfAClusterWaitsForTheRoutes) {
@@ -301,8 +337,8 @@ TEST_F(RemotesTest, BarsLeadersAfterTheDelayUntilTheLinkIsBack) {
   AtNextTimer();
   Fail();
   EXPECT_EQ(AtNextTimer(), Lines{"bar $G"});
-  EXPECT_EQ(remotes_.States(now_ms_).at(0).down_ms, 15'000U);
-  EXPECT_EQ(remotes_.States(now_ms_).at(0).error, "refused");
+  EXPECT_EQ(remotes_->States(now_ms_).at(0).down_ms, 15'000U);
+  EXPECT_EQ(remotes_->States(now_ms_).at(0).error, "refused");
   AtNextTimer();
   Connect();
   EXPECT_EQ(Up(), Lines{"allow $G"});

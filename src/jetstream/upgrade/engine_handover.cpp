@@ -1,0 +1,129 @@
+#include "jetstream/upgrade/engine_handover.h"
+
+#include <algorithm>
+
+#include "handover/fields.h"
+#include "jetstream/account.h"
+#include "jetstream/replication/cluster.h"
+#include "jetstream/replication/replica.h"
+#include "jetstream/strands.h"
+#include "jetstream/stream/stream_loader.h"
+
+namespace martlet::jetstream {
+namespace {
+
+// Clients of the others are told of the change of leader, and ask the next one.
+bool RunsOnlyHere(const Strand& strand) {
+  return strand.stream != nullptr &&
+         (strand.replica == nullptr || !strand.replica->has_other_voters());
+}
+
+std::string TakeStateOf(Stream& stream, size_t& batch_bytes_left) {
+  handover::Writer out;
+  stream.intake().Export(out, batch_bytes_left);
+  {
+    const handover::Writer::Group all(out);
+    for (const auto& [name, consumer] : stream.consumers()) {
+      const handover::Writer::Group one(out);
+      out.Text(name);
+      consumer->HandOver(out);
+    }
+  }
+  return out.bytes();
+}
+
+}  // namespace
+
+bool EngineHandover::has_handed_over() const {
+  return engine_.cluster == nullptr || engine_.cluster->has_handed_over();
+}
+
+void EngineHandover::LeadAgain() {
+  if (engine_.cluster != nullptr) engine_.cluster->HandOver(false);
+}
+
+void EngineHandover::Release() {
+  engine_.is_held = false;
+  waiting_.clear();
+  state_ = std::string();
+  engine_.strands->ForEach([](Strand& strand) { strand.OnReleased(); });
+}
+
+bool EngineHandover::is_idle() const {
+  if (engine_.strands->queued_bytes > 0 || engine_.loader->is_loading() ||
+      !engine_.disk_failure.empty() ||
+      (engine_.cluster != nullptr && engine_.cluster->router().kept() > 0)) {
+    return false;
+  }
+  // A follower never rests while its group has traffic, and its leader answers for it.
+  return engine_.strands->AllOf([](Strand& strand) {
+    return (strand.replica != nullptr && strand.stream == nullptr) ||
+           (!strand.is_suspended() && !strand.runnable().linked());
+  });
+}
+
+std::string EngineHandover::TakeState() {
+  handover::Writer out;
+  size_t batch_bytes_left = kBatchBytesMax;
+  engine_.strands->ForEach([&](Strand& strand) {
+    if (!RunsOnlyHere(strand)) return;
+    const handover::Writer::Group one(out);
+    out.Text(strand.account_name);
+    out.Text(strand.name);
+    out.Text(TakeStateOf(*strand.stream, batch_bytes_left));
+  });
+  return out.bytes();
+}
+
+void EngineHandover::Withdraw() {
+  engine_.strands->ForEach([&](Strand& strand) {
+    if (strand.stream != nullptr) strand.stream->account().catalog().Unlist(strand.name);
+  });
+  engine_.loader->Withdraw();
+}
+
+void EngineHandover::SetState(std::string state) {
+  state_ = std::move(state);
+  handover::Failure failure;
+  for (handover::Reader in(state_, failure); in.more();) {
+    handover::Reader one = in.Group();
+    const std::string_view account = one.Text();
+    const std::string_view name = one.Text();
+    waiting_[{account, name}] = one.Text();
+  }
+  Report(failure.reason);
+  engine_.strands->ForEach([&](Strand& strand) {
+    if (strand.stream != nullptr) Resume(*strand.stream);
+  });
+}
+
+void EngineHandover::Resume(Stream& stream) {
+  const auto found = waiting_.find({stream.account().name(), stream.name()});
+  if (found == waiting_.end()) return;
+  handover::Failure failure;
+  handover::Reader in(found->second, failure);
+  waiting_.erase(found);
+  stream.intake().Import(in);
+  for (handover::Reader all = in.Group(); all.more();) {
+    handover::Reader one = all.Group();
+    if (Consumer* const consumer = stream.consumers().Find(one.Text())) consumer->Import(one);
+  }
+  Report(failure.reason);
+}
+
+bool EngineHandover::is_ready() const {
+  return engine_.cluster == nullptr || std::ranges::none_of(waiting_, [&](const auto& one) {
+           const Replica* const replica =
+               engine_.cluster->Find({std::string(one.first.first), std::string(one.first.second)});
+           return replica != nullptr && !replica->has_other_voters() &&
+                  replica->Unfitness().empty();
+         });
+}
+
+void EngineHandover::Report(const std::string& failure) const {
+  if (failure.empty()) return;
+  engine_.host.Report(base::LogLevel::kError,
+                      "JetStream has lost waiting requests of its clients: " + failure);
+}
+
+}  // namespace martlet::jetstream

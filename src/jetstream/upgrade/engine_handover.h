@@ -1,0 +1,66 @@
+// An engine's part in an upgrade.
+#pragma once
+
+#include <cstddef>
+#include <map>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "jetstream/engine_context.h"
+
+namespace martlet::jetstream {
+
+class Stream;
+
+/// Brings the streams to rest, and carries over what no file has because a restart would end it
+/// together with the connections: waiting pull requests, pins, flow control and open batches.
+///
+/// While the engine is held, streams handle their input, but deliver and fetch nothing, and their
+/// timers wait. So nothing is redelivered or deleted for want of a message that the host holds.
+///
+/// Ownership: the engine's.
+/// Thread:    that of the engine.
+class EngineHandover {
+ public:
+  /// Of the messages in open atomic batches. The publishers of further ones get an error.
+  static constexpr size_t kBatchBytesMax = size_t{8} << 20;
+
+  explicit EngineHandover(EngineContext& engine) : engine_(engine) { engine.handover = this; }
+
+  /// Before Engine::Load(). It outlives the engine, which fills it if it closes while it is held.
+  void SetMemory(KeptMemory& memory) { engine_.kept = &memory; }
+
+  /// Whether it leads no group that another server could.
+  bool has_handed_over() const;
+  /// Undoes Engine::HandOver().
+  void LeadAgain();
+
+  void Hold() { engine_.is_held = true; }
+  /// Each stream handles the messages that it has got meanwhile before its timers.
+  void Release();
+  /// Whether it has answered all that it has taken, and could close without a loss.
+  bool is_idle() const;
+
+  /// Before Engine::Close(), which then has no waiting client to tell. REQUIRES: is_idle().
+  std::string TakeState();
+  /// Before the destructor, if another engine of this process is to load its streams.
+  void Withdraw();
+
+  /// Takes the result of TakeState(), after Engine::Load(). The bytes are not trusted.
+  void SetState(std::string state);
+  /// The stream runs again.
+  void Resume(Stream& stream);
+  /// Whether those streams run again that no other server can lead.
+  bool is_ready() const;
+
+ private:
+  void Report(const std::string& failure) const;
+
+  EngineContext& engine_;
+  std::string state_;
+  // The parts of it that no stream has taken yet, by account and stream.
+  std::map<std::pair<std::string_view, std::string_view>, std::string_view> waiting_;
+};
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,49 @@
+// Keeps the stream shards in step during an upgrade.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+
+namespace martlet::jetstream {
+
+/// Streams wait for the answers of other shards, so no engine may close or begin alone:
+///
+///   all are idle  ->  all close  ->  all have loaded  ->  all serve
+///
+/// After a cancellation the same process loads them, once all old engines are gone.
+///
+/// Thread: any. All operations are sequentially consistent.
+class ShardAgreement {
+ public:
+  explicit ShardAgreement(unsigned shards) : shards_(shards) {}
+
+  void NoteIdle() { ++idle_; }
+  bool all_idle() const { return idle_ == shards_; }
+  /// Takes NoteIdle() back. False: it is too late, because others may have closed.
+  bool Retract() {
+    for (unsigned idle = idle_; idle < shards_;) {
+      if (idle_.compare_exchange_weak(idle, idle - 1)) return true;
+    }
+    return false;
+  }
+
+  /// Returns true for the last shard, which calls BeginRound().
+  bool NoteGone() { return ++gone_ == shards_; }
+  void BeginRound() {
+    idle_ = gone_ = loaded_ = 0;
+    ++round_;
+  }
+  uint64_t round() const { return round_; }
+
+  void NoteLoaded() { ++loaded_; }
+  bool all_loaded() const { return loaded_ == shards_; }
+
+ private:
+  const unsigned shards_;
+  std::atomic<unsigned> idle_{0};
+  std::atomic<unsigned> gone_{0};
+  std::atomic<unsigned> loaded_{0};
+  std::atomic<uint64_t> round_{0};
+};
+
+}  // namespace martlet::jetstream

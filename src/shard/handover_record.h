@@ -1,0 +1,46 @@
+// What the control shard and the other shards tell each other during an upgrade.
+#pragma once
+
+#include <cstdint>
+
+#include "delivery/shard_messages.h"
+#include "handover/fields.h"
+
+namespace martlet::shard {
+
+/// In their order. Each begins when all shards have finished the one before.
+enum class HandoverStep : uint8_t {
+  kCount,         // changes nothing
+  kAnnounce,      // clients that cannot stay are asked to leave
+  kCloseStreams,  // leaders move, then streams close; what is sent to them waits
+  kCloseClients,  // no more accepts; clients and links that cannot stay are closed
+  kCloseRoutes,   // the same for routes
+  kFreeze,        // no more input; ends when no record is on its way between shards
+  kExport,        // the shard does not run afterwards
+  kCancel,        // instead of any step up to kCloseClients
+};
+
+/// How many connections an upgrade keeps.
+struct Staying {
+  struct Count {
+    uint64_t stay = 0;
+    uint64_t reconnect = 0;
+  };
+  Count clients;
+  Count routes;
+  Count links;  // to leaf nodes and hubs
+};
+
+/// The control shard sends it until each shard has answered that the step is done.
+struct HandoverRecord {
+  delivery::RecordKind kind = delivery::RecordKind::kHandover;
+  HandoverStep step = HandoverStep::kCount;
+  // The answer.
+  bool is_done = false;
+  uint32_t shard = 0;
+  uint64_t records = 0;  // that the shard has got from other shards so far
+  Staying staying = {};
+  handover::Writer* state = nullptr;  // of kExport; the receiver owns it
+};
+
+}  // namespace martlet::shard

@@ -1,0 +1,83 @@
+// The routes of a shard during an upgrade.
+#include <algorithm>
+#include <utility>
+
+#include "shard/route_connection.h"
+#include "shard/routes.h"
+#include "shard/shard.h"
+
+namespace martlet::shard {
+
+Staying::Count Routes::Count() const {
+  Staying::Count count;
+  for (const auto& [link, connection] : links_) {
+    if (!connection->route().closing()) ++(connection->can_stay() ? count.stay : count.reconnect);
+  }
+  return count;
+}
+
+bool Routes::CloseThoseThatCannotStay() {
+  // Messages for these peers are lost until the new binary has dialled them, so a stalled one must
+  // not delay that for long.
+  constexpr uint64_t kFlushMs = 1000;
+  if (flush_until_ms_ == 0) flush_until_ms_ = shard_.now_ms() + kFlushMs;
+  bool all_stay = true;
+  for (const auto& [link, connection] : links_) {
+    if (connection->can_stay()) continue;
+    connection->route().Close(proto::CloseReason::kServerShutdown);
+    all_stay = false;
+  }
+  if (shard_.now_ms() >= flush_until_ms_) {
+    for (RouteConnection* connection : ending_) connection->Abort();
+  }
+  return all_stay && ending_.empty();
+}
+
+bool Routes::is_idle() const {
+  return !shard_.context().interest->busy() && !has_frames() &&
+         std::ranges::all_of(links_, [](const auto& link) { return link.second->can_stay(); });
+}
+
+void Routes::Export(handover::Writer& out) {
+  const handover::Writer::Group group(out);
+  shard_.context().interest->Export(out);
+  shard_.context().barriers->Export(out);
+  {
+    const handover::Writer::Group staying(out);
+    for (const auto& [link, connection] : links_) {
+      if (!connection->can_stay()) continue;
+      const handover::Writer::Group one(out);
+      out.Descriptor(connection->descriptor());
+      session::RouteHandover::Export(connection->route(), out);
+    }
+  }
+  // The control shard has not heard of their end.
+  const handover::Writer::Group lost(out);
+  for (const auto& [link, connection] : links_) {
+    if (!connection->can_stay()) out.Number(link);
+  }
+}
+
+void Routes::Import(handover::Reader& in) {
+  handover::Reader fields = in.Group();
+  shard_.context().interest->Import(fields);
+  shard_.context().barriers->Import(fields);
+  for (handover::Reader staying = fields.Group(); staying.more();) {
+    handover::Reader one = staying.Group();
+    const int fd = one.Descriptor();
+    session::RouteHandover::Identity identity = session::RouteHandover::ImportIdentity(one);
+    if (fd < 0) one.Fail("a route has no socket");
+    if (links_.contains(identity.id)) one.Fail("two routes have the same number");
+    if (!one.ok()) return;
+    auto* connection = new RouteConnection(shard_, base::UniqueFd(fd), std::move(identity));
+    links_.emplace(connection->link(), connection);
+    shard_.Own(connection);
+    connection->Import(one);
+  }
+  for (handover::Reader lost = fields.Group(); lost.more();)
+    Tell(cluster::LinkClosed{lost.Number(), proto::CloseReason::kServerShutdown});
+}
+
+void Routes::FinishImport() { shard_.context().interest->FinishImport(); }
+
+}  // namespace martlet::shard
