@@ -1,6 +1,7 @@
 // martlet-server: the drop-in server. Command line in, exit code out; all else is server/.
 #include <cstddef>
 #include <cstdio>
+#include <cstdlib>
 #include <exception>
 #include <span>
 #include <string_view>
@@ -14,6 +15,7 @@
 #include "ops/hidden_arguments.h"
 #include "ops/signals.h"
 #include "server/startup.h"
+#include "server/successor.h"
 #include "transport/tls_context.h"
 
 namespace {
@@ -27,8 +29,10 @@ int Run(std::span<char* const> argv) {
     std::fwrite(exit->err.data(), 1, exit->err.size(), stderr);  // it may quote a NUL of the file
     return exit->code;
   }
-  martlet::ops::HideSecrets(argv.subspan(1));
   auto& start = std::get<martlet::server::Start>(prepared);
+  start.program = martlet::handover::Program::OfThisProcess(argv);
+  martlet::ops::HideSecrets(argv.subspan(1));
+  start.program.shown.assign(argv.begin(), argv.end());
   std::fputs(start.warnings.c_str(), stderr);
   return martlet::server::Serve(std::move(start), argv[0]);
 }
@@ -40,6 +44,9 @@ int main(int argc, char** argv) {
   martlet::base::OpenStandardStreams();
   martlet::base::EndWhenMemoryRunsOut();
   martlet::transport::KeepOpensslAtExit();
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread
+  if (const char* const role = std::getenv(martlet::handover::Role::kVariable))
+    return martlet::server::RunInRole(role, argv);
   try {
     return Run({argv, static_cast<std::size_t>(argc)});
   } catch (const std::exception& error) {  // a thread could not be made

@@ -26,7 +26,7 @@ subdir('monitor')
 management_needs = [auth_dep, base_dep, handover_dep, http_dep, json_dep, metrics_dep, proto_dep, subject_dep, transport_dep]
 management_lib = static_library('management',
   accounts_sources, cluster_sources, config_sources, host_sources, leaf_sources, monitor_sources, ops_sources,
-  resolver_sources,
+  resolver_sources, handover_process_sources,
   override_options: cold_options + one_block,
   dependencies: [precompiled_dep, management_needs])
 foreach folder : ['accounts', 'cluster', 'config', 'host', 'leaf', 'monitor', 'ops', 'resolver']

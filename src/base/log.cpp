@@ -58,7 +58,7 @@ void Log::Printf(LogLevel level, const char* format, ...) {
   va_end(arguments);
 }
 
-void Log::Flush() { writer_->Flush(); }
+void Log::Flush(std::chrono::milliseconds timeout) { writer_->Flush(timeout); }
 
 void Log::Reopen() { writer_->Reopen(); }
 

@@ -58,8 +58,8 @@ class Log {
   /// The same in printf style. Formats only if the level is on.
   [[gnu::format(printf, 3, 4)]] void Printf(LogLevel level, const char* format, ...);
 
-  /// Returns when all lines that were queued before the call are written, or after kFlushPatience.
-  void Flush();
+  /// Returns when all lines that were queued before the call are written, or after `timeout`.
+  void Flush(std::chrono::milliseconds timeout = kFlushPatience);
 
   /// For SIGUSR1: the writer reopens the file after the lines queued so far, and logs `File log
   /// re-opened`, or `File log re-open ignored, not a file logger`. Returns at once; Flush() waits

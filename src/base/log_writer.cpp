@@ -63,11 +63,11 @@ void LogWriter::Queue(Kind kind) {
   AppendEntry({.at = {}, .text_bytes = 0, .level = LogLevel::kInfo, .kind = kind}, {});
 }
 
-void LogWriter::Flush() {
+void LogWriter::Flush(std::chrono::milliseconds timeout) {
   Lock lock(mutex_);
   const uint64_t turn = ++turns_asked_;
   work_.notify_one();
-  idle_.wait_for(lock, Log::kFlushPatience, [&] { return turns_done_ >= turn; });
+  idle_.wait_for(lock, timeout, [&] { return turns_done_ >= turn; });
 }
 
 void LogWriter::Reopen() {

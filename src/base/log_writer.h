@@ -43,7 +43,7 @@ class LogWriter {
   LogWriter& operator=(const LogWriter&) = delete;
 
   void Append(LogLevel level, std::string_view text);
-  void Flush();
+  void Flush(std::chrono::milliseconds timeout);
   void Reopen();
   absl::Status Reconfigure(const LogOptions& options);  // by one thread at a time
   uint64_t dropped_lines() const;

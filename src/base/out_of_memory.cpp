@@ -1,5 +1,6 @@
 #include "base/out_of_memory.h"
 
+#include <atomic>
 #include <cerrno>
 #include <cstdlib>
 #include <new>
@@ -19,7 +20,16 @@ extern "C" {
 
 namespace martlet::base {
 
+namespace {
+
+std::atomic<void (*)()> without_memory = nullptr;
+
+}  // namespace
+
+void SetWithoutMemory(void (*instead)()) { without_memory = instead; }
+
 void EndWithoutMemory() {
+  if (const auto instead = without_memory.load()) instead();
   HaltIfGuest("out of memory");
   constexpr std::string_view kWhy =
       "martlet-server: out of memory: see ulimit -v, and the memory limit of the container\n";

@@ -10,6 +10,8 @@ void EndWhenMemoryRunsOut();
 
 /// The same, for memory that was asked for in another way.
 [[noreturn]] void EndWithoutMemory();
+/// Has EndWithoutMemory() call `instead` first, which must not allocate. Null: nothing.
+void SetWithoutMemory(void (*instead)());
 
 /// While this object lives, malloc() may return null in its thread, for callers that can continue
 /// without the memory.

@@ -67,6 +67,10 @@ class TimerWheel {
   /// The time of the wheel. In a handler: the tick of its timer, or the time of SetNow() if that is
   /// later.
   uint64_t now() const { return now_; }
+  /// The ticks until the timer fires, at least one; 0: it is not armed.
+  uint64_t Left(const Timer& timer) const {
+    return !timer.armed() ? 0 : timer.expires() > now_ ? timer.expires() - now_ : 1;
+  }
 
  private:
   static constexpr unsigned kBits = 6;

@@ -25,6 +25,7 @@ config_sources = files(
   'plan.cpp',
   'problems.cpp',
   'reading.cpp',
+  'recorded_files.cpp',
   'remote_keys.cpp',
   'scalars.cpp',
   'server_keys.cpp',

@@ -59,8 +59,7 @@ void AccountEvents::Export(handover::Writer& out) const {
   for (const delivery::Account* const account : changed_) names.push_back(account->name);
   out.Texts(names);
   out.Flag(repeats_);
-  const uint64_t now = timers_.now();
-  out.Number(repeat_timer_.armed() ? std::max(repeat_timer_.expires(), now) - now : kRepeatMs);
+  out.Number(repeat_timer_.armed() ? timers_.Left(repeat_timer_) : kRepeatMs);
 }
 
 void AccountEvents::Import(handover::Reader& in) {

@@ -37,6 +37,10 @@ class AccountEvents final : private Asker {
 
   /// For an upgrade: begins no more walks. The next binary publishes what is due.
   void Suspend() { is_suspended_ = true; }
+  void Resume() {
+    is_suspended_ = false;
+    Walk();
+  }
   bool is_idle() const { return !walks_; }
   void Export(handover::Writer& out) const;
   void Import(handover::Reader& in);

@@ -100,10 +100,8 @@ void ClusterPort::Resume() {
   // A link that the mesh was closing can have reached its shard's export before that action.
   std::vector<cluster::LinkId> unregistered = links_.Ids();
   for (const cluster::LinkView& view : mesh_.Registered()) std::erase(unregistered, view.link);
-  for (const cluster::LinkId link : unregistered) {
-    Forward(link, cluster::Close{.link = link});
-    links_.Remove(link);
-  }
+  // Its shard reports the end of each, as it does for those that it has not imported.
+  for (const cluster::LinkId link : unregistered) Forward(link, cluster::Close{.link = link});
   mesh_.Resume(timers_.now(), actions_);
   PerformAll();
 }

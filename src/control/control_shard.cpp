@@ -85,6 +85,13 @@ ControlShard::ControlShard(shard::Shared& shared, Reloader reloader, base::Uniqu
   const auto period =
       ops::WatchdogPeriod(manager.watchdog_period, manager.watchdog_pid, ::getpid());
   if (notifier_.active()) watchdog_ms_ = static_cast<uint64_t>(period.count());
+  if (sockets_.published_state) published_.Inherit(std::move(sockets_.published_state));
+}
+
+Upgrader& ControlShard::AllowUpgrades(handover::Program program, config::RecordedFiles files,
+                                      int store_lock) {
+  upgrader_ = std::make_unique<Upgrader>(*this, std::move(program), std::move(files), store_lock);
+  return *upgrader_;
 }
 
 absl::Status ControlShard::Open(io::LoopOptions options, std::string* fallback_reason) {
@@ -124,21 +131,24 @@ void ControlShard::Open(std::unique_ptr<io::Loop> loop) {
 }
 
 bool ControlShard::Run() {
+  const bool takes_over = upgrader_ != nullptr && upgrader_->has_imported();
   accounts_.Flush();
   resolver_->Open();
-  if (awaits_mesh_) {
+  if (awaits_mesh_ && !takes_over) {
     AwaitMesh();
   } else {
     LetClientsIn();
   }
-  stapler_->Watch(settings());
+  stapler_->Watch(settings(), /*have_staples=*/!takes_over);
   PublishAndWake();
   loop_->PollReadable(signals_, signal_fd_.get());
   if (monitor_ != nullptr) monitor_->Open();
-  if (cluster_start_.fd) OpenCluster();
+  if (cluster_start_.fd) MakeCluster();
+  if (cluster_ != nullptr) OpenCluster();
   leaves_->Configure(options());
   PublishState();
   watchdog_.Start(watchdog_ms_);
+  if (takes_over) upgrader_->OnTakenOver();
   for (;;) {
     Turn();
     if (ended()) return !failed_;
@@ -251,7 +261,15 @@ void ControlShard::OnSignals(const io::Completion& done) {
   if (embedder_ != nullptr) {
     OnRequests(embedder_->TakeRequests());
   } else {
-    while (const int signal = ops::NextSignal(signal_fd_.get())) OnSignal(signal);
+    uint32_t value = 0;
+    while (const int signal = ops::NextSignal(signal_fd_.get(), &value)) {
+      if (signal != ops::UpgradeSignal()) {
+        OnSignal(signal);
+      } else if (const auto request = ops::UpgradeRequest::Of(value);
+                 request && upgrader_ != nullptr) {
+        upgrader_->OnRequest(*request);
+      }
+    }
   }
   if (!done.more) loop_->PollReadable(signals_, signal_fd_.get());
 }
@@ -291,7 +309,8 @@ void ControlShard::OnSignal(int signal) {
 }
 
 void ControlShard::BeginLameDuck() {
-  if (lame_duck_.begun() || stopping_) return;
+  if (lame_duck_.begun() || stopping_ || (upgrader_ != nullptr && upgrader_->PassesOn(SIGUSR2)))
+    return;
   lame_duck_.Begin(options().lame_duck_grace_period);
   LOG_INFO(shared_.log, "Entering lame duck mode, stop accepting new clients");
   system_desk_->OnLameDuck();
@@ -317,7 +336,8 @@ LameDuck::Schedule ControlShard::OnGraceOver() {
 }
 
 void ControlShard::BeginStop() {
-  if (std::exchange(stopping_, true)) return;
+  if ((upgrader_ != nullptr && upgrader_->PassesOn(SIGINT)) || std::exchange(stopping_, true))
+    return;
   leaves_->Stop();
   resolver_->Close();
   accounts_.Close();
@@ -385,6 +405,10 @@ void ControlShard::OpenCluster() {
              "TLS certificate chain and hostname of solicited routes will not be verified. DO NOT "
              "USE IN PRODUCTION!");
   }
+  cluster_->Open();
+}
+
+void ControlShard::MakeCluster() {
   cluster::Settings of_mesh =
       SettingsOf(settings(), cluster_start_.name, cluster_start_.dynamic, cluster_start_.port);
   of_mesh.streams = cluster_start_.streams;
@@ -393,7 +417,6 @@ void ControlShard::OpenCluster() {
       [this](const cluster::TellClients& told) { OnClientUrls(told); },
       [this](const std::string& name) { OnRename(name); }, [this] { LetClientsIn(); });
   inquiries_->ShowCluster(*cluster_);
-  cluster_->Open();
 }
 
 void ControlShard::OnClientUrls(const cluster::TellClients& told) {
@@ -417,7 +440,7 @@ void ControlShard::ReloadCluster(const Reloader::Next& next) {
 
 void ControlShard::Reload() {
   if (stopping_) return;
-  if (rollout_.busy()) {
+  if (rollout_.busy() || (upgrader_ != nullptr && upgrader_->holds_reloads())) {
     reload_again_ = true;
     return;
   }
@@ -463,6 +486,7 @@ void ControlShard::FinishReload() {
   stapler_->Watch(settings());
   if (cluster_ != nullptr) ReloadCluster(*reloading_);
   reload_effects_.Perform(*reloading_);
+  if (upgrader_ != nullptr) upgrader_->SetFiles(std::move(reloading_->files));
   reloading_.reset();
   ReportReload(absl::OkStatus());
 }
@@ -473,15 +497,17 @@ void ControlShard::ReportReload(const absl::Status& result) {
   notifier_.Send(std::string(kServing) + (result.ok() ? "" : "; the last reload failed"));
   if (!stopping_) system_desk_->OnReloadEnds(result);
   if (embedder_ != nullptr) embedder_->OnReloadEnds(result);
+  if (upgrader_ != nullptr) upgrader_->OnReloadEnds(result);
 }
 
-// For `martlet config diff --running` and `-sl reload_wait`.
+// For `martlet config diff --running`, `-sl reload_wait` and `-sl upgrade`.
 void ControlShard::PublishState() const {
   ops::PublishedState::Values values;
   for (const auto& [key, text] : config::Describe(options())) values.emplace("config." + key, text);
   // The command line shows no secrets any more, and without them all flags would seem to differ.
   values.emplace("flags", reloader_.invocation().Words());
   last_reload_.AddTo(values);
+  if (upgrader_ != nullptr) upgrader_->results().AddTo(values);
   published_.Publish(values);
 }
 
@@ -494,6 +520,9 @@ void ControlShard::OnSettingsTaken() {
 }
 
 void ControlShard::OnRecord(std::span<const char> record) {
+  if (delivery::KindOf(record) == RecordKind::kHandover)
+    return upgrader_->handover().OnRecord(delivery::DecodePlain<shard::HandoverRecord>(record));
+  if (upgrader_ != nullptr) upgrader_->handover().CountRecord();
   switch (delivery::KindOf(record)) {
     case RecordKind::kListenerClosed:
       if (++listeners_closed_ < shared_.placement.open_shards()) return;

@@ -28,6 +28,7 @@
 #include "control/settings_rollout.h"
 #include "control/stapler.h"
 #include "control/system_desk.h"
+#include "control/upgrader.h"
 #include "control/watchdog.h"
 #include "delivery/shard_outbox.h"
 #include "io/loop.h"
@@ -74,7 +75,8 @@ struct ListenerSocket {
 /// The bound sockets. Those for clients do not listen yet.
 struct Sockets {
   session::PerListener<ListenerSocket> listeners;
-  base::UniqueFd monitor;  // -1: there is no such port
+  base::UniqueFd monitor;               // -1: there is no such port
+  base::UniqueFd published_state = {};  // of the binary before an upgrade; -1: there was none
 };
 
 /// Runs the server from "ready" to its end, on its own loop. It serves no clients and never blocks
@@ -101,6 +103,8 @@ class ControlShard {
   void SetEmbedder(Embedder* embedder) { embedder_ = embedder; }
   /// Before Open(), in operator mode.
   void SetAccountSources(AccountSources sources) { account_sources_ = std::move(sources); }
+  /// Before Run(). Without this the server takes no requests for upgrades. See Upgrader.
+  Upgrader& AllowUpgrades(handover::Program program, config::RecordedFiles files, int store_lock);
 
   /// Sets those members of `options` that depend on the use of the loop.
   absl::Status Open(io::LoopOptions options, std::string* fallback_reason);
@@ -113,6 +117,8 @@ class ControlShard {
   const io::Loop& loop() const { return *loop_; }
 
  private:
+  friend Upgrader;
+
   void Turn();
   bool ended() const;
   void Wait();
@@ -130,6 +136,7 @@ class ControlShard {
   void Reload();
   void FinishReload();
   void ReportReload(const absl::Status& result);
+  void MakeCluster();
   void OpenCluster();
   void AwaitMesh();
   void OnMeshTimer();
@@ -154,7 +161,7 @@ class ControlShard {
   const Reloader reloader_;
   const ops::Notifier notifier_;
   const std::function<void(const std::string&)> move_ports_file_;
-  const ops::PublishedState published_;
+  ops::PublishedState published_;
   ops::ReloadResult last_reload_;
   delivery::ShardOutbox outbox_;
   base::RunningTime running_;
@@ -190,6 +197,7 @@ class ControlShard {
   uint64_t watchdog_ms_ = 0;
   Watchdog watchdog_;
   LameDuck lame_duck_;
+  std::unique_ptr<Upgrader> upgrader_;  // null in an embedded server
 
   bool stopping_ = false;
   unsigned listeners_closed_ = 0;

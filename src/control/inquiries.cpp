@@ -439,7 +439,7 @@ monitor::ServerSnapshot Inquiries::Look() {
       .requests = requests_,
       .cluster = std::move(cluster),
       .totals = Sums(),
-      .start_ns = unix_times_.Of(shared_.start_ns),
+      .start_ns = unix_times_.Of(shared_.first_start_ns),
       .now_ns = unix_times_.Of(loop_.Now()),
       .resident_bytes = base::ResidentBytes(),
       .cpu_percent = cpu_.Percent(base::MonotonicNanoseconds(), base::ProcessCpuNanoseconds()),

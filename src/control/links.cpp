@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/check.h"
+
 namespace martlet::control {
 
 unsigned Links::Add(cluster::LinkId link, const cluster::Endpoint& remote) {
@@ -14,7 +16,7 @@ unsigned Links::Add(cluster::LinkId link, const cluster::Endpoint& remote) {
 
 void Links::Remove(cluster::LinkId link) {
   const auto found = links_.find(link);
-  if (found == links_.end()) return;
+  CHECK(found != links_.end());
   --links_of_shard_[found->second.shard];
   links_.erase(found);
 }

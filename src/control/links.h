@@ -25,7 +25,7 @@ class Links {
 
   /// Gives a new link to the shard that has the fewest, and returns that shard.
   unsigned Add(cluster::LinkId link, const cluster::Endpoint& remote);
-  /// Does nothing for an unknown link.
+  /// REQUIRES: the link was added.
   void Remove(cluster::LinkId link);
   /// Returns null for a link that has closed. Valid until the next change.
   const Link* Find(cluster::LinkId link) const;

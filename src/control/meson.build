@@ -8,6 +8,7 @@ control_sources = files(
   'cluster_port.cpp',
   'connector.cpp',
   'control_shard.cpp',
+  'handover.cpp',
   'inquiries.cpp',
   'job_threads.cpp',
   'jwt_directory.cpp',
@@ -19,6 +20,7 @@ control_sources = files(
   'monitor_connection.cpp',
   'monitor_port.cpp',
   'password_checker.cpp',
+  'process_state.cpp',
   'reload_effects.cpp',
   'reloader.cpp',
   'resolver.cpp',
@@ -31,4 +33,5 @@ control_sources = files(
   'store_sync.cpp',
   'store_thread.cpp',
   'system_desk.cpp',
+  'upgrader.cpp',
   'url_source.cpp')

@@ -21,9 +21,19 @@ MonitorPort::MonitorPort(Inquiries& inquiries, base::Log& log, io::Loop& loop,
           kFirstPauseMs,
           {.accepted = [this](base::UniqueFd fd) { Admit(std::move(fd)); },
            .failed = [this](int error, uint64_t pause_ms) { LogAcceptError(error, pause_ms); },
-           .stopped = [this] { listen_fd_.Reset(); }}) {}
+           .stopped =
+               [this] {
+                 if (closing_) listen_fd_.Reset();
+               }}) {}
 
 void MonitorPort::Open() { acceptor_.Start(loop_, timers_, listen_fd_.get()); }
+
+bool MonitorPort::is_idle() const {
+  constexpr uint64_t kNewMs = 50;
+  return !acceptor_.active() && std::ranges::all_of(connections_, [&](const auto& connection) {
+    return connection->is_reading() && timers_.now() >= connection->reads_since_ms() + kNewMs;
+  });
+}
 
 void MonitorPort::LogAcceptError(int error, uint64_t pause_ms) const {
   LOG_ERROR(log_, "monitoring: Accept error: accept tcp: %s; retrying in %dms",

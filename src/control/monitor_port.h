@@ -32,6 +32,11 @@ class MonitorPort {
               base::UniqueFd listen_fd);
 
   void Open();
+  /// Accepts no more until the next Open(). Connections wait in the socket's backlog.
+  void Suspend() { acceptor_.Stop(); }
+  /// Whether it has no request, and no new connection that is about to bring one.
+  bool is_idle() const;
+  int listen_fd() const { return listen_fd_.get(); }
   /// Closes all connections and the listener.
   void Close();
   bool closed() const { return closing_ && !acceptor_.active() && connections_.empty(); }

@@ -28,6 +28,7 @@ class ReloadEffects {
 
   /// REQUIRES: all shards have the new settings.
   void Perform(const Reloader::Next& next);
+  const ops::PidFile& pid_file() const { return pid_file_; }
 
  private:
   void LogProxies(const config::Change& change) const;

@@ -16,8 +16,9 @@ absl::StatusOr<Reloader::Next> Reloader::Read(const Options& running) const {
   if (invocation_.config_file.empty()) {
     return Refused("can only reload config when a file is provided using -c or --config");
   }
-  absl::StatusOr<config::ReadResult> read =
-      config::ReadConfig(invocation_.config_file, environment_);
+  config::RecordedFiles files;
+  config::RecordingEnvironment recording(environment_, files);
+  absl::StatusOr<config::ReadResult> read = config::ReadConfig(invocation_.config_file, recording);
   if (!read.ok()) return read.status();
   if (!read->problems.errors().empty()) return Refused(read->problems.lines());
   config::Config& config = read->config;
@@ -36,6 +37,7 @@ absl::StatusOr<Reloader::Next> Reloader::Read(const Options& running) const {
   next->digest = std::move(config.digest);
   next->ignored = std::move(config.ignored);
   next->warnings = read->problems.lines();
+  next->files = std::move(files);
   return next;
 }
 

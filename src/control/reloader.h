@@ -11,6 +11,7 @@
 
 #include "config/environment.h"
 #include "config/plan.h"
+#include "config/recorded_files.h"
 #include "ops/command_line.h"
 
 namespace martlet::control {
@@ -41,6 +42,7 @@ class Reloader {
     std::string digest;
     std::string warnings;              // complete lines
     std::vector<std::string> ignored;  // keys that are not applied as written
+    config::RecordedFiles files;
   };
   /// Returns the settings in the file, with the flags applied to them. Fails if nothing may be
   /// changed, because there is no file, it has errors, or a change needs a restart. The errors are

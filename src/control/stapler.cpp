@@ -38,7 +38,7 @@ Stapler::Result Stapler::Fetch(const Certificate& certificate) {
   return {certificate, transport::Stapling::Fetch(*certificate.context, certificate.options)};
 }
 
-void Stapler::Watch(const session::ServerSettings& settings) {
+void Stapler::Watch(const session::ServerSettings& settings, bool have_staples) {
   certificates_.clear();
   timer_.Disarm();
   const StaplingOptions& options = settings.options.stapling;
@@ -47,6 +47,7 @@ void Stapler::Watch(const session::ServerSettings& settings) {
        {&listeners.tls, &listeners.websocket_tls, &listeners.monitor_tls}) {
     if (*context == nullptr || !transport::Stapling::IsWanted(**context, options)) continue;
     const Certificate& one = certificates_.emplace_back(Certificate{*context, options});
+    if (!have_staples) continue;
     const int64_t next_update = transport::Stapling::NextUpdate(**context);
     ArmFor(next_update);
     if (context == &listeners.monitor_tls) continue;  // it shows the same as clients are shown
@@ -54,6 +55,7 @@ void Stapler::Watch(const session::ServerSettings& settings) {
     LOG_INFO(log_, "Found OCSP status for Client certificate at '%s': good, %s", one.file().c_str(),
              When(next_update).c_str());
   }
+  if (!have_staples && !certificates_.empty()) AskAgain();
 }
 
 void Stapler::ArmFor(int64_t next_update) {

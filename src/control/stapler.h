@@ -28,7 +28,8 @@ class Stapler {
   Stapler(io::Loop& loop, base::TimerWheel& timers, base::Log& log, std::function<void()> stop);
 
   /// The certificates that are in use now.
-  void Watch(const session::ServerSettings& settings);
+  /// Unless they `have_staples`, it asks for those at once.
+  void Watch(const session::ServerSettings& settings, bool have_staples = true);
   void Close();
   bool closed() const { return closing_ && !ready_.in_flight(); }
 

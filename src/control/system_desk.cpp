@@ -189,7 +189,10 @@ void SystemDesk::OnNewcomer() {
 }
 
 void SystemDesk::OnStatszTimer() {
-  if (is_suspended_) return;
+  if (is_suspended_) {
+    owes_statsz_ = true;
+    return;
+  }
   statsz_ms_ = std::min(2 * statsz_ms_, kStatszMs);
   timers_.Arm(statsz_timer_, statsz_ms_);
   Request request = Unasked("STATSZ");
@@ -225,6 +228,12 @@ void SystemDesk::Suspend() {
   account_events_.Suspend();
 }
 
+void SystemDesk::Resume() {
+  is_suspended_ = false;
+  if (std::exchange(owes_statsz_, false)) OnStatszTimer();
+  account_events_.Resume();
+}
+
 // The time of the next STATSZ stays, or upgrades in quick succession would put it off until other
 // servers take this one for gone.
 void SystemDesk::Export(handover::Writer& out) const {
@@ -232,8 +241,7 @@ void SystemDesk::Export(handover::Writer& out) const {
   out.Number(sequence_);
   out.Number(remotes_);
   out.Number(statsz_ms_);
-  const uint64_t now = timers_.now();
-  out.Number(statsz_timer_.armed() ? std::max(statsz_timer_.expires(), now) - now : 0);
+  out.Number(timers_.Left(statsz_timer_));
   account_events_.Export(out);
   const handover::Writer::Group reloads(out);
   for (const Request& request : reloads_waiting_) {

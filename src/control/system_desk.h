@@ -53,6 +53,7 @@ class SystemDesk {
 
   /// For an upgrade, of which no event tells: it still answers requests, but begins nothing itself.
   void Suspend();
+  void Resume();
   bool is_idle() const {
     return questions_.empty() && of_accounts_.empty() && account_events_.is_idle();
   }
@@ -93,6 +94,7 @@ class SystemDesk {
   size_t of_accounts_running_ = 0;
   bool is_closed_ = false;
   bool is_suspended_ = false;
+  bool owes_statsz_ = false;
   AccountEvents account_events_;
   base::Timer of_accounts_timer_ = base::Timer::Bind<&SystemDesk::PerformOfAccounts>(this);
   base::Timer statsz_timer_ = base::Timer::Bind<&SystemDesk::OnStatszTimer>(this);

@@ -1,17 +1,24 @@
 #include "delivery/awaited_replies.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "auth/nkey.h"
 #include "base/go_text.h"
 #include "delivery/import_host.h"
 #include "delivery/recipient.h"
+#include "subject/reserved.h"
+#include "subject/subject.h"
 
 namespace martlet::delivery {
 namespace {
 
 constexpr std::string_view kCommonInbox = "a.";
 constexpr std::string_view kOwnInbox = "p.";
+
+bool IsUsableFilter(std::string_view filter) {
+  return subject::IsValidFilter(filter) && !subject::BreaksControlLine(filter);
+}
 
 }  // namespace
 
@@ -35,16 +42,21 @@ void AwaitedReplies::Add(const Request& request, std::string& subject) {
       .append(request.is_pull ? kOwnInbox : kCommonInbox)
       .append(entry.id_text())
       .append(request.suffix);
-  if (request.is_pull) {
-    entry.inbox = &core_.import_host->OpenInbox(entry.answered_in(), subject);
-    Tie(entry, request.client);
+  Attract(entry, request.is_pull ? std::string_view(subject) : std::string_view());
+  if (request.is_pull) Tie(entry, request.client);
+  if (table_.Surplus(request.importer) != nullptr) [[unlikely]]
+    MakeRoom(request.importer);
+}
+
+// Without a subject of its own it uses the common inbox.
+inline void AwaitedReplies::Attract(Entry& entry, std::string_view own_subject) {
+  if (!own_subject.empty()) {
+    entry.inbox = &core_.import_host->OpenInbox(entry.answered_in(), own_subject);
   } else if (Subscription*& inbox = inboxes_[entry.answered_in()]; inbox == nullptr) [[unlikely]] {
     inbox = &core_.import_host->OpenInbox(entry.answered_in(),
                                           prefix_ + std::string(kCommonInbox) + ">");
   }
   if (!sweep_timer_.armed()) core_.timers.Arm(sweep_timer_, kSweepMs);
-  if (table_.Surplus(request.importer) != nullptr) [[unlikely]]
-    MakeRoom(request.importer);
 }
 
 void AwaitedReplies::MakeRoom(subject::AccountId importer) {
@@ -142,6 +154,92 @@ void AwaitedReplies::Sweep() {
   }
   if (table_.empty()) return table_.Shrink();
   core_.timers.Arm(sweep_timer_, kSweepMs);
+}
+
+void AwaitedReplies::Export(handover::Writer& out) {
+  absl::flat_hash_map<const Entry*, uint64_t> clients;  // of pulls
+  for (const auto& [subscription, ids] : pulls_) {
+    for (const ReplyTable::Id& id : ids) {
+      if (const Entry* const entry = table_.Find({id.data(), id.size()}))
+        clients[entry] = subscription->client().id();
+    }
+  }
+  const handover::Writer::Group group(out);
+  out.Text(prefix_);
+  const handover::Writer::Group entries(out);
+  for (const subject::AccountId importer : table_.Importers()) {
+    for (const Entry* const entry : table_.Of(importer)) {
+      const handover::Writer::Group one(out);
+      out.Number(entry->inbox == nullptr ? 0 : clients[entry]);
+      out.Text(entry->id_text());
+      out.Number(importer);
+      out.Text(entry->reply);
+      out.Text(entry->link->local());
+      out.Number(entry->link->exporter());
+      out.Text(entry->link->remote());
+      out.Text(entry->inbox == nullptr ? std::string_view() : entry->inbox->filter->text());
+      for (const bool flag : {entry->many_responses, entry->is_reversed, entry->for_clients_only})
+        out.Flag(flag);
+      out.Number(entry->deadline_ns);
+    }
+  }
+}
+
+void AwaitedReplies::Import(handover::Reader& in) {
+  handover::Reader fields = in.Group();
+  const std::string_view prefix = fields.Text();
+  if (!prefix.starts_with("_R_.") || !IsUsableFilter(std::string(prefix) + "a.>"))
+    return fields.Fail("the prefix of replies is invalid");
+  prefix_ = prefix;
+  core_.cache.set_reply_prefix(prefix_);
+  std::vector<std::pair<const Entry*, uint64_t>> pulls;
+  for (handover::Reader entries = fields.Group(); entries.more();) {
+    handover::Reader one = entries.Group();
+    const uint64_t client = one.Number();
+    const Entry* const entry = ImportEntry(one);
+    if (entry != nullptr && entry->inbox != nullptr) pulls.emplace_back(entry, client);
+  }
+  table_.FinishRestoring();
+  // In a chain of imports, a pull is tied to the inbox of another one.
+  for (const auto& [entry, id] : pulls) {
+    const auto client = core_.clients.find(id);
+    Tie(*entry, client == core_.clients.end() ? nullptr : client->second);
+  }
+}
+
+// Null: it is invalid, or its import has expired meanwhile.
+AwaitedReplies::Entry* AwaitedReplies::ImportEntry(handover::Reader& in) {
+  const std::string_view id = in.Text();
+  const subject::AccountId importer = core_.accounts.Read(in);
+  const std::string_view reply = in.Text();
+  const std::string_view local = in.Text();
+  const subject::AccountId exporter = core_.accounts.Read(in);
+  const std::string_view remote = in.Text();
+  const std::string_view inbox = in.Text();
+  if (reply.empty() || subject::BreaksControlLine(reply) || !IsUsableFilter(local) ||
+      (!inbox.empty() && !IsUsableFilter(inbox))) {
+    in.Fail("an awaited reply has an invalid subject");
+  }
+  const accounts::Routing* const routing = core_.versions.RoutingOf(importer);
+  if (!in.ok() || routing == nullptr) return nullptr;
+  const accounts::Link* link = nullptr;
+  routing->rules.imports.ForEachOverlapping(local, [&](uint32_t place) {
+    const accounts::Link& one = *routing->services[place];
+    if (one.exporter() == exporter && one.remote() == remote && one.local() == local) link = &one;
+    return link == nullptr;
+  });
+  if (link == nullptr) return nullptr;
+  Entry* const entry = table_.Restore(id, importer, reply);
+  if (entry == nullptr) {
+    in.Fail("an awaited reply has an invalid id");
+    return nullptr;
+  }
+  entry->link = link;
+  for (bool* flag : {&entry->many_responses, &entry->is_reversed, &entry->for_clients_only})
+    *flag = in.Flag();
+  entry->deadline_ns = in.Number();
+  Attract(*entry, inbox);
+  return entry;
 }
 
 }  // namespace martlet::delivery

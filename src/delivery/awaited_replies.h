@@ -14,6 +14,7 @@
 #include "delivery/origin.h"
 #include "delivery/reply_table.h"
 #include "delivery/shard_core.h"
+#include "handover/fields.h"
 
 namespace martlet::delivery {
 
@@ -58,16 +59,23 @@ class AwaitedReplies {
   /// When the shard ends. The host closes the subscriptions.
   void Close();
 
+  /// For an upgrade. The subjects stay the same, so that responses to earlier requests arrive.
+  [[gnu::cold]] void Export(handover::Writer& out);
+  /// REQUIRES: the shard has its accounts and its clients, and has delivered nothing.
+  [[gnu::cold]] void Import(handover::Reader& in);
+
  private:
   static constexpr uint64_t kSweepMs = 250;
   static constexpr size_t kSweepSlots = 16384;
 
+  void Attract(Entry& entry, std::string_view own_subject);
+  Entry* ImportEntry(handover::Reader& in);
   void Tie(const Entry& entry, const Recipient* client);
   void MakeRoom(subject::AccountId importer);
   void Sweep();
 
   ShardCore& core_;
-  const std::string prefix_;  // a letter for the kind of subscription follows
+  std::string prefix_;  // a letter for the kind of subscription follows
   ReplyTable table_;
   absl::flat_hash_map<subject::AccountId, Subscription*> inboxes_;
   absl::flat_hash_map<const Subscription*, std::vector<ReplyTable::Id>> pulls_;  // some have ended

@@ -27,6 +27,7 @@ delivery_lib = static_library('delivery',
   'shard_fanout.cpp',
   'shard_messages.cpp',
   'shard_outbox.cpp',
+  'shard_stats.cpp',
   # One block, so that the compiler sees the whole path of a message.
   override_options: one_block,
   dependencies: [precompiled_dep, accounts_dep, leaf_dep, subject_dep, proto_dep, s2_dep])

@@ -36,7 +36,8 @@ class PickFence {
   /// Has a later Continue() call `then`, when those picks are delivered.
   void After(const subject::Filter& filter, std::function<void()> then);
 
-  bool is_due() const { return awaited_ == 0 && !(current_.empty() && next_.empty()); }
+  bool is_idle() const { return current_.empty() && next_.empty(); }
+  bool is_due() const { return awaited_ == 0 && !is_idle(); }
   /// `drain` handles the inbound rings. REQUIRES: is_due().
   void Continue(const std::function<void()>& drain);
   void OnRecord(const FenceRecord& record);

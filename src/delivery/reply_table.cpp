@@ -11,6 +11,16 @@ constexpr unsigned kDigitBits = 5;
 static_assert(ReplyTable::kBytesMax / ReplyTable::kEntryBytes < size_t{1}
                                                                     << (kSlotDigits * kDigitBits));
 
+// REQUIRES: `id` has the size of an id.
+size_t SlotOf(std::string_view id) {
+  size_t slot = 0;
+  for (size_t i = kSlotDigits; i-- > 0;) {
+    const auto digit = static_cast<unsigned char>(id[i]);
+    slot = slot << kDigitBits | ((digit - 1U) & 15U) | (digit >= 'a' ? 16U : 0U);
+  }
+  return slot;
+}
+
 }  // namespace
 
 ReplyTable::Entry& ReplyTable::Add(subject::AccountId importer, std::string_view reply) {
@@ -25,6 +35,32 @@ ReplyTable::Entry& ReplyTable::Add(subject::AccountId importer, std::string_view
     digit = kIdDigits[bits % kIdDigits.size()];
     bits >>= kDigitBits;
   }
+  Enter(entry, importer, reply);
+  return entry;
+}
+
+ReplyTable::Entry* ReplyTable::Restore(std::string_view id, subject::AccountId importer,
+                                       std::string_view reply) {
+  if (id.size() != Id().size() || id.find_first_not_of(kIdDigits) != id.npos) return nullptr;
+  const size_t slot = SlotOf(id);
+  while (slots_.size() <= slot) {
+    const auto next = static_cast<uint32_t>(slots_.size());
+    slots_.emplace_back().slot = next;
+  }
+  Entry& entry = slots_[slot];
+  if (entry.linked()) return nullptr;
+  id.copy(entry.id.data(), entry.id.size());
+  Enter(entry, importer, reply);
+  return &entry;
+}
+
+void ReplyTable::FinishRestoring() {
+  for (const Entry& entry : slots_) {
+    if (!entry.linked()) free_.push_back(entry.slot);
+  }
+}
+
+inline void ReplyTable::Enter(Entry& entry, subject::AccountId importer, std::string_view reply) {
   entry.importer = importer;
   entry.reply = reply;
   entry.inbox = nullptr;
@@ -33,16 +69,11 @@ ReplyTable::Entry& ReplyTable::Add(subject::AccountId importer, std::string_view
   share.bytes += kEntryBytes + reply.size();
   bytes_ += kEntryBytes + reply.size();
   if (largest_ == nullptr || share.bytes > largest_->bytes) largest_ = &share;
-  return entry;
 }
 
 ReplyTable::Entry* ReplyTable::Find(std::string_view id) {
   if (id.size() != Id().size()) return nullptr;
-  size_t slot = 0;
-  for (size_t i = kSlotDigits; i-- > 0;) {
-    const auto digit = static_cast<unsigned char>(id[i]);
-    slot = slot << kDigitBits | ((digit - 1U) & 15U) | (digit >= 'a' ? 16U : 0U);
-  }
+  const size_t slot = SlotOf(id);
   if (slot >= slots_.size()) return nullptr;
   Entry& entry = slots_[slot];
   return entry.linked() && entry.id_text() == id ? &entry : nullptr;
@@ -73,6 +104,13 @@ std::vector<ReplyTable::Entry*> ReplyTable::Of(subject::AccountId importer) {
     entries.push_back(static_cast<Entry*>(node));
   }
   return entries;
+}
+
+std::vector<subject::AccountId> ReplyTable::Importers() const {
+  std::vector<subject::AccountId> importers;
+  importers.reserve(shares_.size());
+  for (const auto& [importer, share] : shares_) importers.push_back(importer);
+  return importers;
 }
 
 std::vector<ReplyTable::Entry*> ReplyTable::Expired(uint64_t now_ns, size_t slots) {

@@ -53,6 +53,10 @@ class ReplyTable {
 
   /// The entry stays where it is until Remove().
   Entry& Add(subject::AccountId importer, std::string_view reply);
+  /// The same for an entry of the binary before an upgrade, which keeps its id. Null: the id is
+  /// invalid or in use. REQUIRES: FinishRestoring() comes before any other change.
+  Entry* Restore(std::string_view id, subject::AccountId importer, std::string_view reply);
+  void FinishRestoring();
   /// Null: there is none.
   Entry* Find(std::string_view id);
   void Remove(Entry& entry);
@@ -61,6 +65,8 @@ class ReplyTable {
 
   /// The entries of an account. The caller may remove them.
   std::vector<Entry*> Of(subject::AccountId importer);
+  /// The accounts that may have entries.
+  std::vector<subject::AccountId> Importers() const;
   /// Those of the next `slots` slots whose deadline has passed. Each call goes on from the last.
   std::vector<Entry*> Expired(uint64_t now_ns, size_t slots);
   bool empty() const { return bytes_ == 0; }
@@ -72,6 +78,8 @@ class ReplyTable {
     base::LinkedList entries;  // the oldest first
     size_t bytes = 0;
   };
+
+  void Enter(Entry& entry, subject::AccountId importer, std::string_view reply);
 
   base::Random random_;
   std::deque<Entry> slots_;

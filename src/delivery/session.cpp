@@ -66,21 +66,23 @@ void ShardCore::FlushOutbox() {
   }
 }
 
-void Session::ExportOutput(handover::Writer& out) {
+void Session::ExportOutput(handover::Writer& out, Outbound* wire) {
   const handover::Writer::Group group(out);
   for (const uint64_t count : {traffic_.in_msgs, traffic_.in_bytes, traffic_.out_msgs,
                                traffic_.out_bytes, traffic_.last_out_ns, sent_bytes_}) {
     out.Number(count);
   }
   const handover::Writer::Group unsent(out);
-  while (!outbound_.empty()) {
-    std::array<iovec, 64> parts;
-    size_t bytes = 0;
-    for (const iovec& part : std::span(parts).first(outbound_.Gather(parts, SIZE_MAX))) {
-      out.Text({static_cast<const char*>(part.iov_base), part.iov_len});
-      bytes += part.iov_len;
+  for (Outbound* const output : {wire, &outbound_}) {
+    while (output != nullptr && !output->empty()) {
+      std::array<iovec, 64> parts;
+      size_t bytes = 0;
+      for (const iovec& part : std::span(parts).first(output->Gather(parts, SIZE_MAX))) {
+        out.Text({static_cast<const char*>(part.iov_base), part.iov_len});
+        bytes += part.iov_len;
+      }
+      output->Consume(bytes);
     }
-    outbound_.Consume(bytes);
   }
 }
 

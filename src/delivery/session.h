@@ -182,8 +182,10 @@ class Session {
 
   /// Takes no input any more, because another binary is about to take over.
   void Freeze() { Pause(Wait::kHandover); }
-  /// Its traffic and its unsent output, which is gone afterwards. REQUIRES: no send is in flight.
-  [[gnu::cold]] void ExportOutput(handover::Writer& out);
+  bool is_frozen() const { return (waits_ & static_cast<uint8_t>(Wait::kHandover)) != 0; }
+  /// Its traffic and its unsent output, which is gone afterwards. `wire` is what a layer has taken
+  /// from that already. REQUIRES: no send is in flight.
+  [[gnu::cold]] void ExportOutput(handover::Writer& out, Outbound* wire = nullptr);
   /// The session resumes in the first turn, with the input that was handed over.
   [[gnu::cold]] void ImportOutput(handover::Reader& in);
 

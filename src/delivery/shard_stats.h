@@ -6,6 +6,7 @@
 
 #include "base/counter.h"
 #include "delivery/work.h"
+#include "handover/fields.h"
 #include "metrics/histogram.h"
 #include "proto/close_reason.h"
 
@@ -64,6 +65,10 @@ struct ShardStats {
   std::array<base::Counter, proto::kCloseReasons> closed;  // clients
   metrics::Histogram transit;                              // of each copy of a message
   metrics::Histogram disk_syncs;
+
+  /// For an upgrade: the totals that /varz shows. The others begin again, as after a restart.
+  [[gnu::cold]] void Export(handover::Writer& out) const;
+  [[gnu::cold]] void Import(handover::Reader& in);
 
   uint64_t all_messages() const {
     return in_messages.Get() + out_messages.Get() + route_in_messages.Get() +

@@ -162,6 +162,7 @@ constexpr Flag kFlags[] = {
     {{"sl", "signal"}, Group::kServer, "-sl,--signal <signal>[=<pid>]",
      "Send signal to a server process (ldm, stop, quit, term, reopen, reload)\n"
      "reload_wait also waits for the reload, and fails if that fails\n"
+     "upgrade replaces the server with the installed binary; upgrade_check is a dry run\n"
      "<pid> can be either a PID (e.g. 1) or the path to a PID file (e.g. /var/run/nats-server.pid)",
      [](Parsed& parsed, std::string_view value) -> Complaint {
        parsed.signal = value;

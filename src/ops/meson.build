@@ -16,4 +16,5 @@ ops_sources = files(
   'signals.cpp',
   'socket_file.cpp',
   'tls_help.cpp',
+  'upgrade_request.cpp',
   'usage.cpp')

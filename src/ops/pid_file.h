@@ -31,9 +31,12 @@ class PidFile {
   /// /x/y: no such file or directory`. The caller adds the prefix `Could not write pidfile: `.
   static absl::StatusOr<PidFile> Write(const std::string& path, pid_t pid);
 
- private:
+  /// For one that is written and locked already.
   PidFile(std::string path, base::UniqueFd fd) : path_(std::move(path)), fd_(std::move(fd)) {}
+  const std::string& path() const { return path_; }
+  int descriptor() const { return fd_.get(); }
 
+ private:
   std::string path_;
   base::UniqueFd fd_;  // holds the lock
 };

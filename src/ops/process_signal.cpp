@@ -17,13 +17,19 @@
 #include "base/go_parse.h"
 #include "base/go_text.h"
 #include "ops/reload_result.h"
+#include "ops/upgrade_request.h"
 
 namespace martlet::ops {
 namespace {
 
 constexpr size_t kPidFileBytesMax = 4096;
 
+bool IsUpgrade(std::string_view command) {
+  return command == "upgrade" || command == "upgrade_check";
+}
+
 std::optional<int> SignalOf(std::string_view command) {
+  if (IsUpgrade(command)) return UpgradeSignal();
   struct Name {
     std::string_view command;
     int signal;
@@ -132,7 +138,7 @@ std::vector<pid_t> RunningServers() {
   return pids;
 }
 
-absl::Status SendSignal(std::string_view text) {
+absl::Status SendSignal(std::string_view text, std::string* reports) {
   const absl::StatusOr<SignalRequest> request = ParseSignalRequest(text);
   if (!request.ok()) return request.status();
   const absl::StatusOr<SignalPlan> plan = PlanSignal(*request, RunningServers());
@@ -141,7 +147,11 @@ absl::Status SendSignal(std::string_view text) {
   for (const pid_t pid : plan->pids) {
     const uint64_t sent_ns = base::MonotonicNanoseconds();
     absl::Status done;
-    if (::kill(pid, plan->signal) != 0) {
+    if (IsUpgrade(request->command)) {
+      const absl::StatusOr<std::string> report = RequestUpgrade(pid, request->command != "upgrade");
+      done = report.status();
+      if (report.ok() && reports != nullptr) *reports += *report + "\n";
+    } else if (::kill(pid, plan->signal) != 0) {
       done = absl::UnavailableError(base::GoErrno(errno));
     } else if (request->command == "reload_wait") {
       done = AwaitReload(pid, sent_ns);

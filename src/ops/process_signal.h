@@ -13,8 +13,9 @@ namespace martlet::ops {
 
 /// The two parts of `command[=pid]` or `command[=file]`.
 struct SignalRequest {
-  std::string command;  // ldm, stop, quit, term, reopen, reload, reload_wait
-  std::string target;   // a pid, the start of one with '*', or empty for the only running server
+  std::string
+      command;         // ldm, stop, quit, term, reopen, reload, reload_wait, upgrade, upgrade_check
+  std::string target;  // a pid, the start of one with '*', or empty for the only running server
 };
 
 /// Fails if there is more than one '=', or nothing after it. If the target is a readable file, it
@@ -36,7 +37,8 @@ absl::StatusOr<SignalPlan> PlanSignal(const SignalRequest& request,
 std::vector<pid_t> RunningServers();
 
 /// Performs all steps: parses the request, finds the server and sends the signal. For
-/// `reload_wait` it then waits for the result of the reload.
-absl::Status SendSignal(std::string_view text);
+/// `reload_wait` and for upgrades it then waits for the result. The reports of upgrades are
+/// appended to `reports`.
+absl::Status SendSignal(std::string_view text, std::string* reports = nullptr);
 
 }  // namespace martlet::ops

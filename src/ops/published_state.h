@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 #include <sys/types.h>
+#include <utility>
 
 #include <absl/status/statusor.h>
 
@@ -22,6 +23,9 @@ class PublishedState {
   using Values = std::map<std::string, std::string, std::less<>>;
 
   PublishedState();
+  /// Goes on with the memory of the binary before an upgrade, so that readers never miss it.
+  void Inherit(base::UniqueFd memory) { memory_ = std::move(memory); }
+  int descriptor() const { return memory_.get(); }
   /// Replaces all values.
   void Publish(const Values& values) const;
 

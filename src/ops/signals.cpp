@@ -5,6 +5,8 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
+#include "ops/upgrade_request.h"
+
 namespace martlet::ops {
 
 void DeferSignals() {
@@ -17,7 +19,7 @@ void DeferSignals() {
 absl::StatusOr<base::UniqueFd> BlockAndWatchSignals() {
   sigset_t handled;
   sigemptyset(&handled);
-  for (const int signal : {SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2}) {
+  for (const int signal : {SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, UpgradeSignal()}) {
     sigaddset(&handled, signal);
   }
   const int error = pthread_sigmask(SIG_BLOCK, &handled, nullptr);
@@ -25,16 +27,21 @@ absl::StatusOr<base::UniqueFd> BlockAndWatchSignals() {
   for (const int signal : {SIGPIPE, SIGALRM, SIGVTALRM, SIGPROF, SIGIO, SIGXCPU, SIGXFSZ, SIGPWR}) {
     std::signal(signal, SIG_IGN);
   }
-  for (int signal = SIGRTMIN; signal <= SIGRTMAX; ++signal) std::signal(signal, SIG_IGN);
+  for (int signal = SIGRTMIN; signal <= SIGRTMAX; ++signal) {
+    if (signal != UpgradeSignal()) std::signal(signal, SIG_IGN);
+  }
   base::UniqueFd fd(::signalfd(-1, &handled, SFD_NONBLOCK | SFD_CLOEXEC));
   if (!fd) return absl::ErrnoToStatus(errno, "cannot watch signals");
   return fd;
 }
 
-int NextSignal(int signal_fd) {
+int NextSignal(int signal_fd, uint32_t* value) {
   signalfd_siginfo info;
   const ssize_t bytes = ::read(signal_fd, &info, sizeof info);
-  return bytes == sizeof info ? static_cast<int>(info.ssi_signo) : 0;
+  if (bytes != sizeof info) return 0;
+  if (value != nullptr)
+    *value = info.ssi_code == SI_QUEUE ? static_cast<uint32_t>(info.ssi_int) : 0;
+  return static_cast<int>(info.ssi_signo);
 }
 
 std::string_view SignalName(int signal) {

@@ -90,9 +90,7 @@ absl::Status RemoveStaleSocket(const std::string& path, const base::SocketAddres
 
 SocketFile& SocketFile::operator=(SocketFile&& other) noexcept {
   Remove();
-  path_ = std::exchange(other.path_, {});
-  device_ = other.device_;
-  inode_ = other.inode_;
+  place_ = std::exchange(other.place_, {});
   return *this;
 }
 
@@ -125,11 +123,9 @@ absl::StatusOr<SocketFile> SocketFile::BindOnce(int fd, const std::string& path,
   if (!S_ISSOCK(facts.st_mode) || facts.st_nlink != 1) {
     return absl::FailedPreconditionError("another process has replaced the new socket");
   }
-  SocketFile file;
   char absolute[PATH_MAX];  // a program around the server may change its working directory
-  file.path_ = ::realpath(path.c_str(), absolute) != nullptr ? absolute : path;
-  file.device_ = facts.st_dev;
-  file.inode_ = facts.st_ino;
+  SocketFile file({::realpath(path.c_str(), absolute) != nullptr ? absolute : path, facts.st_dev,
+                   facts.st_ino});
   const std::string by_descriptor = "/proc/self/fd/" + std::to_string(created.get());
   if ((facts.st_mode & ALLPERMS) != mode && ::chmod(by_descriptor.c_str(), mode) != 0) {
     return SocketFileError("chmod " + by_descriptor);
@@ -138,12 +134,12 @@ absl::StatusOr<SocketFile> SocketFile::BindOnce(int fd, const std::string& path,
 }
 
 void SocketFile::Remove() {
-  if (path_.empty()) return;
+  const Place place = std::exchange(place_, {});
   struct stat there {};
-  if (::lstat(path_.c_str(), &there) == 0 && there.st_dev == device_ && there.st_ino == inode_) {
-    ::unlink(path_.c_str());
+  if (!place.path.empty() && ::lstat(place.path.c_str(), &there) == 0 &&
+      there.st_dev == place.device && there.st_ino == place.inode) {
+    ::unlink(place.path.c_str());
   }
-  path_.clear();
 }
 
 }  // namespace martlet::ops

@@ -18,7 +18,15 @@ namespace martlet::ops {
 /// Errors:   say what is wrong with the path, without naming it.
 class SocketFile {
  public:
+  struct Place {
+    std::string path;  // absolute; empty: there is no file
+    dev_t device = 0;
+    ino_t inode = 0;
+  };
+
   SocketFile() = default;
+  /// For one that is bound already.
+  explicit SocketFile(Place place) : place_(std::move(place)) {}
   SocketFile(SocketFile&& other) noexcept { *this = std::move(other); }
   SocketFile& operator=(SocketFile&& other) noexcept;
   ~SocketFile() { Remove(); }
@@ -32,13 +40,12 @@ class SocketFile {
 
   /// Removes the file now, unless another one has taken its place.
   void Remove();
+  const Place& place() const { return place_; }
 
  private:
   static absl::StatusOr<SocketFile> BindOnce(int fd, const std::string& path, uint32_t mode);
 
-  std::string path_;  // absolute; empty: there is no file
-  dev_t device_ = 0;
-  ino_t inode_ = 0;
+  Place place_;
 };
 
 }  // namespace martlet::ops

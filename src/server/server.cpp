@@ -2,11 +2,9 @@
 
 #include <algorithm>
 #include <bit>
-#include <cerrno>
 #include <cstdio>
 #include <functional>
 #include <latch>
-#include <sys/socket.h>
 #include <system_error>
 #include <unistd.h>
 #include <utility>
@@ -21,16 +19,15 @@
 #include "base/memory_limit.h"
 #include "base/net_address.h"
 #include "config/adjustments.h"
-#include "config/show.h"
 #include "config/validate.h"
 #include "control/resolver_start.h"
+#include "handover/rollback.h"
 #include "host/quick_checks.h"
 #include "ops/log_options.h"
 #include "ops/pid_file.h"
 #include "ops/ports_file.h"
 #include "ops/signals.h"
 #include "session/listener_table.h"
-#include "shard/open_store.h"
 #include "store/file_disk.h"
 
 namespace martlet::server {
@@ -71,6 +68,12 @@ absl::Status StartThread(std::vector<std::thread>& threads, std::function<void()
   return absl::OkStatus();
 }
 
+// The connections keep their shards, even if the process may use other CPUs by now.
+Options WithShardsOf(const Successor& successor, Options options) {
+  options.shards = static_cast<int>(successor.process.open_shards);
+  return options;
+}
+
 }  // namespace
 
 // Everything that lives as long as the shards run, in the order in which it must die.
@@ -99,6 +102,7 @@ struct Server::Running {
         fallback(shards + 1),
         all_opened(shards),
         streams_loaded(shards - open),
+        imported(shards),
         ended(shards + 1) {
     shared.wakers.resize(interconnect.members());
     shared.stats.resize(shards);
@@ -122,21 +126,35 @@ struct Server::Running {
   std::latch decided{1};
   bool run = false;           // read after `decided`
   std::latch streams_loaded;  // nobody is served before
-  std::latch ended;           // no loop goes while another thread could still wake it
+  // After an upgrade.
+  control::Upgrader* upgrader = nullptr;
+  std::vector<handover::Reader> states;  // by shard
+  std::latch imported;
+  std::latch committed{1};
+  std::latch ended;  // no loop goes while another thread could still wake it
   std::vector<std::thread> threads;
 };
 
 Server::Server(Start start, std::string argv0, control::Embedder* embedder)
+    : Server(std::move(start), std::move(argv0), embedder, nullptr) {}
+
+Server::Server(Start start, std::string argv0, Successor& successor)
+    : Server(std::move(start), std::move(argv0), nullptr, &successor) {}
+
+Server::Server(Start start, std::string argv0, control::Embedder* embedder, Successor* successor)
     : preload_(std::exchange(start.options.resolver.preload, {})),
       start_(std::move(start)),
       options_(start_.options),
-      tuner_(options_),
+      tuner_(successor == nullptr ? tuning::Tuner(options_)
+                                  : tuning::Tuner(WithShardsOf(*successor, options_))),
       argv0_(std::move(argv0)),
-      embedder_(embedder) {}
+      embedder_(embedder),
+      successor_(successor) {}
 
 Server::~Server() = default;
 
 int Server::Fail(std::string_view text) {
+  if (successor_ != nullptr) handover::RollBack(text);
   if (embedder_ != nullptr) embedder_->OnFailure(text);
   if (log_ != nullptr) {
     log_->Write(base::LogLevel::kFatal, text);
@@ -152,121 +170,30 @@ int Server::Run() {
   const bool embedded = embedder_ != nullptr;
   absl::StatusOr<base::UniqueFd> signals =
       embedded ? embedder_->WatchRequests() : ops::BlockAndWatchSignals();
-  absl::StatusOr<std::unique_ptr<base::Log>> log =
-      base::Log::Open(ops::LogOptionsOf(options_, argv0_));
-  for (const absl::Status& status : {signals.status(), log.status()}) {
+  for (const absl::Status& status : {signals.status(), OpenLog()}) {
     if (!status.ok()) return Fail(std::string(status.message()));
   }
-  log_ = *std::move(log);
   if (!embedded) base::RaiseFileLimit();
   if (embedded && !start_.warnings.empty()) log_->Write(base::LogLevel::kWarning, start_.warnings);
 
-  identity_ = auth::NewServerIdentity();
-  info_.server_id = identity_.id;
-  info_.server_name = options_.server_name.empty() ? identity_.id : options_.server_name;
-  info_.xkey = identity_.xkey;
-  info_.headers = options_.headers;
-  info_.max_payload = options_.max_payload_bytes;
-  info_.jetstream = options_.jetstream.enabled;
-  info_.domain = options_.jetstream.domain;
-  control::ClusterStart cluster;
-  if (options_.cluster.port != 0) {
-    cluster.dynamic = options_.cluster.name.empty();
-    cluster.name = cluster.dynamic ? auth::NewNuid() : options_.cluster.name;
-    info_.cluster = cluster.name;
-  }
-  LogBanner();
-  std::unique_ptr<store::FileDisk> disk;
-  if (options_.jetstream.enabled) {
-    const JetStreamOptions jetstream = shard::Complete(options_.jetstream);
-    absl::StatusOr<std::unique_ptr<store::FileDisk>> opened = shard::OpenStore(jetstream, *log_);
-    if (!opened.ok()) {
-      return Fail("Can't start JetStream: " + std::string(opened.status().message()));
-    }
-    disk = *std::move(opened);
-    auto streams =
-        shard::ReadStreamsAtStart(*disk, jetstream.store_dir, options_.cluster.port != 0);
-    if (!streams.ok()) {
-      return Fail("Can't start JetStream: " + std::string(streams.status().message()));
-    }
-    cluster.streams = *std::move(streams);
-    LogJetStream(jetstream);
-  }
-  ops::PidFile pid_file;
-  if (!options_.pid_file.empty()) {
-    absl::StatusOr<ops::PidFile> written = ops::PidFile::Write(options_.pid_file, ::getpid());
-    if (!written.ok()) {
-      return Fail("Could not write pidfile: " + std::string(written.status().message()));
-    }
-    pid_file = *std::move(written);
-  }
-
-  // Whoever asks the monitor for readiness may do so before clients can come.
-  control::Sockets sockets;
-  if (options_.http_port != 0 || options_.https_port != 0) {
-    const bool secure = options_.https_port != 0;
-    if (const std::string wrong = config::CheckMonitor(options_); !wrong.empty()) {
-      return Fail("Can't start monitoring: " + wrong);
-    }
-    absl::StatusOr<Bound> bound =
-        Listen(monitor_host(), secure ? options_.https_port : options_.http_port,
-               secure ? "Starting https monitor on " : "Starting http monitor on ");
-    if (!bound.ok()) {
-      return Fail("Can't start monitoring: can't listen to the monitor port: " +
-                  std::string(bound.status().message()));
-    }
-    sockets.monitor = std::move(bound->fd);
-    monitor_port_ = bound->port;
-  }
-  if (const std::string wrong = BindListeners(sockets); !wrong.empty()) return Fail(wrong);
+  Resources resources;
+  SetIdentity(resources.cluster);
+  if (successor_ == nullptr) LogBanner();
+  const std::string wrong = successor_ == nullptr ? Acquire(resources) : Inherit(resources);
+  if (!wrong.empty()) return Fail(wrong);
   session::SetAddress(options_, ports_[ListenerId::kClients], info_);
-  if (options_.cluster.port != 0) {
-    absl::StatusOr<Bound> bound = Listen(options_.cluster.host, options_.cluster.port, {});
-    if (!bound.ok()) {
-      return Fail(
-          "Error listening on router port: " + std::to_string(std::max(options_.cluster.port, 0)) +
-          " - " + std::string(bound.status().message()));
-    }
-    cluster.fd = std::move(bound->fd);
-    cluster.port = static_cast<uint16_t>(bound->port);
-    cluster_port_ = bound->port;
-  }
 
   session::Listeners listeners = {.ports = ports_};
-  if (const absl::Status read = session::ReadCertificates(options_, listeners); !read.ok()) {
+  if (const absl::Status read =
+          session::ReadCertificates(options_, listeners, /*fetches=*/successor_ == nullptr);
+      !read.ok()) {
     return Fail(std::string(read.message()));
   }
   const tuning::Plan& plan = tuner_.plan();
   Running running(static_cast<unsigned>(plan.seats.size()), plan.shards,
                   session::ServerSettings(options_, info_, listeners), plan.profile, *log_);
-  running.shared.identity = identity_;
-  running.shared.catalog.Configure(options_);
-  absl::StatusOr<control::AccountSources> sources =
-      control::LoadAccounts(options_, std::move(preload_), running.shared.catalog, *log_);
-  if (!sources.ok()) return Fail(std::string(sources.status().message()));
-  running.shared.first_accounts =
-      running.shared.catalog.TakeChanges(base::UnixNanoseconds() / 1'000'000'000);
-  if (disk != nullptr && options_.cluster.port != 0) {
-    running.shared.streams_wait = !cluster.streams.some && cluster.streams.store.cluster == 0;
-    running.shared.store_record = cluster.streams.store;
-    running.shared.frame_lanes = std::vector<shard::FrameLanes>(plan.shards);
-  }
-  if (disk != nullptr) {
-    const unsigned shards = running.interconnect.shards() - plan.shards;
-    running.shared.streams = std::make_unique<jetstream::Directory>(shards);
-    running.shared.open_disk = [&disk, shards](store::FileIo& io) {
-      return disk->Share(shards, io);
-    };
-  }
-  running.control = std::make_unique<control::ControlShard>(
-      running.shared, control::Reloader(start_.invocation, argv0_, start_.digest, environment_),
-      *std::move(signals), std::move(pid_file), std::move(sockets), std::move(cluster),
-      embedded ? control::ServiceManager() : ServiceManagerOf(environment_),
-      [this](const std::string& directory) { MovePortsFile(directory); });
-  running.control->SetEmbedder(embedder_);
-  running.control->SetAccountSources(*std::move(sources));
-  absl::Status started;
-  base::ContainFaults([&] { started = StartShards(running); });
+  absl::Status started = MakeControl(running, resources, *std::move(signals));
+  if (started.ok()) base::ContainFaults([&] { started = StartShards(running); });
   if (!started.ok()) return Fail(std::string(started.message()));
 
   if (embedded) {
@@ -280,6 +207,99 @@ int Server::Run() {
   if (!ports_file_.empty()) (void)ops::RemovePortsFile(ports_file_);
   LOG_INFO(*log_, "Server Exiting..");
   return served ? 0 : 1;
+}
+
+absl::Status Server::OpenLog() {
+  absl::StatusOr<std::unique_ptr<base::Log>> log =
+      base::Log::Open(ops::LogOptionsOf(options_, argv0_));
+  const absl::Status opened = log.status();
+  // The previous binary would fail the same way, and the reload tries again.
+  if (!opened.ok() && successor_ != nullptr) log = base::Log::Open({});
+  if (!log.ok()) return log.status();
+  log_ = *std::move(log);
+  if (!opened.ok()) log_->Write(base::LogLevel::kError, std::string(opened.message()));
+  return absl::OkStatus();
+}
+
+void Server::SetIdentity(control::ClusterStart& cluster) {
+  identity_ = successor_ != nullptr ? successor_->process.identity : auth::NewServerIdentity();
+  info_.server_id = identity_.id;
+  info_.server_name = options_.server_name.empty() ? identity_.id : options_.server_name;
+  info_.xkey = identity_.xkey;
+  info_.headers = options_.headers;
+  info_.max_payload = options_.max_payload_bytes;
+  info_.jetstream = options_.jetstream.enabled;
+  info_.domain = options_.jetstream.domain;
+  if (options_.cluster.port == 0) return;
+  if (successor_ != nullptr) {
+    cluster.dynamic = successor_->process.is_name_dynamic;
+    cluster.name = successor_->process.cluster_name;
+  } else {
+    cluster.dynamic = options_.cluster.name.empty();
+    cluster.name = cluster.dynamic ? auth::NewNuid() : options_.cluster.name;
+  }
+  info_.cluster = cluster.name;
+}
+
+absl::Status Server::MakeControl(Running& running, Resources& resources, base::UniqueFd signals) {
+  shard::Shared& shared = running.shared;
+  shared.identity = identity_;
+  if (successor_ != nullptr) {
+    shared.first_start_ns = successor_->process.first_start_ns;
+    shared.placement.set_next_client_id(successor_->process.next_client_id);
+    shared.interconnect.accounts().Import(successor_->record());
+  }
+  shared.catalog.Configure(options_);
+  absl::StatusOr<control::AccountSources> sources =
+      successor_ != nullptr
+          ? control::ResumeAccounts(options_, successor_->record(), shared.catalog, *log_)
+          : control::LoadAccounts(options_, std::move(preload_), shared.catalog, *log_);
+  preload_.clear();
+  if (!sources.ok()) return sources.status();
+  shared.first_accounts = shared.catalog.TakeChanges(base::UnixNanoseconds() / 1'000'000'000);
+
+  store::FileDisk* const disk = resources.disk.get();
+  const cluster::StreamsAtStart& streams = resources.cluster.streams;
+  const unsigned open = shared.placement.open_shards();
+  if (disk != nullptr && options_.cluster.port != 0) {
+    shared.streams_wait = !streams.some && streams.store.cluster == 0;
+    shared.store_record = streams.store;
+    shared.frame_lanes = std::vector<shard::FrameLanes>(open);
+  }
+  if (disk != nullptr) {
+    const unsigned shards = running.interconnect.shards() - open;
+    shared.streams = std::make_unique<jetstream::Directory>(shards);
+    shared.open_disk = [disk, shards](store::FileIo& io) { return disk->Share(shards, io); };
+  }
+  running.control = std::make_unique<control::ControlShard>(
+      shared, control::Reloader(start_.invocation, argv0_, start_.digest, environment_),
+      std::move(signals), std::move(resources.pid_file), std::move(resources.sockets),
+      std::move(resources.cluster),
+      embedder_ != nullptr ? control::ServiceManager() : ServiceManagerOf(environment_),
+      [this](const std::string& directory) { MovePortsFile(directory); });
+  running.control->SetEmbedder(embedder_);
+  running.control->SetAccountSources(*std::move(sources));
+  if (!start_.program.path.empty()) {
+    running.upgrader =
+        &running.control->AllowUpgrades(std::move(start_.program), std::move(start_.files),
+                                        disk == nullptr ? -1 : disk->lock_descriptor());
+  }
+  return absl::OkStatus();
+}
+
+// The shards import side by side, and serve from the commit on.
+void Server::TakeOver(Running& running) {
+  handover::Reader& record = successor_->record();
+  handover::Reader control = record;
+  record.Group();
+  for (size_t id = 0; id < running.threads.size(); ++id) running.states.push_back(record.Group());
+  running.decided.count_down();
+  running.upgrader->Import(control, successor_->failure());
+  running.imported.wait();
+  Successor::Commit();
+  running.committed.count_down();
+  successor_->Release();
+  LogBanner();
 }
 
 void Server::LogBanner() const {
@@ -307,52 +327,8 @@ void Server::LogBanner() const {
   }
 }
 
-void Server::LogJetStream(const JetStreamOptions& options) const {
-  using config::show::Bytes;
-  LOG_INFO(*log_, "Starting JetStream");
-  LOG_INFO(*log_, "---------------- JETSTREAM ----------------");
-  if (options.strict) LOG_INFO(*log_, "  Strict:          true");
-  LOG_INFO(*log_, "  Max Memory:      %s", Bytes(options.max_memory_bytes).c_str());
-  LOG_INFO(*log_, "  Max Storage:     %s", Bytes(options.max_store_bytes).c_str());
-  LOG_INFO(*log_, "  Store Directory: \"%s/martlet\"", options.store_dir.c_str());
-  if (!options.domain.empty()) LOG_INFO(*log_, "  Domain:          %s", options.domain.c_str());
-  LOG_INFO(*log_, "  API Level:       %d", jetstream::kApiLevel);
-  LOG_INFO(*log_, "-------------------------------------------");
-  if (options_.jetstream.store_dir.empty()) {
-    LOG_WARN(*log_, "Temporary storage directory used, data could be lost on system reboot");
-  }
-}
-
 const std::string& Server::monitor_host() const {
   return options_.http_host.empty() ? options_.host : options_.http_host;
-}
-
-// They listen later, when there is somebody to accept.
-std::string Server::BindListeners(control::Sockets& sockets) {
-  for (const session::ListenerRow& row : session::ListenerTable()) {
-    if (row.id == ListenerId::kClients && embedder_ != nullptr && !embedder_->listens()) continue;
-    const std::optional<session::ListenerAddress> address = row.address(options_);
-    if (!address) continue;
-    absl::StatusOr<Bound> bound = Bind(*address);
-    if (!bound.ok()) return row.failure(*address, std::string(bound.status().message()));
-    sockets.listeners[row.id] = {std::move(bound->fd), std::move(bound->file)};
-    ports_[row.id] = bound->port;
-  }
-  return {};
-}
-
-absl::StatusOr<Bound> Server::Listen(const std::string& host, int port, std::string_view line) {
-  absl::StatusOr<Bound> bound = Bind(host, port);
-  if (!bound.ok()) return bound;
-  if (::listen(bound->fd.get(), base::kListenBacklog) != 0) {
-    const std::string why = ": listen: " + base::GoErrno(errno);
-    return absl::UnavailableError(
-        session::ListenerAddress{.host = host, .port = port}.ErrorPrefix() + why);
-  }
-  if (!line.empty()) {
-    log_->Write(base::LogLevel::kInfo, std::string(line) + base::JoinHostPort(host, bound->port));
-  }
-  return bound;
 }
 
 absl::Status Server::StartShards(Running& running) {
@@ -384,10 +360,16 @@ absl::Status Server::StartShards(Running& running) {
     status = tuner_.Finish(running.shared);
     host::FileTree files;
     const std::string findings =
-        host::StartWarning(options_, tuner_.allowed_cpus(), ::getpid(), files);
+        successor_ != nullptr
+            ? ""
+            : host::StartWarning(options_, tuner_.allowed_cpus(), ::getpid(), files);
     if (!findings.empty()) log_->Write(base::LogLevel::kWarning, findings);
   }
   running.run = status.ok();
+  if (running.run && successor_ != nullptr) {
+    TakeOver(running);
+    return absl::OkStatus();
+  }
   running.decided.count_down();
   if (running.run) {
     running.streams_loaded.wait();
@@ -412,7 +394,15 @@ void Server::RunShard(Running& running, unsigned id) {
   running.all_opened.count_down();
   running.decided.wait();
   if (!running.run) return;
-  if (open) {
+  if (successor_ != nullptr) {
+    handover::Failure failure = {.handler = Successor::GiveUp};
+    handover::Reader state = running.states[id].With(failure);
+    shard.handover().Import(state);
+    running.imported.count_down();
+    running.committed.wait();
+    shard.handover().FinishImport();
+    shard.Run();
+  } else if (open) {
     running.streams_loaded.wait();
     base::ContainFaults([&] { shard.Run(); });
   } else {

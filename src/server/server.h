@@ -20,7 +20,9 @@
 #include "proto/server_info.h"
 #include "server/bind.h"
 #include "server/startup.h"
+#include "server/successor.h"
 #include "shard/shard.h"
+#include "store/file_disk.h"
 #include "tuning/tuner.h"
 
 namespace martlet::server {
@@ -33,6 +35,8 @@ class Server {
   /// `argv0` determines the name of the ports file. With an `embedder`, the server leaves signals,
   /// limits, standard error and the service manager to the program around it.
   Server(Start start, std::string argv0, control::Embedder* embedder = nullptr);
+  /// Goes on where the previous binary has stopped. `successor` is borrowed.
+  Server(Start start, std::string argv0, Successor& successor);
   ~Server();
   Server(const Server&) = delete;
   Server& operator=(const Server&) = delete;
@@ -45,13 +49,30 @@ class Server {
  private:
   struct Running;
 
-  /// Binds the listeners that the options ask for. Returns why one failed, or an empty text.
+  /// What a server has for itself alone on its host.
+  struct Resources {
+    std::unique_ptr<store::FileDisk> disk;  // null without JetStream
+    ops::PidFile pid_file;
+    control::Sockets sockets;
+    control::ClusterStart cluster;
+  };
+
+  Server(Start start, std::string argv0, control::Embedder* embedder, Successor* successor);
+
+  // resources.cpp. Those that return a text return why they failed, or an empty one.
+  std::string Acquire(Resources& resources);
+  std::string Inherit(Resources& resources);
   std::string BindListeners(control::Sockets& sockets);
   /// Binds an address, and logs `line` followed by the address.
   absl::StatusOr<Bound> Listen(const std::string& host, int port, std::string_view line);
+  void LogJetStream(const JetStreamOptions& options) const;
+
+  absl::Status OpenLog();
+  void SetIdentity(control::ClusterStart& cluster);
+  absl::Status MakeControl(Running& running, Resources& resources, base::UniqueFd signals);
+  void TakeOver(Running& running);
   absl::Status StartShards(Running& running);
   void LogBanner() const;
-  void LogJetStream(const JetStreamOptions& options) const;
   void RunShard(Running& running, unsigned id);
   const std::string& monitor_host() const;
   bool WritePortsFile(const std::string& directory);
@@ -59,13 +80,14 @@ class Server {
   int Fail(std::string_view text);
 
   control::Preload preload_;  // until the accounts are loaded
-  const Start start_;
+  Start start_;
   const Options& options_;
   tuning::Tuner tuner_;
   // For reloads, which must not delay the control shard.
   config::SystemEnvironment environment_{std::chrono::milliseconds(100)};
   const std::string argv0_;
   control::Embedder* const embedder_;
+  Successor* const successor_;  // null: this is the first binary of the process
   std::string ports_file_;
   auth::ServerIdentity identity_ = {};
   proto::ServerInfo info_;

@@ -89,8 +89,11 @@ std::variant<Start, ExitNow> Prepare(std::span<const std::string_view> arguments
   Start start{.invocation = std::get<ops::Invocation>(std::move(command))};
   const ops::Invocation& invocation = start.invocation;
   if (!invocation.signal.empty()) {
-    const absl::Status sent = ops::SendSignal(invocation.signal);
-    return sent.ok() ? ExitNow{} : Refuse(std::string(sent.message()));
+    std::string reports;
+    const absl::Status sent = ops::SendSignal(invocation.signal, &reports);
+    ExitNow exit = sent.ok() ? ExitNow{} : Refuse(std::string(sent.message()));
+    exit.out = std::move(reports);
+    return exit;
   }
   if (invocation.check_config) return CheckFiles(invocation, environment);
   if (!invocation.test_reload.empty()) {
@@ -99,8 +102,8 @@ std::variant<Start, ExitNow> Prepare(std::span<const std::string_view> arguments
 
   config::Config config;
   if (!invocation.config_file.empty()) {
-    absl::StatusOr<config::ReadResult> read =
-        config::ReadConfig(invocation.config_file, environment);
+    config::RecordingEnvironment recording(environment, start.files);
+    absl::StatusOr<config::ReadResult> read = config::ReadConfig(invocation.config_file, recording);
     if (!read.ok()) return Refuse(std::string(read.status().message()));
     if (!read->problems.errors().empty()) {
       return Refuse(read->problems.text() + Missing(invocation, read->config));

@@ -8,6 +8,8 @@
 #include <vector>
 
 #include "config/config.h"
+#include "config/recorded_files.h"
+#include "handover/program.h"
 #include "ops/command_line.h"
 
 namespace martlet::server {
@@ -19,6 +21,8 @@ struct Start {
   std::string digest;                // of the file; empty: no file
   std::string warnings;              // about the file, for standard error
   std::vector<std::string> ignored;  // for the log: keys that are not applied as written
+  config::RecordedFiles files = {};  // from which the options were read
+  handover::Program program = {};    // without a path the server cannot be upgraded
 };
 
 /// Performs all steps before a server is created: parses the arguments, reads the file, checks

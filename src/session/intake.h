@@ -48,11 +48,7 @@ class Intake {
     unread_.Export(out);
   }
   /// The input waits until the session resumes.
-  void Import(handover::Reader& in) {
-    for (handover::Reader pieces = in.Group(); pieces.more();) {
-      if (const std::string_view bytes = pieces.Text(); !bytes.empty()) unread_.Add(bytes, nullptr);
-    }
-  }
+  void Import(handover::Reader& in) { unread_.Import(in.Group()); }
 
   /// Of the present chunk; null: it cannot be kept.
   base::KeptMemory* memory() const { return memory_; }

@@ -5,6 +5,7 @@ subdir('login')
 session_cold_lib = static_library('session_cold',
   'system/barriers.cpp',
   'client/client_faults.cpp',
+  'client/client_handover.cpp',
   'client/client_identity.cpp',
   'interest/imports.cpp',
   'interest/downlink_sums.cpp',

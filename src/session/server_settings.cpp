@@ -141,7 +141,7 @@ absl::Status ShowStaple(const transport::TlsContext& context, const StaplingOpti
 
 }  // namespace
 
-absl::Status ReadCertificates(const Options& options, Listeners& listeners) {
+absl::Status ReadCertificates(const Options& options, Listeners& listeners, bool fetches) {
   // Who watches need not have a certificate.
   TlsOptions monitor = options.tls;
   monitor.enabled = options.https_port != 0;
@@ -158,7 +158,7 @@ absl::Status ReadCertificates(const Options& options, Listeners& listeners) {
     auto context = transport::TlsContext::Create(*wanted[i]);
     if (!context.ok()) return context.status();
     // Other servers do not ask for it.
-    if (before[i] != nullptr) {
+    if (before[i] != nullptr && fetches) {
       absl::Status shown = ShowStaple(**context, options.stapling, *before[i]);
       if (!shown.ok()) return shown;
     }

@@ -73,8 +73,8 @@ struct Listeners {
 };
 
 /// Reads the certificates for all ports and remotes. Fails with a text in the reference's words,
-/// and changes nothing then.
-absl::Status ReadCertificates(const Options& options, Listeners& listeners);
+/// and changes nothing then. Unless it `fetches`, it asks no OCSP responder.
+absl::Status ReadCertificates(const Options& options, Listeners& listeners, bool fetches = true);
 
 /// A snapshot of the server's settings and of the texts made from them. Never changes once built,
 /// so all shards read the same one; a reload builds another. Its base is the client port.

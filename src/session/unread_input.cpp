@@ -23,4 +23,10 @@ void UnreadInput::Export(handover::Writer& out) const {
   for (const Piece& piece : pieces_) out.Text(piece.bytes);
 }
 
+void UnreadInput::Import(handover::Reader pieces) {
+  while (pieces.more()) {
+    if (const std::string_view bytes = pieces.Text(); !bytes.empty()) Add(bytes, nullptr);
+  }
+}
+
 }  // namespace martlet::session

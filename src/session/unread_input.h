@@ -23,6 +23,8 @@ class UnreadInput {
   void Clear() { pieces_.clear(); }
   /// Writes a text for each piece.
   void Export(handover::Writer& out) const;
+  /// Adds all texts of a group.
+  void Import(handover::Reader pieces);
 
   /// `memory` holds the bytes; null: it cannot be retained.
   void Add(std::string_view bytes, base::KeptMemory* memory);

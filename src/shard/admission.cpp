@@ -38,8 +38,12 @@ void Admission::StopListening() {
   }
 }
 
+void Admission::Suspend() {
+  if (!std::exchange(is_suspended_, true)) StopListening();
+}
+
 void Admission::OnListenerClosed() {
-  if (!is_listening()) shard_.Tell(delivery::RecordKind::kListenerClosed);
+  if (!is_listening() && !is_suspended_) shard_.Tell(delivery::RecordKind::kListenerClosed);
 }
 
 bool Admission::MayReportAcceptError(uint64_t pause_ms) {
@@ -73,21 +77,42 @@ void Admission::Adopt(const AdoptRecord& record) {
   if (stopping_ || ::getpeername(fd.get(), address.get(), &address.length) != 0)
     return Leave(is_link);
   const bool is_unix = address.family() == AF_UNIX;  // also the socket pairs of an embedded server
+  session::Peer peer = {address.host(), address.port()};
+  if (base::IsOnThisHost(fd.get(), peer.ip)) KeepSendBufferSmall(fd.get());
+  ClientConnection* const connection =
+      MakeClient(fd, is_unix, {record.client_id, std::move(peer), record.listener});
+  connection == nullptr ? Leave(is_link) : connection->Start(record.over_limit);
+}
+
+void Admission::Import(handover::Reader& in) {
+  const int number = in.Descriptor();
+  session::ClientHandover::Identity identity =
+      session::ClientHandover::ImportIdentity(shard_.context(), in);
+  if (number < 0) in.Fail("a client has no socket");
+  if (!in.ok()) return;
+  base::UniqueFd fd(number);
+  const bool is_unix = identity.listener == session::ListenerId::kUnixSocket;
+  ClientConnection* const connection = MakeClient(fd, is_unix, std::move(identity));
+  if (connection == nullptr) return in.Fail("a local client cannot be watched");
+  placement_.Keep(id_);
+  connection->Import(in);
+}
+
+ClientConnection* Admission::MakeClient(base::UniqueFd& fd, bool is_unix,
+                                        session::ClientHandover::Identity identity) {
   if (is_unix && !shard_.hangups().Add(shard_.loop(), fd.get())) {
     LOG_ERROR(shard_.context().log, "Cannot watch a local client: %s",
               base::GoErrno(errno).c_str());
-    return Leave(is_link);
+    return nullptr;
   }
-  session::Peer peer = {address.host(), address.port()};
-  if (base::IsOnThisHost(fd.get(), peer.ip)) KeepSendBufferSmall(fd.get());
-  auto* connection = new ClientConnection(shard_, std::move(fd), record.client_id, std::move(peer),
-                                          record.listener);
+  auto* connection = new ClientConnection(shard_, std::move(fd), identity.id,
+                                          std::move(identity.peer), identity.listener);
   if (is_unix) connection->SetWatched();
-  if (session::RowOf(record.listener).family == session::ListenerRow::Family::kUnix) {
+  if (session::RowOf(identity.listener).family == session::ListenerRow::Family::kUnix) {
     connection->SetUnixPeer();
   }
   shard_.Own(connection);
-  connection->Start(record.over_limit);
+  return connection;
 }
 
 bool Admission::AdmitHandshake() {

@@ -7,6 +7,8 @@
 
 #include "base/timer_wheel.h"
 #include "base/unique_fd.h"
+#include "handover/fields.h"
+#include "session/client/client_handover.h"
 #include "session/leaf/leaf_records.h"
 #include "shard/control_messages.h"
 #include "shard/listener.h"
@@ -15,6 +17,7 @@
 
 namespace martlet::shard {
 
+class ClientConnection;
 class Shard;
 
 /// Listens, chooses the shard for each accepted socket, and makes connections of the sockets that
@@ -36,6 +39,10 @@ class Admission {
   void Adopt(const AdoptRecord& record);
   void Adopt(const AdoptRouteRecord& record);
   void Adopt(const session::AdoptLeafRecord& record);
+  /// For an upgrade: accepts no more, and leaves the sockets open.
+  void Suspend();
+  /// Makes a connection of a client that the previous binary has handed over.
+  [[gnu::cold]] void Import(handover::Reader& in);
   /// The server stops: sockets that still come are closed.
   void BeginStop() { stopping_ = true; }
   /// The shard has run its last turn.
@@ -54,6 +61,9 @@ class Admission {
   void Leave(bool is_link) { is_link ? placement_.LeaveLink(id_) : placement_.Leave(id_); }
 
  private:
+  /// Null: the socket cannot be watched, and stays the caller's.
+  ClientConnection* MakeClient(base::UniqueFd& fd, bool is_unix,
+                               session::ClientHandover::Identity identity);
   void ReportRefusedHandshakes();
 
   const unsigned id_;
@@ -62,6 +72,7 @@ class Admission {
   ResourceWatch& resources_;
   std::vector<std::unique_ptr<Listener>> listeners_;
   bool stopping_ = false;
+  bool is_suspended_ = false;
   base::Timer refusals_timer_ = base::Timer::Bind<&Admission::ReportRefusedHandshakes>(this);
 };
 

@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "session/client/client_handover.h"
 #include "session/client/client_session.h"
 #include "shard/connection.h"
 
@@ -21,6 +22,17 @@ class ClientConnection final : public Connection {
   /// Begins with the protocol and the layers of its listener.
   /// `over_limit`: there are too many connections, so the client is told that and disconnected.
   void Start(bool over_limit);
+
+  bool can_stay() const override {
+    return is_plain() && session::ClientHandover::CanStay(session_);
+  }
+  /// REQUIRES: it can stay, and is still. It is of no use afterwards.
+  void Export(handover::Writer& out) { session::ClientHandover::Export(session_, encoded(), out); }
+  /// Instead of Start().
+  void Import(handover::Reader& in) {
+    session::ClientHandover::Import(session_, in);
+    OpenHandedOver();
+  }
 
  private:
   class Opening;

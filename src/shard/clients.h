@@ -44,6 +44,8 @@ class Clients {
   void CloseAll();
   void CloseSystemLinks();
 
+  session::RemoteClients& remote() { return remote_; }
+
  private:
   bool IsSystemLink(delivery::Recipient& client) const;
   void CloseUnpinned(session::ListenerId listener, const std::vector<std::string>& pins);

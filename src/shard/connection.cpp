@@ -45,6 +45,12 @@ void Connection::OpenHandedOver() {
   session_.Touch();
 }
 
+void Connection::Freeze() {
+  session_.Freeze();
+  shard_.loop().Cancel(receive_);
+  shard_.loop().Cancel(send_);
+}
+
 void Connection::PushLayer(std::unique_ptr<transport::Layer> layer) {
   if (layered_ == nullptr) SetLayer(std::make_unique<transport::LayerStack>());
   static_cast<transport::LayerStack&>(*layered_->layer)
@@ -149,7 +155,7 @@ void Connection::OnSend(const io::Completion& done) {
   if (done.result > 0) {
     if (is_unix_) peer_progress_ = UINT64_MAX;  // it has read, whatever the next send leaves unread
     session_.Touch();
-  } else {
+  } else if (done.result != -ECANCELED || !session_.is_frozen()) {
     OnSendFailed(-done.result);
   }
   FinishIfAnswered();
@@ -207,7 +213,7 @@ void Connection::Resume() {
 }
 
 void Connection::SettleOutput() {
-  if (send_.in_flight()) return;
+  if (send_.in_flight() || session_.is_frozen()) return;
   session_.PrepareOutput();
   if (layered_ != nullptr) Encode();
   if (!wire().empty()) {

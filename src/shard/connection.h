@@ -53,8 +53,17 @@ class Connection : public delivery::Transport {
   /// Ends it without any more patience.
   void Abort();
 
+  // For an upgrade.
   /// Whether another binary could go on with it: it is open, and has no layer with state.
-  bool is_plain() const { return state_ == State::kOpen && layered_ == nullptr; }
+  bool is_plain() const {
+    return state_ == State::kOpen && (layered_ == nullptr || layered_->layer->is_plain());
+  }
+  /// Whether its session could, too.
+  virtual bool can_stay() const { return false; }
+  /// It receives and sends no more, for good.
+  void Freeze();
+  /// Whether the kernel has none of its operations.
+  bool is_still() const { return !receive_.in_flight() && !send_.in_flight(); }
 
   delivery::Session& session() { return session_; }
   int descriptor() const final { return fd_.get(); }
@@ -77,6 +86,8 @@ class Connection : public delivery::Transport {
   bool is_sending() const {
     return !session_.outbound().empty() || (layered_ == nullptr && send_.in_flight());
   }
+  /// What a layer has passed on, and the socket has not taken yet. Null: there is no layer.
+  delivery::Outbound* encoded() { return layered_ == nullptr ? nullptr : &layered_->wire; }
   /// Passes the output that waits to the layer. REQUIRES: there is one.
   void Encode();
   bool has_input_ended() const { return input_end_.has_value(); }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 
 #include "delivery/shard_messages.h"
 #include "handover/fields.h"
@@ -17,7 +18,7 @@ enum class HandoverStep : uint8_t {
   kCloseRoutes,   // the same for routes
   kFreeze,        // no more input; ends when no record is on its way between shards
   kExport,        // the shard does not run afterwards
-  kCancel,        // instead of any step up to kCloseClients
+  kCancel,        // instead of kCloseClients or any step before it
 };
 
 /// How many connections an upgrade keeps.
@@ -26,19 +27,27 @@ struct Staying {
     uint64_t stay = 0;
     uint64_t reconnect = 0;
   };
+  void Add(const Staying& more) {
+    for (const auto kind : {&Staying::clients, &Staying::routes, &Staying::links}) {
+      (this->*kind).stay += (more.*kind).stay;
+      (this->*kind).reconnect += (more.*kind).reconnect;
+    }
+  }
+
   Count clients;
   Count routes;
   Count links;  // to leaf nodes and hubs
 };
 
-/// The control shard sends it until each shard has answered that the step is done.
+/// The control shard sends one for a step, and each shard answers when it has done that.
 struct HandoverRecord {
   delivery::RecordKind kind = delivery::RecordKind::kHandover;
   HandoverStep step = HandoverStep::kCount;
   // The answer.
-  bool is_done = false;
   uint32_t shard = 0;
-  uint64_t records = 0;  // that the shard has got from other shards so far
+  uint64_t announced = 0;          // clients that have been asked to leave
+  std::string* failure = nullptr;  // of kCloseStreams; the receiver owns it
+  uint64_t records = 0;            // that the shard has got from other shards so far
   Staying staying = {};
   handover::Writer* state = nullptr;  // of kExport; the receiver owns it
 };

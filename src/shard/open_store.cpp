@@ -3,6 +3,7 @@
 #include <filesystem>
 #include <optional>
 #include <random>
+#include <utility>
 
 #include "base/memory_limit.h"
 #include "jetstream/stream/store_encryption.h"
@@ -29,6 +30,25 @@ uint64_t BytesBelow(const std::filesystem::path& directory) {
     if (!no_file) bytes += size;
   }
   return bytes;
+}
+
+absl::Status ReplayJournal(store::FileDisk& disk, const std::string& store_dir, base::Log& log) {
+  std::optional<store::ReplayReport> report = store::Journal::Recover(disk);
+  if (!report) report = store::Journal::Recover(disk);  // a full disk has the reserve now
+  if (!report) {
+    return absl::UnavailableError("cannot replay the journal in " + store_dir +
+                                  "/martlet: " + disk.error());
+  }
+  if (report->batches > 0) {
+    log.Write(base::LogLevel::kInfo, "JetStream was not shut down; replayed " +
+                                         std::to_string(report->batches) +
+                                         " batches of its journal");
+  }
+  if (report->damaged_batches > 0) {
+    log.Write(base::LogLevel::kError, "JetStream found " + std::to_string(report->damaged_batches) +
+                                          " damaged batches in its journal: check the disk");
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -69,28 +89,31 @@ absl::StatusOr<std::unique_ptr<store::FileDisk>> OpenStore(const JetStreamOption
                                             store::ForeignDirectory(store_dir) + ": mount it at " +
                                             store_dir + ", or a container will lose them");
   }
-  std::optional<store::ReplayReport> report = store::Journal::Recover(**disk);
-  if (!report) report = store::Journal::Recover(**disk);  // a full disk has the reserve now
-  if (!report) {
-    return absl::UnavailableError("cannot replay the journal in " + store_dir +
-                                  "/martlet: " + (*disk)->error());
-  }
-  if (report->batches > 0) {
-    log.Write(base::LogLevel::kInfo, "JetStream was not shut down; replayed " +
-                                         std::to_string(report->batches) +
-                                         " batches of its journal");
-  }
-  if (report->damaged_batches > 0) {
-    log.Write(base::LogLevel::kError, "JetStream found " + std::to_string(report->damaged_batches) +
-                                          " damaged batches in its journal: check the disk");
-  }
+  if (auto status = ReplayJournal(**disk, store_dir, log); !status.ok()) return status;
   if (auto status = jetstream::EncryptStreams(**disk, log); !status.ok()) return status;
+  return disk;
+}
+
+absl::StatusOr<std::unique_ptr<store::FileDisk>> ReopenStore(JetStreamOptions options,
+                                                             base::UniqueFd lock, base::Log& log) {
+  options.max_store_bytes = 0;  // so that Complete() visits no files
+  options = Complete(std::move(options));
+  const bool is_check = !lock;
+  absl::StatusOr<std::unique_ptr<store::FileDisk>> disk =
+      store::FileDisk::Reopen(options.store_dir, std::move(lock));
+  if (!disk.ok() || is_check) return disk;
+  // The previous binary has shown that a store without a key needs none.
+  if (!options.key.empty()) {
+    if (auto status = jetstream::UnlockStreams(**disk, options, log); !status.ok()) return status;
+  }
+  // There is a journal only if the disk has refused a write while the streams closed.
+  if (auto status = ReplayJournal(**disk, options.store_dir, log); !status.ok()) return status;
   return disk;
 }
 
 absl::StatusOr<cluster::StreamsAtStart> ReadStreamsAtStart(store::Disk& disk,
                                                            const std::string& store_dir,
-                                                           bool is_clustered) {
+                                                           bool is_clustered, bool is_upgrade) {
   const std::string root = store_dir + "/martlet";
   const auto failed = [&] {
     return absl::UnavailableError("cannot read " + root + ": " + disk.error());
@@ -117,7 +140,7 @@ absl::StatusOr<cluster::StreamsAtStart> ReadStreamsAtStart(store::Disk& disk,
     }
     return found;
   }
-  if (!is_clustered) return found;
+  if (!is_clustered || is_upgrade) return found;
   jetstream::StreamFiles::RemoveRemains(disk);
   const auto ids = jetstream::StreamFiles::ListIds(disk);
   if (!ids) return failed();

@@ -22,10 +22,16 @@ JetStreamOptions Complete(JetStreamOptions options);
 absl::StatusOr<std::unique_ptr<store::FileDisk>> OpenStore(const JetStreamOptions& options,
                                                            base::Log& log);
 
+/// In its place after an upgrade: takes no longer with more streams. Without a lock it changes
+/// nothing, and only checks the format.
+absl::StatusOr<std::unique_ptr<store::FileDisk>> ReopenStore(JetStreamOptions options,
+                                                             base::UniqueFd lock, base::Log& log);
+
 /// Reads from the directory what this server is in its cluster. Fails for the store of a member if
-/// this server cannot be one.
+/// this server cannot be one. After an upgrade it looks for no streams: the mesh knows of them.
 absl::StatusOr<cluster::StreamsAtStart> ReadStreamsAtStart(store::Disk& disk,
                                                            const std::string& store_dir,
-                                                           bool is_clustered);
+                                                           bool is_clustered,
+                                                           bool is_upgrade = false);
 
 }  // namespace martlet::shard

@@ -14,6 +14,11 @@ unsigned Placement::Admit(int64_t connections_max, bool* over_limit,
   return Place(before + links_.load(std::memory_order_relaxed), preferred);
 }
 
+void Placement::Keep(unsigned shard) {
+  total_.fetch_add(1, std::memory_order_relaxed);
+  loads_[shard].connections.fetch_add(1, std::memory_order_relaxed);
+}
+
 unsigned Placement::AdmitLink(std::optional<unsigned> preferred) {
   const int64_t present = links_.fetch_add(1, std::memory_order_relaxed) + clients();
   const unsigned shard = Place(present, preferred);

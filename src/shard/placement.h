@@ -27,6 +27,8 @@ class Placement {
   unsigned Admit(int64_t connections_max, bool* over_limit,
                  std::optional<unsigned> preferred = std::nullopt);
   void Leave(unsigned shard);
+  /// Counts a client that the binary before an upgrade has admitted.
+  void Keep(unsigned shard);
   /// The same for a link to a leaf node or a hub, which is load, but does not count for the limit.
   unsigned AdmitLink(std::optional<unsigned> preferred = std::nullopt);
   void LeaveLink(unsigned shard);
@@ -63,6 +65,8 @@ class Placement {
     return loads_[shard].connections.load(std::memory_order_relaxed);
   }
   uint64_t NextClientId() { return next_client_id_.fetch_add(1, std::memory_order_relaxed); }
+  uint64_t next_client_id() const { return next_client_id_.load(std::memory_order_relaxed); }
+  void set_next_client_id(uint64_t id) { next_client_id_.store(id, std::memory_order_relaxed); }
 
  private:
   unsigned Place(int64_t present, std::optional<unsigned> preferred);

@@ -27,8 +27,7 @@ class RouteConnection final : public Connection,
   void Start();
   /// Instead of Start().
   void Import(handover::Reader& in);
-  /// Whether it would outlast an upgrade.
-  bool can_stay() const { return is_plain() && session::RouteHandover::CanStay(session_); }
+  bool can_stay() const override { return is_plain() && session::RouteHandover::CanStay(session_); }
   session::RouteSession& route() { return session_; }
   cluster::LinkId link() const { return session_.id(); }
   /// The hash that `pinned_certs` would list. Empty before a TLS handshake has succeeded.

@@ -17,6 +17,7 @@
 
 namespace martlet::shard {
 
+class Connection;
 class RouteConnection;
 class Shard;
 
@@ -54,6 +55,8 @@ class Routes {
   // handshake.
 
   [[gnu::cold]] Staying::Count Count() const;
+  /// Also one that is closing.
+  [[gnu::cold]] bool Has(const Connection& connection) const;
   /// To be called until it returns true: their sockets are gone. That takes at most a second.
   [[gnu::cold]] bool CloseThoseThatCannotStay();
   /// Whether the routes have been told all interest, and none is about to end.

@@ -16,11 +16,14 @@ Staying::Count Routes::Count() const {
   return count;
 }
 
+bool Routes::Has(const Connection& connection) const {
+  const auto is_it = [&](const RouteConnection* route) { return route == &connection; };
+  return std::ranges::any_of(ending_, is_it) ||
+         std::ranges::any_of(links_, [&](const auto& link) { return is_it(link.second); });
+}
+
 bool Routes::CloseThoseThatCannotStay() {
-  // Messages for these peers are lost until the new binary has dialled them, so a stalled one must
-  // not delay that for long.
-  constexpr uint64_t kFlushMs = 1000;
-  if (flush_until_ms_ == 0) flush_until_ms_ = shard_.now_ms() + kFlushMs;
+  if (flush_until_ms_ == 0) flush_until_ms_ = shard_.now_ms() + ShardHandover::kFlushMs;
   bool all_stay = true;
   for (const auto& [link, connection] : links_) {
     if (connection->can_stay()) continue;

@@ -68,8 +68,9 @@ absl::Status Shard::Open(io::LoopOptions options, std::string* fallback_reason) 
   return absl::OkStatus();
 }
 
-void Shard::Run(const std::function<void()>& begun) {
-  measured_since_ns_ = now_ns_ = loop_->Now();
+void Shard::Begin() {
+  if (std::exchange(has_begun_, true)) return;
+  context_.now_ns = measured_since_ns_ = now_ns_ = loop_->Now();
   running_ = base::RunningTime(now_ns_);
   context_.index.reclaimer().Online(id_);
   arrivals_.Open(shared_.steering.get(), busy_poll_ns_ != 0);
@@ -83,8 +84,12 @@ void Shard::Run(const std::function<void()>& begun) {
     streams_ = std::make_unique<StreamPort>(context_, *loop_, drops_, shared_.open_disk,
                                             *shared_.streams, open, shared_.frame_lanes,
                                             [this](unsigned shard) { WakeIfAsleep(shard); });
-    if (!shared_.streams_wait) streams_->Open(shared_.store_record);
   }
+}
+
+void Shard::Run(const std::function<void()>& begun) {
+  Begin();
+  if (streams_ != nullptr && !shared_.streams_wait) streams_->Open(shared_.store_record);
   if (begun) begun();
   for (;;) {
     Turn();
@@ -119,7 +124,7 @@ void Shard::Turn() {
   context_.timers.SetNow(running_.now_ms());
   if (stopping_) [[unlikely]]
     TellClientsGone();
-  if (streams_ != nullptr && streams_->is_clustered()) {
+  if (streams_ != nullptr && streams_->reads_control()) {
     DrainControl();
     streams_->TakeFrames();
   }
@@ -148,6 +153,8 @@ void Shard::Turn() {
   trimmer_.Watch();
   if (trimmer_.is_due()) [[unlikely]]
     Measured(Labour::kMemory, [this] { trimmer_.Trim(); });
+  if (handover_.has_step()) [[unlikely]]
+    handover_.Continue();
 }
 
 // The kernel hands over a few sockets at a time. To send after each few would cost a busy shard a
@@ -171,6 +178,8 @@ void Shard::ReadInput() {
 }
 
 void Shard::FireTimers() {
+  if (handover_.is_frozen()) [[unlikely]]
+    return;
   const uint64_t now_ms = running_.now_ms();
   const auto fire = [&] { context_.timers.Advance(now_ms); };
   context_.timers.NextTick() <= now_ms ? Measured(Labour::kTimers, fire) : fire();

@@ -42,6 +42,7 @@
 #include "shard/resolver_port.h"
 #include "shard/resource_watch.h"
 #include "shard/routes.h"
+#include "shard/shard_handover.h"
 #include "shard/snapshots.h"
 #include "shard/steering.h"
 #include "shard/stream_port.h"
@@ -80,6 +81,8 @@ struct Shared {
   size_t cpus = 0;  // of all threads together, which no single thread's mask shows then
 
   auth::ServerIdentity identity = {};
+  /// When the first binary of this process began to serve: upgrades do not change it.
+  uint64_t first_start_ns = start_ns;
   /// Complete before the first shard runs, which begins with them.
   accounts::Changes first_accounts = {};
   /// The control shard's, once the server runs.
@@ -111,6 +114,8 @@ class Shard {
   /// Runs until kStop has arrived and all connections are gone. `begun` is called before the first
   /// turn, as soon as other shards need not wait for this one.
   void Run(const std::function<void()>& begun = {});
+  /// For the import of the previous binary's state, between Open() and Run().
+  ShardHandover& handover() { return handover_; }
 
   // For connections and the listeners.
   io::Loop& loop() { return *loop_; }
@@ -149,6 +154,8 @@ class Shard {
   }
 
  private:
+  friend ShardHandover;
+
   // The time that clients get at shutdown to read their last bytes.
   static constexpr uint64_t kStopPatienceMs = 800;
   static constexpr uint64_t kNanosecondsPerTick = 1'000'000;  // of the timer wheel
@@ -160,6 +167,7 @@ class Shard {
   }
 
   // shard.cpp
+  void Begin();
   void Turn();
   void ReadInput();
   void FireTimers();
@@ -223,6 +231,7 @@ class Shard {
   Trimmer trimmer_;
   Arrivals arrivals_;
   io::HangupWatch hangups_;
+  ShardHandover handover_{*this};
   absl::flat_hash_set<Connection*> connections_;  // owned
   std::vector<Connection*> resume_;
   std::vector<Connection*> settle_;
@@ -230,6 +239,7 @@ class Shard {
   uint64_t last_task_ = 0;
   std::vector<Connection*> gone_;
   bool settings_taken_ = false;  // reported at the end of the turn
+  bool has_begun_ = false;
   bool stopping_ = false;
   bool clients_gone_told_ = false;
   bool routes_stop_ = false;

@@ -21,18 +21,20 @@ void Shard::DrainInbound() {
   // A record's handler may close a session, which drains, too: its caller is already at it.
   if (std::exchange(draining_, true)) return;
   const uint64_t copies = context_.stats.all_out_messages();
-  context_.outbox.Drain(kDrainAll, [this](std::span<const char> record) { OnRecord(record); });
+  handover_.CountRecords(
+      context_.outbox.Drain(kDrainAll, [this](std::span<const char> record) { OnRecord(record); }));
   forwarded_copies_ += context_.stats.all_out_messages() - copies;
   draining_ = false;
 }
 
-// For the stream shard of a cluster. It needs to know the routes even while it takes no messages,
-// and before it takes those of a route that it must not listen to.
+// For a stream shard. It needs to know the routes and the steps of an upgrade even while it takes
+// no messages, and the routes before it takes those of one that it must not listen to.
 void Shard::DrainControl() {
   base::ByteRing& ring = shared_.interconnect.ring(shared_.interconnect.control(), id_);
   draining_ = true;
   for (auto record = ring.Front(); record.data() != nullptr; record = ring.Front()) {
     OnRecord(record);
+    handover_.CountRecords(1);
     ring.Pop(record);
     ring.Release();
   }
@@ -118,6 +120,8 @@ void Shard::OnRecord(std::span<const char> record) {
     case RecordKind::kSnapshot:
       return Measured(Labour::kMonitor,
                       [&] { AnswerSnapshot(delivery::DecodePlain<SnapshotRecord>(record)); });
+    case RecordKind::kHandover:
+      return handover_.OnRecord(delivery::DecodePlain<HandoverRecord>(record));
     case RecordKind::kListenerClosed:
     case RecordKind::kClientsGone:
     case RecordKind::kStopped:
@@ -127,7 +131,6 @@ void Shard::OnRecord(std::span<const char> record) {
     case RecordKind::kCheckPassword:
     case RecordKind::kClientsChanged:
     case RecordKind::kAccountsTaken:
-    case RecordKind::kHandover:
       break;
   }
   CHECK(false);

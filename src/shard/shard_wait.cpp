@@ -60,7 +60,7 @@ bool Shard::HasInput() const {
   delivery::Interconnect& interconnect = shared_.interconnect;
   if (has_frames()) return true;
   if (reads_rings()) return interconnect.HasWork(id_);
-  return streams_->is_clustered() && interconnect.ring(interconnect.control(), id_).HasWork();
+  return streams_->reads_control() && interconnect.ring(interconnect.control(), id_).HasWork();
 }
 
 /// 0: at once; negative: nothing is due.
@@ -71,11 +71,14 @@ int64_t Shard::TimeUntilDue() const {
   }
   if (stopping_ && !clients_gone_told_ && clients_.none() && !streams_lag()) return 0;
   int64_t timeout_ns = -1;
-  if (const uint64_t next = context_.timers.NextTick(); next != UINT64_MAX) {
+  if (const uint64_t next = context_.timers.NextTick();
+      next != UINT64_MAX && !handover_.is_frozen()) {
     const uint64_t next_ns = next * kNanosecondsPerTick;
     if (next_ns <= running_.now_ns()) return 0;
     timeout_ns = static_cast<int64_t>(next_ns - running_.now_ns());
   }
+  if (handover_.has_step() && (timeout_ns < 0 || timeout_ns > ShardHandover::kPollNs)) [[unlikely]]
+    timeout_ns = ShardHandover::kPollNs;
   if (!context_.outbox.blocked()) return timeout_ns;
   const bool is_stalled =
       context_.outbox.streams_stalled() &&

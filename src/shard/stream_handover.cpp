@@ -126,8 +126,14 @@ bool StreamHandover::AdvanceToClosed() {
   }
   if (phase_ == Phase::kIdle && !agreement.all_idle()) return false;
   // Again in kIdle, because another shard may have asked for something meanwhile.
-  if (!port_.files_.is_saved() || (engine != nullptr && !engine->handover().is_idle()))
+  if (!port_.files_.is_saved() || (engine != nullptr && !engine->handover().is_idle())) {
+    if (port_.context_.timers.now() >= entered_ms_ + kDrainMs) {
+      failure_ =
+          "a stream has not finished its work: it may be in a backup or a restore, lack a "
+          "majority of its replicas, or wait for its disk";
+    }
     return false;
+  }
   if (phase_ == Phase::kDraining) {
     agreement.NoteIdle();
     Enter(Phase::kIdle);

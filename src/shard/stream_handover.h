@@ -37,14 +37,15 @@ class StreamPort;
 /// Ownership: its port's. It outlives the engine.
 /// Thread:    the stream shard's.
 /// Bound:     beyond kPauseBytes of held messages their publishers are paused, and beyond
-/// kFullBytes
-///            the shard takes no more input until Freeze().
+///            kFullBytes the shard takes no more input until Freeze().
 class StreamHandover {
  public:
   static constexpr size_t kPauseBytes = size_t{4} << 20;
   static constexpr size_t kFullBytes = size_t{64} << 20;
   /// For other members to take over what this one leads.
   static constexpr uint64_t kLeadersMs = 3000;
+  /// For the streams to finish what they have begun.
+  static constexpr uint64_t kDrainMs = 10'000;
   /// For a stream that only this member has to be elected again.
   static constexpr uint64_t kElectionMs = 30'000;
 

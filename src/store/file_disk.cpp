@@ -286,6 +286,20 @@ absl::StatusOr<std::unique_ptr<FileDisk>> FileDisk::OpenForImport(const std::str
   return disk;
 }
 
+absl::StatusOr<std::unique_ptr<FileDisk>> FileDisk::Reopen(const std::string& store_dir,
+                                                           base::UniqueFd lock) {
+  const std::string root = (fs::path(store_dir) / "martlet").string();
+  base::UniqueFd directory(::open(root.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  if (!directory)
+    return absl::UnavailableError("cannot open " + root + ": " + base::GoErrno(errno));
+  std::unique_ptr<FileDisk> disk(
+      new FileDisk(std::make_shared<Root>(std::move(directory), std::move(lock)), 1));
+  if (absl::Status status = disk->CheckFormat(root); !status.ok()) return status;
+  return disk;
+}
+
+int FileDisk::lock_descriptor() const { return root_->lock.get(); }
+
 absl::Status FileDisk::CheckFormat(const std::string& root) {
   constexpr size_t kBytesMax = 16;
   std::string text;

@@ -15,6 +15,7 @@
 #include <absl/status/statusor.h>
 
 #include "base/fiber.h"
+#include "base/unique_fd.h"
 #include "store/disk.h"
 #include "store/file_cache.h"
 #include "store/file_io.h"
@@ -36,6 +37,11 @@ class FileDisk final : public Disk {
   static absl::StatusOr<std::unique_ptr<FileDisk>> Open(const std::string& store_dir);
   /// The same, for the importer.
   static absl::StatusOr<std::unique_ptr<FileDisk>> OpenForImport(const std::string& store_dir);
+  /// The directory that the binary before an upgrade has opened, with its lock. Without a lock it
+  /// is only read.
+  static absl::StatusOr<std::unique_ptr<FileDisk>> Reopen(const std::string& store_dir,
+                                                          base::UniqueFd lock);
+  int lock_descriptor() const;
   /// Any directory, in which nothing is changed.
   static absl::StatusOr<std::unique_ptr<FileDisk>> OpenToRead(const std::string& directory);
   /// From now on Open() accepts the streams of nats-server, unless they change after `latest_ns`.

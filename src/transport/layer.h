@@ -55,6 +55,8 @@ class Layer {
 
   /// Whether the layer will change no more bytes, so that the connection can drop it.
   virtual bool is_transparent() const { return false; }
+  /// The same for a layer that its connection may not be able to drop yet.
+  virtual bool is_plain() const { return is_transparent(); }
 
   /// The connection begins. `wire` receives what the layer says first.
   virtual void Open(Sink wire) { (void)wire; }

@@ -44,6 +44,9 @@ class ProxyLayer final : public Layer {
   }
   bool is_open() const override { return next_ == nullptr || next_->is_open(); }
   bool is_transparent() const override { return done_ && skip_bytes_ == 0 && next_ == nullptr; }
+  bool is_plain() const override {
+    return done_ && skip_bytes_ == 0 && (next_ == nullptr || next_->is_plain());
+  }
   void Encode(std::span<const iovec> plain, Sink wire) override;
   void Close(proto::CloseReason reason, Sink wire) override;
 

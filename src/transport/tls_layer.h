@@ -66,6 +66,7 @@ class TlsLayer final : public Layer {
   bool is_open() const override {
     return state_ == State::kGreeting || state_ == State::kOpen || state_ == State::kPlain;
   }
+  bool is_plain() const override { return state_ == State::kPlain; }
   void Encode(std::span<const iovec> plain, Sink wire) override;
   void Close(proto::CloseReason reason, Sink wire) override;
 

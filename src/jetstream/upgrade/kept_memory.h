@@ -21,8 +21,7 @@ struct KeptStream;
 /// have copied, so the messages exist about once at any time.
 ///
 ///   file   for each stream: a frame with its KeptStream, then frames with its messages
-///   frame  kind (1) | length (8, little endian) | the bytes of wire.h, or records of
-///   store/record.h
+///   frame  kind (1) | length (8, little endian) | as in wire.h, or records of store/record.h
 ///
 /// Nothing is encrypted, as nothing was in the heap that it comes from.
 ///

@@ -52,9 +52,15 @@ void ClientIdentity::Learn(const proto::ConnectInfo& info, std::string_view acco
   const std::string user = jwt_key.empty() ? UserOf(info) : std::string(jwt_key);
   const std::string label =
       jwt_key.empty() ? LabelOf(info, account) : std::string(account) + "/jwt:" + user;
-  if (info.version.empty() && info.lang.empty() && info.name.empty() && label.empty()) return;
+  Learn(Words{info.version, info.lang, info.name, label, user});
+}
+
+void ClientIdentity::Learn(const Words& words) {
+  if (words.version.empty() && words.lang.empty() && words.name.empty() && words.label.empty())
+    return;
   std::string packed;
-  for (const std::string& word : {info.version, info.lang, info.name, label, user}) {
+  for (const std::string_view word :
+       {words.version, words.lang, words.name, words.label, words.user}) {
     PackWord(word, packed);
   }
   words_ = std::make_unique<char[]>(packed.size());

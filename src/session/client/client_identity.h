@@ -33,6 +33,8 @@ class ClientIdentity {
   /// `jwt_key` identifies a user with a JWT, whatever else the CONNECT says.
   void Learn(const proto::ConnectInfo& info, std::string_view account,
              std::string_view jwt_key = {});
+  /// The same, as words() gave them before an upgrade.
+  void Learn(const Words& words);
   /// For a WebSocket client, before anything else.
   void Learn(proto::WebsocketClient client) {
     websocket_ = std::make_unique<const proto::WebsocketClient>(std::move(client));

@@ -30,6 +30,8 @@ class ClientInformer {
   [[gnu::cold]] bool SendLameDuck(ClientSession& client) const;
 
  private:
+  friend class ClientHandover;
+
   bool TakesUpdates(const ClientSession& client) const;
   void SendConnectInfo(ClientSession& client) const;
   void Send(ClientSession& client, const proto::InfoTemplate& info,

@@ -36,6 +36,8 @@ class ClientPinger {
   uint64_t round_trip_ns() const { return heartbeat_.round_trip_ns(); }
 
  private:
+  friend class ClientHandover;
+
   uint64_t interval_ms() const;
   void SendPing();
   void OnTimer();

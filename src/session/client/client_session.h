@@ -172,6 +172,7 @@ class ClientSession final : public delivery::Recipient, public base::ListNode {
   uint64_t last_input_ns() const { return last_input_ns_; }
 
  private:
+  friend class ClientHandover;
   friend class LeafInput;
 
   LeafLink* Link() const;
@@ -188,7 +189,7 @@ class ClientSession final : public delivery::Recipient, public base::ListNode {
   ClientAdmission admission_;
   ClientInformer informer_;
   uint64_t last_input_ns_;
-  const uint64_t start_ns_;
+  uint64_t start_ns_;
   ClientThrottle throttle_{*this};
   ClientPinger pinger_{*this};
 };

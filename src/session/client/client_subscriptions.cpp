@@ -18,10 +18,12 @@ Subscription* ClientSubscriptions::Find(std::string_view sid) const {
 }
 
 void ClientSubscriptions::Add(ClientSession& client, std::string_view subject,
-                              std::string_view queue, std::string_view sid, int64_t max) {
+                              std::string_view queue, std::string_view sid, int64_t max,
+                              int64_t delivered) {
   ShardContext& context = client.context();
   Subscription* subscription = Subscription::Create(client, sid);
   subscription->max = max;
+  subscription->delivered = delivered;
   set_.insert(subscription);
   ++changes_;
   subscription->set_checks(ChecksFor(client.permissions(), subject, queue));

@@ -28,9 +28,9 @@ class ClientSubscriptions {
 
   /// Returns null if no subscription has this sid.
   Subscription* Find(std::string_view sid) const;
-  /// `sid` is new, `subject` a valid filter, `max` as in Subscription.
+  /// `sid` is new, `subject` a valid filter, `max` and `delivered` as in Subscription.
   void Add(ClientSession& client, std::string_view subject, std::string_view queue,
-           std::string_view sid, int64_t max);
+           std::string_view sid, int64_t max, int64_t delivered = 0);
   void Remove(Subscription& subscription);
   /// Returns all subscriptions. The caller must call Withdraw for each.
   Set TakeAll();

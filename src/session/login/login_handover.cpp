@@ -103,8 +103,7 @@ void ClientLogin::Export(handover::Writer& out) const {
   const handover::Writer::Group group(out);
   out.Flag(awaited_);
   out.Flag(begun_);
-  const uint64_t now_ms = client_.context().timers.now();
-  out.Number(awaited_ && timer_.armed() ? std::max(timer_.expires(), now_ms + 1) - now_ms : 0);
+  out.Number(awaited_ ? client_.context().timers.Left(timer_) : 0);
   out.Text(nonce_);
   auth::Export(credentials_, out);
   ExportConnect(connect_, out);

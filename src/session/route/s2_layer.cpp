@@ -31,9 +31,7 @@ void S2Input::Import(handover::Reader& in) {
   handover::Reader fields = in.Group();
   if (!fields.Flag()) return;
   reader_ = std::make_unique<s2::Reader>();
-  for (handover::Reader pieces = fields.Group(); pieces.more();) {
-    if (const std::string_view bytes = pieces.Text(); !bytes.empty()) unread_.Add(bytes, nullptr);
-  }
+  unread_.Import(fields.Group());
 }
 
 }  // namespace martlet::session

@@ -1,9 +1,2 @@
 # Upgrades in place.
-subdir('clients')
-subdir('load')
-subdir('logins')
-subdir('memory')
-subdir('mesh')
-subdir('process')
-subdir('routes')
-subdir('streams')
+test('upgrade_mesh', python3, args: pytest + files('test_upgraded_member.py'), suite: 'integration', timeout: 600)

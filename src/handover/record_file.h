@@ -1,0 +1,41 @@
+// The hand-over record as a file in memory.
+#pragma once
+
+#include <string_view>
+#include <vector>
+
+#include <absl/status/statusor.h>
+
+#include "base/unique_fd.h"
+#include "handover/fields.h"
+
+namespace martlet::handover {
+
+/// An empty file that has no name and is on no disk. Only this user can open it through /proc.
+absl::StatusOr<base::UniqueFd> NewMemoryFile(const char* name);
+
+/// Writes the header and the fields, and seals the file.
+absl::Status WriteRecord(int file, const Writer& fields);
+
+/// Reads the header, whose first two fields are the same in all formats. Returns the descriptors
+/// of the record. Fails `in` if the format is not kFormat.
+std::vector<int> ReadHeader(Reader& in);
+
+/// The bytes of a sealed file, for as long as this lives.
+class MappedRecord {
+ public:
+  /// `file` is borrowed for the call.
+  explicit MappedRecord(int file);
+  ~MappedRecord() { Unmap(); }
+  MappedRecord(const MappedRecord&) = delete;
+  MappedRecord& operator=(const MappedRecord&) = delete;
+
+  /// Empty if the descriptor is no such file.
+  std::string_view bytes() const { return bytes_; }
+  void Unmap();
+
+ private:
+  std::string_view bytes_;
+};
+
+}  // namespace martlet::handover

@@ -1,0 +1,91 @@
+#include "ops/upgrade_request.h"
+
+#include <cerrno>
+#include <chrono>
+#include <csignal>
+#include <random>
+#include <thread>
+
+#include "base/go_text.h"
+
+namespace martlet::ops {
+namespace {
+
+constexpr char kUpgradeKey[] = "upgrade";
+constexpr char kSucceeded = '+';
+constexpr char kFailed = '-';
+
+std::string KeyOfResult(uint32_t id) { return std::string(kUpgradeKey) + "." + std::to_string(id); }
+
+// The server may be writing its state, or be in the middle of an exec.
+absl::StatusOr<PublishedState::Values> ReadSteadyState(pid_t pid) {
+  constexpr int kAttempts = 100;
+  for (int attempt = 1;; ++attempt) {
+    absl::StatusOr<PublishedState::Values> state = PublishedState::Of(pid);
+    if (state.ok() || attempt == kAttempts) return state;
+    std::this_thread::sleep_for(std::chrono::milliseconds(5));
+  }
+}
+
+}  // namespace
+
+std::optional<UpgradeRequest> UpgradeRequest::Of(uint32_t value) {
+  return value > 1 ? std::optional(UpgradeRequest{value}) : std::nullopt;
+}
+
+// Not SIGRTMIN, whose value depends on the C library.
+int UpgradeSignal() { return 50; }
+
+void UpgradeResults::Add(UpgradeRequest request, const absl::StatusOr<std::string>& result) {
+  results_.push_back({request.id, result.ok() ? kSucceeded + *result
+                                              : kFailed + std::string(result.status().message())});
+  if (results_.size() > kResultsMax) results_.pop_front();
+}
+
+void UpgradeResults::AddTo(PublishedState::Values& values) const {
+  values.emplace(kUpgradeKey, std::to_string(handover::kFormat));
+  for (const Result& result : results_) values[KeyOfResult(result.id)] = result.text;
+}
+
+void UpgradeResults::Export(handover::Writer& out) const {
+  const handover::Writer::Group all(out);
+  for (const Result& result : results_) {
+    out.Number(result.id);
+    out.Text(result.text);
+  }
+}
+
+void UpgradeResults::Import(handover::Reader& in) {
+  for (handover::Reader all = in.Group(); all.more() && results_.size() < kResultsMax;)
+    results_.push_back({all.As<uint32_t>(), std::string(all.Text())});
+}
+
+absl::StatusOr<std::string> RequestUpgrade(pid_t pid, bool is_dry_run) {
+  if (::kill(pid, 0) != 0) return absl::UnavailableError(base::GoErrno(errno));
+  absl::StatusOr<PublishedState::Values> state = ReadSteadyState(pid);
+  if (!state.ok()) return state.status();
+  if (!state->contains(kUpgradeKey))
+    return absl::FailedPreconditionError(
+        "the server is of a release without upgrades in place: restart it");
+
+  std::random_device entropy;
+  const uint32_t id =
+      std::uniform_int_distribution<uint32_t>(1, INT32_MAX / 2)(entropy) * 2 + (is_dry_run ? 1 : 0);
+  sigval value = {};
+  value.sival_int = static_cast<int>(id);
+  if (::sigqueue(pid, UpgradeSignal(), value) != 0)
+    return absl::UnavailableError(base::GoErrno(errno));
+  // Each step has a timeout in the server, which leaves one that is stopped or hangs.
+  const auto give_up_at = std::chrono::steady_clock::now() + std::chrono::minutes(15);
+  while (std::chrono::steady_clock::now() < give_up_at) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(10));
+    state = ReadSteadyState(pid);
+    if (!state.ok()) return absl::UnavailableError("the server has ended: see its log");
+    const std::string& text = (*state)[KeyOfResult(id)];
+    if (text.starts_with(kSucceeded)) return text.substr(1);
+    if (!text.empty()) return absl::FailedPreconditionError(text.substr(1));
+  }
+  return absl::UnavailableError("the server has not answered within 15 minutes: see its log");
+}
+
+}  // namespace martlet::ops

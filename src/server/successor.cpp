@@ -1,0 +1,112 @@
+#include "server/successor.h"
+
+#include <cstdio>
+#include <cstdlib>
+#include <fcntl.h>
+#include <optional>
+#include <unistd.h>
+#include <utility>
+
+#include <martlet/version.h>
+
+#include "base/ascii.h"
+#include "config/system_environment.h"
+#include "control/reloader.h"
+#include "handover/rollback.h"
+#include "ops/log_options.h"
+#include "server/server.h"
+#include "shard/open_store.h"
+
+namespace martlet::server {
+namespace {
+
+using handover::Role;
+
+// The settings with which the previous binary has been running.
+Start ReadStart(handover::Reader& record) {
+  handover::Program program = handover::Program::Import(record);
+  const config::RecordedFiles files = config::ImportFiles(record);
+  program.Restore();
+  config::SystemEnvironment system;
+  config::ReplayEnvironment environment(system, files);
+  const std::vector<std::string_view> arguments(program.arguments.begin() + 1,
+                                                program.arguments.end());
+  std::variant<Start, ops::ExitNow> prepared = Prepare(arguments, environment);
+  if (const auto* exit = std::get_if<ops::ExitNow>(&prepared))
+    Successor::GiveUp("the running configuration is refused: " +
+                      std::string(base::Trim(exit->err)));
+  Start start = std::get<Start>(std::move(prepared));
+  start.program = std::move(program);
+  return start;
+}
+
+// All that could make the start or the reload after it fail, as far as another process can tell.
+absl::Status CheckTakeOver(Start start) {
+  const auto about = [](const char* what, const absl::Status& status) {
+    return absl::FailedPreconditionError(what + std::string(status.message()));
+  };
+  Options& running = start.options;
+  running.resolver.preload.clear();
+  const std::string& argv0 = start.program.arguments.front();
+  session::Listeners listeners;
+  if (!start.invocation.config_file.empty()) {
+    config::SystemEnvironment environment(std::chrono::milliseconds(100));
+    const auto next =
+        control::Reloader(start.invocation, argv0, start.digest, environment).Read(running);
+    if (!next.ok()) return about("the configuration cannot be reloaded: ", next.status());
+  }
+  if (const absl::Status read = session::ReadCertificates(running, listeners, /*fetches=*/false);
+      !read.ok())
+    return about("the running configuration is not usable any more, reload first: ", read);
+  const absl::StatusOr<std::unique_ptr<base::Log>> log =
+      base::Log::Open(ops::LogOptionsOf(running, argv0));
+  if (!log.ok()) return log.status();
+  if (!running.jetstream.enabled) return absl::OkStatus();
+  return shard::ReopenStore(running.jetstream, base::UniqueFd(), **log).status();
+}
+
+}  // namespace
+
+Successor::Successor(Role role)
+    : role_(std::move(role)),
+      file_(role_.record),
+      failure_{.handler = GiveUp},
+      record_(file_.bytes(), failure_),
+      descriptors_(handover::ReadHeader(record_)) {}
+
+void Successor::GiveUp(std::string_view reason) {
+  handover::RollBack(reason);
+  std::fprintf(stderr, "%s\n", std::string(reason).c_str());
+  std::_Exit(1);
+}
+
+void Successor::Commit() { handover::DisarmRollback(); }
+
+void Successor::Release() {
+  // One that was closed meanwhile may be another by now, which has the flag already.
+  for (const int fd : std::exchange(descriptors_, {})) ::fcntl(fd, F_SETFD, FD_CLOEXEC);
+  file_.Unmap();
+  for (const int fd : {role_.record, role_.binary, process.store_lock}) {
+    if (fd >= 0) ::close(fd);
+  }
+}
+
+int RunInRole(const char* variable, char* const* argv) {
+  const std::optional<Role> role = Role::Parse(variable);
+  if (!role)
+    Successor::GiveUp(std::string(Role::kVariable) + " is reserved for upgrades: unset it");
+  if (role->kind == Role::Kind::kTake) handover::ArmRollback(*role, argv);
+  Successor successor(*role);
+  Start start = ReadStart(successor.record());
+  if (role->kind == Role::Kind::kCheck) {
+    if (const absl::Status status = CheckTakeOver(std::move(start)); !status.ok())
+      Successor::GiveUp(std::string(status.message()));
+    std::printf("%s%s\n", std::string(handover::kCheckPassed).c_str(), kVersion);
+    return 0;
+  }
+  successor.process = control::ProcessState::Import(successor.record());
+  std::string argv0 = start.program.arguments.front();
+  return Server(std::move(start), std::move(argv0), successor).Run();
+}
+
+}  // namespace martlet::server

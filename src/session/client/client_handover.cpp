@@ -1,0 +1,141 @@
+#include "session/client/client_handover.h"
+
+#include <algorithm>
+#include <string>
+#include <string_view>
+
+#include "session/client/client_session.h"
+#include "session/listener_table.h"
+#include "subject/subject.h"
+
+namespace martlet::session {
+
+bool ClientHandover::CanStay(const ClientSession& client) {
+  return client.linked() && !client.closing() && !client.is_leaf_link();
+}
+
+void ClientHandover::Export(ClientSession& client, delivery::Outbound* wire,
+                            handover::Writer& out) {
+  {
+    const handover::Writer::Group identity(out);
+    out.Number(client.id());
+    out.Text(client.identity_.peer().ip);
+    out.Number(client.identity_.peer().port);
+    out.Enum(client.identity_.listener());
+  }
+  const handover::Writer::Group group(out);
+  ExportDetails(client, out);
+  client.admission_.Export(client, out);
+  client.input_.Export(out);
+  client.ExportOutput(out, wire);
+  const handover::Writer::Group subscriptions(out);
+  for (const Subscription* const subscription : client.subscriptions_.set()) {
+    if (subscription->used_up()) continue;
+    const handover::Writer::Group one(out);
+    out.Text(subscription->filter->text());
+    out.Text(subscription->filter->queue());
+    out.Text(subscription->sid());
+    out.Number(static_cast<uint64_t>(subscription->max));
+    out.Number(static_cast<uint64_t>(subscription->delivered));
+  }
+}
+
+void ClientHandover::ExportDetails(const ClientSession& client, handover::Writer& out) {
+  const handover::Writer::Group group(out);
+  const ClientIdentity& identity = client.identity_;
+  const bool is_proxied = &identity.address() != &identity.peer();
+  out.Flag(is_proxied);
+  out.Text(is_proxied ? std::string_view(identity.address().ip) : std::string_view());
+  out.Number(identity.address().port);
+  const ClientIdentity::Words words = identity.words();
+  for (const std::string_view word :
+       {words.version, words.lang, words.name, words.label, words.user})
+    out.Text(word);
+  const ClientSession::Wishes& wishes = client.wishes();
+  for (const bool flag :
+       {wishes.verbose, wishes.pedantic, wishes.echo, wishes.headers, wishes.no_responders,
+        client.informer_.shows_address_, client.informer_.first_pong_sent_}) {
+    out.Flag(flag);
+  }
+  out.Number(wishes.protocol);
+  out.Number(client.start_ns_);
+  out.Number(client.last_input_ns_);
+  client.pinger_.heartbeat_.Export(out);
+  out.Number(client.context().timers.Left(client.pinger_.timer_));
+}
+
+ClientHandover::Identity ClientHandover::ImportIdentity(const ShardContext& context,
+                                                        handover::Reader& in) {
+  handover::Reader fields = in.Group();
+  Identity identity;
+  identity.id = fields.Number();
+  identity.peer.ip = fields.Text();
+  identity.peer.port = fields.As<uint16_t>();
+  identity.listener = fields.Enum(ListenerId::kUnixSocket);
+  if (identity.id == 0 || context.clients.contains(identity.id))
+    fields.Fail("a client has an invalid number");
+  if (identity.listener != ListenerId::kClients &&
+      (identity.listener != ListenerId::kUnixSocket ||
+       !IsServed(identity.listener, context.settings->options))) {
+    fields.Fail("a client has an invalid listener");
+  }
+  return identity;
+}
+
+void ClientHandover::Import(ClientSession& client, handover::Reader& in) {
+  ShardContext& context = client.context();
+  context.clients.emplace(client.id(), &client);
+  context.roster.PushBack(client);
+  context.stats.connections.Add();
+
+  handover::Reader fields = in.Group();
+  ImportDetails(client, fields);
+  client.admission_.Import(client, fields);
+  client.input_.Import(fields);
+  client.ImportOutput(fields);
+  ImportSubscriptions(client, fields);
+}
+
+void ClientHandover::ImportDetails(ClientSession& client, handover::Reader& in) {
+  ShardContext& context = client.context();
+  handover::Reader fields = in.Group();
+  const bool is_proxied = fields.Flag();
+  const Peer address = {std::string(fields.Text()), fields.As<uint16_t>()};
+  if (is_proxied) client.identity_.Learn(address);
+  client.identity_.Learn(ClientIdentity::Words{fields.Text(), fields.Text(), fields.Text(),
+                                               fields.Text(), fields.Text()});
+  ClientSession::Wishes& wishes = client.wishes_;
+  for (bool* flag :
+       {&wishes.verbose, &wishes.pedantic, &wishes.echo, &wishes.headers, &wishes.no_responders,
+        &client.informer_.shows_address_, &client.informer_.first_pong_sent_}) {
+    *flag = fields.Flag();
+  }
+  wishes.protocol = static_cast<uint8_t>(fields.Number(1));
+  client.start_ns_ = std::min(fields.Number(), context.now_ns);
+  client.last_input_ns_ = std::min(fields.Number(), context.now_ns);
+  client.pinger_.heartbeat_.Import(fields);
+  if (const uint64_t left_ms = fields.Number(INT64_MAX); left_ms != 0)
+    context.timers.Arm(client.pinger_.timer_, left_ms);
+}
+
+void ClientHandover::ImportSubscriptions(ClientSession& client, handover::Reader& in) {
+  // Its user has no rights, and it is closed before its first input.
+  const bool is_lost = client.login() != nullptr && client.login()->is_lost();
+  for (handover::Reader all = in.Group(); all.more() && !is_lost;) {
+    handover::Reader one = all.Group();
+    const std::string_view filter = one.Text();
+    const std::string_view queue = one.Text();
+    const std::string_view sid = one.Text();
+    const auto max = static_cast<int64_t>(one.Number(INT64_MAX / 2));
+    const auto delivered = static_cast<int64_t>(one.Number(INT64_MAX / 2));
+    if (!subject::IsValidFilter(filter) || sid.empty() || (max != 0 && delivered >= max) ||
+        client.subscriptions_.Find(sid) != nullptr) {
+      one.Fail("a client has an invalid subscription");
+    }
+    if (one.ok()) client.subscriptions_.Add(client, filter, queue, sid, max, delivered);
+  }
+}
+
+void ClientHandover::OnTakenOver(ClientSession& client) { client.admission_.OnTakenOver(client); }
+
+}  // namespace martlet::session

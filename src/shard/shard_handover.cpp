@@ -1,0 +1,207 @@
+#include "shard/shard_handover.h"
+
+#include <algorithm>
+#include <string>
+#include <unistd.h>
+#include <vector>
+
+#include "shard/client_connection.h"
+#include "shard/shard.h"
+
+namespace martlet::shard {
+
+void ShardHandover::OnRecord(const HandoverRecord& record) {
+  --records_;
+  step_ = record.step;
+  began_ms_ = next_look_ms_ = shard_.now_ms();
+  // At once, because a shutdown may follow in the same turn.
+  if (record.step == HandoverStep::kCancel && shard_.streams_ != nullptr)
+    shard_.streams_->handover().Cancel();
+}
+
+void ShardHandover::Continue() {
+  HandoverRecord answer = {.step = *step_, .shard = shard_.id_};
+  if (!Perform(answer)) return;
+  step_.reset();
+  answer.records = records_;
+  // The control shard's next step must find all that this one has sent to other shards.
+  shard_.PublishAndWake();
+  shard_.context_.outbox.SendPlain(shard_.shared_.interconnect.control(), answer);
+  shard_.PublishAndWake();
+  if (answer.step != HandoverStep::kExport) return;
+  while (shard_.context_.outbox.blocked()) {
+    shard_.context_.outbox.FlushWaiting();
+    shard_.PublishAndWake();
+    ::usleep(kPollNs / 1000);
+  }
+  for (;;) ::pause();  // until the exec ends this thread
+}
+
+bool ShardHandover::Perform(HandoverRecord& answer) {
+  switch (answer.step) {
+    case HandoverStep::kCount:
+    case HandoverStep::kAnnounce:
+      Count(answer, answer.step == HandoverStep::kAnnounce);
+      return true;
+    case HandoverStep::kCloseStreams:
+      return CloseStreams(answer);
+    case HandoverStep::kCloseClients:
+      return CloseClients();
+    case HandoverStep::kCloseRoutes:
+      return shard_.routes_.CloseThoseThatCannotStay();
+    case HandoverStep::kFreeze:
+      return Freeze();
+    case HandoverStep::kExport:
+      answer.state = new handover::Writer;
+      Export(*answer.state);
+      return true;
+    case HandoverStep::kCancel:
+      return true;
+  }
+  return true;
+}
+
+void ShardHandover::Count(HandoverRecord& answer, bool announces) const {
+  for (const auto& [id, recipient] : shard_.context_.clients) {
+    session::ClientSession& client = session::AsClient(*recipient);
+    if (client.closing()) continue;
+    if (client.is_leaf_link()) {
+      ++answer.staying.links.reconnect;
+    } else if (static_cast<Connection&>(client.transport()).can_stay()) {
+      ++answer.staying.clients.stay;
+    } else {
+      ++answer.staying.clients.reconnect;
+      if (announces && client.SendLameDuckInfo()) ++answer.announced;
+    }
+  }
+  answer.staying.routes = shard_.routes_.Count();
+}
+
+bool ShardHandover::CloseStreams(HandoverRecord& answer) {
+  if (shard_.streams_ == nullptr) return true;
+  StreamHandover& streams = shard_.streams_->handover();
+  if (streams.Close()) return true;
+  if (streams.failure().empty()) return false;
+  answer.failure = new std::string(streams.failure());
+  return true;
+}
+
+// Routes stay open meanwhile, for the events and the last messages of these clients.
+bool ShardHandover::CloseClients() {
+  shard_.admission_.Suspend();
+  // Turns are short under load, and each look visits all connections.
+  if (shard_.now_ms() < next_look_ms_) return false;
+  next_look_ms_ = shard_.now_ms() + 1;
+  const bool is_late = shard_.now_ms() >= began_ms_ + kFlushMs;
+  std::vector<Connection*> leaving = Leaving();
+  std::erase_if(leaving, [this](const Connection* one) { return shard_.routes_.Has(*one); });
+  for (Connection* const connection : leaving)
+    is_late ? connection->Abort()
+            : connection->session().Close(delivery::CloseReason::kServerShutdown);
+  return is_late || (leaving.empty() && !shard_.admission_.is_listening());
+}
+
+// A copy, because closing one handles records, which may bring new connections.
+std::vector<Connection*> ShardHandover::Leaving() const {
+  std::vector<Connection*> leaving;
+  for (Connection* const connection : shard_.connections_) {
+    if (!connection->can_stay()) leaving.push_back(connection);
+  }
+  return leaving;
+}
+
+// It is asked again and again, because records of other shards may bring new connections or end
+// some.
+bool ShardHandover::Freeze() {
+  if (is_frozen_ && shard_.loop().Poll()) return false;
+  is_frozen_ = true;
+  if (shard_.streams_ != nullptr) shard_.streams_->handover().Freeze();
+  bool is_still = true;
+  bool all_stay = true;
+  for (Connection* const connection : shard_.connections_) {
+    if (!connection->can_stay()) {
+      all_stay = false;
+      continue;
+    }
+    connection->Freeze();
+    is_still &= connection->is_still();
+  }
+  if (!all_stay) {
+    for (Connection* const connection : Leaving()) connection->Abort();
+  }
+  if (shard_.now_ms() >= began_ms_ + kFlushMs) return is_still;
+  const session::ShardContext& context = shard_.context_;
+  return is_still && all_stay && !shard_.admission_.is_listening() && !context.outbox.blocked() &&
+         context.touched.empty() && context.services_at_work.empty() &&
+         shard_.departures_.empty() && shard_.delivery_.pick_fence().is_idle() &&
+         shard_.routes_.is_idle();
+}
+
+void ShardHandover::Export(handover::Writer& out) {
+  session::ShardContext& context = shard_.context_;
+  context.stats.Export(out);
+  out.Number(context.next_event_sequence);
+  {
+    const handover::Writer::Group all(out);
+    for (const auto& traffic : context.route_traffic) {
+      const handover::Writer::Group one(out);
+      for (const uint64_t count :
+           {traffic.in_msgs, traffic.in_bytes, traffic.out_msgs, traffic.out_bytes})
+        out.Number(count);
+    }
+  }
+  ExportClients(out);
+  shard_.delivery_.imports().replies().Export(out);
+  shard_.api_relay_.Export(out);
+  shard_.routes_.Export(out);
+  shard_.streams_ != nullptr ? shard_.streams_->handover().Export(out)
+                             : shard_.clients_.remote().Export(out);
+}
+
+// In the order of their arrival, in which the monitor lists them.
+void ShardHandover::ExportClients(handover::Writer& out) {
+  std::vector<std::pair<uint64_t, Connection*>> staying;
+  for (const auto& [id, client] : shard_.context_.clients) {
+    auto& connection = static_cast<Connection&>(client->transport());
+    if (connection.can_stay() && connection.session().is_frozen())
+      staying.emplace_back(id, &connection);
+  }
+  std::sort(staying.begin(), staying.end());
+  const handover::Writer::Group all(out);
+  for (const auto& [id, connection] : staying) {
+    const handover::Writer::Group one(out);
+    out.Descriptor(connection->descriptor());
+    static_cast<ClientConnection*>(connection)->Export(out);
+  }
+}
+
+void ShardHandover::Import(handover::Reader& in) {
+  shard_.Begin();
+  session::ShardContext& context = shard_.context_;
+  context.stats.Import(in);
+  shard_.measured_copies_ = context.stats.all_out_messages();
+  shard_.settled_bytes_ = context.stats.all_out_bytes();
+  context.next_event_sequence = in.Number();
+  for (handover::Reader all = in.Group(); all.more();) {
+    handover::Reader one = all.Group();
+    context.route_traffic.push_back({one.Number(), one.Number(), one.Number(), one.Number()});
+  }
+  for (handover::Reader all = in.Group(); all.more();) {
+    handover::Reader one = all.Group();
+    if (shard_.streams_ != nullptr) return one.Fail("a stream shard has a client");
+    shard_.admission_.Import(one);
+  }
+  shard_.delivery_.imports().replies().Import(in);
+  shard_.api_relay_.Import(in);
+  shard_.routes_.Import(in);
+  shard_.streams_ != nullptr ? shard_.streams_->handover().Import(in)
+                             : shard_.clients_.remote().Import(in);
+}
+
+void ShardHandover::FinishImport() {
+  shard_.routes_.FinishImport();
+  for (const auto& [id, client] : shard_.context_.clients)
+    session::ClientHandover::OnTakenOver(session::AsClient(*client));
+}
+
+}  // namespace martlet::shard
