@@ -11,8 +11,11 @@ from account_user import User, wait_for_path
 from harness import free_port, wait_for
 from leaf_nodes import Nodes, wait_for_mesh
 from replicated import Cluster
+from upgrades import upgrade
 
-ACCOUNTS = "accounts {A: {users: [{user: a, password: p}]}, SYS: {users: [{user: s, password: p}]}}\nsystem_account: SYS\n"
+ACCOUNTS = """accounts {A: {users: [{user: a, password: p}]}, SYS: {users: [{user: s, password: p}]}}
+system_account: SYS
+"""
 ROUTES_PER_PEER = 4  # the pool, and that of the system account
 ROUTE_EVENT = re.compile(r"Route connection created|Router connection closed")
 
@@ -49,11 +52,6 @@ def member(nodes, name, *seeds, command=None, more="name: C", **parts):
                       **{"top": ACCOUNTS, **parts})
     node.route_port = port
     return node
-
-
-def upgrade(server):
-    done = server.upgrade()
-    assert done.returncode == 0, done.stdout + done.stderr + server.log()[-2000:]
 
 
 def routes_of(server):
