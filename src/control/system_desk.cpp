@@ -36,6 +36,7 @@ class SystemDesk::Question final : public Asker {
   }
 
   bool is_over_nats() const override { return true; }
+  const session::SystemRequest& request() const { return *request_; }
   void Respond(http::Response response) override {
     const auto self = desk_.questions_.extract(this);  // it ends with this call
     desk_.of_accounts_running_ -= request_->is_of_account();
@@ -232,6 +233,7 @@ void SystemDesk::Resume() {
   is_suspended_ = false;
   if (std::exchange(owes_statsz_, false)) OnStatszTimer();
   account_events_.Resume();
+  for (Request& request : std::exchange(inherited_, {})) OnRequest({.request = request.release()});
 }
 
 // The time of the next STATSZ stays, or upgrades in quick succession would put it off until other
@@ -243,12 +245,17 @@ void SystemDesk::Export(handover::Writer& out) const {
   out.Number(statsz_ms_);
   out.Number(timers_.Left(statsz_timer_));
   account_events_.Export(out);
-  const handover::Writer::Group reloads(out);
-  for (const Request& request : reloads_waiting_) {
+  const handover::Writer::Group unanswered(out);
+  const auto write = [&](const session::SystemRequest& request) {
+    if (request.subject.empty()) return;  // the server has made it itself
     const handover::Writer::Group one(out);
-    out.Text(request->reply);
-    out.Text(request->accepted_encoding);
-  }
+    for (const std::string* text :
+         {&request.subject, &request.reply, &request.body, &request.accepted_encoding})
+      out.Text(*text);
+  };
+  for (const auto& [key, question] : questions_) write(question->request());
+  for (const Request& request : of_accounts_) write(*request);
+  for (const Request& request : reloads_waiting_) write(*request);
 }
 
 void SystemDesk::Import(handover::Reader& in) {
@@ -259,12 +266,12 @@ void SystemDesk::Import(handover::Reader& in) {
   const uint64_t left_ms = std::min(fields.Number(), kStatszMs);
   if (statsz_timer_.armed()) timers_.Arm(statsz_timer_, left_ms);
   account_events_.Import(fields);
-  for (handover::Reader reloads = fields.Group(); reloads.more();) {
-    handover::Reader one = reloads.Group();
-    auto request = std::make_unique<session::SystemRequest>();
-    request->reply = one.Text();
-    request->accepted_encoding = one.Text();
-    reloads_waiting_.push_back(std::move(request));
+  for (handover::Reader unanswered = fields.Group(); unanswered.more();) {
+    handover::Reader one = unanswered.Group();
+    Request& request = inherited_.emplace_back(std::make_unique<session::SystemRequest>());
+    for (std::string* text :
+         {&request->subject, &request->reply, &request->body, &request->accepted_encoding})
+      *text = one.Text();
   }
 }
 

@@ -53,11 +53,12 @@ class SystemDesk {
 
   /// For an upgrade, of which no event tells: it still answers requests, but begins nothing itself.
   void Suspend();
+  /// After a cancellation, or after Import().
   void Resume();
   bool is_idle() const {
     return questions_.empty() && of_accounts_.empty() && account_events_.is_idle();
   }
-  /// Requests to reload are among it: the reload that follows an upgrade answers them.
+  /// With the requests that have no answer yet. The next binary performs them from the beginning.
   void Export(handover::Writer& out) const;
   void Import(handover::Reader& in);
 
@@ -91,6 +92,7 @@ class SystemDesk {
   std::vector<std::unique_ptr<session::SystemRequest>> reloads_waiting_;
   std::vector<std::unique_ptr<session::SystemRequest>> reloads_running_;
   std::deque<Request> of_accounts_;  // that wait
+  std::vector<Request> inherited_;   // until Resume()
   size_t of_accounts_running_ = 0;
   bool is_closed_ = false;
   bool is_suspended_ = false;

@@ -125,9 +125,7 @@ bool Upgrader::IsIdle() const {
     return control_.system_desk_->is_idle() &&
            (control_.monitor_ == nullptr || control_.monitor_->is_idle());
   }
-  // Requests that have come since may wait for the streams, which answer nothing any more.
-  return (store_lock_ >= 0 || control_.system_desk_->is_idle()) && control_.resolver_->is_idle() &&
-         control_.leaves_->is_idle() &&
+  return control_.resolver_->is_idle() && control_.leaves_->is_idle() &&
          (control_.cluster_ == nullptr || control_.cluster_->is_idle());
 }
 
@@ -258,6 +256,7 @@ void Upgrader::OnTakenOver() {
     LOG_INFO(control_.shared_.log, "%s; %s", done.c_str(), report_.c_str());
     report_ = done + "\n" + report_;
   }
+  control_.system_desk_->Resume();
   // Each binary begins a new period.
   if (control_.watchdog_ms_ != 0) control_.notifier_.Send("WATCHDOG=1");
   control_.reloader_.invocation().config_file.empty() ? OnReloadEnds(absl::OkStatus())
