@@ -64,6 +64,15 @@ def test_clients_are_shown_the_answer(server, authority):
     assert "OCSP Response Status: successful" in shown and "Cert Status: good" in shown
 
 
+def test_the_binary_after_an_upgrade_fetches_the_answer_anew(server, authority):
+    with Responder(authority, revoked=False) as responder:
+        one = server(config=configuration(authority, responder.port))
+        assert one.upgrade().returncode == 0
+        shown = openssl(authority, "s_client", "-connect", f"127.0.0.1:{one.port}", "-status", "-CAfile", "ca.pem",
+                        stdin=subprocess.DEVNULL)
+    assert "Cert Status: good" in shown
+
+
 def start_and_fail(server_command, folder, text):
     path = folder / "server.conf"
     path.write_text("port: -1\n" + text)
