@@ -244,6 +244,8 @@ class TestUnderSystemd:
         fill_stream(name=io_backend)
         assert system.run("cat", "/run/martlet/pid").stdout.strip() == self.show(system, "MainPID")
         wait_for(lambda: "Server is ready" in system.path(f"/var/log/martlet/{io_backend}").read_text(), "no log")
+        system.run("martlet-server", "-sl", "upgrade=/run/martlet/pid")
+        check_stream(name=io_backend)
 
     def test_drop_ins_of_the_manual(self, system):
         system.run("install", "-d", "-o", "martlet", "/srv/streams")
@@ -281,9 +283,19 @@ class TestUnderSystemd:
         run("dpkg-deb", "--raw-extract", built("martlet_*.deb"), tmp_path / "next")
         run("sed", "-i", "s/^Version: .*/&+1/", tmp_path / "next/DEBIAN/control")
         run("dpkg-deb", "-Znone", "--build", tmp_path / "next", system.path("/srv/next.deb"))
+        with connect() as client:
+            assert "clients: 1 stay, 0 reconnect" in system.run("dpkg", "--install", "/srv/next.deb").stdout
+            client.ping()
+        assert self.show(system, "MainPID") == before
+        system.run("test", f"/proc/{before}/exe", "-ef", "/usr/bin/martlet-server")
+        check_stream(name="KEPT")
+
+        # A new name needs a restart.
+        system.path(CONFIG).write_text(edited + "\nserver_name: other\n")
         system.run("dpkg", "--install", "/srv/next.deb")
         assert self.show(system, "MainPID") != before
         check_stream(name="KEPT")
+        system.path(CONFIG).write_text(edited + "\n")
 
         system.run("dpkg", "--remove", "martlet")
         assert self.show(system, "MainPID") == "0"

@@ -87,6 +87,20 @@ def test_stop_asks_for_the_whole_lame_duck_period(server, manager):
     one.signal(signal.SIGINT)
 
 
+def test_an_upgrade_is_no_stop_and_the_watchdog_goes_on(server, manager):
+    one = server(config="", env={"NOTIFY_SOCKET": manager.getsockname(), "WATCHDOG_USEC": "400000"})
+    await_state(manager, "READY=1")
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        done = pool.submit(one.upgrade)
+        states = [await_state(manager, "STATUS=Upgrading")]
+        while not states[-1].startswith("READY=1"):
+            states.append(manager.recv(4096).decode())
+        assert done.result().returncode == 0
+    assert not any("STOPPING" in state or "MAINPID" in state for state in states)
+    for _ in range(3):
+        await_state(manager, "WATCHDOG=1")
+
+
 def test_watchdog_does_not_wait_for_jetstream(server, manager):
     one = server("-js", "-sd", "{dir}", env={"NOTIFY_SOCKET": manager.getsockname(), "WATCHDOG_USEC": "20000"})
     (thread,) = [int(path.parent.name) for path in pathlib.Path(f"/proc/{one.pid}/task").glob("*/comm")
@@ -159,6 +173,9 @@ def test_filter_allows_what_the_server_calls(server, server_command, backend, pr
     one.start()
     check_stream(one.port)
     one.reload("max_payload: 1000")
+    done = subprocess.run([*filtered, *server_command, "-sl", f"upgrade={one.pid}"], capture_output=True, check=False)
+    assert done.returncode == 0, done.stderr
+    check_stream(one.port)
     assert one.json("/varz")["max_payload"] == 1000
     assert one.end(PATIENCE_SECONDS) == 0
 
