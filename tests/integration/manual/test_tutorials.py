@@ -12,7 +12,8 @@ from tutorial_shell import ROOT, follow
 TUTORIALS = {page.stem: page.read_text() for page in sorted((ROOT / "docs/tutorials").iterdir())}
 HAS_REPLICATION = "MARTLET_WITHOUT_REPLICATION" not in os.environ
 needs_replication = pytest.mark.skipif(not HAS_REPLICATION, reason="the server is built without replication")
-UPGRADE_WITHOUT_STREAMS, _ = TUTORIALS["upgrade"].split("## With replicated streams")
+UPGRADE_WITHOUT_STREAMS, _ = TUTORIALS["upgrade"].split("### With replicated streams")
+_, ROLLING_RESTART = UPGRADE_WITHOUT_STREAMS.split("## Rolling restart")
 
 
 def required(program, name):
@@ -57,7 +58,7 @@ def test_migrating_from_the_running_reference(with_reference, tmp_path):
 
 
 def test_rolling_from_the_reference_and_back(with_reference, tmp_path):
-    folder = follow(UPGRADE_WITHOUT_STREAMS, tmp_path, with_reference, OLD="nats-server")
+    folder = follow(ROLLING_RESTART, tmp_path, with_reference, OLD="nats-server")
     for name in "abc":
         log = (folder / f"{name}.log").read_text()
         assert log.count("Entering lame duck mode") == 2 and log.count("Profile: balanced") == 1
