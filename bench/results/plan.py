@@ -123,6 +123,14 @@ REPORTS = [
     Report("Joining a cluster", "What one more server costs all others together, simulated with one seed server and a "
            "network delay of up to 3 ms. The times are until the mesh is complete, after the start and after the join.",
            "martlet sim --join 3,10,30"),
+    Report("Upgrades", "One publisher sends 10,000 numbered messages a second to 10,000 connections in turn. The pause "
+           "is the longest gap in another 1,000 a second between two other connections; the delay is that of the "
+           "slowest message that arrived. Martlet is upgraded in place five times. Its file stream and its memory "
+           "stream have a subject for each message, and the duration lasts until both answer. nats-server runs once, "
+           "as one of two members: its shortest lame duck mode moves all clients to the other, and they reconnect at "
+           "once. That is one step of a rolling upgrade.",
+           "/usr/bin/python3 bench/upgrades/upgrade_bench.py --server martlet-server --nats-server nats-server "
+           "--messages {count}", count=1_000_000),
     Report("Recovery", "Start-up time and memory after `kill -9`, for a bucket with one message per key. One run.",
            "bench/streams/stream_restart.py --server martlet-server --keys --size 16 --messages {count}",
            count=1_000_000),
