@@ -5,16 +5,19 @@
 The last line counts the cases, as every test program's here does, and `FATAL` begins those that tell of
 faults that get no second try: tools/test reads both.
 """
+import pathlib
 import shlex
 
 import pytest
 
+import clients as libraries
 import server_process
 import store_variation
 
 
 def pytest_addoption(parser):
     parser.addoption("--server", default="build/martlet-server", help="server command, may hold arguments")
+    parser.addoption("--other-server", help="a second build, to upgrade to and back from; without, a copy of --server")
     parser.addoption("--backends", default="io_uring,epoll",
                      help="those on which the tests that take `backend` run")
     parser.addoption("--nats-server", action="append", default=[],
@@ -89,6 +92,24 @@ def nats_cli(request):
 def reference_command(request):
     """The pinned nats-server, as a list."""
     return installed(request, server_process.reference_server(), "nats-server")
+
+
+@pytest.fixture
+def built_client(request):
+    """Returns the client of interop/clients.py with this name, ready to run; skips the test if it cannot be built."""
+    def build(name):
+        cache = pathlib.Path(server_process.interop_cache())
+        client = (libraries.CLIENTS | libraries.BUILT_ONLY)[name](name, cache)
+        try:
+            with libraries.locked(cache):
+                client.prepare(not request.config.option.no_build)
+        except libraries.Skip as why:
+            if request.config.option.nothing_missing:
+                raise
+            pytest.skip(str(why))
+        return client
+
+    return build
 
 
 @pytest.fixture

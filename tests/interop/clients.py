@@ -185,6 +185,7 @@ class GoClient(Client):
     def steps(self, b):
         go_build(b, ".", b.out / "interop")
         go_build(b, "./roam", b.out / "roam")
+        go_build(b, "./steady", b.out / "steady")
         go_build(b, "./unix-dialer", b.out / "unix-dialer")
 
     def argv(self):

@@ -5,7 +5,6 @@ import sys
 
 import pytest
 
-import clients as libraries
 from roaming import Clients, find_servers  # first: leads to the others
 from harness import interop_cache
 
@@ -27,24 +26,6 @@ def pytest_generate_tests(metafunc):
 @pytest.fixture(scope="session")
 def clients(request):
     return Clients(interop_cache(), CLIENTS, not request.config.option.no_build)
-
-
-@pytest.fixture
-def built_client(request):
-    """Returns the client of clients.py with this name, ready to run; skips the test if it cannot be built here."""
-    def build(name):
-        cache = pathlib.Path(interop_cache())
-        client = (libraries.CLIENTS | libraries.BUILT_ONLY)[name](name, cache)
-        try:
-            with libraries.locked(cache):
-                client.prepare(not request.config.option.no_build)
-        except libraries.Skip as why:
-            if request.config.option.nothing_missing:
-                raise
-            pytest.skip(str(why))
-        return client
-
-    return build
 
 
 @pytest.fixture

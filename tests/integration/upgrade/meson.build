@@ -1,3 +1,8 @@
 # Upgrades in place.
 test('upgrade_process', python3, args: pytest + files('test_upgrade_process.py'), suite: 'integration', timeout: 600)
 test('upgrade_mesh', python3, args: pytest + files('test_upgraded_member.py'), suite: 'integration', timeout: 600)
+
+under_load = pytest + files('test_upgrades_under_load.py') + (has_replication ? [] : ['-k', 'not replicated'])
+test('upgrades-under-load', python3, args: under_load, suite: 'interop', timeout: 600)
+test('long-upgrades-under-load', python3, args: under_load + ['--full'], env: {'MARTLET_STRICT': '1'},
+  suite: 'long', is_parallel: false, timeout: 3600)
