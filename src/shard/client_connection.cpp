@@ -163,6 +163,7 @@ class ClientConnection::Opening final : public transport::TlsHost,
   }
   void TrustFrames() override { websocket_->frames().Trust(); }
 
+  bool may_be_plain() const { return websocket_ == nullptr && (tls_ == nullptr || allows_plain_); }
   std::string PeerText() const { return connection_.session_.identity().PeerText(); }
   void LogError(const std::string& line) {
     session().context().log.Write(base::LogLevel::kError, line);
@@ -277,6 +278,14 @@ void ClientConnection::Start(bool over_limit) {
       break;
   }
   Open();
+}
+
+bool ClientConnection::is_undecided() const {
+  // A round trip to a distant client. One that stays silent must not hold up an upgrade.
+  constexpr uint64_t kPatienceNs = 250'000'000;
+  return opening_ != nullptr && opening_->may_be_plain() && !session_.is_leaf_link() &&
+         !session_.closing() && session_.identity().tls() == nullptr &&
+         session_.context().now_ns < session_.start_ns() + kPatienceNs;
 }
 
 void ClientConnection::LeaveBooks() {

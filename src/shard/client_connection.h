@@ -26,6 +26,7 @@ class ClientConnection final : public Connection {
   bool can_stay() const override {
     return is_plain() && session::ClientHandover::CanStay(session_);
   }
+  bool is_undecided() const override;
   /// REQUIRES: it can stay, and is still. It is of no use afterwards.
   void Export(handover::Writer& out) { session::ClientHandover::Export(session_, encoded(), out); }
   /// Instead of Start().

@@ -60,6 +60,8 @@ class Connection : public delivery::Transport {
   }
   /// Whether its session could, too.
   virtual bool can_stay() const { return false; }
+  /// Whether it has just come, and its first bytes may still show that it is a plain client.
+  virtual bool is_undecided() const { return false; }
   /// It receives and sends no more, for good.
   void Freeze();
   /// Whether the kernel has none of its operations.

@@ -48,7 +48,8 @@ bool ShardHandover::Perform(HandoverRecord& answer) {
     case HandoverStep::kCloseClients:
       return CloseClients();
     case HandoverStep::kCloseRoutes:
-      return shard_.routes_.CloseThoseThatCannotStay();
+      // Another shard may have passed on a client before it stopped listening.
+      return CloseClients() && shard_.routes_.CloseThoseThatCannotStay();
     case HandoverStep::kFreeze:
       return Freeze();
     case HandoverStep::kExport:
@@ -95,9 +96,13 @@ bool ShardHandover::CloseClients() {
   const bool is_late = shard_.now_ms() >= began_ms_ + kFlushMs;
   std::vector<Connection*> leaving = Leaving();
   std::erase_if(leaving, [this](const Connection* one) { return shard_.routes_.Has(*one); });
-  for (Connection* const connection : leaving)
-    is_late ? connection->Abort()
-            : connection->session().Close(delivery::CloseReason::kServerShutdown);
+  for (Connection* const connection : leaving) {
+    if (is_late) {
+      connection->Abort();
+    } else if (!connection->is_undecided()) {
+      connection->session().Close(delivery::CloseReason::kServerShutdown);
+    }
+  }
   return is_late || (leaving.empty() && !shard_.admission_.is_listening());
 }
 
