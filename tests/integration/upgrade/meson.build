@@ -1,6 +1,9 @@
 # Upgrades in place.
 test('upgrade_process', python3, args: pytest + files('test_upgrade_process.py'), suite: 'integration', timeout: 600)
 test('upgrade_mesh', python3, args: pytest + files('test_upgraded_member.py'), suite: 'integration', timeout: 600)
+foreach part : ['clients', 'logins', 'routes']
+  test('upgrade_' + part, python3, args: pytest + files('test_kept_' + part + '.py'), suite: 'integration', timeout: 600)
+endforeach
 
 under_load = pytest + files('test_upgrades_under_load.py') + (has_replication ? [] : ['-k', 'not replicated'])
 test('upgrades-under-load', python3, args: under_load, suite: 'interop', timeout: 600)
