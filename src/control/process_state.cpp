@@ -16,6 +16,18 @@ auth::Nkey ImportSeed(auth::NkeyKind kind, handover::Reader& in) {
   return seed;
 }
 
+void ExportListeners(const session::PerListener<ProcessState::Listener>& listeners,
+                     handover::Writer& out) {
+  const handover::Writer::Group all(out);
+  for (const ProcessState::Listener& listener : listeners.values) {
+    const handover::Writer::Group one(out);
+    out.Descriptor(listener.fd);
+    out.Text(listener.file.path);
+    out.Number(listener.file.device);
+    out.Number(listener.file.inode);
+  }
+}
+
 }  // namespace
 
 void ProcessState::Export(handover::Writer& out) const {
@@ -32,14 +44,8 @@ void ProcessState::Export(handover::Writer& out) const {
   out.Number(shards);
   for (const int fd : {monitor, cluster, store_lock, published_state, pid_file}) out.Descriptor(fd);
   out.Text(pid_path);
-  const handover::Writer::Group all(out);
-  for (const Listener& listener : listeners.values) {
-    const handover::Writer::Group one(out);
-    out.Descriptor(listener.fd);
-    out.Text(listener.file.path);
-    out.Number(listener.file.device);
-    out.Number(listener.file.inode);
-  }
+  ExportListeners(listeners, out);
+  out.Number(filters);
 }
 
 ProcessState ProcessState::Import(handover::Reader& in) {
@@ -70,6 +76,7 @@ ProcessState ProcessState::Import(handover::Reader& in) {
     if (all.Group().Descriptor() >= 0)
       all.Fail("it has a listener that this version does not know");
   }
+  state.filters = fields.As<uint32_t>();
   return state;
 }
 

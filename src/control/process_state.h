@@ -28,6 +28,7 @@ struct ProcessState {
   uint64_t next_client_id = 0;
   unsigned open_shards = 0;
   unsigned shards = 0;
+  uint64_t filters = 0;  // in the subject index
   session::PerListener<Listener> listeners;
   int monitor = -1;
   int cluster = -1;

@@ -13,6 +13,7 @@
 #include "base/go_text.h"
 #include "control/control_shard.h"
 #include "control/process_state.h"
+#include "handover/record_file.h"
 
 namespace martlet::control {
 namespace {
@@ -172,13 +173,14 @@ void Upgrader::Execute(const std::vector<handover::Writer>& shards) {
   control_.shared_.interconnect.accounts().Export(out);
   control_.resolver_->Export(out);
   ExportControl(out);
-  for (const handover::Writer& shard : shards) out.Append(shard);
+  handover::KeepOpen(out.descriptors());
+  std::vector<const handover::Writer*> parts = {&out};
+  for (const handover::Writer& shard : shards) parts.push_back(&shard);
   base::Log& log = control_.shared_.log;
-  LOG_DEBUG(log, "Upgrade: handing over %zu bytes and %zu descriptors", out.bytes().size(),
-            out.descriptors().size());
+  LOG_DEBUG(log, "Upgrade: handing over");
   log.Flush(kLogTimeout);
   if (signal_ != 0) ::kill(::getpid(), signal_);  // it is blocked, and stays pending
-  const absl::Status failed = next_->Execute(out);
+  const absl::Status failed = next_->Execute(parts);
   LOG_FATAL(log, "Upgrade failed, and the server cannot go on: %s",
             std::string(failed.message()).c_str());
   log.Flush();
@@ -199,6 +201,7 @@ void Upgrader::ExportProcess(handover::Writer& out) const {
                         .next_client_id = shared.placement.next_client_id(),
                         .open_shards = shared.placement.open_shards(),
                         .shards = shared.interconnect.shards(),
+                        .filters = shared.index.filters(),
                         .store_lock = store_lock_,
                         .published_state = control_.published_.descriptor(),
                         .pid_file = pid_file.descriptor(),

@@ -58,12 +58,6 @@ void Writer::Descriptor(int fd) {
   if (fd >= 0) descriptors_.push_back(fd);
 }
 
-void Writer::Append(const Writer& other) {
-  const Group group(*this);
-  bytes_ += other.bytes_;
-  descriptors_.insert(descriptors_.end(), other.descriptors_.begin(), other.descriptors_.end());
-}
-
 void Reader::Fail(std::string_view reason) {
   if (!ok()) return;
   failure_->reason = "invalid hand-over record: " + std::string(reason);

@@ -44,8 +44,8 @@ class Writer {
   void Texts(const std::vector<std::string>& texts);
   /// A descriptor that stays open for the next binary. -1: none.
   void Descriptor(int fd);
-  /// Adds all fields of another writer, as one group.
-  void Append(const Writer& other);
+  /// Spares the copies of a growing buffer.
+  void Reserve(size_t bytes) { bytes_.reserve(bytes); }
 
   const std::string& bytes() const { return bytes_; }
   const std::vector<int>& descriptors() const { return descriptors_; }

@@ -1,6 +1,7 @@
 #include "handover/next_binary.h"
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <csignal>
 #include <cstring>
@@ -26,8 +27,6 @@ constexpr size_t kCheckOutputBytesMax = 4096;
 absl::Status CallFailed(const std::string& what, int error) {
   return absl::FailedPreconditionError("cannot " + what + ": " + base::GoErrno(error));
 }
-
-void KeepOpen(int fd) { ::fcntl(fd, F_SETFD, 0); }
 
 // Returns the errno.
 int ExecuteAs(int binary, const Role& role, std::vector<std::string> arguments) {
@@ -76,7 +75,8 @@ absl::Status NextBinary::Open() {
 absl::Status NextBinary::StartCheck(const Writer& fields) {
   const absl::StatusOr<base::UniqueFd> record = NewMemoryFile("martlet-handover");
   if (!record.ok()) return record.status();
-  if (absl::Status written = WriteRecord(record->get(), fields); !written.ok()) return written;
+  if (absl::Status written = WriteRecord(record->get(), std::array{&fields}); !written.ok())
+    return written;
 
   posix_spawn_file_actions_t actions;
   ::posix_spawn_file_actions_init(&actions);
@@ -119,10 +119,9 @@ std::optional<absl::StatusOr<std::string>> NextBinary::PollCheck() {
   return output.substr(version, output.find('\n', version) - version);
 }
 
-absl::Status NextBinary::Execute(const Writer& fields) {
-  if (absl::Status written = WriteRecord(record_.get(), fields); !written.ok()) return written;
-  for (const int fd : fields.descriptors()) KeepOpen(fd);
-  for (const int fd : {record_.get(), binary_.get(), own_binary_.get()}) KeepOpen(fd);
+absl::Status NextBinary::Execute(std::span<const Writer* const> parts) {
+  if (absl::Status written = WriteRecord(record_.get(), parts); !written.ok()) return written;
+  KeepOpen(std::array{record_.get(), binary_.get(), own_binary_.get()});
   Role role = {.kind = Role::Kind::kTake,
                .record = record_.get(),
                .binary = binary_.get(),

@@ -3,6 +3,7 @@
 
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <sys/stat.h>
 #include <sys/types.h>
@@ -33,9 +34,10 @@ class NextBinary {
   /// Its version, or why it cannot take over. Nothing: the check still runs. Does not wait.
   std::optional<absl::StatusOr<std::string>> PollCheck();
 
-  /// Executes it with `fields`. If that fails, or the file has changed since its check, it executes
+  /// Executes it with a record. If that fails, or the file has changed since its check, it executes
   /// this binary again. Returns only if that fails too.
-  absl::Status Execute(const Writer& fields);
+  /// REQUIRES: KeepOpen() has had their descriptors.
+  absl::Status Execute(std::span<const Writer* const> parts);
 
  private:
   explicit NextBinary(const Program& program) : program_(program) {}

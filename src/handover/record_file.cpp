@@ -1,10 +1,13 @@
 #include "handover/record_file.h"
 
+#include <algorithm>
 #include <cerrno>
 #include <fcntl.h>
+#include <linux/close_range.h>
 #include <string>
 #include <sys/mman.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "base/go_text.h"
@@ -27,16 +30,19 @@ absl::StatusOr<base::UniqueFd> NewMemoryFile(const char* name) {
   return file;
 }
 
-absl::Status WriteRecord(int file, const Writer& fields) {
+absl::Status WriteRecord(int file, std::span<const Writer* const> parts) {
   Writer header;
   header.Text(kMagic);
   header.Number(kFormat);
   {
     const Writer::Group all(header);
-    for (const int fd : fields.descriptors()) header.Descriptor(fd);
+    for (const Writer* const part : parts) {
+      for (const int fd : part->descriptors()) header.Descriptor(fd);
+    }
   }
-  for (std::string_view rest :
-       {std::string_view(header.bytes()), std::string_view(fields.bytes())}) {
+  std::vector<std::string_view> texts = {header.bytes()};
+  for (const Writer* const part : parts) texts.emplace_back(part->bytes());
+  for (std::string_view rest : texts) {
     while (!rest.empty()) {
       const ssize_t written = ::write(file, rest.data(), rest.size());
       if (written < 0 && errno == EINTR) continue;
@@ -45,6 +51,22 @@ absl::Status WriteRecord(int file, const Writer& fields) {
     }
   }
   return ::fcntl(file, F_ADD_SEALS, kSeals) == 0 ? absl::OkStatus() : MemoryFileError("seal");
+}
+
+void KeepOpen(std::span<const int> descriptors) {
+  for (const int fd : descriptors) ::fcntl(fd, F_SETFD, 0);
+}
+
+void CloseOnExec(std::vector<int> descriptors) {
+  std::ranges::sort(descriptors);
+  for (size_t begin = 0, end = 0; begin < descriptors.size(); begin = end) {
+    for (end = begin + 1; end < descriptors.size() && descriptors[end] - 1 == descriptors[end - 1];)
+      ++end;
+    if (::syscall(SYS_close_range, descriptors[begin], descriptors[end - 1], CLOSE_RANGE_CLOEXEC) ==
+        0)
+      continue;
+    for (size_t i = begin; i < end; ++i) ::fcntl(descriptors[i], F_SETFD, FD_CLOEXEC);
+  }
 }
 
 std::vector<int> ReadHeader(Reader& in) {

@@ -1,6 +1,7 @@
 // The hand-over record as a file in memory.
 #pragma once
 
+#include <span>
 #include <string_view>
 #include <vector>
 
@@ -14,8 +15,13 @@ namespace martlet::handover {
 /// An empty file that has no name and is on no disk. Only this user can open it through /proc.
 absl::StatusOr<base::UniqueFd> NewMemoryFile(const char* name);
 
-/// Writes the header and the fields, and seals the file.
-absl::Status WriteRecord(int file, const Writer& fields);
+/// Writes the header and the fields of all parts, and seals the file.
+absl::Status WriteRecord(int file, std::span<const Writer* const> parts);
+
+/// Lets the descriptors stay open across an exec.
+void KeepOpen(std::span<const int> descriptors);
+/// Undoes that, with one call for each range.
+void CloseOnExec(std::vector<int> descriptors);
 
 /// Reads the header, whose first two fields are the same in all formats. Returns the descriptors
 /// of the record. Fails `in` if the format is not kFormat.

@@ -66,6 +66,17 @@ void PublishedState::Publish(const Values& values) const {
 }
 
 absl::StatusOr<PublishedState::Values> PublishedState::Of(pid_t pid) {
+  const absl::StatusOr<std::string> path = Find(pid);
+  return path.ok() ? Read(*path) : path.status();
+}
+
+absl::StatusOr<PublishedState::Values> PublishedState::Read(const std::string& path) {
+  std::ifstream file(path, std::ios::binary);
+  if (!file) return absl::NotFoundError("open " + path + ": " + base::GoErrno(errno));
+  return ParseStateText(std::string(std::istreambuf_iterator<char>(file), {}));
+}
+
+absl::StatusOr<std::string> PublishedState::Find(pid_t pid) {
   const std::string directory = "/proc/" + std::to_string(pid) + "/fd";
   const std::unique_ptr<DIR, int (*)(DIR*)> open(::opendir(directory.c_str()), &::closedir);
   if (open == nullptr) {
@@ -76,11 +87,7 @@ absl::StatusOr<PublishedState::Values> PublishedState::Of(pid_t pid) {
     std::array<char, 64> link{};
     const ssize_t bytes = ::readlink(path.c_str(), link.data(), link.size());
     if (bytes <= 0) continue;
-    if (!std::string_view(link.data(), static_cast<size_t>(bytes)).starts_with(kLink)) continue;
-    std::ifstream file(path, std::ios::binary);
-    const std::string text((std::istreambuf_iterator<char>(file)),
-                           std::istreambuf_iterator<char>());
-    return ParseStateText(text);
+    if (std::string_view(link.data(), static_cast<size_t>(bytes)).starts_with(kLink)) return path;
   }
   return absl::NotFoundError("process " + std::to_string(pid) + " is not a martlet-server");
 }

@@ -31,6 +31,9 @@ class PublishedState {
 
   /// Returns the values of another process. Fails if it shows none, or if access is denied.
   static absl::StatusOr<Values> Of(pid_t pid);
+  /// The same in two steps, for whoever reads often: the search takes long among many descriptors.
+  static absl::StatusOr<std::string> Find(pid_t pid);
+  static absl::StatusOr<Values> Read(const std::string& path);
 
  private:
   base::UniqueFd memory_;

@@ -18,10 +18,10 @@ constexpr char kFailed = '-';
 std::string KeyOfResult(uint32_t id) { return std::string(kUpgradeKey) + "." + std::to_string(id); }
 
 // The server may be writing its state, or be in the middle of an exec.
-absl::StatusOr<PublishedState::Values> ReadSteadyState(pid_t pid) {
+absl::StatusOr<PublishedState::Values> ReadSteadyState(const std::string& path) {
   constexpr int kAttempts = 100;
   for (int attempt = 1;; ++attempt) {
-    absl::StatusOr<PublishedState::Values> state = PublishedState::Of(pid);
+    absl::StatusOr<PublishedState::Values> state = PublishedState::Read(path);
     if (state.ok() || attempt == kAttempts) return state;
     std::this_thread::sleep_for(std::chrono::milliseconds(5));
   }
@@ -62,7 +62,9 @@ void UpgradeResults::Import(handover::Reader& in) {
 
 absl::StatusOr<std::string> RequestUpgrade(pid_t pid, bool is_dry_run) {
   if (::kill(pid, 0) != 0) return absl::UnavailableError(base::GoErrno(errno));
-  absl::StatusOr<PublishedState::Values> state = ReadSteadyState(pid);
+  absl::StatusOr<std::string> path = PublishedState::Find(pid);
+  if (!path.ok()) return path.status();
+  absl::StatusOr<PublishedState::Values> state = ReadSteadyState(*path);
   if (!state.ok()) return state.status();
   if (!state->contains(kUpgradeKey))
     return absl::FailedPreconditionError(
@@ -79,7 +81,7 @@ absl::StatusOr<std::string> RequestUpgrade(pid_t pid, bool is_dry_run) {
   const auto give_up_at = std::chrono::steady_clock::now() + std::chrono::minutes(15);
   while (std::chrono::steady_clock::now() < give_up_at) {
     std::this_thread::sleep_for(std::chrono::milliseconds(10));
-    state = ReadSteadyState(pid);
+    state = ReadSteadyState(*path);
     if (!state.ok()) return absl::UnavailableError("the server has ended: see its log");
     const std::string& text = (*state)[KeyOfResult(id)];
     if (text.starts_with(kSucceeded)) return text.substr(1);

@@ -247,6 +247,7 @@ absl::Status Server::MakeControl(Running& running, Resources& resources, base::U
   if (successor_ != nullptr) {
     shared.first_start_ns = successor_->process.first_start_ns;
     shared.placement.set_next_client_id(successor_->process.next_client_id);
+    shared.index.Reserve(successor_->process.filters);
     shared.interconnect.accounts().Import(successor_->record());
   }
   shared.catalog.Configure(options_);

@@ -2,7 +2,6 @@
 
 #include <cstdio>
 #include <cstdlib>
-#include <fcntl.h>
 #include <optional>
 #include <unistd.h>
 #include <utility>
@@ -84,7 +83,7 @@ void Successor::Commit() { handover::DisarmRollback(); }
 
 void Successor::Release() {
   // One that was closed meanwhile may be another by now, which has the flag already.
-  for (const int fd : std::exchange(descriptors_, {})) ::fcntl(fd, F_SETFD, FD_CLOEXEC);
+  handover::CloseOnExec(std::exchange(descriptors_, {}));
   file_.Unmap();
   for (const int fd : {role_.record, role_.binary, process.store_lock}) {
     if (fd >= 0) ::close(fd);

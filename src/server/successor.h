@@ -27,7 +27,7 @@ class Successor {
   [[noreturn]] static void GiveUp(std::string_view reason);
   /// There is no way back any more.
   static void Commit();
-  /// Frees the record. Not in the pause, because it takes a call for each descriptor.
+  /// Frees the record, after the pause.
   void Release();
 
   control::ProcessState process;

@@ -5,6 +5,7 @@
 #include <unistd.h>
 #include <vector>
 
+#include "handover/record_file.h"
 #include "shard/client_connection.h"
 #include "shard/shard.h"
 
@@ -55,6 +56,7 @@ bool ShardHandover::Perform(HandoverRecord& answer) {
     case HandoverStep::kExport:
       answer.state = new handover::Writer;
       Export(*answer.state);
+      handover::KeepOpen(answer.state->descriptors());
       return true;
     case HandoverStep::kCancel:
       return true;
@@ -144,6 +146,12 @@ bool ShardHandover::Freeze() {
 
 void ShardHandover::Export(handover::Writer& out) {
   session::ShardContext& context = shard_.context_;
+  // More than they usually take; pages that stay untouched cost nothing.
+  constexpr size_t kConnectionBytes = 1024;
+  constexpr size_t kSubscriptionBytes = 128;
+  out.Reserve(shard_.connections_.size() * kConnectionBytes +
+              context.stats.subscriptions.Get() * kSubscriptionBytes);
+  const handover::Writer::Group group(out);
   context.stats.Export(out);
   out.Number(context.next_event_sequence);
   {

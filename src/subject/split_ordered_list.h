@@ -262,6 +262,25 @@ class SplitOrderedList {
                                   std::memory_order_release, std::memory_order_relaxed);
   }
 
+  /// Links the entrances for so many nodes at once, which costs far less than between insertions.
+  /// REQUIRES: no node was ever inserted, and no other thread uses the set.
+  void Reserve(size_t nodes) {
+    size_t count = buckets();
+    while (count < 2 * nodes) {
+      Grow();
+      if (count == buckets()) break;
+      count = buckets();
+    }
+    const uint64_t key_step = (uint64_t{1} << 32U) / count;
+    uintptr_t next = 0;
+    for (size_t rank = count; rank-- > 0;) {
+      Word& bucket = buckets_[Reverse(static_cast<uint32_t>(rank * key_step))];
+      bucket.store(next | kOwn, std::memory_order_relaxed);
+      next = reinterpret_cast<uintptr_t>(&bucket) | LinkWord::kToBucket;
+    }
+    split_cursor_.store(count, std::memory_order_relaxed);
+  }
+
   /// Nodes in the set, roughly while others write.
   size_t size() const {
     int64_t sum = 0;

@@ -74,6 +74,8 @@ class SubjectIndex {
 
   /// NodePool::UsePages() for the filters of all shards. REQUIRES: no shard runs yet.
   base::PoolPages UsePages(HugePages huge, bool spread);
+  /// Prepares for so many filters. REQUIRES: it has never had one, and no shard runs yet.
+  void Reserve(size_t filters) { filters_.nodes().Reserve(filters); }
 
   /// Puts the subscriber into the index. `filter` is valid; REQUIRES: subscriber.filter == null.
   void Add(unsigned shard, AccountId account, std::string_view filter, std::string_view queue,
