@@ -2,6 +2,8 @@
 test('control', executable('control_test',
   ['cluster_port_test.cpp',
    'control_shard_test.cpp',
+   'handover_record_test.cpp',
+   'handover_test.cpp',
    'lame_duck_test.cpp',
    'links_test.cpp',
    'monitor_port_test.cpp',

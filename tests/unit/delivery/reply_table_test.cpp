@@ -32,6 +32,35 @@ TEST(ReplyTable, ManyAccountsTogetherStayWithinTheBoundAndSpareASmallOne) {
   EXPECT_NE(table.Find(small), nullptr);
 }
 
+TEST(ReplyTable, RestoredEntriesKeepTheirIdsAndNewOnesFillTheGaps) {
+  ReplyTable before(1);
+  std::vector<std::string> ids(4);
+  for (std::string& id : ids) id = before.Add(1, "in").id_text();
+
+  ReplyTable table(2);
+  ASSERT_NE(table.Restore(ids[3], 7, "three"), nullptr);
+  ASSERT_NE(table.Restore(ids[1], 8, "one"), nullptr);
+  table.FinishRestoring();
+  EXPECT_EQ(table.Find(ids[0]), nullptr);
+  EXPECT_EQ(table.Add(9, "new").slot + table.Add(9, "new").slot, 0U + 2U);
+  EXPECT_EQ(table.Add(9, "new").slot, 4U);
+  EXPECT_EQ(table.Find(ids[3])->reply, "three");
+  EXPECT_EQ(table.Find(ids[1])->importer, 8U);
+  for (const subject::AccountId importer : table.Importers()) {
+    for (ReplyTable::Entry* const entry : table.Of(importer)) table.Remove(*entry);
+  }
+  EXPECT_TRUE(table.empty());
+}
+
+TEST(ReplyTable, RestoreRefusesAnInvalidIdAndASlotInUse) {
+  ReplyTable table(1);
+  ASSERT_NE(table.Restore("BAAAaaaaaaaa", 1, "first"), nullptr);
+  for (const char* id : {"BAAAaaaaaaaa", "BAAAbbbbbbbb", "", "CAAAaaaaaaa", "CAAAaaaaaaa."})
+    EXPECT_EQ(table.Restore(id, 1, "second"), nullptr) << id;
+  table.FinishRestoring();
+  EXPECT_EQ(table.Find("BAAAaaaaaaaa")->reply, "first");
+}
+
 TEST(ReplyTable, SweepsGoOnWhereTheyEnded) {
   ReplyTable table(1);
   for (uint64_t i = 0; i < 10; ++i) table.Add(1, "in").deadline_ns = i;
