@@ -13,6 +13,7 @@ fuzz_targets = [
   ['cpu_list', base_dep],
   ['fast_batch', jetstream_dep],
   ['frame', store_dep],
+  ['handover', [server_dep, fake_kernel_dep, gtest_dep]],
   ['http_request', monitor_dep],
   ['jetstream', jetstream_dep],
   ['jetstream_turns', jetstream_dep],
@@ -58,12 +59,15 @@ replay_main = static_library('replay_main', 'replay_main.cpp', override_options:
 
 foreach target : fuzz_targets
   name = target[0]
-  test('replay-' + name, executable(name + '_replay',
+  replay = executable(name + '_replay',
     name + '_fuzz.cpp', link_with: replay_main,
     include_directories: fuzz_includes,
-    dependencies: [tests_precompiled_dep, target[1]], override_options: test_options),
-    args: meson.current_source_dir() / 'corpus' / name,
-    suite: 'fuzz')
+    dependencies: [tests_precompiled_dep, target[1]], override_options: test_options)
+  test('replay-' + name, replay, args: meson.current_source_dir() / 'corpus' / name, suite: 'fuzz')
+  if name == 'handover'
+    test('handover-format-1', replay, args: meson.current_source_dir() / 'corpus' / 'handover_format_1',
+      env: {'HANDOVER_RECORDS_ARE_VALID': '1'}, suite: 'fuzz')
+  endif
   if get_option('fuzzers')
     executable(name + '_fuzz', name + '_fuzz.cpp',
       include_directories: fuzz_includes,

@@ -156,6 +156,13 @@ FakePeer& FakeKernel::Connect(int listen_fd) {
   return peer;
 }
 
+FakePeer& FakeKernel::Inherit(int& fd) {
+  FakePeer& peer = *peers_.emplace_back(std::make_unique<FakePeer>());
+  fd = peer.near_.Release();
+  by_fd_[fd] = &peer;
+  return peer;
+}
+
 FakePeer* FakeKernel::PeerOf(int fd) {
   const auto found = by_fd_.find(fd);
   return found == by_fd_.end() ? nullptr : found->second;

@@ -83,6 +83,7 @@ class FakePeer {
 class FakeKernel {
  public:
   FakeKernel() = default;
+  explicit FakeKernel(uint64_t now_ns) : now_ns_(now_ns) {}
   ~FakeKernel();  // when all threads have ended
   FakeKernel(const FakeKernel&) = delete;
   FakeKernel& operator=(const FakeKernel&) = delete;
@@ -114,6 +115,8 @@ class FakeKernel {
   static base::UniqueFd Listen();
   /// Somebody connects to it: waits there until it is accepted.
   FakePeer& Connect(int listen_fd);
+  /// A connection that was open before an exec. The code under test owns `fd`.
+  FakePeer& Inherit(int& fd);
   /// So many accepts on any socket fail with this.
   void FailAccepts(int error, unsigned times) { accept_errors_.assign(times, error); }
   unsigned accepts_to_fail() const { return static_cast<unsigned>(accept_errors_.size()); }
