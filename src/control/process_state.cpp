@@ -76,7 +76,8 @@ ProcessState ProcessState::Import(handover::Reader& in) {
     if (all.Group().Descriptor() >= 0)
       all.Fail("it has a listener that this version does not know");
   }
-  state.filters = fields.As<uint32_t>();
+  // Only a hint for the size of the index, which must not ask for gigabytes.
+  state.filters = std::min(fields.Number(), uint64_t{1} << 24U);
   return state;
 }
 
