@@ -102,6 +102,8 @@ class Host {
   virtual uint64_t SubscribeInGroup(AccountId account, std::string_view subject) {
     return Subscribe(account, subject);
   }
+  /// Whether another server has a subscription with exactly this filter.
+  virtual bool HasRemoteFilter(AccountId /*account*/, std::string_view /*filter*/) { return true; }
   /// Returns a rising number. Messages that other servers have sent before they hear of this call
   /// have a lower Sender::fence, however long their routes hold them back.
   virtual uint64_t FenceRoutes() { return 0; }

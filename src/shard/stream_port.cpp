@@ -469,6 +469,16 @@ bool StreamPort::HasNoResponder(subject::AccountId account, std::string_view sub
          !ImportsService(context_.versions.Find(account), subject);
 }
 
+bool StreamPort::HasRemoteFilter(subject::AccountId account, std::string_view filter) {
+  subject::MatchResult match;
+  context_.index.Match(account, filter, match);
+  const auto has = [&](const subject::MatchResult::Filters& filters) {
+    return std::ranges::any_of(filters, [&](auto* one) { return one->text() == filter; });
+  };
+  return has(match.remote) ||
+         std::ranges::any_of(match.groups, [&](const auto& group) { return has(group.remote); });
+}
+
 uint64_t StreamPort::Number(delivery::Subscription& subscription) {
   subscriptions_.emplace(++subscriptions_made_, &subscription);
   numbers_.emplace(&subscription, subscriptions_made_);

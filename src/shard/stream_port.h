@@ -108,6 +108,7 @@ class StreamPort final : public session::Service, private jetstream::Host {
   bool HadSubscribed(subject::AccountId account, std::string_view subject) override {
     return handover_.HasPlaceholder(account, subject);
   }
+  bool HasRemoteFilter(subject::AccountId account, std::string_view filter) override;
   bool HasNoResponder(subject::AccountId account, std::string_view subject) override;
   uint64_t LinkTo(subject::AccountId account, std::string_view subject) override;
   bool WantAccount(const std::string& name, bool has_streams) override;

@@ -13,7 +13,6 @@ namespace martlet::jetstream {
 namespace {
 
 constexpr std::string_view kReadFailed = "500 Cannot Read Message";
-constexpr std::string_view kDirectPrefix = "$JS.API.DIRECT.GET.";
 
 bool ExcludesItself(const GetRequest& request) {
   const bool last = !request.last_by_subject.empty();

@@ -12,6 +12,8 @@
 
 namespace martlet::jetstream {
 
+inline constexpr std::string_view kDirectPrefix = "$JS.API.DIRECT.GET.";
+
 /// The parameters of STREAM.MSG.GET and DIRECT.GET.
 struct GetRequest {
   using IsObject = void;
