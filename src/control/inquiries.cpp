@@ -92,6 +92,8 @@ void Inquiries::Ask(Asker& asker, monitor::Wish wish) {
   const unsigned shards = shared_.placement.open_shards();  // that of JetStream has no connections
   // Not in the midst of an inquiry: its times are to agree with each other.
   if (clients_.work.empty()) unix_times_.Update(base::UnixNanoseconds(), loop_.Now());
+  // After an upgrade the totals are incomplete until the stream shards answer again.
+  const bool streams_load = jetstream_.enabled && shared_.streams->agreement().any_away();
   std::visit(
       Overloaded{
           [&](http::Response& answer) { asker.Respond(std::move(answer)); },
@@ -137,9 +139,9 @@ void Inquiries::Ask(Asker& asker, monitor::Wish wish) {
           [&](monitor::HealthzQuery& query) {
             monitor::StreamQuestion question = query.question;
             question.is_health_check = true;
-            const bool needs_streams = !question.account.empty() ||
-                                       (query.checks_cluster && IsMember()) ||
-                                       (query.checks_streams && Streams().offline > 0);
+            const bool needs_streams =
+                !question.account.empty() || (query.checks_cluster && IsMember()) ||
+                (query.checks_streams && (streams_load || Streams().offline > 0));
             AnswerWithStreams(
                 asker, question, needs_streams,
                 [this, query = std::move(query)](const monitor::ServerSnapshot& server) {
@@ -147,11 +149,12 @@ void Inquiries::Ask(Asker& asker, monitor::Wish wish) {
                 });
           },
           [&](monitor::JszQuery& query) {
-            AnswerWithStreams(asker, query.question,
-                              query.question.accounts || query.question.group_names || IsMember(),
-                              [query](const monitor::ServerSnapshot& server) {
-                                return monitor::Jsz(query, server);
-                              });
+            AnswerWithStreams(
+                asker, query.question,
+                query.question.accounts || query.question.group_names || IsMember() || streams_load,
+                [query](const monitor::ServerSnapshot& server) {
+                  return monitor::Jsz(query, server);
+                });
           },
           [&](monitor::RaftzQuery& query) {
             AnswerWithStreams(asker, query.question, IsMember(),

@@ -19,8 +19,8 @@ StreamHandover::~StreamHandover() { port_.UnsubscribeAll(); }
 bool StreamHandover::Close() {
   if (phase_ == Phase::kServing && !port_.is_stopping_) {
     failure_.clear();
-    if (port_.engine_ != nullptr) port_.engine_->HandOver();
-    Enter(Phase::kMovingLeaders);
+    if (port_.engine_ != nullptr) port_.engine_->handover().Flush();
+    Enter(Phase::kPreparing);
   }
   Work();
   return phase_ == Phase::kClosed && !is_cancelled_;
@@ -28,6 +28,7 @@ bool StreamHandover::Close() {
 
 void StreamHandover::Cancel() {
   is_frozen_ = false;
+  failure_.clear();
   if (phase_ == Phase::kServing || phase_ >= Phase::kGone) return;
   if (phase_ < Phase::kIdle || (phase_ == Phase::kIdle && port_.directory_.agreement().Retract()))
     return Serve();
@@ -67,6 +68,7 @@ bool StreamHandover::Advance() {
   switch (phase_) {
     case Phase::kServing:
       return false;
+    case Phase::kPreparing:
     case Phase::kMovingLeaders:
     case Phase::kDraining:
     case Phase::kIdle:
@@ -102,13 +104,26 @@ bool StreamHandover::Advance() {
 }
 
 bool StreamHandover::AdvanceToClosed() {
+  constexpr const char* kDiskFails = "JetStream cannot write to its disk";
   jetstream::Engine* const engine = port_.engine_.get();
   jetstream::ShardAgreement& agreement = port_.directory_.agreement();
+  if (phase_ <= Phase::kMovingLeaders &&
+      (port_.requests_.is_hung() || port_.directory_.Count().disk_error != 0)) {
+    failure_ = kDiskFails;
+    return false;
+  }
+  if (phase_ <= Phase::kDraining && engine != nullptr && engine->handover().has_tasks()) {
+    if (phase_ != Phase::kPreparing || port_.context_.timers.now() >= entered_ms_ + kBackupsMs)
+      failure_ = "a backup or a restore of a stream is in progress";
+    return false;
+  }
+  if (phase_ == Phase::kPreparing) {
+    if (engine != nullptr && !engine->handover().is_flushed()) return false;
+    if (engine != nullptr) engine->HandOver();
+    Enter(Phase::kMovingLeaders);
+    return true;
+  }
   if (phase_ == Phase::kMovingLeaders) {
-    if (port_.requests_.is_hung() || port_.directory_.Count().disk_error != 0) {
-      failure_ = "JetStream cannot write to its disk";
-      return false;
-    }
     if (engine != nullptr && !engine->handover().has_handed_over() &&
         port_.context_.timers.now() < entered_ms_ + kLeadersMs) {
       return false;
@@ -119,8 +134,10 @@ bool StreamHandover::AdvanceToClosed() {
     return true;
   }
   if (phase_ == Phase::kClosing) {
-    if ((engine != nullptr && !engine->is_closed()) || (!is_cancelled_ && !WriteMemory()))
-      return false;
+    if (engine != nullptr && !engine->is_closed()) return false;
+    // Neither binary could start with a journal that the disk does not let it replay.
+    if (!is_cancelled_ && port_.directory_.Count().disk_error != 0) failure_ = kDiskFails;
+    if (!is_cancelled_ && !WriteMemory()) return false;
     Enter(Phase::kClosed);
     return true;
   }
@@ -129,8 +146,8 @@ bool StreamHandover::AdvanceToClosed() {
   if (!port_.files_.is_saved() || (engine != nullptr && !engine->handover().is_idle())) {
     if (port_.context_.timers.now() >= entered_ms_ + kDrainMs) {
       failure_ =
-          "a stream has not finished its work: it may be in a backup or a restore, lack a "
-          "majority of its replicas, or wait for its disk";
+          "a stream has not finished its work: it may lack a majority of its replicas, or wait for "
+          "its disk";
     }
     return false;
   }
@@ -160,6 +177,7 @@ bool StreamHandover::WriteMemory() {
 void StreamHandover::Withdraw() {
   is_cancelled_ = false;
   Enter(Phase::kGone);
+  port_.directory_.agreement().NoteAway();
   if (port_.engine_ != nullptr) port_.engine_->handover().Withdraw();
   port_.engine_.reset();
   round_ = port_.directory_.agreement().round();
@@ -202,6 +220,8 @@ void StreamHandover::Serve() {
   const bool was_held = holds();
   const bool is_new = phase_ == Phase::kResuming;
   phase_ = Phase::kServing;
+  failure_.clear();
+  if (is_new) port_.directory_.agreement().NoteBack();
   max_store_bytes_.reset();
   for (const auto& [key, number] : std::exchange(placeholders_, {})) port_.Unsubscribe(number);
   jetstream::Engine* const engine = port_.engine_.get();
@@ -303,6 +323,7 @@ void StreamHandover::Import(handover::Reader& in) {
   engine_state_ = own.Text();
   memory_.Import(own);
   phase_ = Phase::kImported;
+  port_.directory_.agreement().NoteAway();
   port_.OnCall();
 }
 

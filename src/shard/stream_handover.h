@@ -42,6 +42,8 @@ class StreamHandover {
  public:
   static constexpr size_t kPauseBytes = size_t{4} << 20;
   static constexpr size_t kFullBytes = size_t{64} << 20;
+  /// For backups and restores to end. They need their clients' messages, so nothing is held yet.
+  static constexpr uint64_t kBackupsMs = 3000;
   /// For other members to take over what this one leads.
   static constexpr uint64_t kLeadersMs = 3000;
   /// For the streams to finish what they have begun.
@@ -96,6 +98,7 @@ class StreamHandover {
  private:
   enum class Phase : uint8_t {
     kServing,
+    kPreparing,  // streams flush, and backups end
     kMovingLeaders,
     kDraining,  // from here on messages are held
     kIdle,      // waits for the other stream shards

@@ -55,6 +55,7 @@ class StreamBackup final : public Task {
   ~StreamBackup() override;
 
   Progress Continue() override;
+  void Interrupt() override { Fail("the server is being upgraded, try again"); }
   /// The message is still there, but not for long.
   void OnRemoved(const Stream& stream, uint64_t sequence);
 

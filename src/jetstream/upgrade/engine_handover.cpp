@@ -4,6 +4,7 @@
 
 #include "handover/fields.h"
 #include "jetstream/account.h"
+#include "jetstream/journal_keeper.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/replica.h"
 #include "jetstream/strands.h"
@@ -34,8 +35,29 @@ std::string TakeStateOf(Stream& stream, size_t& batch_bytes_left) {
 
 }  // namespace
 
+void EngineHandover::Flush() {
+  engine_.strands->ForEach([this](Strand& strand) {
+    if (strand.stream == nullptr || strand.replica != nullptr || !strand.uses_disk()) return;
+    ++unflushed_;
+    strand.Post([this](Strand& own) {
+      if (own.replica == nullptr) own.committer().Close();
+      if (unflushed_ == 1) engine_.keeper->Close();
+      --unflushed_;
+    });
+  });
+}
+
+bool EngineHandover::has_tasks() const {
+  return !engine_.strands->AllOf([](Strand& strand) { return strand.tasks.empty(); });
+}
+
+// Without the subscriptions of a successor, all that clients send during the pause would find no
+// responder.
 bool EngineHandover::has_handed_over() const {
-  return engine_.cluster == nullptr || engine_.cluster->has_handed_over();
+  return engine_.cluster == nullptr ||
+         (engine_.cluster->has_handed_over() && engine_.strands->AllOf([](Strand& strand) {
+           return strand.replica == nullptr || !strand.replica->reads.awaits_successor();
+         }));
 }
 
 void EngineHandover::LeadAgain() {

@@ -31,7 +31,13 @@ class EngineHandover {
   /// Before Engine::Load(). It outlives the engine, which fills it if it closes while it is held.
   void SetMemory(KeptMemory& memory) { engine_.kept = &memory; }
 
-  /// Whether it leads no group that another server could.
+  /// Has the streams write what they have put off. If the disk refuses that, this engine can go on
+  /// serving, whereas the next could not even start.
+  void Flush();
+  bool is_flushed() const { return unflushed_ == 0; }
+  /// Whether a backup or a restore is in progress.
+  bool has_tasks() const;
+  /// Whether it leads no group that another server could, and the successors can be reached.
   bool has_handed_over() const;
   /// Undoes Engine::HandOver().
   void LeadAgain();
@@ -58,6 +64,7 @@ class EngineHandover {
   void Report(const std::string& failure) const;
 
   EngineContext& engine_;
+  size_t unflushed_ = 0;
   std::string state_;
   // The parts of it that no stream has taken yet, by account and stream.
   std::map<std::pair<std::string_view, std::string_view>, std::string_view> waiting_;

@@ -38,11 +38,17 @@ class ShardAgreement {
   void NoteLoaded() { ++loaded_; }
   bool all_loaded() const { return loaded_ == shards_; }
 
+  /// Between these two, the totals of the directory lack streams of that shard.
+  void NoteAway() { ++away_; }
+  void NoteBack() { --away_; }
+  bool any_away() const { return away_ > 0; }
+
  private:
   const unsigned shards_;
   std::atomic<unsigned> idle_{0};
   std::atomic<unsigned> gone_{0};
   std::atomic<unsigned> loaded_{0};
+  std::atomic<unsigned> away_{0};
   std::atomic<uint64_t> round_{0};
 };
 
