@@ -254,7 +254,6 @@ endif
 # One folder for each feature.
 subdir('delivery')
 subdir('leaves')
-subdir('upgrade')
 subdir('login')
 subdir('manual')
 subdir('migration')
@@ -271,3 +270,4 @@ subdir('stream_accounts')
 subdir('tenants')
 subdir('tls')
 subdir('unix_socket')
+subdir('upgrade')  # after storage too

@@ -9,3 +9,12 @@ under_load = pytest + files('test_upgrades_under_load.py') + (has_replication ? 
 test('upgrades-under-load', python3, args: under_load, suite: 'interop', timeout: 600)
 test('long-upgrades-under-load', python3, args: under_load + ['--full'], env: {'MARTLET_STRICT': '1'},
   suite: 'long', is_parallel: false, timeout: 3600)
+
+test('upgrade_streams', python3, args: pytest + files('test_upgraded_streams.py'),
+  env: is_variable('file_faults') ? {'MARTLET_FILE_FAULTS': file_faults.full_path()} : {},
+  depends: is_variable('file_faults') ? [file_faults] : [], suite: 'integration', timeout: 900)
+test('long-upgrade-streams', python3, args: pytest + files('test_upgraded_streams.py') + ['--full', '-k', 'idle or kill_9'],
+  suite: 'long', is_parallel: false, timeout: 3600)
+if has_replication
+  test('upgrade_replicas', python3, args: pytest + files('test_upgraded_replicas.py'), suite: 'integration', timeout: 900)
+endif
