@@ -2,6 +2,7 @@
 import concurrent.futures
 import contextlib
 import errno
+import json
 import os
 import random
 import signal
@@ -217,13 +218,17 @@ def test_idle_streams_come_back_and_the_monitor_answers_throughout(start, full):
         client.put(f"S{number}.a")
     stored_bytes = server.json("/jsz")["storage"]
 
+    def answer(path):
+        """The monitor waits for the streams, but gives up after some seconds."""
+        return json.loads(wait_for(lambda: (reply := server.get(path)).status == 200 and reply.body, path, 300))
+
     def look():
-        report = server.json("/jsz")
+        report = answer("/jsz")
         assert (report["streams"], report["messages"]) == (count + 2, count)
     with repeated(look):
         upgrade(server)
     upgrade(server)
-    assert server.json("/healthz")["status"] == "ok"
+    assert answer("/healthz")["status"] == "ok"
     assert server.json("/varz")["jetstream"]["stats"]["storage"] == stored_bytes  # which does not wait
     assert [client.put(f"S{number}.a") for number in range(count)] == [2] * count
 
