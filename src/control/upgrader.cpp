@@ -133,7 +133,6 @@ bool Upgrader::IsIdle() const {
 bool Upgrader::PassesOn(int signal) {
   if (phase_ == Phase::kIdle || phase_ == Phase::kFinishing) return false;
   const absl::Status why = absl::CancelledError("the server is shutting down");
-  control_.reload_again_ = false;
   if (phase_ != Phase::kHandingOver) {
     Finish(why);
   } else if (!handover_.Cancel(why)) {

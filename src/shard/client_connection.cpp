@@ -282,10 +282,10 @@ void ClientConnection::Start(bool over_limit) {
 
 bool ClientConnection::is_undecided() const {
   // A round trip to a distant client. One that stays silent must not hold up an upgrade.
-  constexpr uint64_t kPatienceNs = 250'000'000;
+  constexpr uint64_t kFirstBytesNs = 250'000'000;
   return opening_ != nullptr && opening_->may_be_plain() && !session_.is_leaf_link() &&
          !session_.closing() && session_.identity().tls() == nullptr &&
-         session_.context().now_ns < session_.start_ns() + kPatienceNs;
+         session_.context().now_ns < session_.start_ns() + kFirstBytesNs;
 }
 
 void ClientConnection::LeaveBooks() {
