@@ -319,6 +319,20 @@ TEST_F(SubjectIndexTest, APieceOfAWalkEndsBetweenSubjects) {
   EXPECT_EQ(pieces, 2u);
 }
 
+TEST_F(SubjectIndexTest, FindsFiltersWithinAndBeyondAReservation) {
+  constexpr size_t kFilters = 20'000;
+  index_.Reserve(kFilters / 4);
+  for (size_t i = 0; i < kFilters; ++i) Add("s." + std::to_string(i), i % kShards);
+  EXPECT_EQ(index_.filters(), kFilters);
+  for (size_t i = 0; i < kFilters; ++i) ASSERT_EQ(Plain("s." + std::to_string(i)).size(), 1U) << i;
+  size_t walked = 0;
+  uint32_t from = 0;
+  do {
+    from = index_.Walk(from, 1000, [&](Filter&) { ++walked; });
+  } while (from != 0);
+  EXPECT_EQ(walked, kFilters);
+}
+
 TEST(SubjectIndex, TakesASubjectOfManyTokens) {
   SubjectIndex index(1);
   std::string subject = "a";
