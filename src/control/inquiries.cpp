@@ -20,6 +20,7 @@ namespace {
 
 constexpr char kTooMuch[] = "the monitor is busy, try again later\n";
 constexpr char kStreamsStalled[] = "JetStream does not answer, its disk may hang\n";
+constexpr char kStreamsLoad[] = "JetStream is loading its streams after an upgrade\n";
 
 template <class... Cases>
 struct Overloaded : Cases... {
@@ -297,7 +298,8 @@ void Inquiries::Finish(const Queue& queue, const Work& work) {
 
 void Inquiries::FinishWithoutStreams(const Queue& queue, const Work& work) {
   if (work.inquiry->does_without_streams()) return Finish(queue, work);
-  work.asker->Respond(http::TextResponse(503, kStreamsStalled));
+  const bool loads = shared_.streams->agreement().any_away();
+  work.asker->Respond(http::TextResponse(503, loads ? kStreamsLoad : kStreamsStalled));
 }
 
 void Inquiries::SendPiece(Queue& queue) {
