@@ -105,7 +105,8 @@ def test_peers_and_clients_notice_nothing_and_the_mesh_goes_on(nodes, reference_
     seed.kill()
     seed.start()
     wait_for_pools(seed, own, fourth)
-    wait_for(lambda: clients[1].flush() or set(clients[1].later_infos[-1]["connect_urls"]) == urls_of(seed, own, fourth),
+    wait_for(lambda: clients[1].flush()
+             or set(clients[1].later_infos[-1]["connect_urls"]) == urls_of(seed, own, fourth),
              "the present servers in an INFO")
 
 
