@@ -2,13 +2,13 @@
 #include <cstddef>
 #include <cstdio>
 #include <cstdlib>
-#include <exception>
 #include <span>
 #include <string_view>
 #include <utility>
 #include <variant>
 #include <vector>
 
+#include "base/exceptions.h"
 #include "base/out_of_memory.h"
 #include "base/standard_streams.h"
 #include "config/system_environment.h"
@@ -47,10 +47,5 @@ int main(int argc, char** argv) {
   // NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread
   if (const char* const role = std::getenv(martlet::handover::Role::kVariable))
     return martlet::server::RunInRole(role, argv);
-  try {
-    return Run({argv, static_cast<std::size_t>(argc)});
-  } catch (const std::exception& error) {  // a thread could not be made
-    std::fprintf(stderr, "martlet-server: %s\n", error.what());
-    return 1;
-  }
+  return martlet::base::EndOnException([=] { return Run({argv, static_cast<std::size_t>(argc)}); });
 }

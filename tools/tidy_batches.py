@@ -125,10 +125,10 @@ def tracked_settings():
 
 
 def flags_of(command):
-    """Without compiler, input, outputs and the header that is there for its speed alone."""
+    """Without compiler, input, outputs and what is there for the compiler's speed alone."""
     flags, skip = [], False
     for word in command[2 if os.path.basename(command[0]) == "ccache" else 1:]:
-        if not skip and word not in ("-MD", "-MQ", "-MF", "-o", "-c", "-include"):
+        if not skip and word not in ("-MD", "-MQ", "-MF", "-o", "-c", "-include", "-fno-exceptions"):
             flags.append(word)
         skip = word in ("-MQ", "-MF", "-o", "-c", "-include")
     return flags

@@ -1,9 +1,7 @@
 #include "io/helper_threads.h"
 
-#include <system_error>
-
 #include "base/cpus.h"
-#include "base/guest.h"
+#include "base/exceptions.h"
 #include "io/wake.h"
 
 namespace martlet::io {
@@ -19,11 +17,7 @@ HelperThreads::~HelperThreads() {
 
 bool HelperThreads::Start(Job& job) {
   if (unfinished_ >= threads_.size() && threads_.size() < kThreadsMax) {
-    try {
-      threads_.emplace_back(base::AsGuest([this] { Serve(); }));
-    } catch (const std::system_error&) {
-      if (threads_.empty()) return false;
-    }
+    if (base::StartThread(threads_, [this] { Serve(); }) != 0 && threads_.empty()) return false;
   }
   ++unfinished_;
   {

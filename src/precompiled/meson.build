@@ -1,5 +1,9 @@
 # Meson precompiles a header for one target. Here one target does it for all libraries of src/: they are
 # compiled with the same flags, which the compiler checks before it uses the result.
+#
+# The code that cleans up after an exception would take 6 % of the compiler's time. A target that throws or
+# catches does without this header. Exceptions still pass through the others: see base/exceptions.h.
+without_exceptions = ['-fno-exceptions', '-funwind-tables']
 precompiling_args = []
 if cxx.get_id() == 'clang'
   # Its result names the header by its absolute path. The seed keeps ccache from giving it to another clone.
@@ -7,7 +11,7 @@ if cxx.get_id() == 'clang'
                        '-frandom-seed=' + meson.project_build_root().underscorify()]
 endif
 precompiled_lib = static_library('precompiled', 'holder.cpp', cpp_pch: 'header/common.h',
-  cpp_args: precompiling_args, dependencies: threads_dep)
+  cpp_args: [without_exceptions, precompiling_args], dependencies: threads_dep)
 # The path is relative to the build folder, as Meson's own are: so a cache serves builds in other places, too.
 folder = 'src/precompiled/libprecompiled.a.p'
 
@@ -24,4 +28,4 @@ else
   use = ['-I' + folder, '-I' + meson.current_source_dir() / 'header', '-include', 'common.h']
 endif
 # Programs can use it if they are position independent, as the libraries are.
-precompiled_dep = declare_dependency(sources: precompiled_done, compile_args: ['-fPIC', use])
+precompiled_dep = declare_dependency(sources: precompiled_done, compile_args: ['-fPIC', without_exceptions, use])

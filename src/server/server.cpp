@@ -5,7 +5,6 @@
 #include <cstdio>
 #include <functional>
 #include <latch>
-#include <system_error>
 #include <unistd.h>
 #include <utility>
 
@@ -14,6 +13,7 @@
 #include "auth/nkey.h"
 #include "base/clock.h"
 #include "base/cpus.h"
+#include "base/exceptions.h"
 #include "base/go_text.h"
 #include "base/guest.h"
 #include "base/memory_limit.h"
@@ -58,11 +58,9 @@ control::ServiceManager ServiceManagerOf(config::Environment& environment) {
 }
 
 absl::Status StartThread(std::vector<std::thread>& threads, std::function<void()> run) {
-  try {
-    threads.emplace_back(base::AsGuest(std::move(run)));
-  } catch (const std::system_error& error) {
+  if (const int error = base::StartThread(threads, std::move(run)); error != 0) {
     return absl::ResourceExhaustedError(
-        "cannot start a thread: " + base::GoErrno(error.code().value()) +
+        "cannot start a thread: " + base::GoErrno(error) +
         ": see ulimit -u and -v, and the container's limits of pids and memory");
   }
   return absl::OkStatus();

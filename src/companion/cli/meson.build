@@ -40,5 +40,5 @@ cli_lib = static_library('cli',
   'units.cpp',
   # Each block compiles all of CLI11, so there are only two.
   override_options: cold_options + ['unity_size=20'],
-  dependencies: [precompiled_dep, compare_dep, report_dep, config_dep, ops_dep, migrate_dep, sim_dep, tune_dep, cli11_dep])
+  dependencies: [compare_dep, report_dep, config_dep, ops_dep, migrate_dep, sim_dep, tune_dep, cli11_dep])
 cli_dep = declare_dependency(link_with: cli_lib, dependencies: [compare_dep, report_dep, config_dep, ops_dep, migrate_dep, sim_dep, tune_dep, cli11_dep])
