@@ -86,6 +86,11 @@ absl::StatusOr<std::string> PublishedState::Find(pid_t pid) {
     const std::string path = directory + "/" + entry->d_name;
     std::array<char, 64> link{};
     const ssize_t bytes = ::readlink(path.c_str(), link.data(), link.size());
+    if (bytes < 0 && errno == EACCES) {
+      return absl::PermissionDeniedError(
+          "cannot inspect process " + std::to_string(pid) +
+          ": it has capabilities that this command lacks, run it as root");
+    }
     if (bytes <= 0) continue;
     if (std::string_view(link.data(), static_cast<size_t>(bytes)).starts_with(kLink)) return path;
   }

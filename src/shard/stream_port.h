@@ -82,7 +82,6 @@ class StreamPort final : public session::Service, private jetstream::Host {
 
   StreamHandover& handover() { return handover_; }
 
-  bool is_clustered() const { return is_clustered_; }
   /// Whether it must hear the control shard also while it takes no other input.
   bool reads_control() const { return is_clustered_ || handover_.holds(); }
   bool has_frames() const { return frames_.HasWork(); }

@@ -277,6 +277,14 @@ def test_other_processes_get_no_signal(server, reference_command, program):
     assert other.alive()
 
 
+@pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
+def test_a_command_with_fewer_capabilities_is_told_so(running, program):
+    one = running()
+    done = subprocess.run(["setpriv", "--bounding-set=-all", "--inh-caps=-all", program, "-sl", f"upgrade={one.pid}"],
+                          capture_output=True, text=True, check=False)
+    assert done.returncode == 1 and "run it as root" in done.stderr, done.stderr
+
+
 def test_the_signal_without_a_value_is_ignored(running):
     one = running()
     one.signal(50)

@@ -9,7 +9,7 @@ import sys
 
 import nats
 
-PATIENCE = 30
+TIMEOUT = 30
 TICK = 0.01
 BURST = 3
 WINDOW = 500  # messages of a flow that may be on their way
@@ -27,7 +27,7 @@ async def dial(url):
     async def error(why):
         fail(repr(why))
 
-    return await nats.connect(url, allow_reconnect=False, connect_timeout=PATIENCE, closed_cb=closed, error_cb=error)
+    return await nats.connect(url, allow_reconnect=False, connect_timeout=TIMEOUT, closed_cb=closed, error_cb=error)
 
 
 def body(number):
@@ -77,22 +77,22 @@ class Flow:
 
         for receiver, nc in enumerate(receivers):
             await nc.subscribe(self.subject, queue, functools.partial(received, receiver))
-            await nc.flush(PATIENCE)
-            await nc.flush(PATIENCE)  # the first one's PING goes out ahead of what waits in the buffer
+            await nc.flush(TIMEOUT)
+            await nc.flush(TIMEOUT)  # the first one's PING goes out ahead of what waits in the buffer
 
     async def publish(self, nc):
         await self.run(BURST, lambda number: nc.publish(self.subject, body(number)))
 
     async def request(self, nc):
         async def ask(number):
-            if (await nc.request(self.subject, body(number), PATIENCE)).data != body(number):
+            if (await nc.request(self.subject, body(number), TIMEOUT)).data != body(number):
                 fail(f"{self.subject}: a wrong reply to {number}")
 
         await self.run(1, ask)
 
     async def store(self, publisher, reader, stream, retries):
         """Publishes to a stream, whose consumer C pushes."""
-        js = publisher.jetstream(timeout=1 if retries else PATIENCE)
+        js = publisher.jetstream(timeout=1 if retries else TIMEOUT)
 
         async def send(number):
             while True:
@@ -104,7 +104,7 @@ class Flow:
             if ack.seq != number:
                 fail(f"{self.subject}: {number} was stored as {ack.seq}")
 
-        await reader.jetstream(timeout=PATIENCE).subscribe(
+        await reader.jetstream(timeout=TIMEOUT).subscribe(
             self.subject, stream=stream, durable="C", cb=functools.partial(self.came, 0))
         await self.run(1, send)
 
@@ -126,7 +126,7 @@ async def report(flows):
     """Waits until each flow has delivered all that it has sent, and some more."""
     goals = {flow: flow.sent + BURST for flow in flows.values()}
     with contextlib.suppress(TimeoutError):
-        async with asyncio.timeout(PATIENCE):
+        async with asyncio.timeout(TIMEOUT):
             while any(flow.complete < goal for flow, goal in goals.items()):
                 await asyncio.sleep(TICK)
     return {kind: {"missing": max(0, goals[flow] - flow.complete),

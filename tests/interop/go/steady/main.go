@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	patience = 30 * time.Second
+	maxWait = 30 * time.Second
 	tick     = 5 * time.Millisecond
 	burst    = 5
 	window   = 500 // messages of a flow that may be on their way
@@ -31,7 +31,7 @@ func must(err error) {
 }
 
 func dial(url string) *nats.Conn {
-	nc, err := nats.Connect(url, nats.NoReconnect(), nats.Timeout(patience),
+	nc, err := nats.Connect(url, nats.NoReconnect(), nats.Timeout(maxWait),
 		nats.ClosedHandler(func(nc *nats.Conn) { must(fmt.Errorf("disconnected from %s: %v", url, nc.LastError())) }),
 		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) { must(err) }))
 	must(err)
@@ -120,7 +120,7 @@ func (f *flow) subscribe(queue string, receivers ...*nats.Conn) *flow {
 			}
 		})
 		must(err)
-		must(nc.FlushTimeout(patience))
+		must(nc.FlushTimeout(maxWait))
 	}
 	return f
 }
@@ -135,7 +135,7 @@ func (f *flow) publish(nc *nats.Conn) {
 
 func (f *flow) request(nc *nats.Conn) {
 	f.run(1, func(number int) {
-		reply, err := nc.Request(f.subject, body(number), patience)
+		reply, err := nc.Request(f.subject, body(number), maxWait)
 		if err != nil || !bytes.Equal(reply.Data, body(number)) {
 			must(fmt.Errorf("%s: no right reply to %d: %v", f.subject, number, err))
 		}
@@ -147,11 +147,11 @@ func (f *flow) request(nc *nats.Conn) {
 func (f *flow) store(publisher, reader *nats.Conn, stream string, retries bool) {
 	js, err := jetstream.New(reader)
 	must(err)
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), maxWait)
 	defer cancel()
 	consumer, err := js.Consumer(ctx, stream, "C")
 	must(err)
-	count, timeout, expiry := burst, patience, 2*patience
+	count, timeout, expiry := burst, maxWait, 2*maxWait
 	if retries {
 		count, timeout, expiry = 1, time.Second, 2*time.Second
 	}
@@ -213,7 +213,7 @@ func awaitInterest(from, to *nats.Conn) {
 
 // report waits until each flow has delivered all that it has sent, and some more.
 func report() []byte {
-	goals, all, deadline := map[string]int{}, map[string]counts{}, time.Now().Add(patience)
+	goals, all, deadline := map[string]int{}, map[string]counts{}, time.Now().Add(maxWait)
 	for kind, f := range flows {
 		goals[kind] = f.now().Sent + burst
 	}
