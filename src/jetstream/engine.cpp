@@ -84,8 +84,7 @@ void Engine::HandOver() {
 }
 
 bool Engine::is_settled() const {
-  return unsettled_ == 0 && !loader_.is_loading() &&
-         (!stops_ || cluster_ == nullptr || cluster_->has_handed_over());
+  return unsettled_ == 0 && !loader_.is_loading() && (!stops_ || handover_.has_handed_over());
 }
 
 bool Engine::is_closed() const { return closed_ && (cluster_ == nullptr || cluster_->is_idle()); }
@@ -362,7 +361,9 @@ void Engine::Stop() {
     }
     ++unsettled_;
     strand.Post([this](Strand& own) {
-      if (own.stream != nullptr) TellShutdown(*own.stream);
+      // A leader tells of the change instead, after which clients pull again at once.
+      const bool has_successor = own.replica != nullptr && own.replica->has_other_voters();
+      if (own.stream != nullptr && !has_successor) TellShutdown(*own.stream);
       --unsettled_;
     });
   });

@@ -101,7 +101,7 @@ void Strand::HandleTrial(const Incoming& message) {
 
 // Its subscription has ended since it was queued.
 void Strand::HandleLate(const Destination& to, const Incoming& message) {
-  if (replica != nullptr && !to.is_publish) return replica->reads.OnLate(message);
+  if (replica != nullptr && !to.is_publish) return replica->relay.OnLate(message);
   // Between two terms of this replica another leader may have had the message as well.
   if (!to.is_publish || stream == nullptr ||
       (replica != nullptr && replica->leadership.is_newly_elected()))

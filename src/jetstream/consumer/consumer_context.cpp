@@ -15,9 +15,12 @@ ConsumerContext::ConsumerContext(Consumer& owner, Stream& stream, const std::str
       name_(name),
       config_(config),
       scope_v1_(stream.name() + "." + name),
-      scope_v2_(
-          (context_.settings.options.domain.empty() ? "_" : context_.settings.options.domain) +
-          "." + auth::ShortHash(stream.account().name()) + "." + scope_v1_) {}
+      scope_v2_(AccountScope(context_.settings.options.domain, stream.account().name()) + "." +
+                scope_v1_) {}
+
+std::string AccountScope(const std::string& domain, const std::string& account) {
+  return (domain.empty() ? "_" : domain) + "." + auth::ShortHash(account);
+}
 
 AccountId ConsumerContext::account_id() const { return stream_.account_id(); }
 

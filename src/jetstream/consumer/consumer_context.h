@@ -93,4 +93,8 @@ void ConsumerContext::Tell(std::string_view event, std::string_view type, Write&
          });
 }
 
+/// The tokens before the name of the stream in the second form of subjects for acks and flow
+/// control.
+std::string AccountScope(const std::string& domain, const std::string& account);
+
 }  // namespace martlet::jetstream

@@ -15,6 +15,7 @@ Replica::Replica(Cluster& cluster, Strand& strand, std::unique_ptr<ReplicaStore>
       damage(*this, cluster, strand),
       watch(*this, cluster, strand),
       reads(*this, cluster, strand),
+      relay(*this, cluster, strand),
       leadership(*this, cluster, strand),
       members(*this, cluster, strand),
       succession(*this, cluster, strand),
@@ -119,7 +120,9 @@ void Replica::BeginTurn() {
   leadership.BeginTurn();
   if (leads() && !leadership.Holds()) return leadership.Resign();
   leads() ? ApplyCommitted() : Follow();
-  leads() ? leadership.FollowConfig() : reads.Offer();
+  if (leads()) return leadership.FollowConfig();
+  relay.Follow();
+  reads.Offer();
 }
 
 void Replica::Follow() {
@@ -223,6 +226,7 @@ bool Replica::Rejoin(ReplicaRecord head) {
     return false;
   }
   reads.Stop();
+  relay.End();
   cluster_.SetFit(group_->id(), true);
   cluster_.node().Close(*group_, true);
   OpenGroup();

@@ -21,6 +21,7 @@
 #include "jetstream/replication/replica_files.h"
 #include "jetstream/replication/replica_store.h"
 #include "jetstream/replication/succession.h"
+#include "jetstream/replication/successor_relay.h"
 #include "raft/group.h"
 
 namespace martlet::jetstream {
@@ -93,6 +94,7 @@ class Replica {
   ReplicaDamage damage;
   LeaderWatch watch;
   FollowerReads reads;
+  SuccessorRelay relay;
   Leadership leadership;
   MemberKeeper members;
   Succession succession;

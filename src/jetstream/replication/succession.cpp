@@ -70,7 +70,7 @@ void Succession::TryHandOver() {
   if (successor == 0 || !replica_.group().HandOver(successor)) return;
   handed_over_term_ = replica_.leadership.term();
   leads_not_before_ = replica_.now() + kTransferMs;
-  replica_.reads.AwaitSuccessor(leads_not_before_);
+  replica_.relay.Begin(leads_not_before_);
   replica_.leadership.Resign();
 }
 

@@ -56,7 +56,7 @@ bool EngineHandover::has_tasks() const {
 bool EngineHandover::has_handed_over() const {
   return engine_.cluster == nullptr ||
          (engine_.cluster->has_handed_over() && engine_.strands->AllOf([](Strand& strand) {
-           return strand.replica == nullptr || !strand.replica->reads.awaits_successor();
+           return strand.replica == nullptr || !strand.replica->relay.is_active();
          }));
 }
 

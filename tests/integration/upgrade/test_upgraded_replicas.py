@@ -1,7 +1,10 @@
 """Replicated streams across upgrades of their members."""
+import signal
+
 import pytest
 
 import store_variation
+from harness import PATIENCE_SECONDS, wait_for
 from replicated import Cluster
 from stream_traffic import Writer, repeated
 from upgrades import upgrade
@@ -87,3 +90,32 @@ def test_a_member_without_a_majority_keeps_its_copies(cluster):
     cluster.revive()
     for storage in STORAGES:
         cluster.check_copies(storage, stored[storage])
+
+
+@pytest.mark.parametrize("how", ["upgrade", "lame duck"])
+def test_a_consumer_is_told_to_pull_again_and_finds_the_next_leader(cluster, how):
+    cluster.app.add_stream("S")
+    cluster.app.add_consumer("S", "C")
+    cluster.peers("S")
+    leader, *others = cluster.members
+    cluster.lead_on("S", leader)
+    cluster.app.members = others
+    cluster.app.close()
+    statuses = []
+
+    def puller(member):
+        client = cluster.client(member)
+
+        def pull():
+            queue = client.send("$JS.API.CONSUMER.MSG.NEXT.S.C", {"batch": 5, "expires": 2_000_000})
+            statuses.append(client.take(queue, PATIENCE_SECONDS).status)
+        return pull
+
+    with repeated(puller(others[0])), repeated(puller(others[1])):
+        wait_for(lambda: statuses, "a pull")
+        if how == "upgrade":
+            upgrade(leader)
+        else:
+            leader.signal(signal.SIGUSR2)
+            assert leader.wait() == 0
+    assert set(statuses) == {"408 Request Timeout", "409 Leadership Change"}

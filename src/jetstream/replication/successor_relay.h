@@ -1,0 +1,46 @@
+// Requests that reach a stream between its leader's hand-over and the successor's subscriptions.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+
+#include "jetstream/incoming.h"
+#include "jetstream/replication/replica_part.h"
+
+namespace martlet::jetstream {
+
+/// Keeps direct gets, acknowledgements and pull requests, which would find no responder, until the
+/// successor has subscribed. It cannot handle them, because it does not learn of the successor's
+/// first writes in time.
+///
+/// The successor may get any of them as well. So only those that may be repeated are published
+/// again, and a pull request is told of the change, after which its client sends another.
+///
+/// Ownership: its replica's.
+/// Bound:     1 MiB of requests; further ones are dropped.
+class SuccessorRelay : private ReplicaPart {
+ public:
+  SuccessorRelay(Replica& replica, Cluster& cluster, Strand& strand);
+  ~SuccessorRelay();
+
+  /// Before the leader resigns.
+  void Begin(uint64_t until);
+  bool is_active() const { return wait_ != nullptr; }
+  /// In each turn of a replica that does not lead.
+  void Follow();
+  void End() { Finish(true); }
+  /// Takes a message whose subscription has ended since it was queued, if it is such a request.
+  void OnLate(const Incoming& message);
+
+ private:
+  struct Wait;
+
+  void Finish(bool is_answered);
+  void Keep(const Incoming& message);
+  void PassOn(const Incoming& message, bool is_answered);
+
+  std::unique_ptr<Wait> wait_;
+  uint64_t until_ = 0;
+};
+
+}  // namespace martlet::jetstream
