@@ -83,7 +83,7 @@ absl::StatusOr<std::string> PublishedState::Find(pid_t pid) {
     return absl::PermissionDeniedError("open " + directory + ": " + base::GoErrno(errno));
   }
   while (const dirent* entry = ::readdir(open.get())) {  // NOLINT(concurrency-mt-unsafe)
-    const std::string path = directory + "/" + entry->d_name;
+    std::string path = directory + "/" + entry->d_name;
     std::array<char, 64> link{};
     const ssize_t bytes = ::readlink(path.c_str(), link.data(), link.size());
     if (bytes < 0 && errno == EACCES) {

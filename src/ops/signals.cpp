@@ -9,12 +9,19 @@
 
 namespace martlet::ops {
 
-void DeferSignals() {
+namespace {
+
+void MaskDeferredSignals(int how) {
   sigset_t deferred;
   sigemptyset(&deferred);
   for (const int signal : {SIGHUP, SIGTERM, SIGUSR1, SIGUSR2}) sigaddset(&deferred, signal);
-  pthread_sigmask(SIG_BLOCK, &deferred, nullptr);
+  pthread_sigmask(how, &deferred, nullptr);
 }
+
+}  // namespace
+
+void DeferSignals() { MaskDeferredSignals(SIG_BLOCK); }
+void AllowSignals() { MaskDeferredSignals(SIG_UNBLOCK); }
 
 absl::StatusOr<base::UniqueFd> BlockAndWatchSignals() {
   sigset_t handled;

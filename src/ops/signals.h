@@ -14,6 +14,9 @@ namespace martlet::ops {
 /// configuration is read they would kill the process, or be lost if its pid is 1.
 void DeferSignals();
 
+/// Undoes that, for a command that waits for a server and must be stoppable meanwhile.
+void AllowSignals();
+
 /// Blocks the signals that the server handles (HUP, INT, QUIT, TERM, USR1, USR2, UpgradeSignal())
 /// for this thread and all threads that it starts, and returns a non-blocking signalfd for them.
 /// Call it before the first thread is started.

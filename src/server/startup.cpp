@@ -6,6 +6,7 @@
 #include "config/plan.h"
 #include "config/validate.h"
 #include "ops/process_signal.h"
+#include "ops/signals.h"
 #include "server/server.h"
 #include "tuning/tuner.h"
 
@@ -89,6 +90,7 @@ std::variant<Start, ExitNow> Prepare(std::span<const std::string_view> arguments
   Start start{.invocation = std::get<ops::Invocation>(std::move(command))};
   const ops::Invocation& invocation = start.invocation;
   if (!invocation.signal.empty()) {
+    ops::AllowSignals();
     std::string reports;
     const absl::Status sent = ops::SendSignal(invocation.signal, &reports);
     ExitNow exit = sent.ok() ? ExitNow{} : Refuse(std::string(sent.message()));

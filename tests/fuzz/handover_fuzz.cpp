@@ -47,10 +47,11 @@ using delivery::RecordKind;
 constexpr unsigned kShardsMax = 4;
 constexpr size_t kDescriptorsMax = 64;
 constexpr uint64_t kAgeNs = 10'000'000'000;  // of the process, so that recorded times are recent
-const bool is_valid = std::getenv("HANDOVER_RECORDS_ARE_VALID") != nullptr;
+// NOLINTNEXTLINE(concurrency-mt-unsafe): before main()
+const bool kAreValid = std::getenv("HANDOVER_RECORDS_ARE_VALID") != nullptr;
 
 void ExpectOfValidRecord(bool holds, const std::string& otherwise) {
-  if (holds || !is_valid) return;
+  if (holds || !kAreValid) return;
   std::fprintf(stderr, "%s\nRecords of earlier releases must stay readable: see kFormat.\n",
                otherwise.c_str());
   std::abort();
@@ -58,7 +59,7 @@ void ExpectOfValidRecord(bool holds, const std::string& otherwise) {
 
 base::Log& SharedLog() {
   static base::Log* const log =
-      base::Log::Open({.file = is_valid ? "" : "/dev/null"}).value().release();
+      base::Log::Open({.file = kAreValid ? "" : "/dev/null"}).value().release();
   return *log;
 }
 

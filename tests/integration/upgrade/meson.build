@@ -1,9 +1,17 @@
-# Upgrades in place.
-test('upgrade_process', python3, args: pytest + files('test_upgrade_process.py'), suite: 'integration', timeout: 600)
-test('upgrade_mesh', python3, args: pytest + files('test_upgraded_member.py'), suite: 'integration', timeout: 600)
-foreach part : ['clients', 'logins', 'routes']
-  test('upgrade_' + part, python3, args: pytest + files('test_kept_' + part + '.py'), suite: 'integration', timeout: 600)
+# Upgrades in place. Each sanitizer takes one backend.
+upgrade_backends = sanitizer == 'none' ? [] : ['--backends', sanitizer == 'thread' ? 'io_uring' : 'epoll']
+upgrade_files = {'process': 'test_upgrade_process.py', 'mesh': 'test_upgraded_member.py', 'clients': 'test_kept_clients.py',
+                 'logins': 'test_kept_logins.py', 'routes': 'test_kept_routes.py', 'streams': 'test_upgraded_streams.py'}
+if has_replication
+  upgrade_files += {'replicas': 'test_upgraded_replicas.py'}
+endif
+foreach name, file : upgrade_files
+  test('upgrade-' + name, python3, args: pytest + upgrade_backends + files(file),
+    env: is_variable('file_faults') ? {'MARTLET_FILE_FAULTS': file_faults.full_path()} : {},
+    depends: is_variable('file_faults') ? [file_faults] : [], suite: 'integration', timeout: 600)
 endforeach
+test('long-upgrade-streams', python3, args: pytest + files('test_upgraded_streams.py') + ['--full', '-k', 'idle or kill_9'],
+  suite: 'long', is_parallel: false, timeout: 3600)
 
 under_load = pytest + files('test_upgrades_under_load.py')
 possible = has_replication ? 'test' : 'not replicated'
@@ -12,12 +20,3 @@ quick_cases = possible + ' and (alone or replicated and io_uring or not replicat
 test('upgrades-under-load', python3, args: under_load + ['-k', quick_cases], suite: 'interop', timeout: 600)
 test('long-upgrades-under-load', python3, args: under_load + ['--full', '-k', possible],
   env: {'MARTLET_STRICT': '1'}, suite: 'long', is_parallel: false, timeout: 3600)
-
-test('upgrade_streams', python3, args: pytest + files('test_upgraded_streams.py'),
-  env: is_variable('file_faults') ? {'MARTLET_FILE_FAULTS': file_faults.full_path()} : {},
-  depends: is_variable('file_faults') ? [file_faults] : [], suite: 'integration', timeout: 900)
-test('long-upgrade-streams', python3, args: pytest + files('test_upgraded_streams.py') + ['--full', '-k', 'idle or kill_9'],
-  suite: 'long', is_parallel: false, timeout: 3600)
-if has_replication
-  test('upgrade_replicas', python3, args: pytest + files('test_upgraded_replicas.py'), suite: 'integration', timeout: 900)
-endif

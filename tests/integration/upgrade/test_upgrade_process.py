@@ -285,6 +285,17 @@ def test_a_command_with_fewer_capabilities_is_told_so(running, program):
     assert done.returncode == 1 and "run it as root" in done.stderr, done.stderr
 
 
+def test_a_command_that_waits_can_be_stopped(running, program, tmp_path):
+    one = running()
+    one.install(waiting(tmp_path, program, "check"))
+    with subprocess.Popen([program, "-sl", f"upgrade={one.pid}"]) as command:
+        wait_for((tmp_path / "waits").exists, "the check")
+        command.terminate()
+        assert command.wait() == -signal.SIGTERM
+    (tmp_path / "go").touch()
+    wait_for(lambda: "Upgraded from" in one.log(), "the upgrade")
+
+
 def test_the_signal_without_a_value_is_ignored(running):
     one = running()
     one.signal(50)

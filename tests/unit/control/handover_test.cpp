@@ -142,7 +142,7 @@ TEST_F(HandoverSteps, AFreezeThatNeverBecomesQuietEnds) {
 
 TEST_F(HandoverSteps, AFailureCancelsAndLateAnswersDoNotCount) {
   GoTo(Step::kCloseStreams);
-  AnswerOf(0, {.failure = new std::string("no disk")});
+  handover_.OnRecord({.step = Step::kCloseStreams, .failure = new std::string("no disk")});
   EXPECT_EQ(Done(), "Cancel: no disk");
   handover_.OnRecord({.step = Step::kCloseStreams, .shard = 1, .failure = new std::string("late")});
   AnswerOf(0);

@@ -18,9 +18,9 @@ import (
 
 const (
 	maxWait = 30 * time.Second
-	tick     = 5 * time.Millisecond
-	burst    = 5
-	window   = 500 // messages of a flow that may be on their way
+	tick    = 5 * time.Millisecond
+	burst   = 5
+	window  = 500 // messages of a flow that may be on their way
 )
 
 func must(err error) {
