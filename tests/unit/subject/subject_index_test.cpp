@@ -322,7 +322,7 @@ TEST_F(SubjectIndexTest, APieceOfAWalkEndsBetweenSubjects) {
 TEST_F(SubjectIndexTest, FindsFiltersWithinAndBeyondAReservation) {
   constexpr size_t kFilters = 20'000;
   index_.Reserve(kFilters / 4);
-  for (size_t i = 0; i < kFilters; ++i) Add("s." + std::to_string(i), i % kShards);
+  for (unsigned i = 0; i < kFilters; ++i) Add("s." + std::to_string(i), i % kShards);
   EXPECT_EQ(index_.filters(), kFilters);
   for (size_t i = 0; i < kFilters; ++i) ASSERT_EQ(Plain("s." + std::to_string(i)).size(), 1U) << i;
   size_t walked = 0;
