@@ -79,7 +79,7 @@ void Strand::HandleMessages() {
     const Incoming message = {to.account, parts[0], parts[1], parts[2], parts[3]};
     if (receiver != engine.receivers.end()) {
       const Handler handle = receiver->second.handler;
-      handle(message);
+      if (replica == nullptr || !replica->relay.IsCopy(message)) handle(message);
     } else if (to.subscription == 0) {
       HandleTrial(message);
     } else {

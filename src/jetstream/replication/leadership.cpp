@@ -38,7 +38,7 @@ void Leadership::TryToBegin() {
   if (std::exchange(head.damaged, false)) AcceptLoss();
   replica_.store().CountUsage(false);
   replica_.reads.Stop();
-  replica_.relay.End();
+  replica_.relay.OnLeading();
   leading_term_ = term;
   is_newly_elected_ = replica_.has_other_voters();
   leads_since_ns_ = strand_.ReadClock();

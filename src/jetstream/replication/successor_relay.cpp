@@ -1,15 +1,16 @@
 #include "jetstream/replication/successor_relay.h"
 
+#include <algorithm>
 #include <list>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "base/hash.h"
 #include "jetstream/account.h"
 #include "jetstream/api/direct_get.h"
 #include "jetstream/consumer/consumer_context.h"
-#include "jetstream/consumer/pull_requests.h"
 #include "jetstream/headers.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/replica.h"
@@ -21,6 +22,7 @@ namespace {
 
 constexpr std::string_view kRelayedPull = "$JS.API.CONSUMER.MSG.NEXT.";
 constexpr std::string_view kRelayedAck = "$JS.ACK.";
+constexpr std::string_view kRelayMark = "NATS/1.0\r\nMartlet-Relayed: true\r\n\r\n";
 
 bool MayBeRelayed(const Incoming& message) {
   if (message.subject.starts_with(kRelayedAck))
@@ -110,6 +112,29 @@ void SuccessorRelay::Finish(bool is_answered) {
     PassOn({account, one.subject, one.reply, one.headers, one.body}, is_answered);
 }
 
+void SuccessorRelay::OnLeading() {
+  // Longer than the previous leader waits for this one.
+  constexpr uint64_t kListenMs = 3000;
+  End();
+  pulled_.clear();
+  listens_until_ = replica_.now() + kListenMs;
+}
+
+bool SuccessorRelay::CheckPull(const Incoming& message) {
+  // The first ones suffice: only they can have reached the previous leader too.
+  constexpr size_t kPullsMax = 4096;
+  if (replica_.now() >= listens_until_) {
+    listens_until_ = 0;
+    std::vector<uint64_t>().swap(pulled_);
+    return false;
+  }
+  if (!message.subject.starts_with(kRelayedPull)) return false;
+  const uint64_t hash = base::HashBytes(message.reply, 0);
+  if (message.headers == kRelayMark) return std::ranges::find(pulled_, hash) != pulled_.end();
+  if (pulled_.size() < kPullsMax) pulled_.push_back(hash);
+  return false;
+}
+
 void SuccessorRelay::OnLate(const Incoming& message) {
   if (replica_.now() < until_) Keep(message);
 }
@@ -133,25 +158,19 @@ void SuccessorRelay::Keep(const Incoming& message) {
 }
 
 void SuccessorRelay::PassOn(const Incoming& message, bool is_answered) {
-  if (message.subject.starts_with(kRelayedPull)) {
-    PullRequest pull;
-    (void)ReadPullRequest(message.body, strand_.ReadClock(),
-                          pull);  // the next leader tells its fault
-    return strand_.Send(message.account, message.reply,
-                        "NATS/1.0 409 Leadership Change\r\n" + pull.Rest() + "\r\n", {});
-  }
   if (!is_answered) {
     if (!message.reply.empty())
       strand_.Send(message.account, message.reply, StatusBlock("503"), {});
     return;
   }
-  strand_.outbox.Send({.account = message.account,
-                       .subject = message.subject,
-                       .reply = message.reply,
-                       .headers = message.headers,
-                       .body = message.body,
-                       .purpose = Purpose::kEvent,
-                       .is_request = true});
+  strand_.outbox.Send(
+      {.account = message.account,
+       .subject = message.subject,
+       .reply = message.reply,
+       .headers = message.subject.starts_with(kRelayedPull) ? kRelayMark : message.headers,
+       .body = message.body,
+       .purpose = Purpose::kEvent,
+       .is_request = true});
 }
 
 }  // namespace martlet::jetstream

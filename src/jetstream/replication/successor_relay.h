@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <vector>
 
 #include "jetstream/incoming.h"
 #include "jetstream/replication/replica_part.h"
@@ -13,8 +14,8 @@ namespace martlet::jetstream {
 /// successor has subscribed. It cannot handle them, because it does not learn of the successor's
 /// first writes in time.
 ///
-/// The successor may get any of them as well. So only those that may be repeated are published
-/// again, and a pull request is told of the change, after which its client sends another.
+/// The successor may get any of them as well. So only those are published again that may be
+/// repeated, and pull requests with a mark, by which the successor drops a second copy.
 ///
 /// Ownership: its replica's.
 /// Bound:     1 MiB of requests; further ones are dropped.
@@ -32,15 +33,23 @@ class SuccessorRelay : private ReplicaPart {
   /// Takes a message whose subscription has ended since it was queued, if it is such a request.
   void OnLate(const Incoming& message);
 
+  // On the successor.
+  void OnLeading();
+  /// Whether it is a relayed pull request that has also come directly. Call it for each message.
+  bool IsCopy(const Incoming& message) { return listens_until_ != 0 && CheckPull(message); }
+
  private:
   struct Wait;
 
   void Finish(bool is_answered);
+  bool CheckPull(const Incoming& message);
   void Keep(const Incoming& message);
   void PassOn(const Incoming& message, bool is_answered);
 
   std::unique_ptr<Wait> wait_;
   uint64_t until_ = 0;
+  uint64_t listens_until_ = 0;    // for relayed pulls; 0: it does not
+  std::vector<uint64_t> pulled_;  // hashes of the reply subjects of those that have come directly
 };
 
 }  // namespace martlet::jetstream

@@ -101,10 +101,11 @@ def test_a_consumer_is_told_to_pull_again_and_finds_the_next_leader(cluster, how
     cluster.lead_on("S", leader)
     cluster.app.members = others
     cluster.app.close()
-    statuses = []
+    statuses, pullers = [], []
 
     def puller(member):
         client = cluster.client(member)
+        pullers.append(client)
 
         def pull():
             queue = client.send("$JS.API.CONSUMER.MSG.NEXT.S.C", {"batch": 5, "expires": 2_000_000})
@@ -118,4 +119,7 @@ def test_a_consumer_is_told_to_pull_again_and_finds_the_next_leader(cluster, how
         else:
             leader.signal(signal.SIGUSR2)
             assert leader.wait() == 0
-    assert set(statuses) == {"408 Request Timeout", "409 Leadership Change"}
+    assert "408 Request Timeout" in statuses and set(statuses) <= {"408 Request Timeout", "409 Leadership Change"}
+    for client in pullers:
+        client.flush()
+        assert not any(client.queues.values()), "a pull was answered twice"
