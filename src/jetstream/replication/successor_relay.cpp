@@ -22,12 +22,16 @@ namespace {
 
 constexpr std::string_view kRelayedPull = "$JS.API.CONSUMER.MSG.NEXT.";
 constexpr std::string_view kRelayedAck = "$JS.ACK.";
-constexpr std::string_view kRelayMark = "NATS/1.0\r\nMartlet-Relayed: true\r\n\r\n";
+constexpr std::string_view kRelayMark = "NATS/1.0\r\nMartlet-For-Term: ";
+
+std::string RelayMarkFor(uint64_t term) {
+  return std::string(kRelayMark) + std::to_string(term) + "\r\n\r\n";
+}
 
 bool MayBeRelayed(const Incoming& message) {
   if (message.subject.starts_with(kRelayedAck))
     return message.body.empty() || message.body == "+ACK" || message.body.starts_with("+TERM");
-  if (message.reply.empty()) return false;
+  if (message.reply.empty() || message.headers.starts_with(kRelayMark)) return false;
   // A client ignores a second answer, unless it has asked for several messages.
   const auto has = [&](const char* key) { return message.body.find(key) != message.body.npos; };
   return message.subject.starts_with(kRelayedPull) || (message.subject.starts_with(kDirectPrefix) &&
@@ -58,6 +62,7 @@ void SuccessorRelay::Begin(uint64_t until) {
   const Stream& stream = *strand_.stream;
   End();
   until_ = until;
+  next_term_ = replica_.group().term() + 1;
   wait_ = std::make_unique<Wait>();
   wait_->account = stream.account_id();
   const auto subscribe = [&](const std::string& filter, bool is_shared) {
@@ -130,7 +135,10 @@ bool SuccessorRelay::CheckPull(const Incoming& message) {
   }
   if (!message.subject.starts_with(kRelayedPull)) return false;
   const uint64_t hash = base::HashBytes(message.reply, 0);
-  if (message.headers == kRelayMark) return std::ranges::find(pulled_, hash) != pulled_.end();
+  if (message.headers.starts_with(kRelayMark)) {
+    return message.headers != RelayMarkFor(replica_.group().term()) ||
+           std::ranges::find(pulled_, hash) != pulled_.end();
+  }
   if (pulled_.size() < kPullsMax) pulled_.push_back(hash);
   return false;
 }
@@ -163,14 +171,17 @@ void SuccessorRelay::PassOn(const Incoming& message, bool is_answered) {
       strand_.Send(message.account, message.reply, StatusBlock("503"), {});
     return;
   }
-  strand_.outbox.Send(
-      {.account = message.account,
-       .subject = message.subject,
-       .reply = message.reply,
-       .headers = message.subject.starts_with(kRelayedPull) ? kRelayMark : message.headers,
-       .body = message.body,
-       .purpose = Purpose::kEvent,
-       .is_request = true});
+  // If the transfer has failed, no other leader can have had it.
+  const bool has_stayed = replica_.group().is_leader() && replica_.group().term() < next_term_;
+  const bool needs_mark = message.subject.starts_with(kRelayedPull) && !has_stayed;
+  const std::string headers = needs_mark ? RelayMarkFor(next_term_) : std::string(message.headers);
+  strand_.outbox.Send({.account = message.account,
+                       .subject = message.subject,
+                       .reply = message.reply,
+                       .headers = headers,
+                       .body = message.body,
+                       .purpose = Purpose::kEvent,
+                       .is_request = true});
 }
 
 }  // namespace martlet::jetstream

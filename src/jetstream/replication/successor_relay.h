@@ -35,7 +35,8 @@ class SuccessorRelay : private ReplicaPart {
 
   // On the successor.
   void OnLeading();
-  /// Whether it is a relayed pull request that has also come directly. Call it for each message.
+  /// Whether it is a relayed pull request that this or an earlier leader may have had directly.
+  /// Call it for each message.
   bool IsCopy(const Incoming& message) { return listens_until_ != 0 && CheckPull(message); }
 
  private:
@@ -48,6 +49,7 @@ class SuccessorRelay : private ReplicaPart {
 
   std::unique_ptr<Wait> wait_;
   uint64_t until_ = 0;
+  uint64_t next_term_ = 0;
   uint64_t listens_until_ = 0;    // for relayed pulls; 0: it does not
   std::vector<uint64_t> pulled_;  // hashes of the reply subjects of those that have come directly
 };
