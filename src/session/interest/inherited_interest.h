@@ -9,6 +9,7 @@
 #include <absl/functional/function_ref.h>
 
 #include "base/hash.h"
+#include "delivery/accounts.h"
 #include "handover/fields.h"
 #include "session/vocabulary.h"
 
