@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "base/ascii.h"
+#include "base/exec_pointers.h"
 #include "base/go_text.h"
 #include "base/memory_limit.h"
 #include "handover/record_file.h"
@@ -31,7 +32,7 @@ absl::Status CallFailed(const std::string& what, int error) {
 // Returns the errno.
 int ExecuteAs(int binary, const Role& role, std::vector<std::string> arguments) {
   std::vector<std::string> variables = role.Environment();
-  ::fexecve(binary, PointersTo(arguments).data(), PointersTo(variables).data());
+  ::fexecve(binary, base::PointersTo(arguments).data(), base::PointersTo(variables).data());
   return errno;
 }
 
@@ -89,8 +90,9 @@ absl::Status NextBinary::StartCheck(const Writer& fields) {
   std::vector<std::string> variables = Role{.record = record->get()}.Environment();
   const std::string path = "/proc/self/fd/" + std::to_string(binary_.get());
   pid_t child = 0;
-  const int error = ::posix_spawn(&child, path.c_str(), &actions, nullptr,
-                                  PointersTo(arguments).data(), PointersTo(variables).data());
+  const int error =
+      ::posix_spawn(&child, path.c_str(), &actions, nullptr, base::PointersTo(arguments).data(),
+                    base::PointersTo(variables).data());
   ::posix_spawn_file_actions_destroy(&actions);
   if (error != 0) return CallFailed("run " + program_.path, error);
   child_ = child;

@@ -37,7 +37,4 @@ struct Role {
 /// What a check prints first if it succeeds. The version follows.
 inline constexpr std::string_view kCheckPassed = "martlet can take over: ";
 
-/// For exec: a pointer to each text, and a null.
-std::vector<char*> PointersTo(std::vector<std::string>& texts);
-
 }  // namespace martlet::handover

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/exec_pointers.h"
 #include "base/out_of_memory.h"
 
 namespace martlet::handover {
@@ -60,7 +61,7 @@ void ArmRollback(const Role& role, char* const* argv) {
   const size_t reason_at = variable.size();
   variable.append(kReasonBytesMax, '\0');
   prepared->reason = variable.data() + reason_at;
-  prepared->envp = PointersTo(prepared->variables);
+  prepared->envp = base::PointersTo(prepared->variables);
   rollback = Rollback::kArmed;
 
   base::SetWithoutMemory([] { RollBack("it has run out of memory"); });

@@ -9,6 +9,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/exec_pointers.h"
 #include "base/go_text.h"
 #include "base/unique_fd.h"
 
@@ -25,14 +26,6 @@ base::UniqueFd FileWith(std::string_view text) {
   }
   if (fd) ::lseek(fd.get(), 0, SEEK_SET);
   return fd;
-}
-
-std::vector<char*> Pointers(std::vector<std::string>& texts) {
-  std::vector<char*> pointers;
-  pointers.reserve(texts.size() + 1);
-  for (std::string& text : texts) pointers.push_back(text.data());
-  pointers.push_back(nullptr);
-  return pointers;
 }
 
 std::vector<std::string> Environment(
@@ -64,8 +57,9 @@ int Start(const std::vector<std::string>& words,
   ::sigaddset(&defaults, SIGPIPE);
   ::posix_spawnattr_setsigdefault(&attributes, &defaults);
   ::posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGDEF);
-  const int error = ::posix_spawnp(&pid, arguments[0].c_str(), &actions, &attributes,
-                                   Pointers(arguments).data(), Pointers(variables).data());
+  const int error =
+      ::posix_spawnp(&pid, arguments[0].c_str(), &actions, &attributes,
+                     base::PointersTo(arguments).data(), base::PointersTo(variables).data());
   ::posix_spawnattr_destroy(&attributes);
   ::posix_spawn_file_actions_destroy(&actions);
   return error;
