@@ -58,6 +58,8 @@ class Handover {
   /// Returns false if it is too late. REQUIRES: Count() or Begin() has not ended.
   bool Cancel(const absl::Status& why);
   bool busy() const { return answers_missing_ > 0 || timer_.armed(); }
+  /// Whether Handlers::suspend has been called.
+  bool is_suspended() const { return is_suspended_; }
   /// As of the last Count() or Begin().
   const shard::Staying& staying() const { return staying_; }
 

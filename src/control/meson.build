@@ -34,4 +34,5 @@ control_sources = files(
   'store_thread.cpp',
   'system_desk.cpp',
   'upgrader.cpp',
+  'upgrader_record.cpp',
   'url_source.cpp')

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <chrono>
 #include <csignal>
-#include <cstdlib>
-#include <unistd.h>
 #include <utility>
 
 #include <martlet/version.h>
@@ -12,24 +10,8 @@
 #include "base/clock.h"
 #include "base/go_text.h"
 #include "control/control_shard.h"
-#include "control/process_state.h"
-#include "handover/record_file.h"
 
 namespace martlet::control {
-namespace {
-
-// A log that takes nothing must not lengthen the pause.
-constexpr std::chrono::milliseconds kLogTimeout{20};
-
-std::string Describe(const shard::Staying& staying) {
-  const auto both = [](const shard::Staying::Count& count) {
-    return std::to_string(count.stay) + " stay, " + std::to_string(count.reconnect) + " reconnect";
-  };
-  return "clients: " + both(staying.clients) + "; routes: " + both(staying.routes) +
-         "; leaf node connections: " + both(staying.links);
-}
-
-}  // namespace
 
 Upgrader::Upgrader(ControlShard& control, handover::Program program, config::RecordedFiles files,
                    int store_lock)
@@ -98,7 +80,7 @@ void Upgrader::OnChecked() {
   if (request_.is_dry_run()) {
     return handover_.Count([this] {
       Finish("Martlet " + other_version_ + " at " + program_.path + " can take over from " +
-             kVersion + "\n" + Describe(handover_.staying()));
+             kVersion + "\n" + DescribeStaying());
     });
   }
   LOG_INFO(control_.shared_.log, "Upgrading from Martlet %s to %s", kVersion,
@@ -116,18 +98,26 @@ void Upgrader::Pause() {
 
 void Upgrader::Suspend() {
   LOG_DEBUG(control_.shared_.log, "Upgrade: closing the connections that cannot stay");
-  is_suspended_ = true;
   control_.leaves_->Suspend();
   if (control_.cluster_ != nullptr) control_.cluster_->Suspend();
 }
 
 bool Upgrader::IsIdle() const {
-  if (!is_suspended_) {
+  if (!handover_.is_suspended()) {
     return control_.system_desk_->is_idle() &&
            (control_.monitor_ == nullptr || control_.monitor_->is_idle());
   }
   return control_.resolver_->is_idle() && control_.leaves_->is_idle() &&
          (control_.cluster_ == nullptr || control_.cluster_->is_idle());
+}
+
+std::string Upgrader::DescribeStaying() const {
+  const auto both = [](const shard::Staying::Count& count) {
+    return std::to_string(count.stay) + " stay, " + std::to_string(count.reconnect) + " reconnect";
+  };
+  const shard::Staying& staying = handover_.staying();
+  return "clients: " + both(staying.clients) + "; routes: " + both(staying.routes) +
+         "; leaf node connections: " + both(staying.links);
 }
 
 bool Upgrader::PassesOn(int signal) {
@@ -160,93 +150,6 @@ void Upgrader::Finish(const absl::StatusOr<std::string>& result) {
   results_.Add(request_, result);
   control_.PublishState();
   if (std::exchange(control_.reload_again_, false)) control_.Reload();
-}
-
-// The record --------------------------------------------------------------------------------------
-// server/successor.cpp and server/server.cpp read it, in this order.
-
-void Upgrader::Execute(const std::vector<handover::Writer>& shards) {
-  handover::Writer out;
-  ExportStart(out);
-  ExportProcess(out);
-  control_.shared_.interconnect.accounts().Export(out);
-  control_.resolver_->Export(out);
-  ExportControl(out);
-  handover::KeepOpen(out.descriptors());
-  std::vector<const handover::Writer*> parts = {&out};
-  for (const handover::Writer& shard : shards) parts.push_back(&shard);
-  base::Log& log = control_.shared_.log;
-  LOG_DEBUG(log, "Upgrade: handing over");
-  log.Flush(kLogTimeout);
-  if (signal_ != 0) ::kill(::getpid(), signal_);  // it is blocked, and stays pending
-  const absl::Status failed = next_->Execute(parts);
-  LOG_FATAL(log, "Upgrade failed, and the server cannot go on: %s",
-            std::string(failed.message()).c_str());
-  log.Flush();
-  std::_Exit(1);
-}
-
-void Upgrader::ExportStart(handover::Writer& out) const {
-  program_.Export(out);
-  config::Export(files_, out);
-}
-
-void Upgrader::ExportProcess(handover::Writer& out) const {
-  const shard::Shared& shared = control_.shared_;
-  const ops::PidFile& pid_file = control_.reload_effects_.pid_file();
-  ProcessState state = {.identity = shared.identity,
-                        .cluster_name = control_.settings().info.cluster,
-                        .first_start_ns = shared.first_start_ns,
-                        .next_client_id = shared.placement.next_client_id(),
-                        .open_shards = shared.placement.open_shards(),
-                        .shards = shared.interconnect.shards(),
-                        .filters = shared.index.filters(),
-                        .store_lock = store_lock_,
-                        .published_state = control_.published_.descriptor(),
-                        .pid_file = pid_file.descriptor(),
-                        .pid_path = pid_file.path()};
-  for (size_t i = 0; i < session::kListenerCount; ++i) {
-    const ListenerSocket& socket = control_.sockets_.listeners.values[i];
-    state.listeners.values[i] = {socket.fd.get(), socket.file.place()};
-  }
-  if (control_.monitor_ != nullptr) state.monitor = control_.monitor_->listen_fd();
-  if (control_.cluster_ != nullptr) {
-    state.cluster = control_.cluster_->listen_fd();
-    state.is_name_dynamic = control_.cluster_->settings().name_dynamic;
-  }
-  state.Export(out);
-}
-
-void Upgrader::ExportControl(handover::Writer& out) const {
-  const handover::Writer::Group group(out);
-  out.Number(request_.id);
-  out.Text(kVersion);
-  out.Text(Describe(handover_.staying()));
-  out.Number(frozen_ns_);
-  results_.Export(out);
-  control_.system_desk_->Export(out);
-  control_.leaves_->Export(out);
-  control_.rollout_.Export(out);
-  const handover::Writer::Group cluster(out);
-  if (control_.cluster_ != nullptr) control_.cluster_->Export(out);
-}
-
-void Upgrader::Import(handover::Reader& in, std::string failure) {
-  handover::Reader fields = in.Group();
-  phase_ = Phase::kFinishing;
-  failure_ = std::move(failure);
-  request_.id = fields.As<uint32_t>();
-  other_version_ = fields.Text();
-  report_ = fields.Text();
-  frozen_ns_ = fields.Number();
-  results_.Import(fields);
-  control_.system_desk_->Import(fields);
-  control_.leaves_->Import(fields, control_.options());
-  control_.rollout_.Import(fields);
-  handover::Reader cluster = fields.Group();
-  if (!control_.cluster_start_.fd) return;
-  control_.MakeCluster();
-  control_.cluster_->Import(cluster);
 }
 
 void Upgrader::OnTakenOver() {

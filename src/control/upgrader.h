@@ -66,11 +66,14 @@ class Upgrader {
   void Pause();
   void Suspend();
   bool IsIdle() const;
+  std::string DescribeStaying() const;
+  void Finish(const absl::StatusOr<std::string>& result);
+
+  // In upgrader_record.cpp, like Import().
   void ExportStart(handover::Writer& out) const;
   void ExportProcess(handover::Writer& out) const;
   void ExportControl(handover::Writer& out) const;
   [[noreturn]] void Execute(const std::vector<handover::Writer>& shards);
-  void Finish(const absl::StatusOr<std::string>& result);
 
   ControlShard& control_;
   const handover::Program program_;
@@ -84,7 +87,6 @@ class Upgrader {
   uint64_t check_until_ms_ = 0;
   std::string other_version_;  // the next one, or after the exec the previous one
   bool is_paused_ = false;
-  bool is_suspended_ = false;
   uint64_t frozen_ns_ = 0;
   int signal_ = 0;  // for the next binary
   std::string report_;
