@@ -6,6 +6,7 @@ import pytest
 import store_variation
 from harness import PATIENCE_SECONDS, wait_for
 from replicated import Cluster
+from roaming_client import HOUR_NS
 from stream_traffic import Writer, repeated
 from upgrades import upgrade
 
@@ -112,6 +113,12 @@ def test_a_consumer_is_told_to_pull_again_and_finds_the_next_leader(cluster, how
             statuses.append(client.take(queue, PATIENCE_SECONDS).status)
         return pull
 
+    # The short pulls may all be on their way when the leader resigns. This one waits for certain.
+    waiting = cluster.client(others[0])
+    pullers.append(waiting)
+    waits = waiting.send("$JS.API.CONSUMER.MSG.NEXT.S.C", {"batch": 5, "expires": HOUR_NS})
+    wait_for(lambda: waiting.consumer("S", "C")["num_waiting"] == 1, "the long pull")
+
     with repeated(puller(others[0])), repeated(puller(others[1])):
         wait_for(lambda: statuses, "a pull")
         if how == "upgrade":
@@ -119,7 +126,9 @@ def test_a_consumer_is_told_to_pull_again_and_finds_the_next_leader(cluster, how
         else:
             leader.signal(signal.SIGUSR2)
             assert leader.wait() == 0
-    assert "408 Request Timeout" in statuses and set(statuses) <= {"408 Request Timeout", "409 Leadership Change"}
+    statuses.append(waiting.take(waits, PATIENCE_SECONDS).status)
+    assert statuses[-1] == "409 Leadership Change"
+    assert set(statuses) == {"408 Request Timeout", "409 Leadership Change"}
     for client in pullers:
         client.flush()
         assert not any(client.queues.values()), "a pull was answered twice"

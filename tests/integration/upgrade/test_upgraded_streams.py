@@ -20,6 +20,7 @@ from two_accounts import SingleClient, flood, wait_for_copy
 from upgrades import descriptors, real_program, refusal, script, upgrade
 
 STORAGES = ("file", "memory")
+STREAMS_LOAD = b"JetStream is loading its streams after an upgrade\n"
 RESTRICTED = """{user: limited, password: limited,
   permissions: {publish: ["file.>", "memory.>", "$JS.API.STREAM.INFO.*", "$JS.API.STREAM.MSG.GET.*"],
                 subscribe: "_INBOX.>"}}"""
@@ -219,8 +220,12 @@ def test_idle_streams_come_back_and_the_monitor_answers_throughout(start, full):
     stored_bytes = server.json("/jsz")["storage"]
 
     def answer(path):
-        """The monitor waits for the streams, but gives up after some seconds."""
-        return json.loads(wait_for(lambda: (reply := server.get(path)).status == 200 and reply.body, path, 300))
+        """The monitor waits for the streams. Only thousands of them may take longer than it waits."""
+        def loaded():
+            reply = server.get(path)
+            assert reply.status == 200 or (full and (reply.status, reply.body) == (503, STREAMS_LOAD)), reply.body
+            return reply.status == 200 and reply.body
+        return json.loads(wait_for(loaded, path, 300))
 
     def look():
         report = answer("/jsz")
