@@ -16,6 +16,12 @@ endif
 # pytest 7 looks for that file only beside the first path, so one without tests comes before our options.
 pytest = ['-m', 'pytest', '-q', files('server_process.py'), '--server', martlet_server]
 sanitizer = get_option('b_sanitize')
+# What a backend has to do with a test shows without threads.
+if sanitizer == 'thread'
+  pytest += ['--backends', 'io_uring']
+endif
+# For tests with many servers, which are slow under a sanitizer: each sanitizer takes one backend.
+cluster_backends = {'none': ['io_uring', 'epoll'], 'thread': ['io_uring']}.get(sanitizer, ['epoll'])
 
 # Assertions are not worth the optimizer's time; what they test is built as ever.
 test_options = ['optimization=0', 'unity_size=32']

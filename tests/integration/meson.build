@@ -62,7 +62,6 @@ if is_variable('martlet_server')
     endforeach
   endforeach
 
-  # What a backend has to do with these shows without threads.
   foreach backend : sanitizer == 'thread' ? ['io_uring'] : ['io_uring', 'epoll']
     test('monitor-' + backend, python3,
       args: pytest + ['-m', 'not timing', '--backends', backend,

@@ -2,7 +2,7 @@
 if is_variable('martlet_server') and has_replication
   faults = is_variable('file_faults') ? [file_faults] : []
   faults_env = is_variable('file_faults') ? {'MARTLET_FILE_FAULTS': file_faults.full_path()} : {}
-  foreach backend : ['io_uring', 'epoll']
+  foreach backend : cluster_backends
     foreach name : ['cluster_reports', 'placement', 'recovery', 'replicated_consumers', 'replicated_streams',
                     'system_requests', 'with_other_features']
       test('replication-' + name.replace('replicated_', '').replace('_', '-') + '-' + backend, python3,

@@ -1,5 +1,5 @@
-# Upgrades in place. Each sanitizer takes one backend.
-upgrade_backends = ['--backends', {'none': 'io_uring,epoll', 'thread': 'io_uring'}.get(sanitizer, 'epoll')]
+# Upgrades in place.
+upgrade_backends = ['--backends', ','.join(cluster_backends)]
 upgrade_files = {'process': 'test_upgrade_process.py', 'mesh': 'test_upgraded_member.py', 'clients': 'test_kept_clients.py',
                  'logins': 'test_kept_logins.py', 'routes': 'test_kept_routes.py', 'streams': 'test_upgraded_streams.py'}
 if has_replication
