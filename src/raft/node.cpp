@@ -61,6 +61,10 @@ void Node::ForgetAllBut(const std::vector<GroupId>& groups) {
   AskForFlush();
 }
 
+void Node::DrainLogSoon() {
+  if (log_ != nullptr) log_->DrainSoon();
+}
+
 Group* Node::FindGroup(GroupId id) {
   const auto found = groups_.find(id);
   return found == groups_.end() ? nullptr : found->second.get();

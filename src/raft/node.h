@@ -88,6 +88,9 @@ class Node {
   void Close(Group& group, bool forget);
   /// Forgets the members in the log that are not open, except those of these groups.
   void ForgetAllBut(const std::vector<GroupId>& groups);
+  /// Asks for the checkpoints that let the present files of the log go: after ten quiet seconds, or
+  /// else in a minute.
+  void DrainLogSoon();
 
   void OnFrame(std::string_view frame);
   /// For the layer above. Notes keep their order, and may be lost.

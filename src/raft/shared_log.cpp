@@ -85,19 +85,25 @@ void SharedLog::Enqueue(const MemberPtr& member) {
   if (!std::exchange(member->queued, true)) queue_.push_back(member);
 }
 
+bool SharedLog::IsDrainDue() const {
+  if (drain_at_ != kNever) return ticks_ >= drain_at_ || quiet_ticks_ >= kDrainTicks;
+  if (quiet_ticks_ != kDrainTicks) return false;
+  uint64_t bytes = 0;
+  for (const Segment& segment : segments_) bytes += segment.bytes;
+  return bytes > tuning_.idle_log_bytes || segments_.size() > 2;
+}
+
 void SharedLog::Tick() {
+  ++ticks_;
   ++quiet_ticks_;
   if (!writing_ && quiet_ticks_ >= kSealTicks) {
     wants_batch_ |= !sealed_;
     std::string().swap(encoded_);
   }
-  if (quiet_ticks_ == kDrainTicks) {
-    uint64_t bytes = 0;
-    for (const Segment& segment : segments_) bytes += segment.bytes;
-    if (bytes > tuning_.idle_log_bytes || segments_.size() > 2) {
-      drain_below_ = next_segment_;
-      wants_batch_ = wants_segment_ = true;
-    }
+  if (IsDrainDue()) {
+    drain_at_ = kNever;
+    drain_below_ = next_segment_;
+    wants_batch_ = wants_segment_ = true;
   }
   review_due_ |= std::exchange(may_free_, false) && segments_.size() > 1;
   if (review_due_ && !writing_) Review();

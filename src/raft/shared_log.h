@@ -1,6 +1,7 @@
 // The durable log that all groups of a node share.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <map>
@@ -43,6 +44,8 @@ class SharedLog {
   void Queue(const MemberPtr& member);
   /// A checkpoint may have made segments unnecessary.
   void NoteCheckpoint() { may_free_ = true; }
+  /// The present segments have bytes that must not stay, however small the log is.
+  void DrainSoon() { drain_at_ = std::min(drain_at_, ticks_ + kDrainDelayTicks); }
 
   void Tick();
   bool has_writes() const;
@@ -58,6 +61,9 @@ class SharedLog {
   };
   struct Replay;
 
+  // A drain makes every active group checkpoint, so a busy log takes at most one a minute.
+  static constexpr uint64_t kDrainDelayTicks = 600;
+
   static std::string PathOf(uint64_t segment);
   static void NoteRecord(MemberLog& member, const LogRecord& record, uint64_t segment);
 
@@ -71,6 +77,7 @@ class SharedLog {
   bool WriteBatch(const std::vector<LogRecord>& records);
   bool BeginSegment();
   bool SaveState();
+  bool IsDrainDue() const;
   void Review();
   uint64_t PressedBelow() const;
   bool FreeSegments();
@@ -90,7 +97,9 @@ class SharedLog {
   uint64_t next_batch_ = 1;
   uint64_t free_below_ = 0;   // no member needs the segments before this one
   uint64_t drain_below_ = 0;  // these must go, however small the log is
+  uint64_t ticks_ = 0;
   uint64_t quiet_ticks_ = 0;
+  uint64_t drain_at_ = kNever;  // the tick, unless the log is quiet earlier
   std::string encoded_;
   bool has_directory_ = false;
   bool state_changed_ = false;

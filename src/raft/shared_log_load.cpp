@@ -58,6 +58,7 @@ bool SharedLog::Load() {
     GiveUpSegments();
     return true;
   }
+  DrainSoon();  // they may have erased messages, or be older than the store's key
   for (const Segment& segment : segments_) leftovers_.erase(segment.number);
   for (const auto& [key, member] : members_) {
     member->applied = member->checkpoint = member->entries.base();

@@ -7,6 +7,7 @@
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/member_steps.h"
 #include "jetstream/replication/wire.h"
+#include "jetstream/stream/store_encryption.h"
 
 namespace martlet::jetstream {
 namespace {
@@ -22,7 +23,7 @@ bool MetaGroup::Start(bool founds) {
   std::string text;
   note::MetaCopy saved;
   if (engine_.disk != nullptr) {
-    checkpoint_.emplace(*engine_.disk, "meta");
+    checkpoint_.emplace(*engine_.disk, kMetaCheckpoint);
     if (checkpoint_->Load(text) && ReadFields(text, {.strict = false}, saved).empty()) {
       // As in LoadReplica().
       if (!checkpoint_->copies_agree() && !checkpoint_->Save(text, true)) return false;

@@ -157,6 +157,7 @@ void Replica::ApplyCommitted(uint64_t own) {
       Report(base::LogLevel::kError, Unfitness());
     }
     if (store_->head().config_version != config_version) List();
+    if (store_->TakeErased()) cluster_.node().DrainLogSoon();
     if (is_own) leadership.OnCommitted();
     if (!leads() && store_->wants_write()) files.NoteDisk(store_->Write());
   }

@@ -112,6 +112,7 @@ void ReplicaStore::OnOperation(const Operation& operation) {
     const std::string_view id = HeaderOf(append->message.headers, "Nats-Msg-Id");
     if (!id.empty()) recent_ids_.Add(id, append->message.sequence, append->message.time_ns);
   }
+  has_erased_ |= files_ != nullptr && std::holds_alternative<op::Erase>(operation);
   if (std::holds_alternative<op::SourcePosition>(operation) ? part_ == Part::kLog
                                                             : part_ == Part::kAllButLog) {
     return;

@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "jetstream/consumer/consumer_state.h"
@@ -60,6 +61,8 @@ class ReplicaStore final : private EntryReader {
   uint64_t unsaved_bytes() const { return unsaved_bytes_; }
   /// Whether Write() should not wait for the next Save().
   bool wants_write() const;
+  /// Whether an entry has erased a message from the files since the last call.
+  bool TakeErased() { return std::exchange(has_erased_, false); }
 
   bool Load();
   /// `is_own`: the log has its operations already. False: it is malformed, and applied in part.
@@ -117,6 +120,7 @@ class ReplicaStore final : private EntryReader {
   std::shared_ptr<store::MessageLog> log_;
   std::optional<StreamCache::Entry> cached_;
   bool is_loaded_ = true;
+  bool has_erased_ = false;
   Part part_ = Part::kAll;  // of the entry that is being read
   std::optional<Slice> slice_;
 

@@ -8,6 +8,7 @@
 #include <absl/status/statusor.h>
 
 #include "jetstream/stream/stream_files.h"
+#include "store/checkpoint.h"
 #include "store/store_key.h"
 #include "store/trash.h"
 
@@ -77,6 +78,11 @@ absl::Status EncryptStreams(store::Disk& disk, base::Log& log) {
   if (!EmptyTrash(disk)) {
     log.Write(base::LogLevel::kWarning,
               "JetStream cannot remove deleted files, which may not be encrypted: " + disk.error());
+  }
+  // At every start, because a plain text may have left its end behind a shorter encrypted one.
+  if (!store::Checkpoint(disk, kMetaCheckpoint).Encrypt() || !disk.SyncDirectory(".")) {
+    log.Write(base::LogLevel::kWarning,
+              "JetStream cannot encrypt the state of the cluster: " + disk.error());
   }
   auto listed = ListIds(disk);
   if (!listed.ok()) return listed.status();

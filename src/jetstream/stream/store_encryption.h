@@ -10,12 +10,16 @@
 
 namespace martlet::jetstream {
 
+/// The state of a replicated cluster, with the names and configurations of its streams.
+inline constexpr const char* kMetaCheckpoint = "meta";
+
 /// Checks the configured key, and gives the disk its cipher. Call it before the journal is
 /// replayed. A wrong or missing key changes nothing.
 absl::Status UnlockStreams(store::Disk& disk, const JetStreamOptions& options, base::Log& log);
 
-/// Encrypts the streams that were written without a key, if the disk has a cipher. Call it after
-/// the journal was replayed, and before any stream is loaded. It may be interrupted and repeated.
+/// Encrypts the streams that were written without a key and the cluster's state, if the disk has a
+/// cipher. Call it after the journal was replayed, and before any stream is loaded. It may be
+/// interrupted and repeated.
 absl::Status EncryptStreams(store::Disk& disk, base::Log& log);
 
 }  // namespace martlet::jetstream
