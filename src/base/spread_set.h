@@ -84,6 +84,9 @@ class SpreadSet {
     found.at_ = at;
     return found;
   }
+  void reserve(size_t elements) {
+    if (many_ == nullptr && elements <= kOnePartMax) one_.reserve(elements);
+  }
   void insert(const T& element) {
     if (many_ == nullptr && size_ >= kOnePartMax) Divide();
     if (part(PlaceOf(element)).insert(element).second) ++size_;

@@ -58,27 +58,31 @@ void Writer::Descriptor(int fd) {
   if (fd >= 0) descriptors_.push_back(fd);
 }
 
-void Reader::Fail(std::string_view reason) {
+[[gnu::cold, gnu::noinline]] void Reader::Fail(std::string_view reason) {
   if (!ok()) return;
   failure_->reason = "invalid hand-over record: " + std::string(reason);
   if (failure_->handler != nullptr) failure_->handler(failure_->reason);
 }
 
-bool Reader::Begin(char type) {
+inline bool Reader::Begin(char type) {
   if (!more()) return false;
   if (rest_.front() != type) Fail("a field has the wrong type");
   rest_.remove_prefix(1);
   return ok();
 }
 
-uint64_t Reader::Varint() {
-  uint64_t value = 0;
+inline uint64_t Reader::Varint() {
+  uint64_t value = rest_.empty() ? UINT64_MAX : static_cast<uint8_t>(rest_.front());
+  if (value < 0x80) [[likely]] {
+    rest_.remove_prefix(1);
+    return value;
+  }
   if (base::TakeUvarint(rest_, value)) return value;
   Fail("a number is incomplete");
   return 0;
 }
 
-std::string_view Reader::Take(uint64_t bytes) {
+inline std::string_view Reader::Take(uint64_t bytes) {
   if (bytes > rest_.size()) Fail("a field is incomplete");
   if (!ok()) return {};
   const std::string_view taken = rest_.substr(0, bytes);

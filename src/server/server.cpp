@@ -245,7 +245,7 @@ absl::Status Server::MakeControl(Running& running, Resources& resources, base::U
   if (successor_ != nullptr) {
     shared.first_start_ns = successor_->process.first_start_ns;
     shared.placement.set_next_client_id(successor_->process.next_client_id);
-    shared.index.Reserve(successor_->process.filters);
+    shared.index.BeginLoad(successor_->process.filters);
     shared.interconnect.accounts().Import(successor_->record());
   }
   shared.catalog.Configure(options_);
@@ -295,6 +295,7 @@ void Server::TakeOver(Running& running) {
   running.decided.count_down();
   running.upgrader->Import(control, successor_->failure());
   running.imported.wait();
+  running.index.EndLoad();
   Successor::Commit();
   running.committed.count_down();
   successor_->Release();

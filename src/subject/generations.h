@@ -51,6 +51,9 @@ class Generations {
   void BumpWildcard(AccountId account, std::string_view filter);
   /// Outdates all matches of the account.
   void BumpRoot(AccountId account) { Bump(RootAt(account)); }
+  void BumpAll() {
+    for (size_t root = 0; root < kRoots; ++root) Bump(kRootsAt + root);
+  }
 
  private:
   static constexpr size_t kLiterals = 4096;

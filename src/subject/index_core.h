@@ -41,7 +41,7 @@ class IndexCore {
               Node* before = nullptr) {
     const auto [node, outcome] = nodes_.Acquire(shard, key, place, held, make, discard, before);
     if (outcome != List::Outcome::kInserted) enter(*node);
-    if (outcome == List::Outcome::kHeld) return *node;
+    if (outcome == List::Outcome::kHeld || is_loading_) return *node;
     // Release: ahead of it lie link and count. Pairs with Beginnings().
     begun(*node, beginnings_.fetch_add(1, std::memory_order_acq_rel) + 1);
     bump(*node);
@@ -73,6 +73,9 @@ class IndexCore {
     return others;
   }
 
+  /// While it is set, Begin neither numbers nor bumps. REQUIRES: no other thread uses the index.
+  void set_loading(bool is_loading) { is_loading_ = is_loading; }
+
   /// How many beginnings there were; to be read before a walk, which will see them all.
   uint64_t Beginnings() const { return beginnings_.load(std::memory_order_acquire); }
 
@@ -83,6 +86,7 @@ class IndexCore {
  private:
   BasicReclaimer<Sync> reclaimer_;
   List nodes_;
+  bool is_loading_ = false;
   alignas(64) typename Sync::template Atomic<uint64_t> beginnings_{0};
 };
 

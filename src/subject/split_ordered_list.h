@@ -271,12 +271,13 @@ class SplitOrderedList {
       if (count == buckets()) break;
       count = buckets();
     }
-    const uint64_t key_step = (uint64_t{1} << 32U) / count;
-    uintptr_t next = 0;
-    for (size_t rank = count; rank-- > 0;) {
-      Word& bucket = buckets_[Reverse(static_cast<uint32_t>(rank * key_step))];
-      bucket.store(next | kOwn, std::memory_order_relaxed);
-      next = reinterpret_cast<uintptr_t>(&bucket) | LinkWord::kToBucket;
+    // In the order of memory, not of the list, which would miss the cache at each step.
+    const auto key_step = static_cast<uint32_t>((uint64_t{1} << 32U) / count);
+    for (size_t index = 0; index < count; ++index) {
+      const size_t next = Reverse(Reverse(static_cast<uint32_t>(index)) + key_step);
+      const uintptr_t target =
+          next == 0 ? 0 : reinterpret_cast<uintptr_t>(&buckets_[next]) | LinkWord::kToBucket;
+      buckets_[index].store(target | kOwn, std::memory_order_relaxed);
     }
     split_cursor_.store(count, std::memory_order_relaxed);
   }

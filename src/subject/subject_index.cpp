@@ -46,6 +46,26 @@ base::PoolPages SubjectIndex::UsePages(HugePages huge, bool spread) {
   return sum;
 }
 
+void SubjectIndex::BeginLoad(size_t filters) {
+  filters_.nodes().Reserve(filters);
+  filters_.set_loading(true);
+}
+
+void SubjectIndex::EndLoad() {
+  filters_.set_loading(false);
+  generations_->BumpAll();
+}
+
+void SubjectIndex::Prefetch(AccountId account, std::span<const std::string_view> filters) const {
+  std::array<uint32_t, kPrefetchMax> keys{};
+  const size_t count = std::min(filters.size(), keys.size());
+  for (size_t i = 0; i < count; ++i) {
+    keys[i] = FilterList::KeyOf(LiteralHash(account, filters[i]));
+    filters_.nodes().PrefetchBucket(keys[i]);
+  }
+  for (size_t i = 0; i < count; ++i) filters_.nodes().PrefetchNode(keys[i]);
+}
+
 SubjectIndex::~SubjectIndex() {
   filters_.nodes().ForEachNode(
       [&](Filter& filter) { Filter::Destroy(own_[filter.owner()].pool, &filter); });

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string_view>
 #include <vector>
 
@@ -74,8 +75,15 @@ class SubjectIndex {
 
   /// NodePool::UsePages() for the filters of all shards. REQUIRES: no shard runs yet.
   base::PoolPages UsePages(HugePages huge, bool spread);
-  /// Prepares for so many filters. REQUIRES: it has never had one, and no shard runs yet.
-  void Reserve(size_t filters) { filters_.nodes().Reserve(filters); }
+  /// Prepares for so many filters, which all shards add at once. Until EndLoad() they spare
+  /// themselves the writes to shared counters, so a remembered match may miss a filter.
+  /// REQUIRES: it has never had one, and no shard runs yet.
+  void BeginLoad(size_t filters);
+  /// Outdates all remembered matches. REQUIRES: no shard uses the index meanwhile.
+  void EndLoad();
+  /// Lets the cache misses of adding these filters overlap. It helps only literal ones.
+  void Prefetch(AccountId account, std::span<const std::string_view> filters) const;
+  static constexpr size_t kPrefetchMax = 16;
 
   /// Puts the subscriber into the index. `filter` is valid; REQUIRES: subscriber.filter == null.
   void Add(unsigned shard, AccountId account, std::string_view filter, std::string_view queue,

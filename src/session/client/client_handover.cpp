@@ -1,14 +1,30 @@
 #include "session/client/client_handover.h"
 
 #include <algorithm>
+#include <array>
+#include <span>
 #include <string>
 #include <string_view>
 
 #include "session/client/client_session.h"
 #include "session/listener_table.h"
 #include "subject/subject.h"
+#include "subject/subject_index.h"
 
 namespace martlet::session {
+namespace {
+
+// Of the next few subscriptions in the record. Returns their number.
+size_t PrefetchFilters(const ClientSession& client, handover::Reader subscriptions) {
+  std::array<std::string_view, subject::SubjectIndex::kPrefetchMax> filters;
+  size_t count = 0;
+  while (count < filters.size() && subscriptions.more())
+    filters[count++] = subscriptions.Group().Text();
+  client.context().index.Prefetch(client.account(), std::span(filters).first(count));
+  return count;
+}
+
+}  // namespace
 
 bool ClientHandover::CanStay(const ClientSession& client) {
   return client.linked() && !client.closing() && !client.is_leaf_link();
@@ -29,6 +45,9 @@ void ClientHandover::Export(ClientSession& client, delivery::Outbound* wire,
   client.input_.Export(out);
   client.ExportOutput(out, wire);
   const handover::Writer::Group subscriptions(out);
+  // So that the cache misses overlap.
+  for (const Subscription* const subscription : client.subscriptions_.set())
+    __builtin_prefetch(subscription->filter);
   for (const Subscription* const subscription : client.subscriptions_.set()) {
     if (subscription->used_up()) continue;
     const handover::Writer::Group one(out);
@@ -121,18 +140,23 @@ void ClientHandover::ImportDetails(ClientSession& client, handover::Reader& in) 
 void ClientHandover::ImportSubscriptions(ClientSession& client, handover::Reader& in) {
   // Its user has no rights, and it is closed before its first input.
   const bool is_lost = client.login() != nullptr && client.login()->is_lost();
-  for (handover::Reader all = in.Group(); all.more() && !is_lost;) {
-    handover::Reader one = all.Group();
-    const std::string_view filter = one.Text();
-    const std::string_view queue = one.Text();
-    const std::string_view sid = one.Text();
-    const auto max = static_cast<int64_t>(one.Number(INT64_MAX / 2));
-    const auto delivered = static_cast<int64_t>(one.Number(INT64_MAX / 2));
-    if (!subject::IsValidFilter(filter) || sid.empty() || (max != 0 && delivered >= max) ||
-        client.subscriptions_.Find(sid) != nullptr) {
-      one.Fail("a client has an invalid subscription");
+  handover::Reader all = in.Group();
+  while (all.more() && !is_lost) {
+    const size_t count = PrefetchFilters(client, all);
+    client.subscriptions_.Reserve(count);
+    for (size_t i = 0; i < count; ++i) {
+      handover::Reader one = all.Group();
+      const std::string_view filter = one.Text();
+      const std::string_view queue = one.Text();
+      const std::string_view sid = one.Text();
+      const auto max = static_cast<int64_t>(one.Number(INT64_MAX / 2));
+      const auto delivered = static_cast<int64_t>(one.Number(INT64_MAX / 2));
+      if (!subject::IsValidFilter(filter) || sid.empty() || (max != 0 && delivered >= max) ||
+          client.subscriptions_.Find(sid) != nullptr) {
+        one.Fail("a client has an invalid subscription");
+      }
+      if (one.ok()) client.subscriptions_.Add(client, filter, queue, sid, max, delivered);
     }
-    if (one.ok()) client.subscriptions_.Add(client, filter, queue, sid, max, delivered);
   }
 }
 

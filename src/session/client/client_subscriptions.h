@@ -31,6 +31,8 @@ class ClientSubscriptions {
   /// `sid` is new, `subject` a valid filter, `max` and `delivered` as in Subscription.
   void Add(ClientSession& client, std::string_view subject, std::string_view queue,
            std::string_view sid, int64_t max, int64_t delivered = 0);
+  /// Makes room for so many more.
+  void Reserve(size_t more) { set_.reserve(set_.size() + more); }
   void Remove(Subscription& subscription);
   /// Returns all subscriptions. The caller must call Withdraw for each.
   Set TakeAll();

@@ -321,8 +321,9 @@ TEST_F(SubjectIndexTest, APieceOfAWalkEndsBetweenSubjects) {
 
 TEST_F(SubjectIndexTest, FindsFiltersWithinAndBeyondAReservation) {
   constexpr size_t kFilters = 20'000;
-  index_.Reserve(kFilters / 4);
+  index_.BeginLoad(kFilters / 4);
   for (unsigned i = 0; i < kFilters; ++i) Add("s." + std::to_string(i), i % kShards);
+  index_.EndLoad();
   EXPECT_EQ(index_.filters(), kFilters);
   for (size_t i = 0; i < kFilters; ++i) ASSERT_EQ(Plain("s." + std::to_string(i)).size(), 1U) << i;
   size_t walked = 0;
@@ -331,6 +332,21 @@ TEST_F(SubjectIndexTest, FindsFiltersWithinAndBeyondAReservation) {
     from = index_.Walk(from, 1000, [&](Filter&) { ++walked; });
   } while (from != 0);
   EXPECT_EQ(walked, kFilters);
+}
+
+TEST_F(SubjectIndexTest, ALoadOutdatesMatchesAtItsEndAndLaterFiltersAtOnce) {
+  index_.BeginLoad(2);
+  const MatchResult during = Match("a");
+  const Subscriber& loaded = Add("a");
+  index_.EndLoad();
+  EXPECT_FALSE(during.stamp.IsCurrent());
+
+  const MatchResult after = Match("a");
+  EXPECT_GE(after.as_of, loaded.filter->active_since(0));
+  EXPECT_TRUE(after.stamp.IsCurrent());
+  const Subscriber& later = Add("a", 1);
+  EXPECT_FALSE(after.stamp.IsCurrent());
+  EXPECT_LT(after.as_of, later.filter->active_since(1));
 }
 
 TEST(SubjectIndex, TakesASubjectOfManyTokens) {
