@@ -62,6 +62,8 @@ void Handover::OnAllAnswered() {
     case Step::kCloseClients:
       return Ask(Step::kCloseRoutes);
     case Step::kCloseRoutes:
+      return AwaitIdle(Step::kPrepare);
+    case Step::kPrepare:
       return AwaitIdle(Step::kFreeze);
     case Step::kFreeze:
       return OnFrozen();

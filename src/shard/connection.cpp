@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/unix_socket.h"
+#include "handover/record_file.h"
 #include "io/send_now.h"
 #include "io/tcp_progress.h"
 #include "shard/shard.h"
@@ -43,6 +44,15 @@ void Connection::Open() {
 void Connection::OpenHandedOver() {
   arrival_ = shard_.arrivals().NewWatch(fd_.get());
   session_.Touch();
+}
+
+void Connection::KeepOpenOnExec() {
+  is_kept_open_ = true;
+  handover::KeepOpen(std::array{fd_.get()});
+}
+
+void Connection::CloseOnExec() {
+  if (std::exchange(is_kept_open_, false)) handover::CloseOnExec({fd_.get()});
 }
 
 void Connection::Freeze() {
@@ -202,6 +212,8 @@ void Connection::SettleInput() {
     return;
   }
   if (input_end_) return session_.Close(*input_end_);
+  if (holds_input_) [[unlikely]]
+    return shard_.loop().Cancel(receive_);
   if (!receive_.in_flight()) shard_.loop().Receive(receive_, fd_.get());
 }
 
@@ -291,6 +303,7 @@ bool Connection::PeerWentOn() {
 }
 
 void Connection::BeginClose() {
+  CloseOnExec();
   shard_.Measured(delivery::Labour::kClosing, [this] { LeaveBooks(); });
   const CloseReason reason = session_.close_reason();
   const bool has_output = !session_.outbound().empty() || !wire().empty();
@@ -324,6 +337,7 @@ void Connection::Abort() {
 // From here on only the answers of the two operations are awaited.
 void Connection::Shut() {
   DCHECK(state_ != State::kShut);
+  CloseOnExec();
   arrival_.reset();
   if (is_watched_) shard_.hangups().Remove(fd_.get());
   state_ = State::kShut;

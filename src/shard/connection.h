@@ -62,6 +62,14 @@ class Connection : public delivery::Transport {
   virtual bool can_stay() const { return false; }
   /// Whether it has just come, and its first bytes may still show that it is a plain client.
   virtual bool is_undecided() const { return false; }
+  /// While it is set, nothing is received.
+  void HoldInput(bool holds) {
+    holds_input_ = holds;
+    session_.Touch();
+  }
+  /// Its socket outlasts an exec, unless the connection closes before.
+  void KeepOpenOnExec();
+  bool is_kept_open() const { return is_kept_open_; }
   /// It receives and sends no more, for good.
   void Freeze();
   /// Whether the kernel has none of its operations.
@@ -147,6 +155,7 @@ class Connection : public delivery::Transport {
   uint64_t PeerProgress() const;
   bool PeerWentOn();
 
+  void CloseOnExec();
   void BeginClose();
   void SettleInput();
   void SettleOutput();
@@ -165,6 +174,8 @@ class Connection : public delivery::Transport {
   bool is_unix_ = false;
   bool is_watched_ = false;
   bool gone_ = false;
+  bool holds_input_ = false;
+  bool is_kept_open_ = false;
   bool awaits_turn_ = false;                        // Resume() is pending
   std::optional<delivery::CloseReason> input_end_;  // the peer's end came; closes when worked off
   size_t sending_parts_ = 0;

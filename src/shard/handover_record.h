@@ -16,6 +16,7 @@ enum class HandoverStep : uint8_t {
   kCloseStreams,  // leaders move, then streams close; what is sent to them waits
   kCloseClients,  // no more accepts; clients and links that cannot stay are closed
   kCloseRoutes,   // the same for routes
+  kPrepare,       // between turns, what would else lengthen the pause
   kFreeze,        // no more input; ends when no record is on its way between shards
   kExport,        // the shard does not run afterwards
   kCancel,        // instead of kCloseClients or any step before it

@@ -153,7 +153,7 @@ void Shard::Turn() {
   trimmer_.Watch();
   if (trimmer_.is_due()) [[unlikely]]
     Measured(Labour::kMemory, [this] { trimmer_.Trim(); });
-  if (handover_.has_step()) [[unlikely]]
+  if (handover_.has_work()) [[unlikely]]
     handover_.Continue();
 }
 

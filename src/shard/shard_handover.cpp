@@ -10,17 +10,35 @@
 #include "shard/shard.h"
 
 namespace martlet::shard {
+namespace {
+
+// Clients in a turn, which takes about half a millisecond.
+constexpr size_t kSliceClients = 128;
+
+// To cancel and arm thousands of receives would be a third of the pause. So it is done before and
+// after it for clients that are unlikely to send just then. Their output is not held.
+bool IsQuiet(const session::ClientSession& client) {
+  constexpr uint64_t kQuietNs = 1'000'000'000;
+  return client.context().now_ns >= client.last_input_ns() + kQuietNs;
+}
+
+}  // namespace
 
 void ShardHandover::OnRecord(const HandoverRecord& record) {
   --records_;
   step_ = record.step;
   began_ms_ = next_look_ms_ = shard_.now_ms();
+  if (record.step == HandoverStep::kPrepare) {
+    for (const auto& [id, client] : shard_.context_.clients) unprepared_.push_back(id);
+  }
   // At once, because a shutdown may follow in the same turn.
   if (record.step == HandoverStep::kCancel && shard_.streams_ != nullptr)
     shard_.streams_->handover().Cancel();
 }
 
 void ShardHandover::Continue() {
+  ReleaseHeld();
+  if (!step_) return;
   HandoverRecord answer = {.step = *step_, .shard = shard_.id_};
   if (!Perform(answer)) return;
   step_.reset();
@@ -51,12 +69,13 @@ bool ShardHandover::Perform(HandoverRecord& answer) {
     case HandoverStep::kCloseRoutes:
       // Another shard may have passed on a client before it stopped listening.
       return CloseClients() && shard_.routes_.CloseThoseThatCannotStay();
+    case HandoverStep::kPrepare:
+      return Prepare();
     case HandoverStep::kFreeze:
       return Freeze();
     case HandoverStep::kExport:
       answer.state = new handover::Writer;
       Export(*answer.state);
-      handover::KeepOpen(answer.state->descriptors());
       return true;
     case HandoverStep::kCancel:
       return true;
@@ -117,6 +136,32 @@ std::vector<Connection*> ShardHandover::Leaving() const {
   return leaving;
 }
 
+template <class Each>
+void ShardHandover::TakeSlice(std::vector<uint64_t>& clients, Each each) {
+  for (size_t i = 0; i < kSliceClients && !clients.empty(); ++i, clients.pop_back()) {
+    const auto found = shard_.context_.clients.find(clients.back());
+    if (found == shard_.context_.clients.end()) continue;
+    session::ClientSession& client = session::AsClient(*found->second);
+    each(client, static_cast<Connection&>(client.transport()));
+  }
+  if (clients.empty()) clients.shrink_to_fit();
+}
+
+bool ShardHandover::Prepare() {
+  TakeSlice(unprepared_, [](const session::ClientSession& client, Connection& connection) {
+    if (!connection.can_stay()) return;
+    connection.KeepOpenOnExec();
+    connection.HoldInput(IsQuiet(client));
+  });
+  return unprepared_.empty();
+}
+
+void ShardHandover::ReleaseHeld() {
+  TakeSlice(held_, [](const session::ClientSession&, Connection& connection) {
+    connection.HoldInput(false);
+  });
+}
+
 // It is asked again and again, because records of other shards may bring new connections or end
 // some.
 bool ShardHandover::Freeze() {
@@ -163,16 +208,19 @@ void ShardHandover::Export(handover::Writer& out) {
         out.Number(count);
     }
   }
-  ExportClients(out);
+  const absl::flat_hash_set<int> kept_open = ExportClients(out);
   shard_.delivery_.imports().replies().Export(out);
   shard_.api_relay_.Export(out);
   shard_.routes_.Export(out);
   shard_.streams_ != nullptr ? shard_.streams_->handover().Export(out)
                              : shard_.clients_.remote().Export(out);
+  std::vector<int> others = out.descriptors();
+  std::erase_if(others, [&](int fd) { return kept_open.contains(fd); });
+  handover::KeepOpen(others);
 }
 
 // In the order of their arrival, in which the monitor lists them.
-void ShardHandover::ExportClients(handover::Writer& out) {
+absl::flat_hash_set<int> ShardHandover::ExportClients(handover::Writer& out) {
   std::vector<std::pair<uint64_t, Connection*>> staying;
   for (const auto& [id, client] : shard_.context_.clients) {
     auto& connection = static_cast<Connection&>(client->transport());
@@ -180,12 +228,16 @@ void ShardHandover::ExportClients(handover::Writer& out) {
       staying.emplace_back(id, &connection);
   }
   std::sort(staying.begin(), staying.end());
+  absl::flat_hash_set<int> kept_open;
+  kept_open.reserve(staying.size());
   const handover::Writer::Group all(out);
   for (const auto& [id, connection] : staying) {
     const handover::Writer::Group one(out);
     out.Descriptor(connection->descriptor());
+    if (connection->is_kept_open()) kept_open.insert(connection->descriptor());
     static_cast<ClientConnection*>(connection)->Export(out);
   }
+  return kept_open;
 }
 
 void ShardHandover::Import(handover::Reader& in) {
@@ -213,8 +265,13 @@ void ShardHandover::Import(handover::Reader& in) {
 
 void ShardHandover::FinishImport() {
   shard_.routes_.FinishImport();
-  for (const auto& [id, client] : shard_.context_.clients)
-    session::ClientHandover::OnTakenOver(session::AsClient(*client));
+  for (const auto& [id, recipient] : shard_.context_.clients) {
+    session::ClientSession& client = session::AsClient(*recipient);
+    session::ClientHandover::OnTakenOver(client);
+    if (!IsQuiet(client)) continue;
+    static_cast<Connection&>(client.transport()).HoldInput(true);
+    held_.push_back(id);
+  }
 }
 
 }  // namespace martlet::shard

@@ -6,6 +6,8 @@
 #include <optional>
 #include <vector>
 
+#include <absl/container/flat_hash_set.h>
+
 #include "handover/fields.h"
 #include "shard/handover_record.h"
 
@@ -30,8 +32,8 @@ class ShardHandover {
   void OnRecord(const HandoverRecord& record);
   /// The shard has handled so many records.
   void CountRecords(size_t records) { records_ += records; }
-  bool has_step() const { return step_.has_value(); }
-  /// At the end of a turn, if it has a step. Does not return from kExport.
+  bool has_work() const { return step_.has_value() || !held_.empty(); }
+  /// At the end of a turn, if it has work. Does not return from kExport.
   void Continue();
   /// Timers must not fire: nothing may happen any more that no record has caused.
   bool is_frozen() const { return is_frozen_; }
@@ -49,13 +51,21 @@ class ShardHandover {
   bool CloseStreams(HandoverRecord& answer);
   bool CloseClients();
   std::vector<Connection*> Leaving() const;
+  bool Prepare();
+  void ReleaseHeld();
+  template <class Each>
+  void TakeSlice(std::vector<uint64_t>& clients, Each each);
   bool Freeze();
   void Export(handover::Writer& out);
-  void ExportClients(handover::Writer& out);
+  /// Returns the descriptors that are kept open already.
+  absl::flat_hash_set<int> ExportClients(handover::Writer& out);
 
   Shard& shard_;
   std::optional<HandoverStep> step_;
-  uint64_t began_ms_ = 0;  // that step
+  // Clients by id, because they may close meanwhile.
+  std::vector<uint64_t> unprepared_;
+  std::vector<uint64_t> held_;  // since the import
+  uint64_t began_ms_ = 0;       // that step
   uint64_t next_look_ms_ = 0;
   uint64_t records_ = 0;  // other than those of the upgrade
   bool is_frozen_ = false;

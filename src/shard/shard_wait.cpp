@@ -77,7 +77,7 @@ int64_t Shard::TimeUntilDue() const {
     if (next_ns <= running_.now_ns()) return 0;
     timeout_ns = static_cast<int64_t>(next_ns - running_.now_ns());
   }
-  if (handover_.has_step() && (timeout_ns < 0 || timeout_ns > ShardHandover::kPollNs)) [[unlikely]]
+  if (handover_.has_work() && (timeout_ns < 0 || timeout_ns > ShardHandover::kPollNs)) [[unlikely]]
     timeout_ns = ShardHandover::kPollNs;
   if (!context_.outbox.blocked()) return timeout_ns;
   const bool is_stalled =
