@@ -2,7 +2,6 @@
 import contextlib
 import json
 import os
-import statistics
 
 import pytest
 
@@ -138,10 +137,14 @@ def check_files(server, before):
 
 
 def check_memory(resident):
-    """Of one build. In the first third the streams fill."""
+    """Of one build. In the first third the streams fill.
+
+    A start reads the newest block of each stream and the Raft log, so memory rises and falls with these by some 10 MB.
+    What an upgrade leaks would raise the lowest values too.
+    """
     third = len(resident) // 3
-    middle, last = statistics.median(resident[third:-third]), statistics.median(resident[-third:])
-    print(f"resident KiB: {resident[0] >> 10} at first, {middle // 1024} in the middle, {last // 1024} at the end")
+    middle, last = min(resident[third:-third]), min(resident[-third:])
+    print(f"lowest resident KiB: {middle >> 10} in the middle third, {last >> 10} in the last")
     assert last <= middle + MEMORY_SLACK, resident
 
 
@@ -177,4 +180,4 @@ def test_with_replicated_streams_in_a_cluster_with_nats_server(stage, reference_
     *own, reference = stage.cluster(3, reference_command)
     stage.start("go", own[0], reference)
     stage.start("python", own[1], own[2])
-    stage.change_builds(own, 34 if full else 1)
+    stage.change_builds(own, 100 if full else 1)
