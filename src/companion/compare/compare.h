@@ -110,7 +110,7 @@ struct ExitRules {
 };
 inline constexpr int kExitOk = 0;
 inline constexpr int kExitFaults = 1;  // faults in any scenario; takes precedence over the others
-inline constexpr int kExitWorse = 3;   // 2 means a wrong command line
+inline constexpr int kExitWorse = 3;
 inline constexpr int kExitDisturbed = 4;
 
 int ExitStatus(const Outcome& outcome, const ExitRules& rules);
