@@ -110,6 +110,9 @@ void UringLoop::Receive(Operation& op, int fd) {
 void UringLoop::ArmReceive(Operation& op, unsigned how) {
   if (!ring_.features().multishot_receive) how &= ~kManyBuffers;
   const bool multishot = (how & kManyBuffers) != 0;
+  // If data and a reset are both there already, a multishot receive that polls first takes the data
+  // and never reports the reset. One that reads first polls afterwards, and so finds it.
+  if (multishot) how = kManyBuffers;
   io_uring_sqe* sqe = ring_.Next();
   size_t bytes = receive_cap_bytes_;
   if (multishot && !ring_.features().receive_cap) bytes = 0;

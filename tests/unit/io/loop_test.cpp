@@ -205,6 +205,21 @@ TEST_P(LoopTest, ReportsAConnectionReset) {
   EXPECT_EQ(send.last_result, -EPIPE);  // and no SIGPIPE
 }
 
+TEST_P(LoopTest, ReportsAResetBehindDataThatWaitedForTheReceive) {
+  OPEN_LOOP_OR_SKIP();
+  Listener listener;
+  base::UniqueFd client = listener.Dial();
+  base::UniqueFd server(accept(listener.fd.get(), nullptr, nullptr));
+  ASSERT_EQ(write(client.get(), "x", 1), 1);
+  const linger reset = {.l_onoff = 1, .l_linger = 0};
+  setsockopt(client.get(), SOL_SOCKET, SO_LINGER, &reset, sizeof reset);
+  client.Reset();
+  Recorder receive;
+  loop->Receive(receive.op, server.get());
+  ASSERT_TRUE(RunUntil([&] { return receive.ended; }));
+  EXPECT_EQ(receive.last_result, -ECONNRESET);
+}
+
 TEST_P(LoopTest, ReportsARefusedConnect) {
   OPEN_LOOP_OR_SKIP();
   Listener listener;
