@@ -69,6 +69,7 @@ void Remotes::Configure(const Options& options, uint64_t now_ms, Actions& out) {
   std::map<std::string, RemoteId> left;
   for (const auto& [id, remote] : remotes_) left.emplace(base::RemoteKey(*remote.options), id);
   order_.clear();
+  const std::set<std::string> unlinked = AccountsThatLoseALink(leaf);
   for (const LeafRemoteOptions& wanted : leaf.remotes) {
     const auto known = left.extract(base::RemoteKey(wanted));
     const RemoteId id = known ? known.mapped() : ++last_remote_;
@@ -77,13 +78,29 @@ void Remotes::Configure(const Options& options, uint64_t now_ms, Actions& out) {
     order_.push_back(id);
     const bool waits = options.cluster.port != 0 && !wanted.account.empty() &&
                        wanted.account == options.system_account;
-    Update(remote, wanted, waits ? kSystemAccountDelayMs : 0, now_ms, out);
+    uint64_t delay_ms = waits ? kSystemAccountDelayMs : 0;
+    // The hub may be the same, and would take the rest of its own interest for a loop.
+    if (unlinked.contains(base::LocalAccountOf(wanted))) delay_ms += reconnect_ms_;
+    Update(remote, wanted, delay_ms, now_ms, out);
   }
   for (const auto& [key, id] : left) {
     Disable(remotes_.at(id), out);
     remotes_.erase(id);
   }
   OnTimer(now_ms, out);
+}
+
+std::set<std::string> Remotes::AccountsThatLoseALink(const LeafOptions& next) const {
+  std::set<std::string> enabled;
+  for (const LeafRemoteOptions& wanted : next.remotes) {
+    if (!wanted.disabled) enabled.insert(base::RemoteKey(wanted));
+  }
+  std::set<std::string> accounts;
+  for (const auto& [id, remote] : remotes_) {
+    if (remote.link != 0 && !enabled.contains(base::RemoteKey(*remote.options)))
+      accounts.insert(base::LocalAccountOf(*remote.options));
+  }
+  return accounts;
 }
 
 void Remotes::Update(Remote& remote, const LeafRemoteOptions& wanted, uint64_t first_delay_ms,

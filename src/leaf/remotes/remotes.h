@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -88,6 +89,7 @@ class Remotes {
     bool bars_leaders = false;
   };
 
+  std::set<std::string> AccountsThatLoseALink(const LeafOptions& next) const;
   void Update(Remote& remote, const LeafRemoteOptions& wanted, uint64_t first_delay_ms,
               uint64_t now_ms, Actions& out);
   void Disable(Remote& remote, Actions& out);

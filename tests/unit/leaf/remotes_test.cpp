@@ -271,6 +271,20 @@ TEST_F(RemotesTest, AReloadLeavesAnUnchangedRemoteAloneAndTellsItsNewPlace) {
   EXPECT_EQ(remotes_->NextTimer(), UINT64_MAX);
 }
 
+TEST_F(RemotesTest, OneThatReplacesALinkOfItsAccountWaitsAsForAReconnect) {
+  options_.leafnodes.reconnect = std::chrono::seconds(2);
+  Configure();
+  Connect();
+  Up();
+  Use({"nats://10.0.0.2:7422"});
+  options_.leafnodes.remotes.push_back(remote());
+  remote().urls = {"nats://10.0.0.3:7422"};
+  remote().account = "OTHER";
+  EXPECT_EQ(Configure(), (Lines{"close 1", "connect 10.0.0.3"}));
+  EXPECT_EQ(delay_ms(), 2000U);
+  EXPECT_EQ(AtNextTimer(), Lines{"connect 10.0.0.2"});
+}
+
 TEST_F(RemotesTest, OneThatIsEnabledAgainWaitsForTheEndOfItsOldLink) {
   Configure();
   Connect();
