@@ -42,6 +42,7 @@ void Connection::Open() {
 }
 
 void Connection::OpenHandedOver() {
+  may_have_unread_input_ = true;
   arrival_ = shard_.arrivals().NewWatch(fd_.get());
   session_.Touch();
 }
@@ -172,9 +173,10 @@ void Connection::OnSend(const io::Completion& done) {
 }
 
 void Connection::OnSendFailed(int error) {
-  if (state_ == State::kOpen && is_unix_ && (error == EPIPE || error == ECONNRESET)) {
-    // A client that publishes and closes at once must be heard to its end. Over TCP it is, because
-    // the first sends after its close still succeed.
+  const bool has_peer_closed = error == EPIPE || error == ECONNRESET;
+  if (state_ == State::kOpen && has_peer_closed && (is_unix_ || may_have_unread_input_)) {
+    // A client that publishes and closes at once must be heard to its end. Over TCP it usually is,
+    // because the first sends after its close still succeed.
     session_.Sent(wire().pending_bytes(), wire());
     session_.Touch();
   } else if (state_ == State::kOpen) {

@@ -65,6 +65,7 @@ class Connection : public delivery::Transport {
   /// While it is set, nothing is received.
   void HoldInput(bool holds) {
     holds_input_ = holds;
+    may_have_unread_input_ = true;
     session_.Touch();
   }
   /// Its socket outlasts an exec, unless the connection closes before.
@@ -175,6 +176,7 @@ class Connection : public delivery::Transport {
   bool is_watched_ = false;
   bool gone_ = false;
   bool holds_input_ = false;
+  bool may_have_unread_input_ = false;  // because an upgrade has not read for a while
   bool is_kept_open_ = false;
   bool awaits_turn_ = false;                        // Resume() is pending
   std::optional<delivery::CloseReason> input_end_;  // the peer's end came; closes when worked off

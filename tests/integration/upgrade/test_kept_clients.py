@@ -253,17 +253,22 @@ def test_what_clients_do_during_the_pause_takes_effect(start, socket_path):
     wait_for(lambda: server.json("/varz")["connections"] == 3, "the end of the others")
 
 
-def test_quiet_clients_are_read_again(start):
+@pytest.mark.parametrize("end", [Client.close, Client.reset])
+def test_quiet_clients_are_read_again(start, end):
     server = start(own_binary=True)
     reader = User(server).subscribe("a")
     clients = [Client(server.port) for _ in range(800)]  # several turns' worth on each shard
+    for client in clients:
+        client.send(b"SUB news 1\r\n")
+        client.ping()
     time.sleep(1.2)  # which makes them quiet
     upgrade(server)
     with paused(server):
+        reader.publish("news")  # output meets the closed sockets before they are read
         for number, client in enumerate(clients):
             client.send(b"PUB a 3\r\n%03d\r\n" % number)
             if number % 2:
-                client.close()
+                end(client)
     assert sorted(int(reader.next().body) for _ in clients) == list(range(len(clients)))
     wait_for(lambda: server.json("/varz")["connections"] == 1 + len(clients) // 2, "the end of the others")
 

@@ -50,8 +50,9 @@ class HandoverSteps : public testing::Test {
       timers_,
       {.send_to_all =
            [this](const shard::HandoverRecord& record) {
-             constexpr const char* kNames[] = {"Count",  "Announce", "Streams", "Clients",
-                                               "Routes", "Freeze",   "Export",  "Cancel"};
+             constexpr const char* kNames[] = {"Count",   "Announce", "Streams",
+                                               "Clients", "Routes",   "Prepare",
+                                               "Freeze",  "Export",   "Cancel"};
              asked_ = record.step;
              done_ += kNames[static_cast<size_t>(asked_)];
            },
@@ -70,8 +71,8 @@ class HandoverSteps : public testing::Test {
 TEST_F(HandoverSteps, FollowEachOtherWhenAllShardsHaveAnswered) {
   handover_.Begin(std::chrono::seconds(10));
   EXPECT_EQ(Done(), "Announce");
-  for (const char* next :
-       {"pause Streams", "suspend Clients", "Routes", "freeze Freeze", "Freeze", "Export", "01"}) {
+  for (const char* next : {"pause Streams", "suspend Clients", "Routes", "Prepare", "freeze Freeze",
+                           "Freeze", "Export", "01"}) {
     AnswerOf(1);
     EXPECT_EQ(Done(), "");
     EXPECT_TRUE(handover_.busy());
@@ -118,6 +119,10 @@ TEST_F(HandoverSteps, WorkOfTheControlShardIsAwaitedButNotForEver) {
   EXPECT_EQ(Pass(1), "Streams");
   Answer();
   Answer();
+  EXPECT_EQ(Answer(), "");
+  is_idle_ = true;
+  EXPECT_EQ(Pass(1), "Prepare");
+  is_idle_ = false;
   EXPECT_EQ(Answer(), "");
   is_idle_ = true;
   EXPECT_EQ(Pass(1), "freeze Freeze");
