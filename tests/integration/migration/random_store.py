@@ -1,4 +1,6 @@
 """Fills the streams of a server from a seed, and reads back what a migration must preserve."""
+import itertools
+import json
 import os
 import random
 import subprocess
@@ -11,6 +13,7 @@ RELEASES = dict(zip(("2.9", "2.15", "2.10"), reference_servers(), strict=True))
 HOUR_NS = 3600 * 10**9
 SMALL_BLOCKS = {"max_bytes": 120_000}  # nats-server then uses blocks of 32 kB
 KEYS = 6
+INBOXES = itertools.count()
 
 
 def program(release):
@@ -34,13 +37,29 @@ def api(client, subject, body=b""):
     return response
 
 
+def ask_all(client, subject, bodies):
+    """Each request has its own inbox, because one that meets a change of leader may be answered twice."""
+    inbox = b"inbox%d" % next(INBOXES)
+    client.send(b"SUB %b.* inbox\r\n" % inbox)
+    for number, body in enumerate(bodies):
+        client.send(b"PUB $JS.API.%b %b.%d %d\r\n%b\r\n" % (subject.encode(), inbox, number, len(body), body))
+    answers = {}
+    while len(answers) < len(bodies):
+        head = client.line().split(b" ")
+        assert head[0] == b"MSG" and head[1].startswith(inbox + b"."), head
+        answers[int(head[1].rpartition(b".")[2])] = json.loads(client.line())
+    client.send(b"UNSUB inbox\r\n")
+    client.ping()
+    return [answers[number] for number in range(len(bodies))]
+
+
 def read_messages(client, stream):
     """The last sequence, and the messages by sequence."""
-    state = api(client, "STREAM.INFO." + stream)["state"]
-    sequences = range(max(state["first_seq"], 1), state["last_seq"] + 1)
-    for sequence in sequences:
-        client.publish(b"$JS.API.STREAM.MSG.GET." + stream.encode(), b'{"seq":%d}' % sequence)
-    found = [client.answer().get("message") for _ in sequences]
+    (info,) = ask_all(client, "STREAM.INFO." + stream, [b""])
+    assert "state" in info, (stream, info)
+    state = info["state"]
+    gets = [b'{"seq":%d}' % sequence for sequence in range(max(state["first_seq"], 1), state["last_seq"] + 1)]
+    found = [answer.get("message") for answer in ask_all(client, "STREAM.MSG.GET." + stream, gets)]
     return state["last_seq"], {message["seq"]: message for message in found if message}
 
 
