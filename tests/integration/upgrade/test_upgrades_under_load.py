@@ -2,6 +2,7 @@
 import contextlib
 import json
 import os
+import statistics
 
 import pytest
 
@@ -106,8 +107,8 @@ class Stage:
         for one in servers:
             check_files(one, files[one])
             if times >= UPGRADES_FOR_MEMORY:
-                check_memory(resident[one][0::2])
-                check_memory(resident[one][1::2])
+                check_memory(resident[one][0::2], self.replicas)
+                check_memory(resident[one][1::2], self.replicas)
 
 
 def identities(server):
@@ -136,16 +137,17 @@ def check_files(server, before):
     print(f"descriptors of {server}, outside and inside its store: {before}, then {after}")
 
 
-def check_memory(resident):
+def check_memory(resident, replicas):
     """Of one build. In the first third the streams fill.
 
-    A start reads the newest block of each stream and the Raft log, so memory rises and falls with these by some 10 MB.
-    What an upgrade leaks would raise the lowest values too.
+    A replica's start reads the newest block of each stream and the Raft log, so its memory rises and falls with these
+    by some 10 MB, and the median says nothing. What an upgrade leaks would raise the lowest values too.
     """
     third = len(resident) // 3
-    middle, last = min(resident[third:-third]), min(resident[-third:])
-    print(f"lowest resident KiB: {middle >> 10} in the middle third, {last >> 10} in the last")
-    assert last <= middle + MEMORY_SLACK, resident
+    for measure in [min] if replicas > 1 else [min, statistics.median]:
+        middle, last = measure(resident[third:-third]), measure(resident[-third:])
+        print(f"{measure.__name__} of resident KiB: {middle // 1024} in the middle third, {last // 1024} in the last")
+        assert last <= middle + MEMORY_SLACK, resident
 
 
 @pytest.fixture
