@@ -62,7 +62,7 @@ def write(root: pathlib.Path, run: dict[str, Any]) -> None:
         headlines += [[figure.scenario.name, figure.label, *figure.values[:2][::-1 if comparison.ours_first else 1]]
                       for figure in figures if figure.primary and figure.scenario.headline]
         commands = filter(None, [comparison.running and comparison.running + " &", data["command_line"]])
-        blocks += [f"## {comparison.title}", textwrap.fill(comparison.text, 120),
+        blocks += [f"## {comparison.title}", textwrap.fill(comparison.text, 120, break_on_hyphens=False),
                    figure_table(comparison, figures), textwrap.indent("\n".join(commands), "    ")]
     for report in REPORTS:
         command, output = run[report.title]
@@ -70,7 +70,7 @@ def write(root: pathlib.Path, run: dict[str, Any]) -> None:
         if report.plot:
             files[f"docs/{report.plot}"] = run[report.plot]
             quoted = f"![{report.title}]({report.plot})\n\n{output}\n\n    {command}"
-        blocks += [f"## {report.title}", textwrap.fill(report.text, 120), quoted]
+        blocks += [f"## {report.title}", textwrap.fill(report.text, 120, break_on_hyphens=False), quoted]
     files |= {
         "docs/results.md": with_generated(root / "docs/results.md", blocks),
         "docs/results.svg": svg(f"Martlet relative to {reference}", charted),
