@@ -102,7 +102,7 @@ void UringLoop::Receive(Operation& op, int fd) {
   CHECK(buffers_.count() > 0);
   Start(op, kReceive, fd);
   // Most connections are quiet when they are armed: a try that finds nothing costs more than the
-  // poll that follows it anyway.
+  // poll that follows it anyway. Only single-shot receives can use that, see ArmReceive.
   ArmReceive(op, kManyBuffers | IORING_RECVSEND_POLL_FIRST);
 }
 
