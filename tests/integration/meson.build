@@ -270,3 +270,4 @@ subdir('tenants')
 subdir('tls')
 subdir('unix_socket')
 subdir('upgrade')  # after storage too
+subdir('releases')
