@@ -1,4 +1,4 @@
-"""The library as its users get it: installed, found by pkg-config, and used by example.cpp."""
+"""The library as its users get it: installed, found by pkg-config, used by example.cpp, and of one version."""
 import os
 import pathlib
 import re
@@ -6,6 +6,8 @@ import shlex
 import subprocess
 
 import pytest
+
+from binary_interface import ROOT, soname
 
 
 def output(*command, **variables):
@@ -52,3 +54,38 @@ def test_headers_need_only_each_other_and_the_standard_library(tree):
     for header in headers:
         for name in re.findall(r"#include (\S+)", header.read_text()):
             assert re.fullmatch(r"<(\w+|martlet/\w+\.h)>", name), f"{header.name} includes {name}"
+
+
+@pytest.fixture(scope="module")
+def version():
+    return re.search(r"\bversion: '(\d+\.\d+\.\d+)'", (ROOT / "meson.build").read_text())[1]
+
+
+@pytest.fixture(scope="module")
+def debian(tmp_path_factory):
+    """The folder from which tools/package builds."""
+    folder = tmp_path_factory.mktemp("source")
+    output(ROOT / "tools/packaging/make-debian", folder)
+    return folder / "debian"
+
+
+def test_versions_agree(tree, debian, version):
+    def first(pattern, path):
+        return re.search(pattern, path.read_text(), re.MULTILINE)[1]
+
+    found = {"version.h": first(r'kVersion\[\] = "(.*)"', find(tree, "version.h")),
+             "SONAME": soname(find(tree, "libmartlet.so")).removeprefix("libmartlet.so."),
+             "pkg-config": first(r"^Version: (.*)", find(tree, "martlet.pc")),
+             "package version": first(r"^martlet \(([^+)]*)", debian / "changelog"),
+             "package name": first(r"^Package: libmartlet(\d.*)", debian / "control"),
+             "dependency of libmartlet-dev": first(r"^Depends: libmartlet(\S*)", debian / "control"),
+             "CHANGELOG.md": first(r"^## (\S*)", ROOT / "CHANGELOG.md")}
+    assert found == dict.fromkeys(found, version)
+
+
+def test_library_package_leaves_room_for_other_versions(tree, debian, version):
+    patterns = (debian / f"libmartlet{version}.install").read_text().split()
+    # By name, because this build's prefix is not that of the packages.
+    files = [path.name for pattern in patterns for path in tree.rglob(pathlib.Path(pattern).name)]
+    assert files == [f"libmartlet.so.{version}"]
+    assert not re.search(r"^(Breaks|Conflicts|Replaces):.*libmartlet", (debian / "control").read_text(), re.MULTILINE)
