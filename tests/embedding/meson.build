@@ -7,7 +7,7 @@ test('embedding', executable('embedding_test',
   link_with: martlet_lib,
   dependencies: [tests_precompiled_dep, gtest_dep, gmock_dep, threads_dep],
   override_options: test_options),
-  suite: 'integration', protocol: 'gtest', timeout: 300)
+  suite: 'integration', protocol: 'gtest')
 
 # For clang-tidy and editors; the test below builds it as a user would.
 executable('embedding-example', 'example.cpp',
@@ -18,9 +18,13 @@ if get_option('b_sanitize') == 'none'
   test('embedding-installed', python3,
     args: pytest + [files('test_installed.py')],
     depends: [martlet_lib, generated_pages] + (get_option('companion') ? [martlet_cli] : []),
-    suite: 'integration', timeout: 300)
+    suite: 'integration')
+  test('embedding-binary-interface', python3,
+    args: pytest + [files('test_binary_interface.py')], depends: martlet_lib, suite: 'integration')
 endif
 
-test('embedding-e3d9b6d', executable('program-e3d9b6d', 'program_e3d9b6d.cpp',
-  include_directories: public_inc, link_with: martlet_lib, override_options: test_options),
-  suite: 'integration', timeout: 300)
+foreach release : ['f2f6d95', 'e3d9b6d', '6ab6e6f']
+  test('embedding-' + release, executable('program-' + release, 'program_' + release + '.cpp',
+    include_directories: public_inc, link_with: martlet_lib, override_options: test_options),
+    suite: 'integration')
+endforeach
