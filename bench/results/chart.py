@@ -26,7 +26,8 @@ def svg(title: str, figures: list[Figure]) -> str:
         return LEFT + (RIGHT - LEFT) * min(1, max(0, (math.log2(ratio) - first) / (last - first)))
 
     parts = [box(0, WIDTH, 0, bottom + 34, "#ffffff"), text(16, 28, title, 17),
-             text(16, 48, "Right of 1x is better. Logarithmic scale; lines are 95 % confidence intervals.", 12, MUTED)]
+             text(16, 48, "Right of 1x is better. Logarithmic scale; lines are 95 % confidence intervals. "
+                  "A bar without a line has too few rounds for one.", 12, MUTED)]
     for power in range(first, last + 1):
         at = x(2.0 ** power)
         parts += [box(at - 0.5, at + 0.5, TOP, bottom - TOP, GRID if power else INK),
@@ -34,15 +35,12 @@ def svg(title: str, figures: list[Figure]) -> str:
     for row, figure in enumerate(figures):
         y = TOP + ROW * row
         parts += [text(16, y + 15, figure.scenario.name), text(16, y + 29, figure.label, 11, MUTED)]
-        colour, verdict = UNCLEAR, "no clear result"
         if figure.gain:
             low, estimate, high = figure.gain
-            if low > 1:
-                colour, verdict = BETTER, f"{estimate:.1f}x better"
-            elif high < 1:
-                colour, verdict = WORSE, f"{1 / estimate:.1f}x worse"
-            parts += [box(x(1), x(estimate), y + 8, 20, colour), box(x(low), x(high), y + 17, 2, INK)]
-        parts.append(text(WIDTH - 16, y + 22, verdict, anchor="end"))
+            parts.append(box(x(1), x(estimate), y + 8, 20, {1: BETTER, 0: UNCLEAR, -1: WORSE}[figure.direction]))
+            if low < high:
+                parts.append(box(x(low), x(high), y + 17, 2, INK))
+        parts.append(text(WIDTH - 16, y + 22, figure.outcome, anchor="end"))
     opening = (f'<svg xmlns="http://www.w3.org/2000/svg" width="{WIDTH}" height="{bottom + 34}" '
                f'viewBox="0 0 {WIDTH} {bottom + 34}" font-family="sans-serif">')
     return "\n".join([opening, *parts, "</svg>\n"])

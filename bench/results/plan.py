@@ -25,6 +25,15 @@ class Comparison:
 
 
 @dataclass(frozen=True)
+class Highlight:
+    """A row of a report that the chart and the README show. Its cells are Martlet, nats-server and their ratio."""
+    row: str
+    scenario: str
+    label: str
+    higher_is_better: bool
+
+
+@dataclass(frozen=True)
 class Report:
     """The output of another program, quoted as it is."""
     title: str
@@ -32,6 +41,7 @@ class Report:
     command: str
     count: int = 0
     plot: str = ""  # an SVG file that it writes, for docs/
+    highlights: tuple[Highlight, ...] = ()
 
 
 ROUND_TRIP = ("*_p50_us", "*_p99_us", "server_cpu_*")
@@ -95,7 +105,7 @@ COMPARISONS = [
                "the sync latency of the disk.",
                {"nats-server": "nats-server -js -sd store-n", "Martlet": MARTLET_JS}, [
         Scenario("Stream publish, 500 in flight", "js pub async --msgs {count}", count=50_000, headline=True),
-        Scenario("Stream publish, one at a time", "js pub sync {time}"),
+        Scenario("Stream publish, one at a time", "js pub sync {time}", headline=True),
         Scenario("Stream fetch with acks", "js fetch --msgs {count}", count=50_000),
         Scenario("Key/value get, 16 clients", "kv get --clients 16 --msgs {count}", count=20_000),
     ]),
@@ -140,9 +150,16 @@ REPORTS = [
            "publisher to another stream, in milliseconds. Martlet syncs, nats-server does not. One run.",
            f"bench/streams/stream_scale.py {BOTH} --messages {{count}}", count=1_000_000),
     Report("Replicas", "Three servers share the machine with their client, so rates say less than CPU times. Martlet "
-           "syncs on a majority, nats-server does not sync. Messages have 128 bytes. Medians of three rounds; for idle "
-           "streams one round.",
-           "bench/streams/stream_replicas.py --server martlet-server"),
+           "syncs on a majority, nats-server does not sync. Messages have 128 bytes. Medians of three rounds. The "
+           "ratio is the median of Martlet over nats-server in each round, not the quotient of the two columns.",
+           "bench/streams/stream_replicas.py --server martlet-server", highlights=(
+        Highlight("publish, 500 in flight: rate", "Three replicas, 500 in flight", "messages per second", True),
+        Highlight("publish, 500 in flight: CPU of all servers", "Three replicas, 500 in flight",
+                  "CPU of all servers per message", False),
+        Highlight("publish, one at a time: rate", "Three replicas, one at a time", "messages per second", True),
+        Highlight("publish, one at a time: CPU of all servers", "Three replicas, one at a time",
+                  "CPU of all servers per message", False),
+    )),
     Report("Accounts", "Server CPU time and memory. Messages have 128 bytes, and 1,000 are in flight. Each account "
            "imports a stream and a service, and has one connection. Medians of three rounds; for 10,000 accounts one "
            "run. The ratio is Martlet over nats-server.", f"/usr/bin/python3 bench/tenants/tenant_bench.py {BOTH}"),

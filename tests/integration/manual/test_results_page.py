@@ -1,10 +1,14 @@
 """bench/results shows a loss as a loss, and replaces only the generated part of a page."""
 import importlib
+from collections.abc import Callable
+from types import ModuleType
 from xml.etree import ElementTree
 
 import pytest
 
 from tutorial_shell import ROOT
+
+Importer = Callable[[str], ModuleType]
 
 
 @pytest.fixture
@@ -40,6 +44,39 @@ def test_martlet_as_the_baseline_is_divided_by_each_other_server(results, higher
     assert picked[0].gain == gain
     assert results("pages").figure_table(comparison, picked).endswith(
         "| row | figure | 10 µs | 40 µs<br>0.25 (0.20-0.33) | 8 µs<br>no ratio |")
+
+
+@pytest.mark.parametrize(("higher_is_better", "cells", "shown"), [
+    (True, "284/s | 1,309/s | 0.25", ["1,310", "284", "4.0x worse"]),
+    (False, "12.5 µs | 1032 µs | 0.25", ["1,030 µs", "12.5 µs", "4.0x better"]),
+    (False, "2 s | 1 s | 2.00", ["1 s", "2 s", "2.0x worse"]),
+    (True, "1 s | 1 s | 1.00", ["1 s", "1 s", "no clear result"]),
+    (False, "0 s | 1 s | 0.00", ["1 s", "0 s", "no clear result"]),
+])
+def test_row_of_a_report_shows_the_direction(results: Importer, higher_is_better: bool, cells: str,
+                                             shown: list[str]) -> None:
+    plan = results("plan")
+    report = plan.Report("", "", "", highlights=(plan.Highlight("row", "name", "label", higher_is_better),))
+    picked = results("figures").pick_highlights(report, f"| a | b | c | d |\n|---|---|---|---|\n| row | {cells} |")
+    assert results("pages").headline(picked[0]) == ["name", "label", *shown]
+    assert shown[-1] in ElementTree.fromstring(results("chart").svg("", picked)).itertext()
+
+
+def test_missing_row_of_a_report_is_an_error(results: Importer) -> None:
+    plan = results("plan")
+    report = plan.Report("Replicas", "", "", highlights=(plan.Highlight("rate", "", "", True),))
+    with pytest.raises(ValueError, match="Replicas: no row is named rate"):
+        results("figures").pick_highlights(report, "| other | 1 s | 1 s | 1.00 |")
+
+
+def test_readme_and_chart_show_the_published_replicas(results: Importer) -> None:
+    report = next(one for one in results("plan").REPORTS if one.title == "Replicas")
+    picked = results("figures").pick_highlights(report, (ROOT / "docs/results.md").read_text())
+    chart = "".join(ElementTree.parse(ROOT / "docs/results.svg").getroot().itertext()).replace("\n", "")
+    assert picked
+    for figure in picked:
+        assert " | ".join(results("pages").headline(figure)) in (ROOT / "README.md").read_text()
+        assert figure.scenario.name + figure.label + figure.outcome in chart
 
 
 @pytest.mark.parametrize("name", ["README.md", "docs/results.md"])
