@@ -1,17 +1,24 @@
 """Saves stores written by a release, for test_saved_stores.py.
 
-    PYTHONPATH=tests/integration python3 tests/integration/storage/save_store.py SERVER RELEASE
+    export PYTHONPATH=tests/integration:tests/integration/replication
+    python3 tests/integration/storage/save_store.py "$(tools/build-release RELEASE)" RELEASE
 
-Writes saved/RELEASE-stopped.tar.xz and saved/RELEASE-killed.tar.xz. Each has the directory `martlet` and
-`expected.json`, which records what that release answered. Every deadline is a century away.
+Writes those of saved/RELEASE-KIND-ENDING.tar.xz that do not exist yet. Each has the directory `martlet`, or one for
+each server of a cluster, and `expected.json`, which records what that release answered. Every deadline is a century
+away.
 """
 import argparse
+import contextlib
+import dataclasses
 import json
 import pathlib
 import shutil
+import signal
 import tarfile
+import tempfile
 
 from harness import Server, wait_for
+from replicated import Cluster
 from store_client import StoreClient
 
 SAVED = pathlib.Path(__file__).with_name("saved")
@@ -62,17 +69,82 @@ STREAMS = {
     "TTL": {"allow_msg_ttl": True, "subject_delete_marker_ttl": CENTURY},
     "ATOMIC": {"allow_atomic": True},
     "SCHEDULES": {"allow_msg_schedules": True},
-    "ASYNC": {"persist_mode": "async"},
+    "ASYNC": {"persist_mode": "async", "num_replicas": 1},
     "MEMORY": {"storage": "memory"},
     "PURGED": {},
     "SEALED": {},
     "DELETED": {},
 }
+MEMBERS = ("n1", "n2", "n3")
+# So many pending messages make a consumer's checkpoint long enough to be followed by changes.
+BACKLOG = 400
+KEY = 'key: "the key of the saved stores"'
 
 
-def config_for(user):
+@dataclasses.dataclass
+class Kind:
+    jetstream: str = ""  # settings for that block
+    endings: tuple = ("stopped", "killed")
+    backlog: bool = False
+    chunk_bytes: int = 0  # of an object store, if there is one
+    compression: str = "none"  # of the same
+    replicas: int = 1
+
+
+KINDS = {
+    "plain": Kind(chunk_bytes=500_000),
+    # A clean stop leaves neither changes nor journals.
+    "changes": Kind(endings=("killed",), backlog=True),
+    "journals": Kind("shards: 4", endings=("killed",), backlog=True),
+    "compressed": Kind(chunk_bytes=500_000, compression="s2"),
+    # Smaller chunks, because encrypted bytes do not shrink in an archive.
+    "chacha": Kind(KEY + ", cipher: chacha", chunk_bytes=30_000, compression="s2"),
+    "aes": Kind(KEY + ", cipher: aes, shards: 2", backlog=True),
+    "cluster": Kind(replicas=3),
+    "cluster-encrypted": Kind(KEY, endings=("killed",), replicas=3),
+}
+
+
+class Writer(StoreClient):
+    def __init__(self, port, user, replicas=1):
+        super().__init__(port, user)
+        self.replicas = replicas
+
+    def add_stream(self, name, **config):
+        return super().add_stream(name, **{"num_replicas": self.replicas, **config})
+
+
+def config_for(user, root, jetstream):
     """The global account has JetStream only where there are no others."""
-    return NO_ACCOUNTS if user == "global" else ACCOUNTS
+    return f'jetstream {{ store_dir: "{root}"\n{jetstream} }}' + (NO_ACCOUNTS if user == "global" else ACCOUNTS)
+
+
+@contextlib.contextmanager
+def cluster_in(root, command, jetstream):
+    each = [{"jetstream": f'store_dir: "{root / name}", shards: 1\n{jetstream}'} for name in MEMBERS]
+    cluster = Cluster(command, each, top=ACCOUNTS)
+    try:
+        yield cluster
+    except BaseException:
+        cluster.print_logs()
+        raise
+    finally:
+        cluster.stop()
+
+
+def lead_all_on(cluster, user, member):
+    """Only a leader answers reads, so this chooses the replicas that are read."""
+    cluster.app = cluster.client(user=user)
+    for name in cluster.app.api("STREAM.NAMES")["streams"] or []:
+        if member in cluster.peers(name):
+            cluster.lead_on(name, member)
+
+
+def settle(cluster, user):
+    """The port of a server that leads all streams. Leaders that were moved by request are not rebalanced."""
+    for member in cluster.members[:2]:
+        lead_all_on(cluster, user, member)
+    return member.port
 
 
 def write_small(client, text):
@@ -81,7 +153,7 @@ def write_small(client, text):
     client.put("LIMITS.own", text)
 
 
-def write_streams(client):
+def write_streams(client, kind):
     for name, config in STREAMS.items():
         client.add_stream(name, **config)
     for stream, name in (("INTEREST", "fast"), ("INTEREST", "slow"), ("QUEUE", "worker")):
@@ -96,14 +168,25 @@ def write_streams(client):
         client.add_consumer("LIMITS", name, ack_wait=CENTURY, **config)
     client.api("STREAM.PURGE.PURGED")
     client.api("STREAM.DELETE.DELETED")
-    client.api("STREAM.UPDATE.SEALED", name="SEALED", subjects=["SEALED.>"], sealed=True)
+    client.api("STREAM.UPDATE.SEALED", name="SEALED", subjects=["SEALED.>"], sealed=True, num_replicas=kind.replicas)
+    client.api("STREAM.MSG.DELETE.TTL", seq=5)
     client.add_stream("EMPTY", no_ack=True)
     client.add_stream("COUNTER", allow_msg_counter=True)
     client.add_stream("KV_b", subjects=["$KV.b.>"], max_msgs_per_subject=2, allow_rollup_hdrs=True, allow_direct=True)
-    # Three blocks: one that is compacted, one with a summary, and the last.
-    client.add_stream("OBJ_b", subjects=["$O.b.C.>", "$O.b.M.>"], allow_rollup_hdrs=True)
+    if kind.chunk_bytes:
+        write_object(client, kind)
+    if kind.backlog:
+        client.add_stream("BACKLOG")
+        client.add_consumer("BACKLOG", "slow", ack_wait=CENTURY)
+        for i in range(BACKLOG + 1):
+            client.put("BACKLOG.a", str(i))
+
+
+def write_object(client, kind):
+    """Chunks of 500 kB make three blocks: one that is compacted, one with a summary, and the last."""
+    client.add_stream("OBJ_b", subjects=["$O.b.C.>", "$O.b.M.>"], allow_rollup_hdrs=True, compression=kind.compression)
     for i in range(18):
-        client.put("$O.b.C.old" if 0 < i < 7 else "$O.b.C.new", chr(65 + i) * 500_000)
+        client.put("$O.b.C.old" if 0 < i < 7 else "$O.b.C.new", chr(65 + i) * kind.chunk_bytes)
     client.api("STREAM.PURGE.OBJ_b", filter="$O.b.C.old")
     client.put("$O.b.M.Zg==", '{"name":"f","bucket":"b","nuid":"new","chunks":12}', {"Nats-Rollup": "sub"})
 
@@ -122,13 +205,23 @@ def write_changes(client):
     client.request("ATOMIC.a", "1", {"Nats-Batch-Id": "b", "Nats-Batch-Sequence": 1})
     client.put("ATOMIC.a", "2", {"Nats-Batch-Id": "b", "Nats-Batch-Sequence": 2, "Nats-Batch-Commit": 1})
     client.put("LIMITS.1", "\0\r\n")
-    client.api("STREAM.MSG.DELETE.LIMITS", seq=9)
+    client.api("STREAM.MSG.DELETE.LIMITS", seq=9, no_erase=True)  # an erasure would empty the journal
     wait_for(lambda: (client.count("MIRROR"), client.count("SOURCES")) == (13, 17), "the copies")
     client.request(client.pull("LIMITS", "explicit").reply, "-NAK")
     for stream, name in (("LIMITS", "explicit"), ("LIMITS", "all"), ("LIMITS", "each"), ("LIMITS", "filters"),
                          ("INTEREST", "fast"), ("INTEREST", "slow"), ("QUEUE", "worker")):
         client.pull(stream, name)
         client.request(client.pull(stream, name).reply, "+ACK")
+
+
+def deliver_backlog(client):
+    """Returns the ack subjects of the messages that stay pending."""
+    replies = [client.pull("BACKLOG", "slow", batch=BACKLOG).reply]
+    replies += [client.receive().reply for _ in range(BACKLOG - 1)]
+    acked = replies[::40]
+    for reply in acked:
+        client.request(reply, "+ACK")
+    return [reply for reply in replies if reply not in acked]
 
 
 def next_deliveries(port, user, contents):
@@ -156,43 +249,104 @@ def anonymous(entry):
     return entry
 
 
-def save(program, release, ending):
-    with Server([program], ["-js", "-sd", "{dir}"], config=NO_ACCOUNTS) as server:
-        root = pathlib.Path(server.dir)
+def blocks_in(root):
+    return {str(path.relative_to(root)): path.read_bytes() for path in root.glob("**/streams/*/*.log")}
 
-        def restart(user):
-            server.end()
-            server.configure(config_for(user))
-            server.start()
-            return StoreClient(server.port, user)
 
-        contents, deliveries = {}, {}
-        for user in ("global", "b"):
-            with restart(user) as client:
-                write_small(client, user)
-                contents[user] = client.contents()
-        with restart("a") as client:
-            write_streams(client)
-        with restart("a") as client:
-            synced = {str(path.relative_to(root)): path.stat().st_size for path in root.glob("martlet/**/*.log")}
+def synced_bytes(before, root):
+    """The sizes that the blocks had at the last clean stop, which is all that a power cut has to leave."""
+    rewritten = [name for name, data in blocks_in(root).items() if not data.startswith(before.get(name, b""))]
+    assert not rewritten, f"compacted before the kill; run this again when the machine is less busy: {rewritten}"
+    return {name: len(data) for name, data in before.items()}
+
+
+def end(servers, ending="stopped"):
+    """All at once, so that none reacts to the end of another."""
+    for server in servers:
+        server.signal(signal.SIGKILL if ending == "killed" else signal.SIGTERM)
+    for server in servers:
+        assert server.wait() == (-signal.SIGKILL if ending == "killed" else 0), server.log()
+
+
+def write_single(program, kind, ending, root, copy):
+    """Leaves the store in `copy`, and returns what is expected of it."""
+    @contextlib.contextmanager
+    def running(user, how="stopped"):
+        with Server([program], config=config_for(user, root, kind.jetstream)) as server:
+            with Writer(server.port, user) as client:
+                yield server, client
+            end([server], how)
+
+    contents, deliveries = {}, {}
+    for user in ("global", "b"):
+        with running(user) as (_, client):
+            write_small(client, user)
+            contents[user] = client.contents()
+    with running("a") as (_, client):
+        write_streams(client, kind)
+        if kind.compression == "s2":
+            wait_for(lambda: max(map(len, blocks_in(root).values())) < kind.chunk_bytes, "compressed blocks")
+    before = blocks_in(root)
+    with running("a", ending) as (_, client):
+        write_changes(client)
+        pending = deliver_backlog(client) if kind.backlog else []
+        contents["a"] = client.contents()
+    shutil.copytree(root, copy)
+    for user in USERS:
+        with running(user) as (server, _):
+            deliveries[user] = next_deliveries(server.port, user, contents[user])
+    return {"contents": contents, "deliveries": deliveries, "pending": pending,
+            "synced_bytes": synced_bytes(before, copy)}
+
+
+def write_cluster(program, kind, ending, root, copy):
+    """Like write_single()."""
+    contents = {}
+    with cluster_in(root, [program], kind.jetstream) as cluster:
+        port = cluster.meta_leader().port
+        with Writer(port, "b", kind.replicas) as client:
+            write_small(client, "b")
+            contents["b"] = client.contents()
+        with Writer(port, "a", kind.replicas) as client:
+            write_streams(client, kind)
+            wait_for(lambda: (client.count("MIRROR"), client.count("SOURCES")) == (12, 16), "the copies")
+        end(cluster.members)
+        before = blocks_in(root)
+        cluster.revive()
+        with Writer(settle(cluster, "a"), "a", kind.replicas) as client:
             write_changes(client)
             contents["a"] = client.contents()
-        server.kill() if ending == "killed" else server.end()
-        shutil.copytree(root / "martlet", root / "copy")
-        for user in USERS:
-            with restart(user):
-                deliveries[user] = next_deliveries(server.port, user, contents[user])
-        expected = {"contents": contents, "deliveries": deliveries, "synced_bytes": synced}
-        (root / "expected.json").write_text(json.dumps(expected, indent=1))
-        with tarfile.open(SAVED / f"{release}-{ending}.tar.xz", "w:xz") as archive:
-            archive.add(root / "copy", "martlet", filter=anonymous)
-            archive.add(root / "expected.json", "expected.json", filter=anonymous)
+        end(cluster.members, ending)
+        shutil.copytree(root, copy)
+        cluster.revive()
+        deliveries = {user: next_deliveries(settle(cluster, user), user, saved) for user, saved in contents.items()}
+    return {"contents": contents, "deliveries": deliveries, "synced_bytes": synced_bytes(before, copy)}
+
+
+def save(program, kind, ending, path):
+    with tempfile.TemporaryDirectory(prefix="martlet-test-") as folder:
+        root, copy, packed = (pathlib.Path(folder, name) for name in ("store", "copy", "archive"))
+        expected = (write_cluster if kind.replicas > 1 else write_single)(program, kind, ending, root, copy)
+        (copy / "expected.json").write_text(json.dumps(expected | {"jetstream": kind.jetstream}, indent=1))
+        with tarfile.open(packed, "w:xz") as archive:
+            for entry in sorted(copy.iterdir()):
+                archive.add(entry, entry.name, filter=anonymous)
+        shutil.move(packed, path)
+        formats = {file.read_text().strip() for file in copy.glob("**/format")}
+        print(f"{path.name}: format {', '.join(formats)}, {path.stat().st_size} bytes")
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
+    parser.add_argument("server", help="the martlet-server of the release")
+    parser.add_argument("release", help="its commit, as in tools/releases.txt")
+    arguments = parser.parse_args()
+    for name, kind in KINDS.items():
+        for ending in kind.endings:
+            path = SAVED / f"{arguments.release}-{name}-{ending}.tar.xz"
+            if not path.exists():
+                save(arguments.server, kind, ending, path)
 
 
 if __name__ == "__main__":
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
-    parser.add_argument("server", help="the martlet-server of the release")
-    parser.add_argument("release", help="its name")
-    arguments = parser.parse_args()
-    for how in ("stopped", "killed"):
-        save(arguments.server, arguments.release, how)
+    main()

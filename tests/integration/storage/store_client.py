@@ -7,13 +7,16 @@ from harness import Client
 
 Message = collections.namedtuple("Message", "subject reply headers body")
 
-# These depend on the time, the version or the connected clients, not on the store.
-VOLATILE = {"ts", "last_active", "pause_remaining", "push_bound", "num_waiting", "_nats.ver", "_nats.level"}
+# These depend on the time, the version, the leader or the connected clients, not on the store.
+VOLATILE = {"ts", "last_active", "pause_remaining", "push_bound", "num_waiting", "pinned_client_id", "pinned_ts",
+            "cluster", "_nats.ver", "_nats.level"}
 
 
 def stable(value):
     if isinstance(value, dict):
         return {key: stable(item) for key, item in value.items() if key not in VOLATILE}
+    if isinstance(value, list):
+        return [stable(item) for item in value]
     return value
 
 

@@ -1,15 +1,59 @@
 """Stores written by earlier releases open whole and go on working. save_store.py makes the archives."""
+import base64
 import json
 import os
+import pathlib
+import re
+import shutil
 import subprocess
 
 import pytest
 
-from harness import wait_for
-from save_store import SAVED, USERS, config_for, next_deliveries
-from store_client import StoreClient
+from harness import expect_delivery, wait_for
+from save_store import BACKLOG, MEMBERS, SAVED, USERS, cluster_in, config_for, end, lead_all_on, next_deliveries
+from store_client import StoreClient, stable
 
-RELEASES = ["e3d9b6d"]
+FORMATS = {
+    "e3d9b6d-stopped": 1,
+    "e3d9b6d-killed": 1,
+    "6ab6e6f-plain-stopped": 1,
+    "6ab6e6f-plain-killed": 1,
+    "6ab6e6f-changes-killed": 2,
+    "6ab6e6f-journals-killed": 3,
+    "6ab6e6f-compressed-stopped": 4,
+    "6ab6e6f-compressed-killed": 4,
+    "6ab6e6f-chacha-stopped": 4,
+    "6ab6e6f-chacha-killed": 4,
+    "6ab6e6f-aes-stopped": 4,
+    "6ab6e6f-aes-killed": 4,
+    "6ab6e6f-cluster-stopped": 5,
+    "6ab6e6f-cluster-killed": 5,
+    "6ab6e6f-cluster-encrypted-killed": 5,
+}
+# These killed stores are also opened as a power cut would have left them.
+POWER_CUTS = re.compile(r"(e3d9b6d|journals|chacha|cluster.*)-killed")
+WITHOUT_JETSTREAM = {"f2f6d95"}
+
+
+def cases(clustered):
+    names = [name for name in FORMATS if ("cluster" in name) == clustered]
+    return pytest.mark.parametrize(("name", "power_cut"), [
+        *(pytest.param(name, False, id=name) for name in names),
+        *(pytest.param(name, True, id=name.replace("killed", "power-cut"))
+          for name in filter(POWER_CUTS.search, names))])
+
+
+def unpack(name, root, power_cut=False):
+    """Returns what the release that wrote the store has answered."""
+    subprocess.run(["tar", "-xmf", SAVED / f"{name}.tar.xz", "-C", root], check=True)
+    for store in MEMBERS if "cluster" in name else ["."]:
+        path = root / store / "martlet/format"
+        assert (int(path.read_text()) if path.exists() else 1) == FORMATS[name]
+    expected = {"jetstream": "", "pending": []} | stable(json.loads((root / "expected.json").read_text()))
+    if power_cut:  # only the journal or the Raft log has the last changes
+        for path in root.glob("**/streams/*/*.log"):
+            os.truncate(path, expected["synced_bytes"].get(str(path.relative_to(root)), 0))
+    return expected
 
 
 def known_fields(actual, expected):
@@ -21,36 +65,119 @@ def known_fields(actual, expected):
     return actual
 
 
-@pytest.mark.parametrize("ending", ["stopped", "killed", "power-cut"])
-@pytest.mark.parametrize("release", RELEASES)
-def test_saved_store(server, tmp_path, release, ending):
-    archive = SAVED / f"{release}-{'stopped' if ending == 'stopped' else 'killed'}.tar.xz"
-    subprocess.run(["tar", "-xmf", archive, "-C", tmp_path], check=True)
-    expected = json.loads((tmp_path / "expected.json").read_text())
-    if ending == "power-cut":  # only the journal has the last changes
-        for path in tmp_path.glob("martlet/**/*.log"):
-            os.truncate(path, expected["synced_bytes"].get(str(path.relative_to(tmp_path)), 0))
+def expect_same(found, saved, what):
+    """Both are dictionaries."""
+    wrong = sorted(key for key in found.keys() | saved.keys() if found.get(key) != saved.get(key))
+    expect_delivery(not wrong, f"{what}: {len(wrong)} differ: " + "; ".join(
+        f"{key} is {found.get(key)}, not {saved.get(key)}" for key in wrong[:3]))
 
-    for user in USERS:
-        one = server("-js", "-sd", tmp_path, config=config_for(user))
-        with StoreClient(one.port, user) as client:
-            contents, saved = client.contents(), expected["contents"][user]
-        assert contents.keys() == saved.keys()
-        for name in saved:
-            assert known_fields(contents[name], saved[name]) == saved[name], name
-        assert next_deliveries(one.port, user, saved) == expected["deliveries"][user]
-        one.end()
-        assert ("replayed" in one.log()) == (ending != "stopped" and user == USERS[0])
+
+def check_contents(port, user, saved):
+    with StoreClient(port, user) as client:
+        contents = client.contents()
+    expect_delivery(contents.keys() == saved.keys(), f"{user} has the streams {sorted(contents)}, not {sorted(saved)}")
+    contents = known_fields(contents, saved)
+    for name in saved:
+        for part, key in (("messages", "seq"), ("consumers", "name")):
+            expect_same(*({one[key]: one for one in side[name][part]} for side in (contents, saved)), f"{name} {part}")
+    for name in saved:
+        assert contents[name] == saved[name], name
+
+
+def check_deliveries(port, user, expected):
+    expect_same(next_deliveries(port, user, expected["contents"][user]), expected["deliveries"][user], "deliveries")
+
+
+def check_pending(port, replies):
+    """A consumer's info only counts its pending messages. Acknowledging them shows that they are the same ones."""
+    with StoreClient(port, "a") as client:
+        for reply in replies:
+            client.publish(reply, "+ACK")
+        for _ in replies:
+            client.receive()
+        info = client.api("CONSUMER.INFO.BACKLOG.slow")
+    expect_delivery(info["ack_floor"]["stream_seq"] == BACKLOG, f"other messages are pending: {info}")
+
+
+def check_bucket(client):
+    """Reads by key, which needs the index of subjects, and writes on condition of a revision."""
+    last = [client.api("STREAM.MSG.GET.KV_b", last_by_subj=f"$KV.b.{key}")["message"] for key in range(3)]
+    found = [(one["seq"], base64.b64decode(one.get("data", ""))) for one in last]
+    expect_delivery(found == [(10, b""), (11, b""), (9, b"8")], f"the keys have {last}")
+    assert client.put("$KV.b.2", "new", {"Nats-Expected-Last-Subject-Sequence": 9})["seq"] == 12
+
+
+def write_more(port):
+    """Returns the contents afterwards."""
+    with StoreClient(port, "a") as client:
+        check_bucket(client)
+        ack = client.put("LIMITS.1", "again", {"Nats-Msg-Id": 1})
+        expect_delivery(ack == {"stream": "LIMITS", "seq": 2, "duplicate": True}, f"a duplicate got {ack}")
+        assert client.put("COUNTER.n", "", {"Nats-Incr": "+1"})["val"] == "43"
+        assert [client.put(name + ".1", "new")["seq"] for name in ("LIMITS", "PURGED", "RING")] == [14, 13, 1012]
+        wait_for(lambda: client.count("MIRROR") >= 14 and client.count("SOURCES") >= 18, "one more copy in each")
+        expect_delivery((client.count("MIRROR"), client.count("SOURCES")) == (14, 18), "a message was copied twice")
+        client.add_stream("NEW")
+        assert client.put("NEW.a", "new")["seq"] == 1
+        return client.contents()
+
+
+def test_each_release_has_saved_stores():
+    assert {path.name for path in SAVED.iterdir()} == {name + ".tar.xz" for name in FORMATS}
+    listed = (pathlib.Path(__file__).parents[3] / "tools/releases.txt").read_text()
+    assert set(re.findall(r"(?m)^\w+", listed)) - WITHOUT_JETSTREAM == {name.split("-")[0] for name in FORMATS}
+
+
+@cases(clustered=False)
+def test_saved_store(server, tmp_path, name, power_cut):
+    expected = unpack(name, tmp_path, power_cut)
+    for users in (USERS[:1], USERS[1:]):
+        one = server(config=config_for(users[0], tmp_path, expected["jetstream"]))
+        for user in users:
+            check_contents(one.port, user, expected["contents"][user])
+            check_deliveries(one.port, user, expected)
+        end([one])
+        assert ("replayed" in one.log()) == ("killed" in name and USERS[0] in users)
         assert "[ERR]" not in one.log()
 
     one.start()
-    with StoreClient(one.port, "a") as client:
-        assert client.put("LIMITS.1", "again", {"Nats-Msg-Id": 1}) == {"stream": "LIMITS", "seq": 2, "duplicate": True}
-        assert client.put("COUNTER.n", "", {"Nats-Incr": "+1"})["val"] == "43"
-        assert [client.put(name + ".1", "new")["seq"] for name in ("LIMITS", "PURGED", "RING")] == [14, 13, 1012]
-        wait_for(lambda: (client.count("MIRROR"), client.count("SOURCES")) == (14, 18), "one more copy in each")
-        contents = client.contents()
+    if expected["pending"]:
+        check_pending(one.port, expected["pending"])
+    contents = write_more(one.port)
     one.kill()
     one.start()
-    with StoreClient(one.port, "a") as client:
-        assert client.contents() == contents
+    check_contents(one.port, "a", contents)
+
+
+@pytest.mark.parametrize("name", [name for name in FORMATS if "journals" in name])
+def test_the_journals_of_further_shards_are_needed(server, tmp_path, name):
+    """The log does not say which journals were replayed."""
+    expected = unpack(name, tmp_path, power_cut=True)
+    for journal in tmp_path.glob("martlet/journal/shard-*"):
+        shutil.rmtree(journal)
+    with StoreClient(server(config=config_for("a", tmp_path, expected["jetstream"])).port, "a") as client:
+        assert any(client.count(stream) < len(saved["messages"]) for stream, saved in expected["contents"]["a"].items())
+
+
+@pytest.mark.parametrize("name", [name for name in FORMATS if name.endswith("cluster-killed")])
+def test_the_raft_log_of_a_killed_cluster_is_needed(tmp_path, name):
+    """No replica of the bucket has a checkpoint that covers its writes, each of which was an entry of the log."""
+    writes = unpack(name, tmp_path)["contents"]["a"]["KV_b"]["state"]["last_seq"]
+    texts = [path.read_bytes() for path in tmp_path.glob("*/martlet/streams/*/stream.[ab]")]
+    assert max(int(re.search(rb'"index":(\d+)', text)[1]) for text in texts if b'"KV_b"' in text) < writes
+
+
+@cases(clustered=True)
+def test_saved_cluster(server_command, tmp_path, name, power_cut):
+    expected = unpack(name, tmp_path, power_cut)
+    with cluster_in(tmp_path, server_command, expected["jetstream"]) as cluster:
+        for user, saved in expected["contents"].items():
+            # Each leader is then moved at least once before it is read, which exempts it from rebalancing.
+            lead_all_on(cluster, user, cluster.members[-1])
+            for member in cluster.members:
+                lead_all_on(cluster, user, member)
+                check_contents(member.port, user, saved)
+            check_deliveries(member.port, user, expected)
+        contents = write_more(member.port)
+        lead_all_on(cluster, "a", cluster.members[0])
+        check_contents(cluster.members[0].port, "a", contents)
