@@ -1,9 +1,10 @@
 """Clients that use a stream during an upgrade. They never reconnect and never repeat a request."""
 import contextlib
 import itertools
+import sys
 import threading
 
-from harness import PATIENCE_SECONDS, expect_delivery, wait_for
+from harness import PATIENCE_SECONDS, WrongDelivery, expect_delivery, wait_for
 
 
 @contextlib.contextmanager
@@ -32,8 +33,9 @@ def repeated(step):
     finally:
         done.set()
         thread.join()
-    if failures:
-        raise failures[0]
+        # Also if the block has failed: its timeout must not hide the wrong delivery that stopped the thread.
+        if failures and not isinstance(sys.exception(), WrongDelivery):
+            raise failures[0]
 
 
 class Writer:
