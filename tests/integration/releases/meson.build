@@ -1,0 +1,18 @@
+# Against the earlier release that tools/test names in MARTLET_OTHER_SERVER.
+if is_variable('martlet_server') and sanitizer == 'none'
+  release_programs = {
+    'single-server': ['test_release_changes.py', 'single_server'],
+    'clients': ['test_release_clients.py', has_replication ? 'test' : 'single_server'],
+  }
+  if has_replication
+    foreach change : ['upgrade-restart', 'upgrade-in_place', 'downgrade-restart', 'downgrade-in_place']
+      release_programs += {'cluster-' + change.replace('_', '-'): ['test_release_changes.py', 'cluster and ' + change]}
+    endforeach
+  endif
+  foreach backend : ['io_uring', 'epoll']
+    foreach name, program : release_programs
+      test('releases-' + name + '-' + backend, python3,
+        args: pytest + ['--backends', backend, '-k', program[1], files(program[0])], suite: 'releases')
+    endforeach
+  endforeach
+endif
