@@ -234,7 +234,7 @@ TEST(CommandLine, HelpAndVersionAreFlagsOrWords) {
                                      {"-c", "x", "-v"}}) {
     EXPECT_EQ(Exit(arguments).out, VersionText()) << Join(arguments);
   }
-  EXPECT_EQ(VersionText().find("nats-server: v2.15.4\nmartlet-server: v0.1.0"), 0u);
+  EXPECT_EQ(VersionText().find("nats-server: v2.15.4\nmartlet-server: v0.2.0"), 0u);
 }
 
 TEST(CommandLine, OtherWordsAreRefused) {
