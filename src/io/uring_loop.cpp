@@ -211,10 +211,15 @@ void UringLoop::SubmitAndWait(int64_t timeout_ns) {
   // What a budget left over comes first: more from the kernel would only stand behind it.
   if (reapable_ > 0) return ring_.SubmitIfAny();
   const bool idle = starved_.first == nullptr && cancelled_.empty();
+  const bool was_announced = ring_.HasCompletions();
   ring_.SubmitAndWait(idle ? timeout_ns : 0, was_full_ ? Batching{} : batching_);
   // Not more than these: a wake-up that arrives while handlers run must still be there at the
   // next call, or the message it announces could be slept over.
   reapable_ = ring_.ready();
+  // The kernel queues task work first and sets its flag afterwards. If the work runs in between,
+  // the flag stays set until there is more, and Poll() would be true with nothing to take.
+  if (reapable_ == 0 && was_announced && ring_.HasCompletions()) [[unlikely]]
+    WakeByEvent(wake_fd_.get());
 }
 
 bool UringLoop::Poll() {

@@ -165,7 +165,8 @@ void ShardHandover::ReleaseHeld() {
 // It is asked again and again, because records of other shards may bring new connections or end
 // some.
 bool ShardHandover::Freeze() {
-  if (is_frozen_ && shard_.loop().Poll()) return false;
+  const bool is_late = shard_.now_ms() >= began_ms_ + kFlushMs;
+  if (is_frozen_ && !is_late && shard_.loop().Poll()) return false;
   is_frozen_ = true;
   if (shard_.streams_ != nullptr) shard_.streams_->handover().Freeze();
   bool is_still = true;
@@ -181,7 +182,7 @@ bool ShardHandover::Freeze() {
   if (!all_stay) {
     for (Connection* const connection : Leaving()) connection->Abort();
   }
-  if (shard_.now_ms() >= began_ms_ + kFlushMs) return is_still;
+  if (is_late) return is_still;
   const session::ShardContext& context = shard_.context_;
   return is_still && all_stay && !shard_.admission_.is_listening() && !context.outbox.blocked() &&
          context.touched.empty() && context.services_at_work.empty() &&

@@ -3,7 +3,11 @@
 
 #include <atomic>
 #include <sys/eventfd.h>
+#include <sys/mman.h>
 #include <thread>
+#include <unistd.h>
+
+#include <liburing.h>
 
 #include "loop_fixture.h"
 
@@ -51,6 +55,24 @@ TEST_P(WakeTest, DoesNotWaitWhenAnAnswerIsThere) {
   EXPECT_LT(TimeOf(kLongerNs), kPatience);
   loop->RunCompletions();
   EXPECT_TRUE(receive.ended);
+}
+
+// What a waker leaves behind if it is preempted between queueing its work and announcing it.
+TEST_P(WakeTest, PollRecoversFromAStaleTaskWorkFlag) {
+  OPEN_LOOP_OR_SKIP();
+  const int ring_fd = loop->waker().ring_fd;
+  if (ring_fd < 0) GTEST_SKIP() << "no other thread can reach a ring of this loop";
+  Settle();
+  io_uring_params layout = {};
+  ASSERT_EQ(::close(io_uring_setup(1, &layout)), 0);
+  const size_t bytes = layout.sq_off.flags + sizeof(unsigned);
+  void* const ring = ::mmap(nullptr, bytes, PROT_READ | PROT_WRITE, MAP_SHARED, ring_fd, 0);
+  ASSERT_NE(ring, MAP_FAILED);
+  static_cast<unsigned*>(ring)[layout.sq_off.flags / sizeof(unsigned)] |= IORING_SQ_TASKRUN;
+  ::munmap(ring, bytes);
+  ASSERT_TRUE(loop->Poll());
+  Settle();
+  EXPECT_FALSE(loop->Poll());
 }
 
 TEST_P(WakeTest, IsWokenByAPlainEventFromAThreadWithoutALoop) {
