@@ -39,6 +39,17 @@ bool IsFellow(const StreamNeighbours::Other& other, const StoreRecord& own) {
   return own.cluster != 0 && other.cluster() == own.cluster && other.notice->store != own.store;
 }
 
+// Whether both servers have dialled for its place at once. Until that is settled, which takes a
+// second (duplicates.h), the peer may not read it. A later duplicate is no reason to leave it,
+// because a change of the connection can drop frames.
+bool IsCrossed(Links& links, LinkId id) {
+  constexpr uint64_t kAtOnceMs = 500;
+  const Link& link = links.at(id);
+  const Link* const newcomer = links.Find(link.newcomer);
+  return newcomer != nullptr && !link.answered &&
+         newcomer->waits_since_ms <= link.up_ms + kAtOnceMs;
+}
+
 }  // namespace
 
 void StreamNeighbours::OnReached(const Link& link) {
@@ -160,9 +171,9 @@ std::vector<MemberRoute> StreamNeighbours::MemberRoutes(const StoreRecord& own) 
   for (const auto& [store, peer] : newest) {
     // On the connection of the system account, frames do not queue behind messages of clients.
     const auto dedicated = peer->dedicated.find(core_.settings().system_account);
-    routes.push_back(
-        {.store = store,
-         .link = dedicated != peer->dedicated.end() ? dedicated->second : peer->AnyLink()});
+    const bool is_usable =
+        dedicated != peer->dedicated.end() && !IsCrossed(core_.links(), dedicated->second);
+    routes.push_back({.store = store, .link = is_usable ? dedicated->second : peer->AnyLink()});
   }
   return routes;
 }

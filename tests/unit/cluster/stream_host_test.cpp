@@ -180,6 +180,33 @@ TEST(StreamHost, ItJoinsAMemberOnceThatIsDurable) {
   EXPECT_EQ(a.TakeActions().front(), "engine");
 }
 
+TEST(StreamHost, FramesAvoidASystemRouteThatBothHaveDialledAtOnce) {
+  for (const bool at_once : {true, false}) {
+    Settings settings = Pooled();
+    settings.streams = With({.store = {.store = 1, .cluster = 9}}).streams;
+    settings.system_account = "$SYS";
+    Script a(settings);
+    a.Start();
+    const auto engine = [&] {
+      Lines actions = a.TakeActions();
+      std::erase_if(actions, [](const std::string& one) { return !one.starts_with("engine"); });
+      return actions;
+    };
+    const std::string pooled = std::string(kPool) + "," + kStoreFields;
+    const std::string dedicated = pooled + R"(,"route_account":"$SYS")";
+    AcceptFrom(a, 1, "B", pooled);
+    a.Hear(1, OfMember(2, 9));
+    a.Take();
+    AcceptFrom(a, 2, "B", dedicated);
+    EXPECT_EQ(engine(), Lines{"engine #2 to 2"});
+    a.Pass(at_once ? 10 : 900);
+    AcceptFrom(a, 3, "B", dedicated);
+    EXPECT_EQ(engine(), at_once ? Lines{"engine #1 to 2"} : Lines{});
+    a.Hear(2, "PONG");
+    EXPECT_EQ(engine(), at_once ? Lines{"engine #2 to 2"} : Lines{});
+  }
+}
+
 TEST(StreamHost, MembersHearOnlyEachOtherBesideAnotherCluster) {
   Server a({.store = {.store = 1, .cluster = 9}});
   AcceptFrom(a, 1, "B", kStoreFields);
