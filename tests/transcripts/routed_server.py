@@ -46,9 +46,13 @@ class RoutedServer:
         self._wait_for_api(True)
 
     def _wait_for_api(self, present):
-        """Asks the monitoring port, because transcripts count the requests to the API."""
+        """Asks the monitoring port, because transcripts count the requests to the API.
+
+        The interest of each account but the system's arrives by itself, on one of several routes.
+        """
+        accounts = len(self.edge.json("/accountz")["accounts"]) - 1 if present else 0
         deadline = time.monotonic() + PATIENCE_SECONDS
-        while ("$JS.API." in self.edge.get("/routez?subs=1").body) != present:
+        while self.edge.get("/routez?subs=1").body.count('"$JS.API.STREAM.') != accounts:
             if time.monotonic() > deadline:
                 raise RuntimeError(f"the API's interest did not cross the route: {self.store.log()[-2000:]}")
             time.sleep(0.02)

@@ -10,6 +10,8 @@ import threading
 from harness import PATIENCE_SECONDS, Server, expect_delivery, free_port, wait_for
 from roaming_client import RoamingClient
 
+ROUTES_PER_PEER = 4  # a pool of three, and the system account's
+
 
 def accounts(app="jetstream: enabled", users=""):
     return (f"accounts {{\n APP {{ users: [{{user: app, password: app}}, {users}]\n {app} }}\n"
@@ -55,6 +57,10 @@ class Member(Server):
         """What /jsz says about the replicas on this server, by name."""
         details = self.json("/jsz?streams=true&consumers=true").get("account_details", [])
         return {stream["name"]: stream for account in details for stream in account.get("stream_detail", [])}
+
+    def working_routes(self):
+        """Each account uses one of them. The system account's is silent for a second if both ends dial at once."""
+        return sum("account" not in route or route["subscriptions"] > 0 for route in self.json("/routez")["routes"])
 
     def wait_for_log(self, text):
         wait_for(lambda: text in self.log(since_start=True), lambda: f"{text!r} from {self}: {self.log()[-2000:]}")
@@ -108,8 +114,7 @@ class Cluster:
         for member in self.running():
             wait_for(lambda member=member: member.get("/healthz").status == 200,
                      lambda member=member: f"{member} is healthy: {member.get('/healthz').body}")
-        wait_for(lambda: all(len({route["remote_name"] for route in member.json("/routez")["routes"]
-                                  if "account" not in route}) == len(self.running()) - 1
+        wait_for(lambda: all(member.working_routes() == ROUTES_PER_PEER * (len(self.running()) - 1)
                              for member in self.running()), "all routes")
 
     def revive(self):

@@ -172,11 +172,9 @@ def test_importers_with_the_queue_name_of_a_service_take_none_of_its_requests(
             user(member, "a")
         importers = [user(member, "c").subscribe("d.*", queue="q") for member in members]
         service = user(members[service_at], "a").subscribe("d.ask", queue="q")
-        watchers = [user(member, "a").subscribe("d.ask").subscribe("mark", 2) for member in members]
-        for watcher in watchers:
-            wait_for_path(exporter, "mark", watcher)
-        for watcher in watchers:
-            watcher.received()
+        watchers = [user(member, "a").subscribe("d.ask") for member in members]
+        for number, watcher in enumerate(watchers):
+            wait_for_path(exporter, f"mark{number}", watcher.subscribe(f"mark{number}", 2))
         for number in range(200):
             caller.publish("d.ask", b"%d" % number)
         assert sorted(int(service.next().body) for _ in range(200)) == list(range(200))

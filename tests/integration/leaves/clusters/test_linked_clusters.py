@@ -90,11 +90,20 @@ class Mirrored:
         expect_delivery(self.reader.messages(copy) == self.acknowledged, f"{copy} differs from its origin")
 
 
+def wait_for_placement(members):
+    """nats-servers are healthy before their meta leader takes them all for online."""
+    with contextlib.closing(RoamingClient(members, ACCOUNTS[0])) as client:
+        wait_for(lambda: "error" not in client.try_api("STREAM.CREATE.probe", name="probe", num_replicas=3), "peers")
+
+
 @pytest.mark.parametrize("mix", ["MMM-MMM", "MMM-NNN", "NNN-MMM"])
 def test_mirrors_end_equal(nodes, commands, dice, full, mix):
     clusters = LinkedClusters(nodes, commands, dice, jetstream=True)
     for server in clusters.servers:
         wait_for(lambda server=server: server.get("/healthz").status == 200, f"JetStream on {server}")
+    for letters, members in zip(mix.split("-"), (clusters.hubs, clusters.leaves), strict=True):
+        if letters == "NNN":
+            wait_for_placement(members)
     with contextlib.ExitStack() as stack:
         streams = [stack.enter_context(contextlib.closing(Mirrored(account, *direction))) for account in ACCOUNTS
                    for direction in [("hub", clusters.hubs, clusters.leaves), ("leaf", clusters.leaves, clusters.hubs)]]

@@ -61,7 +61,9 @@ def test_a_link_and_its_traffic_are_on_each_page(nodes):
 
 def test_the_remotes_of_a_leaf_and_its_health(nodes):
     hub, absent = nodes.hub(top=tenants("A")), free_port()
-    remotes = [remote(hub, user="a", more="account: A, deny_exports: [x]"), remote(absent, user="b", more="account: B"),
+    auto = 'compression {mode: s2_auto, rtt_thresholds: ["30s"]}'  # a busy machine exceeds the default of 10 ms
+    remotes = [remote(hub, user="a", more="account: A, deny_exports: [x], " + auto),
+               remote(absent, user="b", more="account: B"),
                remote(free_port(), more="account: B, disabled: true")]
     leaf = nodes.node("leaf", top=tenants("A", "B"), remotes=remotes).wait_for_links()
     (link,) = leaf.links()

@@ -68,7 +68,9 @@ def test_both_ends_answer_a_user_about_the_linked_account(nodes, commands):
     down, up = User(hub, "a", name="of hub"), User(leaf, "b", name="of leaf")
     for user, users in ((down, {"hub": "a", "leaf": ""}), (up, {"hub": "link", "leaf": "b"})):
         found = answers(user, "$SYS.REQ.USER.INFO", 2)
-        assert next(iter(found)) == ("hub" if user is down else "leaf")
+        # A nats-server's own answer races with the one from its link.
+        if commands[user is up] is None:
+            assert next(iter(found)) == ("hub" if user is down else "leaf")
         assert {name: one["data"]["user"] for name, one in found.items()} == users
         assert {name: one["data"]["account"] for name, one in found.items()} == {"hub": "A", "leaf": "B"}
         for subject in ("$SYS.REQ.SERVER.PING.CONNZ", "$SYS.REQ.ACCOUNT.PING.CONNZ"):
