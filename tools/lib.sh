@@ -40,6 +40,8 @@ python_for_tests() {
 
 # What one clone has compiled serves the next one, wherever it lies. Precompiled headers need the last two.
 export CCACHE_NOHASHDIR=1 CCACHE_BASEDIR=$ROOT CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_PCH_EXTSUM=1
+# By default ccache knows GCC's specs file by its time, which differs in each clone.
+export CCACHE_COMPILERCHECK=content
 # GLIBC_TUNABLES for compilers, not for servers: with their heap in huge pages they take a tenth less time.
 export COMPILER_TUNABLES=glibc.malloc.hugetlb=1
 
@@ -167,10 +169,26 @@ configure_release() {
   rm -f "$log"
 }
 
+# show_progress: reduces ninja's steps to a line every ten seconds, also while one step takes a minute.
+show_progress() {
+  local line steps="building: first steps" begin=$SECONDS shown=$SECONDS
+  while IFS= read -r -t 2 line || [ $? -gt 128 ]; do
+    case $line in
+      building:*) steps=${line%%;*} ;;
+      '' | 'ninja: Entering directory'* | 'ninja: no work to do'*) ;;
+      *) say "$line" ;;
+    esac
+    if ((SECONDS >= shown + 10)); then
+      shown=$SECONDS
+      say "$steps, $((SECONDS - begin)) s"
+    fi
+  done
+}
+
 build_release_server() {
   need_packages "${BUILD_PACKAGES[@]}"
   if [ ! -x "$ROOT/build/martlet-server" ]; then
-    say "Building the server. The first time takes some two minutes on two CPUs that have nothing else to do."
+    say "Building the server. The first build compiles everything; later ones only what has changed."
   fi
   local options=()
   if [ ! -f "$ROOT/build/build.ninja" ] && ! find_rust; then
@@ -183,9 +201,6 @@ To add them later: meson configure build -Dreplication=enabled"
   if [ -t 1 ]; then
     ninja -C "$ROOT/build" martlet-server >&2
   else
-    # A line every ten seconds or so says how far it is; whatever is no step comes at once.
-    NINJA_STATUS="building: %f of %t steps, %e s " ninja -C "$ROOT/build" martlet-server 2>&1 |
-      awk '/^building: / { if ($6 >= told + 10) { told = $6; print $1, $2, $3, $4, $5, int($6), "s"; fflush() }; next }
-           !/^ninja: (Entering directory|no work to do)/ { print; fflush() }' >&2
+    NINJA_STATUS="building: %f of %t steps; " ninja -C "$ROOT/build" martlet-server 2>&1 | show_progress
   fi
 }

@@ -131,13 +131,14 @@ def go_build(builder, package, output):
     if have < (1, 19):
         raise Skip(f"Go {have[0]}.{have[1]} is older than 1.19; {HINT}")
     wanted = re.search(r"^toolchain (go\S+)", (builder.work / "go.mod").read_text(), re.MULTILINE)[1]
-    env = {"GOTOOLCHAIN": wanted, "GOWORK": "off"}
+    env = {"GOTOOLCHAIN": wanted, "GOWORK": "off", "GOGC": "400"}  # the compiler collects less often
     if have < (1, 21):  # the first that knows GOTOOLCHAIN
         root = fetch_go(builder, go, wanted)
         go = root / "bin" / "go"
         env.update(GOTOOLCHAIN="local", GOROOT=str(root))
     builder.run("fetch", go, "list", "-buildvcs=false", "-deps", package, env=env)
-    builder.run("compile", go, "build", "-buildvcs=false", "-o", output, package, env=env)
+    no_debug_info = ("-gcflags=all=-dwarf=false", "-ldflags=-w")  # the same code, built sooner
+    builder.run("compile", go, "build", "-buildvcs=false", *no_debug_info, "-o", output, package, env=env)
 
 
 def fetch_go(b, go, wanted):
