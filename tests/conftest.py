@@ -2,10 +2,11 @@
 
     python3 -m pytest tests/integration/test_logs.py --server build/martlet-server [-k WORD]
 
-The last line counts the cases, as every test program's here does, and `FATAL` begins those that tell of
-faults that get no second try: tools/test reads both.
+tools/test reads the lines that follow pytest's own report; integration/README.md explains them.
 """
+import os
 import pathlib
+import re
 import shlex
 
 import pytest
@@ -17,7 +18,8 @@ import store_variation
 
 def pytest_addoption(parser):
     parser.addoption("--server", default="build/martlet-server", help="server command, may hold arguments")
-    parser.addoption("--other-server", help="a second build, to upgrade to and back from; without, a copy of --server")
+    parser.addoption("--other-server", default=os.environ.get("MARTLET_OTHER_SERVER"),
+                     help="a second build, to upgrade to and back from; without, a copy of --server")
     parser.addoption("--backends", default="io_uring,epoll",
                      help="those on which the tests that take `backend` run")
     parser.addoption("--nats-server", action="append", default=[],
@@ -52,10 +54,24 @@ def pytest_configure(config):
 
 @pytest.hookimpl(trylast=True)  # after -k and -m
 def pytest_collection_modifyitems(config, items):
+    keep_rotated_backends(items)
     part, parts = map(int, config.getoption("--part").split("/"))
     if not 1 <= part <= parts:
         raise pytest.UsageError("--part I/N needs an I from 1 to N")
     items[:] = items[part - 1::parts]
+
+
+def keep_rotated_backends(items):
+    """Of the cases that differ only in their backend, keeps those on MARTLET_BACKENDS."""
+    chosen = os.environ.get("MARTLET_BACKENDS")
+    other = {"io_uring": "epoll", "epoll": "io_uring"}.get(chosen)
+    twins = {re.sub(rf"(?<=[\[-]){chosen}(?=[\]-])", other, item.nodeid) for item in items
+             if other and backend_of(item) == chosen}
+    items[:] = [item for item in items if item.nodeid not in twins or backend_of(item) != other]
+
+
+def backend_of(item):
+    return item.callspec.params.get("backend") if hasattr(item, "callspec") else None
 
 
 def pytest_generate_tests(metafunc):
@@ -177,19 +193,34 @@ def no_faults():
 
 
 wrong_deliveries = []
+closing_lines = []
 
 
-def pytest_exception_interact(node, call):
-    if isinstance(call.excinfo.value, server_process.WrongDelivery):
-        wrong_deliveries.append(f"{node.name}: {call.excinfo.value}")
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_makereport(item, call):
+    report = (yield).get_result()
+    if not report.failed or not call.excinfo:
+        return
+    error = call.excinfo.value
+    known = [mark.args[0] for mark in item.iter_markers("known_failure") if re.search(mark.kwargs["match"], str(error))]
+    if isinstance(error, server_process.WrongDelivery):
+        wrong_deliveries.append(f"{item.name}: {error}")
+    elif known:
+        report.outcome, report.wasxfail = "skipped", known[0]
+        closing_lines.append(f"KNOWN {item.name}: {known[0]}")
+    elif isinstance(error, server_process.TIMEOUTS):
+        closing_lines.append(server_process.timeout_line(call.duration, f"{item.name}: {error}"))
 
 
 def pytest_unconfigure(config):
-    """What gets no second try and the closing line, after all that pytest itself says."""
+    """The kinds of the failures and the closing line, after all that pytest itself says."""
     for text in server_process.faults + wrong_deliveries:
         server_process.tell_fatal(text)
+    for line in closing_lines:
+        print(line)
     reporter = config.pluginmanager.get_plugin("terminalreporter")
     if reporter and not config.option.collectonly:
-        counts = {name: len(reporter.stats.get(name, [])) for name in ("passed", "failed", "error", "skipped")}
+        counts = {name: len(reporter.stats.get(name, []))
+                  for name in ("passed", "failed", "error", "skipped", "xfailed")}
         print("%d passed, %d failed, %d skipped"
-              % (counts["passed"], counts["failed"] + counts["error"], counts["skipped"]))
+              % (counts["passed"], counts["failed"] + counts["error"], counts["skipped"] + counts["xfailed"]))

@@ -44,4 +44,6 @@ if get_option('pure_tests')
 endif
 
 # `meson test` alone leaves out what needs other clients, a quiet machine or hours; tools/test runs these by name.
-add_test_setup('default', exclude_suites: ['interop', 'timing', 'long'], is_default: true)
+# Both allow a program five minutes.
+add_test_setup('default', exclude_suites: ['interop', 'releases', 'timing', 'long'], timeout_multiplier: 10,
+  is_default: true)

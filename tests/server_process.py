@@ -38,6 +38,19 @@ class WrongDelivery(Exception):
     """A message was lost, came twice, out of order, or was not what had been sent."""
 
 
+class TooLate(AssertionError):
+    """Something has not happened within its time, which a pause of the machine can explain."""
+
+
+TIMEOUTS = (TooLate, TimeoutError, subprocess.TimeoutExpired)
+
+
+def timeout_line(seconds, text):
+    """For a case that has just timed out after so long. tools/test looks whether the machine paused meanwhile."""
+    now = time.monotonic()
+    return f"TIMEOUT {now - seconds:.3f} {now:.3f} " + " ".join(text.split())[:300]
+
+
 def fatal(text):
     """A failure that gets no second try."""
     faults.append(text)

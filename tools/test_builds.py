@@ -1,4 +1,5 @@
 """The stages of tools/test and their builds, one after the other, beside the tests of the one before."""
+import atexit
 import collections
 import contextlib
 import glob
@@ -8,22 +9,23 @@ import re
 import shlex
 import shutil
 import subprocess
+import sys
 import tempfile
 import threading
 import time
+from typing import IO
 
 from test_results import Cost, Result
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-SUITES = ("unit", "structure", "transcripts", "fuzz", "integration")  # in the order that they run in
+SUITES = ("unit", "structure", "transcripts", "fuzz", "integration")
 
 WARNING = "warning: "  # with colours between it and the place
 STEP = re.compile(r"\[(\d+)/(\d+)\] (?:Compiling \S+ object (\S+))?")  # ninja's
 PROGRESS_SECONDS = 10
 BUILD_ENVIRONMENT = dict(os.environ, GLIBC_TUNABLES=os.environ.get("COMPILER_TUNABLES", ""))  # see lib.sh
 
-# slowness: meson's time limits times this. They end what hangs; a busy machine must not reach them.
-Stage = collections.namedtuple("Stage", "name directory options suites slowness environment")
+Stage = collections.namedtuple("Stage", "name directory options suites environment")
 
 # Without martlet's reports and command line: much to compile, and little that could go wrong there.
 # -O1 and line numbers alone are what reports need, and a third of the compiler's time under -O2 -g.
@@ -35,14 +37,14 @@ ONE_RUNTIME = "-static-libasan -static-libubsan"
 # all checks would be 85 MB of data: a third of the compiler's time, and 0.2 s at each start of a server.
 TRAPS = SANITIZED["cpp_args"] + " -fsanitize-undefined-trap-on-error"
 STAGES = (
-    Stage("release", "build", {"buildtype": "release"}, SUITES, 4, {}),
+    Stage("release", "build", {"buildtype": "release"}, SUITES, {}),
     Stage("asan", "build-asan",
           dict(SANITIZED, b_sanitize="address,undefined", cpp_args=TRAPS, cpp_link_args=ONE_RUNTIME),
-          ("unit", "transcripts", "fuzz", "integration"), 10,
+          ("unit", "transcripts", "fuzz", "integration"),
           {"ASAN_OPTIONS": "detect_stack_use_after_return=1:strict_string_checks=1:handle_sigill=1"}),
     Stage("tsan", "build-tsan",
           dict(SANITIZED, b_sanitize="thread", pure_tests="false"),
-          ("unit", "transcripts", "integration"), 15,
+          ("unit", "transcripts", "integration"),
           {"TSAN_OPTIONS": "second_deadlock_stack=1"}),
 )
 
@@ -51,6 +53,12 @@ def run(command, cost, **options):
     """Says what it runs; the exit status."""
     print("$ " + " ".join(command), flush=True)
     return finish(subprocess.Popen(command, cwd=ROOT, **options), cost)
+
+
+def with_deadline(command: list[str], end: float) -> list[str]:
+    """The command, so that it prints its stacks and fails at that time of time.monotonic()."""
+    seconds = max(0, round(end - time.monotonic()))
+    return [sys.executable, os.path.join(ROOT, "tools", "deadline.py"), str(seconds), *command]
 
 
 def finish(process, cost):
@@ -174,8 +182,7 @@ class Build:
                 self._note(line)
             return status
         print("$ " + " ".join(command), flush=True)
-        self.process = subprocess.Popen(command, cwd=ROOT, stdin=subprocess.DEVNULL, text=True, errors="replace",
-                                        stdout=subprocess.PIPE, stderr=subprocess.STDOUT, env=BUILD_ENVIRONMENT)
+        self._start(command, subprocess.PIPE)
         told = time.monotonic()
         with self.process.stdout:
             for line in self.process.stdout:
@@ -186,6 +193,11 @@ class Build:
                     told = time.monotonic()
                     print("%s: %s of %s steps" % (self.result.label, step[1], step[2]), flush=True)
         return finish(self.process, self.cost)
+
+    def _start(self, command: list[str], output: int | IO[str]) -> None:
+        self.process = subprocess.Popen(with_deadline(command, self.options.end), cwd=ROOT, stdout=output, text=True,
+                                        errors="replace", stderr=subprocess.STDOUT, env=BUILD_ENVIRONMENT)
+        atexit.register(self.process.terminate)
 
     def _note(self, line):
         """Remembers a warning; the match of a line that says how far ninja is."""
@@ -198,8 +210,7 @@ class Build:
 
     def _run_behind(self, command):
         print("$ " + " ".join(command), file=self.log, flush=True)
-        self.process = subprocess.Popen(command, cwd=ROOT, stdin=subprocess.DEVNULL, stdout=self.log,
-                                        stderr=subprocess.STDOUT, env=BUILD_ENVIRONMENT)
+        self._start(command, self.log)
         set_idle(self.process.pid, not self.wanted.is_set())
         return finish(self.process, self.cost)
 

@@ -10,19 +10,24 @@ SKIP_LINE = re.compile(r"^\s*skip(?:ped)?\b[\s:]+(.+)$", re.IGNORECASE)
 FAIL_LINE = re.compile(r"^\s*(?:fail(?:ed)?|fatal|error)\b[\s:]+(.+)$", re.IGNORECASE)
 
 
+def closing_counts(output: str) -> tuple[int, ...] | None:
+    """Passed, failed and skipped, from the last line that has them. Warnings of the runtime may follow it."""
+    closing = next(filter(None, map(CLOSING.match, reversed(output.splitlines()))), None)
+    return tuple(int(number or 0) for number in closing.groups()) if closing else None
+
+
 class Result:
     """What one suite of one stage gave."""
 
     def __init__(self, label):
         self.label = label
         self.passed = self.failed = self.skipped = 0
-        self.seconds = None  # how long its tests ran, each counted for itself
         self.slowest = []  # each test's seconds and name
         self.failures = []  # one text each, maybe fewer than `failed`
         self.skips = []  # one text each with the reason, maybe fewer than `skipped`
         self.notes = []
-        self.disturbed = []  # one text for each case that was repeated after a witnessed pause
-        self.retried = []  # one text for each program that passed at a later try: how it failed first
+        self.retried = []  # one text for each case or program that ran again after a pause: how it failed first
+        self.known = []  # one text for each known failure that occurred
 
     def fail(self, text):
         self.failed += 1
@@ -35,10 +40,10 @@ class Result:
     def add_output(self, name, output, exit_ok):
         """Counts a program that closes with `N passed, N failed, N skipped`; False if it did not."""
         lines = output.splitlines()
-        closing = next((CLOSING.match(line) for line in reversed(lines) if line.strip()), None)
-        if not closing:
+        counts = closing_counts(output)
+        if not counts:
             return False
-        passed, failed, skipped = (int(number or 0) for number in closing.groups())
+        passed, failed, skipped = counts
         self.passed += passed
         self.failed += failed
         self.skipped += skipped
@@ -52,7 +57,9 @@ class Result:
             elif line.startswith("PENDING "):
                 self.notes.append(line[len("PENDING "):])
             elif line.startswith("DISTURBED "):
-                self.disturbed.append("%s: %s" % (name, line[len("DISTURBED "):]))
+                self.retried.append("%s: %s" % (name, line[len("DISTURBED "):]))
+            elif line.startswith("KNOWN "):
+                self.known.append("%s: %s" % (name, line[len("KNOWN "):]))
         if failed and len(self.failures) == before:
             self.failures.append(name)
         if not exit_ok and not failed:
@@ -125,9 +132,7 @@ def close(results, costs):
     """Prints the closing block; returns the exit status."""
     print("\n" + "-" * 78)
     for result in results:
-        print("%-24s %6d passed %5d failed %5d skipped %s"
-              % (result.label, result.passed, result.failed, result.skipped,
-                 "" if result.seconds is None else "%6.1f s" % result.seconds))
+        print("%-24s %6d passed %5d failed %5d skipped" % (result.label, result.passed, result.failed, result.skipped))
     print_list("skipped", results, lambda result: result.skips)
     for note in dict.fromkeys(note for result in results for note in result.notes):
         print("\npending: " + note)
@@ -136,9 +141,11 @@ def close(results, costs):
     print("\n".join("%8.1f s  %s" % entry for entry in slowest[:12]))
     print("\ntime:")  # what went on beside other things has wall seconds in common with them
     print("\n".join(str(cost) for cost in costs))
-    print_list("repeated after a pause of the machine", results, lambda result: result.disturbed)
+    print_list("known failures", results, lambda result: result.known)
+    print_list("retried after a pause of the machine", results, lambda result: result.retried)
     print_list("failed", results, lambda result: result.failures)
-    print_list("needed another try; mend these before the next feature", results, lambda result: result.retried)
+    print("\nretries: %d, known failures: %d"
+          % (sum(len(result.retried) for result in results), sum(len(result.known) for result in results)))
     passed, failed, skipped = (sum(getattr(result, field) for result in results)
                                for field in ("passed", "failed", "skipped"))
     print("%d passed, %d failed, %d skipped" % (passed, failed, skipped), flush=True)

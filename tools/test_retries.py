@@ -1,26 +1,30 @@
-"""The second try of tests that a busy machine may have failed; what never gets one."""
+"""Decides whether a failed program runs once more: only if pauses of the machine explain all its failures."""
 import re
+from collections.abc import Sequence
 
-TRIES = 3
-# Real processes, sockets and clocks. What the others say does not depend on the machine.
-SUITES = ("integration", "transcripts", "interop", "timing")
-# How a program says that it has seen what no machine is to blame for: a crash, or a message that was lost,
-# doubled, reordered or wrong (tests/integration/README.md).
-FATAL_LINE = re.compile(r"^\s*FATAL (.+)$", re.MULTILINE)
-CRASHED_MIN = 128  # exit statuses from here on are signals
+from test_programs import Outcome
+from test_results import closing_counts
 
-
-def deserves_another(suite, status, output):
-    """Whether a program of `suite` that failed so may try again."""
-    crashed = status < 0 or status >= CRASHED_MIN
-    return suite in SUITES and not crashed and not FATAL_LINE.search(output)
+# Shorter pauses explain nothing. Outside the suite `timing`, the tightest limits are the server's own timeouts.
+PAUSE_SECONDS = {"integration": 1.0, "interop": 1.0, "releases": 1.0, "timing": 0.05}
+# tests/server_process.py writes these lines.
+TIMEOUT_LINE = re.compile(r"^TIMEOUT (\d+\.\d+) (\d+\.\d+) (.*)$", re.MULTILINE)
+FINAL_LINE = re.compile(r"^\s*(FATAL|DISTURBED) ", re.MULTILINE)  # a wrong result, or a retry that was used already
 
 
-def first_words(output):
-    """What a program said of its failure, in one line."""
-    for line in output.splitlines():
-        found = re.match(r"^\s*(?:(?:FAIL(?:ED)?|ERROR)\b|E  )[\s:]*(\S.*)$", line)
-        if found:
-            return " ".join(found[1].split())
-    lines = output.strip().splitlines()
-    return " ".join(lines[-1].split()) if lines else "no word of why"
+def retry_reason(outcome: Outcome, pauses: Sequence[tuple[float, float]]) -> str:
+    """Empty if the failure stands. One that the program does not call a timeout is a wrong result."""
+    shortest = PAUSE_SECONDS.get(outcome.program.suite)
+    timeouts = TIMEOUT_LINE.findall(outcome.output)
+    counts = closing_counts(outcome.output)
+    if not shortest or outcome.status != 1 or outcome.error or FINAL_LINE.search(outcome.output):
+        return ""
+    if not counts or counts[1] != len(timeouts):
+        return ""
+    reasons = []
+    for begin, end, text in timeouts:
+        pause = max((min(until, float(end)) - max(since, float(begin)) for since, until in pauses), default=0)
+        if pause < shortest:
+            return ""
+        reasons.append(f"{text} (the machine paused for {1000 * pause:.0f} ms)")
+    return "; ".join(reasons)

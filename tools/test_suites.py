@@ -1,250 +1,162 @@
 #!/usr/bin/env python3
 """Builds and runs the tests, and closes with one block that counts them all.
 
-  tools/test                the optimized build: unit, structure, transcripts, fuzz, integration
-  tools/test NAME...        a stage or a suite; a suite alone runs in the release stage
+  tools/test                the optimized build on one backend, with a third of integration; the commit chooses
+  tools/test ci             all of integration too, a third of interop and timing, and one sanitizer
+  tools/test all            every stage but long, whole; run it before a release
+  tools/test NAME...        a stage or a suite, whole; a suite alone runs in the release stage
   tools/test --quick        before a commit: unit, structure, transcripts, clang-tidy over what changed
-  tools/test all            every stage, as CI does
-  tools/test long           by hand, and takes hours: faults by the hundred, whole upgrades
 
-Stages:  release  optimized build: unit, structure, transcripts, fuzz, integration
-         asan     address and undefined behaviour sanitizers: the same without structure and martlet
-         tsan     thread sanitizer: what has threads of that
-         interop  real clients and tools against the release build, on both backends; and what it
-                  says beside what nats-server says
-         timing   what judges time: latency, rates, stalls; last, when no other stage runs
+Stages:  release   optimized build; its suites are unit, structure, transcripts, fuzz, integration
+         asan      address and undefined behaviour sanitizers: the same without structure and martlet
+         tsan      thread sanitizer: what has threads of that
+         interop   real clients and tools against the release build, and beside nats-server
+         releases  builds an earlier commit, then upgrades from it and downgrades to it under load
+         timing    what judges time: latency, rates, stalls; last, when no other stage runs
+         long      faults by the hundred, whole upgrades; takes hours
 
-A stage is built while the tests of the one before run, at the lowest priority, so that they do not
-notice; --one-by-one does without, for measurements.
-
-A program that works with real processes, sockets and clocks and fails is run again, alone, at most twice,
-but not after a crash, a sanitizer's report, or a message that was lost, doubled, reordered or wrong. If it
-passes then, it counts as passed and is listed under "needed another try".
+A program has five minutes; then the stacks of its processes are printed and it fails. A failed program runs once
+more only if each failure was a timeout during a measured pause of the machine.
 
 The last line is `N passed, N failed, N skipped`; the exit status is 1 when something failed or nothing ran.
 """
 import argparse
-import collections
-import glob
-import json
 import os
 import re
-import shutil
 import subprocess
 import sys
+import time
+from collections.abc import Sequence
 
-from test_builds import ROOT, STAGES, SUITES, capture, run, start_builds
+import checkout
+import test_programs
+import test_rotation
+from deadline import exit_on_signals
+from test_builds import ROOT, STAGES, SUITES, Stage, run, start_builds, with_deadline
 from test_results import Cost, Result, close
-from test_retries import TRIES, deserves_another, first_words
+from test_rotation import Rotation
+from test_stages import run_stage
 
-PROJECT = "martlet"
-STAGE_NAMES = tuple(stage.name for stage in STAGES) + ("interop", "timing", "long")
-RELEASE_BUILD = ("release", "interop", "timing", "long")  # stages that need it
+# Suites of the release build that are stages of their own.
+BESIDE_RELEASE = ("interop", "releases")
+AT_THE_END = ("timing", "long")
+STAGE_NAMES = (*(stage.name for stage in STAGES), *BESIDE_RELEASE, *AT_THE_END)
 QUICK_SUITES = ("unit", "structure", "transcripts")
-REQUIRED = ("unit", "structure", "integration", "transcripts", "interop", "timing")  # empty ones fail with --strict
-# Most programs wait for sockets and timers most of the time. Each starts several servers, hence the bound.
-PROGRAMS_AT_ONCE = min(4 * len(os.sched_getaffinity(0)), 12)
+JOBS = min(2 * len(os.sched_getaffinity(0)), test_programs.JOBS_MAX)
+RECENT_COMMITS = 20  # CI runs once for several commits
+MINUTES_PER_STAGE = 45
+MINUTES_FOR_LONG = 48 * 60
 
 
-def tests_of(stage, suites):
-    """The stage's tests of these suites: (suite, name) to meson's description."""
-    found = {}
-    for test in json.loads(capture(["meson", "introspect", stage.directory, "--tests"])):
-        for suite in test["suite"]:
-            project, _, name = suite.partition(":")
-            if project == PROJECT and name in suites:
-                found[(name, test["name"])] = test
-    return found
-
-
-def report_path(stage, test):
-    """Where meson lets a GoogleTest program write its XML."""
-    return os.path.join(test.get("workdir") or os.path.join(ROOT, stage.directory),
-                        test["name"] + ".xml")
-
-
-def run_meson_tests(stage, suites, results, cost):
-    """Runs the programs of these suites side by side; what is told of each suite goes into `results`."""
-    tests = tests_of(stage, suites)
-    reports = os.path.join(ROOT, stage.directory, "sanitizer-reports")
-    shutil.rmtree(reports, ignore_errors=True)
-    os.makedirs(reports)
-    present = collections.Counter(suite for suite, _ in tests)
-    print("".join("\n%s %s: %d programs" % (stage.name, *item) for item in present.items()), flush=True)
-    selection = ["--suite=%s:%s" % (PROJECT, suite) for suite in present]
-    records = run_programs(stage, selection, tests, reports, cost) if present else {}
-    by_suite = {}
-    for suite in suites:
-        result = by_suite[suite] = Result("%s %s" % (stage.name, suite))
-        results.append(result)
-        own = {name: test for (of, name), test in tests.items() if of == suite}
-        if not own:
-            continue
-        for name, test in own.items():
-            record = records.get((suite, name))
-            if record:
-                record = try_again(stage, suite, test, record, result, reports, cost)
-                result.seconds = (result.seconds or 0) + record["duration"]
-                result.slowest.append((record["duration"], "%s %s" % (stage.name, name)))
-            count(result, stage, test, record)
-        print("%s %s: %d passed, %d failed, %d skipped, %.0f s"
-              % (stage.name, suite, result.passed, result.failed, result.skipped, result.seconds or 0),
-              flush=True)
-    if stage.environment:
-        results.append(sanitizer_result(stage, reports))
-    return by_suite
-
-
-def run_programs(stage, selection, tests, reports, cost):
-    """Runs what meson selects of `tests`; its record of each, by suite and name."""
-    for test in tests.values():
-        if test["protocol"] == "gtest" and os.path.exists(report_path(stage, test)):
-            os.remove(report_path(stage, test))  # a crash must not leave an old report behind
-    log = os.path.join(ROOT, stage.directory, "meson-logs", "testlog.json")
-    if os.path.exists(log):
-        os.remove(log)
-    command = ["meson", "test", "-C", stage.directory, "--no-rebuild", "--print-errorlogs",
-               "--timeout-multiplier", str(stage.slowness), "--num-processes", str(PROGRAMS_AT_ONCE), *selection]
-    run(without_address_randomization(stage) + command, cost, env=environment(stage, reports))
-    return read_log(log)
-
-
-def try_again(stage, suite, test, record, result, reports, cost):
-    """The record that counts of a program that ran: the first one, unless a later try passed."""
-    first = record
-    for _ in range(TRIES - 1):
-        output = (record.get("stdout") or "") + (record.get("stderr") or "")
-        # Meson ends what takes too long by a signal: that is no crash.
-        status = 0 if record["result"] == "TIMEOUT" else record["returncode"]
-        if record["result"] not in ("FAIL", "ERROR", "TIMEOUT") or os.listdir(reports) or \
-                not deserves_another(suite, status, output):
-            return record
-        print("\nonce more, alone: %s" % test["name"], flush=True)
-        # With the suite, for some suites run only when they are named.
-        selection = ["--suite", "%s:%s" % (PROJECT, suite), test["name"]]
-        again = run_programs(stage, selection, {test["name"]: test}, reports, cost)
-        record = again.get((suite, test["name"]), record)
-        if record["result"] in ("OK", "SKIP"):
-            said = (first.get("stdout") or "") + (first.get("stderr") or "")
-            result.retried.append("%s: %s" % (test["name"], first_words(said)))
-            return record
-    return record
-
-
-def environment(stage, reports):
-    """The sanitizers write reports to files, so that those of a server under test are seen too."""
-    # Meson would have glibc fill what is allocated and freed. Servers in unit tests have megabytes of rings, so
-    # that it took most of their time; what it finds, the address sanitizer finds too.
-    environ = dict(os.environ, MALLOC_PERTURB_="0")
-    for name, value in stage.environment.items():
-        path = os.path.join(reports, name.split("_")[0].lower())
-        environ[name] = "%s:log_path=%s" % (value, path)
-    suppressions = os.path.join(ROOT, "tests", stage.name + ".supp")
-    if os.path.exists(suppressions):
-        environ[stage.name.upper() + "_OPTIONS"] += ":suppressions=" + suppressions
-    return environ
-
-
-def without_address_randomization(stage):
-    """GCC 12's thread sanitizer ends at once where the kernel randomizes many address bits."""
-    command = ["setarch", os.uname().machine, "-R"]
-    if stage.name != "tsan" or not shutil.which("setarch"):
-        return []
-    works = subprocess.run(command + ["true"], stderr=subprocess.DEVNULL, check=False)
-    return command if works.returncode == 0 else []
-
-
-def read_log(path):
-    """(suite, name) to meson's record of its run."""
-    if not os.path.exists(path):
-        return {}
-    with open(path, encoding="utf-8", errors="replace") as lines:
-        records = [json.loads(line) for line in lines if line.strip()]
-    return {tuple(record["name"].removeprefix(PROJECT + ":").split(" / ", 1)): record for record in records}
-
-
-def count(result, stage, test, record):
-    """Adds what one test program did to its suite."""
-    name = test["name"]
-    if record is None:
-        result.fail(name + ": did not run")
-        return
-    outcome = record["result"]
-    ok = outcome in ("OK", "EXPECTEDFAIL")
-    exit_text = "" if ok else "ended as %s, status %s" % (outcome, record["returncode"])
-    if test["protocol"] == "gtest" and os.path.exists(report_path(stage, test)):
-        result.add_gtest(name, report_path(stage, test), exit_text)
-    elif result.add_output(name, record.get("stdout") or "", ok or outcome == "SKIP"):
-        pass
-    elif ok:
-        result.passed += 1
-    elif outcome == "SKIP":
-        lines = (record.get("stdout") or "").strip().splitlines()
-        result.skip("%s: %s" % (name, lines[-1] if lines else "no reason given"))
-    else:
-        result.fail("%s: %s" % (name, exit_text))
-
-
-def sanitizer_result(stage, reports):
-    result = Result(stage.name + " reports")
-    for path in sorted(glob.glob(os.path.join(reports, "*"))):
-        with open(path, encoding="utf-8", errors="replace") as text:
-            content = text.read()
-        print("--- %s\n%s" % (os.path.relpath(path, ROOT), content[:6000]))
-        first = re.search(r"^.*(?:ERROR|WARNING|runtime error|SUMMARY).*$", content, re.MULTILINE)
-        result.fail("%s: %s" % (os.path.relpath(path, ROOT), first[0] if first else "a report"))
-    return result
-
-
-def tidy_changes(results):
-    """clang-tidy over the sources that differ from the last commit."""
-    changed = capture(["git", "diff", "--name-only", "--diff-filter=d", "HEAD", "--", "*.cpp"]).split()
-    changed += capture(["git", "ls-files", "--others", "--exclude-standard", "*.cpp"]).split()
-    if changed:
-        results.append(Result("clang-tidy"))
-        if run([os.path.join("tools", "tidy"), *changed], Cost("clang-tidy")):
-            results[-1].fail("clang-tidy has something to say")
-        else:
-            results[-1].passed = len(changed)
-
-
-def arguments():
+def arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="tools/test", description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("names", nargs="*", metavar="name", help="stages and suites")
     parser.add_argument("--suite", action="append", default=[], help="the same as a name")
-    parser.add_argument("--quick", action="store_true", help="unit, structure, transcripts and clang-tidy over what changed")
+    parser.add_argument("--only", metavar="PATTERN", default="", help="only the programs whose names match")
+    parser.add_argument("--quick", action="store_true", help="see above")
+    parser.add_argument("--rotation", metavar="N",
+                        help=f"0 to {test_rotation.COUNT - 1}; default: MARTLET_ROTATION, or by the commit's hash")
+    parser.add_argument("--against", metavar="COMMIT", help="for releases; default: the last of tools/releases.txt")
+    parser.add_argument("--deadline", type=float, metavar="MINUTES",
+                        help=f"of the whole run; default: {MINUTES_PER_STAGE} for each stage")
+    parser.add_argument("--jobs", type=int, default=JOBS,
+                        help="programs side by side, and more while CPUs are idle; default: %(default)s")
     parser.add_argument("--werror", action="store_true", help="compiler warnings are errors")
-    parser.add_argument("--one-by-one", action="store_true",
-                        help="build each stage when its turn comes, not beside tests")
+    parser.add_argument("--one-by-one", action="store_true", help="build each stage in its turn, not beside tests")
     parser.add_argument("--strict", action="store_true",
                         help="what is not installed for interop, or an empty suite, is a failure")
     options = parser.parse_args()
-    names = options.names + options.suite
-    unknown = [name for name in names if name not in STAGE_NAMES + SUITES + ("all",)]
-    if unknown:
-        parser.error("unknown name: %s; there are all %s"
-                     % (" ".join(unknown), " ".join(STAGE_NAMES + SUITES)))
+    names = set(options.names + options.suite)
+    known = ("all", "ci", *STAGE_NAMES, *SUITES)
+    if unknown := names.difference(known):
+        parser.error(f"unknown name: {' '.join(sorted(unknown))}; there are {' '.join(known)}")
+    if options.jobs < 1:
+        parser.error("--jobs must be 1 or more")
+    try:
+        re.compile(options.only)
+    except re.error as why:
+        parser.error(f"--only: {why}")
+    if options.rotation or "ci" in names or not (names or options.only):
+        both_backends = "ci" in names and checkout.changed_since(f"HEAD~{RECENT_COMMITS}", "src/io") != []
+        options.rotation = Rotation(checkout.rotation_number(options.rotation), both_backends, is_short=not names)
+    if "ci" in names:
+        names |= {"release", "interop", "timing", options.rotation.sanitizer}
+    if "all" in names:
+        names |= set(STAGE_NAMES) - {"long"}
     options.suites = [name for name in SUITES if name in names or options.quick and name in QUICK_SUITES]
-    chosen = {name for name in STAGE_NAMES if name in names or "all" in names and name != "long"}
-    if not chosen or options.suites and not chosen & {stage.name for stage in STAGES}:
-        chosen.add("release")
-    options.stages = [name for name in STAGE_NAMES if name in chosen]
+    if names.isdisjoint(STAGE_NAMES) or options.suites and names.isdisjoint(stage.name for stage in STAGES):
+        names.add("release")
+    options.stages = [name for name in STAGE_NAMES if name in names]
+    if options.against and "releases" not in names:
+        parser.error("--against needs the stage releases")
+    if options.deadline is None:
+        options.deadline = MINUTES_FOR_LONG if "long" in names else MINUTES_PER_STAGE * len(options.stages)
+    options.end = time.monotonic() + 60 * options.deadline
     return options
 
 
-def main():
+def describe_rotation(options: argparse.Namespace) -> str:
+    rotation = options.rotation
+    stages = (f"{name} (part {rotation.part + 1} of {test_rotation.PARTS})"
+              if name != "release" or rotation.is_short else name for name in options.stages)
+    return f"MARTLET_ROTATION={rotation.number}: {' and '.join(rotation.backends)}; {', '.join(stages)}"
+
+
+def build_earlier_release(options: argparse.Namespace) -> Result:
+    result = Result("earlier release")
+    command = ["tools/build-release", *([options.against] if options.against else [])]
+    done = subprocess.run(with_deadline(command, options.end), cwd=ROOT, stdout=subprocess.PIPE, text=True, check=False)
+    print(done.stdout, end="", flush=True)
+    if done.returncode:
+        result.fail(" ".join(command) + " failed")
+    else:
+        os.environ["MARTLET_OTHER_SERVER"] = done.stdout.strip()
+    return result
+
+
+def run_suites(stage: Stage, suites: Sequence[str], options: argparse.Namespace, cost: Cost) -> list[Result]:
+    programs = [one for one in test_programs.load(os.path.join(ROOT, stage.directory)) if one.suite in suites]
+    results = []
+    for suite in sorted(set(suites) - {one.suite for one in programs}) if options.strict else ():
+        results.append(Result(f"{stage.name} {suite}"))
+        results[-1].fail("the suite is empty")
+    if options.rotation:
+        programs = options.rotation.select(programs, sanitized=stage.name != "release")
+    programs = [one for one in programs if re.search(options.only, one.name)]
+    print(f"\n{cost.label}: {len(programs)} programs", flush=True)
+    with cost.clock():
+        return results + run_stage(stage, programs, options.end, options.jobs, cost)
+
+
+def tidy_changes(end: float) -> Result:
+    """clang-tidy over the sources that differ from the last commit."""
+    changed = checkout.changed_since("HEAD", "*.cpp") or []
+    result = Result("clang-tidy")
+    if changed and run(with_deadline(["tools/tidy", *changed], end), Cost("clang-tidy")):
+        result.fail("clang-tidy has something to say")
+    else:
+        result.passed = len(changed)
+    return result
+
+
+def main() -> int:
     options = arguments()
-    results, costs = [], []
+    exit_on_signals()
     if options.strict:
         os.environ["MARTLET_STRICT"] = "1"
-    release_too = set(options.stages) & set(RELEASE_BUILD)
+    if options.rotation:
+        print(describe_rotation(options), flush=True)
+    results, costs = [], []
+    if "releases" in options.stages:
+        results.append(build_earlier_release(options))
+        if results[0].failed:
+            return int(close(results, []))
+    release_too = not set(options.stages).isdisjoint(BESIDE_RELEASE + AT_THE_END)
     builds = start_builds([stage for stage in STAGES if stage.name in options.stages
                            or stage.name == "release" and release_too], options)
-    for stage in STAGES:
-        build = builds.get(stage.name)
-        if not build:
-            continue
+    for build in builds.values():
+        stage = build.stage
         if options.one_by_one:
             build.run()
         built = build.wait()
@@ -252,29 +164,20 @@ def main():
         costs.append(build.cost)
         suites = [name for name in stage.suites
                   if stage.name in options.stages and (not options.suites or name in options.suites)]
-        if stage.name == "release" and "interop" in options.stages:
-            suites.append("interop")
+        if stage.name == "release":
+            suites += [name for name in BESIDE_RELEASE if name in options.stages]
         if built and suites:
-            costs.append(run_stage(stage, stage.name, suites, options, results))
-    if release_too and builds["release"].built:
-        for name in ("timing", "long"):
-            if name in options.stages:
-                costs.append(run_stage(STAGES[0], name, [name], options, results))
+            costs.append(Cost(stage.name + " tests"))
+            results += run_suites(stage, suites, options, costs[-1])
+    for name in AT_THE_END:
+        if name in options.stages and builds["release"].built:
+            costs.append(Cost(name + " tests"))
+            results += run_suites(STAGES[0], [name], options, costs[-1])
     if options.quick:
-        tidy_changes(results)
-    return close(results, costs)
-
-
-def run_stage(stage, label, suites, options, results):
-    """Runs these suites of the stage's build; what it took."""
-    cost = Cost(label + " tests")
-    with cost.clock():
-        by_suite = run_meson_tests(stage, suites, results, cost)
-    for suite, result in by_suite.items():
-        ran = result.passed + result.failed + result.skipped
-        if options.strict and suite in REQUIRED and not ran:
-            result.fail("the suite is empty")
-    return cost
+        results.append(tidy_changes(options.end))
+    if options.rotation:
+        print("\n" + describe_rotation(options))
+    return int(close(results, costs))
 
 
 if __name__ == "__main__":

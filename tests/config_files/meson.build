@@ -4,5 +4,5 @@
 if is_variable('martlet_server') and get_option('b_sanitize') != 'thread'
   test('config_files', python3,
     args: [files('check_config.py'), '--server', martlet_server, '--every', sanitizer == 'none' ? '1' : '2'],
-    suite: 'integration', timeout: 300)
+    suite: 'integration')
 endif

@@ -15,8 +15,8 @@ sys.path.append(os.path.dirname(HERE))
 
 # Scripts import these from here, too.
 from server_process import (  # noqa: E402,F401  (found by the line above)
-    PATIENCE_SECONDS, STRICT, Server, WrongDelivery, fatal, faults, free_port, interop_cache, reference_server,
-    reference_servers)
+    PATIENCE_SECONDS, STRICT, TIMEOUTS, Server, TooLate, WrongDelivery, fatal, faults, free_port, interop_cache,
+    reference_server, reference_servers, timeout_line)
 
 CONNECT = b'CONNECT {"verbose":false,"pedantic":false,"protocol":1,"headers":true}\r\n'
 MOMENT_SECONDS = 0.02
@@ -73,8 +73,15 @@ class Client:
     def until(self, marker, timeout=None):
         """Everything up to and including `marker`."""
         deadline = time.monotonic() + (self.timeout if timeout is None else timeout)
-        while marker not in self.buffer:
-            self._fill(deadline)
+        searched = []  # kept apart, or megabytes would be copied and searched again for each read
+        try:
+            while marker not in self.buffer:
+                kept = len(marker) + 200
+                searched.append(self.buffer[:-kept])
+                self.buffer = self.buffer[-kept:]
+                self._fill(deadline)
+        finally:
+            self.buffer = b"".join([*searched, self.buffer])
         end = self.buffer.index(marker) + len(marker)
         data, self.buffer = self.buffer[:end], self.buffer[end:]
         return data
@@ -155,6 +162,8 @@ class Tally:
         except Exception as why:  # a case may fail in any way; the others must still run
             if isinstance(why, WrongDelivery):
                 fatal(f"{name}: {why}")
+            elif isinstance(why, TIMEOUTS):
+                print(timeout_line(time.monotonic() - begin, f"{name}: {why}"))
             word, remark = "FAIL", f"{type(why).__name__}: {why}"
             self.faults.update(range(known, len(faults)))
         seconds = time.monotonic() - begin
@@ -185,12 +194,13 @@ def expect_delivery(condition, message):
 
 def wait_for(condition, message, seconds=PATIENCE_SECONDS):
     """What `condition` says when it first says something true. `message` may be a function."""
-    deadline = time.monotonic() + seconds
+    begin = time.monotonic()
+    deadline = begin + seconds
     while not (value := condition()):
         if time.monotonic() >= deadline:
             text = message() if callable(message) else message
-            raise AssertionError(f"not within {seconds} s: {text}")
-        time.sleep(0.01)
+            raise TooLate(f"not within {seconds} s: {text}")
+        time.sleep(min(0.05, 0.01 + (time.monotonic() - begin) / 20))  # most conditions are HTTP requests
     return value
 
 

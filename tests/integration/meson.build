@@ -28,7 +28,7 @@ endif
 if sanitizer == 'none'
   test('delivery-checker-self-test', delivery_checker,
     args: ['--self-test'],
-    suite: 'integration', timeout: 180)
+    suite: 'integration')
 endif
 
 # src/meson.build names the server's executable() so.
@@ -37,20 +37,20 @@ if is_variable('martlet_server')
     test('delivery-' + backend, python3,
       args: [files('check_delivery.py'), '--checker', delivery_checker, '--server', martlet_server,
              '--shards', '1,2,4', '--backends', backend],
-      suite: 'integration', timeout: 600)
+      suite: ['integration', 'always'])
   endforeach
 
   test('delivery-profiles', python3,
     args: [files('check_delivery.py'), '--checker', delivery_checker, '--server', martlet_server,
            '--shards', '2', '--backends', 'io_uring,epoll', '--profiles', 'latency,throughput',
            '--messages', '4000000'],
-    suite: 'integration', timeout: 600)
+    suite: 'integration')
 
   # So few members that shards keep losing their last one.
   test('order-when-members-leave', python3,
     args: [files('check_delivery.py'), '--checker', delivery_checker, '--server', martlet_server,
            '--scenarios', 'churn', '--shards', '8', '--steady-members', '4', '--messages', '3000000'],
-    suite: 'integration', timeout: 600)
+    suite: 'integration')
 
   # These mostly wait, so each runs in so many parts. A sanitizer is too slow for the many servers of `mixed_mesh`;
   # what they do in pairs is in `cluster`.
@@ -58,7 +58,7 @@ if is_variable('martlet_server')
     foreach part : range(1, parts + 1)
       test('@0@-@1@'.format(name, part), python3,
         args: pytest + ['--part', '@0@/@1@'.format(part, parts), files('test_' + name + '.py')],
-        suite: 'integration', priority: 1, timeout: 600)
+        suite: 'integration', priority: 1)
     endforeach
   endforeach
 
@@ -67,7 +67,7 @@ if is_variable('martlet_server')
       args: pytest + ['-m', 'not timing', '--backends', backend,
                       files('test_monitor_contents.py', 'test_monitor_http.py', 'test_monitor_reference.py',
                             'test_monitor_routes.py', 'test_monitor_strangers.py')],
-      suite: 'integration', timeout: 600)
+      suite: 'integration')
   endforeach
 
   # The cases for each backend. The release build meets all of them on io_uring in the suite `timing`; the address
@@ -88,7 +88,7 @@ if is_variable('martlet_server')
       args: pytest + ['-m', 'not timing', '-k', cases, files('test_hostile_routes.py'), '--server',
                       martlet_server.full_path() + ' --io_backend ' + backend],
       depends: martlet_server,
-      suite: 'integration', priority: 1, timeout: 600)
+      suite: 'integration', priority: 1)
   endforeach
 
   if sanitizer == 'none'
@@ -115,7 +115,7 @@ if is_variable('martlet_server')
   ] + (sanitizer == 'thread' ? [] : ['slow_readers'])  # that one's memory cannot be judged
     test(name, python3,
       args: pytest + ['-m', 'not timing', files('test_' + name + '.py')],
-      suite: 'integration', timeout: 600)
+      suite: 'integration')
   endforeach
 
   # By hand, with tools/test long: hours. Partitions need root and nft, and a machine that has nothing else to do.
@@ -146,14 +146,14 @@ if is_variable('martlet_server')
     if fuse_dep.found()
       test('power-cuts', python3,
         args: [files('stream_crashes.py'), '--server', martlet_server, '--forget', forgetful_disk, '--seconds', '6'],
-        suite: 'integration', timeout: 600)
+        suite: ['integration', 'always'])
       test('long-power-cuts', python3,
         args: [files('stream_crashes.py'), '--server', martlet_server, '--forget', forgetful_disk, '--seconds', '3600', '--full'],
         suite: 'long', is_parallel: false, timeout: 14400)
     endif
     test('stream-crashes', python3,
       args: [files('stream_crashes.py'), '--server', martlet_server, '--seconds', '60'],
-      suite: 'integration', priority: 1, timeout: 600)
+      suite: ['integration', 'always'], priority: 1)
   endif
 
   # The same crashes with several stream shards, and with encryption.
@@ -161,54 +161,54 @@ if is_variable('martlet_server')
   foreach name, words : {'none': sharded + {'key': ['--store-key']}, 'thread': sharded}.get(sanitizer, {})
     crashes = [files('stream_crashes.py'), '--server', martlet_server, words]
     test('stream-crashes-' + name, python3,
-      args: [crashes, '--seconds', '12'], suite: 'integration', priority: 1, timeout: 600)
+      args: [crashes, '--seconds', '12'], suite: ['integration', 'always'], priority: 1)
     if fuse_dep.found()
       test('power-cuts-' + name, python3,
-        args: [crashes, '--forget', forgetful_disk, '--seconds', '6'], suite: 'integration', timeout: 600)
+        args: [crashes, '--forget', forgetful_disk, '--seconds', '6'], suite: ['integration', 'always'])
     endif
   endforeach
 
   test('configuration', python3,
     args: pytest + [files('test_configuration.py')] +
           (get_option('companion') ? ['--martlet', martlet_cli] : []),
-    suite: 'integration', priority: 1, timeout: 600)
+    suite: 'integration', priority: 1)
 
   # Of scripts and installed files: nothing for a sanitizer.
   if sanitizer == 'none'
-    test('harness', python3, args: pytest + [files('test_harness.py')], suite: 'integration', timeout: 60)
+    test('harness', python3, args: pytest + [files('test_harness.py')], suite: 'integration')
     test('packaging', python3,
       args: pytest + ['--generate', generate, '--service', service, files('test_packaging.py')] +
             (get_option('companion') ? ['--martlet', martlet_cli] : []),
-      suite: 'integration', timeout: 60)
+      suite: 'integration')
   endif
 
   if get_option('companion')
     # What needs the nats command or nats-server looks for them on PATH, and is skipped without.
     test('martlet-verbs', python3,
       args: pytest + ['--martlet', martlet_cli, files('test_martlet_verbs.py')],
-      suite: 'integration', timeout: 600)
+      suite: 'integration')
     test('stream-moves', python3,
       args: pytest + ['--martlet', martlet_cli, files('test_stream_moves.py')],
-      suite: 'integration', timeout: 600)
+      suite: 'integration')
     foreach name, cases : {'scenarios': 'test_scenario', 'checks': 'not test_scenario'}
       test('martlet-bench-' + name, python3,
         args: pytest + ['--martlet', martlet_cli, '--relay', faulty_relay, '-k', cases, files('test_martlet_bench.py')],
-        suite: 'integration', priority: 1, timeout: 600)
+        suite: 'integration', priority: 1)
     endforeach
     foreach name : ['mix', 'sweep']
       test('martlet-bench-' + name, python3,
         args: pytest + ['--martlet', martlet_cli, '--relay', faulty_relay, files('test_bench_' + name + '.py')],
-        suite: 'integration', priority: 1, timeout: 600)
+        suite: 'integration', priority: 1)
     endforeach
     test('martlet-doctor', python3,
       args: pytest + ['--martlet', martlet_cli, files('test_doctor.py')],
-      suite: 'integration', timeout: 600)
+      suite: 'integration')
     test('martlet-streams', python3,
       args: pytest + ['--martlet', martlet_cli, files('test_martlet_streams.py')],
-      suite: 'integration', timeout: 600)
+      suite: 'integration')
     test('martlet-bench-streams', python3,
       args: pytest + ['--martlet', martlet_cli, '--relay', faulty_relay, files('test_bench_streams.py')],
-      suite: 'integration', priority: 1, timeout: 600)
+      suite: 'integration', priority: 1)
   endif
 
   # What must judge time, held against the machine's own pauses; a sanitizer has nothing to say there.
@@ -217,20 +217,20 @@ if is_variable('martlet_server')
     foreach name, priority : {'logs': 0, 'processors': -1, 'time_limits': 1}
       test('timing-' + name.replace('_', '-'), python3,
         args: pytest + ['-m', 'timing', files('test_' + name + '.py')],
-        suite: 'timing', is_parallel: name != 'processors', priority: priority, timeout: 600)
+        suite: 'timing', is_parallel: name != 'processors', priority: priority)
     endforeach
 
     foreach backend : ['io_uring', 'epoll']
       test('timing-quiet-' + backend, python3,
         args: pytest + ['--backends', backend, files('test_quiet.py')],
-        suite: 'timing', priority: 1, timeout: 600)
+        suite: 'timing', priority: 1)
     endforeach
 
     # How long clients wait beside an attack, whichever it is.
     foreach name : ['hostile_inputs', 'hostile_routes', 'monitor_strangers']
       test('timing-' + name.replace('_', '-'), python3,
         args: pytest + ['-m', 'timing', files('test_' + name + '.py')],
-        suite: 'timing', priority: 1, timeout: 600)
+        suite: 'timing', priority: 1)
     endforeach
 
     # Both backends, and both numbers of shards: the other two pairs have nothing new to show.
@@ -239,13 +239,13 @@ if is_variable('martlet_server')
         args: pytest + [files('test_neighbours.py'), '--server',
                         martlet_server.full_path() + ' --io_backend ' + backend + ' --shards ' + shards],
         depends: martlet_server,
-        suite: 'timing', is_parallel: false, priority: -1, timeout: 600)
+        suite: 'timing', is_parallel: false, priority: -1)
     endforeach
 
     if get_option('companion')
       test('timing-bench-stalls', python3,
         args: pytest + ['--martlet', martlet_cli, '--relay', faulty_relay, files('test_bench_stalls.py')],
-        suite: 'timing', is_parallel: false, priority: -1, timeout: 600)
+        suite: 'timing', is_parallel: false, priority: -1)
     endif
   endif
 endif

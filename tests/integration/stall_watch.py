@@ -1,4 +1,5 @@
 """How long this machine let threads wait that wanted to run: what it adds to every measured time."""
+import contextlib
 import math
 import os
 import threading
@@ -25,6 +26,12 @@ class StallWatch:
         self.threads = [threading.Thread(target=self._watch, args=(cpu,), daemon=True) for cpu in self.awake]
         for thread in self.threads:
             thread.start()
+
+    def ignore_load(self):
+        """Other programs no longer delay the threads, where the system allows real-time priority."""
+        with contextlib.suppress(PermissionError):
+            for thread in self.threads:
+                os.sched_setscheduler(thread.native_id, os.SCHED_FIFO, os.sched_param(1))
 
     def _watch(self, cpu):
         os.sched_setaffinity(0, {cpu})  # 0 is this thread

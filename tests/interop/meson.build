@@ -2,7 +2,7 @@
 foreach backend, login : {'io_uring': [], 'epoll': ['--user', 'interop:secret']}
   test('clients-' + backend, python3,
     args: [files('run.py'), '--server', martlet_server, login, '--', '--io_backend', backend],
-    suite: 'interop', timeout: 600)
+    suite: 'interop')
 endforeach
 
 foreach name : [
@@ -21,19 +21,19 @@ foreach name : [
 ]
   test(name, python3,
     args: pytest + ['-m', 'not timing', files('test_' + name + '.py')],
-    suite: 'interop', timeout: 600)
+    suite: 'interop')
 endforeach
 
 if has_replication
   foreach name : ['console', 'operator_tools', 'prometheus']
-    test(name, python3, args: pytest + [files('test_' + name + '.py')], suite: 'interop', timeout: 600)
+    test(name, python3, args: pytest + [files('test_' + name + '.py')], suite: 'interop')
   endforeach
 endif
 
 # Replicated streams under faults. The seed chooses the io backend.
 if is_variable('forgetful_disk') and has_replication
   histories = pytest + [files('test_histories.py'), '--forgetful-disk', forgetful_disk]
-  test('histories', python3, args: histories, suite: 'interop', priority: 1, timeout: 900)
+  test('histories', python3, args: histories, suite: ['interop', 'always'], priority: 1)
   test('long-histories', python3, args: histories + ['--full'], env: {'MARTLET_STRICT': '1'},
     suite: 'long', is_parallel: false, timeout: 14400)
 endif
@@ -41,14 +41,14 @@ endif
 # What a walk loses depends on how soon its clients get a CPU to reconnect.
 test('timing-upgrade-walk', python3,
   args: [files('upgrade_walk.py'), '--server', martlet_server],
-  suite: 'timing', is_parallel: false, priority: -1, timeout: 600)
+  suite: 'timing', is_parallel: false, priority: -1)
 
 # Of the driver alone: which failures get a second try.
 test('interop-reasons', python3, args: pytest + [files('test_run.py')], suite: 'integration')
 
 test('timing-standby', python3,
   args: pytest + ['-m', 'timing', files('test_cluster_guides.py')],
-  suite: 'timing', is_parallel: false, priority: -1, timeout: 600)
+  suite: 'timing', is_parallel: false, priority: -1)
 
 foreach name, program : {
   'cluster-guides': pytest + [files('test_cluster_guides.py')],

@@ -29,7 +29,7 @@ sys.path.append(str(ROOT / "tests"))
 sys.path.append(str(ROOT / "tools"))
 
 import probe_io_uring  # noqa: E402  (found by the lines above)
-from server_process import STRICT, Server, fatal, faults, free_port, interop_cache  # noqa: E402
+from server_process import STRICT, Server, fatal, faults, free_port, interop_cache, timeout_line  # noqa: E402
 
 CLIENT_S = 300  # one client program, all scenarios
 # Words of the clients, their libraries and this program for what a busy machine may be to blame for: something
@@ -67,7 +67,7 @@ def stop(server):
 
 
 def is_late(reason):
-    """Whether a failure may be one of time, and gets a second try; `..., want a timeout` tells of none."""
+    """Whether a failure may be one of time, which a pause can explain; `..., want a timeout` tells of none."""
     return bool(LATE.search(reason.split(", want ")[0]))
 
 
@@ -86,9 +86,11 @@ class Report:
         self.failed += 1
         print(f"FAIL {name}: {reason}", flush=True)
 
-    def judge(self, name, reason):
-        """A failure of a client or of the server."""
-        if not is_late(reason):
+    def judge(self, name, reason, begin):
+        """A failure of a client or of the server, which have run since `begin`."""
+        if is_late(reason):
+            print(timeout_line(time.monotonic() - begin, f"{name}: {reason}"))
+        else:
             fatal(f"{name}: {reason}")
         self.fail(name, reason)
 
@@ -196,9 +198,9 @@ def run_client(name, client, argv, server_argv, logs, report, user=""):
         elif scenario not in seen and why_it_ended:
             report.fail(f"{name}.{scenario}", reason)
         else:
-            report.judge(f"{name}.{scenario}", reason)
+            report.judge(f"{name}.{scenario}", reason, begin)
     for reason in trouble:
-        report.judge(name, reason)
+        report.judge(name, reason, begin)
     print(f"    {name}: {time.monotonic() - begin:.1f} s", flush=True)
     if report.failed > failed_before:
         for path in (errors, logs / f"{name}.server"):

@@ -24,6 +24,7 @@ import time
 from roaming import Clients, Node, Program, find_servers  # first: leads to the others
 from cluster import mesh
 from harness import STRICT, Skip, Tally, expect, expect_delivery, free_port, interop_cache, write_config
+from server_process import tell_disturbed
 from stall_watch import StallWatch
 
 CLIENTS = ("go", "python", "c")
@@ -137,12 +138,12 @@ def compare(args, clients, own, other, stop, table):
     """The walk and its measure, as often as --walks says, side by side: both meet the same stalls.
 
     A walk loses what is under way at six moments: some more or less by chance, and many more where
-    the machine stands still at one of them. What seems to lose more where it did walks again, up to
-    twice as often and once more; all walks count.
+    the machine stands still at one of them. What seems to lose more where it did walks once more;
+    all walks count.
     """
     sums = {own: collections.Counter(), other: collections.Counter()}
     stalled_ms = 0
-    for walks in range(1, 2 * args.walks + 2):
+    for walks in range(1, args.walks + 2):
         with StallWatch() as watch, concurrent.futures.ThreadPoolExecutor() as pool:
             both = {new: pool.submit(walk, args, clients, other, new, STOPS[stop]) for new in (other, own)}
         for new, done in both.items():
@@ -160,6 +161,8 @@ def compare(args, clients, own, other, stop, table):
             return told
         if walks >= args.walks and stalled_ms < STALL_MS:
             break
+        if walks == args.walks:
+            tell_disturbed(f"the machine paused for {stalled_ms:.0f} ms; {told}")
     raise AssertionError(f"more {' and '.join(more)}: {told}; the machine stood still for "
                          f"{stalled_ms:.0f} ms at most")
 

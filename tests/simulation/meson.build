@@ -3,5 +3,5 @@ test('simulation', executable('simulation_test', 'leaf_simulation_test.cpp', 'si
   dependencies: [tests_precompiled_dep, leaf_dep, sim_dep, gtest_dep], override_options: test_options),
   # The mutants test the simulator's checks, which one build is enough for.
   args: sanitizer == 'none' ? [] : ['--gtest_filter=-Mutants.*'],
-  suite: 'unit', protocol: 'gtest', timeout: 120)
+  suite: 'unit', priority: 1, protocol: 'gtest')
 simulation_run = executable('simulation_run', 'main.cpp', dependencies: [sim_dep], override_options: cold_options)

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Compiles each header alone, behind the precompiled header of src/.
 
-  check_headers.py --build DIR [--clang COMMAND] [--jobs N]
+  check_headers.py --build DIR [--clang COMMAND] [--jobs N] HEADER...
 
 Takes the include paths from DIR/compile_commands.json. Exits 1 and prints the compiler's words where a header
 needs one of ours that it does not include itself. The compiler is clang, which reads only the parts of a
@@ -17,7 +17,6 @@ import sys
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
-TOPS = ("include", "src", "tests", "bench")
 COMMON = os.path.join(ROOT, "src", "precompiled", "header", "common.h")
 PRECOMPILED = "common.pch"
 
@@ -30,12 +29,6 @@ def compile_flags(build):
     with open(os.path.join(build, "compile_commands.json"), encoding="utf-8") as text:
         words = (word for entry in json.load(text) for word in shlex.split(entry["command"]))
         return ["-std=c++20", *dict.fromkeys(word for word in words if word.startswith(("-I..", "-isystem")))]
-
-
-def headers():
-    for top in TOPS:
-        for directory, _, names in os.walk(os.path.join(ROOT, top)):
-            yield from (os.path.join(directory, name) for name in names if name.endswith(".h"))
 
 
 def compile_alone(command, build, known, header):
@@ -62,6 +55,7 @@ def main():
     parser.add_argument("--build", required=True, help="configured build folder")
     parser.add_argument("--clang", default="clang++")
     parser.add_argument("--jobs", type=int, default=len(os.sched_getaffinity(0)))
+    parser.add_argument("headers", nargs="*")
     options = parser.parse_args()
     options.build = os.path.abspath(options.build)
     command = [options.clang, *compile_flags(options.build)]
@@ -69,7 +63,7 @@ def main():
                    cwd=options.build, check=True)
     with open(COMMON, encoding="utf-8") as common:
         known = KnownClean(subprocess.check_output([options.clang, "--version"], text=True), common.read())
-    paths = sorted(headers())
+    paths = [os.path.abspath(name) for name in options.headers]
     failed = 0
     with concurrent.futures.ThreadPoolExecutor(options.jobs) as pool:
         complaints = pool.map(lambda path: compile_alone(command, options.build, known, path), paths)

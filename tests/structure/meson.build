@@ -7,5 +7,4 @@ test('citations_check_works', python3, args: files('check_citations_test.py'), s
 test('links', python3, args: files('check_links.py'), suite: 'structure')
 test('links_check_works', python3, args: pytest + files('test_link_check.py'), suite: 'structure')
 test('note_long_files', python3, args: files('note_long_files.py'), suite: 'structure')
-test('test_runner_works', python3, args: files('test_runner_test.py'), suite: 'structure',
-  timeout: 300)
+test('test_runner_works', python3, args: pytest + files('test_runner.py'), suite: 'structure')

@@ -17,36 +17,36 @@ only_time = ['--timed', 'only', '--jobs', '8']
 foreach backend, variation : variations
   test('transcripts_' + backend, python3,
     args: [replay_clients, without_time, '--backends', backend, '--shards', variation[0]],
-    suite: 'transcripts', timeout: 600)
+    suite: ['transcripts', 'always'])
 
   # What servers say to each other.
   test('transcripts_routes_' + backend, python3,
     args: [replay_routes, '--backends', backend, '--shards', variation[1], '--half', variation[2]],
-    suite: 'transcripts', timeout: 600)
+    suite: 'transcripts')
 
   # TLS, WebSocket and the PROXY protocol.
   test('transcripts_security_' + backend, python3,
     args: [replay_security, without_time, '--backends', backend, '--half', variation[2]],
-    suite: 'transcripts', timeout: 900)
+    suite: 'transcripts')
 
   # Leaf nodes and hubs.
   test('transcripts_leaves_' + backend, python3,
     args: [replay_leaves, without_time, '--backends', backend, '--half', variation[2]],
-    suite: 'transcripts', timeout: 600)
+    suite: 'transcripts')
 
   # Streams; with a sanitizer on one backend.
   streams_here = [replay_streams, '--backends', backend, '--shards', backend == 'io_uring' ? '4' : '1']
   if sanitizer == 'none' or backend == 'io_uring'
     test('transcripts_jetstream_' + backend, python3,
-      args: [streams_here, without_time], suite: 'transcripts', timeout: 900)
+      args: [streams_here, without_time], suite: 'transcripts')
   endif
   if backend == 'io_uring' and sanitizer in ['none', 'thread']
     test('transcripts_jetstream_shards', python3,
-      args: [streams_here, without_time, '--stream-shards', '4'], suite: 'transcripts', timeout: 900)
+      args: [streams_here, without_time, '--stream-shards', '4'], suite: 'transcripts')
   endif
   if sanitizer == 'none'
     test('timing-transcripts-jetstream-' + backend, python3,
-      args: [streams_here, only_time], suite: 'timing', timeout: 600)
+      args: [streams_here, only_time], suite: 'timing')
   endif
 endforeach
 
@@ -54,11 +54,11 @@ if sanitizer == 'none'
   test('transcripts_verdicts', python3, args: files('verdicts_test.py'), suite: 'unit')
   streams_routed = [replay_streams, '--routed', '--backends', '', '--shards', '2']
   test('transcripts_jetstream_routed', python3,
-    args: [streams_routed, without_time, '--jobs', '8'], suite: 'transcripts', timeout: 900)
-  test('timing-transcripts-jetstream-routed', python3, args: [streams_routed, only_time], suite: 'timing', timeout: 600)
-  test('timing-transcripts', python3, args: [replay_clients, only_time], suite: 'timing', timeout: 600)
-  test('timing-transcripts-security', python3, args: [replay_security, only_time], suite: 'timing', timeout: 600)
-  test('timing-transcripts-leaves', python3, args: [replay_leaves, only_time], suite: 'timing', timeout: 600)
+    args: [streams_routed, without_time, '--jobs', '8'], suite: 'transcripts')
+  test('timing-transcripts-jetstream-routed', python3, args: [streams_routed, only_time], suite: 'timing')
+  test('timing-transcripts', python3, args: [replay_clients, only_time], suite: 'timing')
+  test('timing-transcripts-security', python3, args: [replay_security, only_time], suite: 'timing')
+  test('timing-transcripts-leaves', python3, args: [replay_leaves, only_time], suite: 'timing')
 
   # Every combination, and a new server for each transcript.
   foreach name, words : {

@@ -14,7 +14,6 @@ from stall_watch import StallWatch  # noqa: E402
 
 PASSED, FAILED, SKIPPED = "ok", "FAIL", "SKIP"
 PAUSE_SECONDS = 0.04  # the narrowest margin in a transcript is the 50 ms of `handshake_first: auto`
-REPLAYS_MAX = 5
 # After a pause an answer may never come. A file that waits for a longer timer has a TIMEOUT line.
 TIMED_PATIENCE_SECONDS = 4.0
 
@@ -34,25 +33,22 @@ def is_chosen(timed, options):
 
 
 def witnessed(case, watch, clock=time.monotonic):
-    """(verdict, text) of a case that depends on time. A difference counts unless `watch` saw a pause meanwhile.
-
-    One replay has to be right, so a machine that never rests hides no fault.
+    """(verdict, text) of a case that depends on time. If `watch` saw a pause during a difference, one more
+    replay decides.
     """
-    for _ in range(REPLAYS_MAX):
-        begin = clock()
-        difference = case.play(TIMED_PATIENCE_SECONDS)
-        end = clock()
-        if difference:
-            wait_for_all_cpus()
-        pause = max((min(until, end) - max(since, begin) for since, until in watch.noted), default=0)
-        if pause < PAUSE_SECONDS:
-            return FAILED if difference else PASSED, difference
-        note = f"no verdict on time: {case.title}: the machine paused for {1000 * pause:.0f} ms; "
-        if not difference:
-            print(note + "the answers were right\n", end="", flush=True)
-            return PASSED, ""
+    begin = clock()
+    difference = case.play(TIMED_PATIENCE_SECONDS)
+    end = clock()
+    if difference:
+        wait_for_all_cpus()
+    pause = max((min(until, end) - max(since, begin) for since, until in watch.noted), default=0)
+    note = f"{case.title}: the machine paused for {1000 * pause:.0f} ms; "
+    if pause >= PAUSE_SECONDS and difference:
         tell_disturbed(note + difference)
-    return FAILED, f"in all {REPLAYS_MAX} replays: {difference}"
+        difference = case.play(TIMED_PATIENCE_SECONDS)
+    elif pause >= PAUSE_SECONDS:
+        print(f"no verdict on time: {note}the answers were right\n", end="", flush=True)
+    return FAILED if difference else PASSED, difference
 
 
 def wait_for_all_cpus():

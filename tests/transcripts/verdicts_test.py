@@ -27,8 +27,8 @@ class Verdicts(unittest.TestCase):
         self.assertEqual(verdict(case("late", ""), (0.2, 0.4)), PASSED)
         self.assertEqual(verdict(case("late", "late"), (0.2, 0.4)), FAILED)
 
-    def test_pauses_do_not_excuse_all_replays(self):
-        self.assertEqual(verdict(case("line 1: a", *["line 2: a"] * 4), (0, 9)), FAILED)
+    def test_there_is_no_third_replay(self):
+        self.assertEqual(verdict(case("line 1: a", "line 2: a", ""), (0, 9)), FAILED)
 
     def test_without_a_witness_only_timed_cases_are_excused(self):
         self.assertEqual(judge(case("late"), None, 1)[0], SKIPPED)

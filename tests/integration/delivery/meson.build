@@ -1,2 +1,2 @@
 test('stream-deliveries', python3,
-  args: pytest + [files('test_stream_deliveries.py')], suite: 'integration', timeout: 600)
+  args: pytest + [files('test_stream_deliveries.py')], suite: 'integration')

@@ -4,6 +4,6 @@ if sanitizer == 'none' and get_option('companion')
     test('manual-' + suite, python3,
       args: pytest + ['--martlet', martlet_cli, '-k', cases, files('test_results_page.py', 'test_tutorials.py')],
       env: has_replication ? {} : {'MARTLET_WITHOUT_REPLICATION': '1'},
-      suite: suite, timeout: 600)
+      suite: suite)
   endforeach
 endif

@@ -4,10 +4,10 @@ if is_variable('martlet_server') and get_option('companion') and sanitizer != 't
                              files('test_cluster_migration.py', 'test_import_errors.py', 'test_random_stores.py',
                                    'test_source_positions.py')]
   migration_env = has_replication ? {} : {'MARTLET_WITHOUT_REPLICATION': '1'}
-  test('migration', python3, args: migration_args, env: migration_env, suite: 'integration', timeout: 600)
+  test('migration', python3, args: migration_args, env: migration_env, suite: 'integration')
   if sanitizer == 'none'
     live_args = pytest + ['--martlet', martlet_cli, files('test_live_migration.py')]
-    test('live-migration', python3, args: live_args, env: migration_env, suite: 'integration', timeout: 600)
+    test('live-migration', python3, args: live_args, env: migration_env, suite: 'integration')
     test('long-live-migration', python3, args: live_args + ['--full'], env: migration_env,
       suite: 'long', timeout: 3600)
     test('long-migration', python3, args: migration_args + ['--full'], env: migration_env,

@@ -3,6 +3,6 @@ if is_variable('martlet_server') and has_replication
   companion = is_variable('martlet_cli') ? ['--martlet', martlet_cli] : []
   foreach name : ['account_pages', 'diagnoses', 'events', 'metrics', 'tracing']
     test('monitoring-' + name, python3, args: pytest + companion + [files('test_' + name + '.py')],
-      suite: 'integration', timeout: 600)
+      suite: 'integration')
   endforeach
 endif

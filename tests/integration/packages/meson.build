@@ -2,10 +2,10 @@
 if sanitizer == 'none'
   test('service-unit', python3,
     args: pytest + [files('test_service_unit.py')],
-    suite: 'integration', timeout: 300)
+    suite: 'integration')
   test('package-sources', python3,
     args: pytest + [files('test_package_sources.py')] + (get_option('companion') ? ['--martlet', martlet_cli] : []),
-    suite: 'integration', timeout: 300)
+    suite: 'integration')
   test('long-installations', python3,
     args: pytest + [files('test_installations.py')],
     suite: 'long', is_parallel: false, timeout: 3600)

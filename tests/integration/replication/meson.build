@@ -7,7 +7,7 @@ if is_variable('martlet_server') and has_replication
                     'system_requests', 'with_other_features']
       test('replication-' + name.replace('replicated_', '').replace('_', '-') + '-' + backend, python3,
         args: pytest + ['--backends', backend, files('test_' + name + '.py')],
-        env: faults_env, depends: faults, suite: 'integration', priority: 1, timeout: 900)
+        env: faults_env, depends: faults, suite: 'integration', priority: 1)
     endforeach
   endforeach
 endif

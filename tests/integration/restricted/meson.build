@@ -1,1 +1,1 @@
-test('restricted-user', python3, args: pytest + [files('test_restricted_user.py')], suite: 'integration', timeout: 300)
+test('restricted-user', python3, args: pytest + [files('test_restricted_user.py')], suite: 'integration')

@@ -2,7 +2,7 @@
 if is_variable('martlet_server')
   test('sharing', python3,
     args: pytest + files('test_mappings.py', 'test_service_imports.py', 'test_stream_imports.py'),
-    suite: 'integration', timeout: 600)
+    suite: 'integration')
   test('sharing-across-routes', python3, args: pytest + files('test_across_routes.py'),
-    suite: 'integration', timeout: 600)
+    suite: 'integration')
 endif

@@ -1,10 +1,13 @@
-test('saved-stores', python3, args: pytest + [files('test_saved_stores.py')], suite: 'integration', timeout: 300)
-test('offline-streams', python3, args: pytest + [files('test_offline_streams.py')], suite: 'integration', timeout: 300)
-test('stalled-streams', python3, args: pytest + [files('test_stalled_streams.py')], suite: 'integration', timeout: 300)
+foreach name, cases : {'': 'not cluster'} + (has_replication ? {'-clusters': 'cluster'} : {})
+  test('saved-stores' + name, python3, args: pytest + ['-k', cases, files('test_saved_stores.py')],
+    suite: ['integration', 'always'])
+endforeach
+test('offline-streams', python3, args: pytest + [files('test_offline_streams.py')], suite: 'integration')
+test('stalled-streams', python3, args: pytest + [files('test_stalled_streams.py')], suite: 'integration')
 test('encoding', python3,
   args: pytest + [files('test_compression.py', 'test_encryption.py', 'test_secure_delete.py')] +
         (get_option('companion') ? ['--martlet', martlet_cli] : []),
-  suite: 'integration', timeout: 600)
+  suite: 'integration')
 
 # A sanitizer must be the first library, and needs descriptors of its own.
 if sanitizer == 'none'
@@ -12,11 +15,11 @@ if sanitizer == 'none'
   test('file-faults', python3,
     args: pytest + [files('test_file_faults.py', 'test_store_descriptors.py')],
     env: {'MARTLET_FILE_FAULTS': file_faults.full_path()}, depends: file_faults,
-    suite: 'integration', priority: 1, timeout: 600)
+    suite: 'integration', priority: 1)
 endif
 
 if is_variable('forgetful_disk')
   test('hung-disk', python3, args: pytest + [files('test_hung_disk.py')],
     env: {'MARTLET_FORGETFUL_DISK': forgetful_disk.full_path()}, depends: forgetful_disk,
-    suite: 'integration', timeout: 300)
+    suite: 'integration')
 endif

@@ -2,9 +2,9 @@
 if is_variable('martlet_server')
   test('stream-accounts', python3,
     args: pytest + files('test_external_origins.py', 'test_imported_api.py', 'test_resolved_accounts.py'),
-    suite: 'integration', timeout: 600)
+    suite: 'integration')
   if has_replication
     test('stream-accounts-in-clusters', python3, args: pytest + files('test_in_clusters.py'),
-      suite: 'integration', timeout: 600)
+      suite: 'integration')
   endif
 endif

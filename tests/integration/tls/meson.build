@@ -3,4 +3,4 @@ test('tls', python3,
   args: pytest + (sanitizer == 'none' ? [] : ['-k', 'not reference']) +
         files('test_tls_chains.py', 'test_tls_files.py', 'test_tls_handshakes.py', 'test_tls_ocsp.py',
               'test_user_text.py'),
-  suite: 'integration', timeout: 600)
+  suite: 'integration')

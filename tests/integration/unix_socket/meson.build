@@ -4,10 +4,10 @@ if is_variable('martlet_server')
   foreach name : ['socket_clients', 'socket_file']
     test('unix-' + name.replace('_', '-'), python3,
       args: pytest + companion + ['-m', 'not timing', files('test_' + name + '.py')],
-      suite: 'integration', timeout: 600)
+      suite: 'integration')
   endforeach
   if sanitizer == 'none'
     test('timing-unix-socket', python3, args: pytest + ['-m', 'timing', files('test_socket_clients.py')],
-      suite: 'timing', timeout: 600)
+      suite: 'timing')
   endif
 endif

@@ -8,7 +8,7 @@ endif
 foreach name, file : upgrade_files
   test('upgrade-' + name, python3, args: pytest + upgrade_backends + files(file),
     env: is_variable('file_faults') ? {'MARTLET_FILE_FAULTS': file_faults.full_path()} : {},
-    depends: is_variable('file_faults') ? [file_faults] : [], suite: 'integration', timeout: 600)
+    depends: is_variable('file_faults') ? [file_faults] : [], suite: 'integration')
 endforeach
 test('long-upgrade-streams', python3, args: pytest + files('test_upgraded_streams.py') + ['--full', '-k', 'idle or kill_9'],
   suite: 'long', is_parallel: false, timeout: 3600)
@@ -17,6 +17,6 @@ under_load = pytest + files('test_upgrades_under_load.py')
 possible = has_replication ? 'test' : 'not replicated'
 # Each cluster on one backend.
 quick_cases = possible + ' and (alone or replicated and io_uring or not replicated and epoll)'
-test('upgrades-under-load', python3, args: under_load + ['-k', quick_cases], suite: 'interop', timeout: 600)
+test('upgrades-under-load', python3, args: under_load + ['-k', quick_cases], suite: 'interop')
 test('long-upgrades-under-load', python3, args: under_load + ['--full', '-k', possible],
   env: {'MARTLET_STRICT': '1'}, suite: 'long', is_parallel: false, timeout: 3600)

@@ -16,4 +16,4 @@ io_test = executable('io_test',
   'wake_test.cpp',
   dependencies: [tests_precompiled_dep, io_dep, fake_kernel_dep, gtest_dep],
   override_options: test_options)
-test('io', io_test, suite: 'unit', protocol: 'gtest', timeout: 120)
+test('io', io_test, suite: 'unit', protocol: 'gtest')

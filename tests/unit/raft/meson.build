@@ -14,5 +14,5 @@ raft_test = executable('raft_test',
   build_by_default: has_replication,
   override_options: test_options)
 if has_replication
-  test('raft', raft_test, suite: 'unit', protocol: 'gtest', timeout: 300)
+  test('raft', raft_test, suite: 'unit', protocol: 'gtest')
 endif

@@ -8,4 +8,4 @@ test('store', executable('store_test',
    'store_key_test.cpp'],
   dependencies: [tests_precompiled_dep, store_dep, gtest_dep],
   override_options: test_options),
-  suite: 'unit', protocol: 'gtest', timeout: 300)
+  suite: 'unit', protocol: 'gtest')

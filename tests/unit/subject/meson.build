@@ -12,7 +12,7 @@ test('subject', executable('subject_test',
    'subject_test.cpp'],
   dependencies: [subject_dep, gtest_dep, threads_dep],
   override_options: cold_options),
-  suite: 'unit', protocol: 'gtest', timeout: 120)
+  suite: 'unit', protocol: 'gtest')
 
 # Its threads are fibers, which the sanitizers cannot follow.
 if sanitizer == 'none'
@@ -21,5 +21,5 @@ if sanitizer == 'none'
      'model.cpp'],
     dependencies: [subject_dep, gtest_dep, threads_dep],
     override_options: cold_options),
-    suite: 'unit', protocol: 'gtest', timeout: 300)
+    suite: 'unit', protocol: 'gtest')
 endif

@@ -1,4 +1,4 @@
 foreach name : ['pages', 'system', 'tracing']
   test('leaf-' + name, python3, args: pytest + [files('test_leaf_' + name + '.py')],
-    suite: 'integration', timeout: 600)
+    suite: 'integration')
 endforeach

@@ -1,3 +1,3 @@
 test('leaves_remotes', python3,
   args: pytest + files('test_remotes.py'),
-  suite: 'integration', timeout: 600)
+  suite: 'integration')

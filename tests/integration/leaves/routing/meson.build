@@ -1,4 +1,4 @@
 if is_variable('martlet_server')
   test('leaf-routing', python3, args: pytest + files('test_link_routing.py', 'test_link_overload.py'),
-    suite: 'integration', timeout: 600)
+    suite: 'integration')
 endif

@@ -1,9 +1,9 @@
 # JetStream across links.
 if is_variable('martlet_server')
   test('leaves-streams', python3, args: pytest + files('test_domains_over_links.py'),
-    suite: 'integration', timeout: 600)
+    suite: 'integration')
   if has_replication
     test('leaves-streams-in-clusters', python3, args: pytest + files('test_linked_stream_clusters.py'),
-      suite: 'integration', timeout: 600)
+      suite: 'integration')
   endif
 endif

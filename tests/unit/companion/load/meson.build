@@ -11,4 +11,4 @@ test('load', executable('load_test',
    'stream_book_test.cpp'],
   dependencies: [tests_precompiled_dep, load_dep, gtest_dep],
   override_options: test_options),
-  suite: 'unit', protocol: 'gtest', timeout: 120)
+  suite: 'unit', protocol: 'gtest')

@@ -8,6 +8,6 @@ replication_test = executable('replication_test',
   include_directories: include_directories('../../store'),
   dependencies: [tests_precompiled_dep, jetstream_dep, gtest_dep],
   override_options: test_options)
-test('replication', replication_test, suite: 'unit', protocol: 'gtest', timeout: 300)
+test('replication', replication_test, suite: 'unit', protocol: 'gtest')
 test('long-replication', replication_test, args: '--gtest_filter=Simulation.Loses*',
   env: {'MARTLET_SEEDS': '100000'}, suite: 'long', protocol: 'gtest', timeout: 14400)

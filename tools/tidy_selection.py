@@ -1,0 +1,38 @@
+"""Of the C++ files given as arguments, prints those that changed since the last release, and the rotation's folders."""
+import os
+import re
+import sys
+import zlib
+from collections.abc import Collection, Mapping
+
+import checkout
+from test_rotation import COUNT
+
+INCLUDE = re.compile(r'^#include ["<](.+\.h)[">]', re.MULTILINE)
+
+
+def includer(header: str, includes: Mapping[str, Collection[str]]) -> str:
+    """The nearest source file that includes it, since clang-tidy sees a header only so; else the header itself."""
+    reached = [header]
+    for name in reached:
+        users = [user for user, names in includes.items() if user not in reached and any(
+            name in (f"{top}/{one}" for top in ("src", "include", os.path.dirname(user)))
+            or name.startswith("tests/") and user.startswith("tests/") and name.endswith("/" + one) for one in names)]
+        if sources := [user for user in users if user.endswith(".cpp")]:
+            return max(sources, key=lambda source: len(os.path.commonprefix([source, header])))
+        reached += users
+    return header
+
+
+def select(includes: Mapping[str, Collection[str]], changed: Collection[str] | None, rotation: int) -> list[str]:
+    if changed is None or any(name.endswith(".clang-tidy") for name in changed):
+        return sorted(includes)
+    chosen = includes.keys() & changed
+    chosen |= {includer(name, includes) for name in chosen if name.endswith(".h")}
+    chosen |= {name for name in includes if zlib.crc32(os.path.dirname(name).encode()) % COUNT == rotation}
+    return sorted(chosen)
+
+
+if __name__ == "__main__":
+    print(*select({name: INCLUDE.findall((checkout.ROOT / name).read_text()) for name in sys.argv[1:]},
+                  checkout.changed_since(checkout.last_release()), checkout.rotation_number()), sep="\n")
