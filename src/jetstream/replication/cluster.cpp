@@ -64,7 +64,10 @@ void Cluster::OnAccountChanged(const std::string& account) {
     at->second->Poke();
     status_is_outdated_ = true;
   }
-  if (router_.kept() == 0) return;
+  if (router_.kept() != 0) WantRetry();
+}
+
+void Cluster::WantRetry() {
   wants_retry_ = true;
   engine_.host.WantWork();
 }

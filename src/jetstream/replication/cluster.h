@@ -117,6 +117,8 @@ class Cluster final : private raft::Surroundings {
 
   // For the meta group.
   void WantMetaWork();
+  /// Of the requests that the router keeps.
+  void WantRetry();
   void OnMetaChanged(const std::vector<StreamKey>& streams, bool has_servers);
   void OnMetaLeader();
 

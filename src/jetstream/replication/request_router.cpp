@@ -17,6 +17,10 @@ size_t BytesOf(const note::Request& request) {
   return sizeof request + request.subject.size() + request.headers.size() + request.body.size();
 }
 
+bool IsNew(const Account& account, uint64_t now) {
+  return account.is_resolved() && now < account.known_since_ms() + RequestRouter::kNewAccountMs;
+}
+
 }  // namespace
 
 note::Request CopyOf(const Account& account, const Incoming& message) {
@@ -45,7 +49,7 @@ void RequestRouter::PassOn(const Account& account, const RequestTarget& target, 
 bool RequestRouter::IsFirstCopy(const Account& account, const Incoming& message,
                                 bool is_passed_on) {
   const uint64_t now = cluster_.engine().timers.now();
-  const bool is_new = account.is_resolved() && now < account.known_since_ms() + kNewAccountMs;
+  const bool is_new = IsNew(account, now);
   if (!is_new && (is_passed_on || heard_.empty())) return !is_passed_on;
   const uint64_t hash = absl::HashOf(account.id(), message.subject, message.reply, message.body);
   if (const auto found = heard_.find(hash); found != heard_.end()) {
@@ -136,7 +140,7 @@ Strand* RequestRouter::Route(Account& account, const Incoming& message, const Se
       decision.leader == cluster_.self() ||
       (target.scope == Scope::kStream && replica != nullptr && replica->group().is_leader());
   Keep({CopyOf(account, message), cluster_.engine().timers.now() + kKeepMs, is_own});
-  if (decision.action == Action::kRefuse) Retry();
+  if (decision.action == Action::kRefuse) cluster_.WantRetry();
   return nullptr;
 }
 
@@ -178,7 +182,24 @@ void RequestRouter::Retry() {
   std::erase_if(heard_, [&](const auto& one) { return one.second.until <= now; });
 }
 
+// A note travels on another connection than the client's subscription to the reply, and can
+// overtake it. The response would then find nobody.
+bool RequestRouter::AwaitsReplyInterest(const Kept& kept) const {
+  EngineContext& engine = cluster_.engine();
+  const note::Request& request = kept.request;
+  if (engine.timers.now() >= kept.interest_until || request.reply.empty()) return false;
+  const Account* const account = engine.find_account(request.account);
+  if (account == nullptr || (request.may_be_heard && !IsNew(*account, engine.timers.now())))
+    return false;
+  return !engine.host.IsWanted(account->id(), request.reply, Audience::kAnybodyOrStream, {});
+}
+
 bool RequestRouter::Dispatch(Kept& kept) {
+  if (AwaitsReplyInterest(kept)) return false;
+  if (kept.request.config_version != 0) {
+    AddPerformed(std::move(kept.request));
+    return true;
+  }
   Account* const account = cluster_.engine().find_account(kept.request.account);
   if (account == nullptr || !account->is_known())
     return cluster_.engine().timers.now() >= kept.until;
@@ -208,24 +229,31 @@ bool RequestRouter::Dispatch(Kept& kept) {
 }
 
 void RequestRouter::OnRequest(note::Request request) {
-  constexpr uint64_t kPerformedMs = 10'000;
-  constexpr size_t kPerformedMax = 64;  // for one stream
   const uint64_t now = cluster_.engine().timers.now();
   const Account* const account = cluster_.engine().find_account(request.account);
   if (!subject::IsStreamApi(request.subject)) return;
   if ((account == nullptr || !account->is_known()) &&
       !cluster_.engine().host.WantAccount(request.account, false))
     return;
-  if (request.config_version == 0) {
-    Keep({std::move(request), now + kKeepMs, false});
-    return Retry();
+  if (!subject::MaySend(Purpose::kResponse, request.reply)) request.reply.clear();
+  Kept kept = {std::move(request), now + kKeepMs, false, now + kReplyInterestMs};
+  if (kept.request.config_version == 0) {
+    Keep(std::move(kept));
+    Retry();
+  } else if (!Dispatch(kept)) {
+    Keep(std::move(kept));
   }
+}
+
+void RequestRouter::AddPerformed(note::Request request) {
+  constexpr uint64_t kPerformedMs = 10'000;
+  constexpr size_t kPerformedMax = 64;  // for one stream
   const StreamKey key = {
       request.account,
       std::string(TargetOf({.subject = request.subject, .body = request.body}).name)};
   std::vector<Kept>& waiting = performed_[key];
   if (waiting.size() == kPerformedMax) waiting.erase(waiting.begin());
-  waiting.push_back({std::move(request), now + kPerformedMs});
+  waiting.push_back({std::move(request), cluster_.engine().timers.now() + kPerformedMs});
   if (Replica* const replica = cluster_.Find(key)) replica->Poke();
 }
 

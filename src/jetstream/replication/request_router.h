@@ -29,6 +29,7 @@ class Strand;
 class RequestRouter {
  public:
   static constexpr uint64_t kKeepMs = 1500;
+  static constexpr uint64_t kReplyInterestMs = 500;
   static constexpr size_t kKeptBytesMax = size_t{16} << 20;
   static constexpr uint64_t kNewAccountMs = 5000;
   static constexpr size_t kHeardMax = 65536;
@@ -41,7 +42,8 @@ class RequestRouter {
   void Perform(Account& account, Context& context, const Incoming& message);
   /// For a request that no server can have performed yet.
   void Keep(const Account& account, const Incoming& message);
-  /// A leader may have changed, or time has passed.
+  /// A leader may have changed, or time has passed. Not during a delivery, since it matches
+  /// subjects.
   void Retry();
   size_t kept() const { return kept_.size(); }
 
@@ -61,7 +63,8 @@ class RequestRouter {
   struct Kept {
     note::Request request;
     uint64_t until = 0;
-    bool is_own = false;  // the others have left it to this server
+    bool is_own = false;          // the others have left it to this server
+    uint64_t interest_until = 0;  // so long it waits for a subscriber to its reply
   };
   struct Heard {
     uint64_t until = 0;
@@ -80,6 +83,8 @@ class RequestRouter {
   Decision DecideForStream(const StreamKey& key, const RequestTarget& target, bool is_late) const;
   Strand& StrandOf(const Account& account, const RequestTarget& target, const Decision& decision);
   void Keep(Kept kept);
+  void AddPerformed(note::Request request);
+  bool AwaitsReplyInterest(const Kept& kept) const;
   /// False: it waits on.
   bool Dispatch(Kept& kept);
 

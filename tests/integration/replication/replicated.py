@@ -19,6 +19,11 @@ def accounts(app="jetstream: enabled", users=""):
             " SYS { users: [{user: sys, password: sys}] }\n}\nsystem_account: SYS\n")
 
 
+def working_routes(server):
+    """Each account uses one of them. The system account's is silent for a second if both ends dial at once."""
+    return sum("account" not in route or route["subscriptions"] > 0 for route in server.json("/routez")["routes"])
+
+
 class Member(Server):
     """Its ports and its store stay the same over restarts. `jetstream` is added to that block; None leaves it out."""
 
@@ -57,10 +62,6 @@ class Member(Server):
         """What /jsz says about the replicas on this server, by name."""
         details = self.json("/jsz?streams=true&consumers=true").get("account_details", [])
         return {stream["name"]: stream for account in details for stream in account.get("stream_detail", [])}
-
-    def working_routes(self):
-        """Each account uses one of them. The system account's is silent for a second if both ends dial at once."""
-        return sum("account" not in route or route["subscriptions"] > 0 for route in self.json("/routez")["routes"])
 
     def wait_for_log(self, text):
         wait_for(lambda: text in self.log(since_start=True), lambda: f"{text!r} from {self}: {self.log()[-2000:]}")
@@ -114,7 +115,7 @@ class Cluster:
         for member in self.running():
             wait_for(lambda member=member: member.get("/healthz").status == 200,
                      lambda member=member: f"{member} is healthy: {member.get('/healthz').body}")
-        wait_for(lambda: all(member.working_routes() == ROUTES_PER_PEER * (len(self.running()) - 1)
+        wait_for(lambda: all(working_routes(member) == ROUTES_PER_PEER * (len(self.running()) - 1)
                              for member in self.running()), "all routes")
 
     def revive(self):

@@ -20,6 +20,7 @@ import tenancy
 from deployments import Connection, Operator, Static, cluster_blocks
 from harness import wait_for
 from random_tenancy import API, ECHO, NAMES
+from replicated import ROUTES_PER_PEER, working_routes
 from server_process import PATIENCE_SECONDS, WrongDelivery
 
 PROBES = 150
@@ -288,6 +289,7 @@ def test_messages_go_where_the_model_says(mode, seed, server, backend, full, req
     flags = [] if request.config.option.is_reference else ["--io_backend", backend, "--shards", "3"]
     members = [server("-m", "-1", *flags, config=block + deployment.config()) for block in blocks]
     wait_for(lambda: has_leader(members), "JetStream has a leader")
+    wait_for(lambda: all(working_routes(member) == ROUTES_PER_PEER * (count - 1) for member in members), "all routes")
     with contextlib.ExitStack() as stack:
         run = Run(stack, deployment, members, rng, is_reference=request.config.option.is_reference)
         run.add_streams()

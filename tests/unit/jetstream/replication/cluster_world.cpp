@@ -108,7 +108,7 @@ uint64_t ClusterWorld::Server::Subscribe(AccountId account, std::string_view sub
 
 bool ClusterWorld::Server::Publish(const Outgoing& message) {
   const auto open = world_.open_.find(message.subject);
-  if (is_dying_ || open == world_.open_.end()) return false;
+  if (is_dying_ || open == world_.open_.end() || world_.now_ < lacks_interest_until) return false;
   if (world_.routes_[index_][open->second.via] != Route::kUp) return true;
   world_.At(world_.now_ + 1,
             [this, inbox = open->first,
@@ -119,7 +119,7 @@ bool ClusterWorld::Server::Publish(const Outgoing& message) {
 
 bool ClusterWorld::Server::IsWanted(AccountId /*account*/, std::string_view subject,
                                     Audience /*audience*/, std::string_view /*group*/) {
-  return world_.open_.contains(subject);
+  return world_.open_.contains(subject) && world_.now_ >= lacks_interest_until;
 }
 
 void ClusterWorld::Server::Report(base::LogLevel /*level*/, const std::string& line) {

@@ -67,7 +67,8 @@ class ClusterWorld {
     std::unique_ptr<store::SimulatedDisk> disk;
     Settings settings;
     ServerId id = 0;
-    bool joins = true;  // false: it starts as a single server
+    bool joins = true;                  // false: it starts as a single server
+    uint64_t lacks_interest_until = 0;  // it has not heard of the clients' inboxes
 
    private:
     friend ClusterWorld;

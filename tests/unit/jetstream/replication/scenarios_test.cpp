@@ -103,6 +103,15 @@ TEST_P(EachStorage, AMemberThatMissesMoreThanTheLogKeepsGetsACopy) {
   EXPECT_EQ(Messages(), 5);
 }
 
+TEST_F(Scenario, AResponseWaitsForTheInterestThatItsRequestHasOvertaken) {
+  world_.servers[2].settings.server_tags = {"last"};
+  ASSERT_TRUE(world_.StartAll());
+  world_.Pass(5000);
+  world_.servers[2].lacks_interest_until = world_.now() + 300;
+  EXPECT_TRUE(world_.Ask("$JS.API.STREAM.CREATE.S", Config(R"("placement":{"tags":["last"]})"))
+                  .Has("did_create"));
+}
+
 TEST_F(Scenario, ACopyCrossesASlowRouteWithoutAnElection) {
   Create(R"("num_replicas":3,"storage":"memory")");
   for (int i = 0; i < 100; ++i) ASSERT_NE(Publish(std::string(80'000, 'x')), 0);
