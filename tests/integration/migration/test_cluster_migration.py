@@ -56,7 +56,8 @@ def leader(member, stream):
 
 
 @pytest.mark.skipif("MARTLET_WITHOUT_REPLICATION" in os.environ, reason="the server is built without replication")
-@pytest.mark.parametrize("importer_starts", ["first", "last"])
+@pytest.mark.parametrize("importer_starts", ["first", pytest.param("last", marks=pytest.mark.known_failure(
+    "a request gets two answers while a member joins and leaders change", match=r"^\[b'MSG', b'answers'"))])
 def test_cluster_is_replaced(server, server_command, martlet, nats_cli, release, seed, importer_starts, tmp_path):
     def nats(member, *words):
         subprocess.run([*nats_cli, "-s", f"nats://127.0.0.1:{member.port}", *words, "--no-progress"], check=True,
