@@ -5,9 +5,12 @@ if is_variable('martlet_server') and has_replication
   foreach backend : cluster_backends
     foreach name : ['cluster_reports', 'placement', 'recovery', 'replicated_consumers', 'replicated_streams',
                     'system_requests', 'with_other_features']
-      test('replication-' + name.replace('replicated_', '').replace('_', '-') + '-' + backend, python3,
-        args: pytest + ['--backends', backend, files('test_' + name + '.py')],
-        env: faults_env, depends: faults, suite: 'integration', priority: 1)
+      parts = name in ['recovery', 'with_other_features'] ? {'-1': '1/2', '-2': '2/2'} : {'': '1/1'}
+      foreach suffix, part : parts
+        test('replication-' + name.replace('replicated_', '').replace('_', '-') + suffix + '-' + backend, python3,
+          args: pytest + ['--backends', backend, '--part', part, files('test_' + name + '.py')],
+          env: faults_env, depends: faults, suite: 'integration', priority: 1)
+      endforeach
     endforeach
   endforeach
 endif
