@@ -212,6 +212,13 @@ def pytest_runtest_makereport(item, call):
         closing_lines.append(server_process.timeout_line(call.duration, f"{item.name}: {error}"))
 
 
+@pytest.hookimpl(trylast=True)
+def pytest_sessionfinish(session):
+    """Servers that several cases share end after the last `no_faults`."""
+    if server_process.faults:
+        session.exitstatus = pytest.ExitCode.TESTS_FAILED
+
+
 def pytest_unconfigure(config):
     """The kinds of the failures and the closing line, after all that pytest itself says."""
     for text in server_process.faults + wrong_deliveries:
@@ -222,5 +229,5 @@ def pytest_unconfigure(config):
     if reporter and not config.option.collectonly:
         counts = {name: len(reporter.stats.get(name, []))
                   for name in ("passed", "failed", "error", "skipped", "xfailed")}
-        print("%d passed, %d failed, %d skipped"
-              % (counts["passed"], counts["failed"] + counts["error"], counts["skipped"] + counts["xfailed"]))
+        failed = counts["failed"] + counts["error"] or len(server_process.faults)
+        print("%d passed, %d failed, %d skipped" % (counts["passed"], failed, counts["skipped"] + counts["xfailed"]))

@@ -126,11 +126,17 @@ class Command:
 
 def exit_on_signals() -> None:
     """So that `finally` ends the commands: those in sessions of their own do not get the terminal's signals."""
-    for number in (signal.SIGHUP, signal.SIGINT, signal.SIGQUIT, signal.SIGTERM):
-        if signal.getsignal(number) == signal.SIG_IGN:
-            signal.signal(number, lambda *_: None)  # unlike SIG_IGN, the commands do not inherit this
-        else:
-            signal.signal(number, lambda received, _: sys.exit(128 + received))
+    numbers = (signal.SIGHUP, signal.SIGINT, signal.SIGQUIT, signal.SIGTERM)
+    # By a handler, which the commands do not inherit as they would SIG_IGN.
+    ignored: set[int] = {number for number in numbers if signal.getsignal(number) == signal.SIG_IGN}
+
+    def on_signal(received: int, _frame: object) -> None:
+        if received not in ignored:
+            ignored.update(numbers)  # a second one must not interrupt the clean-up
+            sys.exit(128 + received)
+
+    for number in numbers:
+        signal.signal(number, on_signal)
 
 
 def main() -> int:

@@ -47,7 +47,9 @@ class Outcome:
 
     @property
     def failure(self) -> str:
-        return self.error or ("" if self.status in (0, SKIPPED) else f"ended with status {self.status}")
+        if self.error or self.status not in (0, SKIPPED):
+            return self.error or f"ended with status {self.status}"
+        return next((line for line in self.output.splitlines() if line.startswith("FATAL ")), "")
 
 
 def load(build: str) -> list[Program]:

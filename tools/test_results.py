@@ -63,7 +63,7 @@ class Result:
         if failed and len(self.failures) == before:
             self.failures.append(name)
         if not exit_ok and not failed:
-            self.fail(name + ": bad exit status")
+            self.fail(name + ": a bad exit status, or a line FATAL")
         return True
 
     def add_gtest(self, name, path, exit_text):

@@ -21,6 +21,7 @@ more only if each failure was a timeout during a measured pause of the machine.
 The last line is `N passed, N failed, N skipped`; the exit status is 1 when something failed or nothing ran.
 """
 import argparse
+import math
 import os
 import re
 import subprocess
@@ -82,6 +83,8 @@ def arguments() -> argparse.Namespace:
         options.rotation = Rotation(checkout.rotation_number(options.rotation), both_backends, is_short=not names)
     if "ci" in names:
         names |= {"release", "interop", "timing", options.rotation.sanitizer}
+    if options.only and not names and not options.quick:
+        names |= {"release", "interop", "timing"}
     if "all" in names:
         names |= set(STAGE_NAMES) - {"long"}
     options.suites = [name for name in SUITES if name in names or options.quick and name in QUICK_SUITES]
@@ -92,6 +95,8 @@ def arguments() -> argparse.Namespace:
         parser.error("--against needs the stage releases")
     if options.deadline is None:
         options.deadline = MINUTES_FOR_LONG if "long" in names else MINUTES_PER_STAGE * len(options.stages)
+    if not 0 < options.deadline < math.inf:
+        parser.error("--deadline must be a positive number of minutes")
     options.end = time.monotonic() + 60 * options.deadline
     return options
 

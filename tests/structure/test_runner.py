@@ -54,10 +54,10 @@ def cases(tmp_path):
 
 def test_a_timeout_during_a_pause_is_retried():
     outcome = Outcome(Program("one", "integration"), 1, TIMED_OUT)
-    assert retry_reason(outcome, [(11, 14)]) == "a case (the machine paused for 3000 ms)"
+    assert retry_reason(outcome, [(21, 40)]) == "a case (the machine paused for 19000 ms)"
 
 
-@pytest.mark.parametrize("pauses", [[], [(11, 11.5), (12, 12.6)], [(2, 10.5)], [(41, 50)]])
+@pytest.mark.parametrize("pauses", [[], [(11, 20), (30, 39)], [(-20, 10.5)], [(41, 90)]])
 def test_short_pauses_and_those_at_other_times_explain_nothing(pauses):
     assert not retry_reason(Outcome(Program("one", "integration"), 1, TIMED_OUT), pauses)
 
@@ -108,6 +108,18 @@ def test_one(error):
     assert output.endswith("known failures: 1\n0 passed, 2 failed, 1 skipped\n")
 
 
+def test_a_crash_after_the_last_case_fails_the_run(run, cases):
+    status, output = run(cases("""
+@pytest.fixture(scope="module")
+def one():
+    yield
+    fatal("the server died")
+def test_one(one):
+    assert one is None
+"""))
+    assert status == 1 and "cases: the server died" in output and output.endswith("1 passed, 1 failed, 0 skipped\n")
+
+
 def test_a_rotation_drops_only_cases_that_exist_on_its_backend_too(run, cases):
     _, output = run(cases("""
 def test_both(backend):
@@ -121,6 +133,7 @@ def test_about_backends(name):
 
 @pytest.mark.parametrize("program", [
     shell("bad", "exit 1"), shell("bad", "kill -SEGV $$"), shell("bad", "echo 1 passed, 0 failed; exit 2"),
+    shell("bad", "echo FATAL lost"), shell("bad", "echo FATAL lost; echo 1 passed, 0 failed"),
     shell("bad", "echo 1 passed, 1 failed"), Program("bad", "integration", ["/no/such/program"])])
 def test_each_kind_of_failure_fails_the_run(run, program):
     status, output = run(shell("good", "true"), program)
