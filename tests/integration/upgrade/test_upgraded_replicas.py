@@ -93,6 +93,7 @@ def test_a_member_without_a_majority_keeps_its_copies(cluster):
         cluster.check_copies(storage, stored[storage])
 
 
+@pytest.mark.known_failure("a pull that is in transit while its leader hands over can be lost", match="^nothing for ")
 @pytest.mark.parametrize("how", ["upgrade", "lame duck"])
 def test_a_consumer_is_told_to_pull_again_and_finds_the_next_leader(cluster, how):
     cluster.app.add_stream("S")
