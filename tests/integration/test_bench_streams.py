@@ -11,7 +11,7 @@ from harness import PATIENCE_SECONDS, Client, wait_for
 SCENARIOS = {
     "js pub sync": ["--msgs", 50],
     "js pub async": ["--msgs", 5000, "--clients", 3, "--threads", 2, "--headers", 1],
-    "js pub async subject.of.ours": ["--duration", "300ms", "--warmup", "50ms", "--storage", "memory"],
+    "js pub async subject.of.ours": ["--duration", "500ms", "--warmup", "50ms", "--storage", "memory"],
     "js consume": ["--msgs", 5000, "--clients", 3],
     "js consume --acks none": ["--msgs", 500, "--batch", 7],
     "js fetch": ["--msgs", 5000, "--batch", 300, "--clients", 2, "--size", 16],
@@ -44,16 +44,14 @@ def bench(martlet, port, *flags, status=0):
 
 @pytest.mark.parametrize("scenario", SCENARIOS)
 def test_scenarios(martlet, any_streams, backend, scenario):
-    def rate():
-        result, _ = bench(martlet, any_streams.port, *scenario.split(), *SCENARIOS[scenario], "--io-backend",
-                          backend)
-        assert result["figures"][0]["id"] == "messages_per_second"
-        assert not result["faults"]["named"]
-        assert names(any_streams) == []
-        return result["figures"][0]["value"]
-
-    # The machine may stand still for the whole of a short --duration.
-    assert (wait_for(rate, "a run with messages") if "--duration" in SCENARIOS[scenario] else rate()) > 0
+    flags = SCENARIOS[scenario]
+    result, _ = bench(martlet, any_streams.port, *scenario.split(), *flags, "--io-backend", backend)
+    assert result["figures"][0]["id"] == "messages_per_second"
+    assert not result["faults"]["named"]
+    assert names(any_streams) == []
+    assert result["figures"][0]["value"] > 0
+    if flags[0] == "--msgs":
+        assert result["figures"][0]["value"] * result["seconds"] == pytest.approx(flags[1], rel=0.01)
 
 
 @pytest.mark.parametrize("scenario, message", [

@@ -17,7 +17,6 @@ from bench_runs import Bench, Relay
 from harness import Client, expect_delivery
 
 SHORT = ["--duration", "500ms", "--warmup", "100ms", "--interval", "250ms", "--no-limit"]
-BRIEF = ["--duration", "100ms", "--warmup", "20ms", "--interval", "50ms", "--no-limit"]
 NAMES = {"drop": "lost", "duplicate": "duplicated", "swap": "out of order",
          "flip": "a payload that was not sent"}
 COUNTS = {"drop": "lost", "duplicate": "duplicated", "swap": "reordered", "flip": "corrupted"}
@@ -62,18 +61,13 @@ def bench(martlet):
 
 
 @pytest.mark.parametrize("name", SCENARIOS)
-def test_scenario(bench, shared, backend, full, name):
+def test_scenario(bench, shared, backend, name):
     flags = SCENARIOS[name]
     if name == "route-form":
         flags = [*flags, "--publish-to", f"nats://localhost:{shared.port}"]
-    # Stuck subscribers need time to fill up and to come back.
-    first_length = SHORT if full or flags[0] == "slow" else BRIEF
-    for length in (first_length, SHORT, SHORT):  # the machine may stand still all the while
-        result, _ = bench.run(shared.port, *flags, *length, "--io-backend", backend)
-        # Memory that earlier runs left behind may serve this one: 0 bytes more are no mistake.
-        headline = next(f for f in result["figures"] if f["unit"] != "B")
-        if headline["value"] > 0:
-            break
+    result, _ = bench.run(shared.port, *flags, *SHORT, "--io-backend", backend)
+    # Memory that earlier runs left behind may serve this one: 0 bytes more are no mistake.
+    headline = next(f for f in result["figures"] if f["unit"] != "B")
     assert headline["value"] > 0, f"{headline['id']} is {headline['value']}"
     expect_delivery(not any(result["faults"][kind] for kind in COUNTS.values()), str(result["faults"]))
     assert backend in result["client"]["backend"], result["client"]["backend"]

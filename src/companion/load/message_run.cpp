@@ -52,6 +52,8 @@ class MessageRun {
     NextPhase(Phase::kConnect);
     if (!AwaitWorkers("connect the publishers")) return state_.failure();
     SetTimes();
+    // Every message counts, also if the workers get a CPU before this thread does.
+    if (plan_.messages > 0) sampler_.BeginAt(state_.times.begin);
     NextPhase(Phase::kRun);
     Measure(on_interval);
     // What goes to a sink or comes from a source has no end to wait for.
@@ -144,7 +146,7 @@ void MessageRun::SetTimes() {
 void MessageRun::Measure(const OnInterval& on_interval) {
   const RunTimes& times = state_.times;
   SleepUntil(times.begin);
-  sampler_.Begin();
+  if (plan_.messages == 0) sampler_.Begin();
   bool over = false;
   for (uint64_t lap = times.begin + times.interval; !over; lap += times.interval) {
     const uint64_t until = std::min(lap, times.end);

@@ -43,6 +43,11 @@ Sampler::Sample Sampler::Take() {
 
 void Sampler::Begin() { first_ = last_ = Take(); }
 
+void Sampler::BeginAt(uint64_t begin_ns) {
+  Begin();
+  first_.now_ns = last_.now_ns = begin_ns;
+}
+
 Interval Sampler::Lap() {
   Sample now = Take();
   Interval lap;

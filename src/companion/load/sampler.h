@@ -34,6 +34,8 @@ class Sampler {
       : pid_(server_pid), bytes_each_(bytes_each), read_(std::move(read)) {}
 
   void Begin();
+  /// The same ahead of time, for work that begins at `begin_ns`.
+  void BeginAt(uint64_t begin_ns);
   /// Ends an interval and returns it without latencies.
   Interval Lap();
   /// Sets everything that follows from all samples together: seconds, sent, delivered, intervals,
