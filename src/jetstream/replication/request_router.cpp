@@ -177,6 +177,13 @@ void RequestRouter::Retry() {
     if (!Dispatch(kept)) Keep(std::move(kept));
   }
   std::erase_if(performed_, [&](const auto& one) { return one.second.back().until <= now; });
+  for (auto& [key, waiting] : performed_) {
+    for (Kept& kept : waiting) {
+      if (kept.interest_until == 0 || AwaitsReplyInterest(kept)) continue;
+      kept.interest_until = 0;
+      if (Replica* const replica = cluster_.Find(key)) replica->Poke();
+    }
+  }
   if (heard_.empty() || now < heard_swept_at_ + kKeepMs) return;
   heard_swept_at_ = now;
   std::erase_if(heard_, [&](const auto& one) { return one.second.until <= now; });
@@ -196,10 +203,6 @@ bool RequestRouter::AwaitsReplyInterest(const Kept& kept) const {
 
 bool RequestRouter::Dispatch(Kept& kept) {
   if (AwaitsReplyInterest(kept)) return false;
-  if (kept.request.config_version != 0) {
-    AddPerformed(std::move(kept.request));
-    return true;
-  }
   Account* const account = cluster_.engine().find_account(kept.request.account);
   if (account == nullptr || !account->is_known())
     return cluster_.engine().timers.now() >= kept.until;
@@ -229,6 +232,8 @@ bool RequestRouter::Dispatch(Kept& kept) {
 }
 
 void RequestRouter::OnRequest(note::Request request) {
+  constexpr uint64_t kPerformedMs = 10'000;
+  constexpr size_t kPerformedMax = 64;  // for one stream
   const uint64_t now = cluster_.engine().timers.now();
   const Account* const account = cluster_.engine().find_account(request.account);
   if (!subject::IsStreamApi(request.subject)) return;
@@ -236,24 +241,16 @@ void RequestRouter::OnRequest(note::Request request) {
       !cluster_.engine().host.WantAccount(request.account, false))
     return;
   if (!subject::MaySend(Purpose::kResponse, request.reply)) request.reply.clear();
-  Kept kept = {std::move(request), now + kKeepMs, false, now + kReplyInterestMs};
-  if (kept.request.config_version == 0) {
-    Keep(std::move(kept));
-    Retry();
-  } else if (!Dispatch(kept)) {
-    Keep(std::move(kept));
+  if (request.config_version == 0) {
+    Keep({std::move(request), now + kKeepMs, false, now + kReplyInterestMs});
+    return Retry();
   }
-}
-
-void RequestRouter::AddPerformed(note::Request request) {
-  constexpr uint64_t kPerformedMs = 10'000;
-  constexpr size_t kPerformedMax = 64;  // for one stream
   const StreamKey key = {
       request.account,
       std::string(TargetOf({.subject = request.subject, .body = request.body}).name)};
   std::vector<Kept>& waiting = performed_[key];
   if (waiting.size() == kPerformedMax) waiting.erase(waiting.begin());
-  waiting.push_back({std::move(request), cluster_.engine().timers.now() + kPerformedMs});
+  waiting.push_back({std::move(request), now + kPerformedMs, false, now + kReplyInterestMs});
   if (Replica* const replica = cluster_.Find(key)) replica->Poke();
 }
 
@@ -263,7 +260,7 @@ std::vector<note::Request> RequestRouter::TakePerformed(const StreamKey& key,
   const auto found = performed_.empty() ? performed_.end() : performed_.find(key);
   if (found == performed_.end()) return requests;
   std::erase_if(found->second, [&](Kept& kept) {
-    if (kept.request.config_version > config_version) return false;
+    if (kept.request.config_version > config_version || AwaitsReplyInterest(kept)) return false;
     requests.push_back(std::move(kept.request));
     return true;
   });

@@ -83,7 +83,6 @@ class RequestRouter {
   Decision DecideForStream(const StreamKey& key, const RequestTarget& target, bool is_late) const;
   Strand& StrandOf(const Account& account, const RequestTarget& target, const Decision& decision);
   void Keep(Kept kept);
-  void AddPerformed(note::Request request);
   bool AwaitsReplyInterest(const Kept& kept) const;
   /// False: it waits on.
   bool Dispatch(Kept& kept);

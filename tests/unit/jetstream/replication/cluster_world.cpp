@@ -107,6 +107,7 @@ uint64_t ClusterWorld::Server::Subscribe(AccountId account, std::string_view sub
 }
 
 bool ClusterWorld::Server::Publish(const Outgoing& message) {
+  if (world_.on_publish && !is_dying_) world_.on_publish(message);
   const auto open = world_.open_.find(message.subject);
   if (is_dying_ || open == world_.open_.end() || world_.now_ < lacks_interest_until) return false;
   if (world_.routes_[index_][open->second.via] != Route::kUp) return true;

@@ -160,6 +160,7 @@ class ClusterWorld {
   uint64_t far_delay_ms = 0;
   uint64_t far_bytes_in_ms = UINT64_MAX;
   std::string log;
+  std::function<void(const Outgoing&)> on_publish;  // whether or not anybody listens
 
  private:
   enum class Route : uint8_t { kUp, kSilent, kDown };

@@ -112,6 +112,23 @@ TEST_F(Scenario, AResponseWaitsForTheInterestThatItsRequestHasOvertaken) {
                   .Has("did_create"));
 }
 
+TEST_F(Scenario, ANewLeaderDoesNotRepeatAResponseForWhichItLackedInterest) {
+  Create();
+  Server& next = Follower();
+  int responses = 0;
+  world_.on_publish = [&](const Outgoing& message) {
+    responses += message.body.find("stream_update_response") != std::string_view::npos;
+  };
+  next.lacks_interest_until = world_.now() + 400;
+  world_.Ask("$JS.API.STREAM.UPDATE.S", Config(R"("num_replicas":3,"max_msgs":5)"));
+  world_.Ask("$JS.API.STREAM.LEADER.STEPDOWN.S",
+             R"({"placement":{"preferred":")" + next.name + "\"}}");
+  world_.Pass(2000);
+  world_.on_publish = nullptr;
+  EXPECT_EQ(&Leader(), &next);
+  EXPECT_EQ(responses, 1);
+}
+
 TEST_F(Scenario, ACopyCrossesASlowRouteWithoutAnElection) {
   Create(R"("num_replicas":3,"storage":"memory")");
   for (int i = 0; i < 100; ++i) ASSERT_NE(Publish(std::string(80'000, 'x')), 0);
