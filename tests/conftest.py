@@ -18,8 +18,7 @@ import store_variation
 
 def pytest_addoption(parser):
     parser.addoption("--server", default="build/martlet-server", help="server command, may hold arguments")
-    parser.addoption("--other-server", default=os.environ.get("MARTLET_OTHER_SERVER"),
-                     help="a second build, to upgrade to and back from; without, a copy of --server")
+    parser.addoption("--other-server", help="a second build, to upgrade to and back from; without, a copy of --server")
     parser.addoption("--backends", default="io_uring,epoll",
                      help="those on which the tests that take `backend` run")
     parser.addoption("--nats-server", action="append", default=[],

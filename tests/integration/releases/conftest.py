@@ -1,5 +1,6 @@
 """Tests between this build and an earlier release: `tools/test releases [--against COMMIT]`."""
 import filecmp
+import os
 
 import pytest
 
@@ -8,7 +9,7 @@ from server_builds import Builds
 
 @pytest.fixture
 def builds(request, server_command):
-    other = request.config.option.other_server
+    other = request.config.option.other_server or os.environ.get("MARTLET_OTHER_SERVER")
     if not other:
         missing = pytest.fail if request.config.option.nothing_missing else pytest.skip
         missing('no earlier release: run tools/test releases, or pass --other-server "$(tools/build-release)"')

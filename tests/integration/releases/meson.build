@@ -1,5 +1,8 @@
 # Against the earlier release that tools/test names in MARTLET_OTHER_SERVER.
 if is_variable('martlet_server') and sanitizer == 'none'
+  # No rotation runs this suite, but a change to a shared helper can break it.
+  test('releases-collect', python3, args: pytest + ['--collect-only', meson.current_source_dir()], suite: 'structure')
+
   release_programs = {
     'single-server': ['test_release_changes.py', 'single_server'],
     'clients': ['test_release_clients.py', has_replication ? 'test' : 'single_server'],

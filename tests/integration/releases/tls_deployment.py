@@ -2,9 +2,9 @@
 import json
 import ssl
 
-from harness import PATIENCE_SECONDS, Client, free_port, wait_for
+from harness import PATIENCE_SECONDS, free_port, wait_for
 from leaf_nodes import Node
-from replicated import Cluster, Member, accounts
+from replicated import Cluster, accounts
 from roaming_client import RoamingClient
 from tls_pki import Cert, authority, pair, trusting
 
@@ -14,20 +14,11 @@ TLS_CONTEXT = ssl.create_default_context(cadata=AUTHORITY.pem.decode())
 
 
 class TlsClient(RoamingClient):
-    """Always returns to the same server."""
-
-    def _connect(self):
-        connection = self.connection = Client(self.members[0].port, greet=False)
-        connection.read_info()
-        connection.sock = TLS_CONTEXT.wrap_socket(connection.sock, server_hostname="localhost")
-        options = {"verbose": False, "headers": True, "no_responders": True, "user": self.user, "pass": self.user}
-        lines = [f"CONNECT {json.dumps(options)}"] + [f"SUB {subject} {sid}" for sid, subject in self.subjects.items()]
-        connection.send("".join(line + "\r\n" for line in lines).encode())
+    def _secure(self, sock):
+        return TLS_CONTEXT.wrap_socket(sock, server_hostname="localhost")
 
 
 class ReleaseNode(Node):
-    working_routes = Member.working_routes
-
     def text(self):
         """Without the block for leaf nodes, which early releases do not have."""
         return super().text().partition("leafnodes {")[0]

@@ -94,9 +94,14 @@ class RoamingClient:
         member = next((one for one in self.members if one.process.poll() is None), self.members[0])
         self.connection = Client(member.port, greet=False)
         self.connection.read_info()
+        self.connection.sock = self._secure(self.connection.sock)
         options = {"verbose": False, "headers": True, "no_responders": True, "user": self.user, "pass": self.user}
         lines = [f"CONNECT {json.dumps(options)}"] + [f"SUB {subject} {sid}" for sid, subject in self.subjects.items()]
         self.connection.send("".join(line + "\r\n" for line in lines).encode())
+
+    def _secure(self, sock):
+        """A subclass begins TLS here."""
+        return sock
 
     def _read(self, seconds):
         """Puts one message into its queue. False if nothing came in time."""
