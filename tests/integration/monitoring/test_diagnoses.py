@@ -45,7 +45,7 @@ def member(name, port, routes=(), more="", cluster_name="C"):
 
 
 def test_a_client_that_reads_nothing(start, backend):
-    server = start("write_deadline: 60s", "--io_backend", backend)
+    server = start("", "--io_backend", backend)
     assert server.json("/diagz")["diagnoses"] == []
     with slow_consumer(server, HOSTILE) as slow:
         text = wait_for_diagnosis(server, "slow_consumer")["text"]

@@ -6,7 +6,7 @@ import pytest
 import store_variation
 from harness import PATIENCE_SECONDS, wait_for
 from replicated import Cluster
-from roaming_client import HOUR_NS
+from roaming_client import HOUR_NS, Unanswered
 from stream_traffic import Writer, repeated
 from upgrades import upgrade
 
@@ -93,7 +93,7 @@ def test_a_member_without_a_majority_keeps_its_copies(cluster):
         cluster.check_copies(storage, stored[storage])
 
 
-@pytest.mark.known_failure("a pull that is in transit while its leader hands over can be lost", match="^nothing for ")
+@pytest.mark.known_failure("a pull that is in transit while its leader hands over can be lost", match="^a short pull")
 @pytest.mark.parametrize("how", ["upgrade", "lame duck"])
 def test_a_consumer_is_told_to_pull_again_and_finds_the_next_leader(cluster, how):
     cluster.app.add_stream("S")
@@ -111,7 +111,11 @@ def test_a_consumer_is_told_to_pull_again_and_finds_the_next_leader(cluster, how
 
         def pull():
             queue = client.send("$JS.API.CONSUMER.MSG.NEXT.S.C", {"batch": 5, "expires": 2_000_000})
-            statuses.append(client.take(queue, PATIENCE_SECONDS).status)
+            try:
+                statuses.append(client.take(queue, PATIENCE_SECONDS).status)
+            except Unanswered as why:
+                assert client.connection, why
+                raise Unanswered("a short pull got no answer") from why
         return pull
 
     # The short pulls may all be on their way when the leader resigns. This one waits for certain.
