@@ -22,9 +22,10 @@ def changed_since(commit: str, *paths: str) -> list[str] | None:
     return None if changed is None or new is None else changed.splitlines() + new.splitlines()
 
 
-def last_release() -> str:
+def releases() -> list[str]:
+    """Their commits, oldest first."""
     lines = (ROOT / "tools" / "releases.txt").read_text().splitlines()
-    return [line for line in lines if line.strip() and not line.startswith("#")][-1].split()[0]
+    return [line.split()[0] for line in lines if line.strip() and not line.startswith("#")]
 
 
 def rotation_number(given: str | None = None) -> int:

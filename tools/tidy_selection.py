@@ -35,4 +35,4 @@ def select(includes: Mapping[str, Collection[str]], changed: Collection[str] | N
 
 if __name__ == "__main__":
     print(*select({name: INCLUDE.findall((checkout.ROOT / name).read_text()) for name in sys.argv[1:]},
-                  checkout.changed_since(checkout.last_release()), checkout.rotation_number()), sep="\n")
+                  checkout.changed_since(checkout.releases()[-1]), checkout.rotation_number()), sep="\n")

@@ -2,13 +2,13 @@
 import base64
 import json
 import os
-import pathlib
 import re
 import shutil
 import subprocess
 
 import pytest
 
+import checkout
 from harness import expect_delivery, wait_for
 from save_store import BACKLOG, MEMBERS, SAVED, USERS, cluster_in, config_for, end, lead_all_on, next_deliveries
 from store_client import StoreClient, stable
@@ -124,8 +124,7 @@ def write_more(port):
 
 def test_each_release_has_saved_stores():
     assert {path.name for path in SAVED.iterdir()} == {name + ".tar.xz" for name in FORMATS}
-    listed = (pathlib.Path(__file__).parents[3] / "tools/releases.txt").read_text()
-    assert set(re.findall(r"(?m)^\w+", listed)) - WITHOUT_JETSTREAM == {name.split("-")[0] for name in FORMATS}
+    assert set(checkout.releases()) - WITHOUT_JETSTREAM == {name.split("-")[0] for name in FORMATS}
 
 
 @cases(clustered=False)

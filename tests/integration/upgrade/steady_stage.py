@@ -6,6 +6,7 @@ import statistics
 
 from harness import expect_delivery, free_port, wait_for
 from leaf_nodes import Nodes
+from replicated import ROUTES_PER_PEER
 from roaming import Program
 from roaming_client import RoamingClient
 from upgrades import upgrade
@@ -21,7 +22,6 @@ SECOND = 10**9
 MEMORY_SLACK = 3 << 20
 # Fewer show no trend.
 UPGRADES_FOR_MEMORY = 30
-ROUTES_PER_PEER = 4  # the pool, and that of the system account
 # A stream opens its blocks and checkpoints when it needs them.
 STORE_FILES_SLACK = 8
 
