@@ -234,6 +234,7 @@ class Server:
         """Returns once the server accepts; its ports are read from its log."""
         deadline = time.monotonic() + seconds
         while time.monotonic() < deadline:
+            alive = self.alive()  # first, or the log could lack the last lines of a server that has just ended
             log = self.log(since_start=True)
             found = re.search(r"Listening for client connections on \S*:(\d+)", log)
             if found and "Server is ready" in log:
@@ -243,7 +244,7 @@ class Server:
                 leaves = re.search(r"Listening for leafnode connections on \S*:(\d+)", log)
                 self.leaf_port = leaves and int(leaves.group(1))
                 return
-            if not self.alive():
+            if not alive:
                 raise RuntimeError(f"server ended with {self.process.returncode}: {log[-2000:]}")
             time.sleep(0.005)
         self.kill()
