@@ -43,8 +43,6 @@ class Census {
 
   /// The addresses in any of the lists at which nobody has answered.
   const std::vector<std::string>& missing() const { return missing_; }
-  /// All have the same list, and each of its addresses means one server.
-  bool is_shared() const { return is_shared_; }
   /// Whether more than half of the shared list is up, with JetStream or without.
   bool is_majority_up() const;
   /// Whether all servers in the lists could take part in replication.
@@ -60,7 +58,7 @@ class Census {
   std::vector<std::string> missing_;
   std::set<std::string_view> listed_;  // ids of the servers that some address leads to
   size_t list_size_ = 0;               // of the first server
-  bool is_shared_ = true;
+  bool is_shared_ = true;              // all have one list, and each address means one server
 };
 
 }  // namespace martlet::cluster

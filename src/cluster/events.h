@@ -11,6 +11,7 @@
 #include "base/log_line.h"
 #include "base/url.h"
 #include "cluster/compression.h"
+#include "cluster/store_owner.h"
 #include "cluster/store_record.h"
 #include "proto/close_reason.h"
 #include "proto/route_info.h"
@@ -41,6 +42,7 @@ struct StreamsAtStart {
   // For the log: where `elsewhere` and `store` are kept.
   std::string elsewhere_files = {};
   std::string record_files = {};
+  std::optional<UnverifiedStore> unverified = {};  // then `store` is empty, and no engine starts
 };
 
 /// Where the streams of the cluster are, as far as this server's JetStream is concerned.

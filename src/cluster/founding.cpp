@@ -13,15 +13,11 @@ namespace {
 using Kind = Neighbour::Kind;
 using Neighbours = std::span<const Neighbour>;
 
-// Safety rests on none of these times. Within the first two, gossip brings in the servers that are
+// Safety rests on none of these times. Within the first one, gossip brings in the servers that are
 // up, and those may know of streams or of a cluster.
 constexpr uint64_t kSettleMs = 100;
-constexpr uint64_t kSettleIncompleteMs = 300;
 // Lets the lowest id ask first, and the next one take over if that does not.
 constexpr uint64_t kRankMs = 100;
-// An address in one of several lists may be stale for good, and then nobody can found.
-constexpr uint64_t kDifferentListsMs = 10'000;
-
 // Two members would stop whenever one of them does.
 constexpr size_t kUnaskedMembersMin = 3;
 
@@ -32,7 +28,7 @@ const Neighbour* FirstOf(Neighbours servers, Predicate&& predicate) {
 }
 
 bool IsSilent(const Neighbour& server) {
-  return server.kind == Kind::kStore && server.notice == nullptr;
+  return server.kind == Kind::kStore && (server.notice == nullptr || server.notice->unverified);
 }
 
 bool CannotJoin(const Neighbour& server) {
@@ -53,17 +49,17 @@ size_t CountAble(Neighbours servers) {
   return static_cast<size_t>(std::ranges::count_if(servers, &Neighbour::replicates));
 }
 
-// Only servers with a store can refuse a second founder. So unless somebody has asked for replicas,
-// those that the lists name must have one.
+// A server that is missing may be the last member of a cluster whose other disks were emptied. And
+// only servers with a store can refuse a second founder, so unless somebody has asked for replicas,
+// enough of those that the lists name must have one.
 bool IsQuorum(const Census& census, bool wanted, const Census::Agrees& agrees) {
-  return census.IsMajority(agrees) ||
-         (census.IsEverybody(agrees) && (wanted || census.are_listed_able()));
+  return census.IsEverybody(agrees) &&
+         (wanted || census.are_listed_able() || census.IsMajority(agrees));
 }
 
 bool IsNewCluster(Neighbours servers, const Census& census) {
-  const size_t able = CountAble(servers);
-  return FirstOf(servers, PrefersSingleHolder) == nullptr && able > 1 &&
-         able + census.missing().size() >= kUnaskedMembersMin && IsQuorum(census, false, Anybody);
+  return FirstOf(servers, PrefersSingleHolder) == nullptr &&
+         CountAble(servers) >= kUnaskedMembersMin && IsQuorum(census, false, Anybody);
 }
 
 auto RankOf(const StoreNotice& notice) { return std::tuple(!notice.wanted, notice.store); }
@@ -86,6 +82,13 @@ const Neighbour* AwaitsAbsentHolder(Neighbours servers) {
     const auto is_it = [&](const Neighbour& one) { return one.name == server.notice->awaits; };
     return FirstOf(servers, is_it) == nullptr;
   });
+}
+
+bool MayHaveSingleHolder(Neighbours servers, const Census& census) {
+  if (AwaitsAbsentHolder(servers) != nullptr) return false;
+  const bool may_be_replicated = CountAble(servers) + census.missing().size() >= kUnaskedMembersMin;
+  return FirstOf(servers, PrefersSingleHolder) != nullptr || census.missing().empty() ||
+         (census.is_majority_up() && !may_be_replicated);
 }
 
 }  // namespace
@@ -115,9 +118,9 @@ void Founding::Decide(Servers servers, uint64_t now_ms) {
   const bool is_heard = FirstOf(servers, IsSilent) == nullptr;
   if (!obstacle_.empty()) wanted_ = false;
   const bool is_new = IsNewCluster(servers, census);
-  verdict_ = is_new || !is_heard || record_.grant.candidate != 0
-                 ? Verdict::kWait
-                 : WithoutFounding(servers, census, now_ms);
+  const bool waits =
+      is_new || !is_heard || record_.grant.candidate != 0 || !MayHaveSingleHolder(servers, census);
+  verdict_ = waits ? Verdict::kWait : Verdict::kSingleHolder;
 
   const bool could_found = obstacle_.empty() && is_heard && (wanted_ || is_new);
   const Neighbour* const other = BestCandidate(servers.subspan(1));
@@ -187,8 +190,7 @@ void Founding::Campaign(Servers servers, const Census& census, uint64_t now_ms) 
     const auto rank = std::ranges::count_if(servers, [&](const Neighbour& server) {
       return server.replicates() && server.notice->store < record_.store;
     });
-    const uint64_t delay_ms = (census.missing().empty() ? kSettleMs : kSettleIncompleteMs) +
-                              kRankMs * static_cast<uint64_t>(rank);
+    const uint64_t delay_ms = kSettleMs + kRankMs * static_cast<uint64_t>(rank);
     if (!wanted_ && !IsDue(could_found_since_ms_, delay_ms, now_ms)) return;
     return Save({.store = record_.store, .round = record_.round + 1});
   }
@@ -196,7 +198,7 @@ void Founding::Campaign(Servers servers, const Census& census, uint64_t now_ms) 
     return &server == &servers.front() ||
            server.notice->grant == Grant{record_.store, record_.round};
   };
-  // Even if this server alone is the majority of its list, it founds nothing alone.
+  // Even if this server alone is in its list, it founds nothing alone.
   const auto seconds = [&](const Neighbour& server) {
     return server.replicates() && agrees(server);
   };
@@ -205,17 +207,6 @@ void Founding::Campaign(Servers servers, const Census& census, uint64_t now_ms) 
         .cluster = cluster_to_found_,
         .founds = true,
         .round = record_.round});
-}
-
-Founding::Verdict Founding::WithoutFounding(Servers servers, const Census& census,
-                                            uint64_t now_ms) {
-  if (census.is_shared() || census.missing().empty()) lists_differ_since_ms_ = UINT64_MAX;
-  if (AwaitsAbsentHolder(servers) != nullptr) return Verdict::kWait;
-  const bool is_single =
-      FirstOf(servers, PrefersSingleHolder) != nullptr || census.missing().empty() ||
-      census.is_majority_up() ||
-      (!census.is_shared() && IsDue(lists_differ_since_ms_, kDifferentListsMs, now_ms));
-  return is_single ? Verdict::kSingleHolder : Verdict::kWait;
 }
 
 std::string Founding::Obstacle(Servers servers, const Census& census) {
@@ -239,8 +230,9 @@ std::string Founding::Obstacle(Servers servers, const Census& census) {
   }
   if (!IsQuorum(census, true, Anybody)) {
     return "no answer from " + absl::StrJoin(census.missing(), ", ") +
-           (census.is_shared() ? " (a majority of the routes must be up, with JetStream)"
-                               : " (the servers have different routes, so all must be up)");
+           ". A new cluster needs all servers in its routes, since one of them may have streams. "
+           "To "
+           "go on without them, remove them from the routes of each server and reload";
   }
   return CountAble(servers) > 1 ? "" : "no other server with JetStream is connected";
 }
@@ -266,8 +258,11 @@ void Founding::OnSaved() {
 void Founding::Announce(const Own& own) {
   StoreNotice next = {.sequence = notice_.sequence,
                       .store = record_.store,
-                      .cluster = record_.cluster,
-                      .replicates = own.replicates};
+                      .cluster = own.unverified ? 0 : record_.cluster,
+                      .replicates = own.replicates,
+                      .unverified = own.unverified,
+                      .testifies = true,
+                      .testimony = own.testimony};
   if (record_.cluster == 0) {
     next.named = own.named;
     next.has_streams = own.has_streams;

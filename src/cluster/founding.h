@@ -36,6 +36,8 @@ class Founding {
     bool has_streams = false;
     std::string awaits = {};
     std::vector<ListedRoute> routes = {};
+    bool unverified = false;
+    StoreTestimony testimony = {};
   };
 
   /// `record` is durable or empty. The ids of the store and the cluster are drawn from `entropy`.
@@ -72,7 +74,6 @@ class Founding {
   bool Release(Servers servers);
   bool GrantTo(const Neighbour& candidate, Servers servers);
   void Campaign(Servers servers, const Census& census, uint64_t now_ms);
-  Verdict WithoutFounding(Servers servers, const Census& census, uint64_t now_ms);
   std::string Obstacle(Servers servers, const Census& census);
   bool IsDue(uint64_t& since_ms, uint64_t delay_ms, uint64_t now_ms);
   void Save(StoreRecord record);
@@ -90,7 +91,6 @@ class Founding {
   bool wanted_ = false;
   // UINT64_MAX: it is not so.
   uint64_t could_found_since_ms_ = UINT64_MAX;
-  uint64_t lists_differ_since_ms_ = UINT64_MAX;
   uint64_t next_ms_ = UINT64_MAX;
 };
 

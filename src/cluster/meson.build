@@ -34,6 +34,7 @@ cluster_sources = files(
   'route_compression.cpp',
   'route_failures.cpp',
   'route_url.cpp',
+  'store_owner.cpp',
   'store_record.cpp',
   'stream_conflict.cpp',
   'stream_host.cpp',

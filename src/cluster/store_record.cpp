@@ -35,6 +35,14 @@ bool ReadNoticeWord(std::string_view key, std::string_view value, StoreNotice& n
   if (key == "wanted") return ReadFlag(value, notice.wanted);
   if (key == "candidate") return ReadNumber(value, notice.grant.candidate);
   if (key == "candidate_round") return ReadNumber(value, notice.grant.round);
+  if (key == "unverified") return ReadFlag(value, notice.unverified);
+  if (key == "testifies") return ReadFlag(value, notice.testifies);
+  if (key == "in_use" || key == "unused") {
+    StoreId store = 0;
+    if (!ReadNumber(value, store)) return false;
+    notice.testimony[store] = key == "in_use";
+    return notice.testimony.size() <= kListedRoutesMax;
+  }
   if (key == "awaits") notice.awaits = value;
   if (key == "route") {
     const auto [address, server_id] = SplitAt(value, ' ');
@@ -83,6 +91,8 @@ std::vector<std::string> EncodeStoreNotice(const StoreNotice& notice) {
       {"wanted", notice.wanted},
       {"candidate", notice.grant.candidate},
       {"candidate_round", notice.grant.round},
+      {"unverified", notice.unverified},
+      {"testifies", notice.testifies},
   };
   std::vector<std::string> words;
   for (const auto& [key, number] : numbers) {
@@ -91,6 +101,9 @@ std::vector<std::string> EncodeStoreNotice(const StoreNotice& notice) {
   if (!notice.awaits.empty()) words.push_back("awaits=" + notice.awaits);
   for (const ListedRoute& route : notice.routes) {
     words.push_back("route=" + route.address + ' ' + route.server_id);
+  }
+  for (const auto& [store, is_in_use] : notice.testimony) {
+    words.push_back((is_in_use ? "in_use=" : "unused=") + std::to_string(store));
   }
   return words;
 }

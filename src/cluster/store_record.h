@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -42,6 +43,9 @@ struct ListedRoute {
   friend bool operator==(const ListedRoute&, const ListedRoute&) = default;
 };
 
+/// Whether each of these stores is in use.
+using StoreTestimony = std::map<StoreId, bool>;
+
 /// The whole state of a server with JetStream, as far as founding needs it. Each notice replaces
 /// the earlier ones, and says nothing that is not durable. A value.
 struct StoreNotice {
@@ -57,6 +61,10 @@ struct StoreNotice {
   bool wanted = false;  // it asks because a client wants replicas
   Grant grant = {};
   std::vector<ListedRoute> routes = {};
+  // See store_owner.h.
+  bool unverified = false;  // a member's store, which shows no cluster while it may be a copy
+  bool testifies = false;   // 0.1.0 does not
+  StoreTestimony testimony = {};
   friend bool operator==(const StoreNotice&, const StoreNotice&) = default;
 };
 

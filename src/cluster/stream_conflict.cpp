@@ -19,7 +19,8 @@ std::string TwoClusters(const std::string& one, const std::string& two) {
   return Both(one, two) +
          " are members of different JetStream clusters. Remove the routes between the clusters, or "
          "save the streams of one (nats stream backup), start its servers with an empty store_dir, "
-         "and restore them";
+         "and restore them. A side without a majority first needs $JS.API.META.RESCUE and "
+         "$JS.API.STREAM.RESCUE.NAME, sent through one of its own servers";
 }
 
 std::string BesideMembers(const std::string& name, Neighbour::Kind kind) {

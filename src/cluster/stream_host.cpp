@@ -22,11 +22,15 @@ StreamHost::StreamHost(MeshCore& core)
     : core_(core),
       at_start_(core.settings().streams),
       neighbours_(core),
-      founding_(at_start_.store, at_start_.entropy) {}
+      founding_(at_start_.unverified ? at_start_.unverified->record : at_start_.store,
+                at_start_.entropy) {
+  if (at_start_.unverified) owner_check_.emplace(*at_start_.unverified);
+}
 
 void StreamHost::Start() {
   if (!at_start_.enabled) return;
   some_ = at_start_.some;
+  if (owner_check_) return BeUndecided();
   if (founding_.verdict() == Verdict::kMember) return BeMember();
   if (some_) return BeHere();
   if (at_start_.elsewhere.empty()) return BeUndecided();
@@ -49,7 +53,7 @@ StreamHostView StreamHost::view() const {
 uint64_t StreamHost::NextTimer() const {
   if (core_.stopped()) return UINT64_MAX;
   return std::min({role_ == Role::kUndecided ? decides_at_ms_ : UINT64_MAX, logs_at_ms_,
-                   founding_.NextTimer()});
+                   founding_.NextTimer(), owner_check_ ? owner_check_->NextTimer() : UINT64_MAX});
 }
 
 void StreamHost::OnOwnStreams(bool any) {
@@ -65,6 +69,7 @@ void StreamHost::OnRecordSaved() {
   core_.Say(LogLevel::kInfo, std::string(record.founds ? "JetStream founds" : "JetStream joins") +
                                  " the replicated cluster " + std::to_string(record.cluster) +
                                  " as store " + std::to_string(record.store));
+  owner_check_.reset();
   core_.Do(JoinCluster{record});
   BeMember();
 }
@@ -73,6 +78,7 @@ void StreamHost::Check() {
   if (core_.stopped()) return;
   neighbours_.Update();
   if (role_ == Role::kOff) return Relay();
+  if (owner_check_) CheckOwner();
   // Each depends on the other: the verdict lets a holder start, and a remembered one is in the
   // notice.
   StepFounding();
@@ -87,7 +93,18 @@ void StreamHost::Check() {
   LogWaiting();
 }
 
+// Saving the record also makes this server the owner.
+void StreamHost::CheckOwner() {
+  if (owner_check_->verdict() != OwnerCheck::Verdict::kWait) return;
+  owner_check_->Step(neighbours_.ForFounding(), core_.now_ms());
+  if (owner_check_->verdict() == OwnerCheck::Verdict::kVerified) {
+    core_.Do(SaveStoreRecord{founding_.record()});
+  }
+}
+
 void StreamHost::StepFounding() {
+  const std::vector<Neighbour> others = neighbours_.ForFounding();
+  const StoreId served = role_ == Role::kMember ? founding_.record().store : 0;
   const Settings& settings = core_.settings();
   const bool remembers = role_ == Role::kElsewhere && some_elsewhere_;
   founding_.Step({.id = settings.server_id,
@@ -96,8 +113,10 @@ void StreamHost::StepFounding() {
                   .named = settings.server_name != settings.server_id,
                   .has_streams = some_,
                   .awaits = remembers ? elsewhere_ : std::string(),
-                  .routes = neighbours_.ListedRoutes()},
-                 neighbours_.ForFounding(), core_.now_ms());
+                  .routes = neighbours_.ListedRoutes(),
+                  .unverified = owner_check_.has_value(),
+                  .testimony = Testify(served, others)},
+                 others, core_.now_ms());
   if (auto record = founding_.TakeUnsaved()) core_.Do(SaveStoreRecord{*std::move(record)});
 }
 
@@ -116,7 +135,7 @@ const StreamNeighbours::Others::value_type* StreamHost::FirstHolder() const {
 }
 
 void StreamHost::Judge() {
-  if (role_ == Role::kMember || some_) return;
+  if (role_ == Role::kMember || some_ || owner_check_) return;
   if (const auto* const first = FirstHolder()) {
     const auto& [id, other] = *first;
     const bool some = other.claim == Claim::kSome;
@@ -178,8 +197,10 @@ void StreamHost::Relay() {
 }
 
 void StreamHost::TellEngine() {
+  const bool is_copy = owner_check_ && owner_check_->verdict() == OwnerCheck::Verdict::kCopy;
   std::string conflict =
-      StreamConflict(core_.settings().server_name, founding_.notice(), neighbours_.all());
+      is_copy ? owner_check_->Explain()
+              : StreamConflict(core_.settings().server_name, founding_.notice(), neighbours_.all());
   if (conflict != conflict_) {
     conflict_ = std::move(conflict);
     conflict_.empty() ? core_.Say(LogLevel::kInfo, "The servers agree about JetStream again")
@@ -197,9 +218,12 @@ void StreamHost::TellEngine() {
 }
 
 void StreamHost::LogWaiting() {
-  const std::string& obstacle = founding_.obstacle();
-  const bool waits =
-      founding_.is_stuck() || (role_ == Role::kUndecided && founding_.verdict() == Verdict::kWait);
+  const bool lacks_witness = owner_check_ &&
+                             owner_check_->verdict() == OwnerCheck::Verdict::kWait &&
+                             owner_check_->NextTimer() == UINT64_MAX;
+  const std::string obstacle = lacks_witness ? owner_check_->Explain() : founding_.obstacle();
+  const bool waits = lacks_witness || founding_.is_stuck() ||
+                     (role_ == Role::kUndecided && founding_.verdict() == Verdict::kWait);
   if (!waits || obstacle.empty() || obstacle == logged_obstacle_) {
     logs_at_ms_ = UINT64_MAX;
     return;
@@ -242,12 +266,14 @@ void StreamHost::Import(handover::Reader& in) {
   logged_obstacle_ = fields.Text();
   neighbours_.Import(fields);
   founding_.Import(fields);
+  if (owner_check_ && role_ == Role::kMember) in.Fail("the store in use has another owner");
   if (at_start_.enabled == (role_ == Role::kOff)) in.Fail("JetStream was turned on or off");
 }
 
 void StreamHost::Resume() {
   if (relays_) core_.Do(RelayStreamRequests{.on = true});
   if (role_ == Role::kOff) return;
+  if (owner_check_) return BeUndecided();
   if (founding_.verdict() == Verdict::kMember) return BeMember();
   if (some_ || role_ == Role::kHere) return BeHere();
   if (role_ == Role::kElsewhere) return StandAside(elsewhere_, some_elsewhere_);

@@ -53,6 +53,7 @@ class StreamHost {
   enum class Role : uint8_t { kOff, kUndecided, kHere, kElsewhere, kMember };
   using Claim = StreamNeighbours::Claim;
 
+  void CheckOwner();
   void StepFounding();
   void Judge();
   const StreamNeighbours::Others::value_type* FirstHolder() const;
@@ -68,6 +69,7 @@ class StreamHost {
   const StreamsAtStart at_start_;
   StreamNeighbours neighbours_;
   Founding founding_;
+  std::optional<OwnerCheck> owner_check_;  // until the store may be served
   Role role_ = Role::kOff;
   bool some_ = false;  // of this server's streams
   uint64_t decides_at_ms_ = UINT64_MAX;

@@ -1,7 +1,10 @@
 #include "shard/member_files.h"
 
+#include <fstream>
 #include <mutex>
 #include <optional>
+#include <sys/stat.h>
+#include <sys/utsname.h>
 #include <utility>
 
 #include "store/checkpoint.h"
@@ -12,7 +15,34 @@ namespace {
 
 constexpr uint64_t kSaveAgainMs = 1000;
 
+constexpr const char* kOwnerFile = "owner";
+constexpr const char* kNextOwnerFile = "owner.new";
+
+// A copied directory has another inode, and a cloned volume is on another machine.
+std::string LocationOf(const std::string& root) {
+  utsname host = {};
+  struct stat directory = {};
+  std::string machine;
+  ::uname(&host);
+  ::stat(root.c_str(), &directory);
+  std::ifstream("/etc/machine-id") >> machine;
+  return std::string(host.nodename) + ' ' + machine + ' ' + std::to_string(directory.st_ino);
+}
+
+bool WriteNextOwner(store::Disk& disk, const cluster::StoreOwner& owner) {
+  const std::unique_ptr<store::File> file = disk.Open(kNextOwnerFile, store::Disk::Mode::kNew);
+  if (file != nullptr && file->Write(0, owner.Encode()) && file->Sync()) return true;
+  disk.Remove(kNextOwnerFile);
+  return false;
+}
+
+bool ConfirmNextOwner(store::Disk& disk) {
+  return disk.IsMissing(kNextOwnerFile) ||
+         (disk.Rename(kNextOwnerFile, kOwnerFile) && disk.SyncDirectory("."));
+}
+
 bool WriteStoreRecord(store::Disk& disk, const cluster::StoreRecord& record) {
+  if (!ConfirmNextOwner(disk)) return false;
   // First, so that an earlier version cannot run the store without knowing what it has promised.
   const bool is_bound = record.cluster != 0 || record.grant.candidate != 0;
   if (is_bound && !store::RaiseFormat(disk, store::Format::kMember)) return false;
@@ -43,6 +73,37 @@ absl::StatusOr<cluster::StoreRecord> ReadStoreRecord(store::Disk& disk, const st
     return absl::UnavailableError("cannot write to " + root + ": " + disk.error());
   }
   return *std::move(record);
+}
+
+absl::StatusOr<std::optional<cluster::UnverifiedStore>> ClaimStore(
+    store::Disk& disk, const std::string& root, const cluster::StoreRecord& record,
+    const std::string& server_name, bool is_upgrade) {
+  constexpr size_t kOwnerBytesMax = 65536;
+  const std::optional<cluster::UnverifiedStore> served;
+  // What was served before an upgrade stays so, even if the host has a new name by now.
+  const bool was_served = is_upgrade && disk.IsMissing(kNextOwnerFile);
+  std::string text;
+  if (!disk.ReadIfPresent(kOwnerFile, kOwnerBytesMax, text) && !was_served) {
+    return absl::UnavailableError("cannot read " + root + ": " + disk.error());
+  }
+  const cluster::StoreOwner last = cluster::StoreOwner::Decode(text);
+  const cluster::StoreOwner own = {LocationOf(root), server_name};
+  if (last == own) {
+    disk.Remove(kNextOwnerFile);
+    return served;
+  }
+  if (was_served || text.empty() || record.cluster == 0) {
+    // A full disk must not prevent the start. The next one tries again.
+    if (WriteNextOwner(disk, own)) ConfirmNextOwner(disk);
+    return served;
+  }
+  if (!is_upgrade && !WriteNextOwner(disk, own)) {
+    return absl::UnavailableError("cannot write to " + root + ": " + disk.error());
+  }
+  return std::optional(
+      cluster::UnverifiedStore{.record = record,
+                               .other_name = last.name == own.name ? "" : last.name,
+                               .owner_file = root + "/" + kOwnerFile});
 }
 
 MemberFiles::MemberFiles(store::Disk* disk, base::TimerWheel& timers, base::Log& log,

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 
 #include <absl/status/statusor.h>
@@ -9,6 +10,7 @@
 #include "base/fiber.h"
 #include "base/log.h"
 #include "base/timer_wheel.h"
+#include "cluster/store_owner.h"
 #include "cluster/store_record.h"
 #include "store/disk.h"
 
@@ -21,6 +23,12 @@ inline constexpr const char* kMemberRecord = "member";
 
 /// Returns an empty record if there is none. What it returns is durable. `root` is for errors.
 absl::StatusOr<cluster::StoreRecord> ReadStoreRecord(store::Disk& disk, const std::string& root);
+
+/// Compares the file `owner` with this server. Returns nothing if the store may be served, and has
+/// then recorded this server. Otherwise the next MemberFiles::Save() records it.
+absl::StatusOr<std::optional<cluster::UnverifiedStore>> ClaimStore(
+    store::Disk& disk, const std::string& root, const cluster::StoreRecord& record,
+    const std::string& server_name, bool is_upgrade);
 
 /// Writes those checkpoints on fibers of its own, in the order of the calls.
 ///

@@ -113,7 +113,8 @@ absl::StatusOr<std::unique_ptr<store::FileDisk>> ReopenStore(JetStreamOptions op
 
 absl::StatusOr<cluster::StreamsAtStart> ReadStreamsAtStart(store::Disk& disk,
                                                            const std::string& store_dir,
-                                                           bool is_clustered, bool is_upgrade) {
+                                                           bool is_clustered, bool is_upgrade,
+                                                           const std::string& server_name) {
   const std::string root = store_dir + "/martlet";
   const auto failed = [&] {
     return absl::UnavailableError("cannot read " + root + ": " + disk.error());
@@ -138,9 +139,13 @@ absl::StatusOr<cluster::StreamsAtStart> ReadStreamsAtStart(store::Disk& disk,
       return absl::FailedPreconditionError(
           is + "but this server is built without replication: start one that has it");
     }
-    return found;
   }
-  if (!is_clustered || is_upgrade) return found;
+  if (!is_clustered) return found;
+  auto unverified = ClaimStore(disk, root, found.store, server_name, is_upgrade);
+  if (!unverified.ok()) return unverified.status();
+  found.unverified = *std::move(unverified);
+  if (found.unverified) found.store = {};
+  if (found.unverified || found.store.cluster != 0 || is_upgrade) return found;
   jetstream::StreamFiles::RemoveRemains(disk);
   const auto ids = jetstream::StreamFiles::ListIds(disk);
   if (!ids) return failed();

@@ -32,6 +32,7 @@ absl::StatusOr<std::unique_ptr<store::FileDisk>> ReopenStore(JetStreamOptions op
 absl::StatusOr<cluster::StreamsAtStart> ReadStreamsAtStart(store::Disk& disk,
                                                            const std::string& store_dir,
                                                            bool is_clustered,
-                                                           bool is_upgrade = false);
+                                                           bool is_upgrade = false,
+                                                           const std::string& server_name = {});
 
 }  // namespace martlet::shard

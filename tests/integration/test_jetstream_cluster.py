@@ -234,22 +234,33 @@ def earlier():
     return own_kind(os.environ["MARTLET_EARLIER_SERVER"])
 
 
-def test_a_majority_founds_and_the_rest_joins(start):
+def test_a_new_cluster_waits_for_all_its_servers(start):
     one = start("A")
     wait_for(lambda: "JetStream waits for its cluster: no answer from 127.0.0.1:" in one.log(), one.log)
     assert [health(one, query) for query in ("", "js-enabled-only=1", "js-server-only=1")] == [503, 200, 200]
     with Asker(one.port) as client:
         assert client.ask("$JS.API.INFO") is None
-    two = start("B")
-    healthy([one, two])
-    declare(two)
-    nodes = [one, two, start("C")]
+    nodes = [one, start("B"), start("C")]
     healthy(nodes)
+    declare(nodes[1])
     assert all(map(is_member, nodes))
     assert sum("JetStream founds" in node.log() for node in nodes) == 1
     wait_for(lambda: len({leader(node) for node in nodes}) == 1, "one meta leader")
     wait_for(lambda: sorted(node.get("/jsz?leader-only=1").status for node in nodes) == [200, 400, 400], "the leader")
     assert "_meta_" in one.json("/raftz")["$SYS"]
+
+
+def test_a_new_cluster_goes_on_without_a_server_as_the_log_says(start):
+    nodes = [start(name) for name in "AB"]
+    for node in nodes:
+        wait_for(lambda node=node: "remove them from the routes of each server and reload" in node.log(), node.log)
+    for node in nodes:
+        node.reload(routes=[one.route_port for one in nodes])
+    healthy(nodes)
+    declare(nodes[0], replicas=2)
+    nodes.append(start("C"))
+    healthy(nodes)
+    assert all(map(is_member, nodes))
 
 
 @pytest.mark.parametrize("top, lines", [
@@ -282,7 +293,7 @@ def test_a_wiped_member_joins_again(start):
 
 
 def test_a_member_does_not_start_without_its_cluster(start, own):
-    nodes = [start(name) for name in "AB"]
+    nodes = [start(name) for name in "ABC"]
     healthy(nodes)
     nodes[0].end()
     ended = subprocess.run([own.command, "-js", "-sd", store_of(nodes[0]).parent, "-a", "127.0.0.1", "-p", "-1"],
@@ -303,14 +314,14 @@ def test_a_request_for_replicas_founds(own, replicates):
 
 
 def test_two_clusters_keep_their_routes_and_their_streams(start, own):
-    nodes = [start(name) for name in "AB"]
-    ports = [free_port() for _ in range(3)]
+    nodes = [start(name) for name in "ABC"]
+    ports = [free_port() for _ in range(2)]
     with Configured(own, "D", routes=ports, route_port=ports[0], top=STORE) as one, \
             Configured(own, "E", routes=ports, route_port=ports[1], top=STORE) as two:
-        for pair in nodes, [one, two]:
-            healthy(pair)
-            declare(pair[0])
-        two.reload(routes=[*ports, nodes[0].route_port, nodes[1].route_port])
+        for side in nodes, [one, two]:
+            healthy(side)
+            declare(side[0], replicas=2)
+        two.reload(routes=[*ports, *(node.route_port for node in nodes)])
         one.reload(routes=two.routes)
         for node in (*nodes, one, two):
             wait_for(lambda node=node: "different JetStream clusters" in node.log(), node.log)
@@ -347,7 +358,7 @@ def test_an_earlier_cluster_upgrades_and_rolls_back_until_it_has_replicas(start,
 
 
 def test_an_earlier_server_with_streams_beside_members(start, earlier):
-    nodes = [start(name) for name in "AB"]
+    nodes = [start(name) for name in "ABC"]
     healthy(nodes)
     declare(nodes[0])
     with Configured(earlier, "D", top=STORE) as old:

@@ -106,7 +106,7 @@ def test_cluster_is_replaced(server, server_command, martlet, nats_cli, release,
             os.rename(os.path.join(store_dir(member), "jetstream"), os.path.join(member.dir, "before"))
     for member in members if importer_starts == "first" else members[::-1]:
         if member is members[0] and importer_starts == "last":
-            wait_for(lambda: members[1].json("/jsz").get("meta_cluster", {}).get("leader"), "a cluster without it")
+            wait_for(lambda: "JetStream waits for its cluster" in members[1].log(), "the others wait for it")
         member.start()
     with Mover(members[2].port) as client:
         wait_for(lambda: groups(client) == counts, lambda: f"{counts}, not {groups(client)}")

@@ -67,14 +67,20 @@ class FoundingTest : public testing::Test {
 TEST_F(FoundingTest, AloneItWaitsAndNamesTheOthers) {
   Pass(60'000);
   EXPECT_EQ(founding_.verdict(), Verdict::kWait);
-  EXPECT_TRUE(founding_.obstacle().starts_with("no answer from b, c "));
+  EXPECT_TRUE(founding_.obstacle().starts_with("no answer from b, c. "));
 }
 
-TEST_F(FoundingTest, AMajorityOfOneListFounds) {
+TEST_F(FoundingTest, AMajorityWaitsForTheRest) {
   Meet("b");
-  Pass(300);
+  founding_.Want();
+  Pass(60'000);
+  EXPECT_FALSE(founding_.notice().asks);
+  EXPECT_EQ(founding_.verdict(), Verdict::kWait);
+  Meet("c");
+  Pass(100);
   ASSERT_TRUE(founding_.notice().asks);
   GrantOf("b");
+  GrantOf("c");
   Pass(0);
   EXPECT_EQ(founding_.verdict(), Verdict::kMember);
   EXPECT_TRUE(founding_.record().founds);
@@ -82,10 +88,13 @@ TEST_F(FoundingTest, AMajorityOfOneListFounds) {
 
 TEST_F(FoundingTest, AGrantForAnEarlierRoundDoesNotCount) {
   Meet("b");
+  Meet("c");
   Pass(300);
   GrantOf("b");
+  GrantOf("c");
   kinds_.clear();
   Pass(0);
+  Meet("c", Neighbour::Kind::kStore);
   Meet("b", Neighbour::Kind::kStore);
   Pass(300);
   EXPECT_EQ(founding_.notice().round, 2U);
@@ -94,11 +103,9 @@ TEST_F(FoundingTest, AGrantForAnEarlierRoundDoesNotCount) {
 
 TEST_F(FoundingTest, WithDifferentListsAllMustAnswer) {
   Meet("b", "ab");
-  Pass(9'000);
+  Pass(60'000);
   EXPECT_FALSE(founding_.notice().asks);
   EXPECT_EQ(founding_.verdict(), Verdict::kWait);
-  Pass(1'000);
-  EXPECT_EQ(founding_.verdict(), Verdict::kSingleHolder);
   Meet("c", "a");
   Pass(100);
   GrantOf("b");

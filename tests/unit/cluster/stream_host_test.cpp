@@ -232,9 +232,11 @@ TEST(StreamHost, ANewClusterNamesWhomItWaitsFor) {
   a.Start();
   a.Take();
   a.Pass(60'000);
-  EXPECT_EQ(OfStreams(a.Take()),
-            Lines{"[WRN] JetStream waits for its cluster: no answer from 127.0.0.1:21102 (a "
-                  "majority of the routes must be up, with JetStream)"});
+  EXPECT_EQ(
+      OfStreams(a.Take()),
+      Lines{"[WRN] JetStream waits for its cluster: no answer from 127.0.0.1:21102. A new "
+            "cluster needs all servers in its routes, since one of them may have streams. To go on "
+            "without them, remove them from the routes of each server and reload"});
   EXPECT_FALSE(a.mesh().stream_host().decided);
 }
 
