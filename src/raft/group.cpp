@@ -184,6 +184,16 @@ std::shared_ptr<const Entry> Group::Next() {
   return entry;
 }
 
+std::vector<EntryPtr> Group::Unapplied() const {
+  std::vector<EntryPtr> entries;
+  if (failed() || !log_->entries.Has(applied_.index, applied_.term)) return entries;
+  for (uint64_t index = applied_.index + 1; index <= log_->entries.last(); ++index) {
+    const EntryPtr& entry = log_->entries.At(index);
+    if (entry->kind == Entry::Kind::kData && !entry->data.empty()) entries.push_back(entry);
+  }
+  return entries;
+}
+
 void Group::ApplyChange(const Entry& entry) {
   const MemberChange change = *MemberChange::Parse(entry.data);
   if (!change.ApplyTo(applied_.members)) return;

@@ -73,6 +73,8 @@ class Group {
   /// The next committed entry. A change of members takes effect with this call. REQUIRES:
   /// has_next().
   std::shared_ptr<const Entry> Next();
+  /// The entries with data that Next() has not returned, committed or not.
+  std::vector<std::shared_ptr<const Entry>> Unapplied() const;
   /// The owner has made its state durable up to `position`, and will open the group there.
   void Checkpointed(const Position& position);
   /// Whether the log asks for a checkpoint, to free its oldest file.

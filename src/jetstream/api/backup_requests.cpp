@@ -7,6 +7,7 @@
 #include "jetstream/api/stream_info.h"
 #include "jetstream/backup/stream_backup.h"
 #include "jetstream/backup/stream_restore.h"
+#include "jetstream/replication/cluster.h"
 #include "subject/reserved.h"
 #include "subject/subject.h"
 
@@ -24,6 +25,19 @@ struct RestoreRequest {
     field("state", self.state);
   }
 };
+
+ApiError CheckRestoreHere(const ApiRequest& request, StreamConfig& config) {
+  ApiError error = request.account.CheckRestore(config);
+  // The backup of a cluster's stream opens on a single server too.
+  if (error.number == kNotClusteredError && request.context.host.WantCluster() == kNotClustered) {
+    config.replicas = 1;
+    error = request.account.CheckRestore(config);
+  }
+  Cluster* const cluster = request.context.engine.cluster;
+  if (error || cluster == nullptr) return error;
+  Assignment trial = {.key = {request.account.name(), config.name}, .config = config};
+  return cluster->meta_leader().MakePlacer().Place(trial);
+}
 
 }  // namespace
 
@@ -69,9 +83,9 @@ void RestoreStream(const ApiRequest& request, ApiAnswer& answer) {
     if (config.name.find_first_of("/\\") != config.name.npos) {
       return answer.Fail({10128, "Stream name can not contain path separators"});
     }
-    if (ApiError error = request.account.CheckRestore(config))
-      return FailOrAwaitCluster(request, error, answer);
     Context& context = request.context;
+    if (ApiError error = CheckRestoreHere(request, config))
+      return FailOrAwaitCluster(request, error, answer);
     context.host.Report(
         base::LogLevel::kInfo,
         "Starting restore for stream '" + request.account.name() + " > " + config.name + "'");

@@ -56,16 +56,20 @@ ApiError CheckConsumers(Cluster& cluster, const Assignment& stream) {
   return {};
 }
 
+ApiError CheckAnyOnline(const Cluster& cluster, const Assignment& stream) {
+  const auto is_online = [&](ServerId id) { return cluster.IsOnline(id); };
+  return std::ranges::any_of(stream.Servers(), is_online)
+             ? ApiError()
+             : ApiError{10118, "stream is offline", 500};
+}
+
 }  // namespace
 
 ApiError PassToLeader(Cluster& cluster, const Assignment& stream, note::Request request) {
-  const std::vector<ServerId> servers = stream.Servers();
-  if (std::ranges::none_of(servers, [&](ServerId id) { return cluster.IsOnline(id); })) {
-    return {10118, "stream is offline", 500};
-  }
+  if (ApiError error = CheckAnyOnline(cluster, stream)) return error;
   request.config_version = stream.config_version;
   request.is_first = stream.revision == 0;
-  for (const ServerId server : servers) cluster.Send(server, request);
+  for (const ServerId server : stream.Servers()) cluster.Send(server, request);
   return {};
 }
 
@@ -83,7 +87,7 @@ void CreateInCluster(const ApiRequest& request, StreamConfig config, bool pedant
     if (present->config != config) return answer.Fail(NameInUse());
     return LeaveToLeader(request, *present, answer);
   }
-  // A new cluster answers with a majority, and the others are probably about to start.
+  // Servers that no route names may be about to join a new cluster.
   constexpr uint64_t kStartMs = 3000;
   if (std::ssize(cluster.state().servers()) < config.replicas && cluster.uptime_ms() < kStartMs) {
     cluster.router().Keep(request.account, request.message);
@@ -154,6 +158,13 @@ void AnswerPerformed(Stream& stream, note::Request request) {
   stream.jobs().Then([&stream, request = std::move(request)] {
     const Incoming message = ViewOf(stream.account(), request);
     const std::string_view type = TargetOf(message).type;
+    if (type == "stream_restore") {
+      ApiAnswer answer("stream_create");
+      WriteStreamInfo(stream, answer.json(), true);
+      if (!request.reply.empty())
+        stream.context().Send(message.account, request.reply, {}, answer.Finish());
+      return;
+    }
     const bool creates = type == "stream_create";
     // A creation that is repeated has changed nothing.
     if (!creates) {
@@ -184,7 +195,13 @@ void RefusePerformed(Cluster& cluster, Context& context, const std::string& erro
 void AnswerWithoutLeader(Account& account, Context& context, const Incoming& message) {
   Cluster& cluster = *context.engine.cluster;
   const RequestTarget target = TargetOf(message);
-  const Replica* const replica = cluster.Find({account.name(), std::string(target.name)});
+  const StreamKey key = {account.name(), std::string(target.name)};
+  const auto stream = target.scope == Scope::kStream ? cluster.state().Find(key) : nullptr;
+  if (stream != nullptr && cluster.meta().leads()) {
+    if (const ApiError offline = CheckAnyOnline(cluster, *stream))
+      return PerformRequest(account, context, message, offline);
+  }
+  const Replica* const replica = cluster.Find(key);
   if (target.type != "stream_info" || replica == nullptr || !account.enabled()) {
     return PerformRequest(account, context, message, NoCluster());
   }

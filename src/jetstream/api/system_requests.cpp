@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <string>
-#include <tuple>
 #include <utility>
 
 #include <absl/strings/str_split.h>
@@ -23,6 +22,7 @@ struct SystemBody : StepDownRequest {
   std::string peer_id;
   std::string server;
   std::vector<std::string> tags;
+  int64_t quorum_needed = 1;
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
@@ -31,6 +31,7 @@ struct SystemBody : StepDownRequest {
     field("peer_id", self.peer_id);
     field("server", self.server);
     field("tags", self.tags);
+    field("quorum_needed", self.quorum_needed);
   }
 };
 
@@ -185,25 +186,19 @@ ApiError PurgeAccount(SystemRequest& request) {
   return {};
 }
 
-// All servers hear it. The one with the latest state begins anew, and the others join it.
 ApiError RescueMeta(SystemRequest& request) {
   Cluster& cluster = request.cluster;
   request.json.Member("server", std::string_view(cluster.engine().settings.server_name));
-  if (cluster.meta().leader() != 0)
-    return {10009, "the meta group has a leader and needs no rescue", 500};
-  const auto rank = [&](ServerId id) {
-    const note::Status* const status = cluster.StatusOf(id);
-    return status == nullptr ? std::tuple<GroupId, uint64_t, ServerId>()
-                             : std::tuple(status->meta_group, status->meta_revision, id);
-  };
-  request.json.Member("prev_quorum",
-                      cluster.meta().group().applied().members.voters.size() / 2 + 1);
+  const int64_t quorum = std::ssize(cluster.meta().group().applied().members.voters) / 2 + 1;
+  if (request.body.quorum_needed < 1 || request.body.quorum_needed > quorum) {
+    return RescueNotApplied("quorum_needed must be from 1 to the present quorum");
+  }
+  if (std::ssize(cluster.OnlineServers()) < request.body.quorum_needed) {
+    return RescueNotApplied("fewer servers than quorum_needed are online");
+  }
+  if (ApiError error = cluster.meta_rescue().OnRequest()) return error;
+  request.json.Member("prev_quorum", quorum);
   request.json.Member("new_quorum", 1);
-  if (std::ranges::max(cluster.OnlineServers(), {}, rank) != cluster.self()) return {};
-  cluster.engine().host.Report(base::LogLevel::kWarning,
-                               "JetStream begins a new meta group, as an operator has asked");
-  if (!cluster.meta().Rescue()) return {10009, cluster.engine().disk->error(), 500};
-  cluster.SyncAll();
   return {};
 }
 

@@ -6,8 +6,10 @@
 #include "base/go_text.h"
 #include "jetstream/advisory.h"
 #include "jetstream/api/api.h"
+#include "jetstream/api/cluster_requests.h"
 #include "jetstream/api/stream_info.h"
 #include "jetstream/backup/foreign_stream.h"
+#include "jetstream/replication/cluster.h"
 #include "jetstream/strand.h"
 
 namespace martlet::jetstream {
@@ -124,26 +126,24 @@ ApiError StreamRestore::ReadChunk(Chunk& chunk) {
 
 Task::Progress StreamRestore::Continue() {
   constexpr int kPartsInTurn = 4;
+  if (confirmation_) return AwaitReplicas();
   const std::string label =
       std::string("restore for stream '").append(account_.name()).append(" > ") +
       draft_.config().name;
   if (overrun_) {
-    Finish(chunks_.empty() ? Chunk() : chunks_.front(), RestoreFailed("too many chunks at once"));
-    return Progress::kDone;
+    return Finish(chunks_.empty() ? Chunk() : chunks_.front(),
+                  RestoreFailed("too many chunks at once"));
   }
   for (int parts = 0; parts < kPartsInTurn && !chunks_.empty(); ++parts) {
     Chunk& chunk = chunks_.front();
     if (chunk.reply.empty()) {
-      Finish(chunk, RestoreFailed(label + "' requires reply subject for each chunk"));
-      return Progress::kDone;
+      return Finish(chunk, RestoreFailed(label + "' requires reply subject for each chunk"));
     }
     if (chunk.bytes.empty()) {
-      Finish(chunk, {});
-      return Progress::kDone;
+      return Finish(chunk, {});
     }
     if (ApiError error = ReadChunk(chunk)) {
-      Finish(chunk, std::move(error));
-      return Progress::kDone;
+      return Finish(chunk, std::move(error));
     }
     if (chunk.read < chunk.bytes.size()) continue;
     received_bytes_ += chunk.bytes.size();
@@ -154,15 +154,14 @@ Task::Progress StreamRestore::Continue() {
   }
   if (!chunks_.empty()) return Progress::kMore;
   if (!timed_out_) return Progress::kWaits;
-  context_.host.Report(base::LogLevel::kWarning, label + "' is stalled");
-  return Progress::kDone;
+  return Finish({}, RestoreFailed(label + "' is stalled"));
 }
 
 // The stream is there, or whoever waits hears why not.
-void StreamRestore::Finish(const Chunk& chunk, ApiError error) {
+Task::Progress StreamRestore::Finish(const Chunk& chunk, ApiError error) {
   const std::string name = draft_.config().name;
   const std::string label = "stream '" + account_.name() + " > " + name + "'";
-  const std::string took = base::GoDuration(std::chrono::nanoseconds(context_.now() - began_ns_));
+  last_reply_ = chunk.reply;
   if (!error) {
     const absl::Status whole = reader_.End();
     if (!whole.ok()) error = RestoreFailed(std::string(whole.message()));
@@ -179,6 +178,33 @@ void StreamRestore::Finish(const Chunk& chunk, ApiError error) {
     error = account_.Adopt(context_, draft_, created == 0 ? context_.now() : created, stream);
     if (!error) AdoptSourcePositions(account_, *stream);
   }
+  if (error || context_.engine.cluster == nullptr) return Conclude(error, stream);
+  confirmation_.emplace(*context_.engine.cluster, StreamKey{account_.name(), name},
+                        stream->created_ns());
+  inlet_.reset();
+  return AwaitReplicas();
+}
+
+Task::Progress StreamRestore::AwaitReplicas() {
+  constexpr int64_t kCheckEveryNs = 10 * kMillisecondNs;
+  std::optional<ApiError> outcome = is_interrupted_ ? RestoreUnconfirmed() : confirmation_->Check();
+  if (!outcome) {
+    context_.ArmAt(timer_, context_.now() + kCheckEveryNs);
+    return Progress::kWaits;
+  }
+  if (*outcome) return Conclude(*outcome, nullptr);
+  Cluster& cluster = *context_.engine.cluster;
+  const std::string& name = draft_.config().name;
+  return Conclude(
+      PassToLeader(cluster, *cluster.state().Find({account_.name(), name}),
+                   {account_.name(), "$JS.API.STREAM.RESTORE." + name, last_reply_, {}, {}}),
+      nullptr);
+}
+
+Task::Progress StreamRestore::Conclude(const ApiError& error, const Stream* stream) {
+  const std::string& name = draft_.config().name;
+  const std::string label = "stream '" + account_.name() + " > " + name + "'";
+  const std::string took = base::GoDuration(std::chrono::nanoseconds(context_.now() - began_ns_));
   Advise(context_, account_.id(), "ADVISORY.STREAM.RESTORE_COMPLETE." + name,
          "advisory.v1.restore_complete", [&](json::Writer& json) {
            json.Member("stream", std::string_view(name));
@@ -194,9 +220,11 @@ void StreamRestore::Finish(const Chunk& chunk, ApiError error) {
     answer.Fail(error);
   } else {
     context_.host.Report(base::LogLevel::kInfo, "Completed restore for " + label + " in " + took);
+    if (stream == nullptr) return Progress::kDone;
     WriteStreamInfo(*stream, answer.json(), true);
   }
-  if (!chunk.reply.empty()) context_.Send(account_.id(), chunk.reply, {}, answer.Finish());
+  if (!last_reply_.empty()) context_.Send(account_.id(), last_reply_, {}, answer.Finish());
+  return Progress::kDone;
 }
 
 }  // namespace martlet::jetstream

@@ -5,12 +5,14 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "jetstream/account.h"
 #include "jetstream/api_error.h"
 #include "jetstream/backup/backup_reader.h"
+#include "jetstream/backup/restore_confirmation.h"
 #include "jetstream/backup/stream_draft.h"
 #include "jetstream/context.h"
 
@@ -38,6 +40,7 @@ class StreamRestore final : public Task {
   const std::string& subject() const { return subject_; }
 
   Progress Continue() override;
+  void Interrupt() override { is_interrupted_ = true; }
 
  private:
   struct Chunk {
@@ -51,7 +54,10 @@ class StreamRestore final : public Task {
   void Arm();
   ApiError ReadChunk(Chunk& chunk);
   ApiError CountUsage();
-  void Finish(const Chunk& chunk, ApiError error);
+  Progress Finish(const Chunk& chunk, ApiError error);
+  Progress AwaitReplicas();
+  /// Without an error and a stream, the leader of the stream answers.
+  Progress Conclude(const ApiError& error, const Stream* stream);
 
   Account& account_;
   Context& context_;
@@ -67,6 +73,9 @@ class StreamRestore final : public Task {
   TierShare tier_share_;
   bool timed_out_ = false;
   bool overrun_ = false;
+  bool is_interrupted_ = false;
+  std::string last_reply_;
+  std::optional<RestoreConfirmation> confirmation_;
   Timer timer_ = Timer::Bind<&StreamRestore::OnTimer>(this);
   std::unique_ptr<Inlet> inlet_;
 };

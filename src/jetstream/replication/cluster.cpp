@@ -135,6 +135,8 @@ void Cluster::OnTick() {
   if (ticks_ % kStatusTicks != 0) return;
   status_is_outdated_ = true;
   CountRemoteUsage();
+  CheckDiskRoom();
+  new_replicas_.Review();
   // Nothing else wakes them.
   if (std::ranges::any_of(leading_, [](const Replica* one) { return one->watch.is_stuck(); })) {
     for (const auto& [key, replica] : replicas_) {
@@ -156,6 +158,23 @@ void Cluster::WatchDisk() {
   }
 }
 
+// On a strand of its own, because the disk may hang.
+void Cluster::CheckDiskRoom() {
+  // Twice of what EngineContext::HasDiskRoom() wants, so that leaders can move before they refuse.
+  constexpr uint64_t kFullBelowBytes = uint64_t{32} << 20U;
+  if (engine_.disk == nullptr || std::exchange(checks_disk_room_, true)) return;
+  engine_.strands->Of({}, " disk room").Post([this](Strand& turn) {
+    const bool is_full = turn.disk->FreeBytes() < kFullBelowBytes;
+    checks_disk_room_ = false;
+    if (std::exchange(disk_is_full_, is_full) == is_full) return;
+    status_is_outdated_ = true;
+    engine_.host.Report(is_full ? base::LogLevel::kWarning : base::LogLevel::kInfo,
+                        is_full ? "JetStream's disk is nearly full; servers with room take over "
+                                  "its file streams with replicas"
+                                : "JetStream's disk has room again");
+  });
+}
+
 void Cluster::WantMetaWork() {
   if (engine_.closes || std::exchange(has_meta_work_, true)) return;
   engine_.strands->Of({}, kMetaStrand).PostForNextTurn([this](Strand&) { WorkOnMeta(); });
@@ -168,9 +187,12 @@ void Cluster::WorkOnMeta() {
   if (!is_started_) return;
   const MemberId member = meta_.group().self();
   meta_.Work();
+  meta_rescue_.Work();
   meta_leader_.Work();
   status_is_outdated_ |= member != meta_.group().self();
   const bool is_current = meta_.is_current();
+  constexpr uint64_t kLagTicks = 10;
+  if (is_current) current_until_tick_ = ticks_ + kLagTicks;
   if (!std::exchange(was_current_, is_current) && is_current) SyncWaiting();
   wants_retry_ = true;
 }

@@ -17,6 +17,8 @@
 #include "jetstream/replication/copy_slots.h"
 #include "jetstream/replication/meta_group.h"
 #include "jetstream/replication/meta_leader.h"
+#include "jetstream/replication/meta_rescue.h"
+#include "jetstream/replication/new_replicas.h"
 #include "jetstream/replication/notes.h"
 #include "jetstream/replication/questions.h"
 #include "jetstream/replication/request_router.h"
@@ -52,6 +54,8 @@ class Cluster final : private raft::Surroundings {
   MetaGroup& meta() { return meta_; }
   MetaState& state() { return meta_.state(); }
   MetaLeader& meta_leader() { return meta_leader_; }
+  MetaRescue& meta_rescue() { return meta_rescue_; }
+  NewReplicas& new_replicas() { return new_replicas_; }
   RequestRouter& router() { return router_; }
   Questions& questions() { return questions_; }
 
@@ -117,6 +121,8 @@ class Cluster final : private raft::Surroundings {
 
   // For the meta group.
   void WantMetaWork();
+  /// Whether it is current, or was a moment ago. Each change reaches a follower a little late.
+  bool keeps_up_with_meta() const { return meta_.is_current() || ticks_ < current_until_tick_; }
   /// Of the requests that the router keeps.
   void WantRetry();
   void OnMetaChanged(const std::vector<StreamKey>& streams, bool has_servers);
@@ -138,6 +144,7 @@ class Cluster final : private raft::Surroundings {
   void OnTick();
   void ArmTick();
   void WatchDisk();
+  void CheckDiskRoom();
   void DispatchOwnNotes();
   void WorkOnMeta();
   void Sync(Strand& strand);
@@ -154,16 +161,21 @@ class Cluster final : private raft::Surroundings {
   base::Fibers writer_{[this] { engine_.host.WantWork(); }};
   MetaGroup meta_{*this};
   MetaLeader meta_leader_{*this};
+  MetaRescue meta_rescue_{*this};
+  NewReplicas new_replicas_{*this};
   RequestRouter router_{*this};
   Questions questions_{*this};
   std::vector<std::unique_ptr<Inlet>> system_inlets_;
   base::Timer tick_timer_ = base::Timer::Bind<&Cluster::OnTick>(this);
   uint64_t ticks_ = 0;
   uint64_t uptime_ms_ = 0;
+  uint64_t current_until_tick_ = 0;
   uint64_t tick_due_ms_ = UINT64_MAX;
   TickPace pace_;
   uint64_t elections_won_ = 0;
   bool disk_hangs_ = false;
+  bool disk_is_full_ = false;
+  bool checks_disk_room_ = false;
   bool is_started_ = false;
   bool wants_flush_ = false;
   bool wants_write_ = false;

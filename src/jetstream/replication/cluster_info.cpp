@@ -212,9 +212,10 @@ std::string MetaError(Cluster& cluster) {
   if (meta.leader() == 0) return "JetStream has not established contact with a meta leader";
   const ServerRecord* const own = cluster.state().FindServer(cluster.self());
   const std::vector<MemberId>& voters = meta.group().applied().members.voters;
-  const bool has_place = voters.size() >= MetaLeader::kVotersMax ||
+  const note::Status* const leader = cluster.StatusOf(meta.leader());
+  const bool has_place = (leader != nullptr && !leader->lets_all_vote && voters.size() >= 5) ||
                          std::ranges::binary_search(voters, meta.group().self());
-  if (!meta.is_current() || own == nullptr || own->run != cluster.run() || !has_place) {
+  if (!cluster.keeps_up_with_meta() || own == nullptr || own->run != cluster.run() || !has_place) {
     return "JetStream is not current with the meta leader";
   }
   return {};
@@ -243,7 +244,7 @@ std::string DescribeMeta(Cluster& cluster) {
   json.OptionalMember("name", cluster.engine().settings.cluster_name);
   json.OptionalMember("leader", leader);
   if (!leader.empty()) json.Member("peer", std::string_view(PeerId(leader)));
-  if (group.is_leader() || leader.empty()) WriteMembers(cluster, group, members, false, json);
+  WriteMembers(cluster, group, members, false, json);
   json.Member("cluster_size", members.size());
   json.Member("quorum_needed", group.applied().members.voters.size() / 2 + 1);
   const uint64_t unapplied = group.committed() - std::min(group.applied().index, group.committed());
@@ -426,6 +427,7 @@ void AddToReport(Cluster& cluster, const ReportRequest& request, Report& report)
     }
     const Account* const account = cluster.engine().find_account(key.account);
     if (account == nullptr || !account->enabled()) continue;
+    if (request.stream.empty() && cluster.new_replicas().Has(key)) continue;
     std::string error = ReplicaError(cluster, *assignment, *peer);
     if (error.empty()) continue;
     report.offline.push_back(

@@ -187,7 +187,11 @@ void Cluster::SendStatus() {
       .has_unregistered = !unregistered_.empty(),
       .unfit = {unfit_.begin(), unfit_.end()},
       .tick_ms = pace_.wanted_ms(),
-      .cut_off = engine_.cut_off};
+      .cut_off = engine_.cut_off,
+      .used_memory_bytes = engine_.directory.totals().memory,
+      .used_store_bytes = engine_.directory.totals().store,
+      .disk_is_full = disk_is_full_,
+      .lets_all_vote = true};
   for (auto at = replicas_.begin(); at != replicas_.end();
        at = replicas_.lower_bound({at->first.account + '\0', {}})) {
     status.usage.push_back(OwnUsage(at->first.account));
@@ -204,9 +208,10 @@ void Cluster::OnStatus(ServerId from, note::Status status) {
   const note::Status before = std::exchange(place->second, std::move(status));
   const note::Status& now = place->second;
   meta_.OnGroupSeen(now.meta_group);
-  if (from == self() && before.cut_off != now.cut_off && !now.cut_off.empty()) {
+  if (from == self() &&
+      (before.cut_off != now.cut_off || before.disk_is_full != now.disk_is_full)) {
     for (const auto& [key, replica] : replicas_) {
-      if (replica->leads() && now.IsCutOff(key.account)) replica->Poke();
+      if (replica->leads() && (now.disk_is_full || now.IsCutOff(key.account))) replica->Poke();
     }
   }
   if (!is_new && before.server == now.server && before.has_unregistered == now.has_unregistered)

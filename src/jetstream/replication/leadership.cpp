@@ -69,6 +69,8 @@ void Leadership::FollowConfig() {
   stream.OfferDirectGet();
   if (std::exchange(follows_config_, false)) {
     const auto assignment = cluster_.state().Find(replica_.key());
+    voters_needed_ =
+        assignment != nullptr && assignment->awaits_copies ? assignment->peers.size() / 2 + 1 : 0;
     if (assignment != nullptr && assignment->created_ns == replica_.store().created_ns() &&
         assignment->config_version > config_version_) {
       config_version_ = assignment->config_version;
@@ -211,6 +213,10 @@ void Leadership::RestoreDurables() {
 }
 
 bool Leadership::is_replaced() const { return replica_.leads() && !replica_.group().is_leader(); }
+
+bool Leadership::awaits_copies() const {
+  return replica_.group().applied().members.voters.size() < voters_needed_;
+}
 
 bool Leadership::has_work() {
   return replica_.leads() && (!entry_.empty() || !strand_.urgent_consumers.empty() ||

@@ -41,6 +41,8 @@ class Leadership : private ReplicaPart {
   bool is_uncommitted() const { return is_uncommitted_; }
   /// Whether the turn should commit before it takes more input.
   bool is_full() const { return entry_.size() > kEntryBytes; }
+  /// See Assignment::awaits_copies.
+  bool awaits_copies() const;
   bool has_work();
   /// Whether positions of consumers wait for a later entry, and until when.
   bool has_lazy_consumers() { return !lazy_.empty(); }
@@ -77,6 +79,7 @@ class Leadership : private ReplicaPart {
   bool is_newly_elected_ = false;
   uint64_t config_version_ = 0;  // of its Stream
   bool follows_config_ = false;  // the assignment may have a newer one
+  size_t voters_needed_ = 0;
   EntryWriter entry_;
   bool is_uncommitted_ = false;
   WorkList<Consumer> lazy_;  // changed, and nobody waits for that

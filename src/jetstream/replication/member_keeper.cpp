@@ -48,7 +48,9 @@ void MemberKeeper::Follow() {
     replica_.succession.ReturnTo(assignment->peers.front().server());
   } else if (step.kind == MemberStep::Kind::kChange) {
     replica_.group().Propose(step.change, step.member);
-  } else if (step.kind == MemberStep::Kind::kHandOver) {
+  } else if (step.kind == MemberStep::Kind::kHandOver &&
+             !cluster_.router().HasPerformed(replica_.key())) {
+    // The others have left the answer to the request for this move to their leader.
     replica_.succession.HandOver(0);
   }
   ReportToMeta(*assignment, peers);

@@ -123,7 +123,7 @@ bool MetaGroup::is_current() const {
 void MetaGroup::Work() {
   constexpr size_t kEntriesInCheckpoint = 256;  // at least; more where the state is large
   const bool may_save = engine_.timers.now() >= saves_not_before_;
-  if (!group_->failure().empty() || latest_group_ > group_->id()) {
+  if (!group_->failure().empty() || is_superseded()) {
     if (!group_->failure().empty()) {
       cluster_.ReportOnce({}, "JetStream has lost its log of the meta group, and joins it again: " +
                                   group_->failure());
@@ -201,6 +201,10 @@ void MetaGroup::Apply(MetaChange change) {
   std::vector<StreamKey> changed = change.removed_streams;
   for (const Assignment& stream : change.streams) changed.push_back(stream.key);
   const bool has_servers = !change.servers.empty() || !change.removed_servers.empty();
+  // A copy of the whole state has servers, and tells of no request.
+  if (!has_servers) {
+    for (const Assignment& stream : change.streams) cluster_.new_replicas().OnAssignment(stream);
+  }
   state_.Apply(std::move(change));
   cluster_.OnMetaChanged(changed, has_servers);
 }
@@ -251,6 +255,12 @@ bool MetaGroup::Confirm() {
 bool MetaGroup::Rescue() {
   constexpr uint64_t kForgottenMembers = 1000;  // that the lost entries may have issued
   ApplyCommitted();
+  // The lost members may have committed these.
+  for (const auto& entry : group_->Unapplied()) {
+    MetaChange change;
+    if (FromWire(entry->data, change) && change.revision == state_.revision() + 1)
+      Apply(std::move(change));
+  }
   MetaChange whole = state_.Whole();
   for (Assignment& stream : whole.streams) stream.members_made += kForgottenMembers;
   MemberRecord member =

@@ -58,10 +58,11 @@ class MetaGroup {
   /// The member `snapshot` of /jsz, about the last Save().
   void WriteSnapshotInfo(json::Writer& json) const;
 
-  /// Begins a new group with itself as the only voter, and its state as it is.
+  /// Begins a new group with itself as the only voter, and all that its log has.
   bool Rescue();
   /// A server has said which group it is in. The latest rescue wins.
   void OnGroupSeen(GroupId id) { latest_group_ = std::max(latest_group_, id); }
+  bool is_superseded() const { return latest_group_ > group_->id(); }
   void OnCopyRequest(ServerId from, const note::CopyRequest& request);
   void OnCopy(note::MetaCopy copy) { copy_ = std::move(copy); }
 

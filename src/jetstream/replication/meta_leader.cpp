@@ -66,12 +66,17 @@ void MetaLeader::Add(ServerId from, Report report) {
 Placer MetaLeader::MakePlacer() const {
   const Settings& settings = cluster_.engine().settings;
   std::set<ServerId> online;
+  std::map<ServerId, Placer::Used> used;
   for (const ServerId id : cluster_.OnlineServers()) {
     if (cluster_.CanLead(id, 0)) online.insert(id);
+    if (const note::Status* const status = cluster_.StatusOf(id)) {
+      used[id] = {status->used_memory_bytes, status->used_store_bytes, status->disk_is_full};
+    }
   }
   return {cluster_.state(),
           {settings.cluster_name, settings.options.unique_tag, settings.options.max_ha_assets},
-          std::move(online)};
+          std::move(online),
+          std::move(used)};
 }
 
 GroupId MetaLeader::NewGroupId() const {
@@ -103,8 +108,7 @@ bool MetaLeader::is_settled() const {
     const note::Status* const status = cluster_.StatusOf(id);
     const ServerRecord* const record = cluster_.state().FindServer(id);
     if (status == nullptr || record == nullptr) return false;
-    const bool votes = members.voters.size() >= kVotersMax ||
-                       std::ranges::binary_search(members.voters, record->member);
+    const bool votes = std::ranges::binary_search(members.voters, record->member);
     return record->removed_ns != 0 ||
            (record->run == status->server.run && !status->has_unregistered && votes);
   };
@@ -174,6 +178,8 @@ void MetaLeader::Replace(ServerId lost, ServerId now, Draft& draft) {
                                                               " has a new store, and gets its "
                                                               "replicas again");
   draft.RemoveServer(lost);
+  // A leader may yet report that the stream has other voters by now.
+  file_rescues_not_before_ = cluster_.engine().timers.now() + MetaRescue::kUnaskedAfterMs;
   const auto is_there = [&](const Assignment& stream) { return stream.On(lost) != nullptr; };
   draft.EditAll(is_there, [&](Assignment& stream) {
     Assignment renewed = stream;
@@ -181,7 +187,11 @@ void MetaLeader::Replace(ServerId lost, ServerId now, Draft& draft) {
     if (renewed.in_memory() && renewed.Servers().size() == 1) {
       draft.placer.Reseed(renewed, NewGroupId(), 0);
     }
-    if (renewed.in_memory() || !renewed.has_lost_quorum()) {
+    if (renewed.in_memory() || !renewed.Survivors().empty()) {
+      constexpr size_t kRememberedMax = 8;
+      std::vector<ServerId>& replaced = renewed.replaced_stores;
+      if (replaced.size() >= kRememberedMax) replaced.erase(replaced.begin());
+      replaced.push_back(lost);
       stream = std::move(renewed);
       return;
     }
@@ -215,6 +225,7 @@ void MetaLeader::Take(ServerId /*from*/, const note::Members& members, Draft& dr
     return;
   }
   stream.durables = members.durables;
+  stream.awaits_copies &= 2 * stream.voters.size() <= stream.peers.size();
   for (Peer& peer : stream.peers) peer.started |= has(members.started, peer);
   std::erase_if(stream.leaving, [&](const Peer& peer) {
     return !has(members.voters, peer) && !has(members.learners, peer);
@@ -240,6 +251,7 @@ void MetaLeader::Take(ServerId from, const note::Lost& lost, Draft& draft) {
 }
 
 void MetaLeader::Take(ServerId from, const note::Register& stream, Draft& draft) {
+  constexpr int64_t kMostReplicas = 5;
   Assignment added = {.key = {stream.account, stream.config.name},
                       .created_ns = stream.created_ns,
                       .config = stream.config};
@@ -248,11 +260,12 @@ void MetaLeader::Take(ServerId from, const note::Register& stream, Draft& draft)
       !std::ranges::all_of(added.config.subjects, &IsFilterSubject)) {
     return;
   }
-  added.config.replicas = std::clamp<int64_t>(added.config.replicas, 1, kVotersMax);
+  added.config.replicas = std::clamp<int64_t>(added.config.replicas, 1, kMostReplicas);
   added.changed_ns = cluster_.engine().now();
   added.peers = {{.member = raft::MemberOf(from, 0)}};
   draft.placer.Reseed(added, NewGroupId(), from);
   if (draft.placer.Place(added)) draft.placer.FillUp(added);
+  added.awaits_copies = added.peers.size() > 1;
   draft.Put(std::move(added));
 }
 
@@ -277,12 +290,17 @@ ApiError MetaLeader::Rescue(Assignment& stream, bool of_survivors) {
       return {10009, "the stream has a leader and needs no rescue", 500};
     }
     const auto rank = [](const note::Progress& of) {
-      return std::tuple(of.is_whole, of.last_sequence, of.index);
+      return std::tuple(of.is_whole, of.last_sequence, of.index, of.last_index);
     };
     if (seed != 0 && rank(one) <= rank(best)) continue;
     seed = server;
     best = one;
   }
+  const bool is_unasked_with_files = of_survivors && !stream.in_memory();
+  // A survivor whose files are offline has answered, but not how far it is.
+  const auto has_told = [&](MemberId member) { return replicas.contains(raft::ServerOf(member)); };
+  if (is_unasked_with_files && !std::ranges::all_of(stream.Survivors(), has_told))
+    return NoCluster();
   Placer placer = MakePlacer();
   if (!of_survivors) {
     std::erase_if(stream.peers, [&](const Peer& peer) { return !answers.contains(peer.server()); });
@@ -291,6 +309,7 @@ ApiError MetaLeader::Rescue(Assignment& stream, bool of_survivors) {
     if (stream.peers.empty()) return {10005, "no suitable peers for placement"};
   }
   placer.Reseed(stream, NewGroupId(), seed);
+  stream.awaits_copies = is_unasked_with_files;
   cluster_.engine().host.Report(
       base::LogLevel::kWarning,
       "JetStream stream '" + stream.key.Label() + "' has lost its quorum, and goes on " +
@@ -308,6 +327,7 @@ void MetaLeader::RescueStranded() {
   MetaChange change;
   for (const StreamKey& key : state.stranded()) {
     Assignment stream = *state.Find(key);
+    if (!stream.in_memory() && cluster_.engine().timers.now() < file_rescues_not_before_) continue;
     const auto is_online = [&](MemberId id) { return cluster_.IsOnline(raft::ServerOf(id)); };
     if (!std::ranges::all_of(stream.Survivors(), is_online) || Rescue(stream, true)) continue;
     change.streams.push_back(std::move(stream));
@@ -320,21 +340,17 @@ void MetaLeader::RescueStranded() {
   }
 }
 
-// Those that vote go on voting, so that no server's absence changes the members.
+// All servers vote, so that any majority of them can elect. No server's absence changes the
+// members.
 raft::Members MetaLeader::WantedMembers() const {
   const raft::Members& present = cluster_.meta().group().applied().members;
   raft::Members wanted;
   for (const auto& [id, server] : cluster_.state().servers()) {
     if (server.removed_ns != 0) continue;
-    const bool votes = std::ranges::binary_search(present.voters, server.member);
+    const bool votes =
+        cluster_.IsOnline(id) || std::ranges::binary_search(present.voters, server.member);
     (votes ? wanted.voters : wanted.learners).push_back(server.member);
   }
-  std::erase_if(wanted.learners, [&](MemberId member) {
-    if (wanted.voters.size() >= kVotersMax || !cluster_.IsOnline(raft::ServerOf(member)))
-      return false;
-    wanted.voters.push_back(member);
-    return true;
-  });
   return wanted;
 }
 

@@ -26,7 +26,6 @@ class MetaLeader {
  public:
   using Report = std::variant<note::Members, note::Lost, note::Register>;
   static constexpr size_t kNotesMax = 16384;
-  static constexpr size_t kVotersMax = 5;
 
   explicit MetaLeader(Cluster& cluster) : cluster_(cluster) {}
 
@@ -59,6 +58,7 @@ class MetaLeader {
   std::vector<std::pair<ServerId, Report>> reports_;
   uint64_t fills_not_before_ = 0;
   uint64_t rescues_not_before_ = 0;
+  uint64_t file_rescues_not_before_ = 0;
 };
 
 }  // namespace martlet::jetstream

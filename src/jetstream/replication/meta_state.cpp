@@ -46,6 +46,14 @@ std::vector<MemberId> Assignment::Survivors() const {
   return members;
 }
 
+bool Assignment::is_stranded() const {
+  if (!has_lost_quorum()) return false;
+  const auto is_replaced = [&](MemberId voter) {
+    return std::ranges::count(replaced_stores, raft::ServerOf(voter)) > 0;
+  };
+  return in_memory() || (!Survivors().empty() && std::ranges::any_of(voters, is_replaced));
+}
+
 std::shared_ptr<const Assignment> MetaState::Find(const StreamKey& key) const {
   const auto found = streams_.find(key);
   return found == streams_.end() ? nullptr : found->second;
@@ -92,7 +100,7 @@ void MetaState::Apply(MetaChange change) {
     Remove(stream.key);
     Count(stream, 1);
     CatalogOf(stream.key.account).List(stream.config, stream.created_ns);
-    if (stream.in_memory() && stream.has_lost_quorum()) stranded_.insert(stream.key);
+    if (stream.is_stranded()) stranded_.insert(stream.key);
     if (std::ssize(stream.peers) < stream.config.replicas) incomplete_.insert(stream.key);
     std::shared_ptr<const Assignment>& place = streams_[stream.key];
     place = std::make_shared<Assignment>(std::move(stream));

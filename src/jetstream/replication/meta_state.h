@@ -105,6 +105,10 @@ struct Assignment {
   std::optional<Placement> former_placement = {};
   // Of a stream in memory, which gets them again when it begins empty.
   std::vector<ConsumerConfig> durables = {};
+  // The last few stores with a replica whose servers have returned with other ones.
+  std::vector<ServerId> replaced_stores = {};
+  // Its seed acknowledges no publish until a majority of the peers vote.
+  bool awaits_copies = false;
 
   bool in_memory() const { return config.storage == Storage::kMemory; }
   /// Among peers and leaving; null: it has no replica.
@@ -115,6 +119,8 @@ struct Assignment {
   /// The voters that have not lost their state.
   std::vector<MemberId> Survivors() const;
   bool has_lost_quorum() const { return 2 * Survivors().size() <= voters.size(); }
+  /// It has lost its quorum for good, and goes on without an operator.
+  bool is_stranded() const;
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
@@ -134,6 +140,8 @@ struct Assignment {
     field("former", self.former);
     field.Optional("former_placement", self.former_placement);
     field("durables", self.durables);
+    field("replaced_stores", self.replaced_stores);
+    field("awaits_copies", self.awaits_copies);
   }
   friend bool operator==(const Assignment&, const Assignment&) = default;
 };
@@ -185,7 +193,7 @@ class MetaState {
   const ServerRecord* FindServer(std::string_view name) const;
   std::string NameOf(ServerId id) const;
   ServerLoad LoadOf(ServerId id) const;
-  /// Streams in memory that so many servers have forgotten that they cannot elect a leader.
+  /// See Assignment::is_stranded().
   const std::set<StreamKey>& stranded() const { return stranded_; }
   /// Streams with fewer peers than replicas.
   const std::set<StreamKey>& incomplete() const { return incomplete_; }

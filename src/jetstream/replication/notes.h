@@ -92,6 +92,10 @@ struct Status {
   std::vector<AccountUsage> usage = {};
   uint64_t tick_ms = 0;                   // see TickPace
   std::vector<std::string> cut_off = {};  // see Engine::SetCutOff(); sorted
+  int64_t used_memory_bytes = 0;
+  int64_t used_store_bytes = 0;
+  bool disk_is_full = false;
+  bool lets_all_vote = false;  // as the meta leader; 0.1.0 stops at five voters
 
   bool IsCutOff(const std::string& account) const {
     return std::binary_search(cut_off.begin(), cut_off.end(), account);
@@ -109,6 +113,10 @@ struct Status {
     field("usage", self.usage);
     field("tick", self.tick_ms);
     field("cut_off", self.cut_off);
+    field("used_memory", self.used_memory_bytes);
+    field("used_store", self.used_store_bytes);
+    field("disk_is_full", self.disk_is_full);
+    field("lets_all_vote", self.lets_all_vote);
   }
 };
 
@@ -240,6 +248,7 @@ struct Progress {
   bool is_whole = false;
   uint64_t last_sequence = 0;
   uint64_t index = 0;
+  uint64_t last_index = 0;  // of its log
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
@@ -248,6 +257,7 @@ struct Progress {
     field("is_whole", self.is_whole);
     field("last_sequence", self.last_sequence);
     field("index", self.index);
+    field("last_index", self.last_index);
   }
 };
 

@@ -35,10 +35,12 @@ std::vector<std::string> TagsOf(const StreamConfig& config, std::vector<std::str
 
 }  // namespace
 
-Placer::Placer(const MetaState& state, Rules rules, std::set<ServerId> online)
+Placer::Placer(const MetaState& state, Rules rules, std::set<ServerId> online,
+               std::map<ServerId, Used> used)
     : state_(state),
       rules_(std::move(rules)),
       online_(std::move(online)),
+      used_(std::move(used)),
       servers_(state.servers()) {}
 
 ServerLoad Placer::LoadOf(ServerId id) const {
@@ -55,6 +57,19 @@ int64_t Placer::FreeBytes(const Assignment& stream, const ServerRecord& server) 
   const int64_t others = (stream.in_memory() ? load.reserved_memory : load.reserved_store) - own;
   const int64_t limit = stream.in_memory() ? server.max_memory_bytes : server.max_store_bytes;
   return std::max<int64_t>(limit, 0) - std::max<int64_t>(others, 0);
+}
+
+bool Placer::IsNearlyFull(const Assignment& stream, ServerId id) const {
+  const auto found = used_.find(id);
+  if (found == used_.end()) return false;
+  const Used& used = found->second;
+  const ServerRecord& server = servers_.at(id);
+  const bool memory = stream.in_memory();
+  const int64_t limit =
+      std::max<int64_t>(memory ? server.max_memory_bytes : server.max_store_bytes, 0);
+  const int64_t needed = std::max(stream.config.max_bytes, limit / 20);
+  return (memory ? used.memory_bytes : used.store_bytes) > limit - needed ||
+         (!memory && used.disk_is_full);
 }
 
 std::string Placer::UniqueTagOf(ServerId id) const {
@@ -102,8 +117,9 @@ std::vector<ServerId> Placer::Ranked(const Assignment& stream) const {
     const bool is_peer = peer != stream.peers.end();
     const bool votes = is_peer && std::ranges::count(stream.voters, peer->member) > 0;
     return std::tuple(!is_peer, !online_.contains(id), !votes, peer - stream.peers.begin(),
-                      stream.On(id) == nullptr, stream.config.replicas > 1 ? load.replicated : 0,
-                      load.streams, -FreeBytes(stream, servers_.at(id)), id);
+                      stream.On(id) == nullptr, IsNearlyFull(stream, id),
+                      stream.config.replicas > 1 ? load.replicated : 0, load.streams,
+                      -FreeBytes(stream, servers_.at(id)), id);
   };
   std::vector<ServerId> ranked;
   ranked.reserve(servers_.size());
@@ -147,7 +163,8 @@ ApiError Placer::Place(Assignment& stream, ServerId avoid, const std::vector<std
 ApiError Placer::Found(Assignment& stream, GroupId group) {
   if (ApiError error = Place(stream)) return error;
   const auto leader = std::ranges::min_element(stream.peers, {}, [&](const Peer& peer) {
-    return std::pair(!online_.contains(peer.server()), LoadOf(peer.server()).first_peer);
+    return std::tuple(!online_.contains(peer.server()), IsNearlyFull(stream, peer.server()),
+                      LoadOf(peer.server()).first_peer);
   });
   std::iter_swap(stream.peers.begin(), leader);
   stream.group = group;
@@ -226,6 +243,7 @@ void Placer::Renew(Assignment& stream, ServerId lost, ServerId now) const {
 void Placer::Reseed(Assignment& stream, GroupId group, ServerId seed) const {
   stream.group = group;
   stream.seeded = seed != 0;
+  stream.awaits_copies = false;
   stream.leaving.clear();
   for (Peer& peer : stream.peers) peer = NewPeer(stream, peer.server());
   if (stream.seeded && stream.On(seed) == nullptr) stream.leaving.push_back(NewPeer(stream, seed));

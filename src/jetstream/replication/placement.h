@@ -23,7 +23,15 @@ class Placer {
     int64_t max_replicated = 0;  // for each server; 0: no limit
   };
 
-  Placer(const MetaState& state, Rules rules, std::set<ServerId> online);
+  /// What a server has reported.
+  struct Used {
+    int64_t memory_bytes = 0;
+    int64_t store_bytes = 0;
+    bool disk_is_full = false;
+  };
+
+  Placer(const MetaState& state, Rules rules, std::set<ServerId> online,
+         std::map<ServerId, Used> used = {});
 
   /// What the change does to the servers.
   void SetServer(const ServerRecord& server) { servers_[server.id()] = server; }
@@ -56,6 +64,8 @@ class Placer {
   std::vector<ServerId> Ranked(const Assignment& stream) const;
   std::string UniqueTagOf(ServerId id) const;
   int64_t FreeBytes(const Assignment& stream, const ServerRecord& server) const;
+  /// Such a server is chosen last. It is not refused, since the other replicas may be a majority.
+  bool IsNearlyFull(const Assignment& stream, ServerId id) const;
   ServerLoad LoadOf(ServerId id) const;
   void Assign(Assignment& stream, const std::vector<ServerId>& chosen);
   Peer NewPeer(Assignment& stream, ServerId server) const;
@@ -63,6 +73,7 @@ class Placer {
   const MetaState& state_;
   const Rules rules_;
   const std::set<ServerId> online_;
+  const std::map<ServerId, Used> used_;
   std::map<ServerId, ServerRecord> servers_;
   std::map<ServerId, ServerLoad> loads_;  // of the servers that this change has given replicas
 };

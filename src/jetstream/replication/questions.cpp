@@ -114,7 +114,8 @@ std::string Questions::AnswerFor(const StreamKey& key, const note::Question& que
                        .is_stuck = replica->watch.is_stuck(),
                        .is_whole = !store.head().damaged && store.head().totals.last_sequence > 0,
                        .last_sequence = store.head().totals.last_sequence,
-                       .index = replica->group().applied().index});
+                       .index = replica->group().applied().index,
+                       .last_index = replica->group().last_index()});
   }
   StreamConfig config;
   const Stream* const stream = replica->strand().stream;

@@ -217,6 +217,32 @@ void Replica::OnAssignment(GroupId meta_group) {
   if (leads()) Poke();
 }
 
+void Replica::ApplyWholeLog() {
+  if (leads()) leadership.Resign();
+  if (!store_->is_loaded() || is_malformed_ || receiver.is_copying() || receiver.to_install())
+    return;
+  for (auto& entry : group_->Unapplied()) {
+    if (!store_->Apply(std::move(entry), false)) break;
+  }
+  List();
+}
+
+bool Replica::MoveAside(const std::string& directory) {
+  ApplyWholeLog();
+  receiver.End();
+  store::Disk& disk = *strand_.disk;
+  StreamFiles& own = *store_->files();
+  StreamRecord plain = {key_.account, store_->created_ns(), store_->config()};
+  plain.config.replicas = 1;
+  // It has no consumers, so no other retention would keep its messages.
+  plain.config.retention = Retention::kLimits;
+  is_removed_ = store_->is_loaded() && store_->Save(false) && disk.MakeDirectory(directory) &&
+                disk.SyncDirectory(".") && own.Save(plain) &&
+                disk.Rename(own.Path(), directory + "/" + own.id());
+  if (is_removed_) disk.SyncDirectory(directory);
+  return is_removed_;
+}
+
 bool Replica::Rejoin(ReplicaRecord head) {
   if (leads()) leadership.Resign();
   receiver.End();

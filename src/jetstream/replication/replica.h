@@ -71,6 +71,10 @@ class Replica {
   void UpdateEligibility();
   /// Its assignment may have changed.
   void OnAssignment(GroupId meta_group);
+  /// Before it seeds a new group: lost members may have committed what it has not applied yet.
+  void ApplyWholeLog();
+  /// Makes its files those of a plain stream, in `directory`. Otherwise as Remove().
+  bool MoveAside(const std::string& directory);
   /// Becomes another member, or one of another group. False: the disk says why.
   bool Rejoin(ReplicaRecord head);
   /// Ends its Stream and removes its files; it must be destroyed next. False: the disk says why,

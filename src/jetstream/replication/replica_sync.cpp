@@ -97,6 +97,11 @@ class ReplicaSync {
     }
     const bool is_same =
         assignment_ != nullptr && assignment_->created_ns == replica.store().created_ns();
+    if (is_same && replica.store().files() != nullptr &&
+        std::ranges::count(assignment_->replaced_stores, cluster_.self()) > 0) {
+      if (assignment_->group != head.member.group && !IsSeed()) return MoveAside(replica);
+      if (peer_ == nullptr && assignment_->has_lost_quorum()) return Synced::kLater;
+    }
     // A rescued meta group may have forgotten what its predecessor decided last.
     if (is_rescued && assignment_ == nullptr) {
       if (replica.leads()) Register(replica.store().config(), replica.store().created_ns());
@@ -127,7 +132,20 @@ class ReplicaSync {
     return Synced::kDone;
   }
 
+  // The stream went on without this store, which may have messages that no other one had.
+  Synced MoveAside(Replica& replica) {
+    if (!replica.MoveAside("replaced")) return Failed("set aside");
+    replica.Report(base::LogLevel::kError,
+                   "was rescued without this store, whose messages up to sequence " +
+                       std::to_string(replica.store().head().totals.last_sequence) +
+                       " are now in martlet/replaced/" + replica.store().files()->id() +
+                       ". To read them, move that into martlet/streams of a stopped single server");
+    strand_.DropReplica();
+    return Synced::kDone;
+  }
+
   Synced Rejoin(Replica& replica) {
+    if (IsSeed()) replica.ApplyWholeLog();
     ReplicaRecord head = replica.store().head();
     // The old group may have had messages under sequences that the new one gives to others.
     if (assignment_->group != head.member.group) head.damaged = !IsSeed();

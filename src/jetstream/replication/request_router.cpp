@@ -164,10 +164,56 @@ void RequestRouter::Keep(const Account& account, const Incoming& message) {
 }
 
 void RequestRouter::Keep(Kept kept) {
-  if (kept_bytes_ + BytesOf(kept.request) > kKeptBytesMax) return;
   if (!subject::MaySend(Purpose::kResponse, kept.request.reply)) kept.request.reply.clear();
+  if (kept_bytes_ + BytesOf(kept.request) > kKeptBytesMax) {
+    // The meta leader answers its own copy.
+    if (!kept.request.may_be_heard) Refuse(std::move(kept.request));
+    return;
+  }
   kept_bytes_ += BytesOf(kept.request);
   kept_.push_back(std::move(kept));
+}
+
+// On a strand that never waits, so that refusals do not pile up.
+void RequestRouter::Refuse(note::Request request) {
+  Account* const account = cluster_.engine().find_account(request.account);
+  if (account == nullptr || request.reply.empty()) return;
+  cluster_.engine()
+      .strands->Of(account->name(), " refusals")
+      .Post([account, request = std::move(request)](Strand& turn) {
+        Incoming message = ViewOf(*account, request);
+        if (request.is_system && turn.settings.system_account)
+          message.account = *turn.settings.system_account;
+        PerformRequest(*account, turn, message, NoCluster());
+      });
+}
+
+void RequestRouter::GiveUpPerformed(const StreamKey& key, note::Request request) {
+  const auto assignment = cluster_.state().Find(key);
+  const Replica* const replica = cluster_.Find(key);
+  if (assignment == nullptr || replica == nullptr) return;
+  ServerId speaker = raft::ServerOf(replica->group().leader());
+  for (const ServerId id : assignment->Servers()) {
+    if (speaker == 0 && cluster_.IsOnline(id)) speaker = id;
+  }
+  if (speaker == cluster_.self()) Refuse(std::move(request));
+}
+
+void RequestRouter::RetryPerformed() {
+  const uint64_t now = cluster_.engine().timers.now();
+  for (auto& [key, waiting] : performed_) {
+    auto kept = waiting.begin();
+    for (; kept != waiting.end() && kept->until <= now; ++kept) {
+      performed_bytes_ -= BytesOf(kept->request);
+      GiveUpPerformed(key, std::move(kept->request));
+    }
+    for (kept = waiting.erase(waiting.begin(), kept); kept != waiting.end(); ++kept) {
+      if (kept->interest_until == 0 || AwaitsReplyInterest(*kept)) continue;
+      kept->interest_until = 0;
+      if (Replica* const replica = cluster_.Find(key)) replica->Poke();
+    }
+  }
+  std::erase_if(performed_, [](const auto& one) { return one.second.empty(); });
 }
 
 void RequestRouter::Retry() {
@@ -176,14 +222,7 @@ void RequestRouter::Retry() {
     kept_bytes_ -= BytesOf(kept.request);
     if (!Dispatch(kept)) Keep(std::move(kept));
   }
-  std::erase_if(performed_, [&](const auto& one) { return one.second.back().until <= now; });
-  for (auto& [key, waiting] : performed_) {
-    for (Kept& kept : waiting) {
-      if (kept.interest_until == 0 || AwaitsReplyInterest(kept)) continue;
-      kept.interest_until = 0;
-      if (Replica* const replica = cluster_.Find(key)) replica->Poke();
-    }
-  }
+  RetryPerformed();
   if (heard_.empty() || now < heard_swept_at_ + kKeepMs) return;
   heard_swept_at_ = now;
   std::erase_if(heard_, [&](const auto& one) { return one.second.until <= now; });
@@ -198,7 +237,9 @@ bool RequestRouter::AwaitsReplyInterest(const Kept& kept) const {
   const Account* const account = engine.find_account(request.account);
   if (account == nullptr || (request.may_be_heard && !IsNew(*account, engine.timers.now())))
     return false;
-  return !engine.host.IsWanted(account->id(), request.reply, Audience::kAnybodyOrStream, {});
+  const AccountId requester =
+      request.is_system ? engine.settings.system_account.value_or(account->id()) : account->id();
+  return !engine.host.IsWanted(requester, request.reply, Audience::kAnybodyOrStream, {});
 }
 
 bool RequestRouter::Dispatch(Kept& kept) {
@@ -233,7 +274,6 @@ bool RequestRouter::Dispatch(Kept& kept) {
 
 void RequestRouter::OnRequest(note::Request request) {
   constexpr uint64_t kPerformedMs = 10'000;
-  constexpr size_t kPerformedMax = 64;  // for one stream
   const uint64_t now = cluster_.engine().timers.now();
   const Account* const account = cluster_.engine().find_account(request.account);
   if (!subject::IsStreamApi(request.subject)) return;
@@ -248,9 +288,11 @@ void RequestRouter::OnRequest(note::Request request) {
   const StreamKey key = {
       request.account,
       std::string(TargetOf({.subject = request.subject, .body = request.body}).name)};
-  std::vector<Kept>& waiting = performed_[key];
-  if (waiting.size() == kPerformedMax) waiting.erase(waiting.begin());
-  waiting.push_back({std::move(request), now + kPerformedMs, false, now + kReplyInterestMs});
+  if (performed_bytes_ + BytesOf(request) > kKeptBytesMax)
+    return GiveUpPerformed(key, std::move(request));
+  performed_bytes_ += BytesOf(request);
+  performed_[key].push_back(
+      {std::move(request), now + kPerformedMs, false, now + kReplyInterestMs});
   if (Replica* const replica = cluster_.Find(key)) replica->Poke();
 }
 
@@ -261,6 +303,7 @@ std::vector<note::Request> RequestRouter::TakePerformed(const StreamKey& key,
   if (found == performed_.end()) return requests;
   std::erase_if(found->second, [&](Kept& kept) {
     if (kept.request.config_version > config_version || AwaitsReplyInterest(kept)) return false;
+    performed_bytes_ -= BytesOf(kept.request);
     requests.push_back(std::move(kept.request));
     return true;
   });
@@ -269,7 +312,9 @@ std::vector<note::Request> RequestRouter::TakePerformed(const StreamKey& key,
 }
 
 void RequestRouter::DropPerformed(const StreamKey& key) {
-  if (!performed_.empty()) performed_.erase(key);
+  const auto dropped = performed_.extract(key);
+  if (!dropped) return;
+  for (const Kept& kept : dropped.mapped()) performed_bytes_ -= BytesOf(kept.request);
 }
 
 }  // namespace martlet::jetstream

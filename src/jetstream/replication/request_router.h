@@ -25,7 +25,8 @@ class Strand;
 ///
 /// Ownership: the cluster's.
 /// Thread:    that of the engine.
-/// Bound:     kKeptBytesMax of requests wait; more are dropped. kHeardMax requests are remembered.
+/// Bound:     kKeptBytesMax of requests wait for a leader, and as many for their answer; more get
+///            an error. kHeardMax requests are remembered.
 class RequestRouter {
  public:
   static constexpr uint64_t kKeepMs = 1500;
@@ -51,6 +52,7 @@ class RequestRouter {
   /// The creations and updates that the meta group has performed, and that the leader of the stream
   /// answers when it has reached that version.
   std::vector<note::Request> TakePerformed(const StreamKey& key, uint64_t config_version);
+  bool HasPerformed(const StreamKey& key) const { return performed_.contains(key); }
   void DropPerformed(const StreamKey& key);
 
  private:
@@ -83,6 +85,10 @@ class RequestRouter {
   Decision DecideForStream(const StreamKey& key, const RequestTarget& target, bool is_late) const;
   Strand& StrandOf(const Account& account, const RequestTarget& target, const Decision& decision);
   void Keep(Kept kept);
+  void Refuse(note::Request request);
+  /// All replicas have a performed request, and one of them says that it stays unanswered.
+  void GiveUpPerformed(const StreamKey& key, note::Request request);
+  void RetryPerformed();
   bool AwaitsReplyInterest(const Kept& kept) const;
   /// False: it waits on.
   bool Dispatch(Kept& kept);
@@ -91,6 +97,7 @@ class RequestRouter {
   std::deque<Kept> kept_;
   size_t kept_bytes_ = 0;
   std::map<StreamKey, std::vector<Kept>> performed_;
+  size_t performed_bytes_ = 0;
   std::map<uint64_t, Heard> heard_;  // by a hash of the request
   uint64_t heard_swept_at_ = 0;
   uint64_t heard_is_full_until_ = 0;

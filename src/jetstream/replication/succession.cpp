@@ -15,28 +15,29 @@ MemberId Succession::Successor(ServerId wanted) const {
   const std::vector<MemberId> stay =
       assignment != nullptr ? assignment->Wanted() : std::vector<MemberId>();
   std::vector<MemberId> fit;
-  bool has_hub = false;  // all in `fit` have
+  bool are_sound = false;  // all in `fit`
   for (const raft::Group::Peer& peer : replica_.group().Peers()) {
     const ServerId server = raft::ServerOf(peer.id);
     if (peer.votes && IsCurrent(peer, replica_.group().committed()) &&
         (wanted == 0 || server == wanted) && cluster_.CanLead(server, replica_.group().id()) &&
         std::ranges::count(stay, peer.id) > 0) {
-      if (!IsCutOff(server) && !std::exchange(has_hub, true)) fit.clear();
-      if (!IsCutOff(server) || !has_hub) fit.push_back(peer.id);
+      if (!IsImpaired(server) && !std::exchange(are_sound, true)) fit.clear();
+      if (!IsImpaired(server) || !are_sound) fit.push_back(peer.id);
     }
   }
   return fit.empty() ? 0 : fit[strand_.random.Below(static_cast<uint32_t>(fit.size()))];
 }
 
-bool Succession::IsCutOff(ServerId server) const {
+bool Succession::IsImpaired(ServerId server) const {
   const note::Status* const status = cluster_.StatusOf(server);
-  return status != nullptr && status->IsCutOff(replica_.key().account);
+  return status != nullptr && (status->IsCutOff(replica_.key().account) ||
+                               (status->disk_is_full && replica_.store().files() != nullptr));
 }
 
-// If no member has its hub, the stream goes on serving the clients of this cluster.
-void Succession::FollowHub() {
+// If all members are impaired, the stream goes on: for local clients, or to be read and purged.
+void Succession::LeaveImpaired() {
   const ServerId server = raft::ServerOf(Successor(0));
-  if (server == 0 || IsCutOff(server) || !HandOver(server))
+  if (server == 0 || IsImpaired(server) || !HandOver(server))
     replica_.members.FollowBy(replica_.now() + kRetryMs);
 }
 
@@ -63,8 +64,8 @@ void Succession::TryHandOver() {
     if (!HandOver(0)) replica_.members.FollowBy(replica_.now() + raft::Node::kTickMs);
     return;
   }
-  if (!hands_over_to_ && IsCutOff(cluster_.self()) && replica_.has_other_voters())
-    return FollowHub();
+  if (!hands_over_to_ && IsImpaired(cluster_.self()) && replica_.has_other_voters())
+    return LeaveImpaired();
   if (!hands_over_to_ || replica_.leadership.has_lazy_consumers()) return;
   const MemberId successor = Successor(*std::exchange(hands_over_to_, std::nullopt));
   if (successor == 0 || !replica_.group().HandOver(successor)) return;
@@ -103,7 +104,7 @@ void Succession::StayPut() {
 bool Succession::rebalances() const { return replica_.now() < rebalance_until_; }
 
 void Succession::ReturnTo(ServerId first_peer) {
-  if (replica_.now() >= rebalance_from_ && !IsCutOff(first_peer)) HandOver(first_peer);
+  if (replica_.now() >= rebalance_from_ && !IsImpaired(first_peer)) HandOver(first_peer);
 }
 
 bool Succession::AwaitsTransfer() {

@@ -38,11 +38,11 @@ class Succession : private ReplicaPart {
   void StayPut();
 
  private:
-  /// 0: there is none. It prefers those that are not cut off.
+  /// 0: there is none. It prefers those that are not impaired.
   MemberId Successor(ServerId wanted) const;
-  /// From the hub of the stream's account; see Engine::SetCutOff().
-  bool IsCutOff(ServerId server) const;
-  void FollowHub();
+  /// Its disk is full, or it is cut off from the account's hub; see Engine::SetCutOff().
+  bool IsImpaired(ServerId server) const;
+  void LeaveImpaired();
   /// Null if there is none, or it was not heard of.
   const note::Status* FirstPeer() const;
 

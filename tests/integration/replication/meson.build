@@ -4,8 +4,8 @@ if is_variable('martlet_server') and has_replication
   faults_env = is_variable('file_faults') ? {'MARTLET_FILE_FAULTS': file_faults.full_path()} : {}
   foreach backend : cluster_backends
     foreach name : ['cluster_reports', 'placement', 'recovery', 'replicated_consumers', 'replicated_streams',
-                    'system_requests', 'with_other_features']
-      parts = name in ['recovery', 'with_other_features'] ? {'-1': '1/2', '-2': '2/2'} : {'': '1/1'}
+                    'store_identity', 'system_requests', 'with_other_features']
+      parts = name in ['recovery', 'store_identity', 'with_other_features'] ? {'-1': '1/2', '-2': '2/2'} : {'': '1/1'}
       foreach suffix, part : parts
         test('replication-' + name.replace('replicated_', '').replace('_', '-') + suffix + '-' + backend, python3,
           args: pytest + ['--backends', backend, '--part', part, files('test_' + name + '.py')],

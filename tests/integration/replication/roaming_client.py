@@ -14,6 +14,7 @@ HOUR_NS = 3600 * SECOND_NS
 # How long an answer is awaited before the request is repeated. No verdict depends on it.
 RETRY_SECONDS = 1.0
 NO_LEADER = 10008
+STREAM_OFFLINE = 10118
 STILL_IN_PROCESS = 10158  # nats-server's answer to a repeated publish whose first copy is not committed yet
 
 
@@ -193,7 +194,7 @@ class RoamingClient:
                 answer = self.answer(reply).json()
             except Unanswered as why:
                 raise Unanswered(f"{subject}: {why}") from why
-            if error_code(answer) in (NO_LEADER, STILL_IN_PROCESS):
+            if error_code(answer) in (NO_LEADER, STREAM_OFFLINE, STILL_IN_PROCESS):
                 raise Unanswered(f"{subject}: {answer}")
             return answer
         return persist(attempt)

@@ -154,7 +154,7 @@ def test_the_last_server_is_rescued(new_cluster):
     sent = app.fill("S", 5)
     app.ack(*app.pull("S", "c", 2))
     cluster.lead_on("S", survivor)
-    assert error_code(cluster.system.try_api("META.RESCUE")) == 10009
+    assert error_code(cluster.system.try_api("META.RESCUE")) == 10224
     assert error_code(app.try_api("STREAM.RESCUE.S")) == 10009
     for member in cluster.others(survivor):
         member.wipe()
@@ -190,30 +190,40 @@ def test_the_removal_of_a_lost_majority_names_the_rescue(new_cluster):
     cluster.check_copies("S", sent)
 
 
-@pytest.mark.parametrize("way_out", ["rescue", "former store"])
-def test_a_stream_whose_majority_is_wiped_waits(new_cluster, way_out):
+def test_a_stream_whose_majority_is_wiped_goes_on_from_the_rest(new_cluster):
     cluster = new_cluster(5)
-    app = cluster.app
-    app.add_stream("S")
-    sent = app.fill("S", 5)
-    first, second = cluster.followers("S")
-    for member in (first, second):
-        member.kill()
-    shutil.copytree(second.store, second.dir + "/former")
-    for member in (first, second):
+    cluster.app.add_stream("S")
+    sent = cluster.app.fill("S", 5)
+    for member in cluster.followers("S"):
         member.wipe()
-        member.start()
-    wait_for(lambda: any("$JS.API.STREAM.RESCUE.S" in member.log() for member in cluster.members), "the advice")
-    wait_for(lambda: "leader" not in app.try_api("STREAM.INFO.S").get("cluster", {"leader": ""}), "no leader")
-    if way_out == "rescue":
-        assert app.change("STREAM.RESCUE.S")["success"]
-    else:
-        second.wipe()
-        os.rename(second.dir + "/former", second.store)
-        second.start()
-    sent |= app.fill("S", 1)
+    cluster.revive()
+    sent |= cluster.app.fill("S", 1)
     assert list(sent) == list(range(1, 7))
     cluster.check_copies("S", sent)
+
+
+@pytest.mark.parametrize("way_out", ["rescue", "former store"])
+def test_a_stream_whose_only_store_is_wiped_waits(new_cluster, way_out):
+    cluster = new_cluster()
+    app = cluster.app
+    app.add_stream("S", 1)
+    sent = app.fill("S", 5)
+    holder = cluster.leader("S")
+    holder.kill()
+    shutil.copytree(holder.store, holder.dir + "/former")
+    holder.wipe()
+    holder.start()
+    wait_for(lambda: any("$JS.API.STREAM.RESCUE.S" in member.log() for member in cluster.members), "the advice")
+    cluster.wait_until_healthy()
+    assert error_code(app.once("$JS.API.STREAM.INFO.S").json()) == 10118
+    if way_out == "rescue":
+        assert app.change("STREAM.RESCUE.S")["success"]
+        sent = {}
+    else:
+        holder.wipe()
+        os.rename(holder.dir + "/former", holder.store)
+        holder.start()
+    cluster.check_copies("S", sent | app.fill("S", 1))
     cluster.wait_until_healthy()
 
 

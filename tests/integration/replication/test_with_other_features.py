@@ -46,6 +46,36 @@ def test_a_backup_is_restored_with_its_consumers(three, replicas):
     assert app.pull("S", "c", 1)[0].sequence == 5
 
 
+def restore(client, backup, chunks):
+    subject = client.change("STREAM.RESTORE.S", config=backup["config"], state=backup["state"])["deliver_subject"]
+    for chunk in chunks:
+        client.once(subject, chunk)
+    return client.once(subject).json()
+
+
+def test_a_confirmed_restore_outlives_the_server_that_took_it(three):
+    three.app.add_stream("S")
+    sent = three.app.fill("S", 40, size=200_000)
+    backup, chunks = back_up(three.app, "S")
+    three.app.change("STREAM.DELETE.S")
+    group = restore(three.app, backup, chunks)["cluster"]
+    three.named(group["leader"]).kill()
+    assert "desired" not in group and len(group["replicas"]) == 2
+    three.check_copy("S", sent)
+
+
+def test_a_restore_needs_a_place_for_its_replicas_or_a_single_server(three, server):
+    three.app.add_stream("S")
+    sent = three.app.fill("S", 3)
+    backup, chunks = back_up(three.app, "S")
+    three.app.change("STREAM.DELETE.S")
+    too_many = backup["config"] | {"num_replicas": 5}
+    assert error_code(three.app.try_api("STREAM.RESTORE.S", config=too_many, state=backup["state"])) == 10005
+    single = three.client(server(config='jetstream { store_dir: "{dir}" }\n' + accounts()))
+    assert restore(single, backup, chunks)["config"]["num_replicas"] == 1
+    assert single.messages("S") == sent
+
+
 def test_account_limits_count_all_servers(new_cluster):
     limits = "jetstream { max_streams: 3, max_consumers: 1, max_file: 1MB, max_mem: 1MB }"
     cluster = new_cluster([{"tags": [f"n{i}"]} for i in (1, 2, 3)], top=accounts(limits))

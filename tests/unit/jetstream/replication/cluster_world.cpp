@@ -118,9 +118,11 @@ bool ClusterWorld::Server::Publish(const Outgoing& message) {
   return true;
 }
 
-bool ClusterWorld::Server::IsWanted(AccountId /*account*/, std::string_view subject,
+bool ClusterWorld::Server::IsWanted(AccountId account, std::string_view subject,
                                     Audience /*audience*/, std::string_view /*group*/) {
-  return world_.open_.contains(subject) && world_.now_ >= lacks_interest_until;
+  const auto open = world_.open_.find(subject);
+  return open != world_.open_.end() && open->second.account == account &&
+         world_.now_ >= lacks_interest_until;
 }
 
 void ClusterWorld::Server::Report(base::LogLevel /*level*/, const std::string& line) {
@@ -281,7 +283,7 @@ void ClusterWorld::Request(size_t via, const std::string& subject, const std::st
                            const std::string& headers, uint64_t timeout_ms, OnReply on_reply,
                            AccountId account) {
   const std::string inbox = "_INBOX." + std::to_string(++numbers_);
-  open_[inbox] = {via, std::move(on_reply)};
+  open_[inbox] = {via, std::move(on_reply), account};
   bool has_responder = false;
   for (Server& server : servers) {
     const Route route = routes_[via][server.index_];

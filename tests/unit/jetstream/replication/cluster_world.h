@@ -176,6 +176,7 @@ class ClusterWorld {
   struct Open {
     size_t via;
     OnReply on_reply;
+    AccountId account;
   };
   std::map<std::string, Open, std::less<>> open_;  // by inbox
 };

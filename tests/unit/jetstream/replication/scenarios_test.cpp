@@ -129,6 +129,18 @@ TEST_F(Scenario, ANewLeaderDoesNotRepeatAResponseForWhichItLackedInterest) {
   EXPECT_EQ(responses, 1);
 }
 
+TEST_F(Scenario, ALeaderAnswersTheMoveThatRemovesIt) {
+  Create(R"("num_replicas":1)");
+  for (const uint64_t interest_ms : {0U, 300U}) {
+    world_.Pass(4000);
+    const uint64_t began = world_.now();
+    Leader().lacks_interest_until = began + interest_ms;
+    EXPECT_TRUE(world_.Ask("$JS.API.ACCOUNT.STREAM.MOVE.$G.S", {}, {}, ClusterWorld::kSystemAccount)
+                    .Has("config"));
+    EXPECT_LT(world_.now() - began, interest_ms + 200);
+  }
+}
+
 TEST_F(Scenario, ACopyCrossesASlowRouteWithoutAnElection) {
   Create(R"("num_replicas":3,"storage":"memory")");
   for (int i = 0; i < 100; ++i) ASSERT_NE(Publish(std::string(80'000, 'x')), 0);
@@ -353,7 +365,7 @@ TEST_F(Scenario, TheOnlyReplicaSurvivesAStartWithoutItsVolume) {
   holder.Wipe();
   holder.Start();
   world_.Pass(10'000);
-  EXPECT_EQ(world_.Ask("$JS.API.STREAM.INFO.S").Number("err_code"), 10008);
+  EXPECT_EQ(world_.Ask("$JS.API.STREAM.INFO.S").Number("err_code"), 10118);
   Stop(holder);
   holder.disk = std::move(volume);
   holder.id = id;

@@ -24,7 +24,9 @@ uint64_t Setting(const char* name, uint64_t usual) {
 class Simulation {
  public:
   explicit Simulation(uint64_t seed)
-      : world_(seed, seed % 4 == 0 ? 5 : 3 + seed % 4 / 3),
+      : world_(seed, seed % 8 == 0   ? 7
+                     : seed % 4 == 0 ? 5
+                                     : 3 + seed % 4 / 3),
         loses_stores_(OneIn(3)),
         clients_(world_, MakePlan()) {}
 
@@ -68,7 +70,7 @@ class Simulation {
   }
   // A store that is lost needs a majority without it.
   int64_t AnyReplicas() {
-    const auto most = static_cast<uint32_t>(world_.servers.size());
+    const auto most = std::min(static_cast<uint32_t>(world_.servers.size()), 5U);
     return loses_stores_ ? 3 + world_.random.Below(most - 2) : 1 + world_.random.Below(most);
   }
 
@@ -185,9 +187,22 @@ class Simulation {
     if (kind == 2) server.disk->FailOnceAfter(world_.random.Below(20));
   }
 
+  // While only two are up, each has all that is acknowledged. So the last one must lose nothing.
+  void WipeMajority() {
+    for (const size_t index : {loser_, (loser_ + 1) % 3}) {
+      world_.Pass(4000);
+      Server& server = world_.servers[index];
+      server.Kill(false);
+      server.Wipe();
+      Note(server.name + " is wiped");
+    }
+    if (!clients_.plan().memory && OneIn(2)) world_.servers[(loser_ + 2) % 3].Kill(false);
+  }
+
   // Damage may stay unnoticed, so it is always the same server that has it.
   void LoseStore() {
     PrepareLoss();
+    if (world_.servers.size() == 3 && OneIn(3)) return WipeMajority();
     Server& server = world_.servers[loser_];
     server.Stop();
     world_.Await([&] { return !server.is_up(); });

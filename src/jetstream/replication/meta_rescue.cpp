@@ -1,0 +1,74 @@
+#include "jetstream/replication/meta_rescue.h"
+
+#include <algorithm>
+#include <tuple>
+#include <vector>
+
+#include "jetstream/replication/cluster.h"
+
+namespace martlet::jetstream {
+
+ApiError RescueNotApplied(const std::string& why) {
+  return {10224, "JetStream system rescue not applied: " + why};
+}
+
+bool MetaRescue::HasLatestState() const {
+  const auto rank = [&](ServerId id) {
+    const note::Status* const status = cluster_.StatusOf(id);
+    return status == nullptr ? std::tuple<GroupId, uint64_t, ServerId>()
+                             : std::tuple(status->meta_group, status->meta_revision, id);
+  };
+  return std::ranges::max(cluster_.OnlineServers(), {}, rank) == cluster_.self();
+}
+
+// A store that has some state is not wiped: it may be a former one, with another history.
+bool MetaRescue::IsMajorityWiped() const {
+  const std::vector<ServerId> online = cluster_.OnlineServers();
+  const std::vector<MemberId>& voters = cluster_.meta().group().applied().members.voters;
+  size_t wiped = 0;
+  for (const MemberId voter : voters) {
+    if (cluster_.IsOnline(raft::ServerOf(voter))) continue;
+    const std::string name = cluster_.state().NameOf(raft::ServerOf(voter));
+    const auto is_back_empty = [&](ServerId id) {
+      const note::Status* const status = cluster_.StatusOf(id);
+      return status != nullptr && status->server.name == name && status->meta_revision == 0;
+    };
+    if (std::ranges::none_of(online, is_back_empty)) return false;
+    ++wiped;
+  }
+  return wiped > 0 && 2 * wiped >= voters.size();
+}
+
+bool MetaRescue::Begin(const char* why) {
+  cluster_.engine().host.Report(base::LogLevel::kWarning,
+                                std::string("JetStream begins a new meta group, as ") + why);
+  if (!cluster_.meta().Rescue()) return false;
+  cluster_.SyncAll();
+  return true;
+}
+
+void MetaRescue::Work() {
+  const uint64_t now = cluster_.engine().timers.now();
+  const bool is_needed = cluster_.meta().leader() == 0 && IsMajorityWiped() && HasLatestState();
+  due_ms_ = is_needed ? std::min(due_ms_, now + kUnaskedAfterMs) : UINT64_MAX;
+  if (now < due_ms_) return;
+  due_ms_ = UINT64_MAX;
+  Begin("a majority of the servers has returned with empty stores");
+}
+
+ApiError MetaRescue::OnRequest() {
+  constexpr uint64_t kTimeoutMs = 1500;
+  const MetaGroup& meta = cluster_.meta();
+  if (meta.leader() != 0) return RescueNotApplied("the meta group has a leader");
+  if (HasLatestState()) {
+    return Begin("an operator has asked") ? ApiError()
+                                          : RescueNotApplied(cluster_.engine().disk->error());
+  }
+  // That server may still count on the last leader, or not have heard the request.
+  const auto has_begun = [&] { return meta.is_superseded() || meta.leader() != 0; };
+  cluster_.engine().Await(kTimeoutMs, has_begun);
+  return has_begun() ? ApiError()
+                     : RescueNotApplied("the server with the latest state has not begun it");
+}
+
+}  // namespace martlet::jetstream
