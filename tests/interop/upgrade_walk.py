@@ -9,7 +9,7 @@ and no refusal, answers that were given and did not arrive, requests that were a
 missed or heard twice, the longest silence. The same walk from nats-server to the same nats-server is
 the measure: a walk passes without duplicates and with no more lost than that one loses.
 
-Without --full it is one walk: to and from the newest nats-server there is, by SIGTERM.
+Without --full it walks only to and from the newest nats-server there is, by SIGTERM.
 """
 import argparse
 import collections
@@ -188,14 +188,13 @@ def main():
     parser.add_argument("--no-build", action="store_true", help="run only what is built already")
     parser.add_argument("--strict", action="store_true", default=STRICT, help="a skip is a failure (for CI)")
     parser.add_argument("--full", action="store_true", help="all nats-servers, both ways to stop")
-    parser.add_argument("--quick", action="store_true", help="the default: less than a minute")
-    parser.add_argument("--walks", type=int, help="of each kind (1, with --full 3)")
+    parser.add_argument("--quick", action="store_true", help="the default: about a minute")
+    parser.add_argument("--walks", type=int, default=3, help="of each kind; single ones differ by more than --chance")
     parser.add_argument("--rate", type=int, default=100, help="messages and requests a second, each")
     parser.add_argument("--pause", type=float, default=2.3, help="seconds between two steps; nats.py "
                         "waits for 2 before it tries a server again")
     parser.add_argument("--chance", type=int, default=10, help="losses more than the measure's")
     args = parser.parse_args()
-    args.walks = args.walks or (3 if args.full else 1)
     tally, table = Tally(args.only), Table()
     clients = Clients(args.cache, CLIENTS, not args.no_build)
     clients.report_missing(tally, args.strict)
