@@ -14,6 +14,7 @@
 
 #include "base/random.h"
 #include "cluster/founding.h"
+#include "cluster/store_owner.h"
 #include "rounds.h"
 
 namespace martlet::cluster {
@@ -54,7 +55,7 @@ class FoundingWorld {
       // The others are most tempted to found again while nobody can tell them of the first time.
       if (const size_t i = Any(); OneIn(3) && !(hides_members_ && servers_[i].disk.cluster != 0))
         Start(i);
-      if (OneIn(2)) Connect(Any(), Any());
+      for (size_t i = 0; i < servers_.size(); i += 2) Connect(Any(), Any());
       now_ms_ += random_.Below(100);
       for (size_t i = 0; i < servers_.size(); ++i) {
         if (OneIn(2)) Turn(i, false);
@@ -62,6 +63,12 @@ class FoundingWorld {
         if (writing && (OneIn(8) || (hides_members_ && writing->cluster != 0))) Crash(i);
       }
     }
+  }
+
+  /// A founding needs all servers at once, which frequent faults seldom allow.
+  void MakeFaultsRarer() {
+    crashes_one_in_ *= 4;
+    cuts_one_in_ *= 4;
   }
 
   void RunHealed(int steps) {
@@ -75,6 +82,44 @@ class FoundingWorld {
     }
   }
 
+  /// Only a server that is in all lists is missed by all.
+  bool WipeAllButOne() {
+    if (lists_ != Lists::kAll && lists_ != Lists::kOthers) return false;
+    const size_t keeper = Any();
+    for (size_t i = 0; i < servers_.size(); ++i) {
+      Crash(i);
+      if (i != keeper) servers_[i] = {};
+    }
+    return true;
+  }
+
+  /// Starts one more server on a copy of a store, with routes that come and go. Servers of one name
+  /// have none to each other. Returns whether the copy was ever served.
+  bool ServesCopy(bool original_runs) {
+    const size_t original = Any();
+    const size_t copy = servers_.size();
+    if (!original_runs) Crash(original);
+    for (int round = 0; round < 3; ++round) {
+      for (size_t i = 0; i < copy; ++i) {
+        for (size_t j = 0; j < i; ++j) Connect(i, j);
+        Turn(i, true);
+      }
+    }
+    servers_.emplace_back();
+    servers_[copy].disk = servers_[original].disk;
+    const OwnerCheck& check =
+        servers_[copy].owner_check.emplace(UnverifiedStore{servers_[copy].disk});
+    Start(copy);
+    for (int step = 0; step < 2000 && check.verdict() == OwnerCheck::Verdict::kWait; ++step) {
+      now_ms_ += random_.Below(500);
+      if (const size_t other = Any(); other != original) Connect(copy, other);
+      if (OneIn(20)) Disconnect(copy, Any());
+      Turn(Any(), false);
+    }
+    return check.verdict() == OwnerCheck::Verdict::kVerified;
+  }
+
+  size_t single_holders() const { return single_holders_; }
   size_t clusters() const { return clusters_.size(); }
   bool AreAllMembers() const {
     return std::ranges::all_of(servers_, [](const Server& one) { return one.disk.cluster != 0; });
@@ -92,6 +137,7 @@ class FoundingWorld {
     bool has_streams = false;
     StoreRecord disk;
     std::optional<StoreRecord> writing;
+    std::optional<OwnerCheck> owner_check;
     std::string id;                   // of the process
     std::optional<Founding> process;  // none: it is down
     std::map<std::string, End> ends;  // by the id of the peer
@@ -195,7 +241,12 @@ class FoundingWorld {
       if (flaw_ != Flaw::kSavedTooEarly) founding.OnSaved();
     }
     if (server.has_streams && OneIn(5)) founding.Want();
-    founding.Step(OwnOf(i), others, now_ms_);
+    if (server.owner_check) server.owner_check->Step(others, now_ms_);
+    Founding::Own own = OwnOf(i);
+    own.unverified = server.owner_check.has_value();
+    own.testimony = Testify(own.unverified ? 0 : server.disk.store, others);
+    founding.Step(own, others, now_ms_);
+    single_holders_ += founding.verdict() == Founding::Verdict::kSingleHolder;
     if (std::optional<StoreRecord> record = founding.TakeUnsaved()) {
       server.writing = std::move(record);
       if (flaw_ == Flaw::kSavedTooEarly) {
@@ -219,6 +270,7 @@ class FoundingWorld {
   uint32_t cuts_one_in_;
   std::vector<Server> servers_;
   uint64_t processes_ = 0;
+  size_t single_holders_ = 0;  // verdicts
   uint64_t now_ms_ = 0;
   std::set<uint64_t> clusters_;  // that were ever durable anywhere
 };
@@ -237,12 +289,37 @@ TEST(FoundingSimulation, OneClusterIsFoundedAndAllJoinIt) {
   for (uint64_t seed = 1; seed <= seeds; ++seed) {
     FoundingWorld world(seed, Flaw::kNone);
     world.RunWithFaults(kFaultySteps);
+    world.MakeFaultsRarer();
+    world.RunWithFaults(kFaultySteps);
     founded_under_faults += world.clusters();
     world.RunHealed(200);
     ASSERT_EQ(world.clusters(), 1U) << "seed " << seed;
     ASSERT_TRUE(world.AreAllMembers()) << "seed " << seed;
   }
   EXPECT_GT(founded_under_faults, seeds / 4);
+}
+
+TEST(FoundingSimulation, AWipedMajorityBeginsNoSecondHistory) {
+  for (uint64_t seed = 1; seed <= FoundingSeeds(); ++seed) {
+    FoundingWorld world(seed, Flaw::kNone);
+    world.RunHealed(200);
+    if (!world.WipeAllButOne()) continue;
+    const size_t single_holders = world.single_holders();
+    world.RunWithFaults(kFaultySteps);
+    world.RunHealed(200);
+    ASSERT_EQ(world.clusters(), 1U) << "seed " << seed;
+    ASSERT_EQ(world.single_holders(), single_holders) << "seed " << seed;
+    ASSERT_TRUE(world.AreAllMembers()) << "seed " << seed;
+  }
+}
+
+TEST(FoundingSimulation, ACopiedStoreIsServedOnlyWithoutItsOriginal) {
+  for (uint64_t seed = 1; seed <= FoundingSeeds(); ++seed) {
+    FoundingWorld world(seed, Flaw::kNone);
+    world.RunHealed(200);
+    const bool original_runs = seed % 2 == 0;
+    ASSERT_EQ(world.ServesCopy(original_runs), !original_runs) << "seed " << seed;
+  }
 }
 
 TEST(FoundingSimulation, ItNoticesBrokenAssumptions) {
