@@ -98,3 +98,21 @@ def test_run_without_apt(tmp_path):
     assert named == ["libmnl", "liburing", "snappy"]
     served = run_without("(gtest|gmock|benchmark).*", "enough")
     assert (served.returncode, served.stdout) == (0, "-p 5222\n"), served.stderr
+
+
+@pytest.mark.parametrize(("running", "status", "expected"), [
+    ("martlet-server: v0.1.0 (gcc)", 0, ["try-restart"]), ("error while loading shared libraries", 0, ["try-restart"]),
+    (None, 0, ["-sl"]), ("martlet-server: v0.10.0 (gcc)", 1, ["-sl", "try-restart"])])
+def test_the_package_upgrades_in_place_only_what_cannot_freeze(server, tmp_path, running, status, expected):
+    record = f'echo "$1" >>{tmp_path}/calls'
+    programs = {"systemd-sysusers": ":", "install": ":", "systemctl": f"echo {server().pid}",
+                "setpriv": f"echo '{running}'" if running else 'shift 3; exec "$@"',
+                "martlet-server": f"{record}; exit {status}", "deb-systemd-invoke": record}
+    for name, text in programs.items():
+        (tmp_path / name).write_text(f"#!/bin/sh\n{text}\n")
+        (tmp_path / name).chmod(0o755)
+    script = (ROOT / "tools/packaging/debian/martlet.postinst").read_text()
+    script = script.replace("/run/systemd/system", str(tmp_path)).replace("/usr/sbin", str(tmp_path))
+    output("dpkg", "--version")  # or the test is skipped
+    output("env", f"PATH={tmp_path}:{os.environ['PATH']}", "sh", "-c", script, "postinst", "configure", "0.2.0")
+    assert (tmp_path / "calls").read_text().split() == expected
