@@ -1,12 +1,12 @@
 #include "base/fiber.h"
 
 #include <boost/context/detail/fcontext.hpp>
-#include <new>
 #include <sys/mman.h>
 #include <utility>
 
 #include "base/check.h"
 #include "base/guest.h"
+#include "base/out_of_memory.h"
 
 #if defined(__has_feature)
 #define MARTLET_HAS_FEATURE(name) __has_feature(name)
@@ -41,7 +41,7 @@ struct Fiber::Stack {
   Stack() {
     void* const mapped = ::mmap(nullptr, kStackBytes, PROT_READ | PROT_WRITE,
                                 MAP_PRIVATE | MAP_ANONYMOUS | MAP_STACK | MAP_NORESERVE, -1, 0);
-    if (mapped == MAP_FAILED) throw std::bad_alloc();
+    if (mapped == MAP_FAILED) EndWithoutMemory();
     memory = static_cast<char*>(mapped);
     (void)::mprotect(memory, kGuardBytes, PROT_NONE);
   }

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "base/exceptions.h"
 #include "base/log_writer.h"
 
 namespace martlet::base {
@@ -26,6 +27,8 @@ absl::StatusOr<std::unique_ptr<Log>> Log::Open(const LogOptions& options) {
   absl::StatusOr<std::unique_ptr<LogSink>> sink = OpenLogSink(options);
   if (!sink.ok()) return sink.status();
   auto writer = std::make_unique<LogWriter>(options, *std::move(sink));
+  if (const int error = writer->Start(); error != 0)
+    return absl::ResourceExhaustedError(ThreadRefusal(error));
   return std::unique_ptr<Log>(new Log(std::move(writer), options));
 }
 

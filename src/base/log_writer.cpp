@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "base/clock.h"
-#include "base/guest.h"
+#include "base/exceptions.h"
 #include "base/log.h"
 
 namespace martlet::base {
@@ -16,13 +16,17 @@ namespace martlet::base {
 LogWriter::LogWriter(const LogOptions& options, std::unique_ptr<LogSink> sink)
     : wanted_(options), sink_(std::move(sink)) {
   sink_->Adopt(options);
+}
+
+int LogWriter::Start() {
   // The writer takes no signals: whoever handles them blocks or waits for them in its own thread.
   sigset_t all;
   sigset_t before;
   ::sigfillset(&all);
   ::pthread_sigmask(SIG_SETMASK, &all, &before);
-  thread_ = std::thread(AsGuest([this] { Run(); }));
+  const int error = StartThread(thread_, [this] { Run(); });
   ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
+  return error;
 }
 
 LogWriter::~LogWriter() {
@@ -31,7 +35,7 @@ LogWriter::~LogWriter() {
     stop_ = true;
   }
   work_.notify_one();
-  thread_.join();
+  if (thread_.joinable()) thread_.join();
 }
 
 void LogWriter::Append(LogLevel level, std::string_view text) {

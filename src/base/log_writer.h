@@ -38,6 +38,8 @@ namespace martlet::base {
 class LogWriter {
  public:
   LogWriter(const LogOptions& options, std::unique_ptr<LogSink> sink);
+  /// Starts its thread, without which it is of no use. Returns 0 or errno.
+  int Start();
   ~LogWriter();
   LogWriter(const LogWriter&) = delete;
   LogWriter& operator=(const LogWriter&) = delete;

@@ -39,7 +39,13 @@ leaf::CredentialsRead ReadCredentialsFile(const leaf::ReadCredentials& question)
 
 LeafPort::LeafPort(shard::Shared& shared, io::Loop& loop, base::TimerWheel& timers,
                    delivery::ShardOutbox& outbox)
-    : shared_(shared), loop_(loop), timers_(timers), outbox_(outbox), remotes_(loop.Now()) {}
+    : shared_(shared),
+      loop_(loop),
+      timers_(timers),
+      outbox_(outbox),
+      remotes_(loop.Now()),
+      connector_(loop, timers, kThreadsForRemotes, ConnectorHandlers()),
+      files_("credentials", ReadCredentialsFile, kThreadsForRemotes) {}
 
 void LeafPort::Configure(const Options& options) {
   is_clustered_ = options.cluster.port != 0;
@@ -59,17 +65,13 @@ void LeafPort::Stop() {
   if (std::exchange(stopping_, true)) return;
   remotes_.Stop(actions_);
   PerformAll();
-  if (connector_ != nullptr) connector_->Stop();
+  connector_.Stop();
   if (files_read_.in_flight()) loop_.Cancel(files_read_);
 }
 
-bool LeafPort::closed() const {
-  return !files_read_.in_flight() && (connector_ == nullptr || connector_->closed());
-}
+bool LeafPort::closed() const { return !files_read_.in_flight() && connector_.closed(); }
 
-void LeafPort::Reap() {
-  if (connector_ != nullptr) connector_->Reap();
-}
+void LeafPort::Reap() { connector_.Reap(); }
 
 std::vector<monitor::RemoteState> LeafPort::States() const {
   std::vector<monitor::RemoteState> states;
@@ -83,8 +85,7 @@ std::vector<monitor::RemoteState> LeafPort::States() const {
   return states;
 }
 
-Connector& LeafPort::connector() {
-  if (connector_ != nullptr) return *connector_;
+Connector::Handlers LeafPort::ConnectorHandlers() {
   Connector::Handlers handlers;
   handlers.resolved = [this](const cluster::Resolved& answer) {
     remotes_.OnResolved(answer, timers_.now(), actions_);
@@ -97,26 +98,21 @@ Connector& LeafPort::connector() {
     remotes_.OnDialFailed(failure, timers_.now(), actions_);
     PerformAll();
   };
-  connector_ = std::make_unique<Connector>(loop_, timers_, kThreadsForRemotes, std::move(handlers));
-  return *connector_;
+  return handlers;
 }
 
 void LeafPort::Read(leaf::ReadCredentials action) {
-  if (files_ == nullptr) {
-    files_ = std::make_unique<Worker<leaf::ReadCredentials, leaf::CredentialsRead>>(
-        "credentials", ReadCredentialsFile, kThreadsForRemotes);
-    loop_.PollReadable(files_read_, files_->ready_fd());
-  }
-  files_->Ask(std::move(action));
+  if (!files_read_.in_flight()) loop_.PollReadable(files_read_, files_.ready_fd());
+  files_.Ask(std::move(action));
 }
 
-void LeafPort::OnFilesRead(const io::Completion& done) {
+void LeafPort::OnFilesRead(const io::Completion&) {
   if (stopping_) return;
-  for (leaf::CredentialsRead& read : files_->TakeAnswers()) {
+  for (leaf::CredentialsRead& read : files_.TakeAnswers()) {
     remotes_.OnCredentials(std::move(read), timers_.now(), actions_);
   }
   PerformAll();
-  if (!done.more) loop_.PollReadable(files_read_, files_->ready_fd());
+  if (!files_read_.in_flight()) loop_.PollReadable(files_read_, files_.ready_fd());
 }
 
 void LeafPort::OnConnected(const cluster::Connect& action, base::UniqueFd fd) {
@@ -146,10 +142,10 @@ void LeafPort::PerformAll() {
 void LeafPort::Perform(leaf::Action& action) {
   if (auto* read = std::get_if<leaf::ReadCredentials>(&action)) return Read(std::move(*read));
   if (auto* name = std::get_if<cluster::Resolve>(&action))
-    return connector().Resolve(std::move(*name));
-  if (auto* connect = std::get_if<cluster::Connect>(&action)) return connector().Connect(*connect);
+    return connector_.Resolve(std::move(*name));
+  if (auto* connect = std::get_if<cluster::Connect>(&action)) return connector_.Connect(*connect);
   if (auto* abandon = std::get_if<cluster::Abandon>(&action))
-    return connector().Abandon(abandon->dial);
+    return connector_.Abandon(abandon->dial);
   if (auto* bar = std::get_if<cluster::BarLeaders>(&action)) return TellStreams(std::move(*bar));
   if (auto* line = std::get_if<cluster::LogLine>(&action)) {
     if (shared_.log.enabled(line->level)) shared_.log.Write(line->level, line->text);

@@ -57,7 +57,7 @@ class LeafPort {
   std::vector<monitor::RemoteState> States() const;
 
  private:
-  Connector& connector();
+  Connector::Handlers ConnectorHandlers();
   void Read(leaf::ReadCredentials action);
   void OnFilesRead(const io::Completion& done);
   void OnConnected(const cluster::Connect& action, base::UniqueFd fd);
@@ -73,9 +73,9 @@ class LeafPort {
   leaf::Remotes remotes_;
   leaf::Actions actions_;
   absl::flat_hash_map<leaf::LinkId, unsigned> shards_;  // of the links
-  // Both are made when they are first needed.
-  std::unique_ptr<Connector> connector_;
-  std::unique_ptr<Worker<leaf::ReadCredentials, leaf::CredentialsRead>> files_;
+  // Also without remotes: when a reload adds one, there may be no descriptors left for these.
+  Connector connector_;
+  Worker<leaf::ReadCredentials, leaf::CredentialsRead> files_;
   bool is_clustered_ = false;
   bool stopping_ = false;
   io::Operation files_read_ = io::Operation::Bind<&LeafPort::OnFilesRead>(this);

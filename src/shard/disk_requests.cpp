@@ -1,9 +1,14 @@
 #include "shard/disk_requests.h"
 
+#include <algorithm>
 #include <cerrno>
+#include <chrono>
+#include <cstdlib>
+#include <string>
 #include <sys/uio.h>
 
 #include "base/fiber.h"
+#include "base/guest.h"
 
 namespace martlet::shard {
 namespace {
@@ -52,14 +57,16 @@ class DiskRequests::Request final : public base::ListNode, public io::HelperThre
 int64_t DiskRequests::Perform(const io::FileRequest* request, absl::FunctionRef<int64_t()> calls) {
   if (base::Fiber::Current() == nullptr) return calls();
   Request own(calls, timers_.now());
-  const bool started =
-      (request != nullptr && loop_.StartFile(own.operation(), *request)) || helpers_.Start(own);
-  if (!started) return calls();
+  const bool is_in_ring = request != nullptr && loop_.StartFile(own.operation(), *request);
+  if (!is_in_ring && !helpers_.Start(own)) return calls();
   requests_.PushBack(own);
   if (!timer_.armed()) timers_.Arm(timer_, kWarnAfterMs);
   stats_.disk_requests.Add();
   const int64_t result = own.Await();
   stats_.disk_requests.Subtract();
+  // The kernel cancels a request for which it cannot start a thread of its own.
+  if (is_in_ring && result < 0 && (errno == ECANCELED || errno == EAGAIN))
+    return Perform(nullptr, calls);
   return result;
 }
 
@@ -102,9 +109,20 @@ uint64_t DiskRequests::LongestWaitMs() {
 
 bool DiskRequests::is_hung() { return LongestWaitMs() >= 2 * kWarnAfterMs; }
 
+// The request cannot be taken back, and it uses the shard's memory, so nothing can be destroyed.
+void DiskRequests::GiveUp() {
+  const std::string reason = "JetStream's disk has not answered for " +
+                             std::to_string(kShutdownMs / 1000) + "s during the shutdown";
+  log_.Write(base::LogLevel::kFatal, reason + "; the next start recovers the streams");
+  log_.Flush(std::chrono::seconds(1));
+  base::HaltIfGuest(reason);
+  std::_Exit(1);
+}
+
 void DiskRequests::OnTimer() {
   constexpr uint64_t kCheckMs = 100;
   const uint64_t waited_ms = LongestWaitMs();
+  if (stopped_ms_ && std::min(waited_ms, timers_.now() - *stopped_ms_) >= kShutdownMs) GiveUp();
   const bool waits = waited_ms >= kWarnAfterMs;
   if (waits != warned_) {
     warned_ = waits;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string_view>
 
@@ -24,6 +25,9 @@ namespace martlet::shard {
 /// Bound:    one request for each fiber.
 class DiskRequests final : public store::FileIo {
  public:
+  /// Less than the 30 s after which Kubernetes kills a pod, so that the log has the cause.
+  static constexpr uint64_t kShutdownMs = 20'000;
+
   DiskRequests(io::Loop& loop, base::TimerWheel& timers, base::Log& log,
                delivery::ShardStats& stats)
       : loop_(loop), timers_(timers), log_(log), stats_(stats), helpers_(loop.waker()) {}
@@ -32,6 +36,8 @@ class DiskRequests final : public store::FileIo {
   void RunCompletions() { helpers_.RunCompletions(); }
   /// Whether the disk has left a request unanswered for two seconds.
   bool is_hung();
+  /// From now on a request that takes kShutdownMs ends the process, or halts an embedded server.
+  void BeginShutdown() { stopped_ms_ = timers_.now(); }
 
   int64_t Read(int fd, uint64_t offset, std::span<char> into) override;
   int64_t Write(int fd, uint64_t offset, std::string_view bytes, bool durable) override;
@@ -45,6 +51,7 @@ class DiskRequests final : public store::FileIo {
   int64_t Perform(const io::FileRequest* request, absl::FunctionRef<int64_t()> calls);
   int64_t PerformSync(const io::FileRequest& request, absl::FunctionRef<int64_t()> calls);
   uint64_t LongestWaitMs();
+  [[noreturn]] void GiveUp();
   void OnTimer();
 
   io::Loop& loop_;
@@ -53,6 +60,7 @@ class DiskRequests final : public store::FileIo {
   delivery::ShardStats& stats_;
   io::HelperThreads helpers_;
   base::LinkedList requests_;  // the oldest first
+  std::optional<uint64_t> stopped_ms_;
   bool warned_ = false;
   base::Timer timer_ = base::Timer::Bind<&DiskRequests::OnTimer>(this);
 };

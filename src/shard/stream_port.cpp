@@ -108,6 +108,7 @@ void StreamPort::StartEngine(const cluster::StoreRecord& record) {
 
 void StreamPort::Stop() {
   is_stopping_ = true;
+  requests_.BeginShutdown();
   finder_.Stop();
   // The held messages are stored first.
   handover_.Cancel();

@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "base/clock.h"
-#include "base/guest.h"
+#include "base/exceptions.h"
 
 namespace martlet::store {
 
@@ -26,6 +26,7 @@ Trash::~Trash() {
 bool Trash::Take(const std::string& path) {
   std::unique_lock lock(mutex_);
   if (waiting_.size() >= kWaitingMax) return false;
+  if (!thread_.joinable() && base::StartThread(thread_, [this] { Run(); }) != 0) return false;
   // The time keeps the names apart from those that an earlier run has left.
   if (names_ == 0) names_ = static_cast<uint64_t>(base::UnixNanoseconds());
   std::string name = std::string(kTrashDirectory) + "/" + std::to_string(++names_);
@@ -34,7 +35,6 @@ bool Trash::Take(const std::string& path) {
   lock.lock();
   waiting_.push_back(std::move(name));
   changed_.notify_one();
-  if (!thread_.joinable()) thread_ = std::thread(base::AsGuest([this] { Run(); }));
   return true;
 }
 

@@ -19,7 +19,7 @@ inline constexpr const char* kTrashDirectory = "deleted";
 /// does not, so the caller only moves them into kTrashDirectory and a thread removes them there.
 ///
 /// Thread: any, beside its own, which starts with the first Take().
-/// Bound:  kWaitingMax names; then Take() refuses.
+/// Bound:  kWaitingMax names; then Take() refuses, as it does if its thread cannot start.
 /// Errors: what cannot be removed, or is not by the time of the destruction, waits for a start.
 class Trash {
  public:
