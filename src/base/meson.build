@@ -2,6 +2,7 @@ base_needs = [precompiled_dep, threads_dep, absl_map_dep, absl_status_dep]
 # What runs for a start, a connection or a line of the log.
 base_cold_lib = static_library('base_cold',
   'advertised_address.cpp',
+  'alarm.cpp',
   'control_group.cpp',
   'cpu_list.cpp',
   'cpu_quota.cpp',

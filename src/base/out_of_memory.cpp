@@ -5,6 +5,7 @@
 #include <cstdlib>
 #include <new>
 #include <string_view>
+#include <sys/uio.h>
 #include <unistd.h>
 #include <utility>
 
@@ -22,19 +23,26 @@ namespace martlet::base {
 
 namespace {
 
-std::atomic<void (*)()> without_memory = nullptr;
+std::atomic<void (*)(std::string_view)> before_end = nullptr;
 
 }  // namespace
 
-void SetWithoutMemory(void (*instead)()) { without_memory = instead; }
+void SetBeforeEnd(void (*instead)(std::string_view)) { before_end = instead; }
+
+void EndWithReason(std::string_view reason) {
+  if (const auto instead = before_end.load()) instead(reason);
+  HaltIfGuest(reason);
+  const auto part = [](std::string_view text) {
+    return iovec{const_cast<char*>(text.data()), text.size()};
+  };
+  const iovec line[] = {part("martlet-server: "), part(reason), part("\n")};
+  (void)!::writev(STDERR_FILENO, line, std::size(line));
+  std::_Exit(1);
+}
 
 void EndWithoutMemory() {
-  if (const auto instead = without_memory.load()) instead();
   HaltIfGuest("out of memory");
-  constexpr std::string_view kWhy =
-      "martlet-server: out of memory: see ulimit -v, and the memory limit of the container\n";
-  (void)!::write(STDERR_FILENO, kWhy.data(), kWhy.size());
-  std::_Exit(1);
+  EndWithReason("out of memory: see ulimit -v, and the memory limit of the container");
 }
 
 namespace {

@@ -1,5 +1,7 @@
-// Ends the process with a message when memory runs out.
+// Ends the process with a message when memory, or something else that it needs, runs out.
 #pragma once
+
+#include <string_view>
 
 namespace martlet::base {
 
@@ -10,8 +12,11 @@ void EndWhenMemoryRunsOut();
 
 /// The same, for memory that was asked for in another way.
 [[noreturn]] void EndWithoutMemory();
-/// Has EndWithoutMemory() call `instead` first, which must not allocate. Null: nothing.
-void SetWithoutMemory(void (*instead)());
+/// Ends the process with exit code 1 and `reason` on standard error, or reports a fault to the host
+/// of an embedded server. It does not allocate.
+[[noreturn]] void EndWithReason(std::string_view reason);
+/// Has both call `instead` first, which must not allocate. Null: nothing.
+void SetBeforeEnd(void (*instead)(std::string_view reason));
 
 /// While this object lives, malloc() may return null in its thread, for callers that can continue
 /// without the memory.

@@ -17,6 +17,7 @@
 #include "ops/signals.h"
 #include "session/account_lookup.h"
 #include "session/system/system_events.h"
+#include "transport/pem_files.h"
 
 namespace martlet::control {
 
@@ -406,6 +407,12 @@ void ControlShard::OpenCluster() {
              "USE IN PRODUCTION!");
   }
   cluster_->Open();
+  TellRemotes();  // routes that an upgrade has kept cause no event
+}
+
+void ControlShard::TellRemotes() {
+  resolver_->OnRemotes(cluster_->mesh().remotes());
+  system_desk_->OnRemotes(cluster_->mesh().remotes());
 }
 
 void ControlShard::MakeCluster() {
@@ -454,11 +461,12 @@ void ControlShard::Reload() {
   session::Listeners listeners = settings().listeners;
   absl::Status ready =
       next.ok() ? FitsRings(options(), next->options, outbox_.record_bytes_max()) : next.status();
-  if (ready.ok()) ready = session::ReadCertificates(next->options, listeners);
   absl::StatusOr<AccountResolver::Plan> resolved;
   if (ready.ok()) {
-    resolved = resolver_->Prepare(next->options, std::exchange(next->preload, {}));
-    ready = resolved.status();
+    const transport::KeptPemFiles kept(next->files);
+    ready = session::ReadCertificates(next->options, listeners);
+    if (ready.ok()) resolved = resolver_->Prepare(next->options, std::exchange(next->preload, {}));
+    ready.Update(resolved.status());
   }
   if (ready.ok()) {
     ready = shared_.log.Reconfigure(ops::LogOptionsOf(next->options, reloader_.argv0()));
@@ -561,8 +569,7 @@ void ControlShard::OnRecord(std::span<const char> record) {
       return leaves_->OnEvent(delivery::DecodePlain<session::LeafEventRecord>(record));
     case RecordKind::kRouteEvent:
       cluster_->OnEvent(delivery::DecodePlain<shard::RouteEventRecord>(record));
-      resolver_->OnRemotes(cluster_->mesh().remotes());
-      return system_desk_->OnRemotes(cluster_->mesh().remotes());
+      return TellRemotes();
     default:
       CHECK(false);
   }

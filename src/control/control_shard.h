@@ -114,7 +114,7 @@ class ControlShard {
   /// server could not listen.
   bool Run();
 
-  const io::Loop& loop() const { return *loop_; }
+  io::Loop& loop() { return *loop_; }
 
  private:
   friend Upgrader;
@@ -138,6 +138,7 @@ class ControlShard {
   void ReportReload(const absl::Status& result);
   void MakeCluster();
   void OpenCluster();
+  void TellRemotes();
   void AwaitMesh();
   void OnMeshTimer();
   void LetClientsIn();

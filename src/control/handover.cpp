@@ -1,5 +1,6 @@
 #include "control/handover.h"
 
+#include <algorithm>
 #include <memory>
 #include <string>
 
@@ -27,7 +28,12 @@ bool Handover::Cancel(const absl::Status& why) {
 void Handover::Ask(Step step) {
   step_ = step;
   answers_missing_ = shards_;
+  has_answered_.assign(shards_, false);
   sum_ = {};
+  const uint64_t usual_ms = is_suspended_ ? kStuckMs : kAnswerMs;
+  // Only the next upgrade waits for a cancellation, and that has its own deadline.
+  if (step != Step::kCancel)
+    timers_.Arm(timer_, step == Step::kCloseStreams ? kCloseStreamsMs : usual_ms);
   handlers_.send_to_all({.step = step});
 }
 
@@ -46,16 +52,17 @@ void Handover::OnRecord(const shard::HandoverRecord& record) {
   sum_.announced += record.announced;
   sum_.records += record.records;
   sum_.staying.Add(record.staying);
+  has_answered_[record.shard] = true;
   if (--answers_missing_ == 0) OnAllAnswered();
 }
 
 void Handover::OnAllAnswered() {
+  timer_.Disarm();
   switch (step_) {
     case Step::kCount:
     case Step::kAnnounce:
       return OnCounted();
     case Step::kCloseStreams:
-      timer_.Disarm();
       is_suspended_ = true;
       handlers_.suspend();
       return Ask(Step::kCloseClients);
@@ -93,14 +100,20 @@ void Handover::AwaitIdle(Step next) {
   OnTimer();
 }
 
+void Handover::OnOverdue() {
+  const auto shard =
+      std::find(has_answered_.begin(), has_answered_.end(), false) - has_answered_.begin();
+  const absl::Status why = absl::DeadlineExceededError(
+      step_ == Step::kCloseStreams
+          ? "the streams have not closed in time: check the disk"
+          : "shard " + std::to_string(shard) + " has not answered in time");
+  if (!Cancel(why)) handlers_.stuck(why);
+}
+
 void Handover::OnTimer() {
-  if (answers_missing_ > 0) {
-    Cancel(absl::DeadlineExceededError("the streams have not closed in time: check the disk"));
-    return;
-  }
+  if (answers_missing_ > 0) return OnOverdue();
   if (step_ != Step::kCount && !handlers_.is_idle() && timers_.now() < until_ms_)
     return timers_.Arm(timer_, 1);
-  if (step_ == Step::kCloseStreams) timers_.Arm(timer_, kCloseStreamsMs);
   if (step_ == Step::kFreeze) {
     until_ms_ = timers_.now() + kFreezeMs;
     records_before_ = UINT64_MAX;

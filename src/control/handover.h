@@ -26,6 +26,11 @@ class Handover {
   static constexpr uint64_t kIdleMs = 500;
   /// Closing includes copying all memory streams.
   static constexpr uint64_t kCloseStreamsMs = 300'000;
+  /// For the answers to an earlier step. Then the upgrade is cancelled.
+  static constexpr uint64_t kAnswerMs = 30'000;
+  /// For those to a later one. The shards bound these steps themselves, so only a thread that does
+  /// not run misses it.
+  static constexpr uint64_t kStuckMs = 120'000;
   /// For the freeze to become quiet. Only what the server itself keeps sending could prevent that.
   static constexpr uint64_t kFreezeMs = 2000;
 
@@ -45,6 +50,8 @@ class Handover {
     std::function<void(const std::vector<handover::Writer>& shards)> exported;
     /// Only before `suspend`. The server goes on as before.
     std::function<void(const absl::Status& why)> cancelled;
+    /// Only after `suspend`. The state of a shard is out of reach, so the server has to end.
+    std::function<void(const absl::Status& why)> stuck;
   };
 
   Handover(unsigned shards, base::TimerWheel& timers, Handlers handlers)
@@ -78,13 +85,15 @@ class Handover {
   void OnFrozen();
   void AwaitIdle(Step next);
   void OnTimer();
+  void OnOverdue();
 
   const unsigned shards_;
   base::TimerWheel& timers_;
   const Handlers handlers_;
   Step step_ = Step::kCount;  // that is under way, or that waits for the timer
   unsigned answers_missing_ = 0;
-  shard::HandoverRecord sum_;  // of the answers to the step
+  std::vector<bool> has_answered_;  // by shard
+  shard::HandoverRecord sum_;       // of the answers to the step
   shard::Staying staying_;
   std::function<void()> counted_;  // empty: it is no dry run
   uint64_t until_ms_ = 0;          // the end of the present wait

@@ -26,11 +26,12 @@ absl::Status DirectoryError(std::string_view call, const std::string& path) {
 // Goes by the path each time, so that a directory that was replaced is not written to unseen.
 class JwtDirectory final : public resolver::Files {
  public:
-  explicit JwtDirectory(std::string path) : path_(std::move(path)) {}
+  JwtDirectory(std::string path, absl::Status created)
+      : path_(std::move(path)), created_(std::move(created)) {}
 
   absl::StatusOr<std::vector<std::string>> List() override {
     DIR* const directory = ::opendir(path_.c_str());
-    if (directory == nullptr) return DirectoryError("open", path_);
+    if (directory == nullptr) return created_.ok() ? DirectoryError("open", path_) : created_;
     std::vector<std::string> names;
     for (;;) {
       errno = 0;
@@ -98,11 +99,10 @@ class JwtDirectory final : public resolver::Files {
   }
 
   const std::string path_;
+  const absl::Status created_;
 };
 
-}  // namespace
-
-absl::StatusOr<std::unique_ptr<resolver::Files>> OpenJwtDirectory(std::string& path) {
+absl::Status CreateAndResolve(std::string& path) {
   for (size_t end = 0; end != path.npos;) {
     end = path.find('/', end + 1);
     const std::string part = path.substr(0, end);
@@ -113,7 +113,15 @@ absl::StatusOr<std::unique_ptr<resolver::Files>> OpenJwtDirectory(std::string& p
   char absolute[PATH_MAX];
   if (::realpath(path.c_str(), absolute) == nullptr) return DirectoryError("open", path);
   path = absolute;
-  return std::make_unique<JwtDirectory>(path);
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<resolver::Files>> OpenJwtDirectory(std::string& path) {
+  absl::Status created = CreateAndResolve(path);
+  if (path.empty()) return created;  // its files would be those of the root
+  return std::make_unique<JwtDirectory>(path, std::move(created));
 }
 
 }  // namespace martlet::control

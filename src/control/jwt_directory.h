@@ -10,7 +10,8 @@
 
 namespace martlet::control {
 
-/// Creates it if it is missing. `path` becomes absolute.
+/// Creates it if it is missing. `path` becomes absolute. If it cannot be created, List() says why:
+/// that stops a start, but not an upgrade, which brings its accounts along.
 absl::StatusOr<std::unique_ptr<resolver::Files>> OpenJwtDirectory(std::string& path);
 
 }  // namespace martlet::control

@@ -1,7 +1,6 @@
 #include "control/layer_tasks.h"
 
 #include <algorithm>
-#include <sys/resource.h>
 #include <utility>
 
 #include "base/cpus.h"
@@ -10,11 +9,7 @@ namespace martlet::control {
 namespace {
 
 // The clients that are connected already go first.
-void LetShardsGoFirst() {
-  constexpr int kNice = 10;
-  thread_local const int done = ::setpriority(PRIO_PROCESS, 0, kNice);  // of this thread alone
-  static_cast<void>(done);
-}
+constexpr int kNiceOfHandshakes = 10;
 
 }  // namespace
 
@@ -22,10 +17,10 @@ LayerTasks::LayerTasks(io::Loop& loop, delivery::ShardOutbox& outbox)
     : loop_(loop),
       outbox_(outbox),
       worker_("handshakes", &LayerTasks::Work,
-              std::clamp<size_t>(base::AllowedCpus().size() / 2, 1, 8), OpenWork::kAwait) {}
+              std::clamp<size_t>(base::AllowedCpus().size() / 2, 1, 8), OpenWork::kAwait,
+              kNiceOfHandshakes) {}
 
 LayerTasks::Job LayerTasks::Work(const Job& job) {
-  LetShardsGoFirst();
   job.task->Run();
   return job;
 }

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <memory>
-#include <sys/resource.h>
 #include <utility>
 
 #include "auth/bcrypt.h"
@@ -15,11 +14,7 @@ namespace {
 size_t ThreadsMax() { return std::clamp<size_t>(base::AllowedCpus().size() / 2, 1, 8); }
 
 // Strangers can keep these threads busy for as long as they like. The shards go first.
-void GiveWayToOthers() {
-  constexpr int kNicest = 19;
-  thread_local const int done = ::setpriority(PRIO_PROCESS, 0, kNicest);  // of this thread alone
-  static_cast<void>(done);
-}
+constexpr int kNiceOfLogins = 19;
 
 }  // namespace
 
@@ -29,11 +24,11 @@ PasswordChecker::PasswordChecker(io::Loop& loop, const base::TimerWheel& timers,
       timers_(timers),
       outbox_(outbox),
       threads_max_(ThreadsMax()),
-      worker_("logins", &PasswordChecker::Compare, threads_max_) {}
+      worker_("logins", &PasswordChecker::Compare, threads_max_, OpenWork::kAbandon,
+              kNiceOfLogins) {}
 
 PasswordChecker::Result PasswordChecker::Compare(
     const auth::PasswordQueue::Comparison& comparison) {
-  GiveWayToOthers();
   return {comparison.key, auth::MatchesBcrypt(comparison.password, comparison.hash)};
 }
 

@@ -28,7 +28,8 @@ Upgrader::Upgrader(ControlShard& control, handover::Program program, config::Rec
            .is_idle = [this] { return IsIdle(); },
            .freeze = [this] { frozen_ns_ = base::MonotonicNanoseconds(); },
            .exported = [this](const std::vector<handover::Writer>& shards) { Execute(shards); },
-           .cancelled = [this](const absl::Status& why) { Finish(why); }}) {}
+           .cancelled = [this](const absl::Status& why) { Finish(why); },
+           .stuck = [this](const absl::Status& why) { GiveUp(why); }}) {}
 
 void Upgrader::OnRequest(ops::UpgradeRequest request) {
   const char* refusal = nullptr;
@@ -43,14 +44,24 @@ void Upgrader::OnRequest(ops::UpgradeRequest request) {
            request.is_dry_run() ? " (dry run)" : "");
   request_ = request;
   phase_ = Phase::kWaiting;
+  check_until_ms_ = control_.timers_.now() + kCheckMs;
+  control_.timers_.Arm(heartbeat_, kHeartbeatMs);
   OnTimer();
+}
+
+void Upgrader::OnHeartbeat() {
+  control_.timers_.Arm(heartbeat_, kHeartbeatMs);
+  results_.AddHeartbeat();
+  control_.PublishState();
 }
 
 void Upgrader::OnTimer() {
   control_.timers_.Arm(timer_, kPollMs);
   if (phase_ == Phase::kWaiting) {
-    if (!control_.reloading_ && !control_.reload_again_ && !handover_.busy()) BeginCheck();
-    return;
+    if (!control_.reloading_ && !control_.reload_again_ && !handover_.busy()) return BeginCheck();
+    if (control_.timers_.now() < check_until_ms_) return;
+    return Finish(absl::DeadlineExceededError(
+        "a shard has not finished a reload or the previous upgrade in time"));
   }
   const std::optional<absl::StatusOr<std::string>> version = next_->PollCheck();
   if (version && version->ok()) {
@@ -134,6 +145,7 @@ bool Upgrader::PassesOn(int signal) {
 
 void Upgrader::Finish(const absl::StatusOr<std::string>& result) {
   timer_.Disarm();
+  heartbeat_.Disarm();
   next_.reset();
   phase_ = Phase::kIdle;
   if (std::exchange(is_paused_, false)) {

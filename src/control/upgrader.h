@@ -29,12 +29,16 @@ class ControlShard;
 /// Source:    docs/internals/handover.md.
 class Upgrader {
  public:
+  /// For the check, and again for what it has to wait for.
   static constexpr uint64_t kCheckMs = 30'000;
 
   /// `files` are those of the running settings. `store_lock` is borrowed; -1: there is no store.
   Upgrader(ControlShard& control, handover::Program program, config::RecordedFiles files,
            int store_lock);
-  ~Upgrader() { timer_.Disarm(); }
+  ~Upgrader() {
+    timer_.Disarm();
+    heartbeat_.Disarm();
+  }
 
   void OnRequest(ops::UpgradeRequest request);
   Handover& handover() { return handover_; }
@@ -59,8 +63,10 @@ class Upgrader {
  private:
   enum class Phase : uint8_t { kIdle, kWaiting, kChecking, kHandingOver, kFinishing };
   static constexpr uint64_t kPollMs = 2;
+  static constexpr uint64_t kHeartbeatMs = 5000;
 
   void OnTimer();
+  void OnHeartbeat();
   void BeginCheck();
   void OnChecked();
   void Pause();
@@ -74,6 +80,7 @@ class Upgrader {
   void ExportProcess(handover::Writer& out) const;
   void ExportControl(handover::Writer& out) const;
   [[noreturn]] void Execute(const std::vector<handover::Writer>& shards);
+  [[noreturn]] void GiveUp(const absl::Status& why) const;
 
   ControlShard& control_;
   const handover::Program program_;
@@ -92,6 +99,7 @@ class Upgrader {
   std::string report_;
   std::string failure_;
   base::Timer timer_ = base::Timer::Bind<&Upgrader::OnTimer>(this);
+  base::Timer heartbeat_ = base::Timer::Bind<&Upgrader::OnHeartbeat>(this);
 };
 
 }  // namespace martlet::control

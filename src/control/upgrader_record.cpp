@@ -12,6 +12,7 @@
 #include "control/process_state.h"
 #include "control/upgrader.h"
 #include "handover/record_file.h"
+#include "handover/rollback.h"
 
 namespace martlet::control {
 
@@ -31,9 +32,14 @@ void Upgrader::Execute(const std::vector<handover::Writer>& shards) {
   LOG_DEBUG(log, "Upgrade: handing over");
   log.Flush(kLogTimeout);
   if (signal_ != 0) ::kill(::getpid(), signal_);  // it is blocked, and stays pending
-  const absl::Status failed = next_->Execute(parts);
+  control_.notifier_.ExtendTimeouts(std::chrono::seconds(handover::kSilenceSeconds));
+  GiveUp(next_->Execute(parts));
+}
+
+void Upgrader::GiveUp(const absl::Status& why) const {
+  base::Log& log = control_.shared_.log;
   LOG_FATAL(log, "Upgrade failed, and the server cannot go on: %s",
-            std::string(failed.message()).c_str());
+            std::string(why.message()).c_str());
   log.Flush();
   std::_Exit(1);
 }

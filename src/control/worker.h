@@ -2,6 +2,7 @@
 #pragma once
 
 #include <algorithm>
+#include <cerrno>
 #include <condition_variable>
 #include <cstddef>
 #include <cstdint>
@@ -9,13 +10,16 @@
 #include <memory>
 #include <mutex>
 #include <sys/eventfd.h>
+#include <sys/resource.h>
 #include <thread>
 #include <unistd.h>
 #include <utility>
 #include <vector>
 
 #include "base/cpus.h"
-#include "base/guest.h"
+#include "base/exceptions.h"
+#include "base/go_text.h"
+#include "base/out_of_memory.h"
 #include "base/unique_fd.h"
 
 namespace martlet::control {
@@ -24,7 +28,7 @@ namespace martlet::control {
 enum class OpenWork : uint8_t { kAbandon, kAwait };
 
 /// Answers questions on its own threads, one at a time on each. A thread is started when a question
-/// arrives and no thread is free.
+/// arrives and no thread is free. While the system refuses even the first, Ask() does the work.
 ///
 /// Thread:     the owner asks; the worker's threads answer, and make ready_fd() readable.
 /// Bound:      the number of questions that the owner has open.
@@ -37,11 +41,13 @@ class Worker {
   using Find = Answer (*)(const Question& question);
 
   /// `name` is shown by ps and top, and has at most 15 bytes. `find` is the function that blocks.
+  /// `nice` is the priority of the threads; 0: that of the owner.
   Worker(const char* name, Find find, size_t threads_max = 1,
-         OpenWork open_work = OpenWork::kAbandon)
+         OpenWork open_work = OpenWork::kAbandon, int nice = 0)
       : desk_(std::make_shared<Desk>(name, find)),
         threads_max_(threads_max),
-        open_work_(open_work) {}
+        open_work_(open_work),
+        nice_(nice) {}
   ~Worker() {
     bool abandons = false;
     {
@@ -63,7 +69,11 @@ class Worker {
       open = desk_->questions.size() + desk_->busy;
     }
     if (threads_.size() < std::min(open, threads_max_)) {
-      threads_.emplace_back(base::AsGuest([desk = desk_] { desk->Work(); }));
+      (void)base::StartThread(threads_, [desk = desk_, nice = nice_] { desk->Work(nice); });
+    }
+    if (threads_.empty()) {
+      std::unique_lock lock(desk_->mutex);
+      return desk_->AnswerNext(lock);
     }
     desk_->asked.notify_one();
   }
@@ -79,25 +89,32 @@ class Worker {
  private:
   struct Desk {
     Desk(const char* name_in, Find find_in)
-        : name(name_in), find(find_in), ready(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {}
+        : name(name_in), find(find_in), ready(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
+      if (!ready) base::EndWithReason("cannot create an eventfd: " + base::GoErrno(errno));
+    }
 
-    void Work() {
+    void Work(int nice) {
       base::NameThisThread(name);
+      if (nice != 0) ::setpriority(PRIO_PROCESS, 0, nice);  // of this thread alone
       std::unique_lock lock(mutex);
       for (;;) {
         asked.wait(lock, [this] { return ends || !questions.empty(); });
         if (ends) return;
-        const Question question = std::move(questions.front());
-        questions.pop_front();
-        ++busy;
-        lock.unlock();
-        Answer answer = find(question);
-        lock.lock();
-        --busy;
-        answers.push_back(std::move(answer));
-        const uint64_t one = 1;
-        (void)!::write(ready.get(), &one, sizeof one);
+        AnswerNext(lock);
       }
+    }
+
+    void AnswerNext(std::unique_lock<std::mutex>& lock) {
+      const Question question = std::move(questions.front());
+      questions.pop_front();
+      ++busy;
+      lock.unlock();
+      Answer answer = find(question);
+      lock.lock();
+      --busy;
+      answers.push_back(std::move(answer));
+      const uint64_t one = 1;
+      (void)!::write(ready.get(), &one, sizeof one);
     }
 
     const char* const name;
@@ -114,6 +131,7 @@ class Worker {
   const std::shared_ptr<Desk> desk_;
   const size_t threads_max_;
   const OpenWork open_work_;
+  const int nice_;
   std::vector<std::thread> threads_;
 };
 

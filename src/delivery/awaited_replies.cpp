@@ -7,7 +7,6 @@
 #include "base/go_text.h"
 #include "delivery/import_host.h"
 #include "delivery/recipient.h"
-#include "subject/reserved.h"
 #include "subject/subject.h"
 
 namespace martlet::delivery {
@@ -17,7 +16,7 @@ constexpr std::string_view kCommonInbox = "a.";
 constexpr std::string_view kOwnInbox = "p.";
 
 bool IsUsableFilter(std::string_view filter) {
-  return subject::IsValidFilter(filter) && !subject::BreaksControlLine(filter);
+  return subject::IsValidFilter(filter) && handover::IsWord(filter);
 }
 
 }  // namespace
@@ -194,10 +193,11 @@ void AwaitedReplies::Import(handover::Reader& in) {
   core_.cache.set_reply_prefix(prefix_);
   std::vector<std::pair<const Entry*, uint64_t>> pulls;
   for (handover::Reader entries = fields.Group(); entries.more();) {
-    handover::Reader one = entries.Group();
-    const uint64_t client = one.Number();
-    const Entry* const entry = ImportEntry(one);
-    if (entry != nullptr && entry->inbox != nullptr) pulls.emplace_back(entry, client);
+    entries.Group().Isolate([&](handover::Reader& one) {
+      const uint64_t client = one.Number();
+      const Entry* const entry = ImportEntry(one);
+      if (entry != nullptr && entry->inbox != nullptr) pulls.emplace_back(entry, client);
+    });
   }
   table_.FinishRestoring();
   // In a chain of imports, a pull is tied to the inbox of another one.
@@ -216,7 +216,7 @@ AwaitedReplies::Entry* AwaitedReplies::ImportEntry(handover::Reader& in) {
   const subject::AccountId exporter = core_.accounts.Read(in);
   const std::string_view remote = in.Text();
   const std::string_view inbox = in.Text();
-  if (reply.empty() || subject::BreaksControlLine(reply) || !IsUsableFilter(local) ||
+  if (reply.empty() || !handover::IsWord(reply) || !IsUsableFilter(local) ||
       (!inbox.empty() && !IsUsableFilter(inbox))) {
     in.Fail("an awaited reply has an invalid subject");
   }

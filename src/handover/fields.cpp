@@ -64,6 +64,19 @@ void Writer::Descriptor(int fd) {
   if (failure_->handler != nullptr) failure_->handler(failure_->reason);
 }
 
+bool Reader::CountLosses(const Failure& item) const {
+  const bool is_read = item.reason.empty();
+  if (is_read && item.items_lost == 0) return true;
+  if (failure_->items_lost == 0) failure_->first_loss = is_read ? item.first_loss : item.reason;
+  failure_->items_lost += is_read ? item.items_lost : 1;
+  return is_read;
+}
+
+std::string Failure::DescribeLosses() const {
+  if (!reason.empty() || items_lost == 0) return reason;
+  return "left out " + std::to_string(items_lost) + " of its items: " + first_loss;
+}
+
 inline bool Reader::Begin(char type) {
   if (!more()) return false;
   if (rest_.front() != type) Fail("a field has the wrong type");

@@ -55,6 +55,10 @@ class Writer {
   std::vector<int> descriptors_;
 };
 
+/// Whether a client can have sent it as one field of a control line, where a carriage return counts
+/// as a letter.
+inline bool IsWord(std::string_view text) { return text.find_first_of(" \t\n") == text.npos; }
+
 /// The first error in reading a record.
 ///
 /// Thread: that of its readers.
@@ -63,6 +67,12 @@ struct Failure {
   /// Called with the first reason. A server returns to the previous binary in it, so that nothing
   /// closes a descriptor that was handed over. Null: the readers go on with zero and empty values.
   void (*handler)(std::string_view reason) = nullptr;
+  // Of Reader::Isolate().
+  size_t items_lost = 0;
+  std::string first_loss = {};
+
+  /// The reason, or else how many items were lost and why. Empty: all was read.
+  std::string DescribeLosses() const;
 };
 
 /// Reads the fields of one group. Its texts are views of the record.
@@ -97,8 +107,26 @@ class Reader {
   Reader Group();
   /// The same fields for another thread.
   Reader With(Failure& failure) const { return {rest_, failure}; }
+  /// Calls `read` with the remaining fields, as an item that the server can do without: a failure
+  /// in it is only counted. Returns whether there was none.
+  template <class Read>
+  bool Isolate(Read read) const {
+    if (!ok()) return false;
+    Failure own;
+    Reader item(rest_, own);
+    read(item);
+    return CountLosses(own);
+  }
+  /// The same for a `read` that takes the next group. This reader goes on behind that.
+  template <class Read>
+  bool IsolateNext(Read read) {
+    const bool is_read = Isolate(read);
+    Group();
+    return is_read;
+  }
 
  private:
+  bool CountLosses(const Failure& item) const;
   bool Begin(char type);
   uint64_t Varint();
   std::string_view Take(uint64_t bytes);

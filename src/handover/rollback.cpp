@@ -33,7 +33,6 @@ struct PreparedExec {
   std::vector<char*> envp;
   char* reason = nullptr;  // in the first variable
   timer_t timer = {};
-  bool has_timer = false;
   std::array<struct sigaction, kFatalSignals.size()> actions_before = {};
 };
 
@@ -64,7 +63,7 @@ void ArmRollback(const Role& role, char* const* argv) {
   prepared->envp = base::PointersTo(prepared->variables);
   rollback = Rollback::kArmed;
 
-  base::SetWithoutMemory([] { RollBack("it has run out of memory"); });
+  base::SetBeforeEnd(RollBack);
   struct sigaction action {};
   action.sa_handler = OnFatalSignal;
   // A signal that is blocked during its handler would stay so in the previous binary.
@@ -74,9 +73,10 @@ void ArmRollback(const Role& role, char* const* argv) {
   sigevent event = {};
   event.sigev_notify = SIGEV_SIGNAL;
   event.sigev_signo = SIGURG;
-  prepared->has_timer = ::timer_create(CLOCK_MONOTONIC, &event, &prepared->timer) == 0;
+  if (::timer_create(CLOCK_MONOTONIC, &event, &prepared->timer) != 0)
+    return RollBack("it cannot create a timer: see ulimit -i");
   const itimerspec once = {.it_value = {.tv_sec = kTakeOverSeconds}};
-  if (prepared->has_timer) ::timer_settime(prepared->timer, 0, &once, nullptr);
+  ::timer_settime(prepared->timer, 0, &once, nullptr);
 }
 
 void RollBack(std::string_view reason) {
@@ -98,10 +98,10 @@ void DisarmRollback() {
     if (before == Rollback::kUnderWay) AwaitExec();
     return;
   }
-  if (prepared->has_timer) ::timer_delete(prepared->timer);
+  ::timer_delete(prepared->timer);
   for (size_t i = 0; i < kFatalSignals.size(); ++i)
     ::sigaction(kFatalSignals[i], &prepared->actions_before[i], nullptr);
-  base::SetWithoutMemory(nullptr);
+  base::SetBeforeEnd(nullptr);
   ::close(prepared->binary);
   delete std::exchange(prepared, nullptr);
 }

@@ -9,6 +9,10 @@ namespace martlet::handover {
 
 /// The time that a binary has to take over.
 inline constexpr int kTakeOverSeconds = 30;
+/// The time that the previous binary has after that. Then the process ends.
+inline constexpr int kTakeBackSeconds = 120;
+/// The longest that nobody hears of the server, with room for the two execs.
+inline constexpr int kSilenceSeconds = kTakeOverSeconds + kTakeBackSeconds + 30;
 
 /// From now on a crash, a lack of memory or the end of kTakeOverSeconds calls RollBack().
 /// REQUIRES: the role is kTake; `argv` lives as long as the process; no thread has been started.

@@ -3,12 +3,14 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <span>
 #include <string>
 #include <sys/socket.h>
 #include <sys/types.h>
 #include <sys/uio.h>
+#include <utility>
 
 #include <absl/status/statusor.h>
 
@@ -17,6 +19,7 @@
 #include "base/clock.h"
 #include "base/counter.h"
 #include "base/pages.h"
+#include "base/unique_fd.h"
 #include "io/operation.h"
 #include "io/send_now.h"
 
@@ -195,8 +198,18 @@ class Loop {
   virtual bool is_uring() const = 0;
   virtual LoopGrants grants() const { return {}; }
 
+  /// For a part of the process whose need for descriptors comes before that of new connections.
+  void SetDescriptorClaim(std::function<void(base::UniqueFd&)> claim) { claim_ = std::move(claim); }
+  /// Offers an accepted socket to that part. `fd` is empty afterwards if it was taken.
+  void OfferDescriptor(base::UniqueFd& fd) const {
+    if (claim_) claim_(fd);
+  }
+
  protected:
   Loop() = default;
+
+ private:
+  std::function<void(base::UniqueFd&)> claim_;
 };
 
 }  // namespace martlet::io

@@ -31,6 +31,10 @@ void Notifier::Send(std::string_view state) const {
   if (fd_) (void)::send(fd_.get(), state.data(), state.size(), MSG_NOSIGNAL);
 }
 
+void Notifier::ExtendTimeouts(std::chrono::microseconds time) const {
+  Send("EXTEND_TIMEOUT_USEC=" + std::to_string(time.count()));
+}
+
 std::chrono::milliseconds WatchdogPeriod(std::string_view microseconds, std::string_view pid,
                                          int own_pid) {
   const std::optional<int64_t> period = base::ParseGoInt(microseconds);

@@ -23,6 +23,8 @@ class Notifier {
   bool active() const { return static_cast<bool>(fd_); }
   /// Lines of "NAME=value".
   void Send(std::string_view state) const;
+  /// The watchdog waits so long from now, or until the next WATCHDOG=1 begins a usual period.
+  void ExtendTimeouts(std::chrono::microseconds time) const;
 
  private:
   base::UniqueFd fd_;  // connected

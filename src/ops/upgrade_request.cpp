@@ -12,6 +12,7 @@ namespace martlet::ops {
 namespace {
 
 constexpr char kUpgradeKey[] = "upgrade";
+constexpr char kHeartbeatKey[] = "upgrade.heartbeats";
 constexpr char kSucceeded = '+';
 constexpr char kFailed = '-';
 
@@ -44,6 +45,7 @@ void UpgradeResults::Add(UpgradeRequest request, const absl::StatusOr<std::strin
 
 void UpgradeResults::AddTo(PublishedState::Values& values) const {
   values.emplace(kUpgradeKey, std::to_string(handover::kFormat));
+  values.emplace(kHeartbeatKey, std::to_string(heartbeats_));
   for (const Result& result : results_) values[KeyOfResult(result.id)] = result.text;
 }
 
@@ -60,7 +62,8 @@ void UpgradeResults::Import(handover::Reader& in) {
     results_.push_back({all.As<uint32_t>(), std::string(all.Text())});
 }
 
-absl::StatusOr<std::string> RequestUpgrade(pid_t pid, bool is_dry_run) {
+absl::StatusOr<std::string> RequestUpgrade(pid_t pid, bool is_dry_run,
+                                           std::chrono::milliseconds patience) {
   if (::kill(pid, 0) != 0) return absl::UnavailableError(base::GoErrno(errno));
   absl::StatusOr<std::string> path = PublishedState::Find(pid);
   if (!path.ok()) return path.status();
@@ -78,7 +81,8 @@ absl::StatusOr<std::string> RequestUpgrade(pid_t pid, bool is_dry_run) {
   if (::sigqueue(pid, UpgradeSignal(), value) != 0)
     return absl::UnavailableError(base::GoErrno(errno));
   // Each step has a timeout in the server, which leaves one that is stopped or hangs.
-  const auto give_up_at = std::chrono::steady_clock::now() + std::chrono::minutes(15);
+  auto give_up_at = std::chrono::steady_clock::now() + patience;
+  std::string heartbeats = (*state)[kHeartbeatKey];
   while (std::chrono::steady_clock::now() < give_up_at) {
     std::this_thread::sleep_for(std::chrono::milliseconds(10));
     state = ReadSteadyState(*path);
@@ -86,8 +90,13 @@ absl::StatusOr<std::string> RequestUpgrade(pid_t pid, bool is_dry_run) {
     const std::string& text = (*state)[KeyOfResult(id)];
     if (text.starts_with(kSucceeded)) return text.substr(1);
     if (!text.empty()) return absl::FailedPreconditionError(text.substr(1));
+    if (heartbeats == (*state)[kHeartbeatKey]) continue;
+    heartbeats = (*state)[kHeartbeatKey];
+    give_up_at = std::chrono::steady_clock::now() + patience;
   }
-  return absl::UnavailableError("the server has not answered within 15 minutes: see its log");
+  return absl::DeadlineExceededError("the server has not answered for " +
+                                     base::GoDuration(patience) +
+                                     ": see its log, and restart it if it hangs");
 }
 
 }  // namespace martlet::ops

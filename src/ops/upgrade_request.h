@@ -1,6 +1,7 @@
 // `-sl upgrade`: the request to a server, and the result that it publishes.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <deque>
 #include <optional>
@@ -10,6 +11,7 @@
 #include <absl/status/statusor.h>
 
 #include "handover/fields.h"
+#include "handover/rollback.h"
 #include "ops/published_state.h"
 
 namespace martlet::ops {
@@ -33,6 +35,8 @@ class UpgradeResults {
   static constexpr size_t kResultsMax = 32;
 
   void Add(UpgradeRequest request, const absl::StatusOr<std::string>& result);
+  /// Shows a waiting command that the server is still at work.
+  void AddHeartbeat() { ++heartbeats_; }
   /// Also tells that the server takes such requests.
   void AddTo(PublishedState::Values& values) const;
 
@@ -45,10 +49,13 @@ class UpgradeResults {
     std::string text;  // behind a mark for success or failure
   };
   std::deque<Result> results_;
+  uint64_t heartbeats_ = 0;
 };
 
 /// Asks the server, and waits for its report. Also fails if the server ends, cannot be inspected,
-/// or does not support upgrades.
-absl::StatusOr<std::string> RequestUpgrade(pid_t pid, bool is_dry_run);
+/// does not support upgrades, or shows no heartbeat for `patience`.
+absl::StatusOr<std::string> RequestUpgrade(
+    pid_t pid, bool is_dry_run,
+    std::chrono::milliseconds patience = std::chrono::seconds(handover::kSilenceSeconds));
 
 }  // namespace martlet::ops

@@ -11,10 +11,10 @@
 #include <martlet/version.h>
 
 #include "auth/nkey.h"
+#include "base/alarm.h"
 #include "base/clock.h"
 #include "base/cpus.h"
 #include "base/exceptions.h"
-#include "base/go_text.h"
 #include "base/guest.h"
 #include "base/memory_limit.h"
 #include "base/net_address.h"
@@ -29,11 +29,14 @@
 #include "ops/signals.h"
 #include "session/listener_table.h"
 #include "store/file_disk.h"
+#include "transport/pem_files.h"
 
 namespace martlet::server {
 namespace {
 
 using session::ListenerId;
+
+constexpr std::chrono::seconds kCleanUpTime{60};
 
 // A large ring absorbs bursts; with many shards there are many rings. Any record must fit: its
 // texts come from one control line, its payload is short or travels apart.
@@ -55,15 +58,6 @@ control::ServiceManager ServiceManagerOf(config::Environment& environment) {
   return {.notify_socket = environment.Variable("NOTIFY_SOCKET").value_or(""),
           .watchdog_period = environment.Variable("WATCHDOG_USEC").value_or(""),
           .watchdog_pid = environment.Variable("WATCHDOG_PID").value_or("")};
-}
-
-absl::Status StartThread(std::vector<std::thread>& threads, std::function<void()> run) {
-  if (const int error = base::StartThread(threads, std::move(run)); error != 0) {
-    return absl::ResourceExhaustedError(
-        "cannot start a thread: " + base::GoErrno(error) +
-        ": see ulimit -u and -v, and the container's limits of pids and memory");
-  }
-  return absl::OkStatus();
 }
 
 // The connections keep their shards, even if the process may use other CPUs by now.
@@ -98,6 +92,7 @@ struct Server::Running {
                {}},
         opened(shards + 1),
         fallback(shards + 1),
+        all_tried(shards),
         all_opened(shards),
         streams_loaded(shards - open),
         imported(shards),
@@ -108,6 +103,12 @@ struct Server::Running {
     interconnect.memory().SetLimit(base::MemoryLimit());
   }
 
+  /// Why a member has fallen back to epoll; empty: none has.
+  std::string FallbackReason() const {
+    const auto found = std::ranges::find_if(fallback, [](const auto& why) { return !why.empty(); });
+    return found == fallback.end() ? "" : *found;
+  }
+
   subject::SubjectIndex index;
   delivery::Interconnect interconnect;
   shard::Placement placement;
@@ -115,12 +116,15 @@ struct Server::Running {
   shard::Shared shared;
   std::unique_ptr<control::ControlShard> control;
 
-  // The threads meet twice before they serve: when their loops are made, and when it is known
-  // whether all of them could be. By member, the control shard last.
+  // The threads meet before they serve: to choose one backend, when their loops are made, and when
+  // it is known whether all of them could be. By member, the control shard last.
   std::vector<absl::Status> opened;
   std::vector<std::string> fallback;  // why a loop is not what was hoped for
   std::string description;            // of the first shard's loop
+  std::latch all_tried;
+  std::latch backend_chosen{1};
   std::latch all_opened;
+  std::function<void(base::UniqueFd&)> descriptor_claim;  // of the store
   std::latch decided{1};
   bool run = false;           // read after `decided`
   std::latch streams_loaded;  // nobody is served before
@@ -182,9 +186,7 @@ int Server::Run() {
   session::SetAddress(options_, ports_[ListenerId::kClients], info_);
 
   session::Listeners listeners = {.ports = ports_};
-  if (const absl::Status read =
-          session::ReadCertificates(options_, listeners, /*fetches=*/successor_ == nullptr);
-      !read.ok()) {
+  if (const absl::Status read = ReadCertificates(listeners); !read.ok()) {
     return Fail(std::string(read.message()));
   }
   const tuning::Plan& plan = tuner_.plan();
@@ -202,9 +204,31 @@ int Server::Run() {
   base::ContainFaults([&] { served = running.control->Run(); });
   running.ended.count_down();
   for (std::thread& thread : running.threads) thread.join();
+  // The rest removes files, and waits for the threads of the log, the resolver and the store.
+  if (!embedded) base::SetAlarm(kCleanUpTime, "the shutdown has not finished: a disk may hang");
   if (!ports_file_.empty()) (void)ops::RemovePortsFile(ports_file_);
   LOG_INFO(*log_, "Server Exiting..");
   return served ? 0 : 1;
+}
+
+absl::Status Server::ReadCertificates(session::Listeners& listeners) {
+  const auto read = [&](config::RecordedFiles& files) {
+    const transport::KeptPemFiles kept(files);
+    return session::ReadCertificates(options_, listeners, /*fetches=*/successor_ == nullptr);
+  };
+  // Without a configuration file no reload follows, which would bring renewed certificates.
+  if (successor_ != nullptr && successor_->failure().empty() &&
+      start_.invocation.config_file.empty()) {
+    config::RecordedFiles present;
+    const absl::Status status = read(present);
+    if (status.ok()) {
+      start_.files = std::move(present);
+      return status;
+    }
+    LOG_ERROR(*log_, "Keeping the previous certificates: %s",
+              std::string(status.message()).c_str());
+  }
+  return read(start_.files);
 }
 
 absl::Status Server::OpenLog() {
@@ -249,10 +273,12 @@ absl::Status Server::MakeControl(Running& running, Resources& resources, base::U
     shared.interconnect.accounts().Import(successor_->record());
   }
   shared.catalog.Configure(options_);
-  absl::StatusOr<control::AccountSources> sources =
-      successor_ != nullptr
-          ? control::ResumeAccounts(options_, successor_->record(), shared.catalog, *log_)
-          : control::LoadAccounts(options_, std::move(preload_), shared.catalog, *log_);
+  absl::StatusOr<control::AccountSources> sources = [&] {
+    const transport::KeptPemFiles kept(start_.files);  // of a URL resolver
+    return successor_ != nullptr
+               ? control::ResumeAccounts(options_, successor_->record(), shared.catalog, *log_)
+               : control::LoadAccounts(options_, std::move(preload_), shared.catalog, *log_);
+  }();
   preload_.clear();
   if (!sources.ok()) return sources.status();
   shared.first_accounts = shared.catalog.TakeChanges(base::UnixNanoseconds() / 1'000'000'000);
@@ -269,6 +295,7 @@ absl::Status Server::MakeControl(Running& running, Resources& resources, base::U
     const unsigned shards = running.interconnect.shards() - open;
     shared.streams = std::make_unique<jetstream::Directory>(shards);
     shared.open_disk = [disk, shards](store::FileIo& io) { return disk->Share(shards, io); };
+    running.descriptor_claim = [disk](base::UniqueFd& fd) { disk->Reclaim(fd); };
   }
   running.control = std::make_unique<control::ControlShard>(
       shared, control::Reloader(start_.invocation, argv0_, start_.digest, environment_),
@@ -331,33 +358,42 @@ const std::string& Server::monitor_host() const {
   return options_.http_host.empty() ? options_.host : options_.http_host;
 }
 
-absl::Status Server::StartShards(Running& running) {
+absl::Status Server::OpenLoops(Running& running) {
   const unsigned count = running.interconnect.shards();
   for (unsigned id = 0; id < count; ++id) {
-    const absl::Status started =
-        StartThread(running.threads, [this, &running, id] { RunShard(running, id); });
-    if (started.ok()) continue;
-    running.opened[id] = started;
+    const int error =
+        base::StartThread(running.threads, [this, &running, id] { RunShard(running, id); });
+    if (error == 0) continue;
+    running.opened[id] = absl::ResourceExhaustedError(base::ThreadRefusal(error));
+    running.all_tried.count_down();
     running.all_opened.count_down();
   }
+  running.all_tried.wait();
+  const IoBackend backend =
+      running.FallbackReason().empty() ? options_.io_backend : IoBackend::kEpoll;
   running.opened[count] = running.control->Open(
-      {.backend = options_.io_backend, .submission_entries = 64, .completion_entries = 1024},
+      {.backend = backend, .submission_entries = 64, .completion_entries = 1024},
       &running.fallback[count]);
+  running.backend_chosen.count_down();
   running.all_opened.wait();
   const auto failed = std::find_if_not(running.opened.begin(), running.opened.end(),
                                        [](const absl::Status& status) { return status.ok(); });
-  absl::Status status = failed == running.opened.end() ? absl::OkStatus() : *failed;
+  return failed == running.opened.end() ? absl::OkStatus() : *failed;
+}
+
+absl::Status Server::StartShards(Running& running) {
+  absl::Status status = OpenLoops(running);
   if (status.ok()) {
-    running.shared.wakers[count] = running.control->loop().waker();
-    for (const std::string& reason : running.fallback) {
-      if (reason.empty()) continue;
+    running.shared.wakers[running.interconnect.control()] = running.control->loop().waker();
+    running.control->loop().SetDescriptorClaim(running.descriptor_claim);
+    if (const std::string reason = running.FallbackReason(); !reason.empty())
       LOG_WARN(*log_, "io_uring is not available, serving with epoll: %s", reason.c_str());
-      break;
-    }
     LOG_INFO(*log_, "Shards: %u on %zu CPUs; I/O: %s", running.placement.open_shards(),
              tuner_.plan().cpus, running.description.c_str());
     LOG_INFO(*log_, "Profile: %s", running.shared.tuning.Describe(options_.profile).c_str());
     status = tuner_.Finish(running.shared);
+    // After a rollback, to insist on tuning_required would end a server that was running.
+    if (successor_ != nullptr && !successor_->failure().empty()) status = absl::OkStatus();
     host::FileTree files;
     const std::string findings =
         successor_ != nullptr
@@ -382,10 +418,19 @@ absl::Status Server::StartShards(Running& running) {
 void Server::RunShard(Running& running, unsigned id) {
   const bool open = id < running.placement.open_shards();
   base::NameThisThread(open ? ("shard-" + std::to_string(id)).c_str() : "jetstream");
-  const io::LoopOptions loop_options = tuner_.EnterShard(id);
+  io::LoopOptions loop_options = tuner_.EnterShard(id);
   shard::Shard shard(id, tuner_.plan().seats[id], running.shared);
   running.opened[id] = shard.Open(loop_options, &running.fallback[id]);
+  running.all_tried.count_down();
+  running.backend_chosen.wait();
+  // The shards share the listening sockets, which block for io_uring and must not for epoll.
+  if (running.opened[id].ok() && shard.loop().is_uring() && !running.FallbackReason().empty()) {
+    loop_options.backend = IoBackend::kEpoll;
+    std::string none;
+    running.opened[id] = shard.Open(loop_options, &none);
+  }
   if (running.opened[id].ok()) {
+    shard.loop().SetDescriptorClaim(running.descriptor_claim);
     running.shared.wakers[id] = shard.loop().waker();
     running.shared.stats[id] = &shard.context().stats;
     tuner_.OnLoopOpened(id, shard.loop());
@@ -401,6 +446,8 @@ void Server::RunShard(Running& running, unsigned id) {
     running.imported.count_down();
     running.committed.wait();
     shard.handover().FinishImport();
+    if (failure.items_lost > 0)
+      LOG_WARN(*log_, "Upgrade: shard %u has %s", id, failure.DescribeLosses().c_str());
     shard.Run();
   } else if (open) {
     running.streams_loaded.wait();

@@ -68,9 +68,11 @@ class Server {
   void LogJetStream(const JetStreamOptions& options) const;
 
   absl::Status OpenLog();
+  absl::Status ReadCertificates(session::Listeners& listeners);
   void SetIdentity(control::ClusterStart& cluster);
   absl::Status MakeControl(Running& running, Resources& resources, base::UniqueFd signals);
   void TakeOver(Running& running);
+  absl::Status OpenLoops(Running& running);
   absl::Status StartShards(Running& running);
   void LogBanner() const;
   void RunShard(Running& running, unsigned id);

@@ -26,9 +26,11 @@ std::string Missing(const ops::Invocation& invocation, const config::Config& con
 }
 
 // Applies the flags. Returns why a server would not start with the result, or an empty text.
-std::string ApplyAndCheck(const ops::Invocation& invocation, config::Config& config) {
+std::string ApplyAndCheck(const ops::Invocation& invocation, config::Config& config,
+                          bool is_running = false) {
   if (std::string wrong = invocation.Problem(config.options); !wrong.empty()) return wrong;
   config.options = invocation.Over(std::move(config.options));
+  if (is_running) return config::Validate(config, &config.options);
   if (std::string wrong = config::Validate(config); !wrong.empty()) return wrong;
   return std::string(tuning::CheckOnThisHost(config.options).message());
 }
@@ -84,7 +86,7 @@ ExitNow CheckFiles(const ops::Invocation& invocation, config::Environment& envir
 }  // namespace
 
 std::variant<Start, ExitNow> Prepare(std::span<const std::string_view> arguments,
-                                     config::Environment& environment) {
+                                     config::Environment& environment, bool is_running) {
   ops::CommandLine command = ops::ParseCommandLine(arguments);
   if (auto* exit = std::get_if<ExitNow>(&command)) return std::move(*exit);
   Start start{.invocation = std::get<ops::Invocation>(std::move(command))};
@@ -119,7 +121,7 @@ std::variant<Start, ExitNow> Prepare(std::span<const std::string_view> arguments
     missing.pop_back();
     return Refuse(missing);
   }
-  if (const std::string wrong = ApplyAndCheck(invocation, config); !wrong.empty()) {
+  if (const std::string wrong = ApplyAndCheck(invocation, config, is_running); !wrong.empty()) {
     return Refuse(wrong);
   }
   start.ignored = std::move(config.ignored);

@@ -21,7 +21,7 @@ struct Start {
   std::string digest;                // of the file; empty: no file
   std::string warnings;              // about the file, for standard error
   std::vector<std::string> ignored;  // for the log: keys that are not applied as written
-  config::RecordedFiles files = {};  // from which the options were read
+  config::RecordedFiles files = {};  // from which the options and certificates were read
   handover::Program program = {};    // without a path the server cannot be upgraded
 };
 
@@ -29,8 +29,12 @@ struct Start {
 /// both, and sends the signal of -sl. If the process must exit, the reason is in the reference's
 /// words. Source: docs/internals/spec/config-and-cli.md sections 1 and 5; reference
 /// ConfigureOptions and main.
+///
+/// `is_running`: the process has been serving with these settings, so neither the clock nor the
+/// host's CPUs are a reason to refuse them.
 std::variant<Start, ops::ExitNow> Prepare(std::span<const std::string_view> arguments,
-                                          config::Environment& environment);
+                                          config::Environment& environment,
+                                          bool is_running = false);
 
 /// Runs a server until it ends, and returns the exit code.
 int Serve(Start start, std::string argv0);

@@ -8,13 +8,16 @@
 
 #include <martlet/version.h>
 
+#include "base/alarm.h"
 #include "base/ascii.h"
 #include "config/system_environment.h"
 #include "control/reloader.h"
 #include "handover/rollback.h"
 #include "ops/log_options.h"
+#include "ops/notify.h"
 #include "server/server.h"
 #include "shard/open_store.h"
+#include "transport/pem_files.h"
 
 namespace martlet::server {
 namespace {
@@ -30,12 +33,13 @@ Start ReadStart(handover::Reader& record) {
   config::ReplayEnvironment environment(system, files);
   const std::vector<std::string_view> arguments(program.arguments.begin() + 1,
                                                 program.arguments.end());
-  std::variant<Start, ops::ExitNow> prepared = Prepare(arguments, environment);
+  std::variant<Start, ops::ExitNow> prepared = Prepare(arguments, environment, /*is_running=*/true);
   if (const auto* exit = std::get_if<ops::ExitNow>(&prepared))
     Successor::GiveUp("the running configuration is refused: " +
                       std::string(base::Trim(exit->err)));
   Start start = std::get<Start>(std::move(prepared));
   start.program = std::move(program);
+  start.files = files;  // with the certificates
   return start;
 }
 
@@ -54,6 +58,7 @@ absl::Status CheckTakeOver(Start start) {
         control::Reloader(start.invocation, argv0, start.digest, environment).Read(running);
     if (!next.ok()) return about("the configuration cannot be reloaded: ", next.status());
   }
+  const transport::KeptPemFiles kept(start.files);
   if (const absl::Status read = session::ReadCertificates(running, listeners, /*fetches=*/false);
       !read.ok())
     return about("the running configuration is not usable any more, reload first: ", read);
@@ -62,6 +67,18 @@ absl::Status CheckTakeOver(Start start) {
   if (!log.ok()) return log.status();
   if (!running.jetstream.enabled) return absl::OkStatus();
   return shard::ReopenStore(running.jetstream, base::UniqueFd(), **log).status();
+}
+
+void SetDeadlines(const Role& role, char* const* argv) {
+  if (role.kind == Role::Kind::kTake) {
+    handover::ArmRollback(role, argv);
+    // A previous binary of 0.1.0 has not done this.
+    ops::Notifier(config::SystemEnvironment().Variable("NOTIFY_SOCKET").value_or(""))
+        .ExtendTimeouts(std::chrono::seconds(handover::kSilenceSeconds));
+  } else if (role.kind == Role::Kind::kBack) {
+    base::SetAlarm(std::chrono::seconds(handover::kTakeBackSeconds),
+                   "the upgrade has failed, and the previous binary has not taken over in time");
+  }
 }
 
 }  // namespace
@@ -79,7 +96,10 @@ void Successor::GiveUp(std::string_view reason) {
   std::_Exit(1);
 }
 
-void Successor::Commit() { handover::DisarmRollback(); }
+void Successor::Commit() {
+  handover::DisarmRollback();
+  base::ClearAlarm();
+}
 
 void Successor::Release() {
   // One that was closed meanwhile may be another by now, which has the flag already.
@@ -94,7 +114,7 @@ int RunInRole(const char* variable, char* const* argv) {
   const std::optional<Role> role = Role::Parse(variable);
   if (!role)
     Successor::GiveUp(std::string(Role::kVariable) + " is reserved for upgrades: unset it");
-  if (role->kind == Role::Kind::kTake) handover::ArmRollback(*role, argv);
+  SetDeadlines(*role, argv);
   Successor successor(*role);
   Start start = ReadStart(successor.record());
   if (role->kind == Role::Kind::kCheck) {

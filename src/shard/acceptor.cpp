@@ -28,9 +28,11 @@ void Acceptor::Accept() {
 }
 
 void Acceptor::OnAccept(const io::Completion& done) {
-  if (done.result >= 0) {
+  base::UniqueFd fd(std::max(done.result, -1));
+  if (fd) loop_->OfferDescriptor(fd);
+  if (fd) {
     pause_ms_ = first_pause_ms_;
-    handlers_.accepted(base::UniqueFd(done.result));
+    handlers_.accepted(std::move(fd));
   }
   if (done.more) return;
   if (fd_ < 0) return handlers_.stopped();

@@ -93,7 +93,10 @@ void Admission::Import(handover::Reader& in) {
   base::UniqueFd fd(number);
   const bool is_unix = identity.listener == session::ListenerId::kUnixSocket;
   ClientConnection* const connection = MakeClient(fd, is_unix, std::move(identity));
-  if (connection == nullptr) return in.Fail("a local client cannot be watched");
+  if (connection == nullptr) {
+    (void)fd.Release();  // a rollback may still need it
+    return in.Fail("a local client cannot be watched");
+  }
   placement_.Keep(id_);
   connection->Import(in);
 }

@@ -29,21 +29,22 @@ std::string HeldMessages::Drain(const delivery::Accounts& accounts, Visit visit)
   for (const std::string* const bytes : {&imported, &added.bytes()}) {
     handover::Failure failure;
     for (handover::Reader all(*bytes, failure); all.more();) {
-      handover::Reader one = all.Group();
-      const uint64_t subscription = one.Number();
-      const jetstream::Incoming message = {.account = accounts.Read(one),
-                                           .subject = one.Text(),
-                                           .reply = one.Text(),
-                                           .headers = one.Text(),
-                                           .body = one.Text()};
-      const jetstream::Sender sender = {.fence = one.Number(),
-                                        .is_follower = one.Flag(),
-                                        .is_remote = one.Flag(),
-                                        .asks_each_member = one.Flag()};
-      if (message.subject.empty()) one.Fail("a held message has no subject");
-      if (one.ok()) visit(subscription, message, sender);
+      all.Group().Isolate([&](handover::Reader& one) {
+        const uint64_t subscription = one.Number();
+        const jetstream::Incoming message = {.account = accounts.Read(one),
+                                             .subject = one.Text(),
+                                             .reply = one.Text(),
+                                             .headers = one.Text(),
+                                             .body = one.Text()};
+        const jetstream::Sender sender = {.fence = one.Number(),
+                                          .is_follower = one.Flag(),
+                                          .is_remote = one.Flag(),
+                                          .asks_each_member = one.Flag()};
+        if (message.subject.empty()) one.Fail("a held message has no subject");
+        if (one.ok()) visit(subscription, message, sender);
+      });
     }
-    if (reason.empty()) reason = std::move(failure.reason);
+    if (reason.empty()) reason = failure.DescribeLosses();
   }
   return reason;
 }

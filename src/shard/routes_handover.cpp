@@ -63,8 +63,10 @@ void Routes::Export(handover::Writer& out) {
 
 void Routes::Import(handover::Reader& in) {
   handover::Reader fields = in.Group();
-  shard_.context().interest->Import(fields);
-  shard_.context().barriers->Import(fields);
+  // Without it nobody knows what the peers were told, so the routes have to begin anew.
+  const bool has_interest =
+      fields.IsolateNext([&](handover::Reader& part) { shard_.context().interest->Import(part); });
+  fields.IsolateNext([&](handover::Reader& part) { shard_.context().barriers->Import(part); });
   for (handover::Reader staying = fields.Group(); staying.more();) {
     handover::Reader one = staying.Group();
     const int fd = one.Descriptor();
@@ -75,7 +77,8 @@ void Routes::Import(handover::Reader& in) {
     auto* connection = new RouteConnection(shard_, base::UniqueFd(fd), std::move(identity));
     links_.emplace(connection->link(), connection);
     shard_.Own(connection);
-    connection->Import(one);
+    if (!one.Isolate([&](handover::Reader& route) { connection->Import(route); }) || !has_interest)
+      shard_.handover().LeaveOut(fd);
   }
   for (handover::Reader lost = fields.Group(); lost.more();)
     Tell(cluster::LinkClosed{lost.Number(), proto::CloseReason::kServerShutdown});

@@ -59,6 +59,8 @@ Shard::Shard(unsigned id, Seat seat, Shared& shared)
 Shard::~Shard() { DCHECK(connections_.empty()); }
 
 absl::Status Shard::Open(io::LoopOptions options, std::string* fallback_reason) {
+  loop_.reset();  // of a first attempt, whose descriptors this one may need
+  busy_poll_ns_ = 0;
   options.batching = tuning().batching;
   options.receive_cap_bytes = tuning().receive_cap_bytes;
   absl::StatusOr<std::unique_ptr<io::Loop>> loop = io::Loop::Create(options, fallback_reason);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 #include <unistd.h>
+#include <utility>
 #include <vector>
 
 #include "handover/record_file.h"
@@ -28,6 +29,7 @@ void ShardHandover::OnRecord(const HandoverRecord& record) {
   --records_;
   step_ = record.step;
   began_ms_ = next_look_ms_ = shard_.now_ms();
+  progress_ms_ = shard_.context_.timers.now();
   if (record.step == HandoverStep::kPrepare) {
     for (const auto& [id, client] : shard_.context_.clients) unprepared_.push_back(id);
   }
@@ -68,7 +70,7 @@ bool ShardHandover::Perform(HandoverRecord& answer) {
       return CloseClients();
     case HandoverStep::kCloseRoutes:
       // Another shard may have passed on a client before it stopped listening.
-      return CloseClients() && shard_.routes_.CloseThoseThatCannotStay();
+      return CloseClients() && (shard_.routes_.CloseThoseThatCannotStay() || IsStalled(1));
     case HandoverStep::kPrepare:
       return Prepare();
     case HandoverStep::kFreeze:
@@ -169,7 +171,7 @@ bool ShardHandover::Freeze() {
   if (is_frozen_ && !is_late && shard_.loop().Poll()) return false;
   is_frozen_ = true;
   if (shard_.streams_ != nullptr) shard_.streams_->handover().Freeze();
-  bool is_still = true;
+  std::vector<Connection*> busy;
   bool all_stay = true;
   for (Connection* const connection : shard_.connections_) {
     if (!connection->can_stay()) {
@@ -177,17 +179,30 @@ bool ShardHandover::Freeze() {
       continue;
     }
     connection->Freeze();
-    is_still &= connection->is_still();
+    if (!connection->is_still()) busy.push_back(connection);
   }
   if (!all_stay) {
     for (Connection* const connection : Leaving()) connection->Abort();
   }
-  if (is_late) return is_still;
+  if (!busy.empty()) {
+    if (!IsStalled(busy.size())) return false;
+    LOG_WARN(shard_.context_.log,
+             "Upgrade: closing %zu connections that the kernel has not released", busy.size());
+    for (Connection* const connection : busy) connection->Abort();
+    return false;
+  }
+  if (is_late) return true;
   const session::ShardContext& context = shard_.context_;
-  return is_still && all_stay && !shard_.admission_.is_listening() && !context.outbox.blocked() &&
+  return all_stay && !shard_.admission_.is_listening() && !context.outbox.blocked() &&
          context.touched.empty() && context.services_at_work.empty() &&
          shard_.departures_.empty() && shard_.delivery_.pick_fence().is_idle() &&
          shard_.routes_.is_idle();
+}
+
+bool ShardHandover::IsStalled(size_t awaited) {
+  const uint64_t now_ms = shard_.context_.timers.now();
+  if (std::exchange(awaited_, awaited) != awaited) progress_ms_ = now_ms;
+  return now_ms >= progress_ms_ + kKernelMs;
 }
 
 void ShardHandover::Export(handover::Writer& out) {
@@ -255,17 +270,30 @@ void ShardHandover::Import(handover::Reader& in) {
   for (handover::Reader all = in.Group(); all.more();) {
     handover::Reader one = all.Group();
     if (shard_.streams_ != nullptr) return one.Fail("a stream shard has a client");
-    shard_.admission_.Import(one);
+    const int fd = handover::Reader(one).Descriptor();
+    if (!one.Isolate([&](handover::Reader& client) { shard_.admission_.Import(client); }))
+      LeaveOut(fd);
   }
   shard_.delivery_.imports().replies().Import(in);
   shard_.api_relay_.Import(in);
   shard_.routes_.Import(in);
-  shard_.streams_ != nullptr ? shard_.streams_->handover().Import(in)
-                             : shard_.clients_.remote().Import(in);
+  if (shard_.streams_ != nullptr) return shard_.streams_->handover().Import(in);
+  in.IsolateNext([&](handover::Reader& counts) { shard_.clients_.remote().Import(counts); });
+}
+
+void ShardHandover::CloseUnusable() {
+  if (unusable_.empty()) return;
+  std::vector<Connection*> made;
+  for (Connection* const connection : shard_.connections_) {
+    if (unusable_.erase(connection->descriptor()) > 0) made.push_back(connection);
+  }
+  for (const int fd : std::exchange(unusable_, {})) ::close(fd);
+  for (Connection* const connection : made) connection->Abort();
 }
 
 void ShardHandover::FinishImport() {
   shard_.routes_.FinishImport();
+  CloseUnusable();
   for (const auto& [id, recipient] : shard_.context_.clients) {
     session::ClientSession& client = session::AsClient(*recipient);
     session::ClientHandover::OnTakenOver(client);

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <unistd.h>
 #include <vector>
 
 #include <absl/container/flat_hash_set.h>
@@ -23,6 +24,8 @@ class ShardHandover {
  public:
   /// For connections that cannot stay to take their last output.
   static constexpr uint64_t kFlushMs = 1000;
+  /// For the kernel to answer a cancellation. Then the step goes on without that connection.
+  static constexpr uint64_t kKernelMs = 5000;
   /// A step that waits is looked at so often.
   static constexpr int64_t kPollNs = 1'000'000;
 
@@ -41,6 +44,10 @@ class ShardHandover {
   /// Before the first turn. It touches no socket and no file, so that the previous binary can still
   /// take the same record.
   void Import(handover::Reader& in);
+  /// During the import: this socket's state is unusable, so it is closed after the commit.
+  void LeaveOut(int fd) {
+    if (fd > STDERR_FILENO) unusable_.insert(fd);
+  }
   /// REQUIRES: all shards have imported, and there is no way back any more.
   void FinishImport();
 
@@ -56,6 +63,9 @@ class ShardHandover {
   template <class Each>
   void TakeSlice(std::vector<uint64_t>& clients, Each each);
   bool Freeze();
+  /// Whether the step has waited for the same number of connections for kKernelMs.
+  bool IsStalled(size_t awaited);
+  void CloseUnusable();
   void Export(handover::Writer& out);
   /// Returns the descriptors that are kept open already.
   absl::flat_hash_set<int> ExportClients(handover::Writer& out);
@@ -67,6 +77,9 @@ class ShardHandover {
   std::vector<uint64_t> held_;  // since the import
   uint64_t began_ms_ = 0;       // that step
   uint64_t next_look_ms_ = 0;
+  size_t awaited_ = 0;
+  uint64_t progress_ms_ = 0;  // when that has last changed, in running time
+  absl::flat_hash_set<int> unusable_;
   uint64_t records_ = 0;  // other than those of the upgrade
   bool is_frozen_ = false;
 };

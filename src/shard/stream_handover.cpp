@@ -303,20 +303,21 @@ void StreamHandover::Import(handover::Reader& in) {
   port_.last_fence_ = own.Number(UINT64_MAX / 2);
   const uint64_t made = own.Number(UINT64_MAX / 2);
   for (handover::Reader all = own.Group(); all.more();) {
-    handover::Reader one = all.Group();
-    const uint64_t number = one.Number(made);
-    const subject::AccountId account = port_.context_.accounts.Read(one);
-    const Kind kind = one.Enum(Kind::kAsClient);
-    const std::string_view filter = one.Text();
-    if (number == 0 || port_.subscriptions_.contains(number) || !subject::IsValidFilter(filter) ||
-        subject::BreaksControlLine(filter)) {
-      one.Fail("a subscription of JetStream");
-    }
-    if (!one.ok()) break;
-    port_.subscriptions_made_ = number - 1;
-    kind == Kind::kShared ? port_.SubscribeInGroup(account, filter)
-                          : port_.Subscribe(account, filter);
-    if (kind == Kind::kAsClient) port_.as_client_.try_emplace(number, account, filter);
+    all.Group().Isolate([&](handover::Reader& one) {
+      const uint64_t number = one.Number(made);
+      const subject::AccountId account = port_.context_.accounts.Read(one);
+      const Kind kind = one.Enum(Kind::kAsClient);
+      const std::string_view filter = one.Text();
+      if (number == 0 || port_.subscriptions_.contains(number) || !subject::IsValidFilter(filter) ||
+          subject::BreaksControlLine(filter)) {
+        one.Fail("a subscription of JetStream");
+      }
+      if (!one.ok()) return;
+      port_.subscriptions_made_ = number - 1;
+      kind == Kind::kShared ? port_.SubscribeInGroup(account, filter)
+                            : port_.Subscribe(account, filter);
+      if (kind == Kind::kAsClient) port_.as_client_.try_emplace(number, account, filter);
+    });
   }
   port_.subscriptions_made_ = made;
   held_.Import(own);

@@ -24,8 +24,8 @@
 
 #include <absl/status/status.h>
 
+#include "base/exceptions.h"
 #include "base/go_text.h"
-#include "base/guest.h"
 #include "base/unique_fd.h"
 #include "store/descriptor_reserve.h"
 #include "store/foreign_files.h"
@@ -288,7 +288,10 @@ absl::StatusOr<std::unique_ptr<FileDisk>> FileDisk::OpenForImport(const std::str
 
 absl::StatusOr<std::unique_ptr<FileDisk>> FileDisk::Reopen(const std::string& store_dir,
                                                            base::UniqueFd lock) {
-  const std::string root = (fs::path(store_dir) / "martlet").string();
+  // The lock shows where the directory is now, also after a rename or the change of a link.
+  std::error_code error;
+  const fs::path locked = fs::read_symlink("/proc/self/fd/" + std::to_string(lock.get()), error);
+  const std::string root = error ? fs::path(store_dir) / "martlet" : locked.parent_path();
   base::UniqueFd directory(::open(root.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (!directory)
     return absl::UnavailableError("cannot open " + root + ": " + base::GoErrno(errno));
@@ -299,6 +302,8 @@ absl::StatusOr<std::unique_ptr<FileDisk>> FileDisk::Reopen(const std::string& st
 }
 
 int FileDisk::lock_descriptor() const { return root_->lock.get(); }
+
+void FileDisk::Reclaim(base::UniqueFd& fd) { root_->descriptors.Reclaim(fd); }
 
 absl::Status FileDisk::CheckFormat(const std::string& root) {
   constexpr size_t kBytesMax = 16;
@@ -394,27 +399,31 @@ bool FileDisk::Exclusively(const std::function<bool()>& change) {
 }
 
 void FileDisk::StartSync(std::vector<std::string> paths) {
-  syncer_ = std::thread(base::AsGuest([this, all = std::move(paths)] {
-    // First all writes begin, so that one commit of the file system serves most of the syncs.
-    for (const bool waits : {false, true}) {
-      for (const std::string& path : all) {
-        base::UniqueFd fd = root_->descriptors.Open(path, O_RDWR);
-        if (!waits) {
-          (void)::sync_file_range(fd.get(), 0, 0, SYNC_FILE_RANGE_WRITE);
-        } else if (fd ? ::fdatasync(fd.get()) != 0 : errno != ENOENT) {
-          sync_error_ = errno;
-          sync_error_path_ = path;
-        }
-        root_->descriptors.Close(std::move(fd));
+  unsynced_ = std::move(paths);
+  (void)base::StartThread(syncer_, [this] { SyncFiles(); });  // or FinishSync() does the work
+}
+
+void FileDisk::SyncFiles() {
+  // First all writes begin, so that one commit of the file system serves most of the syncs.
+  for (const bool waits : {false, true}) {
+    for (const std::string& path : unsynced_) {
+      base::UniqueFd fd = root_->descriptors.Open(path, O_RDWR);
+      if (!waits) {
+        (void)::sync_file_range(fd.get(), 0, 0, SYNC_FILE_RANGE_WRITE);
+      } else if (fd ? ::fdatasync(fd.get()) != 0 : errno != ENOENT) {
+        sync_error_ = errno;
+        sync_error_path_ = path;
       }
+      root_->descriptors.Close(std::move(fd));
     }
-  }));
+  }
+  unsynced_.clear();
 }
 
 bool FileDisk::FinishSync() {
-  if (syncer_.joinable()) {
+  if (syncer_.joinable() || !unsynced_.empty()) {
     io_->Call([&] {
-      syncer_.join();
+      syncer_.joinable() ? syncer_.join() : SyncFiles();
       return 0;
     });
   }

@@ -42,6 +42,8 @@ class FileDisk final : public Disk {
   static absl::StatusOr<std::unique_ptr<FileDisk>> Reopen(const std::string& store_dir,
                                                           base::UniqueFd lock);
   int lock_descriptor() const;
+  /// See DescriptorReserve::Reclaim(). Any thread may call it.
+  void Reclaim(base::UniqueFd& fd);
   /// Any directory, in which nothing is changed.
   static absl::StatusOr<std::unique_ptr<FileDisk>> OpenToRead(const std::string& directory);
   /// From now on Open() accepts the streams of nats-server, unless they change after `latest_ns`.
@@ -80,6 +82,7 @@ class FileDisk final : public Disk {
   FileDisk(std::shared_ptr<Root> root, unsigned shares);
 
   void KeepReserve();
+  void SyncFiles();
   absl::Status CheckFormat(const std::string& root);
   /// The value passed to NoteImport(); 0: it was never called. Nothing: an error.
   std::optional<int64_t> ReadImport();
@@ -95,8 +98,9 @@ class FileDisk final : public Disk {
   bool serves_ = false;  // it writes the journal directly, and keeps the reserve
   mutable absl::flat_hash_map<const base::Fiber*, Error> errors_;
   base::FiberMutex exclusive_;
-  // The two results belong to the thread until it is joined.
+  // The paths and the two results belong to the thread until it is joined.
   std::thread syncer_;
+  std::vector<std::string> unsynced_;
   int sync_error_ = 0;
   std::string sync_error_path_;
 };

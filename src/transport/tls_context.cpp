@@ -1,31 +1,25 @@
 #include "transport/tls_context.h"
 
-#include <array>
-#include <cerrno>
 #include <cstring>
 #include <ctime>
-#include <fcntl.h>
 #include <string>
 #include <string_view>
-#include <unistd.h>
 #include <utility>
 
 #include <openssl/crypto.h>
 #include <openssl/err.h>
 
 #include "base/check.h"
-#include "base/go_text.h"
-#include "base/unique_fd.h"
 #include "transport/certificate.h"
 #include "transport/certificate_chain.h"
 #include "transport/certificate_choice.h"
+#include "transport/pem_files.h"
 #include "transport/tls_context_state.h"
 #include "transport/tls_names.h"
 
 namespace martlet::transport {
 namespace {
 
-constexpr size_t kPemBytesMax = size_t{4} << 20U;
 constexpr long kPeerChainBytesMax = 256 << 10;
 constexpr int kLoggedCertificatesMax = 10;
 constexpr char kSignatureSchemes[] =
@@ -38,20 +32,6 @@ constexpr char kTls13Suites[] =
 absl::Status Invalid(const std::string& text) {
   ::ERR_clear_error();
   return absl::InvalidArgumentError(text);
-}
-
-absl::StatusOr<std::string> ReadPemFile(const std::string& path) {
-  const base::UniqueFd fd(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
-  if (!fd) return Invalid("open " + path + ": " + base::GoErrno(errno));
-  std::string text;
-  std::array<char, 4096> buffer;
-  while (text.size() <= kPemBytesMax) {
-    const ssize_t got = ::read(fd.get(), buffer.data(), buffer.size());
-    if (got == 0) return text;
-    if (got < 0 && errno != EINTR) return Invalid("read " + path + ": " + base::GoErrno(errno));
-    if (got > 0) text.append(buffer.data(), static_cast<size_t>(got));
-  }
-  return Invalid("read " + path + ": " + base::GoErrno(EFBIG));
 }
 
 absl::StatusOr<KeyPair> ReadKeyPair(const TlsOptions::Pair& files) {

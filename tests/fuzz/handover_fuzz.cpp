@@ -154,7 +154,8 @@ class Successor {
     bool is_taken = true;
     for (unsigned id = 0; id < count_; ++id) {
       kernel_.Turn(id);
-      ExpectOfValidRecord(failures[id].reason.empty(), failures[id].reason);
+      const std::string losses = failures[id].DescribeLosses();
+      ExpectOfValidRecord(losses.empty(), losses);
       is_taken &= failures[id].reason.empty();
     }
     if (is_taken) Serve();

@@ -21,7 +21,7 @@ void WriteAmount(int64_t amount, handover::Writer& out) {
 // It will stand in a control line or a header.
 std::string_view ReadWord(handover::Reader& in) {
   const std::string_view word = in.Text();
-  if (!subject::BreaksControlLine(word)) return word;
+  if (handover::IsWord(word)) return word;
   in.Fail("a subject or id has white space");
   return {};
 }
@@ -88,8 +88,8 @@ void PullDelivery::Import(handover::Reader& in) {
   pin_.Import(own);
   for (handover::Reader all = own.Group(); all.more() && !requests_.full();) {
     PullRequest request;
-    request.Import(all);
-    if (all.ok()) requests_.Add(std::move(request));
+    if (all.IsolateNext([&](handover::Reader& one) { request.Import(one); }))
+      requests_.Add(std::move(request));
   }
 }
 
@@ -190,22 +190,23 @@ void AtomicBatches::Export(handover::Writer& out, size_t& bytes_left) const {
 
 void AtomicBatches::Import(handover::Reader& in, uint64_t now_ms) {
   for (handover::Reader all = in.Group(); all.more();) {
-    handover::Reader one = all.Group();
-    const std::string_view id = one.Text();
-    Batch batch;
-    for (handover::Reader messages = one.Group(); messages.more();) {
-      Message& message = batch.messages.emplace_back();
-      message.subject = ReadWord(messages);
-      message.headers = messages.Text();
-      message.body = messages.Text();
-      if (message.subject.empty()) messages.Fail("a message of a batch has no subject");
-      batch.bytes += message.subject.size() + message.headers.size() + message.body.size();
-    }
-    if (batch.messages.empty() || open_.Touch(id, now_ms) != nullptr) one.Fail("an atomic batch");
-    Batch* const added = one.ok() ? open_.Add(id, now_ms) : nullptr;
-    if (added == nullptr) return;
-    bytes_ += batch.bytes;
-    *added = std::move(batch);
+    all.Group().Isolate([&](handover::Reader& one) {
+      const std::string_view id = one.Text();
+      Batch batch;
+      for (handover::Reader messages = one.Group(); messages.more();) {
+        Message& message = batch.messages.emplace_back();
+        message.subject = ReadWord(messages);
+        message.headers = messages.Text();
+        message.body = messages.Text();
+        if (message.subject.empty()) messages.Fail("a message of a batch has no subject");
+        batch.bytes += message.subject.size() + message.headers.size() + message.body.size();
+      }
+      if (batch.messages.empty() || open_.Touch(id, now_ms) != nullptr) one.Fail("an atomic batch");
+      Batch* const added = one.ok() ? open_.Add(id, now_ms) : nullptr;
+      if (added == nullptr) return;
+      bytes_ += batch.bytes;
+      *added = std::move(batch);
+    });
   }
 }
 
@@ -224,20 +225,21 @@ void FastBatches::Export(handover::Writer& out) const {
 
 void FastBatches::Import(handover::Reader& in, uint64_t now_ms) {
   for (handover::Reader all = in.Group(); all.more();) {
-    handover::Reader one = all.Group();
-    const std::string_view id = one.Text();
-    Batch batch;
-    batch.received = one.Number(UINT64_MAX - 1);
-    batch.acked = one.Number(batch.received);
-    batch.stream_sequence = one.Number();
-    batch.window = one.As<uint32_t>();
-    batch.window_max = one.As<uint32_t>();
-    batch.allows_gaps = one.Flag();
-    if (batch.window == 0 || batch.window_max == 0 || open_.Touch(id, now_ms) != nullptr)
-      one.Fail("a fast batch");
-    Batch* const added = one.ok() ? open_.Add(id, now_ms) : nullptr;
-    if (added == nullptr) return;
-    *added = batch;
+    all.Group().Isolate([&](handover::Reader& one) {
+      const std::string_view id = one.Text();
+      Batch batch;
+      batch.received = one.Number(UINT64_MAX - 1);
+      batch.acked = one.Number(batch.received);
+      batch.stream_sequence = one.Number();
+      batch.window = one.As<uint32_t>();
+      batch.window_max = one.As<uint32_t>();
+      batch.allows_gaps = one.Flag();
+      if (batch.window == 0 || batch.window_max == 0 || open_.Touch(id, now_ms) != nullptr)
+        one.Fail("a fast batch");
+      Batch* const added = one.ok() ? open_.Add(id, now_ms) : nullptr;
+      if (added == nullptr) return;
+      *added = batch;
+    });
   }
 }
 

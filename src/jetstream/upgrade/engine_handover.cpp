@@ -128,9 +128,10 @@ void EngineHandover::Resume(Stream& stream) {
   stream.intake().Import(in);
   for (handover::Reader all = in.Group(); all.more();) {
     handover::Reader one = all.Group();
-    if (Consumer* const consumer = stream.consumers().Find(one.Text())) consumer->Import(one);
+    if (Consumer* const consumer = stream.consumers().Find(one.Text()))
+      one.Isolate([&](handover::Reader& state) { consumer->Import(state); });
   }
-  Report(failure.reason);
+  Report(failure.DescribeLosses());
 }
 
 bool EngineHandover::is_ready() const {

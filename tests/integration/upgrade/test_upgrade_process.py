@@ -154,7 +154,7 @@ def test_the_running_settings_are_those_of_the_last_reload(running):
     assert one.json("/varz")["max_payload"] == 1000
 
 
-def test_certificates_that_are_gone_are_reported(running, tmp_path):
+def test_certificates_that_are_gone_are_no_obstacle(running, tmp_path):
     certificate = tls_pki.Cert()
     folder = tmp_path / "first"
     folder.mkdir()
@@ -163,9 +163,7 @@ def test_certificates_that_are_gone_are_reported(running, tmp_path):
     block = 'tls {{cert_file: "{0}/cert", key_file: "{0}/key"}}'
     one = running(config=block.format(folder))
     one.configure(block.format(folder.rename(tmp_path / "second")))
-    assert "reload first" in refusal(one)
-    one.reload(block.format(tmp_path / "second"))
-    upgrade(one)
+    assert "still the previous one" not in upgrade(one)
 
 
 def test_a_store_of_a_later_format_is_refused(running):

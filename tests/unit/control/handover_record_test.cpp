@@ -94,6 +94,19 @@ TEST(HandoverFields, AWrongTypeFailsAllReadersAndIsReportedOnce) {
   EXPECT_EQ(calls, 1);
 }
 
+TEST(HandoverFields, AFailureInAnIsolatedItemCostsOnlyThatItem) {
+  Writer out = OneOfEach();
+  out.Number(7);
+  Failure failure = {.handler = [](std::string_view) { ADD_FAILURE(); }};
+  Reader in(out.bytes(), failure);
+  EXPECT_TRUE(in.Isolate([](Reader& outer) {
+    EXPECT_FALSE(outer.Group().Isolate([](Reader& inner) { inner.Fail("first"); }));
+  }));
+  EXPECT_FALSE(in.IsolateNext([](Reader& item) { item.Group().Text(); }));
+  EXPECT_EQ(in.Number(), 7U);
+  EXPECT_EQ(failure.DescribeLosses(), "left out 2 of its items: invalid hand-over record: first");
+}
+
 TEST(HandoverFields, ValuesOutOfRangeFail) {
   const auto fails = [](const std::string& bytes, void (*read)(Reader&)) {
     Failure failure;

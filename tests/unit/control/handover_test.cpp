@@ -64,8 +64,9 @@ class HandoverSteps : public testing::Test {
            [this](const std::vector<handover::Writer>& shards) {
              for (const handover::Writer& shard : shards) done_ += shard.bytes().back();
            },
-       .cancelled =
-           [this](const absl::Status& why) { done_ += ": " + std::string(why.message()); }}};
+       .cancelled = [this](const absl::Status& why) { done_ += ": " + std::string(why.message()); },
+       .stuck =
+           [this](const absl::Status& why) { done_ += "stuck: " + std::string(why.message()); }}};
 };
 
 TEST_F(HandoverSteps, FollowEachOtherWhenAllShardsHaveAnswered) {
@@ -177,8 +178,33 @@ TEST_F(HandoverSteps, ACancelEndsTheGrace) {
 TEST_F(HandoverSteps, NothingCancelsOnceClientsAreClosed) {
   GoTo(Step::kCloseClients);
   EXPECT_FALSE(handover_.Cancel(absl::CancelledError("shutdown")));
-  EXPECT_EQ(Pass(Handover::kCloseStreamsMs), "");
+  EXPECT_EQ(Pass(Handover::kStuckMs - 1), "");
   EXPECT_EQ(Answer(), "Routes");
+}
+
+TEST_F(HandoverSteps, ASilentShardCancelsTheFirstStepAndADryRun) {
+  for (const bool is_dry_run : {false, true}) {
+    is_dry_run ? handover_.Count([this] { done_ += "counted"; }) : handover_.Begin({});
+    AnswerOf(0);
+    Done();
+    EXPECT_EQ(Pass(Handover::kAnswerMs - 1), "");
+    EXPECT_EQ(Pass(1), "Cancel: shard 1 has not answered in time");
+    EXPECT_EQ(Answer(), "");
+    EXPECT_FALSE(handover_.busy());
+  }
+}
+
+TEST_F(HandoverSteps, EachLaterStepReportsASilentShard) {
+  GoTo(Step::kCloseClients);
+  for (const Step step :
+       {Step::kCloseClients, Step::kCloseRoutes, Step::kPrepare, Step::kFreeze, Step::kExport}) {
+    ASSERT_EQ(asked_, step);
+    AnswerOf(1);
+    EXPECT_EQ(Pass(Handover::kStuckMs - 1), "");
+    EXPECT_EQ(Pass(1), "stuck: shard 0 has not answered in time");
+    AnswerOf(0);
+    Done();
+  }
 }
 
 }  // namespace

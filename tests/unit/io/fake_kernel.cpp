@@ -219,6 +219,7 @@ ssize_t FakeLoop::TrySend(int fd, std::span<const iovec> parts) {
 
 void FakeLoop::Cancel(Operation& op) {
   for (Request& request : requests_) {
+    if (request.peer != nullptr && request.peer->ignores_cancels_) continue;
     if (request.op == &op) request.cancelled = true;
   }
 }

@@ -43,6 +43,9 @@ class FakePeer {
   /// A send in flight ends with what it has got rid of, as when it is interrupted.
   void CutSendShort() { cuts_short_ = true; }
 
+  /// Its requests stay in flight although they are cancelled.
+  void IgnoreCancels() { ignores_cancels_ = true; }
+
   /// Everything that came since the last time.
   std::string Take() { return std::exchange(received_, {}); }
 
@@ -65,6 +68,7 @@ class FakePeer {
   int end_ = 1;  // 0 or -errno: how the receive ends; 1: not at all
   size_t room_ = SIZE_MAX;
   int send_error_ = 0;
+  bool ignores_cancels_ = false;
   bool cuts_short_ = false;
   std::string received_;
 };

@@ -1,11 +1,13 @@
 // A shard's life: it sleeps while there is nothing to do, is woken when there is, and ends in
 // order.
+#include <algorithm>
 #include <string>
 #include <vector>
 
 #include <gtest/gtest.h>
 
 #include "fake_server.h"
+#include "shard/connection.h"
 #include "shard/idle_detector.h"
 
 namespace martlet::shard {
@@ -187,6 +189,26 @@ TEST(ShardSettings, AreTakenAtOnceAndTheOldOnesLetGoOfWhenTheTurnEnds) {
   EXPECT_EQ(client.Take(), "-ERR 'Maximum Payload Violation'\r\n");
   server.TellAll(SettingsRecord{.settings = &server.settings, .tell_clients = false});
   server.kernel.Settle();
+}
+
+TEST(ShardInAnUpgrade, FreezesWithoutAConnectionThatTheKernelDoesNotRelease) {
+  Shards server(1);
+  io::FakePeer& stuck = server.Connect();
+  const io::FakePeer& other = server.Connect();
+  stuck.IgnoreCancels();
+  server.Told();
+  server.TellAll(HandoverRecord{.step = HandoverStep::kFreeze});
+  server.kernel.Advance(ShardHandover::kKernelMs - 10);
+  EXPECT_TRUE(server.Told().empty());
+  server.kernel.Advance(20);
+  EXPECT_EQ(std::ranges::count(server.Told(), delivery::RecordKind::kHandover), 1);
+  EXPECT_TRUE(stuck.sees_close());
+  EXPECT_FALSE(other.sees_end());
+  // In the place of the exec, since a frozen connection does not end by itself.
+  stuck.SendEnd();
+  auto& clients = server.shards[0]->context().clients;
+  ASSERT_EQ(clients.size(), 1U);
+  static_cast<Connection&>(clients.begin()->second->transport()).Abort();
 }
 
 }  // namespace
