@@ -93,6 +93,7 @@ void SystemRequests::Open() {
   Subscribe(account, "$SYS.REQ.ACCOUNT.*.*");
   Subscribe(account, "$SYS.REQ.ACCOUNT.NSUBS");
   linked_servers_.Open(account);
+  if (context_.settings->options.jetstream.enabled) jetstream_refusal_.Open(account);
 }
 
 // Only an import adds this header, so a user outside the system account is asking. Beyond a link

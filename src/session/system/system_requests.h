@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "delivery/shard_messages.h"
+#include "session/system/jetstream_refusal.h"
 #include "session/system/linked_servers.h"
 #include "session/system/service.h"
 #include "session/vocabulary.h"
@@ -58,6 +59,7 @@ class SystemRequests final : public Service {
   void Close() {
     UnsubscribeAll();
     linked_servers_.Close();
+    jetstream_refusal_.Close();
     counts_timer_.Disarm();
   }
 
@@ -86,6 +88,7 @@ class SystemRequests final : public Service {
   void OnCountsTimer();
 
   LinkedServers linked_servers_{context_};
+  JetStreamRefusal jetstream_refusal_{context_};
   std::optional<AccountId> account_;
   std::string inbox_;
   std::array<size_t, 2> bytes_{};  // by is_of_account()
