@@ -7,15 +7,18 @@
 namespace martlet::jetstream {
 namespace {
 
-constexpr int64_t kReservedBytesMax = int64_t{1} << 56;  // more than any server has
+// Streams that are loaded pass no check, so their sum may have wrapped around.
+bool CanReserve(int64_t wanted, int64_t reserved, int64_t limit) {
+  return reserved >= 0 && reserved <= limit && wanted <= limit - reserved;
+}
 
 }  // namespace
 
 int64_t StreamCatalog::ReservedBy(const StreamConfig* config) const {
   if (config == nullptr || config->max_bytes <= 0) return 0;
   if (scope_ == Scope::kServer) return config->max_bytes;
-  return std::min(config->max_bytes, kReservedBytesMax) *
-         std::clamp<int64_t>(config->replicas, 1, 5);
+  const int64_t replicas = std::clamp<int64_t>(config->replicas, 1, 5);
+  return config->max_bytes > INT64_MAX / replicas ? INT64_MAX : config->max_bytes * replicas;
 }
 
 void StreamCatalog::Add(Totals::Number Totals::*total, int64_t change) {
@@ -110,8 +113,8 @@ ApiError StreamCatalog::CheckRoomLocked(const StreamConfig& config, const Limits
   const int64_t all_max = memory ? limits.server.max_memory_bytes : limits.server.max_store_bytes;
   const Totals::Number& of_tier = memory ? tier.reserved_memory : tier.reserved_store;
   const int64_t own_reserved = limits.is_tiered ? of_tier : totals_.*reserved;
-  if ((own_max < 0 || wanted_of_own <= own_max - own_reserved) &&
-      wanted <= all_max - server_.*reserved) {
+  if ((own_max < 0 || CanReserve(wanted_of_own, own_reserved, own_max)) &&
+      CanReserve(wanted, server_.*reserved, all_max)) {
     return {};
   }
   return memory ? ApiError{10028, "insufficient memory resources available", 500}
@@ -158,7 +161,7 @@ void StreamCatalog::Count(const Entry& entry, int64_t sign) {
   for (const StreamConfig* const config : {entry.listed.config.get(), entry.claimed.get()}) {
     if (config == nullptr) continue;
     bytes = std::max(bytes, ReservedBy(config));
-    single_bytes = std::max(single_bytes, std::min(config->max_bytes, kReservedBytesMax));
+    single_bytes = std::max(single_bytes, config->max_bytes);
     memory = config->storage == Storage::kMemory;
     for (const std::string& subject : config->subjects) {
       sign > 0 ? by_subject_.Add(subject, config) : by_subject_.Remove(subject, config);

@@ -1,6 +1,7 @@
 // Space and memory return without further writes, and removed messages do not.
 #include <algorithm>
 #include <cstdint>
+#include <mutex>
 #include <string>
 #include <vector>
 
@@ -144,6 +145,25 @@ TEST_P(Space, AllStreamsShareOneCacheAndIdleOnesLeaveIt) {
   store::StoredMessage message;
   ASSERT_TRUE(log("S0").Read(1, message));
   EXPECT_EQ(message.body.size(), 15'000U);
+}
+
+TEST(Reservations, HugeOnesCountInFullAndDoNotOverflow) {
+  std::mutex mutex;
+  Totals totals;
+  const OfflineStreams offline;
+  StreamCatalog catalog("A", mutex, totals, offline, StreamCatalog::Scope::kCluster);
+  const AccountLimits account = {.max_store_bytes = INT64_MAX};
+  const JetStreamOptions server = {.max_store_bytes = INT64_MAX};
+  StreamConfig config;
+  config.name = "HUGE";
+  config.replicas = 3;
+  config.max_bytes = 4'000'000'000'000'000'000;
+  ASSERT_EQ(catalog.Claim(config, {account, server}).number, 0);
+  config.name = "SMALL";
+  config.max_bytes = 1;
+  EXPECT_EQ(catalog.Claim(config, {account, server}).number, 10047);
+  catalog.DropClaim("HUGE");
+  EXPECT_EQ(catalog.Claim(config, {account, server}).number, 0);
 }
 
 }  // namespace
