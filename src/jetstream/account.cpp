@@ -32,7 +32,23 @@ std::string TierName(int64_t replicas) {
 }
 
 void Account::Enable(const AccountLimits& limits, const TierLimits* tiers) {
-  enabled_ = true;
+  const JetStreamOptions& server = engine_.settings.options;
+  const auto exceeds_server = [&] {
+    return limits_.max_memory_bytes > server.max_memory_bytes ||
+           limits_.max_store_bytes > server.max_store_bytes;
+  };
+  const bool has_warned = std::exchange(enabled_, true) && exceeds_server();
+  SetLimits(limits, tiers);
+  // To refuse them would close the account's streams. A cluster may have the room elsewhere.
+  if (!has_warned && exceeds_server() && engine_.shard == 0 &&
+      engine_.settings.cluster_name.empty()) {
+    engine_.host.Report(base::LogLevel::kWarning,
+                        "JetStream limits of account '" + name_ +
+                            "' exceed the server's max_mem or max_file, which apply instead");
+  }
+}
+
+void Account::SetLimits(const AccountLimits& limits, const TierLimits* tiers) {
   limits_ = limits;
   tiers_.reset();
   if (tiers == nullptr || tiers->empty()) return;

@@ -128,6 +128,7 @@ class Account {
   bool IsFull(const StreamConfig& config, int64_t bytes) const;
 
  private:
+  void SetLimits(const AccountLimits& limits, const TierLimits* tiers);
   /// For a configuration that Complete() has accepted.
   StreamCatalog::Limits AllLimits(const StreamConfig& config, const JetStreamOptions& server) const;
   StreamCatalog::Limits AllLimits(const StreamConfig& config) const {
