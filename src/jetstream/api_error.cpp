@@ -2,6 +2,9 @@
 
 #include <utility>
 
+#include "base/go_text.h"
+#include "jetstream/rfc3339.h"
+
 namespace martlet::jetstream {
 
 ApiError BadRequest() { return {10003, "bad request"}; }
@@ -31,6 +34,14 @@ void WriteError(const ApiError& error, json::Writer& json) {
   json.Member("err_code", error.number);
   json.Member("description", std::string_view(error.text));
   json.EndObject();
+}
+
+ApiError CheckTimes(std::initializer_list<std::string_view> times) {
+  for (const std::string_view time : times) {
+    if (!time.empty() && !ParseTime(time))
+      return InvalidJson(base::GoQuote(time) + " is not an RFC 3339 time");
+  }
+  return {};
 }
 
 }  // namespace martlet::jetstream

@@ -1,6 +1,7 @@
 // Errors that JetStream answers with.
 #pragma once
 
+#include <initializer_list>
 #include <string>
 #include <string_view>
 
@@ -44,5 +45,8 @@ ApiError Pedantic(std::string_view text);
 
 /// The member `error`.
 void WriteError(const ApiError& error, json::Writer& json);
+
+/// For the members of a request that are times. An empty one was not given.
+ApiError CheckTimes(std::initializer_list<std::string_view> times);
 
 }  // namespace martlet::jetstream

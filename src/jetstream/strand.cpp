@@ -164,22 +164,25 @@ void Strand::Turn() {
   const bool held = is_held();
   if (!held && !std::exchange(takes_input_first_, false)) timers.RunDue();
   for (const auto& call : std::exchange(next_calls_, {})) call(*this);
+  // Calls wait like the input, because requests that have waited for a leader are among them.
+  const bool serves = held || engine.closes || stream == nullptr || stream->BeginTurn();
   // One that comes while another waits is still older than some of the input.
-  while (!calls_.empty()) {
+  while (serves && !calls_.empty()) {
     for (const auto& call : std::exchange(calls_, {})) call(*this);
   }
-  HandleMessages();
-  if (!held) CheckConsumers();
+  if (serves) HandleMessages();
+  const bool delivers = serves && !held;
+  if (delivers) CheckConsumers();
   if (stream != nullptr) stream->ContinueWork();
   // A replica commits its deliveries before it sends them.
   const bool delivers_first = replica != nullptr;
-  if (delivers_first && !held) Deliver();
+  if (delivers_first && delivers) Deliver();
   Commit();
   wants_work_ = false;
-  if (!delivers_first && !held) Deliver();
+  if (!delivers_first && delivers) Deliver();
   const bool tasks_go_on = ContinueTasks();
   outbox.Close();
-  followers_.Serve();
+  if (serves) followers_.Serve();
   if (stream != nullptr) stream->EndTurn();
   if (replica != nullptr) replica->EndTurn();
   if (std::exchange(wants_first_time, false)) engine.awaiting.WakeAll();

@@ -106,9 +106,11 @@ void Answer(Context& context, const Incoming& message, std::string_view body,
   if (!message.reply.empty()) context.Send(message.account, message.reply, headers, body);
 }
 
-// The first name is always that of a stream. An offline one can only be deleted.
+// The first name is always that of a stream. An offline one can only be deleted, and asked for its
+// consumers.
 ApiError CheckOnline(const Endpoint& endpoint, const ApiRequest& request) {
   if (request.names.empty() || endpoint.perform == &DeleteStream ||
+      endpoint.perform == &ListConsumerNames || endpoint.perform == &ListConsumers ||
       request.context.engine.cluster != nullptr)
     return {};
   return request.account.CheckOnline(request.names[0]);
@@ -218,6 +220,7 @@ void PerformRequest(Account& account, Context& context, const Incoming& message,
   const Endpoint* const endpoint = FindEndpoint(subject);
   if (endpoint == nullptr) return;  // as there, nobody answers
   context.ReadClock();
+  if (context.stream != nullptr) context.stream->expiry().RemoveDue();
   ApiAnswer answer(endpoint->type);
   const ApiRequest request{account,
                            context,

@@ -77,6 +77,8 @@ bool ReadCreation(const ApiRequest& request, ApiAnswer& answer, CreateRequest& b
   const std::string_view text = request.message.body.empty() ? "{}" : request.message.body;
   if (std::string wrong = ReadFields(text, request.rules, body); !wrong.empty()) {
     answer.Fail(InvalidJson(wrong));
+  } else if (ApiError error = CheckTimes({body.config.start_time, body.config.pause_until})) {
+    answer.Fail(error);
   } else if (!body.action.empty() && body.action != "create" && body.action != "update") {
     answer.Fail(InvalidJson("unknown consumer action: " + base::GoQuote(body.action)));
   } else if (body.stream != request.names[0]) {
@@ -146,9 +148,53 @@ size_t BeginPage(int64_t wanted, size_t total, size_t limit, json::Writer& json)
   return offset;
 }
 
+// Sorted. Nothing unless all can be read.
+std::optional<std::vector<std::string>> ReadOfflineNames(const ApiRequest& request) {
+  const EngineContext& engine = request.context.engine;
+  const auto offline = engine.directory.offline().Find(request.account.name(), request.names[0]);
+  if (!offline || offline->name.empty()) return std::nullopt;
+  const StreamFiles files(*engine.disk, offline->id);
+  const auto ids = files.Consumers();
+  if (!ids) return std::nullopt;
+  std::vector<std::string> names;
+  for (const std::string& id : *ids) {
+    std::string text;
+    std::vector<std::string> changes;
+    ConsumerRecord record;
+    if (!files.Consumer(id).Load(text, &changes) || !ReadConsumer(text, changes, record))
+      return std::nullopt;
+    if (!record.config.direct) names.push_back(std::move(record.name));
+  }
+  std::ranges::sort(names);
+  return names;
+}
+
+enum class PageOf : uint8_t { kNames, kInfos };
+
+// There are no infos without the stream, so that list has the consumers as missing.
+void WriteOfflinePage(std::vector<std::string> names, int64_t wanted, size_t limit, PageOf kind,
+                      std::string_view reason, json::Writer& json) {
+  if (kind == PageOf::kNames) {
+    const size_t offset = BeginPage(wanted, names.size(), limit, json);
+    for (size_t i = offset; i < std::min(names.size(), offset + limit); ++i)
+      json.Value(std::string_view(names[i]));
+    json.EndArray();
+    return;
+  }
+  BeginPage(0, 0, limit, json);
+  json.EndArray();
+  names.resize(std::min(names.size(), limit));
+  json.OptionalList("missing", names);
+  json.Key("offline");
+  json.BeginObject();
+  for (const std::string& name : names) json.Member(name, reason);
+  json.EndObject();
+}
+
 // Those of the stream that a request names, by name; the answer has begun with the page.
 template <class Write>
-void ListPage(const ApiRequest& request, ApiAnswer& answer, size_t limit, Write&& write) {
+void ListPage(const ApiRequest& request, ApiAnswer& answer, PageOf kind, Write&& write) {
+  const size_t limit = kind == PageOf::kNames ? 1024 : 256;
   OffsetRequest page;
   json::Writer& json = answer.json();
   const Stream* stream = nullptr;
@@ -156,6 +202,11 @@ void ListPage(const ApiRequest& request, ApiAnswer& answer, size_t limit, Write&
           request.HasObject() ? ReadFields(request.message.body, request.rules, page) : "";
       !wrong.empty()) {
     answer.Fail(InvalidJson(wrong));
+  } else if (const ApiError offline = request.account.CheckOnline(request.names[0]);
+             offline && request.context.engine.cluster == nullptr) {
+    if (auto names = ReadOfflineNames(request))
+      return WriteOfflinePage(*std::move(names), page.offset, limit, kind, offline.text, json);
+    answer.Fail(offline);
   } else {
     stream = StreamOf(request, answer);
   }
@@ -223,13 +274,13 @@ void CreateDurable(const ApiRequest& request, ApiAnswer& answer) {
 }
 
 void ListConsumerNames(const ApiRequest& request, ApiAnswer& answer) {
-  ListPage(request, answer, 1024, [&](const Consumer& consumer) {
+  ListPage(request, answer, PageOf::kNames, [&](const Consumer& consumer) {
     answer.json().Value(std::string_view(consumer.name()));
   });
 }
 
 void ListConsumers(const ApiRequest& request, ApiAnswer& answer) {
-  ListPage(request, answer, 256, [&](Consumer& consumer) {
+  ListPage(request, answer, PageOf::kInfos, [&](Consumer& consumer) {
     answer.json().BeginObject();
     consumer.WriteInfo(answer.json());
     answer.json().EndObject();
@@ -259,6 +310,8 @@ void PauseConsumer(const ApiRequest& request, ApiAnswer& answer) {
           request.HasObject() ? ReadFields(request.message.body, request.rules, body) : "";
       !wrong.empty()) {
     answer.Fail(InvalidJson(wrong));
+  } else if (ApiError error = CheckTimes({body.until})) {
+    answer.Fail(error);
   } else {
     consumer = ConsumerOf(request, answer);
   }

@@ -27,12 +27,13 @@ bool ExcludesItself(const GetRequest& request) {
 }  // namespace
 
 DirectGet::DirectGet(Context& context, AccountId account)
+    : context_(context), account_(account), subject_(std::string(kDirectPrefix) + context.name) {}
+
+DirectGet::DirectGet(Context& context, AccountId account, const std::string& origin)
     : context_(context),
       account_(account),
-      requests_(context.engine, account, std::string(kDirectPrefix) + context.name,
-                ReceiverOf(Handler::Bind<&DirectGet::OnRequest>(this))),
-      subjects_(context.engine, account, std::string(kDirectPrefix) + context.name + ".>",
-                ReceiverOf(Handler::Bind<&DirectGet::OnSubject>(this))) {}
+      is_shared_(true),
+      subject_(std::string(kDirectPrefix) + origin) {}
 
 EngineContext::Receiver DirectGet::ReceiverOf(Handler handler) {
   return {.handler = handler, .context = &context_, .is_shared = is_shared_};
@@ -56,7 +57,8 @@ void DirectGet::OnRequest(const Incoming& message) {
   if (!HasApiLevel(message.headers)) return Status(message.reply, "412 Required Api Level");
   if (message.body.empty()) return Status(message.reply, "408 Empty Request");
   GetRequest request;
-  if (!ReadFields(message.body, {.strict = false}, request).empty()) {
+  if (!ReadFields(message.body, {.strict = false}, request).empty() ||
+      CheckTimes({request.start_time, request.up_to_time})) {
     return Status(message.reply, "408 Malformed Request");
   }
   if (request.sequence == 0 && request.last_by_subject.empty() && request.next_by_subject.empty() &&
@@ -64,6 +66,7 @@ void DirectGet::OnRequest(const Incoming& message) {
     return Status(message.reply, "408 Empty Request");
   }
   if (ExcludesItself(request)) return Status(message.reply, "408 Bad Request");
+  if (context_.stream != nullptr) context_.stream->expiry().RemoveDue();
   if (!request.multi_last.empty()) return AnswerMulti(request, message.reply);
   request.batch > 0 ? AnswerBatch(request, message.reply) : Answer(request, message.reply);
 }
@@ -80,8 +83,8 @@ void DirectGet::OnSubject(const Incoming& message) {
       !request.multi_last.empty() || request.up_to_sequence != 0 || !request.up_to_time.empty()) {
     return Status(message.reply, "408 Bad Request");
   }
-  request.last_by_subject =
-      std::string(message.subject.substr(kDirectPrefix.size() + context_.name.size() + 1));
+  request.last_by_subject = std::string(message.subject.substr(subject_.size() + 1));
+  if (context_.stream != nullptr) context_.stream->expiry().RemoveDue();
   Answer(request, message.reply);
 }
 
@@ -145,10 +148,11 @@ void DirectGet::AnswerMulti(const GetRequest& request, std::string_view reply) {
     --up_to;
   }
   if (up_to == 0) up_to = log.state().last_sequence;
-  const std::vector<uint64_t> found =
+  std::vector<uint64_t> found =
       log.LastOfEach(store::SubjectFilter(request.multi_last), up_to, kResultsMax + 1);
   if (found.size() > kResultsMax) return Status(reply, "413 Too Many Results");
   if (found.empty()) return Status(reply, "404 No Results");
+  std::erase_if(found, [&](uint64_t sequence) { return sequence < request.sequence; });
   const int64_t bytes_max =
       request.max_bytes > 0 ? request.max_bytes : context_.settings.max_pending_bytes;
   int64_t bytes = 0;
@@ -157,7 +161,6 @@ void DirectGet::AnswerMulti(const GetRequest& request, std::string_view reply) {
   uint64_t pending = found.size();
   store::StoredMessage message;
   for (const uint64_t sequence : found) {
-    if (sequence < request.sequence) continue;
     const bool exists = Read(sequence, message);
     if (reads.failed()) return Status(reply, kReadFailed);
     if (!exists) continue;

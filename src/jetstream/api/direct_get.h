@@ -50,6 +50,8 @@ class DirectGet {
  public:
   /// It reads the stream of the context, or if there is none its replica.
   DirectGet(Context& context, AccountId account);
+  /// For a mirror: answers under the name of its origin, in turns with other mirrors.
+  DirectGet(Context& context, AccountId account, const std::string& origin);
 
   /// Whether a reload has changed how it must subscribe.
   bool is_outdated() const { return is_shared_ != Shares(context_); }
@@ -75,8 +77,11 @@ class DirectGet {
   Context& context_;
   const AccountId account_;
   const bool is_shared_ = Shares(context_);
-  Inlet requests_;
-  Inlet subjects_;
+  const std::string subject_;
+  Inlet requests_{context_.engine, account_, subject_,
+                  ReceiverOf(Handler::Bind<&DirectGet::OnRequest>(this))};
+  Inlet subjects_{context_.engine, account_, subject_ + ".>",
+                  ReceiverOf(Handler::Bind<&DirectGet::OnSubject>(this))};
 };
 
 }  // namespace martlet::jetstream

@@ -372,6 +372,7 @@ void GetMessage(const ApiRequest& request, ApiAnswer& answer) {
   if (request.IsEmpty()) return answer.Fail(BadRequest());
   GetRequest wanted;
   if (!ReadBody(request, answer, wanted)) return;
+  if (ApiError error = CheckTimes({wanted.start_time})) return answer.Fail(error);
   const bool last = !wanted.last_by_subject.empty();
   const bool next = !wanted.next_by_subject.empty();
   const bool time = !wanted.start_time.empty();

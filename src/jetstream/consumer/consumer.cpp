@@ -11,6 +11,7 @@
 #include "jetstream/fields.h"
 #include "jetstream/headers.h"
 #include "jetstream/rfc3339.h"
+#include "jetstream/sources/origin_messages.h"
 #include "jetstream/stream/stream.h"
 
 namespace martlet::jetstream {
@@ -55,6 +56,7 @@ Consumer::Consumer(Stream& stream, ConsumerConfig config, std::string name,
   cursor_.Start(config_);
   acks_.Start(cursor_.next() - 1);
   Begin();
+  if (paused()) TellPause();
   shared_.Tell("CREATED", "consumer_action",
                [](json::Writer& json) { json.Member("action", "create"); });
 }
@@ -83,7 +85,9 @@ void Consumer::Begin() {
   stream_.account().catalog().Add(&Totals::consumers, 1);
   Subscribe();
   SetIdleLimit();
-  Pause(config_.pause_until);
+  pause_until_ns_ = ParseTime(config_.pause_until).value_or(0);
+  if (paused()) context_.ArmAt(pause_timer_, pause_until_ns_);
+  checkpoint_.ChangeAll();
   SetRate();
   if (config_.replay_policy == ReplayPolicy::kOriginal) {
     pace_.ReplayUpTo(stream_.log().state().last_sequence);
@@ -235,7 +239,7 @@ void Consumer::CheckInterest() {
   if (!config_.is_push()) return;
   const bool has_changed = push_.CheckInterest();
   // A follower on a stream shard can lose its import without a notice.
-  if (push_.bound() && (config_.direct || config_.sourcing)) {
+  if (push_.bound() && config_.may_feed_stream()) {
     context_.ArmAt(follower_timer_, context_.now() + 5 * kSecondNs);
   }
   if (!has_changed) return;
@@ -292,6 +296,7 @@ void Consumer::Deliver(size_t messages_max) {
     // The clock moves if a read has waited, and the client may have gone meanwhile.
     if (sent == 0 || context_.now() != turn_ns) context_.served_reply.clear();
     if (found != Found::kMessage) break;
+    if (stream_.expiry().Withholds(next.message)) return shared_.ContinueDelivery();
     context_.steps += StepsFor(next.message.body.size());
     if (!Send(next)) break;
   }
@@ -408,7 +413,8 @@ bool Consumer::CheckInactive() {
     active = std::max(active, acks_.LastDue());
   }
   const int64_t until = After(active, idle_limit_ns_);
-  if (until > now) context_.ArmAt(idle_timer_, until);
+  // Pending messages may be acknowledged or removed long before they are due.
+  if (until > now) context_.ArmAt(idle_timer_, std::min(until, After(now, idle_limit_ns_)));
   return until <= now;
 }
 
@@ -501,7 +507,8 @@ std::optional<ApiError> Consumer::Reset(uint64_t sequence, uint64_t& next, bool 
   next = sequence;
   const uint64_t first_needed = FirstNeeded();
   cursor_.Reset(sequence, policy == DeliverPolicy::kLastPerSubject);
-  if (config_.sourcing) push_.Start(context_.now());  // nobody answers for the old window
+  // Nobody answers for the old window.
+  if (config_.may_feed_stream()) push_.Start(context_.now());
   acks_.Start(sequence - 1);
   stream_.OnInterestLost(filter(), first_needed);
   WantDelivery();
@@ -533,7 +540,12 @@ void Consumer::OnReset(const Incoming& message) {
   }
   json.Member("reset_seq", next);
   json.EndObject();
-  context_.Send(stream_.account_id(), message.reply, {}, body);
+  std::string headers;
+  // A source that does not know its origin yet sends the header without a value.
+  if (!error && message.headers.find(kIdentityHeader) != std::string_view::npos) {
+    AddHeader(headers, kIdentityHeader, StreamIdentity(stream_.created_ns()));
+  }
+  context_.Send(stream_.account_id(), message.reply, headers, body);
 }
 
 }  // namespace martlet::jetstream

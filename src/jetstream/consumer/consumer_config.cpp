@@ -91,15 +91,20 @@ ApiError CheckFlowControlPolicy(const ConsumerConfig& config) {
   return {};
 }
 
+ConsumerLimits LimitsOfStream(const StreamConfig& stream, const ConsumerConfig& config) {
+  return IsForFollower(config) ? ConsumerLimits() : stream.consumer_limits;
+}
+
 ApiError CheckLimits(const Settings& settings, const AccountLimits& limits,
                      const StreamConfig& stream, const ConsumerConfig& config) {
-  for (const int64_t limit : {settings.options.max_ack_pending, limits.max_ack_pending,
-                              stream.consumer_limits.max_ack_pending}) {
+  const ConsumerLimits own = LimitsOfStream(stream, config);
+  for (const int64_t limit :
+       {settings.options.max_ack_pending, limits.max_ack_pending, own.max_ack_pending}) {
     if (limit > 0 && config.max_ack_pending > limit) {
       return {10121, "consumer max ack pending exceeds system limit of " + std::to_string(limit)};
     }
   }
-  const int64_t threshold = stream.consumer_limits.inactive_threshold_ns;
+  const int64_t threshold = own.inactive_threshold_ns;
   if (threshold > 0 && config.inactive_threshold_ns > threshold) {
     return {10153, "consumer inactive threshold exceeds system limit of " +
                        base::GoDuration(nanoseconds(threshold))};
@@ -191,6 +196,12 @@ ApiError CheckPriorities(const ConsumerConfig& config) {
 
 }  // namespace
 
+// Those that Followers makes have neither flag.
+bool IsForFollower(const ConsumerConfig& config) {
+  return config.direct || config.sourcing ||
+         (config.durable.starts_with("JS_") && config.metadata.contains("_nats.src.stream"));
+}
+
 bool IsGroupName(std::string_view name) {
   return name.size() <= 16 && std::all_of(name.begin(), name.end(), [](char c) {
            return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || base::IsDigit(c) ||
@@ -236,7 +247,7 @@ ApiError FillIn(const Settings& settings, const AccountLimits& limits, const Str
     }
     config.ack_wait_ns = config.backoff_ns.front();
   }
-  const ConsumerLimits& own = stream.consumer_limits;
+  const ConsumerLimits own = LimitsOfStream(stream, config);
   if (config.max_ack_pending == 0) {
     if (pedantic && own.max_ack_pending > 0) {
       return Pedantic("max_ack_pending must be set if it's configured in stream limits");
@@ -342,7 +353,8 @@ std::string CheckUpdate(const ConsumerConfig& before, const ConsumerConfig& afte
       {before.deliver_policy == after.deliver_policy, "deliver policy"},
       {before.memory_storage == after.memory_storage, "storage type"},
       {before.direct == after.direct, "direct"},
-      {before.sourcing == after.sourcing, "sourcing"},
+      {before.sourcing == after.sourcing && IsForFollower(before) == IsForFollower(after),
+       "sourcing"},
       {before.start_sequence == after.start_sequence, "start sequence"},
       {time_of(before.start_time) == time_of(after.start_time), "start time"},
       {before.ack_policy == after.ack_policy, "ack policy"},

@@ -125,11 +125,19 @@ struct ConsumerConfig {
   friend bool operator==(const ConsumerConfig&, const ConsumerConfig&) = default;
 
   bool is_push() const { return !deliver_subject.empty(); }
+  /// Whether its subscriber may be a stream instead of a client.
+  bool may_feed_stream() const {
+    return direct || sourcing || ack_policy == AckPolicy::kFlowControl;
+  }
   /// Those that are given, in either of the two ways.
   std::vector<std::string> AllFilters() const {
     return filter.empty() ? filters : std::vector<std::string>{filter};
   }
 };
+
+/// Whether a server has made it for a mirror or source. The stream's limits and rules for consumers
+/// neither apply to it nor count it.
+bool IsForFollower(const ConsumerConfig& config);
 
 /// Of a priority group.
 bool IsGroupName(std::string_view name);

@@ -32,6 +32,9 @@ void ConsumerCursor::Start(const ConsumerConfig& config) {
       break;
     case DeliverPolicy::kByStartTime:
       first = log_.FromTime(ParseTime(config.start_time).value_or(0));
+      // As the reference, it skips to the very first match, unless that is the last message.
+      if (const uint64_t match = log_.Next(filter_, 1); match < state.last_sequence)
+        first = std::max(first, match);
       break;
     case DeliverPolicy::kLastPerSubject:
       Select(1);

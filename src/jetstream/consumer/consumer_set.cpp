@@ -42,6 +42,7 @@ std::string ConsumerSet::Violating(const ConsumerLimits& limits) const {
   std::string names;
   for (const auto& [name, consumer] : consumers_) {
     const ConsumerConfig& own = consumer->config();
+    if (IsForFollower(own)) continue;
     if ((limits.inactive_threshold_ns > 0 &&
          own.inactive_threshold_ns > limits.inactive_threshold_ns) ||
         (limits.max_ack_pending > 0 && own.max_ack_pending > limits.max_ack_pending)) {
@@ -55,7 +56,7 @@ Consumer& ConsumerSet::Add(std::unique_ptr<Consumer> consumer) {
   // Two checkpoints may have one name, if the disk once refused to remove the first.
   const auto [place, is_new] = consumers_.try_emplace(consumer->name(), std::move(consumer));
   if (is_new) index_.Add(*place->second);
-  if (is_new && place->second->config().sourcing) ++sourcing_;
+  if (is_new && IsForFollower(place->second->config())) ++for_followers_;
   if (is_new && place->second->config().direct) ++direct_;
   return *place->second;
 }
@@ -152,7 +153,7 @@ ApiError ConsumerSet::Take(ConsumerConfig config, std::string_view action, bool 
 }
 
 ApiError ConsumerSet::Update(Consumer& known, const std::string& name, ConsumerConfig config) {
-  if (config_.retention == Retention::kWorkQueue && !config.sourcing &&
+  if (config_.retention == Retention::kWorkQueue && !IsForFollower(config) &&
       !IsPartition(name, config)) {
     if (config.AllFilters().empty()) return SecondUnfiltered();
     return {10100, "filtered consumer not unique on workqueue stream"};
@@ -215,15 +216,15 @@ bool ConsumerSet::HasRoom(const ConsumerConfig& config, const AccountLimits& lim
     const int64_t server_max = context_.settings.options.max_consumers;
     stream_max = server_max == 0 ? kDefaultMax : server_max;
   }
-  // Those of external mirrors and sources are counted apart: each attempt of theirs leaves one for
-  // a while.
-  const int64_t present = config.sourcing ? sourcing_ : std::ssize(consumers_) - sourcing_;
-  if (config.sourcing && present < kDefaultMax) return true;
+  // Those of mirrors and sources have a bound of their own.
+  const bool is_apart = IsForFollower(config);
+  const int64_t present = is_apart ? for_followers_ : std::ssize(consumers_) - for_followers_;
+  if (is_apart && present < kDefaultMax) return true;
   if (stream_max > 0 && present >= stream_max) return false;
   if (limits.max_consumers <= 0 || present < limits.max_consumers) return true;
   int64_t of_tier = 0;
   for (const auto& [name, other] : consumers_) {
-    of_tier += other->config().sourcing == config.sourcing && LimitsFor(other->config()) == &limits;
+    of_tier += IsForFollower(other->config()) == is_apart && LimitsFor(other->config()) == &limits;
   }
   return of_tier < limits.max_consumers;
 }
@@ -232,14 +233,15 @@ ApiError ConsumerSet::CheckNew(const ConsumerConfig& config) const {
   const AccountLimits* const limits = LimitsFor(config);
   if (limits == nullptr) return NoTier();
   if (!HasRoom(config, *limits)) return {10026, "maximum consumers limit reached"};
-  if (config_.retention != Retention::kWorkQueue || config.direct || config.sourcing) return {};
+  if (config_.retention != Retention::kWorkQueue || IsForFollower(config)) return {};
   if (config.ack_policy != AckPolicy::kExplicit && config.ack_policy != AckPolicy::kFlowControl) {
     return {10098, "workqueue stream requires explicit ack"};
   }
   if (config.deliver_policy != DeliverPolicy::kAll) {
     return {10101, "consumer must be deliver all on workqueue stream"};
   }
-  if (!consumers_.empty() && config.AllFilters().empty()) return SecondUnfiltered();
+  if (std::ssize(consumers_) > for_followers_ && config.AllFilters().empty())
+    return SecondUnfiltered();
   if (!IsPartition({}, config)) {
     return {10100, "filtered consumer not unique on workqueue stream"};
   }
@@ -253,7 +255,7 @@ bool ConsumerSet::IsPartition(std::string_view own_name, const ConsumerConfig& c
   return std::all_of(filters.begin(), filters.end(), [&](const std::string& filter) {
     return index_.ForEachOverlapping(filter, [&](const Consumer& other) {
       const std::vector<std::string>& taken = other.filter().filters();
-      return other.name() == own_name ||
+      return other.name() == own_name || IsForFollower(other.config()) ||
              (!other.filter().all() &&
               std::none_of(taken.begin(), taken.end(),
                            [&](const auto& its) { return subject::Overlap(filter, its); }));
@@ -277,10 +279,11 @@ void ConsumerSet::Erase(Consumer& consumer) {
   store::SubjectFilter filter = consumer.filter();
   const uint64_t first_needed = consumer.FirstNeeded();
   index_.Remove(consumer);
-  if (consumer.config().sourcing) --sourcing_;
+  const bool was_for_follower = IsForFollower(consumer.config());
+  if (was_for_follower) --for_followers_;
   if (consumer.config().direct) --direct_;
   consumers_.erase(consumers_.find(consumer.name()));
-  stream_.OnInterestLost(std::move(filter), first_needed);
+  stream_.OnInterestLost(std::move(filter), first_needed, was_for_follower);
   context_.followers_outdated = true;  // it may have been theirs
 }
 
@@ -294,7 +297,7 @@ void ConsumerSet::DeleteAll() {
     consumers_.erase(consumers_.begin());
     context_.steps += kDeleteSteps;
   }
-  sourcing_ = 0;
+  for_followers_ = 0;
 }
 
 }  // namespace martlet::jetstream

@@ -90,8 +90,8 @@ class ConsumerSet {
   const StreamConfig& config_;
   const StreamFiles* const files_;  // null: the stream is in memory
   ByName consumers_;
-  int64_t sourcing_ = 0;  // of these
-  size_t direct_ = 0;     // likewise
+  int64_t for_followers_ = 0;  // of these
+  size_t direct_ = 0;          // likewise
   ConsumerIndex index_;
   WorkList<Consumer> purged_;  // empty outside a purge
   uint64_t purges_ = 0;

@@ -21,8 +21,7 @@ void PushDelivery::Start(int64_t now_ns) {
 bool PushDelivery::CheckInterest() {
   const std::string& group = config_.deliver_group;
   // A client that only watches `>` must not use up the messages.
-  const Audience plain =
-      config_.direct || config_.sourcing ? Audience::kFollower : Audience::kExact;
+  const Audience plain = config_.may_feed_stream() ? Audience::kFollower : Audience::kExact;
   // A stored or restored consumer may have a subject that a new one is refused.
   const bool wanted =
       !subject::IsReservedDestination(config_.deliver_subject) &&

@@ -18,6 +18,7 @@ namespace {
 constexpr uint64_t kAskAgainMs = 1000;
 constexpr uint64_t kAfterGapMs = 100;
 constexpr uint64_t kCutOffMs = 3000;
+constexpr char kInvalidAnswer[] = "invalid consumer create response";
 
 }  // namespace
 
@@ -26,7 +27,8 @@ ExternalOrigin::ExternalOrigin(SourceFeed& feed, Stream& target)
       target_(target),
       context_(target.context()),
       source_(feed.source()),
-      account_(target.account_id()) {}
+      account_(target.account_id()),
+      api_(ApiPrefixOf(context_.settings, source_)) {}
 
 ExternalOrigin::~ExternalOrigin() { Watch({}); }
 
@@ -54,6 +56,7 @@ void ExternalOrigin::Detach() {
   timer_.Disarm();
   answers_.reset();
   deliveries_.reset();
+  is_attached_ = false;
   batches_.clear();
   taken_ = {};
   pending_ += std::exchange(queued_messages_, 0);
@@ -62,13 +65,13 @@ void ExternalOrigin::Detach() {
 
 void ExternalOrigin::Leave() {
   Detach();
-  if (CheckExternal(context_.settings, source_)) return;
+  if (source_.consumer || CheckExternal(context_.settings, source_)) return;
   DeleteConsumer();
 }
 
 void ExternalOrigin::DeleteConsumer() {
-  Send(source_.external.value_or(ExternalStream()).api_prefix + ".CONSUMER.DELETE." + source_.name +
-           "." + (consumer_.empty() ? feed_.consumer() : consumer_),
+  Send(api_ + ".CONSUMER.DELETE." + source_.name + "." +
+           (consumer_.empty() ? feed_.consumer() : consumer_),
        "$JSC.R." + context_.NewId(), {}, {});
 }
 
@@ -83,28 +86,42 @@ void ExternalOrigin::AskAnew(uint64_t delay_ms) {
 void ExternalOrigin::BeginRound() {
   // An imported or restored stream has not passed this check.
   if (ApiError error = CheckExternal(context_.settings, source_)) return Fail(std::move(error));
-  from_ = is_recreated_ ? Resumption() : feed_.Resume();
+  if (ApiError error = CheckNamedConsumer(source_, target_.config().mirror.has_value()))
+    return Fail(std::move(error));
+  from_ = is_recreated_ || source_.consumer ? Resumption() : feed_.Resume();
   requests_ = 0;
   reply_ = "$JSC.R." + context_.NewId();
   deliver_prefix_ =
       DeliverPrefixOf(source_, target_.config().mirror.has_value()) + context_.NewId();
   Listen(answers_, reply_, Handler::Bind<&ExternalOrigin::OnAnswer>(this));
+  if (source_.consumer && listens_first_) {
+    Listen(deliveries_, source_.consumer->deliver_subject,
+           Handler::Bind<&ExternalOrigin::OnDelivery>(this));
+  }
   Ask();
 }
 
 // Each request has its own deliver subject, so the consumers that are not used find no subscriber
 // and expire.
-void ExternalOrigin::Ask() {
-  if (is_cut_off_ && !CheckInterest()) return context_.timers.Arm(timer_, kCutOffMs);
+OriginRequest ExternalOrigin::NextRequest() {
+  ++requests_;
+  if (source_.consumer) return MakeResetRequest(api_, source_.name, source_.consumer->name);
   const std::string kind = target_.config().mirror ? "_nats.mirror." : "_nats.src.";
   ConsumerConfig config;
   config.sourcing = !is_old_;
   config.name = is_old_ ? feed_.consumer() + "_" + context_.NewId() : feed_.consumer();
-  config.deliver_subject = deliver_prefix_ + std::to_string(++requests_);
+  config.deliver_subject = deliver_prefix_ + std::to_string(requests_);
+  config.max_ack_pending = declines_ack_limit_ ? -1 : 0;
+  config.inactive_threshold_ns = inherits_threshold_ ? 0 : 10 * kSecondNs;
   config.metadata = {{kind + "stream", target_.name()}, {kind + "acc", context_.account_name}};
   const std::string& domain = context_.settings.options.domain;
   if (!domain.empty()) config.metadata[kind + "domain"] = domain;
-  const OriginRequest request = MakeConsumerRequest(source_, from_, std::move(config));
+  return MakeConsumerRequest(source_, from_, std::move(config));
+}
+
+void ExternalOrigin::Ask() {
+  if (is_cut_off_ && !CheckInterest()) return context_.timers.Arm(timer_, kCutOffMs);
+  const OriginRequest request = NextRequest();
   Watch(request.subject);
   if (!CheckInterest()) return context_.timers.Arm(timer_, kCutOffMs);
   // It would count against the origin's limit until it expires.
@@ -136,25 +153,37 @@ void ExternalOrigin::OnInterestChanged() {
 void ExternalOrigin::OnInterestTimer() {
   const bool was_cut_off = is_cut_off_;
   if (!CheckInterest() || !was_cut_off || !timer_.armed()) return;
-  silence_ms_ = kSilenceMs;
+  silence_ms_ = least_silence_ms_;
   Detach();
   BeginRound();
+}
+
+ApiError ExternalOrigin::CheckAnswer(const OriginAnswer& answer, std::string_view identity) const {
+  if (answer.error) return answer.error;
+  const bool is_ours = source_.consumer ? answer.consumer == source_.consumer->name
+                                        : answer.deliver_subject.starts_with(deliver_prefix_);
+  if (!is_ours || HasWhitespace(identity) || identity.size() > kNameBytesMax)
+    return SetupError(kInvalidAnswer);
+  if (!source_.consumer || answer.acks_by_flow) return {};
+  const std::string needs = " consumer requires flow control ack policy";
+  return target_.config().mirror ? ApiError{10214, "stream mirror" + needs}
+                                 : ApiError{10217, "stream source" + needs};
 }
 
 void ExternalOrigin::OnAnswer(const Incoming& message) {
   std::optional<OriginAnswer> answer = ReadConsumerAnswer(message.body);
   // A later request has moved a durable consumer to its own deliver subject.
-  if (deliveries_ && (!answer || answer->error || answer->consumer != consumer_)) return;
+  if (is_attached_ && (!answer || answer->error || answer->consumer != consumer_)) return;
   if (message.body.empty()) return;  // "no responders"
-  if (answer && answer->error) return OnRefusal(std::move(answer->error));
+  if (!answer) return OnRefusal(SetupError(kInvalidAnswer));
   const std::string_view identity = HeaderOf(message.headers, kIdentityHeader);
-  if (!answer || !answer->deliver_subject.starts_with(deliver_prefix_) || HasWhitespace(identity) ||
-      identity.size() > kNameBytesMax) {
-    return OnRefusal(SetupError("invalid consumer create response"));
-  }
+  if (ApiError error = CheckAnswer(*answer, identity)) return OnRefusal(std::move(error));
+  is_attached_ = true;
+  least_silence_ms_ = kSilenceMs * answer->heartbeat_ms / 1000;
+  silence_ms_ = std::max(silence_ms_, least_silence_ms_);
   is_old_ = !answer->is_sourcing;
   consumer_ = std::move(answer->consumer);
-  is_direct_ = answer->is_direct && consumer_ != feed_.consumer();
+  is_direct_ = !source_.consumer && answer->is_direct && consumer_ != feed_.consumer();
   delivered_ = 0;
   last_sequence_ = answer->passed;
   pending_ = answer->pending;
@@ -164,15 +193,40 @@ void ExternalOrigin::OnAnswer(const Incoming& message) {
   OnProgress(Progress::kAnswer);
   Hear();
   longest_gap_ms_ = 0;
-  Listen(deliveries_, answer->deliver_subject, Handler::Bind<&ExternalOrigin::OnDelivery>(this));
+  if (!source_.consumer || !deliveries_) {
+    // An import may have renamed the subject of a named consumer.
+    Listen(deliveries_,
+           source_.consumer ? source_.consumer->deliver_subject : answer->deliver_subject,
+           Handler::Bind<&ExternalOrigin::OnDelivery>(this));
+  }
   batches_.emplace_back().start = Start{from_.next, answer->passed, std::string(identity)};
   target_.sources().WantStore(feed_);
   context_.timers.Arm(timer_, silence_ms_);
 }
 
-void ExternalOrigin::OnRefusal(ApiError error) {
+bool ExternalOrigin::AdaptTo(const ApiError& refusal) {
   constexpr int kApiLevelError = 10185;
   constexpr int kJsonError = 10025;
+  constexpr int kAckLimitError = 10082;
+  constexpr int kThresholdError = 10153;
+  const auto adapts = [&](int number, bool& flag) {
+    return refusal.number == number && !std::exchange(flag, true);
+  };
+  if (adapts(kApiLevelError, is_old_) || adapts(kJsonError, is_old_) ||
+      adapts(kAckLimitError, declines_ack_limit_) || adapts(kThresholdError, inherits_threshold_)) {
+    return true;
+  }
+  is_old_ = declines_ack_limit_ = inherits_threshold_ = false;
+  return false;
+}
+
+void ExternalOrigin::OnRefusal(ApiError error) {
+  // A consumer that was named by mistake has other clients, and each reset disturbs them.
+  constexpr uint64_t kResetAgainMs = 10'000;
+  if (source_.consumer) {
+    Fail(std::move(error));
+    return AskAnew(kResetAgainMs);
+  }
   if (error.number == kOtherIdentityError && !is_recreated_) {
     is_recreated_ = true;
     context_.host.Report(base::LogLevel::kWarning, "JetStream source stream " +
@@ -181,11 +235,9 @@ void ExternalOrigin::OnRefusal(ApiError error) {
                                                        "' was recreated, resetting source state");
     return AskAnew(kAfterGapMs);
   }
-  const bool is_too_new =
-      !is_old_ && (error.number == kApiLevelError || error.number == kJsonError);
-  is_old_ = is_too_new;
-  if (!is_too_new) Fail(std::move(error));
-  AskAnew(is_too_new ? kAfterGapMs : kAskAgainMs);
+  if (AdaptTo(error)) return AskAnew(kAfterGapMs);
+  Fail(std::move(error));
+  AskAnew(kAskAgainMs);
 }
 
 void ExternalOrigin::OnTimer() {
@@ -193,9 +245,9 @@ void ExternalOrigin::OnTimer() {
   constexpr unsigned kRoundRequests = 30;
   constexpr uint64_t kSecondLookMs = 250;
   constexpr uint64_t kSilenceMaxMs = 30'000;
-  if (!deliveries_) {
+  if (!is_attached_) {
     if (answers_ && (is_cut_off_ || requests_ == kRequestsBeforeError)) {
-      Fail(SetupError("no answer from " + source_.external.value_or(ExternalStream()).api_prefix));
+      Fail(SetupError("no answer from " + (source_.consumer ? watched_ : api_)));
     }
     return answers_ && requests_ < kRoundRequests ? Ask() : BeginRound();
   }
@@ -203,18 +255,20 @@ void ExternalOrigin::OnTimer() {
   if (silent_ms < silence_ms_) {
     // A busy origin sends no heartbeat, which would show that the link is fast.
     const uint64_t gap_ms = std::max(silent_ms, std::exchange(longest_gap_ms_, 0));
-    silence_ms_ = std::clamp(gap_ms + gap_ms / 2, kSilenceMs, silence_ms_);
+    silence_ms_ = std::clamp(gap_ms + gap_ms / 2, least_silence_ms_, silence_ms_);
     return context_.timers.Arm(timer_, silence_ms_ - silent_ms);
   }
   // A turn runs its timers before its input, which may have waited for the disk.
   if (!std::exchange(is_silent_, true)) return context_.timers.Arm(timer_, kSecondLookMs);
-  if (delivered_ == 0 && silence_ms_ > kSilenceMs) {
+  if (delivered_ == 0 && silence_ms_ > least_silence_ms_) {
     Fail(SetupError("nothing arrives on " +
-                    DeliverPrefixOf(source_, target_.config().mirror.has_value()) + "*"),
+                    (source_.consumer
+                         ? source_.consumer->deliver_subject
+                         : DeliverPrefixOf(source_, target_.config().mirror.has_value()) + "*")),
          Progress::kDelivery);
   }
   // On a slow link one message may take that long.
-  silence_ms_ = std::min(2 * silence_ms_, kSilenceMaxMs);
+  silence_ms_ = std::min(2 * silence_ms_, std::max(kSilenceMaxMs, 2 * least_silence_ms_));
   Detach();
   BeginRound();
 }
@@ -239,16 +293,23 @@ ExternalOrigin::Batch& ExternalOrigin::OpenBatch() {
   return batches_.back();
 }
 
+// A named consumer with another subscriber does not wait for this one after its reset. But to
+// subscribe first is no rule either: the deliveries of a nats-server can overtake its answer.
+void ExternalOrigin::OnGap() {
+  if (delivered_ == 0) listens_first_ = !listens_first_;
+  AskAnew(kAfterGapMs);
+}
+
 void ExternalOrigin::OnDelivery(const Incoming& message) {
   constexpr size_t kBatchesMax = 8192;
+  if (!is_attached_) return;
   if (queued_bytes_ > kQueuedBytesMax || batches_.size() > kBatchesMax) return AskAnew(kAskAgainMs);
   const std::optional<DeliveryFacts> facts = ReadDeliveryFacts(message.reply);
   if (!facts) return OnStatus(message);
   if (facts->consumer != consumer_) return;
   Hear();
   OnProgress(Progress::kDelivery);
-  if (facts->delivery != delivered_ + 1 || facts->sequence <= last_sequence_)
-    return AskAnew(kAfterGapMs);
+  if (facts->delivery != delivered_ + 1 || facts->sequence <= last_sequence_) return OnGap();
   delivered_ = facts->delivery;
   last_sequence_ = facts->sequence;
   pending_ = facts->pending;
@@ -275,9 +336,9 @@ void ExternalOrigin::OnStatus(const Incoming& message) {
     return QueueFlow(message.reply);
   }
   if (!message.reply.empty()) return;
-  silence_ms_ = kSilenceMs;
+  silence_ms_ = least_silence_ms_;
   const auto last = base::ParseGoInt(HeaderOf(message.headers, "Nats-Last-Consumer"));
-  if (last && static_cast<uint64_t>(*last) != delivered_) return AskAnew(kAfterGapMs);
+  if (last && static_cast<uint64_t>(*last) != delivered_) return OnGap();
   const std::string_view stalled = HeaderOf(message.headers, "Nats-Consumer-Stalled");
   if (stalled.empty()) {
     stalls_ = 0;

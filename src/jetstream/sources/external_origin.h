@@ -1,4 +1,4 @@
-// Reads a stream of another account or domain through its API.
+// Reads a stream through its API: that of another account or domain, or with a named consumer.
 #pragma once
 
 #include <cstddef>
@@ -23,6 +23,8 @@ class Stream;
 ///
 ///   asking    repeats its request each second; the first answer counts
 ///   attached  takes deliveries; after a gap or two seconds of silence it asks anew
+///
+/// A consumer that the source names is the user's: it is reset instead of made, and never deleted.
 ///
 /// While nobody subscribes to the origin's API it sends nothing, and when somebody does again, it
 /// asks anew at once.
@@ -85,6 +87,11 @@ class ExternalOrigin {
   void DeleteConsumer();
   void BeginRound();
   void Ask();
+  OriginRequest NextRequest();
+  ApiError CheckAnswer(const OriginAnswer& answer, std::string_view identity) const;
+  /// Changes its next request so that the origin may accept it. False: it knows no way.
+  bool AdaptTo(const ApiError& refusal);
+  void OnGap();
   void OnAnswer(const Incoming& message);
   void OnRefusal(ApiError error);
   void OnDelivery(const Incoming& message);
@@ -110,6 +117,7 @@ class ExternalOrigin {
   Context& context_;
   const StreamSource& source_;
   const AccountId account_;
+  const std::string api_;
   std::string watched_;  // the subject of its last request; empty: there was none
 
   // Of a round of requests, which all ask for the same.
@@ -123,6 +131,7 @@ class ExternalOrigin {
   std::string consumer_;
   bool is_direct_ = false;  // and no later request makes one of that name
   std::optional<Inlet> deliveries_;
+  bool is_attached_ = false;
   uint64_t delivered_ = 0;
   uint64_t last_sequence_ = 0;
   std::string queued_flow_;    // the last that was asked for
@@ -135,10 +144,15 @@ class ExternalOrigin {
   uint64_t queued_messages_ = 0;
   uint64_t pending_ = 0;
 
-  bool is_recreated_ = false;  // the follower's position is about another stream
-  bool is_old_ = false;        // the origin does not know `sourcing`
-  bool is_silent_ = false;     // at the last look
-  bool is_cut_off_ = false;    // nobody took its requests at the last look
+  bool is_recreated_ = false;   // the follower's position is about another stream
+  bool is_old_ = false;         // the origin does not know `sourcing`
+  bool is_silent_ = false;      // at the last look
+  bool is_cut_off_ = false;     // nobody took its requests at the last look
+  bool listens_first_ = false;  // it subscribes to a named consumer before the reset
+  // A nats-server applies `consumer_limits` to this consumer too.
+  bool declines_ack_limit_ = false;
+  bool inherits_threshold_ = false;
+  uint64_t least_silence_ms_ = kSilenceMs;  // longer with a slower heartbeat
   uint64_t silence_ms_ = kSilenceMs;
   uint64_t longest_gap_ms_ = 0;  // between two messages, since the last look
   uint64_t heard_ms_ = 0;

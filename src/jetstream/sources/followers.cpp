@@ -42,7 +42,9 @@ ApiError Followers::Attach(const FetchRequest& request) {
   Stream* const origin = context_.stream;
   if (origin == nullptr || origin->config().retention == Retention::kLimits) return {};
   Consumer* consumer = origin->consumers().Find(request.consumer);
-  if (consumer == nullptr) {
+  // A stored one may have the threshold of `consumer_limits`, and would lose messages by it.
+  if (consumer == nullptr ||
+      (!consumer->config().is_push() && consumer->config().inactive_threshold_ns != 0)) {
     ConsumerConfig config;
     config.durable = request.consumer;
     config.ack_policy = AckPolicy::kExplicit;

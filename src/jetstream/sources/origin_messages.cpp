@@ -47,7 +47,6 @@ OriginRequest MakeConsumerRequest(const StreamSource& source, const Resumption& 
   config.ack_wait_ns = kSecondNs * 3600 * 22;
   config.max_deliver = 1;
   config.heartbeat_ns = kSecondNs;
-  config.inactive_threshold_ns = 10 * kSecondNs;
   config.flow_control = config.direct = true;
   config.deliver_policy = DeliverPolicy::kAll;
   config.start_sequence = from.next != 0 ? from.next : source.start_sequence;
@@ -78,6 +77,14 @@ OriginRequest MakeConsumerRequest(const StreamSource& source, const Resumption& 
   return request;
 }
 
+OriginRequest MakeResetRequest(const std::string& api, const std::string& stream,
+                               const std::string& consumer) {
+  OriginRequest request;
+  request.subject = api + ".CONSUMER.RESET." + stream + "." + consumer;
+  AddHeader(request.headers, kIdentityHeader, "?");  // any value asks for it
+  return request;
+}
+
 std::optional<OriginAnswer> ReadConsumerAnswer(std::string_view body) {
   OriginAnswer answer;
   bool is_sound = true;
@@ -97,13 +104,20 @@ std::optional<OriginAnswer> ReadConsumerAnswer(std::string_view body) {
         if (name == "deliver_subject") answer.deliver_subject = value.text;
         if (name == "direct") answer.is_direct = value.boolean;
         if (name == "sourcing") answer.is_sourcing = value.boolean;
+        if (name == "ack_policy") answer.acks_by_flow = value.text == "flow_control";
+        if (name == "idle_heartbeat") {
+          answer.heartbeat_ms = static_cast<uint64_t>(
+              std::clamp<int64_t>(value.AsInt().value_or(0) / kMillisecondNs, 1000, 60'000));
+        }
       } else if (outer == "delivered" && name == "stream_seq") {
         if (!ReadOriginNumber(value.text, answer.passed)) is_sound = false;
       }
     });
   });
   if (!read.ok() || !is_sound) return std::nullopt;
-  if (!answer.error && (!IsAssetName(answer.consumer) || !IsPublishSubject(answer.deliver_subject)))
+  const bool is_pull = answer.deliver_subject.empty();
+  if (!answer.error &&
+      (!IsAssetName(answer.consumer) || (!is_pull && !IsPublishSubject(answer.deliver_subject))))
     return std::nullopt;
   return answer;
 }

@@ -29,10 +29,14 @@ struct OriginRequest {
   std::string headers;
   std::string body;
 };
-/// Asks for a push consumer. `config` has its name, deliver subject, metadata and `sourcing`.
-/// REQUIRES: `source.external`. Source: reference setupMirrorConsumer, trySetupSourceConsumer.
+/// Asks for a push consumer. `config` has its name, deliver subject, metadata, limits and
+/// `sourcing`. REQUIRES: `source.external`. Source: reference setupMirrorConsumer,
+/// trySetupSourceConsumer.
 OriginRequest MakeConsumerRequest(const StreamSource& source, const Resumption& from,
                                   ConsumerConfig config);
+/// Asks a consumer that the user has made to begin again after its last acknowledged message.
+OriginRequest MakeResetRequest(const std::string& api, const std::string& stream,
+                               const std::string& consumer);
 
 struct OriginAnswer {
   ApiError error;
@@ -42,6 +46,8 @@ struct OriginAnswer {
   bool is_direct = false;    // it holds no messages back, so nothing is lost with it
   uint64_t passed = 0;       // it begins behind this message
   uint64_t pending = 0;
+  bool acks_by_flow = false;
+  uint64_t heartbeat_ms = 1000;  // from a second to a minute
 };
 /// Returns nothing if it is no answer to such a request. The text is not trusted.
 std::optional<OriginAnswer> ReadConsumerAnswer(std::string_view body);

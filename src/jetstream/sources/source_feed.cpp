@@ -55,7 +55,7 @@ SourceFeed::SourceFeed(Stream& target, const StreamSource& source, std::string c
     if (mapping.destination.empty()) continue;  // only a filter
     transform.emplace(mapping.source.empty() ? ">" : mapping.source, mapping.destination);
   }
-  if (IsExternal(context_.settings, source_))
+  if (source_.consumer || IsExternal(context_.settings, source_))
     external_ = std::make_unique<ExternalOrigin>(*this, target);
 }
 

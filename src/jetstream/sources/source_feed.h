@@ -36,7 +36,8 @@ enum class Copied : uint8_t {
 /// Fetches messages from another stream of the account, the origin, and stores them in its own
 /// stream. The origin may be on any shard: see Followers. The next request goes out when the last
 /// reply is committed, and so acknowledges it. After an error it waits for two seconds. An
-/// origin in another account or domain is read by an ExternalOrigin instead.
+/// origin in another account or domain, or one with a consumer of the user's, is read by an
+/// ExternalOrigin instead.
 ///
 /// Ownership:  its stream's.
 /// Thread:     that of the engine.
@@ -57,6 +58,8 @@ class SourceFeed {
   uint64_t lag() const {
     return (external_ != nullptr ? external_->lag() : lag_.messages) + reply_.messages;
   }
+  /// Whether an external origin has ever answered it.
+  bool has_reached_origin() const { return external_ != nullptr && external_->heard_ns() != 0; }
   /// Its place in a list of StreamSources.
   WorkList<SourceFeed>::Entry& entry() { return entry_; }
 
@@ -116,7 +119,7 @@ class SourceFeed {
   WorkList<SourceFeed>::Entry entry_{*this};
   int64_t heard_ns_ = 0;
   ApiError error_;
-  std::unique_ptr<ExternalOrigin> external_;  // null: the origin is a stream of this account
+  std::unique_ptr<ExternalOrigin> external_;  // null: it fetches from Followers
   Timer retry_timer_ = Timer::Bind<&SourceFeed::OnRetry>(this);
 };
 

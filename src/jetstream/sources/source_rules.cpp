@@ -63,9 +63,11 @@ ApiError CheckFilters(const StreamSource& source, const SourceFaults& faults) {
       return {faults.transform, std::string(what).append(" transform: ").append(wrong)};
     for (size_t other = 0; other < source.transforms.size(); ++other) {
       const std::string& its = source.transforms[other].source;
-      // A message must not be wanted twice.
-      if (other != i && subject::Overlap(mapping.source.empty() ? ">" : mapping.source,
-                                         its.empty() ? ">" : its)) {
+      const std::string one = mapping.source.empty() ? ">" : mapping.source;
+      const std::string two = its.empty() ? ">" : its;
+      // Those of a source may share some subjects; the first transform that matches counts.
+      if (other != i &&
+          (&faults == &kMirrorFaults ? subject::Overlap(one, two) : subject::Covers(one, two))) {
         return {faults.overlap, &faults == &kMirrorFaults ? "mirror subject filters can not overlap"
                                                           : "source filters can not overlap"};
       }
@@ -88,6 +90,7 @@ ApiError CheckMirror(const Settings& settings, const FindConfig& find, bool peda
                      StreamConfig& config) {
   if (ApiError error = CheckMirrorOptions(config)) return error;
   const StreamSource& mirror = *config.mirror;
+  if (ApiError error = CheckNamedConsumer(mirror, true)) return error;
   if (ApiError error = CheckFilters(mirror, kMirrorFaults)) return error;
   if (!IsAssetName(mirror.name)) return {10142, "mirrored stream name is invalid"};
   if (ApiError error = CheckExternal(settings, mirror)) return error;
@@ -110,12 +113,20 @@ ApiError CheckEachSource(const Settings& settings, const FindConfig& find,
     return {10187, "stream source can not also schedule messages"};
   }
   std::set<std::string> keys;
+  std::set<std::string> consumers;
   for (const StreamSource& source : config.sources) {
     if (!IsAssetName(source.name)) return {10141, "sourced stream name is invalid"};
     if (!keys.insert(PositionKey(settings, source)).second) {
       return {10140, "duplicate source configuration detected"};
     }
     if (ApiError error = CheckFilters(source, kSourceFaults)) return error;
+    if (ApiError error = CheckNamedConsumer(source, false)) return error;
+    if (source.consumer && !consumers
+                                .insert(ApiPrefixOf(settings, source) + " " + source.name + " " +
+                                        source.consumer->name)
+                                .second) {
+      return {10216, "duplicate stream source consumer detected"};
+    }
     if (ApiError error = CheckExternal(settings, source)) return error;
     const StreamConfig* const origin = IsExternal(settings, source) ? nullptr : find(source.name);
     if (origin != nullptr && config.max_message_bytes > 0 && origin->max_message_bytes > 0 &&
@@ -180,10 +191,25 @@ bool IsExternal(const Settings& settings, const StreamSource& source) {
          (domain.empty() || source.external->api_prefix != "$JS." + domain + ".API");
 }
 
-ApiError CheckExternal(const Settings& settings, const StreamSource& source) {
-  if (source.consumer) {
-    return InvalidStream("consumers for mirrors and sources are not supported yet");
+std::string ApiPrefixOf(const Settings& settings, const StreamSource& source) {
+  return source.external && IsExternal(settings, source) ? source.external->api_prefix
+                                                         : std::string(kApiPrefix);
+}
+
+// The consumer decides where the copy begins and what it has.
+ApiError CheckNamedConsumer(const StreamSource& source, bool is_mirror) {
+  if (!source.consumer) return {};
+  const auto& [name, deliver] = *source.consumer;
+  if (IsAssetName(name) && name.size() <= kNameBytesMax && IsPublishSubject(deliver) &&
+      !subject::IsReservedDestination(deliver) && source.start_sequence == 0 &&
+      source.start_time.empty() && source.filter.empty()) {
+    return {};
   }
+  return is_mirror ? ApiError{10213, "stream mirror consumer config is invalid"}
+                   : ApiError{10215, "stream source consumer config is invalid"};
+}
+
+ApiError CheckExternal(const Settings& settings, const StreamSource& source) {
   if (!source.external || !IsExternal(settings, source)) return {};
   const std::string& deliver = source.external->deliver_prefix;
   if (!deliver.empty() && !IsPublishSubject(deliver)) {
@@ -215,9 +241,10 @@ std::string DeliverPrefixOf(const StreamSource& source, bool is_mirror) {
 }
 
 std::string PositionKey(const Settings& settings, const StreamSource& source) {
-  if (!source.external || !IsExternal(settings, source)) return source.Key();
-  return source.Key().insert(source.name.size(),
-                             ":" + auth::ShortHash(source.external->api_prefix));
+  std::string hashes;
+  if (IsExternal(settings, source)) hashes = ":" + auth::ShortHash(ApiPrefixOf(settings, source));
+  if (source.consumer) hashes += ":C=" + auth::ShortHash(source.consumer->name);
+  return source.Key().insert(source.name.size(), hashes);
 }
 
 ApiError CheckSources(const Settings& settings, const FindConfig& find, bool pedantic,

@@ -16,11 +16,16 @@ ApiError CheckSources(const Settings& settings, const FindConfig& find, bool ped
 
 /// Whether the origin is read through an API, and not as a stream of this account and domain.
 bool IsExternal(const Settings& settings, const StreamSource& source);
-/// The first fault in `external` and `consumer`.
+/// The prefix of the API that has the origin.
+std::string ApiPrefixOf(const Settings& settings, const StreamSource& source);
+/// The first fault in `consumer`.
+ApiError CheckNamedConsumer(const StreamSource& source, bool is_mirror);
+/// The first fault in `external`.
 ApiError CheckExternal(const Settings& settings, const StreamSource& source);
 /// How the deliver subjects for an external origin begin, up to their last token.
 std::string DeliverPrefixOf(const StreamSource& source, bool is_mirror);
-/// StreamSource::Key(); for an external origin with a hash of its API, as in the reference.
+/// StreamSource::Key(), with hashes of an external API and of a named consumer, as in the
+/// reference.
 std::string PositionKey(const Settings& settings, const StreamSource& source);
 
 }  // namespace martlet::jetstream

@@ -78,6 +78,29 @@ std::string StreamSources::Recover() {
 
 void StreamSources::Start() {
   new_.Drain([](SourceFeed& feed) { feed.Fetch(); });
+  OfferOriginGets();
+}
+
+void StreamSources::OfferOriginGets() {
+  if (!config_.mirror_direct || !config_.mirror || !AnswersForOrigin(*config_.mirror)) {
+    origin_gets_.reset();
+  } else if (origin_gets_ == nullptr) {
+    origin_gets_ =
+        std::make_unique<DirectGet>(context_, stream_.account_id(), config_.mirror->name);
+  }
+}
+
+bool StreamSources::AnswersForOrigin(const StreamSource& origin) {
+  if (feeds_.empty() || !IsExternal(context_.settings, origin)) return false;
+  const SourceFeed& feed = *feeds_.front();
+  has_caught_up_ |= feed.has_reached_origin() && feed.lag() == 0;
+  // After a start without its link, what it has is the best there is.
+  if (!has_caught_up_ && (feed.has_reached_origin() || log_.state().last_sequence == 0))
+    return false;
+  // A stream that has the name here answers for itself.
+  if (origin.name == config_.name) return !config_.allow_direct;
+  const Account& account = stream_.account();
+  return account.listing().Find(origin.name).config == nullptr && !account.CheckOnline(origin.name);
 }
 
 void StreamSources::Stop(bool for_good) {

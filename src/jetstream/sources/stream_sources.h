@@ -9,6 +9,7 @@
 
 #include <absl/container/flat_hash_map.h>
 
+#include "jetstream/api/direct_get.h"
 #include "jetstream/api_error.h"
 #include "jetstream/context.h"
 #include "jetstream/sources/source_feed.h"
@@ -45,6 +46,9 @@ class StreamSources {
   /// The stream is closed, or with `for_good` deleted.
   void Stop(bool for_good);
 
+  /// Begins or ends to answer the direct gets for an external origin, for `mirror_direct`.
+  void OfferOriginGets();
+
   void OnFetched(FetchReply reply);
   /// In each turn, before the commit and after it.
   void StoreFetched();
@@ -62,6 +66,7 @@ class StreamSources {
   void WriteInfo(json::Writer& json) const;
 
  private:
+  bool AnswersForOrigin(const StreamSource& origin);
   void Leave(std::vector<std::unique_ptr<SourceFeed>> feeds);
 
   Stream& stream_;
@@ -76,6 +81,8 @@ class StreamSources {
   absl::flat_hash_map<uint64_t, SourceFeed*> by_id_;
   std::vector<std::unique_ptr<SourceFeed>> feeds_;  // one for a mirror, or one for each source
   bool is_mirror_ = false;                          // what they are for
+  bool has_caught_up_ = false;                      // the mirror, at any time
+  std::unique_ptr<DirectGet> origin_gets_;
 };
 
 }  // namespace martlet::jetstream

@@ -57,6 +57,8 @@ ApiError PublishChecks::CheckExpected(std::string_view headers, std::string_view
   const auto wrong = [](uint64_t last) {
     return ApiError{10071, "wrong last sequence: " + std::to_string(last)};
   };
+  // Nothing can be expected of what the same batch changes.
+  const auto too_late = [] { return ApiError{10164, "wrong last sequence"}; };
   // What is no number never matches.
   const auto differs = [](std::string_view text, uint64_t last) {
     const auto number = base::ParseGoInt(text);
@@ -65,16 +67,17 @@ ApiError PublishChecks::CheckExpected(std::string_view headers, std::string_view
   const std::string_view of_subject = HeaderOf(headers, "Nats-Expected-Last-Subject-Sequence");
   const std::string_view other = HeaderOf(headers, "Nats-Expected-Last-Subject-Sequence-Subject");
   if (!of_subject.empty()) {
-    const uint64_t last = LastOf(other.empty() ? subject : other);
+    const std::string_view checked = other.empty() ? subject : other;
+    if (IsLaterInBatch(checked)) return too_late();
+    const uint64_t last = log_.Last(checked);
     if (differs(of_subject, last)) return wrong(last);
   } else if (!other.empty()) {
     return {10193, "missing sequence for expected last sequence per subject"};
   }
   const std::string_view expected = HeaderOf(headers, "Nats-Expected-Last-Sequence");
-  const uint64_t last = LastSequence();
-  const bool is_late =
-      trial_ != nullptr && trial_->messages > 0;  // only the first of a batch can expect one
-  return !expected.empty() && (is_late || differs(expected, last)) ? wrong(last) : ApiError();
+  if (expected.empty()) return {};
+  if (differs(expected, LastSequence())) return wrong(LastSequence());
+  return IsLaterInBatch() ? too_late() : ApiError();
 }
 
 ApiError PublishChecks::CheckSchedule(std::string_view headers, std::string_view subject,
@@ -121,12 +124,17 @@ ApiError PublishChecks::CheckScheduler(std::string_view headers, std::string_vie
   return HeaderOf(last.headers, "Nats-Schedule").empty() ? invalid : ApiError();
 }
 
-ApiError PublishChecks::CheckRollup(std::string_view value, Rollup& rollup) const {
+ApiError PublishChecks::CheckRollup(std::string_view value, std::string_view subject,
+                                    Rollup& rollup) const {
   if (value.empty()) return {};
   if (!config_.allow_rollup || config_.deny_purge) return {10111, "rollup not permitted", 500};
   rollup = base::EqualNoCase(value, "sub")   ? Rollup::kSubject
            : base::EqualNoCase(value, "all") ? Rollup::kAll
                                              : Rollup::kNone;
+  // It would remove a part of its own batch.
+  if (rollup == Rollup::kAll && IsLaterInBatch()) return {10111, "batch rollup all invalid", 500};
+  if (rollup == Rollup::kSubject && IsLaterInBatch(subject))
+    return {10111, "batch rollup sub invalid", 500};
   if (rollup != Rollup::kNone) return {};
   std::string lower(value);
   for (char& c : lower) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c;
@@ -143,7 +151,7 @@ ApiError PublishChecks::CheckRoom(std::string_view subject, std::string_view hea
   uint64_t bytes = log_.state().bytes;
   if (trial_ != nullptr) {
     const auto staged = trial_->subjects.find(subject);
-    if (staged != trial_->subjects.end()) of_subject += staged->second.messages;
+    if (staged != trial_->subjects.end()) of_subject += staged->second;
     messages += trial_->messages;
     bytes += trial_->bytes;
   }
@@ -173,14 +181,6 @@ bool PublishChecks::Takes(std::string_view subject) const {
 
 uint64_t PublishChecks::LastSequence() const {
   return log_.state().last_sequence + (trial_ != nullptr ? trial_->messages : 0);
-}
-
-uint64_t PublishChecks::LastOf(std::string_view subject) const {
-  if (trial_ != nullptr) {
-    const auto staged = trial_->subjects.find(subject);
-    if (staged != trial_->subjects.end()) return staged->second.last;
-  }
-  return log_.Last(subject);
 }
 
 }  // namespace martlet::jetstream

@@ -16,13 +16,9 @@ namespace martlet::jetstream {
 
 /// The part of a batch that would be stored already, while the rest is checked.
 struct BatchTrial {
-  struct OfSubject {
-    uint64_t messages = 0;
-    uint64_t last = 0;
-  };
   uint64_t messages = 0;
   uint64_t bytes = 0;
-  std::map<std::string, OfSubject, std::less<>> subjects;
+  std::map<std::string, uint64_t, std::less<>> subjects;  // the messages of each
   std::set<std::string, std::less<>> ids;
 };
 
@@ -44,7 +40,7 @@ class PublishChecks {
   ApiError CheckHeaders(std::string_view headers, std::string_view subject, std::string_view body,
                         int64_t now_ns) const;
   /// Reads the value of `Nats-Rollup` into `rollup`, unless it is empty.
-  ApiError CheckRollup(std::string_view value, Rollup& rollup) const;
+  ApiError CheckRollup(std::string_view value, std::string_view subject, Rollup& rollup) const;
   /// The stream's own limits on messages and bytes.
   ApiError CheckRoom(std::string_view subject, std::string_view headers, std::string_view body,
                      bool rollup) const;
@@ -56,7 +52,11 @@ class PublishChecks {
   ApiError CheckScheduler(std::string_view headers, std::string_view subject) const;
   bool Takes(std::string_view subject) const;
   uint64_t LastSequence() const;
-  uint64_t LastOf(std::string_view subject) const;
+  /// Whether the batch has an earlier message: any, or one on this subject.
+  bool IsLaterInBatch() const { return trial_ != nullptr && trial_->messages > 0; }
+  bool IsLaterInBatch(std::string_view subject) const {
+    return trial_ != nullptr && trial_->subjects.contains(subject);
+  }
 
   const StreamConfig& config_;
   const store::MessageLog& log_;

@@ -75,6 +75,7 @@ void Stream::OfferDirectGet() {
 void Stream::Update(StreamConfig config) {
   const Retention before = config_.retention;
   const int64_t history = config_.max_messages_per_subject;
+  const bool allowed_ttls = config_.allow_message_ttl;
   // An update that was not answered is repeated.
   const bool is_promoted =
       !config.mirror && (config_.mirror || config_.metadata.contains(kLastSequenceKey));
@@ -82,7 +83,9 @@ void Stream::Update(StreamConfig config) {
   Configure();
   if (is_promoted) SkipTo(LastSequenceOfOrigin(config_), log_.state().last_time_ns);
   retention_.EnforceAllLimits(history != config_.max_messages_per_subject);
+  if (config_.allow_message_ttl && !allowed_ttls) expiry_.RecallTtls();
   expiry_.Arm();
+  expiry_.RemoveDue();
   if (config_.retention != before) OnInterestLost({}, 1);
 }
 
@@ -90,6 +93,11 @@ void Stream::OnDeleted() {
   consumers_.DeleteAll();
   jobs_.Cancel();
   sources_.Stop(true);
+}
+
+bool Stream::BeginTurn() {
+  sources_.OfferOriginGets();
+  return expiry_.BeginTurn();
 }
 
 void Stream::ContinueWork() {
@@ -100,6 +108,7 @@ void Stream::ContinueWork() {
 
 void Stream::EndTurn() {
   sources_.Fetch();
+  sources_.OfferOriginGets();
   ReportUsage();
   if (context_.wants_first_time) (void)log_.FirstTime();
   storage_.EndTurn();
@@ -132,8 +141,10 @@ std::string Stream::TakeOver(const std::vector<ConsumerRecord>& consumers) {
   retention_.EnforceAllLimits(true);
   if (config_.retention != Retention::kLimits) retention_.DropUnneeded({}, 1);
   jobs_.Finish();
-  ReportUsage();
   expiry_.Arm();
+  // A replica goes on in its next turns, because each is one entry of its group's log.
+  while (!expiry_.RemoveDue() && context_.replica == nullptr) base::Fiber::Yield();
+  ReportUsage();
   (void)log_.FirstTime();  // for lists, which cannot wait for a read
   storage_.OnLoaded();
   return {};
@@ -249,8 +260,10 @@ bool Stream::PurgeAll() {
 
 void Stream::EndPurge() { consumers_.OnPurged(log_.state().first_sequence); }
 
-void Stream::OnInterestLost(store::SubjectFilter filter, uint64_t from) {
-  if (config_.retention == Retention::kInterest) retention_.DropUnneeded(std::move(filter), from);
+void Stream::OnInterestLost(store::SubjectFilter filter, uint64_t from, bool of_follower) {
+  if (config_.retention == Retention::kInterest ||
+      (config_.retention == Retention::kWorkQueue && of_follower))
+    retention_.DropUnneeded(std::move(filter), from);
 }
 
 void Stream::ReportUsage() {

@@ -66,6 +66,7 @@ class Stream {
   const StreamStorage& storage() const { return storage_; }
   StreamIntake& intake() { return intake_; }
   StreamJobs& jobs() { return jobs_; }
+  StreamExpiry& expiry() { return expiry_; }
   ConsumerSet& consumers() { return consumers_; }
   const ConsumerSet& consumers() const { return consumers_; }
   StreamSources& sources() { return sources_; }
@@ -87,6 +88,8 @@ class Stream {
   /// Its files have gone: ends its consumers, jobs and sources.
   void OnDeleted();
 
+  /// Before the input of a turn. False: input and deliveries must wait for a later one.
+  bool BeginTurn();
   /// In each turn: before its commit, and at its end.
   void ContinueWork();
   void EndTurn();
@@ -145,7 +148,8 @@ class Stream {
   /// The consumer needs the message no longer.
   void OnAcknowledged(uint64_t sequence) { retention_.OnAcknowledged(sequence); }
   /// A consumer no longer wants these messages: an interest stream drops those that nobody needs.
-  void OnInterestLost(store::SubjectFilter filter, uint64_t from);
+  /// If it was that of a follower, a work queue drops those that its workers have acknowledged.
+  void OnInterestLost(store::SubjectFilter filter, uint64_t from, bool of_follower = false);
 
  private:
   friend class StreamMemory;
@@ -177,7 +181,7 @@ class Stream {
   std::unique_ptr<DirectGet> direct_get_;
   StreamSources sources_{*this, writer_};
   StreamScheduler scheduler_{*this, writer_};
-  StreamExpiry expiry_{*this};
+  StreamExpiry expiry_{*this, writer_};
 };
 
 }  // namespace martlet::jetstream

@@ -179,6 +179,9 @@ ApiError CheckSubjects(StreamConfig& config) {
     if (subject == ">" && !config.no_ack) {
       return InvalidStream("capturing all subjects requires no-ack to be true");
     }
+    if (subject == ">" && config.replicas != 1) {
+      return InvalidStream("capturing all subjects requires replicas of 1");
+    }
     if (ApiError error = CheckReserved(config, subject)) return error;
     for (size_t other = i + 1; other < subjects.size(); ++other) {
       if (!subject::Overlap(subject, subjects[other])) continue;
@@ -203,6 +206,13 @@ ApiError CheckMappings(bool pedantic, StreamConfig& config) {
   if (republish.source.empty()) {
     if (pedantic) return Pedantic("republish source can not be empty");
     republish.source = ">";
+  }
+  // If the transform renames every message, "all as they are" means its destination.
+  if (republish.source == ">" && republish.destination == ">" && config.transform &&
+      !config.transform->destination.empty() && config.subjects.size() == 1 &&
+      config.subjects[0] == config.transform->source) {
+    if (pedantic) return Pedantic("implicit republish based on subject transform");
+    republish.source = republish.destination = config.transform->destination;
   }
   const bool cycle = std::any_of(
       config.subjects.begin(), config.subjects.end(),

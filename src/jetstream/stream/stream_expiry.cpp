@@ -1,18 +1,27 @@
 #include "jetstream/stream/stream_expiry.h"
 
 #include <algorithm>
-#include <chrono>
 #include <string>
+#include <utility>
 
-#include "base/go_text.h"
 #include "jetstream/headers.h"
 #include "jetstream/stream/stream.h"
 #include "store/subject_filter.h"
 
 namespace martlet::jetstream {
+namespace {
 
-StreamExpiry::StreamExpiry(Stream& stream)
-    : stream_(stream), context_(stream.context()), config_(stream.config()), log_(stream.log()) {}
+// Messages that expire close together share a commit.
+constexpr int64_t kSoonestNs = 50 * kMillisecondNs;
+
+}  // namespace
+
+StreamExpiry::StreamExpiry(Stream& stream, StreamWriter& writer)
+    : stream_(stream),
+      writer_(writer),
+      context_(stream.context()),
+      config_(stream.config()),
+      log_(stream.log()) {}
 
 void StreamExpiry::Add(uint64_t sequence, int64_t time_ns, int64_t ttl_seconds) {
   ageless_below_ = std::min(ageless_below_, sequence);  // a mirror may be cut back
@@ -43,25 +52,77 @@ void StreamExpiry::Arm() {
   }
 }
 
+void StreamExpiry::RecallTtls() {
+  const store::SubjectFilter all;
+  store::StoredMessage message;
+  Slice slice(context_);
+  for (uint64_t at = log_.Next(all, log_.state().first_sequence); at != 0;
+       at = log_.Next(all, at + 1)) {
+    slice.YieldIfUsed();
+    ++context_.steps;
+    if (!log_.HasHeaders(at) || !stream_.Read(at, message)) continue;
+    Add(at, message.time_ns, ReadTtl(HeaderOf(message.headers, "Nats-TTL")).value_or(0));
+  }
+}
+
 void StreamExpiry::WakeBy(int64_t due_ns) {
+  next_ns_ = std::min(next_ns_, due_ns);
   if (due_ns == kNever || (timer_.armed() && due_ns_ <= due_ns)) return;
-  // Messages that expire close together share a commit.
-  constexpr int64_t kSoonestNs = 50 * kMillisecondNs;
   due_ns = std::max(due_ns, context_.now() + kSoonestNs);
   if (timer_.armed() && due_ns_ <= due_ns) return;
   due_ns_ = due_ns;
   context_.ArmAt(timer_, due_ns);
 }
 
-void StreamExpiry::OnTimer() {
+bool StreamExpiry::BeginTurn() {
+  turn_ns_ = context_.now();
+  // Timers do not notice a clock that jumps ahead.
+  if (is_wanted_ || is_behind_ || next_ns_ < turn_ns_ - 2 * kSoonestNs) RemoveSlice();
+  return !is_behind_;
+}
+
+// With a failed disk, a removal would turn the answer to a read into an error.
+bool StreamExpiry::RemoveDue() {
+  if (next_ns_ > context_.now() || context_.engine.is_held || stream_.storage().failed())
+    return true;
+  RemoveSlice();
+  return !is_behind_;
+}
+
+bool StreamExpiry::CheckExpired(const store::StoredMessage& message) {
+  const auto own = times_.find(message.sequence);
+  const bool has_expired = (own != times_.end() && own->second <= turn_ns_) ||
+                           (config_.max_age_ns > 0 && message.sequence >= ageless_below_ &&
+                            After(message.time_ns, config_.max_age_ns) <= turn_ns_);
+  is_wanted_ |= has_expired;
+  return has_expired;
+}
+
+void StreamExpiry::RemoveSlice() {
+  is_wanted_ = false;
+  next_ns_ = kNever;
   const int64_t now = context_.now();
   const int64_t by_age = ExpireByAge(now);
   const int64_t due = std::min(by_age, ExpireByTtl(now));
-  if (due > now) {
+  next_ns_ = std::min(next_ns_, due);
+  is_behind_ = due <= now;
+  if (!is_behind_) {
     WakeBy(due);
   } else {
     context_.ArmAt(timer_, due_ns_ = now);
   }
+}
+
+// Clients wait for a backlog, so it should not take as long as reading it. Times in an imported
+// stream may go backwards, which is why both ends are compared.
+uint64_t StreamExpiry::ExpiredUpTo(uint64_t sequence, int64_t time_ns, int64_t now_ns) {
+  const uint64_t end = log_.Next(store::SubjectFilter(),
+                                 std::min(sequence + kSliceSteps, log_.state().last_sequence));
+  store::StoredMessage message;
+  return stream_.Read(end, message) && message.time_ns >= time_ns &&
+                 After(message.time_ns, config_.max_age_ns) <= now_ns
+             ? end
+             : 0;
 }
 
 int64_t StreamExpiry::ExpireByAge(int64_t now_ns) {
@@ -69,16 +130,24 @@ int64_t StreamExpiry::ExpireByAge(int64_t now_ns) {
   const store::SubjectFilter all;
   const Slice slice(context_);
   store::StoredMessage message;
+  const bool may_have_ttls =
+      config_.allow_message_ttl || config_.mirror || !config_.sources.empty();
+  bool looks_ahead = is_behind_ && config_.marker_ttl_ns == 0;
+  uint64_t expired_up_to = 0;
   for (uint64_t at = log_.Next(all, std::max(log_.state().first_sequence, ageless_below_)); at != 0;
        at = log_.Next(all, at + 1)) {
     ageless_below_ = at;
     if (!slice.has_room()) return now_ns;
-    if (stream_.Read(at, message)) {
+    if (at <= expired_up_to && (!may_have_ttls || !log_.HasHeaders(at))) {
+      stream_.Remove(at);
+    } else if (stream_.Read(at, message)) {
       context_.steps += StepsFor(message.body.size());
       const int64_t due = After(message.time_ns, config_.max_age_ns);
       if (due > now_ns) return due;
       if (ReadTtl(HeaderOf(message.headers, "Nats-TTL")) == kNeverExpires) continue;
       Expire(at);
+      if (std::exchange(looks_ahead, false))
+        expired_up_to = ExpiredUpTo(at, message.time_ns, now_ns);
     }
     if (log_.Has(at)) return now_ns + kReadRetryNs;
   }
@@ -107,14 +176,7 @@ void StreamExpiry::Expire(uint64_t sequence) {
                              HeaderOf(message.headers, "Nats-Marker-Reason").empty() &&
                              HeaderOf(message.headers, "KV-Operation") != "PURGE";
   stream_.Remove(sequence);
-  if (!leaves_marker) return;
-  std::string headers;
-  const int64_t seconds = config_.marker_ttl_ns / kSecondNs;
-  AddHeader(headers, "Nats-Marker-Reason", "MaxAge");
-  AddHeader(headers, "Nats-TTL", base::GoDuration(std::chrono::seconds(seconds)));
-  AddHeader(headers, "Nats-Rollup", "sub");
-  stream_.Append(subject, headers, {}, std::max(context_.now(), log_.state().last_time_ns),
-                 seconds);
+  if (leaves_marker) writer_.StoreMarker(subject, sequence);
 }
 
 }  // namespace martlet::jetstream

@@ -1,6 +1,7 @@
 #include "jetstream/stream/stream_writer.h"
 
 #include <algorithm>
+#include <chrono>
 #include <cstddef>
 #include <limits>
 #include <utility>
@@ -36,8 +37,8 @@ void StreamWriter::Configure() {
   }
   duplicates_.set_window(config_.duplicate_window_ns);
   const bool lacks_origin =
-      config_.mirror && (IsExternal(context_.settings, *config_.mirror) ||
-                         stream_.account().listing().Find(config_.mirror->name).config == nullptr);
+      config_.mirror && !IsExternal(context_.settings, *config_.mirror) &&
+      stream_.account().listing().Find(config_.mirror->name).config == nullptr;
   const auto note_deliver = [&](const StreamSource& source) {
     if (!source.external || source.external->deliver_prefix.empty() ||
         IsExternal(context_.settings, source))
@@ -107,7 +108,7 @@ ApiError StreamWriter::Store(std::string& headers, std::string_view subject, std
     const bool may_roll_up = config_.allow_rollup && !config_.deny_purge;
     if (original == nullptr || may_roll_up) {
       const std::string_view value = HeaderOf(headers, "Nats-Rollup");
-      if (ApiError error = checks.CheckRollup(value, rollup)) return error;
+      if (ApiError error = checks.CheckRollup(value, subject, rollup)) return error;
     }
   }
   const std::string id(sent_id);  // the headers may change
@@ -157,6 +158,17 @@ ApiError StreamWriter::Store(std::string& headers, std::string_view subject, std
   return {};
 }
 
+void StreamWriter::StoreMarker(std::string_view subject, uint64_t expired) {
+  std::string headers;
+  const int64_t seconds = config_.marker_ttl_ns / kSecondNs;
+  AddHeader(headers, "Nats-Marker-Reason", "MaxAge");
+  AddHeader(headers, "Nats-TTL", base::GoDuration(std::chrono::seconds(seconds)));
+  AddHeader(headers, "Nats-Rollup", "sub");
+  const int64_t now = std::max(context_.now(), log_.state().last_time_ns);
+  const uint64_t sequence = stream_.Append(subject, headers, {}, now, seconds);
+  if (republish_) RepublishMessage(subject, headers, {}, sequence, now, expired);
+}
+
 std::string StreamWriter::Try(std::string headers, std::string_view subject,
                               std::string_view body) {
   uint64_t sequence = 0;
@@ -178,9 +190,7 @@ ApiError StreamWriter::StoreBatch(std::vector<AtomicBatches::Message>& batch, ui
     if (error) break;
     ++trial_->messages;
     trial_->bytes += log_.SizeOf(message.subject, headers, message.body);
-    BatchTrial::OfSubject& subject = trial_->subjects[message.subject];
-    ++subject.messages;
-    subject.last = log_.state().last_sequence + trial_->messages;
+    ++trial_->subjects[message.subject];
   }
   const uint64_t bytes = trial_->bytes;
   trial_.reset();

@@ -46,6 +46,7 @@ def test_a_damaged_consumer_of_an_interest_stream(filled, by_reload):
 
     with StoreClient(one.port, "a") as client:
         assert client.try_api("STREAM.CREATE." + NAME, name=NAME)["error"]["err_code"] == 10194
+        assert client.try_api("CONSUMER.NAMES." + NAME)["error"]["err_code"] == 10194
         assert "is damaged" in client.api("STREAM.LIST")["offline"][NAME]
         assert client.request("in", "refused").headers.startswith("NATS/1.0 503")
     with StoreClient(one.port, "b") as client:
@@ -107,3 +108,17 @@ def test_a_volume_that_would_stay_empty_is_named(server, server_command, tmp_pat
     mounted = ["unshare", "--mount", "sh", "-c", 'mount -t tmpfs none "$0" && exec "$@"', str(tmp_path / volume)]
     one = server("-js", "-sd", str(tmp_path), command=[*mounted, *server_command])
     assert ("outside the volume" in one.log()) == (volume == "jetstream")
+
+
+def test_the_consumers_of_an_offline_stream_are_named(filled):
+    one, directory = filled
+    one.end()
+    block = next(directory.glob("*.log"))
+    block.unlink()
+    block.symlink_to(block.name)  # cannot be opened, not even by root
+    one.start()
+    with StoreClient(one.port, "a") as client:
+        assert client.try_api("STREAM.INFO." + NAME)["error"]["err_code"] == 10194
+        assert client.api("CONSUMER.NAMES." + NAME)["consumers"] == ["c"]
+        listed = client.api("CONSUMER.LIST." + NAME)
+        assert (listed["consumers"], listed["missing"], list(listed["offline"])) == ([], ["c"], ["c"])

@@ -30,6 +30,78 @@ TEST_F(Timers, MaxAgeDoesNotWaitForADistantTtl) {
   EXPECT_EQ(Stored(), 0U);
 }
 
+TEST_F(Timers, NothingThatExpiredDuringAStopIsLoaded) {
+  PutStream("CREATE", R"(,"allow_msg_ttl":true,"max_age":5000000000)");
+  Fill("a", "Nats-TTL: never");
+  Fill("b");
+  world().Pass(4 * kSecondNs);
+  Fill("c", "Nats-TTL: 1");
+  Fill("d");
+  world().Stop();
+  world().now_ns += 2 * kSecondNs;
+  Restart();
+  EXPECT_EQ(Stored(), 2U);
+  PutConsumer();
+  EXPECT_EQ(Pull(), "14");
+}
+
+TEST_F(Timers, NoReaderWaitsForTheTimerOfExpiry) {
+  PutStream("CREATE", R"(,"allow_direct":true,"allow_msg_ttl":true,"max_age":2000000000)");
+  PutConsumer();
+  for (const int seconds : {1, 2}) {
+    const auto expire = [&] {
+      Fill("a", seconds == 1 ? "Nats-TTL: 1" : "");
+      world().now_ns += seconds * kSecondNs;
+    };
+    expire();
+    EXPECT_THAT(Api("STREAM.INFO.S"), HasSubstr(R"("messages":0)"));
+    expire();
+    EXPECT_THAT(Api("DIRECT.GET.S.s.a"), HasSubstr("404 Message"));
+    expire();
+    EXPECT_THAT(Api("DIRECT.GET.S", R"({"multi_last":["s.*"]})"), HasSubstr("404 No"));
+    expire();
+    EXPECT_THAT(Api("CONSUMER.MSG.NEXT.S.c", R"({"no_wait":true})"), HasSubstr("404 No"));
+  }
+}
+
+TEST_F(Timers, ReadersWaitForABacklogOfExpiredMessages) {
+  PutStream("CREATE", R"(,"storage":"memory","allow_msg_ttl":true,"max_age":2000000000)");
+  PutConsumer();
+  for (int part = 0; part < 3; ++part) {
+    for (uint64_t i = 0; i < kSliceSteps; ++i) world().Publish("s.a", "x");
+    Fill("b", "Nats-TTL: never");
+  }
+  world().Pass(kSecondNs);
+  Fill("c");
+  world().Advance(kSecondNs);
+  EXPECT_THAT(Api("STREAM.INFO.S"), HasSubstr(R"("messages":4,)"));
+  EXPECT_EQ(Pull(), "1234");
+}
+
+TEST_F(Timers, AllowingTtlsAppliesThoseOfEarlierCopies) {
+  PutStream("CREATE", R"(,"allow_msg_ttl":true)");
+  Api("STREAM.CREATE.T", R"({"name":"T","sources":[{"name":"S"}]})");
+  Fill("a", "Nats-TTL: 1");
+  world().Pass(2 * kSecondNs);
+  ASSERT_EQ(Stored("T"), 1U);
+  Api("STREAM.UPDATE.T", R"({"name":"T","sources":[{"name":"S"}],"allow_msg_ttl":true})");
+  EXPECT_EQ(Stored("T"), 0U);
+}
+
+TEST_F(Timers, AnIdleConsumerGoesOnceNothingIsPending) {
+  PutStream("CREATE");
+  for (const bool purges : {false, true}) {
+    PutConsumer(R"(,"inactive_threshold":1000000000,"ack_wait":3600000000000)");
+    Fill("a");
+    EXPECT_EQ(Pull("1"), "1");
+    world().Pass(10 * kSecondNs);
+    ASSERT_THAT(ConsumerInfo(), HasSubstr(R"("num_ack_pending":1)"));
+    purges ? Api("STREAM.PURGE.S") : Ack(1);
+    world().Pass(3 * kSecondNs);
+    EXPECT_THAT(ConsumerInfo(), HasSubstr("consumer not found"));
+  }
+}
+
 TEST_F(Timers, TheLongestDurationsMeanNever) {
   const std::string most = std::to_string(kNever);
   PutStream("CREATE", R"(,"allow_msg_ttl":true,"max_age":)" + most);

@@ -1,0 +1,70 @@
+"""Followers, expiry and limits of streams with three replicas."""
+import time
+
+import pytest
+
+import store_variation
+from harness import wait_for
+from replicated import Cluster
+from roaming_client import SECOND_NS, error_code
+
+
+@pytest.fixture(scope="module")
+def three(server_command):
+    if store_variation.stream_shards() != 1:
+        pytest.skip("a cluster has one stream shard")
+    cluster = Cluster(server_command, [{}] * 3)
+    yield cluster
+    cluster.stop()
+
+
+def test_a_queue_with_a_named_consumer_and_a_mirror(three):
+    app = three.app
+    app.add_stream("Q", retention="workqueue", max_consumers=1)
+    app.add_stream("M", mirror={"name": "Q"})
+    wait_for(lambda: app.info("Q")["state"]["consumer_count"], "the mirror's consumer")
+    app.add_consumer("Q", "feed", deliver_subject="copies", ack_policy="flow_control", ack_wait=None)
+    app.add_stream("T", sources=[{"name": "Q", "consumer": {"name": "feed", "deliver_subject": "copies"}}])
+    with three.load("Q") as bodies:
+        for name in "TQM":
+            before = app.count("T")
+            wait_for(lambda before=before: app.count("T") > before, "more copies")
+            three.step_down(name)
+    app.wait_for_count("Q", 0)
+    for name in "MT":
+        three.check_copy(name, bodies)
+
+
+def test_a_new_leader_does_not_announce_a_pause_again(three):
+    app = three.app
+    app.add_stream("P")
+    sid = app.subscribe("$JS.EVENT.ADVISORY.CONSUMER.PAUSE.P.c")
+    three.lead_on("P", three.members[0])
+    app.add_consumer("P", "c", pause_until="2100-01-01T00:00:00Z")
+    assert app.next(sid).json()["paused"]
+    three.step_down("P")
+    assert app.consumer("P", "c")["paused"]
+    app.api("CONSUMER.PAUSE.P.c")
+    assert not app.next(sid).json()["paused"]
+
+
+def test_refusals(three):
+    assert "replicas of 1" in three.app.try_add_stream("ALL", subjects=[">"], no_ack=True)["error"]["description"]
+    assert error_code(three.system.once("$JS.API.STREAM.NAMES").json()) == 10039
+
+
+def test_the_first_answer_of_a_new_leader_has_nothing_expired(three):
+    app = three.app
+    app.add_stream("OLD", max_age=2 * SECOND_NS)
+    app.put("OLD.a")
+    for _ in range(30_000):  # several slices
+        app.publish("OLD.a")
+    last = app.put("OLD.a")
+    for member in three.members:
+        member.kill()
+    time.sleep(2)  # at least: more does no harm
+    for member in three.members:
+        member.start()
+    assert "message" not in app.try_api("STREAM.MSG.GET.OLD", seq=last)
+    assert app.count("OLD") == 0
+    three.wait_until_healthy()
