@@ -11,6 +11,7 @@
 #include "companion/cli/indented_json.h"
 #include "companion/cli/jetstream_text.h"
 #include "companion/client/jetstream_answers.h"
+#include "companion/migrate/admission.h"
 #include "companion/migrate/comparison.h"
 #include "companion/migrate/consumer_plan.h"
 #include "companion/migrate/stream_plan.h"
@@ -30,6 +31,8 @@ void CheckMigration(std::string_view text) {
   if (const auto stream = ReadStream(answer); stream.ok()) {
     CHECK(PlanStream(*stream, nullptr).action != Action::kNothing);
     CHECK(StrideFor(stream->state) > 0);
+    (void)ObstacleOnSource(answer.body, *stream);
+    (void)TargetAccount(answer.body, {}).Admit(*stream);
     const auto copy = JsonObject::Read(MirrorConfig(*stream, {"api", ""}, 7, true).Write());
     CHECK(copy && ReadMarker(*copy).verified == 7);
   }

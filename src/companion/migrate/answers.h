@@ -60,6 +60,7 @@ struct StreamFacts {
   std::optional<std::vector<uint64_t>> deleted = {};
   std::string mirror_error = {};
   std::vector<ConsumerFacts> consumers = {};  // only after ReadConsumers()
+  bool refuses_mirror = false;                // see RefusesMirror()
 };
 
 struct StoredMessage {

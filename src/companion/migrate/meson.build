@@ -1,4 +1,5 @@
 migrate_lib = static_library('migrate',
+  'admission.cpp',
   'answers.cpp',
   'comparison.cpp',
   'consumer_plan.cpp',

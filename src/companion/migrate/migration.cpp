@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/go_text.h"
+#include "companion/migrate/admission.h"
 #include "companion/migrate/link_probe.h"
 #include "companion/migrate/positions.h"
 #include "companion/migrate/survey.h"
@@ -58,6 +59,8 @@ class Migration {
   absl::Status Plan();
   absl::Status CheckOtherStreams(const std::vector<std::string>& others);
   void CheckOrigins(const std::vector<std::string>& on_target);
+  void CheckLimits(TargetAccount account, const std::vector<StreamFacts>& copies);
+  void WarnOfReplicas();
   absl::Status ShowPlan();
   bool ReportMoved();
   absl::StatusOr<Outcome> Attempt();
@@ -84,6 +87,8 @@ class Migration {
   MigrationOptions options_;
   std::vector<Item> items_;  // sorted by name
   std::vector<std::string> leftovers_;
+  JsonObject source_account_;
+  std::string last_progress_;
   bool has_shown_plan_ = false;
   bool was_in_use_ = false;
   bool has_begun_promotion_ = false;
@@ -99,6 +104,7 @@ absl::Status Migration::FindLinkApi() {
   if (!source.status.ok()) return source.status;
   const Answer target = target_.AskAll({{"INFO"}}, 1).front();
   if (!target.status.ok()) return target.status;
+  source_account_ = source.body;
   std::string& api = options_.copies.link_api;
   if (api.empty() && source.body.Text("domain").empty()) {
     return absl::FailedPreconditionError(
@@ -135,20 +141,62 @@ absl::Status Migration::Plan() {
   for (const StreamFacts& stream : *streams) {
     if (Lists(*names, stream.name)) shared.push_back(stream.name);
   }
+  // Before the copies, which grow: no byte of theirs may count as another stream's.
+  const Answer account = target_.AskAll({{"INFO"}}, 1).front();
+  if (!account.status.ok()) return account.status;
   const auto copies = ReadStreams(target_, shared);
   if (!copies.ok()) return copies.status();
   items_.clear();
   auto copy = copies->begin();
   for (StreamFacts& stream : *streams) {
     const bool exists = copy != copies->end() && copy->name == stream.name;
+    // A mirror that has its consumer already keeps it.
+    const bool follows =
+        exists && ReadMarker(copy->config).stage == Stage::kMirroring && copy->mirror_error.empty();
+    stream.refuses_mirror = !follows && RefusesMirror(source_account_, stream);
     StreamPlan plan = PlanStream(stream, exists ? &*copy : nullptr);
     if (exists) CheckPrefixes(*copy++, options_.copies, plan);
     items_.push_back({std::move(stream), std::move(plan)});
   }
   CheckOrigins(*names);
+  CheckLimits(TargetAccount(account.body, options_.copies), *copies);
   std::vector<std::string> others = *names;
   std::erase_if(others, [&](const std::string& name) { return Lists(shared, name); });
   return others.empty() ? absl::OkStatus() : CheckOtherStreams(others);
+}
+
+void Migration::CheckLimits(TargetAccount account, const std::vector<StreamFacts>& copies) {
+  const auto moves = [](const Item& item) {
+    return item.is_mirrored() || item.plan.action == Action::kSnapshot;
+  };
+  for (const StreamFacts& copy : copies) {
+    if (moves(ItemOf(copy.name))) account.Release(copy);
+  }
+  for (Item& item : items_) {
+    if (!moves(item)) continue;
+    std::string refusal = ObstacleOnSource(source_account_, item.stream);
+    if (refusal.empty()) refusal = account.Admit(item.stream);
+    if (!refusal.empty()) item.plan = {.refusal = std::move(refusal)};
+  }
+  for (Item& item : items_)
+    item.plan.has_spare_bytes = item.is_mirrored() && account.AdmitSpareBytes(item.stream);
+}
+
+// It is no refusal, because a cluster may begin to replicate with its first such stream.
+void Migration::WarnOfReplicas() {
+  constexpr uint64_t kNotClustered = 10074;
+  if (std::ranges::none_of(items_, [&](const Item& item) {
+        return item.plan.action != Action::kNothing && ReplicasOf(item.stream, options_.copies) > 1;
+      })) {
+    return;
+  }
+  // The update of a consumer without a name changes nothing, and its replicas are checked first.
+  const Request probe = {
+      "CONSUMER.CREATE.$MIGRATE",
+      R"({"stream_name":"$MIGRATE","action":"update","config":{"num_replicas":3}})"};
+  if (target_.AskAll({probe}, 1).front().error != kNotClustered) return;
+  options_.print(
+      "note: the target does not replicate streams; if it is a single server, pass --replicas 1");
 }
 
 // An origin that came later would count as a new stream, and be copied from its beginning.
@@ -210,7 +258,7 @@ absl::Status Migration::ShowPlan() {
     if (options_.is_dry_run) {
       std::string how = plan.action == Action::kNothing ? "promoted" : "mirror";
       if (plan.action == Action::kSnapshot) {
-        how = "snapshot in the pause (" + std::string(WhyNotMirrored(stream.config)) + ")";
+        how = "snapshot in the pause (" + std::string(WhyNotMirrored(stream)) + ")";
       } else if (plan.action == Action::kContinueMirror) {
         how += ", verified up to sequence " + std::to_string(plan.marker.verified);
       }
@@ -223,6 +271,7 @@ absl::Status Migration::ShowPlan() {
   for (const std::string& name : std::exchange(leftovers_, {})) {
     options_.print(name + ": note: the source no longer has it; its copy stays as it is");
   }
+  if (is_first && !options_.promotes) WarnOfReplicas();
   if (refused == 0) return absl::OkStatus();
   return absl::FailedPreconditionError(Counted(refused, "stream") +
                                        " refused; --skip NAME leaves one out");
@@ -258,7 +307,7 @@ absl::Status Migration::WriteMirrors(const std::string& verb,
   };
   std::vector<Request> requests;
   requests.reserve(items.size());
-  for (const Item* item : items) requests.push_back(request(*item, true));
+  for (const Item* item : items) requests.push_back(request(*item, item->plan.has_spare_bytes));
   const std::vector<Answer> answers = target_.AskAll(requests, kWindow);
   requests.clear();
   for (size_t i = 0; i < answers.size(); ++i) {
@@ -564,7 +613,8 @@ Migration::Item& Migration::ItemOf(const std::string& name) {
 }
 
 void Migration::Progress(const std::string& line) {
-  if (Now() - progress_ns_ < kOneSecondNs) return;
+  if (Now() - progress_ns_ < kOneSecondNs || line == last_progress_) return;
+  last_progress_ = line;
   progress_ns_ = Now();
   options_.progress(line);
 }

@@ -29,7 +29,7 @@ struct Changes {
 
 void AddChanges(const StreamFacts& source, const StreamFacts& copy, bool inherits_replicas,
                 Changes& changes) {
-  const bool is_mirrored = WhyNotMirrored(source.config).empty();
+  const bool is_mirrored = WhyNotMirrored(source).empty();
   // On a mirror they are from an earlier attempt.
   for (const ConsumerFacts& consumer : copy.consumers) {
     if (is_mirrored)

@@ -68,7 +68,7 @@ std::vector<std::string> NotesOn(const StreamFacts& source) {
   };
   const JsonObject placement = config.Object("placement");
   note(!placement.Text("cluster").empty() || placement.Has("tags"), "its placement is left out");
-  note(config.Text("storage") == "memory" && !WhyNotMirrored(config).empty(),
+  note(config.Text("storage") == "memory" && !WhyNotMirrored(source).empty(),
        "older servers have no snapshots of memory streams: there it must be empty in the pause");
   note(config.IsTrue("allow_msg_schedules"), "its schedules also go on firing on the source");
   const bool is_external = LocalOrigins(config).size() < OriginsOf(config).size();
@@ -95,11 +95,17 @@ std::vector<std::string> LocalOrigins(const JsonObject& config) {
   return names;
 }
 
+uint64_t ReplicasOf(const StreamFacts& stream, const CopySettings& settings) {
+  if (settings.replicas != 0) return settings.replicas;
+  return std::max<uint64_t>(stream.config.Count("num_replicas").value_or(1), 1);
+}
+
 bool Expires(const JsonObject& config) {
   return config.Count("max_age").value_or(0) > 0 || config.IsTrue("allow_msg_ttl");
 }
 
-std::string_view WhyNotMirrored(const JsonObject& config) {
+std::string_view WhyNotMirrored(const StreamFacts& stream) {
+  const JsonObject& config = stream.config;
   // A mirror's consumer would take or hold their messages.
   if (config.Text("retention") == "workqueue") return "a work queue";
   if (config.Text("retention") != "limits") return "interest retention";
@@ -107,6 +113,12 @@ std::string_view WhyNotMirrored(const JsonObject& config) {
   if (FollowsOthers(config)) return config.Has("mirror") ? "a mirror" : "has sources";
   if (config.IsTrue("allow_msg_counter")) return "counters";
   if (config.IsTrue("allow_msg_schedules")) return "schedules";
+  if (stream.refuses_mirror) return "max_consumers is reached";
+  // A mirror's consumer would expire before its subscription has crossed the link.
+  constexpr uint64_t kShortestThresholdNs = 1'000'000'000;
+  const uint64_t threshold =
+      config.Object("consumer_limits").Count("inactive_threshold").value_or(0);
+  if (threshold > 0 && threshold < kShortestThresholdNs) return "a short inactive_threshold";
   return {};
 }
 
@@ -178,7 +190,7 @@ StreamPlan PlanStream(const StreamFacts& source, const StreamFacts* target) {
     return plan;
   }
   plan.notes = NotesOn(source);
-  if (!WhyNotMirrored(source.config).empty()) {
+  if (!WhyNotMirrored(source).empty()) {
     plan.action = Action::kSnapshot;
   } else {
     plan.action = stage == Stage::kMirroring ? Action::kContinueMirror : Action::kCreateMirror;

@@ -19,10 +19,12 @@ struct CopySettings {
 
 /// Why a stream cannot be mirrored, and is copied from a snapshot while writers pause. Empty: it
 /// is mirrored.
-std::string_view WhyNotMirrored(const JsonObject& config);
+std::string_view WhyNotMirrored(const StreamFacts& stream);
 bool FollowsOthers(const JsonObject& config);
 /// The streams of its own account that it mirrors or sources.
 std::vector<std::string> LocalOrigins(const JsonObject& config);
+/// Of its copy; at least 1.
+uint64_t ReplicasOf(const StreamFacts& stream, const CopySettings& settings);
 /// Whether messages disappear by themselves.
 bool Expires(const JsonObject& config);
 
@@ -61,8 +63,9 @@ enum class Action : uint8_t {
 
 struct StreamPlan {
   Action action = Action::kRefuse;
-  bool deletes_copy = false;  // first
-  bool updates_copy = false;  // kContinueMirror: the source has changed
+  bool deletes_copy = false;     // first
+  bool updates_copy = false;     // kContinueMirror: the source has changed
+  bool has_spare_bytes = false;  // the account has room for a mirror with twice its max_bytes
   Marker marker = {};
   std::string refusal = {};
   std::vector<std::string> notes = {};

@@ -24,9 +24,9 @@ BUCKET = {"max_msgs_per_subject": 2, "discard": "new", "allow_rollup_hdrs": True
 releases = pytest.mark.parametrize("release", ["2.10", "2.15"])
 
 
-def settings(domain, users="", more=""):
+def settings(domain, users="", more="", limits="enabled"):
     return f"""jetstream {{store_dir: "{{dir}}/js", {domain and "domain: " + domain}}}
-        accounts {{APP {{jetstream: enabled, users: [{{user: app, password: app}}, {users}], {more}}}}}"""
+        accounts {{APP {{jetstream: {limits}, users: [{{user: app, password: app}}, {users}], {more}}}}}"""
 
 
 class Client(RoamingClient):
@@ -64,7 +64,7 @@ class Client(RoamingClient):
 class Sides:
     """A source, a target that is linked to it, and the command between them."""
 
-    def __init__(self, nodes, martlet, release, size=1, domain="", link=NARROW):
+    def __init__(self, nodes, martlet, release, size=1, domain="", link=NARROW, limits="enabled"):
         users = f"""{{user: link, password: link, permissions: {{{link}}}}}
                     {{user: reader, password: reader, permissions: {{{READER}}}}}
                     {{user: blind, password: blind, permissions: {{publish: {{deny: "$JS.API.CONSUMER.>"}}}}}}"""
@@ -72,7 +72,7 @@ class Sides:
         self.sources = (nodes.cluster("old", [program(release)] * size, accepts=True, top=top) if size > 1
                         else [nodes.hub(command=program(release), top=top)])
         urls = ", ".join(f'"nats://link:link@127.0.0.1:{one.leaf_port}"' for one in self.sources)
-        parts = {"top": settings("new"), "remotes": [f"{{account: APP, urls: [{urls}]}}"]}
+        parts = {"top": settings("new", limits=limits), "remotes": [f"{{account: APP, urls: [{urls}]}}"]}
         self.targets = nodes.cluster("new", **parts) if size > 1 else [nodes.node("new", **parts)]
         self.old, self.new = Client(self.sources), Client(self.targets)
         self.martlet, self.link_api = martlet, [] if domain else ["--link-api", "$JS.old.API"]
@@ -380,3 +380,77 @@ def test_applications_declare_and_update_a_promoted_stream_as_before(sides, size
     both.new.api("STREAM.UPDATE.S", **config, max_msgs=9)
     assert both.new.contents("S") == both.old.contents("S")
     assert "all streams are promoted" in both.migrate()
+
+
+@releases
+def test_settings_that_concern_the_consumer_of_a_mirror(sides, release):
+    both = sides(release)
+    limits = {"ACKS": {"max_ack_pending": 5}, "IDLE": {"inactive_threshold": 9 * SECOND_NS},
+              "BOTH": {"max_ack_pending": 5, "inactive_threshold": 9 * SECOND_NS},
+              "BRIEF": {"inactive_threshold": 1000}}
+    for name, own in limits.items():
+        both.old.make(name, consumer_limits=own)
+        both.old.fill(name, 10)
+    both.old.make("FULL", max_consumers=1)
+    both.old.add_consumer("FULL", "c")
+    both.old.fill("FULL", 1)
+    plan = both.migrate("--dry-run")
+    assert "BOTH: mirror" in plan and "BRIEF: snapshot" in plan
+    assert ("FULL: snapshot" in plan) == (release == "2.10")
+    both.promote_and_compare()
+
+
+@pytest.mark.parametrize(("limit", "named"), [
+    ("max_streams: 1", "max_streams is 1"), ("max_file: 5000", "max_file is 5000"), ("max_mem: 10", "max_mem is 10"),
+    ("max_consumers: 1", "exceed max_consumers"), ("max_ack_pending: 7", "max ack pending"),
+    ("max_bytes_required: true", "max bytes set"), ("store_max_stream_bytes: 100", "max stream bytes")])
+def test_the_dry_run_names_a_limit_of_the_target(sides, limit, named):
+    both = sides(limits=f"{{{limit}}}")
+    both.old.make("FILE", max_bytes=10_000)
+    both.old.make("MEMORY", storage="memory")
+    both.old.fill("MEMORY", 1)
+    for name in "cd":
+        both.old.add_consumer("FILE", name)
+    for flag in "--dry-run", "--promote":
+        assert named in both.migrate(flag, status=1)
+    assert both.new.names() == []
+
+
+def test_streams_that_just_fit_the_target(sides):
+    both = sides(limits="{max_file: 30000, max_streams: 3}")
+    for name, retention in {"A": "limits", "B": "limits", "C": "workqueue"}.items():
+        both.old.make(name, max_bytes=10_000, retention=retention)
+        both.old.fill(name, 3)
+    assert "--replicas 1" in both.migrate("--dry-run", "--replicas", "3", status=1)
+    both.migrate()
+    both.promote_and_compare()
+
+
+def test_a_stream_that_records_the_migration_itself(sides):
+    both = sides()
+    both.old.make("AUDIT", subjects=["$JS.EVENT.>"])
+    assert "AUDIT: refused: by $JS.EVENT.>" in both.migrate("--dry-run", status=1)
+    both.old.update("AUDIT", subjects=["unused"])
+    both.promote_and_compare()
+
+
+def test_a_stall_is_not_reported_over_and_over(sides):
+    both = sides()
+    both.old.make("S")
+    both.old.fill("S", 1)
+    both.link_api = ["--link-api", "$JS.wrong.API"]
+    lines = both.migrate("--wait", "3s", status=1).splitlines()
+    assert "no progress" in lines[-1] and len(set(lines)) == len(lines)
+
+
+def test_a_source_with_a_named_consumer_goes_on(sides):
+    both = sides()
+    both.old.make("S")
+    both.old.add_consumer("S", "feed", deliver_subject="copies", ack_policy="flow_control", ack_wait=None)
+    both.old.make("T", sources=[{"name": "S", "consumer": {"name": "feed", "deliver_subject": "copies"}}])
+    bodies = both.old.fill("S", 3)
+    wait_for(lambda: both.old.consumer("S", "feed")["ack_floor"]["stream_seq"] == 3, "acknowledged copies")
+    both.promote_and_compare()
+    bodies |= both.new.fill("S", 1)
+    both.new.wait_for_count("T", 4)
+    assert both.new.messages("T") == bodies

@@ -1,6 +1,7 @@
 # Tests of src/companion/migrate; sources by hand, in alphabetical order.
 test('migrate', executable('migrate_test',
-  ['answers_test.cpp',
+  ['admission_test.cpp',
+   'answers_test.cpp',
    'comparison_test.cpp',
    'consumer_plan_test.cpp',
    'stream_plan_test.cpp'],
