@@ -74,7 +74,8 @@ std::string OwnerCheck::Explain() const {
                                    : "it was moved or copied, and no other server has confirmed "
                                      "that the original is out of use";
   return "This store is not served, because " + why +
-         ". Start a new server with an empty store_dir. If no other server will ever use this "
+         ". Start a new server with its own name and an empty store_dir. If no other server will "
+         "ever use this "
          "store or a copy of it, remove " +
          store_.owner_file + " and start again";
 }

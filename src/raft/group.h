@@ -53,6 +53,7 @@ class Group {
   MemberId leader() const;
   bool is_leader() const;
   uint64_t last_index() const;
+  uint64_t last_term() const { return log_->entries.TermAt(log_->entries.last()); }
   uint64_t committed() const;
   /// Of the last entry that Next() has returned, or of the last Install().
   const Position& applied() const;

@@ -56,6 +56,18 @@ ApiError CheckConsumers(Cluster& cluster, const Assignment& stream) {
   return {};
 }
 
+ApiError AwaitLeader(Cluster& cluster, const StreamKey& key) {
+  constexpr uint64_t kTimeoutMs = 4000;
+  constexpr uint64_t kPauseMs = 10;
+  EngineContext& engine = cluster.engine();
+  for (const uint64_t end = engine.timers.now() + kTimeoutMs;
+       engine.timers.now() < end && !engine.closes;) {
+    if (cluster.questions().Describe(key.account, {key.name}).front()) return {};
+    engine.Await(kPauseMs, [] { return false; });
+  }
+  return NoCluster();
+}
+
 ApiError CheckAnyOnline(const Cluster& cluster, const Assignment& stream) {
   const auto is_online = [&](ServerId id) { return cluster.IsOnline(id); };
   return std::ranges::any_of(stream.Servers(), is_online)
@@ -334,7 +346,8 @@ void RescueStream(const ApiRequest& request, ApiAnswer& answer) {
   if (before == nullptr) return;
   Assignment stream = *before;
   if (ApiError error = cluster.meta_leader().Rescue(stream, false)) return answer.Fail(error);
-  Conclude(Assign(cluster, std::move(stream)), answer);
+  const ApiError error = Assign(cluster, std::move(stream));
+  Conclude(error ? error : AwaitLeader(cluster, before->key), answer);
 }
 
 }  // namespace martlet::jetstream

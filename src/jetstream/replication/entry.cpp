@@ -138,4 +138,17 @@ bool EntryReader::Read(std::string_view entry) {
   return true;
 }
 
+LogTotals TotalsOf(std::string_view entry) {
+  struct TotalsReader final : EntryReader {
+    void OnOperation(const Operation& /*operation*/) override {}
+    void OnConfig(uint64_t /*version*/, StreamConfig /*config*/) override {}
+    void OnConsumer(ConsumerRecord /*consumer*/) override {}
+    void OnChange(std::string_view /*consumer*/, const ConsumerChange& /*change*/) override {}
+    void OnDeletion(std::string_view /*consumer*/) override {}
+    void OnTotals(const LogTotals& totals) override { last = totals; }
+    LogTotals last;
+  } reader;
+  return reader.Read(entry) ? reader.last : LogTotals();
+}
+
 }  // namespace martlet::jetstream

@@ -54,4 +54,7 @@ class EntryReader {
   virtual void OnTotals(const LogTotals& totals) = 0;
 };
 
+/// Of the log after that entry; zero if it has none.
+LogTotals TotalsOf(std::string_view entry);
+
 }  // namespace martlet::jetstream

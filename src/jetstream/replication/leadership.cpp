@@ -19,7 +19,8 @@ bool Leadership::Holds() const {
   return replica_.group().is_leader() && replica_.group().term() == leading_term_ &&
          replica_.group().failure().empty() && !strand_.engine.closes &&
          replica_.files.failure().empty() && !replica_.store().head().damaged &&
-         !replica_.watch.is_stuck() && strand_.stream->account().enabled();
+         !replica_.watch.is_stuck() && !replica_.awaits_rescued_meta() &&
+         strand_.stream->account().enabled();
 }
 
 void Leadership::TryToBegin() {

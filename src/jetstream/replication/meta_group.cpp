@@ -6,6 +6,7 @@
 #include "base/go_text.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/member_steps.h"
+#include "jetstream/replication/replica.h"
 #include "jetstream/replication/wire.h"
 #include "jetstream/stream/store_encryption.h"
 
@@ -78,6 +79,7 @@ bool MetaGroup::Become(const MemberRecord& member) {
   if (group_ != nullptr) cluster_.node().Close(*group_, true);
   Open(member);
   waiting_.WakeAll();
+  for (const auto& [key, replica] : cluster_.replicas()) replica->Poke();
   return true;
 }
 

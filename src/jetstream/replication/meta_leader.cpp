@@ -8,6 +8,27 @@
 #include "jetstream/replication/wire.h"
 
 namespace martlet::jetstream {
+namespace {
+
+bool IsBetterSeed(const note::Progress& one, const note::Progress& other) {
+  // Within a group Raft's order holds: a longer log of an earlier term may lack committed entries.
+  const bool by_log = one.group == other.group && one.last_term != 0 && other.last_term != 0;
+  const auto rank = [&](const note::Progress& of) {
+    return by_log ? std::tuple(of.is_whole, of.last_term, of.last_index)
+                  : std::tuple(of.is_whole, of.last_sequence, of.index);
+  };
+  return rank(one) > rank(other);
+}
+
+void RememberReplaced(ServerId store, Assignment& stream) {
+  constexpr size_t kRememberedMax = 8;
+  std::vector<ServerId>& replaced = stream.replaced_stores;
+  std::erase(replaced, store);
+  if (replaced.size() >= kRememberedMax) replaced.erase(replaced.begin());
+  replaced.push_back(store);
+}
+
+}  // namespace
 
 // One change in the making. Later decisions see the earlier ones.
 class MetaLeader::Draft {
@@ -188,10 +209,7 @@ void MetaLeader::Replace(ServerId lost, ServerId now, Draft& draft) {
       draft.placer.Reseed(renewed, NewGroupId(), 0);
     }
     if (renewed.in_memory() || !renewed.Survivors().empty()) {
-      constexpr size_t kRememberedMax = 8;
-      std::vector<ServerId>& replaced = renewed.replaced_stores;
-      if (replaced.size() >= kRememberedMax) replaced.erase(replaced.begin());
-      replaced.push_back(lost);
+      RememberReplaced(lost, renewed);
       stream = std::move(renewed);
       return;
     }
@@ -289,10 +307,7 @@ ApiError MetaLeader::Rescue(Assignment& stream, bool of_survivors) {
     if (one.leader != 0 && (leader == replicas.end() || !leader->second.is_stuck)) {
       return {10009, "the stream has a leader and needs no rescue", 500};
     }
-    const auto rank = [](const note::Progress& of) {
-      return std::tuple(of.is_whole, of.last_sequence, of.index, of.last_index);
-    };
-    if (seed != 0 && rank(one) <= rank(best)) continue;
+    if (seed != 0 && !IsBetterSeed(one, best)) continue;
     seed = server;
     best = one;
   }
@@ -303,6 +318,9 @@ ApiError MetaLeader::Rescue(Assignment& stream, bool of_survivors) {
     return NoCluster();
   Placer placer = MakePlacer();
   if (!of_survivors) {
+    for (const ServerId server : stream.Servers()) {
+      if (!answers.contains(server)) RememberReplaced(server, stream);
+    }
     std::erase_if(stream.peers, [&](const Peer& peer) { return !answers.contains(peer.server()); });
     stream.leaving.clear();
     placer.FillUp(stream);

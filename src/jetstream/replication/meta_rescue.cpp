@@ -12,31 +12,32 @@ ApiError RescueNotApplied(const std::string& why) {
   return {10224, "JetStream system rescue not applied: " + why};
 }
 
-bool MetaRescue::HasLatestState() const {
+bool MetaRescue::HasLatestState(const std::vector<ServerId>& among) const {
   const auto rank = [&](ServerId id) {
     const note::Status* const status = cluster_.StatusOf(id);
     return status == nullptr ? std::tuple<GroupId, uint64_t, ServerId>()
                              : std::tuple(status->meta_group, status->meta_revision, id);
   };
-  return std::ranges::max(cluster_.OnlineServers(), {}, rank) == cluster_.self();
+  return !among.empty() && std::ranges::max(among, {}, rank) == cluster_.self();
 }
 
-// A store that has some state is not wiped: it may be a former one, with another history.
-bool MetaRescue::IsMajorityWiped() const {
+bool MetaRescue::MustBeginUnasked() const {
   const std::vector<ServerId> online = cluster_.OnlineServers();
   const std::vector<MemberId>& voters = cluster_.meta().group().applied().members.voters;
-  size_t wiped = 0;
+  std::vector<ServerId> survivors;
   for (const MemberId voter : voters) {
-    if (cluster_.IsOnline(raft::ServerOf(voter))) continue;
+    if (cluster_.IsOnline(raft::ServerOf(voter))) {
+      survivors.push_back(raft::ServerOf(voter));
+      continue;
+    }
     const std::string name = cluster_.state().NameOf(raft::ServerOf(voter));
-    const auto is_back_empty = [&](ServerId id) {
+    const auto has_its_name = [&](ServerId id) {
       const note::Status* const status = cluster_.StatusOf(id);
-      return status != nullptr && status->server.name == name && status->meta_revision == 0;
+      return status != nullptr && status->server.name == name;
     };
-    if (std::ranges::none_of(online, is_back_empty)) return false;
-    ++wiped;
+    if (std::ranges::none_of(online, has_its_name)) return false;
   }
-  return wiped > 0 && 2 * wiped >= voters.size();
+  return 2 * survivors.size() <= voters.size() && HasLatestState(survivors);
 }
 
 bool MetaRescue::Begin(const char* why) {
@@ -49,18 +50,18 @@ bool MetaRescue::Begin(const char* why) {
 
 void MetaRescue::Work() {
   const uint64_t now = cluster_.engine().timers.now();
-  const bool is_needed = cluster_.meta().leader() == 0 && IsMajorityWiped() && HasLatestState();
+  const bool is_needed = cluster_.meta().leader() == 0 && MustBeginUnasked();
   due_ms_ = is_needed ? std::min(due_ms_, now + kUnaskedAfterMs) : UINT64_MAX;
   if (now < due_ms_) return;
   due_ms_ = UINT64_MAX;
-  Begin("a majority of the servers has returned with empty stores");
+  Begin("a majority of the servers has returned with other stores");
 }
 
 ApiError MetaRescue::OnRequest() {
   constexpr uint64_t kTimeoutMs = 1500;
   const MetaGroup& meta = cluster_.meta();
   if (meta.leader() != 0) return RescueNotApplied("the meta group has a leader");
-  if (HasLatestState()) {
+  if (HasLatestState(cluster_.OnlineServers())) {
     return Begin("an operator has asked") ? ApiError()
                                           : RescueNotApplied(cluster_.engine().disk->error());
   }

@@ -3,8 +3,10 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "jetstream/api_error.h"
+#include "raft/types.h"
 
 namespace martlet::jetstream {
 
@@ -12,7 +14,7 @@ class Cluster;
 
 /// Of the servers that are online, the one with the latest state founds a new group, and the others
 /// join it. That happens on an operator's request, or unasked when the servers of all missing
-/// voters are back with empty stores, so that nobody is left to wait for.
+/// voters are back with other stores, so that nobody is left to wait for.
 ///
 /// Ownership: the cluster's.
 /// Thread:    that of the engine, in the turn of the meta strand.
@@ -28,8 +30,8 @@ class MetaRescue {
   ApiError OnRequest();
 
  private:
-  bool HasLatestState() const;
-  bool IsMajorityWiped() const;
+  bool HasLatestState(const std::vector<raft::ServerId>& among) const;
+  bool MustBeginUnasked() const;
   bool Begin(const char* why);
 
   Cluster& cluster_;

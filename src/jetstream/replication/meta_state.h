@@ -105,7 +105,7 @@ struct Assignment {
   std::optional<Placement> former_placement = {};
   // Of a stream in memory, which gets them again when it begins empty.
   std::vector<ConsumerConfig> durables = {};
-  // The last few stores with a replica whose servers have returned with other ones.
+  // The last few stores whose replicas were given up. If one returns, its copy is kept.
   std::vector<ServerId> replaced_stores = {};
   // Its seed acknowledges no publish until a majority of the peers vote.
   bool awaits_copies = false;

@@ -249,6 +249,8 @@ struct Progress {
   uint64_t last_sequence = 0;
   uint64_t index = 0;
   uint64_t last_index = 0;  // of its log
+  uint64_t last_term = 0;
+  GroupId group = 0;
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
@@ -258,6 +260,8 @@ struct Progress {
     field("last_sequence", self.last_sequence);
     field("index", self.index);
     field("last_index", self.last_index);
+    field("last_term", self.last_term);
+    field("group", self.group);
   }
 };
 

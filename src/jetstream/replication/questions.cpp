@@ -109,13 +109,15 @@ std::string Questions::AnswerFor(const StreamKey& key, const note::Question& que
   if (question.kind == note::Question::Kind::kProgress) {
     const ReplicaStore& store = replica->store();
     const ServerId leader = raft::ServerOf(replica->group().leader());
-    return ToWire(
-        note::Progress{.leader = cluster_.IsOnline(leader) ? leader : 0,
-                       .is_stuck = replica->watch.is_stuck(),
-                       .is_whole = !store.head().damaged && store.head().totals.last_sequence > 0,
-                       .last_sequence = store.head().totals.last_sequence,
-                       .index = replica->group().applied().index,
-                       .last_index = replica->group().last_index()});
+    const uint64_t last_sequence = replica->LastLoggedSequence();
+    return ToWire(note::Progress{.leader = cluster_.IsOnline(leader) ? leader : 0,
+                                 .is_stuck = replica->watch.is_stuck(),
+                                 .is_whole = !store.head().damaged && last_sequence > 0,
+                                 .last_sequence = last_sequence,
+                                 .index = replica->group().applied().index,
+                                 .last_index = replica->group().last_index(),
+                                 .last_term = replica->group().last_term(),
+                                 .group = replica->group().id()});
   }
   StreamConfig config;
   const Stream* const stream = replica->strand().stream;

@@ -93,7 +93,20 @@ void Replica::OnGroupChanged() {
   strand_.timers.Arm(timer_, kApplyMs);
 }
 
+bool Replica::awaits_rescued_meta() const {
+  const MetaGroup& meta = cluster_.meta();
+  return !meta.has_state() && store_->head().meta_group < meta.group().id();
+}
+
+uint64_t Replica::LastLoggedSequence() const {
+  const auto entries = group_->Unapplied();
+  const uint64_t applied = store_->head().totals.last_sequence;
+  return entries.empty() ? applied
+                         : std::max(applied, TotalsOf(entries.back()->data).last_sequence);
+}
+
 std::string Replica::Unfitness() const {
+  if (awaits_rescued_meta()) return "waits for the state of the rescued meta group";
   if (!group_->failure().empty()) return "has lost its log: " + group_->failure();
   if (is_malformed_) return "has an entry that this release cannot read";
   if (!files.failure().empty()) return "cannot use its files: " + files.failure();

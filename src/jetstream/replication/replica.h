@@ -52,6 +52,10 @@ class Replica {
   bool has_other_voters() const { return group_->applied().members.voters.size() > 1; }
   /// Whether it has stopped at an entry that it cannot read.
   bool is_malformed() const { return is_malformed_; }
+  /// The meta group was rescued, and may have gone on with this stream elsewhere.
+  bool awaits_rescued_meta() const;
+  /// With the entries that it has not applied.
+  uint64_t LastLoggedSequence() const;
   /// Why it could not lead; empty: it could.
   std::string Unfitness() const;
 

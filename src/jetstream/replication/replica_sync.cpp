@@ -99,7 +99,8 @@ class ReplicaSync {
         assignment_ != nullptr && assignment_->created_ns == replica.store().created_ns();
     if (is_same && replica.store().files() != nullptr &&
         std::ranges::count(assignment_->replaced_stores, cluster_.self()) > 0) {
-      if (assignment_->group != head.member.group && !IsSeed()) return MoveAside(replica);
+      if (assignment_->group != head.member.group && !IsSeed() && replica.LastLoggedSequence() > 0)
+        return MoveAside(replica);
       if (peer_ == nullptr && assignment_->has_lost_quorum()) return Synced::kLater;
     }
     // A rescued meta group may have forgotten what its predecessor decided last.

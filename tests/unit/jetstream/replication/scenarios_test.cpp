@@ -1,6 +1,8 @@
 // Single situations in a simulated cluster, which random faults reach seldom or cannot judge.
 #include <algorithm>
+#include <map>
 #include <string>
+#include <tuple>
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -371,6 +373,46 @@ TEST_F(Scenario, TheOnlyReplicaSurvivesAStartWithoutItsVolume) {
   holder.id = id;
   ASSERT_TRUE(world_.StartAll());
   EXPECT_EQ(Publish("two"), 2);
+}
+
+TEST_F(Scenario, FormerStoresThatReturnTogetherAcknowledgeNoSequenceAgain) {
+  Create();
+  Publish("one");
+  world_.Pass(1000);
+  for (Server& server : world_.servers) server.Kill(false);
+  std::map<size_t, std::pair<ServerId, std::unique_ptr<store::SimulatedDisk>>> volumes;
+  for (const size_t i : {1U, 2U}) {
+    volumes[i] = {world_.servers[i].id, std::move(world_.servers[i].disk)};
+    world_.servers[i].Wipe();
+  }
+  ASSERT_TRUE(world_.StartAll());
+  EXPECT_THAT(world_.log, testing::HasSubstr("goes on from sequence 1 on n0"));
+  ASSERT_EQ(Publish("two"), 2);
+  world_.Pass(1000);
+  for (auto& [i, volume] : volumes) {
+    world_.servers[i].Kill(true);
+    std::tie(world_.servers[i].id, world_.servers[i].disk) = std::move(volume);
+    world_.servers[i].Start();
+  }
+  world_.Pass(3000);
+  uint64_t sequence = 0;
+  ASSERT_TRUE(world_.Await([&] { return (sequence = Publish("three")) != 0; }));
+  EXPECT_EQ(sequence, 3);
+  EXPECT_TRUE(BecomeEqual());
+  EXPECT_EQ(world_.servers[1].disk->ReadDirectory("replaced")->size(), 1);
+}
+
+TEST_F(Scenario, ARescuedStreamIsReadyAndItsFormerCopyIsKept) {
+  Create(R"("num_replicas":1)");
+  Publish("old");
+  Server& holder = Leader();
+  holder.Kill(true);
+  world_.Pass(4000);
+  ASSERT_TRUE(world_.Ask("$JS.API.STREAM.RESCUE.S").Has("success"));
+  EXPECT_EQ(Publish("new"), 1);
+  ASSERT_TRUE(world_.StartAll());
+  world_.Pass(1000);
+  EXPECT_EQ(holder.disk->ReadDirectory("replaced")->size(), 1);
 }
 
 TEST_F(Scenario, AStreamThatIsDeletedDuringAnAbsenceStaysDeleted) {
