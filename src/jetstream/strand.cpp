@@ -10,14 +10,25 @@
 namespace martlet::jetstream {
 namespace {
 
-// Takes the place of all answers of a turn that could not be stored.
-std::string StoreFailure(const std::string& reason) {
+std::string ErrorResponse(const ApiError& error) {
   std::string body;
   json::Writer json(body);
   json.BeginObject();
-  WriteError({10077, reason, 503}, json);
+  WriteError(error, json);
   json.EndObject();
   return body;
+}
+
+// Takes the place of all answers of a turn that could not be stored.
+std::string StoreFailure(const std::string& reason) { return ErrorResponse({10077, reason, 503}); }
+
+// A stream that began on one server, as by a restore, cannot keep the promise of an ack yet.
+bool AwaitsCopies(const Context& context) {
+  if (context.stream == nullptr || context.engine.cluster == nullptr ||
+      context.stream->config().no_ack)
+    return false;
+  return context.replica != nullptr ? context.replica->leadership.awaits_copies()
+                                    : context.stream->config().replicas > 1;
 }
 
 }  // namespace
@@ -72,12 +83,15 @@ void Strand::HandleMessages() {
   expects_files_ = false;
   if (!paused_.empty()) ResumeSenders();
   Slice slice(*this);
+  const bool awaits_copies = AwaitsCopies(*this);
   input_.Drain([&](const Destination& to, const std::array<std::string_view, 4>& parts) {
     slice.YieldIfUsed();
     steps += StepsFor(parts[3].size());
     const auto receiver = engine.receivers.find(to.subscription);
     const Incoming message = {to.account, parts[0], parts[1], parts[2], parts[3]};
-    if (receiver != engine.receivers.end()) {
+    if (awaits_copies && to.is_publish && !message.reply.empty()) [[unlikely]] {
+      Send(message.account, message.reply, {}, ErrorResponse(NoCluster()));
+    } else if (receiver != engine.receivers.end()) {
       const Handler handle = receiver->second.handler;
       if (replica == nullptr || !replica->relay.IsCopy(message)) handle(message);
     } else if (to.subscription == 0) {

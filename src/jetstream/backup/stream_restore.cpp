@@ -28,7 +28,7 @@ void AdoptPositions(Stream& stream, std::string_view origin) {
     // `martlet jetstream migrate` has verified that the origin has the sequences of the former one.
     const auto stage = stream.config().metadata.find("martlet.migrate.stage");
     if (stage != stream.config().metadata.end() && stage->second == "restored" && !source.external)
-      positions.Of(source.Key()).identity.clear();
+      positions.Of(ForeignSourceKey(source)).identity.clear();
     changed |= AdoptSourcePosition(source, listed.created_ns, positions);
   }
   if (changed && stream.context().replica != nullptr) {

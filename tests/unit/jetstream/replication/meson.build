@@ -1,6 +1,7 @@
 # Tests of src/jetstream/replication; sources by hand, in alphabetical order.
 replication_test = executable('replication_test',
-  ['clients.cpp',
+  ['availability_test.cpp',
+   'clients.cpp',
    'cluster_world.cpp',
    'decisions_test.cpp',
    'scenarios_test.cpp',
