@@ -121,7 +121,7 @@ def normal(path, value):
                 value[name] = 0  # the reference's servers talk to each other
     for route in value.get("routes", ()) if path.startswith("/routez") else ():
         if route.get("account") == "$SYS":
-            for name in ("in_msgs", "in_bytes", "out_msgs", "out_bytes"):
+            for name in ("in_msgs", "in_bytes", "out_msgs", "out_bytes", "pending_size"):
                 route[name] = 0
             route.pop("subscriptions_list", None)
             route.pop("subscriptions_list_detail", None)
