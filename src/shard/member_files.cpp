@@ -79,7 +79,6 @@ absl::StatusOr<std::optional<cluster::UnverifiedStore>> ClaimStore(
     store::Disk& disk, const std::string& root, const cluster::StoreRecord& record,
     const std::string& server_name, bool is_upgrade) {
   constexpr size_t kOwnerBytesMax = 65536;
-  const std::optional<cluster::UnverifiedStore> served;
   // What was served before an upgrade stays so, even if the host has a new name by now.
   const bool was_served = is_upgrade && disk.IsMissing(kNextOwnerFile);
   std::string text;
@@ -90,12 +89,12 @@ absl::StatusOr<std::optional<cluster::UnverifiedStore>> ClaimStore(
   const cluster::StoreOwner own = {LocationOf(root), server_name};
   if (last == own) {
     disk.Remove(kNextOwnerFile);
-    return served;
+    return std::optional<cluster::UnverifiedStore>();
   }
   if (was_served || text.empty() || record.cluster == 0) {
     // A full disk must not prevent the start. The next one tries again.
     if (WriteNextOwner(disk, own)) ConfirmNextOwner(disk);
-    return served;
+    return std::optional<cluster::UnverifiedStore>();
   }
   if (!is_upgrade && !WriteNextOwner(disk, own)) {
     return absl::UnavailableError("cannot write to " + root + ": " + disk.error());
