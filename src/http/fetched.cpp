@@ -9,6 +9,8 @@
 namespace martlet::http {
 namespace {
 
+constexpr size_t kStatusStart = 9;  // "HTTP/1.1 "
+
 std::optional<std::string_view> TakeFetchedLine(std::string_view& bytes) {
   const size_t end = bytes.find('\n');
   if (end == bytes.npos) return std::nullopt;
@@ -40,11 +42,20 @@ Fetched::State ReadFetchedChunks(std::string_view bytes, std::string& body) {
   return Fetched::State::kIncomplete;
 }
 
+// Source: RFC 9110 section 15.2. After 101 the connection would no longer speak HTTP.
+bool IsInterimStatus(std::string_view line) {
+  return line.starts_with("HTTP/1.") && line.size() >= kStatusStart + 3 &&
+         line[kStatusStart] == '1' && line.substr(kStatusStart, 3) != "101";
+}
+
 Fetched::State ReadFetchedParts(std::string_view bytes, bool is_closed, Fetched& out) {
   using State = Fetched::State;
-  constexpr size_t kStatusStart = 9;  // "HTTP/1.1 "
   constexpr size_t kStatusBytesMax = 64;
   auto line = TakeFetchedLine(bytes);
+  while (line && IsInterimStatus(*line)) {
+    while (line && !line->empty()) line = TakeFetchedLine(bytes);
+    line = TakeFetchedLine(bytes);
+  }
   if (!line) return State::kIncomplete;
   if (!line->starts_with("HTTP/1.") || line->size() < kStatusStart + 3) return State::kMalformed;
   out.status = line->substr(kStatusStart, kStatusBytesMax);

@@ -18,7 +18,7 @@ struct Fetched {
 };
 
 /// `bytes` is all that has arrived. A body may have a length, have chunks, or end with the
-/// connection.
+/// connection. Interim responses are skipped.
 Fetched ReadFetched(std::string_view bytes, bool is_closed);
 
 }  // namespace martlet::http

@@ -14,6 +14,7 @@ class AccountServer(http.server.ThreadingHTTPServer):
             self.server.asked.append(name)
             self.server.gate.wait()
             body = self.server.tokens.get(name)
+            self.wfile.write(b"HTTP/1.1 103 Early Hints\r\nLink: </a>\r\n\r\n")  # as some proxies do
             self.send_response(404 if body is None else 200)
             self.send_header("Transfer-Encoding", "chunked")
             self.end_headers()

@@ -20,6 +20,17 @@ TEST(Fetched, IsCompleteOnlyWithItsLastByte) {
   }
 }
 
+TEST(Fetched, InterimResponsesAreSkippedWithTheirHeaders) {
+  const std::string_view text =
+      "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 103 Early Hints\r\nTransfer-Encoding: chunked\r\n\r\n"
+      "HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\nabc";
+  for (size_t size = 0; size < text.size(); ++size)
+    EXPECT_EQ(ReadFetched(text.substr(0, size), false).state, Fetched::State::kIncomplete);
+  EXPECT_EQ(ReadFetched(text, false).body, "abc");
+  EXPECT_EQ(ReadFetched("HTTP/1.1 100\r\n\r\nHTTP/1.1 404 No\r\n", false).status, "404 No");
+  EXPECT_EQ(ReadFetched("HTTP/1.1 101 Other\r\n\r\n", false).status, "101 Other");
+}
+
 TEST(Fetched, WithoutALengthEndsWithTheConnection) {
   EXPECT_EQ(ReadFetched("HTTP/1.0 200 OK\r\n\r\nab", false).state, Fetched::State::kIncomplete);
   EXPECT_EQ(ReadFetched("HTTP/1.0 200 OK\r\n\r\nab", true).body, "ab");
