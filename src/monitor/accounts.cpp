@@ -8,6 +8,7 @@
 #include "monitor/account_definition.h"
 #include "monitor/go_values.h"
 #include "monitor/pages.h"
+#include "monitor/subsz.h"
 #include "monitor/system_requests.h"
 #include "proto/event_source.h"
 
@@ -115,6 +116,12 @@ http::Response AccountDetails(const AccountzQuery& query, const Summary& summary
   json.Member("subscriptions", sum.subscriptions);
   json.Member("name_tag", NameTag(*version));
   WriteDefinition(*version, json);
+  json.Key("sublist_stats");
+  json.BeginObject();
+  WriteSublistStats({sum.subscriptions, sum.subscriptions, summary.cache_entries,
+                     summary.cache_hits, summary.cache_misses},
+                    json);
+  json.EndObject();
   json.EndObject();
   if (!query.detail_only) json.EndObject();
   return http::JsonResponse(std::move(body));

@@ -27,6 +27,20 @@ std::variant<SubszQuery, BadQuery> ReadSubsz(Query& query) {
   return out;
 }
 
+void WriteSublistStats(const SublistStats& stats, json::Writer& json) {
+  const uint64_t matches = stats.cache_hits + stats.cache_misses;
+  json.Member("num_subscriptions", stats.subscriptions);
+  json.Member("num_cache", stats.cache_entries);
+  json.Member("num_inserts", stats.inserts);
+  // Counted by another thread a moment ago, so they need not agree.
+  json.Member("num_removes", stats.inserts - std::min(stats.inserts, stats.subscriptions));
+  json.Member("num_matches", matches);
+  const auto hits = static_cast<double>(stats.cache_hits);
+  json.Member("cache_hit_rate", matches == 0 ? 0.0 : hits / static_cast<double>(matches));
+  json.Member("max_fanout", 0);
+  json.Member("avg_fanout", 0);
+}
+
 SubszInquiry::SubszInquiry(SubszQuery query, unsigned shards)
     : query_(std::move(query)), shards_(shards) {}
 
@@ -58,7 +72,6 @@ void SubszInquiry::Take(Piece& piece) {
 
 http::Response SubszInquiry::Answer(const ServerSnapshot& server) {
   const Totals& totals = server.totals;
-  const uint64_t matches = cache_hits_ + cache_misses_;
   // What other servers want is counted, and not told.
   uint64_t there = totals.all_subscriptions();
   uint64_t made = totals.all_subscriptions_made();
@@ -69,16 +82,7 @@ http::Response SubszInquiry::Answer(const ServerSnapshot& server) {
   json.BeginObject();
   json.Member("server_id", server.info.server_id);
   json.Member("now", base::GoTime(server.now_ns));
-  json.Member("num_subscriptions", there);
-  json.Member("num_cache", cache_entries_);
-  json.Member("num_inserts", made);
-  // Counted by another thread a moment ago, so they need not agree.
-  json.Member("num_removes", made > there ? made - there : 0);
-  json.Member("num_matches", matches);
-  const double hits = matches == 0 ? 0 : static_cast<double>(cache_hits_);
-  json.Member("cache_hit_rate", matches == 0 ? 0.0 : hits / static_cast<double>(matches));
-  json.Member("max_fanout", 0);
-  json.Member("avg_fanout", 0);
+  WriteSublistStats({there, made, cache_entries_, cache_hits_, cache_misses_}, json);
   json.Member("total", query_.subs ? matched_ : 0);
   json.Member("offset", query_.offset);
   json.Member("limit", query_.limit);

@@ -7,6 +7,7 @@
 #include <variant>
 #include <vector>
 
+#include "json/writer.h"
 #include "monitor/connz.h"
 #include "monitor/inquiry.h"
 #include "monitor/query.h"
@@ -52,5 +53,16 @@ class SubszInquiry final : public Inquiry {
   uint64_t cache_entries_ = 0;
   std::vector<SubscriptionInfo> page_;
 };
+
+/// All accounts share the caches, so those figures are always the whole server's.
+struct SublistStats {
+  uint64_t subscriptions = 0;
+  uint64_t inserts = 0;
+  uint64_t cache_entries = 0;
+  uint64_t cache_hits = 0;
+  uint64_t cache_misses = 0;
+};
+/// As members of the open object.
+void WriteSublistStats(const SublistStats& stats, json::Writer& json);
 
 }  // namespace martlet::monitor

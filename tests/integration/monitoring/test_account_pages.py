@@ -132,3 +132,14 @@ def test_ten_thousand_accounts(server):
     one.reload(text("b"))
     assert len(one.json("/accstatz?unused=1")["account_statz"]) == 10_003
     assert by_subject(detail(one, "T9999")["imports"])["t.9999"]["local_subject"] == "b.t.9999"
+
+
+def test_sublist_stats_count_the_subscriptions_of_the_account(server):
+    one = server("-m", "-1", config="accounts {A {users: [{user: a}]}, B {}}\nno_auth_user: a\n")
+    before = {name: detail(one, name)["sublist_stats"] for name in "AB"}
+    assert set(before["A"]) == set(one.json("/subsz")) - {"server_id", "now", "total", "offset", "limit"}
+    with Client(one.port) as client:
+        client.send(b"SUB x 1\r\nSUB y 2\r\n")
+        client.ping()
+        assert [detail(one, name)["sublist_stats"]["num_subscriptions"] - before[name]["num_subscriptions"]
+                for name in "AB"] == [2, 0]
