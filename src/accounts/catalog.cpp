@@ -46,10 +46,28 @@ void Index(const AccountOptions& options, Routing& routing) {
   }
 }
 
+// Each account may import the requests about itself, unless the JWT has its own rule for them.
+// Source: reference addSystemAccountExports.
+void AddSystemExports(std::vector<ExportOptions>& exports) {
+  for (const char* const request : {"$SYS.REQ.ACCOUNT.*.CONNZ", "$SYS.REQ.ACCOUNT.*.STATZ"}) {
+    const auto covers = [&](const ExportOptions& one) {
+      return one.is_service && subject::IsValidFilter(one.subject) &&
+             subject::Covers(one.subject, request);
+    };
+    if (std::ranges::any_of(exports, covers)) continue;
+    ExportOptions& added = exports.emplace_back();
+    added.subject = request;
+    added.is_service = true;
+    added.response = ExportOptions::Response::kStream;
+    added.account_token_position = 4;
+  }
+}
+
 }  // namespace
 
 void Catalog::Configure(const Options& options) {
   default_domains_ = options.default_js_domains;
+  system_account_ = options.system_account;
   Names listed;
   const auto put = [&](const AccountOptions& account) {
     if (!listed.insert(account.name).second) return;
@@ -105,6 +123,8 @@ void Catalog::MapDefaultDomain(AccountOptions& account) {
 
 absl::Status Catalog::Put(Definition definition) {
   MapDefaultDomain(definition.options);
+  if (definition.claims && definition.options.name == system_account_)
+    AddSystemExports(definition.options.exports);
   for (const MappingOptions& mapping : definition.options.mappings) {
     const std::string wrong = Mapping::Check(mapping);
     if (wrong.empty()) continue;
@@ -288,6 +308,8 @@ absl::StatusOr<LinkPointer> Catalog::Resolve(const Definition& importer, size_t 
 
 // Whether a message could come back to the subjects of `link`.
 bool Catalog::FormsCycle(const std::string& importer, const Link& link) const {
+  // An account may import from itself, for example to measure latency. A message passes that once.
+  if (link.import().account == importer) return false;
   std::vector<const Link*> open = {&link};
   std::set<const Link*> seen;
   while (!open.empty()) {

@@ -80,6 +80,7 @@ class Catalog {
   std::map<std::string, Entry, std::less<>> entries_;
   std::map<std::string, Names, std::less<>> importers_;  // by exporter, which may be unknown
   std::map<std::string, std::string> default_domains_;   // by account
+  std::string system_account_;
   Names changed_;
   std::set<std::pair<int64_t, std::string>> expiries_;
   std::vector<std::string> warnings_;

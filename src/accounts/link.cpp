@@ -55,10 +55,8 @@ absl::StatusOr<LinkPointer> Link::Make(const ImportOptions& import, Terms terms)
   const auto wrong = [] { return absl::InvalidArgumentError("invalid subject"); };
   if (!IsUsableFilter(import.subject) || !IsUsableFilter(link->local_)) return wrong();
   if (!link->renames_) return link;
-  if (!subject::HasWildcard(import.subject)) {
-    if (!import.is_service && subject::HasWildcard(import.to)) return wrong();
-    return link;
-  }
+  // Wildcards in `to` then have nothing to stand for, so a stream's messages show them as they are.
+  if (!subject::HasWildcard(import.subject)) return link;
 
   // Each remote wildcard has exactly one local place, so that the renaming can be reversed.
   const TokenList remote = SplitTokens(import.subject);

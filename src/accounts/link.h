@@ -20,7 +20,7 @@ namespace martlet::accounts {
 /// Joins subjects of the importing account ("local") to those of the exporter ("remote").
 ///
 /// Thread: any; it never changes.
-class Link {
+class Link : public std::enable_shared_from_this<Link> {
  public:
   /// What the exporter has decided.
   struct Terms {

@@ -103,6 +103,7 @@ bool ServiceImports::MayEnter(const accounts::Link* link, subject::AccountId acc
                                      [&](const Frame& frame) { return frame.link == link; });
   if (!is_again && depth_ < kDepthMax && (link == nullptr || ++crossings_ <= kCrossingsMax))
     return true;
+  if (is_again && link->exporter() == account) return false;  // an import of its own export
   if (core_.timers.now() < next_warning_ms_) return false;
   next_warning_ms_ = core_.timers.now() + kWarningMs;
   core_.log.Write(base::LogLevel::kWarning,

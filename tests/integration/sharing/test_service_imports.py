@@ -200,3 +200,16 @@ def test_latency_by_headers(start):
         caller.publish("call.x", headers=headers)
     assert json.loads(results.next().body)["header"] == {"Uber-Trace-Id": ["1:2:3:1"]}
     assert results.received(caller) == []
+
+
+def test_an_account_may_import_its_own_service_to_measure_it(start):
+    server = start(accounts(A="exports: [{service: echo, latency: {subject: took}}], "
+                              "imports: [{service: {account: A, subject: echo}}]"))
+    caller, service, watcher = (User(server, "a").subscribe(subject) for subject in ("inbox", "echo", "took"))
+    caller.publish("echo", reply="inbox")
+    imported, direct = sorted(request.reply for request in service.received(caller))
+    assert direct == "inbox"
+    service.publish(imported, b"answer")
+    assert caller.next().body == b"answer"
+    assert json.loads(watcher.next().body)["status"] == 200
+    assert "form a cycle" not in server.log()

@@ -119,3 +119,19 @@ def test_a_push_consumer_waits_for_an_exact_subscription(start, queue):
         watcher.send(b"UNSUB 1\r\n")
         assert watcher.received() == []
     assert User(server, "b").subscribe("ev.push", queue=queue).next().body == b'{"some": "text"}'
+
+
+def test_a_literal_may_be_imported_to_a_wildcard(start):
+    server = start(accounts(A='exports: [{stream: "news.*"}]',
+                            B='imports: [{stream: {account: A, subject: news.today}, to: "theirs.*"}]'))
+    publisher, subscriber = User(server, "a"), User(server, "b").subscribe("theirs.x").subscribe(">", 2)
+    publisher.publish("news.today")
+    publisher.publish("news.old")
+    assert subscriber.subjects(publisher) == ["theirs.*"] * 2
+
+
+def test_an_account_may_import_its_own_stream(start):
+    server = start(accounts(A='exports: [{stream: ">"}], imports: [{stream: {account: A, subject: ">"}, prefix: copy}]'))
+    publisher, subscriber = User(server, "a"), User(server, "a").subscribe(">")
+    publisher.publish("x")
+    assert sorted(subscriber.subjects(publisher)) == ["copy.x", "x"]

@@ -12,10 +12,16 @@ absl::StatusOr<LinkPointer> Renaming(std::string subject, std::string to) {
 }
 
 TEST(Link, RefusesWhatCannotBeReversed) {
-  const std::pair<const char*, const char*> cases[] = {
-      {"a.*", "b"},     {"a.*", "b.$2"}, {"a.*.*", "b.$1.$1"}, {"a.>", "b.*"},
-      {"a", "b.*"},     {"a.*", "b.$0"}, {"a.$1.*", "b.*"},    {"a.*", "b.{{partition(2,1)}}"},
-      {"a.*", "b c.*"}, {"a..b", ""},    {"a.*", "b.*.>"}};
+  const std::pair<const char*, const char*> cases[] = {{"a.*", "b"},
+                                                       {"a.*", "b.$2"},
+                                                       {"a.*.*", "b.$1.$1"},
+                                                       {"a.>", "b.*"},
+                                                       {"a.*", "b.$0"},
+                                                       {"a.$1.*", "b.*"},
+                                                       {"a.*", "b.{{partition(2,1)}}"},
+                                                       {"a.*", "b c.*"},
+                                                       {"a..b", ""},
+                                                       {"a.*", "b.*.>"}};
   for (const auto& [subject, to] : cases)
     EXPECT_FALSE(Renaming(subject, to).ok()) << subject << " " << to;
 }
