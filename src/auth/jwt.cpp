@@ -73,7 +73,7 @@ absl::StatusOr<Jwt> ParseJwt(std::string_view token, bool verifies) {
   const std::string_view claims_text = token.substr(first + 1, last - first - 1);
   const auto header = DecodeChunk(token.substr(0, first));
   auto claims = DecodeChunk(claims_text);
-  const auto signature = DecodeChunk(token.substr(last + 1));
+  const auto signature = DecodeChunk(WithoutLineEnds(token.substr(last + 1)));
   if (!header || !claims || !signature) return absl::InvalidArgumentError("illegal base64 data");
   if (absl::Status status = CheckHeader(*header); !status.ok()) return status;
 
@@ -95,6 +95,12 @@ absl::StatusOr<Jwt> ParseJwt(std::string_view token, bool verifies) {
 }
 
 }  // namespace
+
+std::string WithoutLineEnds(std::string_view token) {
+  std::string text(token);
+  std::erase_if(text, [](char c) { return c == '\r' || c == '\n'; });
+  return text;
+}
 
 absl::StatusOr<Jwt> DecodeJwt(std::string_view token, Signatures signatures) {
   if (signatures == Signatures::kCheck) return ParseJwt(token, true);

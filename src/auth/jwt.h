@@ -37,6 +37,10 @@ enum class Signatures : uint8_t {
   kProven,  // this server has checked them before an upgrade
 };
 
+/// The token as it is stored and compared. One from a file often has a line end, and Go's decoder
+/// skips those. They can only stand in or behind the signature, which covers the rest.
+std::string WithoutLineEnds(std::string_view token);
+
 /// The error says what is wrong, without any part of the token.
 absl::StatusOr<Jwt> DecodeJwt(std::string_view token, Signatures signatures = Signatures::kCheck);
 

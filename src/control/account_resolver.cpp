@@ -37,8 +37,9 @@ AccountResolver::AccountResolver(AccountSources sources, shard::Shared& shared, 
     url_jobs_ = std::make_unique<JobThreads>(loop, "resolver", kUrlThreads, OpenWork::kAbandon);
   }
   if (sources.store != nullptr) {
-    store_ = std::make_unique<StoreRequests>(loop, std::move(sources.store), accounts_, sender_,
-                                             timers, log_, shared.settings);
+    store_ =
+        std::make_unique<StoreRequests>(loop, std::move(sources.store), accounts_, sender_, timers,
+                                        log_, shared.settings, outbox.interconnect().accounts());
   }
 }
 
@@ -93,7 +94,8 @@ void AccountResolver::OnRemotes(size_t remotes) {
 void AccountResolver::OnRecord(const shard::ResolverRecord& record) {
   const std::unique_ptr<shard::ResolverBatch> batch(record.batch);
   if (is_closed_) return;
-  sender_.Send({.bytes = batch->bytes});
+  if (batch->bytes > 0) sender_.Send({.bytes = batch->bytes});
+  if (batch->has_new_link) accounts_.RetrySoon();
   if (batch->dropped > 0) {
     LOG_WARN(log_, "The account resolver is behind, dropped %zu messages", batch->dropped);
   }
@@ -193,6 +195,9 @@ absl::StatusOr<AccountResolver::Plan> AccountResolver::Prepare(const Options& op
 
 void AccountResolver::Reload(const Options& options, Plan plan) {
   for (const std::string& line : plan.warnings) log_.Write(base::LogLevel::kWarning, line);
+  for (const TrustedOperator& one : options.access.operators) {
+    if (std::ranges::count(accounts_.operators(), one) == 0) WarnOfExpiry(one, log_);
+  }
   accounts_.Trust(options.access.operators);
   if (store_ != nullptr) {
     // Clients stay if their account was signed again in the same reload that removes its old key.

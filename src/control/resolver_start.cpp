@@ -205,15 +205,21 @@ void LogOperators(const Options& options, base::Log& log) {
     LOG_INFO(log, "  Issued  : %s", LocalTimeText(jwt->issued_at).c_str());
     LOG_INFO(log, "  Expires : %s",
              one.expires == 0 ? "Never" : LocalTimeText(one.expires).c_str());
-    if (one.expires == 0) continue;
-    LOG_WARN(log,
-             "Trusted operator %s (%s) has an expiration at %s; renew and reload before expiry to "
-             "avoid authentication outage",
-             base::GoQuote(jwt->name).c_str(), one.key.c_str(), resolver::ExpiryTime(one).c_str());
+    WarnOfExpiry(one, log);
   }
   if (has_any && !resolver::IsAccountKey(options.system_account)) {
     LOG_WARN(log, "Trusted Operators should utilize a System Account");
   }
+}
+
+void WarnOfExpiry(const TrustedOperator& trusted, base::Log& log) {
+  const absl::StatusOr<auth::Jwt> jwt = auth::PeekJwt(trusted.jwt);
+  if (!jwt.ok() || trusted.expires == 0) return;
+  LOG_WARN(log,
+           "Trusted operator %s (%s) has an expiration at %s; renew and reload before expiry to "
+           "avoid authentication outage",
+           base::GoQuote(jwt->name).c_str(), trusted.key.c_str(),
+           resolver::ExpiryTime(trusted).c_str());
 }
 
 std::string SkippedFileLine(const resolver::AccountJwt& jwt) {

@@ -43,6 +43,8 @@ absl::StatusOr<AccountSources> ResumeAccounts(const Options& options, handover::
                                               accounts::Catalog& catalog, base::Log& log);
 
 void LogOperators(const Options& options, base::Log& log);
+/// Does nothing for an operator that never expires.
+void WarnOfExpiry(const TrustedOperator& trusted, base::Log& log);
 /// For a file in the resolver's directory that is not ok().
 std::string SkippedFileLine(const resolver::AccountJwt& jwt);
 

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "auth/jwt.h"
 #include "base/go_text.h"
 #include "control/resolver_start.h"
 #include "json/writer.h"
@@ -53,10 +54,12 @@ ResolverSender::Result DeleteAccounts(Store& store, const resolver::Deletion& de
 
 StoreRequests::StoreRequests(io::Loop& loop, std::unique_ptr<Store> store, AccountLookups& accounts,
                              ResolverSender& sender, base::TimerWheel& timers, base::Log& log,
-                             const session::ServerSettings& settings)
+                             const session::ServerSettings& settings,
+                             const delivery::Accounts& names)
     : accounts_(accounts),
       sender_(sender),
       timers_(timers),
+      names_(names),
       is_cache_(settings.options.resolver.kind == ResolverOptions::Kind::kCache),
       allows_delete_(is_cache_ || settings.options.resolver.allow_delete),
       system_account_(settings.options.system_account),
@@ -89,7 +92,8 @@ void StoreRequests::OnBatch(shard::ResolverBatch& batch) {
     }
   }
   sync_.MergeAnswers();
-  if (batch.dropped > 0) sync_.Hurry();
+  linked_servers_ = batch.linked_servers.value_or(linked_servers_);
+  if (batch.dropped > 0 || batch.has_new_link) sync_.Hurry();
 }
 
 void StoreRequests::OnRequest(shard::ResolverMessage request) {
@@ -173,7 +177,8 @@ void StoreRequests::Delete(shard::ResolverMessage request) {
       deletion.error = "delete must be enabled in server config";
     }
     if (deletion.error.empty()) {
-      return Respond(asked.reply, DeleteAccounts(store, deletion, asked.body, news));
+      return Respond(asked.reply,
+                     DeleteAccounts(store, deletion, auth::WithoutLineEnds(asked.body), news));
     }
     return Respond(
         asked.reply,
@@ -222,7 +227,7 @@ void StoreRequests::Fetch(const std::string& account) {
     return [this, account, error, is_final, is_deleted] {
       if (is_deleted) accounts_.NoteDeleted(account);
       // A lone cache may be served by a program in the system account.
-      if (is_final || (!is_cache_ && remotes_ == 0)) {
+      if (is_final || (!is_cache_ && CountPeers() == 0)) {
         return accounts_.Finish(account, is_final || !error.empty() ? error : kNotFound);
       }
       AskOthers(account);
@@ -230,8 +235,15 @@ void StoreRequests::Fetch(const std::string& account) {
   });
 }
 
+// Servers behind links are counted by their events, which lag behind a link's start and its end.
+size_t StoreRequests::CountPeers() const {
+  const auto system = names_.Find(system_account_);
+  const auto links = static_cast<size_t>(system ? names_[*system].leaves.load() : 0);
+  return remotes_ + links == 0 ? 0 : remotes_ + std::max(links, linked_servers_);
+}
+
 void StoreRequests::AskOthers(const std::string& account) {
-  accounts_.AwaitAnswers(account, remotes_);
+  accounts_.AwaitAnswers(account, CountPeers());
   sender_.Send("$SYS.REQ.ACCOUNT." + account + ".CLAIMS.LOOKUP", {}, inbox_ + account);
 }
 
@@ -276,7 +288,7 @@ void StoreRequests::Reload(const std::vector<TrustedOperator>& operators,
     return StoreThread::Then();
   });
   // Other servers may have JWTs that were not trusted until now.
-  if (remotes_ > 0) sync_.Hurry();
+  if (CountPeers() > 0) sync_.Hurry();
 }
 
 void StoreRequests::CatchUp() {

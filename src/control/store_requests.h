@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "control/store_sync.h"
+#include "delivery/accounts.h"
 #include "session/server_settings.h"
 
 namespace martlet::control {
@@ -19,7 +20,7 @@ class StoreRequests {
  public:
   StoreRequests(io::Loop& loop, std::unique_ptr<resolver::Store> store, AccountLookups& accounts,
                 ResolverSender& sender, base::TimerWheel& timers, base::Log& log,
-                const session::ServerSettings& settings);
+                const session::ServerSettings& settings, const delivery::Accounts& names);
   ~StoreRequests() { expiry_timer_.Disarm(); }
   StoreRequests(const StoreRequests&) = delete;
   StoreRequests& operator=(const StoreRequests&) = delete;
@@ -44,6 +45,8 @@ class StoreRequests {
   void Delete(shard::ResolverMessage request);
   void List(const std::string& reply);
   void Lend(const std::string& account, const std::string& reply);
+  // The other servers that share the system account, through routes or links.
+  size_t CountPeers() const;
   void AskOthers(const std::string& account);
   void OnFetched(shard::ResolverMessage answer);
   StoreThread::Then Respond(std::string reply, ResolverSender::Result result);
@@ -52,6 +55,7 @@ class StoreRequests {
   AccountLookups& accounts_;
   ResolverSender& sender_;
   base::TimerWheel& timers_;
+  const delivery::Accounts& names_;
   const bool is_cache_;
   const bool allows_delete_;
   const std::string system_account_;
@@ -59,6 +63,7 @@ class StoreRequests {
   const std::string update_words_;  // with which answers begin
   const uint64_t expiry_ms_;        // 0: files stay
   size_t remotes_ = 0;
+  size_t linked_servers_ = 0;
   StoreThread store_;
   StoreSync sync_;
   base::Timer expiry_timer_ = base::Timer::Bind<&StoreRequests::OnExpiryTimer>(this);

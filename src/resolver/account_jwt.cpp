@@ -261,7 +261,7 @@ AccountJwt DecodeAccount(std::string_view token, Operators operators, int64_t no
   AccountJwt result = ReadAccount(*jwt, signatures);
   if (!result.ok()) return result;
   auth::AccountClaims& claims = *result.definition.claims;
-  claims.jwt = std::string(token);
+  claims.jwt = auth::WithoutLineEnds(token);
   claims.strict_signing_keys |= signer->strict_signing_keys;
   if (claims.strict_signing_keys) claims.signing_keys.erase(jwt->subject);
   return result;

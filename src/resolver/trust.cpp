@@ -17,6 +17,15 @@ const TrustedOperator* OperatorOf(Operators operators, std::string_view key, int
   return nullptr;
 }
 
+const TrustedOperator* ExpiredOperatorOf(Operators operators, std::string_view key, int64_t now) {
+  for (const TrustedOperator& one : operators) {
+    if (one.expires <= 0 || now < one.expires) continue;
+    if (key != one.key && std::ranges::count(one.signing_keys, key) == 0) continue;
+    return OperatorOf(operators, key, now) == nullptr ? &one : nullptr;
+  }
+  return nullptr;
+}
+
 std::string ExpiryTime(const TrustedOperator& trusted) {
   constexpr int64_t kSecond = 1'000'000'000;
   return base::GoTime(std::clamp<int64_t>(trusted.expires, 0, INT64_MAX / kSecond) * kSecond);

@@ -70,6 +70,9 @@ struct ShardContext : delivery::ShardCore {
   /// their own input against that of other shards must hold (docs/internals/engine.md section 2,
   /// "PONG is a barrier").
   std::function<void()> drain_inbound = [] {};
+  /// For the resolver: a link of the system account is up; ShardStats::linked_servers has changed.
+  std::function<void()> on_system_link = [] {};
+  std::function<void(size_t)> on_linked_servers = [](size_t) {};
 };
 
 }  // namespace martlet::session

@@ -6,6 +6,12 @@
 
 namespace martlet::shard {
 
+ResolverPort::ResolverPort(session::ShardContext& context) : Service(context) {
+  if (context.settings->options.access.operators.empty()) return;
+  context.on_system_link = [this] { SendToControl({.has_new_link = true}); };
+  context.on_linked_servers = [this](size_t count) { SendToControl({.linked_servers = count}); };
+}
+
 void ResolverPort::Open() {
   const Options& options = context_.settings->options;
   if (options.access.operators.empty() || options.system_account.empty()) return;
@@ -69,9 +75,12 @@ void ResolverPort::Work() {
   }
   // The number of dropped messages waits for room, too.
   if (received_.messages.empty() && (received_.dropped == 0 || bytes_ >= kBytesMax)) return;
-  context_.outbox.SendPlain(
-      context_.outbox.interconnect().control(),
-      ResolverRecord{.batch = new ResolverBatch(std::exchange(received_, {}))});
+  SendToControl(std::exchange(received_, {}));
+}
+
+void ResolverPort::SendToControl(ResolverBatch batch) {
+  context_.outbox.SendPlain(context_.outbox.interconnect().control(),
+                            ResolverRecord{.batch = new ResolverBatch(std::move(batch))});
 }
 
 void ResolverPort::Send(const ResolverMessage& message) {

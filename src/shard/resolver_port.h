@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -33,6 +34,8 @@ struct ResolverBatch {
   std::vector<ResolverMessage> messages;
   size_t bytes = 0;    // of a batch to the control shard, which returns the number when it has it
   size_t dropped = 0;  // messages, since the last batch
+  bool has_new_link = false;                  // of the system account
+  std::optional<size_t> linked_servers = {};  // that share it through links, if that has changed
 };
 
 /// Between shard 0 and the control shard, in both directions. The receiver owns the batch.
@@ -43,13 +46,13 @@ struct ResolverRecord {
 
 /// Passes messages to the control shard, and publishes what that sends. It decides nothing.
 ///
-/// Thread: shard 0.
+/// Thread: shard 0. Those of other shards stay closed, and only report new links.
 /// Bound:  kBytesMax that the control shard has not taken yet. Further messages are dropped.
 class ResolverPort final : public session::Service {
  public:
   static constexpr size_t kBytesMax = size_t{16} << 20;
 
-  using Service::Service;
+  explicit ResolverPort(session::ShardContext& context);
   ~ResolverPort() override { Close(); }
 
   /// Does nothing outside operator mode.
@@ -63,6 +66,7 @@ class ResolverPort final : public session::Service {
 
  private:
   void Send(const ResolverMessage& message);
+  void SendToControl(ResolverBatch batch);
   void JoinResponders();
 
   bool is_open_ = false;

@@ -19,6 +19,19 @@ bool HasCredentials(const proto::ConnectInfo& info) {
   return !info.user.empty() || !info.pass.empty() || !info.auth_token.empty() || !info.nkey.empty();
 }
 
+// For a client that stays after a reload or a push.
+void ApplyNewRights(ClientSession& client) {
+  ClientSubscriber(client).DropForbidden();
+  const auth::Membership* const limits = client.account_limits();
+  if (client.closing() || limits == nullptr || limits->max_subscriptions < 0 ||
+      static_cast<int64_t>(client.subscriptions().size()) <= limits->max_subscriptions) {
+    return;
+  }
+  client.Log(LogLevel::kInfo, "maximum subscriptions exceeded");
+  client.SendError("maximum subscriptions exceeded");
+  client.Close(CloseReason::kMaximumSubscriptionsExceeded);
+}
+
 }  // namespace
 
 void ClientAdmission::OnConnect(ClientSession& client, std::string_view text) {
@@ -84,7 +97,7 @@ void ClientAdmission::OnLogin(ClientSession& client, ClientLogin::Answer answer)
   if (answer == ClientLogin::Answer::kLater) return client.Pause(Wait::kControl);
   client.GoOn(Wait::kControl);
   if (const auto info = client.login()->TakeConnect()) return FinishConnect(client, *info, answer);
-  if (answer == ClientLogin::Answer::kYes) return ClientSubscriber(client).DropForbidden();
+  if (answer == ClientLogin::Answer::kYes) return ApplyNewRights(client);
   if (answer == ClientLogin::Answer::kFull) return CloseForFullAccount(client);
   const bool comes_back = answer == ClientLogin::Answer::kMoved || client.login()->user_is_gone();
   if (comes_back) return client.Close(CloseReason::kClientClosed);

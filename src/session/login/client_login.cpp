@@ -1,6 +1,7 @@
 #include "session/login/client_login.h"
 
 #include "auth/callout_rules.h"
+#include "auth/jwt.h"
 #include "auth/nkey.h"
 #include "base/go_text.h"
 #include "session/client/client_session.h"
@@ -65,8 +66,8 @@ ClientLogin::Answer ClientLogin::OnConnect(proto::ConnectInfo info) {
   Merge(info.pass, credentials_.password);
   Merge(info.auth_token, credentials_.token);
   Merge(info.nkey, credentials_.nkey);
-  Merge(info.sig, credentials_.signature);
-  Merge(info.proxy_sig, credentials_.proxy_signature);
+  Merge(auth::WithoutLineEnds(info.sig), credentials_.signature);
+  Merge(auth::WithoutLineEnds(info.proxy_sig), credentials_.proxy_signature);
   credentials_.proven_proxy.clear();
   credentials_.is_nkey_proven = false;
   if (jwt_ != nullptr && info.jwt.empty()) info.jwt = jwt_->token();
@@ -184,10 +185,14 @@ ClientLogin::Answer ClientLogin::Accept(auth::UserPointer user) {
     client_.context().account_clients.Join(account, client_.id(), entry_);
   }
   account_ = account;
+  // After a reload or a push, a service may still answer the requests that it holds.
+  const bool keeps_permits = user_ != nullptr && user != nullptr &&
+                             user_->permissions.replies() == user->permissions.replies();
   user_ = std::move(user);
-  replies_.reset();
+  if (!keeps_permits) replies_.reset();
   if (user_ == nullptr) return Answer::kYes;
-  if (const auto& rules = user_->permissions.replies()) replies_.emplace(*rules);
+  if (const auto& rules = user_->permissions.replies(); rules && !replies_)
+    replies_.emplace(*rules);
   // The log and the monitor name the user that it has become.
   if (connect_ && !user_->options.name.empty()) connect_->user = user_->options.name;
   if (connect_ && !user_->options.nkey.empty()) connect_->nkey = user_->options.nkey;

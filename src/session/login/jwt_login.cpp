@@ -9,6 +9,7 @@
 #include "auth/jwt_users.h"
 #include "base/clock.h"
 #include "base/go_text.h"
+#include "resolver/trust.h"
 #include "session/client/client_session.h"
 #include "session/listener_table.h"
 #include "session/login/auth_callouts.h"
@@ -76,6 +77,7 @@ JwtLogin::Answer JwtLogin::Begin() {
   absl::StatusOr<auth::UserClaims> user = jwt.ok() ? auth::ReadUserClaims(*jwt) : jwt.status();
   if (!user.ok()) return Refuse("User JWT not valid: " + std::string(user.status().message()));
   user_ = *std::move(user);
+  token_ = auth::WithoutLineEnds(token_);
   if (IsPinnedOut(user_.account())) {
     return Refuse("Account " + user_.account() + " not listed as operator pinned account");
   }
@@ -99,6 +101,10 @@ JwtLogin::Answer JwtLogin::EnterAccount(bool may_look_up) {
     return Answer::kLater;
   }
   if (claims == nullptr) return Refuse("Account JWT lookup error: account missing");
+  if (const TrustedOperator* const expired = resolver::ExpiredOperatorOf(
+          context.settings->options.access.operators, claims->issuer, UnixSecondsNow())) {
+    return Refuse(resolver::ExpiryText(*expired) + "; reload a renewed operator JWT to recover");
+  }
   absl::StatusOr<auth::UserTerms> terms = auth::TermsInAccount(user_, *claims);
   if (!terms.ok()) return Refuse(ErrorText(terms.status()));
   if (!is_from_callout_) first_account_ = account->id;
@@ -294,10 +300,6 @@ void JwtLogin::Regrant(const accounts::Version& account) {
   if (account.claims() != nullptr) terms = auth::TermsInAccount(user_, *account.claims());
   client_.OnLoginAnswer(terms.ok() ? Grant(*std::move(terms), account)
                                    : Refuse(ErrorText(terms.status())));
-  if (client_.closing()) return;
-  const int64_t limit = client_.account_limits()->max_subscriptions;
-  if (limit < 0 || static_cast<int64_t>(client_.subscriptions().size()) <= limit) return;
-  End("maximum subscriptions exceeded", CloseReason::kMaximumSubscriptionsExceeded);
 }
 
 void JwtLogin::End(std::string_view error, CloseReason reason) {

@@ -6,6 +6,7 @@
 #include "auth/claim_fields.h"
 #include "auth/nkey.h"
 #include "session/login/client_seat.h"
+#include "session/system/linked_servers.h"
 #include "session/system/system_events.h"
 #include "subject/subject.h"
 
@@ -33,14 +34,18 @@ bool HasSharedLimit(const accounts::Version* version) {
 
 void RemoteClients::Open() {
   const Options& options = context_.settings->options;
-  if (options.cluster.port == 0 || options.system_account.empty()) return;
+  const bool spans_links = !options.access.operators.empty() &&
+                           (options.leafnodes.port != 0 || !options.leafnodes.remotes.empty());
+  if (!may_open_ || (options.cluster.port == 0 && !spans_links) || options.system_account.empty())
+    return;
+  may_open_ = false;
   is_open_ = true;
   system_ = context_.accounts.NumberOf(options.system_account);
   context_.versions.ForEach([this](const accounts::Version& version) { Follow(version); });
 }
 
 void RemoteClients::Close() {
-  is_open_ = false;
+  may_open_ = is_open_ = false;
   followed_.clear();
   UnsubscribeAll();
 }
@@ -82,6 +87,7 @@ void RemoteClients::OnAccountChanged(AccountId account, const accounts::Version*
 }
 
 int64_t RemoteClients::RoomIn(AccountId account, SeatKind kind, int64_t clients_max) {
+  Open();  // a reload may have added the first remote
   const auto found = followed_.find(account);
   if (clients_max < 0 || found == followed_.end()) return clients_max;
   Ask(account, found->second);
@@ -95,11 +101,16 @@ void RemoteClients::Ask(AccountId account, Followed& followed) {
 }
 
 int64_t RemoteClients::Sum(Followed& followed, SeatKind kind, bool only_earlier) {
-  // A server that has gone sends no last event, but its subscriptions leave with its routes.
+  // A server that has gone sends no last event, but its subscriptions leave with it.
   std::erase_if(followed.counts, [this](const Count& count) {
+    const subject::MatchResult& match =
+        context_.cache.Match(system_, "$SYS.REQ.SERVER." + count.server + ".VARZ");
+    const auto is_its_own = [&](const subject::Filter* filter) {
+      return filter->text().find(count.server) != std::string_view::npos;
+    };
     return context_.timers.now() > count.until_ms ||
-           context_.cache.Match(system_, "$SYS.REQ.SERVER." + count.server + ".VARZ")
-               .remote.empty();
+           (std::ranges::none_of(match.remote, is_its_own) &&
+            std::ranges::none_of(match.leaves, is_its_own));
   });
   int64_t sum = 0;
   for (const Count& count : followed.counts) {
@@ -141,11 +152,13 @@ void RemoteClients::Import(handover::Reader& in) {
 
 void RemoteClients::OnMessage(const Subscription&, const Message& message,
                               const delivery::Source& source) {
-  // A leaf node that shares the system account is no member of the cluster.
-  if (!IsRouted(source.origin) || !message.leaf_origin().empty()) return;
+  const bool has_crossed_link = HasCrossedLink(message, source);
+  if (has_crossed_link ? context_.options->access.operators.empty() : !IsRouted(source.origin))
+    return;
   for (uint32_t i = 0; i < message.count && event_bytes_ < kBytesMax; ++i) {
-    events_.emplace_back(message.payload_line(i).substr(message.header_bytes));
-    event_bytes_ += events_.back().size() + sizeof(std::string);
+    events_.push_back(
+        {std::string(message.payload_line(i).substr(message.header_bytes)), has_crossed_link});
+    event_bytes_ += events_.back().text.size() + sizeof(Event);
   }
   WantWork();
 }
@@ -155,17 +168,18 @@ void RemoteClients::Work() {
     if (is_open_) Publish(system_, "$SYS.REQ.ACCOUNT." + name + ".CONNS", inbox_, {}, {});
   }
   event_bytes_ = 0;
-  for (const std::string& event : std::exchange(events_, {})) Read(event);
+  for (const Event& event : std::exchange(events_, {})) Read(event);
 }
 
-void RemoteClients::Read(std::string_view event) {
+void RemoteClients::Read(const Event& event) {
   Count count = {.until_ms = context_.timers.now() + kConnsValidMs};
   std::string name;
-  const bool is_good = auth::ClaimField::ReadAll(event, [&](auth::ClaimField& field) {
+  const bool is_good = auth::ClaimField::ReadAll(event.text, [&](auth::ClaimField& field) {
     field.TakeObject("server", [&](auth::ClaimField& server) { server.Take("id", count.server); });
     field.Take("acc", name);
     field.Take("conns", count.clients);
-    field.Take("leafnodes", count.links);
+    // Both ends report a link, so it would count twice.
+    if (!event.has_crossed_link) field.Take("leafnodes", count.links);
   });
   if (!is_good || !auth::DecodePublicKey(count.server)) return;
   if (std::min(count.clients, count.links) < 0 || std::max(count.clients, count.links) > INT32_MAX)

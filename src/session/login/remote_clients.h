@@ -15,6 +15,8 @@
 namespace martlet::session {
 
 /// Follows the CONNS events of the system account, so that a limit holds for the whole cluster.
+/// In operator mode the limit on clients also spans links that share the system account. Without
+/// an operator, an account of the same name beyond a link may be another tenant's.
 ///
 /// The events come late, so servers can admit too many at once. Then the clients that have just
 /// come are closed. When a limit is lowered, servers keep their clients in the order of their ids,
@@ -31,6 +33,7 @@ class RemoteClients final : public Service {
   using Service::Service;
   ~RemoteClients() override { Close(); }
 
+  /// Does nothing if it has been opened or closed, or while no other servers are configured.
   void Open();
   void Close();
 
@@ -62,18 +65,24 @@ class RemoteClients final : public Service {
     uint64_t changed_until_ms = 0;  // the limit is new
   };
 
+  struct Event {
+    std::string text;
+    bool has_crossed_link = false;
+  };
+
   void Follow(const accounts::Version& version);
   void Ask(AccountId account, Followed& followed);
-  void Read(std::string_view event);
+  void Read(const Event& event);
   // Of all servers, or of those whose id is lower than that of this one.
   int64_t Sum(Followed& followed, SeatKind kind, bool only_earlier);
 
+  bool may_open_ = true;
   bool is_open_ = false;
   AccountId system_ = 0;
   std::string inbox_;  // empty until an account is followed
   std::map<AccountId, Followed> followed_;
   std::vector<std::string> to_ask_;
-  std::vector<std::string> events_;
+  std::vector<Event> events_;
   size_t event_bytes_ = 0;
 };
 

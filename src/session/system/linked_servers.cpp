@@ -33,6 +33,7 @@ void LinkedServers::OnMessage(const Subscription&, const Message& message,
     if (known == heard_ms_.end()) return;
     heard_ms_.erase(known);
     context_.stats.linked_servers.Subtract();
+    context_.on_linked_servers(heard_ms_.size());
   } else if (known != heard_ms_.end()) {
     known->second = context_.timers.now();
   } else if (heard_ms_.size() < kServersMax) {
@@ -44,6 +45,7 @@ void LinkedServers::OnMessage(const Subscription&, const Message& message,
 
 void LinkedServers::Work() {
   TellOfNewcomer(context_);
+  context_.on_linked_servers(heard_ms_.size());
   if (!sweep_timer_.armed()) context_.timers.Arm(sweep_timer_, kSilentMs);
 }
 
@@ -52,6 +54,7 @@ void LinkedServers::OnSweepTimer() {
   const uint64_t now = context_.timers.now();
   context_.stats.linked_servers.Subtract(
       absl::erase_if(heard_ms_, [now](const auto& one) { return now - one.second >= kSilentMs; }));
+  context_.on_linked_servers(heard_ms_.size());
   if (!heard_ms_.empty()) context_.timers.Arm(sweep_timer_, kSweepMs);
 }
 

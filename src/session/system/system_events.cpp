@@ -159,6 +159,7 @@ void TellConnect(ClientSession& client) {
   if (client.is_leaf_link() &&
       context.accounts[client.account()].name == context.settings->options.system_account) {
     TellOfNewcomer(context);
+    context.on_system_link();
   }
   if (client.account() == subject::kGlobalAccount) return;
   Tell(client, OfAccount(client, "CONNECT"), {});

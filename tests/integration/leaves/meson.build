@@ -6,3 +6,5 @@ subdir('routing')
 subdir('streams')
 subdir('monitoring')
 subdir('transports')
+
+test('leaf-shared-operator', python3, args: pytest + files('test_shared_operator.py'), suite: 'integration')
