@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "delivery/recipient.h"
+#include "delivery/route_exports.h"
 #include "proto/route_parser.h"
 #include "subject/reserved.h"
 
@@ -30,8 +31,8 @@ constexpr uint64_t kFindGroupSteps = 8;
     shards_.ForwardPlain(others, message, source, match);
     delivered = true;
   }
-  for (const Filter* filter : match.remote) {
-    if (source.rules().reaches_routes) peers_.AddTarget(filter->route(), {});
+  if (!match.remote.empty() && ReachesRoutes(message, source, *core_.options)) {
+    for (const Filter* filter : match.remote) peers_.AddTarget(filter->route(), {});
   }
   if (!match.leaves.empty()) leaves_.AddTargets(match, message, source);
   return delivered;
@@ -190,10 +191,12 @@ void Delivery::PublishRoutedOne(const Message& message, std::string_view queues,
 void Delivery::PublishPassedOn(const Message& run, std::string_view queue, const Source& source) {
   for (uint32_t i = 0; i < run.count; ++i) {
     const Message message = run.Part(i, 1);
-    const MatchResult::Group* const group =
-        core_.cache.Match(message.account, message.subject).FindGroup(queue);
-    if (group == nullptr || !(queues_.DeliverOneToGroup(*group, message, source, 0) ||
-                              queues_.PassOn(*group, message, source))) {
+    const MatchResult& match = core_.cache.Match(message.account, message.subject);
+    std::optional<MatchResult::Group> group;
+    if (const auto* const all = match.FindGroup(queue))
+      group = QueueDelivery::ForSecondDraw(*all, match);
+    if (!group || !(queues_.DeliverOneToGroup(*group, message, source, 0) ||
+                    queues_.PassOn(*group, message, source))) {
       core_.stats.lost_interest.Add();
     }
     peers_.SendToTargets(message, source);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "delivery/leaf_peer.h"
+#include "delivery/route_exports.h"
 
 namespace martlet::delivery {
 
@@ -15,7 +16,8 @@ bool LeafFanout::Reaches(const subject::Filter& filter, const Message& message,
                                                origin != kNoLeafOrigin))) {
     return false;
   }
-  if (peer.holder == leaf::Holder::kRoutedLink) return source.rules().reaches_routes;
+  if (peer.holder == leaf::Holder::kRoutedLink)
+    return ReachesRoutes(message, source, *core_.options);
   if (IsFromLeaf(source.origin) && source.id == peer.link) return false;
   if (peer.holder == leaf::Holder::kUplink) {
     // The member that has published it has an uplink of its own.
@@ -26,8 +28,9 @@ bool LeafFanout::Reaches(const subject::Filter& filter, const Message& message,
         (hub_ == peer.origin || hub_ == kNoLeafOrigin || peer.origin == kNoLeafOrigin);
     if (returns) return false;
   }
-  if (peer.import == nullptr) return peer.rules->Sends(message.subject);
-  return !message.is_private && peer.rules->Sends(peer.import->ToLocal(message.subject, renamed_));
+  if (peer.import == nullptr) return peer.rules->Sends(message.subject, filter.queue());
+  return !message.is_private &&
+         peer.rules->Sends(peer.import->ToLocal(message.subject, renamed_), filter.queue());
 }
 
 void LeafFanout::AddTargets(const subject::MatchResult& match, const Message& message,

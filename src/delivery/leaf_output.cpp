@@ -14,7 +14,12 @@ void LeafOutput::SendLine(std::string_view line) {
 
 void LeafOutput::Deliver(const Message& message, std::string_view queues, bool takes_headers) {
   ShardCore& core = connection_.core();
-  AppendLeafMessage(message, queues, takes_headers, out());
+  // The peer finds a queue group only under the subject that it has announced.
+  if (gateway_replies_.empty() || !queues.empty()) [[likely]] {
+    AppendLeafMessage(message, queues, takes_headers, out());
+  } else {
+    AppendLeafMessage(WithGatewayPrefix(message), queues, takes_headers, out());
+  }
   const uint64_t bytes = message.count * message.payload.size();
   core.stats.leaf_out_messages.Add(message.count);
   core.stats.leaf_out_bytes.Add(bytes);
@@ -24,6 +29,15 @@ void LeafOutput::Deliver(const Message& message, std::string_view queues, bool t
   if (connection_.Logs(base::LogLevel::kTrace)) [[unlikely]]
     connection_.Log(base::LogLevel::kTrace, TraceOut("LMSG " + std::string(message.subject)));
   AfterAppend();
+}
+
+Message LeafOutput::WithGatewayPrefix(Message message) {
+  const auto* const reply = gateway_replies_.Find(message.subject);
+  if (reply == nullptr) return message;
+  for (uint32_t i = 0; i < message.count; ++i)
+    gateway_replies_.NoteSent(message.subject, message.payload_line(i));
+  message.subject = reply->prefixed;
+  return message;
 }
 
 void LeafOutput::AfterAppend() {

@@ -205,7 +205,7 @@ bool LocalFanout::Takes(const Subscription& subscription, const Message& message
 }
 
 bool LocalFanout::MayReachLimit(const Subscription& subscription, const Message& run) const {
-  if ((subscription.is_shadow() ? *subscription.shadow().owner : subscription).max > 0) return true;
+  if (subscription.owner().max > 0) return true;
   const size_t line_bytes = run.subject.size() + subscription.sid().size() + run.reply.size() + 32;
   const size_t bytes = run.count * (line_bytes + run.payload.size());
   const auto pending =

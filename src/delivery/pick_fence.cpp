@@ -18,8 +18,8 @@ subject::ShardSet PickFence::Picking(uint64_t classes) const {
   return shards & ~Only(core_.shard);
 }
 
-void PickFence::After(const subject::Filter& filter, std::function<void()> then) {
-  next_classes_ |= ClassOf(filter);
+void PickFence::After(uint64_t classes, std::function<void()> then) {
+  next_classes_ |= classes;
   next_.push_back(std::move(then));
 }
 

@@ -31,10 +31,10 @@ class PickFence {
     return uint64_t{1} << (filter.key >> 8U & 63U);
   }
 
-  /// Whether all picks made so far for the filter are in the inbound rings, or delivered.
-  bool IsClear(const subject::Filter& filter) const { return Picking(ClassOf(filter)) == 0; }
+  /// Whether all picks made so far for these classes are in the inbound rings, or delivered.
+  bool IsClear(uint64_t classes) const { return Picking(classes) == 0; }
   /// Has a later Continue() call `then`, when those picks are delivered.
-  void After(const subject::Filter& filter, std::function<void()> then);
+  void After(uint64_t classes, std::function<void()> then);
 
   bool is_idle() const { return current_.empty() && next_.empty(); }
   bool is_due() const { return awaited_ == 0 && !is_idle(); }

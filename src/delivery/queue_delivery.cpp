@@ -4,7 +4,10 @@
 #include <utility>
 #include <vector>
 
+#include <absl/container/flat_hash_set.h>
+
 #include "delivery/recipient.h"
+#include "delivery/route_exports.h"
 
 namespace martlet::delivery {
 
@@ -28,7 +31,7 @@ bool HasRefusingMember(const MatchResult::Group& group, unsigned shard, const Me
   for (const Filter* filter : group.filters) {
     for (subject::Subscriber* subscriber : filter->local(shard)) {
       const Subscription& listed = AsSubscription(subscriber);
-      const Subscription& member = listed.is_shadow() ? *listed.shadow().owner : listed;
+      const Subscription& member = listed.owner();
       if (!member.client().closing() && !member.used_up() &&
           !LocalFanout::Takes(listed, message, {}))
         return true;
@@ -121,12 +124,13 @@ bool QueueDelivery::DeliverOneToGroup(const MatchResult::Group& group, const Mes
   core_.delivery_steps += kSteps;
   const unsigned shards = core_.index.shards();
   const ShardSet bounced_by = tried;
+  const bool has_routes = !group.remote.empty() && ReachesRoutes(message, source, *core_.options);
   for (;;) {
     uint32_t total = 0;
     for (unsigned shard = 0; shard < shards; ++shard) {
       if ((tried & Only(shard)) == 0) total += Members(group, shard);
     }
-    if (source.rules().reaches_routes) {
+    if (has_routes) {
       for (const Filter* filter : group.remote) total += filter->weight();
     }
     if (total == 0) return SendAsLastResort(group, message, source, bounced_by);
@@ -140,7 +144,7 @@ bool QueueDelivery::DeliverOneToGroup(const MatchResult::Group& group, const Mes
       pick -= members;
     }
     if (chosen == shards) {
-      if (source.rules().reaches_routes && peers_.PickRemote(group, pick)) return true;
+      if (has_routes && peers_.PickRemote(group, pick)) return true;
       continue;  // a count went down between the two loops: draw again
     }
 
@@ -178,7 +182,7 @@ bool QueueDelivery::Spread(const MatchResult::Group& group, const Message& run,
       draw_.Add({.member = nullptr, .shard = shard, .route = 0, .weight = members});
     }
   }
-  if (!picked_here && source.rules().reaches_routes) {
+  if (!picked_here && ReachesRoutes(run, source, *core_.options)) {
     for (const Filter* filter : group.remote) {
       const subject::RouteKey route = filter->route();
       if (filter->weight() == 0) continue;
@@ -252,11 +256,12 @@ void QueueDelivery::OnBounce(const MessageRecord& record) {
     if (record.kind == RecordKind::kOrphan && MayBeOvertaken(record, publisher)) {
       return core_.stats.lost_interest.Add();
     }
-    if (DeliverOneToGroup(*group, record.message, source, record.tried)) {
+    const MatchResult::Group rest = ForSecondDraw(*group, match);
+    if (DeliverOneToGroup(rest, record.message, source, record.tried)) {
       return peers_.SendPickAgain(record.message, source);
     }
     if (IsRouted(source.origin) &&
-        PassOn(*group, record.message, source, record.route == kRefusedByMembers))
+        PassOn(rest, record.message, source, record.route == kRefusedByMembers))
       return;
   }
   core_.stats.lost_interest.Add();
@@ -265,8 +270,28 @@ void QueueDelivery::OnBounce(const MessageRecord& record) {
   }
 }
 
+MatchResult::Group QueueDelivery::ForSecondDraw(const MatchResult::Group& group,
+                                                const MatchResult& match) {
+  absl::flat_hash_set<subject::RouteKey> served;
+  const auto note = [&](const Filter* plain) {
+    if (plain->rank() == 0) served.insert(plain->route());
+  };
+  std::ranges::for_each(match.remote, note);
+  std::ranges::for_each(match.leaves, note);
+  MatchResult::Group rest = {
+      .queue = group.queue, .filters = group.filters, .remote = {}, .leaves = {}};
+  for (const Filter* filter : group.remote) {
+    if (!served.contains(filter->route())) rest.remote.push_back(filter);
+  }
+  for (const Filter* filter : group.leaves) {
+    if (!served.contains(filter->route())) rest.leaves.push_back(filter);
+  }
+  return rest;
+}
+
 bool QueueDelivery::PassOn(const MatchResult::Group& group, const Message& message,
                            const Source& source, bool was_refused) {
+  if (!IsExported(message, *core_.options)) return false;
   bool refuses = was_refused || HasRefusingMember(group, core_.shard, message);
   for (const Filter* filter : group.filters) {
     for (unsigned shard = 0; shard < core_.index.shards(); ++shard) {
@@ -317,7 +342,7 @@ const Subscription* QueueDelivery::DeliverToLocalMember(const MatchResult::Group
       const auto local = filter->local(core_.shard);
       if (number < local.size()) {
         Subscription& member = AsSubscription(local[number]);
-        if (member.max > 0 && !TakeCredit(member, message, source)) [[unlikely]]
+        if (member.owner().max > 0 && !TakeCredit(member, message, source)) [[unlikely]]
           break;
         if (local_.DeliverTo(member, message, source)) return &member;
         break;
@@ -352,6 +377,7 @@ std::optional<QueueDelivery::Pick> QueueDelivery::Draw(const MatchResult::Group&
     weighted.emplace_back(Pick{.shard = shard}, Members(group, shard));
   }
   const auto add_routes = [&] {
+    if (!IsExported(message, *core_.options)) return;
     for (const Filter* filter : group.remote) {
       weighted.emplace_back(Pick{subject::ShardOf(filter->route()), filter->route()},
                             filter->weight());

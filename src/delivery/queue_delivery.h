@@ -68,6 +68,11 @@ class QueueDelivery {
   [[gnu::cold]] const Subscription* AnyTaker(const subject::MatchResult::Group& group,
                                              const Message& message, const Source& source);
 
+  /// The group for a second draw. Only a route to a Martlet can carry a message for a group alone,
+  /// so this omits the other routes and the links whose plain subscribers have had their copy.
+  [[gnu::cold]] static subject::MatchResult::Group ForSecondDraw(
+      const subject::MatchResult::Group& group, const subject::MatchResult& match);
+
   /// For a message from another server that nobody here has taken; see PeerFanout::PassOn().
   bool PassOn(const subject::MatchResult::Group& group, const Message& message,
               const Source& source, bool was_refused = false);

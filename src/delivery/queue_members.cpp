@@ -17,7 +17,9 @@ bool IsBroken(const Recipient& client) {
 }
 
 MemberConditions::Rules* NewRules(const Subscription& member) {
-  return new MemberConditions::Rules{member.checks(), member.client().shared_user()};
+  return new MemberConditions::Rules{
+      member.owner().checks(), member.client().shared_user(),
+      member.is_shadow() ? member.shadow().link->shared_from_this() : nullptr};
 }
 
 }  // namespace
@@ -30,6 +32,15 @@ QueueMembers::~QueueMembers() {
 
 void QueueMembers::List(Subscription& member) {
   if (!Tracks(member)) return;
+  if (member.is_shadow()) {
+    shadows_[&member.owner()].push_back(&member);
+    if (member.owner().listing() != Listing::kListed) return;
+  }
+  Insert(member);
+  for (Subscription* const shadow : ShadowsOf(member)) Insert(*shadow);
+}
+
+void QueueMembers::Insert(Subscription& member) {
   QueueRoster& roster = RosterFor(member);
   DropConditions(member);
   roster.Insert(MakeConditions(member), core_.index.reclaimer(), core_.shard);
@@ -43,7 +54,22 @@ bool QueueMembers::Unlist(Subscription& member, bool returns) {
   if (returns) roster.BeginChange();
   roster.Erase(ConditionsOf(member));
   member.set_listing(returns ? Listing::kChanging : Listing::kUnlisted);
-  return !roster.has_unconditional();
+  bool is_needed = !roster.has_unconditional();
+  for (Subscription* const shadow : ShadowsOf(member)) is_needed |= Unlist(*shadow, returns);
+  return is_needed;
+}
+
+uint64_t QueueMembers::ClassesOf(const Subscription& member) const {
+  uint64_t classes = PickFence::ClassOf(*member.filter);
+  for (const Subscription* shadow : ShadowsOf(member))
+    classes |= PickFence::ClassOf(*shadow->filter);
+  return classes;
+}
+
+std::span<Subscription* const> QueueMembers::ShadowsOf(const Subscription& member) const {
+  const auto found = shadows_.find(&member);
+  if (found == shadows_.end()) return {};
+  return found->second;
 }
 
 void QueueMembers::UpdatePermissions(Subscription& member) {
@@ -56,6 +82,7 @@ void QueueMembers::UpdatePermissions(Subscription& member) {
     RosterFor(member).Insert(made, reclaimer, core_.shard);
     RosterFor(member).Erase(nullptr);
   }
+  for (Subscription* const shadow : ShadowsOf(member)) UpdatePermissions(*shadow);
 }
 
 void QueueMembers::Remove(Subscription& member) {
@@ -65,10 +92,15 @@ void QueueMembers::Remove(Subscription& member) {
   if (member.listing() == Listing::kChanging) roster.EndChange();
   Unlist(member, false);
   DropConditions(member);
+  if (member.is_shadow()) {
+    const auto siblings = shadows_.find(&member.owner());
+    std::erase(siblings->second, &member);
+    if (siblings->second.empty()) shadows_.erase(siblings);
+  }
   if (IsBroken(member.client()) && !roster.has_unconditional()) {
     const uint64_t group = base::TableHash(filter.queue(), filter.account());
     ++broken_[group];
-    fence_.After(filter, [this, group] {
+    fence_.After(PickFence::ClassOf(filter), [this, group] {
       if (--broken_[group] == 0) broken_.erase(group);
     });
   }
@@ -79,12 +111,12 @@ void QueueMembers::Remove(Subscription& member) {
 }
 
 bool QueueMembers::TakeCredit(const Subscription& member) {
-  MemberConditions* const conditions = ConditionsOf(member);
+  MemberConditions* const conditions = ConditionsOf(member.owner());
   return conditions == nullptr || conditions->TakeCredit();
 }
 
 void QueueMembers::ReturnCredit(const Subscription& member) {
-  conditions_.at(&member)->credit.fetch_add(1, std::memory_order_relaxed);
+  conditions_.at(&member)->counted->credit.fetch_add(1, std::memory_order_relaxed);
 }
 
 Subscription* QueueMembers::FindReserved(uint32_t id) const {
@@ -130,10 +162,13 @@ MemberConditions* QueueMembers::ConditionsOf(const Subscription& member) const {
 
 // Null for a member that takes every message.
 MemberConditions* QueueMembers::MakeConditions(Subscription& member) {
-  if (member.max == 0 && member.checks() == ReceiveChecks::kNone) return nullptr;
+  if (member.max == 0 && member.checks() == ReceiveChecks::kNone && !member.is_shadow())
+    return nullptr;
   MemberConditions& made = *(conditions_[&member] = std::make_unique<MemberConditions>());
   made.rules.store(NewRules(member), std::memory_order_relaxed);
-  if (member.max > 0) {
+  MemberConditions* const of_owner = member.is_shadow() ? ConditionsOf(member.owner()) : nullptr;
+  if (of_owner != nullptr && of_owner->id != 0) made.counted = of_owner;
+  if (member.max > 0 || made.counted != &made) {
     do {
       made.id = ++last_id_;
     } while (made.id == 0 || !limited_.emplace(made.id, &member).second);

@@ -3,7 +3,9 @@
 
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string_view>
+#include <vector>
 
 #include <absl/container/flat_hash_map.h>
 
@@ -21,6 +23,7 @@ inline QueueRoster* RosterOf(const subject::Filter& filter, unsigned shard) {
 
 /// Other shards pick only listed members. To leave or to change its limit, a member is unlisted,
 /// receives the picks made until then (PickFence), and only then is removed or listed again.
+/// Its shadows do the same with it. They are listed after it, and removed before it.
 ///
 /// Plain subscriptions are ignored, and so is everything on a server with one shard.
 ///
@@ -38,6 +41,8 @@ class QueueMembers {
   /// `returns`: it will be listed again. True if picks may be on their way that no other member
   /// takes.
   bool Unlist(Subscription& member, bool returns);
+  /// For the fence: the classes of its filter and of those of its shadows.
+  uint64_t ClassesOf(const Subscription& member) const;
   /// After a reload.
   void UpdatePermissions(Subscription& member);
   /// Before it leaves the index.
@@ -60,6 +65,8 @@ class QueueMembers {
   bool Tracks(const Subscription& member) const {
     return member.filter->queued() && core_.index.shards() > 1;
   }
+  std::span<Subscription* const> ShadowsOf(const Subscription& member) const;
+  void Insert(Subscription& member);
   QueueRoster& RosterFor(const Subscription& member);
   MemberConditions* ConditionsOf(const Subscription& member) const;
   MemberConditions* MakeConditions(Subscription& member);
@@ -70,6 +77,7 @@ class QueueMembers {
   base::LinkedList rosters_;
   absl::flat_hash_map<const Subscription*, std::unique_ptr<MemberConditions>> conditions_;
   absl::flat_hash_map<uint32_t, Subscription*> limited_;  // by MemberConditions::id
+  absl::flat_hash_map<const Subscription*, std::vector<Subscription*>> shadows_;  // by owner
   uint32_t last_id_ = 0;
   absl::flat_hash_map<uint64_t, uint32_t> broken_;  // members that await the fence, by group hash
 };

@@ -1,5 +1,7 @@
 #include "delivery/queue_roster.h"
 
+#include <string>
+
 namespace martlet::delivery {
 namespace {
 
@@ -9,6 +11,16 @@ uint32_t CountIfOpenToCore(const MemberConditions& member) {
 }
 
 }  // namespace
+
+bool MemberConditions::Rules::Permit(const Message& message, std::string_view queue) const {
+  if (import != nullptr && message.is_private) return false;
+  if (!NeedsCheck(checks, message)) return true;
+  if (import == nullptr) return MayReceive(user->permissions, message, queue);
+  thread_local std::string renamed;
+  Message imported = message;
+  imported.subject = import->ToLocal(message.subject, renamed);
+  return MayReceive(user->permissions, imported, queue);
+}
 
 template <class Takes>
 bool QueueRoster::Any(uint32_t draw, bool or_changing, Takes takes) const {
@@ -30,9 +42,7 @@ std::optional<uint32_t> QueueRoster::Find(const Message& message, std::string_vi
   uint32_t reserved = 0;
   const bool found = Any(draw, search == Search::kLastResort, [&](MemberConditions& member) {
     const MemberConditions::Rules& rules = *member.rules.load(std::memory_order_acquire);
-    if (NeedsCheck(rules.checks, message) && !MayReceive(rules.user->permissions, message, queue)) {
-      return false;
-    }
+    if (!rules.Permit(message, queue)) return false;
     if (member.id != 0 && (search == Search::kUnlimited || !member.TakeCredit())) return false;
     reserved = member.id;
     return true;
@@ -43,14 +53,13 @@ std::optional<uint32_t> QueueRoster::Find(const Message& message, std::string_vi
 bool QueueRoster::Refuses(const Message& message, std::string_view queue) const {
   return !has_unconditional() && Any(0, false, [&](const MemberConditions& member) {
     const MemberConditions::Rules& rules = *member.rules.load(std::memory_order_acquire);
-    return NeedsCheck(rules.checks, message) &&
-           !MayReceive(rules.user->permissions, message, queue);
+    return !rules.Permit(message, queue);
   });
 }
 
 bool QueueRoster::IsOpen() const {
   return Any(0, true, [](const MemberConditions& member) {
-    return member.id == 0 || member.credit.load(std::memory_order_relaxed) > 0;
+    return member.id == 0 || member.counted->credit.load(std::memory_order_relaxed) > 0;
   });
 }
 

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "accounts/link.h"
 #include "auth/directory.h"
 #include "base/linked_list.h"
 #include "delivery/receive_checks.h"
@@ -15,8 +16,8 @@
 
 namespace martlet::delivery {
 
-/// The conditions of a member that does not take every message: an auto-unsubscribe limit, or
-/// permissions.
+/// The conditions of a member that does not take every message: an auto-unsubscribe limit,
+/// permissions, or a stream import.
 ///
 /// Who writes: the member's shard; any shard takes credit.
 /// Lifetime:   it and its rules are retired through the index's reclaimer.
@@ -24,15 +25,19 @@ struct MemberConditions {
   struct Rules {
     ReceiveChecks checks;
     auth::UserPointer user;
+    accounts::LinkPointer import;  // null: the member is no shadow
+
+    bool Permit(const Message& message, std::string_view queue) const;
   };
 
   ~MemberConditions() { delete rules.load(std::memory_order_relaxed); }
 
   /// Reserves one message of the limit. Relaxed: the count guards no other data.
   bool TakeCredit() {
-    int64_t left = credit.load(std::memory_order_relaxed);
+    int64_t left = counted->credit.load(std::memory_order_relaxed);
     while (left > 0) {
-      if (credit.compare_exchange_weak(left, left - 1, std::memory_order_relaxed)) return true;
+      if (counted->credit.compare_exchange_weak(left, left - 1, std::memory_order_relaxed))
+        return true;
     }
     return false;
   }
@@ -41,6 +46,7 @@ struct MemberConditions {
   uint32_t position = 0;               // in its roster; for its own shard only
   std::atomic<int64_t> credit{0};      // messages that are neither delivered nor reserved
   std::atomic<Rules*> rules{nullptr};  // replaced by a reload (release)
+  MemberConditions* counted = this;    // whose credit it uses: a shadow uses that of its owner
 };
 
 /// Lets a publisher's shard decide whether a pick will be taken, before it sends it. A pick that
@@ -71,8 +77,8 @@ class QueueRoster : public base::ListNode {
   bool has_unconditional() const { return unconditional_.load(std::memory_order_acquire) != 0; }
   /// The quick test before Find(): whether some member takes the message without any check.
   bool TakesAny(const Message& message) const {
-    return has_unconditional() ||
-           (message.shown_subject.empty() && open_to_core_.load(std::memory_order_acquire) != 0);
+    return has_unconditional() || (message.shown_subject.empty() && !message.is_private &&
+                                   open_to_core_.load(std::memory_order_acquire) != 0);
   }
 
   // For the shard of the members. Null stands for a member without conditions.
@@ -91,7 +97,7 @@ class QueueRoster : public base::ListNode {
   bool Any(uint32_t draw, bool or_changing, Takes takes) const;
 
   std::atomic<uint32_t> unconditional_{0};
-  std::atomic<uint32_t> open_to_core_{0};  // in the table only for the messages of consumers
+  std::atomic<uint32_t> open_to_core_{0};  // in the table only for consumers' or private messages
   std::atomic<uint32_t> size_{0};
   std::atomic<Table*> table_{nullptr};
   std::atomic<uint32_t> changes_begun_{0};

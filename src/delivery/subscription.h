@@ -49,6 +49,8 @@ class Subscription : public subject::Subscriber {
     // The analyzer does not see that only CreateShadow() sets the bit.
     return reinterpret_cast<const Shadow*>(this)[-1];  // NOLINT(clang-analyzer-security.ArrayBound)
   }
+  /// The one that has the limit and the permissions: itself, unless it is a shadow.
+  const Subscription& owner() const { return is_shadow() ? *shadow().owner : *this; }
   /// Whether shadows or awaited responses may have to go when it goes.
   bool has_dependents() const { return has_dependents_ != 0; }
   void MarkDependents() { has_dependents_ = 1; }

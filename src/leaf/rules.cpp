@@ -1,7 +1,9 @@
 #include "leaf/rules.h"
 
 #include <algorithm>
+#include <iterator>
 
+#include "subject/reserved.h"
 #include "subject/subject.h"
 
 namespace martlet::leaf {
@@ -17,24 +19,31 @@ bool IsExemptInterest(std::string_view filter) {
          filter.starts_with("$GR.");
 }
 
+// A permission for one group stays in its list, where it matches nothing: the peer would give the
+// message to its plain subscribers too.
+std::shared_ptr<const auth::Permissions> TakeGroupDenials(std::vector<std::string>& denied) {
+  const auto names_group = [](const std::string& entry) {
+    return entry.find_first_of(" \t") != entry.npos;
+  };
+  PermissionRules rules;
+  std::ranges::copy_if(denied, std::back_inserter(rules.subscribe.deny), names_group);
+  if (std::erase_if(denied, names_group) == 0) return nullptr;
+  return std::make_shared<const auth::Permissions>(rules);
+}
+
 }  // namespace
 
 Rules::Rules(const Role& role)
     : sends_(role.sends),
       takes_(role.takes),
+      unsent_groups_(TakeGroupDenials(sends_.deny)),
+      untaken_groups_(TakeGroupDenials(takes_.deny)),
       denied_(role.denied),
       denied_out_(role.denied_out),
       is_spoke_(role.is_spoke),
       takes_unlisted_(takes_.allow.empty() && !role.allows_responses),
       sends_ordinary_(sends_.allow.empty() && sends_.deny.empty()),
-      takes_ordinary_(takes_unlisted_ && takes_.deny.empty()) {
-  // The peer chooses the subscribers, so a denial for one queue group holds for all, and a
-  // permission for one group matches nothing.
-  for (List* const list : {&sends_.deny, &takes_.deny}) {
-    for (std::string& entry : *list)
-      entry.resize(std::min(entry.size(), entry.find_first_of(" \t")));
-  }
-}
+      takes_ordinary_(takes_unlisted_ && takes_.deny.empty()) {}
 
 bool Rules::Matches(const List& list, std::string_view subject) {
   return std::ranges::any_of(
@@ -50,7 +59,10 @@ bool Rules::SendsChecked(std::string_view subject) const {
 
 // A hub answers the JetStream requests that a leaf node sends it all the same.
 bool Rules::TakesChecked(std::string_view subject) const {
-  if (IsRelayedReply(subject)) return true;
+  if (is_spoke_ && IsRelayedReply(subject)) return true;
+  // A gateway further on would remove the prefix and publish the rest.
+  subject = subject::WithoutGatewayPrefix(subject);
+  if (subject.starts_with("_R_.")) return true;
   if (!subject::HasNoEmptyToken(subject)) return takes_unlisted_;
   return (takes_unlisted_ || Matches(takes_.allow, subject)) && !Matches(takes_.deny, subject) &&
          !(is_spoke_ && Matches(denied_, subject));
@@ -62,8 +74,9 @@ bool Rules::DeniesAlias(std::string_view subject) const {
   });
 }
 
-bool Rules::Announces(std::string_view filter) const {
+bool Rules::Announces(std::string_view filter, std::string_view queue) const {
   if (IsExemptInterest(filter)) return true;
+  if (untaken_groups_ != nullptr && !untaken_groups_->MaySubscribe(filter, queue)) return false;
   if (IsRelayedReply(filter) && subject::HasWildcard(filter)) return true;
   const auto overlaps = [&](const std::string& entry) { return subject::Overlap(entry, filter); };
   const auto covers = [&](const std::string& entry) { return subject::Covers(entry, filter); };

@@ -1,10 +1,12 @@
 // Which messages and which interest may cross a link. Pure.
 #pragma once
 
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "auth/permissions.h"
 #include "leaf/role.h"
 
 namespace martlet::leaf {
@@ -23,6 +25,11 @@ class Rules {
   bool Sends(std::string_view subject) const {
     return (sends_ordinary_ && subject.front() != '$') || SendsChecked(subject);
   }
+  /// The same for the members of a queue group there. `queue` may be empty.
+  bool Sends(std::string_view subject, std::string_view queue) const {
+    return Sends(subject) &&
+           (unsent_groups_ == nullptr || !unsent_groups_->DeniesReceive(subject, queue));
+  }
   /// A message may come from it, not counting permitted responses.
   bool Takes(std::string_view subject) const {
     return (takes_ordinary_ && subject.front() != '$') || TakesChecked(subject);
@@ -31,7 +38,7 @@ class Rules {
   /// holds on every link, and leaves the domain open.
   bool DeniesAlias(std::string_view subject) const;
   /// The peer is told of interest in the filter. It closes the link if it is told too much.
-  bool Announces(std::string_view filter) const;
+  bool Announces(std::string_view filter, std::string_view queue = {}) const;
   /// The peer may want the filter. Messages for a wildcard are checked one by one.
   bool MayWant(std::string_view filter) const;
 
@@ -44,6 +51,9 @@ class Rules {
 
   SubjectRules sends_;
   SubjectRules takes_;
+  // The denials of these two that name a queue group. Null: none does.
+  std::shared_ptr<const auth::Permissions> unsent_groups_;
+  std::shared_ptr<const auth::Permissions> untaken_groups_;
   List denied_;
   List denied_out_;
   bool is_spoke_ = false;

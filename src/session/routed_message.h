@@ -5,6 +5,7 @@
 
 #include "delivery/message.h"
 #include "proto/route_parser.h"
+#include "subject/reserved.h"
 
 namespace martlet::session {
 
@@ -29,13 +30,13 @@ inline bool SplitStreamReply(std::string_view reply, delivery::Message& message)
   delivery::Message message = {
       .account = account,
       .subject = op.subject,
-      .reply = op.reply,
+      .reply = subject::WithoutGatewayPrefix(op.reply),
       .header_size_text = op.header_bytes > 0 ? op.header_size_text : std::string_view(),
       .size_text = op.size_text,
       .header_bytes = op.header_bytes,
       .payload = op.payload,
       .memory = memory};
-  SplitStreamReply(op.reply, message);
+  SplitStreamReply(message.reply, message);
   return message;
 }
 

@@ -37,6 +37,18 @@ constexpr bool IsReservedReply(std::string_view reply) {
          (reply.size() > 5 && reply.starts_with("_GR_."));
 }
 
+/// A gateway of nats-server puts `_GR_.<cluster>.<server>.` in front of a reply subject that other
+/// clusters may not have heard of yet. Each of the two is a hash of six characters.
+inline constexpr size_t kGatewayPrefixBytes = 19;
+constexpr bool HasGatewayPrefix(std::string_view subject) {
+  return subject.size() > kGatewayPrefixBytes && subject.starts_with("_GR_.");
+}
+constexpr std::string_view WithoutGatewayPrefix(std::string_view subject) {
+  if (HasGatewayPrefix(subject)) [[unlikely]]
+    subject.remove_prefix(kGatewayPrefixBytes);
+  return subject;
+}
+
 /// The reply of a request whose latency is measured: `_R_.<prefix>.<id>.<server>.T`.
 constexpr bool IsTrackedReply(std::string_view reply) {
   return reply.ends_with(".T") && reply.starts_with("_R_.");

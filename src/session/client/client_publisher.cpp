@@ -25,12 +25,6 @@ namespace {
 using base::GoQuote;
 using base::LogLevel;
 
-// Subjects of routed gateway replies: the prefix and two hashes of six characters, then more.
-bool IsRoutedGatewayReply(std::string_view subject) {
-  constexpr size_t kPrefixAndHashes = 19;
-  return subject.size() > kPrefixAndHashes && subject.starts_with("_GR_.");
-}
-
 // Input that is published in one go, at most.
 constexpr int64_t kRunBytesMax = 65536;
 // PUBs that are looked at ahead: their look-ups wait for memory at the same time.
@@ -331,7 +325,7 @@ void ClientPublisher::PublishAhead() {
 
 bool ClientPublisher::MayPublish(std::string_view subject) {
   const bool reserved = (subject.front() == '_' || subject.front() == '$') &&
-                        (IsRoutedGatewayReply(subject) || subject.starts_with("$NRG."));
+                        (subject::HasGatewayPrefix(subject) || subject.starts_with("$NRG."));
   return !reserved && client_.MayPublish(subject);
 }
 

@@ -108,12 +108,13 @@ void ClientSubscriber::Unsubscribe(const proto::Op& op) {
     return FinishUnsubscribe(subscription, max);
   }
   PickFence& fence = context.delivery->pick_fence();
-  if (fence.IsClear(*subscription->filter)) {
+  const uint64_t classes = context.delivery->queue_members().ClassesOf(*subscription);
+  if (fence.IsClear(classes)) {
     context.drain_inbound();  // which may end the subscription
     return FinishUnsubscribe(subscriptions_.Find(op.sid), max);
   }
   client_.Pause(Wait::kPicks);
-  fence.After(*subscription->filter, [&context, id = client_.id(), sid = std::string(op.sid), max] {
+  fence.After(classes, [&context, id = client_.id(), sid = std::string(op.sid), max] {
     const auto found = context.clients.find(id);
     if (found == context.clients.end()) return;
     ClientSession& client = AsClient(*found->second);

@@ -33,13 +33,21 @@ bool LeafPublisher::Publish(const proto::RouteOp& op) {
   const bool is_listed = peer_.rules->Takes(op.subject);
   if (!is_listed && !TakeUnlisted(message)) [[unlikely]]
     return role_.is_spoke;  // a hub cannot know what this side denies
-  if (InstructsServer(op.reply)) [[unlikely]] {
+  if (InstructsServer(message.reply)) [[unlikely]] {
     context_.stats.refused.Add();
     client_.Log(base::LogLevel::kError, "Publish Violation - Reply " + base::GoQuote(op.reply));
     return true;
   }
 
+  if (subject::HasGatewayPrefix(op.reply)) [[unlikely]]
+    traffic_.AwaitResponse(op.reply.substr(0, subject::kGatewayPrefixBytes + message.reply.size()));
+
   bool is_uniform = is_listed;
+  leaf::GatewayReplies& replies = traffic_.gateway_replies();
+  if (!replies.empty() && replies.Find(op.subject) != nullptr) [[unlikely]] {
+    if (replies.TakeEcho(op.subject, message.payload_line(0))) return true;
+    is_uniform = false;
+  }
   const accounts::Routing* const routing = context_.versions.RoutingOf(message.account);
   if (routing != nullptr && !routing->mappings.empty()) [[unlikely]] {
     const uint32_t place = context_.cache.Match(message.account, message.subject).mapping;

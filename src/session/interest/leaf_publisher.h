@@ -9,6 +9,7 @@
 #include "proto/route_parser.h"
 #include "session/client/client_session.h"
 #include "session/intake.h"
+#include "session/interest/leaf_traffic.h"
 
 namespace martlet::session {
 
@@ -16,9 +17,14 @@ namespace martlet::session {
 /// Source: docs/internals/spec/leafnodes.md section 2.3; reference processInboundLeafMsg.
 class LeafPublisher {
  public:
-  LeafPublisher(ClientSession& client, const leaf::Role& role, const LeafPeer& peer,
+  LeafPublisher(ClientSession& client, LeafTraffic& traffic, const LeafPeer& peer,
                 Intake<proto::RouteParser>& input)
-      : client_(client), context_(client.context()), role_(role), peer_(peer), input_(input) {}
+      : client_(client),
+        context_(client.context()),
+        traffic_(traffic),
+        role_(traffic.role()),
+        peer_(peer),
+        input_(input) {}
 
   /// Also the run behind it. False: the peer may not send it, and knows that.
   bool Publish(const proto::RouteOp& op);
@@ -36,6 +42,7 @@ class LeafPublisher {
 
   ClientSession& client_;
   ShardContext& context_;
+  LeafTraffic& traffic_;
   const leaf::Role& role_;
   const LeafPeer& peer_;
   Intake<proto::RouteParser>& input_;

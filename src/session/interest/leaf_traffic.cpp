@@ -35,6 +35,7 @@ LeafTraffic::LeafTraffic(ClientSession& client, LeafOutput& output, leaf::Role r
 }
 
 LeafTraffic::~LeafTraffic() {
+  replies_timer_.Disarm();
   ShardContext& context = client_.context();
   if (role_.is_spoke) std::erase(context.uplinks, &client_);
   context.interest->leaves().Leave(*this);
@@ -70,7 +71,7 @@ void LeafTraffic::Close(std::unique_ptr<RemoteInterest> interest, uint64_t steps
 // What is wanted here ----------------------------------------------------------------------------
 
 void LeafTraffic::Tell(std::string_view subject, std::string_view queue, uint32_t weight) {
-  if (client_.closing() || !rules().Announces(subject)) return;
+  if (client_.closing() || !rules().Announces(subject, queue)) return;
   std::string line;
   proto::AppendLeafInterest({}, subject, queue, weight, line);
   if (client_.Logs(base::LogLevel::kTrace))
@@ -109,10 +110,10 @@ LeafTraffic::Fault LeafTraffic::OnInterest(const proto::RouteOp& op) {
   constexpr uint32_t kWeightMax = 1U << 20U;
   ShardContext& context = client_.context();
   const uint32_t before = wanted_->WeightOf(role_.account, op.subject, op.queues);
+  leaf::GatewayReplies& replies = output_.gateway_replies();
+  const auto* const awaited = op.queues.empty() ? replies.Find(op.subject) : nullptr;
   uint32_t now = 0;
-  if (op.kind == proto::RouteOpKind::kLeafUnsub) {
-    wanted_->Remove(role_.account, op.subject, op.queues);
-  } else {
+  if (op.kind != proto::RouteOpKind::kLeafUnsub) {
     if (op.subject.starts_with(leaf::kLoopPrefix) &&
         op.subject == LoopSubject(context, role_.account)) {
       return Fault::kLoop;
@@ -131,14 +132,50 @@ LeafTraffic::Fault LeafTraffic::OnInterest(const proto::RouteOp& op) {
       output_.SendLine("-ERR 'Invalid Subscription'\r\n");
       return Fault::kNone;
     }
-    if (before == 0 && !MayAdd()) return Fault::kNone;
+    const bool is_new = awaited != nullptr ? !awaited->is_announced : before == 0;
+    if (is_new && !MayAdd()) return Fault::kNone;
     now = op.has_queue ? std::clamp(op.weight, 1U, kWeightMax) : 1;
-    if (wanted_->Add(role_.account, op.subject, op.queues, now))
-      context.stats.leaf_subscriptions_made.Add();
   }
-  ChangeShadows(op.subject, op.queues, int64_t{now} - before,
-                [](const accounts::LinkPointer&) { return true; });
+  if (awaited != nullptr && now != 0) {
+    replies.NoteAnnounced(op.subject);
+    return Fault::kNone;
+  }
+  if (awaited != nullptr) replies.Remove(op.subject);  // the caller has left
+  SetWanted(op.subject, op.queues, before, now);
   return Fault::kNone;
+}
+
+void LeafTraffic::SetWanted(std::string_view subject, std::string_view queue, uint32_t before,
+                            uint32_t now) {
+  if (now == 0) {
+    wanted_->Remove(role_.account, subject, queue);
+  } else if (wanted_->Add(role_.account, subject, queue, now)) {
+    client_.context().stats.leaf_subscriptions_made.Add();
+  }
+  ChangeShadows(subject, queue, int64_t{now} - before,
+                [](const accounts::LinkPointer&) { return true; });
+}
+
+// As ordinary interest, it serves every responder: clients, streams, imports and further links.
+void LeafTraffic::AwaitResponse(std::string_view prefixed) {
+  const std::string_view plain = subject::WithoutGatewayPrefix(prefixed);
+  if (!subject::IsValidLiteral(plain) || plain.starts_with(leaf::kLoopPrefix) ||
+      !rules().Sends(plain))
+    return;
+  const bool is_wanted = wanted_->WeightOf(role_.account, plain, {}) != 0;
+  output_.gateway_replies().Add(prefixed, is_wanted, client_.context().timers.now());
+  if (!is_wanted) SetWanted(plain, {}, 0, 1);
+  EndGatewayReplies();
+}
+
+void LeafTraffic::EndGatewayReplies() {
+  constexpr uint64_t kSweepMs = 250;
+  base::TimerWheel& timers = client_.context().timers;
+  leaf::GatewayReplies& replies = output_.gateway_replies();
+  while (const auto ended = replies.TakeEnded(timers.now())) {
+    if (!ended->is_announced) SetWanted(ended->plain(), {}, 1, 0);
+  }
+  if (!replies.empty() && !replies_timer_.armed()) timers.Arm(replies_timer_, kSweepMs);
 }
 
 bool LeafTraffic::MayAdd() {
@@ -146,7 +183,7 @@ bool LeafTraffic::MayAdd() {
   int64_t limit = context.options->max_subscriptions == 0 ? -1 : context.options->max_subscriptions;
   if (const auth::Membership* const limits = client_.account_limits())
     limit = LowerLimit(limit, limits->max_subscriptions);
-  if ((limit < 0 || static_cast<int64_t>(wanted_->size()) < limit) &&
+  if ((limit < 0 || static_cast<int64_t>(subscriptions()) < limit) &&
       !context.outbox.interconnect().memory().is_short()) {
     return true;
   }
@@ -204,7 +241,7 @@ void LeafTraffic::OnImportsChanged() {
 
 LeafTraffic::Fault LeafTraffic::OnMessage(const proto::RouteOp& op,
                                           Intake<proto::RouteParser>& input) {
-  return LeafPublisher(client_, role_, *wanted_->leaf(), input).Publish(op)
+  return LeafPublisher(client_, *this, *wanted_->leaf(), input).Publish(op)
              ? Fault::kNone
              : Fault::kForbiddenMessage;
 }

@@ -38,15 +38,18 @@ class LeafTraffic final : public leaf::InterestTable::Listener {
   Fault OnInterest(const proto::RouteOp& op);
   /// LMSG or HMSG, and the run behind it. The caller pauses if the outbox has deferred records.
   Fault OnMessage(const proto::RouteOp& op, Intake<proto::RouteParser>& input);
+  /// Before a request with this reply subject is delivered; see leaf::GatewayReplies.
+  void AwaitResponse(std::string_view prefixed);
   /// Sends the PONG, behind all interest.
   void AnswerPing();
 
   const leaf::Role& role() const { return role_; }
   const leaf::Rules& rules() const { return *wanted_->leaf()->rules; }
+  leaf::GatewayReplies& gateway_replies() const { return output_.gateway_replies(); }
   /// The route() of its filters in the index.
   subject::RouteKey key() const { return wanted_->key(); }
   /// Of the peer.
-  size_t subscriptions() const { return wanted_->size(); }
+  size_t subscriptions() const { return wanted_->size() - output_.gateway_replies().unannounced(); }
 
   // For the LeafBoard.
   void Tell(std::string_view subject, std::string_view queue, uint32_t weight) override;
@@ -60,6 +63,8 @@ class LeafTraffic final : public leaf::InterestTable::Listener {
                                        std::shared_ptr<const leaf::Rules> rules);
   void Close(std::unique_ptr<RemoteInterest> interest, uint64_t steps_max);
   bool MayAdd();
+  void EndGatewayReplies();
+  void SetWanted(std::string_view subject, std::string_view queue, uint32_t before, uint32_t now);
   void ChangeShadows(std::string_view subject, std::string_view queue, int64_t change,
                      absl::FunctionRef<bool(const accounts::LinkPointer&)> applies);
 
@@ -72,6 +77,7 @@ class LeafTraffic final : public leaf::InterestTable::Listener {
   std::vector<std::unique_ptr<RemoteInterest>> shadows_;
   bool knows_all_ = false;
   uint32_t pongs_owed_ = 0;
+  base::Timer replies_timer_ = base::Timer::Bind<&LeafTraffic::EndGatewayReplies>(this);
 };
 
 }  // namespace martlet::session

@@ -9,6 +9,7 @@
 
 #include "delivery/delivery.h"
 #include "delivery/leaf_peer.h"
+#include "delivery/route_exports.h"
 #include "proto/route_parser.h"
 
 namespace martlet::session {
@@ -34,7 +35,8 @@ class Division {
       PartOf(static_cast<unsigned>(std::countr_zero(left))).has_plain = true;
     }
     for (const subject::Filter* filter : match.remote) {
-      if (source_.rules().reaches_routes) AddPeer(filter->route(), true, {});
+      if (delivery::ReachesRoutes(message_, source_, *context_.options))
+        AddPeer(filter->route(), true, {});
     }
     for (const subject::Filter* filter : match.leaves) {
       if (context_.delivery->leaves().Reaches(*filter, message_, source_)) AddLink(*filter, {});

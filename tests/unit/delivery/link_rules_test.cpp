@@ -21,10 +21,13 @@ TEST(LinkRules, AWildcardIsAnnouncedIfSomeOfItMayCome) {
   EXPECT_FALSE(rules.Takes("down..z"));
 }
 
-TEST(LinkRules, EntriesForQueueGroupsFailClosed) {
+TEST(LinkRules, AnEntryForAQueueGroupDeniesOnlyThatAndAllowsNothing) {
   const Rules rules({.sends = {.allow = {"a q", "b.*"}, .deny = {"b.no q"}}});
   EXPECT_FALSE(rules.Sends("a"));
-  EXPECT_FALSE(rules.Sends("b.no"));
+  EXPECT_FALSE(rules.Sends("a", "q"));
+  EXPECT_FALSE(rules.Sends("b.no", "q"));
+  EXPECT_TRUE(rules.Sends("b.no", "other"));
+  EXPECT_TRUE(rules.Sends("b.no", ""));
   EXPECT_TRUE(rules.Sends("b.yes"));
 }
 

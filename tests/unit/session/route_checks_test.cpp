@@ -21,6 +21,34 @@ RouteRole OfMartlet() {
   return role;
 }
 
+// How many copies a peer gets of a message whose local queue member leaves while it is on its way.
+size_t CopiesAfterABounce(const RouteRole& role, const std::string& interest) {
+  World world(2);
+  Route route(world.context(0), 100);
+  route.session.Register(role);
+  route.Feed(interest);
+  Client& member = world.Connect(1);
+  member.Feed("SUB a q 1\r\n");
+  Client& publisher = world.Connect(0);
+  world.Settle();
+  publisher.Feed(Pub("a", "body"));
+  world.Publish(0);
+  route.Feed("RS+ $G a q 1\r\n");
+  member.session.Close(CloseReason::kServerShutdown);
+  world.Settle();
+  const std::string sent = route.Take();
+  size_t copies = 0;
+  for (size_t at = 0; (at = sent.find("body", at)) != sent.npos; ++at) ++copies;
+  return copies;
+}
+
+TEST(SecondDraw, SparesThePlainSubscribersOfAnotherKindOfServer) {
+  EXPECT_EQ(CopiesAfterABounce(Unpooled(), "RS+ $G a\r\n"), 1U);
+  EXPECT_EQ(CopiesAfterABounce(Unpooled(), "RS+ $G b\r\n"), 1U);
+  // A Martlet gives the second one only to the group.
+  EXPECT_EQ(CopiesAfterABounce(OfMartlet(), "RS+ $G a\r\n"), 2U);
+}
+
 // Two servers, and the route between them: what one sends reaches the other when it is moved.
 class RouteChecks : public testing::Test {
  protected:

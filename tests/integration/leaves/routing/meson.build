@@ -1,4 +1,6 @@
 if is_variable('martlet_server')
-  test('leaf-routing', python3, args: pytest + files('test_link_routing.py', 'test_link_overload.py'),
+  test('leaf-routing', python3,
+    args: pytest + files('test_cluster_exports.py', 'test_link_groups.py',
+      'test_link_routing.py', 'test_link_overload.py'),
     suite: 'integration')
 endif
