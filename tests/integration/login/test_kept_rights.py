@@ -17,7 +17,8 @@ def test_an_expired_operator_admits_nobody_until_it_is_renewed(server):
     early = log_in(one, shop).admitted()
 
     def renew(seconds):
-        realm.jwt = operator_jwt(realm.operator, {"signing_keys": [realm.signer.public]}, exp=int(time.time()) + seconds)
+        end = int(time.time()) + seconds
+        realm.jwt = operator_jwt(realm.operator, {"signing_keys": [realm.signer.public]}, exp=end)
         warnings = one.log().count("has an expiration at")
         one.reload(realm.config())
         return one.log().count("has an expiration at") > warnings

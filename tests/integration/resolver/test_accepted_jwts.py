@@ -9,7 +9,8 @@ from realm import Realm, User, admits, has_file
 @pytest.mark.parametrize("end", ["\n", "\r\n"])
 def test_line_ends_are_ignored_and_not_stored(server, end):
     realm = Realm()
-    exporter, shop = realm.account({"exports": [{"type": "stream", "subject": "x", "token_req": True}]}), realm.account()
+    exporter = realm.account({"exports": [{"type": "stream", "subject": "x", "token_req": True}]})
+    shop = realm.account()
     token = exporter.key.issue("activation", shop.name, {"subject": "x", "kind": "stream"})
     shop.issue({"imports": [{"type": "stream", "subject": "x", "account": exporter.name, "token": token + end}]})
     exporter.jwt = json.dumps(exporter.jwt + end)

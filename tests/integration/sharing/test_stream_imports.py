@@ -131,7 +131,8 @@ def test_a_literal_may_be_imported_to_a_wildcard(start):
 
 
 def test_an_account_may_import_its_own_stream(start):
-    server = start(accounts(A='exports: [{stream: ">"}], imports: [{stream: {account: A, subject: ">"}, prefix: copy}]'))
+    server = start(accounts(A='exports: [{stream: ">"}], '
+                              'imports: [{stream: {account: A, subject: ">"}, prefix: copy}]'))
     publisher, subscriber = User(server, "a"), User(server, "a").subscribe(">")
     publisher.publish("x")
     assert sorted(subscriber.subjects(publisher)) == ["copy.x", "x"]

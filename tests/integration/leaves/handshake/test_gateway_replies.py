@@ -2,10 +2,10 @@
 import itertools
 
 import pytest
+from link_peers import Hub, Leaf
 
 from account_user import User, accounts
 from harness import wait_for
-from link_peers import Hub, Leaf
 
 PREFIX = "_GR_.aaaaaa.bbbbbb."
 SHARING = accounts(A='jetstream: enabled, imports: [{service: {account: B, subject: imported}}]',
