@@ -14,6 +14,7 @@ import pytest
 
 from cluster import Configured, arrives, find_kinds, mesh, own_kind, subscribe
 from harness import expect_delivery, free_port, wait_for
+from server_process import TooLate
 from test_jetstream import Asker
 
 STORE = 'jetstream { store_dir: "{dir}/js" }'
@@ -133,13 +134,23 @@ def check_split(one, two, text):
         assert client.ask("$JS.API.STREAM.INFO.S")["config"]["name"] == "S"
 
 
+def with_own_leader(node):
+    """Two nats-servers 2.10 can start with a system route on which one never hears the other's votes."""
+    try:
+        wait_for(lambda: node.json("/jsz")["meta_cluster"].get("leader"), node.log, seconds=15)
+    except TooLate:
+        node.end()
+        node.start()
+    return node
+
+
 def test_nats_servers_keep_their_streams(own, other):
     """Members with JetStream are found before this server begins to serve, and its clients use theirs."""
     if other.name == "martlet":
         pytest.skip("see test_the_other_has_the_streams")
     ports = [free_port(), free_port()]
     with Configured(other, "B", route_port=ports[0], routes=[ports[1]], top=STORE) as two, \
-            Configured(other, "C", route_port=ports[1], routes=[ports[0]], top=STORE) as three, \
+            with_own_leader(Configured(other, "C", route_port=ports[1], routes=[ports[0]], top=STORE)) as three, \
             Configured(own, "A", routes=ports, top=STORE) as one:
         mesh([one, two, three])
         wait_for(lambda: "JetStream runs on server " in one.log(), one.log)
