@@ -1,9 +1,12 @@
 """Random stores of several releases of nats-server have the same content after an import or a restore."""
+import pathlib
 import re
+import time
 from collections import Counter
 
 import pytest
 
+from harness import wait_for
 from random_store import RELEASES, RandomStore, program, run_import, store_dir
 from test_jetstream import STORE
 from test_stream_moves import Mover
@@ -16,6 +19,15 @@ def pytest_generate_tests(metafunc):
     metafunc.parametrize("seed", range(40) if metafunc.config.getoption("--full") else [1])
 
 
+def stop_with_saved_consumers(old):
+    """2.10 rewrites a consumer's file up to 100 ms after a change, and leaves it empty if it exits meanwhile."""
+    def is_saved(path):
+        status = path.stat()
+        return status.st_size > 0 and time.time() - status.st_mtime > 0.3
+    wait_for(lambda: all(map(is_saved, pathlib.Path(store_dir(old)).rglob("o.dat"))), "the consumers are saved")
+    old.end(30)
+
+
 @pytest.fixture
 def source(server, release, seed):
     """A running nats-server and its streams. With odd seeds it has outdated indexes from an earlier stop."""
@@ -25,7 +37,7 @@ def source(server, release, seed):
         store.create(client)
         store.change(client, STEPS)
     if seed % 2:
-        old.end(30)
+        stop_with_saved_consumers(old)
         old.start()
     with Mover(old.port) as client:
         store.change(client, STEPS // (1 + seed % 3 * 4))
@@ -61,7 +73,7 @@ def test_backup_and_clean_stop(server, martlet, source, release):
         messages = within_limits(store, store.messages(client))
         for stream in store.streams:
             target.restore(*client.back_up(stream))
-    old.end(30)
+    stop_with_saved_consumers(old)
     done = run_import(martlet, store_dir(old))
     assert done.returncode in (0, 2) and "no up-to-date index" not in done.stdout, done.stdout + done.stderr
     imported = server("-js", "-sd", store_dir(old))
