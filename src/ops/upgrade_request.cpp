@@ -63,7 +63,7 @@ void UpgradeResults::Import(handover::Reader& in) {
 }
 
 absl::StatusOr<std::string> RequestUpgrade(pid_t pid, bool is_dry_run,
-                                           std::chrono::milliseconds patience) {
+                                           std::chrono::milliseconds timeout) {
   if (::kill(pid, 0) != 0) return absl::UnavailableError(base::GoErrno(errno));
   absl::StatusOr<std::string> path = PublishedState::Find(pid);
   if (!path.ok()) return path.status();
@@ -81,7 +81,7 @@ absl::StatusOr<std::string> RequestUpgrade(pid_t pid, bool is_dry_run,
   if (::sigqueue(pid, UpgradeSignal(), value) != 0)
     return absl::UnavailableError(base::GoErrno(errno));
   // Each step has a timeout in the server, which leaves one that is stopped or hangs.
-  auto give_up_at = std::chrono::steady_clock::now() + patience;
+  auto give_up_at = std::chrono::steady_clock::now() + timeout;
   std::string heartbeats = (*state)[kHeartbeatKey];
   while (std::chrono::steady_clock::now() < give_up_at) {
     std::this_thread::sleep_for(std::chrono::milliseconds(10));
@@ -92,10 +92,10 @@ absl::StatusOr<std::string> RequestUpgrade(pid_t pid, bool is_dry_run,
     if (!text.empty()) return absl::FailedPreconditionError(text.substr(1));
     if (heartbeats == (*state)[kHeartbeatKey]) continue;
     heartbeats = (*state)[kHeartbeatKey];
-    give_up_at = std::chrono::steady_clock::now() + patience;
+    give_up_at = std::chrono::steady_clock::now() + timeout;
   }
   return absl::DeadlineExceededError("the server has not answered for " +
-                                     base::GoDuration(patience) +
+                                     base::GoDuration(timeout) +
                                      ": see its log, and restart it if it hangs");
 }
 

@@ -53,9 +53,9 @@ class UpgradeResults {
 };
 
 /// Asks the server, and waits for its report. Also fails if the server ends, cannot be inspected,
-/// does not support upgrades, or shows no heartbeat for `patience`.
+/// does not support upgrades, or shows no heartbeat for `timeout`.
 absl::StatusOr<std::string> RequestUpgrade(
     pid_t pid, bool is_dry_run,
-    std::chrono::milliseconds patience = std::chrono::seconds(handover::kSilenceSeconds));
+    std::chrono::milliseconds timeout = std::chrono::seconds(handover::kSilenceSeconds));
 
 }  // namespace martlet::ops
