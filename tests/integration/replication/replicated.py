@@ -53,6 +53,11 @@ class Member(Server):
         self.kill()
         shutil.rmtree(self.store)
 
+    def rename(self, name):
+        """For its next start, with the default accounts."""
+        self.name, self.base = name, self.base.replace(f"server_name: {self.name}", f"server_name: {name}")
+        self.configure(self.base + accounts())
+
     def retire(self):
         """Ends it through lame duck mode."""
         self.signal(signal.SIGUSR2)

@@ -7,7 +7,7 @@ import shutil
 import pytest
 
 from harness import wait_for
-from replicated import Member, accounts, flip_byte
+from replicated import Member, flip_byte
 from roaming_client import error_code
 
 
@@ -57,8 +57,7 @@ def test_a_server_with_a_new_name_replaces_a_removed_one(new_cluster):
     cluster.system.change("SERVER.REMOVE", peer=lost.name)
     wait_for(lambda: len(cluster.app.info("S")["cluster"]["replicas"]) == 1, "two replicas")
     sent |= cluster.app.fill("S", 5)
-    lost.name, lost.base = "new", lost.base.replace("server_name: n3", "server_name: new")
-    lost.configure(lost.base + accounts())
+    lost.rename("new")
     cluster.revive()
     assert cluster.peers("S") == cluster.members
     cluster.check_copies("S", sent)

@@ -125,8 +125,7 @@ def test_a_server_is_renamed_as_the_log_says(new_cluster):
     sent = cluster.app.fill("S", 3)
     member = cluster.members[2]
     member.end()
-    member.name, member.base = "new", member.base.replace("server_name: n3", "server_name: new")
-    member.configure(member.base + accounts())
+    member.rename("new")
     member.start()
     member.wait_for_log("This store is not served")
     sent |= cluster.client(member).fill("S", 3)
