@@ -17,6 +17,12 @@
 namespace martlet::shard {
 namespace {
 
+std::string OrDefault(const std::string& store_dir) {
+  std::error_code error;
+  return store_dir.empty() ? (std::filesystem::temp_directory_path(error) / "nats").string()
+                           : store_dir;
+}
+
 // What cannot be read is not counted, which errs towards a lower limit.
 uint64_t BytesBelow(const std::filesystem::path& directory) {
   namespace fs = std::filesystem;
@@ -55,9 +61,7 @@ absl::Status ReplayJournal(store::FileDisk& disk, const std::string& store_dir, 
 
 JetStreamOptions Complete(JetStreamOptions options) {
   std::error_code error;
-  if (options.store_dir.empty()) {
-    options.store_dir = std::filesystem::temp_directory_path(error) / "nats";
-  }
+  options.store_dir = OrDefault(options.store_dir);
   if (options.max_memory_bytes < 0) {
     options.max_memory_bytes = static_cast<int64_t>(base::MemoryLimit() / 4 * 3);
   }
@@ -115,7 +119,7 @@ absl::StatusOr<cluster::StreamsAtStart> ReadStreamsAtStart(store::Disk& disk,
                                                            const std::string& store_dir,
                                                            bool is_clustered, bool is_upgrade,
                                                            const std::string& server_name) {
-  const std::string root = store_dir + "/martlet";
+  const std::string root = OrDefault(store_dir) + "/martlet";
   const auto failed = [&] {
     return absl::UnavailableError("cannot read " + root + ": " + disk.error());
   };

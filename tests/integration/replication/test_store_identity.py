@@ -119,6 +119,15 @@ def test_stores_move_to_other_volumes(new_cluster):
     wait_for(lambda: "S" in first.streams(), "it needs no second confirmation")
 
 
+def test_an_upgrade_does_not_make_the_default_store_look_moved(server, member_command, tmp_path):
+    one = server("-js", command=member_command, env={"TMPDIR": str(tmp_path)},
+                 config='server_name: a\ncluster { name: C, listen: "127.0.0.1:-1" }')
+    owner = tmp_path / "nats/martlet/owner"
+    before = owner.read_text()
+    assert one.upgrade().returncode == 0
+    assert owner.read_text() == before
+
+
 def test_a_server_is_renamed_as_the_log_says(new_cluster):
     cluster = new_cluster()
     cluster.app.add_stream("S")
