@@ -25,7 +25,8 @@ struct Neighbour {
   std::string_view id;
   std::string_view name;
   Kind kind = Kind::kPlain;
-  const StoreNotice* notice = nullptr;  // null: none has come yet
+  const StoreNotice* notice = nullptr;    // null: none has come yet
+  const StoreNotice* reminder = nullptr;  // of a kPlain, which only says whom it awaits
 
   bool replicates() const { return notice != nullptr && notice->replicates; }
 };

@@ -42,7 +42,7 @@ struct StreamsAtStart {
   // For the log: where `elsewhere` and `store` are kept.
   std::string elsewhere_files = {};
   std::string record_files = {};
-  std::optional<UnverifiedStore> unverified = {};  // then `store` is empty, and no engine starts
+  Ownership ownership = {};
 };
 
 /// Where the streams of the cluster are, as far as this server's JetStream is concerned.
@@ -164,12 +164,16 @@ struct OwnStreams {
 };
 /// The record of the last SaveStoreRecord is durable.
 struct StoreRecordSaved {};
+/// The record of the last SaveIncarnations is written, or the disk has refused it.
+struct IncarnationsSaved {
+  bool is_durable = false;
+};
 /// The single holder is asked for replicas.
 struct ReplicasWanted {};
 
 using Event = std::variant<Resolved, Dialed, DialFailed, Accepted, ConnectCame, PasswordChecked,
                            InfoCame, ErrorCame, PongCame, RoundTrip, LinkClosed, OwnStreams,
-                           StoreRecordSaved, ReplicasWanted>;
+                           StoreRecordSaved, IncarnationsSaved, ReplicasWanted>;
 
 // Actions ----------------------------------------------------------------------------------------
 
@@ -292,10 +296,17 @@ struct PlaceStreams {
 struct SaveStoreRecord {
   StoreRecord record;
 };
-/// Run JetStream here as a member. Not for a store that was one at the start.
+/// Try once to make this durable, and answer with IncarnationsSaved.
+struct SaveIncarnations {
+  IncarnationRecord record;
+};
+/// Run JetStream here as a member, unless it does. Streams that were loaded at the start wait for
+/// this, or for PlaceStreams.
 struct JoinCluster {
   StoreRecord record;
 };
+/// Serve nothing until one of those two, and keep all files.
+struct StopStreams {};
 /// The connection that carries frames to another member.
 struct MemberRoute {
   StoreId store = 0;
@@ -316,6 +327,8 @@ struct StreamRoutes {
 /// account only; or there are no such servers any more.
 struct RelayStreamRequests {
   bool on = false;
+  std::string refusal = {};  // instead: no JetStream is in reach, and requests get this reason
+  friend bool operator==(const RelayStreamRequests&, const RelayStreamRequests&) = default;
 };
 
 /// The account has lost a link for which `jetstream_cluster_migrate` is set, or has them all again.
@@ -324,10 +337,10 @@ struct BarLeaders {
   bool on = false;
 };
 
-using Action =
-    std::variant<Resolve, Connect, Abandon, CheckPassword, Send, Proceed, CompressOutput,
-                 DecompressInput, Register, Reassign, WithholdJetStream, Close, RefuseRoutes,
-                 TellClients, LogLine, Rename, MeshStands, PlaceStreams, SaveStoreRecord,
-                 JoinCluster, StreamRoutes, RelayStreamRequests, BarLeaders>;
+using Action = std::variant<Resolve, Connect, Abandon, CheckPassword, Send, Proceed, CompressOutput,
+                            DecompressInput, Register, Reassign, WithholdJetStream, Close,
+                            RefuseRoutes, TellClients, LogLine, Rename, MeshStands, PlaceStreams,
+                            SaveStoreRecord, SaveIncarnations, JoinCluster, StopStreams,
+                            StreamRoutes, RelayStreamRequests, BarLeaders>;
 
 }  // namespace martlet::cluster

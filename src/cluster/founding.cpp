@@ -73,15 +73,27 @@ const Neighbour* BestCandidate(Neighbours others) {
   return best;
 }
 
-// A server that remembers a single holder which is not here. Without names it could not be
-// recognized when it returns.
+const StoreNotice* AnyNoticeOf(const Neighbour& server) {
+  return server.notice != nullptr ? server.notice : server.reminder;
+}
+
+// A server that remembers a single holder which is not here. Without a name or a lineage, as in
+// 0.1.0, that could not be recognized when it returns.
 const Neighbour* AwaitsAbsentHolder(Neighbours servers) {
-  if (!servers.front().notice->named) return nullptr;
   return FirstOf(servers, [&](const Neighbour& server) {
-    if (server.notice == nullptr || server.notice->awaits.empty()) return false;
-    const auto is_it = [&](const Neighbour& one) { return one.name == server.notice->awaits; };
-    return FirstOf(servers, is_it) == nullptr;
+    const StoreNotice* const notice = AnyNoticeOf(server);
+    if (notice == nullptr || notice->awaits.empty()) return false;
+    const Lineage lineage = notice->awaits_lineage;
+    if (lineage == 0 && !servers.front().notice->named) return false;
+    return FirstOf(servers, [&](const Neighbour& one) {
+             return one.name == notice->awaits || (lineage != 0 && one.notice != nullptr &&
+                                                   one.notice->copies.lineage == lineage);
+           }) == nullptr;
   });
+}
+
+bool IsRefused(const Neighbour& server) {
+  return server.notice != nullptr && server.notice->copies.phase == StorePhase::kRefused;
 }
 
 bool MayHaveSingleHolder(Neighbours servers, const Census& census) {
@@ -103,7 +115,7 @@ Founding::Founding(StoreRecord record, uint64_t entropy) : record_(std::move(rec
 void Founding::Step(const Own& own, std::span<const Neighbour> others, uint64_t now_ms) {
   next_ms_ = UINT64_MAX;
   Announce(own);
-  if (saving_ || record_.cluster != 0) return;
+  if (saving_ || record_.cluster != 0 || own.unverified) return;
   std::vector<Neighbour> servers = {{own.id, own.name, Kind::kStore, &notice_}};
   servers.insert(servers.end(), others.begin(), others.end());
   Decide(servers, now_ms);
@@ -218,8 +230,14 @@ std::string Founding::Obstacle(Servers servers, const Census& census) {
                                              : " is built without replication");
   }
   if (const Neighbour* const server = AwaitsAbsentHolder(servers)) {
-    return "server " + server->notice->awaits + " has the streams and is not connected, as " +
-           std::string(server->name) + " remembers";
+    return "server " + AnyNoticeOf(*server)->awaits + " has the streams and is not connected, as " +
+           std::string(server->name) + " remembers. If it is gone for good, " +
+           (server->notice != nullptr ? "remove martlet/elsewhere.* from the store_dir of " +
+                                            std::string(server->name) + " and restart that server"
+                                      : "restart " + std::string(server->name));
+  }
+  if (const Neighbour* const server = FirstOf(servers, IsRefused)) {
+    return "server " + std::string(server->name) + " does not serve its store: see its log";
   }
   const auto is_candidate = [&](const Neighbour& server) {
     return server.notice != nullptr && server.notice->store == record_.grant.candidate;
@@ -261,12 +279,12 @@ void Founding::Announce(const Own& own) {
                       .cluster = own.unverified ? 0 : record_.cluster,
                       .replicates = own.replicates,
                       .unverified = own.unverified,
-                      .testifies = true,
-                      .testimony = own.testimony};
+                      .copies = own.copies};
   if (record_.cluster == 0) {
     next.named = own.named;
     next.has_streams = own.has_streams;
     next.awaits = own.awaits;
+    next.awaits_lineage = own.awaits_lineage;
     next.round = record_.round;
     next.asks = asks_;
     next.wanted = wanted_;

@@ -35,9 +35,10 @@ class Founding {
     bool named = false;
     bool has_streams = false;
     std::string awaits = {};
+    Lineage awaits_lineage = 0;
     std::vector<ListedRoute> routes = {};
     bool unverified = false;
-    StoreTestimony testimony = {};
+    IncarnationNotice copies = {};
   };
 
   /// `record` is durable or empty. The ids of the store and the cluster are drawn from `entropy`.
@@ -46,6 +47,8 @@ class Founding {
   /// Call it after any change, and at NextTimer().
   void Step(const Own& own, std::span<const Neighbour> others, uint64_t now_ms);
   uint64_t NextTimer() const { return next_ms_; }
+  /// Only updates the notice, for a server that has no store.
+  void Announce(const Own& own);
   /// A client wants replicas. An obstacle() ends the wish.
   void Want() { wanted_ = true; }
 
@@ -77,7 +80,6 @@ class Founding {
   std::string Obstacle(Servers servers, const Census& census);
   bool IsDue(uint64_t& since_ms, uint64_t delay_ms, uint64_t now_ms);
   void Save(StoreRecord record);
-  void Announce(const Own& own);
 
   StoreRecord record_;  // durable, unless it has nothing but the id
   uint64_t cluster_to_found_ = 0;

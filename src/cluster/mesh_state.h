@@ -64,6 +64,7 @@ class Mesh::State {
   void On(const LinkClosed& event);
   void On(const OwnStreams& event) { stream_host_.OnOwnStreams(event.any); }
   void On(const StoreRecordSaved&) { stream_host_.OnRecordSaved(); }
+  void On(const IncarnationsSaved& event) { stream_host_.OnIncarnationsSaved(event.is_durable); }
   void On(const ReplicasWanted&) { stream_host_.OnReplicasWanted(); }
 
   const MembershipAudit& audit() const { return audit_; }

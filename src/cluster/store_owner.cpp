@@ -1,16 +1,26 @@
 #include "cluster/store_owner.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "base/go_text.h"
 
 namespace martlet::cluster {
 namespace {
 
-bool IsRunByAny(StoreId store, std::span<const Neighbour> servers) {
-  return std::ranges::any_of(servers, [&](const Neighbour& server) {
-    return server.notice != nullptr && server.notice->cluster != 0 && server.notice->store == store;
+// After the first witness, gossip brings in the other servers. A moved store gives them longer.
+constexpr uint64_t kGossipMs = 200;
+constexpr uint64_t kMovedGossipMs = 1000;
+// One proof settles a contest, unless the newcomer is too far ahead to be compared.
+constexpr uint64_t kProofPauseMs = 1000;
+// More than a route takes to notice a dead server, with the default pings.
+constexpr uint64_t kLingerMs = 120'000;
+// Puts a chosen store beyond all that its copy has done, also where it cannot ask.
+constexpr uint64_t kChosenLead = 1'000'000;
+
+// The ages alone can wait for the next write.
+bool HasNewIncarnation(const Incarnations& known, const Incarnations& recorded) {
+  return !std::ranges::equal(known, recorded, [](const auto& one, const auto& two) {
+    return one.first == two.first && one.second.number == two.second.number;
   });
 }
 
@@ -22,62 +32,227 @@ StoreOwner StoreOwner::Decode(std::string_view text) {
   return {std::string(text.substr(0, end)), std::string(text.substr(end + 1))};
 }
 
-StoreTestimony Testify(StoreId own, std::span<const Neighbour> others) {
-  StoreTestimony testimony;
-  for (const Neighbour& server : others) {
-    if (server.notice == nullptr || !server.notice->unverified) continue;
-    const StoreId store = server.notice->store;
-    // Of two copies that ask at once, neither is better than the other.
-    const bool is_asked_twice = testimony.contains(store);
-    testimony[store] = is_asked_twice || store == own || IsRunByAny(store, others);
-  }
-  return testimony;
+/// What all neighbours together say about this store.
+struct OwnerCheck::Answers {
+  bool has_neighbour = false;  // with a store, of any version
+  bool has_witness = false;
+  bool all_have_answered = true;
+  bool all_have_recorded = true;
+  bool is_outdated = false;
+  bool must_wait = false;
+  bool must_prove = false;
+  bool is_run_by_earlier = false;
+  uint64_t highest_number = 0;
+};
+
+OwnerCheck::OwnerCheck(Ownership ownership, StoreId store, uint64_t entropy)
+    : store_(store),
+      moved_(ownership.moved),
+      other_name_(std::move(ownership.other_name)),
+      owner_file_(std::move(ownership.owner_file)),
+      random_(entropy),
+      record_(std::move(ownership.record)),
+      holder_(record_.holder),
+      witness_(record_.others) {
+  notice_.is_witness = true;
+  if (record_.outdated || !other_name_.empty()) notice_.phase = StorePhase::kRefused;
 }
 
-OwnerCheck::OwnerCheck(UnverifiedStore store)
-    : store_(std::move(store)),
-      verdict_(store_.other_name.empty() ? Verdict::kWait : Verdict::kCopy) {}
+void OwnerCheck::Check() {
+  if (phase() == StorePhase::kBlank) notice_.phase = StorePhase::kChecking;
+}
 
-void OwnerCheck::Step(std::span<const Neighbour> others, uint64_t now_ms) {
-  // Gossip brings in the other servers, and these notice that the last process has gone.
-  constexpr uint64_t kGossipMs = 1000;
+void OwnerCheck::Serve() {
+  if (phase() != StorePhase::kBlank) return;
+  notice_.phase = StorePhase::kServing;
+  wants_incarnation_ = true;
+}
+
+uint64_t OwnerCheck::NextTimer() const {
+  if (phase() == StorePhase::kRefused) return UINT64_MAX;
+  return std::min({next_ms_, saving_ ? UINT64_MAX : ages_at_ms_, witness_.NextTimer()});
+}
+
+void OwnerCheck::Step(std::string_view own_id, std::span<const Neighbour> others, uint64_t now_ms) {
   next_ms_ = UINT64_MAX;
-  if (verdict_ != Verdict::kWait) return;
-  if (std::ranges::none_of(others, [](const Neighbour& one) { return one.notice != nullptr; })) {
-    decides_at_ms_ = UINT64_MAX;
+  is_waiting_ = false;
+  if (phase() != StorePhase::kBlank) {
+    notice_.lineage = record_.lineage != 0 ? record_.lineage : store_;
+  }
+  notice_.history = record_.history;
+  notice_.chosen = record_.chosen;
+  notice_.recorded = record_.others;
+  const Answers answers = Gather(own_id, others);
+  if (answers.is_outdated || OutlastsAnyRoute(answers, now_ms))
+    notice_.phase = StorePhase::kRefused;
+  if (phase() == StorePhase::kRefused) {
+    notice_ = {.is_witness = true, .phase = StorePhase::kRefused};
+    if (saving_ || record_.outdated || !other_name_.empty()) return;
+    saving_ = record_;
+    saving_->outdated = true;
+    saving_->chosen = false;
+    unsaved_ = saving_;
     return;
   }
-  decides_at_ms_ = std::min(decides_at_ms_, now_ms + kGossipMs);
-  if (now_ms < decides_at_ms_) {
-    next_ms_ = decides_at_ms_;
-    return;
+  if (phase() == StorePhase::kChecking) Ask(answers, now_ms);
+  if (phase() == StorePhase::kClaiming) Claim(answers, now_ms);
+  if (answers.must_prove && !wants_incarnation_ && IsDue(proves_at_ms_, now_ms)) {
+    wants_incarnation_ = true;
+    proves_at_ms_ = now_ms + kProofPauseMs;
   }
-  bool is_in_use = IsRunByAny(store_.record.store, others);
-  bool all_have_answered = true;
+  notice_.moved = moved_ && phase() != StorePhase::kServing;
+  witness_.Step(others, now_ms, notice_);
+  PlanSave(answers, now_ms);
+}
+
+OwnerCheck::Answers OwnerCheck::Gather(std::string_view own_id,
+                                       std::span<const Neighbour> others) const {
+  Answers answers;
+  bool is_copy = false;
+  answers.is_run_by_earlier = IsServedByEarlierVersion(store_, others);
   for (const Neighbour& server : others) {
     if (server.notice == nullptr) {
-      all_have_answered &= server.kind != Neighbour::Kind::kStore;
-    } else if (server.notice->testifies) {
-      const auto answer = server.notice->testimony.find(store_.record.store);
-      const bool has_answered = answer != server.notice->testimony.end();
-      all_have_answered &= has_answered;
-      is_in_use |= has_answered && answer->second;
+      answers.all_have_answered &= server.kind != Neighbour::Kind::kStore;
+      continue;
     }
+    const IncarnationNotice& its = server.notice->copies;
+    if (its.phase == StorePhase::kRefused) continue;
+    answers.has_neighbour = true;
+    if (!its.is_witness) continue;
+    answers.has_witness = true;
+    answers.all_have_recorded &= IsRecordedBy(its, notice_);
+    for (const Incarnations* const table : {&its.recorded, &its.newer}) {
+      const auto known = table->find(notice_.lineage);
+      if (known == table->end() || phase() == StorePhase::kBlank) continue;
+      answers.highest_number = std::max(answers.highest_number, known->second.number);
+      answers.is_outdated |= !record_.chosen && !Continues(record_.history, known->second);
+    }
+    const auto said = its.testimony.find(std::string(own_id));
+    answers.all_have_answered &= said != its.testimony.end();
+    if (said == its.testimony.end()) continue;
+    answers.must_wait |= said->second == Testimony::kWait;
+    answers.must_prove |= said->second == Testimony::kProve;
+    answers.is_run_by_earlier |= said->second == Testimony::kEarlier;
+    is_copy |= said->second == Testimony::kCopy;
   }
-  if (is_in_use || all_have_answered) verdict_ = is_in_use ? Verdict::kCopy : Verdict::kVerified;
+  answers.is_outdated |= is_copy && phase() == StorePhase::kChecking;
+  return answers;
+}
+
+// A process of 0.1.0 may be the last one of this very store, with a route that lingers. If it is
+// not, this one must not take over when it restarts.
+bool OwnerCheck::OutlastsAnyRoute(const Answers& answers, uint64_t now_ms) {
+  if (!answers.is_run_by_earlier || phase() != StorePhase::kChecking) {
+    earlier_since_ms_ = UINT64_MAX;
+    return false;
+  }
+  earlier_since_ms_ = std::min(earlier_since_ms_, now_ms);
+  return IsDue(earlier_since_ms_ + kLingerMs, now_ms);
+}
+
+void OwnerCheck::Ask(const Answers& answers, uint64_t now_ms) {
+  began_ms_ = std::min(began_ms_, now_ms);
+  witnessed_since_ms_ = answers.has_neighbour ? std::min(witnessed_since_ms_, now_ms) : UINT64_MAX;
+  if (!answers.has_neighbour) {
+    is_waiting_ = moved_;
+    if (moved_ || !IsDue(began_ms_ + kAloneMs, now_ms)) return;
+  } else {
+    const uint64_t settled_ms = witnessed_since_ms_ + (moved_ ? kMovedGossipMs : kGossipMs);
+    if (!IsDue(settled_ms, now_ms)) return;
+    is_waiting_ = answers.is_run_by_earlier || (answers.must_wait && moved_);
+    if (is_waiting_ || answers.must_wait) return;
+    if (!answers.all_have_answered && !IsDue(settled_ms + kAnswerMs, now_ms)) return;
+  }
+  notice_.phase = StorePhase::kClaiming;
+  wants_incarnation_ = true;
+  began_ms_ = UINT64_MAX;
+}
+
+void OwnerCheck::Claim(const Answers& answers, uint64_t now_ms) {
+  if (wants_incarnation_ && !has_failed_) return;
+  began_ms_ = std::min(began_ms_, now_ms);
+  is_waiting_ = moved_ && (!answers.has_neighbour || answers.must_wait);
+  if (is_waiting_ || answers.must_wait) return;
+  if (answers.all_have_recorded || IsDue(began_ms_ + kAnswerMs, now_ms)) {
+    notice_.phase = StorePhase::kServing;
+  }
+}
+
+bool OwnerCheck::IsDue(uint64_t at_ms, uint64_t now_ms) {
+  if (now_ms >= at_ms) return true;
+  next_ms_ = std::min(next_ms_, at_ms);
+  return false;
+}
+
+void OwnerCheck::PlanSave(const Answers& answers, uint64_t now_ms) {
+  if (saving_) return;
+  const bool ages = phase() == StorePhase::kServing && answers.has_witness;
+  const bool is_due = now_ms >= ages_at_ms_;
+  const bool has_work = ages || has_failed_ || witness_.known() != record_.others;
+  if (is_due || !has_work) ages_at_ms_ = UINT64_MAX;
+  if (has_work) ages_at_ms_ = std::min(ages_at_ms_, now_ms + kAgeMs);
+
+  IncarnationRecord next = record_;
+  if (wants_incarnation_ && (!has_failed_ || is_due)) {
+    Raise(next, answers.highest_number);
+  } else if (ages && is_due && !next.history.empty()) {
+    ++next.history.back().age;
+  }
+  next.witnessed |= answers.has_witness && !next.history.empty();
+  next.holder = holder_;
+  const bool retries = is_due && has_failed_;
+  if (next != record_ || is_due || HasNewIncarnation(witness_.known(), record_.others)) {
+    next.others = witness_.known();
+  }
+  if (next != record_ || retries) saving_ = unsaved_ = std::move(next);
+}
+
+void OwnerCheck::Raise(IncarnationRecord& record, uint64_t highest_known) {
+  uint64_t last = record.history.empty() ? 0 : record.history.back().number;
+  if (std::exchange(record.chosen, false)) {
+    last = std::max(last, std::min(highest_known, kCountMax / 2)) + kChosenLead;
+    record.history.clear();
+  }
+  if (record.history.size() >= kHistoryMax) record.history.erase(record.history.begin());
+  record.lineage = notice_.lineage;
+  record.history.push_back({.number = last + 1, .token = random_.Next() >> 16U});
+}
+
+void OwnerCheck::OnSaved(bool is_durable) {
+  if (!saving_) return;
+  IncarnationRecord saved = *std::exchange(saving_, std::nullopt);
+  has_failed_ = !is_durable;
+  if (!is_durable) {
+    saved.history = record_.history;
+    saved.chosen = record_.chosen;
+  } else if (!saved.history.empty() &&
+             (record_.history.empty() ||
+              saved.history.back().number != record_.history.back().number)) {
+    wants_incarnation_ = false;
+  }
+  record_ = std::move(saved);
+}
+
+std::string OwnerCheck::Reason() const {
+  if (!other_name_.empty()) return "it belongs to server " + base::GoQuote(other_name_);
+  if (phase() == StorePhase::kRefused) {
+    return "another server is running on a copy of it, or has gone on from one";
+  }
+  return moved_ ? "it was moved or copied, and no other server has confirmed that the original is "
+                  "out of use"
+                : "a server of an earlier version is still connected with it or a copy of it";
 }
 
 std::string OwnerCheck::Explain() const {
-  const std::string why =
-      !store_.other_name.empty()   ? "it belongs to server " + base::GoQuote(store_.other_name)
-      : verdict_ == Verdict::kCopy ? "another server is running on a copy of it"
-                                   : "it was moved or copied, and no other server has confirmed "
-                                     "that the original is out of use";
-  return "This store is not served, because " + why +
-         ". Start a new server with its own name and an empty store_dir. If no other server will "
-         "ever use this "
-         "store or a copy of it, remove " +
-         store_.owner_file + " and start again";
+  const std::string text = "This store is not served, because " + Reason() + ". ";
+  if (phase() != StorePhase::kRefused && !moved_) {
+    return text +
+           "Stop that server, or start this one with a name of its own and an empty store_dir";
+  }
+  return text +
+         "Start this server with an empty store_dir, and with a name of its own if the other one "
+         "stays. If instead no other server will ever use this store or a copy of it, remove " +
+         owner_file_ + " and start again: what only a copy has is then lost";
 }
 
 }  // namespace martlet::cluster

@@ -1,13 +1,17 @@
-// Whether a member's store is in use elsewhere, as after the cloning of a machine or a volume.
+// Whether this server is the one that may serve its store, or runs on a copy of it.
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 
+#include "base/random.h"
 #include "cluster/census.h"
-#include "cluster/store_record.h"
+#include "cluster/incarnation.h"
+#include "cluster/store_witness.h"
 
 namespace martlet::cluster {
 
@@ -23,38 +27,96 @@ struct StoreOwner {
   friend bool operator==(const StoreOwner&, const StoreOwner&) = default;
 };
 
-/// A member's store that was last run by another owner.
-struct UnverifiedStore {
-  StoreRecord record;
-  std::string other_name = {};  // empty: only the location differs
+/// What the files of a store say about who may serve it. A value.
+struct Ownership {
+  IncarnationRecord record = {};
+  bool moved = false;           // it is a member's, and was last run in another place
+  std::string other_name = {};  // under which that was; empty: under this server's
   std::string owner_file = {};  // for the log
+
+  /// Whether its streams may be loaded before the other servers have answered.
+  bool may_load() const { return !moved && !record.outdated; }
 };
 
-/// For the notice: which of the stores that neighbours want to verify are run by a member that this
-/// server sees. `own` is the store that it runs itself, or 0.
-StoreTestimony Testify(StoreId own, std::span<const Neighbour> others);
-
-/// Decides whether this server may run an unverified store. Under another name it never may, since
-/// the original may only be stopped. Under the same name it may if no neighbour sees the original.
-/// Pure. A verdict other than kWait is final: a copy must not take over when the original restarts.
+/// Takes a store through its phases, and keeps the record of incarnations. Pure.
+///
+/// Invariants: the notice shows only durable incarnations of this store, so a store without copies
+///             continues whatever a witness knows, and is never refused. kRefused is final.
+///
+/// Source: docs/internals/founding.md, "Copies of a store".
 class OwnerCheck {
  public:
-  enum class Verdict : uint8_t { kWait, kVerified, kCopy };
+  /// The others dial once a second. Without any of them, a store in its old place then serves.
+  static constexpr uint64_t kAloneMs = 1500;
+  /// How long a witness may take to answer or to record. Its disk may hang.
+  static constexpr uint64_t kAnswerMs = 2000;
+  /// The step of an incarnation's age.
+  static constexpr uint64_t kAgeMs = 30'000;
 
-  explicit OwnerCheck(UnverifiedStore store);
+  /// `store` becomes the lineage if there is none yet. Tokens are drawn from `entropy`.
+  OwnerCheck(Ownership ownership, StoreId store, uint64_t entropy);
+
+  /// Asks the others before the store is served. Like Serve(), it counts only in kBlank.
+  void Check();
+  /// For a store that has just got streams, or is served already, as after an upgrade.
+  void Serve();
+  void RememberHolder(KnownHolder holder) { holder_ = std::move(holder); }
 
   /// Call it after any change, and at NextTimer().
-  void Step(std::span<const Neighbour> others, uint64_t now_ms);
-  uint64_t NextTimer() const { return next_ms_; }
-  Verdict verdict() const { return verdict_; }
-  /// Why the store is not served, and the ways out.
+  void Step(std::string_view own_id, std::span<const Neighbour> others, uint64_t now_ms);
+  uint64_t NextTimer() const;
+
+  /// A record to write, once.
+  std::optional<IncarnationRecord> TakeUnsaved() { return std::exchange(unsaved_, std::nullopt); }
+  /// After a failure the store goes on with its last incarnation, and the witness from its memory:
+  /// a cluster whose disks are full must still be able to delete streams.
+  void OnSaved(bool is_durable);
+
+  StorePhase phase() const { return notice_.phase; }
+  /// It is refused, or waits for something that may never happen.
+  bool is_blocked() const { return phase() == StorePhase::kRefused || is_waiting_; }
+  /// Why, as the end of a sentence.
+  std::string Reason() const;
+  /// The same as a whole message, with the ways out.
   std::string Explain() const;
 
+  const IncarnationRecord& record() const { return record_; }
+  const KnownHolder& holder() const { return holder_; }
+  const IncarnationNotice& notice() const { return notice_; }
+  StoreWitness& witness() { return witness_; }
+
  private:
-  UnverifiedStore store_;
-  Verdict verdict_;
-  uint64_t decides_at_ms_ = UINT64_MAX;
+  struct Answers;
+
+  Answers Gather(std::string_view own_id, std::span<const Neighbour> others) const;
+  bool OutlastsAnyRoute(const Answers& answers, uint64_t now_ms);
+  void Ask(const Answers& answers, uint64_t now_ms);
+  void Claim(const Answers& answers, uint64_t now_ms);
+  bool IsDue(uint64_t at_ms, uint64_t now_ms);
+  void PlanSave(const Answers& answers, uint64_t now_ms);
+  void Raise(IncarnationRecord& record, uint64_t highest_known);
+
+  StoreId store_;
+  bool moved_;
+  std::string other_name_;
+  std::string owner_file_;
+  base::Random random_;
+  IncarnationRecord record_;
+  std::optional<IncarnationRecord> saving_;
+  std::optional<IncarnationRecord> unsaved_;
+  KnownHolder holder_;
+  StoreWitness witness_;
+  IncarnationNotice notice_;
+  bool wants_incarnation_ = false;
+  bool has_failed_ = false;  // to write the last record
+  bool is_waiting_ = false;
+  // UINT64_MAX: it is not so.
+  uint64_t began_ms_ = UINT64_MAX;  // this phase
+  uint64_t witnessed_since_ms_ = UINT64_MAX;
+  uint64_t earlier_since_ms_ = UINT64_MAX;
+  uint64_t ages_at_ms_ = UINT64_MAX;
   uint64_t next_ms_ = UINT64_MAX;
+  uint64_t proves_at_ms_ = 0;  // at the earliest
 };
 
 }  // namespace martlet::cluster

@@ -1,27 +1,13 @@
 #include "cluster/store_record.h"
 
-#include <charconv>
 #include <utility>
+
+#include "cluster/words.h"
 
 namespace martlet::cluster {
 namespace {
 
 constexpr size_t kListedRoutesMax = 1024;
-
-std::pair<std::string_view, std::string_view> SplitAt(std::string_view text, char mark) {
-  const size_t at = text.find(mark);
-  return {text.substr(0, at), at == text.npos ? std::string_view() : text.substr(at + 1)};
-}
-
-bool ReadNumber(std::string_view text, uint64_t& number) {
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  return error == std::errc() && end == text.data() + text.size();
-}
-
-bool ReadFlag(std::string_view text, bool& flag) {
-  flag = text == "1";
-  return flag || text == "0";
-}
 
 bool ReadNoticeWord(std::string_view key, std::string_view value, StoreNotice& notice) {
   if (key == "sequence") return ReadNumber(value, notice.sequence);
@@ -36,19 +22,14 @@ bool ReadNoticeWord(std::string_view key, std::string_view value, StoreNotice& n
   if (key == "candidate") return ReadNumber(value, notice.grant.candidate);
   if (key == "candidate_round") return ReadNumber(value, notice.grant.round);
   if (key == "unverified") return ReadFlag(value, notice.unverified);
-  if (key == "testifies") return ReadFlag(value, notice.testifies);
-  if (key == "in_use" || key == "unused") {
-    StoreId store = 0;
-    if (!ReadNumber(value, store)) return false;
-    notice.testimony[store] = key == "in_use";
-    return notice.testimony.size() <= kListedRoutesMax;
-  }
+  if (key == "awaits_lineage") return ReadNumber(value, notice.awaits_lineage);
   if (key == "awaits") notice.awaits = value;
   if (key == "route") {
     const auto [address, server_id] = SplitAt(value, ' ');
     notice.routes.push_back({std::string(address), std::string(server_id)});
   }
-  return notice.routes.size() <= kListedRoutesMax;
+  return notice.routes.size() <= kListedRoutesMax &&
+         DecodeIncarnationWord(key, value, notice.copies);
 }
 
 }  // namespace
@@ -68,9 +49,7 @@ std::optional<StoreRecord> DecodeStoreRecord(std::string_view text) {
   uint64_t founds = 0;
   for (uint64_t* const number : {&record.store, &record.cluster, &founds, &record.round,
                                  &record.grant.candidate, &record.grant.round}) {
-    const auto [word, rest] = SplitAt(text, ' ');
-    if (!ReadNumber(word, *number)) return std::nullopt;
-    text = rest;
+    if (!TakeNumber(text, *number)) return std::nullopt;
   }
   if (record.store == 0 || record.store > kStoreIdMax || founds > 1) return std::nullopt;
   record.founds = founds == 1;
@@ -92,7 +71,7 @@ std::vector<std::string> EncodeStoreNotice(const StoreNotice& notice) {
       {"candidate", notice.grant.candidate},
       {"candidate_round", notice.grant.round},
       {"unverified", notice.unverified},
-      {"testifies", notice.testifies},
+      {"awaits_lineage", notice.awaits_lineage},
   };
   std::vector<std::string> words;
   for (const auto& [key, number] : numbers) {
@@ -102,9 +81,7 @@ std::vector<std::string> EncodeStoreNotice(const StoreNotice& notice) {
   for (const ListedRoute& route : notice.routes) {
     words.push_back("route=" + route.address + ' ' + route.server_id);
   }
-  for (const auto& [store, is_in_use] : notice.testimony) {
-    words.push_back((is_in_use ? "in_use=" : "unused=") + std::to_string(store));
-  }
+  EncodeIncarnationNotice(notice.copies, words);
   return words;
 }
 

@@ -2,11 +2,12 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
+
+#include "cluster/incarnation.h"
 
 namespace martlet::cluster {
 
@@ -43,28 +44,24 @@ struct ListedRoute {
   friend bool operator==(const ListedRoute&, const ListedRoute&) = default;
 };
 
-/// Whether each of these stores is in use.
-using StoreTestimony = std::map<StoreId, bool>;
-
 /// The whole state of a server with JetStream, as far as founding needs it. Each notice replaces
 /// the earlier ones, and says nothing that is not durable. A value.
 struct StoreNotice {
   uint64_t sequence = 0;  // grows while the process runs
   StoreId store = 0;
   uint64_t cluster = 0;
-  bool replicates = false;   // its build has replication
-  bool named = false;        // it has a server_name
-  bool has_streams = false;  // outside of a cluster
-  std::string awaits = {};   // the single holder whose streams it remembers
+  bool replicates = false;     // its build has replication
+  bool named = false;          // it has a server_name
+  bool has_streams = false;    // outside of a cluster
+  std::string awaits = {};     // the single holder whose streams it remembers
+  Lineage awaits_lineage = 0;  // of that holder's store, if it is known
   uint64_t round = 0;
   bool asks = false;    // for grants in `round`; once false, never again for that round
   bool wanted = false;  // it asks because a client wants replicas
   Grant grant = {};
   std::vector<ListedRoute> routes = {};
-  // See store_owner.h.
-  bool unverified = false;  // a member's store, which shows no cluster while it may be a copy
-  bool testifies = false;   // 0.1.0 does not
-  StoreTestimony testimony = {};
+  bool unverified = false;  // it may be a copy, so it shows no cluster and founds none
+  IncarnationNotice copies = {};
   friend bool operator==(const StoreNotice&, const StoreNotice&) = default;
 };
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/holder_memory.h"
 #include "cluster/stream_conflict.h"
 
 namespace martlet::cluster {
@@ -22,16 +23,18 @@ StreamHost::StreamHost(MeshCore& core)
     : core_(core),
       at_start_(core.settings().streams),
       neighbours_(core),
-      founding_(at_start_.unverified ? at_start_.unverified->record : at_start_.store,
-                at_start_.entropy) {
-  if (at_start_.unverified) owner_check_.emplace(*at_start_.unverified);
-}
+      founding_(at_start_.store, at_start_.entropy),
+      owner_(at_start_.ownership, founding_.record().store, ~at_start_.entropy) {}
 
 void StreamHost::Start() {
   if (!at_start_.enabled) return;
   some_ = at_start_.some;
-  if (owner_check_) return BeUndecided();
-  if (founding_.verdict() == Verdict::kMember) return BeMember();
+  if (NeedsCheck()) {
+    is_verified_ = false;
+    owner_.Check();
+    core_.set_jetstream(at_start_.ownership.may_load());
+    return BeUndecided();
+  }
   if (some_) return BeHere();
   if (at_start_.elsewhere.empty()) return BeUndecided();
   role_ = Role::kElsewhere;
@@ -47,17 +50,17 @@ StreamHostView StreamHost::view() const {
   return {.decided = role_ != Role::kUndecided,
           .member = role_ == Role::kMember,
           .elsewhere = role_ == Role::kElsewhere ? elsewhere_ : std::string(),
-          .conflict = conflict_};
+          .conflict = owner_.is_blocked() ? owner_.Explain() : conflict_};
 }
 
 uint64_t StreamHost::NextTimer() const {
   if (core_.stopped()) return UINT64_MAX;
   return std::min({role_ == Role::kUndecided ? decides_at_ms_ : UINT64_MAX, logs_at_ms_,
-                   founding_.NextTimer(), owner_check_ ? owner_check_->NextTimer() : UINT64_MAX});
+                   founding_.NextTimer(), owner_.NextTimer()});
 }
 
 void StreamHost::OnOwnStreams(bool any) {
-  if (role_ == Role::kMember) return;
+  if (role_ == Role::kMember || !is_verified_) return;
   some_ = any;
   if (any && role_ != Role::kHere) BeHere();  // it was created just before the server stood aside
 }
@@ -66,58 +69,100 @@ void StreamHost::OnRecordSaved() {
   founding_.OnSaved();
   const StoreRecord& record = founding_.record();
   if (record.cluster == 0 || role_ == Role::kMember) return;
+  if (!is_verified_ && owner_.phase() != StorePhase::kServing) return;
   core_.Say(LogLevel::kInfo, std::string(record.founds ? "JetStream founds" : "JetStream joins") +
                                  " the replicated cluster " + std::to_string(record.cluster) +
                                  " as store " + std::to_string(record.store));
-  owner_check_.reset();
-  core_.Do(JoinCluster{record});
-  BeMember();
+  Serve();
 }
 
 void StreamHost::Check() {
   if (core_.stopped()) return;
   neighbours_.Update();
-  if (role_ == Role::kOff) return Relay();
-  if (owner_check_) CheckOwner();
+  if (role_ == Role::kOff) {
+    RemindOfHolder();
+    return Relay();
+  }
+  CheckOwner();
   // Each depends on the other: the verdict lets a holder start, and a remembered one is in the
   // notice.
   StepFounding();
   Judge();
   StepFounding();
+  LogWaiting();
   Relay();
   TellEngine();
-  neighbours_.Tell(role_ != Role::kHere ? Claim::kNone
-                   : some_              ? Claim::kSome
-                                        : Claim::kReady,
+  // While a holder waits for its witnesses, nobody may take its place.
+  const bool is_holder = role_ == Role::kHere || (some_ && !is_verified_);
+  neighbours_.Tell(!is_holder ? Claim::kNone
+                   : some_    ? Claim::kSome
+                              : Claim::kReady,
                    founding_.notice());
-  LogWaiting();
-}
-
-// Saving the record also makes this server the owner.
-void StreamHost::CheckOwner() {
-  if (owner_check_->verdict() != OwnerCheck::Verdict::kWait) return;
-  owner_check_->Step(neighbours_.ForFounding(), core_.now_ms());
-  if (owner_check_->verdict() == OwnerCheck::Verdict::kVerified) {
-    core_.Do(SaveStoreRecord{founding_.record()});
-  }
 }
 
 void StreamHost::StepFounding() {
-  const std::vector<Neighbour> others = neighbours_.ForFounding();
-  const StoreId served = role_ == Role::kMember ? founding_.record().store : 0;
   const Settings& settings = core_.settings();
   const bool remembers = role_ == Role::kElsewhere && some_elsewhere_;
+  const KnownHolder& holder = owner_.holder();
   founding_.Step({.id = settings.server_id,
                   .name = settings.server_name,
                   .replicates = at_start_.replicates,
                   .named = settings.server_name != settings.server_id,
                   .has_streams = some_,
                   .awaits = remembers ? elsewhere_ : std::string(),
+                  .awaits_lineage = remembers && holder.name == elsewhere_ ? holder.lineage : 0,
                   .routes = neighbours_.ListedRoutes(),
-                  .unverified = owner_check_.has_value(),
-                  .testimony = Testify(served, others)},
-                 others, core_.now_ms());
+                  .unverified = !is_verified_,
+                  .copies = owner_.notice()},
+                 neighbours_.ForFounding(), core_.now_ms());
   if (auto record = founding_.TakeUnsaved()) core_.Do(SaveStoreRecord{*std::move(record)});
+}
+
+// Copies of the store -----------------------------------------------------------------------------
+
+// A holder that never had a witness would wait for nobody at each start.
+bool StreamHost::NeedsCheck() const {
+  return !at_start_.ownership.may_load() || founding_.record().cluster != 0 ||
+         (some_ && owner_.record().witnessed);
+}
+
+void StreamHost::CheckOwner() {
+  if (role_ == Role::kMember || some_ || !owner_.record().history.empty()) owner_.Serve();
+  for (const auto& [id, other] : neighbours_.all()) {
+    if (other.claim == Claim::kSome && other.lineage() != 0) {
+      owner_.RememberHolder({other.lineage(), other.name});
+      break;
+    }
+  }
+  owner_.Step(core_.settings().server_id, neighbours_.ForFounding(), core_.now_ms());
+  if (owner_.is_blocked()) {
+    StopServing();
+  } else if (!is_verified_ && owner_.phase() == StorePhase::kServing) {
+    if (!at_start_.ownership.moved) {
+      Serve();
+    } else if (!std::exchange(records_move_, true)) {
+      core_.Do(SaveStoreRecord{founding_.record()});  // which also makes this server the owner
+    }
+  }
+  if (auto record = owner_.TakeUnsaved()) core_.Do(SaveIncarnations{*std::move(record)});
+}
+
+void StreamHost::Serve() {
+  is_verified_ = true;
+  is_stopped_ = false;
+  if (founding_.record().cluster == 0) return BeHere();
+  role_ = Role::kMember;
+  core_.set_jetstream(true);
+  core_.Do(JoinCluster{founding_.record()});
+}
+
+void StreamHost::StopServing() {
+  if (std::exchange(is_stopped_, true)) return;
+  is_verified_ = some_ = false;
+  BeUndecided();
+  told_engine_.reset();
+  core_.set_jetstream(false);
+  core_.Do(StopStreams{});
 }
 
 // The single holder -------------------------------------------------------------------------------
@@ -135,17 +180,19 @@ const StreamNeighbours::Others::value_type* StreamHost::FirstHolder() const {
 }
 
 void StreamHost::Judge() {
-  if (role_ == Role::kMember || some_ || owner_check_) return;
+  if (role_ == Role::kMember || some_ || !is_verified_) return;
   if (const auto* const first = FirstHolder()) {
     const auto& [id, other] = *first;
     const bool some = other.claim == Claim::kSome;
     const bool is_first = some || other.cluster() != 0;
     if (role_ == Role::kHere && !is_first && id > core_.settings().server_id) return;
     if (role_ == Role::kElsewhere) {
-      const bool same_name = other.name == elsewhere_;
-      if (same_name && some == some_elsewhere_) return;
+      if (other.name == elsewhere_ && some == some_elsewhere_) return;
+      const KnownHolder& holder = owner_.holder();
+      const bool is_same =
+          IsHolder(holder.name == elsewhere_ ? holder : KnownHolder{0, elsewhere_}, other);
       // Somebody who has not heard of the streams yet is not who has them.
-      if (!is_first && !same_name && some_elsewhere_) return;
+      if (!is_first && !is_same && some_elsewhere_) return;
     }
     return StandAside(other.name, some);
   }
@@ -168,11 +215,6 @@ void StreamHost::BeHere() {
   core_.Do(PlaceStreams{.here = true, .elsewhere = {}, .remember = false});
 }
 
-void StreamHost::BeMember() {
-  role_ = Role::kMember;
-  core_.set_jetstream(true);
-}
-
 void StreamHost::StandAside(const std::string& name, bool some) {
   const bool new_name = role_ != Role::kElsewhere || name != elsewhere_;
   role_ = Role::kElsewhere;
@@ -186,6 +228,17 @@ void StreamHost::StandAside(const std::string& name, bool some) {
                                     "server keeps no streams");
 }
 
+// A server without JetStream may be the only one left that knows of the streams. It has no disk, so
+// it remembers them as long as it runs.
+void StreamHost::RemindOfHolder() {
+  owner_.RememberHolder(FollowHolder(owner_.holder(), neighbours_.all()));
+  const KnownHolder& holder = owner_.holder();
+  if (holder.name.empty() && founding_.notice().sequence == 0) return;
+  founding_.Announce(
+      {.id = {}, .name = {}, .awaits = holder.name, .awaits_lineage = holder.lineage});
+  neighbours_.Tell(Claim::kNone, founding_.notice());
+}
+
 // What follows from it ----------------------------------------------------------------------------
 
 void StreamHost::Relay() {
@@ -193,14 +246,28 @@ void StreamHost::Relay() {
                       std::ranges::any_of(neighbours_.all(), [](const auto& one) {
                         return one.second.kind == Neighbour::Kind::kForeign;
                       });
-  if (std::exchange(relays_, relays) != relays) core_.Do(RelayStreamRequests{.on = relays});
+  const RelayStreamRequests relay = {.on = relays, .refusal = Refusal()};
+  if (std::exchange(relay_, relay) != relay) core_.Do(relay);
+}
+
+// Clients hear the cause, but no paths or addresses.
+std::string StreamHost::Refusal() const {
+  const bool is_served = std::ranges::any_of(neighbours_.all(), [](const auto& one) {
+    return one.second.cluster() != 0 || one.second.claim != Claim::kNone;
+  });
+  if (role_ != Role::kUndecided || is_served) return {};
+  if (owner_.is_blocked())
+    return "the store of this server is not served, because " + owner_.Reason();
+  const bool waits =
+      is_verified_ && founding_.verdict() == Verdict::kWait && !logged_obstacle_.empty();
+  return waits ? "this server waits for the other servers of its cluster" : "";
 }
 
 void StreamHost::TellEngine() {
-  const bool is_copy = owner_check_ && owner_check_->verdict() == OwnerCheck::Verdict::kCopy;
   std::string conflict =
-      is_copy ? owner_check_->Explain()
-              : StreamConflict(core_.settings().server_name, founding_.notice(), neighbours_.all());
+      owner_.phase() == StorePhase::kRefused
+          ? owner_.Explain()
+          : StreamConflict(core_.settings().server_name, founding_.notice(), neighbours_.all());
   if (conflict != conflict_) {
     conflict_ = std::move(conflict);
     conflict_.empty() ? core_.Say(LogLevel::kInfo, "The servers agree about JetStream again")
@@ -209,7 +276,7 @@ void StreamHost::TellEngine() {
   const bool serves = role_ == Role::kMember || role_ == Role::kHere;
   neighbours_.Withhold(serves && !conflict_.empty());
   if (!serves) return;
-  StreamRoutes routes = {.members = neighbours_.MemberRoutes(founding_.record()),
+  StreamRoutes routes = {.members = neighbours_.MemberRoutes(founding_.record(), owner_.witness()),
                          .obstacle = founding_.obstacle()};
   if (!conflict_.empty()) routes.only_from = neighbours_.MemberLinks(founding_.record());
   if (routes == told_engine_) return;
@@ -218,11 +285,9 @@ void StreamHost::TellEngine() {
 }
 
 void StreamHost::LogWaiting() {
-  const bool lacks_witness = owner_check_ &&
-                             owner_check_->verdict() == OwnerCheck::Verdict::kWait &&
-                             owner_check_->NextTimer() == UINT64_MAX;
-  const std::string obstacle = lacks_witness ? owner_check_->Explain() : founding_.obstacle();
-  const bool waits = lacks_witness || founding_.is_stuck() ||
+  const bool awaits_owner = owner_.is_blocked() && owner_.phase() != StorePhase::kRefused;
+  const std::string obstacle = awaits_owner ? owner_.Explain() : founding_.obstacle();
+  const bool waits = awaits_owner || founding_.is_stuck() ||
                      (role_ == Role::kUndecided && founding_.verdict() == Verdict::kWait);
   if (!waits || obstacle.empty() || obstacle == logged_obstacle_) {
     logs_at_ms_ = UINT64_MAX;
@@ -248,11 +313,13 @@ void StreamHost::Export(handover::Writer& out) const {
   out.Flag(some_);
   out.Text(elsewhere_);
   out.Flag(some_elsewhere_);
-  out.Flag(relays_);
+  out.Flag(relay_.on);
   out.Text(conflict_);
   out.Text(logged_obstacle_);
   neighbours_.Export(out);
   founding_.Export(out);
+  out.Number(owner_.holder().lineage);
+  out.Text(owner_.holder().name);
 }
 
 void StreamHost::Import(handover::Reader& in) {
@@ -261,20 +328,33 @@ void StreamHost::Import(handover::Reader& in) {
   some_ = fields.Flag() || at_start_.some;
   elsewhere_ = fields.Text();
   some_elsewhere_ = fields.Flag();
-  relays_ = fields.Flag();
+  relay_.on = fields.Flag();
   conflict_ = fields.Text();
   logged_obstacle_ = fields.Text();
   neighbours_.Import(fields);
   founding_.Import(fields);
-  if (owner_check_ && role_ == Role::kMember) in.Fail("the store in use has another owner");
+  const Lineage lineage = fields.Number();
+  if (const std::string_view name = fields.Text(); !name.empty()) {
+    owner_.RememberHolder({lineage, std::string(name)});
+  }
+  if (role_ == Role::kUndecided && NeedsCheck()) {
+    is_verified_ = false;
+    owner_.Check();
+  } else if (role_ != Role::kOff && !at_start_.ownership.may_load()) {
+    in.Fail("the store in use has another owner");
+  } else {
+    for (const auto& [id, other] : neighbours_.all()) {
+      if (other.cluster() != 0) owner_.witness().Admit(id);
+    }
+  }
   if (at_start_.enabled == (role_ == Role::kOff)) in.Fail("JetStream was turned on or off");
 }
 
 void StreamHost::Resume() {
-  if (relays_) core_.Do(RelayStreamRequests{.on = true});
+  if (relay_.on) core_.Do(relay_);
   if (role_ == Role::kOff) return;
-  if (owner_check_) return BeUndecided();
-  if (founding_.verdict() == Verdict::kMember) return BeMember();
+  if (!is_verified_) return BeUndecided();
+  if (founding_.verdict() == Verdict::kMember) return Serve();
   if (some_ || role_ == Role::kHere) return BeHere();
   if (role_ == Role::kElsewhere) return StandAside(elsewhere_, some_elsewhere_);
   BeUndecided();

@@ -8,6 +8,7 @@
 #include "cluster/founding.h"
 #include "cluster/link.h"
 #include "cluster/mesh_core.h"
+#include "cluster/store_owner.h"
 #include "cluster/stream_neighbours.h"
 #include "handover/fields.h"
 #include "proto/route_info.h"
@@ -17,7 +18,8 @@ namespace martlet::cluster {
 /// Runs Founding on the routes of the mesh. Where that founds no cluster, JetStream runs on one
 /// server, and clients of the others reach it through the routes:
 ///
-/// - A server that has streams serves them from the start. Any other waits briefly, and stands
+/// - A server that has streams serves them once its OwnerCheck agrees. Any other waits briefly, and
+/// stands
 ///   aside if another server in the cluster serves JetStream.
 /// - A server that stands aside for one with streams records that on its disk. If it is started
 ///   alone, it still waits for that server, so that no client creates a stream a second time.
@@ -33,6 +35,7 @@ class StreamHost {
   /// This server has its first stream, or has deleted its last.
   void OnOwnStreams(bool any);
   void OnRecordSaved();
+  void OnIncarnationsSaved(bool is_durable) { owner_.OnSaved(is_durable); }
   void OnReplicasWanted() { founding_.Want(); }
   void OnReached(const Link& link) { neighbours_.OnReached(link); }
   /// A Martlet says what it has.
@@ -53,15 +56,19 @@ class StreamHost {
   enum class Role : uint8_t { kOff, kUndecided, kHere, kElsewhere, kMember };
   using Claim = StreamNeighbours::Claim;
 
+  bool NeedsCheck() const;
   void CheckOwner();
+  void Serve();
+  void StopServing();
+  void RemindOfHolder();
   void StepFounding();
   void Judge();
   const StreamNeighbours::Others::value_type* FirstHolder() const;
   void BeUndecided();
   void BeHere();
-  void BeMember();
   void StandAside(const std::string& name, bool some);
   void Relay();
+  std::string Refusal() const;
   void TellEngine();
   void LogWaiting();
 
@@ -69,13 +76,16 @@ class StreamHost {
   const StreamsAtStart at_start_;
   StreamNeighbours neighbours_;
   Founding founding_;
-  std::optional<OwnerCheck> owner_check_;  // until the store may be served
+  OwnerCheck owner_;
+  bool is_verified_ = true;    // false: the store may be a copy, and the role is kUndecided
+  bool is_stopped_ = false;    // the engine has been told so
+  bool records_move_ = false;  // the owner file is being replaced
   Role role_ = Role::kOff;
   bool some_ = false;  // of this server's streams
   uint64_t decides_at_ms_ = UINT64_MAX;
   std::string elsewhere_;        // the server for which this one stands aside
   bool some_elsewhere_ = false;  // it has streams
-  bool relays_ = false;          // requests to nats-servers
+  RelayStreamRequests relay_;
   std::string conflict_;
   std::optional<StreamRoutes> told_engine_;
   std::string logged_obstacle_;

@@ -35,6 +35,10 @@ Claim ClaimFor(const StreamNeighbours::Other& other, Claim own, bool is_member) 
   return is_old && may_have_streams && own == Claim::kSome ? Claim::kReady : own;
 }
 
+bool HearsNotices(const StreamNeighbours::Other& other) {
+  return other.martlet && other.kind != Neighbour::Kind::kOld;
+}
+
 bool IsFellow(const StreamNeighbours::Other& other, const StoreRecord& own) {
   return own.cluster != 0 && other.cluster() == own.cluster && other.notice->store != own.store;
 }
@@ -81,9 +85,11 @@ void StreamNeighbours::OnInfo(const Link& link, const proto::RouteInfo& info) {
     return;
   }
   std::optional<StoreNotice> notice = DecodeStoreNotice(info.martlet_notice);
-  if (!notice || other.kind != Neighbour::Kind::kStore) return;
+  if (!notice || !HearsNotices(other)) return;
+  std::optional<StoreNotice>& last =
+      other.kind == Neighbour::Kind::kStore ? other.notice : other.reminder;
   // After a change of connections, an earlier notice can arrive later.
-  if (!other.notice || notice->sequence > other.notice->sequence) other.notice = std::move(notice);
+  if (!last || notice->sequence > last->sequence) last = std::move(notice);
 }
 
 void StreamNeighbours::Update() {
@@ -103,7 +109,7 @@ void StreamNeighbours::Tell(Claim claim, const StoreNotice& notice) {
     const LinkId before = std::exchange(other.told_on, link.id);
     const bool repeats = before != 0 && before != link.id;
     std::string lines;
-    if (other.kind == Neighbour::Kind::kStore &&
+    if (HearsNotices(other) &&
         (std::exchange(other.told_sequence, notice.sequence) != notice.sequence || repeats)) {
       proto::WriteStoreNotice(EncodeStoreNotice(notice), lines);
       core_.SendTo(link, std::exchange(lines, {}));
@@ -132,7 +138,8 @@ std::vector<Neighbour> StreamNeighbours::ForFounding() const {
   std::vector<Neighbour> neighbours;
   neighbours.reserve(others_.size());
   for (const auto& [id, other] : others_) {
-    neighbours.push_back({id, other.name, other.kind, other.notice ? &*other.notice : nullptr});
+    neighbours.push_back({id, other.name, other.kind, other.notice ? &*other.notice : nullptr,
+                          other.reminder ? &*other.reminder : nullptr});
   }
   return neighbours;
 }
@@ -159,10 +166,11 @@ std::string StreamNeighbours::DestinationOf(const base::Url& url) const {
   return {};
 }
 
-std::vector<MemberRoute> StreamNeighbours::MemberRoutes(const StoreRecord& own) const {
+std::vector<MemberRoute> StreamNeighbours::MemberRoutes(const StoreRecord& own,
+                                                        const StoreWitness& witness) const {
   std::map<StoreId, const Peer*> newest;  // a route to the last process of a store may linger
   for (const auto& [id, other] : others_) {
-    if (!IsFellow(other, own)) continue;
+    if (!IsFellow(other, own) || !witness.Admits(id)) continue;
     const Peer* const peer = core_.peers().Find(id);
     const Peer*& known = newest[other.notice->store];
     if (known == nullptr || known->since_ms < peer->since_ms) known = peer;
@@ -204,6 +212,7 @@ void StreamNeighbours::Export(handover::Writer& out) const {
       out.Number(other.told_on);
       out.Enum(other.told_claim);
       out.Texts(other.notice ? EncodeStoreNotice(*other.notice) : std::vector<std::string>());
+      out.Texts(other.reminder ? EncodeStoreNotice(*other.reminder) : std::vector<std::string>());
     }
   }
   const handover::Writer::Group reached(out);
@@ -231,6 +240,7 @@ void StreamNeighbours::Import(handover::Reader& in) {
     if (!words.empty() && (!other.notice || other.kind != Neighbour::Kind::kStore)) {
       in.Fail("the notice of another store is invalid");
     }
+    other.reminder = DecodeStoreNotice(one.Texts());
   }
   for (handover::Reader reached = fields.Group(); reached.more();) {
     const std::string address(reached.Text());

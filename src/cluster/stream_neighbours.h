@@ -12,6 +12,7 @@
 #include "cluster/link.h"
 #include "cluster/mesh_core.h"
 #include "cluster/store_record.h"
+#include "cluster/store_witness.h"
 #include "handover/fields.h"
 #include "proto/route_info.h"
 
@@ -31,12 +32,14 @@ class StreamNeighbours {
     Claim claim = Claim::kNone;
     bool claim_is_due = false;  // its INFO says that it runs JetStream
     std::optional<StoreNotice> notice = {};
+    std::optional<StoreNotice> reminder = {};  // see Neighbour
     // What it has been told, and on which link.
     LinkId told_on = 0;
     Claim told_claim = Claim::kNone;
     uint64_t told_sequence = 0;
 
     uint64_t cluster() const { return notice ? notice->cluster : 0; }
+    Lineage lineage() const { return notice ? notice->copies.lineage : 0; }
   };
   using Others = std::map<std::string, Other>;  // by server id
 
@@ -56,8 +59,8 @@ class StreamNeighbours {
   /// Valid until the next change.
   std::vector<Neighbour> ForFounding() const;
   std::vector<ListedRoute> ListedRoutes() const;
-  /// The connection for frames to each other member of that cluster.
-  std::vector<MemberRoute> MemberRoutes(const StoreRecord& own) const;
+  /// The connection for frames to each other member of that cluster that the witness admits.
+  std::vector<MemberRoute> MemberRoutes(const StoreRecord& own, const StoreWitness& witness) const;
   /// All connections to them.
   std::vector<LinkId> MemberLinks(const StoreRecord& own) const;
 

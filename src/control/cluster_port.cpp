@@ -239,6 +239,8 @@ struct ClusterPort::Performer {
   void operator()(cluster::LogLine& line) const { port.Write(line); }
   void operator()(cluster::PlaceStreams& action) const { TellStreams(std::move(action)); }
   void operator()(cluster::SaveStoreRecord& action) const { TellStreams(std::move(action)); }
+  void operator()(cluster::SaveIncarnations& action) const { TellStreams(std::move(action)); }
+  void operator()(cluster::StopStreams& action) const { TellStreams(action); }
   void operator()(cluster::BarLeaders& action) const { TellStreams(std::move(action)); }
   void operator()(cluster::JoinCluster& action) const { TellStreams(std::move(action)); }
   void operator()(cluster::StreamRoutes& action) const {

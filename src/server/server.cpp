@@ -287,7 +287,8 @@ absl::Status Server::MakeControl(Running& running, Resources& resources, base::U
   const cluster::StreamsAtStart& streams = resources.cluster.streams;
   const unsigned open = shared.placement.open_shards();
   if (disk != nullptr && options_.cluster.port != 0) {
-    shared.streams_wait = !streams.some && streams.store.cluster == 0;
+    shared.streams_wait =
+        !streams.ownership.may_load() || (!streams.some && streams.store.cluster == 0);
     shared.store_record = streams.store;
     shared.frame_lanes = std::vector<shard::FrameLanes>(open);
   }

@@ -7,6 +7,7 @@
 #include "auth/nkey.h"
 #include "delivery/accounts.h"
 #include "jetstream/api/api.h"
+#include "jetstream/api_error.h"
 #include "jetstream/headers.h"
 #include "json/writer.h"
 #include "subject/subject.h"
@@ -30,13 +31,19 @@ const AccountJetStreamOptions* StreamLimits(const accounts::Version& account,
 ApiRelay::ApiRelay(session::ShardContext& context)
     : Service(context), inbox_("$SYS._INBOX." + auth::NewNuid() + ".") {}
 
-void ApiRelay::Set(bool on) {
+void ApiRelay::Set(bool on, std::string refusal) {
   const Options& options = context_.settings->options;
-  if (options.system_account.empty() || std::exchange(on_, on) == on) return;
+  on &= !options.system_account.empty();
+  const bool is_same = on == on_ && refusal.empty() == refusal_.empty();
+  on_ = on;
+  refusal_ = std::move(refusal);
+  if (is_same) return;
   accounts_.clear();
-  if (!on) return UnsubscribeAll();
-  system_account_ = context_.accounts.NumberOf(options.system_account);
-  Subscribe(system_account_, inbox_ + ">");
+  UnsubscribeAll();
+  if (on) {
+    system_account_ = context_.accounts.NumberOf(options.system_account);
+    Subscribe(system_account_, inbox_ + ">");
+  }
   context_.versions.ForEach([&](const accounts::Version& account) { Follow(account.id); });
 }
 
@@ -50,7 +57,7 @@ void ApiRelay::OnAccountsChanged(const accounts::Changes& changes) {
 
 // An account that stays keeps its subscriptions, so that none of its requests is missed.
 void ApiRelay::Follow(subject::AccountId id) {
-  if (!on_) return;
+  if (!on_ && refusal_.empty()) return;
   const accounts::Version* const account = context_.versions.Find(id);
   if (account == nullptr || StreamLimits(*account, context_.settings->options) == nullptr) {
     if (const auto revoked = accounts_.extract(id)) {
@@ -68,6 +75,10 @@ void ApiRelay::OnMessage(const delivery::Subscription&, const delivery::Message&
   // The hub sends the nats-servers their own copies.
   if (source.origin == delivery::Origin::kUplink) return;
   for (uint32_t i = 0; i < message.count; ++i) {
+    if (!on_) {
+      Refuse(message);
+      continue;
+    }
     std::string_view payload = message.payload_line(i);
     payload.remove_suffix(2);
     const std::string_view headers = payload.substr(0, message.header_bytes);
@@ -101,6 +112,24 @@ void ApiRelay::TakeRequest(const delivery::Message& message, std::string_view he
   items_.push_back(std::move(item));
 }
 
+// With the error of a nats-server that has no meta leader.
+void ApiRelay::Refuse(const delivery::Message& message) {
+  if (message.reply.empty()) return;
+  jetstream::ApiError error = jetstream::NoCluster();
+  error.text += ": " + refusal_;
+  Item item = {.account = message.account,
+               .subject = std::string(message.reply),
+               .reply = {},
+               .headers = {},
+               .body = {},
+               .refused = std::string(message.subject)};
+  json::Writer json(item.body);
+  json.BeginObject();
+  jetstream::WriteError(error, json);
+  json.EndObject();
+  items_.push_back(std::move(item));
+}
+
 void ApiRelay::TakeAnswer(const delivery::Message& message, std::string_view headers,
                           std::string_view body) {
   const std::string_view where = message.subject.substr(inbox_.size());
@@ -118,7 +147,10 @@ void ApiRelay::TakeAnswer(const delivery::Message& message, std::string_view hea
 
 void ApiRelay::Work() {
   for (const Item& item : std::exchange(items_, {})) {
-    if (item.account == system_account_) {
+    // The JetStream at the other end of a leaf connection may answer.
+    if (!item.refused.empty() && !context_.cache.Match(item.account, item.refused).leaves.empty())
+      continue;
+    if (item.refused.empty() && item.account == system_account_) {
       Publish(item.account, item.subject, item.reply, item.headers, item.body);
     } else {
       // The requester is a client of this server, but its permissions are not known here.

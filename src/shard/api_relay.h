@@ -1,4 +1,4 @@
-// Requests to the JetStream of nats-servers in the same cluster.
+// Requests to the API of JetStream on a server that runs none: for nats-servers, or for nobody.
 #pragma once
 
 #include <map>
@@ -29,8 +29,9 @@ class ApiRelay final : public session::Service {
   explicit ApiRelay(session::ShardContext& context);
   ~ApiRelay() override { Close(); }
 
-  /// Called when such a server appears or disappears.
-  void Set(bool on);
+  /// Called when such a server appears or disappears. While there is none, requests get an error
+  /// with the `refusal`, unless that is empty.
+  void Set(bool on, std::string refusal = {});
   /// After a reload, on which the global account depends.
   void Update();
   void OnAccountsChanged(const accounts::Changes& changes);
@@ -52,16 +53,19 @@ class ApiRelay final : public session::Service {
     std::string reply;
     std::string headers;
     std::string body;
+    std::string refused = {};  // the subject of the request, if this is its error
   };
 
   void Follow(subject::AccountId id);
   void TakeRequest(const delivery::Message& message, std::string_view headers,
                    std::string_view body);
+  void Refuse(const delivery::Message& message);
   void TakeAnswer(const delivery::Message& message, std::string_view headers,
                   std::string_view body);
 
   std::string inbox_;  // with its dot
   bool on_ = false;
+  std::string refusal_;
   subject::AccountId system_account_ = subject::kGlobalAccount;
   std::map<subject::AccountId, std::vector<delivery::Subscription*>> accounts_;
   std::vector<Item> items_;

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <functional>
-#include <optional>
 #include <string>
 
 #include <absl/status/statusor.h>
@@ -24,11 +23,11 @@ inline constexpr const char* kMemberRecord = "member";
 /// Returns an empty record if there is none. What it returns is durable. `root` is for errors.
 absl::StatusOr<cluster::StoreRecord> ReadStoreRecord(store::Disk& disk, const std::string& root);
 
-/// Compares the file `owner` with this server. Returns nothing if the store may be served, and has
-/// then recorded this server. Otherwise the next MemberFiles::Save() records it.
-absl::StatusOr<std::optional<cluster::UnverifiedStore>> ClaimStore(
-    store::Disk& disk, const std::string& root, const cluster::StoreRecord& record,
-    const std::string& server_name, bool is_upgrade);
+/// Reads the incarnations, and compares the file `owner` with this server. That file then names
+/// this server, unless the store has moved: then the next MemberFiles::Save() records it.
+absl::StatusOr<cluster::Ownership> ClaimStore(store::Disk& disk, const std::string& root,
+                                              const cluster::StoreRecord& record,
+                                              const std::string& server_name, bool is_upgrade);
 
 /// Writes those checkpoints on fibers of its own, in the order of the calls.
 ///
@@ -45,6 +44,8 @@ class MemberFiles {
   void RememberHolder(std::string name);
   /// Tries until the record is durable, and then calls `done`. One record at a time.
   void Save(cluster::StoreRecord record, std::function<void()> done);
+  /// Tries once, and tells `done` whether the record is durable.
+  void Save(const cluster::IncarnationRecord& record, std::function<void(bool)> done);
 
   void Work() {
     fibers_.RunReady([] { return true; });
@@ -63,6 +64,7 @@ class MemberFiles {
   cluster::StoreRecord record_;
   std::function<void()> done_;
   bool has_failed_ = false;
+  bool incarnations_have_failed_ = false;
   base::Timer retry_ = base::Timer::Bind<&MemberFiles::TrySave>(this);
 };
 

@@ -145,11 +145,10 @@ absl::StatusOr<cluster::StreamsAtStart> ReadStreamsAtStart(store::Disk& disk,
     }
   }
   if (!is_clustered) return found;
-  auto unverified = ClaimStore(disk, root, found.store, server_name, is_upgrade);
-  if (!unverified.ok()) return unverified.status();
-  found.unverified = *std::move(unverified);
-  if (found.unverified) found.store = {};
-  if (found.unverified || found.store.cluster != 0 || is_upgrade) return found;
+  auto ownership = ClaimStore(disk, root, found.store, server_name, is_upgrade);
+  if (!ownership.ok()) return ownership.status();
+  found.ownership = *std::move(ownership);
+  if (!found.ownership.may_load() || found.store.cluster != 0 || is_upgrade) return found;
   jetstream::StreamFiles::RemoveRemains(disk);
   const auto ids = jetstream::StreamFiles::ListIds(disk);
   if (!ids) return failed();

@@ -140,7 +140,7 @@ void Shard::OnRecord(std::span<const char> record) {
 void Shard::Perform(const RouteActionRecord& record) {
   const std::unique_ptr<const cluster::Action> action(record.action);
   if (const auto* relay = std::get_if<cluster::RelayStreamRequests>(action.get())) {
-    api_relay_.Set(relay->on);
+    api_relay_.Set(relay->on, relay->refusal);
   } else {
     streams_->Perform(*action);
   }

@@ -17,7 +17,7 @@ StreamHandover::StreamHandover(StreamPort& port)
 StreamHandover::~StreamHandover() { port_.UnsubscribeAll(); }
 
 bool StreamHandover::Close() {
-  if (phase_ == Phase::kServing && !port_.is_stopping_) {
+  if (phase_ == Phase::kServing && !port_.is_stopping_ && !port_.awaits_mesh_) {
     failure_.clear();
     if (port_.engine_ != nullptr) port_.engine_->handover().Flush();
     Enter(Phase::kPreparing);

@@ -77,10 +77,31 @@ StreamPort::StreamPort(session::ShardContext& context, io::Loop& loop, DropRepor
       routes_{.obstacle = "the other servers have not answered yet"} {}
 
 void StreamPort::Open(const cluster::StoreRecord& record) {
-  if (handover_.Open(record)) return;
+  if (handover_.is_active()) {
+    // A member that did not serve before the upgrade waits for the mesh.
+    if (serves_ || !is_clustered_) handover_.Open(record);
+    return;
+  }
+  Serve(record);
+  awaits_mesh_ = is_clustered_;
+}
+
+void StreamPort::Serve(const cluster::StoreRecord& record) {
+  awaits_mesh_ = is_muted_ = false;
   const bool is_new = engine_ == nullptr;
-  StartEngine(record);
+  const bool joins = record.cluster != 0 && !is_member();
+  if (joins || !serves_) StartEngine(joins ? record : cluster::StoreRecord());
   if (is_new) engine_->Load();
+  if (joins) engine_->SetServers(frames_.Servers());
+  Service::WantWork();
+}
+
+// As if no account had JetStream, which keeps the files and ends the interest in their subjects.
+void StreamPort::StopServing() {
+  awaits_mesh_ = false;
+  is_muted_ = true;
+  SetRoutes({});
+  if (std::exchange(serves_, false)) SetAccounts();
   Service::WantWork();
 }
 
@@ -108,6 +129,7 @@ void StreamPort::StartEngine(const cluster::StoreRecord& record) {
 
 void StreamPort::Stop() {
   is_stopping_ = true;
+  if (awaits_mesh_) StopServing();
   requests_.BeginShutdown();
   finder_.Stop();
   // The held messages are stored first.
@@ -120,6 +142,7 @@ void StreamPort::Stop() {
 
 bool StreamPort::Close() {
   is_stopping_ = true;
+  if (awaits_mesh_) StopServing();
   if (handover_.is_active()) return false;
   if (engine_ != nullptr) engine_->Close();
   return (engine_ == nullptr || engine_->is_closed()) && files_.is_idle();
@@ -208,14 +231,18 @@ void StreamPort::Perform(const cluster::Action& action) {
   if (const auto* save = std::get_if<cluster::SaveStoreRecord>(&action)) {
     return files_.Save(save->record, [this] { Tell(cluster::StoreRecordSaved{}); });
   }
+  if (const auto* save = std::get_if<cluster::SaveIncarnations>(&action)) {
+    return files_.Save(save->record, [this](bool ok) { Tell(cluster::IncarnationsSaved{ok}); });
+  }
+  if (std::holds_alternative<cluster::StopStreams>(action)) return StopServing();
   files_.RememberHolder({});
-  Open(std::get<cluster::JoinCluster>(action).record);
+  Serve(std::get<cluster::JoinCluster>(action).record);
 }
 
 void StreamPort::Place(const cluster::PlaceStreams& place) {
   files_.RememberHolder(place.remember ? place.elsewhere : std::string());
   if (place.here) {
-    if (!serves_) Open();
+    Serve({});
   } else if (serves_ && !directory_.has_streams()) {
     serves_ = false;
     SetAccounts();
@@ -226,7 +253,7 @@ void StreamPort::SetRoutes(const cluster::StreamRoutes& routes) {
   routes_ = routes;
   const std::vector<uint64_t> before = frames_.Servers();
   frames_.SetRoutes(routes.members);
-  if (membership_.cluster == 0 || handover_.awaits_engine() || frames_.Servers() == before) return;
+  if (!is_member() || handover_.awaits_engine() || frames_.Servers() == before) return;
   engine_->SetServers(frames_.Servers());
 }
 
@@ -239,7 +266,7 @@ bool StreamPort::Hears(const delivery::Source& source) const {
 
 void StreamPort::TakeFrames() {
   frames_.Receive(context_.timers.now(), [this](std::string_view frame) {
-    if (membership_.cluster != 0 && !handover_.awaits_engine()) engine_->OnFrame(frame);
+    if (is_member() && !is_muted_ && !handover_.awaits_engine()) engine_->OnFrame(frame);
   });
 }
 
@@ -260,7 +287,7 @@ void StreamPort::OnFounded() {
 
 void StreamPort::HandOver() {
   is_leaving_ = true;
-  if (membership_.cluster != 0 && !handover_.holds()) engine_->HandOver();
+  if (is_member() && !handover_.holds()) engine_->HandOver();
 }
 
 void StreamPort::TellCluster() {
@@ -281,7 +308,7 @@ void StreamPort::Tell(cluster::Event event) {
 void StreamPort::Work() {
   files_.Work();
   if (handover_.is_active()) handover_.Work();
-  if (engine_ == nullptr || handover_.awaits_engine()) return;
+  if (engine_ == nullptr || handover_.awaits_engine() || awaits_mesh_) return;
   engine_->Work();
   fence_is_new_ = false;
   TellCluster();
@@ -326,7 +353,14 @@ void StreamPort::Answer(const SnapshotRecord& record) {
     }
     context_.outbox.SendPlain(context_.outbox.interconnect().control(), record);
   };
-  if (!serves_) return send({});
+  if (!serves_) {
+    // As on a member that has no replica of the stream.
+    jetstream::Report report;
+    if (question.is_health_check && !question.stream.empty()) {
+      report.missing = jetstream::MissingStream(question.account, question.stream);
+    }
+    return send(std::move(report));
+  }
   engine_->MakeReport({.account = question.account,
                        .stream = question.stream,
                        .consumer = question.consumer,
@@ -381,7 +415,7 @@ void StreamPort::OnInterestChanged(std::span<const char> record) {
 void StreamPort::OnMessage(const delivery::Subscription& subscription,
                            const delivery::Message& message, const delivery::Source& source) {
   const auto number = numbers_.find(&subscription);
-  if (number == numbers_.end()) return;
+  if (number == numbers_.end() || is_muted_) return;
   // An engine ignores its own responses and deliveries, but cannot tell those of other shards.
   const bool is_client = !as_client_.empty() && as_client_.contains(number->second);
   if (!is_client && (IsForClientsOnly(source.origin) || !Hears(source))) return;
@@ -500,6 +534,7 @@ void StreamPort::Unsubscribe(uint64_t subscription) {
 
 bool StreamPort::Publish(const jetstream::Outgoing& message) {
   using delivery::Origin;
+  if (is_muted_) return false;
   if (message.purpose == subject::Purpose::kResponse) {
     context_.delivery->set_own_origin(Origin::kStreamResponse);
     return PublishOnce(message.account, message.subject, message.reply, message.headers,

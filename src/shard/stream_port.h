@@ -47,7 +47,8 @@ class StreamPort final : public session::Service, private jetstream::Host {
              std::span<FrameLanes> lanes, std::function<void(unsigned shard)> wake);
 
   /// Returns when its streams of earlier runs are loaded. It joins the cluster of `record`, if any.
-  /// After an upgrade it returns at once, and they are loaded in later turns.
+  /// After an upgrade it returns at once, and they are loaded in later turns. After a start in a
+  /// cluster, their messages wait until the mesh says whether the store may be served.
   void Open(const cluster::StoreRecord& record = {});
   /// One of the mesh's actions for JetStream.
   void Perform(const cluster::Action& action);
@@ -132,6 +133,9 @@ class StreamPort final : public session::Service, private jetstream::Host {
 
   /// Also makes the engine, if there is none. It does not load.
   void StartEngine(const cluster::StoreRecord& record);
+  void Serve(const cluster::StoreRecord& record);
+  void StopServing();
+  bool is_member() const { return membership_.cluster != 0 && engine_ != nullptr; }
   void Place(const cluster::PlaceStreams& place);
   void SetRoutes(const cluster::StreamRoutes& routes);
   bool Hears(const delivery::Source& source) const;
@@ -162,6 +166,8 @@ class StreamPort final : public session::Service, private jetstream::Host {
   std::vector<std::string> cut_off_;  // also while there is no engine
   bool is_leaving_ = false;           // in lame duck mode
   bool is_stopping_ = false;
+  bool awaits_mesh_ = false;  // the engine takes messages, but has no turns
+  bool is_muted_ = false;     // the store may be a copy, so nothing reaches or leaves the engine
   // Both only end the shard's sleep.
   base::Timer control_timer_ = base::Timer::Bind<&StreamPort::OnCall>(this);
   base::Timer full_timer_ = base::Timer::Bind<&StreamPort::OnCall>(this);

@@ -134,6 +134,8 @@ class Node final : public Network::Host {
   void Do(const cluster::MeshStands&) {}
   void Do(const cluster::PlaceStreams&) {}
   void Do(const cluster::SaveStoreRecord&) {}
+  void Do(const cluster::SaveIncarnations&) {}
+  void Do(const cluster::StopStreams&) {}
   void Do(const cluster::WithholdJetStream&) {}
   void Do(const cluster::JoinCluster&) {}
   void Do(const cluster::StreamRoutes&) {}

@@ -7,7 +7,7 @@
 //   r TEXT      a name is known to be TEXT    t DIGIT     time passes: 4 ms, 16, ... 18 minutes
 //   s DIGIT     this server has streams now, or none
 //   w           replicas are wanted
-//   S           the record of the store is saved
+//   S           the records of the store are saved
 //   C DIGIT JSON  I DIGIT JSON  P DIGIT  E DIGIT TEXT  X DIGIT    CONNECT, INFO, PONG, -ERR, the
 //   end k DIGIT BIT   the check of a password is done                 R BYTE    reload    l   lame
 //   duck
@@ -96,6 +96,7 @@ class Driver {
         return Give(ReplicasWanted{});
       case 'S':
         if (std::exchange(is_saving_, false)) Give(StoreRecordSaved{});
+        if (std::exchange(is_recording_, false)) Give(IncarnationsSaved{line.empty()});
         return;
       case 'l':
         mesh_.EnterLameDuck(actions_);
@@ -267,18 +268,19 @@ class Driver {
   void Perform(const MeshStands&) { CHECK(!std::exchange(stands_, true)); }
   void Perform(const PlaceStreams& wish) { CHECK(!wish.here || wish.elsewhere.empty()); }
   void Perform(const SaveStoreRecord&) { CHECK(!std::exchange(is_saving_, true)); }
+  void Perform(const SaveIncarnations&) { CHECK(!std::exchange(is_recording_, true)); }
+  void Perform(const StopStreams&) {}
   void Perform(const WithholdJetStream& wish) { CHECK(wish.link != 0); }
   void Perform(const JoinCluster& wish) { CHECK(wish.record.cluster != 0 && !is_saving_); }
   void Perform(const StreamRoutes& wish) {
     for (const MemberRoute& route : wish.members) CHECK(route.link != 0);
   }
   static void Perform(const BarLeaders&) { CHECK(false); }  // only for remotes
-  void Perform(const RelayStreamRequests& wish) {
-    CHECK(std::exchange(relays_, wish.on) != wish.on);
-  }
+  void Perform(const RelayStreamRequests& wish) { CHECK(std::exchange(relay_, wish) != wish); }
 
   Mesh mesh_;
   bool is_saving_ = false;
+  bool is_recording_ = false;
   Mesh::Actions actions_;
   uint64_t now_ms_ = 1000;
   LinkId last_link_ = 0;
@@ -287,7 +289,7 @@ class Driver {
   std::deque<DialId> names_;
   std::vector<DialId> abandoned_;
   bool stands_ = false;
-  bool relays_ = false;
+  RelayStreamRequests relay_;
 };
 
 }  // namespace

@@ -101,6 +101,7 @@ class Successor {
       if (const auto* close = std::get_if<cluster::Close>(&action)) Close(close->link);
       if (const auto* dial = std::get_if<Connect>(&action)) Give(DialFailed{dial->dial, "refused"});
       if (std::holds_alternative<SaveStoreRecord>(action)) Give(StoreRecordSaved{});
+      if (std::holds_alternative<SaveIncarnations>(action)) Give(IncarnationsSaved{true});
     }
   }
 

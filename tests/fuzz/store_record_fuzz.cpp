@@ -1,8 +1,8 @@
 // The record of a member's store, and the notices of other servers.
 //
-// Input: read as a record; and as notices, with one word on each line and a blank line between two.
-// Held to be true: what is read, written and read again is the same, and a server that hears those
-// notices never grants while it asks.
+// Input: read as each of the two records; and as notices, with one word on each line and a blank
+// line between two. Held to be true: what is read, written and read again is the same, and a server
+// that hears those notices never grants while it asks.
 #include <cstdint>
 #include <deque>
 #include <string>
@@ -13,6 +13,7 @@
 
 #include "base/check.h"
 #include "cluster/founding.h"
+#include "cluster/store_owner.h"
 #include "cluster/store_record.h"
 #include "input.h"
 
@@ -22,6 +23,8 @@ namespace {
 void CheckRecord(std::string_view text) {
   const auto record = DecodeStoreRecord(text);
   if (record) CHECK(DecodeStoreRecord(EncodeStoreRecord(*record)) == record);
+  const auto runs = DecodeIncarnationRecord(text);
+  if (runs) CHECK(DecodeIncarnationRecord(EncodeIncarnationRecord(*runs)) == runs);
 }
 
 void CheckNotices(const std::string& text) {
@@ -32,6 +35,8 @@ void CheckNotices(const std::string& text) {
                              .named = true,
                              .routes = {{"a", "a"}, {"b", "b"}, {"c", "c"}}};
   Founding founding({.store = 1}, 1);
+  OwnerCheck owner({}, 1, 1);
+  owner.Check();
   std::deque<StoreNotice> notices;
   std::vector<Neighbour> others;
   for (const auto part : absl::StrSplit(text, "\n\n")) {
@@ -43,6 +48,11 @@ void CheckNotices(const std::string& text) {
     others[at].notice = &notices.emplace_back(*notice);
     founding.Step(own, others, notices.size() * 1000);
     if (founding.TakeUnsaved()) founding.OnSaved();
+    owner.Step(own.id, others, notices.size() * 1000);
+    if (const auto runs = owner.TakeUnsaved()) {
+      CHECK(DecodeIncarnationRecord(EncodeIncarnationRecord(*runs)) == runs);
+      owner.OnSaved(true);
+    }
     CHECK(!founding.notice().asks || founding.notice().grant.candidate == 0);
   }
 }

@@ -37,7 +37,7 @@ def serves(node):
     """Waits until the API answers clients of `node`."""
     def answers():
         with Asker(node.port) as client:
-            return client.ask("$JS.API.INFO") is not None
+            return "error" not in (client.ask("$JS.API.INFO") or {"error": "no responders"})
     wait_for(answers, lambda: f"an answer of JetStream at {node.name}: {node.log()[-2000:]}")
 
 
@@ -94,6 +94,7 @@ def test_the_other_has_the_streams(own):
         assert len(names) == 1, names
         host, guest = (one, two) if names == {"A"} else (two, one)
         wait_for(lambda: guest.json("/healthz") == {"status": "ok", "jetstream_server": host.name}, guest.log)
+        assert [health(node, f"account=$G&stream={name}") for node in (host, guest) for name in "ST"] == [200, 404, 404, 404]
         assert "JetStream runs on server %s of this cluster" % host.name in guest.log()
         wait_for(lambda: os.path.exists(os.path.join(guest.dir, "js/martlet/elsewhere.a")) or
                  os.path.exists(os.path.join(guest.dir, "js/martlet/elsewhere.b")), "the name on disk")
@@ -108,6 +109,59 @@ def test_the_other_has_the_streams(own):
         serves(guest)
         with Asker(guest.port) as client:
             assert client.ask("$JS.API.STREAM.NAMES")["streams"] == ["S"]
+
+
+class Nameless(Configured):
+    def text(self):
+        return super().text().replace(f"server_name: {self.name}\n", "")
+
+
+@contextlib.contextmanager
+def holder_and_guests(own, make, tops, storage="file"):
+    """Three servers with one list of routes. The first has stream S, and the others know that."""
+    ports = [free_port() for _ in tops]
+    with contextlib.ExitStack() as stack:
+        nodes = [stack.enter_context(make(own, name, routes=ports, route_port=port, top=top))
+                 for name, port, top in zip("ABC", ports, tops, strict=True)]
+        wait_for(lambda: all(health(node) == 200 for node in nodes), nodes[0].log)
+        accepted(nodes[0], "$JS.API.STREAM.CREATE.S", {"name": "S", "subjects": ["S.>"], "storage": storage})
+        nodes.sort(key=lambda node: (not node.json("/jsz").get("streams"), not node.top))
+        for guest in nodes[1:]:
+            wait_for(lambda guest=guest: not guest.top or len(list(store_of(guest).glob("incarnations.*"))) == 2,
+                     "the holder on disk")
+        yield nodes
+
+
+@pytest.mark.parametrize("holder_returns", [True, False])
+@pytest.mark.parametrize("make, last_top", [(Nameless, STORE), (Configured, ""), (Nameless, "")],
+                         ids=["nameless", "two stores", "both"])
+def test_an_empty_store_does_not_replace_the_holder(own, replicates, make, last_top, holder_returns):
+    with holder_and_guests(own, make, [STORE, STORE, last_top]) as (holder, emptied, last):
+        accepted(emptied, "S.x", b"kept")
+        holder.end()
+        emptied.end()
+        shutil.rmtree(store_of(emptied))
+        emptied.start()
+        advice = "remove martlet/elsewhere.* from the store_dir" if last_top else "If it is gone for good, restart"
+        wait_for(lambda: advice in emptied.log(since_start=True), emptied.log)
+        assert health(emptied) == 503
+        if holder_returns:
+            holder.start()
+            assert accepted(emptied, "S.x", b"next")["seq"] == 2
+            wait_for(lambda: all(health(node) == 200 for node in (holder, emptied, last)), emptied.log)
+            return
+        last.end()
+        for file in store_of(last).glob("elsewhere.*"):
+            file.unlink()
+        last.start()
+        assert declare(emptied)["state"]["messages"] == 0
+
+
+def test_a_nameless_holder_that_returns_without_streams_is_recognized(own, replicates):
+    with holder_and_guests(own, Nameless, [STORE] * 3, storage="memory") as (holder, guest, _):
+        holder.end()
+        holder.start()
+        assert declare(guest)["state"]["messages"] == 0
 
 
 def test_neither_of_two_vanishes(own):
@@ -250,7 +304,8 @@ def test_a_new_cluster_waits_for_all_its_servers(start):
     wait_for(lambda: "JetStream waits for its cluster: no answer from 127.0.0.1:" in one.log(), one.log)
     assert [health(one, query) for query in ("", "js-enabled-only=1", "js-server-only=1")] == [503, 200, 200]
     with Asker(one.port) as client:
-        assert client.ask("$JS.API.INFO") is None
+        error = wait_for(lambda: client.ask("$JS.API.INFO"), "an answer")["error"]
+        assert error["err_code"] == 10008 and "waits for the other servers" in error["description"]
     nodes = [one, start("B"), start("C")]
     healthy(nodes)
     declare(nodes[1])

@@ -105,7 +105,7 @@ std::string FindMissing(Context& asker, const Account* owner, const ReportReques
   if (owner == nullptr) return "JetStream account \"" + account + "\" not found";
   if (stream.empty()) return {};
   if (owner->catalog().Find(stream).config == nullptr) {
-    return "JetStream stream \"" + stream + "\" not found on account \"" + account + "\"";
+    return MissingStream(account, stream);
   }
   const auto has_it = [name = consumer](Stream& one) {
     return std::string(one.consumers().Find(name) != nullptr ? "yes" : "no");
@@ -132,6 +132,10 @@ void CountLed(const std::vector<const Account*>& accounts, Report& report) {
 }
 
 }  // namespace
+
+std::string MissingStream(const std::string& account, const std::string& stream) {
+  return "JetStream stream \"" + stream + "\" not found on account \"" + account + "\"";
+}
 
 Report MakeReport(Context& asker, const std::vector<const Account*>& accounts,
                   const ReportRequest& request) {

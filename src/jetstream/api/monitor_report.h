@@ -53,6 +53,9 @@ struct Report {
   std::vector<metrics::Diagnosis> stop_reasons = {};
 };
 
+/// For Report::missing.
+std::string MissingStream(const std::string& account, const std::string& stream);
+
 /// `accounts` are those with JetStream. It suspends the calling turn: see Survey().
 Report MakeReport(Context& asker, const std::vector<const Account*>& accounts,
                   const ReportRequest& request);

@@ -5,7 +5,10 @@ if is_variable('martlet_server') and has_replication
   foreach backend : cluster_backends
     foreach name : ['cluster_reports', 'placement', 'recovery', 'replicated_consumers', 'replicated_streams',
                     'store_identity', 'system_requests', 'with_other_features']
-      parts = name in ['recovery', 'store_identity', 'with_other_features'] ? {'-1': '1/2', '-2': '2/2'} : {'': '1/1'}
+      parts = name in ['recovery', 'with_other_features'] ? {'-1': '1/2', '-2': '2/2'} : {'': '1/1'}
+      if name == 'store_identity'
+        parts = {'-1': '1/3', '-2': '2/3', '-3': '3/3'}
+      endif
       foreach suffix, part : parts
         test('replication-' + name.replace('replicated_', '').replace('_', '-') + suffix + '-' + backend, python3,
           args: pytest + ['--backends', backend, '--part', part, files('test_' + name + '.py')],

@@ -1,12 +1,19 @@
 """Stores that are emptied, copied, moved or brought back: the cluster keeps one history."""
+import contextlib
 import os
 import re
 import shutil
+import signal
+import subprocess
 
 import pytest
 
 from harness import free_port, wait_for
 from replicated import Member, accounts
+from roaming_client import Unanswered
+
+OUTDATED = "This store is not served, because another server is running on a copy of it, or has gone on from one"
+STORE = 'jetstream { store_dir: "{dir}/store" }\n'
 
 
 def route_ports(member):
@@ -17,6 +24,65 @@ def move_store(member):
     """To another directory under the same path, as a restore of the volume does."""
     member.store.rename(member.dir + "/before")
     shutil.copytree(member.dir + "/before", member.store)
+
+
+def with_routes(member, ports):
+    return re.sub(r"routes: \[.*\]", f"routes: {[f'nats://127.0.0.1:{port}' for port in ports]}", member.base)
+
+
+def disguise_move(member):
+    """Makes the store look as if it had last run where it is, as on a clone with the same host name and machine id."""
+    owner = member.store / "martlet/owner"
+    owner.write_text(re.sub(r" \d+\n", f" {owner.parent.stat().st_ino}\n", owner.read_text(), count=1))
+
+
+def follow_advice(member):
+    """Removes the file that the log names."""
+    member.end()
+    os.remove(re.findall(r"remove (\S+) and start again", member.log())[-1])
+    member.start()
+
+
+def check_refused(cluster, member, subject):
+    member.wait_for_log(OUTDATED)
+    assert OUTDATED in member.get("/healthz").body and not member.streams()
+    if not member.json("/routez")["routes"]:
+        with pytest.raises(Unanswered, match="no responders"):
+            cluster.client(member).once(subject, b"refused")
+
+
+def with_own_stream(new_cluster):
+    """A cluster whose first member has the only replica of ONE, and one of S."""
+    cluster = new_cluster([{"tags": ["first"]}, {}, {}])
+    cluster.app.add_stream("ONE", 1, placement={"tags": ["first"]})
+    cluster.app.add_stream("S")
+    return cluster, {name: cluster.app.fill(name, 3) for name in ("ONE", "S")}
+
+
+def fill_and_check(cluster, sent):
+    for name in sent:
+        sent[name] |= cluster.app.fill(name, 3)
+        assert list(sent[name]) == list(range(1, len(sent[name]) + 1))
+        cluster.check_copy(name, sent[name])
+
+
+@pytest.fixture
+def twin(member_command):
+    """Makes a stopped server with the name, the routes and a copy of the store of another. It stops both, so it
+    comes before new_cluster in the arguments of a test."""
+    with contextlib.ExitStack() as stack:
+        def make(original, looks_moved=True):
+            copy = stack.enter_context(Member(member_command, original.name, free_port(), [], jetstream=None,
+                                              tags=["first"]))
+            stack.enter_context(original)
+            copy.kill()
+            shutil.copytree(original.store, copy.store)
+            copy.base, copy.has_jetstream = with_routes(copy, route_ports(original)) + STORE, True
+            copy.configure(copy.base + accounts())
+            if not looks_moved:
+                disguise_move(copy)
+            return copy
+        yield make
 
 
 @pytest.mark.parametrize("keeper_stays_up", [False, True])
@@ -98,6 +164,181 @@ def test_a_copy_of_a_store_is_not_served(new_cluster, member_command, name, why)
         assert clone.get("/healthz").status == 503 and not clone.streams()
     assert list(sent) == list(range(1, 10))
     cluster.check_copy("ONE", sent)
+
+
+@pytest.mark.parametrize("looks_moved", [True, False])
+def test_an_original_that_returns_after_its_copy_serves_nothing(twin, new_cluster, looks_moved):
+    cluster, sent = with_own_stream(new_cluster)
+    original = cluster.members[0]
+    original.kill()
+    copy = cluster.members[0] = twin(original, looks_moved)
+    cluster.revive()
+    fill_and_check(cluster, sent)
+    for member in cluster.members:
+        member.kill()
+    for member in cluster.members[1:]:
+        member.start()
+
+    original.start()
+    early = cluster.client(original)
+    answers = early.send("ONE.x", b"a second history")
+    check_refused(cluster, original, "ONE.x")
+    with pytest.raises(Unanswered):
+        early.answer(answers, 0.1)
+    assert original.upgrade().returncode == 0
+    assert OUTDATED in original.get("/healthz").body
+    original.end()
+    copy.start()
+    cluster.wait_until_healthy()
+    fill_and_check(cluster, sent)
+
+
+def test_an_original_that_was_cut_off_stops_when_it_hears_of_its_copy(twin, new_cluster):
+    cluster, sent = with_own_stream(new_cluster)
+    original, *others = cluster.members
+    original.signal(signal.SIGSTOP)
+    try:
+        copy = cluster.members[0] = twin(original, looks_moved=False)
+        copy.start()
+        wait_for(lambda: copy.get("/healthz").status == 200, copy.log)
+    finally:
+        original.signal(signal.SIGCONT)
+    check_refused(cluster, original, "ONE.x")
+    cluster.app.close()  # servers of one name have no route, so a client of the original cannot reach the copy
+    fill_and_check(cluster, sent)
+    assert original.upgrade().returncode == 0
+    assert OUTDATED in original.get("/healthz").body
+
+    # Alone it remembers, and its clients learn why.
+    for member in original, copy, *others:
+        member.end()
+    original.start()
+    check_refused(cluster, original, "ONE.x")
+    client = cluster.client(original)
+    error = wait_for(lambda: api_error(client), "an error of JetStream")
+    assert (error["code"], error["err_code"]) == (503, 10008) and "a copy of it" in error["description"]
+
+
+def api_error(client):
+    with contextlib.suppress(Unanswered):
+        return client.once("$JS.API.STREAM.INFO.S").json().get("error")
+    return None
+
+
+def test_a_copy_on_an_identical_host_leaves_the_original_alone(twin, new_cluster):
+    cluster, sent = with_own_stream(new_cluster)
+    original = cluster.members[0]
+    original.signal(signal.SIGSTOP)
+    copy = twin(original, looks_moved=False)
+    original.signal(signal.SIGCONT)
+    copy.start()
+    check_refused(cluster, copy, "ONE.x")
+    fill_and_check(cluster, sent)
+
+    # With a name of its own and an empty store it is a new member.
+    copy.wipe()
+    copy.rename("n4")
+    cluster.members.append(copy)
+    cluster.revive()
+    assert "not served" not in original.log()
+
+
+@pytest.mark.parametrize("way_out", ["empty", "choose"])
+def test_a_store_from_an_old_backup_is_served_only_as_the_log_says(new_cluster, way_out):
+    cluster, sent = with_own_stream(new_cluster)
+    member = cluster.members[0]
+    member.end()
+    shutil.copytree(member.store, member.dir + "/backup")
+    cluster.revive()
+    sent["S"] |= cluster.app.fill("S", 3)
+    member.wipe()
+    os.rename(member.dir + "/backup", member.store)
+    member.start()
+    check_refused(cluster, member, "ONE.x")
+    if way_out == "empty":
+        member.wipe()
+        del sent["ONE"]
+        member.start()
+        wait_for(lambda: "error" not in cluster.app.try_api("STREAM.DELETE.ONE"), "the end of the lost stream")
+    else:
+        follow_advice(member)
+    cluster.wait_until_healthy()
+    fill_and_check(cluster, sent)
+    cluster.check_copies("S", sent["S"])
+
+
+def test_damaged_incarnations_are_removed_as_the_log_says(new_cluster):
+    cluster, sent = with_own_stream(new_cluster)
+    member = cluster.members[0]
+    member.end()
+    files = list(member.store.glob("martlet/incarnations.*"))
+    for file in files:
+        file.write_bytes(b"damage")
+    ended = subprocess.run(member.command + member.args, capture_output=True, text=True, timeout=30, check=False)
+    assert ended.returncode == 1 and "incarnations.* are damaged: remove them" in ended.stderr
+    for file in files:
+        file.unlink()
+    member.start()
+    member.wait_for_log(OUTDATED)
+    follow_advice(member)
+    cluster.wait_until_healthy()
+    fill_and_check(cluster, sent)
+
+
+def test_a_moved_store_runs_alone_as_the_log_says(new_cluster):
+    cluster, sent = with_own_stream(new_cluster)
+    for member in cluster.members:
+        member.end()
+    first = cluster.members[0]
+    move_store(first)
+    first.start()
+    first.wait_for_log("it was moved or copied")
+    client = cluster.client(first)
+    assert "it was moved or copied" in wait_for(lambda: api_error(client), "an error of JetStream")["description"]
+    follow_advice(first)
+    sent["ONE"] |= cluster.app.fill("ONE", 3)
+    cluster.revive()
+    fill_and_check(cluster, sent)
+
+
+def test_all_stores_are_restored_together_and_a_majority_serves(new_cluster):
+    cluster, sent = with_own_stream(new_cluster)
+    for member in cluster.members:
+        member.kill()
+    for member in cluster.members:
+        shutil.copytree(member.store, member.dir + "/backup")
+    cluster.revive()
+    cluster.app.fill("S", 3)
+    for member in cluster.members:
+        member.wipe()
+        os.rename(member.dir + "/backup", member.store)
+    for member in cluster.members[:2]:
+        member.start()
+    fill_and_check(cluster, sent)
+    cluster.revive()
+    cluster.check_copies("S", sent["S"])
+
+
+def test_a_copy_of_the_single_holder_is_not_served(twin, new_cluster):
+    cluster = new_cluster([{}, {}, {"jetstream": None}])
+    cluster.app.add_stream("ONE", 1)
+    sent = {"ONE": cluster.app.fill("ONE", 3)}
+    holder = next(member for member in cluster.members[:2] if member.streams())
+    wait_for(lambda: len(list(holder.store.glob("martlet/incarnations.*"))) == 2, "its first incarnation")
+    holder.end()
+    copy = twin(holder)
+    cluster.revive()
+    fill_and_check(cluster, sent)
+    holder.end()
+    copy.start()
+    check_refused(cluster, copy, "ONE.x")
+    holder.start()
+    fill_and_check(cluster, sent)
+    holder.end()
+    follow_advice(copy)
+    wait_for(lambda: "ONE" in copy.streams(), copy.log)
+    holder.start()
+    check_refused(cluster, holder, "ONE.x")
 
 
 def test_stores_move_to_other_volumes(new_cluster):

@@ -1,9 +1,12 @@
-// Whole groups of servers found a cluster under crashes, partitions and lost writes, from a seed.
+// Groups of servers found a cluster, and meet copies of their stores, under crashes, partitions and
+// lost writes, from a seed.
 #include <algorithm>
 #include <cstdint>
 #include <cstdlib>
 #include <deque>
 #include <map>
+#include <memory>
+#include <numeric>
 #include <optional>
 #include <set>
 #include <string>
@@ -32,13 +35,13 @@ enum class Lists : uint8_t {
 constexpr uint32_t kKindsOfLists = 6;
 
 /// Breaks one assumption of the protocol, to show that the simulation would notice.
-enum class Flaw : uint8_t { kNone, kDiskForgetsGrants, kSavedTooEarly };
+enum class Flaw : uint8_t { kNone, kDiskForgetsGrants, kSavedTooEarly, kNoIncarnations };
 
 class FoundingWorld {
  public:
   FoundingWorld(uint64_t seed, Flaw flaw) : random_(seed), flaw_(flaw) {
     lists_ = static_cast<Lists>(random_.Below(kKindsOfLists));
-    servers_.resize(3 + random_.Below(4));
+    servers_.resize(3 + random_.Below(5));
     // In an upgrade, one or two servers have streams and are asked for replicas.
     for (uint32_t holders = OneIn(4) ? 1 + random_.Below(2) : 0; holders > 0; --holders) {
       servers_[Any()].has_streams = true;
@@ -93,32 +96,151 @@ class FoundingWorld {
     return true;
   }
 
-  /// Starts one more server on a copy of a store, with routes that come and go. Servers of one name
-  /// have none to each other. Returns whether the copy was ever served.
-  bool ServesCopy(bool original_runs) {
-    const size_t original = Any();
-    const size_t copy = servers_.size();
-    if (!original_runs) Crash(original);
-    for (int round = 0; round < 3; ++round) {
-      for (size_t i = 0; i < copy; ++i) {
+  // For a cluster that is founded ----------------------------------------------------------------
+
+  /// All that run and are not cut off reach each other at once.
+  void Pass(uint64_t ms, uint64_t step_ms = 100) {
+    for (const uint64_t until_ms = now_ms_ + ms; now_ms_ < until_ms; now_ms_ += step_ms) {
+      for (size_t i = 0; i < servers_.size(); ++i) {
         for (size_t j = 0; j < i; ++j) Connect(i, j);
         Turn(i, true);
       }
     }
-    servers_.emplace_back();
-    servers_[copy].disk = servers_[original].disk;
-    const OwnerCheck& check =
-        servers_[copy].owner_check.emplace(UnverifiedStore{servers_[copy].disk});
-    Start(copy);
-    for (int step = 0; step < 2000 && check.verdict() == OwnerCheck::Verdict::kWait; ++step) {
-      now_ms_ += random_.Below(500);
-      if (const size_t other = Any(); other != original) Connect(copy, other);
-      if (OneIn(20)) Disconnect(copy, Any());
-      Turn(Any(), false);
-    }
-    return check.verdict() == OwnerCheck::Verdict::kVerified;
+  }
+  /// Until that server serves or is refused, and the others have heard of it.
+  void Settle(size_t i) {
+    for (int step = 0; step < 100 && !Serves(i) && !IsRefused(i); ++step) Pass(100);
+    Pass(500);
   }
 
+  /// With `changes_stores`, stores also move, go back to 0.1.0, and fail to write.
+  void Shake(int steps, bool changes_stores) {
+    writes_fail_ = changes_stores;
+    for (; steps > 0; --steps) {
+      if (OneIn(crashes_one_in_)) Crash(Any());
+      if (OneIn(cuts_one_in_)) Disconnect(Any(), Any());
+      if (const size_t i = Any(); OneIn(2) && !servers_[i].process) {
+        servers_[i].moved |= changes_stores && OneIn(4);
+        servers_[i].is_earlier = changes_stores && OneIn(6);
+        Start(i);
+      }
+      for (size_t i = 0; i < servers_.size(); ++i) Connect(Any(), Any());
+      // No route lingers that long, and no notice is on its way.
+      const bool is_long = OneIn(20);
+      now_ms_ += is_long ? OwnerCheck::kAgeMs : random_.Below(500);
+      for (size_t i = 0; i < servers_.size(); ++i) {
+        if (is_long || OneIn(2)) Turn(i, is_long);
+      }
+    }
+    writes_fail_ = false;
+  }
+
+  /// Takes a snapshot of each store, the last one a moment after the first, and later restores all.
+  void RestoreAll() {
+    std::vector<IncarnationRecord> snapshots;
+    for (const Server& server : servers_) {
+      snapshots.push_back(server.incarnations);
+      Pass(4000, 2000);
+    }
+    Shake(20, false);
+    for (size_t i = 0; i < servers_.size(); ++i) {
+      Crash(i);
+      servers_[i].incarnations = snapshots[i];
+      servers_[i].moved = true;
+    }
+  }
+
+  /// Only these run afterwards.
+  std::vector<size_t> StartAnyMajority() {
+    std::vector<size_t> chosen;
+    for (size_t i = 0; i < servers_.size(); ++i) chosen.push_back(i);
+    while (chosen.size() > servers_.size() / 2 + 1) {
+      const auto at = chosen.begin() + random_.Below(static_cast<uint32_t>(chosen.size()));
+      Crash(*at);
+      chosen.erase(at);
+    }
+    for (const size_t i : chosen) Start(i);
+    return chosen;
+  }
+  void StartAll() {
+    for (size_t i = 0; i < servers_.size(); ++i) Start(i);
+  }
+
+  /// Adds a server of the same name that is not started yet. Its host may look the same too.
+  size_t Copy(size_t original) {
+    Server copy;
+    copy.disk = servers_[original].disk;
+    copy.incarnations = servers_[original].incarnations;
+    copy.moved = OneIn(2);
+    servers_.push_back(std::move(copy));
+    return servers_.size() - 1;
+  }
+
+  void SetCutOff(size_t i, bool is_cut_off) {
+    servers_[i].is_cut_off = is_cut_off;
+    if (is_cut_off) servers_[i].ends.clear();
+  }
+
+  /// As the log tells the operator.
+  void Choose(size_t i) {
+    Crash(i);
+    IncarnationRecord& record = servers_[i].incarnations;
+    record.chosen |= std::exchange(record.outdated, false);
+    servers_[i].moved = false;
+    Start(i);
+  }
+
+  void Start(size_t i) {
+    Server& server = servers_[i];
+    if (server.process) return;
+    if (flaw_ == Flaw::kDiskForgetsGrants) server.disk.grant = {};
+    server.id = "process " + std::to_string(++processes_);
+    server.process.emplace(server.disk, random_.Next());
+    server.has_served = false;
+    if (server.is_earlier) return;
+    server.owner.emplace(Ownership{.record = server.incarnations, .moved = server.moved},
+                         server.process->record().store, random_.Next());
+    if (server.disk.cluster != 0) server.owner->Check();
+  }
+
+  void Crash(size_t i) {
+    Server& server = servers_[i];
+    if (server.writing && OneIn(2)) Write(server);
+    if (server.recording && OneIn(2)) server.incarnations = *server.recording;
+    server.writing.reset();
+    server.recording.reset();
+    server.process.reset();
+    server.owner.reset();
+    server.ends.clear();
+  }
+
+  bool Serves(size_t i) const {
+    const Server& server = servers_[i];
+    return server.process && (!server.owner || server.owner->phase() == StorePhase::kServing);
+  }
+  bool IsRefused(size_t i) const {
+    return servers_[i].owner && servers_[i].owner->phase() == StorePhase::kRefused;
+  }
+  /// Since its last start.
+  bool HasServed(size_t i) const { return servers_[i].has_served; }
+  bool SendsFrames(size_t from, size_t to) {
+    if (flaw_ == Flaw::kNoIncarnations) return Serves(from) && Serves(to);
+    std::optional<OwnerCheck>& owner = servers_[from].owner;
+    return Serves(from) && Serves(to) && (!owner || owner->witness().Admits(servers_[to].id));
+  }
+  /// Whether it exchanges frames with all other stores that are served.
+  bool TakesPart(size_t i) {
+    for (size_t j = 0; j < servers_.size(); ++j) {
+      if (!Serves(j) || servers_[j].disk.store == servers_[i].disk.store) continue;
+      if (!SendsFrames(i, j) || !SendsFrames(j, i)) return false;
+    }
+    return Serves(i);
+  }
+
+  bool OneIn(uint32_t count) { return random_.Below(count) == 0; }
+  size_t Any() { return random_.Below(static_cast<uint32_t>(servers_.size())); }
+  size_t size() const { return servers_.size(); }
+  size_t refusals() const { return refusals_; }
   size_t single_holders() const { return single_holders_; }
   size_t clusters() const { return clusters_.size(); }
   bool AreAllMembers() const {
@@ -129,22 +251,26 @@ class FoundingWorld {
   /// One end of a route. It outlives the other end for a while, and then shows an old notice.
   struct End {
     size_t peer = 0;
-    std::optional<StoreNotice> notice = {};
-    std::deque<StoreNotice> on_the_way = {};
+    std::shared_ptr<const StoreNotice> notice = {};
+    std::deque<std::shared_ptr<const StoreNotice>> on_the_way = {};
     uint64_t told_sequence = 0;
   };
   struct Server {
     bool has_streams = false;
     StoreRecord disk;
     std::optional<StoreRecord> writing;
-    std::optional<OwnerCheck> owner_check;
+    IncarnationRecord incarnations;  // on the disk
+    std::optional<IncarnationRecord> recording;
+    bool moved = false;
+    bool is_earlier = false;  // it runs 0.1.0
+    bool is_cut_off = false;
+    bool has_served = false;
+    std::optional<OwnerCheck> owner;
+    std::shared_ptr<const StoreNotice> told;
     std::string id;                   // of the process
     std::optional<Founding> process;  // none: it is down
     std::map<std::string, End> ends;  // by the id of the peer
   };
-
-  bool OneIn(uint32_t count) { return random_.Below(count) == 0; }
-  size_t Any() { return random_.Below(static_cast<uint32_t>(servers_.size())); }
 
   bool IsListed(size_t by, size_t other) const {
     switch (lists_) {
@@ -164,22 +290,6 @@ class FoundingWorld {
     return false;
   }
 
-  void Start(size_t i) {
-    Server& server = servers_[i];
-    if (server.process) return;
-    if (flaw_ == Flaw::kDiskForgetsGrants) server.disk.grant = {};
-    server.id = "process " + std::to_string(++processes_);
-    server.process.emplace(server.disk, random_.Next());
-  }
-
-  void Crash(size_t i) {
-    Server& server = servers_[i];
-    if (server.writing && OneIn(2)) Write(server);
-    server.writing.reset();
-    server.process.reset();
-    server.ends.clear();
-  }
-
   void Write(Server& server) {
     server.disk = *std::exchange(server.writing, std::nullopt);
     if (server.disk.cluster != 0) clusters_.insert(server.disk.cluster);
@@ -188,7 +298,9 @@ class FoundingWorld {
   void Connect(size_t i, size_t j) {
     Server& one = servers_[i];
     Server& two = servers_[j];
-    if (i == j || !one.process || !two.process) return;
+    if (i == j || !one.process || !two.process || one.is_cut_off || two.is_cut_off) return;
+    // Servers of one name refuse routes to each other.
+    if (one.process->record().store == two.process->record().store) return;
     if (one.ends.contains(two.id) && two.ends.contains(one.id)) return;
     one.ends[two.id] = {.peer = j};
     two.ends[one.id] = {.peer = i};
@@ -210,6 +322,16 @@ class FoundingWorld {
                          .replicates = true,
                          .named = true,
                          .has_streams = server.has_streams};
+    if (server.owner) {
+      own.unverified = server.disk.cluster != 0 && !Serves(i);
+      own.copies = server.owner->notice();
+    }
+    // As if each store were the only one to know its history.
+    if (flaw_ == Flaw::kNoIncarnations) {
+      own.copies.history.clear();
+      own.copies.testimony.clear();
+    }
+    if (server.process->record().cluster != 0) return own;
     for (size_t other = 0; other < servers_.size(); ++other) {
       if (!IsListed(i, other)) continue;
       ListedRoute route = {"address" + std::to_string(other), other == i ? server.id : ""};
@@ -233,7 +355,7 @@ class FoundingWorld {
         end.notice = std::move(end.on_the_way.front());
         end.on_the_way.pop_front();
       }
-      others.push_back({id, id, Neighbour::Kind::kStore, end.notice ? &*end.notice : nullptr});
+      others.push_back({id, id, Neighbour::Kind::kStore, end.notice.get()});
     }
     Founding& founding = *server.process;
     if (server.writing && (is_healed || OneIn(2))) {
@@ -241,11 +363,8 @@ class FoundingWorld {
       if (flaw_ != Flaw::kSavedTooEarly) founding.OnSaved();
     }
     if (server.has_streams && OneIn(5)) founding.Want();
-    if (server.owner_check) server.owner_check->Step(others, now_ms_);
-    Founding::Own own = OwnOf(i);
-    own.unverified = server.owner_check.has_value();
-    own.testimony = Testify(own.unverified ? 0 : server.disk.store, others);
-    founding.Step(own, others, now_ms_);
+    if (server.owner) StepOwner(server, others, is_healed);
+    founding.Step(OwnOf(i), others, now_ms_);
     single_holders_ += founding.verdict() == Founding::Verdict::kSingleHolder;
     if (std::optional<StoreRecord> record = founding.TakeUnsaved()) {
       server.writing = std::move(record);
@@ -258,14 +377,35 @@ class FoundingWorld {
       End* const far = FarEndOf(server, id, end);
       const uint64_t sequence = founding.notice().sequence;
       if (far == nullptr || std::exchange(end.told_sequence, sequence) == sequence) continue;
-      far->on_the_way.push_back(founding.notice());
+      if (!server.told) server.told = std::make_shared<StoreNotice>(founding.notice());
+      far->on_the_way.push_back(server.told);
     }
+    server.told.reset();
+  }
+
+  void StepOwner(Server& server, const std::vector<Neighbour>& others, bool is_healed) {
+    OwnerCheck& owner = *server.owner;
+    if (server.recording && (is_healed || OneIn(2))) {
+      const bool fails = writes_fail_ && OneIn(10);
+      if (!fails || OneIn(2)) server.incarnations = *server.recording;
+      server.recording.reset();
+      owner.OnSaved(!fails);
+    }
+    if (server.process->record().cluster != 0) owner.Serve();
+    owner.Step(server.id, others, now_ms_);
+    if (auto record = owner.TakeUnsaved()) server.recording = std::move(record);
+    refusals_ += owner.phase() == StorePhase::kRefused;
+    if (owner.phase() != StorePhase::kServing) return;
+    server.has_served = true;
+    server.moved = false;
   }
 
   base::Random random_;
   const Flaw flaw_;
   Lists lists_;
   bool hides_members_;
+  bool writes_fail_ = false;
+  size_t refusals_ = 0;  // turns
   uint32_t crashes_one_in_;
   uint32_t cuts_one_in_;
   std::vector<Server> servers_;
@@ -277,16 +417,119 @@ class FoundingWorld {
 
 constexpr int kFaultySteps = 400;
 
-// FOUNDING_SEEDS asks for a longer run.
-uint64_t FoundingSeeds() {
-  const char* const text = std::getenv("FOUNDING_SEEDS");  // NOLINT(concurrency-mt-unsafe)
-  return text != nullptr ? std::strtoull(text, nullptr, 10) : Rounds(300);
+uint64_t NumberFrom(const char* variable, uint64_t otherwise) {
+  const char* const text = std::getenv(variable);  // NOLINT(concurrency-mt-unsafe)
+  return text != nullptr ? std::strtoull(text, nullptr, 10) : otherwise;
 }
+
+// FOUNDING_SEEDS asks for a longer run, and FOUNDING_FIRST_SEED for another part of it.
+std::vector<uint64_t> FoundingSeeds() {
+  std::vector<uint64_t> seeds(NumberFrom("FOUNDING_SEEDS", Rounds(300)));
+  std::iota(seeds.begin(), seeds.end(), NumberFrom("FOUNDING_FIRST_SEED", 1));
+  return seeds;
+}
+
+FoundingWorld Founded(uint64_t seed, Flaw flaw) {
+  FoundingWorld world(seed, flaw);
+  world.RunHealed(200);
+  world.Pass(500);
+  return world;
+}
+
+// Each of these returns what has gone wrong, or nothing.
+
+std::string CopyBesideItsOriginal(FoundingWorld world) {
+  const size_t original = world.Any();
+  const size_t copy = world.Copy(original);
+  world.Start(copy);
+  world.Settle(copy);
+  if (world.HasServed(copy) || !world.IsRefused(copy)) return "the copy is not refused";
+  if (!world.TakesPart(original)) return "the original is disturbed";
+  world.Crash(original);
+  world.Crash(copy);
+  world.SetCutOff(copy, true);
+  world.Start(copy);
+  world.Settle(copy);
+  return world.HasServed(copy) ? "the copy forgets that it is one" : "";
+}
+
+std::string OriginalReturns(FoundingWorld world) {
+  const size_t original = world.Any();
+  const bool keeps_running = world.OneIn(2);
+  keeps_running ? world.SetCutOff(original, true) : world.Crash(original);
+  const size_t copy = world.Copy(original);
+  world.Start(copy);
+  world.Settle(copy);
+  if (!world.TakesPart(copy)) return "the copy does not take over";
+  if (world.OneIn(2)) world.Crash(copy);
+  world.SetCutOff(original, false);
+  world.Start(original);
+  world.Pass(500);
+  world.Settle(original);
+  if (!world.IsRefused(original)) return "the original is not refused";
+  if (!keeps_running && world.HasServed(original)) return "the original has served";
+  world.Start(copy);
+  world.Settle(copy);
+  return world.TakesPart(copy) ? "" : "the copy is disturbed";
+}
+
+// The only witness in reach was down while the original went on.
+std::string OldSnapshotIsRestored(FoundingWorld world) {
+  const size_t size = world.size();
+  const size_t original = world.Any();
+  const size_t witness = (original + 1) % size;
+  const size_t copy = world.Copy(original);
+  world.Crash(witness);
+  if (world.OneIn(2)) {
+    world.Crash(original);
+    world.Start(original);
+    world.Settle(original);
+  } else {
+    world.Pass(4 * OwnerCheck::kAgeMs, OwnerCheck::kAgeMs / 6);
+  }
+  world.Crash(original);
+  world.Start(witness);
+  world.Settle(witness);
+  for (size_t i = 0; i < size; ++i) {
+    if (i != witness) world.Crash(i);
+  }
+  world.Start(copy);
+  world.Settle(copy);
+  if (world.HasServed(copy) || !world.IsRefused(copy)) return "the snapshot is not refused";
+  world.Start(original);
+  world.Settle(original);
+  return world.TakesPart(original) ? "" : "the original is disturbed";
+}
+
+std::string CopiesMeetAfterFaults(FoundingWorld world) {
+  const size_t original = world.Any();
+  const size_t copy = world.Copy(original);
+  world.Shake(60, false);
+  world.StartAll();
+  world.Pass(6000, 200);
+  if (world.Serves(original) && world.Serves(copy)) return "both are served";
+  const size_t kept = world.OneIn(2) ? original : copy;
+  const size_t other = original + copy - kept;
+  world.Crash(other);
+  world.Pass(200);
+  // A store that has not heard of its copy before is refused once.
+  for (int attempt = 0; attempt < 2 && !world.TakesPart(kept); ++attempt) {
+    world.Choose(kept);
+    world.Settle(kept);
+  }
+  if (!world.TakesPart(kept)) return "the chosen one is not served";
+  world.Start(other);
+  world.Settle(other);
+  return world.HasServed(other) || !world.TakesPart(kept) ? "the choice does not last" : "";
+}
+
+constexpr std::string (*kCopyCases[])(FoundingWorld) = {
+    CopyBesideItsOriginal, OriginalReturns, OldSnapshotIsRestored, CopiesMeetAfterFaults};
 
 TEST(FoundingSimulation, OneClusterIsFoundedAndAllJoinIt) {
   uint64_t founded_under_faults = 0;
-  const uint64_t seeds = FoundingSeeds();
-  for (uint64_t seed = 1; seed <= seeds; ++seed) {
+  const std::vector<uint64_t> seeds = FoundingSeeds();
+  for (const uint64_t seed : seeds) {
     FoundingWorld world(seed, Flaw::kNone);
     world.RunWithFaults(kFaultySteps);
     world.MakeFaultsRarer();
@@ -295,12 +538,13 @@ TEST(FoundingSimulation, OneClusterIsFoundedAndAllJoinIt) {
     world.RunHealed(200);
     ASSERT_EQ(world.clusters(), 1U) << "seed " << seed;
     ASSERT_TRUE(world.AreAllMembers()) << "seed " << seed;
+    ASSERT_EQ(world.refusals(), 0U) << "seed " << seed;
   }
-  EXPECT_GT(founded_under_faults, seeds / 4);
+  EXPECT_GT(founded_under_faults, seeds.size() / 4);
 }
 
 TEST(FoundingSimulation, AWipedMajorityBeginsNoSecondHistory) {
-  for (uint64_t seed = 1; seed <= FoundingSeeds(); ++seed) {
+  for (const uint64_t seed : FoundingSeeds()) {
     FoundingWorld world(seed, Flaw::kNone);
     world.RunHealed(200);
     if (!world.WipeAllButOne()) continue;
@@ -310,15 +554,37 @@ TEST(FoundingSimulation, AWipedMajorityBeginsNoSecondHistory) {
     ASSERT_EQ(world.clusters(), 1U) << "seed " << seed;
     ASSERT_EQ(world.single_holders(), single_holders) << "seed " << seed;
     ASSERT_TRUE(world.AreAllMembers()) << "seed " << seed;
+    ASSERT_EQ(world.refusals(), 0U) << "seed " << seed;
   }
 }
 
-TEST(FoundingSimulation, ACopiedStoreIsServedOnlyWithoutItsOriginal) {
-  for (uint64_t seed = 1; seed <= FoundingSeeds(); ++seed) {
-    FoundingWorld world(seed, Flaw::kNone);
-    world.RunHealed(200);
-    const bool original_runs = seed % 2 == 0;
-    ASSERT_EQ(world.ServesCopy(original_runs), !original_runs) << "seed " << seed;
+TEST(FoundingSimulation, OfAStoreAndItsCopyOnlyOneGoesOn) {
+  for (const uint64_t seed : FoundingSeeds()) {
+    const FoundingWorld world = Founded(seed, Flaw::kNone);
+    for (const auto run : kCopyCases) ASSERT_EQ(run(world), "") << "seed " << seed;
+  }
+}
+
+TEST(FoundingSimulation, StoresWithoutCopiesNeedNoOperator) {
+  for (const uint64_t seed : FoundingSeeds()) {
+    FoundingWorld world = Founded(seed, Flaw::kNone);
+    if (world.OneIn(4)) world.RestoreAll();
+    world.Shake(60, true);
+    const std::vector<size_t> majority = world.StartAnyMajority();
+    world.Pass(5000, 250);
+    for (const size_t i : majority) ASSERT_TRUE(world.TakesPart(i)) << "seed " << seed;
+    ASSERT_EQ(world.refusals(), 0U) << "seed " << seed;
+  }
+}
+
+TEST(FoundingSimulation, WithoutIncarnationsCopiesGoUnnoticed) {
+  for (const auto run : kCopyCases) {
+    bool fails = false;
+    for (uint64_t seed = 1; seed <= 20 && !fails; ++seed) {
+      const std::string error = run(Founded(seed, Flaw::kNoIncarnations));
+      fails = error.ends_with("is not refused") || error == "both are served";
+    }
+    EXPECT_TRUE(fails);
   }
 }
 

@@ -164,7 +164,9 @@ TEST_F(FoundingTest, BesideOneWhoRemembersAHolderItWaits) {
   Pass(60'000);
   EXPECT_EQ(founding_.verdict(), Verdict::kWait);
   EXPECT_FALSE(founding_.notice().asks);
-  EXPECT_EQ(founding_.obstacle(), "server c has the streams and is not connected, as b remembers");
+  EXPECT_EQ(founding_.obstacle(),
+            "server c has the streams and is not connected, as b remembers. If it is gone for "
+            "good, remove martlet/elsewhere.* from the store_dir of b and restart that server");
 }
 
 TEST_F(FoundingTest, AGrantIsShownWhenDurableAndEndsOnlyWithItsRound) {

@@ -248,10 +248,16 @@ TEST(MeshHandover, AMemberTellsItsEngineTheRoutesAgain) {
   const Settings settings = WithStore({.store = {.store = 7, .cluster = 5}});
   Script a(settings);
   a.Start();
+  a.Pass(OwnerCheck::kAloneMs);
   AcceptFrom(a, 1, "B", kHasStore);
   a.Hear(1, NoticeLine({.sequence = 1, .store = 8, .cluster = 5, .replicates = true}));
-  EXPECT_EQ(Upgrade(a, settings), (Lines{"engine #1 to 8", "#1 > INFO notice", kOfAAndB}));
-  EXPECT_NE(a.last_sent().find("sequence=2"), std::string::npos) << "or B would ignore it";
+  const auto sequence = [&] {
+    return std::stoull(a.last_sent().substr(a.last_sent().find("sequence=") + 9));
+  };
+  const uint64_t before = sequence();
+  EXPECT_EQ(Upgrade(a, settings), (Lines{"join cluster 5", "engine #1 to 8", "#1 > INFO notice",
+                                         kOfAAndB, "#1 > INFO notice"}));
+  EXPECT_GT(sequence(), before) << "or B would ignore it";
 }
 
 TEST(MeshHandover, ARecordThatWasBeingSavedIsSavedAgainUnlessItMadeAMember) {
@@ -264,8 +270,8 @@ TEST(MeshHandover, ARecordThatWasBeingSavedIsSavedAgainUnlessItMadeAMember) {
     const Lines first =
         Upgrade(a, WithStore({.store = {.store = 7, .cluster = was_written ? 5U : 0U}}));
     EXPECT_EQ(Has(first, "save cluster 5"), !was_written);
-    if (!was_written) a.RecordIsSaved();
-    EXPECT_EQ(Has(a.Take(), "join cluster 5"), !was_written);
+    was_written ? a.Pass(OwnerCheck::kAloneMs) : a.RecordIsSaved();
+    EXPECT_TRUE(Has(a.Take(), "join cluster 5"));
     EXPECT_TRUE(a.mesh().stream_host().member);
   }
 }

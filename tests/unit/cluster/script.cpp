@@ -111,11 +111,14 @@ std::string Shown(const Action& action) {
           [](const MeshStands&) { return std::string("mesh stands"); },
           [](const BarLeaders& a) { return "bar leaders of " + a.account; },
           [](const RelayStreamRequests& a) {
+            if (!a.refusal.empty()) return "stream requests fail: " + a.refusal;
             return std::string("stream requests ") + (a.on ? "go to nats-servers" : "stay");
           },
           [](const SaveStoreRecord& a) {
             return "save cluster " + std::to_string(a.record.cluster);
           },
+          [](const SaveIncarnations&) { return std::string(); },
+          [](const StopStreams&) { return std::string("streams stop"); },
           [&](const WithholdJetStream& a) { return of(a.link) + (a.on ? "withhold" : "pass on"); },
           [](const JoinCluster& a) { return "join cluster " + std::to_string(a.record.cluster); },
           [&](const StreamRoutes& a) {
@@ -305,6 +308,7 @@ void Script::Give(const Event& event) {
 
 void Script::Note() {
   for (const Action& action : std::exchange(actions_, {})) Note(action);
+  if (std::exchange(is_recording_, false)) Give(IncarnationsSaved{.is_durable = true});
   while (!hold_closes && !closes_.empty()) {
     const LinkClosed closed = closes_.front();
     closes_.pop_front();
@@ -320,6 +324,10 @@ void Script::Note(const Action& action) {
     last_sent_ = send->bytes;
     if (last_sent_.starts_with("CONNECT ")) last_connect_ = last_sent_;
     EXPECT_EQ(send->awaits_pong, send->bytes == "PING\r\n");
+  }
+  if (const auto* save = std::get_if<SaveIncarnations>(&action)) {
+    incarnations_ = save->record;
+    is_recording_ = true;
   }
   if (const auto* proceed = std::get_if<Proceed>(&action)) ++proceeded_[proceed->link];
   if (const auto* close = std::get_if<Close>(&action)) {

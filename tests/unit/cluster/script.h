@@ -41,7 +41,7 @@ inline constexpr char kPool[] = R"("compression":"off","route_pool_size":3)";
 ///   #5 close Duplicate Route         [DBG] #5 - Route connect msg sent
 ///
 /// Proceed is noted apart (proceeded). A Close is answered with LinkClosed at the end of the call,
-/// unless `hold_closes`.
+/// unless `hold_closes`. Incarnations are saved then too, and noted apart.
 class Script {
  public:
   explicit Script(Settings settings, uint64_t seed = 1);
@@ -79,6 +79,7 @@ class Script {
   /// The whole line that was sent last.
   const std::string& last_sent() const { return last_sent_; }
   const std::string& last_connect() const { return last_connect_; }
+  const IncarnationRecord& incarnations() const { return incarnations_; }
   bool proceeded(LinkId link) const { return proceeded_.contains(link); }
   uint64_t now_ms() const { return now_ms_; }
   Mesh& mesh() { return *mesh_; }
@@ -96,6 +97,8 @@ class Script {
   Lines happened_;
   std::string last_sent_;
   std::string last_connect_;
+  IncarnationRecord incarnations_;
+  bool is_recording_ = false;
   std::deque<DialId> resolving_;
   std::deque<DialId> connecting_;
   std::map<LinkId, uint64_t> checks_;

@@ -1,4 +1,6 @@
 // The single holder, members, and their disagreements, as the mesh handles them.
+#include <algorithm>
+#include <optional>
 #include <string>
 
 #include <gtest/gtest.h>
@@ -174,7 +176,9 @@ TEST(StreamHost, ItJoinsAMemberOnceThatIsDurable) {
   AcceptFrom(a, 1, "B", kStoreFields);
   EXPECT_EQ(a.HearAndTake(1, OfMember(2, 9)), Lines{"save cluster 9"});
   a.RecordIsSaved();
-  EXPECT_EQ(a.TakeActions(), (Lines{"join cluster 9", "engine #1 to 2", "#1 > INFO notice"}));
+  // The second notice has its first incarnation.
+  EXPECT_EQ(a.TakeActions(),
+            (Lines{"join cluster 9", "engine #1 to 2", "#1 > INFO notice", "#1 > INFO notice"}));
   EXPECT_TRUE(a.mesh().stream_host().member);
   a.Closed(1, proto::CloseReason::kClientClosed);
   EXPECT_EQ(a.TakeActions().front(), "engine");
@@ -187,6 +191,7 @@ TEST(StreamHost, FramesAvoidASystemRouteThatBothHaveDialledAtOnce) {
     settings.system_account = "$SYS";
     Script a(settings);
     a.Start();
+    a.Pass(OwnerCheck::kAloneMs);
     const auto engine = [&] {
       Lines actions = a.TakeActions();
       std::erase_if(actions, [](const std::string& one) { return !one.starts_with("engine"); });
@@ -209,6 +214,7 @@ TEST(StreamHost, FramesAvoidASystemRouteThatBothHaveDialledAtOnce) {
 
 TEST(StreamHost, MembersHearOnlyEachOtherBesideAnotherCluster) {
   Server a({.store = {.store = 1, .cluster = 9}});
+  a.Pass(OwnerCheck::kAloneMs);
   AcceptFrom(a, 1, "B", kStoreFields);
   a.Hear(1, OfMember(2, 9));
   AcceptFrom(a, 2, "C", kStoreFields);
@@ -220,6 +226,7 @@ TEST(StreamHost, MembersHearOnlyEachOtherBesideAnotherCluster) {
 
 TEST(StreamHost, AMemberMakesAnOldServerStandAside) {
   Server a({.store = {.store = 1, .cluster = 9}});
+  a.Pass(OwnerCheck::kAloneMs);
   AcceptFrom(a, 1, "B", kChecksField);
   EXPECT_EQ(OfStreams(a.Take()), Lines{"#1 > INFO streams=ready"});
   EXPECT_EQ(a.mesh().stream_host().conflict, "");
@@ -234,10 +241,73 @@ TEST(StreamHost, ANewClusterNamesWhomItWaitsFor) {
   a.Pass(60'000);
   EXPECT_EQ(
       OfStreams(a.Take()),
-      Lines{"[WRN] JetStream waits for its cluster: no answer from 127.0.0.1:21102. A new "
-            "cluster needs all servers in its routes, since one of them may have streams. To go on "
-            "without them, remove them from the routes of each server and reload"});
+      (Lines{
+          "[WRN] JetStream waits for its cluster: no answer from 127.0.0.1:21102. A new "
+          "cluster needs all servers in its routes, since one of them may have streams. To go on "
+          "without them, remove them from the routes of each server and reload",
+          "stream requests fail: this server waits for the other servers of its cluster"}));
   EXPECT_FALSE(a.mesh().stream_host().decided);
+}
+
+/// Member 2, which has recorded that incarnation of store 1.
+std::string OfWitness(uint64_t sequence, std::optional<Incarnation> recorded) {
+  StoreNotice notice = {.sequence = sequence, .store = 2, .cluster = 9, .replicates = true};
+  notice.copies = {.is_witness = true,
+                   .phase = StorePhase::kServing,
+                   .lineage = 2,
+                   .history = {{.number = 1, .token = 7}},
+                   .testimony = {{"ID_A", Testimony::kClear}}};
+  if (recorded) notice.copies.recorded[1] = *recorded;
+  return NoticeOf(notice);
+}
+
+bool Contains(const Lines& lines, const std::string& line) {
+  return std::ranges::count(lines, line) > 0;
+}
+
+TEST(StreamHost, AMemberServesOnceItsIncarnationIsRecordedAndStopsAtALaterOne) {
+  Server a({.store = {.store = 1, .cluster = 9}});
+  AcceptFrom(a, 1, "B", kStoreFields);
+  a.Hear(1, OfWitness(1, {}));
+  a.Pass(1000);
+  EXPECT_FALSE(a.mesh().stream_host().member);
+  ASSERT_EQ(a.incarnations().history.size(), 1U);
+  EXPECT_TRUE(
+      Contains(a.HearAndTake(1, OfWitness(2, a.incarnations().history[0])), "engine #1 to 2"));
+  EXPECT_TRUE(Contains(a.HearAndTake(1, OfWitness(3, Incarnation{.number = 2})), "streams stop"));
+  EXPECT_TRUE(a.incarnations().outdated);
+  EXPECT_TRUE(a.mesh().stream_host().conflict.starts_with("This store is not served"));
+}
+
+TEST(StreamHost, AWitnessThatCannotRecordGetsNoFramesAndDelaysAStartOnlyBriefly) {
+  Server a({.store = {.store = 1, .cluster = 9}});
+  AcceptFrom(a, 1, "B", kStoreFields);
+  a.Hear(1, OfWitness(1, {}));
+  a.Pass(1000 + OwnerCheck::kAnswerMs);
+  EXPECT_TRUE(a.mesh().stream_host().member);
+  EXPECT_FALSE(Contains(a.Take(), "engine #1 to 2"));
+}
+
+TEST(StreamHost, AMemberWaitsWhileAnEarlierVersionIsConnectedWithItsStore) {
+  Server a({.store = {.store = 1, .cluster = 9}});
+  AcceptFrom(a, 1, "B", kStoreFields);
+  a.Hear(1, OfMember(1, 9));
+  a.Pass(60'000);
+  EXPECT_TRUE(Contains(a.Take(), "streams stop"));
+  EXPECT_NE(a.mesh().stream_host().conflict.find("an earlier version"), std::string::npos);
+  a.Closed(1, proto::CloseReason::kClientClosed);
+  EXPECT_TRUE(Contains(a.Take(), "join cluster 9"));
+}
+
+TEST(StreamHost, AnEarlierVersionThatStaysConnectedIsTheOriginal) {
+  Server a({.store = {.store = 1, .cluster = 9}});
+  AcceptFrom(a, 1, "B", kStoreFields);
+  a.Hear(1, OfMember(1, 9));
+  a.Pass(120'000);
+  a.Closed(1, proto::CloseReason::kClientClosed);
+  a.Pass(60'000);
+  EXPECT_FALSE(a.mesh().stream_host().member);
+  EXPECT_TRUE(a.incarnations().outdated);
 }
 
 TEST(StreamHost, ItRemembersWhoHasThem) {

@@ -58,6 +58,28 @@ TEST_F(MemberFilesTest, ADamagedRecordIsNotABlankOne) {
   EXPECT_TRUE(absl::IsDataLoss(ReadStoreRecord(disk_, "root").status()));
 }
 
+TEST_F(MemberFilesTest, AnOutdatedStoreIsChosenOnlyByRemovingItsOwnerFile) {
+  const auto claim = [&] {
+    return *ClaimStore(disk_, "root", {.store = 1, .cluster = 2}, "a", false);
+  };
+  ASSERT_TRUE(claim().may_load());
+  const cluster::IncarnationRecord record = {.lineage = 1,
+                                             .history = {{.number = 4, .token = 5, .age = 6}},
+                                             .outdated = true,
+                                             .others = {{2, {.number = 7}}},
+                                             .holder = {3, "a\nb"}};
+  bool is_durable = false;
+  files_.Save(record, [&](bool ok) { is_durable = ok; });
+  files_.Work();
+  ASSERT_TRUE(is_durable);
+  EXPECT_EQ(Format(), "");
+  EXPECT_EQ(claim().record, record);
+  EXPECT_FALSE(claim().may_load());
+  ASSERT_TRUE(disk_.Remove("owner"));
+  EXPECT_TRUE(claim().may_load());
+  EXPECT_TRUE(claim().record.chosen) << "also after a crash before its first incarnation";
+}
+
 TEST_F(MemberFilesTest, AMemberNeedsAClusterBlock) {
   ASSERT_TRUE(Save({.store = 1, .cluster = 2}));
   EXPECT_TRUE(absl::IsFailedPrecondition(ReadStreamsAtStart(disk_, "dir", false).status()));

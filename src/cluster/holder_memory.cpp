@@ -1,0 +1,23 @@
+#include "cluster/holder_memory.h"
+
+namespace martlet::cluster {
+
+bool IsHolder(const KnownHolder& holder, const StreamNeighbours::Other& other) {
+  return other.name == holder.name || (holder.lineage != 0 && other.lineage() == holder.lineage);
+}
+
+KnownHolder FollowHolder(KnownHolder known, const StreamNeighbours::Others& others) {
+  using Claim = StreamNeighbours::Claim;
+  for (const auto& [id, other] : others) {
+    if (other.cluster() != 0) return {};
+  }
+  for (const auto& [id, other] : others) {
+    if (other.martlet && other.claim == Claim::kSome) return {other.lineage(), other.name};
+    const bool has_none = other.notice ? !other.notice->unverified && !other.notice->has_streams
+                                       : other.claim == Claim::kReady;
+    if (has_none && IsHolder(known, other)) known = {};
+  }
+  return known;
+}
+
+}  // namespace martlet::cluster
