@@ -174,7 +174,7 @@ void Delivery::PublishRoutedOne(const Message& message, std::string_view queues,
     core_.delivery_steps += kFindGroupSteps;
     if (group == nullptr) continue;
     delivered |= queues_.DeliverOneToGroup(*group, message, source, 0) ||
-                 queues_.PassOn(*group, message, source);
+                 queues_.PassOn(*group, match, message, source);
   }
   if (peers_.has_targets()) {
     peers_.SendToTargets(message, source);
@@ -192,11 +192,10 @@ void Delivery::PublishPassedOn(const Message& run, std::string_view queue, const
   for (uint32_t i = 0; i < run.count; ++i) {
     const Message message = run.Part(i, 1);
     const MatchResult& match = core_.cache.Match(message.account, message.subject);
-    std::optional<MatchResult::Group> group;
-    if (const auto* const all = match.FindGroup(queue))
-      group = QueueDelivery::ForSecondDraw(*all, match);
-    if (!group || !(queues_.DeliverOneToGroup(*group, message, source, 0) ||
-                    queues_.PassOn(*group, message, source))) {
+    const MatchResult::Group* const group = match.FindGroup(queue);
+    if (group == nullptr || !(queues_.DeliverOneToGroup(QueueDelivery::ForSecondDraw(*group, match),
+                                                        message, source, 0) ||
+                              queues_.PassOn(*group, match, message, source))) {
       core_.stats.lost_interest.Add();
     }
     peers_.SendToTargets(message, source);

@@ -6,6 +6,7 @@
 
 #include <absl/container/flat_hash_set.h>
 
+#include "delivery/leaf_peer.h"
 #include "delivery/recipient.h"
 #include "delivery/route_exports.h"
 
@@ -261,7 +262,7 @@ void QueueDelivery::OnBounce(const MessageRecord& record) {
       return peers_.SendPickAgain(record.message, source);
     }
     if (IsRouted(source.origin) &&
-        PassOn(rest, record.message, source, record.route == kRefusedByMembers))
+        PassOn(*group, match, record.message, source, record.route == kRefusedByMembers))
       return;
   }
   core_.stats.lost_interest.Add();
@@ -289,17 +290,44 @@ MatchResult::Group QueueDelivery::ForSecondDraw(const MatchResult::Group& group,
   return rest;
 }
 
-bool QueueDelivery::PassOn(const MatchResult::Group& group, const Message& message,
-                           const Source& source, bool was_refused) {
-  if (!IsExported(message, *core_.options)) return false;
-  bool refuses = was_refused || HasRefusingMember(group, core_.shard, message);
+bool QueueDelivery::PassOn(const MatchResult::Group& group, const MatchResult& match,
+                           const Message& message, const Source& source, bool was_refused) {
+  const bool have_left = !was_refused && !HasMembersHere(group, message);
+  const MatchResult::Group rest = ForSecondDraw(group, match);
+  return (IsExported(message, *core_.options) && peers_.PassOn(rest, message, source, have_left)) ||
+         PassOnToLink(rest, message, source, have_left);
+}
+
+// Members that have not taken the message, but for which this server still announces the group.
+bool QueueDelivery::HasMembersHere(const MatchResult::Group& group, const Message& message) const {
+  if (HasRefusingMember(group, core_.shard, message)) return true;
   for (const Filter* filter : group.filters) {
     for (unsigned shard = 0; shard < core_.index.shards(); ++shard) {
       const QueueRoster* const roster = RosterOf(*filter, shard);
-      refuses |= roster != nullptr && roster->Refuses(message, group.queue);
+      if (roster != nullptr && roster->Refuses(message, group.queue)) return true;
     }
   }
-  return peers_.PassOn(group, message, source, !refuses && group.leaves.empty());
+  return std::ranges::any_of(group.leaves, [](const Filter* filter) {
+    return PeerOf(*filter).holder == leaf::Holder::kDownlink;
+  });
+}
+
+// To a hub, or to a link of another kind of server. A routed message does not usually go there.
+bool QueueDelivery::PassOnToLink(const MatchResult::Group& group, const Message& message,
+                                 const Source& source, bool have_left) {
+  MatchResult::Group links = {.queue = group.queue, .filters = {}, .remote = {}, .leaves = {}};
+  for (const Filter* filter : group.leaves) {
+    if (PeerOf(*filter).holder == leaf::Holder::kUplink || (have_left && filter->rank() == 0))
+      links.leaves.push_back(filter);
+  }
+  const Source unrouted = {
+      .client = nullptr, .id = 0, .shard = core_.shard, .origin = Origin::kServer};
+  const Filter* const picked = leaves_.Pick(links, message, unrouted);
+  if (picked == nullptr) return false;
+  SharedPayload* shared = nullptr;
+  peers_.SendToRoute(picked->route(), group.queue, message, source, shared);
+  if (shared != nullptr) shared->Release();
+  return true;
 }
 
 // Fills `draw_` with the members of this shard that take messages. False when one of them may

@@ -73,9 +73,11 @@ class QueueDelivery {
   [[gnu::cold]] static subject::MatchResult::Group ForSecondDraw(
       const subject::MatchResult::Group& group, const subject::MatchResult& match);
 
-  /// For a message from another server that nobody here has taken; see PeerFanout::PassOn().
-  bool PassOn(const subject::MatchResult::Group& group, const Message& message,
-              const Source& source, bool was_refused = false);
+  /// For a message from another server that nobody here has taken; see PeerFanout::PassOn(). Those
+  /// that ForSecondDraw() omits do not get it, even if the group then loses it.
+  [[gnu::cold]] bool PassOn(const subject::MatchResult::Group& group,
+                            const subject::MatchResult& match, const Message& message,
+                            const Source& source, bool was_refused = false);
 
  private:
   bool FindTaker(const subject::MatchResult::Group& group, unsigned shard, const Message& message,
@@ -88,6 +90,9 @@ class QueueDelivery {
   [[gnu::cold]] bool SendAsLastResort(const subject::MatchResult::Group& group,
                                       const Message& message, const Source& source,
                                       subject::ShardSet tried);
+  bool HasMembersHere(const subject::MatchResult::Group& group, const Message& message) const;
+  bool PassOnToLink(const subject::MatchResult::Group& group, const Message& message,
+                    const Source& source, bool have_left);
   [[gnu::noinline]] bool TakeCredit(const Subscription& member, const Message& message,
                                     const Source& source);
   [[gnu::noinline]] bool DeliverReserved(uint32_t id, const Message& message, const Source& source);

@@ -43,7 +43,7 @@ class Division {
     }
   }
 
-  void AddGroup(const subject::MatchResult::Group& group) {
+  void AddGroup(const subject::MatchResult::Group& group, const subject::MatchResult& match) {
     QueueDelivery& queues = context_.delivery->queues();
     const auto pick = queues.Draw(group, message_, source_, !traced_->is_probe);
     if (pick && pick->route == 0) {
@@ -57,7 +57,7 @@ class Division {
       if (pick) AddPeer(pick->route, true, group.queue);
     } else if (!traced_->is_probe) {
       // Its members have left. A third server has had its own copy, and sends no second event.
-      queues.PassOn(group, Untraced(message_).view(), source_, 0);
+      queues.PassOn(group, match, Untraced(message_).view(), source_);
     }
   }
 
@@ -107,7 +107,7 @@ TraceParts DivideTrace(const subject::MatchResult& match, std::optional<std::str
   Division division(traced, context, hops);
   division.AddPlain(match);
   if (!queues) {
-    for (const subject::MatchResult::Group& group : match.groups) division.AddGroup(group);
+    for (const subject::MatchResult::Group& group : match.groups) division.AddGroup(group, match);
     return division.TakeParts();
   }
   // A name that is repeated must not become a mark on a route, nor multiply the message.
@@ -116,7 +116,7 @@ TraceParts DivideTrace(const subject::MatchResult& match, std::optional<std::str
     const subject::MatchResult::Group* const group = match.FindGroup(name);
     if (group == nullptr) continue;
     const auto place = static_cast<size_t>(group - match.groups.data());
-    if (!is_served[place]) division.AddGroup(*group);
+    if (!is_served[place]) division.AddGroup(*group, match);
     is_served[place] = true;
   }
   return division.TakeParts();

@@ -2,6 +2,8 @@
 import pytest
 
 from account_user import User, accounts, wait_for_path
+from harness import free_port
+from route_peer import Peer
 
 BODIES = [b"%d" % number for number in range(200)]
 
@@ -62,3 +64,28 @@ def test_what_an_importer_does_not_take_crosses_the_link_once_and_in_order(nodes
     assert not until_end(far)
     assert [one.body for one in crossed if one.sid == "plain"] == BODIES
     assert [one.body for one in crossed if one.sid == "member"] == [body for body in BODIES if body not in taken]
+
+
+@pytest.mark.parametrize("behind", ["route", "routed link", "uplink"])
+def test_a_routed_message_finds_a_remaining_member_and_no_plain_subscriber_again(nodes, own, behind):
+    """The test plays a nats-server that has not yet heard that the last member on `middle` has left."""
+    hub, port = nodes.hub(), free_port()
+    middle = nodes.leaf(hub, cluster=f"cluster {{name: C1, listen: 127.0.0.1:{port}}}").wait_for_links()
+    middle.route_port = port
+    sender, other = Peer(middle).join(), Peer(middle).join(lnoc=True)
+    far = User(hub)
+    if behind == "uplink":
+        far.subscribe("job.*", "member", "q").subscribe("job.watched", "plain").subscribe("end", "end")
+        wait_for_path(User(middle), "end", far)
+    else:
+        verb = "RS+" if behind == "route" else "LS+ edge"
+        other.send(f"{verb} $G job.* q 1\r\n{verb} $G job.watched\r\nPING\r\n".encode())
+        while other.line() != b"PONG":
+            pass
+    sender.send(b"RMSG $G job.watched | q 1\r\nx\r\nRMSG $G job.other | q 1\r\nx\r\n")
+    if behind == "uplink":
+        assert far.next()[:2] == ("job.other", "member")
+    else:
+        while not (line := other.line()).startswith(b"RMSG $G"):
+            pass
+        assert line == b"RMSG $G job.other | q 1"
