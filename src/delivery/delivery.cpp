@@ -21,7 +21,17 @@ constexpr uint64_t kFindGroupSteps = 8;
 
 }  // namespace
 
-// Routes and links are only noted, so that each gets one copy with its groups.
+// The first step for each message. It notes the links; true: it is done with the message.
+[[gnu::always_inline]] inline bool Delivery::GoesOnlyToLink(const Message& message,
+                                                            const Source& source,
+                                                            const MatchResult& match) {
+  if (match.leaves.empty() || !leaves_.AddTargets(match, message, source)) [[likely]]
+    return false;
+  peers_.SendToTargets(message, source);
+  return true;
+}
+
+// Routes, like links, are only noted, so that each gets one copy with its groups.
 [[gnu::always_inline]] inline bool Delivery::FanOutPlain(const Message& message,
                                                          const Source& source,
                                                          const MatchResult& match) {
@@ -34,7 +44,6 @@ constexpr uint64_t kFindGroupSteps = 8;
   if (!match.remote.empty() && ReachesRoutes(message, source, *core_.options)) {
     for (const Filter* filter : match.remote) peers_.AddTarget(filter->route(), {});
   }
-  if (!match.leaves.empty()) leaves_.AddTargets(match, message, source);
   return delivered;
 }
 
@@ -50,6 +59,7 @@ constexpr uint64_t kFindGroupSteps = 8;
 
 [[gnu::always_inline]] inline bool Delivery::FanOut(const Message& message, const Source& source,
                                                     const MatchResult& match) {
+  if (GoesOnlyToLink(message, source, match)) return true;
   bool delivered = FanOutPlain(message, source, match);
   for (const MatchResult::Group& group : match.groups) {
     delivered |= queues_.DeliverToGroup(group, message, source);
@@ -80,6 +90,7 @@ void Delivery::Respond(const Message& response, bool trusted) {
   }
   const Source source = {
       .client = nullptr, .id = 0, .shard = core_.shard, .origin = Origin::kResponse};
+  if (GoesOnlyToLink(response, source, match)) return;
   FanOutPlain(response, source, match);
   for (const MatchResult::Group& group : match.groups) {
     queues_.DeliverToGroup(group, response, source);
@@ -119,6 +130,7 @@ bool Delivery::PublishLinked(const Message& message, std::optional<std::string_v
     return delivered;
   }
   if (!queues) return PublishAs(message, source, match);
+  if (GoesOnlyToLink(message, source, match)) return true;
   bool delivered = FanOutPlain(message, source, match);
   // A name that is repeated must not become a mark on a route, nor multiply the message.
   named_.clear();
@@ -168,6 +180,7 @@ bool Delivery::SpreadRouted(const Message& run, std::string_view queues, const S
 
 void Delivery::PublishRoutedOne(const Message& message, std::string_view queues,
                                 const Source& source, const MatchResult& match) {
+  if (GoesOnlyToLink(message, source, match)) return;
   bool delivered = FanOutPlain(message, source, match);
   for (std::string_view name; !(name = proto::TakeQueue(queues)).empty();) {
     const MatchResult::Group* group = match.FindGroup(name);

@@ -99,6 +99,8 @@ class Delivery {
 
  private:
   bool FanOut(const Message& message, const Source& source, const subject::MatchResult& match);
+  bool GoesOnlyToLink(const Message& message, const Source& source,
+                      const subject::MatchResult& match);
   bool FanOutPlain(const Message& message, const Source& source, const subject::MatchResult& match);
   bool Finish(const Message& message, const Source& source, const subject::MatchResult& match);
   bool PublishOneByOne(const Message& run, Recipient* publisher, const subject::MatchResult& match);

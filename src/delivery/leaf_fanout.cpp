@@ -6,6 +6,22 @@
 #include "delivery/route_exports.h"
 
 namespace martlet::delivery {
+namespace {
+
+// Whether somebody behind the link from which the message has come may have had it already.
+bool IsWantedAtOrigin(const subject::MatchResult& match, const Message& message) {
+  const std::string_view origin = message.leaf_origin();
+  const auto is_there = [&](const subject::Filter* one) { return PeerOf(*one).origin == origin; };
+  return !origin.empty() && (!match.groups.empty() || std::ranges::any_of(match.leaves, is_there));
+}
+
+bool IsWantedOnlyBy(uint64_t link, const subject::MatchResult& match) {
+  const auto is_its = [&](const subject::Filter* one) { return PeerOf(*one).link == link; };
+  return match.plain.empty() && match.groups.empty() && match.remote.empty() &&
+         match.crossings == 0 && std::ranges::all_of(match.leaves, is_its);
+}
+
+}  // namespace
 
 bool LeafFanout::Reaches(const subject::Filter& filter, const Message& message,
                          const Source& source) {
@@ -33,12 +49,40 @@ bool LeafFanout::Reaches(const subject::Filter& filter, const Message& message,
          peer.rules->Sends(peer.import->ToLocal(message.subject, renamed_), filter.queue());
 }
 
-void LeafFanout::AddTargets(const subject::MatchResult& match, const Message& message,
+bool LeafFanout::AddTargets(const subject::MatchResult& match, const Message& message,
                             const Source& source) {
   core_.delivery_steps += match.leaves.size();
+  const subject::Filter* reply = nullptr;
   for (const subject::Filter* filter : match.leaves) {
-    if (Reaches(*filter, message, source)) peers_.AddTarget(filter->route(), {});
+    if (!Reaches(*filter, message, source)) continue;
+    const LeafPeer& peer = PeerOf(*filter);
+    if (peer.link_key == 0) [[likely]] {
+      peers_.AddTarget(filter->route(), {});
+      continue;
+    }
+    peers_.AddTarget(peer.link_key, {});
+    if (reply == nullptr || peer.holder == leaf::Holder::kUplink) reply = filter;
   }
+  return reply != nullptr && AddGatewayPrefix(*reply, match, message);
+}
+
+// The caller's server publishes a response with a prefix anew, so it comes back to all who listen
+// on this side, and must not reach them directly too. Where that cannot be avoided it goes without
+// the prefix. A leaf node must not be able to divert messages from the subscribers of its hub.
+// Source: reference handleGWReplyMap, handleGatewayReply.
+bool LeafFanout::AddGatewayPrefix(const subject::Filter& reply, const subject::MatchResult& match,
+                                  const Message& message) {
+  const LeafPeer& peer = PeerOf(reply);
+  const bool returns = !message.subject.starts_with("_R_.") && peer.rules->Takes(message.subject);
+  if (returns) {
+    const bool may_go_alone = peer.holder == leaf::Holder::kUplink
+                                  ? !IsWantedAtOrigin(match, message)
+                                  : IsWantedOnlyBy(peer.link, match);
+    if (!may_go_alone) return false;
+    peers_.ForgetTargets();
+  }
+  peers_.AddTarget(peer.link_key, peer.gateway_mark);
+  return returns;
 }
 
 const subject::Filter* LeafFanout::Pick(const subject::MatchResult::Group& group,

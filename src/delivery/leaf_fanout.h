@@ -24,8 +24,9 @@ class LeafFanout {
 
   /// Whether the message may go where this filter of MatchResult::leaves leads.
   bool Reaches(const subject::Filter& filter, const Message& message, const Source& source);
-  /// Notes those of them that the message reaches.
-  [[gnu::noinline]] void AddTargets(const subject::MatchResult& match, const Message& message,
+  /// Notes those of them that the message reaches; no other target may be noted yet. True: it is a
+  /// response that will return through a gateway, so the caller must give it to nobody else.
+  [[gnu::noinline]] bool AddTargets(const subject::MatchResult& match, const Message& message,
                                     const Source& source);
   /// Draws a member behind a link, by weight. Null: the message reaches none.
   [[gnu::noinline]] const subject::Filter* Pick(const subject::MatchResult::Group& group,
@@ -36,6 +37,9 @@ class LeafFanout {
   void set_hub(std::string_view origin) { hub_ = origin; }
 
  private:
+  [[gnu::cold]] bool AddGatewayPrefix(const subject::Filter& reply,
+                                      const subject::MatchResult& match, const Message& message);
+
   ShardCore& core_;
   PeerFanout& peers_;
   std::string_view hub_ = kNoLeafOrigin;

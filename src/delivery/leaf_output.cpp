@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "delivery/leaf_peer.h"
 #include "delivery/message_writer.h"
 #include "delivery/protocol_trace.h"
 
@@ -14,11 +15,10 @@ void LeafOutput::SendLine(std::string_view line) {
 
 void LeafOutput::Deliver(const Message& message, std::string_view queues, bool takes_headers) {
   ShardCore& core = connection_.core();
-  // The peer finds a queue group only under the subject that it has announced.
-  if (gateway_replies_.empty() || !queues.empty()) [[likely]] {
+  if (!queues.starts_with(kGatewayMark)) [[likely]] {
     AppendLeafMessage(message, queues, takes_headers, out());
   } else {
-    AppendLeafMessage(WithGatewayPrefix(message), queues, takes_headers, out());
+    AppendResponse(message, queues, takes_headers);
   }
   const uint64_t bytes = message.count * message.payload.size();
   core.stats.leaf_out_messages.Add(message.count);
@@ -31,13 +31,13 @@ void LeafOutput::Deliver(const Message& message, std::string_view queues, bool t
   AfterAppend();
 }
 
-Message LeafOutput::WithGatewayPrefix(Message message) {
-  const auto* const reply = gateway_replies_.Find(message.subject);
-  if (reply == nullptr) return message;
-  for (uint32_t i = 0; i < message.count; ++i)
-    gateway_replies_.NoteSent(message.subject, message.payload_line(i));
-  message.subject = reply->prefixed;
-  return message;
+void LeafOutput::AppendResponse(Message message, std::string_view queues, bool takes_headers) {
+  // The peer finds a queue group only under the subject that it has announced.
+  if (const size_t blank = queues.find(' '); blank != queues.npos)
+    return AppendLeafMessage(message, queues.substr(blank + 1), takes_headers, out());
+  const std::string prefixed = std::string(queues.substr(1)).append(message.subject);
+  message.subject = prefixed;
+  AppendLeafMessage(message, {}, takes_headers, out());
 }
 
 void LeafOutput::AfterAppend() {

@@ -6,7 +6,6 @@
 #include "delivery/message.h"
 #include "delivery/recipient.h"
 #include "delivery/s2_output.h"
-#include "leaf/gateway_replies.h"
 
 namespace martlet::delivery {
 
@@ -28,23 +27,23 @@ class LeafOutput {
 
   /// `line` includes its CRLF.
   void SendLine(std::string_view line);
-  /// A message or a run; `queues` are the groups that are to get it there.
+  /// A message or a run; `queues` are the groups that are to get it there, maybe behind a
+  /// kGatewayMark.
   void Deliver(const Message& message, std::string_view queues, bool takes_headers);
 
   Recipient& connection() const { return connection_; }
-  leaf::GatewayReplies& gateway_replies() { return gateway_replies_; }
   size_t pending_bytes() const {
     return compressed_.pending_bytes() + connection_.outbound().pending_bytes();
   }
 
  private:
   Outbound& out() { return compressed_.in_front_of(connection_.outbound()); }
-  [[gnu::noinline]] Message WithGatewayPrefix(Message message);
+  [[gnu::noinline]] void AppendResponse(Message message, std::string_view queues,
+                                        bool takes_headers);
   void AfterAppend();
 
   Recipient& connection_;
   S2Output compressed_;
-  leaf::GatewayReplies gateway_replies_;
 };
 
 }  // namespace martlet::delivery

@@ -12,6 +12,10 @@
 
 namespace martlet::delivery {
 
+/// In front of the queue groups of a message for a link, with the prefix that its subject is to
+/// get. No name of a group contains it.
+inline constexpr char kGatewayMark = '\t';
+
 /// With it the publisher's shard decides whether a message may go to a link. So a queue group never
 /// picks a member that cannot be reached, and a request that nobody may get has no responders.
 ///
@@ -28,6 +32,10 @@ struct LeafPeer final : subject::Annotation {
   std::shared_ptr<const leaf::Rules> rules;
   /// The filter stands in an account from which the link's imports this stream.
   accounts::LinkPointer import;
+  /// Not empty: the filter is a reply subject that has come with a gateway's prefix. This is
+  /// kGatewayMark and that prefix; see leaf::GatewayReplies.
+  std::string gateway_mark;
+  subject::RouteKey link_key = 0;  // with that: the route() of the link's ordinary filters
 };
 
 struct ReleaseLeafPeer {
@@ -38,6 +46,12 @@ using LeafPeerPointer = std::unique_ptr<LeafPeer, ReleaseLeafPeer>;
 /// REQUIRES: filter.leaf() is not null.
 inline const LeafPeer& PeerOf(const subject::Filter& filter) {
   return static_cast<const LeafPeer&>(*filter.leaf());
+}
+
+/// Where to send a message for this filter, so that its route or link gets only one copy.
+inline subject::RouteKey TargetOf(const subject::Filter& filter) {
+  const bool is_reply = filter.leaf() != nullptr && PeerOf(filter).link_key != 0;
+  return is_reply ? PeerOf(filter).link_key : filter.route();
 }
 
 }  // namespace martlet::delivery

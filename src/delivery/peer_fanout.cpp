@@ -61,6 +61,10 @@ void PeerFanout::SendToTargets(const Message& message, const Source& source) {
     SendToRoute(targets_[i].route, targets_[i].queues, message, source, shared);
   }
   if (shared != nullptr) shared->Release();
+  ForgetTargets();
+}
+
+void PeerFanout::ForgetTargets() {
   // Not clear(), which would free the table.
   for (size_t i = kFewTargets; i < targets_used_; ++i) places_.erase(targets_[i].route);
   targets_used_ = 0;

@@ -28,6 +28,7 @@ class PeerFanout {
   void AddTarget(subject::RouteKey route, std::string_view queue);
   /// Notes the route of the remote member with this number. False: there are fewer by now.
   bool PickRemote(const subject::MatchResult::Group& group, uint32_t pick);
+  void ForgetTargets();
   /// Sends one copy to each noted route, and forgets them.
   void SendToTargets(const Message& message, const Source& source);
   /// The same for a second pick, after the plain subscriptions have had their copies. It has the

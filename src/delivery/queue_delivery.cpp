@@ -275,7 +275,7 @@ MatchResult::Group QueueDelivery::ForSecondDraw(const MatchResult::Group& group,
                                                 const MatchResult& match) {
   absl::flat_hash_set<subject::RouteKey> served;
   const auto note = [&](const Filter* plain) {
-    if (plain->rank() == 0) served.insert(plain->route());
+    if (plain->rank() == 0) served.insert(TargetOf(*plain));
   };
   std::ranges::for_each(match.remote, note);
   std::ranges::for_each(match.leaves, note);

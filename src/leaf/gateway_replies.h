@@ -8,7 +8,6 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include <absl/container/flat_hash_map.h>
 
@@ -19,8 +18,8 @@ namespace martlet::leaf {
 
 /// In a supercluster a request can overtake the interest in its reply subject. Receivers here see
 /// that subject without the prefix. For kKeptMs the link counts as interested in it, and what is
-/// sent there gets the prefix back, which leads it to the caller's server. That server
-/// publishes it anew, so it returns if anybody here listens too, and has to be dropped then.
+/// sent there gets the prefix back, which leads it to the caller's server.
+/// delivery::LeafFanout decides that for each message.
 ///
 /// Bound:  kBytesMax; beyond that the oldest end early, and rely on ordinary interest.
 /// Thread: its link's shard.
@@ -29,30 +28,24 @@ class GatewayReplies {
  public:
   static constexpr uint64_t kKeptMs = 2000;
   static constexpr size_t kBytesMax = size_t{2} << 20;
-  static constexpr size_t kSentMax = 256;  // for each reply; further responses are not recognized
 
   struct Reply {
     std::string prefixed;
     uint64_t until_ms = 0;
-    bool is_announced = false;        // the peer wants exactly this subject, so the interest stays
-    std::vector<uint64_t> sent = {};  // hashes of the responses that may return
 
+    std::string_view prefix() const {
+      return std::string_view(prefixed).substr(0, subject::kGatewayPrefixBytes);
+    }
     std::string_view plain() const { return subject::WithoutGatewayPrefix(prefixed); }
   };
 
   bool empty() const { return replies_.empty(); }
-  /// Those that the peer has not announced.
-  size_t unannounced() const { return unannounced_; }
   const Reply* Find(std::string_view plain) const;
 
-  /// One that is known begins anew, and ignores `is_announced`.
-  void Add(std::string_view prefixed, bool is_announced, uint64_t now_ms);
-  /// REQUIRES, for these four: Find() finds it.
-  void NoteAnnounced(std::string_view plain);
-  void Remove(std::string_view plain) { Take(by_plain_.find(plain)->second); }
-  void NoteSent(std::string_view plain, std::string_view payload);
-  /// Whether it is a response from here that has returned. True once for each that was sent.
-  bool TakeEcho(std::string_view plain, std::string_view payload);
+  /// One that is known begins anew.
+  void Add(std::string_view prefixed, uint64_t now_ms);
+  /// REQUIRES: Find() finds it.
+  Reply Remove(std::string_view plain) { return Take(by_plain_.find(plain)->second); }
 
   /// Removes the oldest, if its time is over or they are too many.
   std::optional<Reply> TakeEnded(uint64_t now_ms);
@@ -67,7 +60,6 @@ class GatewayReplies {
   absl::flat_hash_map<std::string_view, Replies::iterator, base::TextHash, std::equal_to<>>
       by_plain_;
   size_t bytes_ = 0;
-  size_t unannounced_ = 0;
 };
 
 }  // namespace martlet::leaf

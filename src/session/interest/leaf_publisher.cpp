@@ -43,11 +43,6 @@ bool LeafPublisher::Publish(const proto::RouteOp& op) {
     traffic_.AwaitResponse(op.reply.substr(0, subject::kGatewayPrefixBytes + message.reply.size()));
 
   bool is_uniform = is_listed;
-  leaf::GatewayReplies& replies = traffic_.gateway_replies();
-  if (!replies.empty() && replies.Find(op.subject) != nullptr) [[unlikely]] {
-    if (replies.TakeEcho(op.subject, message.payload_line(0))) return true;
-    is_uniform = false;
-  }
   const accounts::Routing* const routing = context_.versions.RoutingOf(message.account);
   if (routing != nullptr && !routing->mappings.empty()) [[unlikely]] {
     const uint32_t place = context_.cache.Match(message.account, message.subject).mapping;

@@ -42,10 +42,12 @@ LeafTraffic::~LeafTraffic() {
   const uint64_t steps_max = context.Steps() + ShardContext::kShareSteps;
   Close(std::move(wanted_), steps_max);
   for (std::unique_ptr<RemoteInterest>& shadow : shadows_) Close(std::move(shadow), steps_max);
+  for (auto& [prefix, interest] : awaited_) Close(std::move(interest), steps_max);
 }
 
 std::unique_ptr<RemoteInterest> LeafTraffic::Open(accounts::LinkPointer import,
-                                                  std::shared_ptr<const leaf::Rules> rules) {
+                                                  std::shared_ptr<const leaf::Rules> rules,
+                                                  std::string_view gateway_prefix) {
   LeafPeerPointer peer(new LeafPeer());
   peer->holder = role_.is_spoke ? leaf::Holder::kUplink : leaf::Holder::kDownlink;
   peer->origin = role_.origin.empty()
@@ -57,6 +59,10 @@ std::unique_ptr<RemoteInterest> LeafTraffic::Open(accounts::LinkPointer import,
   peer->takes_headers = role_.takes_headers;
   peer->rules = std::move(rules);
   peer->import = std::move(import);
+  if (!gateway_prefix.empty()) {
+    peer->gateway_mark = delivery::kGatewayMark + std::string(gateway_prefix);
+    peer->link_key = wanted_->key();
+  }
   ShardContext& context = client_.context();
   const subject::RouteKey key = context.NextRouteKey();
   context.leaves.emplace(key, ShardCore::LeafTarget{&output_, peer.get()});
@@ -110,8 +116,6 @@ LeafTraffic::Fault LeafTraffic::OnInterest(const proto::RouteOp& op) {
   constexpr uint32_t kWeightMax = 1U << 20U;
   ShardContext& context = client_.context();
   const uint32_t before = wanted_->WeightOf(role_.account, op.subject, op.queues);
-  leaf::GatewayReplies& replies = output_.gateway_replies();
-  const auto* const awaited = op.queues.empty() ? replies.Find(op.subject) : nullptr;
   uint32_t now = 0;
   if (op.kind != proto::RouteOpKind::kLeafUnsub) {
     if (op.subject.starts_with(leaf::kLoopPrefix) &&
@@ -132,50 +136,54 @@ LeafTraffic::Fault LeafTraffic::OnInterest(const proto::RouteOp& op) {
       output_.SendLine("-ERR 'Invalid Subscription'\r\n");
       return Fault::kNone;
     }
-    const bool is_new = awaited != nullptr ? !awaited->is_announced : before == 0;
-    if (is_new && !MayAdd()) return Fault::kNone;
+    if (before == 0 && !MayAdd()) return Fault::kNone;
     now = op.has_queue ? std::clamp(op.weight, 1U, kWeightMax) : 1;
   }
-  if (awaited != nullptr && now != 0) {
-    replies.NoteAnnounced(op.subject);
-    return Fault::kNone;
+  if (now == 0) {
+    wanted_->Remove(role_.account, op.subject, op.queues);
+    if (op.queues.empty() && replies_.Find(op.subject) != nullptr)
+      EndGatewayReply(replies_.Remove(op.subject));  // the caller has left
+  } else if (wanted_->Add(role_.account, op.subject, op.queues, now)) {
+    context.stats.leaf_subscriptions_made.Add();
   }
-  if (awaited != nullptr) replies.Remove(op.subject);  // the caller has left
-  SetWanted(op.subject, op.queues, before, now);
+  ChangeShadows(op.subject, op.queues, int64_t{now} - before,
+                [](const accounts::LinkPointer&) { return true; });
   return Fault::kNone;
 }
 
-void LeafTraffic::SetWanted(std::string_view subject, std::string_view queue, uint32_t before,
-                            uint32_t now) {
-  if (now == 0) {
-    wanted_->Remove(role_.account, subject, queue);
-  } else if (wanted_->Add(role_.account, subject, queue, now)) {
-    client_.context().stats.leaf_subscriptions_made.Add();
-  }
-  ChangeShadows(subject, queue, int64_t{now} - before,
-                [](const accounts::LinkPointer&) { return true; });
-}
-
-// As ordinary interest, it serves every responder: clients, streams, imports and further links.
+// As interest in the index, it serves every responder: clients, streams, imports and further links.
 void LeafTraffic::AwaitResponse(std::string_view prefixed) {
+  constexpr size_t kPrefixesMax = 1024;  // each stands for a server
   const std::string_view plain = subject::WithoutGatewayPrefix(prefixed);
   if (!subject::IsValidLiteral(plain) || plain.starts_with(leaf::kLoopPrefix) ||
       !rules().Sends(plain))
     return;
-  const bool is_wanted = wanted_->WeightOf(role_.account, plain, {}) != 0;
-  output_.gateway_replies().Add(prefixed, is_wanted, client_.context().timers.now());
-  if (!is_wanted) SetWanted(plain, {}, 0, 1);
+  const auto* const known = replies_.Find(plain);
+  if (known != nullptr && known->prefixed != prefixed) EndGatewayReply(replies_.Remove(plain));
+  const std::string_view prefix = prefixed.substr(0, subject::kGatewayPrefixBytes);
+  auto interest = awaited_.find(prefix);
+  if (interest == awaited_.end()) {
+    if (awaited_.size() >= kPrefixesMax) return;
+    interest = awaited_.emplace(prefix, Open(nullptr, wanted_->leaf()->rules, prefix)).first;
+  }
+  if (replies_.Find(plain) == nullptr) interest->second->Add(role_.account, plain, {}, 1);
+  replies_.Add(prefixed, client_.context().timers.now());
   EndGatewayReplies();
+}
+
+void LeafTraffic::EndGatewayReply(const leaf::GatewayReplies::Reply& reply) {
+  const auto interest = awaited_.find(reply.prefix());
+  interest->second->Remove(role_.account, reply.plain(), {});
+  if (interest->second->size() != 0) return;
+  Close(std::move(interest->second), 0);
+  awaited_.erase(interest);
 }
 
 void LeafTraffic::EndGatewayReplies() {
   constexpr uint64_t kSweepMs = 250;
   base::TimerWheel& timers = client_.context().timers;
-  leaf::GatewayReplies& replies = output_.gateway_replies();
-  while (const auto ended = replies.TakeEnded(timers.now())) {
-    if (!ended->is_announced) SetWanted(ended->plain(), {}, 1, 0);
-  }
-  if (!replies.empty() && !replies_timer_.armed()) timers.Arm(replies_timer_, kSweepMs);
+  while (const auto ended = replies_.TakeEnded(timers.now())) EndGatewayReply(*ended);
+  if (!replies_.empty() && !replies_timer_.armed()) timers.Arm(replies_timer_, kSweepMs);
 }
 
 bool LeafTraffic::MayAdd() {

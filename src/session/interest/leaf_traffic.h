@@ -3,6 +3,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -10,6 +12,7 @@
 #include <absl/functional/function_ref.h>
 
 #include "delivery/leaf_output.h"
+#include "leaf/gateway_replies.h"
 #include "leaf/interest_table.h"
 #include "leaf/role.h"
 #include "leaf/rules.h"
@@ -45,11 +48,10 @@ class LeafTraffic final : public leaf::InterestTable::Listener {
 
   const leaf::Role& role() const { return role_; }
   const leaf::Rules& rules() const { return *wanted_->leaf()->rules; }
-  leaf::GatewayReplies& gateway_replies() const { return output_.gateway_replies(); }
   /// The route() of its filters in the index.
   subject::RouteKey key() const { return wanted_->key(); }
   /// Of the peer.
-  size_t subscriptions() const { return wanted_->size() - output_.gateway_replies().unannounced(); }
+  size_t subscriptions() const { return wanted_->size(); }
 
   // For the LeafBoard.
   void Tell(std::string_view subject, std::string_view queue, uint32_t weight) override;
@@ -60,11 +62,12 @@ class LeafTraffic final : public leaf::InterestTable::Listener {
 
  private:
   std::unique_ptr<RemoteInterest> Open(accounts::LinkPointer import,
-                                       std::shared_ptr<const leaf::Rules> rules);
+                                       std::shared_ptr<const leaf::Rules> rules,
+                                       std::string_view gateway_prefix = {});
   void Close(std::unique_ptr<RemoteInterest> interest, uint64_t steps_max);
   bool MayAdd();
+  void EndGatewayReply(const leaf::GatewayReplies::Reply& reply);
   void EndGatewayReplies();
-  void SetWanted(std::string_view subject, std::string_view queue, uint32_t before, uint32_t now);
   void ChangeShadows(std::string_view subject, std::string_view queue, int64_t change,
                      absl::FunctionRef<bool(const accounts::LinkPointer&)> applies);
 
@@ -75,6 +78,9 @@ class LeafTraffic final : public leaf::InterestTable::Listener {
   // The same in the accounts of its stream imports, for each that it uses. A filter's weight is the
   // sum of those that lead to it.
   std::vector<std::unique_ptr<RemoteInterest>> shadows_;
+  leaf::GatewayReplies replies_;
+  // The interest in those, for each prefix.
+  std::map<std::string, std::unique_ptr<RemoteInterest>, std::less<>> awaited_;
   bool knows_all_ = false;
   uint32_t pongs_owed_ = 0;
   base::Timer replies_timer_ = base::Timer::Bind<&LeafTraffic::EndGatewayReplies>(this);

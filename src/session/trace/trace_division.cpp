@@ -74,7 +74,7 @@ class Division {
   }
 
   void AddLink(const subject::Filter& filter, std::string_view queue) {
-    AddPeer(filter.route(), PeerOf(filter).import == nullptr, queue);
+    AddPeer(delivery::TargetOf(filter), PeerOf(filter).import == nullptr, queue);
   }
 
   void AddPeer(subject::RouteKey key, bool is_hop, std::string_view queue) {
