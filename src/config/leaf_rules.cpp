@@ -73,10 +73,9 @@ std::string CheckDenied(const char* key, const std::vector<std::string>& list,
   std::string wrong = CheckSubjects(list, false);
   for (size_t i = 0; wrong.empty() && i < list.size(); ++i) {
     std::string denied = list[i];
-    wrong = subject::ExpandPlaceholders(denied, auth::ShortHash(base::LocalAccountOf(remote)));
-    if (!wrong.empty() && LowerCase(denied).find("leaf-remote") != denied.npos) {
-      wrong = "{{account-hash-leaf-remote()}} is not supported yet";
-    }
+    // The hub's account is known only when the link comes up.
+    wrong =
+        subject::ExpandPlaceholders(denied, auth::ShortHash(base::LocalAccountOf(remote)), {}, "*");
   }
   if (wrong.empty()) return {};
   return "invalid " + std::string(key) + " for remote " + base::ShownRemoteName(remote) + ": " +

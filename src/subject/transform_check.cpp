@@ -244,7 +244,7 @@ std::string CheckMapping(std::string_view source, std::string_view destination) 
 }
 
 std::string ExpandPlaceholders(std::string& subject, std::string_view account_hash,
-                               std::string_view exporter_hash) {
+                               std::string_view exporter_hash, std::string_view remote_hash) {
   if (subject.find("{{") == subject.npos) return {};
   std::string out;
   for (const std::string_view token : Tokens(subject)) {
@@ -255,7 +255,7 @@ std::string ExpandPlaceholders(std::string& subject, std::string_view account_ha
       }
       text = call.Is("account-hash")          ? account_hash
              : call.Is("account-hash-import") ? exporter_hash
-                                              : std::string_view();
+                                              : remote_hash;
       if (text.empty()) return Wrong(kNotAvailable, token);
     }
     out.append(text).append(".");

@@ -17,10 +17,12 @@ std::string CheckTransform(std::string_view source, std::string_view destination
 /// Converts "foo.*.*" to the destination "foo.$1.$2".
 std::string WithPlaceholders(std::string_view subject);
 
-/// Replaces the tokens `{{account-hash()}}` and `{{account-hash-import()}}` with the hashes of the
-/// account's name and of the exporter's. An empty hash means that the function is not available.
-/// Returns the fault, and then changes nothing. Source: reference expandSubjectPlaceholders.
+/// Replaces the tokens `{{account-hash()}}`, `{{account-hash-import()}}` and
+/// `{{account-hash-leaf-remote()}}` with the hashes of the account's name, of the exporter's, and
+/// of that behind a link. An empty hash means that the function is not available. Returns the
+/// fault, and then changes nothing. Source: reference expandSubjectPlaceholders.
 std::string ExpandPlaceholders(std::string& subject, std::string_view account_hash,
-                               std::string_view exporter_hash = {});
+                               std::string_view exporter_hash = {},
+                               std::string_view remote_hash = {});
 
 }  // namespace martlet::subject

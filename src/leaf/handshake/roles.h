@@ -1,6 +1,8 @@
 // From the settings of both sides to the role of a link. Pure.
 #pragma once
 
+#include <string_view>
+
 #include <martlet/options.h>
 
 #include "leaf/role.h"
@@ -12,7 +14,7 @@ namespace martlet::leaf {
 ///
 /// Source: docs/internals/spec/leafnodes.md section 1.6.
 Role RoleOfAccepted(const Options& options, const proto::LeafConnect& connect,
-                    const PermissionRules& user);
+                    const PermissionRules& user, std::string_view account);
 /// `greeting` is the INFO that the CONNECT has answered, and `answer` the one that followed.
 Role RoleOfDialled(const Options& options, const LeafRemoteOptions& remote,
                    const proto::LeafInfo& greeting, const proto::LeafInfo& answer);

@@ -96,7 +96,9 @@ class AcceptedHandshake final : public LeafHandshake {
     link_.SetPeer(connect_.name, connect_.server_id);
     if (!link_.CheckAccount() || !link_.TakeSeat()) return;
     SendAnswer();
-    link_.ComeUp(leaf::RoleOfAccepted(settings.options, connect_, permissions()), connect_.domain);
+    const std::string& account = client_.context().accounts[client_.account()].name;
+    link_.ComeUp(leaf::RoleOfAccepted(settings.options, connect_, permissions(), account),
+                 connect_.domain);
   }
 
  private:

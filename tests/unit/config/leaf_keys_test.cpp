@@ -84,7 +84,7 @@ TEST(LeafKeys, RefusesWhatWouldNotTakeEffect) {
       {WithRemote(R"(url: "nats://secret@a:70000")"), "a valid port"},
       {WithRemote("compression: bogus"), "unsupported compression mode \"bogus\""},
       {WithRemote(R"(compression { mode: auto, rtt: ["2s", "1s"] })"), "ascending order"},
-      {WithRemote(R"(deny_imports: "{{account-hash-leaf-remote()}}")"), "not supported yet"},
+      {WithRemote(R"(deny_imports: "{{account-hash-import()}}")"), "not available"},
       {WithRemote(R"(creds: "$UNSET")"), "is empty without its variables"},
       {WithRemote(R"(proxy { url: "https://p", tls { verify: true } })"),
        "not supported for proxy TLS"},

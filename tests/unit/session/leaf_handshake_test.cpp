@@ -102,7 +102,7 @@ TEST(LeafRoles, TheDenialsOfBothSidesAddUp) {
   PermissionRules user;
   user.publish = {true, {"up.>"}, {}};
   user.subscribe = {true, {"down.>"}, {"down.a"}};
-  const Role accepted = RoleOfAccepted({}, {.deny_pub = {"down.b"}}, user);
+  const Role accepted = RoleOfAccepted({}, {.deny_pub = {"down.b"}}, user, "A");
   EXPECT_EQ(accepted.sends, (SubjectRules{true, {"down.>"}, {"down.a", "down.b"}}));
   EXPECT_EQ(accepted.takes, user.publish);
 
@@ -117,6 +117,22 @@ TEST(LeafRoles, TheDenialsOfBothSidesAddUp) {
   EXPECT_FALSE(ChangesPermissions(dialled, remote, answer));
   EXPECT_FALSE(ChangesPermissions(dialled, remote, {.leafnode_urls = {"a:1"}}));
   EXPECT_TRUE(ChangesPermissions(dialled, remote, {.connect_info = true}));
+}
+
+TEST(LeafRoles, DenialsHaveTheHashesOfBothAccounts) {
+  LeafRemoteOptions remote;
+  remote.deny_imports = remote.deny_exports = {"{{account-hash()}}.{{account-hash-leaf-remote()}}"};
+  const std::string own = auth::ShortHash("$G");
+  const Texts expected = {own + "." + auth::ShortHash("HUB")};
+  proto::LeafInfo answer;
+  answer.remote_account = "HUB";
+  const Role dialled = RoleOfDialled({}, remote, {}, answer);
+  EXPECT_EQ(dialled.sends.deny, expected);
+  EXPECT_EQ(dialled.takes.deny, expected);
+  EXPECT_FALSE(ChangesPermissions(dialled, remote, {.connect_info = true}));
+  EXPECT_EQ(RoleOfDialled({}, remote, {}, {}).sends.deny, Texts{own + ".*"});
+  const proto::LeafConnect connect = {.deny_pub = remote.deny_imports, .remote_account = "$G"};
+  EXPECT_EQ(RoleOfAccepted({}, connect, {}, "HUB").sends.deny, expected);
 }
 
 TEST(LeafGreetings, SignsTheNonceWithASeed) {

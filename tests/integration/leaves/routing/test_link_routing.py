@@ -1,5 +1,7 @@
 """Who gets a message where links meet clusters, chains, queue groups, imports and reloads."""
 import collections
+import hashlib
+import string
 
 import pytest
 
@@ -103,6 +105,20 @@ def test_a_group_never_picks_a_link_that_may_not_have_the_message(nodes, flags, 
     for _ in range(40):
         publisher.publish("work.secret")
     assert [worker.next().subject for _ in range(40)] == ["work.secret"] * 40
+
+
+def test_deny_lists_know_the_hashes_of_both_accounts(nodes, flags, user):
+    digits = string.digits + string.ascii_uppercase + string.ascii_lowercase
+    tail = ".".join("".join(digits[byte % 62] for byte in hashlib.sha256(name).digest()[:8]) for name in (b"$G", b"A"))
+    both = "{{account-hash()}}.{{account-hash-leaf-remote()}}"
+    hub = nodes.hub(top=accounts(A=""), flags=flags)
+    leaf = nodes.leaf(hub, user="a", more=f'deny_imports: "down.{both}", deny_exports: "up.{both}"')
+    for way, source, target in (("down", user(hub, "a"), user(leaf)), ("up", user(leaf), user(hub, "a"))):
+        wait_for_path(source, f"{way}.other.account", target.subscribe(f"{way}.>"))
+        source.publish(f"{way}.{tail}")
+        source.publish(f"{way}.end")
+        assert target.next().subject == f"{way}.end"
+    assert has_no_responders(user(hub, "a").subscribe("in"), f"down.{tail}")
 
 
 def test_a_late_route_hears_of_links_and_a_lost_link_leaves_nothing(nodes, flags, user):
