@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "base/go_text.h"
+#include "jetstream/api/message_finder.h"
 #include "jetstream/headers.h"
-#include "jetstream/replication/replica.h"
 #include "jetstream/rfc3339.h"
 #include "jetstream/stream/stream.h"
 
@@ -39,14 +39,7 @@ EngineContext::Receiver DirectGet::ReceiverOf(Handler handler) {
   return {.handler = handler, .context = &context_, .is_shared = is_shared_};
 }
 
-const store::MessageLog& DirectGet::log() const {
-  return context_.stream != nullptr ? context_.stream->log() : *context_.replica->store().log();
-}
-
-bool DirectGet::Read(uint64_t sequence, store::StoredMessage& message) {
-  return context_.stream != nullptr ? context_.stream->Read(sequence, message)
-                                    : context_.replica->reads.Read(sequence, message);
-}
+MessageFinder DirectGet::MakeFinder() const { return MessageFinder(context_); }
 
 void DirectGet::Status(std::string_view reply, std::string_view status) {
   context_.Send(account_, reply, StatusBlock(status), {});
@@ -66,7 +59,6 @@ void DirectGet::OnRequest(const Incoming& message) {
     return Status(message.reply, "408 Empty Request");
   }
   if (ExcludesItself(request)) return Status(message.reply, "408 Bad Request");
-  if (context_.stream != nullptr) context_.stream->expiry().RemoveDue();
   if (!request.multi_last.empty()) return AnswerMulti(request, message.reply);
   request.batch > 0 ? AnswerBatch(request, message.reply) : Answer(request, message.reply);
 }
@@ -84,53 +76,41 @@ void DirectGet::OnSubject(const Incoming& message) {
     return Status(message.reply, "408 Bad Request");
   }
   request.last_by_subject = std::string(message.subject.substr(subject_.size() + 1));
-  if (context_.stream != nullptr) context_.stream->expiry().RemoveDue();
   Answer(request, message.reply);
 }
 
 void DirectGet::Answer(const GetRequest& request, std::string_view reply) {
-  const store::MessageLog& log = this->log();
-  const store::ReadCheck reads(log);
-  uint64_t sequence = request.sequence;
-  if (!request.start_time.empty()) {
-    sequence = log.FromTime(ParseTime(request.start_time).value_or(0));
-  }
-  if (!request.next_by_subject.empty()) {
-    sequence = log.Next(store::SubjectFilter({request.next_by_subject}), sequence);
-  } else if (!request.last_by_subject.empty()) {
-    sequence = log.Last(request.last_by_subject);
-  }
+  MessageFinder finder = MakeFinder();
   store::StoredMessage message;
-  const bool exists = Read(sequence, message);
-  if (reads.failed()) return Status(reply, kReadFailed);
+  const bool exists = finder.Find(request, message);
+  if (finder.failed()) return Status(reply, kReadFailed);
   if (!exists) return Status(reply, "404 Message Not Found");
   Send(reply, message, request.no_headers, false, 0, 0);
 }
 
 void DirectGet::AnswerBatch(const GetRequest& request, std::string_view reply) {
-  const store::MessageLog& log = this->log();
-  const store::ReadCheck reads(log);
-  uint64_t from = request.start_time.empty()
-                      ? request.sequence
-                      : log.FromTime(ParseTime(request.start_time).value_or(0));
+  MessageFinder finder = MakeFinder();
   const store::SubjectFilter filter({request.next_by_subject});
-  uint64_t pending = log.Count(filter, from);
+  store::StoredMessage message;
+  const bool has_any = finder.Next(filter, finder.StartOf(request), message);
+  if (finder.failed()) return Status(reply, kReadFailed);
+  if (!has_any) return Status(reply, "404 Message Not Found");
+  uint64_t from = message.sequence;
+  uint64_t pending = finder.log().Count(filter, from);
   const int64_t bytes_max =
       request.max_bytes > 0 ? request.max_bytes : context_.settings.max_pending_bytes;
   int64_t bytes = 0;
   uint64_t last = 0;
-  store::StoredMessage message;
   for (int64_t sent = 0; sent < request.batch && bytes < bytes_max; ++sent) {
-    const uint64_t sequence = log.Next(filter, from);
-    const bool exists = Read(sequence, message);
-    if (reads.failed()) return Status(reply, kReadFailed);
+    const bool exists = finder.Next(filter, from, message);
+    if (finder.failed()) return Status(reply, kReadFailed);
     if (!exists) {
-      if (sent == 0) return Status(reply, "404 Message Not Found");
+      pending = 0;
       break;
     }
     Send(reply, message, request.no_headers, true, --pending, last);
-    last = sequence;
-    from = sequence + 1;
+    last = message.sequence;
+    from = last + 1;
     bytes += static_cast<int64_t>(message.subject.size() + message.payload().size());
   }
   EndBatch(reply, pending, last, 0);
@@ -138,18 +118,19 @@ void DirectGet::AnswerBatch(const GetRequest& request, std::string_view reply) {
 
 void DirectGet::AnswerMulti(const GetRequest& request, std::string_view reply) {
   constexpr size_t kResultsMax = 1024;
-  const store::MessageLog& log = this->log();
-  const store::ReadCheck reads(log);
+  MessageFinder finder = MakeFinder();
+  const store::MessageLog& log = finder.log();
   uint64_t up_to = request.up_to_sequence;
   if (!request.up_to_time.empty()) {
     up_to = log.FromTime(ParseTime(request.up_to_time).value_or(0));
-    if (reads.failed()) return Status(reply, kReadFailed);
+    if (finder.failed()) return Status(reply, kReadFailed);
     if (up_to <= log.state().first_sequence) return Status(reply, "404 No Results");
     --up_to;
   }
   if (up_to == 0) up_to = log.state().last_sequence;
   std::vector<uint64_t> found =
-      log.LastOfEach(store::SubjectFilter(request.multi_last), up_to, kResultsMax + 1);
+      finder.LastOfEach(store::SubjectFilter(request.multi_last), up_to, kResultsMax + 1);
+  if (finder.failed()) return Status(reply, kReadFailed);
   if (found.size() > kResultsMax) return Status(reply, "413 Too Many Results");
   if (found.empty()) return Status(reply, "404 No Results");
   std::erase_if(found, [&](uint64_t sequence) { return sequence < request.sequence; });
@@ -161,8 +142,8 @@ void DirectGet::AnswerMulti(const GetRequest& request, std::string_view reply) {
   uint64_t pending = found.size();
   store::StoredMessage message;
   for (const uint64_t sequence : found) {
-    const bool exists = Read(sequence, message);
-    if (reads.failed()) return Status(reply, kReadFailed);
+    const bool exists = finder.At(sequence, message);
+    if (finder.failed()) return Status(reply, kReadFailed);
     if (!exists) continue;
     Send(reply, message, request.no_headers, true, --pending, last);
     last = sequence;

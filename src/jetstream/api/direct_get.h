@@ -14,6 +14,8 @@ namespace martlet::jetstream {
 
 inline constexpr std::string_view kDirectPrefix = "$JS.API.DIRECT.GET.";
 
+class MessageFinder;
+
 /// The parameters of STREAM.MSG.GET and DIRECT.GET.
 struct GetRequest {
   using IsObject = void;
@@ -60,8 +62,7 @@ class DirectGet {
   static bool Shares(const Context& context) {
     return context.replica != nullptr && context.settings.options.replica_reads;
   }
-  const store::MessageLog& log() const;
-  bool Read(uint64_t sequence, store::StoredMessage& message);
+  MessageFinder MakeFinder() const;
   EngineContext::Receiver ReceiverOf(Handler handler);
   void OnRequest(const Incoming& message);
   void OnSubject(const Incoming& message);

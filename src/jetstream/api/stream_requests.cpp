@@ -8,11 +8,11 @@
 #include "base/go_text.h"
 #include "jetstream/api/api.h"
 #include "jetstream/api/cluster_requests.h"
+#include "jetstream/api/message_finder.h"
 #include "jetstream/api/stream_info.h"
 #include "jetstream/api/survey.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/cluster_info.h"
-#include "jetstream/rfc3339.h"
 #include "subject/subject.h"
 
 namespace martlet::jetstream {
@@ -382,15 +382,10 @@ void GetMessage(const ApiRequest& request, ApiAnswer& answer) {
   }
   Stream* const stream = FindStream(request, answer);
   if (stream == nullptr) return;
-  const store::MessageLog& log = stream->log();
-  const store::ReadCheck reads(log);
-  uint64_t sequence =
-      time ? log.FromTime(ParseTime(wanted.start_time).value_or(0)) : wanted.sequence;
-  if (next) sequence = log.Next(store::SubjectFilter({wanted.next_by_subject}), sequence);
-  if (last) sequence = log.Last(wanted.last_by_subject);
+  MessageFinder finder(stream->context());
   store::StoredMessage message;
-  const bool found = stream->Read(sequence, message);
-  if (reads.failed()) return answer.Fail(stream->storage().ReadError());
+  const bool found = finder.Find(wanted, message);
+  if (finder.failed()) return answer.Fail(stream->storage().ReadError());
   if (!found) return answer.Fail({10037, "no message found", 404});
   answer.set_silent();
   json::Writer& json = answer.json();

@@ -21,19 +21,26 @@ Texts DescribeOwn(EngineContext& engine, const std::string& account,
   constexpr uint64_t kStreamSteps = 32;
   const Account* const owner = engine.find_account(account);
   if (owner == nullptr) return Texts(names.size());
+  const int64_t began_ns = engine.now();
+  // Whether the stream has to have a turn first, which this asks for.
+  const auto needs_turn = [&](Stream& stream, bool is_first) {
+    Context& context = stream.context();
+    if (stream.expiry().WantRemoval(began_ns) || (is_first && !stream.log().knows_first_time())) {
+      context.wants_first_time = true;
+      context.WantWork();
+    }
+    return context.wants_first_time;
+  };
   std::vector<std::string> awaited;
   for (const std::string& name : names) {
-    const Stream* const stream = owner->Find(name);
-    if (stream == nullptr || stream->log().knows_first_time()) continue;
-    stream->context().wants_first_time = true;
-    stream->context().WantWork();
-    awaited.push_back(name);
+    Stream* const stream = owner->Find(name);
+    if (stream != nullptr && needs_turn(*stream, true)) awaited.push_back(name);
   }
   engine.Await(engine.timers.now() < engine.short_surveys_until_ms ? kShortTimeoutMs : kTimeoutMs,
                [&] {
                  for (; !awaited.empty(); awaited.pop_back()) {
-                   const Stream* const stream = owner->Find(awaited.back());
-                   if (stream != nullptr && stream->context().wants_first_time) return false;
+                   Stream* const stream = owner->Find(awaited.back());
+                   if (stream != nullptr && needs_turn(*stream, false)) return false;
                  }
                  return true;
                });

@@ -42,6 +42,7 @@ StreamBackup::StreamBackup(Stream& stream, const BackupRequest& request, std::st
       name_(stream.name()),
       stream_created_ns_(stream.created_ns()),
       began_ns_(context_.now()),
+      expiry_(stream.config()),
       deliver_subject_(request.deliver_subject),
       ack_subject_("$JS.SNAPSHOT.ACK." + name_ + "." + context_.NewId()),
       next_(stream.log().state().first_sequence),
@@ -130,6 +131,12 @@ void StreamBackup::Fail(std::string why) {
   context_.WantWork();
 }
 
+// A restore accepts missing messages only if its configuration explains them. And an update may
+// have given them more time.
+int64_t StreamBackup::ExpiryOf(const Stream& stream, const store::StoredMessage& message) const {
+  return std::max(expiry_.TimeOf(message), ExpiryRules(stream.config()).TimeOf(message));
+}
+
 void StreamBackup::OnRemoved(const Stream& stream, uint64_t sequence) {
   if (!failure_.empty() || sequence < next_ || sequence > last_ || kept_.contains(sequence)) return;
   if (kept_bytes_ > kKeptBytesMax || context_.engine.backup_bytes > kAllKeptBytesMax) {
@@ -139,7 +146,12 @@ void StreamBackup::OnRemoved(const Stream& stream, uint64_t sequence) {
   if (!stream.log().Read(sequence, message)) {
     return Fail("cannot read message " + std::to_string(sequence));
   }
-  std::string& entry = kept_[sequence];
+  const int64_t expires_ns = ExpiryOf(stream, message);
+  if (expires_ns <= context_.now()) {
+    --left_;
+    return;
+  }
+  std::string& entry = kept_.emplace(sequence, Kept{{}, expires_ns}).first->second.entry;
   AppendMessage(message, entry);
   const size_t bytes = entry.capacity() + kKeptOverheadBytes;
   kept_bytes_ += bytes;
@@ -153,9 +165,9 @@ void StreamBackup::AddNext(Stream& stream) {
   const auto kept = kept_.begin();
   if (kept != kept_.end() && (sequence == 0 || kept->first < sequence)) {
     next_ = kept->first + 1;
-    plain_ += kept->second;
+    if (kept->second.expires_ns > context_.now()) plain_ += kept->second.entry;
     --left_;
-    Release(kept->second.capacity() + kKeptOverheadBytes);
+    Release(kept->second.entry.capacity() + kKeptOverheadBytes);
     kept_.erase(kept);
     return;
   }
@@ -165,7 +177,7 @@ void StreamBackup::AddNext(Stream& stream) {
   next_ = sequence + 1;
   store::StoredMessage message;
   if (stream.log().Read(sequence, message)) {
-    AppendMessage(message, plain_);
+    if (ExpiryOf(stream, message) > context_.now()) AppendMessage(message, plain_);
     --left_;
   } else {
     Fail("cannot read message " + std::to_string(sequence));
@@ -176,7 +188,11 @@ void StreamBackup::AddNext(Stream& stream) {
 // Adds messages to the archive, and what it has to the output.
 void StreamBackup::Fill(Stream& stream) {
   constexpr size_t kPlainBytes = size_t{256} << 10U;
-  while (plain_.size() < kPlainBytes && !complete_ && failure_.empty()) AddNext(stream);
+  for (Slice slice(context_); plain_.size() < kPlainBytes && !complete_ && failure_.empty();
+       ++context_.steps) {
+    slice.YieldIfUsed();
+    AddNext(stream);
+  }
   packed_.erase(0, packed_sent_);
   packed_sent_ = 0;
   const iovec piece = {plain_.data(), plain_.size()};

@@ -10,6 +10,7 @@
 
 #include "jetstream/account.h"
 #include "jetstream/context.h"
+#include "jetstream/stream/expiry_rules.h"
 #include "jetstream/stream/stream.h"
 #include "s2/writer.h"
 
@@ -36,8 +37,9 @@ struct BackupRequest {
 
 /// Sends the present messages and consumers of the stream as one archive, in chunks. Publishing
 /// continues. A message that is removed meanwhile is kept until its turn, because its replacement,
-/// as in a bucket, is not in the backup. A backup that cannot have every message fails: it ends
-/// with status 500, and its archive has no end mark, so that no server restores it.
+/// as in a bucket, is not in the backup. Only one that expires before its turn is left out. A
+/// backup that cannot have every other message fails: it ends with status 500, and its archive has
+/// no end mark, so that no server restores it.
 ///
 /// It ends when all is sent, when the receiver has gone or no longer answers, or with the stream.
 ///
@@ -60,6 +62,12 @@ class StreamBackup final : public Task {
   void OnRemoved(const Stream& stream, uint64_t sequence);
 
  private:
+  struct Kept {
+    std::string entry;
+    int64_t expires_ns = 0;
+  };
+
+  int64_t ExpiryOf(const Stream& stream, const store::StoredMessage& message) const;
   void OnAck(const Incoming& message);
   void OnTimer();
   void Arm(int64_t wait_ns);
@@ -78,6 +86,7 @@ class StreamBackup final : public Task {
   const std::string name_;
   const int64_t stream_created_ns_;  // another stream may get the name
   const int64_t began_ns_;
+  const ExpiryRules expiry_;  // of the configuration that goes with the backup
   const std::string deliver_subject_;
   const std::string ack_subject_;
   size_t chunk_bytes_;
@@ -90,7 +99,7 @@ class StreamBackup final : public Task {
 
   uint64_t next_;  // the first message that is not in the archive yet
   const uint64_t last_;
-  std::map<uint64_t, std::string> kept_;  // entries of messages that have gone, by sequence
+  std::map<uint64_t, Kept> kept_;  // messages that have gone, by sequence
   size_t kept_bytes_ = 0;
   uint64_t left_;          // messages that are not in the archive yet
   std::string failure_;    // without users' text, because it becomes a header

@@ -6,6 +6,7 @@
 #include "jetstream/replication/cluster.h"
 #include "jetstream/rfc3339.h"
 #include "jetstream/strand.h"
+#include "jetstream/stream/expiry_rules.h"
 #include "jetstream/stream/stream.h"
 
 namespace martlet::jetstream {
@@ -108,16 +109,21 @@ void Followers::Read(FetchRequest& request, FetchReply& reply) {
   Stream& origin = *context_.stream;
   const store::MessageLog& log = origin.log();
   const uint64_t end = origin.storage().settled();
+  const ExpiryRules expiry(origin.config());
+  const int64_t now = context_.now();
+  Slice slice(context_);
   while (request.next <= end && reply.messages < kMessagesMax && reply.records.size() < kBytesMax) {
+    slice.YieldIfUsed();
     const uint64_t at = log.Next(request.filter, request.next);
     store::StoredMessage message;
     if (at == 0 || at > end) {
       request.next = end + 1;
     } else if (log.Read(at, message)) {
-      store::AppendRecord(message, std::nullopt, reply.records);
-      ++reply.messages;
       context_.steps += StepsFor(message.body.size());
       request.next = at + 1;
+      if (expiry.TimeOf(message) <= now) continue;
+      store::AppendRecord(message, std::nullopt, reply.records);
+      ++reply.messages;
     } else if (log.read_refused()) {
       if (reply.messages == 0) reply.error = origin.storage().ReadError();
       break;

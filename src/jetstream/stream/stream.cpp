@@ -143,7 +143,8 @@ std::string Stream::TakeOver(const std::vector<ConsumerRecord>& consumers) {
   jobs_.Finish();
   expiry_.Arm();
   // A replica goes on in its next turns, because each is one entry of its group's log.
-  while (!expiry_.RemoveDue() && context_.replica == nullptr) base::Fiber::Yield();
+  while (expiry_.CanRemove() && !expiry_.RemoveDue() && context_.replica == nullptr)
+    base::Fiber::Yield();
   ReportUsage();
   (void)log_.FirstTime();  // for lists, which cannot wait for a read
   storage_.OnLoaded();

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "jetstream/headers.h"
+#include "jetstream/stream/expiry_rules.h"
 #include "jetstream/stream/stream.h"
 #include "store/subject_filter.h"
 
@@ -82,11 +83,22 @@ bool StreamExpiry::BeginTurn() {
 }
 
 // With a failed disk, a removal would turn the answer to a read into an error.
+bool StreamExpiry::CanRemove() const {
+  return !context_.engine.is_held && !stream_.storage().failed();
+}
+
 bool StreamExpiry::RemoveDue() {
-  if (next_ns_ > context_.now() || context_.engine.is_held || stream_.storage().failed())
-    return true;
+  if (!is_due()) return true;
+  if (!CanRemove()) return false;
   RemoveSlice();
   return !is_behind_;
+}
+
+bool StreamExpiry::WantRemoval(int64_t by_ns) {
+  if (next_ns_ > by_ns || !CanRemove()) return false;
+  is_wanted_ = true;
+  context_.WantWork();
+  return true;
 }
 
 bool StreamExpiry::CheckExpired(const store::StoredMessage& message) {
@@ -130,8 +142,7 @@ int64_t StreamExpiry::ExpireByAge(int64_t now_ns) {
   const store::SubjectFilter all;
   const Slice slice(context_);
   store::StoredMessage message;
-  const bool may_have_ttls =
-      config_.allow_message_ttl || config_.mirror || !config_.sources.empty();
+  const bool may_have_ttls = !ExpiryRules(config_).is_in_order();
   bool looks_ahead = is_behind_ && config_.marker_ttl_ns == 0;
   uint64_t expired_up_to = 0;
   for (uint64_t at = log_.Next(all, std::max(log_.state().first_sequence, ageless_below_)); at != 0;

@@ -20,8 +20,8 @@ class StreamWriter;
 /// Enforces `max_age` and `Nats-TTL`, and leaves delete markers if the stream wants them.
 ///
 /// The timer is up to 50 ms late, so that removals share a commit. Readers do not wait for it: a
-/// request calls RemoveDue(), and a consumer asks Withholds(). While more is due than fits into a
-/// slice, the stream takes no input and delivers nothing.
+/// request calls RemoveDue(), a consumer asks Withholds(), and all others apply ExpiryRules. While
+/// more is due than fits into a slice, the stream takes no input and delivers nothing.
 ///
 /// Ownership:  its stream's.
 /// Thread:     that of the engine.
@@ -46,6 +46,13 @@ class StreamExpiry {
   /// Removes a slice of what has expired. Returns false if more is left. Only before the commit of
   /// a turn, because it may add markers.
   bool RemoveDue();
+  /// From outside of the stream's turn: has the next one remove what had expired by that time.
+  /// Returns false if there is nothing that it could remove.
+  bool WantRemoval(int64_t by_ns);
+  /// False during an upgrade and with a failed disk.
+  bool CanRemove() const;
+  /// Whether RemoveDue() may have work.
+  bool is_due() const { return next_ns_ <= context_.now(); }
   /// Whether the message had expired when the turn began; the next turn then removes it. By a later
   /// time a consumer at the old end of a busy stream would never get a message.
   bool Withholds(const store::StoredMessage& message) {

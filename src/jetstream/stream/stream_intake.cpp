@@ -79,6 +79,12 @@ void StreamIntake::OnLatePublish(const Incoming& message) {
 }
 
 void StreamIntake::OnPublish(const Incoming& message) {
+  // These depend on the last message of a subject. Others let removals wait, and share a commit.
+  if (!message.headers.empty() && stream_.expiry().is_due() &&
+      (config_.allow_counter ||
+       !HeaderOf(message.headers, "Nats-Expected-Last-Subject-Sequence").empty())) {
+    stream_.expiry().RemoveDue();
+  }
   if (message.reply.ends_with(kFastBatchSuffix)) return OnFastBatch(message, message.reply);
   if (!message.headers.empty() && message.is_imported()) {
     const std::string original = ImportedBatchReply(message.headers);

@@ -44,6 +44,8 @@ void StreamScheduler::Arm() {
 
 void StreamScheduler::OnTimer() {
   constexpr uint64_t kFiringSteps = 16;
+  // A schedule may have expired, or the message that it copies.
+  if (!context_.stream->expiry().RemoveDue() && context_.stream->expiry().CanRemove()) return Arm();
   const Slice slice(context_);
   while (schedules_.next_due_ns() <= context_.now() && slice.has_room()) {
     context_.steps += kFiringSteps;

@@ -107,6 +107,31 @@ void ExpectOrders(World& world) {
   EXPECT_TRUE(Has(consumer, R"("num_ack_pending":4)")) << consumer;
 }
 
+TEST(Backup, LeavesOutWhatExpiresBeforeItsTurn) {
+  const std::string config = R"({"name":"ORDERS","subjects":["orders.>"],"allow_msg_ttl":true})";
+  store::SimulatedDisk disk(1);
+  World world(&disk);
+  world.Ask("$JS.API.STREAM.CREATE.ORDERS", config);
+  base::Random random(1);
+  std::string noise(300'000, 0);  // fills the first part of the archive
+  for (char& one : noise) one = static_cast<char>(random.Below(256));
+  world.Ask("orders.first", noise);
+  for (const std::string ttl : {"1", "2", "2", "never"})
+    world.Ask("orders.later", ttl, "NATS/1.0\r\nNats-TTL: " + ttl + "\r\n\r\n");
+  // One is removed when it expires, one before that, and one not yet.
+  const auto expire = [&, is_first = true]() mutable {
+    if (!std::exchange(is_first, false)) return;
+    world.Ask("$JS.API.STREAM.MSG.DELETE.ORDERS", R"({"seq":3})");
+    world.Pass(kSecondNs + 100 * kMillisecondNs);
+    world.now_ns += kSecondNs - 100 * kMillisecondNs;
+  };
+  const Backup backup = BackUp(world, "ORDERS", R"(,"chunk_size":2048,"window_size":1024)", expire);
+  store::SimulatedDisk other(2);
+  World second(&other);  // whose clock says that nothing has expired
+  const std::string answer = Restore(second, backup.bytes, 1000, R"({"config":)" + config + "}");
+  EXPECT_TRUE(Has(answer, R"("messages":2,)") && Has(answer, R"("last_seq":5,)")) << answer;
+}
+
 TEST(Backup, OfNatsServerIsRestored) {
   for (const char* const name : {"backup-2.15.1.s2", "backup-2.10.27.s2"}) {
     for (const size_t chunk_bytes : {1U, 7U, 1000U, 100000U}) {

@@ -1,5 +1,6 @@
 // What must happen by itself, without another request.
 #include <string>
+#include <utility>
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -76,6 +77,65 @@ TEST_F(Timers, ReadersWaitForABacklogOfExpiredMessages) {
   world().Advance(kSecondNs);
   EXPECT_THAT(Api("STREAM.INFO.S"), HasSubstr(R"("messages":4,)"));
   EXPECT_EQ(Pull(), "1234");
+}
+
+TEST_F(Timers, GetsSkipABacklogThatHasJustExpired) {
+  PutStream("CREATE", R"(,"storage":"memory","allow_direct":true,"max_age":2000000000)");
+  for (const auto& [verb, body] : {std::pair("STREAM.MSG.GET.S", R"({"next_by_subj":"s.*"})"),
+                                   std::pair("STREAM.MSG.GET.S", R"({"last_by_subj":"s.a"})"),
+                                   std::pair("DIRECT.GET.S", R"({"next_by_subj":"s.a","batch":2})"),
+                                   std::pair("DIRECT.GET.S", R"({"multi_last":["s.a"]})"),
+                                   std::pair("DIRECT.GET.S.s.a", "")}) {
+    for (uint64_t i = 0; i < 5 * kSliceSteps; ++i) world().Publish("s.a", "old");
+    world().Work();
+    world().now_ns += 2 * kSecondNs;
+    EXPECT_THAT(Api(verb, body), HasSubstr("404")) << verb << body;
+  }
+}
+
+TEST_F(Timers, ListsCountNothingExpired) {
+  PutStream("CREATE", R"(,"max_age":2000000000)");
+  Fill("a");
+  world().now_ns += 2 * kSecondNs;
+  EXPECT_THAT(Api("STREAM.LIST"), HasSubstr(R"("messages":0)"));
+}
+
+TEST_F(Timers, MirrorsAndSourcesCopyNothingExpired) {
+  PutStream("CREATE", R"(,"allow_msg_ttl":true,"max_age":2000000000)");
+  Fill("a");
+  world().Pass(kSecondNs);
+  Fill("b", "Nats-TTL: 1");
+  Fill("c");
+  world().now_ns += kSecondNs;
+  Api("STREAM.CREATE.M", R"({"name":"M","mirror":{"name":"S"}})");
+  Api("STREAM.CREATE.T", R"({"name":"T","sources":[{"name":"S"}]})");
+  EXPECT_EQ(Stored("M"), 1U);
+  EXPECT_EQ(Stored("T"), 1U);
+}
+
+TEST_F(Timers, AnExpiredKeyCanBeCreatedAgain) {
+  PutStream("CREATE", R"(,"max_age":2000000000)");
+  Fill("a");
+  world().now_ns += 2 * kSecondNs;
+  EXPECT_THAT(world().Ask("s.a", "", "NATS/1.0\r\nNats-Expected-Last-Subject-Sequence: 0\r\n\r\n"),
+              HasSubstr(R"("seq":2)"));
+}
+
+TEST_F(Timers, AnExpiredCounterBeginsAnew) {
+  PutStream("CREATE", R"(,"allow_msg_counter":true,"max_age":2000000000)");
+  for (int round = 0; round < 2; ++round) {
+    EXPECT_THAT(world().Ask("s.a", "", "NATS/1.0\r\nNats-Incr: +5\r\n\r\n"),
+                HasSubstr(R"("val":"5")"));
+    world().now_ns += 2 * kSecondNs;
+  }
+}
+
+TEST_F(Timers, AScheduleCopiesNothingExpired) {
+  PutStream("CREATE", R"(,"allow_msg_schedules":true,"allow_msg_ttl":true,"allow_direct":true)");
+  Fill("a", "Nats-TTL: 2");
+  Fill("b", "Nats-Schedule: @every 2s\r\nNats-Schedule-Target: s.c\r\nNats-Schedule-Source: s.a");
+  world().Pass(2010 * kMillisecondNs);
+  EXPECT_EQ(Api("DIRECT.GET.S.s.c"), "2");
 }
 
 TEST_F(Timers, AllowingTtlsAppliesThoseOfEarlierCopies) {

@@ -1,0 +1,55 @@
+// Finds the messages that a get asks for.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+#include <vector>
+
+#include "jetstream/context.h"
+#include "jetstream/stream/expiry_rules.h"
+#include "store/message_log.h"
+#include "store/subject_filter.h"
+
+namespace martlet::jetstream {
+
+struct GetRequest;
+
+/// Searches the stream of a context, or if there is none its replica, as if all that has expired
+/// were removed. A follower removes only after its leader, and a leader only a slice at a time.
+///
+/// Lifetime: one request, in the turn of the context. A message is valid until the next call.
+/// Errors:   after failed(), what was not found may be there.
+class MessageFinder {
+ public:
+  /// A mirror that answers for its origin also hides what has expired by the `origin`'s settings.
+  explicit MessageFinder(Context& context, const StreamConfig* origin = nullptr);
+
+  const store::MessageLog& log() const { return log_; }
+  bool failed() const { return reads_.failed(); }
+
+  /// For a request for one message.
+  bool Find(const GetRequest& request, store::StoredMessage& message);
+  /// By the request's `seq` or `start_time`.
+  uint64_t StartOf(const GetRequest& request) const;
+  bool At(uint64_t sequence, store::StoredMessage& message);
+  // As those of the log.
+  bool Next(const store::SubjectFilter& filter, uint64_t from, store::StoredMessage& message);
+  bool Last(std::string_view filter, uint64_t up_to, store::StoredMessage& message);
+  std::vector<uint64_t> LastOfEach(const store::SubjectFilter& filter, uint64_t up_to,
+                                   size_t limit);
+
+ private:
+  bool Read(uint64_t sequence, store::StoredMessage& message);
+  /// Null: it has not expired.
+  const ExpiryRules* ExpiredBy(const store::StoredMessage& message) const;
+
+  Context& context_;
+  const store::MessageLog& log_;
+  const ExpiryRules own_;
+  const ExpiryRules of_origin_;
+  const bool may_meet_expired_;
+  const store::ReadCheck reads_{log_};
+  Slice slice_{context_};
+};
+
+}  // namespace martlet::jetstream

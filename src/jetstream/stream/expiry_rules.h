@@ -1,0 +1,46 @@
+// When a message expires. Pure.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+
+#include "jetstream/deadline.h"
+#include "jetstream/headers.h"
+#include "jetstream/settings.h"
+#include "jetstream/stream/stream_config.h"
+#include "store/record.h"
+
+namespace martlet::jetstream {
+
+/// For readers that may meet a message before StreamExpiry has removed it. A value.
+class ExpiryRules {
+ public:
+  explicit ExpiryRules(const StreamConfig& config)
+      : max_age_ns_(config.max_age_ns),
+        allows_ttls_(config.allow_message_ttl),
+        may_have_ttls_(allows_ttls_ || config.mirror || !config.sources.empty()) {}
+
+  bool expires_any() const { return max_age_ns_ > 0 || allows_ttls_; }
+  /// Whether all messages before an expired one have expired too.
+  bool is_in_order() const { return !may_have_ttls_; }
+  int64_t max_age_ns() const { return max_age_ns_; }
+
+  /// kNever if it stays.
+  int64_t TimeOf(const store::StoredMessage& message) const {
+    if (!expires_any()) return kNever;
+    const int64_t ttl = may_have_ttls_ && !message.headers.empty()
+                            ? ReadTtl(HeaderOf(message.headers, "Nats-TTL")).value_or(0)
+                            : 0;
+    if (ttl == kNeverExpires) return kNever;
+    const bool has_ttl = allows_ttls_ && ttl > 0 && ttl <= kNever / kSecondNs;
+    return std::min(max_age_ns_ > 0 ? After(message.time_ns, max_age_ns_) : kNever,
+                    has_ttl ? After(message.time_ns, ttl * kSecondNs) : kNever);
+  }
+
+ private:
+  int64_t max_age_ns_;
+  bool allows_ttls_;
+  bool may_have_ttls_;  // a copy keeps `Nats-TTL: never` without allowing TTLs
+};
+
+}  // namespace martlet::jetstream
