@@ -1,5 +1,6 @@
 #include "jetstream/engine.h"
 
+#include <algorithm>
 #include <set>
 
 #include "jetstream/api/api.h"
@@ -7,6 +8,7 @@
 #include "jetstream/headers.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/replica.h"
+#include "jetstream/sources/source_rules.h"
 #include "jetstream/stream/stream_files.h"
 #include "jetstream/upgrade/keep_memory.h"
 #include "store/store_format.h"
@@ -30,6 +32,8 @@ Engine::Engine(Host& host, base::TimerWheel& timers, store::Disk* disk, uint64_t
   context_.receivers.emplace(
       kUnanswerable,
       EngineContext::Receiver{Handler::Bind<&Engine::OnUnanswerable>(this), nullptr});
+  context_.receivers.emplace(
+      kGetsOfHubs, EngineContext::Receiver{Handler::Bind<&Engine::OnGetOfHub>(this), nullptr});
   context_.find_account = [this](std::string_view name) {
     const auto found = accounts_.find(name);
     return found == accounts_.end() ? nullptr : &found->second->account();
@@ -56,7 +60,13 @@ Engine::~Engine() {
 }
 
 void Engine::SetSettings(Settings settings) {
+  const bool shared_reads = context_.settings.options.replica_reads;
   context_.settings = std::move(settings);
+  if (shared_reads != context_.settings.options.replica_reads) {
+    strands_.ForEach([](Strand& strand) {
+      if (strand.stream != nullptr) strand.WantWork();
+    });
+  }
   if (cluster_ != nullptr) cluster_->OnSettings();
 }
 
@@ -275,6 +285,35 @@ Strand* Engine::RouteRequest(Account& owner, const Incoming& message, const Send
   return &strand;
 }
 
+// Each member has handed its copy to any of its subscribers. So all choose the same stream, and its
+// leader answers: the origin, or while that lacks a majority the first mirror that has one.
+Strand* Engine::RouteGetOfHub(Strand& picked, const Incoming& message, uint64_t& number) {
+  const Account& account = accounts_by_id_.at(message.account)->account();
+  const std::string origin(DirectGet::StreamIn(message.subject));
+  std::vector<std::string> names = account.listing().NamesMirroring(origin);
+  if (names.empty() || !settings().options.replica_reads)
+    return picked.replica->leads() ? &picked : nullptr;
+  names.insert(names.begin(), origin);
+  const auto is_online = [&](MemberId id) { return cluster_->IsOnline(raft::ServerOf(id)); };
+  for (const std::string& name : names) {
+    const auto placed = cluster_->state().Find({account.name(), name});
+    if (placed == nullptr ||
+        2 * std::ranges::count_if(placed->voters, is_online) <= std::ssize(placed->voters))
+      continue;
+    const StreamConfig& config = placed->config;
+    if (name == origin ? !config.allow_direct
+                       : !config.mirror_direct || !WhyNoMirrorDirect(settings(), config).empty())
+      continue;
+    number = kGetsOfHubs;
+    return account.Find(name) != nullptr ? &strands_.Of(account.name(), name) : nullptr;
+  }
+  return nullptr;
+}
+
+void Engine::OnGetOfHub(const Incoming& message) {
+  if (Stream* const stream = Strands::Current().stream) stream->TakeDirectGet(message);
+}
+
 bool Engine::Take(uint64_t subscription, const Incoming& message, const Sender& sender) {
   const auto receiver = context_.receivers.find(subscription);
   if (context_.closes || receiver == context_.receivers.end() ||
@@ -283,15 +322,16 @@ bool Engine::Take(uint64_t subscription, const Incoming& message, const Sender& 
   // Whoever configures a mirror chooses the prefix of its requests.
   if (sender.is_follower && receiver->second.is_publish) return true;
   Context* const context = receiver->second.context;
-  Strand* const strand =
-      context != nullptr ? static_cast<Strand*>(context)
-                         : RouteToApi(receiver->second.is_whole_api, message, sender, subscription);
+  Strand* strand = context != nullptr
+                       ? static_cast<Strand*>(context)
+                       : RouteToApi(receiver->second.is_whole_api, message, sender, subscription);
+  if (sender.asks_each_member && receiver->second.is_shared && strand->replica != nullptr)
+    strand = RouteGetOfHub(*strand, message, subscription);
   if (strand == nullptr) return true;
   // Silently, because another leader may have stored it.
   if (const Replica* const replica = strand->replica) {
     if (replica->leadership.is_replaced() ||
-        (receiver->second.is_publish && replica->watch.Predates(sender)) ||
-        (receiver->second.is_shared && sender.asks_each_member && !replica->leads()))
+        (receiver->second.is_publish && replica->watch.Predates(sender)))
       return true;
   }
   const bool is_behind = strand->queued_bytes() > Strands::kStrandBytesMax ||

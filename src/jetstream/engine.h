@@ -118,10 +118,14 @@ class Engine {
   // Requests wait under these numbers, because their subscriptions may be replaced meanwhile.
   static constexpr uint64_t kRequests = UINT64_MAX;
   static constexpr uint64_t kUnanswerable = UINT64_MAX - 1;
+  static constexpr uint64_t kGetsOfHubs = UINT64_MAX - 2;
 
   /// Null: it is for another shard, or for nobody. Sets the number under which it is queued.
   Strand* RouteToApi(bool is_whole_api, const Incoming& message, const Sender& sender,
                      uint64_t& number);
+  /// The same for a direct get of which each member has a copy. `picked` is a replica.
+  Strand* RouteGetOfHub(Strand& picked, const Incoming& message, uint64_t& number);
+  void OnGetOfHub(const Incoming& message);
   void OnRequest(const Incoming& message);
   void OnUnanswerable(const Incoming& message);
   void Subscribe(AccountApi& api);

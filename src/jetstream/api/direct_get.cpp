@@ -39,7 +39,14 @@ EngineContext::Receiver DirectGet::ReceiverOf(Handler handler) {
   return {.handler = handler, .context = &context_, .is_shared = is_shared_};
 }
 
-MessageFinder DirectGet::MakeFinder() const { return MessageFinder(context_); }
+std::string_view DirectGet::StreamIn(std::string_view subject) {
+  subject.remove_prefix(kDirectPrefix.size());
+  return subject.substr(0, subject.find('.'));
+}
+
+void DirectGet::Take(const Incoming& message) {
+  message.subject.size() == subject_.size() ? OnRequest(message) : OnSubject(message);
+}
 
 void DirectGet::Status(std::string_view reply, std::string_view status) {
   context_.Send(account_, reply, StatusBlock(status), {});
@@ -80,7 +87,7 @@ void DirectGet::OnSubject(const Incoming& message) {
 }
 
 void DirectGet::Answer(const GetRequest& request, std::string_view reply) {
-  MessageFinder finder = MakeFinder();
+  MessageFinder finder(context_, origin_.get());
   store::StoredMessage message;
   const bool exists = finder.Find(request, message);
   if (finder.failed()) return Status(reply, kReadFailed);
@@ -89,7 +96,7 @@ void DirectGet::Answer(const GetRequest& request, std::string_view reply) {
 }
 
 void DirectGet::AnswerBatch(const GetRequest& request, std::string_view reply) {
-  MessageFinder finder = MakeFinder();
+  MessageFinder finder(context_, origin_.get());
   const store::SubjectFilter filter({request.next_by_subject});
   store::StoredMessage message;
   const bool has_any = finder.Next(filter, finder.StartOf(request), message);
@@ -118,7 +125,7 @@ void DirectGet::AnswerBatch(const GetRequest& request, std::string_view reply) {
 
 void DirectGet::AnswerMulti(const GetRequest& request, std::string_view reply) {
   constexpr size_t kResultsMax = 1024;
-  MessageFinder finder = MakeFinder();
+  MessageFinder finder(context_, origin_.get());
   const store::MessageLog& log = finder.log();
   uint64_t up_to = request.up_to_sequence;
   if (!request.up_to_time.empty()) {

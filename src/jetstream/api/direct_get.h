@@ -2,8 +2,10 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "jetstream/context.h"
@@ -14,7 +16,7 @@ namespace martlet::jetstream {
 
 inline constexpr std::string_view kDirectPrefix = "$JS.API.DIRECT.GET.";
 
-class MessageFinder;
+struct StreamConfig;
 
 /// The parameters of STREAM.MSG.GET and DIRECT.GET.
 struct GetRequest {
@@ -52,17 +54,21 @@ class DirectGet {
  public:
   /// It reads the stream of the context, or if there is none its replica.
   DirectGet(Context& context, AccountId account);
-  /// For a mirror: answers under the name of its origin, in turns with other mirrors.
+  /// For a mirror: answers under the name of its origin, in turns with that and other mirrors.
   DirectGet(Context& context, AccountId account, const std::string& origin);
+
+  /// The name in the subject of such a request.
+  static std::string_view StreamIn(std::string_view subject);
+  /// For a request on its subjects that another subscription has brought.
+  void Take(const Incoming& message);
+  /// The mirror then hides what has expired in the origin.
+  void set_origin(std::shared_ptr<const StreamConfig> origin) { origin_ = std::move(origin); }
 
   /// Whether a reload has changed how it must subscribe.
   bool is_outdated() const { return is_shared_ != Shares(context_); }
 
  private:
-  static bool Shares(const Context& context) {
-    return context.replica != nullptr && context.settings.options.replica_reads;
-  }
-  MessageFinder MakeFinder() const;
+  static bool Shares(const Context& context) { return context.settings.options.replica_reads; }
   EngineContext::Receiver ReceiverOf(Handler handler);
   void OnRequest(const Incoming& message);
   void OnSubject(const Incoming& message);
@@ -79,6 +85,7 @@ class DirectGet {
   const AccountId account_;
   const bool is_shared_ = Shares(context_);
   const std::string subject_;
+  std::shared_ptr<const StreamConfig> origin_;
   Inlet requests_{context_.engine, account_, subject_,
                   ReceiverOf(Handler::Bind<&DirectGet::OnRequest>(this))};
   Inlet subjects_{context_.engine, account_, subject_ + ".>",

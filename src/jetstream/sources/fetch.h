@@ -43,7 +43,7 @@ struct FetchReply {
   // If it is.
   std::string records;  // as store::AppendRecord() writes them
   uint64_t messages = 0;
-  Lag lag;  // behind these
+  Lag lag;  // behind these. If it is not: no count, but the last message that the stream has
   uint64_t round = 0;
 };
 

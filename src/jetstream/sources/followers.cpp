@@ -100,6 +100,7 @@ void Followers::Describe(const FetchRequest& request, FetchReply& reply) const {
   if (reads.failed()) reply.error = context_.stream->storage().ReadError();
   reply.first_sequence = log.state().first_sequence;
   reply.first_wanted = std::max<uint64_t>({first, reply.first_sequence, 1});
+  reply.lag.counted_up_to = log.Last({}, context_.stream->storage().settled());
   reply.last_time_ns = log.state().last_time_ns;
 }
 

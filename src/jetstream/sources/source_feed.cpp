@@ -143,7 +143,10 @@ void SourceFeed::Wait() {
   context_.ArmAt(retry_timer_, context_.now() + kRetryNs);
 }
 
-void SourceFeed::OnRetry() { target_.sources().WantFetch(*this); }
+void SourceFeed::OnRetry() {
+  has_asked_again_ = true;
+  target_.sources().WantFetch(*this);
+}
 
 bool SourceFeed::TakeExternal() {
   if (reply_.messages > 0) return true;
@@ -161,6 +164,7 @@ void SourceFeed::Store() {
   ApiError error = reply_.error;
   if (!error && reply_.origin_created_ns != origin_created_ns_) {
     origin_created_ns_ = reply_.origin_created_ns;
+    goal_ = reply_.lag.counted_up_to;
     lag_ = {};
     if (origin_created_ns_ != 0) next_ = Begin(reply_);
   } else if (!error && !CopyAll(error)) {

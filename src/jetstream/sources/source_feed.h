@@ -58,8 +58,18 @@ class SourceFeed {
   uint64_t lag() const {
     return (external_ != nullptr ? external_->lag() : lag_.messages) + reply_.messages;
   }
-  /// Whether an external origin has ever answered it.
-  bool has_reached_origin() const { return external_ != nullptr && external_->heard_ns() != 0; }
+  /// Whether the origin has ever answered it.
+  bool has_reached_origin() const {
+    return (external_ != nullptr ? external_->heard_ns() : heard_ns_) != 0;
+  }
+  /// Whether it has stored what the origin had when it answered first, or all that an external one
+  /// has now.
+  bool has_caught_up() const {
+    return external_ != nullptr ? has_reached_origin() && lag() == 0
+                                : origin_created_ns_ != 0 && next_ > goal_;
+  }
+  /// Whether it has ever had to repeat a request.
+  bool has_asked_again() const { return has_asked_again_; }
   /// Its place in a list of StreamSources.
   WorkList<SourceFeed>::Entry& entry() { return entry_; }
 
@@ -112,7 +122,9 @@ class SourceFeed {
   store::SubjectFilter filter_;
   int64_t origin_created_ns_ = 0;  // of the stream that it reads; 0: none
   uint64_t next_ = 1;
+  uint64_t goal_ = 0;  // see has_caught_up()
   uint64_t round_ = 0;
+  bool has_asked_again_ = false;
   Lag lag_;  // without the messages of the reply
   FetchReply reply_;
   size_t stored_bytes_ = 0;  // of its records

@@ -191,6 +191,18 @@ bool IsExternal(const Settings& settings, const StreamSource& source) {
          (domain.empty() || source.external->api_prefix != "$JS." + domain + ".API");
 }
 
+// The server sets `mirror_direct` by itself, so that is nobody's consent to stale reads.
+std::string_view WhyNoMirrorDirect(const Settings& settings, const StreamConfig& config) {
+  if (!settings.options.replica_reads) return "reads from a mirror need jetstream.replica_reads";
+  const StreamSource& origin = *config.mirror;
+  if (origin.external) return "its external prefix is the server's own domain";
+  // It would deny messages that the origin has.
+  const bool is_partial = !origin.filter.empty() || !origin.transforms.empty() ||
+                          origin.start_sequence > 1 || !origin.start_time.empty() ||
+                          config.transform;
+  return is_partial ? "it mirrors only a part of its origin, or changes subjects" : "";
+}
+
 std::string ApiPrefixOf(const Settings& settings, const StreamSource& source) {
   return source.external && IsExternal(settings, source) ? source.external->api_prefix
                                                          : std::string(kApiPrefix);

@@ -1,6 +1,9 @@
 // The rules for mirrors and for the sources of a stream.
 #pragma once
 
+#include <string>
+#include <string_view>
+
 #include "jetstream/api_error.h"
 #include "jetstream/settings.h"
 #include "jetstream/stream/stream_config.h"
@@ -16,6 +19,9 @@ ApiError CheckSources(const Settings& settings, const FindConfig& find, bool ped
 
 /// Whether the origin is read through an API, and not as a stream of this account and domain.
 bool IsExternal(const Settings& settings, const StreamSource& source);
+/// Why a mirror of a stream of this account and domain may not answer its origin's direct gets,
+/// whatever `mirror_direct` says. Empty: it may. REQUIRES: it is a mirror.
+std::string_view WhyNoMirrorDirect(const Settings& settings, const StreamConfig& config);
 /// The prefix of the API that has the origin.
 std::string ApiPrefixOf(const Settings& settings, const StreamSource& source);
 /// The first fault in `consumer`.

@@ -82,18 +82,37 @@ void StreamSources::Start() {
 }
 
 void StreamSources::OfferOriginGets() {
-  if (!config_.mirror_direct || !config_.mirror || !AnswersForOrigin(*config_.mirror)) {
-    origin_gets_.reset();
-  } else if (origin_gets_ == nullptr) {
+  bool answers = config_.mirror_direct && config_.mirror && !feeds_.empty();
+  std::shared_ptr<const StreamConfig> origin;
+  if (answers && IsExternal(context_.settings, *config_.mirror)) {
+    answers = AnswersForExternal(*config_.mirror);
+  } else if (answers && WhyNoMirrorDirect(context_.settings, config_).empty()) {
+    origin = stream_.account().listing().Find(config_.mirror->name).config;
+    answers = AnswersForLocal(origin != nullptr);
+  } else {
+    answers = false;
+  }
+  if (!answers) return origin_gets_.reset();
+  if (origin_gets_ == nullptr) {
     origin_gets_ =
         std::make_unique<DirectGet>(context_, stream_.account_id(), config_.mirror->name);
   }
+  if (origin != nullptr) origin_gets_->set_origin(std::move(origin));
 }
 
-bool StreamSources::AnswersForOrigin(const StreamSource& origin) {
-  if (feeds_.empty() || !IsExternal(context_.settings, origin)) return false;
+// It never stops by itself, which would lose the requests that are on their way to it.
+bool StreamSources::AnswersForLocal(bool origin_is_listed) {
   const SourceFeed& feed = *feeds_.front();
-  has_caught_up_ |= feed.has_reached_origin() && feed.lag() == 0;
+  // After a start without its origin, what it has is the best there is.
+  const bool is_alone = !feed.has_reached_origin() && log_.state().last_sequence > 0 &&
+                        (!origin_is_listed || feed.has_asked_again());
+  has_caught_up_ |= is_alone || feed.has_caught_up();
+  return has_caught_up_;
+}
+
+bool StreamSources::AnswersForExternal(const StreamSource& origin) {
+  const SourceFeed& feed = *feeds_.front();
+  has_caught_up_ |= feed.has_caught_up();
   // After a start without its link, what it has is the best there is.
   if (!has_caught_up_ && (feed.has_reached_origin() || log_.state().last_sequence == 0))
     return false;

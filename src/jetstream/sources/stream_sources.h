@@ -46,8 +46,10 @@ class StreamSources {
   /// The stream is closed, or with `for_good` deleted.
   void Stop(bool for_good);
 
-  /// Begins or ends to answer the direct gets for an external origin, for `mirror_direct`.
+  /// Begins or ends to answer the direct gets for the origin, for `mirror_direct`.
   void OfferOriginGets();
+  /// Null while it does not.
+  DirectGet* origin_gets() const { return origin_gets_.get(); }
 
   void OnFetched(FetchReply reply);
   /// In each turn, before the commit and after it.
@@ -66,7 +68,8 @@ class StreamSources {
   void WriteInfo(json::Writer& json) const;
 
  private:
-  bool AnswersForOrigin(const StreamSource& origin);
+  bool AnswersForExternal(const StreamSource& origin);
+  bool AnswersForLocal(bool origin_is_listed);
   void Leave(std::vector<std::unique_ptr<SourceFeed>> feeds);
 
   Stream& stream_;

@@ -72,6 +72,12 @@ void Stream::OfferDirectGet() {
   }
 }
 
+void Stream::TakeDirectGet(const Incoming& message) {
+  DirectGet* const get =
+      DirectGet::StreamIn(message.subject) == name() ? direct_get_.get() : sources_.origin_gets();
+  if (get != nullptr) get->Take(message);
+}
+
 void Stream::Update(StreamConfig config) {
   const Retention before = config_.retention;
   const int64_t history = config_.max_messages_per_subject;
@@ -96,6 +102,7 @@ void Stream::OnDeleted() {
 }
 
 bool Stream::BeginTurn() {
+  OfferDirectGet();
   sources_.OfferOriginGets();
   return expiry_.BeginTurn();
 }

@@ -85,6 +85,8 @@ class Stream {
   void Update(StreamConfig config);
   /// As the configuration and the settings of the server say.
   void OfferDirectGet();
+  /// One for this stream or for its origin, which has not come by its own subscriptions.
+  void TakeDirectGet(const Incoming& message);
   /// Its files have gone: ends its consumers, jobs and sources.
   void OnDeleted();
 

@@ -237,7 +237,7 @@ int RequiredApiLevel(const StreamConfig& config) {
 
 }  // namespace
 
-std::vector<std::string> IgnoredSettings(const StreamConfig& config, bool lacks_origin,
+std::vector<std::string> IgnoredSettings(const StreamConfig& config, std::string_view why_no_direct,
                                          bool is_placed) {
   std::vector<std::string> ignored;
   const auto note = [&](bool applies, std::string setting, std::string_view why) {
@@ -246,8 +246,7 @@ std::vector<std::string> IgnoredSettings(const StreamConfig& config, bool lacks_
   note(config.placement && !is_placed, "placement", "one server holds all streams");
   note(config.persist_mode == PersistMode::kAsync && is_placed, "persist_mode",
        "a cluster syncs each message");
-  note(config.mirror_direct && lacks_origin, "mirror_direct",
-       "only the origin answers its direct gets");
+  note(config.mirror_direct && !why_no_direct.empty(), "mirror_direct", why_no_direct);
   note(config.republish && config.republish->destination.empty(), "republish", "it has no dest");
   const auto check = [&](const StreamSource& source) {
     note(!source.start_time.empty() && !ParseTime(source.start_time), "opt_start_time",

@@ -246,8 +246,8 @@ ApiError CheckUpdate(const StreamConfig& before, StreamConfig& after);
 void KeepMigrationState(const StreamConfig& present, StreamConfig& wanted);
 
 /// One sentence for each setting that is accepted for compatibility but has no effect.
-/// `lacks_origin`: the stream mirrors one that does not exist. `is_placed`: by a cluster.
-std::vector<std::string> IgnoredSettings(const StreamConfig& config, bool lacks_origin,
+/// `why_no_direct`: see WhyNoMirrorDirect(). `is_placed`: by a cluster.
+std::vector<std::string> IgnoredSettings(const StreamConfig& config, std::string_view why_no_direct,
                                          bool is_placed = false);
 
 /// A subject from JSON or from a header has not passed the protocol parser. Whitespace in it would

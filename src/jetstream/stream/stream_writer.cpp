@@ -36,9 +36,9 @@ void StreamWriter::Configure() {
     republish_.emplace(config_.republish->source, config_.republish->destination);
   }
   duplicates_.set_window(config_.duplicate_window_ns);
-  const bool lacks_origin =
-      config_.mirror && !IsExternal(context_.settings, *config_.mirror) &&
-      stream_.account().listing().Find(config_.mirror->name).config == nullptr;
+  const bool has_local_origin = config_.mirror && !IsExternal(context_.settings, *config_.mirror);
+  const std::string_view why_no_direct =
+      has_local_origin ? WhyNoMirrorDirect(context_.settings, config_) : "";
   const auto note_deliver = [&](const StreamSource& source) {
     if (!source.external || source.external->deliver_prefix.empty() ||
         IsExternal(context_.settings, source))
@@ -51,7 +51,7 @@ void StreamWriter::Configure() {
   if (config_.mirror) note_deliver(*config_.mirror);
   std::ranges::for_each(config_.sources, note_deliver);
   for (const std::string& ignored :
-       IgnoredSettings(config_, lacks_origin, context_.engine.cluster != nullptr)) {
+       IgnoredSettings(config_, why_no_direct, context_.engine.cluster != nullptr)) {
     context_.host.Report(base::LogLevel::kWarning, "Stream '" + stream_.Label() + "': " + ignored);
   }
 }

@@ -9,6 +9,8 @@ if is_variable('martlet_server')
   if has_replication
     test('stream-accounts-in-clusters', python3, args: pytest + files('test_in_clusters.py'),
       suite: 'integration')
-    test('new_leaders', python3, args: pytest + files('test_new_leaders.py'), suite: 'integration')
+    foreach name : ['mirror_reads', 'new_leaders']
+      test(name, python3, args: pytest + files('test_' + name + '.py'), suite: 'integration')
+    endforeach
   endif
 endif

@@ -67,6 +67,26 @@ def test_a_cluster_of_leaves_performs_each_request_once_wherever_the_leader_is(r
         wait_for_copy(local, "M", near.messages("S"))
 
 
+def test_a_hub_gets_one_answer_from_an_origin_and_its_mirror(nodes, own):
+    hub = nodes.hub(top=domain("hub"))
+    edges = nodes.cluster("E", top=domain("edge", more="replica_reads: true"),
+                          remotes=[remote(hub, user="link", more="account: APP")])
+    hub.wait_for_links(3)
+    near, far = RoamingClient(edges), visitor(hub, "edge")
+    far.add_stream("S", 1, allow_direct=True)
+    far.add_consumer("S", "c")
+    far.add_stream("M", 3, mirror={"name": "S"})
+    holder = next(member for member in edges if member.name == leader(near, "S"))
+    for member in holder, next(member for member in edges if member is not holder):
+        lead_on(near, "M", member)
+        wait_for(lambda: near.request("$JS.API.DIRECT.GET.S", {"seq": 1}).headers.get("Nats-Stream") == "M"
+                 or not far.put("S.a"), "the mirror answers")
+        for _ in range(3):
+            expect_single_answers(far, "S")
+    holder.kill()
+    assert far.request(far.prefix + "DIRECT.GET.S", {"seq": 1}).headers["Nats-Stream"] == "M"
+
+
 def test_a_leaf_uses_a_cluster_of_hubs_through_any_member(nodes, own):
     hubs = nodes.cluster("H", accepts=True, top=domain("hub", more="replica_reads: true"))
     edge = nodes.leaf(*hubs, name="edge", top=domain("edge"), user="link", more="account: APP, no_randomize: true",
