@@ -31,21 +31,45 @@ std::string TierName(int64_t replicas) {
   return "R" + std::to_string(std::max<int64_t>(replicas, 1));
 }
 
-void Account::Enable(const AccountLimits& limits, const TierLimits* tiers) {
-  const JetStreamOptions& server = engine_.settings.options;
-  const auto exceeds_server = [&] {
-    return limits_.max_memory_bytes > server.max_memory_bytes ||
-           limits_.max_store_bytes > server.max_store_bytes;
+// A cluster may have the room elsewhere.
+bool Account::ExceedsServer(const AccountLimits& limits, const TierLimits* tiers) const {
+  if (!engine_.settings.cluster_name.empty()) return false;
+  int64_t memory = 0;
+  int64_t store = 0;
+  const auto add = [&](const AccountLimits& one) {
+    memory = After(memory, std::max<int64_t>(one.max_memory_bytes, 0));
+    store = After(store, std::max<int64_t>(one.max_store_bytes, 0));
   };
-  const bool has_warned = std::exchange(enabled_, true) && exceeds_server();
-  SetLimits(limits, tiers);
-  // To refuse them would close the account's streams. A cluster may have the room elsewhere.
-  if (!has_warned && exceeds_server() && engine_.shard == 0 &&
-      engine_.settings.cluster_name.empty()) {
-    engine_.host.Report(base::LogLevel::kWarning,
-                        "JetStream limits of account '" + name_ +
-                            "' exceed the server's max_mem or max_file, which apply instead");
+  if (tiers == nullptr || tiers->empty()) {
+    add(limits);
+  } else {
+    for (const auto& [name, tier] : *tiers) add(tier);
   }
+  const JetStreamOptions& server = engine_.settings.options;
+  return memory > server.max_memory_bytes || store > server.max_store_bytes;
+}
+
+void Account::Enable(const AccountLimits& limits, const TierLimits* tiers) {
+  const bool was_enabled = std::exchange(enabled_, true);
+  const bool has_exceeded = was_enabled && ExceedsServer(limits_, tiers_.get());
+  const bool begins_to_exceed = !has_exceeded && ExceedsServer(limits, tiers);
+  const bool keeps_limits = begins_to_exceed && was_enabled && is_resolved_;
+  if (!keeps_limits) SetLimits(limits, tiers);
+  if (!begins_to_exceed || engine_.shard != 0) return;
+  const char* const outcome = keeps_limits ? "; it keeps its earlier limits"
+                              : is_resolved_
+                                  ? "; it has no JetStream unless it has streams here already"
+                                  : ", which apply instead";
+  engine_.host.Report(base::LogLevel::kWarning, "JetStream limits of account '" + name_ +
+                                                    "' exceed the server's max_mem or max_file" +
+                                                    outcome);
+}
+
+// Earlier releases have let such an account store streams, which must stay within reach. And one
+// that was served since the start may delete its last stream and create it again.
+bool Account::IsRefused() const {
+  return is_resolved_ && ExceedsServer(limits_, tiers_.get()) && catalog().totals().requests == 0 &&
+         !catalog().HasStreams() && engine_.directory.offline().Of(name_).empty();
 }
 
 void Account::SetLimits(const AccountLimits& limits, const TierLimits* tiers) {

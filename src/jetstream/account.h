@@ -75,8 +75,12 @@ class Account {
 
   /// Whether it has JetStream. It begins without.
   bool enabled() const { return enabled_; }
-  /// Lower limits remove nothing; they refuse what comes.
+  /// Lower limits remove nothing; they refuse what comes. A JWT cannot raise them above the
+  /// server's.
   void Enable(const AccountLimits& limits, const TierLimits* tiers);
+  /// Whether its requests are refused all the same, because its JWT promises more than the server
+  /// has.
+  bool IsRefused() const;
   /// The caller unloads its streams.
   void Disable() { enabled_ = false; }
   /// False while the server has no definition of it.
@@ -128,6 +132,7 @@ class Account {
   bool IsFull(const StreamConfig& config, int64_t bytes) const;
 
  private:
+  bool ExceedsServer(const AccountLimits& limits, const TierLimits* tiers) const;
   void SetLimits(const AccountLimits& limits, const TierLimits* tiers);
   /// For a configuration that Complete() has accepted.
   StreamCatalog::Limits AllLimits(const StreamConfig& config, const JetStreamOptions& server) const;

@@ -219,6 +219,7 @@ void PerformRequest(Account& account, Context& context, const Incoming& message,
   const std::string_view subject = OperationIn(message.subject);
   const Endpoint* const endpoint = FindEndpoint(subject);
   if (endpoint == nullptr) return;  // as there, nobody answers
+  if (account.IsRefused()) return RefuseRequest(context, message);
   context.ReadClock();
   if (context.stream != nullptr) context.stream->expiry().RemoveDue();
   ApiAnswer answer(endpoint->type);

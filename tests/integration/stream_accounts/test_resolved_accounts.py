@@ -90,3 +90,36 @@ def test_streams_of_a_deleted_account_leave_the_server_healthy(server, operator)
         assert one.get("/healthz").status == 200
         one.kill()
         one.start()
+
+
+def small_server(max_file):
+    return f'jetstream {{ store_dir: "{{dir}}/store", max_file: {max_file} }}\n'
+
+
+def test_limits_above_those_of_the_server_are_refused(server, operator):
+    one, now = server(config=small_server(10_000) + operator.config()), int(time.time())
+    for limits in {**STREAM_LIMITS, "disk_storage": 10_001}, tiers(R1={"disk_storage": 6000}, R3={"disk_storage": 6000}):
+        account = operator.add(limits)
+        user = SingleUser(one, account)
+        assert error_code(user.try_api("INFO")) == error_code(user.try_add_stream("S")) == 10039
+    operator.update(one, account, {**STREAM_LIMITS, "disk_storage": 5000}, iat=now + 1)
+    wait_for(lambda: "error" not in user.try_api("INFO"), "JetStream is granted")
+    logged = one.log().count(account.public)
+    operator.update(one, account, {**STREAM_LIMITS, "disk_storage": 20_000}, iat=now + 2)
+    wait_for(lambda: one.log().count(account.public) > logged, one.log)
+    assert user.api("INFO")["limits"]["max_storage"] == 5000
+
+
+def test_stored_streams_stay_within_reach_of_an_account_above_the_server(server, operator):
+    one = server(config=small_server(30_000) + operator.config())
+    user = SingleUser(one, operator.add({**STREAM_LIMITS, "disk_storage": 20_000}))
+    user.add_stream("S")
+    sent = user.fill("S", 2)
+    one.end()
+    one.configure(small_server(10_000) + operator.config())
+    one.start()
+    wait_for(lambda: "error" not in user.try_api("STREAM.INFO.S"), "the stream is back")
+    assert user.messages("S") == sent
+    user.change("STREAM.DELETE.S")
+    assert error_code(user.try_add_stream("S", max_bytes=10_001)) == 10047
+    user.add_stream("S")
