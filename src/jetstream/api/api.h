@@ -127,6 +127,11 @@ void SendAnswer(Account& account, Context& context, const Incoming& message, Api
 /// The same where JetStream is off for the account.
 void RefuseRequest(Context& context, const Incoming& message);
 
+inline constexpr size_t kConsumerNamesMax = 1024;  // on a page
+inline constexpr size_t kConsumerInfosMax = 256;
+/// Writes the members of a page up to the beginning of its array. Returns the offset.
+size_t BeginConsumerPage(int64_t wanted, size_t total, size_t limit, json::Writer& json);
+
 // The handlers in the table of requests in api.cpp.
 using Perform = void (*)(const ApiRequest& request, ApiAnswer& answer);
 void AccountInfo(const ApiRequest& request, ApiAnswer& answer);

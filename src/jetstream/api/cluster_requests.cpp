@@ -23,6 +23,16 @@ struct PeerRequest {
   }
 };
 
+struct ConsumerPageRequest {
+  using IsObject = void;
+  int64_t offset = 0;
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("offset", self.offset);
+  }
+};
+
 StreamKey KeyOf(const ApiRequest& request) {
   return {request.account.name(), std::string(request.names[0])};
 }
@@ -73,6 +83,38 @@ ApiError CheckAnyOnline(const Cluster& cluster, const Assignment& stream) {
   return std::ranges::any_of(stream.Servers(), is_online)
              ? ApiError()
              : ApiError{10118, "stream is offline", 500};
+}
+
+// Without a leader the infos may be old, so the list also has their names as missing.
+void WriteConsumerPage(Cluster& cluster, const Replica& replica, std::string_view request,
+                       bool with_infos, json::Writer& json) {
+  const size_t limit = with_infos ? kConsumerInfosMax : kConsumerNamesMax;
+  ConsumerPageRequest page;
+  (void)ReadFields(request, {.strict = false}, page);
+  std::vector<ConsumerRecord> consumers = std::move(replica.store().Record().replica->consumers);
+  std::erase_if(consumers, [](const ConsumerRecord& one) { return one.config.direct; });
+  const size_t offset = BeginConsumerPage(page.offset, consumers.size(), limit, json);
+  std::vector<std::string> missing;
+  for (size_t i = offset; i < std::min(consumers.size(), offset + limit); ++i) {
+    if (with_infos) {
+      WriteReplicaConsumer(cluster, replica, consumers[i], json);
+      missing.push_back(consumers[i].name);
+    } else {
+      json.Value(std::string_view(consumers[i].name));
+    }
+  }
+  json.EndArray();
+  json.OptionalList("missing", missing);
+}
+
+// A meta leader that has just lost its majority can tell which new streams lack their servers too.
+ApiError RefuseCreation(Cluster& cluster, const StreamKey& key, std::string_view request) {
+  Assignment trial = {.key = key};
+  if (!cluster.meta_leader().has_just_led() || cluster.state().Find(key) != nullptr ||
+      !ReadFields(request, {.strict = false}, trial.config).empty() || trial.config.replicas <= 1)
+    return NoCluster();
+  const ApiError error = cluster.meta_leader().MakePlacer().Place(trial);
+  return error ? error : NoCluster();
 }
 
 }  // namespace
@@ -214,13 +256,23 @@ void AnswerWithoutLeader(Account& account, Context& context, const Incoming& mes
       return PerformRequest(account, context, message, offline);
   }
   const Replica* const replica = cluster.Find(key);
-  if (target.type != "stream_info" || replica == nullptr || !account.enabled()) {
+  if (target.type == "stream_create" && account.enabled())
+    return PerformRequest(account, context, message, RefuseCreation(cluster, key, message.body));
+  const bool lists = target.type == "consumer_list" || target.type == "consumer_names";
+  // One that is not current would list too few.
+  if (replica == nullptr || !account.enabled() ||
+      (lists ? !replica->Unfitness().empty() : target.type != "stream_info")) {
     return PerformRequest(account, context, message, NoCluster());
   }
   ApiAnswer answer(target.type);
-  for (const char* const name : {"total", "offset", "limit"}) answer.json().Member(name, 0);
-  WriteReplicaInfo(cluster, *replica, true, answer.json());
-  answer.json().Member("ts", std::string_view(base::GoTime(context.now())));
+  if (lists) {
+    WriteConsumerPage(cluster, *replica, message.body, target.type == "consumer_list",
+                      answer.json());
+  } else {
+    for (const char* const name : {"total", "offset", "limit"}) answer.json().Member(name, 0);
+    WriteReplicaInfo(cluster, *replica, true, answer.json());
+    answer.json().Member("ts", std::string_view(base::GoTime(context.now())));
+  }
   SendAnswer(account, context, message, answer);
 }
 

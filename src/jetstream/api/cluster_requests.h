@@ -26,7 +26,7 @@ void FailOrAwaitCluster(const ApiRequest& request, const ApiError& error, ApiAns
 void AnswerPerformed(Stream& stream, note::Request request);
 /// On its only server, which cannot make its files.
 void RefusePerformed(Cluster& cluster, Context& context, const std::string& error);
-/// A replica answers a request for its info; all else gets an error.
+/// A replica answers a request for its info or its consumers; all else gets an error.
 void AnswerWithoutLeader(Account& account, Context& context, const Incoming& message);
 
 /// Commits the assignment. It fails with NoCluster().

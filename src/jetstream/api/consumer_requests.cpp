@@ -138,16 +138,6 @@ void Create(const ApiRequest& request, ApiAnswer& answer, CreateRequest& body) {
 
 constexpr std::string_view kSeparators = "/\\";
 
-size_t BeginPage(int64_t wanted, size_t total, size_t limit, json::Writer& json) {
-  const size_t offset = std::min(static_cast<size_t>(std::max<int64_t>(wanted, 0)), total);
-  json.Member("total", total);
-  json.Member("offset", offset);
-  json.Member("limit", limit);
-  json.Key("consumers");
-  json.BeginArray();
-  return offset;
-}
-
 // Sorted. Nothing unless all can be read.
 std::optional<std::vector<std::string>> ReadOfflineNames(const ApiRequest& request) {
   const EngineContext& engine = request.context.engine;
@@ -175,13 +165,13 @@ enum class PageOf : uint8_t { kNames, kInfos };
 void WriteOfflinePage(std::vector<std::string> names, int64_t wanted, size_t limit, PageOf kind,
                       std::string_view reason, json::Writer& json) {
   if (kind == PageOf::kNames) {
-    const size_t offset = BeginPage(wanted, names.size(), limit, json);
+    const size_t offset = BeginConsumerPage(wanted, names.size(), limit, json);
     for (size_t i = offset; i < std::min(names.size(), offset + limit); ++i)
       json.Value(std::string_view(names[i]));
     json.EndArray();
     return;
   }
-  BeginPage(0, 0, limit, json);
+  BeginConsumerPage(0, 0, limit, json);
   json.EndArray();
   names.resize(std::min(names.size(), limit));
   json.OptionalList("missing", names);
@@ -194,7 +184,7 @@ void WriteOfflinePage(std::vector<std::string> names, int64_t wanted, size_t lim
 // Those of the stream that a request names, by name; the answer has begun with the page.
 template <class Write>
 void ListPage(const ApiRequest& request, ApiAnswer& answer, PageOf kind, Write&& write) {
-  const size_t limit = kind == PageOf::kNames ? 1024 : 256;
+  const size_t limit = kind == PageOf::kNames ? kConsumerNamesMax : kConsumerInfosMax;
   OffsetRequest page;
   json::Writer& json = answer.json();
   const Stream* stream = nullptr;
@@ -216,13 +206,23 @@ void ListPage(const ApiRequest& request, ApiAnswer& answer, PageOf kind, Write&&
       if (!consumer->config().direct) shown.push_back(consumer.get());
     }
   }
-  const size_t offset = BeginPage(stream == nullptr ? 0 : page.offset, shown.size(),
-                                  stream == nullptr ? 0 : limit, json);
+  const size_t offset = BeginConsumerPage(stream == nullptr ? 0 : page.offset, shown.size(),
+                                          stream == nullptr ? 0 : limit, json);
   for (size_t i = offset; i < std::min(shown.size(), offset + limit); ++i) write(*shown[i]);
   json.EndArray();
 }
 
 }  // namespace
+
+size_t BeginConsumerPage(int64_t wanted, size_t total, size_t limit, json::Writer& json) {
+  const size_t offset = std::min(static_cast<size_t>(std::max<int64_t>(wanted, 0)), total);
+  json.Member("total", total);
+  json.Member("offset", offset);
+  json.Member("limit", limit);
+  json.Key("consumers");
+  json.BeginArray();
+  return offset;
+}
 
 // `CONSUMER.CREATE.<stream>`, or with a name and perhaps the filter behind it.
 void CreateConsumer(const ApiRequest& request, ApiAnswer& answer) {

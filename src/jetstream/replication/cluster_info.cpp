@@ -354,34 +354,39 @@ void WriteReplicaInfo(Cluster& cluster, const Replica& replica, bool with_config
   }
 }
 
+void WriteReplicaConsumer(Cluster& cluster, const Replica& replica, const ConsumerRecord& consumer,
+                          json::Writer& json) {
+  const auto write_pair = [&](std::string_view name, const std::vector<uint64_t>& pair) {
+    json.Key(name);
+    json.BeginObject();
+    json.Member("consumer_seq", pair.size() == 2 ? pair[0] : 0);
+    json.Member("stream_seq", pair.size() == 2 ? pair[1] : 0);
+    json.EndObject();
+  };
+  json.BeginObject();
+  json.Member("stream_name", std::string_view(replica.key().name));
+  json.Member("name", std::string_view(consumer.name));
+  json.Member("created", std::string_view(base::GoTime(consumer.created_ns)));
+  json.Key("config");
+  WriteFields(consumer.config, json);
+  write_pair("delivered", consumer.delivered);
+  write_pair("ack_floor", consumer.floor);
+  json.Member("num_ack_pending", consumer.pending.size() / 3);
+  json.Member("num_redelivered", consumer.redelivered.size() / 2);
+  // As in the reference, only the leader counts these.
+  json.Member("num_waiting", 0);
+  json.Member("num_pending", 0);
+  WriteClusterInfo(cluster, replica, json, consumer.name, consumer.config.replicas);
+  json.EndObject();
+}
+
 void WriteReplicaConsumers(Cluster& cluster, const Replica& replica, json::Writer& json) {
   if (replica.store().consumers() == 0) return;
   const StreamRecord record = replica.store().Record();
   json.Key("consumer_detail");
   json.BeginArray();
   for (const ConsumerRecord& consumer : record.replica->consumers) {
-    const auto write_pair = [&](std::string_view name, const std::vector<uint64_t>& pair) {
-      json.Key(name);
-      json.BeginObject();
-      json.Member("consumer_seq", pair.size() == 2 ? pair[0] : 0);
-      json.Member("stream_seq", pair.size() == 2 ? pair[1] : 0);
-      json.EndObject();
-    };
-    json.BeginObject();
-    json.Member("stream_name", std::string_view(replica.key().name));
-    json.Member("name", std::string_view(consumer.name));
-    json.Member("created", std::string_view(base::GoTime(consumer.created_ns)));
-    json.Key("config");
-    WriteFields(consumer.config, json);
-    write_pair("delivered", consumer.delivered);
-    write_pair("ack_floor", consumer.floor);
-    json.Member("num_ack_pending", consumer.pending.size() / 3);
-    json.Member("num_redelivered", consumer.redelivered.size() / 2);
-    // As in the reference, only the leader counts these.
-    json.Member("num_waiting", 0);
-    json.Member("num_pending", 0);
-    WriteClusterInfo(cluster, replica, json, consumer.name, consumer.config.replicas);
-    json.EndObject();
+    WriteReplicaConsumer(cluster, replica, consumer, json);
   }
   json.EndArray();
 }

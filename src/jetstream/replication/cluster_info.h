@@ -12,6 +12,7 @@ namespace martlet::jetstream {
 
 class Cluster;
 class Replica;
+struct ConsumerRecord;
 struct Report;
 struct ReportRequest;
 
@@ -36,6 +37,9 @@ void WriteGroupNames(const Replica& replica, bool of_consumers, json::Writer& js
 /// The members of a stream's info, from a replica that does not lead.
 void WriteReplicaInfo(Cluster& cluster, const Replica& replica, bool with_config,
                       json::Writer& json);
+/// The same for one of its consumers, as a whole object.
+void WriteReplicaConsumer(Cluster& cluster, const Replica& replica, const ConsumerRecord& consumer,
+                          json::Writer& json);
 /// The member `consumer_detail` of such a replica in /jsz.
 void WriteReplicaConsumers(Cluster& cluster, const Replica& replica, json::Writer& json);
 

@@ -106,6 +106,8 @@ GroupId MetaLeader::NewGroupId() const {
 
 void MetaLeader::Work() {
   if (!cluster_.meta().leads()) return reports_.clear();
+  constexpr uint64_t kJustLedMs = 10'000;  // so long the reference leads without a majority
+  just_led_until_ = cluster_.engine().timers.now() + kJustLedMs;
   Draft draft(cluster_.state(), MakePlacer());
   FollowServers(draft);
   // A report may need the record of its server, which must be the present one.
@@ -122,6 +124,8 @@ void MetaLeader::Work() {
   FollowMembers();
   RescueStranded();
 }
+
+bool MetaLeader::has_just_led() const { return cluster_.engine().timers.now() < just_led_until_; }
 
 bool MetaLeader::is_settled() const {
   const raft::Members& members = cluster_.meta().group().applied().members;

@@ -34,6 +34,8 @@ class MetaLeader {
   /// False for a moment after a server has appeared: a request could find too few servers, or take
   /// the name of a stream that the newcomer brings.
   bool is_settled() const;
+  /// Whether this server has led within the last seconds, and so knows the servers of the cluster.
+  bool has_just_led() const;
 
   Placer MakePlacer() const;
   GroupId NewGroupId() const;
@@ -56,6 +58,7 @@ class MetaLeader {
 
   Cluster& cluster_;
   std::vector<std::pair<ServerId, Report>> reports_;
+  uint64_t just_led_until_ = 0;
   uint64_t fills_not_before_ = 0;
   uint64_t rescues_not_before_ = 0;
   uint64_t file_rescues_not_before_ = 0;

@@ -68,3 +68,26 @@ def test_the_first_answer_of_a_new_leader_has_nothing_expired(three):
     assert "message" not in app.try_api("STREAM.MSG.GET.OLD", seq=last)
     assert app.count("OLD") == 0
     three.wait_until_healthy()
+
+
+def test_answers_of_a_server_that_has_lost_its_majority(three):
+    three.app.add_stream("ALONE")
+    for name in "dc":
+        three.app.add_consumer("ALONE", name)
+    last = three.meta_leader()
+    three.lead_on("ALONE", last)
+    client = three.client(last)
+
+    def ask(operation, **fields):
+        return client.once("$JS.API." + operation, fields).json()
+    for member in three.others(last):
+        member.kill()
+    try:
+        error = ask("STREAM.CREATE.NEW", name="NEW", num_replicas=3)["error"]
+        assert (error["err_code"], error["description"]) == (10005, "no suitable peers for placement, peer offline")
+        wait_for(lambda: "leader" not in last.streams()["ALONE"]["cluster"], "the leader steps down")
+        assert ask("CONSUMER.NAMES.ALONE")["consumers"] == ["c", "d"]
+        page = ask("CONSUMER.LIST.ALONE", offset=1)
+        assert (page["total"], page["missing"], [one["name"] for one in page["consumers"]]) == (2, ["d"], ["d"])
+    finally:
+        three.revive()
