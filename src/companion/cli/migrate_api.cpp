@@ -32,6 +32,8 @@ absl::Status MigrateApi::Connect() {
 void MigrateApi::Adopt(std::unique_ptr<Session> session) {
   session_ = std::move(session);
   exact_sid_ = 0;
+  const int64_t max_payload = session_->connection().server().max_payload;
+  max_payload_ = max_payload > 0 ? static_cast<uint64_t>(max_payload) : UINT64_MAX;
   if (inbox_.empty()) inbox_ = session_->NewInbox() + ".";
   session_->Subscribe(inbox_ + "*", "");
 }

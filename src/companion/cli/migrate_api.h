@@ -32,6 +32,7 @@ class MigrateApi final : public migrate::Api {
   absl::StatusOr<Message> Next(uint64_t wait_ns) override;
   absl::Status Publish(const std::string& subject) override;
   absl::Status Sleep(uint64_t ns) override;
+  uint64_t max_payload() const override { return max_payload_; }
 
  private:
   absl::Status AskSome(const std::vector<migrate::Request>& requests,
@@ -47,6 +48,7 @@ class MigrateApi final : public migrate::Api {
   std::unique_ptr<Session> session_;
   std::string inbox_;    // with its last dot
   uint64_t number_ = 0;  // the next subject in the inbox
+  uint64_t max_payload_ = UINT64_MAX;
   std::string listening_;
   uint64_t exact_sid_ = 0;      // 0: none
   std::deque<Received> heard_;  // for `listening_`; its sender waits for acknowledgements

@@ -1,10 +1,12 @@
 #include "companion/migrate/admission.h"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include "companion/migrate/consumer_plan.h"
 #include "jetstream/consumer/consumer_config.h"
+#include "jetstream/fields.h"
 #include "jetstream/stream/stream_config.h"
 #include "subject/subject.h"
 
@@ -40,43 +42,52 @@ jetstream::AccountLimits ReadLimits(const JsonObject& limits) {
           .max_bytes_required = limits.IsTrue("max_bytes_required")};
 }
 
-std::string FaultOfStream(const JsonObject& sent, const jetstream::AccountLimits& limits,
-                          jetstream::StreamConfig& config) {
+std::string FaultOfStream(const JsonObject& sent, const jetstream::Settings& server,
+                          const jetstream::AccountLimits& limits, jetstream::StreamConfig& config) {
   if (std::string wrong = jetstream::ReadFields(sent.Write(), {}, config); !wrong.empty())
     return wrong;
   if (limits.max_consumers > 0 && config.max_consumers > limits.max_consumers) {
     return "max_consumers exceeds the account's " + std::to_string(limits.max_consumers);
   }
   const auto find = [](std::string_view) -> const jetstream::StreamConfig* { return nullptr; };
-  return jetstream::Normalize({}, limits, find, false, config).text;
+  return jetstream::Normalize(server, limits, find, false, config).text;
 }
 
-std::string FaultOfConsumer(const ConsumerFacts& consumer, const jetstream::AccountLimits& limits,
+std::string FaultOfConsumer(const ConsumerFacts& consumer, const jetstream::Settings& server,
+                            const jetstream::AccountLimits& limits,
                             const jetstream::StreamConfig& stream, bool inherits_replicas) {
   jetstream::ConsumerConfig config;
   std::string wrong = jetstream::ReadFields(consumer.config.Write(), {}, config);
   if (inherits_replicas) config.replicas = 0;
-  if (wrong.empty()) wrong = jetstream::FillIn({}, limits, stream, false, config).text;
-  if (wrong.empty()) wrong = jetstream::Check({}, limits, stream, config).text;
+  if (wrong.empty()) wrong = jetstream::FillIn(server, limits, stream, false, config).text;
+  if (wrong.empty()) wrong = jetstream::Check(server, limits, stream, config).text;
   return wrong;
 }
 
 std::string FaultOfSettings(const StreamFacts& stream, const CopySettings& settings,
-                            const JsonObject& of_account) {
+                            const jetstream::Settings& server, const JsonObject& of_account) {
   const jetstream::AccountLimits limits = ReadLimits(of_account);
   jetstream::StreamConfig config;
-  std::string wrong = FaultOfStream(PromotedConfig(stream, settings), limits, config);
+  std::string wrong = FaultOfStream(PromotedConfig(stream, settings), server, limits, config);
   // The consumers in a snapshot are restored as they are.
   if (!wrong.empty() || !WhyNotMirrored(stream).empty()) return wrong;
   uint64_t count = 0;
   for (const ConsumerFacts& consumer : stream.consumers) {
     if (!IsCarriedOver(consumer)) continue;
-    wrong = FaultOfConsumer(consumer, limits, config, settings.replicas != 0);
+    wrong = FaultOfConsumer(consumer, server, limits, config, settings.replicas != 0);
     if (!wrong.empty()) return "for " + consumer.name + ", " + wrong;
     ++count;
   }
-  if (count <= ConsumersMax(stream.config, of_account)) return {};
-  return "its " + std::to_string(count) + " consumers exceed max_consumers";
+  const std::string exceed = "its " + std::to_string(count) + " consumers exceed ";
+  if (const uint64_t limit = ConsumersMax(stream.config, of_account); limit != UINT64_MAX)
+    return count <= limit ? "" : exceed + "max_consumers";
+  const int64_t of_server = jetstream::DefaultMaxConsumers(server);
+  return of_server < 0 || std::cmp_less_equal(count, of_server) ? ""
+                                                                : exceed + "default_max_consumers";
+}
+
+int64_t Signed(uint64_t count) {
+  return static_cast<int64_t>(std::min<uint64_t>(count, INT64_MAX));
 }
 
 }  // namespace
@@ -105,8 +116,55 @@ bool RefusesMirror(const JsonObject& account, const StreamFacts& stream) {
          stream.consumers.size() >= ConsumersMax(stream.config, tier.Object("limits"));
 }
 
+PayloadRisk CheckPayload(const StreamFacts& stream, uint64_t source_max, uint64_t target_max) {
+  constexpr uint64_t kOverheadMax = 4096 + 64;  // the subject, and what a store counts besides
+  const std::string advice = "the target's max_payload of " + std::to_string(target_max) +
+                             " bytes; raise that on the target's servers";
+  const StreamState& state = stream.state;
+  if (state.messages > 0 && state.bytes / state.messages > CappedSum(target_max, kOverheadMax))
+    return {"it has messages above " + advice, true};
+  const uint64_t own_max = stream.config.Count("max_msg_size").value_or(0);
+  if (std::min(source_max, own_max > 0 ? own_max : UINT64_MAX) <= target_max) return {};
+  return {"the source allows it messages above " + advice + " if it has any"};
+}
+
+std::string CapacityQuery(std::vector<jetstream::PlannedStream> streams) {
+  std::string body;
+  json::Writer json(body);
+  jetstream::WriteFields(jetstream::CapacityRequest{std::move(streams)}, json);
+  return body;
+}
+
+std::optional<jetstream::CapacityResponse> ReadCapacity(const JsonObject& info) {
+  jetstream::CapacityResponse capacity;
+  if (!info.Has("martlet_capacity") ||
+      !jetstream::ReadFields(info.Object("martlet_capacity").Write(), {.strict = false}, capacity)
+           .empty())
+    return std::nullopt;
+  return capacity;
+}
+
+jetstream::PlannedStream Planned(const StreamFacts& stream, const StreamFacts* copy,
+                                 const CopySettings& settings) {
+  const bool in_memory = stream.config.Text("storage") == "memory";
+  const uint64_t copied = std::min(copy != nullptr ? copy->state.bytes : 0, stream.state.bytes);
+  return {.name = stream.name,
+          .storage = in_memory ? jetstream::Storage::kMemory : jetstream::Storage::kFile,
+          .replicas = Signed(ReplicasOf(stream, settings)),
+          .max_bytes = Signed(stream.config.Count("max_bytes").value_or(0)),
+          .added_bytes = Signed(stream.state.bytes - copied)};
+}
+
 TargetAccount::TargetAccount(JsonObject info, CopySettings settings)
-    : info_(std::move(info)), settings_(std::move(settings)) {}
+    : info_(std::move(info)), settings_(std::move(settings)) {
+  const jetstream::CapacityResponse capacity = ReadCapacity(info_).value_or(
+      jetstream::CapacityResponse{.refusals = {}, .max_consumers = -1});
+  JetStreamOptions& options = server_.options;
+  options.max_ack_pending = capacity.max_ack_pending;
+  options.max_request_batch = capacity.max_request_batch;
+  options.max_duplicate_window = std::chrono::nanoseconds(capacity.max_duplicate_window_ns);
+  options.max_consumers = capacity.max_consumers;
+}
 
 // The limits of a tier are for one copy of each stream; those without tiers are for all copies.
 TargetAccount::Share TargetAccount::ShareOf(const StreamFacts& stream, uint64_t replicas) {
@@ -146,9 +204,11 @@ std::string TargetAccount::Admit(const StreamFacts& stream) {
            "; add it, or choose another with --replicas";
   }
   Tier& tier = *share.tier;
-  if (const std::string wrong = FaultOfSettings(stream, settings_, tier.limits); !wrong.empty()) {
+  if (const std::string wrong = FaultOfSettings(stream, settings_, server_, tier.limits);
+      !wrong.empty()) {
     return "on the target: " + wrong +
-           "; change that setting on the source, or the limit of the target's account";
+           "; change that setting on the source, or the limit of the target's account or in its "
+           "jetstream.limits";
   }
   if (const uint64_t limit = tier.limits.Count("max_streams").value_or(0);
       limit > 0 && tier.streams >= limit) {

@@ -4,9 +4,13 @@
 #include <array>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
+#include <vector>
 
 #include "companion/migrate/stream_plan.h"
+#include "jetstream/api/capacity_check.h"
+#include "jetstream/settings.h"
 
 namespace martlet::migrate {
 
@@ -17,10 +21,27 @@ std::string ObstacleOnSource(const JsonObject& account, const StreamFacts& strea
 /// Whether the stream has all the consumers that it may, and the source counts a mirror's as one.
 bool RefusesMirror(const JsonObject& account, const StreamFacts& stream);
 
+/// Why the target's `max_payload` may stop the copy of a stream, and what to do about it. The sizes
+/// of single messages are not known.
+struct PayloadRisk {
+  std::string text = {};  // empty: it cannot
+  bool is_certain = false;
+};
+PayloadRisk CheckPayload(const StreamFacts& stream, uint64_t source_max, uint64_t target_max);
+
+/// The body of an `INFO` that also asks for the limits of the target's servers, and whether they
+/// have room for these streams.
+std::string CapacityQuery(std::vector<jetstream::PlannedStream> streams);
+/// Nothing: the target has not told.
+std::optional<jetstream::CapacityResponse> ReadCapacity(const JsonObject& info);
+/// `copy` is what the target has of the stream, or null.
+jetstream::PlannedStream Planned(const StreamFacts& stream, const StreamFacts* copy,
+                                 const CopySettings& settings);
+
 /// Tries streams on the target's account, one after the other, with the server's own checks.
 class TargetAccount {
  public:
-  /// `info` is its answer to `INFO`.
+  /// `info` is its answer to `INFO`, best to one with a CapacityQuery().
   TargetAccount(JsonObject info, CopySettings settings);
 
   /// A copy from an earlier run, which Admit() will count anew.
@@ -51,6 +72,7 @@ class TargetAccount {
 
   const JsonObject info_;
   const CopySettings settings_;
+  jetstream::Settings server_;
   std::map<uint64_t, Tier> tiers_;  // by replicas
 };
 

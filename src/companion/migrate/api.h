@@ -47,6 +47,8 @@ class Api {
   virtual absl::Status Publish(const std::string& subject) = 0;
   /// kCancelled after an interrupt.
   virtual absl::Status Sleep(uint64_t ns) = 0;
+  /// The largest message that its server takes.
+  virtual uint64_t max_payload() const = 0;
 
  protected:
   ~Api() = default;

@@ -55,7 +55,7 @@ class Migration {
   absl::Status Prepare(Placed& placed);
   absl::StatusOr<Outcome> Promote();
 
-  void Progress(const std::string& line);
+  void Progress(const std::string& line, bool has_advanced);
 
   Api& source_;
   Api& target_;
@@ -66,6 +66,7 @@ class Migration {
   bool has_begun_promotion_ = false;
   const uint64_t began_ns_ = Now();
   uint64_t progress_ns_ = began_ns_;
+  uint64_t silence_ns_ = kOneSecondNs;  // before the next line, unless something advances
 };
 
 // Copying -----------------------------------------------------------------------------------------
@@ -141,11 +142,12 @@ absl::Status Migration::Converge(Writers writers, std::vector<Check>& checks) {
                                 std::to_string(slowest->verified) + " of " +
                                 std::to_string(slowest->source.last) +
                                 (slowest->problem.empty() ? "" : ": " + slowest->problem);
-    Progress(std::to_string(checks.size() - open) + " of " + Counted(checks.size(), "stream") +
-             " done, lag " + std::to_string(lag) + ", unverified " + std::to_string(unverified) +
-             "; " + waiting);
     const bool has_advanced = std::exchange(before, position) != position;
     if (has_advanced) advanced_ns = Now();
+    Progress(std::to_string(checks.size() - open) + " of " + Counted(checks.size(), "stream") +
+                 " done, lag " + std::to_string(lag) + ", unverified " +
+                 std::to_string(unverified) + "; " + waiting,
+             advanced_ns > progress_ns_);
     // Writers must not wait for what cannot heal; a change of leader only looks so for a moment.
     const uint64_t wait_ns = writers == Writers::kPaused && slowest->needs_new_copy()
                                  ? std::min(options_.wait_ns, 3 * kOneSecondNs)
@@ -230,7 +232,7 @@ absl::Status Migration::TakeSnapshots() {
     uint64_t sent = 0;
     const absl::Status status = Transfer(
         source_, target_, *stream, RestoreConfig(*stream, options_.copies), [&](uint64_t bytes) {
-          Progress("snapshot of " + stream->name + ": " + Counted(sent += bytes, "byte"));
+          Progress("snapshot of " + stream->name + ": " + Counted(sent += bytes, "byte"), true);
         });
     if (!status.ok()) return status;
   }
@@ -369,7 +371,7 @@ absl::StatusOr<Outcome> Migration::Run() {
   absl::StatusOr<Outcome> outcome = Attempt();
   const uint64_t deadline = Now() + options_.wait_ns;
   while (absl::IsAborted(outcome.status()) && Now() < deadline) {
-    Progress("waiting: " + std::string(outcome.status().message()));
+    Progress("waiting: " + std::string(outcome.status().message()), false);
     const absl::Status slept = source_.Sleep(kOneSecondNs / 10);
     outcome = slept.ok() ? Attempt() : slept;
   }
@@ -384,8 +386,11 @@ absl::StatusOr<Outcome> Migration::Run() {
                 outcome.status());
 }
 
-void Migration::Progress(const std::string& line) {
-  if (Now() - progress_ns_ < kOneSecondNs || line == last_progress_) return;
+// The numbers in a line also change during a stall, if applications go on publishing.
+void Migration::Progress(const std::string& line, bool has_advanced) {
+  if (Now() - progress_ns_ < (has_advanced ? kOneSecondNs : silence_ns_) || line == last_progress_)
+    return;
+  silence_ns_ = has_advanced ? 5 * kOneSecondNs : std::max(2 * silence_ns_, 5 * kOneSecondNs);
   last_progress_ = line;
   progress_ns_ = Now();
   options_.progress(line);

@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "companion/migrate/survey.h"
+#include "jetstream/deadline.h"
 
 namespace martlet::migrate {
 namespace {
@@ -62,7 +63,7 @@ absl::Status Planner::Plan() {
     if (Lists(*names, stream.name)) shared.push_back(stream.name);
   }
   // Before the copies, which grow: no byte of theirs may count as another stream's.
-  const Answer account = target_.AskAll({{"INFO"}}, 1).front();
+  const Answer account = target_.AskAll({{"INFO", CapacityQuery({})}}, 1).front();
   if (!account.status.ok()) return account.status;
   const auto copies = ReadStreams(target_, shared);
   if (!copies.ok()) return copies.status();
@@ -80,33 +81,83 @@ absl::Status Planner::Plan() {
   }
   CheckOrigins(*names);
   CheckLimits(TargetAccount(account.body, options_.copies), *copies);
+  if (absl::Status checked = CheckServers(*copies); !checked.ok()) return checked;
   std::vector<std::string> others = *names;
   std::erase_if(others, [&](const std::string& name) { return Lists(shared, name); });
   return others.empty() ? absl::OkStatus() : CheckOtherStreams(others);
 }
 
 void Planner::CheckLimits(TargetAccount account, const std::vector<StreamFacts>& copies) {
-  const auto moves = [](const Item& item) {
-    return item.is_mirrored() || item.plan.action == Action::kSnapshot;
-  };
   for (const StreamFacts& copy : copies) {
-    if (moves(ItemOf(copy.name))) account.Release(copy);
+    if (ItemOf(copy.name).moves()) account.Release(copy);
   }
   for (Item& item : items_) {
-    if (!moves(item)) continue;
+    if (!item.moves()) continue;
     std::string refusal = ObstacleOnSource(source_account_, item.stream);
-    if (refusal.empty()) refusal = account.Admit(item.stream);
+    const PayloadRisk risk =
+        CheckPayload(item.stream, source_.max_payload(), target_.max_payload());
+    if (!risk.text.empty()) item.plan.notes.push_back(risk.text);
+    if (refusal.empty()) refusal = risk.is_certain ? risk.text : account.Admit(item.stream);
     if (!refusal.empty()) item.plan = {.refusal = std::move(refusal)};
   }
   for (Item& item : items_)
     item.plan.has_spare_bytes = item.is_mirrored() && account.AdmitSpareBytes(item.stream);
 }
 
+absl::StatusOr<std::optional<std::vector<std::string>>> Planner::AskForRoom(
+    const std::vector<jetstream::PlannedStream>& streams) {
+  std::string query = CapacityQuery(streams);
+  if (query.size() > target_.max_payload()) return std::nullopt;
+  const Answer answer = target_.AskAll({{"INFO", std::move(query)}}, 1).front();
+  if (!answer.status.ok()) return answer.status;
+  std::optional<jetstream::CapacityResponse> capacity = ReadCapacity(answer.body);
+  if (!capacity || capacity->refusals.size() != streams.size()) return std::nullopt;
+  return std::move(capacity->refusals);
+}
+
+absl::Status Planner::CheckServers(const std::vector<StreamFacts>& copies) {
+  std::vector<Item*> moving;
+  for (Item& item : items_) {
+    if (item.moves()) moving.push_back(&item);
+  }
+  if (moving.empty()) return absl::OkStatus();
+  // In the order of their creation, on which their servers depend.
+  std::ranges::stable_partition(moving, &Item::is_mirrored);
+  std::vector<jetstream::PlannedStream> planned;
+  for (const Item* item : moving) {
+    const auto copy = std::ranges::lower_bound(copies, item->stream.name, {}, &StreamFacts::name);
+    const bool has_copy = copy != copies.end() && copy->name == item->stream.name;
+    planned.push_back(Planned(item->stream, has_copy ? &*copy : nullptr, options_.copies));
+  }
+  const auto refusals = AskForRoom(planned);
+  if (!refusals.ok()) return refusals.status();
+  has_checked_servers_ = refusals->has_value();
+  if (!has_checked_servers_) return absl::OkStatus();
+  bool wants_spare_bytes = false;
+  for (size_t i = 0; i < moving.size(); ++i) {
+    if (const std::string& refusal = (**refusals)[i]; !refusal.empty()) {
+      moving[i]->plan = {.refusal = "on the target: " + refusal + "; change that on its servers" +
+                                    (planned[i].replicas > 1 ? ", or pass --replicas 1" : "")};
+    } else if (moving[i]->plan.has_spare_bytes && planned[i].max_bytes > 0) {
+      planned[i].max_bytes = jetstream::After(planned[i].max_bytes, planned[i].max_bytes);
+      wants_spare_bytes = true;
+    }
+  }
+  if (!wants_spare_bytes) return absl::OkStatus();
+  // No mirror may take the room that another stream needs.
+  const auto with_spare = AskForRoom(planned);
+  if (!with_spare.ok()) return with_spare.status();
+  if (!with_spare->has_value() || !std::ranges::all_of(**with_spare, &std::string::empty)) {
+    for (Item* item : moving) item->plan.has_spare_bytes = false;
+  }
+  return absl::OkStatus();
+}
+
 // It is no refusal, because a cluster may begin to replicate with its first such stream.
 void Planner::WarnOfReplicas() {
   constexpr uint64_t kNotClustered = 10074;
   if (std::ranges::none_of(items_, [&](const Item& item) {
-        return item.plan.action != Action::kNothing && ReplicasOf(item.stream, options_.copies) > 1;
+        return item.moves() && ReplicasOf(item.stream, options_.copies) > 1;
       })) {
     return;
   }
@@ -190,6 +241,11 @@ absl::Status Planner::ShowPlan() {
   }
   for (const std::string& name : std::exchange(leftovers_, {})) {
     options_.print(name + ": note: the source no longer has it; its copy stays as it is");
+  }
+  if (is_first && !has_checked_servers_) {
+    options_.print(
+        "note: the target has not told whether its servers have room. Compare their number, "
+        "max_file, max_mem and jetstream.limits with the source's");
   }
   if (is_first && !options_.promotes) WarnOfReplicas();
   if (refused == 0) return absl::OkStatus();

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -24,6 +25,7 @@ class Planner {
     bool is_mirrored() const {
       return plan.action == Action::kCreateMirror || plan.action == Action::kContinueMirror;
     }
+    bool moves() const { return is_mirrored() || plan.action == Action::kSnapshot; }
   };
 
   Planner(Api& source, Api& target, MigrationOptions& options)
@@ -50,6 +52,10 @@ class Planner {
   absl::Status CheckOtherStreams(const std::vector<std::string>& others);
   void CheckOrigins(const std::vector<std::string>& on_target);
   void CheckLimits(TargetAccount account, const std::vector<StreamFacts>& copies);
+  absl::Status CheckServers(const std::vector<StreamFacts>& copies);
+  /// One text for each stream. Nothing: the target cannot tell.
+  absl::StatusOr<std::optional<std::vector<std::string>>> AskForRoom(
+      const std::vector<jetstream::PlannedStream>& streams);
   void WarnOfReplicas();
 
   Api& source_;
@@ -58,6 +64,7 @@ class Planner {
   std::vector<Item> items_;
   std::vector<std::string> leftovers_;
   JsonObject source_account_;
+  bool has_checked_servers_ = true;
   bool has_shown_plan_ = false;
   uint64_t surveyed_ns_ = 0;
 };

@@ -39,6 +39,8 @@ absl::Status TransferOnce(Api& source, Api& target, const StreamFacts& stream,
   constexpr uint64_t kNameInUse = 10130;  // by the restore of a command that was killed
   JsonObject request;
   request.SetText("deliver_subject", source.Listen(true));
+  constexpr uint64_t kUsualChunkBytes = 128 << 10;
+  if (target.max_payload() < kUsualChunkBytes) request.SetCount("chunk_size", target.max_payload());
   const Answer snapshot =
       AnswerOf("source", source.AskOnce("$JS.API.STREAM.SNAPSHOT." + stream.name, request.Write()));
   if (!snapshot.status.ok()) return snapshot.status;

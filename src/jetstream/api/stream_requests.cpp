@@ -7,6 +7,7 @@
 
 #include "base/go_text.h"
 #include "jetstream/api/api.h"
+#include "jetstream/api/capacity_check.h"
 #include "jetstream/api/cluster_requests.h"
 #include "jetstream/api/message_finder.h"
 #include "jetstream/api/stream_info.h"
@@ -232,6 +233,12 @@ void AccountInfo(const ApiRequest& request, ApiAnswer& answer) {
   json.Member("errors", usage.errors);
   json.EndObject();
   if (is_tiered) WriteTiers(account, usage, json);
+  CapacityRequest wanted;
+  if (request.HasObject() && ReadFields(request.message.body, {.strict = false}, wanted).empty() &&
+      wanted.streams && wanted.streams->size() <= kPlannedStreamsMax) {
+    json.Key("martlet_capacity");
+    WriteFields(CheckCapacity(account, *wanted.streams), json);
+  }
 }
 
 void CreateStream(const ApiRequest& request, ApiAnswer& answer) {

@@ -157,4 +157,11 @@ ApiError Check(const Settings& settings, const AccountLimits& limits, const Stre
 /// only the kind is compared. Source: reference checkNewConsumerConfig.
 std::string CheckUpdate(const ConsumerConfig& before, const ConsumerConfig& after);
 
+inline constexpr int64_t kDefaultMaxConsumers = 1000;
+/// For a stream, if neither it nor its account has a limit. Below 0: none.
+inline int64_t DefaultMaxConsumers(const Settings& settings) {
+  const int64_t configured = settings.options.max_consumers;
+  return configured == 0 ? kDefaultMaxConsumers : configured;
+}
+
 }  // namespace martlet::jetstream

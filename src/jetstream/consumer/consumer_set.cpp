@@ -210,16 +210,13 @@ const AccountLimits* ConsumerSet::LimitsFor(const ConsumerConfig& config) const 
 
 // The stream's limit is for all its consumers, and the account's for those of one tier.
 bool ConsumerSet::HasRoom(const ConsumerConfig& config, const AccountLimits& limits) const {
-  constexpr int64_t kDefaultMax = 1000;
   int64_t stream_max = config_.max_consumers;
-  if (stream_max <= 0 && limits.max_consumers <= 0) {
-    const int64_t server_max = context_.settings.options.max_consumers;
-    stream_max = server_max == 0 ? kDefaultMax : server_max;
-  }
+  if (stream_max <= 0 && limits.max_consumers <= 0)
+    stream_max = DefaultMaxConsumers(context_.settings);
   // Those of mirrors and sources have a bound of their own.
   const bool is_apart = IsForFollower(config);
   const int64_t present = is_apart ? for_followers_ : std::ssize(consumers_) - for_followers_;
-  if (is_apart && present < kDefaultMax) return true;
+  if (is_apart && present < kDefaultMaxConsumers) return true;
   if (stream_max > 0 && present >= stream_max) return false;
   if (limits.max_consumers <= 0 || present < limits.max_consumers) return true;
   int64_t of_tier = 0;

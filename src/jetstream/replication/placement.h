@@ -33,6 +33,8 @@ class Placer {
   Placer(const MetaState& state, Rules rules, std::set<ServerId> online,
          std::map<ServerId, Used> used = {});
 
+  const std::map<ServerId, Used>& used() const { return used_; }
+
   /// What the change does to the servers.
   void SetServer(const ServerRecord& server) { servers_[server.id()] = server; }
   void RemoveServer(ServerId id) { servers_.erase(id); }

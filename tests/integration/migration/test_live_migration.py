@@ -24,8 +24,9 @@ BUCKET = {"max_msgs_per_subject": 2, "discard": "new", "allow_rollup_hdrs": True
 releases = pytest.mark.parametrize("release", ["2.10", "2.15"])
 
 
-def settings(domain, users="", more="", limits="enabled"):
-    return f"""jetstream {{store_dir: "{{dir}}/js", {domain and "domain: " + domain}}}
+def settings(domain, users="", more="", limits="enabled", jetstream=""):
+    return f"""jetstream {{store_dir: "{{dir}}/js", {domain and "domain: " + domain}
+ {jetstream}}}
         accounts {{APP {{jetstream: {limits}, users: [{{user: app, password: app}}, {users}], {more}}}}}"""
 
 
@@ -64,7 +65,8 @@ class Client(RoamingClient):
 class Sides:
     """A source, a target that is linked to it, and the command between them."""
 
-    def __init__(self, nodes, martlet, release, size=1, domain="", link=NARROW, limits="enabled"):
+    def __init__(self, nodes, martlet, release, size=1, domain="", link=NARROW, limits="enabled", jetstream="",
+                 top_of_target=""):
         users = f"""{{user: link, password: link, permissions: {{{link}}}}}
                     {{user: reader, password: reader, permissions: {{{READER}}}}}
                     {{user: blind, password: blind, permissions: {{publish: {{deny: "$JS.API.CONSUMER.>"}}}}}}"""
@@ -72,7 +74,8 @@ class Sides:
         self.sources = (nodes.cluster("old", [program(release)] * size, accepts=True, top=top) if size > 1
                         else [nodes.hub(command=program(release), top=top)])
         urls = ", ".join(f'"nats://link:link@127.0.0.1:{one.leaf_port}"' for one in self.sources)
-        parts = {"top": settings("new", limits=limits), "remotes": [f"{{account: APP, urls: [{urls}]}}"]}
+        parts = {"top": settings("new", limits=limits, jetstream=jetstream) + "\n" + top_of_target,
+                 "remotes": [f"{{account: APP, urls: [{urls}]}}"]}
         self.targets = nodes.cluster("new", **parts) if size > 1 else [nodes.node("new", **parts)]
         self.old, self.new = Client(self.sources), Client(self.targets)
         self.martlet, self.link_api = martlet, [] if domain else ["--link-api", "$JS.old.API"]
@@ -416,8 +419,56 @@ def test_the_dry_run_names_a_limit_of_the_target(sides, limit, named):
     assert both.new.names() == []
 
 
-def test_streams_that_just_fit_the_target(sides):
-    both = sides(limits="{max_file: 30000, max_streams: 3}")
+def test_the_dry_run_names_the_limits_of_the_targets_server(sides):
+    both = sides(jetstream="max_file: 15000, max_mem: 100, limits {max_ack_pending: 7, max_request_batch: 5,"
+                           " duplicate_window: 200s, default_max_consumers: 1}", top_of_target="max_payload: 10000")
+    old, small = both.old, {"max_msg_size": 100}
+    for name in "AB":
+        old.make(name, max_bytes=10_000, **small)
+    old.make("MEMORY", storage="memory")
+    old.fill("MEMORY", 3)
+    old.make("WINDOW", duplicate_window=300 * SECOND_NS)
+    old.make("LARGE")
+    old.fill("LARGE", 1, 20_000)
+    old.make("ANY")
+    for name, consumers in {"ACKS": [{"max_ack_pending": 8}], "BATCH": [{"max_batch": 6}], "MANY": [{}, {}]}.items():
+        old.make(name)
+        for number, config in enumerate(consumers):
+            old.add_consumer(name, f"c{number}", **{"max_ack_pending": 1, **config})
+    for flag in "--dry-run", "--promote":
+        lines = dict(line.split(": ", 1) for line in both.migrate(flag, status=1).splitlines())
+        for name, cause in {"B": "max_file", "MEMORY": "max_mem", "WINDOW": "duplicates window", "ACKS": "ack pending",
+                            "LARGE": "max_payload", "BATCH": "request batch", "MANY": "default_max_consumers"}.items():
+            assert lines[name].startswith("refused") and cause in lines[name], lines
+        assert lines["ANY"].startswith("note") and "max_payload" in lines["ANY"]
+        assert lines.get("A", "mirror").startswith("mirror")
+    assert both.new.names() == []
+
+
+def test_a_snapshot_reaches_a_target_with_a_small_max_payload(sides):
+    both = sides(top_of_target="max_payload: 10000")
+    both.old.make("Q", retention="workqueue")
+    for _ in range(5):
+        both.old.put("Q.a", os.urandom(5000))
+    both.promote_and_compare()
+
+
+def test_the_dry_run_tries_the_placement(sides):
+    if os.environ.get("MARTLET_WITHOUT_REPLICATION"):
+        pytest.skip("this build does not replicate")
+    both = sides(size=3, jetstream="max_file: 50000, limits {max_ha_assets: 2}")
+    for name in "ABC":
+        both.old.make(name)
+    both.old.fill("B", 1, 60_000)
+    lines = dict(line.split(": ", 1) for line in both.migrate("--dry-run", status=1).splitlines())
+    assert lines["A"].startswith("mirror") and "max_file" in lines["B"] and "max_ha_assets" in lines["C"], lines
+    assert "too few servers" in both.migrate("--dry-run", "--stream", "A", "--replicas", "5", status=1)
+    assert both.new.names() == []
+
+
+@pytest.mark.parametrize("limit", [{"limits": "{max_file: 30000, max_streams: 3}"}, {"jetstream": "max_file: 30000"}])
+def test_streams_that_just_fit_the_target(sides, limit):
+    both = sides(**limit)
     for name, retention in {"A": "limits", "B": "limits", "C": "workqueue"}.items():
         both.old.make(name, max_bytes=10_000, retention=retention)
         both.old.fill(name, 3)
@@ -439,8 +490,9 @@ def test_a_stall_is_not_reported_over_and_over(sides):
     both.old.make("S")
     both.old.fill("S", 1)
     both.link_api = ["--link-api", "$JS.wrong.API"]
-    lines = both.migrate("--wait", "3s", status=1).splitlines()
-    assert "no progress" in lines[-1] and len(set(lines)) == len(lines)
+    with publisher(both.sources, "S.a"):
+        lines = both.migrate("--wait", "4s", status=1).splitlines()
+    assert "no progress" in lines[-1] and sum("verified up to" in line for line in lines[:-1]) <= 2, lines
 
 
 def test_a_source_with_a_named_consumer_goes_on(sides):

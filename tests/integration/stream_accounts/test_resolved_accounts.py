@@ -98,7 +98,8 @@ def small_server(max_file):
 
 def test_limits_above_those_of_the_server_are_refused(server, operator):
     one, now = server(config=small_server(10_000) + operator.config()), int(time.time())
-    for limits in {**STREAM_LIMITS, "disk_storage": 10_001}, tiers(R1={"disk_storage": 6000}, R3={"disk_storage": 6000}):
+    part = {"disk_storage": 6000}
+    for limits in {**STREAM_LIMITS, "disk_storage": 10_001}, tiers(R1=part, R3=part):
         account = operator.add(limits)
         user = SingleUser(one, account)
         assert error_code(user.try_api("INFO")) == error_code(user.try_add_stream("S")) == 10039
