@@ -33,6 +33,7 @@ std::string ExplainPlacement(const PlannedStream& stream, const ApiError& error)
   const std::pair<std::string_view, std::string> causes[] = {
       {"insufficient storage", NoRoomToReserve(stream)},
       {"miscellaneous issue", "a server has reached jetstream.limits.max_ha_assets, or is leaving"},
+      {"insufficient resources", "its server has reached jetstream.limits.max_ha_assets"},
       {"server tag not unique", "servers lack different values of jetstream.unique_tag"},
       {"exclude tag set", "a server has the tag !jetstream"},
       {"peer offline", "servers are offline"}};

@@ -363,7 +363,7 @@ void RemovePeer(const ApiRequest& request, ApiAnswer& answer) {
   });
   if (peer == before->peers.end()) return answer.Fail({10040, "peer not a member"});
   Assignment stream = *before;
-  if (cluster.meta_leader().MakePlacer().Place(stream, peer->server())) {
+  if (cluster.meta_leader().MakePlacer().Replace(stream, peer->server())) {
     return answer.Fail({10075, "peer remap failed", 503});
   }
   Conclude(Assign(cluster, std::move(stream)), answer);

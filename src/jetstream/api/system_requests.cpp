@@ -76,7 +76,7 @@ std::vector<Assignment> MoveReplicas(Cluster& cluster, ServerId from, bool dismi
     if (before->On(from) == nullptr) continue;
     Assignment stream = *before;
     stream.changed_ns = cluster.engine().now();
-    if (placer.Place(stream, from) && dismisses) Placer::Dismiss(stream, from);
+    if (placer.Replace(stream, from) && dismisses) Placer::Dismiss(stream, from);
     if (stream.peers != before->peers) moved.push_back(std::move(stream));
   }
   return moved;

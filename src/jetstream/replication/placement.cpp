@@ -81,7 +81,7 @@ std::string Placer::UniqueTagOf(ServerId id) const {
 
 std::string Placer::Objection(const Assignment& stream, const ServerRecord& server,
                               const std::vector<std::string>& tags,
-                              const std::vector<ServerId>& chosen) const {
+                              const std::vector<ServerId>& chosen, bool is_repair) const {
   if (server.evacuates) return "miscellaneous issue";
   const bool has_it = IsPeer(stream, server.id());
   if (!has_it && server.HasTag("!jetstream")) return "exclude tag set";
@@ -105,9 +105,13 @@ std::string Placer::Objection(const Assignment& stream, const ServerRecord& serv
   if (grows && FreeBytes(stream, server) < std::max<int64_t>(stream.config.max_bytes, 1)) {
     return "insufficient storage";
   }
-  const bool is_full = !has_it && stream.config.replicas > 1 && rules_.max_replicated > 0 &&
-                       LoadOf(server.id()).replicated >= rules_.max_replicated;
+  const bool is_full =
+      !is_repair && !has_it && stream.config.replicas > 1 && HasMostReplicated(server.id());
   return is_full ? "miscellaneous issue" : "";
+}
+
+bool Placer::HasMostReplicated(ServerId id) const {
+  return rules_.max_replicated > 0 && LoadOf(id).replicated >= rules_.max_replicated;
 }
 
 std::vector<ServerId> Placer::Ranked(const Assignment& stream) const {
@@ -129,6 +133,21 @@ std::vector<ServerId> Placer::Ranked(const Assignment& stream) const {
 }
 
 ApiError Placer::Place(Assignment& stream, ServerId avoid, const std::vector<std::string>& tags) {
+  const auto before = state_.Find(stream.key);
+  const auto is_full = [&](const Peer& peer) { return HasMostReplicated(peer.server()); };
+  if (before != nullptr && before->config.replicas <= 1 && stream.config.replicas > 1 &&
+      std::ranges::any_of(before->peers, is_full)) {
+    return {10023, "insufficient resources", 503};
+  }
+  return Choose(stream, avoid, tags, false);
+}
+
+ApiError Placer::Replace(Assignment& stream, ServerId lost) {
+  return Choose(stream, lost, {}, true);
+}
+
+ApiError Placer::Choose(Assignment& stream, ServerId avoid, const std::vector<std::string>& tags,
+                        bool is_repair) {
   const StreamConfig& config = stream.config;
   if (config.placement && !config.placement->cluster.empty() &&
       config.placement->cluster != rules_.cluster_name) {
@@ -139,7 +158,7 @@ ApiError Placer::Place(Assignment& stream, ServerId avoid, const std::vector<std
   std::set<std::string> reasons;
   for (const ServerId id : Ranked(stream)) {
     if (id == avoid || std::ssize(chosen) >= config.replicas) continue;
-    std::string objection = Objection(stream, servers_.at(id), all_tags, chosen);
+    std::string objection = Objection(stream, servers_.at(id), all_tags, chosen, is_repair);
     if (objection.empty()) {
       chosen.push_back(id);
     } else {
@@ -179,7 +198,7 @@ void Placer::FillUp(Assignment& stream) {
   const std::vector<std::string> tags = TagsOf(stream.config, {});
   for (const ServerId id : Ranked(stream)) {
     if (std::ssize(chosen) < stream.config.replicas && stream.On(id) == nullptr &&
-        online_.contains(id) && Objection(stream, servers_.at(id), tags, chosen).empty()) {
+        online_.contains(id) && Objection(stream, servers_.at(id), tags, chosen, true).empty()) {
       chosen.push_back(id);
     }
   }

@@ -43,9 +43,12 @@ class Placer {
   /// and with `tags` besides those of the configuration. It keeps the present ones where it can.
   /// After an error the stream is as it was.
   ApiError Place(Assignment& stream, ServerId avoid = 0, const std::vector<std::string>& tags = {});
+  /// The same to take the place of the peer on `lost`. It ignores Rules::max_replicated, since a
+  /// stream's redundancy matters more.
+  ApiError Replace(Assignment& stream, ServerId lost);
   /// The same for a stream that has no group yet.
   ApiError Found(Assignment& stream, GroupId group);
-  /// Adds peers as far as there are servers for them.
+  /// Adds peers as far as there are servers for them. It also ignores that limit.
   void FillUp(Assignment& stream);
   /// The peer on that server leaves, unless it is the last one.
   static void Dismiss(Assignment& stream, ServerId server);
@@ -60,8 +63,11 @@ class Placer {
  private:
   /// Empty if the server is suitable; else the reason, in the words of the reference.
   std::string Objection(const Assignment& stream, const ServerRecord& server,
-                        const std::vector<std::string>& tags,
-                        const std::vector<ServerId>& chosen) const;
+                        const std::vector<std::string>& tags, const std::vector<ServerId>& chosen,
+                        bool is_repair) const;
+  ApiError Choose(Assignment& stream, ServerId avoid, const std::vector<std::string>& tags,
+                  bool is_repair);
+  bool HasMostReplicated(ServerId id) const;
   /// Present peers first, then the others, the best of each in front.
   std::vector<ServerId> Ranked(const Assignment& stream) const;
   std::string UniqueTagOf(ServerId id) const;

@@ -205,3 +205,16 @@ def test_leaders_spread_again_after_a_rolling_restart(three):
         three.restart_in_turn()
     wait_for(lambda: leaders() == even, leaders)
     three.check_copies("S0", acked)
+
+
+def test_max_ha_assets_limits_new_replicas_but_no_repair(new_cluster):
+    cluster = new_cluster(4, jetstream="limits {max_ha_assets: 1}")
+    app = cluster.app
+    for name in "ST":
+        app.add_stream(name, 2)
+    app.add_stream("ONE", 1)
+    assert error_code(app.try_add_stream("MORE", 2)) == 10005
+    assert error_code(app.try_update("ONE", num_replicas=2)) == 10023
+    (leaver,) = cluster.followers("S")
+    app.change("STREAM.PEER.REMOVE.S", peer=leaver.name)
+    wait_for(lambda: leaver not in cluster.peers("S"), "another peer")
