@@ -49,7 +49,8 @@ void Index(const AccountOptions& options, Routing& routing) {
 // Each account may import the requests about itself, unless the JWT has its own rule for them.
 // Source: reference addSystemAccountExports.
 void AddSystemExports(std::vector<ExportOptions>& exports) {
-  for (const char* const request : {"$SYS.REQ.ACCOUNT.*.CONNZ", "$SYS.REQ.ACCOUNT.*.STATZ"}) {
+  for (const std::string_view request : {"$SYS.REQ.ACCOUNT.*.CONNZ", "$SYS.REQ.ACCOUNT.*.STATZ",
+                                         "$SYS.REQ.USER.*.INFO", "$SYS.DEBUG.SUBSCRIBERS"}) {
     const auto covers = [&](const ExportOptions& one) {
       return one.is_service && subject::IsValidFilter(one.subject) &&
              subject::Covers(one.subject, request);
@@ -58,6 +59,8 @@ void AddSystemExports(std::vector<ExportOptions>& exports) {
     ExportOptions& added = exports.emplace_back();
     added.subject = request;
     added.is_service = true;
+    // The others are answered once, and about whoever asks.
+    if (!request.starts_with("$SYS.REQ.ACCOUNT.")) continue;
     added.response = ExportOptions::Response::kStream;
     added.account_token_position = 4;
   }

@@ -11,7 +11,8 @@
 
 namespace martlet::delivery {
 
-/// None of this is called for each ordinary request, and none of it publishes during the call.
+/// None of this is called for each ordinary request, and only AnswerAsServer() publishes during the
+/// call.
 class ImportHost {
  public:
   /// Interest in responses, which other shards and servers learn. It receives nothing itself.
@@ -19,6 +20,10 @@ class ImportHost {
   virtual void CloseInbox(Subscription& inbox) = 0;
   /// The JSON object of the header Nats-Request-Info.
   virtual std::string Describe(const Recipient& client, bool detailed) = 0;
+  /// Answers a request that an import has made in the exporter's account, if that is the system
+  /// account and the server has such a service about the client or the importer.
+  virtual bool AnswerAsServer(const Message& request, subject::AccountId importer,
+                              Recipient& client) = 0;
 
   // Latency tracking, on the shard of the request. The values are the statuses of its events.
   enum class Outcome : uint16_t {

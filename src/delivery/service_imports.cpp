@@ -156,7 +156,9 @@ bool ServiceImports::Request(const accounts::Link& link, const Message& message,
   request.stride = 0;
   request.memory = nullptr;
 
-  const bool delivered = deliver(link, request);
+  bool delivered = deliver(link, request);
+  if (request.subject.starts_with("$SYS.") && source.client != nullptr) [[unlikely]]
+    delivered |= host.AnswerAsServer(request, message.account, *source.client);
   if (!delivered && awaits) {
     if (tracks) host.EndTracking(request.reply, ImportHost::Outcome::kNoResponders);
     if (AwaitedReplies::Entry* const entry = replies_.Find(link.exporter(), request.reply))

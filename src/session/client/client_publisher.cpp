@@ -10,6 +10,7 @@
 #include "session/client/audit_header.h"
 #include "session/system/barriers.h"
 #include "session/system/latency_sampling.h"
+#include "session/system/link_requests.h"
 #include "session/system/system_events.h"
 #include "session/system/system_requests.h"
 #include "session/system/user_info.h"
@@ -251,10 +252,11 @@ bool ClientPublisher::Admit(const Message& message, bool permitted) {
 bool ClientPublisher::AnswerRequest(const Message& message) {
   if (message.subject == kUserInfoSubject) {
     AnswerUserInfo(message, client_);
+    if (!message.reply.empty()) PassRequestToLinks(message, client_);
   } else if (message.subject == kBarrierSubject) {
     context_.barriers->Begin(message, client_);
   } else {
-    return DeliverAudited(message) || AskForOwnAccount(message, client_);
+    return DeliverAudited(message) || AskAboutAccount(message.account, message, client_);
   }
   return true;
 }

@@ -5,7 +5,10 @@
 #include "session/interest/leaf_board.h"
 #include "session/interest/local_interest.h"
 #include "session/system/system_events.h"
+#include "session/system/system_requests.h"
+#include "session/system/user_info.h"
 #include "subject/reserved.h"
+#include "subject/subject.h"
 
 namespace martlet::session {
 namespace {
@@ -83,6 +86,19 @@ void Imports::OnServiceUnsubscribed(Subscription& subscription) {
 
 std::string Imports::Describe(const delivery::Recipient& client, bool detailed) {
   return DescribeClient(static_cast<const ClientSession&>(client), detailed);
+}
+
+bool Imports::AnswerAsServer(const Message& request, AccountId importer,
+                             delivery::Recipient& client) {
+  if (request.reply.empty() ||
+      context_.accounts[request.account].name != context_.options->system_account)
+    return false;
+  if (request.subject == kSubscribersSubject)
+    return AskAboutAccount(importer, request, AsClient(client));
+  // The answer is about the client, whatever account the subject names.
+  if (!subject::Matches("$SYS.REQ.USER.*.INFO", request.subject)) return false;
+  AnswerUserInfo(request, AsClient(client));
+  return true;
 }
 
 void Imports::Close() {

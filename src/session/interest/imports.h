@@ -55,6 +55,8 @@ class Imports final : public delivery::ImportHost {
   }
   void CloseInbox(Subscription& inbox) override { inboxes_.Unsubscribe(inbox); }
   std::string Describe(const delivery::Recipient& client, bool detailed) override;
+  bool AnswerAsServer(const Message& request, AccountId importer,
+                      delivery::Recipient& client) override;
   std::string_view Sample(const accounts::Link& link, const Message& request) override {
     return latency_.Sample(link, request);
   }

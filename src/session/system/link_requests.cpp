@@ -16,7 +16,7 @@ void AnswerLinkRequest(const Message& request, ClientSession& link) {
   if (!request.subject.starts_with("$SYS.REQ.")) return;
   if (proto::IsProbe(request.payload.substr(0, request.header_bytes))) return;
   if (request.subject == kUserInfoSubject) return AnswerUserInfo(request, link);
-  AskForOwnAccount(request, link);
+  AskAboutAccount(request.account, request, link);
 }
 
 void PassRequestToLinks(const Message& request, ClientSession& client) {

@@ -46,9 +46,9 @@ std::string SubscriberRequest(std::string_view account, std::string_view text) {
 
 }  // namespace
 
-bool AskForOwnAccount(const Message& request, ClientSession& client) {
+bool AskAboutAccount(AccountId account, const Message& request, ClientSession& client) {
   const std::string_view subject = request.subject;
-  const bool counts = subject == "$SYS.DEBUG.SUBSCRIBERS";
+  const bool counts = subject == kSubscribersSubject;
   if (!counts && subject != "$SYS.REQ.ACCOUNT.PING.CONNZ" &&
       subject != "$SYS.REQ.SERVER.PING.CONNZ" && subject != "$SYS.REQ.ACCOUNT.PING.STATZ") {
     return false;
@@ -71,8 +71,9 @@ bool AskForOwnAccount(const Message& request, ClientSession& client) {
   if (reply.size() > kReplyBytesMax) return false;
   // Without headers: nats-server would believe a Nats-Request-Info.
   const std::string_view options = request.payload.substr(request.header_bytes);
-  const OwnedMessage message({.account = *system, .subject = forwarded, .reply = reply}, {},
-                             counts ? SubscriberRequest(name, options) : std::string(options));
+  const OwnedMessage message(
+      {.account = *system, .subject = forwarded, .reply = reply}, {},
+      counts ? SubscriberRequest(context.accounts[account].name, options) : std::string(options));
   context.delivery->Publish(message.view(), nullptr);
   if (!counts) PassRequestToLinks(request, client);
   return true;

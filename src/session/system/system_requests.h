@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "delivery/shard_messages.h"
@@ -38,9 +39,11 @@ struct SystemRequestRecord {
 
 class ClientSession;
 
-/// Passes on a request by which a client asks all servers about its own account. False: `request`
-/// is none of these.
-bool AskForOwnAccount(const Message& request, ClientSession& client);
+inline constexpr std::string_view kSubscribersSubject = "$SYS.DEBUG.SUBSCRIBERS";
+
+/// Passes on a request by which a client asks all servers about `account`: its own, or the one
+/// whose import has made the request. False: `request` is none of these.
+bool AskAboutAccount(AccountId account, const Message& request, ClientSession& client);
 
 /// Source: docs/internals/spec/monitoring-and-logs.md section 5.
 /// Bound:  kBytesMax of requests under way about accounts, and as much about the server. Further

@@ -74,7 +74,6 @@ void AnswerUserInfo(const Message& request, ClientSession& client) {
                           .size_text = size,
                           .payload = std::string_view(body).substr(0, body_bytes)};
   client.context().delivery->Respond(answer, IsTrustedReply(request.reply, client));
-  PassRequestToLinks(request, client);
 }
 
 }  // namespace martlet::session

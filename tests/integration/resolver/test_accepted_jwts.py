@@ -33,6 +33,17 @@ def test_line_ends_are_ignored_and_not_stored(server, end):
     assert has_file(one, shop, ".jwt.deleted") == deletion
 
 
+def test_the_system_account_exports_the_services_about_the_caller(server):
+    realm = Realm()
+    shop = realm.account()
+    names = {"who": f"$SYS.REQ.USER.{shop.name}.INFO", "count": "$SYS.DEBUG.SUBSCRIBERS"}
+    shop.issue({"imports": [{"type": "service", "account": realm.system.name, "local_subject": local,
+                             "subject": subject} for local, subject in names.items()]})
+    client = User(server(config=realm.directory(preload=[shop])), shop)
+    assert json.loads(client.request("who"))["data"]["account"] == shop.name
+    assert int(client.request("count", "nobody")) == 0
+
+
 @pytest.mark.parametrize("page", ["CONNZ", "STATZ"])
 def test_the_system_account_exports_to_each_account_the_requests_about_it(server, page):
     realm = Realm()

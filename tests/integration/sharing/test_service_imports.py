@@ -213,3 +213,28 @@ def test_an_account_may_import_its_own_service_to_measure_it(start):
     assert caller.next().body == b"answer"
     assert json.loads(watcher.next().body)["status"] == 200
     assert "form a cycle" not in server.log()
+
+
+def test_the_services_of_the_server_answer_under_other_names(start):
+    names = {"$SYS.DEBUG.SUBSCRIBERS": "count", "$SYS.REQ.USER.A.INFO": "who"}
+    exports = "exports: [" + ", ".join(f"{{service: '{subject}'}}" for subject in names) + "]"
+
+    def imports(exporter):
+        return "imports: [" + ", ".join(f"{{service: {{account: {exporter}, subject: '{subject}'}}, to: {local}}}"
+                                        for subject, local in names.items()) + "]"
+
+    text = accounts(A=exports, B=imports("SYS") + ", exports: [{service: count}, {service: who}]", C=imports("A"),
+                    D="imports: [{service: {account: B, subject: count}}, {service: {account: B, subject: who}}]")
+    server = start(text.replace("SYS: {}", f"SYS: {{{exports}}}"))
+    counted = User(server, "b").subscribe("news", 1).subscribe("news", 2)
+    for user in ("b", "d"):
+        caller = User(server, user).subscribe("in")
+        caller.publish("who", reply="in")
+        assert json.loads(caller.next().body)["data"]["account"] == user.upper()
+        caller.publish("count", b"news", "in")
+        assert caller.next().body == b"2"
+    stranger = User(server, "c").subscribe("in")
+    for subject in names.values():
+        stranger.publish(subject, b"news", "in")
+        assert stranger.next().headers.startswith("NATS/1.0 503")
+    counted.close()
