@@ -13,16 +13,6 @@
 namespace martlet::jetstream {
 namespace {
 
-struct PeerRequest {
-  using IsObject = void;
-  std::string peer;
-
-  template <class F, class Self>
-  static void Fields(F& field, Self& self) {
-    field("peer", self.peer);
-  }
-};
-
 struct ConsumerPageRequest {
   using IsObject = void;
   int64_t offset = 0;
@@ -32,27 +22,6 @@ struct ConsumerPageRequest {
     field("offset", self.offset);
   }
 };
-
-StreamKey KeyOf(const ApiRequest& request) {
-  return {request.account.name(), std::string(request.names[0])};
-}
-
-// Null: the answer says so.
-std::shared_ptr<const Assignment> FindAssignment(const ApiRequest& request, ApiAnswer& answer) {
-  auto stream = request.context.engine.cluster->state().Find(KeyOf(request));
-  if (stream == nullptr) answer.Fail(StreamNotFound());
-  return stream;
-}
-
-void Conclude(const ApiError& error, ApiAnswer& answer) {
-  error ? answer.Fail(error) : answer.json().Member("success", true);
-}
-
-void LeaveToLeader(const ApiRequest& request, const Assignment& stream, ApiAnswer& answer) {
-  const ApiError error = PassToLeader(*request.context.engine.cluster, stream,
-                                      CopyOf(request.account, request.message));
-  error ? answer.Fail(error) : answer.Defer();
-}
 
 ApiError CheckConsumers(Cluster& cluster, const Assignment& stream) {
   if (stream.config.consumer_limits == ConsumerLimits()) return {};
@@ -64,25 +33,6 @@ ApiError CheckConsumers(Cluster& cluster, const Assignment& stream) {
     if (!texts.empty() && !texts.front().empty()) return LimitsViolated(texts.front());
   }
   return {};
-}
-
-ApiError AwaitLeader(Cluster& cluster, const StreamKey& key) {
-  constexpr uint64_t kTimeoutMs = 4000;
-  constexpr uint64_t kPauseMs = 10;
-  EngineContext& engine = cluster.engine();
-  for (const uint64_t end = engine.timers.now() + kTimeoutMs;
-       engine.timers.now() < end && !engine.closes;) {
-    if (cluster.questions().Describe(key.account, {key.name}).front()) return {};
-    engine.Await(kPauseMs, [] { return false; });
-  }
-  return NoCluster();
-}
-
-ApiError CheckAnyOnline(const Cluster& cluster, const Assignment& stream) {
-  const auto is_online = [&](ServerId id) { return cluster.IsOnline(id); };
-  return std::ranges::any_of(stream.Servers(), is_online)
-             ? ApiError()
-             : ApiError{10118, "stream is offline", 500};
 }
 
 // Without a leader the infos may be old, so the list also has their names as missing.
@@ -118,6 +68,33 @@ ApiError RefuseCreation(Cluster& cluster, const StreamKey& key, std::string_view
 }
 
 }  // namespace
+
+StreamKey KeyOf(const ApiRequest& request) {
+  return {request.account.name(), std::string(request.names[0])};
+}
+
+std::shared_ptr<const Assignment> FindAssignment(const ApiRequest& request, ApiAnswer& answer) {
+  auto stream = request.context.engine.cluster->state().Find(KeyOf(request));
+  if (stream == nullptr) answer.Fail(StreamNotFound());
+  return stream;
+}
+
+void Conclude(const ApiError& error, ApiAnswer& answer) {
+  error ? answer.Fail(error) : answer.json().Member("success", true);
+}
+
+void LeaveToLeader(const ApiRequest& request, const Assignment& stream, ApiAnswer& answer) {
+  const ApiError error = PassToLeader(*request.context.engine.cluster, stream,
+                                      CopyOf(request.account, request.message));
+  error ? answer.Fail(error) : answer.Defer();
+}
+
+ApiError CheckAnyOnline(const Cluster& cluster, const Assignment& stream) {
+  const auto is_online = [&](ServerId id) { return cluster.IsOnline(id); };
+  return std::ranges::any_of(stream.Servers(), is_online)
+             ? ApiError()
+             : ApiError{10118, "stream is offline", 500};
+}
 
 ApiError PassToLeader(Cluster& cluster, const Assignment& stream, note::Request request) {
   if (ApiError error = CheckAnyOnline(cluster, stream)) return error;
@@ -343,63 +320,6 @@ void StepDown(const ApiRequest& request, ApiAnswer& answer) {
                ? ApiError()
                : ApiError{10005, "no suitable peers for placement: no replacement peer connected"},
            answer);
-}
-
-// Also for an evacuation: a peer that works keeps its replica until the new one is current.
-void RemovePeer(const ApiRequest& request, ApiAnswer& answer) {
-  Cluster& cluster = *request.context.engine.cluster;
-  if (request.IsEmpty()) return answer.Fail(BadRequest());
-  PeerRequest wanted;
-  if (const std::string wrong = ReadFields(request.message.body, request.rules, wanted);
-      !wrong.empty()) {
-    return answer.Fail(InvalidJson(wrong));
-  }
-  if (wanted.peer.empty()) return answer.Fail(BadRequest());
-  const auto before = FindAssignment(request, answer);
-  if (before == nullptr) return;
-  const auto peer = std::ranges::find_if(before->peers, [&](const Peer& one) {
-    const std::string name = cluster.state().NameOf(one.server());
-    return name == wanted.peer || PeerId(name) == wanted.peer;
-  });
-  if (peer == before->peers.end()) return answer.Fail({10040, "peer not a member"});
-  Assignment stream = *before;
-  if (cluster.meta_leader().MakePlacer().Replace(stream, peer->server())) {
-    return answer.Fail({10075, "peer remap failed", 503});
-  }
-  Conclude(Assign(cluster, std::move(stream)), answer);
-}
-
-void RemoveConsumerPeer(const ApiRequest& request, ApiAnswer& answer) {
-  if (FindAssignment(request, answer) == nullptr) return;
-  answer.Fail({10075, "peer remap failed: a consumer has the peers of its stream", 503});
-}
-
-ApiError CancelMove(Cluster& cluster, const StreamKey& key) {
-  const auto before = cluster.state().Find(key);
-  if (before == nullptr) return StreamNotFound();
-  if (before->leaving.empty() || before->former.empty())
-    return {10129, "stream move not in progress"};
-  Assignment stream = *before;
-  if (!Placer::Undo(stream)) return {10129, "stream move not in progress"};
-  ++stream.config_version;
-  return Assign(cluster, std::move(stream));
-}
-
-void CancelStreamMove(const ApiRequest& request, ApiAnswer& answer) {
-  Cluster& cluster = *request.context.engine.cluster;
-  if (const ApiError error = CancelMove(cluster, KeyOf(request))) return answer.Fail(error);
-  if (const auto stream = FindAssignment(request, answer)) LeaveToLeader(request, *stream, answer);
-}
-
-void RescueStream(const ApiRequest& request, ApiAnswer& answer) {
-  Cluster& cluster = *request.context.engine.cluster;
-  if (!request.IsEmpty()) return answer.Fail({10038, "expected an empty request payload"});
-  const auto before = FindAssignment(request, answer);
-  if (before == nullptr) return;
-  Assignment stream = *before;
-  if (ApiError error = cluster.meta_leader().Rescue(stream, false)) return answer.Fail(error);
-  const ApiError error = Assign(cluster, std::move(stream));
-  Conclude(error ? error : AwaitLeader(cluster, before->key), answer);
 }
 
 }  // namespace martlet::jetstream

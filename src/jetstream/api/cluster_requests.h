@@ -33,8 +33,17 @@ void AnswerWithoutLeader(Account& account, Context& context, const Incoming& mes
 ApiError Assign(Cluster& cluster, Assignment stream);
 /// The stream's leader answers a request that the meta group has performed.
 ApiError PassToLeader(Cluster& cluster, const Assignment& stream, note::Request request);
-/// Makes the peers that a stream has had before a move its peers again.
-ApiError CancelMove(Cluster& cluster, const StreamKey& key);
+/// The same for a client's request, which gets the error if there is one.
+void LeaveToLeader(const ApiRequest& request, const Assignment& stream, ApiAnswer& answer);
+/// Fails with "stream is offline" if none of its servers is there.
+ApiError CheckAnyOnline(const Cluster& cluster, const Assignment& stream);
+
+/// Of the stream that the request names.
+StreamKey KeyOf(const ApiRequest& request);
+/// Null: the answer says so.
+std::shared_ptr<const Assignment> FindAssignment(const ApiRequest& request, ApiAnswer& answer);
+/// Answers with the error, or with `success`.
+void Conclude(const ApiError& error, ApiAnswer& answer);
 
 struct StepDownRequest {
   using IsObject = void;

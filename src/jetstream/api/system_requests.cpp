@@ -8,6 +8,7 @@
 
 #include "jetstream/advisory.h"
 #include "jetstream/api/cluster_requests.h"
+#include "jetstream/api/peer_requests.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/strands.h"
 #include "subject/subject.h"

@@ -1,0 +1,93 @@
+#include "jetstream/api/peer_requests.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "jetstream/api/cluster_requests.h"
+#include "jetstream/replication/cluster.h"
+
+namespace martlet::jetstream {
+namespace {
+
+struct PeerRequest {
+  using IsObject = void;
+  std::string peer;
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("peer", self.peer);
+  }
+};
+
+ApiError AwaitLeader(Cluster& cluster, const StreamKey& key) {
+  constexpr uint64_t kTimeoutMs = 4000;
+  constexpr uint64_t kPauseMs = 10;
+  EngineContext& engine = cluster.engine();
+  for (const uint64_t end = engine.timers.now() + kTimeoutMs;
+       engine.timers.now() < end && !engine.closes;) {
+    if (cluster.questions().Describe(key.account, {key.name}).front()) return {};
+    engine.Await(kPauseMs, [] { return false; });
+  }
+  return NoCluster();
+}
+
+}  // namespace
+
+// Also for an evacuation: a peer that works keeps its replica until the new one is current.
+void RemovePeer(const ApiRequest& request, ApiAnswer& answer) {
+  Cluster& cluster = *request.context.engine.cluster;
+  if (request.IsEmpty()) return answer.Fail(BadRequest());
+  PeerRequest wanted;
+  if (const std::string wrong = ReadFields(request.message.body, request.rules, wanted);
+      !wrong.empty()) {
+    return answer.Fail(InvalidJson(wrong));
+  }
+  if (wanted.peer.empty()) return answer.Fail(BadRequest());
+  const auto before = FindAssignment(request, answer);
+  if (before == nullptr) return;
+  const auto peer = std::ranges::find_if(before->peers, [&](const Peer& one) {
+    const std::string name = cluster.state().NameOf(one.server());
+    return name == wanted.peer || PeerId(name) == wanted.peer;
+  });
+  if (peer == before->peers.end()) return answer.Fail({10040, "peer not a member"});
+  Assignment stream = *before;
+  if (cluster.meta_leader().MakePlacer().Replace(stream, peer->server())) {
+    return answer.Fail({10075, "peer remap failed", 503});
+  }
+  Conclude(Assign(cluster, std::move(stream)), answer);
+}
+
+void RemoveConsumerPeer(const ApiRequest& request, ApiAnswer& answer) {
+  if (FindAssignment(request, answer) == nullptr) return;
+  answer.Fail({10075, "peer remap failed: a consumer has the peers of its stream", 503});
+}
+
+ApiError CancelMove(Cluster& cluster, const StreamKey& key) {
+  const auto before = cluster.state().Find(key);
+  if (before == nullptr) return StreamNotFound();
+  if (before->leaving.empty() || before->former.empty())
+    return {10129, "stream move not in progress"};
+  Assignment stream = *before;
+  if (!Placer::Undo(stream)) return {10129, "stream move not in progress"};
+  ++stream.config_version;
+  return Assign(cluster, std::move(stream));
+}
+
+void CancelStreamMove(const ApiRequest& request, ApiAnswer& answer) {
+  Cluster& cluster = *request.context.engine.cluster;
+  if (const ApiError error = CancelMove(cluster, KeyOf(request))) return answer.Fail(error);
+  if (const auto stream = FindAssignment(request, answer)) LeaveToLeader(request, *stream, answer);
+}
+
+void RescueStream(const ApiRequest& request, ApiAnswer& answer) {
+  Cluster& cluster = *request.context.engine.cluster;
+  if (!request.IsEmpty()) return answer.Fail({10038, "expected an empty request payload"});
+  const auto before = FindAssignment(request, answer);
+  if (before == nullptr) return;
+  Assignment stream = *before;
+  if (ApiError error = cluster.meta_leader().Rescue(stream, false)) return answer.Fail(error);
+  const ApiError error = Assign(cluster, std::move(stream));
+  Conclude(error ? error : AwaitLeader(cluster, before->key), answer);
+}
+
+}  // namespace martlet::jetstream
