@@ -142,6 +142,7 @@ void UpdateInCluster(const ApiRequest& request, StreamConfig config, bool pedant
   ApiError error = request.account.Complete(pedantic, config);
   if (!error) error = CheckUpdate(before->config, config);
   if (!error) error = request.account.CheckRoomInCluster(config);
+  if (!error) error = CheckAnyOnline(cluster, *before);
   if (error) return answer.Fail(error);
   const bool moves = config.placement != before->config.placement;
   const bool scales = config.replicas != before->config.replicas;

@@ -69,6 +69,7 @@ ApiError CancelMove(Cluster& cluster, const StreamKey& key) {
     return {10129, "stream move not in progress"};
   Assignment stream = *before;
   if (!Placer::Undo(stream)) return {10129, "stream move not in progress"};
+  if (ApiError error = CheckAnyOnline(cluster, stream)) return error;
   ++stream.config_version;
   return Assign(cluster, std::move(stream));
 }

@@ -218,3 +218,16 @@ def test_max_ha_assets_limits_new_replicas_but_no_repair(new_cluster):
     (leaver,) = cluster.followers("S")
     app.change("STREAM.PEER.REMOVE.S", peer=leaver.name)
     wait_for(lambda: leaver not in cluster.peers("S"), "another peer")
+
+
+def test_an_update_that_is_refused_as_offline_changes_nothing(three):
+    three.app.add_stream("S", 1)
+    sent = three.app.fill("S", 5)
+    config = three.app.info("S")["config"]
+    three.leader("S").kill()
+    wait_for(lambda: error_code(three.app.request("$JS.API.STREAM.INFO.S").json()) == 10118, "the stream is offline")
+    assert error_code(three.app.request("$JS.API.STREAM.UPDATE.S", {**config, "max_msgs": 2}).json()) == 10118
+    three.revive()
+    three.app.add_stream("LATER")
+    assert three.app.info("S")["config"] == config
+    three.check_copy("S", sent)
