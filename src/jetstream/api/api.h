@@ -159,6 +159,8 @@ void StepDown(const ApiRequest& request, ApiAnswer& answer);
 void RemovePeer(const ApiRequest& request, ApiAnswer& answer);
 void RemoveConsumerPeer(const ApiRequest& request, ApiAnswer& answer);
 void CancelStreamMove(const ApiRequest& request, ApiAnswer& answer);
+void MoveOwnStream(const ApiRequest& request, ApiAnswer& answer);
+void CancelOwnMove(const ApiRequest& request, ApiAnswer& answer);
 void RescueStream(const ApiRequest& request, ApiAnswer& answer);
 
 }  // namespace martlet::jetstream

@@ -31,6 +31,22 @@ ApiError AwaitLeader(Cluster& cluster, const StreamKey& key) {
   return NoCluster();
 }
 
+// `ACCOUNT.STREAM.*` names the account before the stream. That of another one is never found.
+template <class Change>
+void ChangeOwnStream(const ApiRequest& request, const std::string& operation, ApiAnswer& answer,
+                     Change change) {
+  Cluster& cluster = *request.context.engine.cluster;
+  const StreamKey key = {request.account.name(), std::string(request.names[1])};
+  ApiError error = request.names[0] == key.account ? change(cluster, key) : StreamNotFound();
+  if (!error) {
+    note::Request performed = CopyOf(request.account, request.message);
+    performed.subject = "$JS.API.STREAM." + operation + "." + key.name;
+    const auto stream = cluster.state().Find(key);
+    error = stream ? PassToLeader(cluster, *stream, std::move(performed)) : StreamNotFound();
+  }
+  error ? answer.Fail(error) : answer.Defer();
+}
+
 }  // namespace
 
 // Also for an evacuation: a peer that works keeps its replica until the new one is current.
@@ -60,6 +76,40 @@ void RemovePeer(const ApiRequest& request, ApiAnswer& answer) {
 void RemoveConsumerPeer(const ApiRequest& request, ApiAnswer& answer) {
   if (FindAssignment(request, answer) == nullptr) return;
   answer.Fail({10075, "peer remap failed: a consumer has the peers of its stream", 503});
+}
+
+ApiError Move(Cluster& cluster, const StreamKey& key, const MoveRequest& request) {
+  const auto before = cluster.state().Find(key);
+  if (before == nullptr || before->peers.empty()) return StreamNotFound();
+  ServerId from = before->peers.front().server();
+  if (!request.server.empty()) {
+    const ServerRecord* const server = cluster.state().FindServer(request.server);
+    if (server == nullptr) return NotAMember();
+    from = server->id();
+    if (before->On(from) == nullptr) return {10040, "peer not a member"};
+  }
+  if (!before->leaving.empty()) return {10124, "stream move already in progress"};
+  Assignment stream = *before;
+  ApiError error = cluster.meta_leader().MakePlacer().Place(stream, from, request.tags);
+  if (!error) error = CheckAnyOnline(cluster, stream);
+  ++stream.config_version;
+  return error ? error : Assign(cluster, std::move(stream));
+}
+
+void MoveOwnStream(const ApiRequest& request, ApiAnswer& answer) {
+  MoveRequest wanted;
+  if (const std::string wrong =
+          request.IsEmpty() ? "" : ReadFields(request.message.body, {.strict = false}, wanted);
+      !wrong.empty()) {
+    return answer.Fail(InvalidJson(wrong));
+  }
+  ChangeOwnStream(request, "UPDATE", answer, [&](Cluster& cluster, const StreamKey& key) {
+    return Move(cluster, key, wanted);
+  });
+}
+
+void CancelOwnMove(const ApiRequest& request, ApiAnswer& answer) {
+  ChangeOwnStream(request, "CANCEL_MOVE", answer, &CancelMove);
 }
 
 ApiError CancelMove(Cluster& cluster, const StreamKey& key) {

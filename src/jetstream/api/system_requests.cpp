@@ -17,21 +17,18 @@ namespace martlet::jetstream {
 namespace {
 
 // The members of all these requests.
-struct SystemBody : StepDownRequest {
+struct SystemBody : StepDownRequest, MoveRequest {
   using IsObject = void;
   std::string peer;
   std::string peer_id;
-  std::string server;
-  std::vector<std::string> tags;
   int64_t quorum_needed = 1;
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
     StepDownRequest::Fields(field, self);
+    MoveRequest::Fields(field, self);
     field("peer", self.peer);
     field("peer_id", self.peer_id);
-    field("server", self.server);
-    field("tags", self.tags);
     field("quorum_needed", self.quorum_needed);
   }
 };
@@ -45,8 +42,6 @@ struct SystemRequest {
 
   StreamKey key() const { return {tokens[tokens.size() - 2], tokens.back()}; }
 };
-
-ApiError NotAMember() { return {10044, "server is not a member of the cluster"}; }
 
 ApiError StepDownMeta(SystemRequest& request) {
   std::vector<ServerId> servers;
@@ -152,23 +147,7 @@ ApiError LeaveAnswer(SystemRequest& request, const std::string& operation) {
 }
 
 ApiError MoveStream(SystemRequest& request) {
-  Cluster& cluster = request.cluster;
-  const auto before = cluster.state().Find(request.key());
-  if (before == nullptr || before->peers.empty()) return StreamNotFound();
-  ServerId from = before->peers.front().server();
-  if (!request.body.server.empty()) {
-    const ServerRecord* const server = cluster.state().FindServer(request.body.server);
-    if (server == nullptr) return NotAMember();
-    from = server->id();
-    if (before->On(from) == nullptr) return {10040, "peer not a member"};
-  }
-  if (!before->leaving.empty()) return {10124, "stream move already in progress"};
-  Assignment stream = *before;
-  if (ApiError error = cluster.meta_leader().MakePlacer().Place(stream, from, request.body.tags)) {
-    return error;
-  }
-  ++stream.config_version;
-  const ApiError error = Assign(cluster, std::move(stream));
+  const ApiError error = Move(request.cluster, request.key(), request.body);
   return error ? error : LeaveAnswer(request, "UPDATE");
 }
 

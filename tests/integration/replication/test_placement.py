@@ -231,3 +231,18 @@ def test_an_update_that_is_refused_as_offline_changes_nothing(three):
     three.app.add_stream("LATER")
     assert three.app.info("S")["config"] == config
     three.check_copy("S", sent)
+
+
+def test_an_account_moves_only_its_own_streams(three):
+    other = three.client(user="other")
+    for client in (three.app, other):
+        client.add_stream("S", 1)
+    sent = three.app.fill("S", 5)
+    (before,) = three.peers("S")
+    assert error_code(other.try_api("ACCOUNT.STREAM.MOVE.APP.S", server=before.name)) == 10059
+    assert error_code(three.app.try_api("ACCOUNT.STREAM.CANCEL_MOVE.APP.S")) == 10129
+    assert three.peers("S") == [before]
+    assert three.app.change("ACCOUNT.STREAM.MOVE.APP.S", server=before.name)["config"]["name"] == "S"
+    wait_for(lambda: three.peers("S") != [before], "another server")
+    three.check_copy("S", sent)
+    other.change("STREAM.DELETE.S")
