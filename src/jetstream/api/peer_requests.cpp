@@ -66,11 +66,12 @@ void RemovePeer(const ApiRequest& request, ApiAnswer& answer) {
     return name == wanted.peer || PeerId(name) == wanted.peer;
   });
   if (peer == before->peers.end()) return answer.Fail({10040, "peer not a member"});
-  Assignment stream = *before;
-  if (cluster.meta_leader().MakePlacer().Replace(stream, peer->server())) {
+  std::vector<Assignment> streams = {*before};
+  if (cluster.meta_leader().MakePlacer().Replace(streams.front(), peer->server())) {
     return answer.Fail({10075, "peer remap failed", 503});
   }
-  Conclude(Assign(cluster, std::move(stream)), answer);
+  cluster.meta_leader().ContinueWithout(peer->server(), streams);
+  Conclude(Assign(cluster, std::move(streams.front())), answer);
 }
 
 void RemoveConsumerPeer(const ApiRequest& request, ApiAnswer& answer) {

@@ -88,22 +88,6 @@ ApiError EvacuateServer(SystemRequest& request) {
              : NoCluster();
 }
 
-// The removal of a server does not give up what only it has.
-void AdviseRescues(Cluster& cluster, const std::vector<Assignment>& streams) {
-  const auto stays = [&](MemberId member) {
-    const ServerRecord* const server = cluster.state().FindServer(raft::ServerOf(member));
-    return server != nullptr && (!server->evacuates || cluster.IsOnline(server->id()));
-  };
-  for (const Assignment& stream : streams) {
-    if (2 * std::ranges::count_if(stream.voters, stays) > std::ssize(stream.voters)) continue;
-    cluster.engine().host.Report(
-        base::LogLevel::kError,
-        "JetStream stream '" + stream.key.Label() +
-            "' needs a server that is removed. Send $JS.API.STREAM.RESCUE." + stream.key.name +
-            " to go on with what is left, or delete the stream");
-  }
-}
-
 // The meta leader removes it when its replicas have moved, or at once if it is offline.
 ApiError RemoveServer(SystemRequest& request) {
   Cluster& cluster = request.cluster;
@@ -117,9 +101,10 @@ ApiError RemoveServer(SystemRequest& request) {
   }
   ServerRecord server = *found;
   server.evacuates = true;
-  const std::vector<Assignment> moved = MoveReplicas(cluster, server.id(), true);
-  if (!cluster.meta().Propose({.servers = {server}, .streams = moved})) return NoCluster();
-  AdviseRescues(cluster, moved);
+  std::vector<Assignment> moved = MoveReplicas(cluster, server.id(), true);
+  cluster.meta_leader().ContinueWithout(server.id(), moved);
+  if (!cluster.meta().Propose({.servers = {server}, .streams = std::move(moved)}))
+    return NoCluster();
   cluster.WantMetaWork();
   const Settings& settings = cluster.engine().settings;
   Advise(Strands::Current(), *settings.system_account, "ADVISORY.SERVER.REMOVED",

@@ -20,6 +20,15 @@ bool IsBetterSeed(const note::Progress& one, const note::Progress& other) {
   return rank(one) > rank(other);
 }
 
+// The server of the other replica, if the stream has exactly two and is not changing; or 0.
+ServerId OtherOfPair(const Assignment& stream, ServerId server) {
+  if (stream.peers.size() != 2 || !stream.leaving.empty() ||
+      !std::ranges::is_permutation(stream.voters, stream.Wanted())) {
+    return 0;
+  }
+  return stream.peers[stream.peers[0].server() == server ? 1 : 0].server();
+}
+
 void RememberReplaced(ServerId store, Assignment& stream) {
   constexpr size_t kRememberedMax = 8;
   std::vector<ServerId>& replaced = stream.replaced_stores;
@@ -291,7 +300,7 @@ void MetaLeader::Take(ServerId from, const note::Register& stream, Draft& draft)
   draft.Put(std::move(added));
 }
 
-ApiError MetaLeader::Rescue(Assignment& stream, bool of_survivors) {
+ApiError MetaLeader::Rescue(Assignment& stream, bool of_survivors, ServerId needed) {
   const auto answers =
       cluster_.questions().Ask(stream.Servers(), {.kind = note::Question::Kind::kProgress,
                                                   .account = stream.key.account,
@@ -315,6 +324,7 @@ ApiError MetaLeader::Rescue(Assignment& stream, bool of_survivors) {
     seed = server;
     best = one;
   }
+  if (needed != 0 && (seed != needed || !best.is_whole)) return NoCluster();
   const bool is_unasked_with_files = of_survivors && !stream.in_memory();
   // A survivor whose files are offline has answered, but not how far it is.
   const auto has_told = [&](MemberId member) { return replicas.contains(raft::ServerOf(member)); };
@@ -331,7 +341,7 @@ ApiError MetaLeader::Rescue(Assignment& stream, bool of_survivors) {
     if (stream.peers.empty()) return {10005, "no suitable peers for placement"};
   }
   placer.Reseed(stream, NewGroupId(), seed);
-  stream.awaits_copies = is_unasked_with_files;
+  stream.awaits_copies = is_unasked_with_files || (needed != 0 && stream.peers.size() > 1);
   cluster_.engine().host.Report(
       base::LogLevel::kWarning,
       "JetStream stream '" + stream.key.Label() + "' has lost its quorum, and goes on " +
@@ -339,6 +349,40 @@ ApiError MetaLeader::Rescue(Assignment& stream, bool of_survivors) {
                      : "from sequence " + std::to_string(best.last_sequence) + " on " +
                            cluster_.state().NameOf(seed)));
   return {};
+}
+
+void MetaLeader::ContinueWithout(ServerId removed, std::vector<Assignment>& streams) {
+  constexpr uint64_t kTimeoutMs = 3000;  // for a replica to notice that it has no leader
+  constexpr uint64_t kPauseMs = 50;
+  EngineContext& engine = cluster_.engine();
+  const uint64_t end = engine.timers.now() + kTimeoutMs;
+  for (Assignment& stream : streams) {
+    const auto may_vote = [&](MemberId member) {
+      const ServerId id = raft::ServerOf(member);
+      return cluster_.IsOnline(id) ||
+             std::ranges::find(stream.peers, id, &Peer::server) != stream.peers.end();
+    };
+    const auto has_quorum = [&] {
+      return 2 * std::ranges::count_if(stream.voters, may_vote) > std::ssize(stream.voters);
+    };
+    const auto before = cluster_.state().Find(stream.key);
+    const ServerId other = before == nullptr ? 0 : OtherOfPair(*before, removed);
+    while (!has_quorum() && other != 0 && cluster_.IsOnline(other)) {
+      Assignment rescued = stream;
+      if (!Rescue(rescued, false, other)) {
+        stream = std::move(rescued);
+      } else if (engine.timers.now() >= end || engine.closes) {
+        break;
+      } else {
+        engine.Await(kPauseMs, [] { return false; });
+      }
+    }
+    if (has_quorum()) continue;
+    engine.host.Report(base::LogLevel::kError,
+                       "JetStream stream '" + stream.key.Label() +
+                           "' needs a server that is removed. Send $JS.API.STREAM.RESCUE." +
+                           stream.key.name + " to go on with what is left, or delete the stream");
+  }
 }
 
 void MetaLeader::RescueStranded() {

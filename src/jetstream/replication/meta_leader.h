@@ -40,8 +40,13 @@ class MetaLeader {
   Placer MakePlacer() const;
   GroupId NewGroupId() const;
   /// Gives a stream without a quorum a new group, from the best replica that answers. With
-  /// `of_survivors` all that have their state must answer.
-  ApiError Rescue(Assignment& stream, bool of_survivors);
+  /// `of_survivors` all that have their state must answer. A `needed` replica must be the best
+  /// one, and whole.
+  ApiError Rescue(Assignment& stream, bool of_survivors, ServerId needed = 0);
+  /// An operator has taken `streams` off a server. If that is offline, their groups may lack the
+  /// quorum to remove it. One of two replicas has all that was committed, and goes on. For the
+  /// others the log names the rescue, which can lose messages.
+  void ContinueWithout(ServerId removed, std::vector<Assignment>& streams);
 
  private:
   class Draft;

@@ -168,6 +168,26 @@ def test_the_last_server_is_rescued(new_cluster):
     cluster.check_copies("S", sent)
 
 
+@pytest.mark.parametrize("lost_one", ["leader", "follower"])
+@pytest.mark.parametrize("removal", ["STREAM.PEER.REMOVE.S", "SERVER.REMOVE"])
+def test_one_of_two_replicas_goes_on_when_the_lost_one_is_removed(new_cluster, removal, lost_one):
+    cluster = new_cluster(3)
+    app = cluster.app
+    app.add_stream("S", 2)
+    app.add_consumer("S", "c")
+    sent = app.fill("S", 5)
+    app.ack(*app.pull("S", "c", 2))
+    lost = cluster.leader("S") if lost_one == "leader" else cluster.followers("S")[0]
+    lost.kill()
+    wait_for(lambda: any(one.get("offline") for one in cluster.meta_leader().json("/jsz")["meta_cluster"]["replicas"]),
+             "it is missed")
+    (cluster.system if removal == "SERVER.REMOVE" else app).change(removal, peer=lost.name)
+    assert set(cluster.peers("S")) == set(cluster.others(lost))
+    sent |= app.fill("S", 1)
+    assert app.consumer("S", "c")["ack_floor"]["stream_seq"] == 2
+    cluster.check_copies("S", sent)
+
+
 def test_the_removal_of_a_lost_majority_names_the_rescue(new_cluster):
     cluster = new_cluster(5)
     cluster.app.add_stream("S")
