@@ -66,6 +66,17 @@ void ConsumerSet::OnNewFilter(Consumer& consumer) {
   index_.Add(consumer);
 }
 
+void ConsumerSet::FollowReplicas() {
+  for (const auto& [name, consumer] : consumers_) {
+    const int64_t own = consumer->config().replicas;
+    const bool may_differ = own < config_.replicas && config_.retention == Retention::kLimits;
+    if (own == 0 || own == config_.replicas || may_differ) continue;
+    ConsumerConfig config = consumer->config();
+    config.replicas = config_.replicas;
+    consumer->Update(std::move(config));
+  }
+}
+
 void ConsumerSet::OnPurging(uint64_t sequence, std::string_view subject) {
   ForEachWanting(subject, [&](Consumer& consumer) {
     consumer.OnPurging(sequence, subject);

@@ -53,6 +53,9 @@ class ConsumerSet {
   /// The names of those that exceed the limits, with commas.
   std::string Violating(const ConsumerLimits& limits) const;
   void OnNewFilter(Consumer& consumer);
+  /// The stream has other replicas or another retention. A `num_replicas` that would no longer be
+  /// accepted becomes the stream's, so that the consumer can still be updated.
+  void FollowReplicas();
 
   /// A purge is about to remove a message, or has removed all; then OnPurged() ends the series.
   void OnPurging(uint64_t sequence, std::string_view subject);

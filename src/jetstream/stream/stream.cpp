@@ -81,6 +81,7 @@ void Stream::TakeDirectGet(const Incoming& message) {
 void Stream::Update(StreamConfig config) {
   const Retention before = config_.retention;
   const int64_t history = config_.max_messages_per_subject;
+  const int64_t replicas = config_.replicas;
   const bool allowed_ttls = config_.allow_message_ttl;
   // An update that was not answered is repeated.
   const bool is_promoted =
@@ -92,6 +93,7 @@ void Stream::Update(StreamConfig config) {
   if (config_.allow_message_ttl && !allowed_ttls) expiry_.RecallTtls();
   expiry_.Arm();
   expiry_.RemoveDue();
+  if (config_.retention != before || config_.replicas != replicas) consumers_.FollowReplicas();
   if (config_.retention != before) OnInterestLost({}, 1);
 }
 

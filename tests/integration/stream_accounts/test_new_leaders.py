@@ -48,6 +48,19 @@ def test_a_new_leader_does_not_announce_a_pause_again(three):
     assert not app.next(sid).json()["paused"]
 
 
+@pytest.mark.parametrize(("name", "before", "change", "after"), [
+    ("FEWER", 3, {"num_replicas": 2}, 2), ("INTEREST", 1, {"retention": "interest"}, 3),
+    ("STILL", 1, {"num_replicas": 2}, 1)])
+def test_the_replicas_of_a_consumer_follow_its_stream(three, name, before, change, after):
+    app = three.app
+    app.add_stream(name)
+    app.add_consumer(name, "c", num_replicas=before)
+    app.update(name, **change)
+    three.step_down(name)
+    assert app.consumer(name, "c")["config"]["num_replicas"] == after
+    app.add_consumer(name, "c", num_replicas=after, description="updated")
+
+
 def test_refusals(three):
     assert "replicas of 1" in three.app.try_add_stream("ALL", subjects=[">"], no_ack=True)["error"]["description"]
     assert error_code(three.system.once("$JS.API.STREAM.NAMES").json()) == 10039
