@@ -80,6 +80,7 @@ class Stream {
   /// After that: the id of a message that an earlier leader has stored and removed.
   void RecallRemovedId(std::string_view id, uint64_t sequence, int64_t time_ns) {
     writer_.RecallId(id, sequence, time_ns);
+    if (sequence == log_.state().last_sequence) writer_.RecallLastId(id);
   }
   /// The configuration is complete, checked, and may take the place of the present one.
   void Update(StreamConfig config);

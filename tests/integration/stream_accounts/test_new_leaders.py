@@ -61,6 +61,17 @@ def test_the_replicas_of_a_consumer_follow_its_stream(three, name, before, chang
     app.add_consumer(name, "c", num_replicas=after, description="updated")
 
 
+def test_a_new_leader_knows_the_id_of_a_last_message_that_is_gone(three):
+    app = three.app
+    app.add_stream("IDS", retention="workqueue")
+    app.add_consumer("IDS", "c")
+    app.put("IDS.a", headers={"Nats-Msg-Id": "first"})
+    app.ack(*app.pull("IDS", "c", 1))
+    three.step_down("IDS")
+    assert error_code(app.try_put("IDS.a", headers={"Nats-Expected-Last-Msg-Id": "other"})) == 10070
+    assert app.put("IDS.a", headers={"Nats-Expected-Last-Msg-Id": "first"}) == 2
+
+
 def test_refusals(three):
     assert "replicas of 1" in three.app.try_add_stream("ALL", subjects=[">"], no_ack=True)["error"]["description"]
     assert error_code(three.system.once("$JS.API.STREAM.NAMES").json()) == 10039
