@@ -19,6 +19,7 @@
 namespace martlet::jetstream {
 
 /// The words of an enumeration, in the order of its values: NamesOf(Storage()).
+/// If there is also a DefaultOf(), an empty string stands for that value.
 template <class T>
 concept Named = std::is_enum_v<T> && requires(T value) {
   NamesOf(value);
@@ -153,6 +154,10 @@ class FieldReader {
       if (names[i] != value.text) continue;
       out = static_cast<T>(i);
       return true;
+    }
+    if constexpr (requires { DefaultOf(out); }) {
+      out = DefaultOf(out);
+      if (value.text.empty()) return true;
     }
     wrong_ = "json: can not unmarshal \"" + std::string(value.text) + "\"";
     return false;

@@ -29,6 +29,7 @@ constexpr std::array<std::string_view, 2> NamesOf(Discard) { return {"old", "new
 constexpr std::array<std::string_view, 2> NamesOf(Storage) { return {"file", "memory"}; }
 constexpr std::array<std::string_view, 2> NamesOf(Compression) { return {"none", "s2"}; }
 constexpr std::array<std::string_view, 2> NamesOf(PersistMode) { return {"default", "async"}; }
+constexpr PersistMode DefaultOf(PersistMode) { return PersistMode::kDefault; }
 
 struct SubjectMapping {
   using IsObject = void;

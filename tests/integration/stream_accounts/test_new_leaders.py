@@ -72,6 +72,10 @@ def test_a_new_leader_knows_the_id_of_a_last_message_that_is_gone(three):
     assert app.put("IDS.a", headers={"Nats-Expected-Last-Msg-Id": "first"}) == 2
 
 
+def test_an_empty_persist_mode_is_the_default(three):
+    assert "persist_mode" not in three.app.add_stream("EMPTY", persist_mode="")["config"]
+
+
 def test_refusals(three):
     assert "replicas of 1" in three.app.try_add_stream("ALL", subjects=[">"], no_ack=True)["error"]["description"]
     assert error_code(three.system.once("$JS.API.STREAM.NAMES").json()) == 10039
