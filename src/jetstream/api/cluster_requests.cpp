@@ -7,6 +7,7 @@
 #include "jetstream/api/stream_info.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/cluster_info.h"
+#include "jetstream/replication/former_followers.h"
 #include "jetstream/replication/replica.h"
 #include "jetstream/replication/wire.h"
 
@@ -104,9 +105,10 @@ ApiError PassToLeader(Cluster& cluster, const Assignment& stream, note::Request 
   return {};
 }
 
-ApiError Assign(Cluster& cluster, Assignment stream) {
+ApiError Assign(Cluster& cluster, Assignment stream, std::vector<Assignment> others) {
   stream.changed_ns = cluster.engine().now();
-  return cluster.meta().Propose({.streams = {std::move(stream)}}) ? ApiError() : NoCluster();
+  others.push_back(std::move(stream));
+  return cluster.meta().Propose({.streams = std::move(others)}) ? ApiError() : NoCluster();
 }
 
 void CreateInCluster(const ApiRequest& request, StreamConfig config, bool pedantic,
@@ -156,7 +158,11 @@ void UpdateInCluster(const ApiRequest& request, StreamConfig config, bool pedant
   if (!error && (moves || scales || stream.config.max_bytes > before->config.max_bytes)) {
     error = cluster.meta_leader().MakePlacer().Place(stream);
   }
-  if (!error) error = Assign(cluster, stream);
+  if (!error) {
+    error = Assign(cluster, stream,
+                   RecordFormerFollower(cluster.state(), request.context.settings, *before,
+                                        stream.config, request.context.now()));
+  }
   error ? answer.Fail(error) : LeaveToLeader(request, stream, answer);
 }
 
@@ -164,7 +170,10 @@ void DeleteInCluster(const ApiRequest& request, ApiAnswer& answer) {
   Cluster& cluster = *request.context.engine.cluster;
   const auto stream = FindAssignment(request, answer);
   if (stream == nullptr) return;
-  if (!cluster.meta().Propose({.removed_streams = {stream->key}})) return answer.Fail(NoCluster());
+  MetaChange change = {.streams = RecordFormerFollower(cluster.state(), request.context.settings,
+                                                       *stream, {}, request.context.now()),
+                       .removed_streams = {stream->key}};
+  if (!cluster.meta().Propose(std::move(change))) return answer.Fail(NoCluster());
   // Until then its leader would go on answering.
   cluster.questions().Ask(stream->Servers(), {.kind = note::Question::Kind::kDeleted,
                                               .account = stream->key.account,

@@ -1,7 +1,9 @@
 // The requests that change which streams a cluster has, and where.
 #pragma once
 
+#include <memory>
 #include <string>
+#include <vector>
 
 #include "jetstream/api/api.h"
 #include "jetstream/replication/meta_state.h"
@@ -29,8 +31,8 @@ void RefusePerformed(Cluster& cluster, Context& context, const std::string& erro
 /// A replica answers a request for its info or its consumers; all else gets an error.
 void AnswerWithoutLeader(Account& account, Context& context, const Incoming& message);
 
-/// Commits the assignment. It fails with NoCluster().
-ApiError Assign(Cluster& cluster, Assignment stream);
+/// Commits the assignment, in one change with the `others`. It fails with NoCluster().
+ApiError Assign(Cluster& cluster, Assignment stream, std::vector<Assignment> others = {});
 /// The stream's leader answers a request that the meta group has performed.
 ApiError PassToLeader(Cluster& cluster, const Assignment& stream, note::Request request);
 /// The same for a client's request, which gets the error if there is one.

@@ -56,6 +56,7 @@ class Consumer {
   Stream& stream() const { return stream_; }
   const std::string& name() const { return name_; }
   const ConsumerConfig& config() const { return config_; }
+  int64_t created_ns() const { return created_ns_; }
   bool is_durable() const { return !config_.durable.empty(); }
   const store::SubjectFilter& filter() const { return cursor_.filter(); }
 

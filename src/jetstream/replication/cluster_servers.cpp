@@ -5,6 +5,7 @@
 
 #include "jetstream/account.h"
 #include "jetstream/replication/cluster.h"
+#include "jetstream/replication/former_followers.h"
 #include "jetstream/replication/replica.h"
 #include "jetstream/strands.h"
 
@@ -37,6 +38,10 @@ struct Cluster::Dispatcher {
     cluster.WantMetaWork();
   }
   void operator()(note::Fetch& fetch) const {
+    if (!fetch.ends && IsFormerFollower(cluster.state(), cluster.engine_.settings, fetch.origin,
+                                        fetch.request.follower)) {
+      return;
+    }
     fetch.request.server = from;
     fetch.request.filter = store::SubjectFilter(std::move(fetch.filters));
     PostTo(fetch.origin, [ends = fetch.ends, request = std::move(fetch.request)](Strand& origin) {

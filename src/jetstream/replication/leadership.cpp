@@ -8,6 +8,7 @@
 #include "jetstream/api/cluster_requests.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/cluster_info.h"
+#include "jetstream/replication/former_followers.h"
 #include "jetstream/replication/replica.h"
 #include "jetstream/strand.h"
 #include "jetstream/stream/stream.h"
@@ -80,6 +81,8 @@ void Leadership::FollowConfig() {
       stream.Update(assignment->config);
       stream.account().List(stream);
     }
+    if (assignment != nullptr && assignment->created_ns == replica_.store().created_ns())
+      DeleteConsumersOfFormerFollowers(cluster_.state(), *assignment, stream, strand_.followers());
   }
   for (note::Request& request : cluster_.router().TakePerformed(replica_.key(), config_version_)) {
     AnswerPerformed(stream, std::move(request));

@@ -83,6 +83,20 @@ struct Peer {
   friend bool operator==(const Peer&, const Peer&) = default;
 };
 
+/// A mirror or source that no longer copies a stream.
+struct FormerFollower {
+  using IsObject = void;
+  std::string name;
+  int64_t ended_ns = 0;
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("name", self.name);
+    field("ended", self.ended_ns);
+  }
+  friend bool operator==(const FormerFollower&, const FormerFollower&) = default;
+};
+
 /// A stream, and the members that its group is to have. The leader of that group gets there step by
 /// step, and reports what it has reached.
 struct Assignment {
@@ -109,6 +123,8 @@ struct Assignment {
   std::vector<ServerId> replaced_stores = {};
   // Its seed acknowledges no publish until a majority of the peers vote.
   bool awaits_copies = false;
+  // The latest ones, whose consumers its leader deletes if it still has them.
+  std::vector<FormerFollower> former_followers = {};
 
   bool in_memory() const { return config.storage == Storage::kMemory; }
   /// Among peers and leaving; null: it has no replica.
@@ -142,6 +158,7 @@ struct Assignment {
     field("durables", self.durables);
     field("replaced_stores", self.replaced_stores);
     field("awaits_copies", self.awaits_copies);
+    field("former_followers", self.former_followers);
   }
   friend bool operator==(const Assignment&, const Assignment&) = default;
 };

@@ -29,6 +29,15 @@ void Followers::Add(FetchRequest request) {
 
 void Followers::Remove(const std::string& follower, uint64_t feed, const std::string& consumer) {
   waiting_.erase({follower, feed});
+  DeleteConsumer(consumer);
+}
+
+void Followers::RemoveAll(const std::string& follower, const std::string& consumer) {
+  waiting_.erase(waiting_.lower_bound({follower, 0}), waiting_.upper_bound({follower, UINT64_MAX}));
+  DeleteConsumer(consumer);
+}
+
+void Followers::DeleteConsumer(const std::string& consumer) {
   Stream* const origin = context_.stream;
   Consumer* const own = origin == nullptr ? nullptr : origin->consumers().Find(consumer);
   if (own == nullptr) return;

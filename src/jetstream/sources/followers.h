@@ -27,12 +27,15 @@ class Followers {
   void Add(FetchRequest request);
   /// The feed has ended. Unless `consumer` is empty, so has the need for its consumer.
   void Remove(const std::string& follower, uint64_t feed, const std::string& consumer);
+  /// The same for all feeds of a follower.
+  void RemoveAll(const std::string& follower, const std::string& consumer);
   /// Another server has the stream now, and gets the requests when they are repeated.
   void Clear() { waiting_.clear(); }
   /// After the commit of each turn.
   void Serve();
 
  private:
+  void DeleteConsumer(const std::string& consumer);
   ApiError Attach(const FetchRequest& request);
   /// False: there is nothing to say yet.
   bool Answer(FetchRequest& request, FetchReply& reply);

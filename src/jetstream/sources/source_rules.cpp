@@ -192,6 +192,15 @@ bool IsExternal(const Settings& settings, const StreamSource& source) {
 }
 
 // The server sets `mirror_direct` by itself, so that is nobody's consent to stale reads.
+std::set<std::string> LocalOrigins(const Settings& settings, const StreamConfig& config) {
+  std::set<std::string> names;
+  if (config.mirror && !IsExternal(settings, *config.mirror)) names.insert(config.mirror->name);
+  for (const StreamSource& source : config.sources) {
+    if (!IsExternal(settings, source)) names.insert(source.name);
+  }
+  return names;
+}
+
 std::string_view WhyNoMirrorDirect(const Settings& settings, const StreamConfig& config) {
   if (!settings.options.replica_reads) return "reads from a mirror need jetstream.replica_reads";
   const StreamSource& origin = *config.mirror;

@@ -1,6 +1,7 @@
 // The rules for mirrors and for the sources of a stream.
 #pragma once
 
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -19,6 +20,8 @@ ApiError CheckSources(const Settings& settings, const FindConfig& find, bool ped
 
 /// Whether the origin is read through an API, and not as a stream of this account and domain.
 bool IsExternal(const Settings& settings, const StreamSource& source);
+/// The streams of this account and domain that it mirrors or has as sources.
+std::set<std::string> LocalOrigins(const Settings& settings, const StreamConfig& config);
 /// Why a mirror of a stream of this account and domain may not answer its origin's direct gets,
 /// whatever `mirror_direct` says. Empty: it may. REQUIRES: it is a mirror.
 std::string_view WhyNoMirrorDirect(const Settings& settings, const StreamConfig& config);

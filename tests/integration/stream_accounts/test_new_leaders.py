@@ -76,6 +76,28 @@ def test_an_empty_persist_mode_is_the_default(three):
     assert "persist_mode" not in three.app.add_stream("EMPTY", persist_mode="")["config"]
 
 
+@pytest.mark.parametrize(("name", "away", "end"), [("A", "follower", "delete"), ("B", "origin", "delete"),
+                                                   ("C", "origin", "update")])
+def test_a_follower_that_ends_while_a_server_is_away_holds_no_messages(three, name, away, end):
+    app, follower = three.app, name + "_COPY"
+    app.add_stream(name, 1, retention="interest")
+    app.add_stream(follower, 1, sources=[{"name": name}])
+    if three.leader(name) is three.leader(follower):
+        app.change("STREAM.PEER.REMOVE." + follower, peer=three.leader(name).name)
+        wait_for(lambda: three.peers(follower) != three.peers(name), "another server")
+    wait_for(lambda: app.info(name)["state"]["consumer_count"], "the follower's consumer")
+    three.leader(follower if away == "follower" else name).kill()
+    three.meta_leader()
+    if end == "delete":
+        app.change("STREAM.DELETE." + follower)
+    else:
+        app.update(follower, sources=[])
+    three.revive()
+    wait_for(lambda: app.info(name)["state"]["consumer_count"] == 0, "no consumer")
+    app.put(name + ".a")
+    assert app.count(name) == 0
+
+
 def test_refusals(three):
     assert "replicas of 1" in three.app.try_add_stream("ALL", subjects=[">"], no_ack=True)["error"]["description"]
     assert error_code(three.system.once("$JS.API.STREAM.NAMES").json()) == 10039
