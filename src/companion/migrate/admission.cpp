@@ -96,6 +96,7 @@ std::string ObstacleOnSource(const JsonObject& account, const StreamFacts& strea
   for (const std::string& filter : stream.config.List("subjects")) {
     if (subject::IsValidFilter(filter) &&
         (subject::Matches(filter, "$JS.EVENT.ADVISORY.API") ||
+         subject::Matches(filter, "_INBOX.any.1") ||
          subject::Matches(filter, "$JS.API.STREAM.INFO." + stream.name))) {
       return "by " + filter +
              " it records this command's own requests, so it never pauses; take that subject away "

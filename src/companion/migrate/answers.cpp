@@ -107,6 +107,9 @@ absl::StatusOr<ConsumerFacts> ReadConsumer(const Answer& answer) {
       !ReadCount(answer.body, "num_pending", consumer.undelivered)) {
     return Incomplete("consumer");
   }
+  const JsonObject metadata = answer.body.Object("config").Object("metadata");
+  consumer.follower = metadata.Text(metadata.Has("_nats.mirror.stream") ? "_nats.mirror.stream"
+                                                                        : "_nats.src.stream");
   return consumer;
 }
 

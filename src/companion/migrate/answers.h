@@ -49,6 +49,7 @@ struct ConsumerFacts {
   uint64_t floor = 0;
   uint64_t unacknowledged = 0;
   uint64_t undelivered = 0;
+  std::string follower = {};  // the mirror or stream with sources for which a server has made it
 };
 
 struct StreamFacts {

@@ -12,6 +12,10 @@ bool IsCarriedOver(const ConsumerFacts& consumer) {
          config.Count("inactive_threshold").value_or(0) > kOrderedThresholdNs;
 }
 
+bool HoldsForFollower(const ConsumerFacts& consumer) {
+  return consumer.config.IsTrue("sourcing") && !consumer.config.IsTrue("direct");
+}
+
 uint64_t ResumeSequence(const ConsumerFacts& consumer, const StreamState& stream) {
   const uint64_t done = consumer.unacknowledged == 0 ? consumer.delivered
                                                      : std::min(consumer.floor, consumer.delivered);

@@ -12,6 +12,9 @@ namespace martlet::migrate {
 /// the consumers of mirrors.
 bool IsCarriedOver(const ConsumerFacts& consumer);
 
+/// Whether it is the durable consumer of a mirror or source, which a snapshot brings along.
+bool HoldsForFollower(const ConsumerFacts& consumer);
+
 /// The first sequence that the consumer delivers on the target; 0: as its configuration says.
 ///
 /// The API does not say which messages above the ack floor are acknowledged, so all of them come

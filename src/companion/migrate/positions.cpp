@@ -52,6 +52,23 @@ void AddChanges(const StreamFacts& source, const StreamFacts& copy, bool inherit
   }
 }
 
+// A follower that has moved too has made a consumer of its own. Nobody would read the old one.
+void DeleteReplaced(const std::vector<const StreamFacts*>& sources, const StreamFacts& copy,
+                    Changes& changes) {
+  for (const ConsumerFacts& consumer : copy.consumers) {
+    if (!HoldsForFollower(consumer)) continue;
+    const auto follower = std::ranges::find(sources, consumer.follower, &StreamFacts::name);
+    if (follower == sources.end()) continue;
+    // With more consumers than that, one is for a stream of the same name in another account.
+    const auto needed = std::ranges::count(LocalOrigins((*follower)->config), copy.name);
+    const auto held = std::ranges::count_if(copy.consumers, [&](const ConsumerFacts& one) {
+      return HoldsForFollower(one) && one.follower == consumer.follower;
+    });
+    if (held <= needed)
+      changes.deletes.push_back({"CONSUMER.DELETE." + copy.name + "." + consumer.name});
+  }
+}
+
 absl::Status Account(const StreamFacts& source, const StreamFacts& copy, Placed& placed) {
   for (const ConsumerFacts& consumer : source.consumers) {
     if (!IsCarriedOver(consumer)) continue;
@@ -83,6 +100,7 @@ absl::StatusOr<Placed> PlaceConsumers(Api& target, const std::vector<const Strea
   Changes changes;
   for (size_t i = 0; i < sources.size(); ++i) {
     AddChanges(*sources[i], (*copies)[i], inherits_replicas, changes);
+    DeleteReplaced(sources, (*copies)[i], changes);
   }
   absl::Status status = PerformAll(target, changes.deletes, kConsumerNotFound);
   if (status.ok()) status = PerformAll(target, changes.creates);

@@ -70,13 +70,15 @@ std::vector<std::string> NotesOn(const StreamFacts& source) {
   note(!placement.Text("cluster").empty() || placement.Has("tags"), "its placement is left out");
   note(config.Text("storage") == "memory" && !WhyNotMirrored(source).empty(),
        "older servers have no snapshots of memory streams: there it must be empty in the pause");
-  note(config.IsTrue("allow_msg_schedules"), "its schedules also go on firing on the source");
+  note(config.IsTrue("allow_msg_schedules"),
+       "its schedules also go on firing on the source. Purge those that would fire during the "
+       "promotion, and publish them again on the target");
   const bool is_external = LocalOrigins(config).size() < OriginsOf(config).size();
   note(is_external, "its external origin must pause too, and the target must reach it");
   for (const ConsumerFacts& consumer : source.consumers) {
-    note(consumer.config.IsTrue("sourcing") && !consumer.config.IsTrue("direct"),
-         "consumer " + consumer.name +
-             " feeds a mirror or source; if that moves too, delete the consumer on the target");
+    note(HoldsForFollower(consumer),
+         "consumer " + consumer.name + " holds messages for " + consumer.follower +
+             "; unless that moves in this run or reaches the target, delete the consumer there");
   }
   return notes;
 }

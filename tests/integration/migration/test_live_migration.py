@@ -477,10 +477,11 @@ def test_streams_that_just_fit_the_target(sides, limit):
     both.promote_and_compare()
 
 
-def test_a_stream_that_records_the_migration_itself(sides):
+@pytest.mark.parametrize("subject", ["$JS.EVENT.>", "_INBOX.>"])
+def test_a_stream_that_records_the_migration_itself(sides, subject):
     both = sides()
-    both.old.make("AUDIT", subjects=["$JS.EVENT.>"])
-    assert "AUDIT: refused: by $JS.EVENT.>" in both.migrate("--dry-run", status=1)
+    both.old.make("AUDIT", subjects=[subject], no_ack=True)
+    assert "AUDIT: refused: by " + subject in both.migrate("--dry-run", status=1)
     both.old.update("AUDIT", subjects=["unused"])
     both.promote_and_compare()
 
@@ -506,3 +507,22 @@ def test_a_source_with_a_named_consumer_goes_on(sides):
     bodies |= both.new.fill("S", 1)
     both.new.wait_for_count("T", 4)
     assert both.new.messages("T") == bodies
+
+
+@pytest.mark.parametrize(("retention", "following"), [("workqueue", {"mirror": {"name": "S"}}),
+                                                      ("interest", {"sources": [{"name": "S"}]})])
+def test_a_queue_with_a_follower_drains_after_the_promotion(sides, retention, following):
+    both = sides()
+    old, new = both.old, both.new
+    old.make("S", retention=retention)
+    old.add_consumer("S", "worker")
+    old.make("COPY", **following)
+    wait_for(lambda: old.info("S")["state"]["consumer_count"] == 2, "the follower's consumer")
+    bodies = old.fill("S", 3)
+    old.wait_for_count("COPY", 3)
+    both.migrate("--promote")
+    bodies |= new.fill("S", 1)
+    new.ack(*new.pull("S", "worker", 4))
+    new.wait_for_count("COPY", 4)
+    new.wait_for_count("S", 0)
+    assert new.messages("COPY") == bodies
