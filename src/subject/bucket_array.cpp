@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <sys/mman.h>
+#include <sys/resource.h>
 
 #include "base/out_of_memory.h"
 
@@ -10,12 +11,23 @@ namespace {
 
 constexpr size_t kHugePageBytes = size_t{2} << 20U;
 
+// Under `ulimit -v` a reservation takes the room of the heap. A filter needs far more memory than
+// its bucket, so this share is never the first to run out.
+size_t BucketsAllowed() {
+  constexpr size_t kShare = 32;
+  size_t buckets = BucketArray::kBucketsMax;
+  rlimit limit{};
+  if (::getrlimit(RLIMIT_AS, &limit) != 0) return buckets;
+  while (buckets * sizeof(BucketArray::Word) > limit.rlim_cur / kShare) buckets /= 2;
+  return buckets;
+}
+
 }  // namespace
 
 BucketArray::BucketArray() {
   // Without access it counts neither as memory nor against an overcommit limit; but a limit of the
   // address space may be tight.
-  for (buckets_max_ = kBucketsMax;; buckets_max_ /= 2) {
+  for (buckets_max_ = BucketsAllowed();; buckets_max_ /= 2) {
     if (buckets_max_ == 0) base::EndWithoutMemory();
     reserved_bytes_ = buckets_max_ * sizeof(Word) + kHugePageBytes;
     reserved_ = ::mmap(nullptr, reserved_bytes_, PROT_NONE,

@@ -7,9 +7,9 @@
 
 namespace martlet::subject {
 
-/// Zeroed words at addresses that never change. Address space for kBucketsMax is reserved once; the
-/// uncommitted part costs nothing. Large arrays ask for huge pages: a lookup among a million would
-/// otherwise miss the TLB as often as the cache.
+/// Zeroed words at addresses that never change. Address space for up to kBucketsMax is reserved
+/// once; the uncommitted part costs nothing. Large arrays ask for huge pages: a lookup among a
+/// million would otherwise miss the TLB as often as the cache.
 ///
 /// Thread: operator[] and IndexOf by any, below the committed size; Commit by any.
 /// Errors: Commit returns false when the kernel refuses the memory, or at the bound.

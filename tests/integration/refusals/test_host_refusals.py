@@ -16,7 +16,7 @@ import pytest
 import tls_pki
 from account_user import User
 from harness import Client, wait_for
-from upgrades import real_program, script
+from upgrades import real_program, script, upgrade
 
 HASH = "$2a$04$abcdefghijklmnopqrstuu2r9OfJnfCsdneAXAGHnS4UpFFP8WIrW"  # of "secret"
 CAUSES = {"thread": "cannot start a thread", "descriptor": "too many open files", "mapping": "memory"}
@@ -184,3 +184,12 @@ def test_an_upgrade_ends_with_the_cause_if_both_binaries_hang(server, server_com
     one.install(script(run, f"rm {log}; mkfifo {log}; {run}"))
     assert "the server has ended" in one.upgrade().stderr
     assert one.wait() == 1 and "the previous binary has not taken over in time" in one.log()
+
+
+@pytest.mark.parametrize("mebibytes", [1100, 1200])
+def test_the_index_leaves_room_in_a_limited_address_space(server, mebibytes):
+    one = server("-js", "-sd", "{dir}/js", "--shards", 3, limits={resource.RLIMIT_AS: mebibytes << 20})
+    with User(one).subscribe("inbox") as client:
+        add_stream(client, "S")
+        upgrade(one)
+        assert ask(client, "S")["seq"] == 1
