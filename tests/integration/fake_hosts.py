@@ -45,7 +45,7 @@ TUNED = card([2, 3]) | COUNTERS | {"later/" + path: text for path, text in COUNT
     "sys/kernel/sched_ext/state": "disabled", "sys/devices/virtual/workqueue/cpumask": "03",
     CPU + "online": "0-7", CPU + "isolated": "2-3", CPU + "nohz_full": "2-3", CPU + "cpufreq/boost": 0,
     CPU + "cpuidle/current_driver": "intel_idle", CPU + "vulnerabilities/meltdown": "Not affected",
-    NODE + "online": 0, NODE + "node0/cpulist": "0-7", POOL + "nr_hugepages": 32, POOL + "free_hugepages": 32,
+    NODE + "online": 0, NODE + "node0/cpulist": "0-7", POOL + "nr_hugepages": 34, POOL + "free_hugepages": 34,
     CLOCK + "current_clocksource": "tsc", CLOCK + "available_clocksource": "tsc hpet",
     THP + "enabled": "always [madvise] never", THP + "defrag": "always [madvise] never",
     NIC + "napi_defer_hard_irqs": 100, NIC + "gro_flush_timeout": 200000, DRIVER + "combined-max": 32,

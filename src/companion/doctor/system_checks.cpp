@@ -73,7 +73,7 @@ void CheckLockLimit(Exam& exam) {
 }
 
 void CheckHugePagePool(Exam& exam) {
-  constexpr int64_t kPagesPerShard = 16;
+  constexpr int64_t kPagesPerShard = 17;
   const host::Setup& setup = exam.setup();
   if (!setup.reserved_huge_pages)
     return exam.Report(State::kSkipped, "huge_pages is not \"reserved\"");
