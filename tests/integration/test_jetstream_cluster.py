@@ -95,7 +95,7 @@ def test_the_other_has_the_streams(own):
         host, guest = (one, two) if names == {"A"} else (two, one)
         wait_for(lambda: guest.json("/healthz") == {"status": "ok", "jetstream_server": host.name}, guest.log)
         assert [health(node, f"account=$G&stream={name}") for node in (host, guest) for name in "ST"] == [200, 404, 404, 404]
-        assert "JetStream runs on server %s of this cluster" % host.name in guest.log()
+        wait_for(lambda: "JetStream runs on server %s of this cluster" % host.name in guest.log(), guest.log)
         wait_for(lambda: os.path.exists(os.path.join(guest.dir, "js/martlet/elsewhere.a")) or
                  os.path.exists(os.path.join(guest.dir, "js/martlet/elsewhere.b")), "the name on disk")
         host.end()
@@ -310,6 +310,7 @@ def test_a_new_cluster_waits_for_all_its_servers(start):
     healthy(nodes)
     declare(nodes[1])
     assert all(map(is_member, nodes))
+    wait_for(lambda: all("the replicated cluster" in node.log() for node in nodes), "all have logged their cluster")
     assert sum("JetStream founds" in node.log() for node in nodes) == 1
     wait_for(lambda: len({leader(node) for node in nodes}) == 1, "one meta leader")
     wait_for(lambda: sorted(node.get("/jsz?leader-only=1").status for node in nodes) == [200, 400, 400], "the leader")
@@ -355,7 +356,7 @@ def test_a_wiped_member_joins_again(start):
     shutil.rmtree(store_of(nodes[0]))
     nodes[0].start()
     healthy(nodes)
-    assert "JetStream joins" in nodes[0].log(since_start=True)
+    wait_for(lambda: "JetStream joins" in nodes[0].log(since_start=True), nodes[0].log)
 
 
 def test_a_member_does_not_start_without_its_cluster(start, own):

@@ -5,6 +5,7 @@ import time
 
 import pytest
 
+from harness import wait_for
 from jwts import Key, user_jwt
 from login_stage import Login, Realm, log_in, log_in_scoped, scope
 from server_process import Server
@@ -135,8 +136,9 @@ def test_templates(one):
 def test_wildcard_in_a_templated_value(one, name, tags, request):
     if request.config.option.is_reference:
         pytest.skip("nats-server pastes the wildcard")
+    before = len(one.log())
     assert log_in_scoped(one, SCOPED, ACCOUNT, tags, name=name).is_refused()
-    assert "contains a wildcard" in one.log()
+    wait_for(lambda: "contains a wildcard" in one.log()[before:], one.log)
 
 
 def test_strict_signing_keys(server):

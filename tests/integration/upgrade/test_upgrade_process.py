@@ -317,7 +317,7 @@ def test_as_process_1(server, server_command, program):
     client = User(one).subscribe("own")
     subprocess.run(["nsenter", "--target", pid, "--pid", "--mount", program, "-sl", "upgrade=1"], check=True)
     subprocess.run([program, "-sl", f"upgrade={pid}"], check=True)
-    assert "[1] " in one.log() and one.log().count("Upgraded from") == 2
+    wait_for(lambda: "[1] " in one.log() and one.log().count("Upgraded from") == 2, one.log)
     check_serves(client)
     os.kill(int(pid), signal.SIGTERM)
     assert one.wait() == 0
