@@ -150,8 +150,22 @@ bool OwnerCheck::OutlastsAnyRoute(const Answers& answers, uint64_t now_ms) {
   return IsDue(earlier_since_ms_ + kLingerMs, now_ms);
 }
 
+// A chosen store has forgotten entries that it once confirmed. With a member that lags, it would
+// be a majority that lacks them.
+bool OwnerCheck::AwaitsOthers(uint64_t now_ms) {
+  if (!record_.chosen || !absent_) return false;
+  if (!absent_->empty()) {
+    all_present_since_ms_ = UINT64_MAX;
+    is_waiting_ = IsDue(began_ms_ + kAloneMs, now_ms);
+    return true;
+  }
+  all_present_since_ms_ = std::min(all_present_since_ms_, now_ms);
+  return !IsDue(all_present_since_ms_ + kElectionsMs, now_ms);
+}
+
 void OwnerCheck::Ask(const Answers& answers, uint64_t now_ms) {
   began_ms_ = std::min(began_ms_, now_ms);
+  if (AwaitsOthers(now_ms)) return;
   witnessed_since_ms_ = answers.has_neighbour ? std::min(witnessed_since_ms_, now_ms) : UINT64_MAX;
   if (!answers.has_neighbour) {
     is_waiting_ = moved_;
@@ -238,6 +252,7 @@ std::string OwnerCheck::Reason() const {
   if (phase() == StorePhase::kRefused) {
     return "another server is running on a copy of it, or has gone on from one";
   }
+  if (lacks_servers()) return "it is outdated, and servers that may have more are not there";
   return moved_ ? "it was moved or copied, and no other server has confirmed that the original is "
                   "out of use"
                 : "a server of an earlier version is still connected with it or a copy of it";
@@ -245,14 +260,20 @@ std::string OwnerCheck::Reason() const {
 
 std::string OwnerCheck::Explain() const {
   const std::string text = "This store is not served, because " + Reason() + ". ";
+  if (lacks_servers()) {
+    return text + "Start " + *absent_ +
+           ". To go on without them, remove them from the routes of this server and reload: "
+           "acknowledged messages may then be lost";
+  }
   if (phase() != StorePhase::kRefused && !moved_) {
     return text +
            "Stop that server, or start this one with a name of its own and an empty store_dir";
   }
   return text +
-         "Start this server with an empty store_dir, and with a name of its own if the other one "
-         "stays. If instead no other server will ever use this store or a copy of it, remove " +
-         owner_file_ + " and start again: what only a copy has is then lost";
+         "If the other servers have its streams, start this one with an empty store_dir, and with "
+         "a name of its own if the copy stays. If all stores come from backups, or no server will "
+         "ever use another copy of this one, remove " +
+         owner_file_ + " and start again: what was stored since it was copied may then be lost";
 }
 
 }  // namespace martlet::cluster

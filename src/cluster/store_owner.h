@@ -50,6 +50,8 @@ class OwnerCheck {
   static constexpr uint64_t kAloneMs = 1500;
   /// How long a witness may take to answer or to record. Its disk may hang.
   static constexpr uint64_t kAnswerMs = 2000;
+  /// For the others to elect leaders among themselves, before a chosen store can vote.
+  static constexpr uint64_t kElectionsMs = 5000;
   /// The step of an incarnation's age.
   static constexpr uint64_t kAgeMs = 30'000;
 
@@ -60,6 +62,8 @@ class OwnerCheck {
   void Check();
   /// For a store that has just got streams, or is served already, as after an upgrade.
   void Serve();
+  /// For a member's store: the listed routes that lead to no server, with commas.
+  void SetAbsent(std::string routes) { absent_ = std::move(routes); }
   void RememberHolder(KnownHolder holder) { holder_ = std::move(holder); }
 
   /// Call it after any change, and at NextTimer().
@@ -90,6 +94,10 @@ class OwnerCheck {
 
   Answers Gather(std::string_view own_id, std::span<const Neighbour> others) const;
   bool OutlastsAnyRoute(const Answers& answers, uint64_t now_ms);
+  bool lacks_servers() const {
+    return phase() == StorePhase::kChecking && record_.chosen && absent_ && !absent_->empty();
+  }
+  bool AwaitsOthers(uint64_t now_ms);
   void Ask(const Answers& answers, uint64_t now_ms);
   void Claim(const Answers& answers, uint64_t now_ms);
   bool IsDue(uint64_t at_ms, uint64_t now_ms);
@@ -100,6 +108,7 @@ class OwnerCheck {
   bool moved_;
   std::string other_name_;
   std::string owner_file_;
+  std::optional<std::string> absent_;  // nothing: it is no member
   base::Random random_;
   IncarnationRecord record_;
   std::optional<IncarnationRecord> saving_;
@@ -113,6 +122,7 @@ class OwnerCheck {
   // UINT64_MAX: it is not so.
   uint64_t began_ms_ = UINT64_MAX;  // this phase
   uint64_t witnessed_since_ms_ = UINT64_MAX;
+  uint64_t all_present_since_ms_ = UINT64_MAX;
   uint64_t earlier_since_ms_ = UINT64_MAX;
   uint64_t ages_at_ms_ = UINT64_MAX;
   uint64_t next_ms_ = UINT64_MAX;

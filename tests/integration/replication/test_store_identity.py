@@ -267,6 +267,50 @@ def test_a_store_from_an_old_backup_is_served_only_as_the_log_says(new_cluster, 
     cluster.check_copies("S", sent["S"])
 
 
+def test_a_chosen_backup_forms_no_majority_with_a_member_that_lags(new_cluster):
+    cluster = new_cluster()
+    current, lagging, restored = cluster.members
+    cluster.app.add_stream("S")
+    sent = cluster.app.fill("S", 1)
+    cluster.peers("S")
+    restored.end()
+    shutil.copytree(restored.store, restored.dir + "/backup")
+    cluster.revive()
+    lagging.end()
+    sent |= cluster.app.fill("S", 2)
+    restored.wipe()
+    os.rename(restored.dir + "/backup", restored.store)
+    restored.start()
+    restored.wait_for_log(OUTDATED)
+    current.end()
+    follow_advice(restored)
+    lagging.start()
+    restored.wait_for_log(f"Start 127.0.0.1:{route_ports(current)[0]}. To go on without them")
+    with pytest.raises(Unanswered):
+        cluster.client(lagging).once("S.a", b"too early")
+    cluster.revive()
+    cluster.check_copies("S", sent)
+
+
+def test_backups_that_were_taken_in_turn_are_served_as_the_log_says(new_cluster):
+    cluster, sent = with_own_stream(new_cluster)
+    for member in cluster.members:
+        member.end()
+        shutil.copytree(member.store, member.dir + "/backup")
+        cluster.revive()
+    for member in cluster.members:
+        member.wipe()
+        os.rename(member.dir + "/backup", member.store)
+    for member in cluster.members:
+        member.start()
+    for member in cluster.members:
+        member.wait_for_log("If all stores come from backups")
+    for member in cluster.members:
+        follow_advice(member)
+    cluster.wait_until_healthy()
+    fill_and_check(cluster, sent)
+
+
 def test_damaged_incarnations_are_removed_as_the_log_says(new_cluster):
     cluster, sent = with_own_stream(new_cluster)
     member = cluster.members[0]
