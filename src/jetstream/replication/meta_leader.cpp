@@ -190,8 +190,10 @@ void MetaLeader::Enter(const note::Status& status, Draft& draft) {
   ServerRecord server = status.server;
   const ServerId id = server.id();
   const ServerRecord* const before = cluster_.state().FindServer(id);
-  server.evacuates = before != nullptr && before->evacuates;
-  server.removed_ns = before != nullptr ? before->removed_ns : 0;
+  // As in the reference, a removal keeps a name out.
+  const bool is_known = before != nullptr && before->name == server.name;
+  server.evacuates = is_known && before->evacuates;
+  server.removed_ns = is_known ? before->removed_ns : 0;
   if (before != nullptr && *before == server) return;
   draft.SetServer(server);
   const auto is_forgotten = [&](const Assignment& stream) {

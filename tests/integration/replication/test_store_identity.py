@@ -311,6 +311,21 @@ def test_backups_that_were_taken_in_turn_are_served_as_the_log_says(new_cluster)
     fill_and_check(cluster, sent)
 
 
+def test_the_store_of_a_removed_server_joins_under_another_name(new_cluster):
+    cluster = new_cluster()
+    member = cluster.members[2]
+    cluster.app.add_stream("S")
+    sent = cluster.app.fill("S", 3)
+    member.kill()
+    cluster.system.change("SERVER.REMOVE", peer=member.name)
+    wait_for(lambda: cluster.meta_leader().json("/jsz")["meta_cluster"]["cluster_size"] == 2, "its removal")
+    member.rename("again")
+    (member.store / "martlet/owner").unlink()
+    cluster.revive()
+    assert member in cluster.peers("S")
+    cluster.check_copies("S", sent)
+
+
 def test_damaged_incarnations_are_removed_as_the_log_says(new_cluster):
     cluster, sent = with_own_stream(new_cluster)
     member = cluster.members[0]
