@@ -103,10 +103,11 @@ void StreamSources::OfferOriginGets() {
 // It never stops by itself, which would lose the requests that are on their way to it.
 bool StreamSources::AnswersForLocal(bool origin_is_listed) {
   const SourceFeed& feed = *feeds_.front();
-  // After a start without its origin, what it has is the best there is.
+  // After a start while its origin is down, what it has is the best there is. Of an origin that is
+  // deleted it no longer knows when messages expire.
   const bool is_alone = !feed.has_reached_origin() && log_.state().last_sequence > 0 &&
-                        (!origin_is_listed || feed.has_asked_again());
-  has_caught_up_ |= is_alone || feed.has_caught_up();
+                        origin_is_listed && feed.has_asked_again();
+  has_caught_up_ |= is_alone || (origin_is_listed && feed.has_caught_up());
   return has_caught_up_;
 }
 

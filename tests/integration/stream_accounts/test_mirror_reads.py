@@ -57,12 +57,15 @@ def test_a_mirror_answers_only_where_stale_reads_are_allowed(server):
     upgrade(one)
     wait_for_answers(client, both, subject="$JS.API.DIRECT.GET.S", body={"seq": 1})
     client.change("STREAM.DELETE.S")
-    one.kill()
-    one.start()
     client.info("M")
     assert answers(client) == {("M", b"value")}
     one.reload(settings(""))
     wait_for_answers(client, {(None, "503")}, count=1)
+    one.configure(settings(ON))
+    one.kill()
+    one.start()
+    client.info("M")
+    assert answers(client) == {(None, "503")}
 
 
 def test_a_mirror_hides_what_has_expired_in_its_origin(server):
