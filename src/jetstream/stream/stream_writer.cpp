@@ -131,6 +131,13 @@ ApiError StreamWriter::Store(std::string& headers, std::string_view subject, std
   if (config_.retention == Retention::kInterest && !stream_.consumers().HasInterest(subject)) {
     if (trial_) return {};
     sequence = log_.state().last_sequence + 1;
+    // The other replicas learn ids only from messages.
+    if (!id.empty() && context_.replica != nullptr) {
+      std::string only_id;
+      AddHeader(only_id, "Nats-Msg-Id", id);
+      stream_.Apply(op::Append{{sequence, now, subject, only_id, {}}});
+      stream_.Remove(sequence);
+    }
     stream_.SkipTo(sequence, now);
     remember();
     RollUp(rollup, subject, 0);

@@ -72,6 +72,16 @@ def test_a_new_leader_knows_the_id_of_a_last_message_that_is_gone(three):
     assert app.put("IDS.a", headers={"Nats-Expected-Last-Msg-Id": "first"}) == 2
 
 
+def test_a_new_leader_knows_the_id_of_a_message_that_nobody_wanted(three):
+    app = three.app
+    app.add_stream("UNWANTED", retention="interest")
+    app.put("UNWANTED.a", headers={"Nats-Msg-Id": "first"})
+    three.step_down("UNWANTED")
+    assert app.try_put("UNWANTED.a", headers={"Nats-Msg-Id": "first"})["duplicate"]
+    assert app.put("UNWANTED.a", headers={"Nats-Expected-Last-Msg-Id": "first"}) == 2
+    assert app.count("UNWANTED") == 0
+
+
 def test_an_empty_persist_mode_is_the_default(three):
     assert "persist_mode" not in three.app.add_stream("EMPTY", persist_mode="")["config"]
 
