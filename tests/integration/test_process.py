@@ -246,7 +246,7 @@ def test_too_few_threads_are_a_reason_to_end(plain_server, threads):
     assert "resource temporarily unavailable" in output.lower()
 
 
-@pytest.mark.parametrize("megabytes", [100, 200, 400, 800, 1200])
+@pytest.mark.parametrize("megabytes", [40, 60, 100, 160, 200])
 def test_too_little_memory_is_a_reason_to_end(plain_server, backend, megabytes):
     code, output = started_with([*plain_server, "--io_backend", backend], resource.RLIMIT_AS,
                                 megabytes << 20)

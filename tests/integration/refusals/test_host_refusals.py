@@ -186,7 +186,7 @@ def test_an_upgrade_ends_with_the_cause_if_both_binaries_hang(server, server_com
     assert one.wait() == 1 and "the previous binary has not taken over in time" in one.log()
 
 
-@pytest.mark.parametrize("mebibytes", [1100, 1200])
+@pytest.mark.parametrize("mebibytes", [800, 1100, 1200])
 def test_the_index_leaves_room_in_a_limited_address_space(server, mebibytes):
     one = server("-js", "-sd", "{dir}/js", "--shards", 3, limits={resource.RLIMIT_AS: mebibytes << 20})
     with User(one).subscribe("inbox") as client:
