@@ -153,11 +153,14 @@ def test_can_stop_follows_the_other_members(cluster, martlet):
     third.kill()
     wait_for_diagnosis(first, "member_offline", "Server n3")
     assert [run(martlet, "can-stop", one)[0] for one in (first, second)] == [2, 2]
-    cluster.wait_until_healthy()  # if n3 led the meta group, the others do not count until they have elected
-    for one in (first, second):
+
+    def names_only_the_third(one):
         status, text = run(martlet, "can-stop", one)
         assert status == 2
-        assert "The stream S of account APP needs 2 of its 3 replicas and would have 1: n3 is off" in text
+        return "The stream S of account APP needs 2 of its 3 replicas and would have 1: n3 is off" in text
+    # If n3 led, the other one counts only after the election. /healthz does not wait for so new a stream.
+    for one in (first, second):
+        wait_for(lambda one=one: names_only_the_third(one), "the election")
     assert run(martlet, "diagnose", first)[0] == 2 and run(martlet, "can-stop", third)[0] == 1
     reviver = threading.Thread(target=cluster.revive)
     reviver.start()
