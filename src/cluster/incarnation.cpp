@@ -64,6 +64,7 @@ bool ReadRecordWord(std::string_view key, std::string_view value, IncarnationRec
   if (key == "outdated") return ReadFlag(value, record.outdated);
   if (key == "chosen") return ReadFlag(value, record.chosen);
   if (key == "witnessed") return ReadFlag(value, record.witnessed);
+  if (key == "seen") return ReadNumber(value, record.starts_seen);
   return key != "other" || ReadTableEntry(value, record.others);
 }
 
@@ -90,6 +91,7 @@ std::string EncodeIncarnationRecord(const IncarnationRecord& record) {
   AddNumberWord("outdated", record.outdated ? 1 : 0, words);
   AddNumberWord("chosen", record.chosen ? 1 : 0, words);
   AddNumberWord("witnessed", record.witnessed ? 1 : 0, words);
+  AddNumberWord("seen", record.starts_seen, words);
   AddTable("other", record.others, words);
   words.push_back(absl::StrCat("holder=", record.holder.lineage, " ", record.holder.name));
   return absl::StrJoin(words, "\n");
@@ -117,6 +119,7 @@ void EncodeIncarnationNotice(const IncarnationNotice& notice, std::vector<std::s
   AddHistory(notice.history, words);
   AddNumberWord("moved", notice.moved ? 1 : 0, words);
   AddNumberWord("chosen", notice.chosen ? 1 : 0, words);
+  AddNumberWord("seen", notice.starts_seen, words);
   AddTable("recorded", notice.recorded, words);
   AddTable("newer", notice.newer, words);
   for (const auto& [id, testimony] : notice.testimony) {
@@ -132,6 +135,7 @@ bool DecodeIncarnationWord(std::string_view key, std::string_view value,
   if (key == "incarnation") return ReadHistoryEntry(value, notice.history);
   if (key == "moved") return ReadFlag(value, notice.moved);
   if (key == "chosen") return ReadFlag(value, notice.chosen);
+  if (key == "seen") return ReadNumber(value, notice.starts_seen);
   if (key == "recorded") return ReadTableEntry(value, notice.recorded);
   if (key == "newer") return ReadTableEntry(value, notice.newer);
   if (key != "testimony") return true;

@@ -54,6 +54,8 @@ struct IncarnationRecord {
   bool witnessed = false;  // other servers record its incarnations
   Incarnations others = {};
   KnownHolder holder = {};
+  // The starts of all stores that it knew when it last served. A later backup has more.
+  uint64_t starts_seen = 0;
   friend bool operator==(const IncarnationRecord&, const IncarnationRecord&) = default;
 };
 
@@ -90,6 +92,7 @@ struct IncarnationNotice {
   Incarnations recorded = {};
   Incarnations newer = {};  // than the history of a neighbour; maybe not recorded yet
   std::map<std::string, Testimony> testimony = {};  // by server id
+  uint64_t starts_seen = 0;                         // only while it is chosen
   friend bool operator==(const IncarnationNotice&, const IncarnationNotice&) = default;
 };
 

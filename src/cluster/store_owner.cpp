@@ -50,6 +50,7 @@ OwnerCheck::OwnerCheck(Ownership ownership, StoreId store, uint64_t entropy)
       moved_(ownership.moved),
       other_name_(std::move(ownership.other_name)),
       owner_file_(std::move(ownership.owner_file)),
+      is_forced_(ownership.is_forced),
       random_(entropy),
       record_(std::move(ownership.record)),
       holder_(record_.holder),
@@ -76,11 +77,13 @@ uint64_t OwnerCheck::NextTimer() const {
 void OwnerCheck::Step(std::string_view own_id, std::span<const Neighbour> others, uint64_t now_ms) {
   next_ms_ = UINT64_MAX;
   is_waiting_ = false;
+  missing_stores_ = 0;
   if (phase() != StorePhase::kBlank) {
     notice_.lineage = record_.lineage != 0 ? record_.lineage : store_;
   }
   notice_.history = record_.history;
   notice_.chosen = record_.chosen;
+  notice_.starts_seen = record_.chosen ? record_.starts_seen : 0;
   notice_.recorded = record_.others;
   const Answers answers = Gather(own_id, others);
   if (answers.is_outdated || OutlastsAnyRoute(answers, now_ms))
@@ -94,7 +97,10 @@ void OwnerCheck::Step(std::string_view own_id, std::span<const Neighbour> others
     unsaved_ = saving_;
     return;
   }
-  if (phase() == StorePhase::kChecking) Ask(answers, now_ms);
+  if (phase() == StorePhase::kChecking) {
+    began_ms_ = std::min(began_ms_, now_ms);
+    if (!AwaitsOthers(own_id, others, now_ms)) Ask(answers, now_ms);
+  }
   if (phase() == StorePhase::kClaiming) Claim(answers, now_ms);
   if (answers.must_prove && !wants_incarnation_ && IsDue(proves_at_ms_, now_ms)) {
     wants_incarnation_ = true;
@@ -150,22 +156,37 @@ bool OwnerCheck::OutlastsAnyRoute(const Answers& answers, uint64_t now_ms) {
   return IsDue(earlier_since_ms_ + kLingerMs, now_ms);
 }
 
-// A chosen store has forgotten entries that it once confirmed. With a member that lags, it would
-// be a majority that lacks them.
-bool OwnerCheck::AwaitsOthers(uint64_t now_ms) {
-  if (!record_.chosen || !absent_) return false;
-  if (!absent_->empty()) {
-    all_present_since_ms_ = UINT64_MAX;
-    is_waiting_ = IsDue(began_ms_ + kAloneMs, now_ms);
+// A chosen store has forgotten entries that it once confirmed. With a member that lags, or another
+// chosen store, it would be a majority that lacks them. So it votes only after all stores that may
+// have more, and several chosen ones begin one at a time, the latest backup first.
+bool OwnerCheck::AwaitsOthers(std::string_view own_id, std::span<const Neighbour> others,
+                              uint64_t now_ms) {
+  if (!record_.chosen || !is_member_) return false;
+  Incarnations missing = is_forced_ ? Incarnations() : witness_.known();
+  missing.erase(notice_.lineage);
+  bool is_behind = false;
+  for (const Neighbour& server : others) {
+    if (server.notice == nullptr) continue;
+    const IncarnationNotice& its = server.notice->copies;
+    missing.erase(its.lineage);
+    if (its.phase != StorePhase::kChecking && its.phase != StorePhase::kClaiming) continue;
+    is_behind |=
+        its.chosen ? std::pair(its.starts_seen, server.id) > std::pair(record_.starts_seen, own_id)
+                   : !is_forced_;
+  }
+  if (!missing.empty() && IsDue(began_ms_ + kAloneMs, now_ms)) {
+    missing_stores_ = missing.size();
+    is_waiting_ = true;
+  }
+  if (is_behind || !missing.empty()) {
+    next_in_turn_since_ms_ = UINT64_MAX;
     return true;
   }
-  all_present_since_ms_ = std::min(all_present_since_ms_, now_ms);
-  return !IsDue(all_present_since_ms_ + kElectionsMs, now_ms);
+  next_in_turn_since_ms_ = std::min(next_in_turn_since_ms_, now_ms);
+  return !IsDue(next_in_turn_since_ms_ + kElectionsMs, now_ms);
 }
 
 void OwnerCheck::Ask(const Answers& answers, uint64_t now_ms) {
-  began_ms_ = std::min(began_ms_, now_ms);
-  if (AwaitsOthers(now_ms)) return;
   witnessed_since_ms_ = answers.has_neighbour ? std::min(witnessed_since_ms_, now_ms) : UINT64_MAX;
   if (!answers.has_neighbour) {
     is_waiting_ = moved_;
@@ -217,6 +238,10 @@ void OwnerCheck::PlanSave(const Answers& answers, uint64_t now_ms) {
   const bool retries = is_due && has_failed_;
   if (next != record_ || is_due || HasNewIncarnation(witness_.known(), record_.others)) {
     next.others = witness_.known();
+    if (!next.history.empty() && !next.chosen && phase() != StorePhase::kChecking) {
+      next.starts_seen = next.history.back().number;
+      for (const auto& [lineage, other] : next.others) next.starts_seen += other.number;
+    }
   }
   if (next != record_ || retries) saving_ = unsaved_ = std::move(next);
 }
@@ -252,7 +277,10 @@ std::string OwnerCheck::Reason() const {
   if (phase() == StorePhase::kRefused) {
     return "another server is running on a copy of it, or has gone on from one";
   }
-  if (lacks_servers()) return "it is outdated, and servers that may have more are not there";
+  if (missing_stores_ > 0) {
+    return "it is outdated, and waits for " + std::to_string(missing_stores_) +
+           " of the other stores, which may have more";
+  }
   return moved_ ? "it was moved or copied, and no other server has confirmed that the original is "
                   "out of use"
                 : "a server of an earlier version is still connected with it or a copy of it";
@@ -260,10 +288,9 @@ std::string OwnerCheck::Reason() const {
 
 std::string OwnerCheck::Explain() const {
   const std::string text = "This store is not served, because " + Reason() + ". ";
-  if (lacks_servers()) {
-    return text + "Start " + *absent_ +
-           ". To go on without them, remove them from the routes of this server and reload: "
-           "acknowledged messages may then be lost";
+  if (missing_stores_ > 0) {
+    return text + "Start all servers. If such a store is gone for good, remove " + owner_file_ +
+           " and start again: acknowledged messages may then be lost";
   }
   if (phase() != StorePhase::kRefused && !moved_) {
     return text +

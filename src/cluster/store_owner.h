@@ -33,6 +33,7 @@ struct Ownership {
   bool moved = false;           // it is a member's, and was last run in another place
   std::string other_name = {};  // under which that was; empty: under this server's
   std::string owner_file = {};  // for the log
+  bool is_forced = false;       // it is chosen, and told not to wait for missing stores
 
   /// Whether its streams may be loaded before the other servers have answered.
   bool may_load() const { return !moved && !record.outdated; }
@@ -62,8 +63,8 @@ class OwnerCheck {
   void Check();
   /// For a store that has just got streams, or is served already, as after an upgrade.
   void Serve();
-  /// For a member's store: the listed routes that lead to no server, with commas.
-  void SetAbsent(std::string routes) { absent_ = std::move(routes); }
+  /// The store votes in Raft groups.
+  void SetMember() { is_member_ = true; }
   void RememberHolder(KnownHolder holder) { holder_ = std::move(holder); }
 
   /// Call it after any change, and at NextTimer().
@@ -94,10 +95,7 @@ class OwnerCheck {
 
   Answers Gather(std::string_view own_id, std::span<const Neighbour> others) const;
   bool OutlastsAnyRoute(const Answers& answers, uint64_t now_ms);
-  bool lacks_servers() const {
-    return phase() == StorePhase::kChecking && record_.chosen && absent_ && !absent_->empty();
-  }
-  bool AwaitsOthers(uint64_t now_ms);
+  bool AwaitsOthers(std::string_view own_id, std::span<const Neighbour> others, uint64_t now_ms);
   void Ask(const Answers& answers, uint64_t now_ms);
   void Claim(const Answers& answers, uint64_t now_ms);
   bool IsDue(uint64_t at_ms, uint64_t now_ms);
@@ -108,7 +106,9 @@ class OwnerCheck {
   bool moved_;
   std::string other_name_;
   std::string owner_file_;
-  std::optional<std::string> absent_;  // nothing: it is no member
+  bool is_forced_;
+  bool is_member_ = false;
+  size_t missing_stores_ = 0;  // for which a chosen store waits
   base::Random random_;
   IncarnationRecord record_;
   std::optional<IncarnationRecord> saving_;
@@ -122,7 +122,7 @@ class OwnerCheck {
   // UINT64_MAX: it is not so.
   uint64_t began_ms_ = UINT64_MAX;  // this phase
   uint64_t witnessed_since_ms_ = UINT64_MAX;
-  uint64_t all_present_since_ms_ = UINT64_MAX;
+  uint64_t next_in_turn_since_ms_ = UINT64_MAX;
   uint64_t earlier_since_ms_ = UINT64_MAX;
   uint64_t ages_at_ms_ = UINT64_MAX;
   uint64_t next_ms_ = UINT64_MAX;

@@ -134,8 +134,7 @@ void StreamHost::CheckOwner() {
       break;
     }
   }
-  if (!is_verified_ && founding_.record().cluster != 0)
-    owner_.SetAbsent(neighbours_.AbsentRoutes());
+  if (founding_.record().cluster != 0) owner_.SetMember();
   owner_.Step(core_.settings().server_id, neighbours_.ForFounding(), core_.now_ms());
   if (owner_.is_blocked()) {
     StopServing();

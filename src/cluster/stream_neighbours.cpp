@@ -152,14 +152,6 @@ std::vector<ListedRoute> StreamNeighbours::ListedRoutes() const {
   return routes;
 }
 
-std::string StreamNeighbours::AbsentRoutes() const {
-  std::string absent;
-  for (const base::Url& url : core_.settings().routes) {
-    if (DestinationOf(url).empty()) absent += (absent.empty() ? "" : ", ") + url.host;
-  }
-  return absent;
-}
-
 std::string StreamNeighbours::DestinationOf(const base::Url& url) const {
   const std::string& own = core_.settings().server_id;
   const auto reached = reached_.find(url.host);

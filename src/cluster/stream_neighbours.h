@@ -59,8 +59,6 @@ class StreamNeighbours {
   /// Valid until the next change.
   std::vector<Neighbour> ForFounding() const;
   std::vector<ListedRoute> ListedRoutes() const;
-  /// The addresses of those that lead to no server, with commas.
-  std::string AbsentRoutes() const;
   /// The connection for frames to each other member of that cluster that the witness admits.
   std::vector<MemberRoute> MemberRoutes(const StoreRecord& own, const StoreWitness& witness) const;
   /// All connections to them.

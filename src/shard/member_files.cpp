@@ -118,6 +118,7 @@ absl::StatusOr<cluster::Ownership> ClaimStore(store::Disk& disk, const std::stri
   if (!incarnations.ok()) return incarnations.status();
   cluster::Ownership found = {.record = *std::move(incarnations),
                               .owner_file = root + "/" + kOwnerFile};
+  found.is_forced = found.record.chosen && !is_upgrade && disk.IsMissing(kOwnerFile);
   if (found.record.outdated && !is_upgrade && disk.IsMissing(kOwnerFile)) {
     found.record.outdated = false;
     found.record.chosen = true;

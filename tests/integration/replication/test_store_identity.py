@@ -267,7 +267,8 @@ def test_a_store_from_an_old_backup_is_served_only_as_the_log_says(new_cluster, 
     cluster.check_copies("S", sent["S"])
 
 
-def test_a_chosen_backup_forms_no_majority_with_a_member_that_lags(new_cluster):
+@pytest.mark.parametrize("returns", [True, False])
+def test_a_chosen_backup_forms_no_majority_with_a_member_that_lags(new_cluster, returns):
     cluster = new_cluster()
     current, lagging, restored = cluster.members
     cluster.app.add_stream("S")
@@ -277,7 +278,7 @@ def test_a_chosen_backup_forms_no_majority_with_a_member_that_lags(new_cluster):
     shutil.copytree(restored.store, restored.dir + "/backup")
     cluster.revive()
     lagging.end()
-    sent |= cluster.app.fill("S", 2)
+    later = cluster.app.fill("S", 2)
     restored.wipe()
     os.rename(restored.dir + "/backup", restored.store)
     restored.start()
@@ -285,16 +286,22 @@ def test_a_chosen_backup_forms_no_majority_with_a_member_that_lags(new_cluster):
     current.end()
     follow_advice(restored)
     lagging.start()
-    restored.wait_for_log(f"Start 127.0.0.1:{route_ports(current)[0]}. To go on without them")
+    restored.wait_for_log("waits for 1 of the other stores")
     with pytest.raises(Unanswered):
         cluster.client(lagging).once("S.a", b"too early")
-    cluster.revive()
-    cluster.check_copies("S", sent)
+    if returns:
+        cluster.revive()
+    else:
+        follow_advice(restored)
+        cluster.wait_until_healthy()
+    cluster.check_copies("S", sent | later if returns else sent)
 
 
-def test_backups_that_were_taken_in_turn_are_served_as_the_log_says(new_cluster):
+def test_of_backups_that_were_taken_in_turn_the_latest_goes_on(new_cluster):
     cluster, sent = with_own_stream(new_cluster)
     for member in cluster.members:
+        sent["S"] |= cluster.app.fill("S", 1)
+        cluster.lead_on("S", member)
         member.end()
         shutil.copytree(member.store, member.dir + "/backup")
         cluster.revive()
@@ -309,6 +316,7 @@ def test_backups_that_were_taken_in_turn_are_served_as_the_log_says(new_cluster)
         follow_advice(member)
     cluster.wait_until_healthy()
     fill_and_check(cluster, sent)
+    cluster.check_copies("S", sent["S"])
 
 
 def test_the_store_of_a_removed_server_joins_under_another_name(new_cluster):
