@@ -325,6 +325,7 @@ def test_the_store_of_a_removed_server_joins_under_another_name(new_cluster):
     cluster.app.add_stream("S")
     sent = cluster.app.fill("S", 3)
     member.kill()
+    cluster.meta_leader()
     cluster.system.change("SERVER.REMOVE", peer=member.name)
     wait_for(lambda: cluster.meta_leader().json("/jsz")["meta_cluster"]["cluster_size"] == 2, "its removal")
     member.rename("again")
