@@ -319,7 +319,7 @@ ApiError MetaLeader::Rescue(Assignment& stream, bool of_survivors, ServerId need
   note::Progress best;
   for (const auto& [server, one] : replicas) {
     const auto leader = replicas.find(one.leader);
-    if (one.leader != 0 && (leader == replicas.end() || !leader->second.is_stuck)) {
+    if (needed == 0 && one.leader != 0 && (leader == replicas.end() || !leader->second.is_stuck)) {
       return {10009, "the stream has a leader and needs no rescue", 500};
     }
     if (seed != 0 && !IsBetterSeed(one, best)) continue;
@@ -354,36 +354,24 @@ ApiError MetaLeader::Rescue(Assignment& stream, bool of_survivors, ServerId need
 }
 
 void MetaLeader::ContinueWithout(ServerId removed, std::vector<Assignment>& streams) {
-  constexpr uint64_t kTimeoutMs = 3000;  // for a replica to notice that it has no leader
-  constexpr uint64_t kPauseMs = 50;
-  EngineContext& engine = cluster_.engine();
-  const uint64_t end = engine.timers.now() + kTimeoutMs;
   for (Assignment& stream : streams) {
     const auto may_vote = [&](MemberId member) {
       const ServerId id = raft::ServerOf(member);
       return cluster_.IsOnline(id) ||
              std::ranges::find(stream.peers, id, &Peer::server) != stream.peers.end();
     };
-    const auto has_quorum = [&] {
-      return 2 * std::ranges::count_if(stream.voters, may_vote) > std::ssize(stream.voters);
-    };
+    if (2 * std::ranges::count_if(stream.voters, may_vote) > std::ssize(stream.voters)) continue;
     const auto before = cluster_.state().Find(stream.key);
     const ServerId other = before == nullptr ? 0 : OtherOfPair(*before, removed);
-    while (!has_quorum() && other != 0 && cluster_.IsOnline(other)) {
-      Assignment rescued = stream;
-      if (!Rescue(rescued, false, other)) {
-        stream = std::move(rescued);
-      } else if (engine.timers.now() >= end || engine.closes) {
-        break;
-      } else {
-        engine.Await(kPauseMs, [] { return false; });
-      }
+    if (Assignment rescued = stream; other != 0 && !Rescue(rescued, false, other)) {
+      stream = std::move(rescued);
+      continue;
     }
-    if (has_quorum()) continue;
-    engine.host.Report(base::LogLevel::kError,
-                       "JetStream stream '" + stream.key.Label() +
-                           "' needs a server that is removed. Send $JS.API.STREAM.RESCUE." +
-                           stream.key.name + " to go on with what is left, or delete the stream");
+    cluster_.engine().host.Report(
+        base::LogLevel::kError,
+        "JetStream stream '" + stream.key.Label() +
+            "' needs a server that is removed. Send $JS.API.STREAM.RESCUE." + stream.key.name +
+            " to go on with what is left, or delete the stream");
   }
 }
 

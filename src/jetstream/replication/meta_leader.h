@@ -41,7 +41,7 @@ class MetaLeader {
   GroupId NewGroupId() const;
   /// Gives a stream without a quorum a new group, from the best replica that answers. With
   /// `of_survivors` all that have their state must answer. A `needed` replica must be the best
-  /// one, and whole.
+  /// one, and whole; it need not have noticed yet that the group has no leader.
   ApiError Rescue(Assignment& stream, bool of_survivors, ServerId needed = 0);
   /// An operator has taken `streams` off a server. If that is offline, their groups may lack the
   /// quorum to remove it. One of two replicas has all that was committed, and goes on. For the
