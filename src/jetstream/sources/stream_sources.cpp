@@ -100,6 +100,17 @@ void StreamSources::OfferOriginGets() {
   if (origin != nullptr) origin_gets_->set_origin(std::move(origin));
 }
 
+bool StreamSources::keeps_origin_gets() const {
+  return origin_gets_ != nullptr &&
+         (IsExternal(context_.settings, *config_.mirror) ||
+          stream_.account().listing().Find(config_.mirror->name).config != nullptr);
+}
+
+void StreamSources::ResumeOriginGets() {
+  has_caught_up_ = true;
+  OfferOriginGets();
+}
+
 // It never stops by itself, which would lose the requests that are on their way to it.
 bool StreamSources::AnswersForLocal(bool origin_is_listed) {
   const SourceFeed& feed = *feeds_.front();

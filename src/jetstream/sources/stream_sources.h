@@ -48,6 +48,10 @@ class StreamSources {
 
   /// Begins or ends to answer the direct gets for the origin, for `mirror_direct`.
   void OfferOriginGets();
+  /// Whether it does, and can go on after an upgrade: an origin that is deleted has no settings.
+  bool keeps_origin_gets() const;
+  /// At once, because the requests that were held during the upgrade are for its subscriptions.
+  void ResumeOriginGets();
   /// Null while it does not.
   DirectGet* origin_gets() const { return origin_gets_.get(); }
 

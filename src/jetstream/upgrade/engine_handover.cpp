@@ -30,6 +30,7 @@ std::string TakeStateOf(Stream& stream, size_t& batch_bytes_left) {
       consumer->HandOver(out);
     }
   }
+  if (stream.sources().keeps_origin_gets()) out.Flag(true);  // last, because 0.1.0 ends before it
   return out.bytes();
 }
 
@@ -131,6 +132,7 @@ void EngineHandover::Resume(Stream& stream) {
     if (Consumer* const consumer = stream.consumers().Find(one.Text()))
       one.Isolate([&](handover::Reader& state) { consumer->Import(state); });
   }
+  if (in.more() && in.Flag()) stream.sources().ResumeOriginGets();
   Report(failure.DescribeLosses());
 }
 

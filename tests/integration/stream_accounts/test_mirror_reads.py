@@ -1,6 +1,7 @@
 """Direct gets that a mirror or a follower answers in the place of the stream's leader."""
 import signal
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -66,6 +67,21 @@ def test_a_mirror_answers_only_where_stale_reads_are_allowed(server):
     one.start()
     client.info("M")
     assert answers(client) == {(None, "503")}
+
+
+def test_a_mirror_answers_the_gets_that_an_upgrade_has_held(server):
+    one = server(config=settings(ON))
+    client = RoamingClient([one])
+    client.add_stream("S", 1, allow_direct=True)
+    client.put("S.a", "value")
+    client.add_stream("M", 1, mirror={"name": "S"})
+    both = {("S", b"value"), ("M", b"value")}
+    wait_for_answers(client, both)
+    with ThreadPoolExecutor(1) as pool:
+        upgrades = pool.submit(lambda: [upgrade(one) for _ in range(3)])
+        while not upgrades.done():
+            assert answers(client) == both
+        upgrades.result()
 
 
 def test_a_mirror_hides_what_has_expired_in_its_origin(server):
