@@ -447,8 +447,14 @@ TEST_F(LogTest, FullQueueDropsCountsAndSaysSo) {
   log.reset();  // the reader sees the end of the file
   reader.join();
   const std::string_view read = all.view();
-  EXPECT_NE(read.find("[WRN] " + std::to_string(dropped) + " log lines dropped"),
-            std::string::npos);
+  // A writer that wakes up between two drops tells them in two lines.
+  constexpr std::string_view kWarning = "[WRN] ";
+  uint64_t told = 0;
+  for (size_t at = 0; (at = read.find(" log lines dropped", at + 1)) != std::string::npos;) {
+    const size_t begin = read.rfind(kWarning, at) + kWarning.size();
+    told += std::stoull(std::string(read.substr(begin, at - begin)));
+  }
+  EXPECT_EQ(told, dropped);
   EXPECT_NE(read.find("room again"), std::string::npos);
 }
 
