@@ -108,6 +108,7 @@ class StreamPort final : public session::Service, private jetstream::Host {
   bool HadSubscribed(subject::AccountId account, std::string_view subject) override {
     return handover_.HasPlaceholder(account, subject);
   }
+  static bool ImportsService(const accounts::Version* account, std::string_view filter);
   bool HasRemoteFilter(subject::AccountId account, std::string_view filter) override;
   bool HasNoResponder(subject::AccountId account, std::string_view subject) override;
   uint64_t LinkTo(subject::AccountId account, std::string_view subject) override;
