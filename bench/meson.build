@@ -18,6 +18,7 @@ foreach bench : [
 endforeach
 
 floor_relay = executable('floor-relay', 'floor_relay.cpp')
+stream_floor = executable('stream-floor', 'stream_floor.cpp', dependencies: threads_dep)
 if get_option('companion') and get_option('tests')
   test('floor-relay', python3,
     args: pytest + [files('../tests/integration/test_floor_relay.py')],

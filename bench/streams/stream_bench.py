@@ -1,29 +1,32 @@
 #!/usr/bin/env python3
 """The CPU time that JetStream takes for a message, beside nats-server with its default, which does not sync.
 
-    bench/streams/stream_bench.py [--server build/martlet-server] [--rounds 3] [--only REGEX] [--always]
+    bench/streams/stream_bench.py [--server build/martlet-server] [--replicas 3] [--rounds 3] [--only REGEX]
+                                  [--always] [--floor build/bench/stream-floor]
 
-The servers take turns for each load. A cell has the median rate and the median CPU time of the server for a message,
-and then the medians of both relative to nats-server in the same round. The load is that of `nats bench`, so
-tools/install-interop has to run first.
+The servers take turns for each load. A cell has the median rate and the median CPU time of all servers for a message,
+and then the medians of both relative to nats-server in the same round. The client is on the stream's leader. The stores
+are in TMPDIR. The load is that of `nats bench`, so tools/install-interop has to run first.
 """
 import argparse
 import collections
-import os
+import contextlib
 import re
 import statistics
 import subprocess
 import sys
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
-TESTS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "tests")
-sys.path[:0] = [TESTS, os.path.join(TESTS, "integration")]
+from stream_cluster import Client, cluster, cpu_seconds
+
+# isort: split
 import store_variation
-from server_process import Server, nats_command, reference_server
+from server_process import Server, free_port, nats_command, reference_server
 from test_jetstream import Asker
 
+FLOOR = "floor"
 REFERENCE = "nats-server"
 SYNCING_REFERENCE = "nats-server, always"
 SYNCED_MESSAGES_MAX = 2000  # for a server that syncs each one
@@ -37,6 +40,13 @@ class Load(NamedTuple):
     messages: int
     prepare: Run  # not measured
     writes: bool = True
+    stream: str = "benchstream"  # empty: it has many
+
+
+class Contender(NamedTuple):
+    name: str
+    command: list[str]
+    replicas: int
 
 
 class Figure(NamedTuple):
@@ -80,39 +90,60 @@ def warm_up(run: Run) -> Run:
     return lambda server, _: run(server, 16)
 
 
-PUBLISH = nats("js pub async --create --size 128 b")
-PUT = nats("kv put --size 128")
-PUT_16 = nats("kv put --size 128 --clients 16")
-LOADS = [
-    Load("publish, 500 in flight", PUBLISH, 100_000, warm_up(PUBLISH)),
-    Load("publish 1 KiB, 500 in flight", nats("js pub async --create --size 1024 b"), 50_000, warm_up(PUBLISH)),
-    Load("ordered consumer", nats("js ordered --size 128"), 100_000, PUBLISH, writes=False),
-    Load("fetch 500 at a time, acknowledged", nats("js fetch --size 128 --batch 500"), 60_000, PUBLISH, writes=False),
-    Load("publish, one at a time", nats("js pub sync --create --size 128 b"), 4000, warm_up(PUBLISH)),
-    Load("publish to 100 streams", many_streams, 50_000, make_streams),
-    Load("KV put, 1 client", PUT, 4000, warm_up(PUT)),
-    Load("KV put, 16 clients", PUT_16, 16_000, warm_up(PUT)),
-    Load("KV get, 1 client", nats("kv get --size 128"), 5000, PUT_16, writes=False),
-    Load("KV get, 16 clients", nats("kv get --size 128 --clients 16"), 16_000, PUT_16, writes=False),
-]
+def loads(replicas: int) -> list[Load]:
+    def publish(words: str) -> Run:
+        return nats(f"js pub {words} --create --replicas {replicas} b")
+
+    def bucket(words: str) -> Run:
+        return nats(f"kv {words} --size 128" + (f" --replicas {replicas}" if words.startswith("put") else ""))
+
+    fill, put, put_16, kv = publish("async --size 128"), bucket("put"), bucket("put --clients 16"), "KV_benchbucket"
+    return [
+        Load("publish, 500 in flight", fill, 100_000, warm_up(fill)),
+        Load("publish 1 KiB, 500 in flight", publish("async --size 1024"), 50_000, warm_up(fill)),
+        Load("publish 64 KiB, 500 in flight", publish("async --size 65536"), 3000, warm_up(fill)),
+        Load("ordered consumer", nats("js ordered --size 128"), 100_000, fill, writes=False),
+        Load("fetch 500 at a time, acknowledged", nats("js fetch --size 128 --batch 500"), 60_000, fill, writes=False),
+        Load("publish, one at a time", publish("sync --size 128"), 4000 // replicas, warm_up(fill)),
+        Load("publish to 100 streams", many_streams, 50_000, make_streams, stream=""),
+        Load("KV put, 1 client", put, 4000 // replicas, warm_up(put), stream=kv),
+        Load("KV put, 16 clients", put_16, 16_000, warm_up(put), stream=kv),
+        Load("KV get, 1 client", bucket("get"), 5000, put_16, writes=False, stream=kv),
+        Load("KV get, 16 clients", bucket("get --clients 16"), 16_000, put_16, writes=False, stream=kv),
+    ]
 
 
-def measure(command: list[str], always: bool, load: Load, messages: int) -> Figure:
-    """On a new server, so that a figure does not depend on which loads were chosen."""
-    config = 'jetstream { store_dir: "{dir}/js"%s }' % (", sync_interval: always" if always else "")
-    with Server(command, config=config) as server:
-        load.prepare(server, messages)
-        clock = ~server.pid << 3 | 2  # what clock_getcpuclockid(3) returns: all threads, in nanoseconds
-        before = time.clock_gettime(clock)
-        rate = load.run(server, messages)
-        return Figure(rate, (time.clock_gettime(clock) - before) * 1e6 / messages)
+@contextlib.contextmanager
+def start(contender: Contender) -> Iterator[list[Server]]:
+    jetstream = "sync_interval: always" if contender.name == SYNCING_REFERENCE else ""
+    if contender.name == FLOOR:
+        with Server(contender.command, ["{dir}", contender.replicas, free_port()], port=None) as floor:
+            yield [floor]
+    elif contender.replicas == 1:
+        with Server(contender.command, config=f'jetstream {{ store_dir: "{{dir}}/js"\n{jetstream} }}') as server:
+            yield [server]
+    else:
+        with cluster(contender.command, jetstream) as servers:
+            yield servers
+
+
+def measure(contender: Contender, load: Load, messages: int) -> Figure:
+    """On new servers, so that a figure does not depend on which loads were chosen."""
+    with start(contender) as servers:
+        load.prepare(servers[0], messages)
+        leader = servers[Client(servers).leader(load.stream) if len(servers) > 1 else 0]
+        before = cpu_seconds(servers)
+        rate = load.run(leader, messages)
+        if len(servers) > 1:
+            time.sleep(0.2)  # for the followers
+        return Figure(rate, (cpu_seconds(servers) - before) * 1e6 / messages)
 
 
 def cell(own: list[Figure], reference: list[Figure]) -> str:
     if not own:
         return ""
     rate, microseconds = (statistics.median(column) for column in zip(*own))
-    text = f"{round(rate, -2):,.0f}/s, {microseconds:.2f} µs"
+    text = f"{float(f'{rate:.3g}'):,.0f}/s, {microseconds:.2f} µs"
     if own is reference:
         return text
     cpu = statistics.median(a.microseconds / b.microseconds for a, b in zip(own, reference))
@@ -120,21 +151,23 @@ def cell(own: list[Figure], reference: list[Figure]) -> str:
     return f"{text} (CPU {cpu:.2f}, rate {speed:.2f})"
 
 
-def row(load: Load, servers: dict[str, list[str]], rounds: int, scale: float) -> str:
+def row(load: Load, contenders: list[Contender], rounds: int, scale: float) -> str:
     messages = max(1, round(load.messages * scale / 16)) * 16  # the same number for each of 16 clients
     figures: dict[str, list[Figure]] = collections.defaultdict(list)
     for number in range(rounds):
-        for name in reversed(servers) if number % 2 else servers:
-            if name != SYNCING_REFERENCE:
-                figures[name].append(measure(servers[name], False, load, messages))
-            elif load.writes:
-                figures[name].append(measure(servers[name], True, load, min(messages, SYNCED_MESSAGES_MAX)))
-    return f"| {load.name} | " + " | ".join(cell(figures[name], figures[REFERENCE]) for name in servers) + " |"
+        for one in reversed(contenders) if number % 2 else contenders:
+            if one.name in (SYNCING_REFERENCE, FLOOR) and not (load.writes and load.stream):
+                continue
+            count = min(messages, SYNCED_MESSAGES_MAX) if one.name == SYNCING_REFERENCE else messages
+            figures[one.name].append(measure(one, load, count))
+    return f"| {load.name} | " + " | ".join(cell(figures[one.name], figures[REFERENCE]) for one in contenders) + " |"
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--server", action="append", help="may be given several times")
+    parser.add_argument("--replicas", type=int, choices=(1, 3), default=1)
+    parser.add_argument("--floor", metavar="PROGRAM", help="also measure stream-floor, which only relays and syncs")
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--only", default="", metavar="REGEX", help="of the names of loads")
     parser.add_argument("--scale", type=float, default=1, help="multiplies the numbers of messages")
@@ -144,14 +177,17 @@ def main() -> None:
     store_variation.choose(args.stream_shards, args.store_key)
     if not nats_command() or not reference_server():
         sys.exit("nats and nats-server are not built; run tools/install-interop")
-    servers = {name: name.split() for name in args.server or ["build/martlet-server"]}
-    servers[REFERENCE] = [reference_server()]
+    commands = {name: name.split() for name in args.server or ["build/martlet-server"]}
+    commands[REFERENCE] = [reference_server()]
     if args.always:
-        servers[SYNCING_REFERENCE] = [reference_server()]
-    print("| Load | " + " | ".join(servers) + " |\n" + "|---" * (len(servers) + 1) + "|")
-    for load in LOADS:
-        if re.search(args.only, load.name):
-            print(row(load, servers, args.rounds, args.scale), flush=True)
+        commands[SYNCING_REFERENCE] = [reference_server()]
+    if args.floor:
+        commands[FLOOR] = [args.floor]
+    contenders = [Contender(name, command, args.replicas) for name, command in commands.items()]
+    print("| Load | " + " | ".join(commands) + " |\n" + "|---" * (len(commands) + 1) + "|")
+    for load in loads(args.replicas):
+        if re.search(args.only, load.name) and (load.stream or args.replicas == 1):
+            print(row(load, contenders, args.rounds, args.scale), flush=True)
 
 
 if __name__ == "__main__":

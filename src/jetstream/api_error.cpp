@@ -36,6 +36,15 @@ void WriteError(const ApiError& error, json::Writer& json) {
   json.EndObject();
 }
 
+std::string ErrorResponse(const ApiError& error) {
+  std::string body;
+  json::Writer json(body);
+  json.BeginObject();
+  WriteError(error, json);
+  json.EndObject();
+  return body;
+}
+
 ApiError CheckTimes(std::initializer_list<std::string_view> times) {
   for (const std::string_view time : times) {
     if (!time.empty() && !ParseTime(time))

@@ -45,6 +45,8 @@ ApiError Pedantic(std::string_view text);
 
 /// The member `error`.
 void WriteError(const ApiError& error, json::Writer& json);
+/// An object with only that member.
+std::string ErrorResponse(const ApiError& error);
 
 /// For the members of a request that are times. An empty one was not given.
 ApiError CheckTimes(std::initializer_list<std::string_view> times);

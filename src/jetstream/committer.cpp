@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "jetstream/api_error.h"
 #include "jetstream/consumer/consumer.h"
 #include "jetstream/journal_keeper.h"
 #include "jetstream/stream/stream.h"
@@ -19,7 +20,12 @@ bool Committer::has_work() {
                                (!failed_.linked() && !due_.empty()));
 }
 
-bool Committer::Commit() {
+void Committer::Commit() {
+  if (StoreTurn()) return context_.outbox.Open();
+  context_.outbox.Open(ErrorResponse({10077, context_.engine.disk_failure, 503}));
+}
+
+bool Committer::StoreTurn() {
   constexpr size_t kSavesInTurn = 128;
   if (!has_work()) return true;
   const bool syncs = context_.settings.syncs_always();
@@ -78,7 +84,7 @@ void Committer::OnRetryTimer() {
 }
 
 // No client was told of these positions. If a crash loses them, some messages come again.
-void Committer::SaveLater() {
+void Committer::EndTurn() {
   constexpr uint64_t kSaveMs = 100;
   if (context_.changed_consumers.empty() || save_timer_.armed()) return;
   context_.timers.Arm(save_timer_, kSaveMs);

@@ -1,8 +1,11 @@
 // Takes the changes of a stream and its consumers to the disk.
 #pragma once
 
+#include <cstdint>
+#include <string_view>
 #include <vector>
 
+#include "jetstream/commit_path.h"
 #include "jetstream/context.h"
 
 namespace martlet::jetstream {
@@ -14,22 +17,28 @@ class StreamStorage;
 ///
 /// Ownership: its strand's.
 /// Errors:    tells the JournalKeeper, and tries again once a second.
-class Committer {
+class Committer final : public CommitPath {
  public:
   explicit Committer(Context& context) : context_(context) {}
 
-  /// Stores the changes of the stream, and the consumers for which a client waits. False: some of
-  /// it is not stored.
-  bool Commit();
-  /// Whether Commit() has something to store.
-  bool has_work();
+  void BeginTurn() override {}
+  /// Waits until the changes of the stream are stored, and the consumers for which a client waits.
+  /// If that fails, clients get an error instead of their responses.
+  void Commit() override;
+  /// A delivery does not wait for its consumer's state.
+  void EndInput() override { Commit(); }
   /// Arranges for the other consumers to be stored soon.
-  void SaveLater();
-  /// Stores and syncs everything, and leaves no checkpoint with changes. False: it has failed.
-  bool Close();
+  void EndTurn() override;
+  bool has_work() override;
+  bool has_pending() override { return false; }
+  /// Stores and syncs everything, and leaves no checkpoint with changes.
+  bool Close() override;
+  void OnConsumerDeleted(std::string_view /*name*/) override {}
+  bool Repairs(uint64_t /*sequence*/) override { return false; }
 
  private:
   StreamStorage* storage() const;
+  bool StoreTurn();
   bool Store(StreamStorage* stream, std::vector<Consumer*> consumers);
   std::vector<Consumer*> TakeChanged();
   void NoteFailure();

@@ -20,8 +20,10 @@
 
 namespace martlet::jetstream {
 
+class CommitPath;
 class Consumer;
 class Replica;
+struct SharedReads;
 class Stream;
 
 /// Work for many turns, of which it does a piece in each.
@@ -30,10 +32,12 @@ class Task {
   enum class Progress : uint8_t { kMore, kWaits, kDone };
 
   virtual ~Task() = default;
-  /// Its messages are sent at once. After kWaits it calls Context::WantWork() when it can continue.
+  /// After kWaits it calls Context::WantWork() when it can continue.
   virtual Progress Continue() = 0;
   /// An upgrade is about to end it. One more Continue() follows, which can tell its client.
   virtual void Interrupt() {}
+  /// The stream's leader has resigned, and has dropped the messages that its outbox held.
+  virtual void OnResigned() {}
 };
 
 /// How soon a message is read again after the disk has refused it.
@@ -65,6 +69,7 @@ struct Context {
 
   Timers timers{*this, engine.timers};
   Outbox outbox{*this};
+  CommitPath* commits = nullptr;  // never null in a strand
   Stream* stream = nullptr;
   Replica* replica = nullptr;  // in a cluster; the stream is there while this leads
   std::vector<std::unique_ptr<Task>> tasks;
@@ -83,6 +88,8 @@ struct Context {
 
   /// Of the pull request that has just got a message, and so is known to have a subscriber.
   std::string served_reply;
+  /// Null until somebody needs it, and again whenever the strand takes more input.
+  std::shared_ptr<SharedReads> shared_reads;
   /// Reused for the acks that are composed for each message.
   std::string text_buffer;
 

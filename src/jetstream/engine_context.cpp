@@ -58,15 +58,30 @@ void EngineContext::Await(uint64_t timeout_ms, absl::FunctionRef<bool()> is_done
 
 bool EngineContext::HasDiskRoom(uint64_t bytes) {
   constexpr uint64_t kReservedBytes = uint64_t{16} << 20U;
+  constexpr uint64_t kAmpleBytes = uint64_t{1} << 30U;
   constexpr int64_t kCheckedEveryNs = 100'000'000;
   unchecked_bytes_ += bytes;
-  if (disk != nullptr && (unchecked_bytes_ > kReservedBytes / 16 / directory.shards() ||
-                          std::abs(now() - room_checked_ns_) > kCheckedEveryNs)) {
-    unchecked_bytes_ = 0;
-    room_checked_ns_ = now();
-    has_room_ = disk->FreeBytes() > kReservedBytes + bytes;
+  // The majority need not include this disk, so a leader does not wait to hear what is plain.
+  const bool can_go_on = cluster != nullptr && free_bytes_ > kAmpleBytes + unchecked_bytes_;
+  const uint64_t unchecked_max = can_go_on ? kReservedBytes : kReservedBytes / 16;
+  if (disk == nullptr || (unchecked_bytes_ <= unchecked_max / directory.shards() &&
+                          std::abs(now() - room_checked_ns_) <= kCheckedEveryNs)) {
+    return has_room_;
   }
-  return has_room_;
+  room_checked_ns_ = now();
+  if (!can_go_on) {
+    unchecked_bytes_ = 0;
+    free_bytes_ = disk->FreeBytes();
+    return has_room_ = free_bytes_ > kReservedBytes + bytes;
+  }
+  if (std::exchange(checks_room_, true)) return true;
+  strands->Of({}, kDiskRoomStrand).Post([this](Strand&) {
+    free_bytes_ = disk->FreeBytes();
+    has_room_ = free_bytes_ > kReservedBytes;
+    unchecked_bytes_ = 0;
+    checks_room_ = false;
+  });
+  return true;
 }
 
 }  // namespace martlet::jetstream

@@ -22,6 +22,7 @@
 #include "jetstream/message_queue.h"
 #include "jetstream/settings.h"
 #include "jetstream/stream/stream_cache.h"
+#include "jetstream/stream_registry.h"
 #include "jetstream/work_list.h"
 #include "store/disk.h"
 #include "store/journal.h"
@@ -75,6 +76,7 @@ struct EngineContext {
   EngineHandover* handover = nullptr;
   KeptMemory* kept = nullptr;  // across an upgrade; null: the host has none
   Cluster* cluster = nullptr;  // null: streams are not replicated
+  const StreamRegistry* registry = &LocalRegistry();
   std::function<Account*(std::string_view name)> find_account;    // also one without JetStream
   std::function<std::vector<const Account*>()> enabled_accounts;  // by name
 
@@ -131,7 +133,9 @@ struct EngineContext {
   int64_t now_ns_ = 0;
   int64_t room_checked_ns_ = 0;
   uint64_t unchecked_bytes_ = 0;
+  uint64_t free_bytes_ = 0;
   bool has_room_ = true;
+  bool checks_room_ = false;
 };
 
 }  // namespace martlet::jetstream

@@ -66,6 +66,14 @@ class MessageQueue {
     for (const std::string_view part : parts) at = std::copy(part.begin(), part.end(), at);
   }
 
+  /// Moves the messages into a queue of their own.
+  MessageQueue TakeAll() {
+    MessageQueue taken(spare_);
+    taken.buffer_ = std::exchange(buffer_, {});
+    taken.bytes_ = std::exchange(bytes_, 0);
+    return taken;
+  }
+
   /// Calls `visit(head, parts)` for each message, in order. Those that are added meanwhile wait for
   /// the next call.
   template <class Visit>

@@ -1,33 +1,64 @@
 #include "jetstream/outbox.h"
 
 #include <array>
+#include <utility>
 
+#include "base/check.h"
 #include "jetstream/context.h"
 
 namespace martlet::jetstream {
 
-Outbox::Outbox(Context& context) : context_(context), held_(context.engine.spare_buffers) {}
+Outbox::Outbox(Context& context)
+    : context_(context), collected_{MessageQueue<Item, 5>(context.engine.spare_buffers)} {}
 
 bool Outbox::Send(const Outgoing& message) {
   if (state_ == State::kOpen) return Publish(message);
   if (state_ == State::kBetweenTurns) context_.WantWork();
   context_.steps += StepsFor(message.body.size()) - 1;
   has_responses_ |= message.purpose == Purpose::kResponse;
-  held_.Add({message.account, message.purpose, message.is_request},
-            {message.subject, message.shown_subject, message.reply, message.headers, message.body});
+  collected_.messages.Add(
+      {message.account, message.purpose, message.is_request},
+      {message.subject, message.shown_subject, message.reply, message.headers, message.body});
   return true;
+}
+
+void Outbox::Defer(std::function<void()> send) {
+  if (state_ == State::kOpen) return send();
+  if (state_ == State::kBetweenTurns) context_.WantWork();
+  collected_.deferred.push_back(std::move(send));
+}
+
+void Outbox::Seal(Ticket ticket) {
+  CHECK(state_ != State::kOpen && (sealed_.empty() || ticket > sealed_.back().ticket));
+  has_responses_ = false;
+  if (empty()) return;
+  sealed_.push_back(
+      {collected_.messages.TakeAll(), std::exchange(collected_.deferred, {}), ticket});
+}
+
+void Outbox::Release(Ticket last) {
+  for (; !sealed_.empty() && sealed_.front().ticket <= last; sealed_.pop_front()) {
+    SendAll(sealed_.front(), {});
+  }
 }
 
 void Outbox::Discard() {
   has_responses_ = false;
-  held_.Drain([](const Item&, const std::array<std::string_view, 5>&) {});
+  sealed_.clear();
+  collected_.deferred.clear();
+  collected_.messages.Drain([](const Item&, const std::array<std::string_view, 5>&) {});
 }
 
 void Outbox::Open(std::string_view refusal) {
+  CHECK(sealed_.empty());
   has_responses_ = false;
   state_ = State::kOpen;
+  SendAll(collected_, refusal);
+}
+
+void Outbox::SendAll(Batch& batch, std::string_view refusal) {
   // What is published may come back as a message to a stream, but not in here.
-  held_.Drain([&](const Item& item, const std::array<std::string_view, 5>& parts) {
+  batch.messages.Drain([&](const Item& item, const std::array<std::string_view, 5>& parts) {
     const Outgoing message{item.account, parts[0], parts[1],     parts[2],
                            parts[3],     parts[4], item.purpose, item.is_request};
     // The status of a consumer promises nothing about the disk, and a subscriber would take a
@@ -38,6 +69,7 @@ void Outbox::Open(std::string_view refusal) {
       Refuse(message, refusal);
     }
   });
+  for (const std::function<void()>& send : std::exchange(batch.deferred, {})) send();
 }
 
 // Clients take any body for the confirmation of an ack; only a status tells them that it failed.

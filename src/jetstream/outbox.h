@@ -3,7 +3,10 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <list>
 #include <string_view>
+#include <vector>
 
 #include "jetstream/host.h"
 #include "jetstream/message_queue.h"
@@ -12,46 +15,73 @@ namespace martlet::jetstream {
 
 struct Context;
 
+/// Names a commit. Later ones have higher numbers, from 1 on.
+using Ticket = uint64_t;
+
 /// Holds the responses and other messages, in order, until all that they speak of is stored. It
 /// applies the rules of subject/reserved.h to each of them.
 ///
+///   Send() --> collected --Seal()--> a batch for each ticket --Release()--> clients
+///
 /// Ownership: its context's.
+/// Bound:     that of whoever seals batches.
 class Outbox {
  public:
   explicit Outbox(Context& context);
 
   /// Returns false if the message is known to have reached nobody.
   bool Send(const Outgoing& message);
-  /// A turn begins, which will call Open(). Between turns, Send() asks for one.
+  /// For what leaves in another way: calls `send` when a message would leave, and never if that
+  /// would be dropped. It must not wait, and may be called outside a turn.
+  void Defer(std::function<void()> send);
+
+  /// A turn begins, which will commit. Between turns, Send() asks for one.
   void Collect() { state_ = State::kCollecting; }
+  /// The collected messages wait for that ticket.
+  void Seal(Ticket ticket);
+  /// Sends the batches up to that ticket. It may be called outside a turn.
+  void Release(Ticket last);
   /// Sends the collected messages; until Close(), further ones are sent at once. If there is a
-  /// refusal, waiting clients get it instead of their responses.
+  /// refusal, waiting clients get it instead of their responses. REQUIRES: no batch waits.
   void Open(std::string_view refusal = {});
-  /// Drops the collected messages.
+  /// Drops all messages.
   void Discard();
-  /// Whether one of them answers a request.
-  bool has_responses() const { return has_responses_; }
-  /// Whether the turn should commit and send before it takes more input.
-  bool is_full() const { return held_.bytes() > kHeldBytesMax; }
   void Close() { state_ = State::kBetweenTurns; }
 
+  // Of the collected messages.
+
+  bool empty() const { return collected_.messages.empty() && collected_.deferred.empty(); }
+  size_t bytes() const { return collected_.messages.bytes(); }
+  /// Whether one of them answers a request.
+  bool has_responses() const { return has_responses_; }
+  /// Whether the turn should commit before it takes more input.
+  bool is_full() const { return bytes() > kCollectedBytesMax; }
+
  private:
-  static constexpr size_t kHeldBytesMax = size_t{2} << 20;
+  static constexpr size_t kCollectedBytesMax = size_t{2} << 20;
 
   enum class State : uint8_t { kBetweenTurns, kCollecting, kOpen };
+
   struct Item {
     AccountId account;
     Purpose purpose;
     bool is_request;
   };
+  struct Batch {
+    MessageQueue<Item, 5> messages;  // subject, shown subject, reply, headers and body
+    std::vector<std::function<void()>> deferred = {};
+    Ticket ticket = 0;
+  };
 
+  void SendAll(Batch& batch, std::string_view refusal);
   bool Publish(Outgoing message);
   void Refuse(const Outgoing& response, std::string_view refusal);
 
   Context& context_;
   State state_ = State::kBetweenTurns;
   bool has_responses_ = false;
-  MessageQueue<Item, 5> held_;  // subject, shown subject, reply, headers and body
+  Batch collected_;
+  std::list<Batch> sealed_;  // unlike a deque, it takes no memory in an idle stream
 };
 
 }  // namespace martlet::jetstream

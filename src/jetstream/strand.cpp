@@ -5,22 +5,9 @@
 #include "jetstream/replication/replica.h"
 #include "jetstream/strands.h"
 #include "jetstream/stream/stream.h"
-#include "json/writer.h"
 
 namespace martlet::jetstream {
 namespace {
-
-std::string ErrorResponse(const ApiError& error) {
-  std::string body;
-  json::Writer json(body);
-  json.BeginObject();
-  WriteError(error, json);
-  json.EndObject();
-  return body;
-}
-
-// Takes the place of all answers of a turn that could not be stored.
-std::string StoreFailure(const std::string& reason) { return ErrorResponse({10077, reason, 503}); }
 
 // A stream that began on one server, as by a restore, cannot keep the promise of an ack yet.
 bool AwaitsCopies(const Context& context) {
@@ -34,13 +21,16 @@ bool AwaitsCopies(const Context& context) {
 }  // namespace
 
 Strand::Strand(EngineContext& its_engine, std::string its_account, std::string its_name)
-    : Context(its_engine, std::move(its_account), std::move(its_name)) {}
+    : Context(its_engine, std::move(its_account), std::move(its_name)) {
+  commits = &committer_;
+}
 
 Strand::~Strand() = default;
 
 void Strand::SetReplica(std::unique_ptr<Replica> its_replica) {
   own_replica_ = std::move(its_replica);
   replica = own_replica_.get();
+  commits = replica != nullptr ? static_cast<CommitPath*>(replica) : &committer_;
 }
 
 void Strand::DropReplica() { SetReplica(nullptr); }
@@ -78,10 +68,16 @@ bool Strand::uses_disk() const {
   return stream == nullptr ? expects_files_ : stream->storage().files() != nullptr;
 }
 
+void Strand::RunCalls(std::vector<std::function<void(Strand&)>>& calls) {
+  shared_reads.reset();
+  for (const auto& call : std::exchange(calls, {})) call(*this);
+}
+
 void Strand::HandleMessages() {
   engine.strands->queued_bytes -= input_.bytes();
   expects_files_ = false;
   if (!paused_.empty()) ResumeSenders();
+  shared_reads.reset();
   Slice slice(*this);
   const bool awaits_copies = AwaitsCopies(*this);
   input_.Drain([&](const Destination& to, const std::array<std::string_view, 4>& parts) {
@@ -99,11 +95,12 @@ void Strand::HandleMessages() {
     } else {
       HandleLate(to, message);
     }
-    if (outbox.is_full() || (replica != nullptr && replica->leadership.is_full())) {
-      Commit();
+    if (outbox.is_full() || commits->is_full()) {
+      commits->Commit();
       outbox.Collect();
     }
   });
+  shared_reads.reset();
 }
 
 void Strand::HandleTrial(const Incoming& message) {
@@ -121,16 +118,6 @@ void Strand::HandleLate(const Destination& to, const Incoming& message) {
       (replica != nullptr && replica->leadership.is_newly_elected()))
     return;
   stream->intake().OnLatePublish(message);
-}
-
-void Strand::Commit() {
-  if (replica == nullptr) {
-    const bool stored = committer_.Commit();
-    return outbox.Open(stored ? std::string() : StoreFailure(engine.disk_failure));
-  }
-  replica->Commit();
-  outbox.Open();
-  replica->AfterCommit();
 }
 
 void Strand::CheckConsumers() {
@@ -174,36 +161,31 @@ bool Strand::ContinueTasks() {
 void Strand::Turn() {
   in_turn_ = true;
   outbox.Collect();
-  if (replica != nullptr) replica->BeginTurn();
+  commits->BeginTurn();
   const bool held = is_held();
   if (!held && !std::exchange(takes_input_first_, false)) timers.RunDue();
-  for (const auto& call : std::exchange(next_calls_, {})) call(*this);
+  RunCalls(next_calls_);
   // Calls wait like the input, because requests that have waited for a leader are among them.
   const bool serves = held || engine.closes || stream == nullptr || stream->BeginTurn();
   // One that comes while another waits is still older than some of the input.
-  while (serves && !calls_.empty()) {
-    for (const auto& call : std::exchange(calls_, {})) call(*this);
-  }
+  while (serves && !calls_.empty()) RunCalls(calls_);
   if (serves) HandleMessages();
   const bool delivers = serves && !held;
   if (delivers) CheckConsumers();
   if (stream != nullptr) stream->ContinueWork();
-  // A replica commits its deliveries before it sends them.
-  const bool delivers_first = replica != nullptr;
-  if (delivers_first && delivers) Deliver();
-  Commit();
+  commits->EndInput();
   wants_work_ = false;
-  if (!delivers_first && delivers) Deliver();
+  if (delivers) Deliver();
   const bool tasks_go_on = ContinueTasks();
-  outbox.Close();
   if (serves) followers_.Serve();
   if (stream != nullptr) stream->EndTurn();
-  if (replica != nullptr) replica->EndTurn();
+  commits->EndTurn();
+  outbox.Close();
   if (std::exchange(wants_first_time, false)) engine.awaiting.WakeAll();
   if (on_closed_) {
     tasks.clear();
     closed_ = true;
-    std::exchange(on_closed_, nullptr)(replica != nullptr ? replica->Close() : committer_.Close());
+    std::exchange(on_closed_, nullptr)(commits->Close());
   }
   EndTurn(tasks_go_on);
 }
@@ -211,11 +193,9 @@ void Strand::Turn() {
 void Strand::EndTurn(bool tasks_go_on) {
   in_turn_ = false;
   if (closed_) return;
-  if (replica == nullptr) committer_.SaveLater();
   // Deliveries may change the stream as well, but nobody waits for that.
   if (wants_work_ || !input_.empty() || !calls_.empty() || !next_calls_.empty() ||
-      committer_.has_work() || (stream != nullptr && stream->has_work()) ||
-      (replica != nullptr && replica->has_work())) {
+      commits->has_work() || (stream != nullptr && stream->has_work())) {
     return WantWork();
   }
   if (is_held()) return;

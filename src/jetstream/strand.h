@@ -20,8 +20,8 @@
 namespace martlet::jetstream {
 
 /// Runs all work for one stream name, one turn after the other: timers, calls and messages in their
-/// order, the commit, the answers, and then the deliveries. So nothing is answered, and no consumer
-/// sees a message, before it is stored. A replica commits the deliveries together with the rest.
+/// order, and then the deliveries. Its CommitPath sees to it that nothing is answered, and no
+/// consumer gets a message, before it is stored.
 ///
 /// A turn runs on a fiber. While it waits for the disk, other streams go on and its own input
 /// queues up.
@@ -90,10 +90,10 @@ class Strand final : public Context {
     bool is_publish;
   };
 
+  void RunCalls(std::vector<std::function<void(Strand&)>>& calls);
   void HandleMessages();
   void HandleLate(const Destination& to, const Incoming& message);
   void HandleTrial(const Incoming& message);
-  void Commit();
   void CheckConsumers();
   void Deliver();
   bool ContinueTasks();

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "base/shrink.h"
 #include "raft/core.h"
 #include "raft/frame.h"
 #include "raft/types.h"
@@ -29,7 +30,7 @@ class GroupOutbox {
   /// It promises nothing, so it need not wait for the disk.
   void SendWake(MemberId to);
   void Clear() { held_.clear(); }
-  void Shrink() { held_.shrink_to_fit(); }
+  void Shrink() { base::ShrinkToFit(held_); }
 
  private:
   struct Held {

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/shrink.h"
 #include "handover/record_file.h"
 #include "shard/client_connection.h"
 #include "shard/shard.h"
@@ -146,7 +147,7 @@ void ShardHandover::TakeSlice(std::vector<uint64_t>& clients, Each each) {
     session::ClientSession& client = session::AsClient(*found->second);
     each(client, static_cast<Connection&>(client.transport()));
   }
-  if (clients.empty()) clients.shrink_to_fit();
+  if (clients.empty()) base::ShrinkToFit(clients);
 }
 
 bool ShardHandover::Prepare() {

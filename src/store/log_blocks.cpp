@@ -262,13 +262,14 @@ bool LogBlocks::Rewrite(LogBlock& block, const StoredMessage* end) {
 
 void LogBlocks::Release(LogBlock& block) {
   const bool last = &block == blocks_.back().get();
-  if (last && block.records.size() <= 4 * PartBytes()) return;
-  const size_t kept = last ? PartBytes() : 0;
-  block.begin += block.records.size() - std::min(kept, block.records.size());
+  const size_t written = block.records.size() - block.unwritten().size();
+  if (last && written <= 4 * PartBytes()) return;
+  const size_t freed = last ? written - PartBytes() : written;
+  block.begin += freed;
   if (last) {
-    block.records.erase(0, block.records.size() - kept);
+    block.records.erase(0, freed);
   } else {
-    block.FreeRecords();
+    block.records.substr(freed).swap(block.records);
   }
 }
 

@@ -118,8 +118,8 @@ class LogBlocks {
   /// False: a file is left, and the call must be repeated.
   bool DropBehind(uint64_t first);
   size_t doomed() const { return doomed_.size(); }
-  /// The name of a doomed file is in use again.
-  void Spare(uint64_t first) { std::erase(doomed_, first); }
+  /// The name of a file is in use again. Returns whether it was doomed.
+  bool Spare(uint64_t first) { return std::erase(doomed_, first) > 0; }
   /// Call it after a sync. False: the files may be back after a crash, and remain doomed.
   bool RemoveDoomed();
 
@@ -143,7 +143,7 @@ class LogBlocks {
   /// the last block, which needs the log's last sequence and time in `end`. False: the disk says
   /// why. REQUIRES: the block has no unwritten records.
   bool Scrub(LogBlock& block, const StoredMessage& end) { return Rewrite(block, &end); }
-  /// Frees records that can be read from the file. The block has no unwritten ones.
+  /// Frees records that can be read from the file.
   void Release(LogBlock& block);
 
  private:

@@ -7,6 +7,7 @@
 
 #include <absl/container/flat_hash_map.h>
 
+#include "base/check.h"
 #include "store/block_summary.h"
 #include "store/record.h"
 
@@ -19,7 +20,7 @@ void LogCommitter::OnLoaded(uint64_t reached) {
 
 void LogCommitter::OnBlockStarted() {
   // A block that never gave a sequence away has the same name.
-  blocks_.Spare(blocks_.back().first);
+  generation_ += blocks_.Spare(blocks_.back().first);
   std::erase(changed_, blocks_.back().first);
   if (blocks_.size() < 2) return;
   LogBlock& full = blocks_[blocks_.size() - 2];
@@ -52,6 +53,41 @@ bool LogCommitter::Commit(bool sync) {
   sync |= blocks_.doomed() > 0 || scrub_due_ ||
           full_.size() + sparse_.size() + empty_.size() > kUntidyMax;
   return Conclude(WriteChanges(), sync) && (!sync || TidyUp());
+}
+
+LogSavepoint LogCommitter::TakeSavepoint() const {
+  LogSavepoint savepoint = {{}, state().last_sequence, generation_};
+  for (const uint64_t first : changed_) {
+    if (const LogBlock* const block = blocks_.Find(first))
+      savepoint.ends.push_back({first, block->bytes()});
+  }
+  return savepoint;
+}
+
+bool LogCommitter::CommitUpTo(const LogSavepoint& savepoint) {
+  CHECK(CanCommitUpTo(savepoint) && late_.empty());
+  for (const auto& [first, end] : savepoint.ends) {
+    LogBlock& block = *blocks_.Find(first);
+    if (!CreateFile(block) ||
+        !files_->Write(first, block.written, block.unwritten().substr(0, end - block.written),
+                       block.lasting)) {
+      return Conclude(false, false);
+    }
+  }
+  for (const auto& [first, end] : savepoint.ends) {
+    LogBlock& block = *blocks_.Find(first);
+    block.written = end;
+    block.changed = end < block.bytes();
+    block.lasting &= block.changed;
+    block.changed ? blocks_.Release(block) : NoteWaste(block);
+  }
+  std::erase_if(changed_, [&](uint64_t first) {
+    const LogBlock* const block = blocks_.Find(first);
+    return block == nullptr || !block->changed;
+  });
+  committed_ = savepoint.last_sequence;
+  ++generation_;
+  return true;
 }
 
 bool LogCommitter::CreateFile(LogBlock& block) {
@@ -164,6 +200,7 @@ void LogCommitter::NoteCommitted() {
   }
   changed_.clear();
   needs_journal_ = false;
+  ++generation_;
   committed_ = state().last_sequence;
 }
 

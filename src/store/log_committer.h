@@ -12,6 +12,18 @@
 
 namespace martlet::store {
 
+/// How far the blocks of a log had got at some time.
+struct LogSavepoint {
+  struct End {
+    uint64_t block = 0;
+    uint64_t bytes = 0;
+  };
+
+  std::vector<End> ends;  // of the blocks that had changed
+  uint64_t last_sequence = 0;
+  uint64_t generation = 0;
+};
+
 /// Remembers which blocks have changed, writes them, and after a sync compacts, summarizes and
 /// removes files.
 ///
@@ -53,6 +65,11 @@ class LogCommitter {
 
   // See the functions of MessageLog with the same names.
   bool Commit(bool sync);
+  LogSavepoint TakeSavepoint() const;
+  bool CanCommitUpTo(const LogSavepoint& savepoint) const {
+    return savepoint.generation == generation_ && blocks_.doomed() == 0 && !scrub_due_;
+  }
+  bool CommitUpTo(const LogSavepoint& savepoint);
   bool Stage();
   bool Apply(bool durable);
   bool TidyUp();
@@ -82,6 +99,7 @@ class LogCommitter {
   LogBlocks& blocks_;
   const LogIndex& index_;
   uint64_t committed_;
+  uint64_t generation_ = 0;        // rises with each commit, and when a block is begun again
   uint64_t reached_ = 0;           // as SaveReached() has noted it
   std::vector<uint64_t> changed_;  // blocks, by their first sequences
   std::set<uint64_t> late_;        // blocks with late_bytes

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/shrink.h"
 #include "store/block_summary.h"
 #include "store/frame.h"
 #include "store/record.h"
@@ -103,7 +104,7 @@ LogBlock& LogRecovery::AddLoaded(uint64_t first) {
                           std::min(doubtful_, first - 1 - state().last_sequence));
   }
   doubtful_ = 0;
-  if (!blocks_.empty()) blocks_.back().entries.shrink_to_fit();
+  if (!blocks_.empty()) base::ShrinkToFit(blocks_.back().entries);
   if (!blocks_.empty() && blocks_.back().messages == 0) blocks_.Drop(blocks_.size() - 1);
   LogBlock& block = blocks_.Add(first);
   block.has_file = true;

@@ -3,6 +3,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/shrink.h"
 #include "store/frame.h"
 
 namespace martlet::store {
@@ -34,7 +35,7 @@ void MessageLog::StartBlock() {
   if (files_ != nullptr && !blocks_.empty() && blocks_.back().messages == 0) {
     blocks_.Drop(blocks_.size() - 1);
   }
-  if (!blocks_.empty()) blocks_.back().entries.shrink_to_fit();
+  if (!blocks_.empty()) base::ShrinkToFit(blocks_.back().entries);
   LogBlock& block = blocks_.Add(state().last_sequence + 1);
   needs_block_ = false;
   if (files_ == nullptr) return;

@@ -54,6 +54,14 @@ class MessageLog {
   /// false on failure; the messages after committed() then may or may not survive a restart, and
   /// the next call retries them.
   bool Commit(bool sync) { return committer_.Commit(sync); }
+  /// For a log whose latest changes must not reach its files yet: CommitUpTo() writes, without a
+  /// sync, only those before the savepoint. A commit ends all savepoints. While a block is dropped
+  /// or an erasure is planned, only Commit() can write.
+  LogSavepoint TakeSavepoint() const { return committer_.TakeSavepoint(); }
+  bool CanCommitUpTo(const LogSavepoint& savepoint) const {
+    return committer_.CanCommitUpTo(savepoint);
+  }
+  bool CommitUpTo(const LogSavepoint& savepoint) { return committer_.CommitUpTo(savepoint); }
   /// Commit(true) through a journal that several logs share: Stage() on each, the journal's commit,
   /// Apply() on each with whether both went well, and then TidyUp() on each that was applied.
   void UseJournal(Journal& journal) { files_->set_journal(journal); }

@@ -113,10 +113,9 @@ void Answer(Context& context, const Incoming& message, std::string_view body,
 // consumers.
 ApiError CheckOnline(const Endpoint& endpoint, const ApiRequest& request) {
   if (request.names.empty() || endpoint.perform == &DeleteStream ||
-      endpoint.perform == &ListConsumerNames || endpoint.perform == &ListConsumers ||
-      request.context.engine.cluster != nullptr)
+      endpoint.perform == &ListConsumerNames || endpoint.perform == &ListConsumers)
     return {};
-  return request.account.CheckOnline(request.names[0]);
+  return request.registry().CheckOnline(request.account, request.names[0]);
 }
 
 }  // namespace
@@ -235,7 +234,7 @@ void PerformRequest(Account& account, Context& context, const Incoming& message,
     answer.Refuse({10185, "JetStream minimum api level required", 412}, endpoint->always);
   } else if (refusal) {
     answer.Refuse(refusal, endpoint->always);
-  } else if ((endpoint->traits & kNeedsCluster) != 0 && context.engine.cluster == nullptr) {
+  } else if ((endpoint->traits & kNeedsCluster) != 0 && !request.registry().places_streams()) {
     answer.Refuse({10010, "JetStream clustering support required", 503}, endpoint->always);
   } else if (const ApiError offline = CheckOnline(*endpoint, request)) {
     answer.Refuse(offline, endpoint->always);

@@ -39,6 +39,7 @@ struct ApiRequest {
 
   /// Whether the body is an object or array. Several requests take anything else for none.
   bool HasObject() const;
+  const StreamRegistry& registry() const { return *context.engine.registry; }
   /// Whether the body is empty, or an object without members.
   bool IsEmpty() const;
 };

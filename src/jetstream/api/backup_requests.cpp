@@ -7,7 +7,6 @@
 #include "jetstream/api/stream_info.h"
 #include "jetstream/backup/stream_backup.h"
 #include "jetstream/backup/stream_restore.h"
-#include "jetstream/replication/cluster.h"
 #include "subject/reserved.h"
 #include "subject/subject.h"
 
@@ -33,10 +32,7 @@ ApiError CheckRestoreHere(const ApiRequest& request, StreamConfig& config) {
     config.replicas = 1;
     error = request.account.CheckRestore(config);
   }
-  Cluster* const cluster = request.context.engine.cluster;
-  if (error || cluster == nullptr) return error;
-  Assignment trial = {.key = {request.account.name(), config.name}, .config = config};
-  return cluster->meta_leader().MakePlacer().Place(trial);
+  return error ? error : request.registry().CheckPlacement(request.account, config);
 }
 
 }  // namespace

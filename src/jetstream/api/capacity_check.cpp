@@ -44,6 +44,8 @@ std::string ExplainPlacement(const PlannedStream& stream, const ApiError& error)
   return text;
 }
 
+}  // namespace
+
 std::vector<std::string> CheckOnCluster(Cluster& cluster, const Account& account,
                                         const std::vector<PlannedStream>& streams) {
   Placer placer = cluster.meta_leader().MakePlacer();
@@ -99,13 +101,10 @@ std::vector<std::string> CheckOnServer(const Account& account,
   return refusals;
 }
 
-}  // namespace
-
 CapacityResponse CheckCapacity(const Account& account, const std::vector<PlannedStream>& streams) {
   const EngineContext& engine = account.engine();
   const JetStreamOptions& options = engine.settings.options;
-  return {.refusals = engine.cluster != nullptr ? CheckOnCluster(*engine.cluster, account, streams)
-                                                : CheckOnServer(account, streams),
+  return {.refusals = engine.registry->CheckCapacity(account, streams),
           .max_ack_pending = options.max_ack_pending,
           .max_request_batch = options.max_request_batch,
           .max_duplicate_window_ns = options.max_duplicate_window.count(),

@@ -12,6 +12,7 @@
 namespace martlet::jetstream {
 
 class Account;
+class Cluster;
 
 /// A stream that is to be created, or to grow if the account has one of that name.
 struct PlannedStream {
@@ -68,5 +69,11 @@ inline constexpr size_t kPlannedStreamsMax = 10'000;
 
 /// It changes nothing. In a cluster it runs on the meta leader.
 CapacityResponse CheckCapacity(const Account& account, const std::vector<PlannedStream>& streams);
+
+// The two forms of StreamRegistry::CheckCapacity().
+std::vector<std::string> CheckOnServer(const Account& account,
+                                       const std::vector<PlannedStream>& streams);
+std::vector<std::string> CheckOnCluster(Cluster& cluster, const Account& account,
+                                        const std::vector<PlannedStream>& streams);
 
 }  // namespace martlet::jetstream

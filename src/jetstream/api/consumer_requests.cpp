@@ -113,7 +113,7 @@ bool AdaptForFollower(Stream& stream, ConsumerConfig& config) {
 }
 
 void Create(const ApiRequest& request, ApiAnswer& answer, CreateRequest& body) {
-  if (body.config.replicas > 1 && request.context.engine.cluster == nullptr) {
+  if (body.config.replicas > 1 && !request.registry().places_streams()) {
     return answer.Fail({kNotClusteredError, std::string(kNotClustered), 500});
   }
   Stream* const stream = StreamOf(request, answer);
@@ -192,8 +192,8 @@ void ListPage(const ApiRequest& request, ApiAnswer& answer, PageOf kind, Write&&
           request.HasObject() ? ReadFields(request.message.body, request.rules, page) : "";
       !wrong.empty()) {
     answer.Fail(InvalidJson(wrong));
-  } else if (const ApiError offline = request.account.CheckOnline(request.names[0]);
-             offline && request.context.engine.cluster == nullptr) {
+  } else if (const ApiError offline =
+                 request.registry().CheckOnline(request.account, request.names[0])) {
     if (auto names = ReadOfflineNames(request))
       return WriteOfflinePage(*std::move(names), page.offset, limit, kind, offline.text, json);
     answer.Fail(offline);

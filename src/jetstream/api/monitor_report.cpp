@@ -9,9 +9,6 @@
 #include "jetstream/consumer/consumer.h"
 #include "jetstream/overview/stream_diagnoses.h"
 #include "jetstream/overview/stream_metrics.h"
-#include "jetstream/replication/cluster.h"
-#include "jetstream/replication/cluster_info.h"
-#include "jetstream/replication/replica.h"
 #include "json/writer.h"
 
 namespace martlet::jetstream {
@@ -30,9 +27,9 @@ std::string DescribeForMonitor(const Stream& stream, const ReportRequest& reques
   }
   WriteStreamState(stream, json);
   const Context& context = stream.context();
-  if (context.replica != nullptr) WriteClusterInfo(*context.engine.cluster, *context.replica, json);
-  if (context.replica != nullptr && request.group_names)
-    WriteGroupNames(*context.replica, request.consumers, json);
+  context.engine.registry->WriteGroup(context, json, {}, 0);
+  if (request.group_names)
+    context.engine.registry->WriteGroupNames(context, request.consumers, json);
   stream.sources().WriteInfo(json);
   if (request.consumers && !stream.consumers().empty()) {
     json.Key("consumer_detail");
@@ -47,11 +44,6 @@ std::string DescribeForMonitor(const Stream& stream, const ReportRequest& reques
   }
   json.EndObject();
   return text;
-}
-
-const Replica* FindReplica(const Account& account, const std::string& name) {
-  const Cluster* const cluster = account.engine().cluster;
-  return cluster == nullptr ? nullptr : cluster->Find({account.name(), name});
 }
 
 void WriteAccount(Context& asker, const Account& account, const ReportRequest& request,
@@ -83,14 +75,8 @@ void WriteAccount(Context& asker, const Account& account, const ReportRequest& r
     for (size_t i = 0; i < names.size(); ++i) {
       if (texts[i]) {
         json.Json(*texts[i]);
-      } else if (const Replica* const replica = FindReplica(account, names[i]);
-                 replica != nullptr && !request.led_only) {
-        json.BeginObject();
-        json.Member("name", std::string_view(names[i]));
-        WriteReplicaInfo(*asker.engine.cluster, *replica, request.config, json);
-        if (request.group_names) WriteGroupNames(*replica, request.consumers, json);
-        if (request.consumers) WriteReplicaConsumers(*asker.engine.cluster, *replica, json);
-        json.EndObject();
+      } else if (!request.led_only) {
+        asker.engine.registry->WriteFollower(account, names[i], request, json);
       }
     }
     json.EndArray();
@@ -110,25 +96,10 @@ std::string FindMissing(Context& asker, const Account* owner, const ReportReques
   const auto has_it = [name = consumer](Stream& one) {
     return std::string(one.consumers().Find(name) != nullptr ? "yes" : "no");
   };
-  const Replica* const replica = FindReplica(*owner, stream);
-  if (replica != nullptr && replica->store().HasConsumer(consumer)) return {};
+  if (asker.engine.registry->FollowerHasConsumer(*owner, stream, consumer)) return {};
   if (consumer.empty() || Survey(asker, account, {stream}, has_it).front() == "yes") return {};
   return "JetStream consumer \"" + consumer + "\" not found for stream \"" + stream +
          "\" on account \"" + account + "\"";
-}
-
-void CountLed(const std::vector<const Account*>& accounts, Report& report) {
-  for (const Account* const account : accounts) {
-    if (account->engine().cluster == nullptr) {
-      report.led_streams += static_cast<uint64_t>(account->catalog().totals().streams.load());
-      report.led_consumers += static_cast<uint64_t>(account->catalog().totals().consumers.load());
-      continue;
-    }
-    for (const auto& [name, stream] : account->streams()) {
-      ++report.led_streams;
-      report.led_consumers += stream->consumers().size();
-    }
-  }
 }
 
 }  // namespace
@@ -152,8 +123,7 @@ Report MakeReport(Context& asker, const std::vector<const Account*>& accounts,
               (!request.stream.empty() && one.name != request.stream));
     });
   }
-  if (Cluster* const cluster = asker.engine.cluster) AddToReport(*cluster, request, report);
-  if (request.group_names) CountLed(accounts, report);
+  asker.engine.registry->AddToReport(asker, accounts, request, report);
   if (request.metrics) report.listing = StreamMetrics(asker, request);
   if (request.diagnoses) Diagnose(asker, request, report);
   if (!request.accounts) return report;

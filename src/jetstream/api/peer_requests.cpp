@@ -5,6 +5,7 @@
 
 #include "jetstream/api/cluster_requests.h"
 #include "jetstream/replication/cluster.h"
+#include "jetstream/replication/shared_reads.h"
 
 namespace martlet::jetstream {
 namespace {
@@ -27,6 +28,7 @@ ApiError AwaitLeader(Cluster& cluster, const StreamKey& key) {
        engine.timers.now() < end && !engine.closes;) {
     if (cluster.questions().Describe(key.account, {key.name}).front()) return {};
     engine.Await(kPauseMs, [] { return false; });
+    SharedReads::Forget();
   }
   return NoCluster();
 }

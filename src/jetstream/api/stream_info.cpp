@@ -6,7 +6,6 @@
 
 #include "base/go_text.h"
 #include "jetstream/fields.h"
-#include "jetstream/replication/cluster_info.h"
 #include "jetstream/stream/stream.h"
 
 namespace martlet::jetstream {
@@ -87,7 +86,7 @@ void WriteStreamInfo(const Stream& stream, json::Writer& json, bool stamped, boo
   WriteStreamState(stream, json, with_removed, subjects_filter, offset);
   json.OptionalMember("domain", stream.context().settings.options.domain);
   const Context& context = stream.context();
-  if (context.replica != nullptr) WriteClusterInfo(*context.engine.cluster, *context.replica, json);
+  context.engine.registry->WriteGroup(context, json, {}, 0);
   stream.sources().WriteInfo(json);
   json.Member("ts", std::string_view(base::GoTime(stream.context().now())));
 }

@@ -8,12 +8,9 @@
 #include "base/go_text.h"
 #include "jetstream/api/api.h"
 #include "jetstream/api/capacity_check.h"
-#include "jetstream/api/cluster_requests.h"
 #include "jetstream/api/message_finder.h"
 #include "jetstream/api/stream_info.h"
-#include "jetstream/api/survey.h"
-#include "jetstream/replication/cluster.h"
-#include "jetstream/replication/cluster_info.h"
+#include "jetstream/replication/notes.h"
 #include "subject/subject.h"
 
 namespace martlet::jetstream {
@@ -210,11 +207,7 @@ void WriteTiers(const Account& account, const note::AccountUsage& usage, json::W
 void AccountInfo(const ApiRequest& request, ApiAnswer& answer) {
   const Account& account = request.account;
   json::Writer& json = answer.json();
-  Cluster* const cluster = request.context.engine.cluster;
-  const note::AccountUsage usage =
-      cluster != nullptr
-          ? cluster->questions().Usage(account.name())
-          : note::AccountUsage::Of(account.name(), account.catalog(), account.tiers() != nullptr);
+  const note::AccountUsage usage = request.registry().Usage(account);
   const bool is_tiered = account.tiers() != nullptr;
   const Totals& totals = account.listing().totals();
   Shown all = {usage.memory,          usage.store,    totals.reserved_memory,
@@ -247,28 +240,13 @@ void CreateStream(const ApiRequest& request, ApiAnswer& answer) {
   if (config.name.find_first_of("/\\") != std::string::npos) {
     return answer.Fail({10128, "Stream name can not contain path separators"});
   }
-  if (request.context.engine.cluster != nullptr)
-    return CreateInCluster(request, config, config.pedantic, answer);
-  Stream* stream = nullptr;
-  if (ApiError error = request.account.Create(request.context, config, config.pedantic, stream)) {
-    return FailOrAwaitCluster(request, error, answer);
-  }
-  WriteStreamInfo(*stream, answer.json(), true);
-  answer.json().Member("did_create", true);
+  request.registry().Create(request, config, config.pedantic, answer);
 }
 
 void UpdateStream(const ApiRequest& request, ApiAnswer& answer) {
   StreamRequest config;
   if (const auto error = ReadConfig(request, config, true)) return answer.Fail(*error);
-  if (request.context.engine.cluster != nullptr)
-    return UpdateInCluster(request, config, config.pedantic, answer);
-  Stream* stream = nullptr;
-  if (ApiError error = request.account.Update(config, config.pedantic, stream)) {
-    return FailOrAwaitCluster(request, error, answer);
-  }
-  stream->jobs().Then([stream, later = DeferredAnswer(request, answer)] {
-    later.Send([&](json::Writer& json) { WriteStreamInfo(*stream, json, true); });
-  });
+  request.registry().Update(request, config, config.pedantic, answer);
 }
 
 void ListStreamNames(const ApiRequest& request, ApiAnswer& answer) {
@@ -302,10 +280,7 @@ void ListStreams(const ApiRequest& request, ApiAnswer& answer) {
   const std::span<const std::string> rest = std::span(found).subspan(offset);
   const std::vector<std::string> names(rest.begin(),
                                        rest.first(std::min(rest.size(), kStreamsMax)).end());
-  Cluster* const cluster = request.context.engine.cluster;
-  const auto texts = cluster != nullptr
-                         ? cluster->questions().Describe(account.name(), names)
-                         : Survey(request.context, account.name(), names, &DescribeForList);
+  const auto texts = request.registry().Describe(request.context, account, names);
   std::vector<std::string> silent;
   json.BeginArray();
   for (size_t i = 0; i < names.size(); ++i) {
@@ -335,20 +310,12 @@ void StreamInfo(const ApiRequest& request, ApiAnswer& answer) {
   if (stream == nullptr) return;
   WriteStreamInfo(*stream, json, true, wanted.deleted_details,
                   subjects == 0 ? std::string_view() : wanted.subjects_filter, offset);
-  if (request.context.replica != nullptr) {
-    return WriteAlternates(*request.context.engine.cluster, *request.context.replica, json);
-  }
-  json.Key("cluster");
-  json.BeginObject();
-  json.Member("leader", std::string_view(request.context.settings.server_name));
-  json.EndObject();
+  request.registry().WriteInfoDetails(request.context, json);
 }
 
 void DeleteStream(const ApiRequest& request, ApiAnswer& answer) {
   if (!request.IsEmpty()) return answer.Fail({10038, "expected an empty request payload"});
-  if (request.context.engine.cluster != nullptr) return DeleteInCluster(request, answer);
-  if (ApiError error = request.account.Delete(request.names[0])) return answer.Fail(error);
-  answer.json().Member("success", true);
+  request.registry().Delete(request, answer);
 }
 
 void PurgeStream(const ApiRequest& request, ApiAnswer& answer) {

@@ -58,6 +58,7 @@ class StreamBackup final : public Task {
 
   Progress Continue() override;
   void Interrupt() override { Fail("the server is being upgraded, try again"); }
+  void OnResigned() override { Fail("stream closed"); }
   /// The message is still there, but not for long.
   void OnRemoved(const Stream& stream, uint64_t sequence);
 

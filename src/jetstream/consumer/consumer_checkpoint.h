@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "jetstream/commit_path.h"
 #include "jetstream/context.h"
 #include "store/checkpoint.h"
 #include "store/store_format.h"
@@ -28,7 +29,7 @@ class ConsumerCheckpoint {
 
   /// Notes that the state has changed. `urgent`: a client waits until it is written.
   void Change(bool urgent = false) {
-    if (!file_ && context_.replica == nullptr) return;
+    if (!file_ && !context_.commits->has_log()) return;
     if (urgent) entry_.Unlink();
     (urgent ? context_.urgent_consumers : context_.changed_consumers).Add(entry_);
   }

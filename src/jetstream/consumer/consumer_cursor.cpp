@@ -4,6 +4,7 @@
 #include <functional>
 #include <string>
 
+#include "base/shrink.h"
 #include "jetstream/rfc3339.h"
 
 namespace martlet::jetstream {
@@ -63,7 +64,7 @@ void ConsumerCursor::PopSelected() {
     selected_.pop_back();
   } while (!selected_.empty() && !log_.Has(selected_.back()));
   if (!selected_.empty()) return;
-  selected_.shrink_to_fit();
+  base::ShrinkToFit(selected_);
   next_ = std::max(next_, resume_);
 }
 

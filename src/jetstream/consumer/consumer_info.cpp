@@ -7,7 +7,6 @@
 #include "jetstream/consumer/consumer.h"
 #include "jetstream/fields.h"
 #include "jetstream/overview/rows.h"
-#include "jetstream/replication/cluster_info.h"
 #include "jetstream/stream/stream.h"
 
 namespace martlet::jetstream {
@@ -99,8 +98,7 @@ void Consumer::WriteInfo(json::Writer& json) {
   json.Member("num_redelivered", config_.max_deliver == 1 ? 0 : acks_.state().redelivered());
   json.Member("num_waiting", config_.is_push() ? 0 : pull_.waiting());
   json.Member("num_pending", cursor_.undelivered());
-  if (context_.replica != nullptr)
-    WriteClusterInfo(*context_.engine.cluster, *context_.replica, json, name_, config_.replicas);
+  context_.engine.registry->WriteGroup(context_, json, name_, config_.replicas);
   json.OptionalMember("push_bound", config_.is_push() && push_.bound());
   if (paused()) {
     json.Member("paused", true);

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "jetstream/account.h"
-#include "jetstream/replication/replica.h"
 #include "jetstream/stream/stream.h"
 #include "store/checkpoint.h"
 #include "subject/subject.h"
@@ -283,7 +282,7 @@ ApiError ConsumerSet::Delete(Consumer& consumer) {
 
 void ConsumerSet::Erase(Consumer& consumer) {
   consumer.Finish(kConsumerDeleted, false);
-  if (context_.replica != nullptr) context_.replica->leadership.OnConsumerDeleted(consumer.name());
+  context_.commits->OnConsumerDeleted(consumer.name());
   store::SubjectFilter filter = consumer.filter();
   const uint64_t first_needed = consumer.FirstNeeded();
   index_.Remove(consumer);

@@ -16,6 +16,7 @@ namespace martlet::jetstream {
 Cluster::Cluster(EngineContext& engine, const Membership& membership)
     : engine_(engine), membership_(membership), run_(engine.random.Next()) {
   engine_.cluster = this;
+  engine_.registry = &ClusterRegistry();
   // A feed of one server must not be taken for that of another, or of an earlier run.
   engine_.feeds_made = engine_.random.Next() >> 1U;
   engine_.strands->Of({}, kMetaStrand).Stay();
@@ -26,6 +27,7 @@ Cluster::Cluster(EngineContext& engine, const Membership& membership)
 Cluster::~Cluster() {
   while (writer_.has_ready()) writer_.RunReady([] { return true; });
   engine_.cluster = nullptr;
+  engine_.registry = &LocalRegistry();
 }
 
 void Cluster::Start() {

@@ -13,7 +13,7 @@ class CopyPace {
   /// Most streams fit, and then need none of the slots for large copies.
   static constexpr uint64_t kSmallBytes = uint64_t{16} << 10;
   static constexpr uint64_t kBytesMin = uint64_t{64} << 10;
-  /// More than a turn takes from publishers, so that the copy gains on them.
+  /// More than a leader has in flight, so that the copy gains on them.
   static constexpr uint64_t kBytesMax = uint64_t{6} << 20;
 
   uint64_t bytes() const { return bytes_; }

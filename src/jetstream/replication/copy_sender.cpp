@@ -33,7 +33,7 @@ void CopySender::ServeAll() {
 }
 
 bool CopySender::Serve(ServerId to, const note::CopyRequest& request) {
-  static_assert(CopyPace::kBytesMax > Leadership::kEntryBytes);
+  static_assert(CopyPace::kBytesMax > CommitWindow::kBytesMax);
   constexpr uint64_t kRetainMs = 10'000;
   if (!replica_.group().applied().members.Has(request.member)) return true;
   const uint64_t bytes = std::min(request.bytes, CopyPace::kBytesMax);

@@ -1,8 +1,6 @@
 #include "jetstream/replication/leadership.h"
 
-#include <algorithm>
 #include <utility>
-#include <variant>
 
 #include "jetstream/account.h"
 #include "jetstream/api/cluster_requests.h"
@@ -18,7 +16,7 @@ namespace martlet::jetstream {
 
 bool Leadership::Holds() const {
   return replica_.group().is_leader() && replica_.group().term() == leading_term_ &&
-         replica_.group().failure().empty() && !strand_.engine.closes &&
+         replica_.group().failure().empty() && !strand_.engine.closes && !replica_.is_malformed() &&
          replica_.files.failure().empty() && !replica_.store().head().damaged &&
          !replica_.watch.is_stuck() && !replica_.awaits_rescued_meta() &&
          strand_.stream->account().enabled();
@@ -37,6 +35,8 @@ void Leadership::TryToBegin() {
   const uint64_t term = replica_.group().term();
   replica_.receiver.End();
   ReplicaRecord& head = replica_.store().head();
+  pipeline_ = std::make_unique<CommitPipeline>(strand_, replica_.group(), replica_.store());
+  replica_.RecordInto(&pipeline_->entry());
   if (std::exchange(head.damaged, false)) AcceptLoss();
   replica_.store().CountUsage(false);
   replica_.reads.Stop();
@@ -77,7 +77,7 @@ void Leadership::FollowConfig() {
         assignment->config_version > config_version_) {
       config_version_ = assignment->config_version;
       stream.jobs().Finish();
-      entry_.AddConfig(config_version_, assignment->config);
+      pipeline_->entry().AddConfig(config_version_, assignment->config);
       stream.Update(assignment->config);
       stream.account().List(stream);
     }
@@ -89,78 +89,44 @@ void Leadership::FollowConfig() {
   }
 }
 
-void Leadership::OnOperation(const Operation& operation) {
-  if (const auto* const remove = std::get_if<op::Remove>(&operation)) {
-    replica_.store().KeepForUndo(remove->sequence);
-  }
-  is_uncommitted_ = true;
-  entry_.Add(operation);
-}
-
-// A delivery that awaits an ack is committed before it is sent. Other positions follow later: if
-// the leader goes, some messages come again.
-void Leadership::AddConsumers() {
-  constexpr uint64_t kLazyMs = 100;
-  const auto add = [&](Consumer& consumer) {
-    ++strand_.steps;
-    if (const std::optional<ConsumerChange> change = consumer.TakeChange()) {
-      entry_.AddChange(consumer.name(), *change);
-    } else {
-      if (consumer.is_durable()) replica_.members.OnDurablesChanged();
-      entry_.AddConsumer(consumer.TakeRecord());
-    }
-  };
-  strand_.changed_consumers.Drain([&](Consumer& consumer) {
-    if (consumer.config().ack_policy != AckPolicy::kNone) return add(consumer);
-    lazy_.Add(consumer.changed());
-    lazy_at_ = std::min(lazy_at_, replica_.now() + kLazyMs);
-  });
-  strand_.urgent_consumers.Drain(add);
-  if (replica_.now() < lazy_at_ && !replica_.succession.is_wanted() && !cluster_.hands_over())
-    return;
-  lazy_at_ = kNotDue;
-  lazy_.Drain(add);
-}
-
-bool Leadership::Replicate() {
-  const uint64_t began = replica_.now();
-  entry_.AddTotals(LogTotals::Of(replica_.store().log()->state()));
-  const uint64_t index = replica_.group().Propose(entry_.Take());
-  if (index == 0) return false;
-  const bool changes_log = is_uncommitted_;
-  is_uncommitted_ = true;  // which also spares it a turn for the commit
-  for (;; replica_.Wait()) {
-    replica_.ApplyCommitted(index);
-    if (!is_uncommitted_) break;
-    // The majority may need a member that waits for a copy, which takes a clean log.
-    if (Holds() && (!replica_.sender.has_requests() || replica_.now() < began + kRetryMs)) continue;
-    is_uncommitted_ = changes_log;
-    return false;
-  }
-  // Followers that answer reads should not learn of the commit only with the next tick.
-  if (changes_log && strand_.settings.options.replica_reads &&
-      replica_.store().config().allow_direct) {
-    replica_.group().BeginRead();
-  }
+bool Leadership::Propose(bool at_once) {
+  if (!Holds()) return false;
+  EntryBuilder& entry = pipeline_->entry();
+  entry.set_eager(replica_.succession.is_wanted() || cluster_.hands_over());
+  if (!at_once && replica_.now() < pipeline_->due()) return true;
+  if (!pipeline_->Propose(replica_.now())) return false;
+  if (entry.TakeDurablesChanged()) replica_.members.OnDurablesChanged();
   return true;
 }
 
-// Another leader may have been elected, and have changed what the answers say.
-bool Leadership::Confirm() {
-  if (!replica_.has_other_voters()) return true;
-  const uint64_t round = replica_.group().BeginRead();
-  if (round == 0) return false;
-  while (Holds() && replica_.group().confirmed_read() < round) replica_.Wait();
-  return Holds();
+void Leadership::Await(absl::FunctionRef<bool()> is_done) {
+  const uint64_t began = replica_.now();
+  while (true) {
+    replica_.ApplyCommitted();
+    if (!Propose(true)) return Resign();
+    if (is_done()) return;
+    // The majority may need a member that waits for a copy, which takes a clean log.
+    if (replica_.sender.has_requests() && replica_.now() >= began + kRetryMs) return Resign();
+    if (!replica_.group().has_next()) replica_.Wait();
+  }
+}
+
+void Leadership::Commit() {
+  replica_.ApplyCommitted();
+  if (!Propose(false)) return Resign();
+  if (pipeline_->is_blocked()) Await([&] { return !pipeline_->is_blocked(); });
+}
+
+void Leadership::Flush() {
+  Await([&] { return pipeline_->is_empty(); });
 }
 
 void Leadership::Resign() {
   strand_.outbox.Discard();
+  for (const std::unique_ptr<Task>& task : strand_.tasks) task->OnResigned();
   StopStream();
-  if (is_uncommitted_ && !strand_.engine.closes) {
-    is_uncommitted_ = false;
+  if (replica_.store().has_uncommitted() && !strand_.engine.closes)
     replica_.files.NoteDisk(replica_.store().RollBack());
-  }
   replica_.Poke();
 }
 
@@ -177,15 +143,10 @@ void Leadership::StopStream() {
   leading_term_ = 0;
   replica_.damage.OnLeadershipEnded();
   replica_.succession.OnLeadershipEnded();
-  lazy_at_ = kNotDue;
   Unload(strand_);
-  (void)entry_.Take();
+  replica_.RecordInto(nullptr);
+  pipeline_.reset();
   replica_.List();
-}
-
-void Leadership::OnConsumerDeleted(std::string_view name) {
-  entry_.AddDeletion(name);
-  replica_.members.OnDurablesChanged();
 }
 
 void Leadership::AcceptLoss() {
@@ -194,7 +155,8 @@ void Leadership::AcceptLoss() {
   replica_.Report(base::LogLevel::kError, "is damaged and has no sound replica; it goes on with " +
                                               std::to_string(left.messages) + " of " +
                                               std::to_string(totals.messages) + " messages");
-  entry_.AddTotals(totals = left);
+  totals = left;
+  pipeline_->entry().AddTotals();
 }
 
 void Leadership::RecallRemovedIds() {
@@ -220,20 +182,6 @@ bool Leadership::is_replaced() const { return replica_.leads() && !replica_.grou
 
 bool Leadership::awaits_copies() const {
   return replica_.group().applied().members.voters.size() < voters_needed_;
-}
-
-bool Leadership::has_work() {
-  return replica_.leads() && (!entry_.empty() || !strand_.urgent_consumers.empty() ||
-                              !strand_.changed_consumers.empty());
-}
-
-void Leadership::Commit() {
-  if (Holds()) {
-    AddConsumers();
-    const bool holds = !entry_.empty() ? Replicate() : !strand_.outbox.has_responses() || Confirm();
-    if (holds) return;
-  }
-  Resign();
 }
 
 }  // namespace martlet::jetstream

@@ -7,6 +7,7 @@
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/member_steps.h"
 #include "jetstream/replication/replica.h"
+#include "jetstream/replication/shared_reads.h"
 #include "jetstream/replication/wire.h"
 #include "jetstream/stream/store_encryption.h"
 
@@ -246,10 +247,15 @@ bool MetaGroup::Confirm() {
   if (!leads()) return false;
   const GroupId id = group_->id();
   const uint64_t term = group_->term();
+  const std::shared_ptr<SharedReads> reads = SharedReads::OfTurn();
+  if (reads->meta_group == id && reads->meta_term == term) return LeadsIn(term);
   const uint64_t round = group_->BeginRead();
   if (round == 0) return false;
   for (; group_->id() == id && LeadsIn(term); waiting_.Wait()) {
-    if (group_->confirmed_read() >= round) return true;
+    if (group_->confirmed_read() < round) continue;
+    reads->meta_group = id;
+    reads->meta_term = term;
+    return true;
   }
   return false;
 }

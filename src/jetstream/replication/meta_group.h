@@ -48,7 +48,7 @@ class MetaGroup {
   /// Waits until the change is applied. False: it does not lead any more, and the outcome is
   /// unknown.
   bool Propose(MetaChange change);
-  /// Waits until a majority confirms that it leads. From any fiber.
+  /// Waits until a majority confirms that it leads; see SharedReads. In the turn of any strand.
   bool Confirm();
   void UpdateEligibility();
   /// Hands over to a server on which no account is cut off; see Engine::SetCutOff().

@@ -10,6 +10,7 @@
 #include "jetstream/overview/stream_diagnoses.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/replica.h"
+#include "jetstream/replication/shared_reads.h"
 #include "jetstream/replication/wire.h"
 #include "jetstream/strands.h"
 
@@ -30,6 +31,18 @@ Questions::Answers Questions::Ask(const std::vector<ServerId>& servers, note::Qu
   return std::move(open_.extract(question.token).mapped());
 }
 
+Questions::Answers Questions::Read(const std::vector<ServerId>& servers,
+                                   const note::Question& question) {
+  const std::shared_ptr<SharedReads> reads = SharedReads::OfTurn();
+  SharedReads::Read& last = reads->by_kind[question.kind];
+  if (std::string bytes = ToWire(question); bytes != last.request || servers != last.servers) {
+    last.answers = Ask(servers, question);
+    last.request = std::move(bytes);
+    last.servers = servers;
+  }
+  return last.answers;
+}
+
 void Questions::OnAnswer(ServerId from, note::Answer answer) {
   const auto found = open_.find(answer.token);
   if (found == open_.end()) return;
@@ -47,7 +60,7 @@ std::vector<std::optional<std::string>> Questions::Describe(const std::string& a
   }
   std::vector<std::optional<std::string>> found(names.size());
   for (auto& [server, texts] :
-       Ask({servers.begin(), servers.end()}, {.account = account, .names = names})) {
+       Read({servers.begin(), servers.end()}, {.account = account, .names = names})) {
     for (size_t i = 0; i < std::min(texts.size(), found.size()); ++i) {
       if (!texts[i].empty()) found[i] = std::move(texts[i]);
     }
@@ -58,7 +71,7 @@ std::vector<std::optional<std::string>> Questions::Describe(const std::string& a
 note::AccountUsage Questions::Usage(const std::string& account) {
   note::AccountUsage sum;
   for (const auto& [server, texts] :
-       Ask(cluster_.OnlineServers(), {.kind = note::Question::Kind::kUsage, .account = account})) {
+       Read(cluster_.OnlineServers(), {.kind = note::Question::Kind::kUsage, .account = account})) {
     note::AccountUsage one;
     if (!texts.empty() && FromWire(texts.front(), one)) sum.Add(one);
   }

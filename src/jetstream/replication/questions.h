@@ -37,6 +37,8 @@ class Questions {
   void OnAnswer(ServerId from, note::Answer answer);
 
  private:
+  /// Ask() for a question that changes nothing; see SharedReads.
+  Answers Read(const std::vector<ServerId>& servers, const note::Question& question);
   std::vector<std::string> Answer(Context& turn, const note::Question& question);
   std::string AnswerFor(const StreamKey& key, const note::Question& question);
 

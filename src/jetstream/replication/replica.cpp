@@ -79,10 +79,12 @@ void Replica::OnGroupChanged() {
     if (leadership.is_replaced()) strand_.ResumeSenders();
     return Poke();
   }
+  // Not in a turn, which may be waiting for the disk.
+  const bool holds = leads() && leadership.Holds();
+  const bool has_room = holds && leadership.pipeline().Release();
   const bool is_idle_leader = group_->is_leader() && !leads();
-  if (is_idle_leader ||
-      (leads() && (!leadership.Holds() || (group_->has_next() && !leadership.is_uncommitted()))) ||
-      !group_->failure().empty() ||
+  if (is_idle_leader || (leads() && (!holds || group_->has_next())) ||
+      (has_room && leadership.pipeline().due() != kNotDue) || !group_->failure().empty() ||
       (group_->needs_copy() && !receiver.is_copying() && !receiver.awaits_slot().linked()) ||
       (group_->wants_checkpoint() && files.failure().empty())) {
     return Poke();
@@ -152,7 +154,8 @@ void Replica::Follow() {
   leadership.TryToBegin();
 }
 
-void Replica::ApplyCommitted(uint64_t own) {
+void Replica::ApplyCommitted() {
+  bool changes_messages = false;
   while (group_->has_next() && !is_malformed_ &&
          (leads() ? leadership.Holds() : files.failure().empty())) {
     std::shared_ptr<const raft::Entry> entry = group_->Next();
@@ -163,7 +166,10 @@ void Replica::ApplyCommitted(uint64_t own) {
     }
     files.PlanCheckpoint();
     if (entry->kind != raft::Entry::Kind::kData || entry->data.empty()) continue;
-    const bool is_own = entry->index == own;
+    // A Stream begins only when all entries of earlier leaders are applied.
+    const bool is_own = leads();
+    if (is_own) leadership.pipeline().OnApplied(*entry);
+    changes_messages |= is_own && store_->has_uncommitted();
     const uint64_t config_version = store_->head().config_version;
     if (!store_->Apply(std::move(entry), is_own)) {
       is_malformed_ = true;
@@ -171,25 +177,30 @@ void Replica::ApplyCommitted(uint64_t own) {
     }
     if (store_->head().config_version != config_version) List();
     if (store_->TakeErased()) cluster_.node().DrainLogSoon();
-    if (is_own) leadership.OnCommitted();
     if (!leads() && store_->wants_write()) files.NoteDisk(store_->Write());
   }
+  // Followers that answer reads should not learn of the commit only with the next tick.
+  if (changes_messages && strand_.settings.options.replica_reads && store_->config().allow_direct)
+    group_->BeginRead();
 }
 
 void Replica::Commit() {
   if (reads.TakeMisread()) strand_.outbox.Discard();
   if (leads()) leadership.Commit();
+  if (leads() && files.needs_clean_log()) leadership.Flush();
+  if (!leads()) strand_.outbox.Open();
+  if (!strand_.engine.closes) files.Keep();
 }
 
-void Replica::AfterCommit() {
+// Copies, changes of members and hand-overs take a log that has only committed entries.
+void Replica::Maintain() {
+  const bool follows_members = now() >= members.due();
+  if (leads() && (sender.has_requests() || follows_members || succession.is_wanted()))
+    leadership.Flush();
   if (strand_.engine.closes) return;
   sender.ServeAll();
-  if (leadership.is_uncommitted()) return;
-  if (leads()) {
-    if (now() >= members.due()) members.Follow();
-    succession.TryHandOver();
-  }
-  files.Keep();
+  if (leads() && follows_members && !has_pending()) members.Follow();
+  if (leads()) succession.TryHandOver();
 }
 
 uint64_t Replica::ForgetOldIds() {
@@ -203,11 +214,15 @@ uint64_t Replica::ForgetOldIds() {
 }
 
 void Replica::EndTurn() {
+  Commit();
+  Maintain();
+  if (!leads()) strand_.outbox.Open();
   store_->EndTurn();
   if (strand_.engine.closes) return;
   store_->CountUsage(!leads() && store_->is_loaded());
   UpdateEligibility();
-  const uint64_t of_role = leads() ? std::min(leadership.due(), members.due()) : follow_at_;
+  const uint64_t of_role =
+      leads() ? std::min(leadership.pipeline().due(), members.due()) : follow_at_;
   const uint64_t due =
       std::min({of_role, is_malformed_ ? kNotDue : files.due(), sender.due(), ForgetOldIds()});
   if (due == kNotDue || (timer_.armed() && timer_at_ <= due)) return;
@@ -215,12 +230,12 @@ void Replica::EndTurn() {
   strand_.timers.Arm(timer_, due - std::min(due, now()));
 }
 
-bool Replica::has_work() { return poked_ || leadership.has_work(); }
+bool Replica::has_work() { return poked_ || (leads() && now() >= leadership.pipeline().due()); }
 
 bool Replica::Close() {
   if (leads()) leadership.Resign();
   receiver.End();
-  return !leadership.is_uncommitted() && store_->is_loaded() && files.Save();
+  return !store_->has_uncommitted() && store_->is_loaded() && files.Save();
 }
 
 void Replica::OnAssignment(GroupId meta_group) {
@@ -279,6 +294,8 @@ bool Replica::Remove(bool stream_is_deleted) {
   if (store_->files() != nullptr && !store_->files()->Remove()) return false;
   is_removed_ = true;
   if (!leads()) return true;
+  // The other members go too, so what is in flight may never be committed.
+  strand_.outbox.Discard();
   if (stream_is_deleted) {
     strand_.stream->OnDeleted();
     TellAction(*strand_.stream, "DELETED", "delete");

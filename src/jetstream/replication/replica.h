@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "base/fiber.h"
+#include "jetstream/commit_path.h"
 #include "jetstream/context.h"
 #include "jetstream/replication/copy_receiver.h"
 #include "jetstream/replication/copy_sender.h"
@@ -31,15 +32,13 @@ namespace martlet::jetstream {
 ///
 /// Ownership: its strand's.
 /// Thread:    that of the engine. What may wait runs in the turn of its strand.
-class Replica {
+class Replica final : public CommitPath {
  public:
   /// REQUIRES: the store is loaded, and its files name the member. For `exported` see
   /// raft::GroupOptions.
   Replica(Cluster& cluster, Strand& strand, std::unique_ptr<ReplicaStore> store,
           std::optional<std::string_view> exported = {});
-  ~Replica();
-  Replica(const Replica&) = delete;
-  Replica& operator=(const Replica&) = delete;
+  ~Replica() override;
 
   const StreamKey& key() const { return key_; }
   Strand& strand() const { return strand_; }
@@ -59,17 +58,19 @@ class Replica {
   /// Why it could not lead; empty: it could.
   std::string Unfitness() const;
 
-  // The steps of a turn.
-  void BeginTurn();
-  /// Afterwards the outbox has only what may be sent.
-  void Commit();
-  void AfterCommit();
-  void EndTurn();
-  bool has_work();
+  void BeginTurn() override;
+  void Commit() override;
+  /// Deliveries are committed before they are sent.
+  void EndInput() override {}
+  void EndTurn() override;
+  bool has_work() override;
+  bool has_pending() override { return leads() && !leadership.pipeline().is_empty(); }
+  bool Close() override;
+  void OnConsumerDeleted(std::string_view name) override { entry_->AddDeletion(name); }
+  bool Repairs(uint64_t sequence) override { return damage.Repairs(sequence); }
+
   /// Asks for a turn.
   void Poke();
-  /// The server stops. False: the next start has entries to apply again.
-  bool Close();
 
   // From the cluster.
   void UpdateEligibility();
@@ -91,8 +92,9 @@ class Replica {
   void FollowAt(uint64_t time) { follow_at_ = std::min(follow_at_, time); }
   /// Suspends the turn until the group has changed, or until Poke().
   void Wait() { waiting_.Wait(); }
-  /// The entry at `own` is the one that this leader has made.
-  void ApplyCommitted(uint64_t own = 0);
+  void ApplyCommitted();
+  /// Where the operations of its Stream go; null: none runs.
+  void RecordInto(EntryBuilder* entry) { entry_ = entry; }
   void SwapStore(std::unique_ptr<ReplicaStore>& other) { store_.swap(other); }
   /// Among the streams and reservations of this server.
   void List();
@@ -115,6 +117,7 @@ class Replica {
   void OpenGroup(std::optional<std::string_view> exported = {});
   void OnGroupChanged();
   void Follow();
+  void Maintain();
   /// Returns when it should be called again.
   uint64_t ForgetOldIds();
 

@@ -8,13 +8,25 @@
 
 namespace martlet::jetstream {
 
-void ReplicaFiles::Keep() {
+bool ReplicaFiles::is_usable() const {
+  return replica_.store().files() != nullptr && replica_.store().is_loaded() &&
+         disk_failure_.empty();
+}
+
+bool ReplicaFiles::is_checkpoint_due() const {
   constexpr uint64_t kUnsavedBytesMax = uint64_t{32} << 20;
-  if (replica_.store().files() == nullptr || !replica_.store().is_loaded() ||
-      !disk_failure_.empty())
-    return;
-  if (replica_.now() < save_at_ && replica_.store().unsaved_bytes() < kUnsavedBytesMax &&
-      !replica_.group().wants_checkpoint()) {
+  return replica_.now() >= save_at_ || replica_.store().unsaved_bytes() >= kUnsavedBytesMax ||
+         replica_.group().wants_checkpoint();
+}
+
+bool ReplicaFiles::needs_clean_log() const {
+  return is_usable() && replica_.store().has_uncommitted() &&
+         (is_checkpoint_due() || replica_.store().needs_clean_log());
+}
+
+void ReplicaFiles::Keep() {
+  if (!is_usable()) return;
+  if (replica_.store().has_uncommitted() || !is_checkpoint_due()) {
     if (replica_.store().wants_write()) NoteDisk(replica_.store().Write());
     return;
   }

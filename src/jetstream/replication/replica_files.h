@@ -22,13 +22,19 @@ class ReplicaFiles : private ReplicaPart {
   void PlanCheckpoint();
   /// After a failure it tries again once a second. Returns whether the files can be used.
   bool Recover();
-  /// Does what is due. REQUIRES: the log has no uncommitted change.
+  /// Whether something is due that Keep() cannot do while the log has uncommitted changes.
+  bool needs_clean_log() const;
+  /// Does what is due, as far as it can.
   void Keep();
+  /// REQUIRES: the log has no uncommitted change.
   bool Save();
   /// Returns `done`.
   bool NoteDisk(bool done);
 
  private:
+  bool is_usable() const;
+  bool is_checkpoint_due() const;
+
   std::string disk_failure_;
   store::LogState tidied_at_;
   uint64_t save_at_ = kNotDue;

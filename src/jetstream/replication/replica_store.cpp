@@ -4,12 +4,17 @@
 #include <utility>
 #include <variant>
 
+#include "base/check.h"
+#include "base/shrink.h"
 #include "jetstream/headers.h"
 #include "store/log_cut.h"
 #include "store/subject_filter.h"
 
 namespace martlet::jetstream {
 namespace {
+
+// What an entry takes in memory.
+size_t CountedBytes(size_t entry_bytes) { return entry_bytes + 128; }
 
 // Sequences in between were removed, or are lost, which the totals then show.
 void AppendBehindGap(const store::StoredMessage& message, store::MessageLog& log) {
@@ -64,6 +69,7 @@ std::shared_ptr<store::MessageLog> ReplicaStore::NewLog() const {
 
 void ReplicaStore::SetLog(std::shared_ptr<store::MessageLog> log) {
   cached_.reset();
+  savepoint_.reset();
   log_ = std::move(log);
   if (files_ == nullptr) return;
   log_->set_compresses(config_.compression == Compression::kS2);
@@ -95,13 +101,12 @@ bool ReplicaStore::ApplyPart(std::string_view entry, Part part) {
 }
 
 bool ReplicaStore::Apply(std::shared_ptr<const raft::Entry> entry, bool is_own) {
-  constexpr size_t kEntryBytes = 128;
   const bool is_valid = ApplyPart(entry->data, is_own ? Part::kAllButLog : Part::kAll);
   positions_.OnCommitted();
-  undo_.clear();
+  if (entry->index == uncommitted_until_) uncommitted_until_ = 0;
   if (files_ == nullptr) return is_valid;
-  unwritten_bytes_ += entry->data.size() + kEntryBytes;
-  unsaved_bytes_ += entry->data.size() + kEntryBytes;
+  unwritten_bytes_ += CountedBytes(entry->data.size());
+  unsaved_bytes_ += CountedBytes(entry->data.size());
   unwritten_.push_back(std::move(entry));
   return is_valid;
 }
@@ -112,6 +117,7 @@ void ReplicaStore::OnOperation(const Operation& operation) {
     const std::string_view id = HeaderOf(append->message.headers, "Nats-Msg-Id");
     if (!id.empty()) recent_ids_.Add(id, append->message.sequence, append->message.time_ns);
   }
+  if (const auto* const remove = std::get_if<op::Remove>(&operation)) undo_.erase(remove->sequence);
   has_erased_ |= files_ != nullptr && std::holds_alternative<op::Erase>(operation);
   if (std::holds_alternative<op::SourcePosition>(operation) ? part_ == Part::kLog
                                                             : part_ == Part::kAllButLog) {
@@ -156,13 +162,49 @@ void ReplicaStore::OnTotals(const LogTotals& totals) {
   head_.is_blank = false;
 }
 
+size_t ReplicaStore::WriteBytes() const {
+  return std::min(size_t{256} << 10, context_.settings.block_bytes);
+}
+
 bool ReplicaStore::wants_write() const {
-  constexpr size_t kBytesMax = size_t{256} << 10;
-  return unwritten_bytes_ > kBytesMax || !log_->is_erased();
+  if (!has_uncommitted()) return unwritten_bytes_ > WriteBytes() || !log_->is_erased();
+  return savepoint_ != nullptr && !unwritten_.empty() &&
+         unwritten_.back()->index >= savepoint_->index && log_->CanCommitUpTo(savepoint_->log);
+}
+
+bool ReplicaStore::needs_clean_log() const {
+  return !log_->is_erased() || (savepoint_ != nullptr && !log_->CanCommitUpTo(savepoint_->log));
+}
+
+void ReplicaStore::OnProposed(uint64_t index, size_t bytes) {
+  if (uncommitted_until_ == kNotProposed) uncommitted_until_ = index;
+  proposed_sequence_ = log_->state().last_sequence;
+  proposed_bytes_ += CountedBytes(bytes);
+  if (files_ == nullptr || savepoint_ != nullptr || proposed_bytes_ <= WriteBytes()) return;
+  proposed_bytes_ = 0;
+  savepoint_ = std::make_unique<Savepoint>(
+      Savepoint{index, LogTotals::Of(log_->state()), log_->TakeSavepoint()});
+}
+
+bool ReplicaStore::CommitSavepoint() {
+  const std::unique_ptr<Savepoint> savepoint = std::move(savepoint_);
+  const bool done = log_->CommitUpTo(savepoint->log);
+  context_.engine.cache.Use(*cached_);
+  if (!done) return false;
+  written_ = savepoint->totals;
+  auto end = unwritten_.begin();
+  for (; end != unwritten_.end() && (*end)->index <= savepoint->index; ++end) {
+    unwritten_bytes_ -= CountedBytes((*end)->data.size());
+  }
+  unwritten_.erase(unwritten_.begin(), end);
+  return true;
 }
 
 bool ReplicaStore::CommitLog(bool sync) {
   if (files_ == nullptr) return true;
+  CHECK(!has_uncommitted());
+  savepoint_.reset();
+  proposed_bytes_ = 0;
   const bool done = log_->Commit(sync);
   context_.engine.cache.Use(*cached_);
   if (!done) return false;
@@ -172,7 +214,7 @@ bool ReplicaStore::CommitLog(bool sync) {
   return true;
 }
 
-bool ReplicaStore::Write() { return CommitLog(false); }
+bool ReplicaStore::Write() { return has_uncommitted() ? CommitSavepoint() : CommitLog(false); }
 
 bool ReplicaStore::Save(bool twice) {
   if (files_ == nullptr) return true;
@@ -180,7 +222,7 @@ bool ReplicaStore::Save(bool twice) {
   const StreamRecord record = Record();
   if (!(twice ? files_->Save(record) : files_->SaveOnce(record))) return false;
   unsaved_bytes_ = 0;
-  unwritten_.shrink_to_fit();
+  base::ShrinkToFit(unwritten_);
   return true;
 }
 
@@ -190,14 +232,17 @@ bool ReplicaStore::Tidy(bool idle) {
   return log_->is_untidy() && CommitLog(true) && log_->is_untidy();
 }
 
+// A message that comes and goes within one entry never has to be restored.
 void ReplicaStore::KeepForUndo(uint64_t sequence) {
   store::StoredMessage message;
-  if (files_ != nullptr || sequence > head_.totals.last_sequence || !log_->Read(sequence, message))
+  if (files_ != nullptr || sequence > std::max(head_.totals.last_sequence, proposed_sequence_) ||
+      !log_->Read(sequence, message))
     return;
   store::AppendRecord(message, std::nullopt, undo_[sequence]);
 }
 
 bool ReplicaStore::RollBack() {
+  uncommitted_until_ = proposed_sequence_ = 0;
   if (files_ != nullptr) return Load();
   RebuildInMemory();
   return true;
@@ -222,7 +267,8 @@ void ReplicaStore::RebuildInMemory() {
     context_.steps += StepsFor(message.body.size());
     slice.YieldIfUsed();
   }
-  restore_below(UINT64_MAX);
+  restore_below(head_.totals.last_sequence + 1);
+  undo_.clear();
   Reach(head_.totals);
 }
 

@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "jetstream/consumer/consumer_state.h"
@@ -27,8 +28,9 @@ namespace martlet::jetstream {
 /// written without a sync, and a checkpoint records from time to time which entry they have
 /// reached. A start cuts the blocks back to that, and the later entries are applied again.
 ///
-/// A leader changes the log in memory before its entry is committed. Nothing of that reaches a
-/// file, and RollBack() undoes it.
+/// A leader changes the log in memory before its entries are committed. Nothing of that reaches a
+/// file, and RollBack() undoes it. A busy leader always has such changes, so it takes a savepoint
+/// of the log with an entry, and writes the blocks up to there when that entry is applied.
 ///
 /// Ownership: its replica's; a leader's Stream shares the log.
 /// Errors:    where a function returns false, the disk says why.
@@ -61,12 +63,17 @@ class ReplicaStore final : private EntryReader {
   uint64_t unsaved_bytes() const { return unsaved_bytes_; }
   /// Whether Write() should not wait for the next Save().
   bool wants_write() const;
+  /// Whether the log has changes that no applied entry has.
+  bool has_uncommitted() const { return uncommitted_until_ != 0; }
+  /// Whether the blocks cannot be written until it has none.
+  bool needs_clean_log() const;
   /// Whether an entry has erased a message from the files since the last call.
   bool TakeErased() { return std::exchange(has_erased_, false); }
 
   bool Load();
   /// `is_own`: the log has its operations already. False: it is malformed, and applied in part.
   bool Apply(std::shared_ptr<const raft::Entry> entry, bool is_own);
+  /// REQUIRES: the log has no uncommitted change, or it wants_write().
   bool Write();
   /// A checkpoint. With `twice` no damage to one file brings back the one before, as is needed for
   /// another member id.
@@ -74,8 +81,14 @@ class ReplicaStore final : private EntryReader {
   /// Frees space, a piece in each call. Returns whether more is to do.
   bool Tidy(bool idle);
 
-  /// Call it before each removal that is not committed yet.
-  void KeepForUndo(uint64_t sequence);
+  /// Before each operation of a leader.
+  void OnUncommitted(const Operation& operation) {
+    uncommitted_until_ = kNotProposed;
+    if (const auto* const remove = std::get_if<op::Remove>(&operation))
+      KeepForUndo(remove->sequence);
+  }
+  /// That entry ends with the log's present state.
+  void OnProposed(uint64_t index, size_t bytes);
   bool RollBack();
 
   /// For a copy of the leader's state: messages, and at last all else. The first returns false if
@@ -92,7 +105,15 @@ class ReplicaStore final : private EntryReader {
   }
 
  private:
+  static constexpr uint64_t kNotProposed = UINT64_MAX;
+
   enum class Part : uint8_t { kAll, kLog, kAllButLog };
+
+  struct Savepoint {
+    uint64_t index = 0;
+    LogTotals totals;
+    store::LogSavepoint log;
+  };
 
   void OnOperation(const Operation& operation) override;
   void OnConfig(uint64_t version, StreamConfig config) override;
@@ -107,7 +128,11 @@ class ReplicaStore final : private EntryReader {
   void SetLog(std::shared_ptr<store::MessageLog> log);
   void Reach(const LogTotals& totals);
   void RebuildInMemory();
+  void KeepForUndo(uint64_t sequence);
+  /// So much is worth a write.
+  size_t WriteBytes() const;
   bool CommitLog(bool sync);
+  bool CommitSavepoint();
 
   Context& context_;
   StreamConfig config_;
@@ -128,6 +153,11 @@ class ReplicaStore final : private EntryReader {
   std::vector<std::shared_ptr<const raft::Entry>> unwritten_;  // applied since
   size_t unwritten_bytes_ = 0;
   uint64_t unsaved_bytes_ = 0;
+  // Of a leader.
+  uint64_t uncommitted_until_ = 0;  // the last entry with operations; 0: it is applied
+  uint64_t proposed_sequence_ = 0;  // the last one of the last entry
+  size_t proposed_bytes_ = 0;       // since the last savepoint or write
+  std::unique_ptr<Savepoint> savepoint_;
   // In memory: the records of the messages that uncommitted operations have removed.
   std::map<uint64_t, std::string> undo_;
   store::LogState counted_;

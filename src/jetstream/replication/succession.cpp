@@ -66,7 +66,10 @@ void Succession::TryHandOver() {
   }
   if (!hands_over_to_ && IsImpaired(cluster_.self()) && replica_.has_other_voters())
     return LeaveImpaired();
-  if (!hands_over_to_ || replica_.leadership.has_lazy_consumers()) return;
+  if (!hands_over_to_) return;
+  // The next turn commits what is left.
+  if (replica_.has_pending() || replica_.leadership.pipeline().entry().lazy_due() != kNotDue)
+    return replica_.Poke();
   const MemberId successor = Successor(*std::exchange(hands_over_to_, std::nullopt));
   if (successor == 0 || !replica_.group().HandOver(successor)) return;
   handed_over_term_ = replica_.leadership.term();

@@ -20,7 +20,7 @@ class Succession : private ReplicaPart {
   /// yet. After an election, the leader has to learn how far each member is.
   void AwaitSuccessor(ServerId server);
   bool is_wanted() const { return hands_over_to_.has_value(); }
-  /// After the commit of a turn, so that no entry is in doubt.
+  /// At the end of a turn. It waits for an empty pipeline, so that no entry is in doubt.
   void TryHandOver();
   /// Whether its group is still passing the leadership on, so that the Stream must not begin again.
   bool AwaitsTransfer();

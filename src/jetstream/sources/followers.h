@@ -31,7 +31,7 @@ class Followers {
   void RemoveAll(const std::string& follower, const std::string& consumer);
   /// Another server has the stream now, and gets the requests when they are repeated.
   void Clear() { waiting_.clear(); }
-  /// After the commit of each turn.
+  /// At the end of each turn.
   void Serve();
 
  private:

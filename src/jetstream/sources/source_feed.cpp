@@ -18,6 +18,13 @@ namespace {
 
 constexpr int64_t kRetryNs = 2 * kSecondNs;
 
+// A request acknowledges the copies before its position, which the origin may then remove.
+void SendAfterCommit(Context& context, note::Fetch fetch) {
+  context.outbox.Defer([cluster = context.engine.cluster, fetch = std::move(fetch)]() mutable {
+    cluster->SendFetch(std::move(fetch));
+  });
+}
+
 std::vector<std::string> FiltersOf(const StreamSource& source) {
   if (source.transforms.empty()) return {source.filter};
   std::vector<std::string> filters;
@@ -75,10 +82,10 @@ void SourceFeed::Fetch() {
                           .next = next_,
                           .lag = lag_,
                           .round = round_};
-  if (Cluster* const cluster = context_.engine.cluster) {
+  if (context_.engine.cluster != nullptr) {
     // The note may be lost, and the origin may get another leader.
     context_.ArmAt(retry_timer_, context_.now() + kSecondNs);
-    return cluster->SendFetch({{context_.account_name, source_.name}, std::move(request)});
+    return SendAfterCommit(context_, {{context_.account_name, source_.name}, std::move(request)});
   }
   context_.engine.PostTo(context_.account_name, source_.name,
                          [request = std::move(request)](Strand& origin) mutable {
@@ -87,11 +94,11 @@ void SourceFeed::Fetch() {
 }
 
 bool SourceFeed::SendEnd(const std::string& consumer) {
-  Cluster* const cluster = context_.engine.cluster;
-  if (cluster == nullptr) return false;
-  cluster->SendFetch({.origin = {context_.account_name, source_.name},
-                      .request = {.follower = target_.name(), .feed = id_, .consumer = consumer},
-                      .ends = true});
+  if (context_.engine.cluster == nullptr) return false;
+  SendAfterCommit(context_,
+                  {.origin = {context_.account_name, source_.name},
+                   .request = {.follower = target_.name(), .feed = id_, .consumer = consumer},
+                   .ends = true});
   return true;
 }
 

@@ -177,7 +177,7 @@ Copied StreamSources::Copy(const store::StoredMessage& original, std::string_vie
                            std::string headers, ApiError& error) {
   const std::string_view stored = writer_.StoredSubject(subject);
   // What a crash leaves of a turn is in order only within a file.
-  if (context_.replica == nullptr && log_.WouldSplit(stored, headers, original.body)) {
+  if (!context_.commits->has_log() && log_.WouldSplit(stored, headers, original.body)) {
     stream_.storage().Change();
     return Copied::kLater;
   }

@@ -8,7 +8,6 @@
 #include "jetstream/account.h"
 #include "jetstream/backup/stream_backup.h"
 #include "jetstream/headers.h"
-#include "jetstream/replication/replica.h"
 #include "store/subject_filter.h"
 
 namespace martlet::jetstream {
@@ -49,10 +48,6 @@ Stream::~Stream() {
 AccountId Stream::account_id() const { return account_.id(); }
 
 std::string Stream::Label() const { return account_.name() + " > " + name(); }
-
-void Stream::Replicate(const Operation& operation) {
-  context_.replica->leadership.OnOperation(operation);
-}
 
 // Follows the configuration, whatever it was before.
 void Stream::Configure() {
@@ -141,7 +136,7 @@ std::string Stream::Load(const std::vector<ConsumerRecord>& consumers) {
 std::string Stream::TakeOver(const std::vector<ConsumerRecord>& consumers) {
   const store::ReadCheck reads(log_);
   // A replica brings the positions in its sources with it.
-  if (std::string error = context_.replica == nullptr ? sources_.Recover() : ""; !error.empty())
+  if (std::string error = context_.commits->has_log() ? "" : sources_.Recover(); !error.empty())
     return error;
   Recall();
   if (reads.failed()) return context_.disk->error();
@@ -152,7 +147,7 @@ std::string Stream::TakeOver(const std::vector<ConsumerRecord>& consumers) {
   jobs_.Finish();
   expiry_.Arm();
   // A replica goes on in its next turns, because each is one entry of its group's log.
-  while (expiry_.CanRemove() && !expiry_.RemoveDue() && context_.replica == nullptr)
+  while (expiry_.CanRemove() && !expiry_.RemoveDue() && !context_.commits->has_log())
     base::Fiber::Yield();
   ReportUsage();
   (void)log_.FirstTime();  // for lists, which cannot wait for a read
@@ -230,7 +225,7 @@ void Stream::Erase(uint64_t sequence, std::string_view subject, bool lasting) {
   expiry_.OnRemoved(sequence);
   scheduler_.OnRemoved(subject, sequence);
   // Replicas compare their totals, so nothing may come back on one of them.
-  Apply(op::Remove{sequence, lasting || context_.replica != nullptr});
+  Apply(op::Remove{sequence, lasting || context_.commits->has_log()});
   storage_.NoteRemoval();
 }
 
@@ -240,9 +235,7 @@ bool Stream::DropDamaged(uint64_t sequence) {
     storage_.NoteUnreadable(sequence);
     return false;
   }
-  if (log_.Has(sequence) && context_.replica != nullptr &&
-      context_.replica->damage.Repairs(sequence))
-    return false;
+  if (log_.Has(sequence) && context_.commits->Repairs(sequence)) return false;
   if (!Remove(sequence)) return false;
   storage_.NoteLost(sequence, bytes - log_.state().bytes);
   context_.host.Report(base::LogLevel::kError, "JetStream has lost message " +
@@ -258,7 +251,7 @@ void Stream::PurgeOne(uint64_t sequence) {
 }
 
 bool Stream::PurgeAll() {
-  if (!backups_.empty() || (context_.replica != nullptr && config_.storage == Storage::kMemory))
+  if (!backups_.empty() || (context_.commits->has_log() && config_.storage == Storage::kMemory))
     return false;
   Apply(op::RemoveBelow{log_.state().last_sequence + 1});
   expiry_.Clear();

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "jetstream/api/direct_get.h"
+#include "jetstream/commit_path.h"
 #include "jetstream/consumer/consumer.h"
 #include "jetstream/consumer/consumer_set.h"
 #include "jetstream/context.h"
@@ -113,7 +114,7 @@ class Stream {
   void Apply(const Op& operation) {
     if (observer_) [[unlikely]]
       observer_(operation);
-    if (context_.replica != nullptr) Replicate(operation);
+    context_.commits->Record(operation);
     storage_.Perform(operation);
   }
   /// It sees each operation before that is applied.
@@ -157,7 +158,6 @@ class Stream {
  private:
   friend class StreamMemory;
 
-  void Replicate(const Operation& operation);
   void Configure();
   void Recall();
   void ReportUsage();

@@ -51,7 +51,7 @@ void StreamWriter::Configure() {
   if (config_.mirror) note_deliver(*config_.mirror);
   std::ranges::for_each(config_.sources, note_deliver);
   for (const std::string& ignored :
-       IgnoredSettings(config_, why_no_direct, context_.engine.cluster != nullptr)) {
+       IgnoredSettings(config_, why_no_direct, context_.engine.registry->places_streams())) {
     context_.host.Report(base::LogLevel::kWarning, "Stream '" + stream_.Label() + "': " + ignored);
   }
 }
@@ -132,7 +132,7 @@ ApiError StreamWriter::Store(std::string& headers, std::string_view subject, std
     if (trial_) return {};
     sequence = log_.state().last_sequence + 1;
     // The other replicas learn ids only from messages.
-    if (!id.empty() && context_.replica != nullptr) {
+    if (!id.empty() && context_.commits->has_log()) {
       std::string only_id;
       AddHeader(only_id, "Nats-Msg-Id", id);
       stream_.Apply(op::Append{{sequence, now, subject, only_id, {}}});

@@ -81,7 +81,8 @@ bool EngineHandover::is_idle() const {
   // A follower never rests while its group has traffic, and its leader answers for it.
   return engine_.strands->AllOf([](Strand& strand) {
     return (strand.replica != nullptr && strand.stream == nullptr) ||
-           (!strand.is_suspended() && !strand.runnable().linked());
+           (!strand.is_suspended() && !strand.runnable().linked() &&
+            !strand.commits->has_pending());
   });
 }
 

@@ -28,7 +28,7 @@ void KeepReplica(Replica& replica, KeptStream& kept) {
   if (store.files() != nullptr) return;
   // As files are at a start, the log is cut back to the last applied entry: it may have changes of
   // a leader that are not committed, or the beginning of a copy.
-  if (replica.leadership.is_uncommitted() ||
+  if (store.has_uncommitted() ||
       store.log()->state().last_sequence > store.head().totals.last_sequence) {
     (void)store.RollBack();
   }

@@ -1,6 +1,7 @@
 #include "clients.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include <absl/strings/str_split.h>
@@ -55,7 +56,20 @@ void Clients::Start() {
   }
 }
 
+void Clients::Burst() {
+  constexpr std::array kSteps = {&Clients::Append, &Clients::Append, &Clients::Get,
+                                 &Clients::Update};
+  for (uint64_t delay = 0; delay < 24; delay += 1 + world_.random.Below(3)) {
+    const auto step = extra_.emplace_back(kSteps[world_.random.Below(kSteps.size())]);
+    world_.At(world_.now() + delay, [this, step] { (this->*step)(); });
+  }
+}
+
 void Clients::Later(void (Clients::*step)()) {
+  if (const auto extra = std::ranges::find(extra_, step); extra != extra_.end()) {
+    extra_.erase(extra);
+    return;
+  }
   const bool hurries = step == &Clients::Consume && !writes_;
   if (step == &Clients::Consume ? !reads_ : !writes_) return;
   const uint32_t pause_ms = hurries || world_.random.Below(3) == 0 ? 3 : 400;

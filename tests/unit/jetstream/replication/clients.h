@@ -31,6 +31,8 @@ class Clients {
   std::string ConfigOf(const std::string& stream, int64_t replicas) const;
   /// Creates the streams and the consumer, and begins.
   void Start();
+  /// Further clients write and read once each, within a few milliseconds from now.
+  void Burst();
   /// Ends the work, lets the consumer finish, and checks what the streams have.
   void Finish();
 
@@ -61,6 +63,7 @@ class Clients {
   const Plan plan_;
   bool writes_ = true;
   bool reads_ = true;
+  std::vector<void (Clients::*)()> extra_;  // for each, one client ends instead of taking that step
   uint64_t numbers_ = 0;
   uint64_t successes_ = 0;
   std::string fault_;

@@ -36,6 +36,7 @@ class Simulation {
     if (!world_.StartAll()) return "no start: " + world_.Complaint();
     clients_.Start();
     for (int i = 0; i < kFaults && clients_.fault().empty(); ++i) {
+      if (OneIn(2)) FillPipelines();
       Disturb();
       world_.Pass(world_.random.Below(OneIn(3) ? 30 : 1800));
       if (OneIn(3)) Heal();
@@ -86,6 +87,7 @@ class Simulation {
     Note("heals");
     world_.Reconnect(world_.random.Below(2000));
     world_.lost_frames_in_100 = 0;
+    world_.far = nullptr;
     for (Server& server : world_.servers) {
       server.disk->Heal();
       if (!server.is_up()) server.Start();
@@ -124,6 +126,14 @@ class Simulation {
     Note(subject + " " + body);
     world_.Request(
         Any(), subject, body, {}, 100, [](const auto&) {}, account);
+  }
+
+  // So that the next fault meets leaders with several entries in flight.
+  void FillPipelines() {
+    world_.far = &Victim();
+    world_.far_delay_ms = world_.random.Below(12);
+    clients_.Burst();
+    world_.Pass(world_.random.Below(30));
   }
 
   void Disturb() {

@@ -1,0 +1,94 @@
+"""Three servers on this machine, for the benchmarks of streams."""
+import contextlib
+import itertools
+import json
+import os
+import re
+import socket
+import sys
+import time
+from collections.abc import Callable, Iterator
+from typing import Any
+
+TESTS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "tests")
+sys.path[:0] = [TESTS, os.path.join(TESTS, "integration")]
+from server_process import Server, free_port
+
+SETTLE_SECONDS = 120
+
+
+class Client:
+    """One request at a time. When its server ends, it moves to the next."""
+
+    def __init__(self, servers: list[Server]) -> None:
+        self.ports = itertools.cycle([server.port for server in servers])
+        self.socket: socket.socket | None = None
+        self.input = b""
+        self.requests = 0
+
+    def ask(self, subject: str, body: str = "", timeout: float = 2) -> dict[str, Any] | None:
+        """None after a timeout, an error, or without responders."""
+        self.requests += 1
+        try:
+            if self.socket is None:
+                self.socket, self.input = socket.create_connection(("127.0.0.1", next(self.ports))), b""
+                self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                self.socket.sendall(b'CONNECT {"verbose":false,"headers":true,"no_responders":true}\r\n'
+                                    b"SUB in%d.* 1\r\n" % id(self))
+            self.socket.settimeout(timeout)
+            inbox = f"in{id(self)}.{self.requests}"
+            self.socket.sendall(f"PUB {subject} {inbox} {len(body)}\r\n{body}\r\n".encode())
+            while not (found := re.search(rf"MSG {inbox} [^\r]*\r\n([^\r]*)\r\n".encode(), self.input)):
+                if not (data := self.socket.recv(65536)):
+                    raise ConnectionError
+                if b"PING\r\n" in data:
+                    self.socket.sendall(b"PONG\r\n")
+                self.input += data
+        except TimeoutError:
+            return None
+        except OSError:
+            self.socket = None
+            return None
+        self.input = b""
+        answer: dict[str, Any] = json.loads(found[1]) if found[1].startswith(b"{") else {"error": found[1]}
+        return None if "error" in answer else answer
+
+    def insist(self, subject: str, body: str = "", until: Callable[[dict[str, Any]], bool] = bool) -> dict[str, Any]:
+        deadline = time.monotonic() + SETTLE_SECONDS
+        while not ((answer := self.ask(subject, body)) and until(answer)):
+            if time.monotonic() > deadline:
+                sys.exit(f"no good answer to {subject}: {answer}")
+            time.sleep(0.05)
+        return answer
+
+    def create(self, name: str) -> None:
+        self.insist(f"$JS.API.STREAM.CREATE.{name}", json.dumps({"name": name, "num_replicas": 3}))
+
+    def leader(self, name: str) -> int:
+        """The number of its server, as soon as the others are current."""
+        def is_whole(info: dict[str, Any]) -> bool:
+            return len([one for one in info["cluster"].get("replicas", []) if one["current"]]) == 2
+        return int(self.insist(f"$JS.API.STREAM.INFO.{name}", until=is_whole)["cluster"]["leader"][1:])
+
+
+@contextlib.contextmanager
+def cluster(command: list[str], jetstream: str = "") -> Iterator[list[Server]]:
+    """With a stream S. `jetstream` is added to that block of the configuration."""
+    ports = [free_port() for _ in range(3)]
+    routes = json.dumps([f"nats://127.0.0.1:{port}" for port in ports])
+    with contextlib.ExitStack() as stack:
+        servers = [stack.enter_context(Server(command, port=None, config=(
+            f'server_name: n{number}\nlisten: 127.0.0.1:{free_port()}\n'
+            f'jetstream {{ store_dir: "{{dir}}/js"\n{jetstream} }}\n'
+            "lame_duck_grace_period: 1s\nlame_duck_duration: 30s\n"
+            f"cluster {{ name: C, listen: 127.0.0.1:{port}, routes: {routes} }}\n")))
+            for number, port in enumerate(ports)]
+        client = Client(servers)
+        client.create("S")
+        client.leader("S")
+        yield servers
+
+
+def cpu_seconds(servers: list[Server]) -> float:
+    # What clock_getcpuclockid(3) returns: all threads, in nanoseconds.
+    return sum(time.clock_gettime(~server.pid << 3 | 2) for server in servers)

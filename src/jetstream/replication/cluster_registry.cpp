@@ -1,0 +1,115 @@
+// The registry of a member of a replicated cluster: the meta group.
+#include <utility>
+
+#include "jetstream/api/capacity_check.h"
+#include "jetstream/api/cluster_requests.h"
+#include "jetstream/api/monitor_report.h"
+#include "jetstream/replication/cluster.h"
+#include "jetstream/replication/cluster_info.h"
+#include "jetstream/replication/replica.h"
+#include "jetstream/stream_registry.h"
+
+namespace martlet::jetstream {
+namespace {
+
+// A stream that was restored or imported here has no replica until the meta group has taken it.
+class ClusterStreams final : public StreamRegistry {
+ public:
+  bool places_streams() const override { return true; }
+
+  void Create(const ApiRequest& request, StreamConfig config, bool pedantic,
+              ApiAnswer& answer) const override {
+    CreateInCluster(request, std::move(config), pedantic, answer);
+  }
+
+  void Update(const ApiRequest& request, StreamConfig config, bool pedantic,
+              ApiAnswer& answer) const override {
+    UpdateInCluster(request, std::move(config), pedantic, answer);
+  }
+
+  void Delete(const ApiRequest& request, ApiAnswer& answer) const override {
+    DeleteInCluster(request, answer);
+  }
+
+  // The router has sent the request to a server that can answer.
+  ApiError CheckOnline(const Account&, std::string_view) const override { return {}; }
+
+  ApiError CheckPlacement(const Account& account, const StreamConfig& config) const override {
+    Assignment trial = {.key = {account.name(), config.name}, .config = config};
+    return ClusterOf(account).meta_leader().MakePlacer().Place(trial);
+  }
+
+  std::vector<std::string> CheckCapacity(const Account& account,
+                                         const std::vector<PlannedStream>& streams) const override {
+    return CheckOnCluster(ClusterOf(account), account, streams);
+  }
+
+  note::AccountUsage Usage(const Account& account) const override {
+    return ClusterOf(account).questions().Usage(account.name());
+  }
+
+  std::vector<std::optional<std::string>> Describe(
+      Context&, const Account& account, const std::vector<std::string>& names) const override {
+    return ClusterOf(account).questions().Describe(account.name(), names);
+  }
+
+  void WriteGroup(const Context& context, json::Writer& json, std::string_view consumer,
+                  int64_t consumer_replicas) const override {
+    if (context.replica == nullptr) return;
+    WriteClusterInfo(*context.engine.cluster, *context.replica, json, consumer, consumer_replicas);
+  }
+
+  void WriteInfoDetails(const Context& context, json::Writer& json) const override {
+    if (context.replica == nullptr) return LocalRegistry().WriteInfoDetails(context, json);
+    WriteAlternates(*context.engine.cluster, *context.replica, json);
+  }
+
+  void WriteGroupNames(const Context& context, bool of_consumers,
+                       json::Writer& json) const override {
+    if (context.replica != nullptr)
+      jetstream::WriteGroupNames(*context.replica, of_consumers, json);
+  }
+
+  void WriteFollower(const Account& account, const std::string& stream,
+                     const ReportRequest& request, json::Writer& json) const override {
+    Cluster& cluster = ClusterOf(account);
+    const Replica* const replica = cluster.Find({account.name(), stream});
+    if (replica == nullptr) return;
+    json.BeginObject();
+    json.Member("name", std::string_view(stream));
+    WriteReplicaInfo(cluster, *replica, request.config, json);
+    if (request.group_names) jetstream::WriteGroupNames(*replica, request.consumers, json);
+    if (request.consumers) WriteReplicaConsumers(cluster, *replica, json);
+    json.EndObject();
+  }
+
+  bool FollowerHasConsumer(const Account& account, const std::string& stream,
+                           const std::string& consumer) const override {
+    const Replica* const replica = ClusterOf(account).Find({account.name(), stream});
+    return replica != nullptr && replica->store().HasConsumer(consumer);
+  }
+
+  void AddToReport(Context& asker, const std::vector<const Account*>& accounts,
+                   const ReportRequest& request, Report& report) const override {
+    jetstream::AddToReport(*asker.engine.cluster, request, report);
+    if (!request.group_names) return;
+    for (const Account* const account : accounts) {
+      for (const auto& [name, stream] : account->streams()) {
+        ++report.led_streams;
+        report.led_consumers += stream->consumers().size();
+      }
+    }
+  }
+
+ private:
+  static Cluster& ClusterOf(const Account& account) { return *account.engine().cluster; }
+};
+
+}  // namespace
+
+const StreamRegistry& ClusterRegistry() {
+  static const ClusterStreams kRegistry;
+  return kRegistry;
+}
+
+}  // namespace martlet::jetstream

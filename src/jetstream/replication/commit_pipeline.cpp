@@ -1,0 +1,44 @@
+#include "jetstream/replication/commit_pipeline.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+namespace martlet::jetstream {
+
+uint64_t CommitPipeline::due() const {
+  if (window_.is_full()) return kNotDue;
+  const uint64_t start = window_.StartOf(entry_.size() + outbox_.bytes());
+  return has_batch() ? start : std::max(start, entry_.lazy_due());
+}
+
+bool CommitPipeline::is_blocked() const {
+  return entry_.size() >= CommitWindow::kBatchBytes || outbox_.is_full();
+}
+
+bool CommitPipeline::Propose(uint64_t now) {
+  if (window_.is_full()) return true;
+  std::string entry = entry_.Take(now);
+  if (entry.empty() && outbox_.empty()) return true;
+  CommitWindow::Batch batch = {.entry_bytes = entry.size(), .answer_bytes = outbox_.bytes()};
+  if (!entry.empty()) {
+    last_index_ = group_.Propose(std::move(entry));
+    if (last_index_ == 0) return false;
+    store_.OnProposed(last_index_, batch.entry_bytes);
+  } else if (outbox_.has_responses() && group_.applied().members.voters.size() > 1) {
+    batch.read_round = group_.BeginRead();
+    if (batch.read_round == 0) return false;
+  }
+  batch.index = last_index_;
+  outbox_.Seal(window_.Add(batch, now));
+  Release();
+  return true;
+}
+
+bool CommitPipeline::Release() {
+  const Ticket last = window_.Advance(group_.committed(), group_.confirmed_read());
+  if (last != 0) outbox_.Release(last);
+  return last != 0;
+}
+
+}  // namespace martlet::jetstream

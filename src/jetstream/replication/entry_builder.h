@@ -1,0 +1,71 @@
+// Gathers what a leader's stream changes until the next entry.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "jetstream/context.h"
+#include "jetstream/replication/entry.h"
+#include "jetstream/replication/replica_part.h"
+#include "jetstream/replication/replica_store.h"
+
+namespace martlet::jetstream {
+
+/// Operations are added as they happen, and the changed consumers when the entry is taken.
+///
+/// A delivery that awaits an ack is committed before it is sent. The positions of consumers without
+/// acks are lazy: they follow within kLazyMs, so if the leader goes, some messages come again.
+///
+/// Lifetime: one term of leadership.
+class EntryBuilder {
+ public:
+  static constexpr uint64_t kLazyMs = 100;
+
+  EntryBuilder(Context& context, ReplicaStore& store) : context_(context), store_(store) {}
+
+  size_t size() const { return entry_.size(); }
+  /// Apart from lazy positions.
+  bool has_changes() const {
+    return !entry_.empty() || !context_.urgent_consumers.empty() ||
+           !context_.changed_consumers.empty();
+  }
+  /// When lazy positions need an entry.
+  uint64_t lazy_due() const { return is_eager_ && lazy_at_ != kNotDue ? 0 : lazy_at_; }
+  /// Before a hand-over, no position is lazy.
+  void set_eager(bool is_eager) { is_eager_ = is_eager; }
+  /// Whether a durable consumer has come, gone or got another configuration since the last call.
+  bool TakeDurablesChanged() { return std::exchange(durables_changed_, false); }
+
+  /// Before the log gets it.
+  void Add(const Operation& operation) {
+    store_.OnUncommitted(operation);
+    entry_.Add(operation);
+  }
+  void AddConfig(uint64_t version, const StreamConfig& config) {
+    entry_.AddConfig(version, config);
+  }
+  void AddDeletion(std::string_view consumer) {
+    entry_.AddDeletion(consumer);
+    durables_changed_ = true;
+  }
+  /// Makes an entry necessary, even if nothing else changes.
+  void AddTotals() { entry_.AddTotals(LogTotals::Of(store_.log()->state())); }
+  /// Empty if nothing needs an entry.
+  std::string Take(uint64_t now);
+
+ private:
+  void AddConsumer(Consumer& consumer);
+
+  Context& context_;
+  ReplicaStore& store_;
+  EntryWriter entry_;
+  WorkList<Consumer> lazy_;
+  uint64_t lazy_at_ = kNotDue;
+  bool is_eager_ = false;
+  bool durables_changed_ = false;
+};
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,91 @@
+// Which streams there are, and where: on this server alone, or as a cluster has agreed.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "jetstream/api_error.h"
+#include "json/writer.h"
+
+namespace martlet::jetstream {
+
+class Account;
+class ApiAnswer;
+struct ApiRequest;
+struct Context;
+struct PlannedStream;
+struct Report;
+struct ReportRequest;
+struct StreamConfig;
+namespace note {
+struct AccountUsage;
+}
+
+/// All that the API does differently in a replicated cluster. A server that founds or joins one
+/// exchanges its registry while it runs, so callers take it from the EngineContext each time.
+///
+/// Ownership: static; it has no state of its own.
+/// Thread:    that of an engine. What changes or lists streams may wait, in the turn of a request.
+class StreamRegistry {
+ public:
+  StreamRegistry(const StreamRegistry&) = delete;
+  StreamRegistry& operator=(const StreamRegistry&) = delete;
+
+  /// Whether a stream can have several replicas and a placement.
+  virtual bool places_streams() const = 0;
+
+  // These answer the request, or defer the answer. `config` is as it was sent.
+
+  virtual void Create(const ApiRequest& request, StreamConfig config, bool pedantic,
+                      ApiAnswer& answer) const = 0;
+  virtual void Update(const ApiRequest& request, StreamConfig config, bool pedantic,
+                      ApiAnswer& answer) const = 0;
+  virtual void Delete(const ApiRequest& request, ApiAnswer& answer) const = 0;
+
+  /// An error if the files of that stream cannot be used, and nobody else has it.
+  virtual ApiError CheckOnline(const Account& account, std::string_view stream) const = 0;
+  /// Whether there are servers for a new stream.
+  virtual ApiError CheckPlacement(const Account& account, const StreamConfig& config) const = 0;
+  /// For each of them, why it would not fit; or an empty text.
+  virtual std::vector<std::string> CheckCapacity(
+      const Account& account, const std::vector<PlannedStream>& streams) const = 0;
+  virtual note::AccountUsage Usage(const Account& account) const = 0;
+  /// The elements of a list of streams; nothing for one that has not answered.
+  virtual std::vector<std::optional<std::string>> Describe(
+      Context& asker, const Account& account, const std::vector<std::string>& names) const = 0;
+
+  // Members of the info of the context's stream.
+
+  /// `cluster`, also for one of its consumers.
+  virtual void WriteGroup(const Context& context, json::Writer& json, std::string_view consumer,
+                          int64_t consumer_replicas) const = 0;
+  /// What only the answer to STREAM.INFO has.
+  virtual void WriteInfoDetails(const Context& context, json::Writer& json) const = 0;
+  /// What /jsz has if it is asked for the names of groups.
+  virtual void WriteGroupNames(const Context& context, bool of_consumers,
+                               json::Writer& json) const = 0;
+
+  // For the monitor, about the replicas here that do not lead.
+
+  virtual void WriteFollower(const Account& account, const std::string& stream,
+                             const ReportRequest& request, json::Writer& json) const = 0;
+  virtual bool FollowerHasConsumer(const Account& account, const std::string& stream,
+                                   const std::string& consumer) const = 0;
+  /// Adds what this server leads, and the state of its cluster.
+  virtual void AddToReport(Context& asker, const std::vector<const Account*>& accounts,
+                           const ReportRequest& request, Report& report) const = 0;
+
+ protected:
+  StreamRegistry() = default;
+  ~StreamRegistry() = default;
+};
+
+/// For a single server, and for the one that holds all streams of a cluster.
+const StreamRegistry& LocalRegistry();
+/// REQUIRES: the engine has a Cluster.
+const StreamRegistry& ClusterRegistry();
+
+}  // namespace martlet::jetstream

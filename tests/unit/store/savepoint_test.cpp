@@ -1,0 +1,95 @@
+// A log that writes up to a savepoint, while later changes stay in memory.
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+
+#include <gtest/gtest.h>
+
+#include "base/random.h"
+#include "rounds.h"
+#include "simulated_disk.h"
+#include "store/message_log.h"
+
+namespace martlet::store {
+namespace {
+
+using BodiesBySequence = std::map<uint64_t, std::string>;
+
+std::unique_ptr<MessageLog> SmallBlocksOn(Disk& disk) {
+  return std::make_unique<MessageLog>(std::make_unique<BlockFiles>(disk, "d", 7, 1024), 1);
+}
+
+BodiesBySequence BodiesOf(const MessageLog& log) {
+  BodiesBySequence bodies;
+  const SubjectFilter all;
+  for (uint64_t at = log.Next(all, 1); at != 0; at = log.Next(all, at + 1)) {
+    StoredMessage message;
+    bodies[at] = log.Read(at, message) ? message.body : "unreadable";
+  }
+  return bodies;
+}
+
+BodiesBySequence BodiesInFiles(const SimulatedDisk& disk) {
+  SimulatedDisk copy(1);
+  copy.MakeDirectory("d");
+  copy.CopyFiles(disk);
+  const std::unique_ptr<MessageLog> log = SmallBlocksOn(copy);
+  EXPECT_EQ(log->Load().damaged_bytes, 0);
+  return BodiesOf(*log);
+}
+
+TEST(Savepoint, TheFilesHaveTheLogAsItWasThen) {
+  uint64_t partial_commits = 0;
+  uint64_t whole_commits = 0;
+  for (uint64_t seed = 1; seed <= Rounds(30U); ++seed) {
+    base::Random random(seed);
+    SimulatedDisk disk(seed);
+    disk.MakeDirectory("d");
+    const std::unique_ptr<MessageLog> log = SmallBlocksOn(disk);
+    log->Load();
+    BodiesBySequence now;
+    const auto change = [&] {
+      for (uint32_t left = random.Below(12); left > 0; --left) {
+        const std::string body(random.Below(random.Below(20) == 0 ? 2000 : 100), 'x');
+        now[log->Append("a", "", body, 1)] = body;
+        const uint64_t victim = 1 + random.Below(static_cast<uint32_t>(now.rbegin()->first));
+        if (random.Below(2) == 0 && log->Remove(victim)) now.erase(victim);
+      }
+    };
+    for (int round = 0; round < 30; ++round) {
+      change();
+      const LogSavepoint savepoint = log->TakeSavepoint();
+      const BodiesBySequence then = BodiesOf(*log);
+      change();
+      const bool is_partial = log->CanCommitUpTo(savepoint);
+      ++(is_partial ? partial_commits : whole_commits);
+      ASSERT_TRUE(is_partial ? log->CommitUpTo(savepoint) : log->Commit(false));
+      EXPECT_FALSE(log->CanCommitUpTo(savepoint));
+      ASSERT_EQ(BodiesInFiles(disk), is_partial ? then : now) << seed << " " << round;
+      ASSERT_EQ(BodiesOf(*log), now) << seed << " " << round;
+    }
+  }
+  EXPECT_GT(partial_commits, whole_commits);
+  EXPECT_GT(whole_commits, 0);
+}
+
+TEST(Savepoint, AFailedWriteIsRepeatedByTheNextCommit) {
+  SimulatedDisk disk(1);
+  disk.MakeDirectory("d");
+  const std::unique_ptr<MessageLog> log = SmallBlocksOn(disk);
+  log->Load();
+  for (int i = 0; i < 3; ++i) log->Append("a", "", std::string(600, 'x'), 1);
+  const LogSavepoint savepoint = log->TakeSavepoint();
+  log->Remove(2);
+  disk.FailAfter(2);
+  EXPECT_FALSE(log->CommitUpTo(savepoint));
+  EXPECT_EQ(log->committed(), 0);
+  disk.Heal();
+  ASSERT_TRUE(log->Commit(true));
+  disk.Crash();
+  EXPECT_EQ(BodiesInFiles(disk), BodiesOf(*log));
+}
+
+}  // namespace
+}  // namespace martlet::store
