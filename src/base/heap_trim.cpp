@@ -48,6 +48,13 @@ void FlushSegments() {
 
 }  // namespace
 
+void KeepFreedPagesLonger() {
+  constexpr long kDelayMs = 250;
+  if (HostOfThisThread() != nullptr || mi_option_get == nullptr || mi_option_set == nullptr) return;
+  const long delay_ms = mi_option_get(kDelayOption);
+  if (delay_ms > 0 && delay_ms < kDelayMs) mi_option_set(kDelayOption, kDelayMs);
+}
+
 void TrimHeap() {
   if (HostOfThisThread() != nullptr) return;  // the heap belongs to that program
   if (mi_collect != nullptr) {

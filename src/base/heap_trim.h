@@ -9,4 +9,8 @@ namespace martlet::base {
 /// Thread: any. With mimalloc each thread has a heap of its own, and this trims the caller's.
 void TrimHeap();
 
+/// For a process that frees and takes megabytes all the time: mimalloc would give their pages back
+/// in between, and each would fault again. Call it before other threads trim.
+void KeepFreedPagesLonger();
+
 }  // namespace martlet::base

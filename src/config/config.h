@@ -50,6 +50,7 @@ struct Config {
   bool allow_non_tls = false;
   Websocket websocket;
   std::string store_dir;
+  bool has_stream_shards = false;  // else a member of a cluster chooses by its CPUs
   bool has_leaf_user_list = false;
 
   std::vector<Need> needs;

@@ -254,7 +254,7 @@ constexpr Key<JetStream> kJetStreamKeys[] = {
     {{"cipher"}, "chacha, chachapoly or aes", "chacha", kRestart, &ReadCipher,
      "Cipher for encryption at rest", {689, "JetStreamCipher", &ShowJetStream<&JetStream::cipher>}},
     {{"shards"}, "integer, 1 to 16", "1", kRestart, &ReadStreamShards,
-     "Threads that run streams; 1 in a cluster (Martlet only)",
+     "Threads that run streams; in a cluster the default is 1 for every 4 CPUs, up to 8 (Martlet only)",
      {kLast, "JetStreamShards", &ShowJetStream<&JetStream::shards>}},
     {{"extension_hint"}, "string", "", kNoEffect, &ReadExtensionHint,
      "JetStream is never extended over a link; will_extend with remotes prevents the start"},
@@ -392,12 +392,14 @@ void AppendJetStreamKeys(std::vector<KeyInfo>& out) {
 
 void ReadJetStream(const Entry& entry, Config& config) {
   const Map* map = entry.value.map();
-  JetStream block = {.enabled = true};
+  JetStream block = {.enabled = true, .shards = 0};
   if (map != nullptr) {
     ReadBlock<JetStream>(kJetStreamKeys, *map, block, entry.reading);
   } else {
     block.enabled = OnOrOff(entry).value_or(false);
   }
+  config.has_stream_shards = block.shards != 0;
+  if (!config.has_stream_shards) block.shards = JetStream().shards;
   block.ack_fc_v2 = config.options.jetstream.ack_fc_v2;  // set by feature_flags
   config.options.jetstream = block;
 }

@@ -43,9 +43,6 @@ std::string CheckDomain(const std::string& domain) {
 std::string CheckJetStream(const Options& options) {
   if (std::string wrong = CheckDomain(options.jetstream.domain); !wrong.empty()) return wrong;
   if (std::string wrong = CheckStreamShards(options.jetstream.shards); !wrong.empty()) return wrong;
-  if (options.jetstream.enabled && options.jetstream.shards > 1 && options.cluster.port != 0) {
-    return "jetstream shards must be 1 in a cluster, because replication runs on one thread";
-  }
   // The reference starts, and writes plain text where somebody wants encryption.
   if (options.jetstream.enabled && options.jetstream.key.empty() &&
       !options.jetstream.previous_key.empty()) {

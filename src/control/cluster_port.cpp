@@ -237,17 +237,17 @@ struct ClusterPort::Performer {
   void operator()(cluster::Rename& action) const { port.rename_(action.name); }
   void operator()(cluster::MeshStands&) const { port.mesh_stands_(); }
   void operator()(cluster::LogLine& line) const { port.Write(line); }
-  void operator()(cluster::PlaceStreams& action) const { TellStreams(std::move(action)); }
-  void operator()(cluster::SaveStoreRecord& action) const { TellStreams(std::move(action)); }
-  void operator()(cluster::SaveIncarnations& action) const { TellStreams(std::move(action)); }
+  void operator()(cluster::PlaceStreams& action) const { TellStreams(action); }
+  void operator()(cluster::SaveStoreRecord& action) const { TellStreams(action); }
+  void operator()(cluster::SaveIncarnations& action) const { TellStreams(action); }
   void operator()(cluster::StopStreams& action) const { TellStreams(action); }
-  void operator()(cluster::BarLeaders& action) const { TellStreams(std::move(action)); }
-  void operator()(cluster::JoinCluster& action) const { TellStreams(std::move(action)); }
+  void operator()(cluster::BarLeaders& action) const { TellStreams(action); }
+  void operator()(cluster::JoinCluster& action) const { TellStreams(action); }
   void operator()(cluster::StreamRoutes& action) const {
     for (cluster::MemberRoute& route : action.members) {
       if (const Links::Link* const link = port.links_.Find(route.link)) route.shard = link->shard;
     }
-    TellStreams(std::move(action));
+    TellStreams(action);
   }
   void operator()(cluster::RelayStreamRequests& action) const { port.TellShard(0, action); }
   template <class OfLink>
@@ -256,9 +256,12 @@ struct ClusterPort::Performer {
     port.Forward(link, std::move(action));
   }
 
-  // A cluster has one stream shard, behind those with connections.
-  void TellStreams(cluster::Action action) const {
-    port.TellShard(port.shared_.placement.open_shards(), std::move(action));
+  // The stream shards are behind those with connections.
+  void TellStreams(const cluster::Action& action) const {
+    for (unsigned shard = port.shared_.placement.open_shards();
+         shard < port.shared_.interconnect.shards(); ++shard) {
+      port.TellShard(shard, action);
+    }
   }
 };
 

@@ -146,7 +146,7 @@ void LeafPort::Perform(leaf::Action& action) {
   if (auto* connect = std::get_if<cluster::Connect>(&action)) return connector_.Connect(*connect);
   if (auto* abandon = std::get_if<cluster::Abandon>(&action))
     return connector_.Abandon(abandon->dial);
-  if (auto* bar = std::get_if<cluster::BarLeaders>(&action)) return TellStreams(std::move(*bar));
+  if (auto* bar = std::get_if<cluster::BarLeaders>(&action)) return TellStreams(*bar);
   if (auto* line = std::get_if<cluster::LogLine>(&action)) {
     if (shared_.log.enabled(line->level)) shared_.log.Write(line->level, line->text);
     return;
@@ -157,12 +157,13 @@ void LeafPort::Perform(leaf::Action& action) {
     outbox_.SendPlain(shard->second, session::CloseLeafRecord{.close = close});
 }
 
-// A cluster has one stream shard, behind those with connections.
-void LeafPort::TellStreams(cluster::BarLeaders action) {
-  const unsigned shard = shared_.placement.open_shards();
-  if (!is_clustered_ || shard == shared_.interconnect.shards() || stopping_) return;
-  outbox_.SendPlain(shard,
-                    shard::RouteActionRecord{.action = new cluster::Action(std::move(action))});
+// The stream shards are behind those with connections.
+void LeafPort::TellStreams(const cluster::BarLeaders& action) {
+  if (!is_clustered_ || stopping_) return;
+  for (unsigned shard = shared_.placement.open_shards(); shard < shared_.interconnect.shards();
+       ++shard) {
+    outbox_.SendPlain(shard, shard::RouteActionRecord{.action = new cluster::Action(action)});
+  }
 }
 
 }  // namespace martlet::control

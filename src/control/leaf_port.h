@@ -64,7 +64,7 @@ class LeafPort {
   void OnTimer();
   void PerformAll();
   void Perform(leaf::Action& action);
-  void TellStreams(cluster::BarLeaders action);
+  void TellStreams(const cluster::BarLeaders& action);
 
   shard::Shared& shared_;
   io::Loop& loop_;

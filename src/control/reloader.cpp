@@ -30,6 +30,9 @@ absl::StatusOr<Reloader::Next> Reloader::Read(const Options& running) const {
     return Refused(wrong);
   }
   config.options = invocation_.Over(std::move(config.options));
+  // A default stays as it was chosen at the start.
+  if (!config.has_stream_shards && running.cluster.port != 0)
+    config.options.jetstream.shards = running.jetstream.shards;
   if (const std::string wrong = config::Validate(config, &running); !wrong.empty())
     return Refused(wrong);
   absl::StatusOr<Next> next = Accept(running, std::move(config.options));

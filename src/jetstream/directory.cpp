@@ -58,14 +58,14 @@ bool Directory::Post(unsigned shard, Call call) {
   OfShard& to = of_shard_[shard];
   const std::lock_guard lock(to.mutex);
   to.calls.push_back(std::move(call));
-  return !to.has_calls.exchange(true);
+  return to.waiting++ == 0;
 }
 
 std::vector<Directory::Call> Directory::TakeCalls(unsigned shard) {
   OfShard& own = of_shard_[shard];
-  if (!own.has_calls) return {};
+  if (own.waiting == 0) return {};
   const std::lock_guard lock(own.mutex);
-  own.has_calls = false;
+  own.waiting = 0;
   return std::exchange(own.calls, {});
 }
 
@@ -81,6 +81,8 @@ void Directory::BeginRound() {
     set_disk_error(shard, 0);
   }
   ids_found_.emplace();
+  closed_logs_ = 0;
+  log_placement_.Reset();
   agreement_.BeginRound();
 }
 

@@ -13,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "jetstream/replication/log_placement.h"
 #include "jetstream/stream/offline_streams.h"
 #include "jetstream/stream_catalog.h"
 #include "jetstream/totals.h"
@@ -50,8 +51,8 @@ class Directory {
   explicit Directory(unsigned shards) : shards_(shards), agreement_(shards) {}
 
   unsigned shards() const { return shards_; }
-  /// It follows from the names alone, so shards agree without asking each other. Nothing on disk
-  /// depends on it, but handover::kFormat does.
+  /// It follows from the names alone, so shards agree without asking each other. A store opens
+  /// with any, but handover::kFormat and the frames between paired nodes depend on it.
   unsigned ShardOf(std::string_view account, std::string_view stream) const;
 
   /// Valid as long as this.
@@ -68,6 +69,7 @@ class Directory {
   /// waits: each has one call under way, or a fixed number for a request that it has performed.
   bool Post(unsigned shard, Call call);
   std::vector<Call> TakeCalls(unsigned shard);
+  size_t WaitingCalls(unsigned shard) const { return of_shard_[shard].waiting; }
 
   /// The first shard to start fills in the ids of the streams on disk, by shard; others wait for
   /// it.
@@ -77,6 +79,9 @@ class Directory {
   /// A shard has closed its files, leaving nothing that needs a later format or not. Returns true
   /// for the last one if all have.
   bool NoteClosed(bool cleanly) { return cleanly && ++cleanly_closed_ == shards_; }
+  /// Returns true for the last shard whose Raft log is closed.
+  bool NoteLogClosed() { return ++closed_logs_ == shards_; }
+  LogPlacement& log_placement() { return log_placement_; }
   ShardAgreement& agreement() { return agreement_; }
   /// All engines have gone after a cancelled upgrade, and new ones will load the streams.
   void BeginRound();
@@ -92,7 +97,7 @@ class Directory {
 
  private:
   struct alignas(128) OfShard {
-    std::atomic<bool> has_calls{false};  // spares each turn the lock
+    std::atomic<size_t> waiting{0};  // spares each turn the lock
     std::atomic<int> disk_error{0};
     std::mutex mutex;
     std::vector<Call> calls;
@@ -110,6 +115,8 @@ class Directory {
   std::optional<std::once_flag> ids_found_{std::in_place};
   IdsByShard ids_;
   std::atomic<unsigned> cleanly_closed_{0};
+  std::atomic<unsigned> closed_logs_{0};
+  LogPlacement log_placement_;
 };
 
 }  // namespace martlet::jetstream

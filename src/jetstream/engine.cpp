@@ -279,10 +279,30 @@ Strand* Engine::RouteRequest(Account& owner, const Incoming& message, const Send
   const std::string& account = owner.name();
   const RequestTarget target = TargetOf(message);
   const unsigned shard = target.is_stream ? context_.directory.ShardOf(account, target.name) : 0;
+  // The shards join a cluster one after the other, and must agree who takes a request meanwhile.
+  if (shard != 0 && target.scope == Scope::kChange && !settings().cluster_name.empty()) {
+    if (context_.shard == 0) ForwardRequest(CopyOf(owner, message), target);
+    return nullptr;
+  }
   if (target.name.empty() || shard != context_.shard) return nullptr;
   Strand& strand = strands_.Of(account, target.name);
   if (target.makes_files) strand.ExpectFiles();
   return &strand;
+}
+
+void Engine::ForwardRequest(note::Request request, const RequestTarget& target) {
+  if (!subject::MaySend(Purpose::kResponse, request.reply)) request.reply.clear();
+  const unsigned shard = context_.directory.ShardOf(request.account, target.name);
+  context_.Post(shard, [request = std::move(request), name = std::string(target.name),
+                        makes_files = target.makes_files](EngineContext& other) {
+    Account* const account = other.find_account(request.account);
+    if (account == nullptr) return;
+    Strand& strand = other.strands->Of(request.account, name);
+    if (makes_files) strand.ExpectFiles();
+    if (strand.posted_calls() < Strand::kCallsMax)
+      strand.Post(
+          [account, request](Strand&) { HandleRequest(*account, ViewOf(*account, request)); });
+  });
 }
 
 // Each member has handed its copy to any of its subscribers. So all choose the same stream, and its
@@ -304,10 +324,26 @@ Strand* Engine::RouteGetOfHub(Strand& picked, const Incoming& message, uint64_t&
     if (name == origin ? !config.allow_direct
                        : !config.mirror_direct || !WhyNoMirrorDirect(settings(), config).empty())
       continue;
+    if (!cluster_->Owns(placed->key)) {
+      ForwardGet(CopyOf(account, message), name);
+      return nullptr;
+    }
     number = kGetsOfHubs;
     return account.Find(name) != nullptr ? &strands_.Of(account.name(), name) : nullptr;
   }
   return nullptr;
+}
+
+void Engine::ForwardGet(note::Request get, const std::string& stream) {
+  if (!subject::MaySend(Purpose::kResponse, get.reply)) return;
+  const unsigned shard = context_.directory.ShardOf(get.account, stream);
+  context_.Post(shard, [get = std::move(get), stream](EngineContext& other) {
+    const Account* const account = other.find_account(get.account);
+    if (account == nullptr || account->Find(stream) == nullptr) return;
+    Strand& strand = other.strands->Of(get.account, stream);
+    if (strand.queued_bytes() <= Strands::kStrandBytesMax)
+      strand.Queue(kGetsOfHubs, false, ViewOf(*account, get));
+  });
 }
 
 void Engine::OnGetOfHub(const Incoming& message) {
@@ -361,12 +397,16 @@ void Engine::OnInterestChanged() {
   for (const auto& [account, origins] : context_.external_origins) OnInterestChanged(account, ">");
 }
 
-void Engine::Work() {
-  context_.BeginTurn();
-  Wake();
+void Engine::TakeCalls() {
   for (const Directory::Call& call : context_.directory.TakeCalls(context_.shard)) {
     if (!context_.closes) call(context_);
   }
+}
+
+void Engine::Work() {
+  context_.BeginTurn();
+  Wake();
+  TakeCalls();
   if (cluster_ != nullptr) cluster_->Work();
   strands_.Run();
   if (cluster_ != nullptr) cluster_->Work();
@@ -420,7 +460,8 @@ void Engine::Close() {
   };
   if (cluster_ != nullptr) {
     cluster_->Close();
-    strands_.Of({}, kMetaStrand).Post([this](Strand&) { cluster_->meta().Save(); });
+    if (context_.shard == 0 && cluster_->is_started())
+      strands_.Of({}, kMetaStrand).Post([this](Strand&) { cluster_->meta().Save(); });
   }
   strands_.Of({}, kJournalStrand);  // so that there is one
   strands_.ForEach([&](Strand& strand) {
@@ -438,6 +479,7 @@ void Engine::Close() {
 
 void Engine::CloseJournal() {
   if (context_.disk == nullptr) return;
+  if (cluster_ != nullptr) cluster_->CloseLog();
   Directory& directory = context_.directory;
   const bool cleanly = keeper_.Close() && closed_cleanly_;
   // No checkpoint ends with changes now, so earlier releases can open the store again.

@@ -26,6 +26,11 @@
 
 namespace martlet::jetstream {
 
+struct RequestTarget;
+namespace note {
+struct Request;
+}
+
 /// Queues each message for its stream, and gives the streams their turns in Work(). No function
 /// waits for the disk, except Load().
 ///
@@ -62,8 +67,8 @@ class Engine {
   void Load();
 
   /// From now on the cluster places and replicates the streams, also those that are here already.
-  /// Once: before Load() if the store is a member's, else at any time. REQUIRES: one shard, and
-  /// raft::IsAvailable().
+  /// Once: before Load() if the store is a member's, else at any time. On each shard.
+  /// REQUIRES: raft::IsAvailable().
   void Join(const Membership& membership);
   /// The other members that there is a route to.
   void SetServers(const std::vector<uint64_t>& servers);
@@ -91,6 +96,8 @@ class Engine {
   void ShareInterestChange(AccountId account, const std::string& filter);
   /// The same for any number of unknown filters.
   void OnInterestChanged();
+  /// What other shards have posted. Work() does it too, but messages may rely on it earlier.
+  void TakeCalls();
   /// Asks the host for another call if work remains.
   void Work();
 
@@ -125,6 +132,9 @@ class Engine {
                      uint64_t& number);
   /// The same for a direct get of which each member has a copy. `picked` is a replica.
   Strand* RouteGetOfHub(Strand& picked, const Incoming& message, uint64_t& number);
+  // To the shard of the stream.
+  void ForwardRequest(note::Request request, const RequestTarget& target);
+  void ForwardGet(note::Request get, const std::string& stream);
   void OnGetOfHub(const Incoming& message);
   void OnRequest(const Incoming& message);
   void OnUnanswerable(const Incoming& message);

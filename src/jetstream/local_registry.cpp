@@ -75,8 +75,11 @@ class LocalStreams final : public StreamRegistry {
 
   void WriteGroupNames(const Context&, bool, json::Writer&) const override {}
 
-  void WriteFollower(const Account&, const std::string&, const ReportRequest&,
-                     json::Writer&) const override {}
+  std::vector<std::optional<std::string>> DescribeFollowers(const Account&,
+                                                            const std::vector<std::string>& names,
+                                                            const ReportRequest&) const override {
+    return std::vector<std::optional<std::string>>(names.size());
+  }
 
   bool FollowerHasConsumer(const Account&, const std::string&, const std::string&) const override {
     return false;

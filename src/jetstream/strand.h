@@ -30,6 +30,9 @@ namespace martlet::jetstream {
 /// Thread:    that of the engine.
 class Strand final : public Context {
  public:
+  /// Who cannot be paused posts no call beyond so many.
+  static constexpr size_t kCallsMax = 4096;
+
   Strand(EngineContext& its_engine, std::string its_account, std::string its_name);
   ~Strand();
 

@@ -68,10 +68,12 @@ class StreamRegistry {
   virtual void WriteGroupNames(const Context& context, bool of_consumers,
                                json::Writer& json) const = 0;
 
-  // For the monitor, about the replicas here that do not lead.
+  // For the monitor, about the replicas here that do not lead. These may wait too.
 
-  virtual void WriteFollower(const Account& account, const std::string& stream,
-                             const ReportRequest& request, json::Writer& json) const = 0;
+  /// An object for each name that has one.
+  virtual std::vector<std::optional<std::string>> DescribeFollowers(
+      const Account& account, const std::vector<std::string>& names,
+      const ReportRequest& request) const = 0;
   virtual bool FollowerHasConsumer(const Account& account, const std::string& stream,
                                    const std::string& consumer) const = 0;
   /// Adds what this server leads, and the state of its cluster.

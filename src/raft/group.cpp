@@ -36,9 +36,15 @@ Group::Group(Node& node, GroupOptions options, std::shared_ptr<MemberLog> log)
       on_change_(std::move(options.on_change)),
       in_memory_(options.in_memory),
       core_(MartletRaftNew()),
-      applied_(std::move(options.start)) {}
+      applied_(std::move(options.start)) {
+  log_->lay_out = std::move(options.lay_out);
+}
 
-Group::~Group() { MartletRaftFree(core_); }
+Group::~Group() {
+  log_->lay_out = nullptr;
+  log_->payload_files.clear();
+  MartletRaftFree(core_);
+}
 
 void Group::Begin() {
   log_->open = true;
@@ -182,6 +188,13 @@ std::shared_ptr<const Entry> Group::Next() {
     if (wants_checkpoint()) Tell();
   }
   return entry;
+}
+
+std::optional<PayloadFile> Group::TakePayloadFile() {
+  auto& files = log_->payload_files;
+  auto own = files.extract({applied_.index, applied_.term});
+  files.erase(files.begin(), files.lower_bound({applied_.index + 1, 0}));
+  return own ? std::optional(std::move(own.mapped())) : std::nullopt;
 }
 
 std::vector<EntryPtr> Group::Unapplied() const {

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -74,6 +75,8 @@ class Group {
   /// The next committed entry. A change of members takes effect with this call. REQUIRES:
   /// has_next().
   std::shared_ptr<const Entry> Next();
+  /// For the entry that Next() has returned, once. Nothing: this run has written no file for it.
+  std::optional<PayloadFile> TakePayloadFile();
   /// The entries with data that Next() has not returned, committed or not.
   std::vector<std::shared_ptr<const Entry>> Unapplied() const;
   /// The owner has made its state durable up to `position`, and will open the group there.

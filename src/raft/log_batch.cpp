@@ -14,10 +14,6 @@ constexpr uint64_t kStateVersion = 1;
 
 enum BatchForm : uint8_t { kPlainBatch, kSealedBatch };
 
-uint64_t WholePages(uint64_t bytes) {
-  return (bytes + store::kPageBytes - 1) / store::kPageBytes * store::kPageBytes;
-}
-
 std::string ContextOf(const BatchPlace& place) {
   std::string context = "raft";
   AppendNumbers(context, place.secret, place.segment, place.offset);
@@ -40,7 +36,8 @@ bool ParseLogRecords(std::string_view text, std::vector<LogRecord>& records) {
     record.after = reader.Number();
     record.after_term = reader.Number();
     const uint64_t count = reader.Number();
-    record.entries = TakeEntries(reader, count, record.after, 0, UINT64_MAX);
+    record.entries =
+        TakeEntries(reader, count, record.after, 0, UINT64_MAX, Entry::Kind::kReference);
   }
   return reader.ok();
 }
@@ -66,7 +63,7 @@ void EncodeBatch(uint64_t number, const std::vector<LogRecord>& records, const B
   PutFixed(out.size() - kBatchHeadBytes, 8, &out[16]);
   PutFixed(cipher == nullptr ? kPlainBatch : kSealedBatch, 1, &out[24]);
   PutFixed(ChecksumAt(place, out), 4, &out[4]);
-  out.resize(WholePages(out.size()));
+  out.resize(store::WholePages(out.size()));
 }
 
 std::optional<LogBatch> DecodeBatch(std::string_view file, const BatchPlace& place,
@@ -83,7 +80,7 @@ std::optional<LogBatch> DecodeBatch(std::string_view file, const BatchPlace& pla
       checksum != ChecksumAt(place, file.substr(place.offset, kBatchHeadBytes + body_bytes))) {
     return std::nullopt;
   }
-  batch.bytes = WholePages(kBatchHeadBytes + body_bytes);
+  batch.bytes = store::WholePages(kBatchHeadBytes + body_bytes);
   if (form == kPlainBatch) {
     batch.readable = ParseLogRecords(body, batch.records);
   } else if (std::string opened; form == kSealedBatch && cipher != nullptr) {

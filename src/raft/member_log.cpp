@@ -42,20 +42,24 @@ bool MemberChange::ApplyTo(Members& members) const {
   return false;
 }
 
-void AppendEntry(const Entry& entry, std::string& out) {
+void AppendEntryHead(const Entry& entry, std::string& out) {
   AppendNumbers(out, entry.term, entry.kind, entry.data.size());
+}
+
+void AppendEntry(const Entry& entry, std::string& out) {
+  AppendEntryHead(entry, out);
   out += entry.data;
 }
 
 std::vector<EntryPtr> TakeEntries(FieldReader& reader, uint64_t count, uint64_t index,
-                                  uint64_t term, uint64_t term_max) {
+                                  uint64_t term, uint64_t term_max, Entry::Kind kind_max) {
   std::vector<EntryPtr> entries;
   while (reader.ok() && entries.size() < count) {
     Entry entry{++index, reader.Number(term_max)};
-    entry.kind = static_cast<Entry::Kind>(reader.Number(1));
+    entry.kind = static_cast<Entry::Kind>(reader.Number(static_cast<uint64_t>(kind_max)));
     entry.data = reader.Bytes(reader.Number(kPayloadBytesMax));
     reader.Require(entry.term >= term &&
-                   (entry.kind == Entry::Kind::kData || MemberChange::Parse(entry.data)));
+                   (entry.kind != Entry::Kind::kMembers || MemberChange::Parse(entry.data)));
     term = entry.term;
     entries.push_back(std::make_shared<const Entry>(std::move(entry)));
   }

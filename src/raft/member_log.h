@@ -3,18 +3,24 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "raft/bytes.h"
+#include "raft/payload.h"
 #include "raft/types.h"
 
 namespace martlet::raft {
 
 using EntryPtr = std::shared_ptr<const Entry>;
+/// Fills in the payload of an entry, without waiting. False: the entry should have none.
+using LayOut = std::function<bool(const Entry& entry, Payload& payload)>;
 
 /// The data of an entry of kind kMembers.
 struct MemberChange {
@@ -31,10 +37,13 @@ struct MemberChange {
 inline uint64_t WeightOf(const Entry& entry) { return entry.data.size() + 128; }
 /// Frames and files encode entries alike, without their indexes.
 void AppendEntry(const Entry& entry, std::string& out);
+/// The same without the data.
+void AppendEntryHead(const Entry& entry, std::string& out);
 /// Takes `count` entries that follow `index`. Their terms must rise from `term` to at most
 /// `term_max`.
 std::vector<EntryPtr> TakeEntries(FieldReader& reader, uint64_t count, uint64_t index,
-                                  uint64_t term, uint64_t term_max);
+                                  uint64_t term, uint64_t term_max,
+                                  Entry::Kind kind_max = Entry::Kind::kMembers);
 
 /// Entries with consecutive indexes behind a base, of which only index and term are known.
 class EntryRange {
@@ -106,6 +115,10 @@ struct MemberLog {
   uint64_t durable_commit = 0;
   uint64_t persisted = 0;  // the entries up to here are durable
   uint64_t written = 0;    // the next record repeats no entry up to here
+
+  LayOut lay_out;  // while it is open, if its owner has one
+  /// Of the entries that are not applied yet, by index and term.
+  std::map<std::pair<uint64_t, uint64_t>, PayloadFile> payload_files;
 
   std::vector<Span> spans;
   uint64_t vote_segment = 0;  // has its newest record; 0: none has

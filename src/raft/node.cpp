@@ -18,15 +18,17 @@ constexpr uint64_t kLinkUnusedTicks = 600;
 }  // namespace
 
 Node::Node(Surroundings& surroundings, store::Disk* disk, uint64_t cluster, ServerId self,
-           uint64_t seed, const Tuning& tuning)
+           uint64_t seed, const Tuning& tuning, ShardPlace place)
     : surroundings_(surroundings),
       disk_(disk),
       cluster_(cluster),
       self_(self),
       tuning_(tuning),
       random_(seed),
-      log_(disk == nullptr ? nullptr
-                           : std::make_unique<SharedLog>(*disk, tuning_, random_.Next())) {
+      log_(disk == nullptr
+               ? nullptr
+               : std::make_unique<SharedLog>(*disk, tuning_, random_.Next(), place.shard)),
+      relay_(place) {
   CHECK(IsAvailable());
 }
 
@@ -42,6 +44,10 @@ Group& Node::Open(GroupOptions options) {
   if (options.in_memory && options.exported) log->Import(*options.exported, options.start);
   std::unique_ptr<Group>& group = groups_[options.id];
   group = std::make_unique<Group>(*this, std::move(options), std::move(log));
+  if (!relay_.is_first()) {
+    relay_.To(0).groups.emplace_back(group->id(), true);
+    AskForFlush();
+  }
   group->Begin();
   return *group;
 }
@@ -52,6 +58,7 @@ void Node::Close(Group& group, bool forget) {
   if (forget && !group.in_memory_) log_->Forget(*group.log_);
   kept_bytes_ -= group.kept_.bytes();
   if (group.timers_.is_listed()) std::erase(ticked_, &group);
+  if (!relay_.is_first()) relay_.To(0).groups.emplace_back(group.id(), false);
   groups_.erase(group.id());
   AskForFlush();
 }
@@ -63,6 +70,12 @@ void Node::ForgetAllBut(const std::vector<GroupId>& groups) {
 
 void Node::DrainLogSoon() {
   if (log_ != nullptr) log_->DrainSoon();
+}
+
+// If it fails, MergeLogs() does the work from the files.
+void Node::CompactLog() {
+  CHECK(!writing_);
+  if (log_ != nullptr && (relay_.shards() > 1 || log_->has_payload_files())) (void)log_->Compact();
 }
 
 Group* Node::FindGroup(GroupId id) {
@@ -136,22 +149,64 @@ void Node::OnFrame(std::string_view frame) {
   });
   Link& link = LinkTo(head->from);
   const Link::Arrival arrival = link.Arrive(*head, static_cast<uint32_t>(wakes), now_);
-  if (arrival.restarted || arrival.returned || arrival.lost_wake) {
-    OnServerEvent(head->from, arrival.restarted ? kMissedTicks : 0);
+  const RelayBatch::ServerNews news = {head->from,
+                                       arrival.restarted || arrival.returned || arrival.lost_wake,
+                                       arrival.restarted ? kMissedTicks : 0};
+  if (news.wakes_groups) OnServerEvent(news.server, news.silent_ticks);
+  if (relay_.is_first() &&
+      (news.wakes_groups || (link.heard() != now_ && !paired_.contains(news.server)))) {
+    relay_.TellAll(news);
   }
   link.set_heard(now_);
   for (Record& record : *records) Deliver(head->from, record, arrival.current);
+  if (relay_.has_batches()) AskForFlush();
+}
+
+void Node::DeliverMessage(Message& message) {
+  if (Group* group = FindGroup(message.group)) {
+    counters_.stale_messages += !group->inbox_.Receive(message);
+  } else if (RelayBatch* batch = relay_.ToOwnerOf(message.group)) {
+    batch->messages.push_back(std::move(message));
+  } else {
+    ++counters_.stale_messages;
+  }
+}
+
+void Node::OnRelay(RelayBatch batch) {
+  for (const auto& [group, is_open] : batch.groups) relay_.OnGroup(batch.from, group, is_open);
+  for (const RelayBatch::ServerNews& news : batch.servers) {
+    if (!HasRoomFor(news.server)) continue;
+    Link& link = LinkTo(news.server);
+    if (news.wakes_groups || link.Silence(now_) >= kMissedTicks)
+      OnServerEvent(news.server, news.silent_ticks);
+    link.set_heard(now_);
+  }
+  for (Message& message : batch.messages) {
+    relay_.is_first() ? Post(std::move(message)) : DeliverMessage(message);
+  }
+  for (const auto& [server, note] : batch.notes) SendNote(server, note);
+  for (const auto& [id, member] : batch.unreachable) {
+    if (Group* group = FindGroup(id)) group->OnUnreachable(member);
+  }
+}
+
+void Node::AnnounceGroups() {
+  for (const auto& [id, group] : groups_) relay_.To(0).groups.emplace_back(id, true);
+  AskForFlush();
+}
+
+// Messages on the two ways may overtake each other, so no group should rest on what it has heard.
+void Node::SetPaired(ServerId server, bool is_paired) {
+  const bool changes = is_paired ? paired_.insert(server).second : paired_.erase(server) > 0;
+  if (changes && !relay_.is_first()) OnServerEvent(server, 0);
 }
 
 void Node::Deliver(ServerId from, Record& record, bool current) {
   if (auto* message = std::get_if<Message>(&record)) {
     // A later frame may have revoked it.
     message->rests &= current;
-    Group* group = FindGroup(message->group);
-    if (group == nullptr || ServerOf(message->plain.from) != from ||
-        !group->inbox_.Receive(*message)) {
-      ++counters_.stale_messages;
-    }
+    if (ServerOf(message->plain.from) == from) return DeliverMessage(*message);
+    ++counters_.stale_messages;
   } else if (!current) {
     ++counters_.stale_messages;
   } else if (const auto* note = std::get_if<std::string_view>(&record)) {
@@ -171,7 +226,11 @@ void Node::OnServerEvent(ServerId server, uint64_t silent_ticks) {
 }
 
 void Node::SendNote(ServerId to, std::string_view note) {
-  LinkTo(to).AddNote(note);
+  if (IsRelayed(to)) {
+    relay_.To(0).notes.emplace_back(to, note);
+  } else {
+    LinkTo(to).AddNote(note);
+  }
   AskForFlush();
 }
 
@@ -179,9 +238,15 @@ void Node::Post(Message message) {
   const ServerId to = ServerOf(message.plain.to);
   // That is an earlier member of this server.
   if (to == self_) return;
-  if (message.plain.kind == MessageKind::kCommit) return LinkTo(to).AddCommit(std::move(message));
-  LinkTo(to).Add(std::move(message));
-  AskForFlush();
+  const bool can_wait = message.plain.kind == MessageKind::kCommit;
+  if (IsRelayed(to)) {
+    relay_.To(0).messages.push_back(std::move(message));
+  } else if (can_wait) {
+    LinkTo(to).AddCommit(std::move(message));
+  } else {
+    LinkTo(to).Add(std::move(message));
+  }
+  if (!can_wait) AskForFlush();
 }
 
 void Node::AskForFlush() {
@@ -207,9 +272,9 @@ void Node::Tick() {
   for (const auto& [server, link] : links_) {
     if (link->Silence(now_) == kMissedTicks) OnServerEvent(server, kMissedTicks);
     link->Tick(now_);
-    has_frames |= link->has_frame();
+    has_frames |= link->has_frame() && !IsRelayed(server);
   }
-  if (has_frames || has_writes()) AskForFlush();
+  if (has_frames || relay_.has_batches() || has_writes()) AskForFlush();
 }
 
 void Node::Flush() {
@@ -233,12 +298,21 @@ void Node::Flush() {
 void Node::SendFrames() {
   Link::Dropped dropped;
   for (const auto& it : links_) {
-    const auto send = [&](std::string_view frame) { return surroundings_.Send(it.first, frame); };
-    if (!it.second->Flush(now_, frame_, send, dropped)) ++counters_.unsent_frames;
+    // What such a link still has is dropped, and Raft repeats it.
+    const bool is_relayed = IsRelayed(it.first);
+    const auto send = [&](std::string_view frame) {
+      return !is_relayed && surroundings_.Send(it.first, frame);
+    };
+    if (!it.second->Flush(now_, frame_, send, dropped) && !is_relayed) ++counters_.unsent_frames;
   }
   for (const auto& [id, member] : dropped) {
-    if (Group* group = FindGroup(id)) group->OnUnreachable(member);
+    if (Group* group = FindGroup(id)) {
+      group->OnUnreachable(member);
+    } else if (RelayBatch* batch = relay_.ToOwnerOf(id)) {
+      batch->unreachable.emplace_back(id, member);
+    }
   }
+  for (auto& [shard, batch] : relay_.TakeBatches()) surroundings_.Relay(shard, std::move(batch));
 }
 
 // The groups that keep most give way, so that a member which is only a moment behind needs no copy.

@@ -1,4 +1,4 @@
-// All Raft groups of a server.
+// All Raft groups of a server, or of one of its shards.
 #pragma once
 
 #include <cstddef>
@@ -7,12 +7,14 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/random.h"
 #include "raft/group.h"
+#include "raft/relay.h"
 #include "raft/tuning.h"
 #include "raft/types.h"
 #include "store/disk.h"
@@ -36,6 +38,8 @@ struct GroupOptions {
   std::function<void()> on_change;
   /// Group::Export() of a member in memory whose applied() was `start`. With it `self` may stay.
   std::optional<std::string_view> exported = {};
+  /// For large entries. Its owner then calls Group::TakePayloadFile() for each entry.
+  LayOut lay_out = {};
 };
 
 /// The services that a node needs.
@@ -43,10 +47,13 @@ class Surroundings {
  public:
   virtual ~Surroundings() = default;
 
-  /// Returns false if the frame is dropped, because there is no route or it is full.
+  /// To the node of the same shard. Returns false if the frame is dropped, because there is no
+  /// route or it is full.
   virtual bool Send(ServerId to, std::string_view frame) = 0;
   /// What another node has given to SendNote(). The bytes are borrowed.
   virtual void OnNote(ServerId from, std::string_view note) = 0;
+  /// To Node::OnRelay() of another shard of this server, in order.
+  virtual void Relay(unsigned /*shard*/, RelayBatch&& /*batch*/) {}
   /// Node::Flush() has something to do.
   virtual void WantFlush() = 0;
   /// Node::Write() has something to do.
@@ -71,7 +78,7 @@ class Node {
   /// Without a disk all groups are in memory. `seed` must differ from start to start, and clients
   /// must not be able to guess it.
   Node(Surroundings& surroundings, store::Disk* disk, uint64_t cluster, ServerId self,
-       uint64_t seed, const Tuning& tuning = {});
+       uint64_t seed, const Tuning& tuning = {}, ShardPlace place = {});
   /// REQUIRES: no Write() is under way.
   ~Node();
   Node(const Node&) = delete;
@@ -91,8 +98,16 @@ class Node {
   /// Asks for the checkpoints that let the present files of the log go: after ten quiet seconds, or
   /// else in a minute.
   void DrainLogSoon();
+  /// After the last checkpoints, so that MergeLogs() has little to do. It waits for the disk.
+  /// REQUIRES: no Write() is under way, and none follows.
+  void CompactLog();
 
   void OnFrame(std::string_view frame);
+  void OnRelay(RelayBatch batch);
+  /// Tells the first node again which groups this one has.
+  void AnnounceGroups();
+  /// Whether that server is known to have as many shards; see raft::Relay.
+  void SetPaired(ServerId server, bool is_paired);
   /// For the layer above. Notes keep their order, and may be lost.
   void SendNote(ServerId to, std::string_view note);
   /// Milliseconds since the last valid frame from a server, in ticks; UINT64_MAX: there was none.
@@ -125,6 +140,8 @@ class Node {
   uint64_t SilentTicks(ServerId server) const;
   bool KeepsAlive(ServerId server) const;
   bool HasRoomFor(ServerId server);
+  bool IsRelayed(ServerId server) const { return !relay_.is_first() && !paired_.contains(server); }
+  void DeliverMessage(Message& message);
   void Deliver(ServerId from, Record& record, bool current);
   void OnServerEvent(ServerId server, uint64_t silent_ticks);
   void Post(Message message);
@@ -142,6 +159,8 @@ class Node {
   base::Random random_;
   const std::unique_ptr<SharedLog> log_;  // null without a disk
   std::map<ServerId, std::unique_ptr<Link>> links_;
+  raft::Relay relay_;
+  std::set<ServerId> paired_;
   std::map<GroupId, std::unique_ptr<Group>> groups_;
   std::vector<Group*> ticked_;
   std::vector<GroupId> changed_;

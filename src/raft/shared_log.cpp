@@ -1,6 +1,9 @@
 #include "raft/shared_log.h"
 
 #include <algorithm>
+#include <optional>
+
+#include "store/store_format.h"
 
 namespace martlet::raft {
 namespace {
@@ -33,11 +36,20 @@ LogRecord NextRecord(const MemberLog& member) {
 
 }  // namespace
 
-SharedLog::SharedLog(store::Disk& disk, const Tuning& tuning, uint64_t secret)
-    : disk_(disk), tuning_(tuning), state_file_(disk, "raft/state"), secret_(secret) {}
+SharedLog::SharedLog(store::Disk& disk, const Tuning& tuning, uint64_t secret, unsigned shard)
+    : disk_(disk),
+      tuning_(tuning),
+      directory_(DirectoryOf(shard)),
+      state_file_(disk, directory_ + "/state"),
+      payloads_(disk, directory_),
+      secret_(secret) {}
 
-std::string SharedLog::PathOf(uint64_t segment) {
-  return "raft/" + std::to_string(segment) + ".log";
+std::string SharedLog::DirectoryOf(unsigned shard) {
+  return shard == 0 ? "raft" : "raft/shard-" + std::to_string(shard);
+}
+
+std::string SharedLog::PathOf(uint64_t segment) const {
+  return directory_ + "/" + std::to_string(segment) + ".log";
 }
 
 SharedLog::MemberPtr& SharedLog::Add(GroupId group, MemberId id) {
@@ -89,7 +101,7 @@ bool SharedLog::IsDrainDue() const {
   if (drain_at_ != kNever) return ticks_ >= drain_at_ || quiet_ticks_ >= kDrainTicks;
   if (quiet_ticks_ != kDrainTicks) return false;
   uint64_t bytes = 0;
-  for (const Segment& segment : segments_) bytes += segment.bytes;
+  for (const Segment& segment : segments_) bytes += segment.size();
   return bytes > tuning_.idle_log_bytes || segments_.size() > 2;
 }
 
@@ -99,6 +111,7 @@ void SharedLog::Tick() {
   if (!writing_ && quiet_ticks_ >= kSealTicks) {
     wants_batch_ |= !sealed_;
     std::string().swap(encoded_);
+    payloads_.FreeBuffers();
   }
   if (IsDrainDue()) {
     drain_at_ = kNever;
@@ -122,13 +135,18 @@ bool SharedLog::Write() {
   return written;
 }
 
+bool SharedLog::MakeDirectory() {
+  const std::string first = DirectoryOf(0);
+  if (!disk_.MakeDirectory(first) || !disk_.SyncDirectory(".")) return false;
+  return directory_ == first || (store::RaiseFormat(disk_, store::Format::kRaftFiles) &&
+                                 disk_.MakeDirectory(directory_) && disk_.SyncDirectory(first));
+}
+
 bool SharedLog::WriteQueued() {
-  if (!has_directory_) {
-    has_directory_ = disk_.MakeDirectory("raft") && disk_.SyncDirectory(".") && SaveState();
-    if (!has_directory_) return false;
-  }
+  has_directory_ = has_directory_ || (MakeDirectory() && SaveState());
+  if (!has_directory_) return false;
   if (queue_.empty() && !wants_batch_) return true;
-  if (file_ == nullptr || wants_segment_ || segments_.back().bytes >= tuning_.segment_bytes) {
+  if (file_ == nullptr || wants_segment_ || segments_.back().size() >= tuning_.segment_bytes) {
     if (!BeginSegment()) return false;
   }
 
@@ -144,12 +162,15 @@ bool SharedLog::WriteQueued() {
     state_changed_ |= !std::exchange(member->listed, true);
   }
   // The state names a segment and a member before they have anything to lose.
-  const bool durable = (!state_changed_ || SaveState()) && WriteBatch(records);
+  const bool durable =
+      (!state_changed_ || SaveState()) && WritePayloads(members, records) && WriteBatch(records);
+  has_failed_ = !durable;
   for (size_t i = 0; i < members.size(); ++i) {
     MemberLog& member = *members[i];
     const LogRecord& record = records[i];
     if (!durable) {
       member.written = std::min(member.written, record.after);
+      member.payload_files.clear();
       Enqueue(members[i]);
       continue;
     }
@@ -163,6 +184,28 @@ bool SharedLog::WriteQueued() {
     news_.push_back(member.group);
   }
   return durable;
+}
+
+// Puts references in the place of the entries that get a file.
+bool SharedLog::WritePayloads(const std::vector<MemberPtr>& members,
+                              std::vector<LogRecord>& records) {
+  if (!writes_payloads_ || has_failed_) return true;
+  for (size_t i = 0; i < members.size(); ++i) {
+    MemberLog& member = *members[i];
+    for (EntryPtr& entry : records[i].entries) {
+      std::optional<PayloadFiles::Written> written;
+      // One that only moves to a new segment is of no more use to its owner.
+      if (entry->index > member.persisted &&
+          !payloads_.Write(segments_.back().number, member, *entry, written)) {
+        return payloads_.Finish(false);
+      }
+      if (!written) continue;
+      member.payload_files[{entry->index, entry->term}] = std::move(written->file);
+      segments_.back().payload_bytes += written->bytes;
+      entry = std::move(written->reference);
+    }
+  }
+  return payloads_.Finish(true);
 }
 
 void SharedLog::NoteRecord(MemberLog& member, const LogRecord& record, uint64_t segment) {
@@ -208,7 +251,7 @@ bool SharedLog::BeginSegment() {
   }
   const uint64_t number = next_segment_;
   auto file = disk_.Open(PathOf(number), store::Disk::Mode::kJournal);
-  if (file == nullptr || !disk_.SyncDirectory("raft")) return false;
+  if (file == nullptr || !disk_.SyncDirectory(directory_)) return false;
   if (disk_.FreeBytes() < tuning_.log_bytes) drain_below_ = number;
   leftovers_.erase(number);
   file_ = std::move(file);
@@ -244,7 +287,7 @@ uint64_t SharedLog::PressedBelow() const {
   uint64_t first = segments_.back().number;
   uint64_t bytes = 0;
   for (auto at = segments_.rbegin(); at != segments_.rend(); ++at) {
-    bytes += at->bytes;
+    bytes += at->size();
     if (bytes > room || at->number < drain_below_) break;
     first = at->number;
   }
@@ -296,7 +339,7 @@ bool SharedLog::FreeSegments() {
     leftovers_.clear();
   }
   for (const uint64_t number : freed) {
-    if (!disk_.Discard(PathOf(number))) leftovers_.insert(number);
+    if (!payloads_.Remove(number) || !disk_.Discard(PathOf(number))) leftovers_.insert(number);
   }
   return true;
 }

@@ -13,6 +13,7 @@
 
 #include "raft/log_batch.h"
 #include "raft/member_log.h"
+#include "raft/payload_files.h"
 #include "raft/tuning.h"
 #include "store/checkpoint.h"
 #include "store/disk.h"
@@ -32,7 +33,9 @@ class SharedLog {
  public:
   using MemberPtr = std::shared_ptr<MemberLog>;
 
-  SharedLog(store::Disk& disk, const Tuning& tuning, uint64_t secret);
+  SharedLog(store::Disk& disk, const Tuning& tuning, uint64_t secret, unsigned shard = 0);
+
+  static std::string DirectoryOf(unsigned shard);
 
   bool Load();
   /// What is known of that member, which may be nothing. `has_state`: its owner has.
@@ -53,27 +56,51 @@ class SharedLog {
   /// The groups whose members have become more durable or `pressed` since the last call.
   std::vector<GroupId> TakeNews() { return std::exchange(news_, {}); }
 
+  // While no group runs (shared_log_moves.cpp).
+
+  std::vector<MemberPtr> Members() const;
+  /// Copies a member of another log, unless this one has it.
+  void Adopt(const MemberLog& other);
+  bool has_unknown_members() const { return members_unknown_; }
+  void AssumeUnknownMembers();
+  /// Whether Load() has met records of members that are forgotten.
+  bool has_stale_records() const { return has_stale_records_; }
+  bool has_payload_files() const { return !payloads_.empty(); }
+  /// Write(), and an empty batch, so that damage to the last one cannot pass for a torn write.
+  bool Seal();
+  /// Leaves only the votes, and the entries behind the checkpoints. No payload file is made again.
+  bool Compact();
+  /// Removes its directory. REQUIRES: it has no members.
+  bool Destroy();
+
  private:
   struct Segment {
+    uint64_t size() const { return bytes + payload_bytes; }
+
     uint64_t number = 0;
     uint64_t first_batch = 0;
     uint64_t bytes = 0;
+    uint64_t payload_bytes = 0;
   };
   struct Replay;
 
   // A drain makes every active group checkpoint, so a busy log takes at most one a minute.
   static constexpr uint64_t kDrainDelayTicks = 600;
 
-  static std::string PathOf(uint64_t segment);
+  std::string PathOf(uint64_t segment) const;
   static void NoteRecord(MemberLog& member, const LogRecord& record, uint64_t segment);
 
   bool LoadSegment(uint64_t number, Replay& replay);
-  void ReplayRecord(const LogRecord& record, uint64_t segment, Replay& replay);
+  bool LoadSegments();
+  bool ReplayRecord(const LogRecord& record, uint64_t segment, Replay& replay);
   void GiveUpSegments();
   MemberPtr& Add(GroupId group, MemberId id);
 
   void Enqueue(const MemberPtr& member);
   bool WriteQueued();
+  bool WriteAndSeal();
+  bool MakeDirectory();
+  bool WritePayloads(const std::vector<MemberPtr>& members, std::vector<LogRecord>& records);
   bool WriteBatch(const std::vector<LogRecord>& records);
   bool BeginSegment();
   bool SaveState();
@@ -84,7 +111,9 @@ class SharedLog {
 
   store::Disk& disk_;
   const Tuning& tuning_;
+  const std::string directory_;
   store::Checkpoint state_file_;
+  PayloadFiles payloads_;
   uint64_t secret_;
   std::map<std::pair<GroupId, MemberId>, MemberPtr> members_;
   std::vector<MemberPtr> queue_;
@@ -105,6 +134,10 @@ class SharedLog {
   bool state_changed_ = false;
   bool state_saved_ = false;  // since the last look at the leftovers
   bool members_unknown_ = false;
+  bool has_stale_records_ = false;
+  bool writes_payloads_ = true;
+  bool has_failed_ =
+      false;            // the last write; the next one makes no payload files that could pile up
   bool sealed_ = true;  // the last batch is empty
   bool wants_batch_ = false;
   bool wants_segment_ = false;

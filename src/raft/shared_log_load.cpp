@@ -14,13 +14,24 @@ struct SharedLog::Replay {
 };
 
 bool SharedLog::Load() {
-  const auto names = disk_.ReadDirectory("raft");
+  const auto names = disk_.ReadDirectory(directory_);
   if (!names) return false;
   for (const std::string& name : *names) {
     uint64_t number = 0;
     std::from_chars(name.data(), name.data() + name.size(), number);
-    if ("raft/" + name == PathOf(number)) leftovers_.insert(number);
+    if (directory_ + "/" + name == PathOf(number)) leftovers_.insert(number);
+    payloads_.OnFound(name);
   }
+  if (!LoadSegments()) return false;
+  for (const uint64_t number : payloads_.Segments()) {
+    if (std::ranges::count(segments_, number, &Segment::number) > 0) continue;
+    leftovers_.insert(number);
+    if (segments_.empty()) next_segment_ = std::max(next_segment_, number + 1);
+  }
+  return true;
+}
+
+bool SharedLog::LoadSegments() {
   std::string text;
   const bool found = state_file_.Load(text);
   if (state_file_.refused()) {
@@ -35,7 +46,7 @@ bool SharedLog::Load() {
   }
   const std::optional<LogState> state = LogState::Parse(text);
   if (!state) {
-    disk_.SetError("raft/state was written by a later version", 0);
+    disk_.SetError(directory_ + "/state was written by a later version", 0);
     return false;
   }
   secret_ = state->secret;
@@ -93,7 +104,9 @@ bool SharedLog::LoadSegment(uint64_t number, Replay& replay) {
     next_batch_ = batch->number + 1;
     replay.any_batch = true;
     replay.newest.clear();
-    for (const LogRecord& record : batch->records) ReplayRecord(record, number, replay);
+    for (const LogRecord& record : batch->records) {
+      if (!ReplayRecord(record, number, replay)) return false;
+    }
     place.offset += batch->bytes;
   }
   for (; place.offset < text.size() && !replay.damaged; place.offset += store::kPageBytes) {
@@ -102,9 +115,16 @@ bool SharedLog::LoadSegment(uint64_t number, Replay& replay) {
   return true;
 }
 
-void SharedLog::ReplayRecord(const LogRecord& record, uint64_t segment, Replay& replay) {
+bool SharedLog::ReplayRecord(const LogRecord& record, uint64_t segment, Replay& replay) {
   const auto found = members_.find({record.group, record.member});
-  if (found == members_.end() || found->second->lost) return;
+  has_stale_records_ |= found == members_.end();
+  if (found == members_.end() || found->second->lost) {
+    // The segment is of no use to an earlier release all the same.
+    for (const EntryPtr& entry : record.entries) {
+      if (entry->kind == Entry::Kind::kReference) payloads_.OnReference(segment, *entry);
+    }
+    return true;
+  }
   MemberLog& member = *found->second;
   member.term = record.term;
   member.vote = record.vote;
@@ -114,9 +134,21 @@ void SharedLog::ReplayRecord(const LogRecord& record, uint64_t segment, Replay& 
   } else {
     member.entries.Reset(record.after, record.after_term);
   }
-  for (const EntryPtr& entry : record.entries) member.entries.Append(entry);
+  for (const EntryPtr& stored : record.entries) {
+    EntryPtr entry = stored;
+    if (stored->kind == Entry::Kind::kReference && !payloads_.Resolve(segment, *stored, entry))
+      return false;
+    if (entry == nullptr) {
+      // That fails the member, unless its checkpoint covers the entry.
+      member.entries.Reset(stored->index, stored->term);
+      continue;
+    }
+    if (entry != stored) segments_.back().payload_bytes += entry->data.size();
+    member.entries.Append(std::move(entry));
+  }
   NoteRecord(member, record, segment);
-  replay.newest.emplace_back(found->second, record.after);
+  replay.newest.emplace_back(found->second, std::max(record.after, member.entries.base()));
+  return true;
 }
 
 // What is missing may have been a vote of any member.

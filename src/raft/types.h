@@ -41,8 +41,9 @@ struct Position {
 };
 
 struct Entry {
-  /// kData without data is the first entry of a leader.
-  enum class Kind : uint8_t { kData, kMembers };
+  /// kData without data is the first entry of a leader. Only the files of the log have kReference,
+  /// in the place of data with a Payload.
+  enum class Kind : uint8_t { kData, kMembers, kReference };
 
   uint64_t index = 0;
   uint64_t term = 0;

@@ -16,9 +16,11 @@
 #include "base/cpus.h"
 #include "base/exceptions.h"
 #include "base/guest.h"
+#include "base/heap_trim.h"
 #include "base/memory_limit.h"
 #include "base/net_address.h"
 #include "config/adjustments.h"
+#include "config/tuning_keys.h"
 #include "config/validate.h"
 #include "control/resolver_start.h"
 #include "handover/rollback.h"
@@ -64,6 +66,13 @@ control::ServiceManager ServiceManagerOf(config::Environment& environment) {
 Options WithShardsOf(const Successor& successor, Options options) {
   options.shards = static_cast<int>(successor.process.open_shards);
   return options;
+}
+
+// And so do the streams, whatever the default is by now.
+Start WithStreamShardsOf(const Successor& successor, Start start) {
+  const unsigned shards = successor.process.shards - successor.process.open_shards;
+  if (shards > 0) start.options.jetstream.shards = shards;
+  return start;
 }
 
 }  // namespace
@@ -141,7 +150,8 @@ Server::Server(Start start, std::string argv0, control::Embedder* embedder)
     : Server(std::move(start), std::move(argv0), embedder, nullptr) {}
 
 Server::Server(Start start, std::string argv0, Successor& successor)
-    : Server(std::move(start), std::move(argv0), nullptr, &successor) {}
+    : Server(WithStreamShardsOf(successor, std::move(start)), std::move(argv0), nullptr,
+             &successor) {}
 
 Server::Server(Start start, std::string argv0, control::Embedder* embedder, Successor* successor)
     : preload_(std::exchange(start.options.resolver.preload, {})),
@@ -290,10 +300,12 @@ absl::Status Server::MakeControl(Running& running, Resources& resources, base::U
     shared.streams_wait =
         !streams.ownership.may_load() || (!streams.some && streams.store.cluster == 0);
     shared.store_record = streams.store;
-    shared.frame_lanes = std::vector<shard::FrameLanes>(open);
+    shared.frame_lanes =
+        std::vector<shard::FrameLanes>(size_t{open} * (running.interconnect.shards() - open));
   }
   if (disk != nullptr) {
     const unsigned shards = running.interconnect.shards() - open;
+    base::KeepFreedPagesLonger();
     shared.streams = std::make_unique<jetstream::Directory>(shards);
     shared.open_disk = [disk, shards](store::FileIo& io) { return disk->Share(shards, io); };
     running.descriptor_claim = [disk](base::UniqueFd& fd) { disk->Reclaim(fd); };
@@ -391,6 +403,8 @@ absl::Status Server::StartShards(Running& running) {
       LOG_WARN(*log_, "io_uring is not available, serving with epoll: %s", reason.c_str());
     LOG_INFO(*log_, "Shards: %u on %zu CPUs; I/O: %s", running.placement.open_shards(),
              tuner_.plan().cpus, running.description.c_str());
+    if (const unsigned count = config::StreamShards(options_); count > 1)
+      LOG_INFO(*log_, "Stream shards: %u", count);
     LOG_INFO(*log_, "Profile: %s", running.shared.tuning.Describe(options_.profile).c_str());
     status = tuner_.Finish(running.shared);
     // After a rollback, to insist on tuning_required would end a server that was running.

@@ -124,6 +124,10 @@ std::variant<Start, ExitNow> Prepare(std::span<const std::string_view> arguments
   if (const std::string wrong = ApplyAndCheck(invocation, config, is_running); !wrong.empty()) {
     return Refuse(wrong);
   }
+  if (!config.has_stream_shards && config.options.cluster.port != 0) {
+    config.options.jetstream.shards =
+        tuning::DefaultStreamShards(config.options, tuning::ReadMachine(config.options));
+  }
   start.ignored = std::move(config.ignored);
   start.options = std::move(config.options);
   return start;

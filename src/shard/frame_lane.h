@@ -83,7 +83,7 @@ class FrameLane {
   alignas(128) uint64_t taken_ = 0;  // the consumer's
 };
 
-/// Between the stream shard and one shard with routes.
+/// Between a stream shard and one shard with routes.
 struct FrameLanes {
   FrameLane outbound;
   FrameLane inbound;  // an empty frame says that the route had no room for one

@@ -14,6 +14,12 @@ constexpr size_t kRunsMax = 1024;
 
 }  // namespace
 
+unsigned FramePort::StreamShardOf(std::string_view stamped) {
+  Stamp stamp = {};
+  if (stamped.size() >= sizeof stamp) std::memcpy(&stamp, stamped.data(), sizeof stamp);
+  return static_cast<unsigned>(stamp.number >> kShardShift);
+}
+
 void FramePort::SetRoutes(const std::vector<cluster::MemberRoute>& routes) {
   paths_.clear();
   for (const cluster::MemberRoute& route : routes) paths_.push_back({.route = route});

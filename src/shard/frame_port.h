@@ -18,6 +18,7 @@ namespace martlet::shard {
 
 /// Passes each frame to the shard that has the route to its server. A frame has a number in front,
 /// because the route may change: one that is overtaken then is dropped, so that the order holds.
+/// Its top byte names the stream shard, which is the same at both ends.
 ///
 /// Thread: the stream shard's.
 class FramePort {
@@ -26,8 +27,12 @@ class FramePort {
 
   /// `lanes` are borrowed, by shard. `run` is a random number for this process. `wake` is called
   /// for a shard that has got frames.
-  FramePort(std::span<FrameLanes> lanes, uint64_t run, std::function<void(unsigned shard)> wake)
-      : lanes_(lanes), stamp_{run, 0}, wake_(std::move(wake)) {}
+  FramePort(std::span<FrameLanes> lanes, uint64_t run, std::function<void(unsigned shard)> wake,
+            unsigned stream_shard = 0)
+      : lanes_(lanes), stamp_{run, uint64_t{stream_shard} << kShardShift}, wake_(std::move(wake)) {}
+
+  /// Accepts any bytes from a route.
+  static unsigned StreamShardOf(std::string_view stamped);
 
   void SetRoutes(const std::vector<cluster::MemberRoute>& routes);
   /// The stores that there are routes to, in ascending order.
@@ -42,6 +47,8 @@ class FramePort {
   void Receive(uint64_t now_ms, absl::FunctionRef<void(std::string_view frame)> take);
 
  private:
+  static constexpr unsigned kShardShift = 56;
+
   struct Stamp {
     uint64_t run;
     uint64_t number;

@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "base/net_address.h"
+#include "shard/frame_port.h"
 #include "shard/route_connection.h"
 #include "shard/shard.h"
 #include "shard/socket_options.h"
@@ -103,15 +104,18 @@ void Routes::Perform(const RouteActionRecord& record) {
 }
 
 void Routes::SendFrames() {
-  frames_->outbound.Drain([this](cluster::LinkId link, std::string_view frame) {
-    const auto found = links_.find(link);
-    if (found != links_.end() && found->second->route().SendFrame(frame)) return;
-    frames_->inbound.Push(link, {}, {});
-  });
+  for (FrameLanes* const lanes : frames_) {
+    lanes->outbound.Drain([&](cluster::LinkId link, std::string_view frame) {
+      const auto found = links_.find(link);
+      if (found != links_.end() && found->second->route().SendFrame(frame)) return;
+      lanes->inbound.Push(link, {}, {});
+    });
+  }
 }
 
 void Routes::OnFrame(cluster::LinkId link, std::string_view frame) {
-  if (frames_ != nullptr && !frame.empty()) frames_->inbound.Push(link, {}, frame);
+  const unsigned shard = FramePort::StreamShardOf(frame);
+  if (shard < frames_.size() && !frame.empty()) frames_[shard]->inbound.Push(link, {}, frame);
 }
 
 void Routes::Tell(cluster::Event event) {

@@ -1,8 +1,10 @@
 // The routes of one shard.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include <absl/container/flat_hash_map.h>
@@ -27,8 +29,9 @@ class Shard;
 /// Thread: its shard's.
 class Routes {
  public:
-  /// `frames` are borrowed; null: the server has no use for frames.
-  Routes(Shard& shard, FrameLanes* frames) : shard_(shard), frames_(frames) {}
+  /// `frames` are borrowed, by stream shard; none: the server has no use for frames.
+  Routes(Shard& shard, std::vector<FrameLanes*> frames)
+      : shard_(shard), frames_(std::move(frames)) {}
 
   /// The socket is one of a route from now on; the shard owns the connection.
   RouteConnection* Adopt(const AdoptRouteRecord& record);
@@ -43,13 +46,20 @@ class Routes {
   /// All of them, for the end of the server.
   void CloseAll();
 
-  bool has_frames() const { return frames_ != nullptr && frames_->outbound.HasWork(); }
-  /// Passes the frames of the stream shard to their routes.
+  bool has_frames() const {
+    return std::ranges::any_of(frames_, [](FrameLanes* one) { return one->outbound.HasWork(); });
+  }
+  /// Passes the frames of the stream shards to their routes.
   void SendFrames();
-  /// For the stream shard, which gets it after PublishFrames(). Without room it is dropped.
+  /// For a stream shard, which gets it after PublishFrames(). Without room it is dropped.
   void OnFrame(cluster::LinkId link, std::string_view frame);
-  /// Returns whether there were any.
-  bool PublishFrames() { return frames_ != nullptr && frames_->inbound.Publish(); }
+  /// Calls `wake(stream_shard)` for those that have got any.
+  template <class Wake>
+  void PublishFrames(Wake wake) {
+    for (unsigned i = 0; i < frames_.size(); ++i) {
+      if (frames_[i]->inbound.Publish()) wake(i);
+    }
+  }
 
   // For an upgrade (routes_handover.cpp). Routes stay unless they have TLS or are in their
   // handshake.
@@ -72,7 +82,7 @@ class Routes {
   struct Performer;
 
   Shard& shard_;
-  FrameLanes* const frames_;
+  const std::vector<FrameLanes*> frames_;
   absl::flat_hash_map<cluster::LinkId, RouteConnection*> links_;  // that are still in the books
   std::vector<RouteConnection*> ending_;                          // that are not
   uint64_t flush_until_ms_ = 0;                                   // 0: no upgrade is closing routes

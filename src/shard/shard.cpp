@@ -24,6 +24,14 @@ size_t ClosedMax(const Shared& shared) {
   return !has_monitor ? 0 : (options.max_closed_clients + shards - 1) / shards;
 }
 
+std::vector<FrameLanes*> LanesOfRoutes(Shared& shared, unsigned shard) {
+  const unsigned open = shared.placement.open_shards();
+  std::vector<FrameLanes*> lanes;
+  for (size_t at = shard; shard < open && at < shared.frame_lanes.size(); at += open)
+    lanes.push_back(&shared.frame_lanes[at]);
+  return lanes;
+}
+
 }  // namespace
 
 Shard::Shard(unsigned id, Seat seat, Shared& shared)
@@ -37,7 +45,7 @@ Shard::Shard(unsigned id, Seat seat, Shared& shared)
       departures_(context_),
       output_watch_(context_),
       clients_(context_),
-      routes_(*this, id < shared.frame_lanes.size() ? &shared.frame_lanes[id] : nullptr),
+      routes_(*this, LanesOfRoutes(shared, id)),
       snapshots_(context_, ClosedMax(shared)),
       system_requests_(context_),
       api_relay_(context_),
@@ -83,9 +91,11 @@ void Shard::Begin() {
     resolver_port_.Open();
   }
   if (const unsigned open = shared_.placement.open_shards(); id_ >= open) {
-    streams_ = std::make_unique<StreamPort>(context_, *loop_, drops_, shared_.open_disk,
-                                            *shared_.streams, open, shared_.frame_lanes,
-                                            [this](unsigned shard) { WakeIfAsleep(shard); });
+    std::span<FrameLanes> lanes = shared_.frame_lanes;
+    if (!lanes.empty()) lanes = lanes.subspan(size_t{id_ - open} * open, open);
+    streams_ =
+        std::make_unique<StreamPort>(context_, *loop_, drops_, shared_.open_disk, *shared_.streams,
+                                     open, lanes, [this](unsigned shard) { WakeIfAsleep(shard); });
   }
 }
 
@@ -196,7 +206,7 @@ void Shard::ChooseReceiveCap() {
 void Shard::PublishAndWake() {
   context_.outbox.Publish([this](unsigned member) { loop_->Wake(shared_.wakers[member]); });
   if (streams_ != nullptr) streams_->PublishFrames();
-  if (routes_.PublishFrames()) WakeIfAsleep(shared_.placement.open_shards());
+  routes_.PublishFrames([this](unsigned i) { WakeIfAsleep(shared_.placement.open_shards() + i); });
 }
 
 void Shard::WakeIfAsleep(unsigned member) {

@@ -72,7 +72,7 @@ struct Shared {
   /// JetStream begins when the cluster has decided that it is to run here.
   bool streams_wait = false;
   cluster::StoreRecord store_record = {};  // at the start
-  /// By shard with connections; empty unless JetStream runs in a cluster.
+  /// By stream shard, and then by shard with connections; empty unless JetStream runs in a cluster.
   std::vector<FrameLanes> frame_lanes = {};
 
   // Set before the first shard runs, and only if there are tuning options.

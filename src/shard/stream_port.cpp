@@ -60,7 +60,8 @@ StreamPort::StreamPort(session::ShardContext& context, io::Loop& loop, DropRepor
       disk_(open_disk(requests_)),
       is_clustered_(!lanes.empty()),
       files_(disk_.get(), context.timers, context.log, [this] { Service::WantWork(); }),
-      frames_(lanes, DrawSeed(), std::move(wake)),
+      wake_(std::move(wake)),
+      frames_(lanes, DrawSeed(), wake_, stream_shard()),
       routes_{.obstacle = "the other servers have not answered yet"} {}
 
 void StreamPort::Open(const cluster::StoreRecord& record) {
@@ -100,7 +101,7 @@ void StreamPort::StartEngine(const cluster::StoreRecord& record) {
     jetstream::Host& host = *this;
     engine_ = std::make_unique<jetstream::Engine>(host, context_.timers, disk_.get(), DrawSeed(),
                                                   SettingsWith(context_, std::move(options)),
-                                                  directory_, context_.shard - first_shard_);
+                                                  directory_, stream_shard());
     engine_->handover().SetMemory(handover_.memory());
     context_.outbox.interconnect().interest_listeners().fetch_or(
         subject::ShardSet{1} << context_.shard, std::memory_order_relaxed);
@@ -216,18 +217,20 @@ void StreamPort::Perform(const cluster::Action& action) {
   if (handover_.holds()) return handover_.Defer([this, action] { Perform(action); });
   if (const auto* place = std::get_if<cluster::PlaceStreams>(&action)) return Place(*place);
   if (const auto* save = std::get_if<cluster::SaveStoreRecord>(&action)) {
+    if (stream_shard() != 0) return;
     return files_.Save(save->record, [this] { Tell(cluster::StoreRecordSaved{}); });
   }
   if (const auto* save = std::get_if<cluster::SaveIncarnations>(&action)) {
+    if (stream_shard() != 0) return;
     return files_.Save(save->record, [this](bool ok) { Tell(cluster::IncarnationsSaved{ok}); });
   }
   if (std::holds_alternative<cluster::StopStreams>(action)) return StopServing();
-  files_.RememberHolder({});
+  if (stream_shard() == 0) files_.RememberHolder({});
   Serve(std::get<cluster::JoinCluster>(action).record);
 }
 
 void StreamPort::Place(const cluster::PlaceStreams& place) {
-  files_.RememberHolder(place.remember ? place.elsewhere : std::string());
+  if (stream_shard() == 0) files_.RememberHolder(place.remember ? place.elsewhere : std::string());
   if (place.here) {
     Serve({});
   } else if (serves_ && !directory_.has_streams()) {
@@ -252,6 +255,10 @@ bool StreamPort::Hears(const delivery::Source& source) const {
 }
 
 void StreamPort::TakeFrames() {
+  if (has_calls()) {
+    engine_->TakeCalls();
+    Service::WantWork();
+  }
   frames_.Receive(context_.timers.now(), [this](std::string_view frame) {
     if (is_member() && !is_muted_ && !handover_.awaits_engine()) engine_->OnFrame(frame);
   });
@@ -281,6 +288,11 @@ void StreamPort::TellCluster() {
   if (!is_clustered_ || membership_.cluster != 0 || handover_.holds()) return;
   const bool has_streams = directory_.has_streams();
   if (directory_.told_streams == has_streams) return;
+  // From one shard, so that the events keep their order.
+  if (stream_shard() != 0) {
+    if (directory_.Post(0, [](jetstream::EngineContext&) {})) WakeShard(0);
+    return;
+  }
   directory_.told_streams = has_streams;
   Tell(cluster::OwnStreams{has_streams});
 }
@@ -295,7 +307,7 @@ void StreamPort::Tell(cluster::Event event) {
 void StreamPort::Work() {
   files_.Work();
   if (handover_.is_active()) handover_.Work();
-  if (engine_ == nullptr || handover_.awaits_engine() || awaits_mesh_) return;
+  if (!engine_works()) return;
   engine_->Work();
   fence_is_new_ = false;
   TellCluster();
@@ -370,6 +382,8 @@ void StreamPort::Answer(const SnapshotRecord& record) {
 }
 
 void StreamPort::WakeShard(unsigned shard) {
+  // A member that is full reads no rings, and what it waits for may be in the call.
+  if (is_clustered_) return wake_(first_shard_ + shard);
   context_.outbox.SendPlain(first_shard_ + shard,
                             NoticeRecord{delivery::RecordKind::kStreamCall, context_.shard});
 }

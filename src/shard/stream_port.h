@@ -85,7 +85,8 @@ class StreamPort final : public session::Service, private jetstream::Host {
 
   /// Whether it must hear the control shard also while it takes no other input.
   bool reads_control() const { return is_clustered_ || handover_.holds(); }
-  bool has_frames() const { return frames_.HasWork(); }
+  /// Or calls of other stream shards, which carry frames too.
+  bool has_frames() const { return frames_.HasWork() || has_calls(); }
   /// In each turn, also while it takes no other input.
   void TakeFrames();
   void PublishFrames() { frames_.Publish(); }
@@ -137,6 +138,13 @@ class StreamPort final : public session::Service, private jetstream::Host {
   void Serve(const cluster::StoreRecord& record);
   void StopServing();
   bool is_member() const { return membership_.cluster != 0 && engine_ != nullptr; }
+  bool engine_works() const {
+    return engine_ != nullptr && !handover_.awaits_engine() && !awaits_mesh_;
+  }
+  bool has_calls() const {
+    return is_clustered_ && engine_works() && directory_.WaitingCalls(stream_shard()) > 0;
+  }
+  unsigned stream_shard() const { return context_.shard - first_shard_; }
   void Place(const cluster::PlaceStreams& place);
   void SetRoutes(const cluster::StreamRoutes& routes);
   bool Hears(const delivery::Source& source) const;
@@ -161,6 +169,7 @@ class StreamPort final : public session::Service, private jetstream::Host {
   const std::unique_ptr<store::Disk> disk_;
   const bool is_clustered_;
   MemberFiles files_;
+  const std::function<void(unsigned shard)> wake_;
   FramePort frames_;
   cluster::StoreRecord membership_;  // once the engine has joined
   cluster::StreamRoutes routes_;

@@ -104,6 +104,13 @@ bool BlockFiles::Create(uint64_t block) {
   return true;
 }
 
+bool BlockFiles::Link(uint64_t block, const std::string& path) {
+  new_names_ = true;
+  // Its name is free, unless a block without a sequence has had it.
+  return Release(block) &&
+         (disk_.Link(path, PathOf(block)) || (Remove(block) && disk_.Link(path, PathOf(block))));
+}
+
 bool BlockFiles::Stage(uint64_t block, uint64_t offset, std::string_view bytes, bool urgent) {
   if (new_names_ && !SyncNames()) return false;
   journal_->Add(PathOf(block), offset, bytes, urgent);

@@ -60,6 +60,8 @@ class BlockFiles {
 
   /// Creates an empty file, replacing any file of the same name.
   bool Create(uint64_t block);
+  /// Create() with the content of a durable file, which stays. False: the block has no file.
+  bool Link(uint64_t block, const std::string& path);
   /// Adds a coming Write() to the journal.
   bool Stage(uint64_t block, uint64_t offset, std::string_view bytes, bool urgent);
   /// Leaves a journaled Write() for later, when it must cover these bytes. False: it cannot wait.

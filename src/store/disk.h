@@ -17,6 +17,10 @@ class Cipher;
 
 inline constexpr size_t kPageBytes = 4096;
 
+constexpr uint64_t WholePages(uint64_t bytes) {
+  return (bytes + kPageBytes - 1) / kPageBytes * kPageBytes;
+}
+
 /// An open file. Written data survives the end of the process; after Sync() it also survives a
 /// machine crash. It must not outlive its disk, or be used after a rename.
 class File {
@@ -54,6 +58,8 @@ class Disk {
   /// Makes the entries of a directory durable.
   virtual bool SyncDirectory(const std::string& path) = 0;
   virtual bool Rename(const std::string& from, const std::string& to) = 0;
+  /// Gives a file a second name, which must be free. Not every file system can.
+  virtual bool Link(const std::string& /*from*/, const std::string& /*to*/) { return false; }
   /// A file or an empty directory. It is no error if there is none.
   virtual bool Remove(const std::string& path) = 0;
   /// Remove() for a large file, or a directory with files. Only the name has to go before it

@@ -198,6 +198,7 @@ class FileDisk::OpenFile final : public File {
   }
 
   std::string_view Aligned(std::string_view bytes) {
+    if (reinterpret_cast<uintptr_t>(bytes.data()) % kPageBytes == 0) return bytes;
     size_t room = bytes.size() + kPageBytes;
     if (pages_.size() < room) pages_.resize(room);
     void* begin = pages_.data();
@@ -447,6 +448,12 @@ bool FileDisk::Rename(const std::string& from, const std::string& to) {
   if (!MayWrite("rename", from)) return false;
   const auto rename = [&] { return ::renameat(directory_, from.c_str(), directory_, to.c_str()); };
   return io_->Call(rename) == 0 || Fail("rename", from);
+}
+
+bool FileDisk::Link(const std::string& from, const std::string& to) {
+  if (!MayWrite("link", from)) return false;
+  const auto link = [&] { return ::linkat(directory_, from.c_str(), directory_, to.c_str(), 0); };
+  return io_->Call(link) == 0 || Fail("link", from);
 }
 
 bool FileDisk::Remove(const std::string& path) {

@@ -57,6 +57,7 @@ class FileDisk final : public Disk {
   bool MakeDirectory(const std::string& path) override;
   bool SyncDirectory(const std::string& path) override;
   bool Rename(const std::string& from, const std::string& to) override;
+  bool Link(const std::string& from, const std::string& to) override;
   bool Remove(const std::string& path) override;
   bool Discard(const std::string& path) override;
   std::optional<std::vector<std::string>> ReadDirectory(const std::string& path) override;

@@ -8,6 +8,7 @@
 #include <absl/container/flat_hash_map.h>
 
 #include "base/check.h"
+#include "store/block_image.h"
 #include "store/block_summary.h"
 #include "store/record.h"
 
@@ -90,8 +91,21 @@ bool LogCommitter::CommitUpTo(const LogSavepoint& savepoint) {
   return true;
 }
 
+void LogCommitter::OfferFile(uint64_t first, std::string path, uint64_t fingerprint) {
+  const LogBlock* const block = blocks_.Find(first);
+  if (block == nullptr || block->has_file) return;
+  if (const uint64_t bytes = BlockImage::Match(block->records, fingerprint); bytes > 0)
+    offers_[first] = {std::move(path), bytes};
+}
+
 bool LogCommitter::CreateFile(LogBlock& block) {
-  return block.has_file = block.has_file || files_->Create(block.first);
+  if (block.has_file) return true;
+  if (const auto offer = offers_.extract(block.first);
+      offer && files_->Link(block.first, offer.mapped().path)) {
+    block.written = offer.mapped().bytes;
+    return block.has_file = true;
+  }
+  return block.has_file = files_->Create(block.first);
 }
 
 bool LogCommitter::Stage() {
@@ -199,6 +213,7 @@ void LogCommitter::NoteCommitted() {
     NoteWaste(*block);
   }
   changed_.clear();
+  offers_.clear();
   needs_journal_ = false;
   ++generation_;
   committed_ = state().last_sequence;

@@ -2,7 +2,9 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <set>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -70,6 +72,7 @@ class LogCommitter {
     return savepoint.generation == generation_ && blocks_.doomed() == 0 && !scrub_due_;
   }
   bool CommitUpTo(const LogSavepoint& savepoint);
+  void OfferFile(uint64_t first, std::string path, uint64_t fingerprint);
   bool Stage();
   bool Apply(bool durable);
   bool TidyUp();
@@ -84,6 +87,11 @@ class LogCommitter {
   }
 
  private:
+  struct Offer {
+    std::string path;
+    uint64_t bytes = 0;
+  };
+
   const LogState& state() const { return index_.state(); }
   bool CreateFile(LogBlock& block);
   bool PostponeWrites();
@@ -99,10 +107,11 @@ class LogCommitter {
   LogBlocks& blocks_;
   const LogIndex& index_;
   uint64_t committed_;
-  uint64_t generation_ = 0;        // rises with each commit, and when a block is begun again
-  uint64_t reached_ = 0;           // as SaveReached() has noted it
-  std::vector<uint64_t> changed_;  // blocks, by their first sequences
-  std::set<uint64_t> late_;        // blocks with late_bytes
+  uint64_t generation_ = 0;           // rises with each commit, and when a block is begun again
+  uint64_t reached_ = 0;              // as SaveReached() has noted it
+  std::vector<uint64_t> changed_;     // blocks, by their first sequences
+  std::set<uint64_t> late_;           // blocks with late_bytes
+  std::map<uint64_t, Offer> offers_;  // for blocks without a file
   size_t late_bytes_ = 0;
   std::set<uint64_t> sparse_;      // blocks that may be worth a compaction
   std::vector<uint64_t> empty_;    // blocks without messages

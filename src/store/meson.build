@@ -1,6 +1,7 @@
 store_lib = static_library('store',
   'block_conversion.cpp',
   'block_files.cpp',
+  'block_image.cpp',
   'block_summary.cpp',
   'checkpoint.cpp',
   'cipher.cpp',

@@ -38,6 +38,7 @@ void MessageLog::StartBlock() {
   if (!blocks_.empty()) base::ShrinkToFit(blocks_.back().entries);
   LogBlock& block = blocks_.Add(state().last_sequence + 1);
   needs_block_ = false;
+  block.records.reserve(std::exchange(next_block_bytes_, 0));
   if (files_ == nullptr) return;
   committer_.OnBlockStarted();
   AppendMark(Mark::kReached, state().last_sequence, state().last_time_ns, files_->seed(),

@@ -62,6 +62,18 @@ class MessageLog {
     return committer_.CanCommitUpTo(savepoint);
   }
   bool CommitUpTo(const LogSavepoint& savepoint) { return committer_.CommitUpTo(savepoint); }
+  /// The next message begins a block, which will take about so many bytes.
+  void EndBlock(size_t next_bytes) {
+    needs_block_ = true;
+    next_block_bytes_ = static_cast<uint32_t>(next_bytes);
+  }
+  /// A durable file has a BlockImage. If the unwritten block `first` begins with those messages,
+  /// the next write links to the file in their place. REQUIRES: they may be written.
+  void OfferFile(uint64_t first, std::string path, uint64_t fingerprint) {
+    committer_.OfferFile(first, std::move(path), fingerprint);
+  }
+  /// For a BlockImage. REQUIRES: the log is in files.
+  uint32_t seed() const { return files_->seed(); }
   /// Commit(true) through a journal that several logs share: Stage() on each, the journal's commit,
   /// Apply() on each with whether both went well, and then TidyUp() on each that was applied.
   void UseJournal(Journal& journal) { files_->set_journal(journal); }
@@ -208,6 +220,7 @@ class MessageLog {
   uint64_t batch_left_ = 0;   // of a batch, which stays in one block
   bool needs_block_ = false;  // the end of the last block cannot be trusted
   bool keeps_order_ = false;
+  uint32_t next_block_bytes_ = 0;
   uint64_t to_erase_ = 0;  // see PlanErasure()
   std::optional<LogEnd> torn_;
 };

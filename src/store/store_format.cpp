@@ -9,12 +9,10 @@ namespace {
 // `choose` gets the present format and returns the wanted one.
 template <class Choose>
 bool ChangeFormat(Disk& disk, Choose choose) {
-  constexpr size_t kBytesMax = 16;
   return disk.Exclusively([&] {
-    std::string text;
-    if (!disk.ReadIfPresent(kFormatFile, kBytesMax, text)) return false;
-    const Format present = ParseFormat(text).value_or(Format::kPlain);
-    const Format wanted = choose(present);
+    const std::optional<Format> present = ReadFormat(disk);
+    if (!present) return false;
+    const Format wanted = choose(*present);
     // An earlier call may have failed between the rename and the sync.
     if (wanted == present) return wanted == Format::kPlain || disk.SyncDirectory(".");
     // By a rename, because an empty file would count as format 1.
@@ -30,8 +28,15 @@ bool ChangeFormat(Disk& disk, Choose choose) {
 std::optional<Format> ParseFormat(std::string_view text) {
   if (text.size() != 2 || text[1] != '\n') return std::nullopt;
   const int number = text[0] - '0';
-  if (number < 1 || number > static_cast<int>(Format::kMember)) return std::nullopt;
+  if (number < 1 || number > static_cast<int>(Format::kRaftFiles)) return std::nullopt;
   return static_cast<Format>(number);
+}
+
+std::optional<Format> ReadFormat(Disk& disk) {
+  constexpr size_t kBytesMax = 16;
+  std::string text;
+  if (!disk.ReadIfPresent(kFormatFile, kBytesMax, text)) return std::nullopt;
+  return ParseFormat(text).value_or(Format::kPlain);
 }
 
 bool RaiseFormat(Disk& disk, Format format) {
@@ -41,6 +46,10 @@ bool RaiseFormat(Disk& disk, Format format) {
 bool LowerFormat(Disk& disk) {
   return ChangeFormat(
       disk, [](Format present) { return present >= Format::kEncoded ? present : Format::kPlain; });
+}
+
+bool LowerFormatToMember(Disk& disk) {
+  return ChangeFormat(disk, [](Format) { return Format::kMember; });
 }
 
 }  // namespace martlet::store

@@ -13,15 +13,19 @@ inline constexpr const char* kFormatFile = "format";
 
 /// A release that reads one format reads all lower ones.
 enum class Format : uint8_t {
-  kPlain = 1,     // every release reads it
-  kChanges = 2,   // checkpoints may be followed by changes
-  kJournals = 3,  // there may be several journals
-  kEncoded = 4,   // files may be compressed or encrypted; the store never goes below this format
-  kMember = 5,    // it has joined a cluster or promised to; for good, and it includes kEncoded
+  kPlain = 1,      // every release reads it
+  kChanges = 2,    // checkpoints may be followed by changes
+  kJournals = 3,   // there may be several journals
+  kEncoded = 4,    // files may be compressed or encrypted; the store never goes below this format
+  kMember = 5,     // it has joined a cluster or promised to; for good, and it includes kEncoded
+  kRaftFiles = 6,  // there may be several Raft logs, and payload files beside them
 };
 
 /// Reads the content of kFormatFile. Nothing: this release does not know it.
 std::optional<Format> ParseFormat(std::string_view text);
+
+/// Nothing: the disk says why.
+std::optional<Format> ReadFormat(Disk& disk);
 
 /// Makes sure that the store durably has at least this format. Any shard may call it, also for a
 /// format that the store has already. False: the disk says why.
@@ -30,5 +34,7 @@ bool RaiseFormat(Disk& disk, Format format);
 /// Returns to kPlain, unless the store has kEncoded or more. REQUIRES: there is no journal, and no
 /// checkpoint with changes.
 bool LowerFormat(Disk& disk);
+/// REQUIRES: the store is a member's, with one Raft log that refers to no payload file.
+bool LowerFormatToMember(Disk& disk);
 
 }  // namespace martlet::store

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/cpus.h"
 #include "base/exceptions.h"
 
 namespace martlet::store {
@@ -39,6 +40,7 @@ bool Trash::Take(const std::string& path) {
 }
 
 void Trash::Run() {
+  base::NameThisThread("trash");
   for (;;) {
     std::unique_lock lock(mutex_);
     changed_.wait(lock, [&] { return stops_ || !waiting_.empty(); });

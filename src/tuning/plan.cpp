@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "config/tuning_keys.h"
+#include "subject/filter.h"
 
 namespace martlet::tuning {
 namespace {
@@ -61,6 +62,26 @@ std::vector<int> Plan::ShardCpus() const {
   Cpus list(shards);
   for (unsigned id = 0; id < shards; ++id) list[id] = seats[id].cpu;
   return list;
+}
+
+unsigned DefaultStreamShards(const Options& options, const Machine& machine) {
+  constexpr size_t kCpusForEach = 4;
+  constexpr size_t kMost = 8;
+  if (!options.jetstream.enabled || options.cluster.port == 0) return 1;
+  size_t cpus = machine.cpus.size();
+  if (machine.cpu_quota > 0) cpus = std::min(cpus, static_cast<size_t>(machine.cpu_quota));
+  size_t count = std::min(cpus / kCpusForEach, kMost);
+  // Who has divided the CPUs gets no stream shard on one that is taken.
+  const TuningOptions& wanted = options.tuning;
+  if (options.shards > 0 || !wanted.shard_cpus.empty() || !wanted.control_cpus.empty()) {
+    const Cpus for_shards = GivenOrRest(wanted.shard_cpus, wanted.control_cpus, machine.cpus);
+    const Cpus for_control = GivenOrRest(wanted.control_cpus, wanted.shard_cpus, machine.cpus);
+    const size_t open = ShardCount(options, for_shards.size());
+    const size_t apart = Without(for_control, for_shards).size();
+    count = std::min({count, apart > 0 ? apart : cpus - std::min(open, cpus),
+                      size_t{subject::kShardsMax} - open});
+  }
+  return static_cast<unsigned>(std::max<size_t>(count, 1));
 }
 
 Plan MakePlan(const Options& options, const Machine& machine) {

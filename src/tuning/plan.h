@@ -35,6 +35,9 @@ struct Plan {
   std::vector<int> ShardCpus() const;
 };
 
+/// For a configuration that does not name `jetstream.shards`.
+unsigned DefaultStreamShards(const Options& options, const Machine& machine);
+
 Plan MakePlan(const Options& options, const Machine& machine);
 
 struct SteeringChoice {

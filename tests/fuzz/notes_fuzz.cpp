@@ -29,16 +29,13 @@ class Target final : public EntryReader {
     }
     std::visit(OperationTarget(log_, positions_), operation);
   }
-  void OnConfig(uint64_t /*version*/, StreamConfig /*config*/) override {}
-  void OnConsumer(ConsumerRecord consumer) override {
+  void OnConsumer(ConsumerRecord&& consumer) override {
     consumer_ = ConsumerState(std::move(consumer));
   }
   void OnChange(std::string_view /*consumer*/, const ConsumerChange& change) override {
     consumer_.Apply(change);
     CHECK(consumer_.Record().next == change.next);
   }
-  void OnDeletion(std::string_view /*consumer*/) override {}
-  void OnTotals(const LogTotals& /*totals*/) override {}
 
   store::MessageLog log_;
   SourcePositions positions_{std::nullopt};

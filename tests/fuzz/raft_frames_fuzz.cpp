@@ -161,6 +161,8 @@ class Target final : public Surroundings {
 }  // namespace martlet::raft
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  const std::string_view bytes(reinterpret_cast<const char*>(data), size);
+  (void)martlet::raft::ResolveReference(bytes, bytes.substr(size / 2));
   if (martlet::raft::IsAvailable()) martlet::raft::Target(martlet::fuzz::Input(data, size)).Run();
   return 0;
 }

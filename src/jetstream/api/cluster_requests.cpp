@@ -64,7 +64,7 @@ ApiError RefuseCreation(Cluster& cluster, const StreamKey& key, std::string_view
   if (!cluster.meta_leader().has_just_led() || cluster.state().Find(key) != nullptr ||
       !ReadFields(request, {.strict = false}, trial.config).empty() || trial.config.replicas <= 1)
     return NoCluster();
-  const ApiError error = cluster.meta_leader().MakePlacer().Place(trial);
+  const ApiError error = cluster.MakePlacer().Place(trial);
   return error ? error : NoCluster();
 }
 
@@ -129,8 +129,7 @@ void CreateInCluster(const ApiRequest& request, StreamConfig config, bool pedant
   Assignment stream = {
       .key = KeyOf(request), .created_ns = request.context.now(), .config = std::move(config)};
   ApiError error = request.account.CheckRoomInCluster(stream.config);
-  if (!error)
-    error = cluster.meta_leader().MakePlacer().Found(stream, cluster.meta_leader().NewGroupId());
+  if (!error) error = cluster.MakePlacer().Found(stream, cluster.meta_leader().NewGroupId());
   if (!error) error = Assign(cluster, stream);
   error ? answer.Fail(error) : LeaveToLeader(request, stream, answer);
 }
@@ -156,7 +155,7 @@ void UpdateInCluster(const ApiRequest& request, StreamConfig config, bool pedant
   ++stream.config_version;
   error = CheckConsumers(cluster, stream);
   if (!error && (moves || scales || stream.config.max_bytes > before->config.max_bytes)) {
-    error = cluster.meta_leader().MakePlacer().Place(stream);
+    error = cluster.MakePlacer().Place(stream);
   }
   if (!error) {
     error = Assign(cluster, stream,
@@ -238,7 +237,7 @@ void AnswerWithoutLeader(Account& account, Context& context, const Incoming& mes
   const RequestTarget target = TargetOf(message);
   const StreamKey key = {account.name(), std::string(target.name)};
   const auto stream = target.scope == Scope::kStream ? cluster.state().Find(key) : nullptr;
-  if (stream != nullptr && cluster.meta().leads()) {
+  if (stream != nullptr && cluster.meta_view().leads) {
     if (const ApiError offline = CheckAnyOnline(cluster, *stream))
       return PerformRequest(account, context, message, offline);
   }

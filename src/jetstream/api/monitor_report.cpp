@@ -72,12 +72,14 @@ void WriteAccount(Context& asker, const Account& account, const ReportRequest& r
     const auto describe = [request](Stream& one) { return DescribeForMonitor(one, request); };
     const std::vector<std::string> names = account.catalog().Names({});
     const auto texts = Survey(asker, account.name(), names, describe);
-    for (size_t i = 0; i < names.size(); ++i) {
-      if (texts[i]) {
-        json.Json(*texts[i]);
-      } else if (!request.led_only) {
-        asker.engine.registry->WriteFollower(account, names[i], request, json);
-      }
+    std::vector<std::string> others;
+    for (size_t i = 0; i < names.size() && !request.led_only; ++i) {
+      if (!texts[i]) others.push_back(names[i]);
+    }
+    const auto followers = asker.engine.registry->DescribeFollowers(account, others, request);
+    for (size_t i = 0, other = 0; i < names.size(); ++i) {
+      const auto& text = texts[i] || request.led_only ? texts[i] : followers[other++];
+      if (text) json.Json(*text);
     }
     json.EndArray();
   }

@@ -1,10 +1,7 @@
 #include "jetstream/api/survey.h"
 
-#include <memory>
-#include <utility>
-
 #include "jetstream/account.h"
-#include "jetstream/strands.h"
+#include "jetstream/gather.h"
 
 namespace martlet::jetstream {
 namespace {
@@ -56,52 +53,14 @@ Texts DescribeOwn(EngineContext& engine, const std::string& account,
   return texts;
 }
 
-// Touched only on the asker's shard.
-struct Replies {
-  std::vector<std::optional<Texts>> by_shard;
-  size_t awaited = 0;
-};
-
 }  // namespace
 
 Texts Survey(Context& asker, const std::string& account, const std::vector<std::string>& names,
              const Describe& describe) {
-  constexpr uint64_t kTimeoutMs = 3000;
-  EngineContext& engine = asker.engine;
-  const Directory& directory = engine.directory;
-  std::vector<std::vector<std::string>> names_by_shard(directory.shards());
-  for (const std::string& name : names) {
-    names_by_shard[directory.ShardOf(account, name)].push_back(name);
-  }
-  const auto replies = std::make_shared<Replies>();
-  replies->by_shard.resize(directory.shards());
-  for (unsigned shard = 0; shard < directory.shards(); ++shard) {
-    if (shard == engine.shard || names_by_shard[shard].empty()) continue;
-    ++replies->awaited;
-    const auto answer = [=, from = engine.shard, own = names_by_shard[shard]](Strand& strand) {
-      strand.engine.Post(
-          from, [replies, shard, texts = DescribeOwn(strand.engine, account, own, describe)](
-                    EngineContext& own_engine) mutable {
-            replies->by_shard[shard] = std::move(texts);
-            --replies->awaited;
-            own_engine.awaiting.WakeAll();
-          });
-    };
-    engine.Post(shard, [answer](EngineContext& other) {
-      other.strands->Of({}, kSurveyStrand).Post(answer);
-    });
-  }
-  replies->by_shard[engine.shard] =
-      DescribeOwn(engine, account, names_by_shard[engine.shard], describe);
-  engine.Await(kTimeoutMs, [&] { return replies->awaited == 0; });
-  Texts texts;
-  std::vector<size_t> next(directory.shards());
-  for (const std::string& name : names) {
-    const unsigned shard = directory.ShardOf(account, name);
-    std::optional<Texts>& reply = replies->by_shard[shard];
-    texts.push_back(reply ? std::move((*reply)[next[shard]++]) : std::nullopt);
-  }
-  return texts;
+  const auto describe_own = [=](EngineContext& engine, const std::vector<std::string>& own) {
+    return DescribeOwn(engine, account, own, describe);
+  };
+  return GatherByName<std::string>(asker.engine, account, names, describe_own, kSurveyStrand);
 }
 
 }  // namespace martlet::jetstream

@@ -67,7 +67,7 @@ const ServerRecord* NamedServer(const SystemRequest& request, ApiError& error) {
 // Those that no other server can take stay, or with `dismisses` leave if they are not the last.
 std::vector<Assignment> MoveReplicas(Cluster& cluster, ServerId from, bool dismisses) {
   std::vector<Assignment> moved;
-  Placer placer = cluster.meta_leader().MakePlacer();
+  Placer placer = cluster.MakePlacer();
   for (const auto& [key, before] : cluster.state().streams()) {
     if (before->On(from) == nullptr) continue;
     Assignment stream = *before;

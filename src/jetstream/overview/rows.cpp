@@ -12,6 +12,7 @@
 #include "jetstream/replication/cluster_info.h"
 #include "jetstream/replication/member_steps.h"
 #include "jetstream/replication/replica.h"
+#include "jetstream/replication/replica_survey.h"
 
 namespace martlet::jetstream {
 namespace {
@@ -60,6 +61,14 @@ StreamRow RowOfStream(const Stream& stream) {
   return row;
 }
 
+StreamRow RowOfFollower(Cluster& cluster, const Replica& replica) {
+  const ReplicaStore& store = replica.store();
+  StreamRow row = RowOfLog(store.config(), *store.log(), store.consumers());
+  row.is_led_here = false;
+  AddGroup(cluster, replica, row);
+  return row;
+}
+
 // Filled by all stream shards. One that answers late finds it abandoned.
 struct SharedRows {
   std::mutex mutex;
@@ -76,18 +85,15 @@ void CollectAccount(Context& asker, const Account& account, std::vector<StreamRo
     shared->rows.push_back(std::move(row));
     return std::to_string(shared->rows.size() - 1);
   });
-  Cluster* const cluster = asker.engine.cluster;
+  std::vector<std::optional<StreamRow>> followers(names.size());
+  if (asker.engine.cluster != nullptr)
+    followers = SurveyReplicas(asker.engine, account.name(), names, &RowOfFollower);
   const std::lock_guard lock(shared->mutex);
   for (size_t i = 0; i < names.size(); ++i) {
-    const Replica* const replica =
-        cluster == nullptr ? nullptr : cluster->Find({account.name(), names[i]});
     if (places[i]) {
       rows.push_back(std::move(shared->rows[std::stoul(*places[i])]));
-    } else if (replica != nullptr) {
-      const ReplicaStore& store = replica->store();
-      rows.push_back(RowOfLog(store.config(), *store.log(), store.consumers()));
-      rows.back().is_led_here = false;
-      AddGroup(*cluster, *replica, rows.back());
+    } else if (followers[i]) {
+      rows.push_back(*std::move(followers[i]));
     } else {
       continue;
     }

@@ -10,6 +10,7 @@
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/cluster_info.h"
 #include "jetstream/replication/replica.h"
+#include "jetstream/replication/replica_survey.h"
 #include "jetstream/replication/wire.h"
 #include "json/reader.h"
 #include "json/writer.h"
@@ -122,20 +123,56 @@ void CheckGroup(Cluster& cluster, const Absences& absences, const std::vector<Me
   if (votes) check.Add(group);
 }
 
-void CheckGroups(Cluster& cluster, const Questions::Answers& answers, StopCheck& check) {
+struct OwnGroup {
+  std::shared_ptr<const Assignment> assignment;
+  std::vector<MemberId> voters;
+};
+
+std::vector<OwnGroup> OwnGroups(Cluster& cluster) {
+  std::vector<OwnGroup> groups;
+  for (const auto& [key, assignment] : cluster.state().streams()) {
+    const Replica* const replica = cluster.Find(key);
+    if (!cluster.Owns(key) || (replica == nullptr && assignment->On(cluster.self()) == nullptr))
+      continue;
+    // A replica that waits for its copy knows no voters yet.
+    const bool knows = replica != nullptr && !replica->group().applied().members.voters.empty();
+    groups.push_back(
+        {assignment, knows ? replica->group().applied().members.voters : assignment->Wanted()});
+  }
+  return groups;
+}
+
+// False: a shard has not told its groups.
+bool CheckGroups(Cluster& cluster, const Questions::Answers& answers, StopCheck& check) {
+  std::vector<OwnGroup> groups;
+  bool has_all = true;
+  for (const auto& of_shard : SurveyShards(cluster.engine(), &OwnGroups)) {
+    has_all &= of_shard.has_value();
+    if (of_shard) groups.insert(groups.end(), of_shard->begin(), of_shard->end());
+  }
+  std::ranges::sort(groups, [](const OwnGroup& one, const OwnGroup& other) {
+    return one.assignment->key < other.assignment->key;
+  });
   const Absences absences(cluster, answers);
   CheckGroup(cluster, absences, cluster.meta().group().applied().members.voters, 0,
              {.label = "meta group, which creates and changes streams,"}, check);
-  for (const auto& [key, assignment] : cluster.state().streams()) {
-    const Replica* const replica = cluster.Find(key);
-    if (replica == nullptr && assignment->On(cluster.self()) == nullptr) continue;
-    // A replica that waits for its copy knows no voters yet.
-    const bool knows = replica != nullptr && !replica->group().applied().members.voters.empty();
-    CheckGroup(
-        cluster, absences, knows ? replica->group().applied().members.voters : assignment->Wanted(),
-        assignment->group,
-        {.label = StreamLabel(key.account, key.name), .in_memory = assignment->in_memory()}, check);
+  for (const auto& [stream, voters] : groups) {
+    CheckGroup(cluster, absences, voters, stream->group,
+               {.label = StreamLabel(stream->key.account, stream->key.name),
+                .in_memory = stream->in_memory()},
+               check);
   }
+  return has_all;
+}
+
+std::vector<GroupId> UnhealthyGroups(Cluster& cluster) {
+  std::vector<GroupId> groups;
+  for (const auto& [key, assignment] : cluster.state().streams()) {
+    const Peer* const peer = assignment->On(cluster.self());
+    if (peer != nullptr && cluster.Owns(key) && !ReplicaError(cluster, *assignment, *peer).empty())
+      groups.push_back(assignment->group);
+  }
+  return groups;
 }
 
 void DiagnoseServers(Cluster& cluster, std::vector<metrics::Diagnosis>& out) {
@@ -212,10 +249,12 @@ std::vector<std::string> AnswerOverview(Context& asker, uint64_t rows_max) {
   Cluster& cluster = *asker.engine.cluster;
   texts[kMetaError] = MetaError(cluster);
   std::vector<GroupId> unhealthy;
-  for (const auto& [key, assignment] : cluster.state().streams()) {
-    const Peer* const peer = assignment->On(cluster.self());
-    if (peer != nullptr && !ReplicaError(cluster, *assignment, *peer).empty())
-      unhealthy.push_back(assignment->group);
+  for (const auto& groups : SurveyShards(asker.engine, &UnhealthyGroups)) {
+    if (groups) {
+      unhealthy.insert(unhealthy.end(), groups->begin(), groups->end());
+    } else if (texts[kMetaError].empty()) {
+      texts[kMetaError] = kShardIsSilent;
+    }
   }
   std::ranges::sort(unhealthy);
   texts[kUnhealthyGroups] = ToWire(unhealthy);
@@ -245,7 +284,8 @@ void Diagnose(Context& asker, const ReportRequest& request, Report& report) {
         {.kind = note::Question::Kind::kOverview, .revision = request.streams_max});
     DiagnoseServers(*cluster, report.diagnoses);
     DiagnoseUnavailable(*cluster, report.diagnoses);
-    CheckGroups(*cluster, answers, check);
+    if (!CheckGroups(*cluster, answers, check) && report.meta_error.empty())
+      report.meta_error = kShardIsSilent;
   }
   report.stop_reasons = check.Finish();
   if (!report.meta_error.empty()) {

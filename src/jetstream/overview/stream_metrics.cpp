@@ -11,6 +11,7 @@
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/cluster_info.h"
 #include "jetstream/replication/replica.h"
+#include "jetstream/replication/replica_survey.h"
 #include "jetstream/strands.h"
 #include "metrics/exposition.h"
 
@@ -53,25 +54,44 @@ Labels OwnLabels(const StreamRow& row) {
   return Labels().With("account", row.account).With("stream", row.name);
 }
 
-void WriteRaftMetrics(Cluster& cluster, Exposition& out) {
+struct RaftCounts {
+  size_t replicas = 0;
   size_t led = 0;
   size_t leaderless = 0;
+  uint64_t elections_won = 0;
+};
+
+RaftCounts CountOnShard(Cluster& cluster) {
+  RaftCounts counts = {.replicas = cluster.replicas().size(),
+                       .elections_won = cluster.elections_won()};
   for (const auto& [key, replica] : cluster.replicas()) {
-    led += replica->leads();
-    leaderless += replica->group().leader() == 0 || replica->watch.is_stuck();
+    counts.led += replica->leads();
+    counts.leaderless += replica->group().leader() == 0 || replica->watch.is_stuck();
+  }
+  return counts;
+}
+
+void WriteRaftMetrics(Cluster& cluster, Exposition& out) {
+  RaftCounts all;
+  for (const std::optional<RaftCounts>& counts : SurveyShards(cluster.engine(), &CountOnShard)) {
+    if (!counts) continue;
+    all.replicas += counts->replicas;
+    all.led += counts->led;
+    all.leaderless += counts->leaderless;
+    all.elections_won += counts->elections_won;
   }
   out.Family(
       {"martlet_replicas", "Replicas of streams on this server: leader, follower or leaderless."});
-  out.Sample(Labels().With("state", "leader"), led);
+  out.Sample(Labels().With("state", "leader"), all.led);
   out.Sample(Labels().With("state", "follower"),
-             cluster.replicas().size() - std::min(led + leaderless, cluster.replicas().size()));
-  out.Sample(Labels().With("state", "leaderless"), leaderless);
+             all.replicas - std::min(all.led + all.leaderless, all.replicas));
+  out.Sample(Labels().With("state", "leaderless"), all.leaderless);
   out.Single({"martlet_unavailable_streams",
               "Streams of the cluster for which this server hears from no majority."},
              UnavailableStreams(cluster).size());
   out.Single(
       {"martlet_raft_elections_total", "Elections that this server has won, with hand-overs."},
-      cluster.elections_won());
+      all.elections_won);
   out.Single({"martlet_raft_tick_seconds",
               "The unit of Raft's timeouts: 0.1, or more while a server lacks CPU."},
              static_cast<double>(cluster.TickMs()) / 1000);

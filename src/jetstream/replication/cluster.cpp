@@ -10,11 +10,24 @@
 #include "jetstream/replication/replica.h"
 #include "jetstream/replication/replica_sync.h"
 #include "jetstream/strands.h"
+#include "raft/shard_logs.h"
 
 namespace martlet::jetstream {
+namespace {
+
+// The shards divide the server's memory and files.
+raft::Tuning TuningFor(unsigned shards) {
+  raft::Tuning tuning;
+  tuning.log_bytes = std::max(tuning.log_bytes / shards, 3 * tuning.segment_bytes);
+  tuning.node_kept_bytes = std::max(tuning.node_kept_bytes / shards, 2 * tuning.group_kept_bytes);
+  return tuning;
+}
+
+}  // namespace
 
 Cluster::Cluster(EngineContext& engine, const Membership& membership)
     : engine_(engine), membership_(membership), run_(engine.random.Next()) {
+  if (team_.is_first()) meta_.emplace(*this);
   engine_.cluster = this;
   engine_.registry = &ClusterRegistry();
   // A feed of one server must not be taken for that of another, or of an earlier run.
@@ -25,20 +38,29 @@ Cluster::Cluster(EngineContext& engine, const Membership& membership)
 }
 
 Cluster::~Cluster() {
-  while (writer_.has_ready()) writer_.RunReady([] { return true; });
   engine_.cluster = nullptr;
   engine_.registry = &LocalRegistry();
 }
 
 void Cluster::Start() {
+  const LogPlacement::Outcome placed = engine_.directory.log_placement().Prepare(engine_);
+  if (placed == LogPlacement::Outcome::kBusy) return;
   raft::Surroundings& surroundings = *this;
-  node_.emplace(surroundings, engine_.disk, membership_.cluster, self(), engine_.random.Next());
-  if (!node_->Load() || !meta_.Start(membership_.founds)) {
+  const unsigned shards = engine_.directory.shards();
+  node_.emplace(surroundings, engine_.disk, membership_.cluster, self(), engine_.random.Next(),
+                TuningFor(shards), raft::ShardPlace{engine_.shard, shards});
+  if (placed == LogPlacement::Outcome::kFailed || !node_->Load() ||
+      (meta_ && !meta_->group.Start(membership_.founds))) {
     return ReportOnce(
         {}, "JetStream cannot join its cluster and tries again: " + engine_.disk->error());
   }
   is_started_ = true;
-  if (!engine_.settings.syncs_always()) {
+  for (unsigned shard = 1; team_.is_first() && shard < shards; ++shard) {
+    engine_.Post(shard, [](EngineContext& other) {
+      if (other.cluster != nullptr) other.cluster->OnFirstStarted();
+    });
+  }
+  if (team_.is_first() && !engine_.settings.syncs_always()) {
     engine_.host.Report(base::LogLevel::kWarning,
                         "sync_interval has no effect: a cluster syncs each message");
   }
@@ -47,15 +69,24 @@ void Cluster::Start() {
   WantFlush();
 }
 
+// What this shard has told it before was dropped.
+void Cluster::OnFirstStarted() {
+  status_is_outdated_ = true;
+  is_started_ ? node_->AnnounceGroups() : WantMetaWork();
+}
+
 // The log of a stream that is offline must stay, and nobody knows which that is.
 void Cluster::OnLoaded() {
-  if (is_started_ && engine_.directory.offline().size() == 0) node_->ForgetAllBut({});
+  Directory& directory = engine_.directory;
+  if (is_started_ && directory.offline().size() == 0 &&
+      directory.log_placement().knows_all_streams())
+    node_->ForgetAllBut({});
 }
 
 void Cluster::OnSettings() {
   if (!is_started_) return;
   status_is_outdated_ = true;
-  if (system_inlets_.empty()) system_inlets_ = SubscribeSystemRequests(*this);
+  if (team_.is_first() && system_inlets_.empty()) system_inlets_ = SubscribeSystemRequests(*this);
   for (const auto& [key, replica] : replicas_) replica->Poke();
 }
 
@@ -87,15 +118,17 @@ void Cluster::Work() {
   writer_.RunReady([] { return true; });
   if (!is_started_ || engine_.closes) return;
   DispatchOwnNotes();
-  if (std::exchange(status_is_outdated_, false)) {
-    SendStatus();
-    engine_.directory.set_meta(DescribeMeta(*this));
-  }
+  if (std::exchange(status_is_outdated_, false))
+    team_.is_first() ? SendStatus() : team_.Report(OwnStatus());
+  ShareMetaView();
   if (std::exchange(wants_flush_, false)) node_->Flush();
   if (wants_write_ && writer_.busy() == 0) {
     wants_write_ = false;
+    is_writing_ = true;
     writer_.Start(this, [this] {
       node_->Write();
+      is_writing_ = false;
+      written_.WakeAll();
       WantFlush();
     });
   }
@@ -122,7 +155,7 @@ void Cluster::OnTick() {
   ++ticks_;
   if (!is_started_) {
     router_.Retry();
-    if (ticks_ % kStartTicks == 0) WantMetaWork();
+    if (ticks_ % kStartTicks == 0 || !std::exchange(has_tried_again_, true)) WantMetaWork();
     return;
   }
   node_->Tick();
@@ -131,13 +164,14 @@ void Cluster::OnTick() {
   large_copies_.Tick();
   wants_retry_ = true;
   WantFlush();
-  WantMetaWork();
+  if (team_.is_first()) WantMetaWork();
+  status_is_outdated_ |= !is_ready();
   // Some of those that are awaited may have gone offline.
   engine_.awaiting.WakeAll();
   if (ticks_ % kStatusTicks != 0) return;
   status_is_outdated_ = true;
   CountRemoteUsage();
-  CheckDiskRoom();
+  if (team_.is_first()) CheckDiskRoom();
   new_replicas_.Review();
   // Nothing else wakes them.
   if (std::ranges::any_of(leading_, [](const Replica* one) { return one->watch.is_stuck(); })) {
@@ -153,7 +187,7 @@ void Cluster::WatchDisk() {
   const bool before = std::exchange(disk_hangs_, engine_.host.IsDiskHung());
   if (disk_hangs_ == before) return;
   status_is_outdated_ = true;
-  meta_.UpdateEligibility();
+  if (meta_) meta_->group.UpdateEligibility();
   for (const auto& [key, replica] : replicas_) {
     replica->UpdateEligibility();
     if (before) replica->Poke();
@@ -165,7 +199,7 @@ void Cluster::CheckDiskRoom() {
   // Twice of what EngineContext::HasDiskRoom() wants, so that leaders can move before they refuse.
   constexpr uint64_t kFullBelowBytes = uint64_t{32} << 20U;
   if (engine_.disk == nullptr || std::exchange(checks_disk_room_, true)) return;
-  engine_.strands->Of({}, " disk room").Post([this](Strand& turn) {
+  engine_.strands->Of({}, kDiskRoomStrand).Post([this](Strand& turn) {
     const bool is_full = turn.disk->FreeBytes() < kFullBelowBytes;
     checks_disk_room_ = false;
     if (std::exchange(disk_is_full_, is_full) == is_full) return;
@@ -186,37 +220,26 @@ void Cluster::WorkOnMeta() {
   has_meta_work_ = false;
   if (engine_.closes) return;
   if (!is_started_) Start();
-  if (!is_started_) return;
-  const MemberId member = meta_.group().self();
-  meta_.Work();
-  meta_rescue_.Work();
-  meta_leader_.Work();
-  status_is_outdated_ |= member != meta_.group().self();
-  const bool is_current = meta_.is_current();
+  if (!is_started_ || !meta_) return;
+  const MemberId member = meta().group().self();
+  meta().Work();
+  meta_rescue().Work();
+  meta_leader().Work();
+  status_is_outdated_ |= member != meta().group().self();
+  const bool is_current = meta().is_current();
   constexpr uint64_t kLagTicks = 10;
   if (is_current) current_until_tick_ = ticks_ + kLagTicks;
   if (!std::exchange(was_current_, is_current) && is_current) SyncWaiting();
   wants_retry_ = true;
 }
 
-void Cluster::OnMetaChanged(const std::vector<StreamKey>& streams, bool has_servers) {
-  if (has_servers) UpdateServers();
-  for (const StreamKey& key : streams) {
-    const auto assignment = state().Find(key);
-    if (replicas_.contains(key) || unsynced_.contains(key) || unregistered_.contains(key) ||
-        (assignment != nullptr && assignment->On(self()) != nullptr)) {
-      WantSync(key);
-    }
-  }
-}
-
 void Cluster::OnMetaLeader() {
   status_is_outdated_ = true;
-  if (meta_.leads()) {
+  if (meta().leads()) {
     ++elections_won_;
     engine_.host.Report(base::LogLevel::kInfo, "Self is new JetStream cluster metadata leader");
     AdviseMetaLeader(*this);
-  } else if (const note::Status* const status = StatusOf(meta_.leader())) {
+  } else if (const note::Status* const status = StatusOf(meta().leader())) {
     engine_.host.Report(base::LogLevel::kInfo,
                         "JetStream cluster new metadata leader: " + status->server.name + "/" +
                             engine_.settings.cluster_name);
@@ -232,15 +255,27 @@ void Cluster::HandOver(bool on) {
 
 bool Cluster::has_handed_over() const {
   if (!is_started_) return true;
-  const raft::Group& meta = meta_.group();
+  if (!meta_) return leading_.empty();
+  const raft::Group& meta = meta_->group.group();
   return leading_.empty() && (!meta.is_leader() || meta.applied().members.voters.size() <= 1);
 }
 
 void Cluster::Close() {
-  meta_.WakeWaiting();
+  while (writer_.has_ready()) writer_.RunReady([] { return true; });
+  if (meta_) meta_->group.WakeWaiting();
   small_copies_.Close();
   large_copies_.Close();
   for (const auto& [key, replica] : replicas_) replica->Poke();
+}
+
+void Cluster::CloseLog() {
+  while (is_writing_) written_.Wait();
+  if (is_started_) node_->CompactLog();
+  if (!engine_.directory.NoteLogClosed() || raft::MergeLogs(*engine_.disk, engine_.random.Next()))
+    return;
+  engine_.host.Report(
+      base::LogLevel::kWarning,
+      "JetStream leaves its store in a format that 0.1.0 cannot open: " + engine_.disk->error());
 }
 
 Replica* Cluster::Find(const StreamKey& key) const {
@@ -316,15 +351,8 @@ void Cluster::Sync(Strand& strand) {
 }
 
 void Cluster::SyncWaiting() {
-  if (!meta_.is_current()) return;
+  if (!meta_view().is_current) return;
   for (const StreamKey& key : std::exchange(unsynced_, {})) WantSync(key);
-}
-
-void Cluster::SyncAll() {
-  for (const auto& [key, replica] : replicas_) WantSync(key);
-  for (const auto& [key, stream] : state().streams()) {
-    if (stream->On(self()) != nullptr) WantSync(key);
-  }
 }
 
 void Cluster::ReportOnce(const StreamKey& key, const std::string& line) {

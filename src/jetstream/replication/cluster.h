@@ -22,6 +22,7 @@
 #include "jetstream/replication/notes.h"
 #include "jetstream/replication/questions.h"
 #include "jetstream/replication/request_router.h"
+#include "jetstream/replication/shard_team.h"
 #include "jetstream/replication/tick_pace.h"
 #include "raft/node.h"
 
@@ -29,8 +30,8 @@ namespace martlet::jetstream {
 
 class Replica;
 
-/// Runs the Raft node, knows which servers are there, and carries notes between the parts of
-/// replication on this server and on the others.
+/// Runs the Raft node of a stream shard, knows which servers are there, and carries notes between
+/// the parts of replication on this server and on the others. See ShardTeam for the other shards.
 ///
 /// Ownership: the engine's. It outlives the replicas.
 /// Thread:    that of the engine.
@@ -51,13 +52,28 @@ class Cluster final : private raft::Surroundings {
   /// Of groups with other voters, since the start.
   uint64_t elections_won() const { return elections_won_; }
   raft::Node& node() { return *node_; }
-  MetaGroup& meta() { return meta_; }
-  MetaState& state() { return meta_.state(); }
-  MetaLeader& meta_leader() { return meta_leader_; }
-  MetaRescue& meta_rescue() { return meta_rescue_; }
+  MetaState& state() { return state_; }
   NewReplicas& new_replicas() { return new_replicas_; }
   RequestRouter& router() { return router_; }
-  Questions& questions() { return questions_; }
+  const ShardTeam& team() const { return team_; }
+  /// Whether that stream belongs to this shard.
+  bool Owns(const StreamKey& key) const { return ShardOf(key) == engine_.shard; }
+  /// Whether it has started, and knows what the first shard does.
+  bool is_ready() const { return is_started_ && (team_.is_first() || view_.group != 0); }
+  MetaView meta_view() const;
+  /// See MetaGroup::Confirm(). The state is then as late as the confirmation.
+  bool ConfirmMeta();
+  bool PredatesMetaLeader(const Sender& sender) const;
+  Placer MakePlacer() const;
+
+  // Only on the first shard.
+  MetaGroup& meta() { return meta_.value().group; }
+  MetaLeader& meta_leader() { return meta_.value().leader; }
+  MetaRescue& meta_rescue() { return meta_.value().rescue; }
+  Questions& questions() { return meta_.value().questions; }
+  /// Of all shards. REQUIRES: it is started.
+  ShardStatus ServerStatus() const { return team_.Sum(OwnStatus()); }
+  void OnShardStatus(unsigned shard, const ShardStatus& status);
 
   // For the engine.
   /// Reads the log and the meta state, and waits for the disk. After a failure it tries again
@@ -79,6 +95,9 @@ class Cluster final : private raft::Surroundings {
   bool has_handed_over() const;
   /// Ends all waits; the engine closes.
   void Close();
+  /// After the last checkpoints. The last shard leaves a store that 0.1.0 can open. It waits for
+  /// the disk.
+  void CloseLog();
   /// The node notices that only while it writes.
   bool disk_hangs() const { return disk_hangs_; }
   bool is_idle() const { return writer_.busy() == 0; }
@@ -94,7 +113,6 @@ class Cluster final : private raft::Surroundings {
   /// As far as it has told; `group` may be 0.
   bool CanLead(ServerId server, GroupId group) const;
   note::AccountUsage OwnUsage(const std::string& account) const;
-  uint64_t malformed_notes() const { return malformed_notes_; }
 
   /// Also to this server, in a later Work().
   void Send(ServerId to, Note note);
@@ -117,39 +135,61 @@ class Cluster final : private raft::Surroundings {
   void WantSync(const StreamKey& key, bool later = false);
   /// The same for a stream that is no replica yet.
   void WantRegistration(const StreamKey& key);
+  /// On the first shard, also for the others.
   void SyncAll();
 
   // For the meta group.
   void WantMetaWork();
   /// Whether it is current, or was a moment ago. Each change reaches a follower a little late.
-  bool keeps_up_with_meta() const { return meta_.is_current() || ticks_ < current_until_tick_; }
+  bool keeps_up_with_meta() const { return meta_view().is_current || ticks_ < current_until_tick_; }
   /// Of the requests that the router keeps.
   void WantRetry();
-  void OnMetaChanged(const std::vector<StreamKey>& streams, bool has_servers);
+  void ApplyMeta(MetaChange change);
   void OnMetaLeader();
 
  private:
   struct Dispatcher;
+  struct Destination;
+  struct MetaParts {
+    explicit MetaParts(Cluster& cluster)
+        : group(cluster), leader(cluster), rescue(cluster), questions(cluster) {}
+
+    MetaGroup group;
+    MetaLeader leader;
+    MetaRescue rescue;
+    Questions questions;
+  };
 
   bool Send(ServerId to, std::string_view frame) override {
     return engine_.host.SendFrame(to, frame);
   }
   void OnNote(ServerId from, std::string_view bytes) override;
+  void Relay(unsigned shard, raft::RelayBatch&& batch) override;
   void WantFlush() override;
   void WantWrite() override {
     wants_write_ = true;
     engine_.host.WantWork();
   }
 
+  unsigned ShardOf(const StreamKey& key) const {
+    return engine_.directory.ShardOf(key.account, key.name);
+  }
   void OnTick();
   void ArmTick();
   void WatchDisk();
   void CheckDiskRoom();
+  void Dispatch(ServerId from, Note note);
   void DispatchOwnNotes();
   void WorkOnMeta();
   void Sync(Strand& strand);
   void SyncWaiting();
+  void OnFirstStarted();
+  void ShareMetaView();
+  void OnMetaView(const MetaView& view);
+  void FollowMeta(const MetaDelta& delta);
+  void FollowServers(const std::vector<ServerId>& servers);
   void UpdateServers();
+  ShardStatus OwnStatus() const;
   void SendStatus();
   void OnStatus(ServerId from, note::Status status);
   void CountRemoteUsage();
@@ -158,13 +198,16 @@ class Cluster final : private raft::Surroundings {
   const Membership membership_;
   uint64_t run_;
   std::optional<raft::Node> node_;
+  base::FiberQueue written_;
+  bool is_writing_ = false;
   base::Fibers writer_{[this] { engine_.host.WantWork(); }};
-  MetaGroup meta_{*this};
-  MetaLeader meta_leader_{*this};
-  MetaRescue meta_rescue_{*this};
+  ShardTeam team_{engine_};
+  MetaState state_;
+  std::optional<MetaParts> meta_;
+  MetaView view_;  // on the first shard: what it has shared
+  uint64_t meta_fence_ = 0;
   NewReplicas new_replicas_{*this};
   RequestRouter router_{*this};
-  Questions questions_{*this};
   std::vector<std::unique_ptr<Inlet>> system_inlets_;
   base::Timer tick_timer_ = base::Timer::Bind<&Cluster::OnTick>(this);
   uint64_t ticks_ = 0;
@@ -177,6 +220,7 @@ class Cluster final : private raft::Surroundings {
   bool disk_is_full_ = false;
   bool checks_disk_room_ = false;
   bool is_started_ = false;
+  bool has_tried_again_ = false;
   bool wants_flush_ = false;
   bool wants_write_ = false;
   bool wants_retry_ = false;

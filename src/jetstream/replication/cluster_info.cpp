@@ -13,12 +13,14 @@
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/member_steps.h"
 #include "jetstream/replication/replica.h"
+#include "jetstream/replication/replica_survey.h"
 #include "jetstream/strands.h"
 
 namespace martlet::jetstream {
 namespace {
 
 constexpr std::string_view kMetaGroupName = "_meta_";
+constexpr size_t kUnhealthyMax = 1024;
 
 // The member `replicas`, by name. Only a leader knows how far the others are.
 void WriteMembers(Cluster& cluster, const raft::Group& group, const std::vector<MemberId>& members,
@@ -160,7 +162,7 @@ void WriteRaftGroup(Cluster& cluster, const raft::Group& group, json::Writer& js
 }
 
 // As in the reference, a request without an account is about the system account.
-std::string DescribeRaftGroups(Cluster& cluster, const std::string& wanted) {
+std::string DescribeAllGroups(Cluster& cluster, const std::string& wanted) {
   const std::string& system = cluster.engine().settings.system_account_name;
   const std::string& account = wanted.empty() ? system : wanted;
   std::string text;
@@ -172,10 +174,13 @@ std::string DescribeRaftGroups(Cluster& cluster, const std::string& wanted) {
     json.Key(kMetaGroupName);
     WriteRaftGroup(cluster, cluster.meta().group(), json);
   }
-  for (auto at = cluster.replicas().lower_bound({account, {}});
-       at != cluster.replicas().end() && at->first.account == account; ++at) {
-    json.Key(GroupName(*at->second));
-    WriteRaftGroup(cluster, at->second->group(), json);
+  const auto describe = [account](Cluster& own) { return DescribeRaftGroups(own, account); };
+  for (const auto& groups : SurveyShards(cluster.engine(), describe)) {
+    if (!groups) continue;
+    for (const auto& [name, group] : *groups) {
+      json.Key(name);
+      json.Json(group);
+    }
   }
   json.EndObject();
   json.EndObject();
@@ -203,12 +208,12 @@ std::string LeaderName(Cluster& cluster, const raft::Group& group) {
 }
 
 std::string MetaError(Cluster& cluster) {
+  constexpr const char* kNoLog = "JetStream cannot read the log of its cluster";
   const MetaGroup& meta = cluster.meta();
-  if (!cluster.is_started()) return "JetStream cannot read the log of its cluster";
-  if (!cluster.node().disk_failure().empty()) {
-    return "JetStream cannot write to its disk: " + cluster.node().disk_failure();
-  }
-  if (cluster.disk_hangs()) return "JetStream waits for its disk";
+  if (!cluster.is_started()) return kNoLog;
+  const ShardStatus all = cluster.ServerStatus();
+  if (!all.disk_failure.empty()) return "JetStream cannot write to its disk: " + all.disk_failure;
+  if (all.disk_hangs) return "JetStream waits for its disk";
   if (meta.leader() == 0) return "JetStream has not established contact with a meta leader";
   const ServerRecord* const own = cluster.state().FindServer(cluster.self());
   const std::vector<MemberId>& voters = meta.group().applied().members.voters;
@@ -218,7 +223,7 @@ std::string MetaError(Cluster& cluster) {
   if (!cluster.keeps_up_with_meta() || own == nullptr || own->run != cluster.run() || !has_place) {
     return "JetStream is not current with the meta leader";
   }
-  return {};
+  return all.is_ready ? "" : kNoLog;
 }
 
 std::string ReplicaError(Cluster& cluster, const Assignment& assignment, const Peer& peer) {
@@ -249,13 +254,14 @@ std::string DescribeMeta(Cluster& cluster) {
   json.Member("quorum_needed", group.applied().members.voters.size() / 2 + 1);
   const uint64_t unapplied = group.committed() - std::min(group.applied().index, group.committed());
   json.Member("pending", unapplied);
-  json.Member("pending_requests", cluster.router().kept());
+  const ShardStatus all = cluster.ServerStatus();
+  json.Member("pending_requests", all.kept_requests);
   json.Member("pending_infos", 0);  // they have no queue of their own
   cluster.meta().WriteSnapshotInfo(json);
-  const raft::Node::Counters& counters = cluster.node().counters();
+  const raft::Node::Counters& counters = all.frames;
   json.Key("dropped_frames");
   json.BeginObject();
-  json.Member("malformed", counters.malformed_frames + cluster.malformed_notes());
+  json.Member("malformed", counters.malformed_frames);
   json.Member("foreign", counters.foreign_frames);
   json.Member("stale", counters.stale_messages);
   json.Member("unsent", counters.unsent_frames);
@@ -416,18 +422,25 @@ void AdviseMetaLeader(Cluster& cluster) {
          });
 }
 
-void AddToReport(Cluster& cluster, const ReportRequest& request, Report& report) {
-  constexpr size_t kUnhealthyMax = 1024;
-  report.meta_error = MetaError(cluster);
-  if (!cluster.is_started()) return;
-  report.meta_cluster = DescribeMeta(cluster);
-  if (request.raft) report.raft_groups = DescribeRaftGroups(cluster, request.account);
+std::vector<std::pair<std::string, std::string>> DescribeRaftGroups(Cluster& cluster,
+                                                                    const std::string& account) {
+  std::vector<std::pair<std::string, std::string>> groups;
+  for (auto at = cluster.replicas().lower_bound({account, {}});
+       at != cluster.replicas().end() && at->first.account == account; ++at) {
+    json::Writer json(groups.emplace_back(GroupName(*at->second), "").second);
+    WriteRaftGroup(cluster, at->second->group(), json);
+  }
+  return groups;
+}
+
+std::vector<OfflineStream> UnhealthyReplicas(Cluster& cluster, const ReportRequest& request) {
+  std::vector<OfflineStream> found;
   for (const auto& [key, assignment] : cluster.state().streams()) {
-    if (report.offline.size() >= kUnhealthyMax) return;
+    if (found.size() >= kUnhealthyMax) break;
     const auto peer = std::ranges::find(assignment->peers, cluster.self(), &Peer::server);
     if (peer == assignment->peers.end() ||
         (!request.account.empty() && request.account != key.account) ||
-        (!request.stream.empty() && request.stream != key.name)) {
+        (!request.stream.empty() && request.stream != key.name) || !cluster.Owns(key)) {
       continue;
     }
     const Account* const account = cluster.engine().find_account(key.account);
@@ -435,8 +448,22 @@ void AddToReport(Cluster& cluster, const ReportRequest& request, Report& report)
     if (request.stream.empty() && cluster.new_replicas().Has(key)) continue;
     std::string error = ReplicaError(cluster, *assignment, *peer);
     if (error.empty()) continue;
-    report.offline.push_back(
+    found.push_back(
         {.account = key.account, .name = key.name, .reason = std::move(error), .is_replica = true});
+  }
+  return found;
+}
+
+void AddToReport(Cluster& cluster, const ReportRequest& request, Report& report) {
+  report.meta_error = MetaError(cluster);
+  if (!cluster.is_started()) return;
+  report.meta_cluster = DescribeMeta(cluster);
+  if (request.raft) report.raft_groups = DescribeAllGroups(cluster, request.account);
+  const auto look = [request](Cluster& own) { return UnhealthyReplicas(own, request); };
+  for (auto& streams : SurveyShards(cluster.engine(), look)) {
+    if (!streams && report.meta_error.empty()) report.meta_error = kShardIsSilent;
+    for (size_t i = 0; streams && i < streams->size() && report.offline.size() < kUnhealthyMax; ++i)
+      report.offline.push_back(std::move((*streams)[i]));
   }
 }
 

@@ -3,6 +3,8 @@
 
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "jetstream/replication/meta_state.h"
 #include "json/writer.h"
@@ -21,9 +23,9 @@ std::string GroupName(const Replica& replica, std::string_view consumer = {});
 std::string ServerName(Cluster& cluster, ServerId server);
 /// Empty if the group has none that is online.
 std::string LeaderName(Cluster& cluster, const raft::Group& group);
-/// Why this server is no healthy member of the meta group; empty: it is.
+/// Why this server is no healthy member of the meta group; empty: it is. On the first shard.
 std::string MetaError(Cluster& cluster);
-/// The same for its place in a stream.
+/// The same for its place in a stream, on the shard of that.
 std::string ReplicaError(Cluster& cluster, const Assignment& assignment, const Peer& peer);
 
 /// The member `cluster` of a stream or one of its consumers.
@@ -49,7 +51,13 @@ void AdviseMetaLeader(Cluster& cluster);
 
 /// The JSON object about the meta group in /jsz and /varz.
 std::string DescribeMeta(Cluster& cluster);
-/// Adds the meta group, and the replicas here that are not healthy.
+/// Of the replicas that this shard should have.
+std::vector<OfflineStream> UnhealthyReplicas(Cluster& cluster, const ReportRequest& request);
+/// Their members of /raftz, by name.
+std::vector<std::pair<std::string, std::string>> DescribeRaftGroups(Cluster& cluster,
+                                                                    const std::string& account);
+/// Adds the meta group, and the replicas of all shards that are not healthy. It may suspend the
+/// calling turn: see Gather().
 void AddToReport(Cluster& cluster, const ReportRequest& request, Report& report);
 
 }  // namespace martlet::jetstream

@@ -7,6 +7,7 @@
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/cluster_info.h"
 #include "jetstream/replication/replica.h"
+#include "jetstream/replication/replica_survey.h"
 #include "jetstream/stream_registry.h"
 
 namespace martlet::jetstream {
@@ -36,7 +37,7 @@ class ClusterStreams final : public StreamRegistry {
 
   ApiError CheckPlacement(const Account& account, const StreamConfig& config) const override {
     Assignment trial = {.key = {account.name(), config.name}, .config = config};
-    return ClusterOf(account).meta_leader().MakePlacer().Place(trial);
+    return ClusterOf(account).MakePlacer().Place(trial);
   }
 
   std::vector<std::string> CheckCapacity(const Account& account,
@@ -70,34 +71,47 @@ class ClusterStreams final : public StreamRegistry {
       jetstream::WriteGroupNames(*context.replica, of_consumers, json);
   }
 
-  void WriteFollower(const Account& account, const std::string& stream,
-                     const ReportRequest& request, json::Writer& json) const override {
-    Cluster& cluster = ClusterOf(account);
-    const Replica* const replica = cluster.Find({account.name(), stream});
-    if (replica == nullptr) return;
-    json.BeginObject();
-    json.Member("name", std::string_view(stream));
-    WriteReplicaInfo(cluster, *replica, request.config, json);
-    if (request.group_names) jetstream::WriteGroupNames(*replica, request.consumers, json);
-    if (request.consumers) WriteReplicaConsumers(cluster, *replica, json);
-    json.EndObject();
+  std::vector<std::optional<std::string>> DescribeFollowers(
+      const Account& account, const std::vector<std::string>& names,
+      const ReportRequest& request) const override {
+    const auto describe = [request](Cluster& cluster, const Replica& replica) {
+      std::string text;
+      json::Writer json(text);
+      json.BeginObject();
+      json.Member("name", std::string_view(replica.key().name));
+      WriteReplicaInfo(cluster, replica, request.config, json);
+      if (request.group_names) jetstream::WriteGroupNames(replica, request.consumers, json);
+      if (request.consumers) WriteReplicaConsumers(cluster, replica, json);
+      json.EndObject();
+      return text;
+    };
+    return SurveyReplicas(account.engine(), account.name(), names, describe);
   }
 
   bool FollowerHasConsumer(const Account& account, const std::string& stream,
                            const std::string& consumer) const override {
-    const Replica* const replica = ClusterOf(account).Find({account.name(), stream});
-    return replica != nullptr && replica->store().HasConsumer(consumer);
+    const auto has_it = [consumer](Cluster&, const Replica& replica) {
+      return replica.store().HasConsumer(consumer);
+    };
+    return SurveyReplicas(account.engine(), account.name(), {stream}, has_it).front() == true;
   }
 
-  void AddToReport(Context& asker, const std::vector<const Account*>& accounts,
-                   const ReportRequest& request, Report& report) const override {
+  void AddToReport(Context& asker, const std::vector<const Account*>&, const ReportRequest& request,
+                   Report& report) const override {
     jetstream::AddToReport(*asker.engine.cluster, request, report);
     if (!request.group_names) return;
-    for (const Account* const account : accounts) {
-      for (const auto& [name, stream] : account->streams()) {
-        ++report.led_streams;
-        report.led_consumers += stream->consumers().size();
+    const auto count = [](Cluster& own) {
+      Report led;
+      for (const Account* const account : own.engine().enabled_accounts()) {
+        led.led_streams += account->streams().size();
+        for (const auto& [name, stream] : account->streams())
+          led.led_consumers += stream->consumers().size();
       }
+      return led;
+    };
+    for (const std::optional<Report>& led : SurveyShards(asker.engine, count)) {
+      report.led_streams += led ? led->led_streams : 0;
+      report.led_consumers += led ? led->led_consumers : 0;
     }
   }
 

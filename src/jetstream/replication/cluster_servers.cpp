@@ -1,32 +1,53 @@
 // The other servers of a cluster, and the notes that pass between them.
 #include <algorithm>
+#include <memory>
 #include <utility>
 #include <variant>
 
 #include "jetstream/account.h"
 #include "jetstream/replication/cluster.h"
+#include "jetstream/replication/cluster_info.h"
 #include "jetstream/replication/former_followers.h"
 #include "jetstream/replication/replica.h"
 #include "jetstream/strands.h"
 
 namespace martlet::jetstream {
 
+// The shard that takes a note.
+struct Cluster::Destination {
+  unsigned operator()(const note::Request& request) const {
+    return cluster.router_.ShardOf(request);
+  }
+  unsigned operator()(const note::CopyRequest& request) const {
+    return request.key.name.empty() ? 0 : cluster.ShardOf(request.key);
+  }
+  unsigned operator()(const note::Copy& copy) const { return cluster.ShardOf(copy.key); }
+  unsigned operator()(const note::Fetch& fetch) const { return cluster.ShardOf(fetch.origin); }
+  unsigned operator()(const note::Fetched& one) const { return cluster.ShardOf(one.follower); }
+  template <class OfServer>
+  unsigned operator()(const OfServer& /*note*/) const {
+    return 0;
+  }
+
+  const Cluster& cluster;
+};
+
 struct Cluster::Dispatcher {
   void operator()(note::Status& status) const { cluster.OnStatus(from, std::move(status)); }
   void operator()(note::Members& report) const {
-    cluster.meta_leader_.Add(from, std::move(report));
+    cluster.meta_leader().Add(from, std::move(report));
   }
-  void operator()(note::Lost& report) const { cluster.meta_leader_.Add(from, std::move(report)); }
+  void operator()(note::Lost& report) const { cluster.meta_leader().Add(from, std::move(report)); }
   void operator()(note::Register& report) const {
-    cluster.meta_leader_.Add(from, std::move(report));
+    cluster.meta_leader().Add(from, std::move(report));
   }
   void operator()(note::Request& request) const { cluster.router_.OnRequest(std::move(request)); }
   void operator()(note::Question& one) const {
-    cluster.questions_.OnQuestion(from, std::move(one));
+    cluster.questions().OnQuestion(from, std::move(one));
   }
-  void operator()(note::Answer& one) const { cluster.questions_.OnAnswer(from, std::move(one)); }
+  void operator()(note::Answer& one) const { cluster.questions().OnAnswer(from, std::move(one)); }
   void operator()(const note::CopyRequest& request) const {
-    if (request.key.name.empty()) return cluster.meta_.OnCopyRequest(from, request);
+    if (request.key.name.empty()) return cluster.meta().OnCopyRequest(from, request);
     if (Replica* const replica = cluster.Find(request.key))
       replica->sender.OnRequest(from, request);
   }
@@ -34,7 +55,7 @@ struct Cluster::Dispatcher {
     if (Replica* const replica = cluster.Find(copy.key)) replica->receiver.OnCopy(std::move(copy));
   }
   void operator()(note::MetaCopy& copy) const {
-    cluster.meta_.OnCopy(std::move(copy));
+    cluster.meta().OnCopy(std::move(copy));
     cluster.WantMetaWork();
   }
   void operator()(note::Fetch& fetch) const {
@@ -58,11 +79,10 @@ struct Cluster::Dispatcher {
 
   // Only if the stream runs here. Senders repeat their notes, also while its disk hangs.
   void PostTo(const StreamKey& key, std::function<void(Strand&)> call) const {
-    constexpr size_t kCallsMax = 4096;
     const Account* const account = cluster.engine_.find_account(key.account);
     if (account == nullptr || account->Find(key.name) == nullptr) return;
     Strand& strand = cluster.engine_.strands->Of(key.account, key.name);
-    if (strand.posted_calls() < kCallsMax) strand.Post(std::move(call));
+    if (strand.posted_calls() < Strand::kCallsMax) strand.Post(std::move(call));
   }
 
   Cluster& cluster;
@@ -72,14 +92,23 @@ struct Cluster::Dispatcher {
 void Cluster::OnNote(ServerId from, std::string_view bytes) {
   std::optional<Note> note = ReadNote(bytes);
   if (note) {
-    std::visit(Dispatcher{*this, from}, *note);
+    Dispatch(from, *std::move(note));
   } else {
     ++malformed_notes_;
   }
 }
 
+void Cluster::Dispatch(ServerId from, Note note) {
+  const unsigned shard = team_.has_others() ? std::visit(Destination{*this}, note) : 0;
+  if (shard == engine_.shard) return std::visit(Dispatcher{*this, from}, note);
+  if (team_.IsBehind(shard)) return;
+  team_.Post(shard, [from, note = std::move(note)](Cluster& owner) mutable {
+    std::visit(Dispatcher{owner, from}, note);
+  });
+}
+
 void Cluster::DispatchOwnNotes() {
-  for (Note& note : std::exchange(own_notes_, {})) std::visit(Dispatcher{*this, self()}, note);
+  for (Note& note : std::exchange(own_notes_, {})) Dispatch(self(), std::move(note));
 }
 
 void Cluster::Send(ServerId to, Note note) {
@@ -89,7 +118,7 @@ void Cluster::Send(ServerId to, Note note) {
   engine_.host.WantWork();
 }
 
-void Cluster::SendToMetaLeader(Note note) { Send(meta_.leader(), std::move(note)); }
+void Cluster::SendToMetaLeader(Note note) { Send(meta_view().leader, std::move(note)); }
 
 void Cluster::SendFetch(note::Fetch fetch) {
   fetch.filters = fetch.request.filter.filters();
@@ -103,13 +132,22 @@ void Cluster::SendFetch(note::Fetch fetch) {
 }
 
 void Cluster::SetServers(const std::vector<ServerId>& servers) {
+  if (!team_.is_first()) return;
+  FollowServers(servers);
+  team_.Share([servers](Cluster& other) { other.FollowServers(servers); });
+}
+
+void Cluster::FollowServers(const std::vector<ServerId>& servers) {
   std::map<ServerId, uint64_t> reachable;
   for (const ServerId server : servers) {
     const auto known = reachable_.find(server);
     reachable[server] = known != reachable_.end() ? known->second : engine_.timers.now();
   }
   reachable.erase(self());
-  reachable_ = std::move(reachable);
+  // It may come back with another number of shards.
+  for (const auto& [id, since] : std::exchange(reachable_, std::move(reachable))) {
+    if (is_started_ && !reachable_.contains(id)) node_->SetPaired(id, false);
+  }
   std::erase_if(statuses_, [&](const auto& one) {
     return one.first != self() && !reachable_.contains(one.first) &&
            state().FindServer(one.first) == nullptr;
@@ -137,7 +175,8 @@ bool Cluster::IsOnline(ServerId server) const {
 uint64_t Cluster::TickMs() const {
   uint64_t tick_ms = pace_.wanted_ms();
   for (const auto& [id, status] : statuses_) {
-    if (id != self() && IsOnline(id)) tick_ms = std::max(tick_ms, status.tick_ms);
+    if (IsOnline(id) && (id != self() || team_.has_others()))
+      tick_ms = std::max(tick_ms, status.tick_ms);
   }
   return TickPace::Bounded(tick_ms);
 }
@@ -170,6 +209,22 @@ bool Cluster::CanLead(ServerId server, GroupId group) const {
          !std::ranges::binary_search(status->unfit, group);
 }
 
+Placer Cluster::MakePlacer() const {
+  const Settings& settings = engine_.settings;
+  std::set<ServerId> online;
+  std::map<ServerId, Placer::Used> used;
+  for (const ServerId id : OnlineServers()) {
+    if (CanLead(id, 0)) online.insert(id);
+    if (const note::Status* const status = StatusOf(id)) {
+      used[id] = {status->used_memory_bytes, status->used_store_bytes, status->disk_is_full};
+    }
+  }
+  return {state_,
+          {settings.cluster_name, settings.options.unique_tag, settings.options.max_ha_assets},
+          std::move(online),
+          std::move(used)};
+}
+
 note::AccountUsage Cluster::OwnUsage(const std::string& account) const {
   const Account* const known = engine_.find_account(account);
   if (known == nullptr) return {account};
@@ -178,41 +233,46 @@ note::AccountUsage Cluster::OwnUsage(const std::string& account) const {
 
 void Cluster::SendStatus() {
   const Settings& settings = engine_.settings;
+  ShardStatus all = ServerStatus();
   note::Status status = {
-      .server = {.member = meta_.group().self(),
+      .server = {.member = meta().group().self(),
                  .run = run_,
                  .name = settings.server_name,
                  .tags = settings.server_tags,
                  .max_memory_bytes = settings.options.max_memory_bytes,
                  .max_store_bytes = settings.options.max_store_bytes},
-      .meta_group = meta_.group().id(),
+      .meta_group = meta().group().id(),
       .meta_revision = state().revision(),
       .uptime_ms = uptime_ms(),
-      .hands_over = hands_over_ || disk_hangs() || !node_->disk_failure().empty(),
-      .has_unregistered = !unregistered_.empty(),
-      .unfit = {unfit_.begin(), unfit_.end()},
-      .tick_ms = pace_.wanted_ms(),
+      .hands_over = all.hands_over || all.disk_hangs || !all.disk_failure.empty(),
+      .has_unregistered = all.has_unregistered,
+      .unfit = std::move(all.unfit),
+      .tick_ms = all.tick_ms,
       .cut_off = engine_.cut_off,
       .used_memory_bytes = engine_.directory.totals().memory,
       .used_store_bytes = engine_.directory.totals().store,
       .disk_is_full = disk_is_full_,
-      .lets_all_vote = true};
-  for (auto at = replicas_.begin(); at != replicas_.end();
-       at = replicas_.lower_bound({at->first.account + '\0', {}})) {
-    status.usage.push_back(OwnUsage(at->first.account));
-  }
+      .lets_all_vote = true,
+      .stream_shards = engine_.directory.shards()};
+  for (const std::string& account : all.accounts) status.usage.push_back(OwnUsage(account));
   const std::string bytes = WriteNote(status);
   for (const auto& [id, since] : reachable_) node_->SendNote(id, bytes);
   status.usage.clear();
   OnStatus(self(), std::move(status));
+  engine_.directory.set_meta(DescribeMeta(*this));
 }
 
 void Cluster::OnStatus(ServerId from, note::Status status) {
   if (status.server.id() != from || (from != self() && !reachable_.contains(from))) return;
+  if (team_.is_first() && team_.has_others()) {
+    const auto shared = std::make_shared<const note::Status>(status);
+    team_.Share([from, shared](Cluster& other) { other.OnStatus(from, *shared); });
+  }
+  node_->SetPaired(from, status.stream_shards == engine_.directory.shards());
   const auto [place, is_new] = statuses_.try_emplace(from);
   const note::Status before = std::exchange(place->second, std::move(status));
   const note::Status& now = place->second;
-  meta_.OnGroupSeen(now.meta_group);
+  if (meta_) meta().OnGroupSeen(now.meta_group);
   if (from == self() &&
       (before.cut_off != now.cut_off || before.disk_is_full != now.disk_is_full)) {
     for (const auto& [key, replica] : replicas_) {

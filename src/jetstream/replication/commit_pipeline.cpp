@@ -8,13 +8,13 @@ namespace martlet::jetstream {
 
 uint64_t CommitPipeline::due() const {
   if (window_.is_full()) return kNotDue;
-  const uint64_t start = window_.StartOf(entry_.size() + outbox_.bytes());
+  const uint64_t start = entry_.is_large() && !is_blocked()
+                             ? window_.StartOfLarge()
+                             : window_.StartOf(entry_.size() + outbox_.bytes());
   return has_batch() ? start : std::max(start, entry_.lazy_due());
 }
 
-bool CommitPipeline::is_blocked() const {
-  return entry_.size() >= CommitWindow::kBatchBytes || outbox_.is_full();
-}
+bool CommitPipeline::is_blocked() const { return entry_.is_full() || outbox_.is_full(); }
 
 bool CommitPipeline::Propose(uint64_t now) {
   if (window_.is_full()) return true;

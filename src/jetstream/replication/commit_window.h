@@ -27,6 +27,7 @@ class CommitWindow {
   /// So much is worth a commit of its own.
   static constexpr size_t kBatchBytes = size_t{256} << 10;
   static constexpr uint64_t kGatherMs = 2;
+  static constexpr uint64_t kGatherLargeMs = 8;
 
   struct Batch {
     uint64_t index = 0;       // of its entry, or else of the last one before it
@@ -46,6 +47,8 @@ class CommitWindow {
   uint64_t StartOf(size_t bytes) const {
     return empty() || bytes >= kBatchBytes ? 0 : last_start_ + kGatherMs;
   }
+  /// The same for one that has room for more large messages.
+  uint64_t StartOfLarge() const { return empty() ? 0 : last_start_ + kGatherLargeMs; }
 
   /// REQUIRES: it is not full.
   Ticket Add(const Batch& batch, uint64_t now);

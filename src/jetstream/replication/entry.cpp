@@ -79,7 +79,8 @@ bool ReadOperation(Tag tag, WireReader& wire, Operation& out) {
 
 void EntryWriter::Add(const Operation& operation) {
   constexpr size_t kGuessMax = size_t{64} << 10;
-  if (bytes_.empty()) bytes_.reserve(std::min(last_bytes_, kGuessMax));
+  if (const size_t guess = std::min(last_bytes_, kGuessMax); guess > bytes_.capacity())
+    bytes_.reserve(guess);
   std::visit(OperationWriter{WireWriter(bytes_)}, operation);
 }
 
@@ -140,11 +141,6 @@ bool EntryReader::Read(std::string_view entry) {
 
 LogTotals TotalsOf(std::string_view entry) {
   struct TotalsReader final : EntryReader {
-    void OnOperation(const Operation& /*operation*/) override {}
-    void OnConfig(uint64_t /*version*/, StreamConfig /*config*/) override {}
-    void OnConsumer(ConsumerRecord /*consumer*/) override {}
-    void OnChange(std::string_view /*consumer*/, const ConsumerChange& /*change*/) override {}
-    void OnDeletion(std::string_view /*consumer*/) override {}
     void OnTotals(const LogTotals& totals) override { last = totals; }
     LogTotals last;
   } reader;

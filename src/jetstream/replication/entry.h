@@ -20,6 +20,10 @@ class EntryWriter {
   bool empty() const { return bytes_.empty(); }
   size_t size() const { return bytes_.size(); }
 
+  /// Of the entry that was taken last.
+  size_t last_size() const { return last_bytes_; }
+  void Reserve(size_t bytes) { bytes_.reserve(bytes); }
+
   void Add(const Operation& operation);
   void AddConfig(uint64_t version, const StreamConfig& config);
   void AddConsumer(const ConsumerRecord& consumer);
@@ -46,12 +50,12 @@ class EntryReader {
   bool Read(std::string_view entry);
 
  private:
-  virtual void OnOperation(const Operation& operation) = 0;
-  virtual void OnConfig(uint64_t version, StreamConfig config) = 0;
-  virtual void OnConsumer(ConsumerRecord consumer) = 0;
-  virtual void OnChange(std::string_view consumer, const ConsumerChange& change) = 0;
-  virtual void OnDeletion(std::string_view consumer) = 0;
-  virtual void OnTotals(const LogTotals& totals) = 0;
+  virtual void OnOperation(const Operation& /*operation*/) {}
+  virtual void OnConfig(uint64_t /*version*/, StreamConfig&& /*config*/) {}
+  virtual void OnConsumer(ConsumerRecord&& /*consumer*/) {}
+  virtual void OnChange(std::string_view /*consumer*/, const ConsumerChange& /*change*/) {}
+  virtual void OnDeletion(std::string_view /*consumer*/) {}
+  virtual void OnTotals(const LogTotals& /*totals*/) {}
 };
 
 /// Of the log after that entry; zero if it has none.

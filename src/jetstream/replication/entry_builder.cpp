@@ -7,6 +7,20 @@
 
 namespace martlet::jetstream {
 
+// A payload file can only become a block that begins with the same message. Whether the entry gets
+// one is not known yet, so the one before it decides.
+void EntryBuilder::OnFirstMessage(size_t body_bytes) {
+  has_message_ = true;
+  const PayloadSizes sizes = store_.payload_sizes();
+  if (body_bytes < sizes.large_body || !store_.takes_payloads()) return;
+  full_bytes_ = std::max(full_bytes_, sizes.wanted);
+  if (std::max(body_bytes, entry_.last_size()) < sizes.least) return;
+  const size_t expected =
+      std::min(entry_.last_size(), sizes.wanted) + body_bytes + sizes.large_body;
+  store_.log()->EndBlock(expected);
+  entry_.Reserve(expected);
+}
+
 void EntryBuilder::AddConsumer(Consumer& consumer) {
   ++context_.steps;
   if (const std::optional<ConsumerChange> change = consumer.TakeChange()) {
@@ -31,6 +45,8 @@ std::string EntryBuilder::Take(uint64_t now) {
   }
   if (entry_.empty()) return {};
   AddTotals();
+  has_message_ = false;
+  full_bytes_ = CommitWindow::kBatchBytes;
   return entry_.Take();
 }
 

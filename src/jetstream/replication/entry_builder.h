@@ -6,8 +6,10 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <variant>
 
 #include "jetstream/context.h"
+#include "jetstream/replication/commit_window.h"
 #include "jetstream/replication/entry.h"
 #include "jetstream/replication/replica_part.h"
 #include "jetstream/replication/replica_store.h"
@@ -27,6 +29,9 @@ class EntryBuilder {
   EntryBuilder(Context& context, ReplicaStore& store) : context_(context), store_(store) {}
 
   size_t size() const { return entry_.size(); }
+  /// Whether it begins with a large message, and so gathers enough for a payload file.
+  bool is_large() const { return full_bytes_ > CommitWindow::kBatchBytes; }
+  bool is_full() const { return size() >= full_bytes_; }
   /// Apart from lazy positions.
   bool has_changes() const {
     return !entry_.empty() || !context_.urgent_consumers.empty() ||
@@ -41,6 +46,8 @@ class EntryBuilder {
 
   /// Before the log gets it.
   void Add(const Operation& operation) {
+    if (const auto* const append = std::get_if<op::Append>(&operation); append && !has_message_)
+      OnFirstMessage(append->message.body.size());
     store_.OnUncommitted(operation);
     entry_.Add(operation);
   }
@@ -57,6 +64,7 @@ class EntryBuilder {
   std::string Take(uint64_t now);
 
  private:
+  void OnFirstMessage(size_t body_bytes);
   void AddConsumer(Consumer& consumer);
 
   Context& context_;
@@ -64,6 +72,8 @@ class EntryBuilder {
   EntryWriter entry_;
   WorkList<Consumer> lazy_;
   uint64_t lazy_at_ = kNotDue;
+  size_t full_bytes_ = CommitWindow::kBatchBytes;
+  bool has_message_ = false;
   bool is_eager_ = false;
   bool durables_changed_ = false;
 };

@@ -19,7 +19,8 @@ constexpr GroupId kFirstMetaGroup = 1;
 
 }  // namespace
 
-MetaGroup::MetaGroup(Cluster& cluster) : cluster_(cluster), engine_(cluster.engine()) {}
+MetaGroup::MetaGroup(Cluster& cluster)
+    : cluster_(cluster), engine_(cluster.engine()), state_(cluster.state()) {}
 
 bool MetaGroup::Start(bool founds) {
   std::string text;
@@ -200,18 +201,6 @@ void MetaGroup::WriteSnapshotInfo(json::Writer& json) const {
   json.EndObject();
 }
 
-void MetaGroup::Apply(MetaChange change) {
-  std::vector<StreamKey> changed = change.removed_streams;
-  for (const Assignment& stream : change.streams) changed.push_back(stream.key);
-  const bool has_servers = !change.servers.empty() || !change.removed_servers.empty();
-  // A copy of the whole state has servers, and tells of no request.
-  if (!has_servers) {
-    for (const Assignment& stream : change.streams) cluster_.new_replicas().OnAssignment(stream);
-  }
-  state_.Apply(std::move(change));
-  cluster_.OnMetaChanged(changed, has_servers);
-}
-
 void MetaGroup::ApplyCommitted() {
   while (group_->has_next() && !is_malformed_) {
     const std::shared_ptr<const raft::Entry> entry = group_->Next();
@@ -222,7 +211,7 @@ void MetaGroup::ApplyCommitted() {
     if (is_malformed_) {
       cluster_.ReportOnce({}, "JetStream cannot read an entry of the meta group");
     } else {
-      Apply(std::move(change));
+      cluster_.ApplyMeta(std::move(change));
     }
   }
 }
@@ -267,14 +256,14 @@ bool MetaGroup::Rescue() {
   for (const auto& entry : group_->Unapplied()) {
     MetaChange change;
     if (FromWire(entry->data, change) && change.revision == state_.revision() + 1)
-      Apply(std::move(change));
+      cluster_.ApplyMeta(std::move(change));
   }
   MetaChange whole = state_.Whole();
   for (Assignment& stream : whole.streams) stream.members_made += kForgottenMembers;
   MemberRecord member =
       NewMember(((latest_group_ >> 32U) + 1) << 32U | engine_.random.Below(UINT32_MAX));
   member.set_position({1, 1, {{member.id}, {}}});
-  Apply(std::move(whole));
+  cluster_.ApplyMeta(std::move(whole));
   return Become(member);
 }
 
@@ -298,7 +287,7 @@ void MetaGroup::ContinueCopy() {
     group_->Install(copy->member.position());
     group_->Checkpointed(copy->member.position());
     asks_not_before_ = 0;
-    Apply(state_.Towards(std::move(copy->state)));
+    cluster_.ApplyMeta(state_.Towards(std::move(copy->state)));
     return cluster_.SyncAll();
   }
   if (engine_.timers.now() < asks_not_before_ || leader() == 0) return;

@@ -20,7 +20,7 @@ class Cluster;
 /// Keeps the meta state: applies the entries, saves it as the checkpoint `meta`, and copies it from
 /// the leader where the log does not reach.
 ///
-/// Ownership: the cluster's.
+/// Ownership: that of the first shard's cluster.
 /// Thread:    that of the engine. What may wait runs in the turn of the meta strand, except
 /// Confirm().
 class MetaGroup {
@@ -29,7 +29,6 @@ class MetaGroup {
 
   /// False: the disk says why. All else REQUIRES that it has succeeded.
   bool Start(bool founds);
-  MetaState& state() { return state_; }
   raft::Group& group() const { return *group_; }
   /// Whether the state is one that this group has committed, however long ago.
   bool has_state() const { return group_ != nullptr && group_->applied().index > 0; }
@@ -73,13 +72,12 @@ class MetaGroup {
   /// Saves the member, and then opens it.
   bool Become(const MemberRecord& member);
   void Open(const MemberRecord& member);
-  void Apply(MetaChange change);
   void ApplyCommitted();
   void ContinueCopy();
 
   Cluster& cluster_;
   EngineContext& engine_;
-  MetaState state_;
+  MetaState& state_;
   std::optional<store::Checkpoint> checkpoint_;  // with a disk
   raft::Group* group_ = nullptr;
   base::FiberQueue waiting_;

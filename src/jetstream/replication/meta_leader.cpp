@@ -93,31 +93,13 @@ void MetaLeader::Add(ServerId from, Report report) {
   cluster_.WantMetaWork();
 }
 
-Placer MetaLeader::MakePlacer() const {
-  const Settings& settings = cluster_.engine().settings;
-  std::set<ServerId> online;
-  std::map<ServerId, Placer::Used> used;
-  for (const ServerId id : cluster_.OnlineServers()) {
-    if (cluster_.CanLead(id, 0)) online.insert(id);
-    if (const note::Status* const status = cluster_.StatusOf(id)) {
-      used[id] = {status->used_memory_bytes, status->used_store_bytes, status->disk_is_full};
-    }
-  }
-  return {cluster_.state(),
-          {settings.cluster_name, settings.options.unique_tag, settings.options.max_ha_assets},
-          std::move(online),
-          std::move(used)};
-}
-
-GroupId MetaLeader::NewGroupId() const {
-  return cluster_.engine().random.Next() | GroupId{1} << 63U;
-}
+GroupId MetaLeader::NewGroupId() const { return cluster_.engine().random.Next() | kStreamGroupBit; }
 
 void MetaLeader::Work() {
   if (!cluster_.meta().leads()) return reports_.clear();
   constexpr uint64_t kJustLedMs = 10'000;  // so long the reference leads without a majority
   just_led_until_ = cluster_.engine().timers.now() + kJustLedMs;
-  Draft draft(cluster_.state(), MakePlacer());
+  Draft draft(cluster_.state(), cluster_.MakePlacer());
   FollowServers(draft);
   // A report may need the record of its server, which must be the present one.
   if (!draft.has_servers()) {
@@ -332,7 +314,7 @@ ApiError MetaLeader::Rescue(Assignment& stream, bool of_survivors, ServerId need
   const auto has_told = [&](MemberId member) { return replicas.contains(raft::ServerOf(member)); };
   if (is_unasked_with_files && !std::ranges::all_of(stream.Survivors(), has_told))
     return NoCluster();
-  Placer placer = MakePlacer();
+  Placer placer = cluster_.MakePlacer();
   if (!of_survivors) {
     for (const ServerId server : stream.Servers()) {
       if (!answers.contains(server)) RememberReplaced(server, stream);

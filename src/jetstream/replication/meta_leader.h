@@ -37,7 +37,6 @@ class MetaLeader {
   /// Whether this server has led within the last seconds, and so knows the servers of the cluster.
   bool has_just_led() const;
 
-  Placer MakePlacer() const;
   GroupId NewGroupId() const;
   /// Gives a stream without a quorum a new group, from the best replica that answers. With
   /// `of_survivors` all that have their state must answer. A `needed` replica must be the best

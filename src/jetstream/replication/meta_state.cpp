@@ -82,38 +82,62 @@ ServerLoad MetaState::LoadOf(ServerId id) const {
 }
 
 StreamCatalog& MetaState::CatalogOf(const std::string& account) {
-  return catalogs_
-      .try_emplace(account, account, mutex_, totals_, none_offline_, StreamCatalog::Scope::kCluster)
+  Catalogs& all = *catalogs_;
+  const std::lock_guard lock(all.mutex);
+  return all.by_account
+      .try_emplace(account, account, all.mutex, all.totals, all.none_offline,
+                   StreamCatalog::Scope::kCluster)
       .first->second;
 }
 
-void MetaState::Apply(MetaChange change) {
-  revision_ = change.revision;
-  for (const ServerId id : change.removed_servers) servers_.erase(id);
-  for (ServerRecord& server : change.servers) {
-    const ServerId id = server.id();
-    servers_[id] = std::move(server);
-  }
-  for (const StreamKey& key : change.removed_streams) Remove(key);
+void MetaState::UseCatalogs(std::shared_ptr<Catalogs> catalogs) {
+  former_catalogs_ = std::exchange(catalogs_, std::move(catalogs));
+}
+
+MetaDelta::MetaDelta(MetaChange change)
+    : revision(change.revision),
+      servers(std::move(change.servers)),
+      removed_servers(std::move(change.removed_servers)),
+      removed_streams(std::move(change.removed_streams)) {
   for (Assignment& stream : change.streams) {
     stream.config.name = stream.key.name;
-    Remove(stream.key);
-    Count(stream, 1);
-    CatalogOf(stream.key.account).List(stream.config, stream.created_ns);
-    if (stream.is_stranded()) stranded_.insert(stream.key);
-    if (std::ssize(stream.peers) < stream.config.replicas) incomplete_.insert(stream.key);
-    std::shared_ptr<const Assignment>& place = streams_[stream.key];
-    place = std::make_shared<Assignment>(std::move(stream));
+    streams.push_back(std::make_shared<const Assignment>(std::move(stream)));
   }
 }
 
-void MetaState::Remove(const StreamKey& key) {
+void MetaState::Apply(const MetaDelta& delta) {
+  const bool keeps_catalogs = former_catalogs_ == nullptr;
+  revision_ = delta.revision;
+  for (const ServerId id : delta.removed_servers) servers_.erase(id);
+  for (const ServerRecord& server : delta.servers) servers_[server.id()] = server;
+  for (const StreamKey& key : delta.removed_streams) {
+    if (Remove(key) && keeps_catalogs) CatalogOf(key.account).Unlist(key.name);
+  }
+  for (const std::shared_ptr<const Assignment>& stream : delta.streams) {
+    Remove(stream->key);
+    Count(*stream, 1);
+    if (keeps_catalogs) CatalogOf(stream->key.account).List(stream->config, stream->created_ns);
+    if (stream->is_stranded()) stranded_.insert(stream->key);
+    if (std::ssize(stream->peers) < stream->config.replicas) incomplete_.insert(stream->key);
+    streams_[stream->key] = stream;
+  }
+}
+
+MetaDelta MetaState::Snapshot() const {
+  MetaDelta whole;
+  whole.revision = revision_;
+  for (const auto& [id, server] : servers_) whole.servers.push_back(server);
+  for (const auto& [key, stream] : streams_) whole.streams.push_back(stream);
+  return whole;
+}
+
+bool MetaState::Remove(const StreamKey& key) {
   const auto removed = streams_.extract(key);
-  if (!removed) return;
+  if (!removed) return false;
   Count(*removed.mapped(), -1);
-  CatalogOf(key.account).Unlist(key.name);
   stranded_.erase(key);
   incomplete_.erase(key);
+  return true;
 }
 
 void MetaState::Count(const Assignment& stream, int64_t sign) {

@@ -186,6 +186,21 @@ struct MetaChange {
   }
 };
 
+/// A MetaChange whose assignments the states of all stream shards share.
+struct MetaDelta {
+  MetaDelta() = default;
+  explicit MetaDelta(MetaChange change);
+
+  uint64_t revision = 0;
+  std::vector<ServerRecord> servers;
+  std::vector<ServerId> removed_servers;
+  std::vector<std::shared_ptr<const Assignment>> streams;
+  std::vector<StreamKey> removed_streams;
+};
+
+/// Tells the groups of streams from meta groups.
+inline constexpr GroupId kStreamGroupBit = GroupId{1} << 63U;
+
 /// What is assigned to one server.
 struct ServerLoad {
   int64_t streams = 0;
@@ -199,6 +214,13 @@ class MetaState {
  public:
   /// An assignment never changes, so it may be held while a fiber waits.
   using Streams = std::map<StreamKey, std::shared_ptr<const Assignment>>;
+  /// Thread: any.
+  struct Catalogs {
+    std::mutex mutex;
+    Totals totals;
+    OfflineStreams none_offline;
+    std::map<std::string, StreamCatalog> by_account;
+  };
 
   uint64_t revision() const { return revision_; }
   const std::map<ServerId, ServerRecord>& servers() const { return servers_; }
@@ -217,13 +239,19 @@ class MetaState {
   /// The names, subjects and reservations of the whole cluster.
   StreamCatalog& CatalogOf(const std::string& account);
 
-  void Apply(MetaChange change);
+  const std::shared_ptr<Catalogs>& catalogs() const { return catalogs_; }
+  /// For a copy on another shard. The original keeps them, so they may be ahead of the copy.
+  void UseCatalogs(std::shared_ptr<Catalogs> catalogs);
+
+  void Apply(MetaChange change) { Apply(MetaDelta(std::move(change))); }
+  void Apply(const MetaDelta& delta);
+  MetaDelta Snapshot() const;
   MetaChange Whole() const;
   /// The change from this state to another whole one.
   MetaChange Towards(MetaChange whole) const;
 
  private:
-  void Remove(const StreamKey& key);
+  bool Remove(const StreamKey& key);
   void Count(const Assignment& stream, int64_t sign);
 
   uint64_t revision_ = 0;
@@ -232,11 +260,8 @@ class MetaState {
   std::map<ServerId, ServerLoad> loads_;
   std::set<StreamKey> stranded_;
   std::set<StreamKey> incomplete_;
-  // What a catalog needs.
-  std::mutex mutex_;
-  Totals totals_;
-  OfflineStreams none_offline_;
-  std::map<std::string, StreamCatalog> catalogs_;
+  std::shared_ptr<Catalogs> catalogs_ = std::make_shared<Catalogs>();
+  std::shared_ptr<Catalogs> former_catalogs_;  // a waiting turn may refer to them; null: no copy
 };
 
 /// What answers show as `peer`. Source: reference getHash.

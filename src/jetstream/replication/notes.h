@@ -96,6 +96,7 @@ struct Status {
   int64_t used_store_bytes = 0;
   bool disk_is_full = false;
   bool lets_all_vote = false;  // as the meta leader; 0.1.0 stops at five voters
+  uint64_t stream_shards = 0;  // 0.1.0 has one, and does not say
 
   bool IsCutOff(const std::string& account) const {
     return std::binary_search(cut_off.begin(), cut_off.end(), account);
@@ -117,6 +118,7 @@ struct Status {
     field("used_store", self.used_store_bytes);
     field("disk_is_full", self.disk_is_full);
     field("lets_all_vote", self.lets_all_vote);
+    field("stream_shards", self.stream_shards);
   }
 };
 

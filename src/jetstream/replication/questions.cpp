@@ -10,11 +10,51 @@
 #include "jetstream/overview/stream_diagnoses.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/replica.h"
+#include "jetstream/replication/replica_survey.h"
 #include "jetstream/replication/shared_reads.h"
 #include "jetstream/replication/wire.h"
 #include "jetstream/strands.h"
 
 namespace martlet::jetstream {
+namespace {
+
+std::string AnswerFor(Cluster& cluster, const Replica& replica, const note::Question& question) {
+  if (question.kind == note::Question::Kind::kProgress) {
+    const ReplicaStore& store = replica.store();
+    const ServerId leader = raft::ServerOf(replica.group().leader());
+    const uint64_t last_sequence = replica.LastLoggedSequence();
+    return ToWire(note::Progress{.leader = cluster.IsOnline(leader) ? leader : 0,
+                                 .is_stuck = replica.watch.is_stuck(),
+                                 .is_whole = !store.head().damaged && last_sequence > 0,
+                                 .last_sequence = last_sequence,
+                                 .index = replica.group().applied().index,
+                                 .last_index = replica.group().last_index(),
+                                 .last_term = replica.group().last_term(),
+                                 .group = replica.group().id()});
+  }
+  StreamConfig config;
+  const Stream* const stream = replica.strand().stream;
+  if (question.kind != note::Question::Kind::kCheckUpdate || stream == nullptr ||
+      !FromWire(question.text, config)) {
+    return {};
+  }
+  return stream->consumers().Violating(config.consumer_limits);
+}
+
+// Returns a flag for each name, as GatherByName() wants it.
+std::vector<bool> AwaitDeletion(EngineContext& engine, const note::Question& question,
+                                const std::vector<std::string>& names) {
+  constexpr uint64_t kTimeoutMs = 1000;
+  engine.Await(kTimeoutMs, [&] {
+    return engine.cluster == nullptr || std::ranges::none_of(names, [&](const std::string& name) {
+             const Replica* const replica = engine.cluster->Find({question.account, name});
+             return replica != nullptr && replica->store().head().revision < question.revision;
+           });
+  });
+  return std::vector<bool>(names.size());
+}
+
+}  // namespace
 
 Questions::Answers Questions::Ask(const std::vector<ServerId>& servers, note::Question question) {
   constexpr uint64_t kTimeoutMs = 2000;
@@ -90,7 +130,6 @@ void Questions::OnQuestion(ServerId from, note::Question question) {
 }
 
 std::vector<std::string> Questions::Answer(Context& turn, const note::Question& question) {
-  constexpr uint64_t kDeletionMs = 1000;
   using Kind = note::Question::Kind;
   std::vector<std::string> texts;
   if (question.kind == Kind::kUsage) return {ToWire(cluster_.OwnUsage(question.account))};
@@ -102,43 +141,19 @@ std::vector<std::string> Questions::Answer(Context& turn, const note::Question& 
     return texts;
   }
   if (question.kind == Kind::kDeleted) {
-    turn.engine.Await(kDeletionMs, [&] {
-      return std::ranges::none_of(question.names, [&](const std::string& name) {
-        const Replica* const replica = cluster_.Find({question.account, name});
-        return replica != nullptr && replica->store().head().revision < question.revision;
-      });
-    });
+    const auto await = [question](EngineContext& own, const std::vector<std::string>& names) {
+      return AwaitDeletion(own, question, names);
+    };
+    GatherByName<bool>(turn.engine, question.account, question.names, await, kSurveyStrand);
     return texts;
   }
-  for (const std::string& name : question.names) {
-    texts.push_back(AnswerFor({question.account, name}, question));
+  const auto answer = [question](Cluster& own, const Replica& replica) {
+    return AnswerFor(own, replica, question);
+  };
+  for (auto& text : SurveyReplicas(turn.engine, question.account, question.names, answer)) {
+    texts.push_back(std::move(text).value_or(""));
   }
   return texts;
-}
-
-std::string Questions::AnswerFor(const StreamKey& key, const note::Question& question) {
-  const Replica* const replica = cluster_.Find(key);
-  if (replica == nullptr) return {};
-  if (question.kind == note::Question::Kind::kProgress) {
-    const ReplicaStore& store = replica->store();
-    const ServerId leader = raft::ServerOf(replica->group().leader());
-    const uint64_t last_sequence = replica->LastLoggedSequence();
-    return ToWire(note::Progress{.leader = cluster_.IsOnline(leader) ? leader : 0,
-                                 .is_stuck = replica->watch.is_stuck(),
-                                 .is_whole = !store.head().damaged && last_sequence > 0,
-                                 .last_sequence = last_sequence,
-                                 .index = replica->group().applied().index,
-                                 .last_index = replica->group().last_index(),
-                                 .last_term = replica->group().last_term(),
-                                 .group = replica->group().id()});
-  }
-  StreamConfig config;
-  const Stream* const stream = replica->strand().stream;
-  if (question.kind != note::Question::Kind::kCheckUpdate || stream == nullptr ||
-      !FromWire(question.text, config)) {
-    return {};
-  }
-  return stream->consumers().Violating(config.consumer_limits);
 }
 
 }  // namespace martlet::jetstream

@@ -40,7 +40,6 @@ class Questions {
   /// Ask() for a question that changes nothing; see SharedReads.
   Answers Read(const std::vector<ServerId>& servers, const note::Question& question);
   std::vector<std::string> Answer(Context& turn, const note::Question& question);
-  std::string AnswerFor(const StreamKey& key, const note::Question& question);
 
   Cluster& cluster_;
   std::map<uint64_t, Answers> open_;  // by token

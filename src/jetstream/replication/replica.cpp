@@ -54,7 +54,12 @@ void Replica::OpenGroup(std::optional<std::string_view> exported) {
                                   .start = member.position(),
                                   .in_memory = store_->files() == nullptr,
                                   .on_change = [this] { OnGroupChanged(); },
-                                  .exported = exported});
+                                  .exported = exported,
+                                  .lay_out =
+                                      [this](const raft::Entry& entry, raft::Payload& payload) {
+                                        payload.is_read_soon = leads() && store_->consumers() > 0;
+                                        return store_->LayOut(entry, payload);
+                                      }});
   is_malformed_ = false;
   damage.OnGroupOpened();
   watch.OnGroupOpened();
@@ -96,8 +101,8 @@ void Replica::OnGroupChanged() {
 }
 
 bool Replica::awaits_rescued_meta() const {
-  const MetaGroup& meta = cluster_.meta();
-  return !meta.has_state() && store_->head().meta_group < meta.group().id();
+  const MetaView meta = cluster_.meta_view();
+  return !meta.has_state && store_->head().meta_group < meta.group;
 }
 
 uint64_t Replica::LastLoggedSequence() const {
@@ -108,6 +113,7 @@ uint64_t Replica::LastLoggedSequence() const {
 }
 
 std::string Replica::Unfitness() const {
+  if (!cluster_.is_ready()) return "waits for the first stream shard";
   if (awaits_rescued_meta()) return "waits for the state of the rescued meta group";
   if (!group_->failure().empty()) return "has lost its log: " + group_->failure();
   if (is_malformed_) return "has an entry that this release cannot read";
@@ -171,7 +177,7 @@ void Replica::ApplyCommitted() {
     if (is_own) leadership.pipeline().OnApplied(*entry);
     changes_messages |= is_own && store_->has_uncommitted();
     const uint64_t config_version = store_->head().config_version;
-    if (!store_->Apply(std::move(entry), is_own)) {
+    if (!store_->Apply(std::move(entry), is_own, group_->TakePayloadFile())) {
       is_malformed_ = true;
       Report(base::LogLevel::kError, Unfitness());
     }

@@ -96,12 +96,22 @@ bool ReplicaStore::Load() {
 
 bool ReplicaStore::ApplyPart(std::string_view entry, Part part) {
   part_ = part;
+  first_sequence_ = 0;
   slice_.emplace(context_);
   return Read(entry);
 }
 
-bool ReplicaStore::Apply(std::shared_ptr<const raft::Entry> entry, bool is_own) {
+bool ReplicaStore::takes_payloads() const {
+  return files_ != nullptr && context_.disk->cipher() == nullptr &&
+         config_.compression != Compression::kS2;
+}
+
+bool ReplicaStore::Apply(std::shared_ptr<const raft::Entry> entry, bool is_own,
+                         std::optional<raft::PayloadFile> payload) {
+  // A leader had to guess that: see EntryBuilder.
+  if (payload && !is_own) log_->EndBlock(entry->data.size() + entry->data.size() / 128);
   const bool is_valid = ApplyPart(entry->data, is_own ? Part::kAllButLog : Part::kAll);
+  if (payload) log_->OfferFile(first_sequence_, std::move(payload->path), payload->tag);
   positions_.OnCommitted();
   if (entry->index == uncommitted_until_) uncommitted_until_ = 0;
   if (files_ == nullptr) return is_valid;
@@ -113,6 +123,7 @@ bool ReplicaStore::Apply(std::shared_ptr<const raft::Entry> entry, bool is_own) 
 
 void ReplicaStore::OnOperation(const Operation& operation) {
   const auto* const append = std::get_if<op::Append>(&operation);
+  if (append != nullptr && first_sequence_ == 0) first_sequence_ = append->message.sequence;
   if (append != nullptr && part_ != Part::kLog && !append->message.headers.empty()) {
     const std::string_view id = HeaderOf(append->message.headers, "Nats-Msg-Id");
     if (!id.empty()) recent_ids_.Add(id, append->message.sequence, append->message.time_ns);
@@ -129,7 +140,7 @@ void ReplicaStore::OnOperation(const Operation& operation) {
   std::visit(OperationTarget(*log_, positions_), operation);
 }
 
-void ReplicaStore::OnConfig(uint64_t version, StreamConfig config) {
+void ReplicaStore::OnConfig(uint64_t version, StreamConfig&& config) {
   if (part_ == Part::kLog || version <= head_.config_version) return;
   head_.config_version = version;
   config.name = context_.name;
@@ -138,7 +149,7 @@ void ReplicaStore::OnConfig(uint64_t version, StreamConfig config) {
   log_->set_compresses(config_.compression == Compression::kS2);
 }
 
-void ReplicaStore::OnConsumer(ConsumerRecord consumer) {
+void ReplicaStore::OnConsumer(ConsumerRecord&& consumer) {
   if (part_ == Part::kLog) return;
   if (const auto found = consumers_.find(consumer.name); found != consumers_.end())
     return found->second.Replace(std::move(consumer), context_.now());

@@ -15,6 +15,7 @@
 #include "jetstream/consumer/consumer_state.h"
 #include "jetstream/context.h"
 #include "jetstream/replication/entry.h"
+#include "jetstream/replication/entry_payload.h"
 #include "jetstream/replication/recent_ids.h"
 #include "jetstream/sources/source_positions.h"
 #include "jetstream/stream/stream_files.h"
@@ -72,7 +73,15 @@ class ReplicaStore final : private EntryReader {
 
   bool Load();
   /// `is_own`: the log has its operations already. False: it is malformed, and applied in part.
-  bool Apply(std::shared_ptr<const raft::Entry> entry, bool is_own);
+  bool Apply(std::shared_ptr<const raft::Entry> entry, bool is_own,
+             std::optional<raft::PayloadFile> payload = {});
+  /// Whether its blocks are such that a payload file can become one.
+  bool takes_payloads() const;
+  PayloadSizes payload_sizes() const { return PayloadSizes(context_.settings.block_bytes); }
+  /// See raft::LayOut.
+  bool LayOut(const raft::Entry& entry, raft::Payload& payload) const {
+    return takes_payloads() && LayOutEntry(entry.data, log_->seed(), payload_sizes(), payload);
+  }
   /// REQUIRES: the log has no uncommitted change, or it wants_write().
   bool Write();
   /// A checkpoint. With `twice` no damage to one file brings back the one before, as is needed for
@@ -116,8 +125,8 @@ class ReplicaStore final : private EntryReader {
   };
 
   void OnOperation(const Operation& operation) override;
-  void OnConfig(uint64_t version, StreamConfig config) override;
-  void OnConsumer(ConsumerRecord consumer) override;
+  void OnConfig(uint64_t version, StreamConfig&& config) override;
+  void OnConsumer(ConsumerRecord&& consumer) override;
   void OnChange(std::string_view consumer, const ConsumerChange& change) override;
   void OnDeletion(std::string_view consumer) override;
   void OnTotals(const LogTotals& totals) override;
@@ -146,7 +155,8 @@ class ReplicaStore final : private EntryReader {
   std::optional<StreamCache::Entry> cached_;
   bool is_loaded_ = true;
   bool has_erased_ = false;
-  Part part_ = Part::kAll;  // of the entry that is being read
+  Part part_ = Part::kAll;       // of the entry that is being read
+  uint64_t first_sequence_ = 0;  // of its messages
   std::optional<Slice> slice_;
 
   LogTotals written_;                                          // what the blocks have

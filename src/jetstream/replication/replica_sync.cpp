@@ -41,13 +41,13 @@ class ReplicaSync {
 
   Synced Run() {
     if (!strand_.replica) ResumeReplica(cluster_, strand_);
-    if (!cluster_.meta().has_state()) return strand_.replica ? Synced::kLater : Later();
+    if (!cluster_.meta_view().has_state) return strand_.replica ? Synced::kLater : Later();
     if (strand_.replica) {
       const Synced synced = FollowWith(*strand_.replica);
       if (strand_.replica) return synced;
     }
     // An older state may list a member that this server has removed since, and must not run again.
-    if (!cluster_.meta().is_current()) return Later();
+    if (!cluster_.meta_view().is_current) return Later();
     if (strand_.stream != nullptr) {
       if (assignment_ == nullptr)
         return Register(strand_.stream->config(), strand_.stream->created_ns());
@@ -84,13 +84,13 @@ class ReplicaSync {
     head.member = {.group = assignment_->group, .id = peer_->member};
     if (IsFirst()) head.member.set_position({1, 1, {assignment_->first, {}}});
     head.revision = assignment_->revision;
-    head.meta_group = cluster_.meta().group().id();
+    head.meta_group = cluster_.meta_view().group;
     return head;
   }
 
   Synced FollowWith(Replica& replica) {
     const ReplicaRecord& head = replica.store().head();
-    const GroupId meta_group = cluster_.meta().group().id();
+    const GroupId meta_group = cluster_.meta_view().group;
     const bool is_rescued = head.meta_group != meta_group;
     if (is_rescued ? meta_group < head.meta_group : cluster_.state().revision() < head.revision) {
       return Synced::kLater;
@@ -237,6 +237,11 @@ Synced SyncReplica(Cluster& cluster, Strand& strand) { return ReplicaSync(cluste
 std::string LoadReplica(Cluster& cluster, Strand& strand, StreamRecord record,
                         std::unique_ptr<StreamFiles> files) {
   if (!cluster.is_started()) return "the log of the cluster cannot be read";
+  if (!strand.engine.directory.log_placement().IsOn(record.replica->member.group,
+                                                    strand.engine.shard)) {
+    return "another stream shard has its log, because it could not be read at the start: restart "
+           "the server";
+  }
   // A crash has interrupted the exchange of a damaged replica for its copy.
   if (strand.replica) {
     const auto rank = [](const ReplicaRecord& head) {

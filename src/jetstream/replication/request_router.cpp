@@ -32,6 +32,19 @@ Incoming ViewOf(const Account& account, const note::Request& request) {
   return {account.id(), request.subject, request.reply, request.headers, request.body};
 }
 
+unsigned RequestRouter::ShardOf(std::string_view account, const RequestTarget& target) const {
+  return target.is_stream && target.scope != Scope::kChange
+             ? cluster_.engine().directory.ShardOf(account, target.name)
+             : 0;
+}
+
+unsigned RequestRouter::ShardOf(const note::Request& request) const {
+  if (!subject::IsStreamApi(request.subject)) return 0;
+  const RequestTarget target = TargetOf({.subject = request.subject, .body = request.body});
+  if (request.config_version == 0) return ShardOf(request.account, target);
+  return cluster_.engine().directory.ShardOf(request.account, target.name);
+}
+
 bool RequestRouter::IsForMeta(const Account& account, const RequestTarget& target) const {
   return !account.enabled() || !target.is_stream || target.scope != Scope::kStream ||
          cluster_.state().Find({account.name(), std::string(target.name)}) == nullptr;
@@ -39,7 +52,8 @@ bool RequestRouter::IsForMeta(const Account& account, const RequestTarget& targe
 
 void RequestRouter::PassOn(const Account& account, const RequestTarget& target, ServerId leader,
                            const Incoming& message) {
-  if (!account.is_resolved() || leader != cluster_.meta().leader() || !IsForMeta(account, target))
+  if (!account.is_resolved() || leader != cluster_.meta_view().leader ||
+      !IsForMeta(account, target))
     return;
   note::Request request = CopyOf(account, message);
   request.may_be_heard = true;
@@ -72,15 +86,14 @@ RequestRouter::Decision RequestRouter::Decide(const Account& account, const Requ
 
 RequestRouter::Decision RequestRouter::DecideForMeta(const RequestTarget& target,
                                                      bool is_late) const {
-  const MetaGroup& meta = cluster_.meta();
-  if (meta.leads()) {
-    if (!is_late && !cluster_.meta_leader().is_settled()) return {Action::kWait, cluster_.self()};
+  const MetaView meta = cluster_.meta_view();
+  if (meta.leads) {
+    if (!is_late && !meta.is_settled) return {Action::kWait, cluster_.self()};
     if (target.scope == Scope::kChange) return {Action::kPerform, 0, kMetaStrand};
     const bool stays = !target.is_stream || target.scope == Scope::kRestore;
     return {Action::kPerform, 0, stays ? target.name : kAccountStrand};
   }
-  if (meta.leader() != 0 && meta.leader() != cluster_.self())
-    return {Action::kLeave, meta.leader()};
+  if (meta.leader != 0 && meta.leader != cluster_.self()) return {Action::kLeave, meta.leader};
   return {is_late ? Action::kRefuse : Action::kWait};
 }
 
@@ -123,12 +136,15 @@ Strand& RequestRouter::StrandOf(const Account& account, const RequestTarget& tar
 
 Strand* RequestRouter::Route(Account& account, const Incoming& message, const Sender& sender) {
   const RequestTarget target = TargetOf(message);
-  if (target.name.empty() || !IsFirstCopy(account, message, false)) return nullptr;
+  if (target.name.empty() || ShardOf(account.name(), target) != cluster_.engine().shard ||
+      !IsFirstCopy(account, message, false)) {
+    return nullptr;
+  }
   Replica* const replica = cluster_.Find({account.name(), std::string(target.name)});
   if (target.steps_down && replica != nullptr) replica->succession.StayPut();
   const bool is_old = target.scope == Scope::kStream
                           ? replica != nullptr && replica->watch.Predates(sender)
-                          : cluster_.meta().Predates(sender);
+                          : cluster_.PredatesMetaLeader(sender);
   if (is_old && !target.repeats) return nullptr;
   const Decision decision = Decide(account, target, false);
   if (decision.action == Action::kPerform) return &StrandOf(account, target, decision);
@@ -147,7 +163,10 @@ Strand* RequestRouter::Route(Account& account, const Incoming& message, const Se
 void RequestRouter::Perform(Account& account, Context& context, const Incoming& message) {
   const RequestTarget target = TargetOf(message);
   const bool is_for_stream = target.scope == Scope::kStream && context.name == target.name;
-  if (is_for_stream ? context.stream == nullptr : !cluster_.meta().Confirm()) {
+  // A request is on the wrong shard if it was queued before the server joined its cluster.
+  if (is_for_stream
+          ? context.stream == nullptr
+          : ShardOf(account.name(), target) != context.engine.shard || !cluster_.ConfirmMeta()) {
     return Keep(account, message);
   }
   if (!account.enabled()) return RefuseRequest(context, message);
@@ -253,6 +272,14 @@ bool RequestRouter::Dispatch(Kept& kept) {
   }
   const RequestTarget target = TargetOf(ViewOf(*account, kept.request));
   if (target.name.empty()) return true;
+  if (const unsigned shard = ShardOf(account->name(), target); shard != cluster_.engine().shard) {
+    if (!cluster_.is_ready()) return cluster_.engine().timers.now() >= kept.until;
+    cluster_.team().Post(shard, [kept](Cluster& owner) {
+      owner.router().Keep(kept);
+      owner.WantRetry();
+    });
+    return true;
+  }
   Decision decision = Decide(*account, target, cluster_.engine().timers.now() >= kept.until);
   if (decision.action == Action::kWait) return false;
   if (decision.action == Action::kLeave &&

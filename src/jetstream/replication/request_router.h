@@ -23,6 +23,8 @@ class Strand;
 /// account's requests to the meta leader, which takes whichever copy comes first while the account
 /// is new to it.
 ///
+/// All stream shards hear each request too, and one decides: see ShardOf().
+///
 /// Ownership: the cluster's.
 /// Thread:    that of the engine.
 /// Bound:     kKeptBytesMax of requests wait for a leader, and as many for their answer; more get
@@ -37,6 +39,9 @@ class RequestRouter {
 
   explicit RequestRouter(Cluster& cluster) : cluster_(cluster) {}
 
+  /// The shard of its stream, or the first one if the meta leader always answers it.
+  unsigned ShardOf(std::string_view account, const RequestTarget& target) const;
+  unsigned ShardOf(const note::Request& request) const;
   /// The strand that is to get the request; null: none.
   Strand* Route(Account& account, const Incoming& message, const Sender& sender);
   /// In the turn of that strand, by when this server may not lead any more.

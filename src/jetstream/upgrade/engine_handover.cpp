@@ -138,12 +138,13 @@ void EngineHandover::Resume(Stream& stream) {
 }
 
 bool EngineHandover::is_ready() const {
-  return engine_.cluster == nullptr || std::ranges::none_of(waiting_, [&](const auto& one) {
-           const Replica* const replica =
-               engine_.cluster->Find({std::string(one.first.first), std::string(one.first.second)});
-           return replica != nullptr && !replica->has_other_voters() &&
-                  replica->Unfitness().empty();
-         });
+  if (engine_.cluster == nullptr) return true;
+  if (engine_.cluster->is_started() && !engine_.cluster->is_ready()) return false;
+  return std::ranges::none_of(waiting_, [&](const auto& one) {
+    const Replica* const replica =
+        engine_.cluster->Find({std::string(one.first.first), std::string(one.first.second)});
+    return replica != nullptr && !replica->has_other_voters() && replica->Unfitness().empty();
+  });
 }
 
 void EngineHandover::Report(const std::string& failure) const {

@@ -4,9 +4,6 @@ import json
 import socket
 import threading
 
-import pytest
-
-import store_variation
 from harness import Client, wait_for
 from metrics_reference import parse
 from replicated import Cluster
@@ -15,8 +12,6 @@ HOSTILE = '<img src=x onerror=alert(1)>"\\{a="b"}'
 
 
 def start_cluster(command, each=({},) * 3, **common):
-    if store_variation.stream_shards() != 1:
-        pytest.skip("a cluster has one stream shard")
     return Cluster(command, list(each), **common)
 
 

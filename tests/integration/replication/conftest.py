@@ -1,10 +1,11 @@
 """Clusters for the tests of replication. The logs of their servers are shown when a test fails."""
 import pytest
 
-import store_variation
 from replicated import Cluster
 
 ZONES = "aabbc"
+# Equal numbers talk in pairs, and all others through their first shards.
+STREAM_SHARDS = (3, 3, 1, 2, 2)
 FAILED = pytest.StashKey[bool]()
 
 
@@ -16,8 +17,6 @@ def pytest_runtest_makereport(item):
 
 @pytest.fixture
 def member_command(server_command, backend):
-    if store_variation.stream_shards() != 1:
-        pytest.skip("a cluster has one stream shard")
     return [*server_command, "--io_backend", backend]
 
 
@@ -47,6 +46,7 @@ def idle_clusters():
 
 def lend(request, idle, command, each):
     """A cluster is used again unless its test has failed."""
+    each = [{**own, "jetstream": f"shards: {shards}"} for own, shards in zip(each, STREAM_SHARDS, strict=False)]
     key = (*command, len(each))
     cluster = idle.pop(key, None) or Cluster(command, each)
     yield cluster

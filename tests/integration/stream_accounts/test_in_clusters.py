@@ -1,7 +1,6 @@
 """External origins and accounts from JWTs in clusters."""
 import pytest
 
-import store_variation
 from harness import wait_for
 from jwts import STREAM_LIMITS
 from replicated import Cluster
@@ -14,8 +13,6 @@ ORIGIN = {"name": "S", "external": EXTERNAL}
 
 @pytest.fixture
 def three(server_command):
-    if store_variation.stream_shards() != 1:
-        pytest.skip("a cluster has one stream shard")
     started = []
 
     def start(top):

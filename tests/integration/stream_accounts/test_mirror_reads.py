@@ -5,7 +5,6 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-import store_variation
 from harness import expect_delivery, wait_for
 from replicated import Cluster, accounts
 from roaming_client import SECOND_NS, RoamingClient
@@ -34,8 +33,6 @@ def wait_for_answers(client, expected, **options):
 
 @pytest.fixture
 def three(server_command):
-    if store_variation.stream_shards() != 1:
-        pytest.skip("a cluster has one stream shard")
     cluster = Cluster(server_command, [{"tags": [f"n{i}"]} for i in (1, 2, 3)], jetstream=ON)
     yield cluster
     cluster.stop()

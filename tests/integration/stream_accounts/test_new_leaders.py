@@ -3,7 +3,6 @@ import time
 
 import pytest
 
-import store_variation
 from harness import wait_for
 from replicated import Cluster
 from roaming_client import SECOND_NS, error_code
@@ -11,8 +10,6 @@ from roaming_client import SECOND_NS, error_code
 
 @pytest.fixture(scope="module")
 def three(server_command):
-    if store_variation.stream_shards() != 1:
-        pytest.skip("a cluster has one stream shard")
     cluster = Cluster(server_command, [{}] * 3)
     yield cluster
     cluster.stop()

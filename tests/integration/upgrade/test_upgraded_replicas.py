@@ -3,7 +3,6 @@ import signal
 
 import pytest
 
-import store_variation
 from harness import PATIENCE_SECONDS, wait_for
 from replicated import Cluster
 from roaming_client import HOUR_NS, Unanswered
@@ -15,8 +14,6 @@ STORAGES = ("file", "memory")
 
 @pytest.fixture
 def cluster(server_command):
-    if store_variation.stream_shards() != 1:
-        pytest.skip("a cluster has one stream shard")
     started = Cluster(server_command, [{"tags": [f"n{i}"]} for i in (1, 2, 3)])
     yield started
     started.print_logs()

@@ -66,7 +66,7 @@ jetstream { unique_tag: " AZ:", replica_reads: true, limits { max_ha_assets: 5 }
   EXPECT_EQ(config.options.jetstream.max_ha_assets, 5);
   EXPECT_EQ(Validate(config), "");
   config.options.jetstream.shards = 2;
-  EXPECT_TRUE(Validate(config).starts_with("jetstream shards must be 1 in a cluster"));
+  EXPECT_EQ(Validate(config), "");
 }
 
 TEST(ReadConfig, FillsTheOptions) {

@@ -41,6 +41,9 @@ class DelayedDisk final : public Disk {
   bool Rename(const std::string& from, const std::string& to) override {
     return At(from).Rename(from, to);
   }
+  bool Link(const std::string& from, const std::string& to) override {
+    return At(from).Link(from, to);
+  }
   bool Remove(const std::string& path) override { return At(path).Remove(path); }
   std::optional<std::vector<std::string>> ReadDirectory(const std::string& path) override {
     return At(path).ReadDirectory(path);

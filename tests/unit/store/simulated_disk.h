@@ -154,6 +154,12 @@ class SimulatedDisk final : public Disk {
     }
     return !moved.empty();
   }
+  bool Link(const std::string& from, const std::string& to) override {
+    if (Fails(from) || !Works() || names_[from].now == nullptr || names_[to].now != nullptr)
+      return false;
+    names_[to].now = names_[from].now;
+    return true;
+  }
   bool Remove(const std::string& path) override {
     if (Fails(path) || calls_left_ == 0) return false;
     const auto found = names_.find(path);

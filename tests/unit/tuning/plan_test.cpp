@@ -37,6 +37,28 @@ TEST(Plan, JetStreamStopsSpinningOnlyIfItSharesTheCpusOfShards) {
   EXPECT_EQ(plan.seats.back().allowed, Cpus{0});
 }
 
+TEST(Plan, AMemberOfAClusterGetsAStreamShardForEveryFourCpus) {
+  const auto count = [](const Options& options, int cpus, double quota = 0) {
+    Machine machine = {.cpu_quota = quota};
+    for (int cpu = 0; cpu < cpus; ++cpu) machine.cpus.push_back(cpu);
+    return DefaultStreamShards(options, machine);
+  };
+  Options options = {.jetstream = {.enabled = true}};
+  EXPECT_EQ(count(options, 32), 1U) << "a single server";
+  options.cluster.port = 6222;
+  EXPECT_EQ(count(options, 2), 1U);
+  EXPECT_EQ(count(options, 16), 4U);
+  EXPECT_EQ(count(options, 128), 8U);
+  EXPECT_EQ(count(options, 128, 8.5), 2U);
+  options.shards = 14;
+  EXPECT_EQ(count(options, 16), 2U) << "only CPUs that are left";
+  options.shards = 63;
+  EXPECT_EQ(count(options, 128), 1U);
+  options.shards = 0;
+  options.tuning.control_cpus = {0, 1, 2};
+  EXPECT_EQ(count(options, 32), 3U);
+}
+
 TEST(Plan, StreamShardsTakeFirstTheCpusThatOthersLeave) {
   const Plan plan =
       MakePlan({.jetstream = {.enabled = true, .shards = 3}, .shards = 2}, FourCpus());

@@ -2,17 +2,10 @@
 import pytest
 from linked_streams import domain, origin, visitor
 
-import store_variation
 from harness import expect_delivery, wait_for
 from leaf_nodes import remote
 from roaming_client import RoamingClient
 from two_accounts import SingleClient, wait_for_copy
-
-
-@pytest.fixture(autouse=True)
-def one_stream_shard():
-    if store_variation.stream_shards() != 1:
-        pytest.skip("a cluster has one stream shard")
 
 
 def leader(client, stream):

@@ -32,6 +32,15 @@ uint64_t ClusterWorld::Reply::HeaderNumber(std::string_view name) const {
   return LeadingNumber(HeaderOf(headers, name));
 }
 
+ClusterWorld::Shard::Shard(Server& server, unsigned index) : server_(server), index_(index) {}
+
+uint64_t ClusterWorld::Shard::Subscribe(AccountId account, std::string_view subject) {
+  subscriptions[++server_.world_.numbers_] = {account, std::string(subject)};
+  return server_.world_.numbers_;
+}
+
+void ClusterWorld::Shard::WakeShard(unsigned shard) { server_.shards_[shard].wants_work = true; }
+
 ClusterWorld::Server::Server(ClusterWorld& world, size_t index)
     : name("n" + std::to_string(index)), world_(world), index_(index), founds_(index == 0) {
   settings = {.options = {.enabled = true,
@@ -52,17 +61,21 @@ void ClusterWorld::Server::Wipe() {
 }
 
 void ClusterWorld::Server::Start() {
-  Report(base::LogLevel::kInfo, "starts");
+  Report("starts with " + std::to_string(shard_count) + " shards");
   ++starts_;
   (void)store::Journal::Recover(*disk);
   timers_.emplace(world_.now_);
-  directory_.emplace(1);
+  directory_.emplace(shard_count);
   delayed_.emplace(*disk, 0, false);
-  engine_.emplace(*this, *timers_, &*delayed_, world_.random.Next(), settings, *directory_, 0);
-  if (joins) engine_->Join({kClusterId, id, founds_});
+  for (unsigned i = 0; i < shard_count; ++i) shards_.emplace_back(*this, i);
   const AccountLimits unlimited;
-  engine_->SetAccounts({{subject::kGlobalAccount, "$G", &unlimited}});
-  engine_->Load();
+  for (unsigned i = 0; i < shard_count; ++i) {
+    Engine& engine = shards_[i].engine.emplace(shards_[i], *timers_, &*delayed_,
+                                               world_.random.Next(), settings, *directory_, i);
+    if (joins) engine.Join({kClusterId, id, founds_});
+    engine.SetAccounts({{subject::kGlobalAccount, "$G", &unlimited}});
+    engine.Load();
+  }
   paused_until_ = hung_until_ = 0;
   stops_at_ = UINT64_MAX;
   disk_goes_on_at_ = world_.now_;
@@ -71,11 +84,12 @@ void ClusterWorld::Server::Start() {
 
 void ClusterWorld::Server::Kill(bool power) {
   if (!is_up()) return;
-  Report(base::LogLevel::kInfo, power ? "ends" : "loses its power");
+  Report(power ? "ends" : "loses its power");
   is_dying_ = true;
   disk->FailAfter(0);
   delayed_->Hang(nullptr);
-  engine_.reset();
+  for (Shard& shard : shards_) shard.engine.reset();
+  shards_.clear();
   power ? disk->Kill() : disk->Crash();
   disk->Heal();
   input_.clear();
@@ -86,24 +100,27 @@ void ClusterWorld::Server::Kill(bool power) {
 void ClusterWorld::Server::Stop() {
   if (!is_up() || stops_at_ != UINT64_MAX) return;
   stops_at_ = world_.now_ + 1000;
-  Deliver(index_, [this] { engine_->Stop(); });
+  Deliver(index_, [this] {
+    for (Shard& shard : shards_) shard.engine->Stop();
+  });
 }
 
 Replica* ClusterWorld::Server::Find(const std::string& stream) {
-  return is_up() && joins ? cluster().Find({"$G", stream}) : nullptr;
+  return is_up() && joins
+             ? shards_[directory_->ShardOf("$G", stream)].cluster().Find({"$G", stream})
+             : nullptr;
 }
 
 std::string ClusterWorld::Server::Complaint() {
   if (!is_up() || !joins) return {};
-  jetstream::Report report;
-  AddToReport(cluster(), {}, report);
-  if (!report.meta_error.empty()) return name + ": " + report.meta_error;
-  return report.offline.empty() ? "" : name + ": " + report.offline.front().Describe();
-}
-
-uint64_t ClusterWorld::Server::Subscribe(AccountId account, std::string_view subject) {
-  subscriptions_[++world_.numbers_] = {account, std::string(subject)};
-  return world_.numbers_;
+  if (const std::string error = MetaError(cluster()); !error.empty()) return name + ": " + error;
+  for (Shard& shard : shards_) {
+    const std::vector<OfflineStream> streams = UnhealthyReplicas(shard.cluster(), {});
+    if (!streams.empty()) return name + ": " + streams.front().Describe();
+    if (shard.cluster().state().revision() != cluster().state().revision())
+      return name + ": a shard is behind";
+  }
+  return {};
 }
 
 bool ClusterWorld::Server::Publish(const Outgoing& message) {
@@ -118,14 +135,13 @@ bool ClusterWorld::Server::Publish(const Outgoing& message) {
   return true;
 }
 
-bool ClusterWorld::Server::IsWanted(AccountId account, std::string_view subject,
-                                    Audience /*audience*/, std::string_view /*group*/) {
+bool ClusterWorld::Server::IsWanted(AccountId account, std::string_view subject) {
   const auto open = world_.open_.find(subject);
   return open != world_.open_.end() && open->second.account == account &&
          world_.now_ >= lacks_interest_until;
 }
 
-void ClusterWorld::Server::Report(base::LogLevel /*level*/, const std::string& line) {
+void ClusterWorld::Server::Report(const std::string& line) {
   if (!is_dying_) world_.log += std::to_string(world_.now_) + " " + name + " " + line + "\n";
 }
 
@@ -135,26 +151,50 @@ int64_t ClusterWorld::Server::Now() {
          static_cast<int64_t>(world_.now_ + 30 * index_) * kMillisecondNs;
 }
 
-std::string ClusterWorld::Server::NewId() { return std::to_string(world_.random.Next()); }
-
-bool ClusterWorld::Server::SendFrame(uint64_t server, std::string_view frame) {
+bool ClusterWorld::Server::SendFrame(uint64_t server, unsigned shard, std::string_view frame) {
   const auto to = std::ranges::find(world_.servers, server, &Server::id);
   if (is_dying_ || to == world_.servers.end() || !to->is_up()) return false;
   const Route route = world_.routes_[index_][to->index_];
   if (route != Route::kUp) return route == Route::kSilent;
   if (world_.random.Below(100) < world_.lost_frames_in_100) return true;
   to->Deliver(
-      index_, [&peer = *to, bytes = std::string(frame)] { peer.engine_->OnFrame(bytes); },
+      index_,
+      [&peer = *to, shard, bytes = std::string(frame)] {
+        if (shard < peer.shards_.size()) peer.shards_[shard].engine->OnFrame(bytes);
+      },
       frame.size());
   return true;
 }
 
+bool ClusterWorld::Server::HasSubscribed(AccountId account, std::string_view subject) const {
+  return std::ranges::any_of(shards_, [&](const Shard& shard) {
+    return std::ranges::any_of(shard.subscriptions, [&](const auto& one) {
+      return one.second.first == account && subject::Matches(one.second.second, subject);
+    });
+  });
+}
+
 void ClusterWorld::Server::Take(const Incoming& message, uint64_t fence) {
-  for (const auto& [number, filter] : subscriptions_) {
-    if (filter.first == message.account && subject::Matches(filter.second, message.subject)) {
-      engine_->Take(number, message, {.fence = fence});
+  for (Shard& shard : shards_) {
+    for (const auto& [number, filter] : shard.subscriptions) {
+      if (filter.first == message.account && subject::Matches(filter.second, message.subject)) {
+        shard.engine->Take(number, message, {.fence = fence});
+      }
     }
   }
+}
+
+// A turn that yields asks for more work, but time must pass as well. Threads do not keep in step.
+bool ClusterWorld::Server::Work() {
+  const size_t late = shards_.size() == 1 ? 1 : world_.random.Below(3 * kShardsMax);
+  for (int turns = 0, worked = 1; turns < 64 && std::exchange(worked, 0) > 0; ++turns) {
+    for (size_t i = 0; i < shards_.size(); ++i) {
+      if (i == late || !std::exchange(shards_[i].wants_work, false)) continue;
+      shards_[i].engine->Work();
+      ++worked;
+    }
+  }
+  return std::ranges::any_of(shards_, &Shard::wants_work);
 }
 
 void ClusterWorld::Server::Deliver(size_t from, std::function<void()> call, size_t bytes) {
@@ -183,14 +223,18 @@ uint64_t ClusterWorld::Server::Run() {
     });
   }
   const bool stops = stops_at_ != UINT64_MAX;
-  if (stops && input_.empty() && (engine_->is_settled() || now >= stops_at_)) engine_->Close();
-  // A turn that yields asks for more work, but time must pass as well.
-  for (int turns = 0; turns < 64 && std::exchange(wants_work_, false); ++turns) engine_->Work();
-  if (stops && engine_->is_closed()) {
+  const auto all = [&](bool (Engine::*holds)() const) {
+    return std::ranges::all_of(shards_, [&](Shard& shard) { return (*shard.engine.*holds)(); });
+  };
+  if (stops && input_.empty() && (all(&Engine::is_settled) || now >= stops_at_)) {
+    for (Shard& shard : shards_) shard.engine->Close();
+  }
+  const bool wants_work = Work();
+  if (stops && all(&Engine::is_closed)) {
     Kill(true);
     return UINT64_MAX;
   }
-  if (wants_work_ || stops) return now + 1;
+  if (wants_work || stops) return now + 1;
   return std::min(
       {timers_->NextTick(), disk_goes_on_at_, input_.empty() ? UINT64_MAX : input_.begin()->first});
 }
@@ -270,7 +314,7 @@ void ClusterWorld::TellRoutes() {
         others.push_back(other.id);
       }
     }
-    server.Deliver(server.index_, [&server, others] { server.engine_->SetServers(others); });
+    server.Deliver(server.index_, [&server, others] { server.engine().SetServers(others); });
   }
 }
 
@@ -288,20 +332,17 @@ void ClusterWorld::Request(size_t via, const std::string& subject, const std::st
   for (Server& server : servers) {
     const Route route = routes_[via][server.index_];
     if (!server.is_up() || !servers[via].is_up() || route == Route::kDown) continue;
-    for (const auto& [number, filter] : server.subscriptions_) {
-      if (filter.first != account || !subject::Matches(filter.second, subject)) continue;
-      has_responder = true;
-      const auto take = [=, &server, fence = server.fences_, run = server.starts_] {
-        if (server.starts_ == run) server.Take({account, subject, inbox, headers, body}, fence);
-      };
-      if (route == Route::kUp) {
-        server.Deliver(via, take);
-      } else {
-        held_back_.emplace_back([&server, via, take] {
-          if (server.is_up()) server.Deliver(via, take);
-        });
-      }
-      break;
+    if (!server.HasSubscribed(account, subject)) continue;
+    has_responder = true;
+    const auto take = [=, &server, fence = server.fences_, run = server.starts_] {
+      if (server.starts_ == run) server.Take({account, subject, inbox, headers, body}, fence);
+    };
+    if (route == Route::kUp) {
+      server.Deliver(via, take);
+    } else {
+      held_back_.emplace_back([&server, via, take] {
+        if (server.is_up()) server.Deliver(via, take);
+      });
     }
   }
   if (has_responder) return At(now_ + timeout_ms, [this, inbox] { Answer(inbox, std::nullopt); });

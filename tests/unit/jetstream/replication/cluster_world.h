@@ -25,6 +25,7 @@ namespace martlet::jetstream {
 class ClusterWorld {
  public:
   static constexpr AccountId kSystemAccount = 7;
+  static constexpr unsigned kShardsMax = 3;
 
   struct Reply {
     std::string reply;
@@ -40,7 +41,52 @@ class ClusterWorld {
   /// Nothing: a timeout. A request without responders gets the status 503.
   using OnReply = std::function<void(const std::optional<Reply>&)>;
 
-  class Server final : public Host {
+  class Server;
+
+  /// One stream shard of a server.
+  class Shard final : public Host {
+   public:
+    Shard(Server& server, unsigned index);
+
+    Cluster& cluster() { return *engine->FindAccount("$G")->engine().cluster; }
+
+    std::optional<Engine> engine;
+    std::map<uint64_t, std::pair<AccountId, std::string>> subscriptions;
+    bool wants_work = false;
+
+   private:
+    uint64_t Subscribe(AccountId account, std::string_view subject) override;
+    void Unsubscribe(uint64_t subscription) override { subscriptions.erase(subscription); }
+    bool Publish(const Outgoing& message) override { return server_.Publish(message); }
+    bool IsWanted(AccountId account, std::string_view subject, Audience /*audience*/,
+                  std::string_view /*group*/) override {
+      return server_.IsWanted(account, subject);
+    }
+    bool IsCongested() override { return false; }
+    void WantWork() override { wants_work = true; }
+    void WakeShard(unsigned shard) override;
+    void Pause(const Sender& /*sender*/) override {}
+    void Resume(const Sender& /*sender*/) override {}
+    void Report(base::LogLevel /*level*/, const std::string& line) override {
+      server_.Report(line);
+    }
+    int64_t Now() override { return server_.Now(); }
+    std::string NewId() override { return std::to_string(server_.world_.random.Next()); }
+    bool SendFrame(uint64_t server, std::string_view frame) override {
+      return server_.SendFrame(server, index_, frame);
+    }
+    bool IsDiskHung() override {
+      const uint64_t now = server_.world_.now_;
+      return now < server_.hung_until_ && now > server_.waits_since_ + 2000;
+    }
+    uint64_t FenceRoutes() override { return ++server_.fences_; }
+    void OnFounded() override { server_.founds_ = false; }
+
+    Server& server_;
+    const unsigned index_;
+  };
+
+  class Server {
    public:
     Server(ClusterWorld& world, size_t index);
 
@@ -51,13 +97,15 @@ class ClusterWorld {
     void Stop();
     /// REQUIRES: it is down.
     void Wipe();
-    bool is_up() const { return engine_.has_value(); }
+    bool is_up() const { return !shards_.empty(); }
     /// Neither timers nor input reach it until then.
     void PauseUntil(uint64_t time) { paused_until_ = time; }
     void HangDiskUntil(uint64_t time) { hung_until_ = time; }
 
-    Engine& engine() { return *engine_; }
-    Cluster& cluster() { return *engine_->FindAccount("$G")->engine().cluster; }
+    /// Of the first shard.
+    Engine& engine() { return *shards_.front().engine; }
+    Cluster& cluster() { return shards_.front().cluster(); }
+    std::deque<Shard>& shards() { return shards_; }
     /// Null if it has none, or is down.
     Replica* Find(const std::string& stream);
     /// What /healthz would complain of; empty: nothing.
@@ -67,34 +115,25 @@ class ClusterWorld {
     std::unique_ptr<store::SimulatedDisk> disk;
     Settings settings;
     ServerId id = 0;
+    unsigned shard_count = 1;           // from the next start on
     bool joins = true;                  // false: it starts as a single server
     uint64_t lacks_interest_until = 0;  // it has not heard of the clients' inboxes
 
    private:
     friend ClusterWorld;
+    friend Shard;
 
     static constexpr uint64_t kNoTime = UINT64_MAX / 2;
 
-    uint64_t Subscribe(AccountId account, std::string_view subject) override;
-    void Unsubscribe(uint64_t subscription) override { subscriptions_.erase(subscription); }
-    bool Publish(const Outgoing& message) override;
-    bool IsWanted(AccountId account, std::string_view subject, Audience audience,
-                  std::string_view group) override;
-    bool IsCongested() override { return false; }
-    void WantWork() override { wants_work_ = true; }
-    void WakeShard(unsigned /*shard*/) override {}
-    void Pause(const Sender& /*sender*/) override {}
-    void Resume(const Sender& /*sender*/) override {}
-    void Report(base::LogLevel level, const std::string& line) override;
-    int64_t Now() override;
-    std::string NewId() override;
-    bool SendFrame(uint64_t server, std::string_view frame) override;
-    bool IsDiskHung() override {
-      return world_.now_ < hung_until_ && world_.now_ > waits_since_ + 2000;
-    }
-    uint64_t FenceRoutes() override { return ++fences_; }
-    void OnFounded() override { founds_ = false; }
+    bool Publish(const Outgoing& message);
+    bool IsWanted(AccountId account, std::string_view subject);
+    void Report(const std::string& line);
+    int64_t Now();
+    bool SendFrame(uint64_t server, unsigned shard, std::string_view frame);
 
+    bool HasSubscribed(AccountId account, std::string_view subject) const;
+    /// Returns whether a shard wants more turns.
+    bool Work();
     /// To the subscriptions that it has now.
     void Take(const Incoming& message, uint64_t fence);
     /// Does all that is due. Returns when it must run again.
@@ -108,8 +147,7 @@ class ClusterWorld {
     std::optional<base::TimerWheel> timers_;
     std::optional<Directory> directory_;
     std::optional<store::DelayedDisk> delayed_;
-    std::optional<Engine> engine_;
-    std::map<uint64_t, std::pair<AccountId, std::string>> subscriptions_;
+    std::deque<Shard> shards_;
     std::multimap<uint64_t, std::function<void()>> input_;
     std::map<size_t, uint64_t> last_input_at_;  // by sender
     uint64_t starts_ = 0;
@@ -119,7 +157,6 @@ class ClusterWorld {
     uint64_t waits_since_ = kNoTime;  // for the disk
     uint64_t disk_goes_on_at_ = UINT64_MAX;
     uint64_t stops_at_ = UINT64_MAX;
-    bool wants_work_ = false;
     bool is_dying_ = false;
   };
 

@@ -258,7 +258,7 @@ TEST_F(Scenario, ALeaderWithoutAMajorityAnswersNoRead) {
 
 TEST_F(Scenario, DamageThatAReadFindsIsRepairedAndNeverReportedAsAbsence) {
   Create();
-  for (int i = 0; i < 30; ++i) Publish(std::string(600, 'x'));
+  for (int i = 0; i < 30; ++i) Publish(std::string(4000, 'x'));  // no sector is only padding
   world_.Pass(30'000);
   Server& old = Leader();
   old.disk->Spoil(FirstBlock(old), false);
@@ -284,9 +284,9 @@ TEST_F(Scenario, WhereAllReplicasAreDamagedTheRestIsServed) {
   for (Server& server : world_.servers) server.disk->Remove(FirstBlock(server));
   ASSERT_TRUE(world_.StartAll());
   ASSERT_TRUE(BecomeEqual());
-  EXPECT_EQ(Messages(), 27);
+  EXPECT_EQ(Messages(), 29) << "each message has a block";
   EXPECT_EQ(Publish("next"), 31);
-  EXPECT_NE(world_.log.find("goes on with 27 of 30 messages"), std::string::npos);
+  EXPECT_NE(world_.log.find("goes on with 29 of 30 messages"), std::string::npos);
 }
 
 TEST_F(Scenario, ALeaderWhoseDiskHangsIsReplaced) {

@@ -33,6 +33,10 @@ class Simulation {
   /// Returns the broken promise, or an empty text.
   std::string Run() {
     constexpr int kFaults = 8;
+    const unsigned shards = OneIn(2) ? 1 : AnyShards();
+    varies_shards_ = OneIn(3);
+    for (Server& server : world_.servers)
+      server.shard_count = varies_shards_ ? AnyShards() : shards;
     if (!world_.StartAll()) return "no start: " + world_.Complaint();
     clients_.Start();
     for (int i = 0; i < kFaults && clients_.fault().empty(); ++i) {
@@ -57,6 +61,7 @@ class Simulation {
 
   bool OneIn(uint32_t cases) { return world_.random.Below(cases) == 0; }
   size_t Any() { return world_.random.Below(static_cast<uint32_t>(world_.servers.size())); }
+  unsigned AnyShards() { return 1 + world_.random.Below(ClusterWorld::kShardsMax); }
   std::string AnyStream() {
     const std::vector<std::string> streams = clients_.Streams();
     return streams[world_.random.Below(static_cast<uint32_t>(streams.size()))];
@@ -137,6 +142,7 @@ class Simulation {
   }
 
   void Disturb() {
+    if (varies_shards_) world_.servers[Any()].shard_count = AnyShards();
     switch (world_.random.Below(12)) {
       case 0:
       case 1:
@@ -237,9 +243,11 @@ class Simulation {
     for (Server& server : world_.servers) {
       if (!server.is_up()) continue;
       text += "\n" + server.name + " is store " + std::to_string(server.id) + " ";
-      Report report;
-      AddToReport(server.cluster(), {.account = "$G", .raft = true}, report);
-      text += report.meta_cluster + report.raft_groups;
+      if (server.cluster().is_started()) text += DescribeMeta(server.cluster());
+      for (ClusterWorld::Shard& shard : server.shards()) {
+        for (const auto& [name, group] : DescribeRaftGroups(shard.cluster(), "$G"))
+          text += name + group;
+      }
     }
     text += "\n";
     WriteFields(world_.servers.front().cluster().state().Whole(), json);
@@ -277,6 +285,7 @@ class Simulation {
   const size_t loser_ = Any();
   // With both copies of a checkpoint damaged, a server waits for an operator.
   const char* const sound_copy_ = OneIn(2) ? ".a" : ".b";
+  bool varies_shards_ = false;
   Clients clients_;
 };
 

@@ -1,0 +1,32 @@
+// The logs of all shards of a server, while no node runs.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+
+#include <absl/functional/function_ref.h>
+
+#include "raft/types.h"
+#include "store/disk.h"
+
+namespace martlet::raft {
+
+/// Nothing: it is unknown, and the member stays in its log if that remains.
+using ShardOfGroup = absl::FunctionRef<std::optional<unsigned>(GroupId)>;
+using GroupShards = std::map<GroupId, unsigned>;
+
+/// Whether any shard but the first has a log. Nothing: the disk says why.
+std::optional<bool> HasShardLogs(store::Disk& disk);
+
+/// Moves each member into the log of its shard, and removes the logs of shards beyond `shards`. It
+/// may be interrupted and repeated, also with other arguments, but no node may load before it has
+/// succeeded. Returns where the unknown groups are. Nothing: the disk says why.
+std::optional<GroupShards> DistributeLogs(store::Disk& disk, unsigned shards, ShardOfGroup shard_of,
+                                          uint64_t seed);
+
+/// Leaves one log without payload files, and lowers the format of the store, so that 0.1.0 can read
+/// it. False: the disk says why.
+bool MergeLogs(store::Disk& disk, uint64_t seed);
+
+}  // namespace martlet::raft
