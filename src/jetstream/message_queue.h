@@ -42,7 +42,8 @@ class MessageBuffers {
   size_t bytes_ = 0;
 };
 
-/// Each message is a `Head` and `kParts` texts.
+/// Each message is a `Head` and `kParts` texts. A long queue is a chain of buffers, so that it
+/// grows without copying, and returns them while it is drained.
 template <class Head, size_t kParts>
 class MessageQueue {
  public:
@@ -59,8 +60,9 @@ class MessageQueue {
     for (size_t i = 0; i < kParts; ++i) {
       bytes += item.sizes[i] = static_cast<uint32_t>(parts[i].size());
     }
-    if (bytes_ + bytes > buffer_.capacity) Grow(bytes_ + bytes);
-    char* at = buffer_.bytes.get() + std::exchange(bytes_, bytes_ + bytes);
+    if (last_.used + bytes > last_.buffer.capacity) Grow(bytes);
+    char* at = last_.buffer.bytes.get() + std::exchange(last_.used, last_.used + bytes);
+    bytes_ += bytes;
     std::memcpy(at, &item, sizeof item);
     at += sizeof item;
     for (const std::string_view part : parts) at = std::copy(part.begin(), part.end(), at);
@@ -69,7 +71,8 @@ class MessageQueue {
   /// Moves the messages into a queue of their own.
   MessageQueue TakeAll() {
     MessageQueue taken(spare_);
-    taken.buffer_ = std::exchange(buffer_, {});
+    taken.full_.swap(full_);
+    taken.last_ = std::exchange(last_, {});
     taken.bytes_ = std::exchange(bytes_, 0);
     return taken;
   }
@@ -79,17 +82,20 @@ class MessageQueue {
   template <class Visit>
   void Drain(Visit&& visit) {
     if (empty()) return;
-    MessageBuffers::Buffer full = std::exchange(buffer_, {});
-    const char* const end = full.bytes.get() + std::exchange(bytes_, 0);
-    for (const char* at = full.bytes.get(); at < end;) {
-      Item item;
-      std::memcpy(&item, at, sizeof item);
-      at += sizeof item;
-      Parts parts;
-      for (size_t i = 0; i < kParts; at += item.sizes[i++]) parts[i] = {at, item.sizes[i]};
-      visit(item.head, parts);
+    MessageQueue taken = TakeAll();
+    for (size_t number = 0; number <= taken.full_.size(); ++number) {
+      Chunk& chunk = number < taken.full_.size() ? taken.full_[number] : taken.last_;
+      const char* const end = chunk.buffer.bytes.get() + chunk.used;
+      for (const char* at = chunk.buffer.bytes.get(); at < end;) {
+        Item item;
+        std::memcpy(&item, at, sizeof item);
+        at += sizeof item;
+        Parts parts;
+        for (size_t i = 0; i < kParts; at += item.sizes[i++]) parts[i] = {at, item.sizes[i]};
+        visit(item.head, parts);
+      }
+      spare_.Return(std::move(chunk.buffer));
     }
-    spare_.Return(std::move(full));
   }
 
  private:
@@ -97,19 +103,29 @@ class MessageQueue {
     Head head;
     std::array<uint32_t, kParts> sizes;
   };
+  struct Chunk {
+    MessageBuffers::Buffer buffer = {};
+    size_t used = 0;
+  };
 
-  void Grow(size_t bytes) {
+  void Grow(size_t more) {
     constexpr size_t kLeastBytes = 512;
-    if (empty()) buffer_ = spare_.Take();
-    if (bytes <= buffer_.capacity) return;
-    const size_t capacity = std::max({bytes, 2 * buffer_.capacity, kLeastBytes});
+    constexpr size_t kChunkBytes = size_t{1} << 20;
+    if (last_.used > 0 && last_.used + more > kChunkBytes)
+      full_.push_back(std::exchange(last_, {}));
+    if (last_.used == 0) last_.buffer = spare_.Take();
+    if (last_.used + more <= last_.buffer.capacity) return;
+    const size_t wanted =
+        full_.empty() ? std::min(2 * last_.buffer.capacity, kChunkBytes) : kChunkBytes;
+    const size_t capacity = std::max({last_.used + more, wanted, kLeastBytes});
     auto larger = std::make_unique_for_overwrite<char[]>(capacity);
-    std::copy_n(buffer_.bytes.get(), bytes_, larger.get());
-    buffer_ = {std::move(larger), capacity};
+    std::copy_n(last_.buffer.bytes.get(), last_.used, larger.get());
+    last_.buffer = {std::move(larger), capacity};
   }
 
   MessageBuffers& spare_;
-  MessageBuffers::Buffer buffer_;
+  std::vector<Chunk> full_;
+  Chunk last_;
   size_t bytes_ = 0;
 };
 

@@ -73,15 +73,25 @@ Piece TakePiece(FieldReader& reader) {
   return piece;
 }
 
-}  // namespace
-
-void AppendMessage(const Message& message, std::string& out) {
+void AppendMessageHead(const Message& message, std::string& out) {
   const PlainMessage& plain = message.plain;
   const int flags = (plain.reject ? kRejects : 0) | (plain.hand_over ? kHandsOver : 0) |
                     (message.rests ? kRests : 0) | (message.unfit ? kUnfit : 0);
   AppendNumbers(out, plain.kind, flags, message.group, plain.from, plain.to, plain.term,
                 plain.index, plain.log_term, plain.commit, plain.commit_term, plain.reject_hint,
                 plain.read, message.mark, message.entries.size());
+}
+
+}  // namespace
+
+void AppendMessageStart(const Message& message, std::string& out) {
+  AppendMessageHead(message, out);
+  for (size_t i = 0; i + 1 < message.entries.size(); ++i) AppendEntry(*message.entries[i], out);
+  AppendEntryHead(*message.entries.back(), out);
+}
+
+void AppendMessage(const Message& message, std::string& out) {
+  AppendMessageHead(message, out);
   for (const EntryPtr& entry : message.entries) AppendEntry(*entry, out);
 }
 
@@ -90,9 +100,10 @@ void AppendNote(std::string_view note, std::string& out) {
   out += note;
 }
 
-void AppendPiece(const Piece& piece, std::string& out) {
-  AppendNumbers(out, kPieceTag, piece.record, piece.total, piece.offset, piece.bytes.size());
-  out += piece.bytes;
+void AppendPiece(const Piece& piece, std::string& out, std::string_view more) {
+  AppendNumbers(out, kPieceTag, piece.record, piece.total, piece.offset,
+                piece.bytes.size() + more.size());
+  out.append(piece.bytes).append(more);
 }
 
 void FinishFrame(const FrameHead& head, std::string& frame) {

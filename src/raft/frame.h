@@ -58,8 +58,11 @@ struct FrameHead {
 inline constexpr size_t kRecordHeadBytesMax = 160;
 
 void AppendMessage(const Message& message, std::string& out);
+/// The same without the data of its last entry, which ends the record. REQUIRES: it has one.
+void AppendMessageStart(const Message& message, std::string& out);
 void AppendNote(std::string_view note, std::string& out);
-void AppendPiece(const Piece& piece, std::string& out);
+/// `more` continues its bytes.
+void AppendPiece(const Piece& piece, std::string& out, std::string_view more = {});
 /// Fills in the first FrameHead::kBytes of a frame, which its records follow.
 void FinishFrame(const FrameHead& head, std::string& frame);
 

@@ -8,6 +8,10 @@ namespace {
 // A record in pieces is given up after so long without progress.
 constexpr uint64_t kSendPatienceTicks = 20;
 constexpr uint64_t kJoinPatienceTicks = 50;
+// The buffer of a whole record stays so long for the next one.
+constexpr uint64_t kJoinedKeptTicks = 3;
+// What a peer may make this server reserve with one piece.
+constexpr uint64_t kJoinReserveMax = uint64_t{4} << 20;
 constexpr uint64_t kBulkWeightMax = uint64_t{256} << 20;
 
 bool IsSameAppend(const Message& one, const Message& other) {
@@ -59,7 +63,8 @@ void Link::AddCommit(Message message) {
 void Link::Tick(uint64_t now) {
   blocked_ = false;
   due_ |= !commits_.empty() || (kept_alive_ && now - sent_ >= kHeartbeatTicks);
-  if (!joined_.empty() && now - joined_at_ > kJoinPatienceTicks) std::string().swap(joined_);
+  const uint64_t kept_ticks = joining_.total == 0 ? kJoinedKeptTicks : kJoinPatienceTicks;
+  if (now - joined_at_ > kept_ticks) std::string().swap(joined_);
 }
 
 // Returns how many bytes of the long record it has added.
@@ -73,8 +78,7 @@ uint64_t Link::Fill(uint64_t now, std::string& frame, Dropped& carried) {
     if (FrameHead::kBytes + bulk.weight > frame_bytes_) {
       long_ = Long{std::move(bulk.message), std::move(bulk.note), 0, now};
       ++long_number_;
-      if (long_->bytes.empty()) AppendMessage(long_->message, long_->bytes);
-      long_->message.entries.clear();
+      if (long_->start.empty()) AppendMessageStart(long_->message, long_->start);
     } else if (!fits(bulk.weight)) {
       return 0;
     } else if (bulk.note.empty()) {
@@ -88,11 +92,13 @@ uint64_t Link::Fill(uint64_t now, std::string& frame, Dropped& carried) {
   }
   if (long_ && !blocked_) {
     if (!fits(kRecordHeadBytesMax + 1)) return 0;
-    const std::string_view bytes =
-        std::string_view(long_->bytes)
-            .substr(long_->sent, frame_bytes_ - frame.size() - kRecordHeadBytesMax);
-    AppendPiece({long_number_, long_->bytes.size(), long_->sent, bytes}, frame);
-    return bytes.size();
+    const uint64_t room = frame_bytes_ - frame.size() - kRecordHeadBytesMax;
+    const uint64_t sent_of_start = std::min<uint64_t>(long_->sent, long_->start.size());
+    const std::string_view bytes = std::string_view(long_->start).substr(sent_of_start, room);
+    const std::string_view more =
+        long_->end().substr(long_->sent - sent_of_start, room - bytes.size());
+    AppendPiece({long_number_, long_->size(), long_->sent, bytes}, frame, more);
+    return bytes.size() + more.size();
   }
   // Behind the appends, because a member ignores the commit of an entry that it lacks.
   for (; !commits_.empty() && fits(kRecordHeadBytesMax); commits_.erase(commits_.begin())) {
@@ -123,7 +129,7 @@ bool Link::Flush(uint64_t now, std::string& frame, absl::FunctionRef<bool(std::s
     if (piece_bytes == 0) continue;
     long_->sent += piece_bytes;
     long_->moved = now;
-    if (long_->sent == long_->bytes.size()) long_.reset();
+    if (long_->sent == long_->size()) long_.reset();
   }
   return true;
 }
@@ -152,9 +158,10 @@ Link::Arrival Link::Arrive(const FrameHead& head, uint32_t wakes, uint64_t now) 
   return arrival;
 }
 
-std::optional<std::string> Link::Join(const Piece& piece, uint64_t now) {
+std::optional<std::string_view> Link::Join(const Piece& piece, uint64_t now) {
   if (piece.offset == 0) {
     joined_.clear();
+    joined_.reserve(std::max<uint64_t>(joined_.capacity(), std::min(piece.total, kJoinReserveMax)));
     joining_ = {piece.record, piece.total};
   }
   if (piece.record != joining_.record || piece.total != joining_.total ||
@@ -164,7 +171,8 @@ std::optional<std::string> Link::Join(const Piece& piece, uint64_t now) {
   joined_ += piece.bytes;
   joined_at_ = now;
   if (joined_.size() < piece.total) return std::nullopt;
-  return std::exchange(joined_, {});
+  joining_ = {};
+  return joined_;
 }
 
 }  // namespace martlet::raft

@@ -49,8 +49,8 @@ class Link {
 
   /// `wakes` is the number of kWake in the frame.
   Arrival Arrive(const FrameHead& head, uint32_t wakes, uint64_t now);
-  /// Returns the record if this completes it.
-  std::optional<std::string> Join(const Piece& piece, uint64_t now);
+  /// Returns the record if this completes it. It is valid until the next call, or Tick().
+  std::optional<std::string_view> Join(const Piece& piece, uint64_t now);
 
   /// Ticks since its last frame, or kNever.
   uint64_t Silence(uint64_t now) const { return heard_ == kNever ? kNever : now - heard_; }
@@ -68,8 +68,13 @@ class Link {
   };
   // The record that leaves in pieces.
   struct Long {
-    Message message;  // without entries; `count` is 0 for a note
-    std::string bytes;
+    std::string_view end() const {
+      return message.entries.empty() ? std::string_view() : message.entries.back()->data;
+    }
+    uint64_t size() const { return start.size() + end().size(); }
+
+    Message message;    // `count` is 0 for a note
+    std::string start;  // what comes before end(), which is not copied
     uint64_t sent = 0;
     uint64_t moved = 0;  // the tick of the last progress
   };
