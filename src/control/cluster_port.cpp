@@ -7,6 +7,7 @@
 #include <variant>
 
 #include "auth/bcrypt.h"
+#include "base/clock.h"
 #include "base/go_text.h"
 #include "base/net_address.h"
 
@@ -42,9 +43,12 @@ ClusterPort::ClusterPort(shard::Shared& shared, io::Loop& loop, base::TimerWheel
                   .failed = [this](const cluster::DialFailed& failure) { Handle(failure); }}),
       passwords_("passwords", Check),
       links_(shared.placement.open_shards()),
+      sorter_(timers, {.route = [this](base::UniqueFd fd) { Admit(std::move(fd)); },
+                       .raft = [this](base::UniqueFd fd,
+                                      unsigned shard) { AdmitForStreams(std::move(fd), shard); }}),
       acceptor_(
           kFirstPauseMs,
-          {.accepted = [this](base::UniqueFd fd) { Admit(std::move(fd)); },
+          {.accepted = [this](base::UniqueFd fd) { OnAccepted(std::move(fd)); },
            .failed = [this](int error, uint64_t pause_ms) { LogAcceptError(error, pause_ms); },
            .stopped = [] {}}) {}
 
@@ -67,6 +71,7 @@ void ClusterPort::Suspend() {
   suspended_ = true;
   retry_.Disarm();
   acceptor_.Stop();
+  sorter_.Clear();
   mesh_.Suspend(timers_.now(), actions_);
   PerformAll();
   connector_.Stop();
@@ -107,6 +112,18 @@ void ClusterPort::Resume() {
 }
 
 // Links ------------------------------------------------------------------------------------------
+
+void ClusterPort::OnAccepted(base::UniqueFd fd) {
+  if (stopping_ || suspended_) return;
+  const bool may_be_raft = base::MonotonicNanoseconds() < shared_.expects_raft_until_ns;
+  may_be_raft ? sorter_.Add(std::move(fd)) : Admit(std::move(fd));
+}
+
+void ClusterPort::AdmitForStreams(base::UniqueFd fd, unsigned stream_shard) {
+  const unsigned shard = shared_.placement.open_shards() + stream_shard;
+  if (shard < shared_.interconnect.shards())
+    outbox_.SendPlain(shard, shard::AdoptRouteRecord{.fd = fd.Release()});
+}
 
 void ClusterPort::Admit(base::UniqueFd fd) {
   if (stopping_ || suspended_ || links_.size() >= kLinksMax) return;
@@ -219,6 +236,7 @@ void ClusterPort::Stop() {
   retry_.Disarm();
   timer_.Disarm();
   acceptor_.Stop();
+  sorter_.Clear();
   if (verdicts_.in_flight()) loop_.Cancel(verdicts_);
   listen_fd_.Reset();
   connector_.Stop();

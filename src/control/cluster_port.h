@@ -11,6 +11,7 @@
 #include "cluster/mesh.h"
 #include "control/connector.h"
 #include "control/links.h"
+#include "control/route_sorter.h"
 #include "control/worker.h"
 #include "delivery/shard_outbox.h"
 #include "handover/fields.h"
@@ -73,6 +74,8 @@ class ClusterPort {
   struct Performer;
 
   void Resume();
+  void OnAccepted(base::UniqueFd fd);
+  void AdmitForStreams(base::UniqueFd fd, unsigned stream_shard);
   void Admit(base::UniqueFd fd);
   void LogAcceptError(int error, uint64_t pause_ms) const;
   void ListenAgain();
@@ -109,6 +112,7 @@ class ClusterPort {
   bool suspended_ = false;  // until Open() in the next binary
   bool refusing_ = false;   // for a short time: see cluster::RefuseRoutes
   uint64_t refusal_left_ms_ = 0;
+  RouteSorter sorter_;
   shard::Acceptor acceptor_;
   io::Operation verdicts_ = io::Operation::Bind<&ClusterPort::OnVerdicts>(this);
   base::Timer retry_ = base::Timer::Bind<&ClusterPort::RefuseOrListen>(this);

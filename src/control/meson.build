@@ -26,6 +26,7 @@ control_sources = files(
   'resolver.cpp',
   'resolver_sender.cpp',
   'resolver_start.cpp',
+  'route_sorter.cpp',
   'settings_rollout.cpp',
   'shard_metrics.cpp',
   'stapler.cpp',

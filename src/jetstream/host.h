@@ -112,6 +112,9 @@ class Host {
   /// To the Engine::OnFrame() of the server with that store. False: it is dropped, because there is
   /// no route or that is full.
   virtual bool SendFrame(uint64_t /*server*/, std::string_view /*frame*/) { return false; }
+  /// Whether the same stream shard of that server takes frames on a connection of their own. It is
+  /// said again twice a second.
+  virtual void SetConnected(uint64_t /*server*/, bool /*is_connected*/) {}
   /// A client asks for replicas before Engine::Join(). Returns an empty text if that call is to be
   /// expected soon, else why not.
   virtual std::string WantCluster() { return std::string(kNotClustered); }

@@ -61,7 +61,7 @@ struct NoticeRecord {
 };
 
 /// A socket to another server, for the shard that will serve it. The receiver owns the descriptor
-/// and the name.
+/// and the name. For a stream shard it is no route, and has no link: see RaftPeers.
 struct AdoptRouteRecord {
   delivery::RecordKind kind = delivery::RecordKind::kAdoptRoute;
   int fd = -1;

@@ -1,5 +1,6 @@
 #include "shard/route_connection.h"
 
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <utility>
@@ -7,6 +8,7 @@
 
 #include "base/net_address.h"
 #include "base/url.h"
+#include "shard/raft_peers.h"
 #include "shard/shard.h"
 
 namespace martlet::shard {
@@ -29,7 +31,8 @@ RouteConnection::RouteConnection(Shard& shard, base::UniqueFd fd, cluster::LinkI
                                  session::Peer peer, const std::string* dialed_host)
     : Connection(shard, std::move(fd), session_),
       session_(shard.context(), *this, *this, link, std::move(peer), dialed_host != nullptr),
-      dialed_(dialed_host != nullptr) {
+      dialed_(dialed_host != nullptr),
+      dialed_host_(dialed_ ? *dialed_host : std::string()) {
   session::TlsPointer tls = shard.context().settings->listeners.route_tls;
   if (tls == nullptr) return;
   shard.context().timers.Arm(handshake_timer_, delivery::ToMs(tls->options().timeout));
@@ -106,7 +109,15 @@ void RouteConnection::OnRouteError(std::string_view text) {
 void RouteConnection::OnRoutePong() { Tell(cluster::PongCame{link()}); }
 
 void RouteConnection::OnRouteFrame(std::string_view frame) {
-  shard_.routes().OnFrame(link(), frame);
+  using proto::RaftOffer;
+  if (!RaftOffer::Is(frame.substr(std::min(FramePort::kStampBytes, frame.size()))))
+    return shard_.routes().OnFrame(link(), frame);
+  // Only who has dialed knows an address of the other side's route port.
+  if (!dialed_ || frame.size() != FramePort::kStampBytes + RaftOffer::kBytes) return;
+  const session::Peer& peer = session_.peer();
+  const std::vector<std::string> hosts = AcceptedHosts(
+      dialed_host_.empty() ? peer.ip : dialed_host_, shard_.context().settings->options);
+  shard_.routes().OnFrame(link(), RaftPeers::AddressOffer(frame, peer.ip, peer.port, hosts));
 }
 
 void RouteConnection::OnRouteRoundTrip(uint64_t ns) {

@@ -51,6 +51,7 @@ class RouteConnection final : public Connection,
 
   session::RouteSession session_;
   const bool dialed_;
+  std::string dialed_host_;  // empty after an upgrade, which keeps no route with TLS
   std::string peer_key_;
   base::Timer handshake_timer_ = base::Timer::Bind<&RouteConnection::OnHandshakeTimeout>(this);
 };

@@ -94,8 +94,8 @@ void Shard::Begin() {
     std::span<FrameLanes> lanes = shared_.frame_lanes;
     if (!lanes.empty()) lanes = lanes.subspan(size_t{id_ - open} * open, open);
     streams_ =
-        std::make_unique<StreamPort>(context_, *loop_, drops_, shared_.open_disk, *shared_.streams,
-                                     open, lanes, [this](unsigned shard) { WakeIfAsleep(shard); });
+        std::make_unique<StreamPort>(*this, drops_, shared_.open_disk, *shared_.streams, open,
+                                     lanes, [this](unsigned shard) { WakeIfAsleep(shard); });
   }
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -74,6 +75,8 @@ struct Shared {
   cluster::StoreRecord store_record = {};  // at the start
   /// By stream shard, and then by shard with connections; empty unless JetStream runs in a cluster.
   std::vector<FrameLanes> frame_lanes = {};
+  /// Stream shards set it before they send an offer; the control shard reads it for each accept.
+  std::atomic<uint64_t> expects_raft_until_ns = 0;
 
   // Set before the first shard runs, and only if there are tuning options.
   std::unique_ptr<Steering> steering;  // null: connections are placed by load
@@ -141,6 +144,11 @@ class Shard {
   void Tell(delivery::RecordKind kind);
   Admission& admission() { return admission_; }
   Routes& routes() { return routes_; }
+  /// For so long, a connection to the route port may be one for a stream shard.
+  void ExpectRaftConnection(std::chrono::nanoseconds time) {
+    shared_.expects_raft_until_ns =
+        base::MonotonicNanoseconds() + static_cast<uint64_t>(time.count());
+  }
   io::HangupWatch& hangups() { return hangups_; }
   Arrivals& arrivals() { return arrivals_; }
 

@@ -71,8 +71,11 @@ void Shard::OnRecord(std::span<const char> record) {
       return barriers_.OnRecord(delivery::DecodePlain<delivery::BarrierRecord>(record));
     case RecordKind::kBarrierDone:
       return barriers_.OnRecord(delivery::DecodePlain<delivery::BarrierDoneRecord>(record));
-    case RecordKind::kAdoptRoute:
-      return admission_.Adopt(delivery::DecodePlain<AdoptRouteRecord>(record));
+    case RecordKind::kAdoptRoute: {
+      const auto route = delivery::DecodePlain<AdoptRouteRecord>(record);
+      return streams_ == nullptr ? admission_.Adopt(route)
+                                 : streams_->peers().Adopt(base::UniqueFd(route.fd));
+    }
     case RecordKind::kRouteAction:
       if (delivery::DecodePlain<RouteActionRecord>(record).link == 0) {
         return Perform(delivery::DecodePlain<RouteActionRecord>(record));
@@ -222,6 +225,7 @@ void Shard::TellClientsGone() {
 void Shard::StopRoutes() {
   routes_stop_ = true;
   routes_.CloseAll();
+  if (streams_ != nullptr) streams_->peers().CloseAll();
   clients_.CloseSystemLinks();
 }
 

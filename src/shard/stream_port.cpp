@@ -12,17 +12,21 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "cluster/compression.h"
 #include "config/tuning_keys.h"
 #include "delivery/accounts.h"
 #include "delivery/delivery.h"
 #include "raft/types.h"
 #include "shard/api_relay.h"
 #include "shard/open_store.h"
+#include "shard/shard.h"
 
 namespace martlet::shard {
 namespace {
 
 static_assert(config::kStreamShardsMax <= jetstream::Directory::kShardsMax);
+
+static_assert(config::kStreamShardsMax <= proto::kRaftShardsMax);
 
 static_assert(cluster::kStoreIdMax == raft::kServerIdMax);
 
@@ -48,20 +52,20 @@ jetstream::Settings SettingsWith(session::ShardContext& context, JetStreamOption
 
 }  // namespace
 
-StreamPort::StreamPort(session::ShardContext& context, io::Loop& loop, DropReport& drops,
-                       const OpenDisk& open_disk, jetstream::Directory& directory,
-                       unsigned first_shard, std::span<FrameLanes> lanes,
-                       std::function<void(unsigned shard)> wake)
-    : Service(context),
+StreamPort::StreamPort(Shard& shard, DropReport& drops, const OpenDisk& open_disk,
+                       jetstream::Directory& directory, unsigned first_shard,
+                       std::span<FrameLanes> lanes, std::function<void(unsigned shard)> wake)
+    : Service(shard.context()),
       first_shard_(first_shard),
       drops_(drops),
       directory_(directory),
-      requests_(loop, context.timers, context.log, context.stats),
+      requests_(shard.loop(), context_.timers, context_.log, context_.stats),
       disk_(open_disk(requests_)),
       is_clustered_(!lanes.empty()),
-      files_(disk_.get(), context.timers, context.log, [this] { Service::WantWork(); }),
+      files_(disk_.get(), context_.timers, context_.log, [this] { Service::WantWork(); }),
       wake_(std::move(wake)),
       frames_(lanes, DrawSeed(), wake_, stream_shard()),
+      peers_(shard, frames_, stream_shard(), [this](std::string_view frame) { OnFrame(frame); }),
       routes_{.obstacle = "the other servers have not answered yet"} {}
 
 void StreamPort::Open(const cluster::StoreRecord& record) {
@@ -243,6 +247,7 @@ void StreamPort::SetRoutes(const cluster::StreamRoutes& routes) {
   routes_ = routes;
   const std::vector<uint64_t> before = frames_.Servers();
   frames_.SetRoutes(routes.members);
+  peers_.OnRoutes();
   if (!is_member() || handover_.awaits_engine() || frames_.Servers() == before) return;
   engine_->SetServers(frames_.Servers());
 }
@@ -259,13 +264,23 @@ void StreamPort::TakeFrames() {
     engine_->TakeCalls();
     Service::WantWork();
   }
-  frames_.Receive(context_.timers.now(), [this](std::string_view frame) {
-    if (is_member() && !is_muted_ && !handover_.awaits_engine()) engine_->OnFrame(frame);
-  });
+  peers_.set_opens(!handover_.holds());
+  peers_.Receive();
+}
+
+void StreamPort::OnFrame(std::string_view frame) {
+  if (is_member() && !is_muted_ && !handover_.awaits_engine()) engine_->OnFrame(frame);
 }
 
 bool StreamPort::SendFrame(uint64_t server, std::string_view frame) {
-  return frames_.Send(server, frame, context_.timers.now());
+  return peers_.Send(server, frame);
+}
+
+// Who compresses the routes wants that for the streams too, and only routes can.
+void StreamPort::SetConnected(uint64_t server, bool is_connected) {
+  const auto mode = cluster::ParseCompression(context_.settings->options.cluster.compression);
+  const bool compresses = mode >= cluster::CompressionMode::kS2Fast;
+  peers_.SetWanted(membership_.store, server, is_connected && !compresses);
 }
 
 std::string StreamPort::WantCluster() {

@@ -24,6 +24,7 @@
 #include "shard/drop_report.h"
 #include "shard/frame_port.h"
 #include "shard/member_files.h"
+#include "shard/raft_peers.h"
 #include "shard/route_fences.h"
 #include "shard/stream_handover.h"
 #include "store/disk.h"
@@ -34,7 +35,7 @@ namespace martlet::shard {
 using OpenDisk = std::function<std::unique_ptr<store::Disk>(store::FileIo& io)>;
 
 /// Connects an engine to the index, the delivery, the loop and the timers of a shard of its own,
-/// which has no connections. So whatever streams do, and however long a disk takes, clients of
+/// which has no clients. So whatever streams do, and however long a disk takes, clients of
 /// other shards do not wait for it.
 ///
 /// Thread: its shard's.
@@ -42,9 +43,9 @@ class StreamPort final : public session::Service, private jetstream::Host {
  public:
   /// `first_shard` is the first of the stream shards. `lanes` and `wake` are as for a FramePort.
   /// REQUIRES for the destructor: Close() is true.
-  StreamPort(session::ShardContext& context, io::Loop& loop, DropReport& drops,
-             const OpenDisk& open_disk, jetstream::Directory& directory, unsigned first_shard,
-             std::span<FrameLanes> lanes, std::function<void(unsigned shard)> wake);
+  StreamPort(Shard& shard, DropReport& drops, const OpenDisk& open_disk,
+             jetstream::Directory& directory, unsigned first_shard, std::span<FrameLanes> lanes,
+             std::function<void(unsigned shard)> wake);
 
   /// Returns when its streams of earlier runs are loaded. It joins the cluster of `record`, if any.
   /// After an upgrade it returns at once, and they are loaded in later turns. After a start in a
@@ -89,6 +90,7 @@ class StreamPort final : public session::Service, private jetstream::Host {
   bool has_frames() const { return frames_.HasWork() || has_calls(); }
   /// In each turn, also while it takes no other input.
   void TakeFrames();
+  RaftPeers& peers() { return peers_; }
   void PublishFrames() { frames_.Publish(); }
 
   void OnMessage(const delivery::Subscription& subscription, const delivery::Message& message,
@@ -130,6 +132,7 @@ class StreamPort final : public session::Service, private jetstream::Host {
   void Report(base::LogLevel level, const std::string& line) override;
   int64_t Now() override;
   bool SendFrame(uint64_t server, std::string_view frame) override;
+  void SetConnected(uint64_t server, bool is_connected) override;
   std::string WantCluster() override;
   void OnFounded() override;
 
@@ -145,6 +148,7 @@ class StreamPort final : public session::Service, private jetstream::Host {
     return is_clustered_ && engine_works() && directory_.WaitingCalls(stream_shard()) > 0;
   }
   unsigned stream_shard() const { return context_.shard - first_shard_; }
+  void OnFrame(std::string_view frame);
   void Place(const cluster::PlaceStreams& place);
   void SetRoutes(const cluster::StreamRoutes& routes);
   bool Hears(const delivery::Source& source) const;
@@ -171,6 +175,7 @@ class StreamPort final : public session::Service, private jetstream::Host {
   MemberFiles files_;
   const std::function<void(unsigned shard)> wake_;
   FramePort frames_;
+  RaftPeers peers_;
   cluster::StoreRecord membership_;  // once the engine has joined
   cluster::StreamRoutes routes_;
   std::vector<std::string> cut_off_;  // also while there is no engine

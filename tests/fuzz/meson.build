@@ -27,6 +27,7 @@ fuzz_targets = [
   ['message_parser', proto_dep],
   ['origin_messages', jetstream_dep],
   ['proxy_header', transport_dep],
+  ['raft_connection', proto_dep],
   ['raft_frames', raft_dep],
   ['request_headers', session_dep],
   ['response_head', transport_dep],

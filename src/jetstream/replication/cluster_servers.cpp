@@ -268,7 +268,10 @@ void Cluster::OnStatus(ServerId from, note::Status status) {
     const auto shared = std::make_shared<const note::Status>(status);
     team_.Share([from, shared](Cluster& other) { other.OnStatus(from, *shared); });
   }
-  node_->SetPaired(from, status.stream_shards == engine_.directory.shards());
+  const bool is_paired = status.stream_shards == engine_.directory.shards();
+  node_->SetPaired(from, is_paired);
+  if (from != self())
+    engine_.host.SetConnected(from, team_.is_first() ? status.stream_shards > 0 : is_paired);
   const auto [place, is_new] = statuses_.try_emplace(from);
   const note::Status before = std::exchange(place->second, std::move(status));
   const note::Status& now = place->second;

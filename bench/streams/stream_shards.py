@@ -1,0 +1,89 @@
+#!/usr/bin/env python3
+"""How evenly the stream shards of a member share 64 streams with three replicas, and what that costs.
+
+    bench/streams/stream_shards.py [--server build/martlet-server] [--rounds 3]
+
+One client keeps 100 messages of 128 bytes in flight for each stream. A cell is the median of the rounds. The CPU time
+is that of the threads named `jetstream`, of all three servers.
+"""
+import argparse
+import json
+import os
+import pathlib
+import socket
+import statistics
+import time
+
+from stream_cluster import Client, cluster
+
+from server_process import Server  # isort: skip
+
+STREAMS = 64
+TURN = b"".join(b"PUB M%d answers 128\r\n%b\r\n" % (i % STREAMS, b"x" * 128) for i in range(100 * STREAMS))
+TURNS = 60
+
+
+def shard_seconds(server: Server) -> dict[str, tuple[float, float]]:
+    """In user space and in all, by thread."""
+    times = {}
+    for task in pathlib.Path(f"/proc/{server.pid}/task").iterdir():
+        try:
+            name, fields = (task / "stat").read_text().rsplit(")", 1)
+        except OSError:  # a thread has ended
+            continue
+        if name.endswith("(jetstream"):
+            user, system = (int(ticks) / os.sysconf("SC_CLK_TCK") for ticks in fields.split()[11:13])
+            times[task.name] = (user, user + system)
+    return times
+
+
+def publish(server: Server, turns: int) -> None:
+    with socket.create_connection(("127.0.0.1", server.port), 60) as client, client.makefile("rb") as lines:
+        client.sendall(b'CONNECT {"verbose":false}\r\nSUB answers 1\r\n')
+        for _ in range(turns):
+            client.sendall(TURN)
+            acks = 0
+            while acks < 100 * STREAMS:
+                line = lines.readline()
+                if not line or b"error" in line:
+                    raise SystemExit(f"a publish has failed: {line!r}")
+                acks += line.startswith(b'{"stream"')
+
+
+def measure(command: list[str], shards: int) -> list[float]:
+    with cluster(command, f"shards: {shards}") as servers:
+        admin = Client(servers)
+        for number in range(STREAMS):
+            admin.insist(f"$JS.API.STREAM.CREATE.M{number}", json.dumps({"name": f"M{number}", "num_replicas": 3}))
+        for number in range(STREAMS):
+            admin.leader(f"M{number}")
+        publish(servers[0], 1)
+        before, began = [shard_seconds(server) for server in servers], time.monotonic()
+        publish(servers[0], TURNS)
+        seconds = time.monotonic() - began
+        used = [[[a - b for a, b in zip(times, old[thread], strict=True)]
+                 for thread, times in shard_seconds(server).items() if thread in old]
+                for server, old in zip(servers, before, strict=True)]
+    messages = TURNS * 100 * STREAMS
+    busiest = max(max(total for _, total in threads) / sum(total for _, total in threads) for threads in used)
+    user, total = (sum(thread[part] for threads in used for thread in threads) * 1e6 / messages for part in (0, 1))
+    return [messages / seconds, 100 * busiest, user, total]
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--server", default="build/martlet-server")
+    parser.add_argument("--rounds", type=int, default=3)
+    args = parser.parse_args()
+    figures: dict[int, list[list[float]]] = {1: [], 4: []}
+    for _ in range(args.rounds):
+        for shards, rounds in figures.items():
+            rounds.append(measure(args.server.split(), shards))
+    print("| Stream shards | Messages/s | Busiest shard | µs in user space | µs in all |\n" + "|---" * 5 + "|")
+    for shards, rounds in figures.items():
+        rate, busiest, user, total = (statistics.median(column) for column in zip(*rounds, strict=True))
+        print(f"| {shards} | {rate:,.0f} | {busiest:.0f} % | {user:.2f} | {total:.2f} |")
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,67 @@
+#include "shard/raft_connection.h"
+
+#include <chrono>
+#include <memory>
+#include <utility>
+
+#include "shard/shard.h"
+
+namespace martlet::shard {
+
+RaftConnection::RaftConnection(Shard& shard, Host& host, base::UniqueFd fd, std::string address,
+                               std::vector<std::string> dialed_hosts)
+    : Connection(shard, std::move(fd), session_),
+      host_(host),
+      session_(shard.context(), *this, std::move(address)) {
+  session::TlsPointer tls = shard.context().settings->listeners.route_tls;
+  if (tls == nullptr) return;
+  SetLayer(
+      dialed_hosts.empty()
+          ? std::make_unique<transport::TlsLayer>(std::move(tls),
+                                                  transport::TlsLayer::Terms{.first = true}, *this)
+          : std::make_unique<transport::TlsLayer>(std::move(tls), std::move(dialed_hosts), *this));
+}
+
+void RaftConnection::Send(proto::RaftRecord kind, std::string_view body, std::string_view more) {
+  const auto head = proto::RaftRecordHead(kind, body.size() + more.size());
+  for (const std::string_view part : {std::string_view(head.data(), head.size()), body, more}) {
+    if (!part.empty()) session_.outbound().Append(part);
+  }
+  sent_ms_ = shard_.context().timers.now();
+  session_.Touch();
+}
+
+void RaftConnection::Close(base::LogLevel level, std::string_view why) {
+  if (is_closing()) return;
+  Log(level, "Replication connection closed: " + std::string(why));
+  session_.Close(delivery::CloseReason::kWriteError);
+}
+
+RaftConnection::RecordSession::RecordSession(delivery::ShardCore& core, RaftConnection& connection,
+                                             std::string address)
+    : Session(core, connection),
+      heard_ms(core.timers.now()),
+      connection_(connection),
+      address_(std::move(address)) {}
+
+void RaftConnection::RecordSession::OnBytes(std::string_view bytes, base::KeptMemory* /*memory*/) {
+  if (closing()) return;
+  heard_ms = core_.timers.now();
+  const auto take = [&](proto::RaftRecord kind, std::string_view body) {
+    return connection_.host_.OnRecord(connection_, kind, body) && !closing();
+  };
+  if (!reader.Read(bytes, take)) connection_.Close(base::LogLevel::kWarning, "malformed input");
+}
+
+void RaftConnection::RecordSession::Log(base::LogLevel level, std::string_view text) const {
+  if (Logs(level)) core_.log.Write(level, address_ + " - " + std::string(text));
+}
+
+// Its host notices silence sooner.
+delivery::WriteLimit RaftConnection::RecordSession::write_limit() const {
+  return {.deadline = std::chrono::seconds(30)};
+}
+
+base::Counter& RaftConnection::RecordSession::slow_count() const { return core_.stats.slow_routes; }
+
+}  // namespace martlet::shard

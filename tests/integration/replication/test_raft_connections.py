@@ -1,0 +1,103 @@
+"""The connections of the stream shards, beside the routes."""
+import contextlib
+import re
+import shutil
+import signal
+import socket
+import struct
+import subprocess
+
+import pytest
+
+from harness import PATIENCE_SECONDS, wait_for
+from upgrades import upgrade
+
+CREATED = "Replication connection created"
+LOGIN, FRAME = 1, 4
+
+
+def record(kind, body):
+    return bytes([kind]) + struct.pack("<I", len(body)) + body
+
+
+def wait_for_connections(member, count):
+    """So many since its start."""
+    wait_for(lambda: member.log(since_start=True).count(CREATED) >= count, lambda: member.log()[-2000:])
+
+
+def route_port(member):
+    return int(re.search(r"name: C, listen: 127.0.0.1:(\d+)", member.base)[1])
+
+
+def read_all(connection):
+    received = b""
+    with contextlib.suppress(ConnectionResetError):
+        while part := connection.recv(4096):
+            received += part
+    return received
+
+
+def bytes_received(cluster, member):
+    """On the connections whose dialing end a log names."""
+    dialers = {address for one in cluster.members for address in re.findall(rf"(\S+) - {CREATED}", one.log())}
+    dialers -= {f"127.0.0.1:{route_port(one)}" for one in cluster.members}
+    lines = subprocess.run(["ss", "-tnipOH"], capture_output=True, text=True, check=True).stdout.splitlines()
+    own = [line for line in lines if f"pid={member.process.pid}," in line and dialers & set(line.split())]
+    return sum(map(int, re.findall(r"bytes_received:(\d+)", "".join(own))))
+
+
+@pytest.fixture
+def cluster(new_cluster):
+    started = new_cluster([{"jetstream": f"shards: {count}"} for count in (2, 2, 1)])
+    for member, count in zip(started.members, (3, 3, 2), strict=True):
+        wait_for_connections(member, count)
+    started.app.add_stream("S")
+    return started
+
+
+@pytest.mark.skipif(not shutil.which("ss"), reason="ss is not installed")
+def test_they_carry_the_frames(cluster):
+    leader, _, follower = cluster.members
+    cluster.peers("S")
+    cluster.lead_on("S", leader)
+    stored = cluster.app.fill("S", 20, 100_000)
+    wait_for(lambda: bytes_received(cluster, follower) >= 2_000_000, "the messages")
+    cluster.check_copies("S", stored)
+    for member in cluster.members:
+        assert member.json("/jsz")["meta_cluster"]["dropped_frames"]["malformed"] == 0
+        assert "[ERR]" not in member.log()
+
+
+@pytest.mark.parametrize("sent", [
+    b"\xf0" + record(LOGIN, b"\xff" + bytes(24)),
+    b"\xf0" + record(FRAME, bytes(40)),
+    b"\xf1" + bytes([LOGIN]) + struct.pack("<I", 2**31),
+    b"\xf0" + b"CONNECT {}\r\n",
+    b"\xff" + record(LOGIN, b""),
+])
+def test_a_stranger_is_closed_and_hurts_nobody(cluster, sent):
+    with cluster.load("S") as acked:
+        for member in cluster.members:
+            with socket.create_connection(("127.0.0.1", route_port(member)), timeout=PATIENCE_SECONDS) as connection:
+                connection.sendall(sent)
+                assert record(2, b"") not in read_all(connection)
+    cluster.check_copy("S", acked)
+    assert [member.log().count(CREATED) for member in cluster.members] == [3, 3, 2]
+
+
+def test_they_return_after_a_pause_a_kill_and_an_upgrade(cluster):
+    first, second, third = cluster.members
+    with cluster.load("S") as acked:
+        third.signal(signal.SIGSTOP)
+        first.wait_for_log("the other server is silent")
+        third.signal(signal.SIGCONT)
+        wait_for_connections(first, 4)
+        cluster.wait_until_healthy()
+        second.kill()
+        cluster.revive()
+        wait_for_connections(second, 3)
+        before = first.log().count(CREATED)
+        upgrade(first)
+        wait_for(lambda: first.log().count(CREATED) >= before + 3, first.log)
+        cluster.wait_until_healthy()
+    cluster.check_copies("S", acked)
