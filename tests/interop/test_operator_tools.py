@@ -59,11 +59,13 @@ def names(found):
 
 
 @contextlib.contextmanager
-def with_streams(command):
+def with_streams(command, reference=False):
     """Yields a cluster and the member that leads its stream S."""
     cluster = start_cluster(command)
     try:
         app = cluster.app
+        if reference:  # nats-server reports itself healthy before its meta leader counts all peers as online
+            wait_for(lambda: "error" not in app.try_add_stream("S"), "nats-server places three replicas")
         app.add_stream("S")
         app.add_stream("M", mirror={"name": "S"})
         app.add_stream("O", sources=[{"name": "S"}])
@@ -79,7 +81,7 @@ def with_streams(command):
 
 def test_the_exporters_yield_the_names_that_they_do_for_nats_server(server_command, reference_command, built_client):
     programs = built_client("exporters").builder.out
-    with with_streams(reference_command) as (cluster, leader):
+    with with_streams(reference_command, reference=True) as (cluster, leader):
         wanted = [set().union(*(names(through_exporter(programs, one)) for one in cluster.members)),
                   names(through_surveyor(programs, leader))]
     with with_streams(server_command) as (cluster, leader):
