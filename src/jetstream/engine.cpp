@@ -281,7 +281,7 @@ Strand* Engine::RouteRequest(Account& owner, const Incoming& message, const Send
   const unsigned shard = target.is_stream ? context_.directory.ShardOf(account, target.name) : 0;
   // The shards join a cluster one after the other, and must agree who takes a request meanwhile.
   if (shard != 0 && target.scope == Scope::kChange && !settings().cluster_name.empty()) {
-    if (context_.shard == 0) ForwardRequest(CopyOf(owner, message), target);
+    if (context_.shard == 0) ForwardRequest(CopyOf(owner, message), target, sender);
     return nullptr;
   }
   if (target.name.empty() || shard != context_.shard) return nullptr;
@@ -290,18 +290,18 @@ Strand* Engine::RouteRequest(Account& owner, const Incoming& message, const Send
   return &strand;
 }
 
-void Engine::ForwardRequest(note::Request request, const RequestTarget& target) {
-  if (!subject::MaySend(Purpose::kResponse, request.reply)) request.reply.clear();
+void Engine::ForwardRequest(note::Request request, const RequestTarget& target,
+                            const Sender& sender) {
   const unsigned shard = context_.directory.ShardOf(request.account, target.name);
   context_.Post(shard, [request = std::move(request), name = std::string(target.name),
-                        makes_files = target.makes_files](EngineContext& other) {
-    Account* const account = other.find_account(request.account);
-    if (account == nullptr) return;
+                        makes_files = target.makes_files, sender](EngineContext& other) {
+    const Account* const account = other.find_account(request.account);
+    const size_t queued = other.strands->queued_bytes;
+    if (account == nullptr || (sender.connection == 0 && queued > Strands::kFullBytes)) return;
     Strand& strand = other.strands->Of(request.account, name);
     if (makes_files) strand.ExpectFiles();
-    if (strand.posted_calls() < Strand::kCallsMax)
-      strand.Post(
-          [account, request](Strand&) { HandleRequest(*account, ViewOf(*account, request)); });
+    if (sender.connection != 0 && queued > Strands::kPauseBytes) strand.Pause(sender);
+    strand.Queue(kRequests, false, ViewOf(*account, request));
   });
 }
 

@@ -133,7 +133,7 @@ class Engine {
   /// The same for a direct get of which each member has a copy. `picked` is a replica.
   Strand* RouteGetOfHub(Strand& picked, const Incoming& message, uint64_t& number);
   // To the shard of the stream.
-  void ForwardRequest(note::Request request, const RequestTarget& target);
+  void ForwardRequest(note::Request request, const RequestTarget& target, const Sender& sender);
   void ForwardGet(note::Request get, const std::string& stream);
   void OnGetOfHub(const Incoming& message);
   void OnRequest(const Incoming& message);

@@ -93,7 +93,7 @@ class Distribution {
     }
     return std::ranges::all_of(logs_, [&](const auto& one) {
       const auto& [shard, log] = one;
-      return shard >= shards_ ? log->Destroy() : !sources.contains(shard) || log->Write();
+      return shard >= shards_ ? log->Destroy() : !sources.contains(shard) || log->Seal();
     });
   }
 

@@ -98,6 +98,7 @@ class SharedLog {
 
   void Enqueue(const MemberPtr& member);
   bool WriteQueued();
+  bool WriteOrUndo();
   bool WriteAndSeal();
   bool MakeDirectory();
   bool WritePayloads(const std::vector<MemberPtr>& members, std::vector<LogRecord>& records);

@@ -33,10 +33,28 @@ void SharedLog::Adopt(const MemberLog& other) {
 
 void SharedLog::AssumeUnknownMembers() { state_changed_ |= !std::exchange(members_unknown_, true); }
 
+// The caller tries again and again, each time with a new load, and perhaps on a full disk. So a
+// segment without a batch keeps no bytes, and is used again.
+bool SharedLog::WriteOrUndo() {
+  if (file_ == nullptr && !segments_.empty() && segments_.back().size() == 0 &&
+      !payloads_.Segments().contains(segments_.back().number)) {
+    leftovers_.insert(next_segment_ = segments_.back().number);
+    segments_.pop_back();
+  }
+  if (WriteQueued()) return true;
+  if (file_ != nullptr && segments_.back().bytes == 0) {
+    const std::string error = disk_.error();
+    const int error_number = disk_.error_number();
+    (void)disk_.Open(PathOf(segments_.back().number), store::Disk::Mode::kNew);
+    disk_.SetError(error, error_number);
+  }
+  return false;
+}
+
 bool SharedLog::WriteAndSeal() {
-  if (!WriteQueued()) return false;
+  if (!WriteOrUndo()) return false;
   wants_batch_ |= !sealed_;
-  return WriteQueued() && (!state_changed_ || SaveState());
+  return WriteOrUndo() && (!state_changed_ || SaveState());
 }
 
 bool SharedLog::Seal() { return WriteAndSeal() && FreeSegments(); }
@@ -44,7 +62,7 @@ bool SharedLog::Seal() { return WriteAndSeal() && FreeSegments(); }
 bool SharedLog::Compact() {
   writes_payloads_ = false;
   wants_batch_ = wants_segment_ = true;
-  if (!WriteQueued()) return false;
+  if (!WriteOrUndo()) return false;
   const uint64_t first = segments_.back().number;
   for (const auto& [key, member] : members_) {
     if (member->vote_segment == 0) continue;

@@ -38,8 +38,8 @@ void Shard::Wait() {
   reclaimer.Offline(id_);
   const uint64_t idle_since = now_ns_;
   const uint64_t due = timeout_ns < 0 ? UINT64_MAX : idle_since + static_cast<uint64_t>(timeout_ns);
-  // Without connections there is nobody who would notice.
-  const int64_t patience = connections_.empty() ? 0 : spin_policy_.Budget();
+  // Without connections there is nobody who would notice. A stream shard may share its CPU.
+  const int64_t patience = connections_.empty() || streams_ != nullptr ? 0 : spin_policy_.Budget();
   if (patience == 0) {
     Sleep(timeout_ns);
   } else if (busy_poll_ns_ != 0 && PollsCard()) {

@@ -69,6 +69,8 @@ bool LogCommitter::CommitUpTo(const LogSavepoint& savepoint) {
   CHECK(CanCommitUpTo(savepoint) && late_.empty());
   for (const auto& [first, end] : savepoint.ends) {
     LogBlock& block = *blocks_.Find(first);
+    if (const auto offer = offers_.find(first); offer != offers_.end() && offer->second.bytes > end)
+      offers_.erase(offer);
     if (!CreateFile(block) ||
         !files_->Write(first, block.written, block.unwritten().substr(0, end - block.written),
                        block.lasting)) {

@@ -263,6 +263,9 @@ bool Cluster::has_handed_over() const {
 void Cluster::Close() {
   while (writer_.has_ready()) writer_.RunReady([] { return true; });
   if (meta_) meta_->group.WakeWaiting();
+  // Or the others would ask it for confirmations again and again.
+  if (team_.is_first() && std::exchange(view_.leads, false))
+    team_.Share([view = view_](Cluster& other) { other.OnMetaView(view); });
   small_copies_.Close();
   large_copies_.Close();
   for (const auto& [key, replica] : replicas_) replica->Poke();

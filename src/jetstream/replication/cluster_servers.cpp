@@ -101,7 +101,8 @@ void Cluster::OnNote(ServerId from, std::string_view bytes) {
 void Cluster::Dispatch(ServerId from, Note note) {
   const unsigned shard = team_.has_others() ? std::visit(Destination{*this}, note) : 0;
   if (shard == engine_.shard) return std::visit(Dispatcher{*this, from}, note);
-  if (team_.IsBehind(shard)) return;
+  // Nobody repeats a request, and the router bounds what it keeps.
+  if (team_.IsBehind(shard) && !std::holds_alternative<note::Request>(note)) return;
   team_.Post(shard, [from, note = std::move(note)](Cluster& owner) mutable {
     std::visit(Dispatcher{owner, from}, note);
   });

@@ -40,9 +40,12 @@ void Cluster::OnMetaView(const MetaView& view) {
 void Cluster::ApplyMeta(MetaChange change) {
   const auto delta = std::make_shared<const MetaDelta>(std::move(change));
   FollowMeta(*delta);
-  // The view first, so that no shard takes the state of a rescued group for that of the old one.
-  ShareMetaView();
-  team_.Share([delta](Cluster& other) { other.FollowMeta(*delta); });
+  if (!team_.has_others()) return;
+  // In one call: a shard that saw one without the other could take an old state for a current one.
+  team_.Share([delta, view = view_ = meta_view()](Cluster& other) {
+    other.FollowMeta(*delta);
+    other.OnMetaView(view);
+  });
 }
 
 void Cluster::FollowMeta(const MetaDelta& delta) {
@@ -129,9 +132,13 @@ void Cluster::OnShardStatus(unsigned shard, const ShardStatus& status) {
 
 void Cluster::Relay(unsigned shard, raft::RelayBatch&& batch) {
   if (team_.IsBehind(shard)) {
-    batch.messages.clear();
+    // Nobody repeats what ends the rest of a group.
+    std::erase_if(batch.messages, [](const raft::Message& one) {
+      return one.plain.kind != raft::MessageKind::kWake;
+    });
+    std::erase_if(batch.servers, [](const auto& news) { return !news.wakes_groups; });
     batch.notes.clear();
-    if (batch.groups.empty()) return;
+    if (batch.groups.empty() && batch.messages.empty() && batch.servers.empty()) return;
   }
   team_.Post(shard, [batch = std::move(batch)](Cluster& other) mutable {
     other.node_->OnRelay(std::move(batch));

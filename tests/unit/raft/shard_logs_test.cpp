@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -98,6 +99,21 @@ TEST(ShardLogs, NoPowerCutLosesAVoteOrAnEntryOrBringsBackAnOldOne) {
       ASSERT_EQ(ReadMembers(disk, shards), contents);
     }
   }
+}
+
+TEST(ShardLogs, MovesThatAFullDiskRefusesLeaveNoMoreWithEachTry) {
+  store::SimulatedDisk disk(1);
+  const LoggedMembers contents = RunMembers(disk, 1);
+  disk.set_capacity(disk.bytes() + 2000);
+  std::vector<std::string> files;
+  for (uint64_t seed = 1; seed <= 5; ++seed) {
+    EXPECT_FALSE(DistributeLogs(disk, 2, ByRemainder(2), seed));
+    if (seed == 1) files = disk.Files();
+    EXPECT_EQ(disk.Files(), files);
+  }
+  disk.set_capacity(UINT64_MAX);
+  ASSERT_TRUE(DistributeLogs(disk, 2, ByRemainder(2), 9));
+  EXPECT_EQ(ReadMembers(disk, 2), contents);
 }
 
 TEST(ShardLogs, AMergeLeavesOnlyWhatTheLastReleaseReads) {

@@ -9,6 +9,7 @@
 #include "base/random.h"
 #include "rounds.h"
 #include "simulated_disk.h"
+#include "store/block_image.h"
 #include "store/message_log.h"
 
 namespace martlet::store {
@@ -72,6 +73,41 @@ TEST(Savepoint, TheFilesHaveTheLogAsItWasThen) {
   }
   EXPECT_GT(partial_commits, whole_commits);
   EXPECT_GT(whole_commits, 0);
+}
+
+TEST(Savepoint, AnOfferedFileBecomesABlockOnlyIfItHasTheSameMessages) {
+  for (const char* const body : {"same", "else"}) {
+    SimulatedDisk disk(1);
+    const std::unique_ptr<MessageLog> log = SmallBlocksOn(disk);
+    log->Load();
+    std::string bytes;
+    BlockImage image(log->seed(), bytes);
+    image.Add({.sequence = 1, .time_ns = 5, .subject = "a", .headers = {}, .body = "same"});
+    disk.Open("payload", Disk::Mode::kNew)->Write(0, bytes);
+    log->Append("a", "", body, 5);
+    log->OfferFile(1, "payload", image.fingerprint());
+    ASSERT_TRUE(log->Commit(true));
+    EXPECT_EQ(disk.written(), (body[0] == 's' ? 1 : 2) * bytes.size());
+    EXPECT_EQ(BodiesInFiles(disk), (BodiesBySequence{{1, body}}));
+  }
+}
+
+TEST(Savepoint, NoOfferedFileBringsWhatLiesBehindIt) {
+  SimulatedDisk disk(1);
+  const std::unique_ptr<MessageLog> log = SmallBlocksOn(disk);
+  log->Load();
+  std::string bytes;
+  BlockImage image(log->seed(), bytes);
+  LogSavepoint savepoint;
+  for (const uint64_t sequence : {1, 2}) {
+    savepoint = log->TakeSavepoint();
+    image.Add({.sequence = sequence, .time_ns = 5, .subject = "a", .headers = {}, .body = "x"});
+    log->Append("a", "", "x", 5);
+  }
+  disk.Open("payload", Disk::Mode::kNew)->Write(0, bytes);
+  log->OfferFile(1, "payload", image.fingerprint());
+  ASSERT_TRUE(log->CommitUpTo(savepoint));
+  EXPECT_EQ(BodiesInFiles(disk), (BodiesBySequence{{1, "x"}}));
 }
 
 TEST(Savepoint, AFailedWriteIsRepeatedByTheNextCommit) {
