@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "base/go_text.h"
+#include "config/tuning_keys.h"
 #include "control/control_shard.h"
 
 namespace martlet::control {
@@ -63,7 +64,8 @@ void Upgrader::OnTimer() {
     return Finish(absl::DeadlineExceededError(
         "a shard has not finished a reload or the previous upgrade in time"));
   }
-  const std::optional<absl::StatusOr<std::string>> version = next_->PollCheck();
+  const std::optional<absl::StatusOr<std::string>> version =
+      next_->PollCheck(/*can_lower_store=*/config::StreamShards(control_.options()) == 1);
   if (version && version->ok()) {
     other_version_ = **version;
     OnChecked();

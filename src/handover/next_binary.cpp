@@ -24,6 +24,9 @@ namespace martlet::handover {
 namespace {
 
 constexpr size_t kCheckOutputBytesMax = 4096;
+// 0.1.0 checks the store last, while it is still open, so this refusal means that all else passed.
+constexpr std::string_view kRefusedFormat = "has format \"6\", which this version cannot read";
+constexpr const char* kRefusingVersion = "0.1.0";
 
 absl::Status CallFailed(const std::string& what, int error) {
   return absl::FailedPreconditionError("cannot " + what + ": " + base::GoErrno(error));
@@ -99,7 +102,7 @@ absl::Status NextBinary::StartCheck(const Writer& fields) {
   return absl::OkStatus();
 }
 
-std::optional<absl::StatusOr<std::string>> NextBinary::PollCheck() {
+std::optional<absl::StatusOr<std::string>> NextBinary::PollCheck(bool can_lower_store) {
   // It stays 0 if SIGCHLD is ignored. Then the output alone decides.
   int status = 0;
   if (::waitpid(child_, &status, WNOHANG) == 0) return std::nullopt;
@@ -114,6 +117,11 @@ std::optional<absl::StatusOr<std::string>> NextBinary::PollCheck() {
   };
   if (WIFSIGNALED(status))
     return refuse("has crashed with signal " + std::to_string(WTERMSIG(status)));
+  if (output.find(kRefusedFormat) != std::string::npos) {
+    if (can_lower_store) return kRefusingVersion;
+    return absl::FailedPreconditionError(
+        program_.path + " cannot take over several stream shards: restart the server with it");
+  }
   if (status != 0) return refuse("cannot take over");
   const size_t passed = output.find(kCheckPassed);
   if (passed == std::string::npos) return refuse("does not support upgrades in place");

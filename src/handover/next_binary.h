@@ -32,7 +32,8 @@ class NextBinary {
   NextBinary& operator=(const NextBinary&) = delete;
 
   /// Its version, or why it cannot take over. Nothing: the check still runs. Does not wait.
-  std::optional<absl::StatusOr<std::string>> PollCheck();
+  /// `can_lower_store`: it is enough that it reads the store as the hand-over will leave it.
+  std::optional<absl::StatusOr<std::string>> PollCheck(bool can_lower_store);
 
   /// Executes it with a record. If that fails, or the file has changed since its check, it executes
   /// this binary again. Returns only if that fails too.

@@ -7,7 +7,7 @@ import pytest
 from checked_stream import CheckedStream
 from server_builds import check_runs
 from tls_deployment import Deployment
-from upgrades import upgrade
+from upgrades import refusal, script, upgrade
 
 LARGE_BYTES = 700_000
 
@@ -70,3 +70,18 @@ def test_in_place_with_large_messages_in_the_log(deployment, builds):
         check_runs(member, builds.other)
         deployment.wait_until_healthy()
     deployment.check_copies("LARGE", large)
+
+
+def test_in_place_with_several_shards_is_refused(deployment, builds):
+    builds.require("upgrades in place")
+    deployment.start(builds.current, 3, "shards: 3")
+    for number in range(6):
+        deployment.app.add_stream(f"S{number}")
+    messages = deployment.app.fill("S0", 3)
+    member = deployment.members[0]
+    member.install(builds.other)
+    assert "shards must be 1 in a cluster" in refusal(member)
+    # What that release answers if the number of shards is the default of a host with many CPUs.
+    member.install(script("""echo 'has format "6", which this version cannot read'; exit 1""", "exit 1"))
+    assert "restart the server" in refusal(member)
+    deployment.check_copies("S0", messages | deployment.app.fill("S0", 3))
