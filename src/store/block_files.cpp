@@ -142,6 +142,7 @@ bool BlockFiles::Write(uint64_t block, uint64_t offset, std::string_view bytes, 
     new_names_ = true;
   }
   if (open.file == nullptr || !open.file->Write(offset, bytes)) {
+    NoteUnsynced(block, open);
     Close(block);
     return false;
   }
@@ -156,10 +157,39 @@ bool BlockFiles::SyncNames() {
   return !new_names_;
 }
 
+// With a journal, that has the bytes.
+void BlockFiles::NoteUnsynced(uint64_t block, const Open& open) {
+  if (open.lasting && journal_ == nullptr) unsynced_.insert(block);
+}
+
+void BlockFiles::InheritUnsynced(const BlockFiles& before) {
+  unsynced_.insert(before.unsynced_.begin(), before.unsynced_.end());
+  for (const auto& [block, open] : before.open_) NoteUnsynced(block, open);
+  new_names_ |= before.new_names_;
+}
+
+bool BlockFiles::ReopenUnsynced() {
+  for (; !unsynced_.empty(); unsynced_.erase(unsynced_.begin())) {
+    const uint64_t block = *unsynced_.begin();
+    if (!open_.contains(block)) {
+      std::unique_ptr<File> file = disk_.Open(PathOf(block), Disk::Mode::kExisting);
+      if (file == nullptr && disk_.IsMissing(PathOf(block))) continue;
+      if (file == nullptr) return false;
+      open_[block].file = std::move(file);
+    }
+    open_[block].lasting = true;
+  }
+  return true;
+}
+
 bool BlockFiles::Sync() {
-  bool synced = true;
+  bool synced = ReopenUnsynced();
   for (auto& [block, open] : open_) {
-    if (std::exchange(open.lasting, false)) synced &= open.file->Sync();
+    if (open.lasting && !open.file->Sync()) {
+      synced = false;
+      NoteUnsynced(block, open);
+    }
+    open.lasting = false;
   }
   while (open_.size() > 1) open_.erase(open_.begin());
   if (!synced && journal_ != nullptr) journal_->Distrust();

@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -71,6 +72,8 @@ class BlockFiles {
   /// Syncs a file and its name, which a process that was killed may not have done.
   bool Adopt(uint64_t block);
   bool Sync();
+  /// The next Sync() also covers what that of `before`, which has the same directory, would have.
+  void InheritUnsynced(const BlockFiles& before);
   /// Replaces the contents atomically and syncs them.
   bool Replace(uint64_t block, std::string_view text);
   bool Remove(uint64_t block);
@@ -102,6 +105,8 @@ class BlockFiles {
   std::string SummaryPathOf(uint64_t block) const;
   bool Release(uint64_t block);
   void Close(uint64_t block);
+  void NoteUnsynced(uint64_t block, const Open& open);
+  bool ReopenUnsynced();
   void ForgetLateWrites(uint64_t block);
   bool Fill(uint64_t block, uint64_t offset, size_t bytes);
 
@@ -111,6 +116,7 @@ class BlockFiles {
   const size_t block_bytes_;
   Journal* journal_ = nullptr;
   std::map<uint64_t, Open> open_;  // written to since the last Sync(), and the last one
+  std::set<uint64_t> unsynced_;    // closed before their Sync()
   bool new_names_ = false;
   bool allows_frames_ = false;
 

@@ -77,6 +77,8 @@ class MessageLog {
   /// Commit(true) through a journal that several logs share: Stage() on each, the journal's commit,
   /// Apply() on each with whether both went well, and then TidyUp() on each that was applied.
   void UseJournal(Journal& journal) { files_->set_journal(journal); }
+  /// For a log that takes the place of `before` on the same files.
+  void InheritUnsynced(const MessageLog& before) { files_->InheritUnsynced(*before.files_); }
   bool Stage() { return committer_.Stage(); }
   bool Apply(bool durable) { return committer_.Apply(durable); }
   /// Apply() may leave small changes to the journal. They are written after WantWrites(), by the

@@ -84,7 +84,10 @@ void ReplicaStore::Reach(const LogTotals& totals) {
 }
 
 bool ReplicaStore::Load() {
-  SetLog(NewLog());
+  // The next checkpoint vouches for what the old log has written without a sync.
+  std::shared_ptr<store::MessageLog> log = NewLog();
+  log->InheritUnsynced(*log_);
+  SetLog(std::move(log));
   is_loaded_ = store::CutLog(*files_->Blocks(), written_.last_sequence) && !log_->Load().unreadable;
   if (!is_loaded_) return false;
   Reach(written_);

@@ -110,6 +110,24 @@ TEST(Savepoint, NoOfferedFileBringsWhatLiesBehindIt) {
   EXPECT_EQ(BodiesInFiles(disk), (BodiesBySequence{{1, "x"}}));
 }
 
+TEST(Savepoint, AReloadedLogSyncsWhatTheOldOneHasOnlyWritten) {
+  SimulatedDisk disk(1);
+  disk.MakeDirectory("d");
+  ASSERT_TRUE(disk.SyncDirectory("."));
+  std::unique_ptr<MessageLog> before = SmallBlocksOn(disk);
+  before->Load();
+  for (int i = 0; i < 6; ++i) before->Append("a", "", std::string(1100, 'x'), 1);
+  const BodiesBySequence bodies = BodiesOf(*before);
+  ASSERT_TRUE(before->CommitUpTo(before->TakeSavepoint()));
+  const std::unique_ptr<MessageLog> log = SmallBlocksOn(disk);
+  log->InheritUnsynced(*before);
+  before.reset();
+  log->Load();
+  ASSERT_TRUE(log->Commit(true));
+  disk.Crash([] { return false; });
+  EXPECT_EQ(BodiesInFiles(disk), bodies);
+}
+
 TEST(Savepoint, AFailedWriteIsRepeatedByTheNextCommit) {
   SimulatedDisk disk(1);
   disk.MakeDirectory("d");

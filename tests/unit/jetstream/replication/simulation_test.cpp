@@ -49,6 +49,9 @@ class Simulation {
     if (!Recover()) return "no recovery: " + world_.Complaint() + Groups();
     clients_.Finish();
     if (!clients_.fault().empty()) return clients_.fault();
+    // A copy from a peer would hide that a server has lost what it had stored.
+    if (Logs("differs from what its group") && !Logs("has a flipped bit"))
+      return "a replica has lost messages without damage to its disk";
     std::string difference;
     world_.Await([&] { return (difference = Difference()).empty(); }, 30'000);
     return difference;
@@ -60,6 +63,7 @@ class Simulation {
   using Server = ClusterWorld::Server;
 
   bool OneIn(uint32_t cases) { return world_.random.Below(cases) == 0; }
+  bool Logs(const char* text) const { return world_.log.find(text) != std::string::npos; }
   size_t Any() { return world_.random.Below(static_cast<uint32_t>(world_.servers.size())); }
   unsigned AnyShards() { return 1 + world_.random.Below(ClusterWorld::kShardsMax); }
   std::string AnyStream() {
