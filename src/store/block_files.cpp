@@ -164,6 +164,7 @@ void BlockFiles::NoteUnsynced(uint64_t block, const Open& open) {
 
 void BlockFiles::InheritUnsynced(const BlockFiles& before) {
   unsynced_.insert(before.unsynced_.begin(), before.unsynced_.end());
+  distrusted_.insert(before.distrusted_.begin(), before.distrusted_.end());
   for (const auto& [block, open] : before.open_) NoteUnsynced(block, open);
   new_names_ |= before.new_names_;
 }
@@ -178,8 +179,16 @@ bool BlockFiles::ReopenUnsynced() {
       open_[block].file = std::move(file);
     }
     open_[block].lasting = true;
+    if (distrusted_.contains(block) && !Rewrite(block, *open_[block].file)) return false;
   }
+  distrusted_.clear();
   return true;
+}
+
+// After a failed sync the kernel still has the bytes, but will not write them unless they change.
+bool BlockFiles::Rewrite(uint64_t block, File& file) {
+  std::string text;
+  return Load(block, text) && file.Write(0, text);
 }
 
 bool BlockFiles::Sync() {
@@ -188,6 +197,7 @@ bool BlockFiles::Sync() {
     if (open.lasting && !open.file->Sync()) {
       synced = false;
       NoteUnsynced(block, open);
+      if (unsynced_.contains(block)) distrusted_.insert(block);
     }
     open.lasting = false;
   }

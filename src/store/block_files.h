@@ -107,6 +107,7 @@ class BlockFiles {
   void Close(uint64_t block);
   void NoteUnsynced(uint64_t block, const Open& open);
   bool ReopenUnsynced();
+  bool Rewrite(uint64_t block, File& file);
   void ForgetLateWrites(uint64_t block);
   bool Fill(uint64_t block, uint64_t offset, size_t bytes);
 
@@ -117,6 +118,7 @@ class BlockFiles {
   Journal* journal_ = nullptr;
   std::map<uint64_t, Open> open_;  // written to since the last Sync(), and the last one
   std::set<uint64_t> unsynced_;    // closed before their Sync()
+  std::set<uint64_t> distrusted_;  // those of them whose Sync() has failed
   bool new_names_ = false;
   bool allows_frames_ = false;
 

@@ -128,6 +128,22 @@ TEST(Savepoint, AReloadedLogSyncsWhatTheOldOneHasOnlyWritten) {
   EXPECT_EQ(BodiesInFiles(disk), bodies);
 }
 
+TEST(Savepoint, AFailedSyncLosesNoEarlierWrite) {
+  SimulatedDisk disk(1);
+  disk.MakeDirectory("d");
+  ASSERT_TRUE(disk.SyncDirectory("."));
+  const std::unique_ptr<MessageLog> log = SmallBlocksOn(disk);
+  log->Load();
+  for (int i = 0; i < 3; ++i) log->Append("a", "", std::string(1100, 'x'), 1);
+  const BodiesBySequence bodies = BodiesOf(*log);
+  ASSERT_TRUE(log->Commit(false));
+  disk.FailOnceAfter(0);
+  ASSERT_FALSE(log->Commit(true));
+  ASSERT_TRUE(log->Commit(true));
+  disk.Crash([] { return false; });
+  EXPECT_EQ(BodiesInFiles(disk), bodies);
+}
+
 TEST(Savepoint, AFailedWriteIsRepeatedByTheNextCommit) {
   SimulatedDisk disk(1);
   disk.MakeDirectory("d");
