@@ -65,7 +65,8 @@ def test_they_carry_the_frames(cluster):
     cluster.check_copies("S", stored)
     for member in cluster.members:
         assert member.json("/jsz")["meta_cluster"]["dropped_frames"]["malformed"] == 0
-        assert "[ERR]" not in member.log()
+        # A member may dial before the others listen.
+        assert not re.findall(r"\[ERR\] (?!Error trying to connect to route).*", member.log())
 
 
 @pytest.mark.parametrize("sent", [
