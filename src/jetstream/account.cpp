@@ -127,7 +127,7 @@ void Account::List(Stream& stream) {
   stream.context().followers_outdated = true;
   stream.sources().Start();
   if (engine_.cluster != nullptr && stream.context().replica == nullptr) {
-    engine_.cluster->WantRegistration({name_, stream.name()});
+    engine_.cluster->syncs().WantRegistration({name_, stream.name()});
   }
 }
 

@@ -76,13 +76,13 @@ void Engine::Join(const Membership& membership) {
   cluster_->WantMetaWork();
   for (const auto& [account, api] : accounts_) {
     for (const auto& [name, stream] : api->account().streams()) {
-      cluster_->WantRegistration({std::string(account), name});
+      cluster_->syncs().WantRegistration({std::string(account), name});
     }
   }
 }
 
 void Engine::SetServers(const std::vector<uint64_t>& servers) {
-  if (cluster_ != nullptr) cluster_->SetServers(servers);
+  if (cluster_ != nullptr) cluster_->servers().SetReachable(servers);
 }
 
 void Engine::OnFrame(std::string_view frame) {
@@ -97,7 +97,9 @@ bool Engine::is_settled() const {
   return unsettled_ == 0 && !loader_.is_loading() && (!stops_ || handover_.has_handed_over());
 }
 
-bool Engine::is_closed() const { return closed_ && (cluster_ == nullptr || cluster_->is_idle()); }
+bool Engine::is_closed() const {
+  return closed_ && (cluster_ == nullptr || cluster_->raft().is_idle());
+}
 
 void Engine::SetAccounts(const std::vector<AccountSettings>& accounts) {
   std::set<std::string_view> listed;
@@ -314,7 +316,9 @@ Strand* Engine::RouteGetOfHub(Strand& picked, const Incoming& message, uint64_t&
   if (names.empty() || !settings().options.replica_reads)
     return picked.replica->leads() ? &picked : nullptr;
   names.insert(names.begin(), origin);
-  const auto is_online = [&](MemberId id) { return cluster_->IsOnline(raft::ServerOf(id)); };
+  const auto is_online = [&](MemberId id) {
+    return cluster_->servers().IsOnline(raft::ServerOf(id));
+  };
   for (const std::string& name : names) {
     const auto placed = cluster_->state().Find({account.name(), name});
     if (placed == nullptr ||
@@ -479,7 +483,7 @@ void Engine::Close() {
 
 void Engine::CloseJournal() {
   if (context_.disk == nullptr) return;
-  if (cluster_ != nullptr) cluster_->CloseLog();
+  if (cluster_ != nullptr) cluster_->raft().CloseLog();
   Directory& directory = context_.directory;
   const bool cleanly = keeper_.Close() && closed_cleanly_;
   // No checkpoint ends with changes now, so earlier releases can open the store again.

@@ -48,7 +48,7 @@ std::string ExplainPlacement(const PlannedStream& stream, const ApiError& error)
 
 std::vector<std::string> CheckOnCluster(Cluster& cluster, const Account& account,
                                         const std::vector<PlannedStream>& streams) {
-  Placer placer = cluster.MakePlacer();
+  Placer placer = cluster.servers().MakePlacer();
   std::map<ServerId, Placer::Used> used = placer.used();
   const auto check = [&](const PlannedStream& stream) -> std::string {
     const StreamKey key = {account.name(), stream.name};

@@ -64,7 +64,7 @@ ApiError RefuseCreation(Cluster& cluster, const StreamKey& key, std::string_view
   if (!cluster.meta_leader().has_just_led() || cluster.state().Find(key) != nullptr ||
       !ReadFields(request, {.strict = false}, trial.config).empty() || trial.config.replicas <= 1)
     return NoCluster();
-  const ApiError error = cluster.MakePlacer().Place(trial);
+  const ApiError error = cluster.servers().MakePlacer().Place(trial);
   return error ? error : NoCluster();
 }
 
@@ -90,8 +90,8 @@ void LeaveToLeader(const ApiRequest& request, const Assignment& stream, ApiAnswe
   error ? answer.Fail(error) : answer.Defer();
 }
 
-ApiError CheckAnyOnline(const Cluster& cluster, const Assignment& stream) {
-  const auto is_online = [&](ServerId id) { return cluster.IsOnline(id); };
+ApiError CheckAnyOnline(Cluster& cluster, const Assignment& stream) {
+  const auto is_online = [&](ServerId id) { return cluster.servers().IsOnline(id); };
   return std::ranges::any_of(stream.Servers(), is_online)
              ? ApiError()
              : ApiError{10118, "stream is offline", 500};
@@ -101,7 +101,7 @@ ApiError PassToLeader(Cluster& cluster, const Assignment& stream, note::Request 
   if (ApiError error = CheckAnyOnline(cluster, stream)) return error;
   request.config_version = stream.config_version;
   request.is_first = stream.revision == 0;
-  for (const ServerId server : stream.Servers()) cluster.Send(server, request);
+  for (const ServerId server : stream.Servers()) cluster.notes().Send(server, request);
   return {};
 }
 
@@ -129,7 +129,8 @@ void CreateInCluster(const ApiRequest& request, StreamConfig config, bool pedant
   Assignment stream = {
       .key = KeyOf(request), .created_ns = request.context.now(), .config = std::move(config)};
   ApiError error = request.account.CheckRoomInCluster(stream.config);
-  if (!error) error = cluster.MakePlacer().Found(stream, cluster.meta_leader().NewGroupId());
+  if (!error)
+    error = cluster.servers().MakePlacer().Found(stream, cluster.meta_leader().NewGroupId());
   if (!error) error = Assign(cluster, stream);
   error ? answer.Fail(error) : LeaveToLeader(request, stream, answer);
 }
@@ -155,7 +156,7 @@ void UpdateInCluster(const ApiRequest& request, StreamConfig config, bool pedant
   ++stream.config_version;
   error = CheckConsumers(cluster, stream);
   if (!error && (moves || scales || stream.config.max_bytes > before->config.max_bytes)) {
-    error = cluster.MakePlacer().Place(stream);
+    error = cluster.servers().MakePlacer().Place(stream);
   }
   if (!error) {
     error = Assign(cluster, stream,
@@ -237,11 +238,11 @@ void AnswerWithoutLeader(Account& account, Context& context, const Incoming& mes
   const RequestTarget target = TargetOf(message);
   const StreamKey key = {account.name(), std::string(target.name)};
   const auto stream = target.scope == Scope::kStream ? cluster.state().Find(key) : nullptr;
-  if (stream != nullptr && cluster.meta_view().leads) {
+  if (stream != nullptr && cluster.shared_meta().view().leads) {
     if (const ApiError offline = CheckAnyOnline(cluster, *stream))
       return PerformRequest(account, context, message, offline);
   }
-  const Replica* const replica = cluster.Find(key);
+  const Replica* const replica = cluster.replicas().Find(key);
   if (target.type == "stream_create" && account.enabled())
     return PerformRequest(account, context, message, RefuseCreation(cluster, key, message.body));
   const bool lists = target.type == "consumer_list" || target.type == "consumer_names";

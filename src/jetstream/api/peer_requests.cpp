@@ -69,7 +69,7 @@ void RemovePeer(const ApiRequest& request, ApiAnswer& answer) {
   });
   if (peer == before->peers.end()) return answer.Fail({10040, "peer not a member"});
   std::vector<Assignment> streams = {*before};
-  if (cluster.MakePlacer().Replace(streams.front(), peer->server())) {
+  if (cluster.servers().MakePlacer().Replace(streams.front(), peer->server())) {
     return answer.Fail({10075, "peer remap failed", 503});
   }
   cluster.meta_leader().ContinueWithout(peer->server(), streams);
@@ -93,7 +93,7 @@ ApiError Move(Cluster& cluster, const StreamKey& key, const MoveRequest& request
   }
   if (!before->leaving.empty()) return {10124, "stream move already in progress"};
   Assignment stream = *before;
-  ApiError error = cluster.MakePlacer().Place(stream, from, request.tags);
+  ApiError error = cluster.servers().MakePlacer().Place(stream, from, request.tags);
   if (!error) error = CheckAnyOnline(cluster, stream);
   ++stream.config_version;
   return error ? error : Assign(cluster, std::move(stream));

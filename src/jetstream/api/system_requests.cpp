@@ -47,7 +47,7 @@ ApiError StepDownMeta(SystemRequest& request) {
   std::vector<ServerId> servers;
   if (ApiError error = Successors(request.cluster, request.body, servers)) return error;
   for (const ServerId id : servers) {
-    if (!request.cluster.CanLead(id, 0)) continue;
+    if (!request.cluster.servers().CanLead(id, 0)) continue;
     if (request.cluster.meta().group().HandOver(request.cluster.state().FindServer(id)->member))
       return {};
   }
@@ -67,7 +67,7 @@ const ServerRecord* NamedServer(const SystemRequest& request, ApiError& error) {
 // Those that no other server can take stay, or with `dismisses` leave if they are not the last.
 std::vector<Assignment> MoveReplicas(Cluster& cluster, ServerId from, bool dismisses) {
   std::vector<Assignment> moved;
-  Placer placer = cluster.MakePlacer();
+  Placer placer = cluster.servers().MakePlacer();
   for (const auto& [key, before] : cluster.state().streams()) {
     if (before->On(from) == nullptr) continue;
     Assignment stream = *before;
@@ -158,7 +158,7 @@ ApiError RescueMeta(SystemRequest& request) {
   if (request.body.quorum_needed < 1 || request.body.quorum_needed > quorum) {
     return RescueNotApplied("quorum_needed must be from 1 to the present quorum");
   }
-  if (std::ssize(cluster.OnlineServers()) < request.body.quorum_needed) {
+  if (std::ssize(cluster.servers().Online()) < request.body.quorum_needed) {
     return RescueNotApplied("fewer servers than quorum_needed are online");
   }
   if (ApiError error = cluster.meta_rescue().OnRequest()) return error;

@@ -28,7 +28,7 @@ std::optional<ApiError> RestoreConfirmation::Check() {
     int64_t working = 0;
     bool all_vote = true;
     for (const Peer& peer : stream->peers) {
-      if (!cluster_.CanLead(peer.server(), 0)) continue;
+      if (!cluster_.servers().CanLead(peer.server(), 0)) continue;
       ++working;
       all_vote &= peer.started && std::ranges::count(stream->voters, peer.member) > 0;
     }

@@ -41,7 +41,7 @@ void AddGroup(Cluster& cluster, const Replica& replica, StreamRow& row) {
     row.peers.push_back({ServerName(cluster, raft::ServerOf(peer.id)),
                          group.committed() - std::min(peer.matched, group.committed()),
                          peer.votes && IsCurrent(peer, group.committed()) &&
-                             cluster.CanLead(raft::ServerOf(peer.id), group.id())});
+                             cluster.servers().CanLead(raft::ServerOf(peer.id), group.id())});
   }
 }
 
@@ -156,8 +156,9 @@ std::vector<const Assignment*> UnavailableStreams(Cluster& cluster) {
   for (const auto& [key, assignment] : cluster.state().streams()) {
     const std::vector<MemberId>& voters =
         assignment->voters.empty() ? assignment->first : assignment->voters;
-    const auto online = std::ranges::count_if(
-        voters, [&](MemberId member) { return cluster.IsOnline(raft::ServerOf(member)); });
+    const auto online = std::ranges::count_if(voters, [&](MemberId member) {
+      return cluster.servers().IsOnline(raft::ServerOf(member));
+    });
     if (static_cast<size_t>(online) <= voters.size() / 2) found.push_back(assignment.get());
   }
   return found;

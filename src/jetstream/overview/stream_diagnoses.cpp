@@ -90,14 +90,14 @@ class Absences {
   /// Empty if the group can count on that server. Group 0 is the meta group.
   std::string Of(ServerId server, GroupId group) const {
     const std::string name = ServerName(cluster_, server);
-    if (!cluster_.IsOnline(server)) return name + " is offline";
+    if (!cluster_.servers().IsOnline(server)) return name + " is offline";
     const auto answer = answers_.find(server);
     if (answer == answers_.end()) return name + " does not answer";
-    if (!cluster_.CanLead(server, 0)) return name + " is stopping or cannot write";
+    if (!cluster_.servers().CanLead(server, 0)) return name + " is stopping or cannot write";
     // An earlier release does not know the question, and only its status tells.
     const auto unhealthy = unhealthy_.find(server);
     const bool is_current =
-        cluster_.CanLead(server, group) &&
+        cluster_.servers().CanLead(server, group) &&
         (unhealthy == unhealthy_.end() || (answer->second[kMetaError].empty() &&
                                            !std::ranges::binary_search(unhealthy->second, group)));
     return is_current ? "" : name + " is not current";
@@ -131,7 +131,7 @@ struct OwnGroup {
 std::vector<OwnGroup> OwnGroups(Cluster& cluster) {
   std::vector<OwnGroup> groups;
   for (const auto& [key, assignment] : cluster.state().streams()) {
-    const Replica* const replica = cluster.Find(key);
+    const Replica* const replica = cluster.replicas().Find(key);
     if (!cluster.Owns(key) || (replica == nullptr && assignment->On(cluster.self()) == nullptr))
       continue;
     // A replica that waits for its copy knows no voters yet.
@@ -178,8 +178,8 @@ std::vector<GroupId> UnhealthyGroups(Cluster& cluster) {
 void DiagnoseServers(Cluster& cluster, std::vector<metrics::Diagnosis>& out) {
   for (const auto& [id, server] : cluster.state().servers()) {
     if (server.removed_ns != 0) continue;
-    const note::Status* const status = cluster.StatusOf(id);
-    if (!cluster.IsOnline(id)) {
+    const note::Status* const status = cluster.servers().StatusOf(id);
+    if (!cluster.servers().IsOnline(id)) {
       out.push_back(
           {"member_offline", Severity::kError,
            "Server " + server.name + " is a member of the JetStream cluster and is offline.",
@@ -203,7 +203,7 @@ void DiagnoseUnavailable(Cluster& cluster, std::vector<metrics::Diagnosis>& out)
     const std::vector<MemberId>& voters = stream.voters.empty() ? stream.first : stream.voters;
     std::string away;
     for (const MemberId member : voters) {
-      if (cluster.IsOnline(raft::ServerOf(member))) continue;
+      if (cluster.servers().IsOnline(raft::ServerOf(member))) continue;
       away += (away.empty() ? "" : ", ") + ServerName(cluster, raft::ServerOf(member));
     }
     out.push_back({"stream_unavailable", Severity::kError,
@@ -280,7 +280,7 @@ void Diagnose(Context& asker, const ReportRequest& request, Report& report) {
   Questions::Answers answers;
   if (cluster->is_started()) {
     answers = cluster->questions().Ask(
-        cluster->OnlineServers(),
+        cluster->servers().Online(),
         {.kind = note::Question::Kind::kOverview, .revision = request.streams_max});
     DiagnoseServers(*cluster, report.diagnoses);
     DiagnoseUnavailable(*cluster, report.diagnoses);

@@ -62,9 +62,9 @@ struct RaftCounts {
 };
 
 RaftCounts CountOnShard(Cluster& cluster) {
-  RaftCounts counts = {.replicas = cluster.replicas().size(),
+  RaftCounts counts = {.replicas = cluster.replicas().all().size(),
                        .elections_won = cluster.elections_won()};
-  for (const auto& [key, replica] : cluster.replicas()) {
+  for (const auto& [key, replica] : cluster.replicas().all()) {
     counts.led += replica->leads();
     counts.leaderless += replica->group().leader() == 0 || replica->watch.is_stuck();
   }
@@ -103,7 +103,7 @@ void WriteRaftMetrics(Cluster& cluster, Exposition& out) {
   for (const auto& [id, server] : cluster.state().servers()) {
     // A server that has lost its store is there twice for a moment.
     if (server.removed_ns != 0 || !names.insert(server.name).second) continue;
-    out.Sample(Labels().With("member", server.name), cluster.IsOnline(id));
+    out.Sample(Labels().With("member", server.name), cluster.servers().IsOnline(id));
   }
 }
 

@@ -44,12 +44,12 @@ void WriteMembers(Cluster& cluster, const raft::Group& group, const std::vector<
                                 ? !LeaderName(cluster, group).empty()
                                 : peer != peers.end() && peer->votes &&
                                       IsCurrent(*peer, group.committed()) &&
-                                      cluster.CanLead(server, group.id());
+                                      cluster.servers().CanLead(server, group.id());
     const uint64_t silent_ms = is_self ? UINT64_MAX : cluster.node().SilentMs(server);
     json.BeginObject();
     json.Member("name", std::string_view(name));
     json.Member("current", is_current);
-    json.OptionalMember("offline", !cluster.IsOnline(server));
+    json.OptionalMember("offline", !cluster.servers().IsOnline(server));
     // Tools take 0 for a server that was never heard of.
     json.Member("active",
                 silent_ms == UINT64_MAX ? 0 : std::max<uint64_t>(silent_ms, 1) * kMillisecondNs);
@@ -81,7 +81,7 @@ void WriteDesired(Cluster& cluster, const Assignment& assignment, json::Writer& 
     const std::string name = ServerName(cluster, peer.server());
     json.BeginObject();
     json.Member("name", std::string_view(name));
-    json.OptionalMember("offline", !cluster.IsOnline(peer.server()));
+    json.OptionalMember("offline", !cluster.servers().IsOnline(peer.server()));
     json.Member("peer", std::string_view(PeerId(name)));
     json.EndObject();
   }
@@ -198,26 +198,26 @@ std::string GroupName(const Replica& replica, std::string_view consumer) {
 
 std::string ServerName(Cluster& cluster, ServerId server) {
   if (server == cluster.self()) return cluster.engine().settings.server_name;
-  const note::Status* const status = cluster.StatusOf(server);
+  const note::Status* const status = cluster.servers().StatusOf(server);
   return status != nullptr ? status->server.name : cluster.state().NameOf(server);
 }
 
 std::string LeaderName(Cluster& cluster, const raft::Group& group) {
   const ServerId leader = raft::ServerOf(group.leader());
-  return leader != 0 && cluster.IsOnline(leader) ? ServerName(cluster, leader) : "";
+  return leader != 0 && cluster.servers().IsOnline(leader) ? ServerName(cluster, leader) : "";
 }
 
 std::string MetaError(Cluster& cluster) {
   constexpr const char* kNoLog = "JetStream cannot read the log of its cluster";
   const MetaGroup& meta = cluster.meta();
   if (!cluster.is_started()) return kNoLog;
-  const ShardStatus all = cluster.ServerStatus();
+  const ShardStatus all = cluster.status().ServerStatus();
   if (!all.disk_failure.empty()) return "JetStream cannot write to its disk: " + all.disk_failure;
   if (all.disk_hangs) return "JetStream waits for its disk";
   if (meta.leader() == 0) return "JetStream has not established contact with a meta leader";
   const ServerRecord* const own = cluster.state().FindServer(cluster.self());
   const std::vector<MemberId>& voters = meta.group().applied().members.voters;
-  const note::Status* const leader = cluster.StatusOf(meta.leader());
+  const note::Status* const leader = cluster.servers().StatusOf(meta.leader());
   const bool has_place = (leader != nullptr && !leader->lets_all_vote && voters.size() >= 5) ||
                          std::ranges::binary_search(voters, meta.group().self());
   if (!cluster.keeps_up_with_meta() || own == nullptr || own->run != cluster.run() || !has_place) {
@@ -227,7 +227,7 @@ std::string MetaError(Cluster& cluster) {
 }
 
 std::string ReplicaError(Cluster& cluster, const Assignment& assignment, const Peer& peer) {
-  const Replica* const replica = cluster.Find(assignment.key);
+  const Replica* const replica = cluster.replicas().Find(assignment.key);
   if (replica == nullptr) return "stream not found";
   if (std::string why = replica->Unfitness(); !why.empty()) return "its replica " + why;
   const raft::Group& group = replica->group();
@@ -254,7 +254,7 @@ std::string DescribeMeta(Cluster& cluster) {
   json.Member("quorum_needed", group.applied().members.voters.size() / 2 + 1);
   const uint64_t unapplied = group.committed() - std::min(group.applied().index, group.committed());
   json.Member("pending", unapplied);
-  const ShardStatus all = cluster.ServerStatus();
+  const ShardStatus all = cluster.status().ServerStatus();
   json.Member("pending_requests", all.kept_requests);
   json.Member("pending_infos", 0);  // they have no queue of their own
   cluster.meta().WriteSnapshotInfo(json);
@@ -425,8 +425,8 @@ void AdviseMetaLeader(Cluster& cluster) {
 std::vector<std::pair<std::string, std::string>> DescribeRaftGroups(Cluster& cluster,
                                                                     const std::string& account) {
   std::vector<std::pair<std::string, std::string>> groups;
-  for (auto at = cluster.replicas().lower_bound({account, {}});
-       at != cluster.replicas().end() && at->first.account == account; ++at) {
+  for (auto at = cluster.replicas().all().lower_bound({account, {}});
+       at != cluster.replicas().all().end() && at->first.account == account; ++at) {
     json::Writer json(groups.emplace_back(GroupName(*at->second), "").second);
     WriteRaftGroup(cluster, at->second->group(), json);
   }

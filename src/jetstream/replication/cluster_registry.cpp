@@ -37,7 +37,7 @@ class ClusterStreams final : public StreamRegistry {
 
   ApiError CheckPlacement(const Account& account, const StreamConfig& config) const override {
     Assignment trial = {.key = {account.name(), config.name}, .config = config};
-    return ClusterOf(account).MakePlacer().Place(trial);
+    return ClusterOf(account).servers().MakePlacer().Place(trial);
   }
 
   std::vector<std::string> CheckCapacity(const Account& account,

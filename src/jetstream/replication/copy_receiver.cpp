@@ -60,7 +60,7 @@ void CopyReceiver::Ask() {
   copying_->leader = replica_.group().leader();
   copying_->timeout_at = replica_.now() + copying_->pace.timeout_ms();
   replica_.FollowAt(copying_->timeout_at);
-  cluster_.Send(
+  cluster_.notes().Send(
       raft::ServerOf(copying_->leader),
       note::CopyRequest{replica_.key(), replica_.group().self(), copying_->token,
                         target.log()->state().last_sequence + 1,
@@ -69,7 +69,7 @@ void CopyReceiver::Ask() {
 
 // A damaged store stays until its replacement is whole: it may yet be the best there is.
 bool CopyReceiver::Begin() {
-  if (!cluster_.copy_slots(is_large_).Take(awaits_copy_)) return false;
+  if (!cluster_.replicas().copy_slots(is_large_).Take(awaits_copy_)) return false;
   copying_.emplace().is_large = is_large_;
   if (!replica_.store().head().damaged) return true;
   std::unique_ptr<StreamFiles> files;
@@ -139,13 +139,13 @@ void CopyReceiver::End() {
   awaits_copy_.Unlink();
   if (!copying_) return;
   const std::unique_ptr<ReplicaStore> draft = std::move(copying_->draft);
-  cluster_.copy_slots(copying_->is_large).Release();
+  cluster_.replicas().copy_slots(copying_->is_large).Release();
   copying_.reset();
   if (draft != nullptr && draft->files() != nullptr) draft->files()->Remove();
 }
 
 CopyReceiver::~CopyReceiver() {
-  if (copying_) cluster_.copy_slots(copying_->is_large).Release();
+  if (copying_) cluster_.replicas().copy_slots(copying_->is_large).Release();
 }
 
 }  // namespace martlet::jetstream

@@ -70,7 +70,7 @@ bool CopySender::Serve(ServerId to, const note::CopyRequest& request) {
     if (retain_until_ == kNotDue) replica_.group().Retain(applied);
     retain_until_ = replica_.now() + kRetainMs;
   }
-  cluster_.Send(to, std::move(copy));
+  cluster_.notes().Send(to, std::move(copy));
   return true;
 }
 

@@ -20,7 +20,7 @@ bool LeaderWatch::is_stuck() const {
 bool LeaderWatch::is_handed_over() const {
   const uint64_t longest_ms = 10 * cluster_.TickMs();
   return current_leader_ != 0 && replica_.group().term() > current_term_ &&
-         cluster_.IsOnline(raft::ServerOf(current_leader_)) &&
+         cluster_.servers().IsOnline(raft::ServerOf(current_leader_)) &&
          (current_until_ == kNotDue || replica_.now() < current_until_ + longest_ms);
 }
 
@@ -82,10 +82,10 @@ void LeaderWatch::ReportStall() {
   if (as_known.Survivors() == as_known.voters) return;
   // Whom the pending change leaves is unknown, but they are too few.
   if (is_stuck()) as_known.voters.clear();
-  cluster_.SendToMetaLeader(note::Members{.key = replica_.key(),
-                                          .revision = assignment->revision,
-                                          .voters = as_known.voters,
-                                          .is_stalled = true});
+  cluster_.notes().SendToMetaLeader(note::Members{.key = replica_.key(),
+                                                  .revision = assignment->revision,
+                                                  .voters = as_known.voters,
+                                                  .is_stalled = true});
 }
 
 void LeaderWatch::OnGroupOpened() {

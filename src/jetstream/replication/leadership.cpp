@@ -63,7 +63,7 @@ void Leadership::TryToBegin() {
   AdviseLeader(cluster_, replica_);
   replica_.OnAssignment(head.meta_group);
   replica_.succession.Rebalance();
-  cluster_.OnLeaderChanged(replica_);
+  cluster_.replicas().OnLeaderChanged(replica_);
 }
 
 void Leadership::FollowConfig() {

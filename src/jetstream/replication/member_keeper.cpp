@@ -43,7 +43,7 @@ void MemberKeeper::Follow() {
   members_pause_ms_ = std::clamp(2 * members_pause_ms_, kFirstPauseMs, kRetryMs / 2);
   members_at_ = replica_.now() + members_pause_ms_;
   // An outdated assignment would undo what a later one has asked for.
-  if (!cluster_.meta_view().is_current) return;
+  if (!cluster_.shared_meta().view().is_current) return;
   if (is_settled) {
     replica_.succession.ReturnTo(assignment->peers.front().server());
   } else if (step.kind == MemberStep::Kind::kChange) {
@@ -82,7 +82,7 @@ void MemberKeeper::ReportToMeta(const Assignment& assignment,
       has_news = true;
     }
   }
-  if (has_news) cluster_.SendToMetaLeader(std::move(report));
+  if (has_news) cluster_.notes().SendToMetaLeader(std::move(report));
 }
 
 void MemberKeeper::OnAssignment() {

@@ -71,8 +71,8 @@ bool MetaGroup::Write(const MemberRecord& member, const MetaChange& state, bool 
     return true;
   }
   saves_not_before_ = engine_.timers.now() + kRetryMs;
-  cluster_.ReportOnce({},
-                      "JetStream cannot save the state of the cluster: " + engine_.disk->error());
+  cluster_.syncs().ReportOnce(
+      {}, "JetStream cannot save the state of the cluster: " + engine_.disk->error());
   return false;
 }
 
@@ -81,7 +81,7 @@ bool MetaGroup::Become(const MemberRecord& member) {
   if (group_ != nullptr) cluster_.node().Close(*group_, true);
   Open(member);
   waiting_.WakeAll();
-  for (const auto& [key, replica] : cluster_.replicas()) replica->Poke();
+  for (const auto& [key, replica] : cluster_.replicas().all()) replica->Poke();
   return true;
 }
 
@@ -114,12 +114,12 @@ bool MetaGroup::leads() const {
 
 ServerId MetaGroup::leader() const {
   const ServerId server = group_ == nullptr ? 0 : raft::ServerOf(group_->leader());
-  return server != 0 && cluster_.IsOnline(server) ? server : 0;
+  return server != 0 && cluster_.servers().IsOnline(server) ? server : 0;
 }
 
 bool MetaGroup::is_current() const {
   if (leads()) return true;
-  const note::Status* const status = cluster_.StatusOf(leader());
+  const note::Status* const status = cluster_.servers().StatusOf(leader());
   return status != nullptr && has_state() && !is_malformed_ && !group_->needs_copy() &&
          group_->applied().term == group_->term() && state_.revision() >= status->meta_revision;
 }
@@ -129,8 +129,9 @@ void MetaGroup::Work() {
   const bool may_save = engine_.timers.now() >= saves_not_before_;
   if (!group_->failure().empty() || is_superseded()) {
     if (!group_->failure().empty()) {
-      cluster_.ReportOnce({}, "JetStream has lost its log of the meta group, and joins it again: " +
-                                  group_->failure());
+      cluster_.syncs().ReportOnce(
+          {},
+          "JetStream has lost its log of the meta group, and joins it again: " + group_->failure());
     }
     // Also where its checkpoint names no other voter: the lost entries may have.
     if (may_save) Become(NewMember(latest_group_));
@@ -160,8 +161,8 @@ void MetaGroup::FollowHubs() {
   for (const raft::Group::Peer& peer : group_->Peers()) {
     const ServerId server = raft::ServerOf(peer.id);
     if (server != cluster_.self() && peer.votes && IsCurrent(peer, group_->committed()) &&
-        cluster_.CanLead(server, 0) && cluster_.StatusOf(server)->cut_off.empty() &&
-        group_->HandOver(peer.id)) {
+        cluster_.servers().CanLead(server, 0) &&
+        cluster_.servers().StatusOf(server)->cut_off.empty() && group_->HandOver(peer.id)) {
       hands_over_not_before_ = engine_.timers.now() + kTransferMs;
       return;
     }
@@ -171,7 +172,7 @@ void MetaGroup::FollowHubs() {
 void MetaGroup::UpdateEligibility() {
   const bool is_alone = group_->applied().members.voters.size() <= 1;
   group_->SetEligible(!is_malformed_ &&
-                      (is_alone || (!cluster_.hands_over() && !cluster_.disk_hangs())));
+                      (is_alone || (!cluster_.hands_over() && !cluster_.disk().hangs())));
 }
 
 bool MetaGroup::Save() {
@@ -209,9 +210,9 @@ void MetaGroup::ApplyCommitted() {
     MetaChange change;
     is_malformed_ = !FromWire(entry->data, change);
     if (is_malformed_) {
-      cluster_.ReportOnce({}, "JetStream cannot read an entry of the meta group");
+      cluster_.syncs().ReportOnce({}, "JetStream cannot read an entry of the meta group");
     } else {
-      cluster_.ApplyMeta(std::move(change));
+      cluster_.shared_meta().Apply(std::move(change));
     }
   }
 }
@@ -256,14 +257,14 @@ bool MetaGroup::Rescue() {
   for (const auto& entry : group_->Unapplied()) {
     MetaChange change;
     if (FromWire(entry->data, change) && change.revision == state_.revision() + 1)
-      cluster_.ApplyMeta(std::move(change));
+      cluster_.shared_meta().Apply(std::move(change));
   }
   MetaChange whole = state_.Whole();
   for (Assignment& stream : whole.streams) stream.members_made += kForgottenMembers;
   MemberRecord member =
       NewMember(((latest_group_ >> 32U) + 1) << 32U | engine_.random.Below(UINT32_MAX));
   member.set_position({1, 1, {{member.id}, {}}});
-  cluster_.ApplyMeta(std::move(whole));
+  cluster_.shared_meta().Apply(std::move(whole));
   return Become(member);
 }
 
@@ -273,7 +274,7 @@ void MetaGroup::OnCopyRequest(ServerId from, const note::CopyRequest& request) {
   }
   note::MetaCopy copy = {{.group = group_->id(), .id = request.member}, state_.Whole()};
   copy.member.set_position(group_->applied());
-  cluster_.Send(from, std::move(copy));
+  cluster_.notes().Send(from, std::move(copy));
 }
 
 void MetaGroup::ContinueCopy() {
@@ -287,12 +288,12 @@ void MetaGroup::ContinueCopy() {
     group_->Install(copy->member.position());
     group_->Checkpointed(copy->member.position());
     asks_not_before_ = 0;
-    cluster_.ApplyMeta(state_.Towards(std::move(copy->state)));
-    return cluster_.SyncAll();
+    cluster_.shared_meta().Apply(state_.Towards(std::move(copy->state)));
+    return cluster_.syncs().SyncAll();
   }
   if (engine_.timers.now() < asks_not_before_ || leader() == 0) return;
   asks_not_before_ = engine_.timers.now() + kTimeoutMs;
-  cluster_.Send(leader(), note::CopyRequest{.key = {}, .member = group_->self()});
+  cluster_.notes().Send(leader(), note::CopyRequest{.key = {}, .member = group_->self()});
 }
 
 }  // namespace martlet::jetstream

@@ -99,7 +99,7 @@ void MetaLeader::Work() {
   if (!cluster_.meta().leads()) return reports_.clear();
   constexpr uint64_t kJustLedMs = 10'000;  // so long the reference leads without a majority
   just_led_until_ = cluster_.engine().timers.now() + kJustLedMs;
-  Draft draft(cluster_.state(), cluster_.MakePlacer());
+  Draft draft(cluster_.state(), cluster_.servers().MakePlacer());
   FollowServers(draft);
   // A report may need the record of its server, which must be the present one.
   if (!draft.has_servers()) {
@@ -121,14 +121,15 @@ bool MetaLeader::has_just_led() const { return cluster_.engine().timers.now() < 
 bool MetaLeader::is_settled() const {
   const raft::Members& members = cluster_.meta().group().applied().members;
   const auto is_entered = [&](ServerId id) {
-    const note::Status* const status = cluster_.StatusOf(id);
+    const note::Status* const status = cluster_.servers().StatusOf(id);
     const ServerRecord* const record = cluster_.state().FindServer(id);
     if (status == nullptr || record == nullptr) return false;
     const bool votes = std::ranges::binary_search(members.voters, record->member);
     return record->removed_ns != 0 ||
            (record->run == status->server.run && !status->has_unregistered && votes);
   };
-  return is_entered(cluster_.self()) && std::ranges::all_of(cluster_.Newcomers(), is_entered);
+  return is_entered(cluster_.self()) &&
+         std::ranges::all_of(cluster_.servers().Newcomers(), is_entered);
 }
 
 // One server in a change, so that each decision sees a committed list.
@@ -136,13 +137,13 @@ void MetaLeader::FollowServers(Draft& draft) {
   constexpr int64_t kStaysOutNs = 300 * kSecondNs;
   constexpr uint64_t kFillEveryMs = 1000;
   const MetaState& state = cluster_.state();
-  for (const ServerId id : cluster_.OnlineServers()) {
-    if (const note::Status* const status = cluster_.StatusOf(id)) Enter(*status, draft);
+  for (const ServerId id : cluster_.servers().Online()) {
+    if (const note::Status* const status = cluster_.servers().StatusOf(id)) Enter(*status, draft);
     if (draft.has_servers()) return;
   }
   const int64_t now_ns = cluster_.engine().now();
   for (const auto& [id, server] : state.servers()) {
-    const bool is_online = cluster_.IsOnline(id);
+    const bool is_online = cluster_.servers().IsOnline(id);
     if (server.removed_ns != 0) {
       if (now_ns - server.removed_ns > kStaysOutNs) draft.RemoveServer(id);
     } else if (server.evacuates && (!is_online || state.LoadOf(id).streams == 0)) {
@@ -151,7 +152,8 @@ void MetaLeader::FollowServers(Draft& draft) {
       draft.SetServer(removed);
     } else if (!is_online) {
       for (const auto& [other_id, other] : state.servers()) {
-        if (other.name != server.name || other.evacuates || !cluster_.IsOnline(other_id)) continue;
+        if (other.name != server.name || other.evacuates || !cluster_.servers().IsOnline(other_id))
+          continue;
         return Replace(id, other_id, draft);
       }
     }
@@ -232,7 +234,7 @@ void MetaLeader::Take(ServerId /*from*/, const note::Members& members, Draft& dr
   stream.voters = members.voters;
   if (members.is_stalled) {
     // The last leader has not lived to report its last change.
-    const auto is_online = [&](ServerId id) { return cluster_.IsOnline(id); };
+    const auto is_online = [&](ServerId id) { return cluster_.servers().IsOnline(id); };
     if (!before->has_lost_quorum() && stream.has_lost_quorum() &&
         std::ranges::all_of(stream.Servers(), is_online)) {
       draft.Put(std::move(stream));
@@ -314,7 +316,7 @@ ApiError MetaLeader::Rescue(Assignment& stream, bool of_survivors, ServerId need
   const auto has_told = [&](MemberId member) { return replicas.contains(raft::ServerOf(member)); };
   if (is_unasked_with_files && !std::ranges::all_of(stream.Survivors(), has_told))
     return NoCluster();
-  Placer placer = cluster_.MakePlacer();
+  Placer placer = cluster_.servers().MakePlacer();
   if (!of_survivors) {
     for (const ServerId server : stream.Servers()) {
       if (!answers.contains(server)) RememberReplaced(server, stream);
@@ -339,7 +341,7 @@ void MetaLeader::ContinueWithout(ServerId removed, std::vector<Assignment>& stre
   for (Assignment& stream : streams) {
     const auto may_vote = [&](MemberId member) {
       const ServerId id = raft::ServerOf(member);
-      return cluster_.IsOnline(id) ||
+      return cluster_.servers().IsOnline(id) ||
              std::ranges::find(stream.peers, id, &Peer::server) != stream.peers.end();
     };
     if (2 * std::ranges::count_if(stream.voters, may_vote) > std::ssize(stream.voters)) continue;
@@ -366,7 +368,9 @@ void MetaLeader::RescueStranded() {
   for (const StreamKey& key : state.stranded()) {
     Assignment stream = *state.Find(key);
     if (!stream.in_memory() && cluster_.engine().timers.now() < file_rescues_not_before_) continue;
-    const auto is_online = [&](MemberId id) { return cluster_.IsOnline(raft::ServerOf(id)); };
+    const auto is_online = [&](MemberId id) {
+      return cluster_.servers().IsOnline(raft::ServerOf(id));
+    };
     if (!std::ranges::all_of(stream.Survivors(), is_online) || Rescue(stream, true)) continue;
     change.streams.push_back(std::move(stream));
     if (change.streams.size() == kStreamsMax) break;
@@ -385,8 +389,8 @@ raft::Members MetaLeader::WantedMembers() const {
   raft::Members wanted;
   for (const auto& [id, server] : cluster_.state().servers()) {
     if (server.removed_ns != 0) continue;
-    const bool votes =
-        cluster_.IsOnline(id) || std::ranges::binary_search(present.voters, server.member);
+    const bool votes = cluster_.servers().IsOnline(id) ||
+                       std::ranges::binary_search(present.voters, server.member);
     (votes ? wanted.voters : wanted.learners).push_back(server.member);
   }
   return wanted;

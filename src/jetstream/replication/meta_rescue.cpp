@@ -14,7 +14,7 @@ ApiError RescueNotApplied(const std::string& why) {
 
 bool MetaRescue::HasLatestState(const std::vector<ServerId>& among) const {
   const auto rank = [&](ServerId id) {
-    const note::Status* const status = cluster_.StatusOf(id);
+    const note::Status* const status = cluster_.servers().StatusOf(id);
     return status == nullptr ? std::tuple<GroupId, uint64_t, ServerId>()
                              : std::tuple(status->meta_group, status->meta_revision, id);
   };
@@ -22,17 +22,17 @@ bool MetaRescue::HasLatestState(const std::vector<ServerId>& among) const {
 }
 
 bool MetaRescue::MustBeginUnasked() const {
-  const std::vector<ServerId> online = cluster_.OnlineServers();
+  const std::vector<ServerId> online = cluster_.servers().Online();
   const std::vector<MemberId>& voters = cluster_.meta().group().applied().members.voters;
   std::vector<ServerId> survivors;
   for (const MemberId voter : voters) {
-    if (cluster_.IsOnline(raft::ServerOf(voter))) {
+    if (cluster_.servers().IsOnline(raft::ServerOf(voter))) {
       survivors.push_back(raft::ServerOf(voter));
       continue;
     }
     const std::string name = cluster_.state().NameOf(raft::ServerOf(voter));
     const auto has_its_name = [&](ServerId id) {
-      const note::Status* const status = cluster_.StatusOf(id);
+      const note::Status* const status = cluster_.servers().StatusOf(id);
       return status != nullptr && status->server.name == name;
     };
     if (std::ranges::none_of(online, has_its_name)) return false;
@@ -44,7 +44,7 @@ bool MetaRescue::Begin(const char* why) {
   cluster_.engine().host.Report(base::LogLevel::kWarning,
                                 std::string("JetStream begins a new meta group, as ") + why);
   if (!cluster_.meta().Rescue()) return false;
-  cluster_.SyncAll();
+  cluster_.syncs().SyncAll();
   return true;
 }
 
@@ -61,7 +61,7 @@ ApiError MetaRescue::OnRequest() {
   constexpr uint64_t kTimeoutMs = 1500;
   const MetaGroup& meta = cluster_.meta();
   if (meta.leader() != 0) return RescueNotApplied("the meta group has a leader");
-  if (HasLatestState(cluster_.OnlineServers())) {
+  if (HasLatestState(cluster_.servers().Online())) {
     return Begin("an operator has asked") ? ApiError()
                                           : RescueNotApplied(cluster_.engine().disk->error());
   }

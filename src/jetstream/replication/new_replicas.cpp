@@ -29,7 +29,7 @@ void NewReplicas::Review() {
     auto& [key, deadline] = *at;
     const auto assignment = cluster_.state().Find(key);
     const Peer* const peer = assignment == nullptr ? nullptr : assignment->On(cluster_.self());
-    const Replica* const replica = cluster_.Find(key);
+    const Replica* const replica = cluster_.replicas().Find(key);
     if (replica != nullptr && replica->group().needs_copy() && replica->files.failure().empty() &&
         !LeaderName(cluster_, replica->group()).empty()) {
       deadline = NextDeadline();

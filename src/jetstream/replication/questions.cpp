@@ -23,7 +23,7 @@ std::string AnswerFor(Cluster& cluster, const Replica& replica, const note::Ques
     const ReplicaStore& store = replica.store();
     const ServerId leader = raft::ServerOf(replica.group().leader());
     const uint64_t last_sequence = replica.LastLoggedSequence();
-    return ToWire(note::Progress{.leader = cluster.IsOnline(leader) ? leader : 0,
+    return ToWire(note::Progress{.leader = cluster.servers().IsOnline(leader) ? leader : 0,
                                  .is_stuck = replica.watch.is_stuck(),
                                  .is_whole = !store.head().damaged && last_sequence > 0,
                                  .last_sequence = last_sequence,
@@ -47,7 +47,8 @@ std::vector<bool> AwaitDeletion(EngineContext& engine, const note::Question& que
   constexpr uint64_t kTimeoutMs = 1000;
   engine.Await(kTimeoutMs, [&] {
     return engine.cluster == nullptr || std::ranges::none_of(names, [&](const std::string& name) {
-             const Replica* const replica = engine.cluster->Find({question.account, name});
+             const Replica* const replica =
+                 engine.cluster->replicas().Find({question.account, name});
              return replica != nullptr && replica->store().head().revision < question.revision;
            });
   });
@@ -62,11 +63,12 @@ Questions::Answers Questions::Ask(const std::vector<ServerId>& servers, note::Qu
   question.token = engine.random.Next();
   const Answers& answers = open_[question.token];
   for (const ServerId server : servers) {
-    if (cluster_.IsOnline(server)) cluster_.Send(server, question);
+    if (cluster_.servers().IsOnline(server)) cluster_.notes().Send(server, question);
   }
   engine.Await(kTimeoutMs, [&] {
-    return std::ranges::all_of(
-        servers, [&](ServerId one) { return answers.contains(one) || !cluster_.IsOnline(one); });
+    return std::ranges::all_of(servers, [&](ServerId one) {
+      return answers.contains(one) || !cluster_.servers().IsOnline(one);
+    });
   });
   return std::move(open_.extract(question.token).mapped());
 }
@@ -111,7 +113,8 @@ std::vector<std::optional<std::string>> Questions::Describe(const std::string& a
 note::AccountUsage Questions::Usage(const std::string& account) {
   note::AccountUsage sum;
   for (const auto& [server, texts] :
-       Read(cluster_.OnlineServers(), {.kind = note::Question::Kind::kUsage, .account = account})) {
+       Read(cluster_.servers().Online(),
+            {.kind = note::Question::Kind::kUsage, .account = account})) {
     note::AccountUsage one;
     if (!texts.empty() && FromWire(texts.front(), one)) sum.Add(one);
   }
@@ -124,7 +127,7 @@ void Questions::OnQuestion(ServerId from, note::Question question) {
   cluster_.engine()
       .strands->Of({}, kSurveyStrand)
       .Post([this, from, question = std::move(question)](Strand& turn) {
-        cluster_.Send(from, note::Answer{question.token, Answer(turn, question)});
+        cluster_.notes().Send(from, note::Answer{question.token, Answer(turn, question)});
         --queued_;
       });
 }
@@ -132,7 +135,7 @@ void Questions::OnQuestion(ServerId from, note::Question question) {
 std::vector<std::string> Questions::Answer(Context& turn, const note::Question& question) {
   using Kind = note::Question::Kind;
   std::vector<std::string> texts;
-  if (question.kind == Kind::kUsage) return {ToWire(cluster_.OwnUsage(question.account))};
+  if (question.kind == Kind::kUsage) return {ToWire(cluster_.status().OwnUsage(question.account))};
   if (question.kind == Kind::kOverview) return AnswerOverview(turn, question.revision);
   if (question.kind == Kind::kDescribe) {
     for (auto& text : Survey(turn, question.account, question.names, &DescribeForList)) {

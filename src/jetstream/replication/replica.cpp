@@ -25,14 +25,14 @@ Replica::Replica(Cluster& cluster, Strand& strand, std::unique_ptr<ReplicaStore>
       strand_(strand),
       key_{strand.account_name, strand.name},
       store_(std::move(store)) {
-  cluster_.Add(*this);
+  cluster_.replicas().Add(*this);
   List();
   store_->CountUsage(true);
   OpenGroup(exported);
 }
 
 Replica::~Replica() {
-  cluster_.Remove(*this);
+  cluster_.replicas().Remove(*this);
   cluster_.node().Close(*group_, is_removed_);
   strand_.engine.directory.CatalogOf(key_.account).Unlist(key_.name);
 }
@@ -80,7 +80,7 @@ void Replica::OnGroupChanged() {
   constexpr uint64_t kApplyMs = 20;
   waiting_.WakeAll();
   if (watch.OnGroupChanged()) {
-    cluster_.OnLeaderChanged(*this);
+    cluster_.replicas().OnLeaderChanged(*this);
     if (leadership.is_replaced()) strand_.ResumeSenders();
     return Poke();
   }
@@ -101,7 +101,7 @@ void Replica::OnGroupChanged() {
 }
 
 bool Replica::awaits_rescued_meta() const {
-  const MetaView meta = cluster_.meta_view();
+  const MetaView meta = cluster_.shared_meta().view();
   return !meta.has_state && store_->head().meta_group < meta.group;
 }
 
@@ -118,7 +118,7 @@ std::string Replica::Unfitness() const {
   if (!group_->failure().empty()) return "has lost its log: " + group_->failure();
   if (is_malformed_) return "has an entry that this release cannot read";
   if (!files.failure().empty()) return "cannot use its files: " + files.failure();
-  if (cluster_.disk_hangs() && store_->files() != nullptr && has_other_voters())
+  if (cluster_.disk().hangs() && store_->files() != nullptr && has_other_voters())
     return "waits for its disk";
   if (store_->head().damaged && has_other_voters() && !damage.accepts_loss())
     return "is being repaired";
@@ -133,7 +133,7 @@ std::string Replica::Unfitness() const {
 void Replica::UpdateEligibility() {
   const bool is_fit = Unfitness().empty();
   group_->SetEligible(is_fit && (leads() || !cluster_.hands_over() || !has_other_voters()));
-  cluster_.SetFit(group_->id(), is_fit);
+  cluster_.replicas().SetFit(group_->id(), is_fit);
 }
 
 void Replica::BeginTurn() {
@@ -149,7 +149,7 @@ void Replica::BeginTurn() {
 void Replica::Follow() {
   follow_at_ = kNotDue;
   if (strand_.engine.closes || !files.Recover()) return;
-  if (!group_->failure().empty()) return cluster_.WantSync(key_, true);
+  if (!group_->failure().empty()) return cluster_.syncs().WantSync(key_, true);
   if (receiver.to_install()) receiver.Install();
   if (!receiver.is_copying()) {
     ApplyCommitted();
@@ -168,7 +168,7 @@ void Replica::ApplyCommitted() {
     watch.OnApplied(entry->index);
     if (entry->kind == raft::Entry::Kind::kMembers) {
       members.OnMembersChanged();
-      cluster_.OnLeaderChanged(*this);
+      cluster_.replicas().OnLeaderChanged(*this);
     }
     files.PlanCheckpoint();
     if (entry->kind != raft::Entry::Kind::kData || entry->data.empty()) continue;
@@ -288,10 +288,10 @@ bool Replica::Rejoin(ReplicaRecord head) {
   }
   reads.Stop();
   relay.End();
-  cluster_.SetFit(group_->id(), true);
+  cluster_.replicas().SetFit(group_->id(), true);
   cluster_.node().Close(*group_, true);
   OpenGroup();
-  cluster_.OnLeaderChanged(*this);
+  cluster_.replicas().OnLeaderChanged(*this);
   return true;
 }
 

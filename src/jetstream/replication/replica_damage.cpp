@@ -45,7 +45,9 @@ void ReplicaDamage::OnNoOtherLeader(uint64_t since) {
   constexpr uint64_t kHopelessMs = 15'000;
   if (!replica_.store().head().damaged || accepts_loss_) return;
   // While a member is away, it may be the one that has everything.
-  const auto is_online = [&](MemberId id) { return cluster_.IsOnline(raft::ServerOf(id)); };
+  const auto is_online = [&](MemberId id) {
+    return cluster_.servers().IsOnline(raft::ServerOf(id));
+  };
   if (!std::ranges::all_of(replica_.group().applied().members.voters, is_online))
     damaged_since_ = replica_.now();
   accepts_loss_ = replica_.now() >= std::max(damaged_since_, since) + kHopelessMs;

@@ -17,13 +17,13 @@ inline constexpr const char* kShardIsSilent = "A stream shard of JetStream does 
 template <class Look>
 auto SurveyReplicas(EngineContext& engine, const std::string& account,
                     const std::vector<std::string>& names, const Look& look) {
-  using Result = decltype(look(*engine.cluster, *engine.cluster->Find({})));
+  using Result = decltype(look(*engine.cluster, *engine.cluster->replicas().Find({})));
   return GatherByName<Result>(
       engine, account, names,
       [account, look](EngineContext& own, const std::vector<std::string>& own_names) {
         std::vector<std::optional<Result>> results(own_names.size());
         for (size_t i = 0; own.cluster != nullptr && i < own_names.size(); ++i) {
-          if (const Replica* const replica = own.cluster->Find({account, own_names[i]}))
+          if (const Replica* const replica = own.cluster->replicas().Find({account, own_names[i]}))
             results[i] = look(*own.cluster, *replica);
         }
         return results;

@@ -41,13 +41,13 @@ class ReplicaSync {
 
   Synced Run() {
     if (!strand_.replica) ResumeReplica(cluster_, strand_);
-    if (!cluster_.meta_view().has_state) return strand_.replica ? Synced::kLater : Later();
+    if (!cluster_.shared_meta().view().has_state) return strand_.replica ? Synced::kLater : Later();
     if (strand_.replica) {
       const Synced synced = FollowWith(*strand_.replica);
       if (strand_.replica) return synced;
     }
     // An older state may list a member that this server has removed since, and must not run again.
-    if (!cluster_.meta_view().is_current) return Later();
+    if (!cluster_.shared_meta().view().is_current) return Later();
     if (strand_.stream != nullptr) {
       if (assignment_ == nullptr)
         return Register(strand_.stream->config(), strand_.stream->created_ns());
@@ -68,14 +68,14 @@ class ReplicaSync {
   bool IsSeed() const { return IsFirst() && assignment_->seeded; }
 
   Synced Register(const StreamConfig& config, int64_t created_ns) {
-    cluster_.SendToMetaLeader(note::Register{key_.account, created_ns, config});
+    cluster_.notes().SendToMetaLeader(note::Register{key_.account, created_ns, config});
     return Synced::kUnregistered;
   }
 
   Synced Failed(const char* what) {
     const std::string error = strand_.disk->error();
-    cluster_.ReportOnce(key_, "JetStream cannot " + std::string(what) + " the replica of '" +
-                                  key_.Label() + "': " + error);
+    cluster_.syncs().ReportOnce(key_, "JetStream cannot " + std::string(what) +
+                                          " the replica of '" + key_.Label() + "': " + error);
     return Synced::kLater;
   }
 
@@ -84,13 +84,13 @@ class ReplicaSync {
     head.member = {.group = assignment_->group, .id = peer_->member};
     if (IsFirst()) head.member.set_position({1, 1, {assignment_->first, {}}});
     head.revision = assignment_->revision;
-    head.meta_group = cluster_.meta_view().group;
+    head.meta_group = cluster_.shared_meta().view().group;
     return head;
   }
 
   Synced FollowWith(Replica& replica) {
     const ReplicaRecord& head = replica.store().head();
-    const GroupId meta_group = cluster_.meta_view().group;
+    const GroupId meta_group = cluster_.shared_meta().view().group;
     const bool is_rescued = head.meta_group != meta_group;
     if (is_rescued ? meta_group < head.meta_group : cluster_.state().revision() < head.revision) {
       return Synced::kLater;
@@ -109,8 +109,8 @@ class ReplicaSync {
       return Synced::kLater;
     }
     if (is_rescued && (!is_same || assignment_->revision < head.revision)) {
-      cluster_.ReportOnce(key_, "The rescued meta group does not know this replica of '" +
-                                    key_.Label() + "', so it stays as it is");
+      cluster_.syncs().ReportOnce(key_, "The rescued meta group does not know this replica of '" +
+                                            key_.Label() + "', so it stays as it is");
       return Synced::kLater;
     }
     const bool begins_anew =
@@ -125,8 +125,9 @@ class ReplicaSync {
       return Rejoin(replica);
     }
     if (!replica.group().failure().empty()) {
-      cluster_.ReportOnce(key_, "JetStream stream '" + key_.Label() + "' " + replica.Unfitness());
-      cluster_.SendToMetaLeader(note::Lost{key_, peer_->member, true});
+      cluster_.syncs().ReportOnce(key_,
+                                  "JetStream stream '" + key_.Label() + "' " + replica.Unfitness());
+      cluster_.notes().SendToMetaLeader(note::Lost{key_, peer_->member, true});
       return Synced::kLater;
     }
     replica.OnAssignment(meta_group);
@@ -158,9 +159,9 @@ class ReplicaSync {
     const auto offline = strand_.engine.directory.offline().Find(key_.account, key_.name);
     if (offline) return Synced::kLater;
     if (IsSeed() || peer_->started) {
-      cluster_.ReportOnce(key_,
-                          "JetStream finds no files for its replica of '" + key_.Label() + "'");
-      cluster_.SendToMetaLeader(note::Lost{key_, peer_->member, false});
+      cluster_.syncs().ReportOnce(
+          key_, "JetStream finds no files for its replica of '" + key_.Label() + "'");
+      cluster_.notes().SendToMetaLeader(note::Lost{key_, peer_->member, false});
       return Synced::kLater;
     }
     std::unique_ptr<StreamFiles> files;
@@ -266,7 +267,7 @@ std::string LoadReplica(Cluster& cluster, Strand& strand, StreamRecord record,
   }
   if (strand.stream != nullptr) SetAside(strand);
   strand.SetReplica(std::make_unique<Replica>(cluster, strand, std::move(store)));
-  cluster.WantSync(strand.replica->key());
+  cluster.syncs().WantSync(strand.replica->key());
   return {};
 }
 

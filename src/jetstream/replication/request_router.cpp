@@ -52,12 +52,12 @@ bool RequestRouter::IsForMeta(const Account& account, const RequestTarget& targe
 
 void RequestRouter::PassOn(const Account& account, const RequestTarget& target, ServerId leader,
                            const Incoming& message) {
-  if (!account.is_resolved() || leader != cluster_.meta_view().leader ||
+  if (!account.is_resolved() || leader != cluster_.shared_meta().view().leader ||
       !IsForMeta(account, target))
     return;
   note::Request request = CopyOf(account, message);
   request.may_be_heard = true;
-  cluster_.Send(leader, std::move(request));
+  cluster_.notes().Send(leader, std::move(request));
 }
 
 bool RequestRouter::IsFirstCopy(const Account& account, const Incoming& message,
@@ -86,7 +86,7 @@ RequestRouter::Decision RequestRouter::Decide(const Account& account, const Requ
 
 RequestRouter::Decision RequestRouter::DecideForMeta(const RequestTarget& target,
                                                      bool is_late) const {
-  const MetaView meta = cluster_.meta_view();
+  const MetaView meta = cluster_.shared_meta().view();
   if (meta.leads) {
     if (!is_late && !meta.is_settled) return {Action::kWait, cluster_.self()};
     if (target.scope == Scope::kChange) return {Action::kPerform, 0, kMetaStrand};
@@ -100,7 +100,7 @@ RequestRouter::Decision RequestRouter::DecideForMeta(const RequestTarget& target
 RequestRouter::Decision RequestRouter::DecideForStream(const StreamKey& key,
                                                        const RequestTarget& target,
                                                        bool is_late) const {
-  const Replica* const replica = cluster_.Find(key);
+  const Replica* const replica = cluster_.replicas().Find(key);
   if (cluster_.engine().find_account(key.account)->Find(key.name) != nullptr &&
       (replica == nullptr || !replica->leadership.is_replaced())) {
     return {Action::kPerform, 0, target.name};
@@ -108,12 +108,12 @@ RequestRouter::Decision RequestRouter::DecideForStream(const StreamKey& key,
   const auto assignment = cluster_.state().Find(key);
   if (assignment == nullptr) return DecideForMeta(target, is_late);
   const ServerId leader = replica == nullptr ? 0 : raft::ServerOf(replica->group().leader());
-  if (leader != 0 && leader != cluster_.self() && cluster_.IsOnline(leader)) {
+  if (leader != 0 && leader != cluster_.self() && cluster_.servers().IsOnline(leader)) {
     return {Action::kLeave, leader};
   }
   const std::vector<ServerId> servers = assignment->Servers();
   const auto speaker =
-      std::ranges::find_if(servers, [&](auto id) { return cluster_.IsOnline(id); });
+      std::ranges::find_if(servers, [&](auto id) { return cluster_.servers().IsOnline(id); });
   if (speaker == servers.end()) {
     // One server says so, unless there is none to agree on.
     const Decision decision = DecideForMeta(target, is_late);
@@ -140,11 +140,11 @@ Strand* RequestRouter::Route(Account& account, const Incoming& message, const Se
       !IsFirstCopy(account, message, false)) {
     return nullptr;
   }
-  Replica* const replica = cluster_.Find({account.name(), std::string(target.name)});
+  Replica* const replica = cluster_.replicas().Find({account.name(), std::string(target.name)});
   if (target.steps_down && replica != nullptr) replica->succession.StayPut();
   const bool is_old = target.scope == Scope::kStream
                           ? replica != nullptr && replica->watch.Predates(sender)
-                          : cluster_.PredatesMetaLeader(sender);
+                          : cluster_.shared_meta().PredatesLeader(sender);
   if (is_old && !target.repeats) return nullptr;
   const Decision decision = Decide(account, target, false);
   if (decision.action == Action::kPerform) return &StrandOf(account, target, decision);
@@ -164,9 +164,9 @@ void RequestRouter::Perform(Account& account, Context& context, const Incoming& 
   const RequestTarget target = TargetOf(message);
   const bool is_for_stream = target.scope == Scope::kStream && context.name == target.name;
   // A request is on the wrong shard if it was queued before the server joined its cluster.
-  if (is_for_stream
-          ? context.stream == nullptr
-          : ShardOf(account.name(), target) != context.engine.shard || !cluster_.ConfirmMeta()) {
+  if (is_for_stream ? context.stream == nullptr
+                    : ShardOf(account.name(), target) != context.engine.shard ||
+                          !cluster_.shared_meta().Confirm()) {
     return Keep(account, message);
   }
   if (!account.enabled()) return RefuseRequest(context, message);
@@ -209,11 +209,11 @@ void RequestRouter::Refuse(note::Request request) {
 
 void RequestRouter::GiveUpPerformed(const StreamKey& key, note::Request request) {
   const auto assignment = cluster_.state().Find(key);
-  const Replica* const replica = cluster_.Find(key);
+  const Replica* const replica = cluster_.replicas().Find(key);
   if (assignment == nullptr || replica == nullptr) return;
   ServerId speaker = raft::ServerOf(replica->group().leader());
   for (const ServerId id : assignment->Servers()) {
-    if (speaker == 0 && cluster_.IsOnline(id)) speaker = id;
+    if (speaker == 0 && cluster_.servers().IsOnline(id)) speaker = id;
   }
   if (speaker == cluster_.self()) Refuse(std::move(request));
 }
@@ -229,7 +229,7 @@ void RequestRouter::RetryPerformed() {
     for (kept = waiting.erase(waiting.begin(), kept); kept != waiting.end(); ++kept) {
       if (kept->interest_until == 0 || AwaitsReplyInterest(*kept)) continue;
       kept->interest_until = 0;
-      if (Replica* const replica = cluster_.Find(key)) replica->Poke();
+      if (Replica* const replica = cluster_.replicas().Find(key)) replica->Poke();
     }
   }
   std::erase_if(performed_, [](const auto& one) { return one.second.empty(); });
@@ -284,7 +284,7 @@ bool RequestRouter::Dispatch(Kept& kept) {
   if (decision.action == Action::kWait) return false;
   if (decision.action == Action::kLeave &&
       (!kept.is_own || (target.repeats && decision.leader != 0))) {
-    kept.is_own ? cluster_.Send(decision.leader, std::move(kept.request))
+    kept.is_own ? cluster_.notes().Send(decision.leader, std::move(kept.request))
                 : PassOn(*account, target, decision.leader, ViewOf(*account, kept.request));
     return true;
   }
@@ -320,7 +320,7 @@ void RequestRouter::OnRequest(note::Request request) {
   performed_bytes_ += BytesOf(request);
   performed_[key].push_back(
       {std::move(request), now + kPerformedMs, false, now + kReplyInterestMs});
-  if (Replica* const replica = cluster_.Find(key)) replica->Poke();
+  if (Replica* const replica = cluster_.replicas().Find(key)) replica->Poke();
 }
 
 std::vector<note::Request> RequestRouter::TakePerformed(const StreamKey& key,

@@ -53,7 +53,7 @@ bool ShardTeam::IsBehind(unsigned shard) const {
 
 void ShardTeam::Report(ShardStatus status) const {
   Post(0, [shard = engine_.shard, status = std::move(status)](Cluster& first) {
-    first.OnShardStatus(shard, status);
+    first.status().OnShardStatus(shard, status);
   });
 }
 

@@ -19,7 +19,8 @@ MemberId Succession::Successor(ServerId wanted) const {
   for (const raft::Group::Peer& peer : replica_.group().Peers()) {
     const ServerId server = raft::ServerOf(peer.id);
     if (peer.votes && IsCurrent(peer, replica_.group().committed()) &&
-        (wanted == 0 || server == wanted) && cluster_.CanLead(server, replica_.group().id()) &&
+        (wanted == 0 || server == wanted) &&
+        cluster_.servers().CanLead(server, replica_.group().id()) &&
         std::ranges::count(stay, peer.id) > 0) {
       if (!IsImpaired(server) && !std::exchange(are_sound, true)) fit.clear();
       if (!IsImpaired(server) || !are_sound) fit.push_back(peer.id);
@@ -29,7 +30,7 @@ MemberId Succession::Successor(ServerId wanted) const {
 }
 
 bool Succession::IsImpaired(ServerId server) const {
-  const note::Status* const status = cluster_.StatusOf(server);
+  const note::Status* const status = cluster_.servers().StatusOf(server);
   return status != nullptr && (status->IsCutOff(replica_.key().account) ||
                                (status->disk_is_full && replica_.store().files() != nullptr));
 }
@@ -53,7 +54,8 @@ void Succession::AwaitSuccessor(ServerId server) {
   const auto assignment = cluster_.state().Find(replica_.key());
   if (assignment == nullptr || assignment->On(server) == nullptr) return;
   strand_.engine.Await(kTimeoutMs, [&] {
-    return !replica_.group().is_leader() || !cluster_.IsOnline(server) || Successor(server) != 0;
+    return !replica_.group().is_leader() || !cluster_.servers().IsOnline(server) ||
+           Successor(server) != 0;
   });
 }
 
@@ -81,7 +83,7 @@ void Succession::TryHandOver() {
 const note::Status* Succession::FirstPeer() const {
   const auto assignment = cluster_.state().Find(replica_.key());
   if (assignment == nullptr || assignment->peers.empty()) return nullptr;
-  return cluster_.StatusOf(assignment->peers.front().server());
+  return cluster_.servers().StatusOf(assignment->peers.front().server());
 }
 
 void Succession::Rebalance() {

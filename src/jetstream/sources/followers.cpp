@@ -163,10 +163,11 @@ void Followers::Send(const FetchRequest& request, FetchReply reply) {
   reply.round = request.round;
   if (request.server != 0) {
     // A leader's log has messages and removals that are not committed yet.
-    return context_.outbox.Defer(
-        [cluster = context_.engine.cluster, to = request.server,
-         note = note::Fetched{{context_.account_name, request.follower},
-                              std::move(reply)}]() mutable { cluster->Send(to, std::move(note)); });
+    return context_.outbox.Defer([cluster = context_.engine.cluster, to = request.server,
+                                  note = note::Fetched{{context_.account_name, request.follower},
+                                                       std::move(reply)}]() mutable {
+      cluster->notes().Send(to, std::move(note));
+    });
   }
   context_.engine.PostTo(context_.account_name, request.follower,
                          [reply = std::move(reply)](Strand& follower) mutable {

@@ -21,7 +21,7 @@ constexpr int64_t kRetryNs = 2 * kSecondNs;
 // A request acknowledges the copies before its position, which the origin may then remove.
 void SendAfterCommit(Context& context, note::Fetch fetch) {
   context.outbox.Defer([cluster = context.engine.cluster, fetch = std::move(fetch)]() mutable {
-    cluster->SendFetch(std::move(fetch));
+    cluster->notes().SendFetch(std::move(fetch));
   });
 }
 

@@ -77,7 +77,7 @@ bool StreamLoader::LoadFromMemory(const std::string& account, const std::string&
     Cluster* const cluster = engine_.cluster;
     if (cluster == nullptr) return lose("it is a replica, and this server is in no cluster");
     // If the log of the cluster cannot be read yet, this resumes the replica later.
-    cluster->WantSync({account, name});
+    cluster->syncs().WantSync({account, name});
     Strand& strand = engine_.strands->Of(account, name);
     if (cluster->is_started() && strand.replica == nullptr) ResumeReplica(*cluster, strand);
     return strand.replica != nullptr;

@@ -141,8 +141,8 @@ bool EngineHandover::is_ready() const {
   if (engine_.cluster == nullptr) return true;
   if (engine_.cluster->is_started() && !engine_.cluster->is_ready()) return false;
   return std::ranges::none_of(waiting_, [&](const auto& one) {
-    const Replica* const replica =
-        engine_.cluster->Find({std::string(one.first.first), std::string(one.first.second)});
+    const Replica* const replica = engine_.cluster->replicas().Find(
+        {std::string(one.first.first), std::string(one.first.second)});
     return replica != nullptr && !replica->has_other_voters() && replica->Unfitness().empty();
   });
 }

@@ -107,7 +107,7 @@ void ClusterWorld::Server::Stop() {
 
 Replica* ClusterWorld::Server::Find(const std::string& stream) {
   return is_up() && joins
-             ? shards_[directory_->ShardOf("$G", stream)].cluster().Find({"$G", stream})
+             ? shards_[directory_->ShardOf("$G", stream)].cluster().replicas().Find({"$G", stream})
              : nullptr;
 }
 

@@ -153,7 +153,7 @@ TEST_F(Scenario, AMajorityThatNeedsAMemberWithoutACopyGoesOn) {
     Server& absent = Follower();
     Server& third = world_.servers[3 - IndexOf(leader) - IndexOf(absent)];
     Isolate(absent);
-    ASSERT_TRUE(world_.Await([&] { return !leader.cluster().IsOnline(absent.id); }));
+    ASSERT_TRUE(world_.Await([&] { return !leader.cluster().servers().IsOnline(absent.id); }));
     for (int i = 0; i < 40; ++i) {
       world_.Request(IndexOf(leader), "s.a", std::string(1 << 20, 'x'), {}, 100,
                      [](const auto&) {});

@@ -59,7 +59,7 @@ INSTANTIATE_TEST_SUITE_P(Shards, Shards,
 
 TEST_P(Shards, EachRunsItsShareAndEachRequestIsAnsweredOnce) {
   for (ClusterWorld::Shard& shard : world_.servers[0].shards()) {
-    EXPECT_FALSE(shard.cluster().replicas().empty());
+    EXPECT_FALSE(shard.cluster().replicas().all().empty());
   }
   int answers = 0;
   world_.on_publish = [&](const Outgoing& one) { answers += one.subject.starts_with("_INBOX"); };

@@ -1,0 +1,64 @@
+// The replicas of one stream shard.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "jetstream/engine_context.h"
+#include "jetstream/replication/copy_slots.h"
+#include "jetstream/replication/meta_state.h"
+
+namespace martlet::jetstream {
+
+class Cluster;
+class Replica;
+
+/// Knows which replicas there are, which of them lead, and which cannot. It owns none.
+///
+/// Ownership: its cluster's.
+/// Thread:    that of the engine.
+class LocalReplicas {
+ public:
+  LocalReplicas(Cluster& cluster, EngineContext& engine) : cluster_(cluster), engine_(engine) {}
+
+  const std::map<StreamKey, Replica*>& all() const { return replicas_; }
+  Replica* Find(const StreamKey& key) const;
+  /// Those with replicas; sorted.
+  std::vector<std::string> Accounts() const;
+  /// Of groups with other voters.
+  bool leads_any() const { return !leading_.empty(); }
+  /// Of those groups, since the start.
+  uint64_t elections_won() const { return elections_won_; }
+  const std::set<GroupId>& unfit() const { return unfit_; }
+  /// A small copy takes one piece of CopyPace::kSmallBytes.
+  CopySlots& copy_slots(bool large) { return large ? large_copies_ : small_copies_; }
+
+  void Add(Replica& replica);
+  void Remove(Replica& replica);
+  void OnLeaderChanged(const Replica& replica);
+  void SetFit(GroupId group, bool is_fit);
+
+  void PokeAll() const;
+  /// False: the account has none.
+  bool PokeAccount(const std::string& account) const;
+  /// Those whose change of members is stuck. Nothing else wakes them.
+  void PokeStuck() const;
+  void Tick();
+  /// Ends all waits.
+  void Close();
+
+ private:
+  Cluster& cluster_;
+  EngineContext& engine_;
+  std::map<StreamKey, Replica*> replicas_;
+  std::set<const Replica*> leading_;
+  std::set<GroupId> unfit_;
+  uint64_t elections_won_ = 0;
+  CopySlots small_copies_{128};
+  CopySlots large_copies_{4};
+};
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,81 @@
+#include "jetstream/replication/raft_host.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "jetstream/replication/cluster.h"
+#include "raft/shard_logs.h"
+
+namespace martlet::jetstream {
+
+namespace {
+
+// The shards divide the server's memory and files.
+raft::Tuning TuningFor(unsigned shards) {
+  raft::Tuning tuning;
+  tuning.log_bytes = std::max(tuning.log_bytes / shards, 3 * tuning.segment_bytes);
+  tuning.node_kept_bytes = std::max(tuning.node_kept_bytes / shards, 2 * tuning.group_kept_bytes);
+  return tuning;
+}
+
+}  // namespace
+
+void RaftHost::Reset(const Membership& membership) {
+  raft::Surroundings& surroundings = *this;
+  const unsigned shards = engine_.directory.shards();
+  node_.emplace(surroundings, engine_.disk, membership.cluster, membership.server,
+                engine_.random.Next(), TuningFor(shards), raft::ShardPlace{engine_.shard, shards});
+}
+
+void RaftHost::Work() {
+  if (std::exchange(wants_flush_, false)) node_->Flush();
+  if (!wants_write_ || !is_idle()) return;
+  wants_write_ = false;
+  is_writing_ = true;
+  writer_.Start(this, [this] {
+    node_->Write();
+    is_writing_ = false;
+    written_.WakeAll();
+    WantFlush();
+  });
+}
+
+void RaftHost::WantFlush() {
+  wants_flush_ = true;
+  engine_.host.WantWork();
+}
+
+void RaftHost::Close() {
+  while (writer_.has_ready()) ResumeWrite();
+}
+
+void RaftHost::CloseLog() {
+  while (is_writing_) written_.Wait();
+  if (cluster_.is_started()) node_->CompactLog();
+  if (!engine_.directory.NoteLogClosed() || raft::MergeLogs(*engine_.disk, engine_.random.Next()))
+    return;
+  engine_.host.Report(
+      base::LogLevel::kWarning,
+      "JetStream leaves its store in a format that 0.1.0 cannot open: " + engine_.disk->error());
+}
+
+void RaftHost::OnNote(ServerId from, std::string_view bytes) {
+  cluster_.notes().OnNote(from, bytes);
+}
+
+void RaftHost::Relay(unsigned shard, raft::RelayBatch&& batch) {
+  if (cluster_.team().IsBehind(shard)) {
+    // Nobody repeats what ends the rest of a group.
+    std::erase_if(batch.messages, [](const raft::Message& one) {
+      return one.plain.kind != raft::MessageKind::kWake;
+    });
+    std::erase_if(batch.servers, [](const auto& news) { return !news.wakes_groups; });
+    batch.notes.clear();
+    if (batch.groups.empty() && batch.messages.empty() && batch.servers.empty()) return;
+  }
+  cluster_.team().Post(shard, [batch = std::move(batch)](Cluster& other) mutable {
+    other.node().OnRelay(std::move(batch));
+  });
+}
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,62 @@
+// Runs the Raft node of a stream shard.
+#pragma once
+
+#include <optional>
+#include <string_view>
+
+#include "base/fiber.h"
+#include "jetstream/engine_context.h"
+#include "raft/node.h"
+
+namespace martlet::jetstream {
+
+class Cluster;
+
+/// Gives the node its way to other servers and shards, and writes its log on a fiber.
+///
+/// Ownership: its cluster's.
+/// Thread:    that of the engine.
+class RaftHost final : private raft::Surroundings {
+ public:
+  RaftHost(Cluster& cluster, EngineContext& engine) : cluster_(cluster), engine_(engine) {}
+
+  /// Makes a new node, which has not loaded its log.
+  void Reset(const Membership& membership);
+  raft::Node& node() { return *node_; }
+  bool is_idle() const { return writer_.busy() == 0; }
+
+  /// Goes on with a write that the disk has answered.
+  void ResumeWrite() {
+    writer_.RunReady([] { return true; });
+  }
+  /// Flushes the node and begins a write, if it has asked for that.
+  void Work();
+  void WantFlush() override;
+  /// Lets a write go as far as it can.
+  void Close();
+  /// After the last checkpoints. The last shard leaves a store that 0.1.0 can open. It waits for
+  /// the disk.
+  void CloseLog();
+
+ private:
+  bool Send(ServerId to, std::string_view frame) override {
+    return engine_.host.SendFrame(to, frame);
+  }
+  void OnNote(ServerId from, std::string_view bytes) override;
+  void Relay(unsigned shard, raft::RelayBatch&& batch) override;
+  void WantWrite() override {
+    wants_write_ = true;
+    engine_.host.WantWork();
+  }
+
+  Cluster& cluster_;
+  EngineContext& engine_;
+  std::optional<raft::Node> node_;
+  base::FiberQueue written_;
+  bool is_writing_ = false;
+  base::Fibers writer_{[this] { engine_.host.WantWork(); }};
+  bool wants_flush_ = false;
+  bool wants_write_ = false;
+};
+
+}  // namespace martlet::jetstream

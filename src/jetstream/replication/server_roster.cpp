@@ -1,0 +1,155 @@
+#include "jetstream/replication/server_roster.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "jetstream/account.h"
+#include "jetstream/replication/cluster.h"
+#include "jetstream/replication/replica.h"
+
+namespace martlet::jetstream {
+
+bool ServerRoster::IsOnline(ServerId server) const {
+  constexpr uint64_t kSilentMs = 1000;
+  return server == cluster_.self() || (cluster_.is_started() && reachable_.contains(server) &&
+                                       cluster_.node().SilentMs(server) < kSilentMs);
+}
+
+std::vector<ServerId> ServerRoster::Online() const {
+  std::vector<ServerId> servers = {cluster_.self()};
+  for (const auto& [id, since] : reachable_) {
+    if (IsOnline(id)) servers.push_back(id);
+  }
+  return servers;
+}
+
+std::vector<ServerId> ServerRoster::Reachable() const {
+  std::vector<ServerId> servers;
+  servers.reserve(reachable_.size());
+  for (const auto& [id, since] : reachable_) servers.push_back(id);
+  return servers;
+}
+
+std::vector<ServerId> ServerRoster::Newcomers() const {
+  constexpr uint64_t kNewMs = 3000;
+  std::vector<ServerId> servers;
+  for (const auto& [id, since] : reachable_) {
+    if (engine_.timers.now() < since + kNewMs) servers.push_back(id);
+  }
+  return servers;
+}
+
+const note::Status* ServerRoster::StatusOf(ServerId server) const {
+  const auto found = statuses_.find(server);
+  return found == statuses_.end() ? nullptr : &found->second;
+}
+
+bool ServerRoster::CanLead(ServerId server, GroupId group) const {
+  const note::Status* const status = StatusOf(server);
+  return status != nullptr && IsOnline(server) && !status->hands_over &&
+         !std::ranges::binary_search(status->unfit, group);
+}
+
+Placer ServerRoster::MakePlacer() const {
+  const Settings& settings = engine_.settings;
+  std::set<ServerId> online;
+  std::map<ServerId, Placer::Used> used;
+  for (const ServerId id : Online()) {
+    if (CanLead(id, 0)) online.insert(id);
+    if (const note::Status* const status = StatusOf(id)) {
+      used[id] = {status->used_memory_bytes, status->used_store_bytes, status->disk_is_full};
+    }
+  }
+  return {cluster_.state(),
+          {settings.cluster_name, settings.options.unique_tag, settings.options.max_ha_assets},
+          std::move(online),
+          std::move(used)};
+}
+
+void ServerRoster::SetReachable(const std::vector<ServerId>& servers) {
+  if (!cluster_.team().is_first()) return;
+  FollowReachable(servers);
+  cluster_.team().Share([servers](Cluster& other) { other.servers().FollowReachable(servers); });
+}
+
+void ServerRoster::FollowReachable(const std::vector<ServerId>& servers) {
+  std::map<ServerId, uint64_t> reachable;
+  for (const ServerId server : servers) {
+    const auto known = reachable_.find(server);
+    reachable[server] = known != reachable_.end() ? known->second : engine_.timers.now();
+  }
+  reachable.erase(cluster_.self());
+  // It may come back with another number of shards.
+  for (const auto& [id, since] : std::exchange(reachable_, std::move(reachable))) {
+    if (cluster_.is_started() && !reachable_.contains(id)) cluster_.node().SetPaired(id, false);
+  }
+  std::erase_if(statuses_, [&](const auto& one) {
+    return one.first != cluster_.self() && !reachable_.contains(one.first) &&
+           cluster_.state().FindServer(one.first) == nullptr;
+  });
+  if (cluster_.is_started()) UpdateNode();
+  engine_.awaiting.WakeAll();
+}
+
+void ServerRoster::OnStatus(ServerId from, note::Status status) {
+  if (status.server.id() != from || (from != cluster_.self() && !reachable_.contains(from))) return;
+  if (cluster_.team().is_first() && cluster_.team().has_others()) {
+    const auto shared = std::make_shared<const note::Status>(status);
+    cluster_.team().Share(
+        [from, shared](Cluster& other) { other.servers().OnStatus(from, *shared); });
+  }
+  const bool is_paired = status.stream_shards == engine_.directory.shards();
+  cluster_.node().SetPaired(from, is_paired);
+  if (from != cluster_.self())
+    engine_.host.SetConnected(from,
+                              cluster_.team().is_first() ? status.stream_shards > 0 : is_paired);
+  const auto [place, is_new] = statuses_.try_emplace(from);
+  const note::Status before = std::exchange(place->second, std::move(status));
+  const note::Status& now = place->second;
+  if (cluster_.team().is_first()) cluster_.meta().OnGroupSeen(now.meta_group);
+  if (from == cluster_.self() &&
+      (before.cut_off != now.cut_off || before.disk_is_full != now.disk_is_full)) {
+    for (const auto& [key, replica] : cluster_.replicas().all()) {
+      if (replica->leads() && (now.disk_is_full || now.IsCutOff(key.account))) replica->Poke();
+    }
+  }
+  if (!is_new && before.server == now.server && before.has_unregistered == now.has_unregistered)
+    return;
+  cluster_.WantMetaWork();
+  if (from == cluster_.self() || before.server.run == now.server.run) return;
+  cluster_.status().MarkOutdated();
+  engine_.host.WantWork();
+  for (const auto& [key, replica] : cluster_.replicas().all()) replica->succession.Rebalance();
+}
+
+void ServerRoster::UpdateNode() {
+  std::set<ServerId> servers;
+  for (const auto& [id, since] : reachable_) servers.insert(id);
+  for (const auto& [id, server] : cluster_.state().servers()) servers.insert(id);
+  servers.erase(cluster_.self());
+  cluster_.node().SetServers({servers.begin(), servers.end()});
+  cluster_.status().MarkOutdated();
+  cluster_.raft().WantFlush();
+}
+
+void ServerRoster::CountRemoteUsage() {
+  std::map<std::string, note::AccountUsage> sums;
+  for (const std::string& account : std::exchange(remotely_used_, {})) sums[account];
+  for (const auto& [id, status] : statuses_) {
+    if (!IsOnline(id)) continue;
+    for (const note::AccountUsage& usage : status.usage) {
+      if (engine_.find_account(usage.account) == nullptr) continue;
+      sums[usage.account].Add(usage);
+      remotely_used_.insert(usage.account);
+    }
+  }
+  for (const auto& [account, sum] : sums) {
+    RemoteUsage usage = {.all = {sum.memory, sum.store}, .tiers = {}};
+    for (size_t i = 0; i < sum.tiers.size(); ++i)
+      usage.tiers[i] = {sum.tiers[i].memory, sum.tiers[i].store};
+    engine_.find_account(account)->set_remote_usage(usage);
+  }
+}
+
+}  // namespace martlet::jetstream

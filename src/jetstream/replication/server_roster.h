@@ -1,0 +1,59 @@
+// The other servers of a cluster.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "jetstream/engine_context.h"
+#include "jetstream/replication/notes.h"
+#include "jetstream/replication/placement.h"
+
+namespace martlet::jetstream {
+
+class Cluster;
+
+/// Knows which servers are online, and what each has last told of itself. Every stream shard has
+/// one; the first shard keeps those of the others up to date.
+///
+/// Ownership: its cluster's.
+/// Thread:    that of the engine.
+class ServerRoster {
+ public:
+  ServerRoster(Cluster& cluster, EngineContext& engine) : cluster_(cluster), engine_(engine) {}
+
+  bool IsOnline(ServerId server) const;
+  /// With this one.
+  std::vector<ServerId> Online() const;
+  /// Those that a route leads to, also silent ones.
+  std::vector<ServerId> Reachable() const;
+  /// Those that a route has come up to within the last seconds.
+  std::vector<ServerId> Newcomers() const;
+  /// Null if it was not heard of.
+  const note::Status* StatusOf(ServerId server) const;
+  const std::map<ServerId, note::Status>& statuses() const { return statuses_; }
+  /// As far as it has told; `group` may be 0.
+  bool CanLead(ServerId server, GroupId group) const;
+  Placer MakePlacer() const;
+
+  /// Only the first shard takes it, and shares it.
+  void SetReachable(const std::vector<ServerId>& servers);
+  /// The same for this shard alone.
+  void FollowReachable(const std::vector<ServerId>& servers);
+  void OnStatus(ServerId from, note::Status status);
+  /// Gives the Raft node the servers that are reachable or in the meta state.
+  void UpdateNode();
+  /// Tells the accounts what they use on other servers.
+  void CountRemoteUsage();
+
+ private:
+  Cluster& cluster_;
+  EngineContext& engine_;
+  std::map<ServerId, uint64_t> reachable_;  // since when
+  std::map<ServerId, note::Status> statuses_;
+  std::set<std::string> remotely_used_;  // accounts
+};
+
+}  // namespace martlet::jetstream

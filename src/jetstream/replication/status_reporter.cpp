@@ -1,0 +1,94 @@
+#include "jetstream/replication/status_reporter.h"
+
+#include <optional>
+#include <utility>
+
+#include "jetstream/account.h"
+#include "jetstream/replication/cluster.h"
+#include "jetstream/replication/cluster_info.h"
+
+namespace martlet::jetstream {
+
+void StatusReporter::Work() {
+  if (std::exchange(is_outdated_, false))
+    cluster_.team().is_first() ? SendStatus() : cluster_.team().Report(OwnStatus());
+}
+
+note::AccountUsage StatusReporter::OwnUsage(const std::string& account) const {
+  const Account* const known = engine_.find_account(account);
+  if (known == nullptr) return {account};
+  return note::AccountUsage::Of(account, known->catalog(), known->tiers() != nullptr);
+}
+
+ShardStatus StatusReporter::ServerStatus() const { return cluster_.team().Sum(OwnStatus()); }
+
+void StatusReporter::OnShardStatus(unsigned shard, const ShardStatus& status) {
+  cluster_.shared_meta().ShareView();
+  const std::optional<ShardStatus> before = cluster_.team().OnReport(shard, status);
+  is_outdated_ |= !before || status.DiffersUrgently(*before);
+  if (!before) Introduce(shard);
+}
+
+void StatusReporter::Introduce(unsigned shard) {
+  cluster_.team().Post(
+      shard, [run = cluster_.run(), servers = cluster_.servers().Reachable(),
+              statuses = cluster_.servers().statuses(), state = cluster_.state().Snapshot(),
+              catalogs = cluster_.state().catalogs(),
+              view = cluster_.shared_meta().shared_view()](Cluster& other) {
+        other.ContinueRun(run);
+        other.state().UseCatalogs(catalogs);
+        other.shared_meta().Follow(state);
+        other.servers().FollowReachable(servers);
+        for (const auto& [id, one] : statuses) other.servers().OnStatus(id, one);
+        other.shared_meta().OnView(view);
+      });
+}
+
+ShardStatus StatusReporter::OwnStatus() const {
+  const LocalReplicas& replicas = cluster_.replicas();
+  ShardStatus status = {.is_ready = cluster_.is_ready(),
+                        .hands_over = cluster_.hands_over(),
+                        .disk_hangs = cluster_.disk().hangs(),
+                        .disk_failure = cluster_.node().disk_failure(),
+                        .has_unregistered = cluster_.syncs().has_unregistered(),
+                        .tick_ms = cluster_.wanted_tick_ms(),
+                        .unfit = {replicas.unfit().begin(), replicas.unfit().end()},
+                        .accounts = replicas.Accounts(),
+                        .frames = cluster_.node().counters(),
+                        .kept_requests = cluster_.router().kept()};
+  status.frames.malformed_frames += cluster_.notes().malformed();
+  return status;
+}
+
+void StatusReporter::SendStatus() {
+  const Settings& settings = engine_.settings;
+  ShardStatus all = ServerStatus();
+  note::Status status = {
+      .server = {.member = cluster_.meta().group().self(),
+                 .run = cluster_.run(),
+                 .name = settings.server_name,
+                 .tags = settings.server_tags,
+                 .max_memory_bytes = settings.options.max_memory_bytes,
+                 .max_store_bytes = settings.options.max_store_bytes},
+      .meta_group = cluster_.meta().group().id(),
+      .meta_revision = cluster_.state().revision(),
+      .uptime_ms = cluster_.uptime_ms(),
+      .hands_over = all.hands_over || all.disk_hangs || !all.disk_failure.empty(),
+      .has_unregistered = all.has_unregistered,
+      .unfit = std::move(all.unfit),
+      .tick_ms = all.tick_ms,
+      .cut_off = engine_.cut_off,
+      .used_memory_bytes = engine_.directory.totals().memory,
+      .used_store_bytes = engine_.directory.totals().store,
+      .disk_is_full = cluster_.disk().is_full(),
+      .lets_all_vote = true,
+      .stream_shards = engine_.directory.shards()};
+  for (const std::string& account : all.accounts) status.usage.push_back(OwnUsage(account));
+  const std::string bytes = WriteNote(status);
+  for (const ServerId id : cluster_.servers().Reachable()) cluster_.node().SendNote(id, bytes);
+  status.usage.clear();
+  cluster_.servers().OnStatus(cluster_.self(), std::move(status));
+  engine_.directory.set_meta(DescribeMeta(cluster_));
+}
+
+}  // namespace martlet::jetstream
