@@ -158,20 +158,19 @@ bool BlockFiles::SyncNames() {
 }
 
 // With a journal, that has the bytes.
-void BlockFiles::NoteUnsynced(uint64_t block, const Open& open) {
-  if (open.lasting && journal_ == nullptr) unsynced_.insert(block);
+void BlockFiles::NoteUnsynced(uint64_t block, const Open& open, bool sync_has_failed) {
+  if (open.lasting && journal_ == nullptr) unsynced_[block] |= sync_has_failed;
 }
 
 void BlockFiles::InheritUnsynced(const BlockFiles& before) {
   unsynced_.insert(before.unsynced_.begin(), before.unsynced_.end());
-  distrusted_.insert(before.distrusted_.begin(), before.distrusted_.end());
   for (const auto& [block, open] : before.open_) NoteUnsynced(block, open);
   new_names_ |= before.new_names_;
 }
 
 bool BlockFiles::ReopenUnsynced() {
   for (; !unsynced_.empty(); unsynced_.erase(unsynced_.begin())) {
-    const uint64_t block = *unsynced_.begin();
+    const auto [block, sync_has_failed] = *unsynced_.begin();
     if (!open_.contains(block)) {
       std::unique_ptr<File> file = disk_.Open(PathOf(block), Disk::Mode::kExisting);
       if (file == nullptr && disk_.IsMissing(PathOf(block))) continue;
@@ -179,9 +178,8 @@ bool BlockFiles::ReopenUnsynced() {
       open_[block].file = std::move(file);
     }
     open_[block].lasting = true;
-    if (distrusted_.contains(block) && !Rewrite(block, *open_[block].file)) return false;
+    if (sync_has_failed && !Rewrite(block, *open_[block].file)) return false;
   }
-  distrusted_.clear();
   return true;
 }
 
@@ -196,8 +194,7 @@ bool BlockFiles::Sync() {
   for (auto& [block, open] : open_) {
     if (open.lasting && !open.file->Sync()) {
       synced = false;
-      NoteUnsynced(block, open);
-      if (unsynced_.contains(block)) distrusted_.insert(block);
+      NoteUnsynced(block, open, /*sync_has_failed=*/true);
     }
     open.lasting = false;
   }

@@ -7,7 +7,6 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -105,7 +104,7 @@ class BlockFiles {
   std::string SummaryPathOf(uint64_t block) const;
   bool Release(uint64_t block);
   void Close(uint64_t block);
-  void NoteUnsynced(uint64_t block, const Open& open);
+  void NoteUnsynced(uint64_t block, const Open& open, bool sync_has_failed = false);
   bool ReopenUnsynced();
   bool Rewrite(uint64_t block, File& file);
   void ForgetLateWrites(uint64_t block);
@@ -116,9 +115,8 @@ class BlockFiles {
   const uint32_t seed_;
   const size_t block_bytes_;
   Journal* journal_ = nullptr;
-  std::map<uint64_t, Open> open_;  // written to since the last Sync(), and the last one
-  std::set<uint64_t> unsynced_;    // closed before their Sync()
-  std::set<uint64_t> distrusted_;  // those of them whose Sync() has failed
+  std::map<uint64_t, Open> open_;      // written to since the last Sync(), and the last one
+  std::map<uint64_t, bool> unsynced_;  // left for the next Sync(); true: one has failed
   bool new_names_ = false;
   bool allows_frames_ = false;
 
