@@ -137,8 +137,8 @@ class SharedLog {
   bool members_unknown_ = false;
   bool has_stale_records_ = false;
   bool writes_payloads_ = true;
-  bool has_failed_ =
-      false;            // the last write; the next one makes no payload files that could pile up
+  // After a failed write, the next one makes no payload files that could pile up.
+  bool has_failed_ = false;
   bool sealed_ = true;  // the last batch is empty
   bool wants_batch_ = false;
   bool wants_segment_ = false;

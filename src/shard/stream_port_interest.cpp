@@ -73,7 +73,7 @@ bool StreamPort::HasRemoteFilter(subject::AccountId account, std::string_view fi
 bool StreamPort::IsWanted(subject::AccountId account, std::string_view subject,
                           jetstream::Audience audience, std::string_view group) {
   const subject::MatchResult& match = context_.cache.Match(account, subject);
-  // Stream shards have no connections, so their subscribers are streams and the API.
+  // Stream shards have no clients, so their subscribers are streams and the API.
   const subject::ShardSet others = ~context_.outbox.interconnect().stream_shards();
   const auto is_reached = [&](const subject::Filter* one) { return MaySendTo(*one, subject); };
   const bool plain = (match.plain_shards & others) != 0 || !match.remote.empty() ||

@@ -81,7 +81,7 @@ bool MetaGroup::Become(const MemberRecord& member) {
   if (group_ != nullptr) cluster_.node().Close(*group_, true);
   Open(member);
   waiting_.WakeAll();
-  for (const auto& [key, replica] : cluster_.replicas().all()) replica->Poke();
+  cluster_.replicas().PokeAll();
   return true;
 }
 
