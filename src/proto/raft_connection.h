@@ -120,13 +120,6 @@ struct RaftOffer {
     }
     return offer;
   }
-  /// Its time does not depend on where they differ.
-  static bool Equal(std::string_view one, std::string_view other) {
-    if (one.size() != kBytes || other.size() != kBytes) return false;
-    unsigned difference = 0;
-    for (size_t i = 0; i < kBytes; ++i) difference |= static_cast<uint8_t>(one[i] ^ other[i]);
-    return difference == 0;
-  }
 };
 
 }  // namespace martlet::proto

@@ -16,6 +16,7 @@
 
 #include "base/clock.h"
 #include "base/net_address.h"
+#include "base/secret.h"
 #include "shard/shard.h"
 #include "shard/socket_options.h"
 
@@ -155,7 +156,7 @@ RaftConnection& RaftPeers::Start(base::UniqueFd fd, std::string address,
 
 bool RaftPeers::OnLogin(RaftConnection& from, Link& link, std::string_view offer) {
   for (auto& [server, peer] : peers_) {
-    if (!RaftOffer::Equal(peer.own_offer, offer) || peer.connections.size() >= 2) continue;
+    if (!base::SameSecret(peer.own_offer, offer) || peer.connections.size() >= 2) continue;
     link.server = server;
     from.Send(RaftRecord::kWelcome);
     OnOpen(from, link, peer);
