@@ -256,9 +256,13 @@ TEST_F(Scenario, ALeaderWithoutAMajorityAnswersNoRead) {
   EXPECT_EQ(answer.find("\"message\""), std::string::npos) << answer;
 }
 
-TEST_F(Scenario, DamageThatAReadFindsIsRepairedAndNeverReportedAsAbsence) {
+// Small messages share a block. A large one has its own, of which no sector is only padding.
+class EachLayout : public Scenario, public testing::WithParamInterface<size_t> {};
+INSTANTIATE_TEST_SUITE_P(Scenario, EachLayout, testing::Values(100, 4000));
+
+TEST_P(EachLayout, DamageThatAReadFindsIsRepairedAndNeverReportedAsAbsence) {
   Create();
-  for (int i = 0; i < 30; ++i) Publish(std::string(4000, 'x'));  // no sector is only padding
+  for (int i = 0; i < 30; ++i) Publish(std::string(GetParam(), 'x'));
   world_.Pass(30'000);
   Server& old = Leader();
   old.disk->Spoil(FirstBlock(old), false);
