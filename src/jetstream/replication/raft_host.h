@@ -39,10 +39,10 @@ class RaftHost final : private raft::Surroundings {
   void CloseLog();
 
  private:
-  bool Send(ServerId to, std::string_view frame) override {
+  bool Send(raft::ServerId to, std::string_view frame) override {
     return engine_.host.SendFrame(to, frame);
   }
-  void OnNote(ServerId from, std::string_view bytes) override;
+  void OnNote(raft::ServerId from, std::string_view bytes) override;
   void Relay(unsigned shard, raft::RelayBatch&& batch) override;
   void WantWrite() override {
     wants_write_ = true;
