@@ -38,7 +38,7 @@ ApiError PassToLeader(Cluster& cluster, const Assignment& stream, note::Request 
 /// The same for a client's request, which gets the error if there is one.
 void LeaveToLeader(const ApiRequest& request, const Assignment& stream, ApiAnswer& answer);
 /// Fails with "stream is offline" if none of its servers is there.
-ApiError CheckAnyOnline(const Cluster& cluster, const Assignment& stream);
+ApiError CheckAnyOnline(Cluster& cluster, const Assignment& stream);
 
 /// Of the stream that the request names.
 StreamKey KeyOf(const ApiRequest& request);
