@@ -28,9 +28,9 @@ class CommitPath {
   /// Whether the turn should commit before it takes more input.
   bool is_full() const { return entry_ != nullptr && IsEntryFull(); }
   virtual void Commit() = 0;
-  /// The input is handled, and deliveries follow. If the outbox is not open afterwards, they are
-  /// committed with the rest.
-  virtual void EndInput() = 0;
+  /// The input is handled. `is_awaited`: the rest of the turn, such as a delivery, depends on its
+  /// commit. If the outbox is not open afterwards, they are committed together.
+  virtual void EndInput(bool is_awaited) = 0;
   /// Commits what is left, or arranges for that.
   virtual void EndTurn() = 0;
   /// Whether it needs another turn at once.

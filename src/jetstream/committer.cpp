@@ -2,12 +2,18 @@
 
 #include <utility>
 
+#include "base/check.h"
 #include "jetstream/api_error.h"
 #include "jetstream/consumer/consumer.h"
 #include "jetstream/journal_keeper.h"
 #include "jetstream/stream/stream.h"
 
 namespace martlet::jetstream {
+namespace {
+
+constexpr Ticket kBackgroundTicket = 1;  // only one is out at a time
+
+}  // namespace
 
 StreamStorage* Committer::storage() const {
   Stream* const stream = context_.stream;
@@ -15,19 +21,85 @@ StreamStorage* Committer::storage() const {
 }
 
 bool Committer::has_work() {
+  return background_ != nullptr ? background_->has_ended() : has_changes();
+}
+
+bool Committer::has_changes() {
   const StreamStorage* const stream = storage();
   return stream != nullptr && (stream->is_changed() || !context_.urgent_consumers.empty() ||
                                (!failed_.linked() && !due_.empty()));
 }
 
+void Committer::BeginTurn() {
+  if (background_ == nullptr || !background_->has_ended() || FinishBackground()) return;
+  OpenOutbox(false);
+  context_.outbox.Collect();
+}
+
+void Committer::EndInput(bool is_awaited) {
+  if (is_awaited || !FitsBackground() || (background_ == nullptr && !StageBackground())) Commit();
+}
+
 void Committer::Commit() {
-  if (StoreTurn()) return context_.outbox.Open();
-  context_.outbox.Open(ErrorResponse({10077, context_.engine.disk_failure, 503}));
+  const bool earlier = FinishBackground();
+  OpenOutbox(StoreTurn() && earlier);
+}
+
+void Committer::OpenOutbox(bool stored) {
+  stored ? context_.outbox.Open() : context_.outbox.Open(Refusal());
+}
+
+std::string Committer::Refusal() const {
+  return ErrorResponse({10077, context_.engine.disk_failure, 503});
+}
+
+bool Committer::FitsBackground() {
+  const StreamStorage* const stream = storage();
+  return stream != nullptr && (background_ != nullptr || stream->is_changed()) &&
+         context_.urgent_consumers.empty() && due_.empty() && !context_.outbox.is_full() &&
+         context_.engine.disk_failure.empty() && stream->FitsBackground();
+}
+
+bool Committer::StageBackground() {
+  auto staged = std::make_unique<Background>();
+  if (!storage()->StageIn(staged->commit)) return false;
+  background_ = std::move(staged);
+  context_.outbox.Seal(kBackgroundTicket);
+  return true;
+}
+
+// Another turn may be under way, so this touches neither the stream nor the outbox.
+void Committer::RunBackground() {
+  using State = Background::State;
+  if (background_ == nullptr || background_->state != State::kStaged) return;
+  Background& own = *background_;
+  own.state = State::kRunning;
+  const bool durable = own.commit.Run(*context_.engine.journal, *context_.disk);
+  own.state = durable ? State::kDurable : State::kFailed;
+  if (!durable) {
+    own.error = context_.disk->error();
+    own.error_number = context_.disk->error_number();
+  }
+  if (!own.ended.WakeOne()) context_.WantWork();
+}
+
+// False: what was gathered meanwhile is not stored either, and must be refused.
+bool Committer::FinishBackground() {
+  if (background_ == nullptr) return true;
+  RunBackground();
+  if (!background_->has_ended()) background_->ended.Wait();
+  const std::unique_ptr<Background> ended = std::move(background_);
+  const bool durable = ended->state == Background::State::kDurable;
+  if (!durable) context_.disk->SetError(ended->error, ended->error_number);
+  if (StreamStorage* const stream = storage()) stream->ApplyBackground(durable);
+  durable ? context_.engine.keeper->SealSoon() : NoteFailure();
+  context_.outbox.Release(kBackgroundTicket, durable ? std::string() : Refusal());
+  return durable;
 }
 
 bool Committer::StoreTurn() {
   constexpr size_t kSavesInTurn = 128;
-  if (!has_work()) return true;
+  if (!has_changes()) return true;
   const bool syncs = context_.settings.syncs_always();
   std::vector<Consumer*> synced;
   std::vector<Consumer*> unsynced;
@@ -93,6 +165,7 @@ void Committer::EndTurn() {
 void Committer::OnSaveTimer() { due_.TakeFrom(context_.changed_consumers); }
 
 bool Committer::Close() {
+  CHECK(!has_pending());
   StreamStorage* const stream = storage();
   if (stream == nullptr) return true;
   stream->WantWrites();

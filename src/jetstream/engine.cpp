@@ -439,8 +439,8 @@ void Engine::Stop() {
   stops_ = true;
   HandOver();
   strands_.ForEach([&](Strand& strand) {
-    if (strand.stream == nullptr ||
-        (!strand.is_suspended() && strand.stream->consumers().empty())) {
+    if (strand.stream == nullptr || (!strand.is_suspended() && !strand.committer().has_pending() &&
+                                     strand.stream->consumers().empty())) {
       return;
     }
     ++unsettled_;

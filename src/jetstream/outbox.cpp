@@ -36,9 +36,9 @@ void Outbox::Seal(Ticket ticket) {
       {collected_.messages.TakeAll(), std::exchange(collected_.deferred, {}), ticket});
 }
 
-void Outbox::Release(Ticket last) {
+void Outbox::Release(Ticket last, std::string_view refusal) {
   for (; !sealed_.empty() && sealed_.front().ticket <= last; sealed_.pop_front()) {
-    SendAll(sealed_.front(), {});
+    SendAll(sealed_.front(), refusal);
   }
 }
 

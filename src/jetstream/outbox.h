@@ -39,8 +39,9 @@ class Outbox {
   void Collect() { state_ = State::kCollecting; }
   /// The collected messages wait for that ticket.
   void Seal(Ticket ticket);
-  /// Sends the batches up to that ticket. It may be called outside a turn.
-  void Release(Ticket last);
+  /// Sends the batches up to that ticket, or a refusal as Open() does. It may be called outside a
+  /// turn.
+  void Release(Ticket last, std::string_view refusal = {});
   /// Sends the collected messages; until Close(), further ones are sent at once. If there is a
   /// refusal, waiting clients get it instead of their responses. REQUIRES: no batch waits.
   void Open(std::string_view refusal = {});

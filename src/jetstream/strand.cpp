@@ -70,6 +70,11 @@ bool Strand::uses_disk() const {
 
 void Strand::RunCalls(std::vector<std::function<void(Strand&)>>& calls) {
   shared_reads.reset();
+  // A call may close the stream, or give it another commit path.
+  if (!calls.empty() && committer_.has_pending()) {
+    committer_.Commit();
+    outbox.Collect();
+  }
   for (const auto& call : std::exchange(calls, {})) call(*this);
 }
 
@@ -158,6 +163,13 @@ bool Strand::ContinueTasks() {
   return more;
 }
 
+// Beside a long job, answers that waited for the next turn would also wait for the job's next
+// slice.
+bool Strand::AwaitsCommit() {
+  return !ready.empty() || !tasks.empty() || !followers_.empty() || on_closed_ ||
+         (stream != nullptr && stream->has_work());
+}
+
 void Strand::Turn() {
   in_turn_ = true;
   outbox.Collect();
@@ -173,7 +185,7 @@ void Strand::Turn() {
   const bool delivers = serves && !held;
   if (delivers) CheckConsumers();
   if (stream != nullptr) stream->ContinueWork();
-  commits->EndInput();
+  commits->EndInput(AwaitsCommit());
   wants_work_ = false;
   if (delivers) Deliver();
   const bool tasks_go_on = ContinueTasks();
@@ -209,7 +221,7 @@ void Strand::EndTurn(bool tasks_go_on) {
 
 bool Strand::is_unused() {
   return !in_turn_ && !runnable_.linked() && stream == nullptr && replica == nullptr && !stays_ &&
-         tasks.empty() && followers_.empty() && !closed_;
+         tasks.empty() && followers_.empty() && !closed_ && !committer_.has_pending();
 }
 
 }  // namespace martlet::jetstream

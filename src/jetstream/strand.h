@@ -98,6 +98,7 @@ class Strand final : public Context {
   void HandleLate(const Destination& to, const Incoming& message);
   void HandleTrial(const Incoming& message);
   void CheckConsumers();
+  bool AwaitsCommit();
   void Deliver();
   bool ContinueTasks();
   void EndTurn(bool tasks_go_on);

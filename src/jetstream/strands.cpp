@@ -37,6 +37,7 @@ void Strands::Start(Strand& strand) {
   engine_.steps += kTurnSteps;
   fibers_.Start(static_cast<Context*>(&strand), [this, &strand] {
     strand.Turn();
+    strand.committer().RunBackground();
     if (strand.is_unused()) strands_.erase(strands_.find({strand.account_name, strand.name}));
   });
 }

@@ -4,6 +4,7 @@
 #include <charconv>
 #include <utility>
 
+#include "store/background_commit.h"
 #include "store/cipher.h"
 #include "store/journal.h"
 #include "store/record.h"
@@ -114,6 +115,14 @@ bool BlockFiles::Link(uint64_t block, const std::string& path) {
 bool BlockFiles::Stage(uint64_t block, uint64_t offset, std::string_view bytes, bool urgent) {
   if (new_names_ && !SyncNames()) return false;
   journal_->Add(PathOf(block), offset, bytes, urgent);
+  return true;
+}
+
+bool BlockFiles::StageIn(BackgroundCommit& commit, uint64_t block, uint64_t offset,
+                         std::string_view bytes, bool urgent) const {
+  std::string path = PathOf(block);
+  if (new_names_ || !journal_->late_writes().Takes(path, offset, bytes.size())) return false;
+  commit.Add(std::move(path), offset, bytes, urgent);
   return true;
 }
 

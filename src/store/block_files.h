@@ -16,6 +16,7 @@
 
 namespace martlet::store {
 
+class BackgroundCommit;
 class Journal;
 
 /// One file for each block of a log, named by the block's first sequence. They only grow, or are
@@ -64,6 +65,9 @@ class BlockFiles {
   bool Link(uint64_t block, const std::string& path);
   /// Adds a coming Write() to the journal.
   bool Stage(uint64_t block, uint64_t offset, std::string_view bytes, bool urgent);
+  /// The same for a BackgroundCommit, without waiting. False: it would have to wait.
+  bool StageIn(BackgroundCommit& commit, uint64_t block, uint64_t offset, std::string_view bytes,
+               bool urgent) const;
   /// Leaves a journaled Write() for later, when it must cover these bytes. False: it cannot wait.
   bool WriteLater(uint64_t block, uint64_t offset, std::string_view bytes);
   /// With `lasting`, the next Sync() also covers this write.

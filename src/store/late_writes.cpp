@@ -5,16 +5,21 @@
 
 namespace martlet::store {
 
+bool WriteIfPresent(Disk& disk, const std::string& path, uint64_t offset, std::string_view bytes) {
+  const std::unique_ptr<File> file = disk.Open(path, Disk::Mode::kExisting);
+  return (file != nullptr && file->Write(offset, bytes)) || disk.IsMissing(path);
+}
+
+bool LateWrites::Takes(const std::string& path, uint64_t offset, size_t bytes) const {
+  if (bytes_ + bytes > kBytesMax) return false;
+  const auto found = by_path_.find(path);
+  return found == by_path_.end() ? by_path_.size() < kFilesMax
+                                 : found->second.offset + found->second.bytes.size() == offset;
+}
+
 bool LateWrites::Add(const std::string& path, uint64_t offset, std::string_view bytes) {
-  if (bytes_ + bytes.size() > kBytesMax) return false;
-  auto found = by_path_.find(path);
-  if (found == by_path_.end()) {
-    if (by_path_.size() == kFilesMax) return false;
-    found = by_path_.emplace(path, Range{.offset = offset}).first;
-  }
-  Range& range = found->second;
-  if (range.offset + range.bytes.size() != offset) return false;
-  range.bytes += bytes;
+  if (!Takes(path, offset, bytes.size())) return false;
+  by_path_.try_emplace(path, Range{.offset = offset}).first->second.bytes += bytes;
   bytes_ += bytes.size();
   return true;
 }
@@ -28,8 +33,7 @@ bool LateWrites::WriteAll(Disk& disk) {
   bytes_ = 0;
   is_writing_ = true;
   for (const auto& [path, range] : std::exchange(by_path_, {})) {
-    const std::unique_ptr<File> file = disk.Open(path, Disk::Mode::kExisting);
-    written &= (file != nullptr && file->Write(range.offset, range.bytes)) || disk.IsMissing(path);
+    written &= WriteIfPresent(disk, path, range.offset, range.bytes);
   }
   is_writing_ = false;
   return written;

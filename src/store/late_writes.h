@@ -11,6 +11,9 @@
 
 namespace martlet::store {
 
+/// Without a sync. It is no error if the file has gone.
+bool WriteIfPresent(Disk& disk, const std::string& path, uint64_t offset, std::string_view bytes);
+
 /// A log may keep small appends in memory and write them together, which spares each commit a
 /// request. The journal has a copy here, so that it can write them itself before it drops its own:
 /// the log may be busy then. Both write the same bytes to the same place, so either may come first.
@@ -22,6 +25,8 @@ class LateWrites {
   static constexpr size_t kBytesMax = size_t{2} << 20;
   static constexpr size_t kFilesMax = 256;
 
+  /// Whether Add() would take them now.
+  bool Takes(const std::string& path, uint64_t offset, size_t bytes) const;
   /// False: it does not take them, and the caller must write them now.
   bool Add(const std::string& path, uint64_t offset, std::string_view bytes);
   /// The file has them, or needs them no more.

@@ -49,6 +49,7 @@ void LogCommitter::SaveReached() {
 bool LogCommitter::Commit(bool sync) {
   constexpr size_t kUntidyMax = 16;  // files that wait for a sync
   if (files_ == nullptr) return true;
+  CHECK(!has_background());
   // No mark tells of the removals in a dropped block, so a kill would undo them while its file is
   // there. And that may only go after a sync.
   sync |= blocks_.doomed() > 0 || scrub_due_ ||
@@ -110,17 +111,22 @@ bool LogCommitter::CreateFile(LogBlock& block) {
   return block.has_file = files_->Create(block.first);
 }
 
-bool LogCommitter::Stage() {
-  // So much is cheaper to sync than to write twice, unless it must not be torn.
-  const size_t direct_bytes = needs_journal_ ? SIZE_MAX : blocks_.BlockBytes() / 16;
+size_t LogCommitter::UncommittedBytes() const {
   size_t bytes = 0;
   for (const uint64_t first : changed_) {
-    LogBlock* const block = blocks_.Find(first);
-    if (block == nullptr) continue;
-    if (!CreateFile(*block)) return false;
-    bytes += block->uncommitted().size();
+    if (const LogBlock* const block = blocks_.Find(first)) bytes += block->uncommitted().size();
   }
-  is_staged_ = bytes < direct_bytes;
+  return bytes;
+}
+
+bool LogCommitter::Stage() {
+  CHECK(!has_background());
+  for (const uint64_t first : changed_) {
+    LogBlock* const block = blocks_.Find(first);
+    if (block != nullptr && !CreateFile(*block)) return false;
+  }
+  // So much is cheaper to sync than to write twice, unless it must not be torn.
+  is_staged_ = needs_journal_ || UncommittedBytes() < SmallBytes();
   if (!is_staged_) return true;
   return std::all_of(changed_.begin(), changed_.end(), [&](uint64_t first) {
     LogBlock* const block = blocks_.Find(first);
@@ -144,7 +150,7 @@ bool LogCommitter::PostponeWrites() {
     const LogBlock* const block = blocks_.Find(first);
     if (block == nullptr) continue;
     late_bytes_ += block->uncommitted().size();
-    if (late_bytes_ > blocks_.BlockBytes() / 16 ||
+    if (late_bytes_ > SmallBytes() ||
         !files_->WriteLater(first, block->committed_bytes(), block->uncommitted())) {
       return false;
     }
@@ -158,12 +164,69 @@ bool LogCommitter::PostponeWrites() {
   return true;
 }
 
-// Blocks that have changed since are written with those changes.
-bool LogCommitter::WriteLate() {
+bool LogCommitter::FitsBackground() const {
+  return !must_write_ && !is_untidy() && full_.empty() && UncommittedBytes() < SmallBytes() &&
+         std::ranges::all_of(changed_, [&](uint64_t first) {
+           const LogBlock* const block = blocks_.Find(first);
+           return block != nullptr && block->has_file;
+         });
+}
+
+bool LogCommitter::StageIn(BackgroundCommit& commit) {
+  CHECK(!has_background());
+  const size_t bytes = UncommittedBytes();
+  if (late_bytes_ + bytes > SmallBytes() && !WriteLate(/*with_changed=*/true)) return false;
+  for (const uint64_t first : changed_) {
+    const LogBlock& block = *blocks_.Find(first);
+    if (!files_->StageIn(commit, first, block.committed_bytes(), block.uncommitted(),
+                         block.lasting)) {
+      return false;
+    }
+  }
+  background_ = std::make_unique<Background>();
+  for (const uint64_t first : changed_) {
+    LogBlock& block = *blocks_.Find(first);
+    background_->begins.push_back({first, block.committed_bytes()});
+    block.late_bytes = block.unwritten().size();
+    block.changed = block.lasting = false;
+    late_.insert(first);
+  }
+  background_->last_sequence = state().last_sequence;
+  background_->needs_journal = std::exchange(needs_journal_, false);
+  changed_.clear();
+  late_bytes_ += bytes;
+  ++generation_;
+  return true;
+}
+
+void LogCommitter::ApplyBackground(bool durable) {
+  const std::unique_ptr<Background> staged = std::move(background_);
+  for (const auto& [first, begin] : staged->begins) {
+    LogBlock* const block = blocks_.Find(first);
+    if (block == nullptr || !block->has_file) continue;  // dropped, or begun again
+    if (!durable) {
+      block->late_bytes = begin - block->written;
+      OnChanged(*block, true);
+    } else if (!block->changed) {
+      NoteWaste(*block);
+    }
+  }
+  if (durable) {
+    committed_ = staged->last_sequence;
+    is_synced_ |= committed_ == state().last_sequence;
+  } else {
+    needs_journal_ |= staged->needs_journal;
+    (void)Conclude(false, false);
+  }
+}
+
+// Blocks that have changed since are usually written with those changes.
+bool LogCommitter::WriteLate(bool with_changed) {
   for (; !late_.empty(); late_.erase(late_.begin())) {
     LogBlock* const block = blocks_.Find(*late_.begin());
-    if (block == nullptr || block->changed || block->late_bytes == 0) continue;
-    if (!files_->Write(block->first, block->written, block->unwritten(), false)) {
+    if (block == nullptr || (block->changed && !with_changed) || block->late_bytes == 0) continue;
+    const std::string_view late = block->unwritten().substr(0, block->late_bytes);
+    if (!files_->Write(block->first, block->written, late, false)) {
       must_write_ = true;
       return false;
     }
@@ -247,6 +310,7 @@ void LogCommitter::FindWaste(bool with_first) {
 
 // After a sync: what is removed or moved now is not needed for anything that could still be lost.
 bool LogCommitter::TidyUp() {
+  CHECK(!has_background());
   if (!is_untidy() && full_.empty()) return true;
   if (!WriteLate() || !files_->Sync()) return false;
   const auto find_full = [&](uint64_t first) {

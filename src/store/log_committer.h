@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <set>
 #include <string>
 #include <utility>
@@ -75,6 +76,10 @@ class LogCommitter {
   void OfferFile(uint64_t first, std::string path, uint64_t fingerprint);
   bool Stage();
   bool Apply(bool durable);
+  bool FitsBackground() const;
+  bool StageIn(BackgroundCommit& commit);
+  void ApplyBackground(bool durable);
+  bool has_background() const { return background_ != nullptr; }
   bool TidyUp();
   void SaveReached();
   void SummarizeAll();
@@ -92,10 +97,19 @@ class LogCommitter {
     uint64_t bytes = 0;
   };
 
+  // What a BackgroundCommit has taken. Meanwhile these bytes count as late ones.
+  struct Background {
+    std::vector<LogSavepoint::End> begins;
+    uint64_t last_sequence = 0;
+    bool needs_journal = false;
+  };
+
+  size_t SmallBytes() const { return blocks_.BlockBytes() / 16; }
+  size_t UncommittedBytes() const;
   const LogState& state() const { return index_.state(); }
   bool CreateFile(LogBlock& block);
   bool PostponeWrites();
-  bool WriteLate();
+  bool WriteLate(bool with_changed = false);
   bool WriteChanges();
   bool Conclude(bool done, bool sync);
   void NoteCommitted();
@@ -113,6 +127,7 @@ class LogCommitter {
   std::set<uint64_t> late_;           // blocks with late_bytes
   std::map<uint64_t, Offer> offers_;  // for blocks without a file
   size_t late_bytes_ = 0;
+  std::unique_ptr<Background> background_;
   std::set<uint64_t> sparse_;      // blocks that may be worth a compaction
   std::vector<uint64_t> empty_;    // blocks without messages
   std::vector<uint64_t> full_;     // blocks without a summary

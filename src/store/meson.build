@@ -1,4 +1,5 @@
 store_lib = static_library('store',
+  'background_commit.cpp',
   'block_conversion.cpp',
   'block_files.cpp',
   'block_image.cpp',

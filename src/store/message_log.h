@@ -81,6 +81,14 @@ class MessageLog {
   void InheritUnsynced(const MessageLog& before) { files_->InheritUnsynced(*before.files_); }
   bool Stage() { return committer_.Stage(); }
   bool Apply(bool durable) { return committer_.Apply(durable); }
+  /// The same without waiting, for small changes that need no other work on files: StageIn(),
+  /// BackgroundCommit::Run() on any fiber, and ApplyBackground() with its result. Meanwhile the log
+  /// may change, but not be committed. If StageIn() returns false, the changes remain as they were.
+  bool FitsBackground() const { return committer_.FitsBackground(); }
+  /// It may write earlier changes. REQUIRES: FitsBackground().
+  bool StageIn(BackgroundCommit& commit) { return committer_.StageIn(commit); }
+  void ApplyBackground(bool durable) { committer_.ApplyBackground(durable); }
+  bool has_background() const { return committer_.has_background(); }
   /// Apply() may leave small changes to the journal. They are written after WantWrites(), by the
   /// next commit.
   bool has_late_writes() const { return committer_.has_late_writes(); }

@@ -61,7 +61,7 @@ class Replica final : public CommitPath {
   void BeginTurn() override;
   void Commit() override;
   /// Deliveries are committed before they are sent.
-  void EndInput() override {}
+  void EndInput(bool /*is_awaited*/) override {}
   void EndTurn() override;
   bool has_work() override;
   bool has_pending() override { return leads() && !leadership.pipeline().is_empty(); }

@@ -66,6 +66,7 @@ class SourcePositions {
   /// Takes the last place of each track that is not behind `whole`.
   void Restore(const std::vector<SourceRecord>& records, uint64_t whole = UINT64_MAX);
   std::vector<SourceRecord> Records() const;
+  bool empty() const { return tracks_.empty(); }
   /// REQUIRES: nobody refers to a track.
   void Clear() { tracks_.clear(); }
   /// By StreamSource::Key(). Valid as long as this; sources that were removed keep theirs.

@@ -94,6 +94,25 @@ void StreamStorage::NoteLost(uint64_t sequence, uint64_t bytes) {
   damage_.damaged_bytes += bytes;
 }
 
+// The positions of sources are saved in step with the log.
+bool StreamStorage::FitsBackground() const {
+  return is_journaled() && !failed_ && !erases_ && !has_unerased_ && config_.sources.empty() &&
+         !config_.mirror && positions_.empty() && log_.FitsBackground();
+}
+
+bool StreamStorage::StageIn(store::BackgroundCommit& commit) {
+  changed_ = !log_.StageIn(commit);
+  return !changed_;
+}
+
+void StreamStorage::ApplyBackground(bool durable) {
+  if (!log_.has_background()) return;
+  const bool has_changed = changed_;
+  log_.ApplyBackground(durable);
+  // After a failure, later changes wait for the retry as well.
+  changed_ = Conclude(durable) && (has_changed || log_.is_untidy());
+}
+
 bool StreamStorage::CommitUnsynced() {
   const bool sync = std::exchange(wants_sync_, false);
   return Conclude(positions_.Prepare(log_, sync) ? log_.Commit(sync) : log_.Apply(false)) &&
@@ -103,7 +122,9 @@ bool StreamStorage::CommitUnsynced() {
 void StreamStorage::Sync() {
   if (files_ == nullptr) return;
   NoteCacheUse();  // so that its files get closed
-  if (is_journaled() || (positions_.Prepare(log_, true) && log_.Commit(true))) {
+  // A reload may have turned the journal off. The end of its last commit asks for another sync.
+  if (is_journaled() || log_.has_background() ||
+      (positions_.Prepare(log_, true) && log_.Commit(true))) {
     log_.SaveReached();
   } else {
     context_.host.Report(base::LogLevel::kError, "JetStream cannot sync '" + stream_.Label() +

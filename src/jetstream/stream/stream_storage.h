@@ -99,6 +99,11 @@ class StreamStorage {
   bool Stage() { return positions_.Prepare(log_, true) && log_.Stage(); }
   bool Apply(bool durable) { return Conclude(log_.Apply(durable)); }
   bool TidyUp() { return log_.TidyUp() && FinishErasure(); }
+  /// The steps of a commit in the background: see store::MessageLog. ApplyBackground() ignores that
+  /// of an earlier stream of the same name.
+  bool FitsBackground() const;
+  bool StageIn(store::BackgroundCommit& commit);
+  void ApplyBackground(bool durable);
   /// Writes what has changed so that it outlives the process, and after Sync() the machine.
   bool CommitUnsynced();
   void Sync();

@@ -1,6 +1,7 @@
 # Tests of src/jetstream; sources by hand, in alphabetical order.
 jetstream_test = executable('jetstream_test',
-  ['backup_test.cpp',
+  ['background_commit_test.cpp',
+   'backup_test.cpp',
    'consumer_model_test.cpp',
    'consumer_test.cpp',
    'counter_test.cpp',
