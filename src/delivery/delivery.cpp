@@ -1,6 +1,7 @@
 #include "delivery/delivery.h"
 
 #include <algorithm>
+#include <cstring>
 
 #include "base/check.h"
 #include "delivery/recipient.h"
@@ -251,13 +252,23 @@ void Delivery::OnRecord(std::span<const char> bytes) {
   local_.ExpireSubscriptions();
 }
 
+[[gnu::always_inline]] inline const MatchResult& Delivery::MatchOf(const MessageRecord& record) {
+  if (record.sole != nullptr) {
+    subject::SoleFilter sole;
+    std::memcpy(&sole, record.sole, sizeof sole);
+    if (const MatchResult* const match = core_.cache.MatchSole(sole)) return *match;
+  }
+  const Message& message = record.message;
+  return record.origin == Origin::kStreamResponse
+             ? core_.cache.MatchOnce(message.account, message.subject)
+             : core_.cache.Match(message.account, message.subject);
+}
+
 void Delivery::OnMessage(const MessageRecord& record) {
   const Message& message = record.message;
   const Source source = {nullptr, record.publisher, record.publisher_shard, record.as_of,
                          record.origin};
-  const MatchResult& match = record.origin == Origin::kStreamResponse
-                                 ? core_.cache.MatchOnce(message.account, message.subject)
-                                 : core_.cache.Match(message.account, message.subject);
+  const MatchResult& match = MatchOf(record);
   const bool is_reply = (match.crossings & MatchResult::kOwnReply) != 0;
   bool delivered = false;
   if (GoesInOne(message, match)) {

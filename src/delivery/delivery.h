@@ -111,6 +111,7 @@ class Delivery {
                         const subject::MatchResult& match);
   [[gnu::cold]] void PublishPassedOn(const Message& run, std::string_view queue,
                                      const Source& source);
+  const subject::MatchResult& MatchOf(const MessageRecord& record);
   void OnMessage(const MessageRecord& record);
 
   ShardCore& core_;

@@ -1,6 +1,7 @@
 #include "delivery/shard_fanout.h"
 
 #include <algorithm>
+#include <optional>
 
 namespace martlet::delivery {
 
@@ -10,6 +11,11 @@ using subject::ShardSet;
 
 void ShardFanout::ForwardPlain(ShardSet shards, const Message& message, const Source& source,
                                const MatchResult& match) {
+  // A subject that is new here is hardly in the receiver's cache. Only the receiver can tell
+  // whether it has made a reply of an import.
+  std::optional<subject::SoleFilter> sole;
+  if (!match.is_remembered && match.plain.size() == 1 && !message.subject.starts_with("_R_."))
+    sole = {match.stamp, match.plain.front()};
   for (uint32_t next = 0; next < message.count;) {
     const Message piece = message.Part(next, CountForRecord(message, message.count - next));
     SharedPayload* shared = nullptr;
@@ -21,7 +27,8 @@ void ShardFanout::ForwardPlain(ShardSet shards, const Message& message, const So
                               .copies = CopiesOn(shard, match),
                               .as_of = match.as_of,
                               .origin = source.origin,
-                              .message = piece};
+                              .message = piece,
+                              .sole = sole ? &*sole : nullptr};
       Forward(shard, record, shared);
     }
     if (shared != nullptr) shared->Release();

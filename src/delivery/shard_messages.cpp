@@ -6,13 +6,14 @@
 
 #include "base/check.h"
 #include "delivery/interconnect.h"
+#include "subject/match_result.h"
 
 namespace martlet::delivery {
 namespace {
 
-// The fixed part of a message in a ring; the texts follow in this order: subject, shown subject,
-// reply, queue, header size, size, the leaf origin behind its length if there is one, and the
-// payloads when they are inline.
+// The fixed part of a message in a ring. It is followed by the sole filter if there is one, and by
+// the texts in this order: subject, shown subject, reply, queue, header size, size, the leaf origin
+// behind its length if there is one, and the payloads when they are inline.
 struct Header {
   RecordKind kind;
   uint8_t publisher_shard;
@@ -40,6 +41,7 @@ struct Header {
 
 constexpr uint8_t kIsPrivate = 1;
 constexpr uint8_t kHasLeafOrigin = 2;
+constexpr uint8_t kHasSole = 4;
 
 constexpr uint32_t kCrowd = Interconnect::kCrowd;
 uint16_t Crowds(uint32_t copies) {
@@ -104,9 +106,9 @@ size_t SharedPayload::Release() {
 }
 
 size_t MessageRecord::EncodedBytes() const {
-  return sizeof(Header) + message.subject.size() + message.shown_subject.size() +
-         message.reply.size() + queue.size() + message.header_size_text.size() +
-         message.size_text.size() +
+  return sizeof(Header) + (sole == nullptr ? 0 : sizeof(subject::SoleFilter)) +
+         message.subject.size() + message.shown_subject.size() + message.reply.size() +
+         queue.size() + message.header_size_text.size() + message.size_text.size() +
          (message.leaf_origin_bytes == 0 ? 0 : sizeof(uint16_t) + message.leaf_origin_bytes) +
          (shared == nullptr ? PayloadsBytes(message) : 0);
 }
@@ -121,6 +123,7 @@ void MessageRecord::Encode(char* to) const {
       .size_bytes = static_cast<uint8_t>(message.size_text.size()),
       .origin = origin,
       .flags = static_cast<uint8_t>((message.is_private ? kIsPrivate : 0) |
+                                    (sole != nullptr ? kHasSole : 0) |
                                     (message.leaf_origin_bytes != 0 ? kHasLeafOrigin : 0)),
       .crowds = Crowds(copies),
       .account = message.account,
@@ -141,7 +144,12 @@ void MessageRecord::Encode(char* to) const {
       .shared = shared,
   };
   std::memcpy(to, &header, sizeof header);
-  to = PutBytes(to + sizeof header, message.subject);
+  to += sizeof header;
+  if (sole != nullptr) {
+    std::memcpy(to, sole, sizeof(subject::SoleFilter));
+    to += sizeof(subject::SoleFilter);
+  }
+  to = PutBytes(to, message.subject);
   to = PutBytes(to, message.shown_subject);
   to = PutBytes(to, message.reply);
   to = PutBytes(to, queue);
@@ -176,6 +184,7 @@ MessageRecord MessageRecord::Decode(std::span<const char> from) {
   record.copies = header.crowds * kCrowd;
   record.message.account = header.account;
   record.message.is_private = (header.flags & kIsPrivate) != 0;
+  if ((header.flags & kHasSole) != 0) record.sole = Take(at, sizeof(subject::SoleFilter)).data();
   record.message.subject = Take(at, header.subject_bytes);
   record.message.shown_subject = Take(at, header.shown_bytes);
   record.message.reply = Take(at, header.reply_bytes);

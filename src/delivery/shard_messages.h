@@ -117,6 +117,8 @@ struct MessageRecord {
   std::string_view queue;  // kQueuePick, kBounce; kRouted: all groups, a blank between two
   Message message;
   SharedPayload* shared = nullptr;  // holds the payloads when they are not inline
+  /// kMessage: a subject::SoleFilter, perhaps not aligned. Null: the receiver has to match.
+  const void* sole = nullptr;
 
   size_t EncodedBytes() const;
   /// The same as BurdenOf() of the encoded record.

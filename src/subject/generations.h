@@ -47,6 +47,12 @@ class Generations {
   Stamp Read(AccountId account, std::string_view subject, uint64_t hash, size_t first_end,
              size_t second_end) const;
 
+  /// Turns a stamp into that of a subject with the same first two tokens.
+  void ReadLiteral(uint64_t hash, Stamp& stamp) const {
+    stamp.at[0] = static_cast<uint16_t>(LiteralAt(static_cast<uint32_t>(hash >> 32U)));
+    stamp.values[0] = stamp.Load(stamp.at[0]);
+  }
+
   void BumpLiteral(uint32_t key) { Bump(LiteralAt(key)); }
   void BumpWildcard(AccountId account, std::string_view filter);
   /// Outdates all matches of the account.

@@ -76,6 +76,9 @@ void MatchCache::Clear() {
   filters_ = 0;
   std::destroy_at(&scratch_);
   std::construct_at(&scratch_);
+  std::destroy_at(&once_);
+  std::construct_at(&once_);
+  once_parent_.clear();
 }
 
 void MatchCache::FreeEntries::operator()(Entry* entries) const {
@@ -87,7 +90,11 @@ MatchCache::MatchCache(const SubjectIndex& index, unsigned shard)
       shard_(shard),
       sets_(kSets),
       entries_(static_cast<Entry*>(
-          ::operator new (kSets* kWays * sizeof(Entry), std::align_val_t{kEntriesAlignment}))) {}
+          ::operator new (kSets* kWays * sizeof(Entry), std::align_val_t{kEntriesAlignment}))) {
+  sole_.plain.push_back(nullptr);
+  sole_.plain_shards = ShardSet{1} << shard;
+  sole_.local_filters = 1;
+}
 
 MatchCache::~MatchCache() {
   for (uint32_t i = 0; i < entries_used_; ++i) entries_[i].~Entry();
@@ -106,20 +113,38 @@ const MatchResult& MatchCache::Miss(AccountId account, std::string_view subject,
   Entry& entry = entries_[set.entries[way]];
   entry.Take(++serials_, hash, account, subject);
   set.Use(way);
+  entry.result.is_remembered = true;
   Ask(account, subject, hash, entry.result);
   memo = {&entry, entry.serial};
   return entry.result;
 }
 
-const MatchResult& MatchCache::MatchOnce(AccountId account, std::string_view subject) {
-  Ask(account, subject, SubjectIndex::HashOf(account, subject), scratch_);
-  return scratch_;
+bool MatchCache::IsSibling(AccountId account, std::string_view subject) const {
+  const size_t bytes = once_parent_.size();
+  return bytes > 0 && account == once_account_ && subject.size() > bytes &&
+         EqualBytes(once_parent_.data(), subject.data(), bytes) &&
+         std::ranges::count(subject.substr(bytes), '.') == 0;
 }
 
-void MatchCache::Ask(AccountId account, std::string_view subject, uint64_t hash,
-                     MatchResult& result) {
-  ++stats_.misses;
-  index_.Match(account, subject, hash, shard_, result);
+const MatchResult& MatchCache::MatchOnce(AccountId account, std::string_view subject) {
+  const uint64_t hash = SubjectIndex::HashOf(account, subject);
+  if (IsSibling(account, subject) && index_.MatchSibling(hash, once_)) {
+    ++stats_.hits;
+    once_.ClearCrossings();
+    AddCrossings(account, subject, once_);
+    return once_;
+  }
+  Ask(account, subject, hash, once_);
+  const size_t last_dot = subject.rfind('.');
+  const bool holds = last_dot != subject.find('.') && last_dot + 1 < subject.size() &&
+                     index_.HoldsForSiblings(account, subject, once_);
+  once_parent_.assign(subject.substr(0, holds ? last_dot + 1 : 0));
+  once_account_ = account;
+  return once_;
+}
+
+inline void MatchCache::AddCrossings(AccountId account, std::string_view subject,
+                                     MatchResult& result) {
   if (account < rules_.size() && rules_[account] != nullptr) [[unlikely]]
     AddRules(*rules_[account], subject, result);
   if (subject.starts_with("_R_.")) [[unlikely]] {
@@ -127,6 +152,13 @@ void MatchCache::Ask(AccountId account, std::string_view subject, uint64_t hash,
       result.crossings |= MatchResult::kOwnReply;
     if (IsTrackedReply(subject)) result.crossings |= MatchResult::kTrackedReply;
   }
+}
+
+void MatchCache::Ask(AccountId account, std::string_view subject, uint64_t hash,
+                     MatchResult& result) {
+  ++stats_.misses;
+  index_.Match(account, subject, hash, shard_, result);
+  AddCrossings(account, subject, result);
   stats_.steps += result.steps;
   const size_t filters =
       result.plain.size() + result.groups.size() + result.remote.size() + result.leaves.size();

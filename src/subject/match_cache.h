@@ -112,8 +112,15 @@ class MatchCache {
     return Miss(account, subject, hash, set, memo);
   }
   /// For a subject that will hardly come again, such as that of a response. It does not touch the
-  /// sets, which would cost a cache miss.
+  /// sets, which would cost a cache miss. A sibling of the last one (see SubjectIndex) costs less.
   const MatchResult& MatchOnce(AccountId account, std::string_view subject);
+  /// The plain subscribers of this shard, from the match of another one. Null: that is outdated.
+  const MatchResult* MatchSole(const SoleFilter& sole) {
+    if (!sole.stamp.IsCurrent()) return nullptr;
+    sole_.plain.front() = sole.filter;
+    sole_.first_local = sole.filter->list(shard_);
+    return &sole_;
+  }
   /// For a caller that knows that account and subject are those of the memo.
   const MatchResult& MatchAgain(AccountId account, std::string_view subject, Memo& memo) {
     if (memo.entry != nullptr && memo.entry->serial == memo.serial &&
@@ -191,6 +198,8 @@ class MatchCache {
   }
   const MatchResult* Guess(uint64_t hash) const;
   void Ask(AccountId account, std::string_view subject, uint64_t hash, MatchResult& result);
+  void AddCrossings(AccountId account, std::string_view subject, MatchResult& result);
+  bool IsSibling(AccountId account, std::string_view subject) const;
   void AddRules(const AccountRules& rules, std::string_view subject, MatchResult& result);
   const MatchResult& Miss(AccountId account, std::string_view subject, uint64_t hash, Set& set,
                           Memo& memo);
@@ -212,6 +221,10 @@ class MatchCache {
   uint64_t serials_ = 0;  // given so far
   size_t filters_ = 0;    // of results that have many, since all was forgotten
   MatchResult scratch_;
+  MatchResult sole_;
+  MatchResult once_;
+  std::string once_parent_;  // with its last dot; empty: once_ does not hold for siblings
+  AccountId once_account_ = 0;
   MatchCacheStats stats_;
   std::vector<const AccountRules*> rules_;  // by account
   std::string reply_prefix_;

@@ -75,7 +75,8 @@ struct alignas(64) MatchResult {
   /// members of the first. It stays true while the stamp is current: only the list's contents may
   /// change, never whether it is empty.
   uint32_t local_filters = 0;
-  uint8_t crossings = 0;  // bits of Crossing
+  uint8_t crossings = 0;       // bits of Crossing
+  bool is_remembered = false;  // by a MatchCache, so its subject has come before
   const LocalList* first_local = nullptr;
   Filters remote;      // plain ones of other servers; a route may appear more than once
   LeafFilters leaves;  // the same behind links, of this server or of a peer
@@ -113,11 +114,21 @@ struct alignas(64) MatchResult {
     local_filters = 0;
     first_local = nullptr;
     steps = 0;
+    ClearCrossings();
+  }
+  void ClearCrossings() {
     crossings = 0;
     mapping = kNoMapping;
     imports.clear();
   }
 };
 static_assert(sizeof(MatchResult) == 192, "three cache lines");
+
+/// The only plain filter of this server that a subject has matched. Another shard can use it in
+/// place of a match of its own, while the stamp is current.
+struct SoleFilter {
+  Generations::Stamp stamp;
+  const Filter* filter = nullptr;
+};
 
 }  // namespace martlet::subject

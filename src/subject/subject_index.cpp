@@ -428,6 +428,26 @@ void SubjectIndex::Match(AccountId account, std::string_view subject, uint64_t h
   probes.Finish();
 }
 
+// Only literal and mixed filters can name the last token. A mixed one that comes later outdates the
+// stamp of all siblings.
+bool SubjectIndex::HoldsForSiblings(AccountId account, std::string_view subject,
+                                    const MatchResult& result) const {
+  const uint64_t starts = hints_[account % kHints].mixed_starts.load(std::memory_order_relaxed);
+  const auto is_literal = [](const Filter* one) { return one->kind() == FilterKind::kLiteral; };
+  return (starts & StartBit(subject.front())) == 0 && result.groups.empty() &&
+         std::ranges::none_of(result.plain, is_literal) &&
+         std::ranges::none_of(result.remote, is_literal) &&
+         std::ranges::none_of(result.leaves, is_literal);
+}
+
+bool SubjectIndex::MatchSibling(uint64_t hash, MatchResult& result) const {
+  generations_->ReadLiteral(hash, result.stamp);
+  result.steps = 1;
+  bool holds = result.stamp.IsCurrent();
+  filters_.nodes().ForEach(FilterList::KeyOf(hash), [&](const Filter&) { holds = false; });
+  return holds;
+}
+
 size_t SubjectIndex::reserved_bytes() const {
   size_t bytes = filters_.nodes().buckets() * sizeof(BucketArray::Word);
   for (unsigned shard = 0; shard < shards_; ++shard) bytes += own_[shard].pool.reserved_bytes();

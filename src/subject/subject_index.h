@@ -153,6 +153,13 @@ class SubjectIndex {
   void Match(AccountId account, std::string_view subject, MatchResult& result) const {
     Match(account, subject, HashOf(account, subject), 0, result);
   }
+  /// Siblings are subjects of at least three tokens that differ only in the last one, as the
+  /// replies of one client do. Whether the result that Match has just made for this subject holds
+  /// for all siblings that have no literal filter.
+  bool HoldsForSiblings(AccountId account, std::string_view subject,
+                        const MatchResult& result) const;
+  /// Makes such a result that of the sibling with this hash. False: it needs a Match of its own.
+  bool MatchSibling(uint64_t hash, MatchResult& result) const;
 
   /// The cost of the shard's changes so far, in the steps of MatchResult::steps. Used to divide
   /// time among clients.

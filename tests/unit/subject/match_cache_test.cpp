@@ -1,5 +1,6 @@
 #include "subject/match_cache.h"
 
+#include <initializer_list>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -7,6 +8,7 @@
 
 #include <gtest/gtest.h>
 
+#include "base/random.h"
 #include "rounds.h"
 
 namespace martlet::subject {
@@ -143,6 +145,53 @@ TEST_F(MatchCacheTest, MemoOfBeforeClearFindsOut) {
   cache_.Clear();
   for (int i = 0; i < 2; ++i) cache_.Match(kGlobalAccount, "cold");
   EXPECT_EQ(cache_.MatchAgain(kGlobalAccount, "hot", memo).plain.size(), 1u);
+}
+
+TEST_F(MatchCacheTest, RepliesToOneClientShareAMatch) {
+  Add("_INBOX.abc.*");
+  Add("$JS.API.*.INFO");
+  for (const std::string& subject : Numbered(100, "_INBOX.abc."))
+    EXPECT_EQ(cache_.MatchOnce(kGlobalAccount, subject).plain.size(), 1U);
+  EXPECT_EQ(cache_.stats().misses, 1U);
+  EXPECT_TRUE(cache_.MatchOnce(kGlobalAccount + 1, "_INBOX.abc.1").empty());
+}
+
+TEST_F(MatchCacheTest, MatchOnceAgreesWithTheIndexWhileFiltersComeAndGo) {
+  base::Random random(1);
+  const auto draw = [&](std::initializer_list<const char*> tokens) {
+    return std::string(tokens.begin()[random.Below(static_cast<uint32_t>(tokens.size()))]);
+  };
+  for (unsigned round = 0; round < Rounds(50'000U); ++round) {
+    if (const uint32_t what = random.Below(20); what == 0 && subscribers_.size() < 4) {
+      // Mixed filters end the sharing for good, so they come late.
+      const bool is_mixed = round > Rounds(40'000U) && random.Below(2) == 0;
+      Add(draw({"a", "b"}) + (is_mixed ? ".*" : draw({"", ".a", ".a.a"})) +
+          draw({".a", ".b", ".*", ".>"}));
+    } else if (what == 1 && !subscribers_.empty()) {
+      index_.Remove(kShard, *subscribers_.front());
+      subscribers_.erase(subscribers_.begin());
+    }
+    const std::string subject = draw({"a.a", "a.a", "a.a", "a.a", "a", "b.a", "a.a.a", "a."}) +
+                                draw({".a", ".b", ".c", ".", ".a.b"});
+    MatchResult expected;
+    index_.Match(kGlobalAccount, subject, expected);
+    const MatchResult& once = cache_.MatchOnce(kGlobalAccount, subject);
+    ASSERT_TRUE(once.plain == expected.plain) << subject << " in round " << round;
+    ASSERT_TRUE(once.stamp.at == expected.stamp.at && once.stamp.IsCurrent());
+  }
+  EXPECT_GT(cache_.stats().hits, Rounds(2000U));
+}
+
+TEST_F(MatchCacheTest, TheMatchOfAnotherShardServesUntilTheIndexChanges) {
+  Add("a.b.*");
+  MatchCache sender(index_, 0);
+  const MatchResult& match = sender.Match(kGlobalAccount, "a.b.c");
+  EXPECT_FALSE(match.is_remembered);
+  const SoleFilter sole = {match.stamp, match.plain.front()};
+  EXPECT_EQ(cache_.MatchSole(sole)->first_local->members().front(), subscribers_.front().get());
+  Add("a.b.c");
+  EXPECT_EQ(cache_.MatchSole(sole), nullptr);
+  EXPECT_TRUE(sender.Match(kGlobalAccount, "a.b.c").is_remembered);
 }
 
 }  // namespace
