@@ -89,6 +89,10 @@ void Engine::OnFrame(std::string_view frame) {
   if (cluster_ != nullptr) cluster_->OnFrame(frame);
 }
 
+void Engine::OnCongested(uint64_t server) {
+  if (cluster_ != nullptr) cluster_->OnCongested(server);
+}
+
 void Engine::HandOver() {
   if (cluster_ != nullptr) cluster_->HandOver(true);
 }

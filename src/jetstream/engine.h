@@ -74,6 +74,8 @@ class Engine {
   void SetServers(const std::vector<uint64_t>& servers);
   /// What another server has given to Host::SendFrame(). The bytes are not trusted.
   void OnFrame(std::string_view frame);
+  /// See raft::Node.
+  void OnCongested(uint64_t server);
   /// For lame duck mode: lets other servers lead from now on.
   void HandOver();
   /// The accounts, sorted, that have lost their hub on this server and ask for

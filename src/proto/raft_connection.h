@@ -16,11 +16,12 @@ namespace martlet::proto {
 ///
 ///   kind (1) | length (4, little endian) | body
 enum class RaftRecord : uint8_t {
-  kLogin = 1,    // the dialer's first: the offer that it has got
-  kWelcome = 2,  // the answer
-  kAfter = 3,    // before the first frame: the stamp of the last one that took a route
-  kFrame = 4,    // with its stamp
-  kPing = 5,     // it gets no answer
+  kLogin = 1,      // the dialer's first: the offer that it has got
+  kWelcome = 2,    // the answer
+  kAfter = 3,      // before the first frame: the stamp of the last one that took a route
+  kFrame = 4,      // with its stamp
+  kPing = 5,       // it gets no answer
+  kCongested = 6,  // the records of its receiver arrive slowly, and others wait behind them
 };
 
 inline constexpr unsigned kRaftShardsMax = 16;
@@ -50,6 +51,7 @@ class RaftRecordReader {
   static constexpr size_t kLoginBytesMax = 64;
 
   void set_body_bytes_max(size_t bytes) { body_bytes_max_ = bytes; }
+  bool is_within_record() const { return !partial_.empty(); }
   size_t buffer_bytes() const { return partial_.capacity(); }
   void Shrink() {
     if (partial_.empty()) std::string().swap(partial_);
@@ -67,7 +69,7 @@ class RaftRecordReader {
       if (head.size() < kRaftHeadBytes) return true;
       const auto kind = static_cast<RaftRecord>(head.front());
       const size_t size = SizeOf(head);
-      if (kind < RaftRecord::kLogin || kind > RaftRecord::kPing ||
+      if (kind < RaftRecord::kLogin || kind > RaftRecord::kCongested ||
           size - kRaftHeadBytes > body_bytes_max_) {
         return false;
       }

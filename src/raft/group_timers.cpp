@@ -19,7 +19,7 @@ constexpr uint64_t kEarlyRetryTicks = 7;
 void GroupTimers::Tick() {
   if (group_.is_leader()) {
     TickLeader();
-  } else {
+  } else if (group_.leader() == 0 || !group_.node_.Excuses(group_.leader())) {
     TickOther();
   }
   group_.Settle();
@@ -41,6 +41,14 @@ void GroupTimers::TickLeader() {
     return other.rests || group_.others_.IsAway(other);
   };
   if (offers_rest_ && std::ranges::all_of(group_.others_, is_settled)) return Rest();
+  // Heartbeats go on, but the check for a quorum waits.
+  const auto is_excused = [&](const Other& other) {
+    return other.votes && group_.node_.Excuses(other.id);
+  };
+  if (group_.status_.elapsed > 0 && group_.status_.successor == 0 &&
+      std::ranges::any_of(group_.others_, is_excused)) {
+    group_.Run({CoreAction::kSetElapsed, group_.status_.elapsed - 1});
+  }
   group_.Run({CoreAction::kTick});
 }
 

@@ -56,11 +56,15 @@ class Link {
   uint64_t Silence(uint64_t now) const { return heard_ == kNever ? kNever : now - heard_; }
   uint64_t heard() const { return heard_; }
   void set_heard(uint64_t now) { heard_ = now; }
+  void NoteCongested(uint64_t now) { congested_until_ = now + kCongestedTicks; }
+  bool is_congested(uint64_t now) const { return now < congested_until_; }
   /// Whether it gets a frame every kHeartbeatTicks.
   bool kept_alive() const { return kept_alive_; }
   void set_kept_alive(bool kept_alive) { kept_alive_ = kept_alive; }
 
  private:
+  static constexpr uint64_t kCongestedTicks = 4;
+
   struct Bulk {
     Message message;
     std::string note;  // encoded; empty: it is the message
@@ -100,6 +104,7 @@ class Link {
 
   FrameHead newest_;  // that has arrived
   uint64_t heard_ = kNever;
+  uint64_t congested_until_ = 0;
   std::string joined_;
   Piece joining_;           // without bytes
   uint64_t joined_at_ = 0;  // the tick of its last piece

@@ -162,6 +162,24 @@ void Node::OnFrame(std::string_view frame) {
   if (relay_.has_batches()) AskForFlush();
 }
 
+void Node::OnCongested(ServerId server) {
+  const auto link = links_.find(server);
+  if (link == links_.end()) return;
+  if (link->second->Silence(now_) >= kMissedTicks) OnServerEvent(server, 0);
+  link->second->set_heard(now_);
+  link->second->NoteCongested(now_);
+  if (relay_.is_first() && !paired_.contains(server)) {
+    relay_.TellAll({.server = server, .is_congested = true});
+    AskForFlush();
+  }
+}
+
+bool Node::Excuses(MemberId member) const {
+  constexpr uint64_t kSlowdown = 10;
+  const Link* const link = FindLink(ServerOf(member));
+  return link != nullptr && link->is_congested(now_) && now_ % kSlowdown != 0;
+}
+
 void Node::DeliverMessage(Message& message) {
   if (Group* group = FindGroup(message.group)) {
     counters_.stale_messages += !group->inbox_.Receive(message);
@@ -180,6 +198,7 @@ void Node::OnRelay(RelayBatch batch) {
     if (news.wakes_groups || link.Silence(now_) >= kMissedTicks)
       OnServerEvent(news.server, news.silent_ticks);
     link.set_heard(now_);
+    if (news.is_congested) link.NoteCongested(now_);
   }
   for (Message& message : batch.messages) {
     relay_.is_first() ? Post(std::move(message)) : DeliverMessage(message);

@@ -103,6 +103,9 @@ class Node {
   void CompactLog();
 
   void OnFrame(std::string_view frame);
+  /// That server is alive, but frames to or from it wait behind a slow transfer. For the next few
+  /// ticks, its silence counts a tenth.
+  void OnCongested(ServerId server);
   void OnRelay(RelayBatch batch);
   /// Tells the first node again which groups this one has.
   void AnnounceGroups();
@@ -143,6 +146,8 @@ class Node {
   bool IsRelayed(ServerId server) const { return !relay_.is_first() && !paired_.contains(server); }
   void DeliverMessage(Message& message);
   void Deliver(ServerId from, Record& record, bool current);
+  /// Whether this tick does not count for the silence of that member.
+  bool Excuses(MemberId member) const;
   void OnServerEvent(ServerId server, uint64_t silent_ticks);
   void Post(Message message);
   void AskForFlush();

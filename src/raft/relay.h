@@ -27,6 +27,7 @@ struct RelayBatch {
     ServerId server = 0;
     bool wakes_groups = false;
     uint64_t silent_ticks = 0;  // for those groups
+    bool is_congested = false;
   };
 
   unsigned from = 0;

@@ -51,6 +51,19 @@ void RaftConnection::RecordSession::OnBytes(std::string_view bytes, base::KeptMe
     return connection_.host_.OnRecord(connection_, kind, body) && !closing();
   };
   if (!reader.Read(bytes, take)) connection_.Close(base::LogLevel::kWarning, "malformed input");
+  if (!closing()) WatchInput();
+}
+
+// A network that keeps up runs out of input many times a second, and then a record has just ended.
+void RaftConnection::RecordSession::WatchInput() {
+  if (!reader.is_within_record()) {
+    busy_since_ms_.reset();
+  } else if (!busy_since_ms_) {
+    busy_since_ms_ = reported_ms_ = heard_ms;
+  } else if (heard_ms >= reported_ms_ + kCongestedMs) {
+    reported_ms_ = heard_ms;
+    connection_.host_.OnCongested(connection_, heard_ms - *busy_since_ms_);
+  }
 }
 
 void RaftConnection::RecordSession::Log(base::LogLevel level, std::string_view text) const {

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -23,12 +24,16 @@ class RaftConnection final : public Connection, public transport::TlsHost {
    public:
     /// False: the record must not come now, and the connection closes.
     virtual bool OnRecord(RaftConnection& from, proto::RaftRecord kind, std::string_view body) = 0;
+    /// Input has kept coming without a break for `for_ms`. It is repeated every kCongestedMs.
+    virtual void OnCongested(RaftConnection& connection, uint64_t for_ms) = 0;
     /// The last call about it.
     virtual void OnClosed(RaftConnection& connection) = 0;
 
    protected:
     ~Host() = default;
   };
+
+  static constexpr uint64_t kCongestedMs = 100;
 
   /// `dialed_hosts` are the names that the certificate may have; none: the other side has dialed.
   RaftConnection(Shard& shard, Host& host, base::UniqueFd fd, std::string address,
@@ -68,9 +73,12 @@ class RaftConnection final : public Connection, public transport::TlsHost {
 
    private:
     base::Counter& slow_count() const override;
+    void WatchInput();
 
     RaftConnection& connection_;
     const std::string address_;
+    std::optional<uint64_t> busy_since_ms_;  // no input since then has ended with a record
+    uint64_t reported_ms_ = 0;
   };
 
   void LeaveBooks() override { host_.OnClosed(*this); }

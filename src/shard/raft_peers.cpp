@@ -43,8 +43,13 @@ std::string RaftPeers::AddressOffer(std::string_view stamped, const std::string&
 }
 
 RaftPeers::RaftPeers(Shard& shard, FramePort& routes, unsigned stream_shard,
-                     std::function<void(std::string_view frame)> take)
-    : shard_(shard), routes_(routes), stream_shard_(stream_shard), take_(std::move(take)) {}
+                     std::function<void(std::string_view frame)> take,
+                     std::function<void(uint64_t server)> congested)
+    : shard_(shard),
+      routes_(routes),
+      stream_shard_(stream_shard),
+      take_(std::move(take)),
+      congested_(std::move(congested)) {}
 
 uint64_t RaftPeers::now() const { return shard_.context().timers.now(); }
 
@@ -208,7 +213,8 @@ bool RaftPeers::OnRecord(RaftConnection& from, RaftRecord kind, std::string_view
     if (kind == RaftRecord::kWelcome) OnOpen(from, link, peer);
     return link.is_open;
   }
-  if (kind == RaftRecord::kPing) return true;
+  if (kind == RaftRecord::kCongested) congested_(link.server);
+  if (kind == RaftRecord::kPing || kind == RaftRecord::kCongested) return true;
   const std::optional<FramePort::Stamp> stamp = FramePort::Stamp::Of(body);
   if (!stamp || (kind != RaftRecord::kFrame && kind != RaftRecord::kAfter)) return false;
   if (kind == RaftRecord::kFrame) {
@@ -220,6 +226,21 @@ bool RaftPeers::OnRecord(RaftConnection& from, RaftRecord kind, std::string_view
     holds_frames_ = true;
   }
   return true;
+}
+
+void RaftPeers::OnCongested(RaftConnection& connection, uint64_t for_ms) {
+  constexpr uint64_t kWarnAfterMs = 1000;
+  constexpr uint64_t kWarnPauseMs = 60'000;
+  const Link& link = links_.at(&connection);
+  if (!link.is_open) return;
+  connection.Send(RaftRecord::kCongested);
+  if (uint64_t& warn_at = peers_.at(link.server).warn_at_ms;
+      for_ms >= kWarnAfterMs && now() >= warn_at) {
+    warn_at = now() + kWarnPauseMs;
+    connection.Log(LogLevel::kWarning,
+                   "Replication connection is congested: its streams wait for the network");
+  }
+  congested_(link.server);
 }
 
 void RaftPeers::OnFrame(Peer& peer, std::string_view stamped) {

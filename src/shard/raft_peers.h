@@ -37,9 +37,11 @@ class RaftPeers final : private RaftConnection::Host {
   static std::string AddressOffer(std::string_view stamped, const std::string& ip, uint16_t port,
                                   const std::vector<std::string>& hosts);
 
-  /// `take` gets the frames, in the order in which their sender has sent them.
+  /// `take` gets the frames, in the order in which their sender has sent them. `congested` hears
+  /// of a member to or from which they are queued behind a slow transfer.
   RaftPeers(Shard& shard, FramePort& routes, unsigned stream_shard,
-            std::function<void(std::string_view frame)> take);
+            std::function<void(std::string_view frame)> take,
+            std::function<void(uint64_t server)> congested);
 
   /// Whether that member takes such connections on this shard.
   void SetWanted(uint64_t self, uint64_t server, bool is_wanted);
@@ -68,6 +70,7 @@ class RaftPeers final : private RaftConnection::Host {
     std::string own_offer;
     uint64_t offer_at_ms = 0;
     uint64_t offer_pause_ms = 0;
+    uint64_t warn_at_ms = 0;
     std::optional<Dial> dial;
     /// Both sides may have dialed. Frames leave on the first.
     std::vector<RaftConnection*> connections;
@@ -85,6 +88,7 @@ class RaftPeers final : private RaftConnection::Host {
   };
 
   bool OnRecord(RaftConnection& from, proto::RaftRecord kind, std::string_view body) override;
+  void OnCongested(RaftConnection& connection, uint64_t for_ms) override;
   void OnClosed(RaftConnection& connection) override;
 
   bool OnLogin(RaftConnection& from, Link& link, std::string_view offer);
@@ -105,6 +109,7 @@ class RaftPeers final : private RaftConnection::Host {
   FramePort& routes_;
   const unsigned stream_shard_;
   const std::function<void(std::string_view frame)> take_;
+  const std::function<void(uint64_t server)> congested_;
   std::map<uint64_t, Peer> peers_;  // those that are wanted, and have a route
   std::map<RaftConnection*, Link> links_;
   bool opens_ = true;

@@ -65,7 +65,9 @@ StreamPort::StreamPort(Shard& shard, DropReport& drops, const OpenDisk& open_dis
       files_(disk_.get(), context_.timers, context_.log, [this] { Service::WantWork(); }),
       wake_(std::move(wake)),
       frames_(lanes, DrawSeed(), wake_, stream_shard()),
-      peers_(shard, frames_, stream_shard(), [this](std::string_view frame) { OnFrame(frame); }),
+      peers_(
+          shard, frames_, stream_shard(), [this](std::string_view frame) { OnFrame(frame); },
+          [this](uint64_t server) { OnCongested(server); }),
       routes_{.obstacle = "the other servers have not answered yet"} {}
 
 void StreamPort::Open(const cluster::StoreRecord& record) {
@@ -269,7 +271,11 @@ void StreamPort::TakeFrames() {
 }
 
 void StreamPort::OnFrame(std::string_view frame) {
-  if (is_member() && !is_muted_ && !handover_.awaits_engine()) engine_->OnFrame(frame);
+  if (takes_frames()) engine_->OnFrame(frame);
+}
+
+void StreamPort::OnCongested(uint64_t server) {
+  if (takes_frames()) engine_->OnCongested(server);
 }
 
 bool StreamPort::SendFrame(uint64_t server, std::string_view frame) {

@@ -148,7 +148,9 @@ class StreamPort final : public session::Service, private jetstream::Host {
     return is_clustered_ && engine_works() && directory_.WaitingCalls(stream_shard()) > 0;
   }
   unsigned stream_shard() const { return context_.shard - first_shard_; }
+  bool takes_frames() const { return is_member() && !is_muted_ && !handover_.awaits_engine(); }
   void OnFrame(std::string_view frame);
+  void OnCongested(uint64_t server);
   void Place(const cluster::PlaceStreams& place);
   void SetRoutes(const cluster::StreamRoutes& routes);
   bool Hears(const delivery::Source& source) const;

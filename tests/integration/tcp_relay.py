@@ -2,6 +2,7 @@
 import contextlib
 import socket
 import threading
+import time
 
 from harness import free_port
 
@@ -14,6 +15,7 @@ class Relay:
         self.whole = threading.Event()
         self.whole.set()
         self.refusing = False
+        self.bytes_per_second = None  # of each connection and direction
         self._pairs, self._lock = set(), threading.Lock()  # (near, far)
         self._stranded = set()
         self.port = free_port()
@@ -75,8 +77,10 @@ class Relay:
     def _pump(self, source, sink):
         with contextlib.suppress(OSError):
             sink.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            while data := source.recv(1 << 16):
+            while data := source.recv(1 << 13 if self.bytes_per_second else 1 << 16):
                 self.whole.wait()
+                if rate := self.bytes_per_second:
+                    time.sleep(len(data) / rate)
                 if source not in self._stranded:
                     sink.sendall(data)
         self.whole.wait()

@@ -85,6 +85,10 @@ void Cluster::OnFrame(std::string_view frame) {
   if (is_started_ && !engine_.closes) node().OnFrame(frame);
 }
 
+void Cluster::OnCongested(ServerId server) {
+  if (is_started_ && !engine_.closes) node().OnCongested(server);
+}
+
 void Cluster::Work() {
   raft_.ResumeWrite();
   if (!is_started_ || engine_.closes) return;

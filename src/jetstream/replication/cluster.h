@@ -90,6 +90,7 @@ class Cluster {
   /// The streams of earlier runs are loaded.
   void OnLoaded();
   void OnFrame(std::string_view frame);
+  void OnCongested(ServerId server);
   /// Before and after the turns.
   void Work();
   void OnSettings();

@@ -9,6 +9,7 @@ import threading
 
 from harness import PATIENCE_SECONDS, Server, expect_delivery, free_port, wait_for
 from roaming_client import RoamingClient
+from tcp_relay import Relay
 
 ROUTES_PER_PEER = 4  # a pool of three, and the system account's
 
@@ -27,11 +28,12 @@ def working_routes(server):
 class Member(Server):
     """Its ports and its store stay the same over restarts. `jetstream` is added to that block; None leaves it out."""
 
-    def __init__(self, command, name, route_port, routes, jetstream="", tags=(), top=None, env=None):
+    def __init__(self, command, name, route_port, routes, jetstream="", tags=(), top=None, env=None, relay=None):
         self.name = name
+        advertise = f" advertise: \"127.0.0.1:{relay.port}\"\n" if relay else ""
         self.base = (f"server_name: {name}\nlisten: 127.0.0.1:{free_port()}\nhttp: 127.0.0.1:-1\n"
                      f"server_tags: {json.dumps(list(tags))}\nlame_duck_grace_period: 100ms\nlame_duck_duration: 30s\n"
-                     f"cluster {{ name: C, listen: 127.0.0.1:{route_port}\n"
+                     f"cluster {{ name: C, listen: 127.0.0.1:{route_port}\n{advertise}"
                      f" routes: {json.dumps([f'nats://127.0.0.1:{port}' for port in routes])} }}\n")
         if jetstream is not None:
             self.base += f'jetstream {{ store_dir: "{{dir}}/store", max_mem: 256MB, max_file: 1GB\n {jetstream} }}\n'
@@ -73,15 +75,19 @@ class Member(Server):
 
 
 class Cluster:
-    """`each` has the arguments of Member for each server, and `common` those for all."""
+    """`each` has the arguments of Member for each server, and `common` those for all. With `relayed`, all routes
+    pass through `relays`."""
 
-    def __init__(self, command, each, **common):
+    def __init__(self, command, each, relayed=False, **common):
         self.members, self.clients = [], []
         self.app, self.system = self.client(), self.client(user="sys")
         ports = [free_port() for _ in each]
+        self.relays = {port: Relay(port) for port in ports if relayed}
+        routes = [relay.port for relay in self.relays.values()] or ports
         try:
             for number, (port, own) in enumerate(zip(ports, each, strict=True), 1):
-                self.members.append(Member(command, f"n{number}", port, ports, **{**common, **own}))
+                self.members.append(Member(command, f"n{number}", port, routes, relay=self.relays.get(port),
+                                           **{**common, **own}))
             for member in self.members:
                 member.wait_ready()
             self.wait_until_healthy()
@@ -97,6 +103,8 @@ class Cluster:
                 member.process.terminate()
         for member in self.members:
             member.stop()
+        for relay in self.relays.values():
+            relay.close()
 
     def print_logs(self):
         for member in self.members:

@@ -102,3 +102,24 @@ def test_they_return_after_a_pause_a_kill_and_an_upgrade(cluster):
         wait_for(lambda: first.log().count(CREATED) >= before + 3, first.log)
         cluster.wait_until_healthy()
     cluster.check_copies("S", acked)
+
+
+def test_a_message_that_takes_seconds_to_cross_deposes_no_leader(new_cluster):
+    cluster = new_cluster([{"jetstream": f"shards: {count}"} for count in (2, 2, 1)], relayed=True)
+    leader = cluster.members[0]
+    for member, count in zip(cluster.members, (3, 3, 2), strict=True):
+        wait_for_connections(member, count)
+    names = ["S", "T", "U", "V"]  # on both shards
+    for name in names:
+        cluster.app.add_stream(name)
+        cluster.peers(name)
+        cluster.lead_on(name, leader)
+    elections = [member.log().count("new stream leader") for member in cluster.members]
+    for relay in cluster.relays.values():
+        relay.bytes_per_second = 400_000
+    stored = cluster.client(leader).fill("S", 1, 1_000_000)
+    assert [member.log().count("new stream leader") for member in cluster.members] == elections
+    cluster.others(leader)[0].wait_for_log("Replication connection is congested")
+    for relay in cluster.relays.values():
+        relay.bytes_per_second = None
+    cluster.check_copies("S", stored)

@@ -90,5 +90,43 @@ TEST_F(RaftRest, AMemberThatIsClosedFallsSilentThoughItsServerDoesNot) {
   EXPECT_NEAR(static_cast<double>(leader_.Peers().back().silent_ms), 5000, 300);
 }
 
+// The leader's frames wait behind a long one, whose bytes keep arriving.
+class RaftCongestion : public RaftRest {
+ protected:
+  void Congest(uint64_t ms) {
+    world_.cuts = {{1, 2}, {1, 3}};
+    for (const uint64_t end = world_.now + ms; world_.now < end; world_.Run(100)) {
+      for (const ServerId follower : {2U, 3U}) {
+        world_[1].node->OnCongested(follower);
+        world_[follower].node->OnCongested(1);
+      }
+    }
+  }
+};
+
+TEST_F(RaftCongestion, ASlowTransferDeposesNobody) {
+  world_.Commit("wakes all");
+  const uint64_t term = leader_.term();
+  const uint64_t index = leader_.Propose("long");
+  Congest(5000);
+  world_.cuts.clear();
+  EXPECT_TRUE(world_.RunUntil([&] { return leader_.committed() == index; }, 1000));
+  EXPECT_TRUE(leader_.is_leader());
+  EXPECT_EQ(leader_.term(), term);
+}
+
+TEST_F(RaftCongestion, ALeaderThatDiesMeanwhileIsReplacedAsSoonAsEver) {
+  world_.Commit("wakes all");
+  Congest(1000);
+  world_[1].Stop();
+  EXPECT_TRUE(AwaitAnotherLeader());
+}
+
+TEST_F(RaftCongestion, ItDoesNotExcuseSilenceForEver) {
+  world_.Commit("wakes all");
+  Congest(30'000);
+  EXPECT_FALSE(leader_.is_leader());
+}
+
 }  // namespace
 }  // namespace martlet::raft
