@@ -28,7 +28,11 @@ delivery_lib = static_library('delivery',
   'shard_messages.cpp',
   'shard_outbox.cpp',
   'shard_stats.cpp',
+  # GCC clears a record of 200 bytes with `rep stos`, which takes longer than all that fills it.
+  # It refuses the precompiled header with this flag.
+  cpp_args: [without_exceptions,
+             cxx.get_supported_arguments('-mmemset-strategy=vector_loop:512:noalign,libcall:-1:noalign')],
   # One block, so that the compiler sees the whole path of a message.
   override_options: one_block,
-  dependencies: [precompiled_dep, accounts_dep, leaf_dep, subject_dep, proto_dep, s2_dep])
+  dependencies: [accounts_dep, leaf_dep, subject_dep, proto_dep, s2_dep])
 delivery_dep = declare_dependency(link_with: delivery_lib, dependencies: [accounts_dep, leaf_dep, subject_dep, proto_dep, s2_dep])

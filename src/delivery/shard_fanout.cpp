@@ -9,12 +9,21 @@ using subject::Filter;
 using subject::MatchResult;
 using subject::ShardSet;
 
+namespace {
+
+// Flat, because GCC stops inlining in a large block of files, even `starts_with`.
+[[gnu::flatten]] bool IsReplyOfImport(std::string_view subject) {
+  return subject.starts_with("_R_.");
+}
+
+}  // namespace
+
 void ShardFanout::ForwardPlain(ShardSet shards, const Message& message, const Source& source,
                                const MatchResult& match) {
   // A subject that is new here is hardly in the receiver's cache. Only the receiver can tell
   // whether it has made a reply of an import.
   std::optional<subject::SoleFilter> sole;
-  if (!match.is_remembered && match.plain.size() == 1 && !message.subject.starts_with("_R_."))
+  if (!match.is_remembered && match.plain.size() == 1 && !IsReplyOfImport(message.subject))
     sole = {match.stamp, match.plain.front()};
   for (uint32_t next = 0; next < message.count;) {
     const Message piece = message.Part(next, CountForRecord(message, message.count - next));

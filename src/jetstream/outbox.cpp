@@ -81,7 +81,8 @@ void Outbox::Refuse(const Outgoing& response, std::string_view refusal) {
            .body = confirms ? "" : refusal});
 }
 
-bool Outbox::Publish(Outgoing message) {
+// Flat, because GCC stops inlining in a large block of files, even `starts_with`.
+[[gnu::flatten]] bool Outbox::Publish(Outgoing message) {
   if (!subject::MaySend(message.purpose, message.subject)) return false;
   // A backup or a transform can give a stored message any subject.
   if (subject::BreaksControlLine(message.shown_subject)) message.shown_subject = {};

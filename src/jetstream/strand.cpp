@@ -35,8 +35,9 @@ void Strand::SetReplica(std::unique_ptr<Replica> its_replica) {
 
 void Strand::DropReplica() { SetReplica(nullptr); }
 
-void Strand::Queue(uint64_t subscription, bool is_publish, const Incoming& message,
-                   bool is_delivery) {
+// Flat, as Outbox::Publish() is.
+[[gnu::flatten]] void Strand::Queue(uint64_t subscription, bool is_publish, const Incoming& message,
+                                    bool is_delivery) {
   // Other servers may pass on a reply that ours would have refused. Nobody responds to a delivery.
   const std::string_view reply = is_delivery || subject::MaySend(Purpose::kResponse, message.reply)
                                      ? message.reply

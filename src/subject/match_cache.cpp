@@ -126,8 +126,8 @@ bool MatchCache::IsSibling(AccountId account, std::string_view subject) const {
          std::ranges::count(subject.substr(bytes), '.') == 0;
 }
 
-const MatchResult& MatchCache::MatchOnce(AccountId account, std::string_view subject) {
-  const uint64_t hash = SubjectIndex::HashOf(account, subject);
+const MatchResult& MatchCache::MatchOnce(AccountId account, std::string_view subject,
+                                         uint64_t hash) {
   if (IsSibling(account, subject) && index_.MatchSibling(hash, once_)) {
     ++stats_.hits;
     once_.ClearCrossings();
@@ -135,10 +135,11 @@ const MatchResult& MatchCache::MatchOnce(AccountId account, std::string_view sub
     return once_;
   }
   Ask(account, subject, hash, once_);
+  once_parent_.clear();
+  if (subject.empty() || !index_.HoldsForSiblings(account, subject, once_)) return once_;
   const size_t last_dot = subject.rfind('.');
-  const bool holds = last_dot != subject.find('.') && last_dot + 1 < subject.size() &&
-                     index_.HoldsForSiblings(account, subject, once_);
-  once_parent_.assign(subject.substr(0, holds ? last_dot + 1 : 0));
+  if (last_dot != subject.find('.') && last_dot + 1 < subject.size())
+    once_parent_ = subject.substr(0, last_dot + 1);
   once_account_ = account;
   return once_;
 }

@@ -113,7 +113,10 @@ class MatchCache {
   }
   /// For a subject that will hardly come again, such as that of a response. It does not touch the
   /// sets, which would cost a cache miss. A sibling of the last one (see SubjectIndex) costs less.
-  const MatchResult& MatchOnce(AccountId account, std::string_view subject);
+  const MatchResult& MatchOnce(AccountId account, std::string_view subject, uint64_t hash);
+  const MatchResult& MatchOnce(AccountId account, std::string_view subject) {
+    return MatchOnce(account, subject, SubjectIndex::HashOf(account, subject));
+  }
   /// The plain subscribers of this shard, from the match of another one. Null: that is outdated.
   const MatchResult* MatchSole(const SoleFilter& sole) {
     if (!sole.stamp.IsCurrent()) return nullptr;

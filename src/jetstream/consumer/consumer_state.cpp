@@ -12,7 +12,9 @@ template <class Number, size_t kColumns>
 void AddRows(const std::vector<Number>& list,
              absl::btree_map<uint64_t, std::array<Number, kColumns>>& rows) {
   for (size_t at = 0; at + kColumns <= list.size(); at += kColumns) {
-    std::copy_n(&list[at], kColumns, rows[static_cast<uint64_t>(list[at])].begin());
+    // Most are new deliveries, which belong at the end.
+    const auto row = rows.try_emplace(rows.end(), static_cast<uint64_t>(list[at]));
+    std::copy_n(&list[at], kColumns, row->second.begin());
   }
 }
 

@@ -202,7 +202,10 @@ bool ClientPublisher::DeliverAudited(const Message& message) {
   if (!Admit(message)) return false;
   if (is_system && AnswerRequest(message)) [[unlikely]]
     return false;
-  Deliver(message, context_.cache.Match(message.account, message.subject, hash, memo));
+  // Each delivery has an ack subject of its own, so looking for it would only cost a cache miss.
+  Deliver(message, is_system && message.subject.starts_with("$JS.ACK.")
+                       ? context_.cache.MatchOnce(message.account, message.subject, hash)
+                       : context_.cache.Match(message.account, message.subject, hash, memo));
   return true;
 }
 
