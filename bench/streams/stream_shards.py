@@ -1,17 +1,19 @@
 #!/usr/bin/env python3
 """How evenly the stream shards of a member share 64 streams with three replicas, and what that costs.
 
-    bench/streams/stream_shards.py [--server build/martlet-server] [--rounds 3]
+    bench/streams/stream_shards.py [--server build/martlet-server] [--rounds 3] [--instructions]
 
 One client keeps 100 messages of 128 bytes in flight for each stream. A cell is the median of the rounds. The CPU time
-is that of the threads named `jetstream`, of all three servers.
+is that of the threads named `jetstream`, of all three servers. With --instructions, callgrind counts those of all threads
+instead, on epoll. That slows the servers, so their batches are larger than usual.
 """
 import argparse
-import json
 import os
 import pathlib
+import re
 import socket
 import statistics
+import tempfile
 import time
 
 from stream_cluster import Client, cluster
@@ -21,6 +23,7 @@ from server_process import Server  # isort: skip
 STREAMS = 64
 TURN = b"".join(b"PUB M%d answers 128\r\n%b\r\n" % (i % STREAMS, b"x" * 128) for i in range(100 * STREAMS))
 TURNS = 60
+COUNTED_TURNS = 10
 
 
 def shard_seconds(server: Server) -> dict[str, tuple[float, float]]:
@@ -50,14 +53,39 @@ def publish(server: Server, turns: int) -> None:
                 acks += line.startswith(b'{"stream"')
 
 
+def prepare(servers: list[Server]) -> None:
+    admin = Client(servers)
+    for number in range(STREAMS):
+        admin.create(f"M{number}")
+    for number in range(STREAMS):
+        admin.leader(f"M{number}")
+    publish(servers[0], 1)
+
+
+def count_instructions(command: list[str], shards: int) -> float:
+    """For a message. Each new connection makes callgrind write the counts since the last one."""
+    def dump(servers: list[Server]) -> None:
+        for server in servers:
+            with socket.create_connection(("127.0.0.1", server.port), 60) as client:
+                client.recv(4096)
+
+    with tempfile.TemporaryDirectory() as folder:
+        callgrind = ["valgrind", "--tool=callgrind", "--fair-sched=yes", "--dump-before=getpeername",
+                     f"--callgrind-out-file={folder}/%p"]
+        with cluster([*callgrind, *command, "--io_backend", "epoll"], f"shards: {shards}") as servers:
+            prepare(servers)
+            dump(servers)
+            earlier = set(pathlib.Path(folder).iterdir())
+            publish(servers[0], COUNTED_TURNS)
+            dump(servers)
+            texts = [path.read_text() for path in set(pathlib.Path(folder).iterdir()) - earlier]
+    total = sum(int(count) for text in texts for count in re.findall(r"^totals: (\d+)", text, re.MULTILINE))
+    return total / (COUNTED_TURNS * 100 * STREAMS)
+
+
 def measure(command: list[str], shards: int) -> list[float]:
     with cluster(command, f"shards: {shards}") as servers:
-        admin = Client(servers)
-        for number in range(STREAMS):
-            admin.insist(f"$JS.API.STREAM.CREATE.M{number}", json.dumps({"name": f"M{number}", "num_replicas": 3}))
-        for number in range(STREAMS):
-            admin.leader(f"M{number}")
-        publish(servers[0], 1)
+        prepare(servers)
         before, began = [shard_seconds(server) for server in servers], time.monotonic()
         publish(servers[0], TURNS)
         seconds = time.monotonic() - began
@@ -74,7 +102,14 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--server", default="build/martlet-server")
     parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--instructions", action="store_true")
     args = parser.parse_args()
+    if args.instructions:
+        print("| Stream shards | Instructions for a message |\n|---|---|")
+        for shards in (1, 4):
+            counts = [count_instructions(args.server.split(), shards) for _ in range(args.rounds)]
+            print(f"| {shards} | {statistics.median(counts):,.0f} |", flush=True)
+        return
     figures: dict[int, list[list[float]]] = {1: [], 4: []}
     for _ in range(args.rounds):
         for shards, rounds in figures.items():
