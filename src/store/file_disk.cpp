@@ -43,6 +43,8 @@ constexpr mode_t kFileMode = 0640;
 
 constexpr const char* kImported = "imported";
 constexpr const char* kReserve = "reserve";
+// Other programs may take what a running server gives up, and a replay of the journal needs room.
+constexpr const char* kStartReserve = "start-reserve";
 
 // With those above it, and so that they outlive the machine. Returns 0 or errno.
 int MakeLasting(const fs::path& directory) {
@@ -358,6 +360,7 @@ bool FileDisk::Fail(const char* call, const std::string& path) {
   const int error = errno;
   if (error == ENOSPC || error == EDQUOT) {
     io_->Call([&] { return ::unlinkat(directory_, kReserve, 0); });
+    if (!serves_) (void)::unlinkat(directory_, kStartReserve, 0);
   }
   errors_[base::Fiber::Current()] = {std::string(call) + " " + path + ": " + base::GoErrno(error),
                                      error};
@@ -370,17 +373,20 @@ std::unique_ptr<File> FileDisk::Open(const std::string& path, Mode mode) {
       (root_->lock ? O_RDWR : O_RDONLY) | (mode != Mode::kExisting ? O_CREAT | O_TRUNC : 0);
   auto file = std::make_unique<OpenFile>(*this, path, flags);
   if (!file->Open(mode == Mode::kJournal && serves_)) return nullptr;
-  if (mode != Mode::kExisting && serves_) KeepReserve();
+  if (mode != Mode::kExisting && serves_ && KeepReserve(kReserve) && !has_start_reserve_)
+    has_start_reserve_ = KeepReserve(kStartReserve);
   return file;
 }
 
 // Deleting messages takes space before it frees any. This file goes when others fill the disk.
-void FileDisk::KeepReserve() {
+// Returns whether the file is there.
+bool FileDisk::KeepReserve(const char* name) {
   constexpr off_t kBytes = off_t{4} << 20;
-  if (!IsMissing(kReserve) || FreeBytes() < 6 * kBytes) return;
-  FileCache::Entry file(cache_, kReserve, O_WRONLY | O_CREAT);
+  if (!IsMissing(name)) return true;
+  if (FreeBytes() < 6 * kBytes) return false;
+  FileCache::Entry file(cache_, name, O_WRONLY | O_CREAT);
   const FileCache::Use use(file);
-  io_->Call([&] { return ::fallocate(use.fd(), 0, 0, kBytes); });
+  return io_->Call([&] { return ::fallocate(use.fd(), 0, 0, kBytes); }) == 0;
 }
 
 bool FileDisk::IsMissing(const std::string& path) {

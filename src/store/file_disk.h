@@ -82,7 +82,7 @@ class FileDisk final : public Disk {
 
   FileDisk(std::shared_ptr<Root> root, unsigned shares);
 
-  void KeepReserve();
+  bool KeepReserve(const char* name);
   void SyncFiles();
   absl::Status CheckFormat(const std::string& root);
   /// The value passed to NoteImport(); 0: it was never called. Nothing: an error.
@@ -97,6 +97,7 @@ class FileDisk final : public Disk {
   FileCache cache_;
   FileIo* io_ = &FileIo::Blocking();
   bool serves_ = false;  // it writes the journal directly, and keeps the reserve
+  bool has_start_reserve_ = false;
   mutable absl::flat_hash_map<const base::Fiber*, Error> errors_;
   base::FiberMutex exclusive_;
   // The paths and the two results belong to the thread until it is joined.

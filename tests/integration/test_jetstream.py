@@ -3,6 +3,7 @@
 What clients read and write is in tests/transcripts/jetstream.
 """
 import base64
+import contextlib
 import json
 import os
 import pathlib
@@ -180,6 +181,31 @@ def test_a_disk_that_others_have_filled_can_be_purged(on_mount, tmp_path):
         with pytest.raises(OSError, match="No space"):
             pathlib.Path(f"/proc/{one.pid}/root{tmp_path}/other").write_bytes(bytes(48 << 20))
         wait_for(lambda: client.ask("$JS.API.STREAM.PURGE.S").get("success"), one.log)
+
+
+def test_the_journal_is_replayed_on_a_disk_that_others_have_filled(on_mount, server, server_command, tmp_path):
+    one = on_mount("-t tmpfs -o size=48m")
+    with Asker(one.port) as client:
+        client.make_stream()
+        for _ in range(100):
+            client.ask("S.x", b"x" * 1000)
+    with contextlib.ExitStack() as stack:
+        def keep(path):
+            """A name for it that outlasts the server."""
+            descriptor = os.open(f"/proc/{one.pid}/{path}", os.O_RDONLY)
+            stack.callback(os.close, descriptor)
+            return pathlib.Path(f"/proc/{os.getpid()}/fd/{descriptor}")
+
+        namespace, store = keep("ns/mnt"), keep(f"root{tmp_path}")
+        one.kill()
+        (store / "martlet/reserve").unlink()  # as the running server would have
+        next(store.glob("martlet/streams/*/*.log")).write_bytes(b"")  # only the journal has the messages
+        with pytest.raises(OSError, match="No space"):
+            (store / "other").write_bytes(bytes(48 << 20))
+        two = server("-js", "-sd", tmp_path, config="jetstream { max_file: 1GB }",
+                     command=["nsenter", f"--mount={namespace}", f"--wd={os.getcwd()}", *server_command])
+    with Asker(two.port) as client:
+        assert client.ask("$JS.API.STREAM.INFO.S")["state"]["messages"] == 100
 
 
 def test_a_stream_goes_on_after_its_file_was_removed(server):

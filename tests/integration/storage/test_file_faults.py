@@ -51,7 +51,8 @@ def test_each_call_of_a_start_fails_in_turn(start, tmp_path):
     one = start()
     expected = fill(one)
     one.kill()
-    (tmp_path / "js/martlet/reserve").write_bytes(b"")
+    for name in ("reserve", "start-reserve"):
+        (tmp_path / "js/martlet" / name).write_bytes(b"")
     (tmp_path / "js").rename(tmp_path / "saved")
     failed, outcomes = set(), set()
     for number, error in enumerate(itertools.cycle([errno.EIO, errno.EACCES, errno.ENFILE]), 1):
