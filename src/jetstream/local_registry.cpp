@@ -47,6 +47,8 @@ class LocalStreams final : public StreamRegistry {
     return account.CheckOnline(stream);
   }
 
+  bool DeferForServers(const ApiRequest&, int64_t, ApiAnswer&) const override { return false; }
+
   ApiError CheckPlacement(const Account&, const StreamConfig&) const override { return {}; }
 
   std::vector<std::string> CheckCapacity(const Account& account,

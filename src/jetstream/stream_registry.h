@@ -47,6 +47,10 @@ class StreamRegistry {
 
   /// An error if the files of that stream cannot be used, and nobody else has it.
   virtual ApiError CheckOnline(const Account& account, std::string_view stream) const = 0;
+  /// In the first seconds of a cluster, more servers may be about to join. True: too few have yet,
+  /// and the request will be performed again.
+  virtual bool DeferForServers(const ApiRequest& request, int64_t replicas,
+                               ApiAnswer& answer) const = 0;
   /// Whether there are servers for a new stream.
   virtual ApiError CheckPlacement(const Account& account, const StreamConfig& config) const = 0;
   /// For each of them, why it would not fit; or an empty text.

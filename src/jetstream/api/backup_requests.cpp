@@ -79,6 +79,7 @@ void RestoreStream(const ApiRequest& request, ApiAnswer& answer) {
     if (config.name.find_first_of("/\\") != config.name.npos) {
       return answer.Fail({10128, "Stream name can not contain path separators"});
     }
+    if (request.registry().DeferForServers(request, config.replicas, answer)) return;
     Context& context = request.context;
     if (ApiError error = CheckRestoreHere(request, config))
       return FailOrAwaitCluster(request, error, answer);

@@ -111,6 +111,16 @@ ApiError Assign(Cluster& cluster, Assignment stream, std::vector<Assignment> oth
   return cluster.meta().Propose({.streams = std::move(others)}) ? ApiError() : NoCluster();
 }
 
+bool DeferForServers(const ApiRequest& request, int64_t replicas, ApiAnswer& answer) {
+  constexpr uint64_t kStartMs = 3000;
+  Cluster& cluster = *request.context.engine.cluster;
+  if (std::ssize(cluster.state().servers()) >= replicas || cluster.uptime_ms() >= kStartMs)
+    return false;
+  cluster.router().Keep(request.account, request.message);
+  answer.Defer();
+  return true;
+}
+
 void CreateInCluster(const ApiRequest& request, StreamConfig config, bool pedantic,
                      ApiAnswer& answer) {
   Cluster& cluster = *request.context.engine.cluster;
@@ -120,12 +130,7 @@ void CreateInCluster(const ApiRequest& request, StreamConfig config, bool pedant
     if (present->config != config) return answer.Fail(NameInUse());
     return LeaveToLeader(request, *present, answer);
   }
-  // Servers that no route names may be about to join a new cluster.
-  constexpr uint64_t kStartMs = 3000;
-  if (std::ssize(cluster.state().servers()) < config.replicas && cluster.uptime_ms() < kStartMs) {
-    cluster.router().Keep(request.account, request.message);
-    return answer.Defer();
-  }
+  if (DeferForServers(request, config.replicas, answer)) return;
   Assignment stream = {
       .key = KeyOf(request), .created_ns = request.context.now(), .config = std::move(config)};
   ApiError error = request.account.CheckRoomInCluster(stream.config);
@@ -151,6 +156,7 @@ void UpdateInCluster(const ApiRequest& request, StreamConfig config, bool pedant
   if (moves && scales && config.placement) {
     return answer.Fail({10123, "can not move and scale a stream in a single update"});
   }
+  if (scales && DeferForServers(request, config.replicas, answer)) return;
   Assignment stream = *before;
   stream.config = std::move(config);
   ++stream.config_version;

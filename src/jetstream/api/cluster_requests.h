@@ -31,6 +31,8 @@ void RefusePerformed(Cluster& cluster, Context& context, const std::string& erro
 /// A replica answers a request for its info or its consumers; all else gets an error.
 void AnswerWithoutLeader(Account& account, Context& context, const Incoming& message);
 
+/// See StreamRegistry.
+bool DeferForServers(const ApiRequest& request, int64_t replicas, ApiAnswer& answer);
 /// Commits the assignment, in one change with the `others`. It fails with NoCluster().
 ApiError Assign(Cluster& cluster, Assignment stream, std::vector<Assignment> others = {});
 /// The stream's leader answers a request that the meta group has performed.

@@ -205,6 +205,14 @@ void WriteTiers(const Account& account, const note::AccountUsage& usage, json::W
 }  // namespace
 
 void AccountInfo(const ApiRequest& request, ApiAnswer& answer) {
+  CapacityRequest wanted;
+  const bool asks_capacity = request.HasObject() &&
+                             ReadFields(request.message.body, {.strict = false}, wanted).empty() &&
+                             wanted.streams && wanted.streams->size() <= kPlannedStreamsMax;
+  if (asks_capacity && !wanted.streams->empty()) {
+    const auto widest = std::ranges::max_element(*wanted.streams, {}, &PlannedStream::replicas);
+    if (request.registry().DeferForServers(request, widest->replicas, answer)) return;
+  }
   const Account& account = request.account;
   json::Writer& json = answer.json();
   const note::AccountUsage usage = request.registry().Usage(account);
@@ -226,9 +234,7 @@ void AccountInfo(const ApiRequest& request, ApiAnswer& answer) {
   json.Member("errors", usage.errors);
   json.EndObject();
   if (is_tiered) WriteTiers(account, usage, json);
-  CapacityRequest wanted;
-  if (request.HasObject() && ReadFields(request.message.body, {.strict = false}, wanted).empty() &&
-      wanted.streams && wanted.streams->size() <= kPlannedStreamsMax) {
+  if (asks_capacity) {
     json.Key("martlet_capacity");
     WriteFields(CheckCapacity(account, *wanted.streams), json);
   }

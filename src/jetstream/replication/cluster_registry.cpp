@@ -35,6 +35,11 @@ class ClusterStreams final : public StreamRegistry {
   // The router has sent the request to a server that can answer.
   ApiError CheckOnline(const Account&, std::string_view) const override { return {}; }
 
+  bool DeferForServers(const ApiRequest& request, int64_t replicas,
+                       ApiAnswer& answer) const override {
+    return jetstream::DeferForServers(request, replicas, answer);
+  }
+
   ApiError CheckPlacement(const Account& account, const StreamConfig& config) const override {
     Assignment trial = {.key = {account.name(), config.name}, .config = config};
     return ClusterOf(account).servers().MakePlacer().Place(trial);

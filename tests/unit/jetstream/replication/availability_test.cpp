@@ -1,5 +1,6 @@
 // Any majority serves, each request gets an answer, and a success holds.
 #include <algorithm>
+#include <array>
 #include <map>
 #include <string>
 #include <vector>
@@ -112,6 +113,24 @@ TEST(Availability, EachCreationIsAnsweredHoweverLateTheFirstLeaderComes) {
     EXPECT_EQ(CreateAtOnce(world, 300, StreamJson("S", 3)),
               (std::map<int64_t, int>{{has_leader ? 0 : 10008, 300}}));
     EXPECT_EQ(world.servers[0].Complaint().empty(), has_leader);
+  }
+}
+
+TEST(Availability, ANewClusterWaitsForItsLastServerBeforeItFindsTooFew) {
+  const std::string config = StreamJson("S", 3);
+  const std::array<std::string, 3> requests[] = {
+      {"STREAM.CREATE.T", StreamJson("T", 3), "did_create"},
+      {"STREAM.UPDATE.S", config, R"("num_replicas":3)"},
+      {"STREAM.RESTORE.T", R"({"config":)" + StreamJson("T", 3) + "}", "$JS.SNAPSHOT.RESTORE"},
+      {"INFO", R"({"martlet_capacity":[)" + config + "]}", R"("refusals":[""])"}};
+  for (const auto& [subject, body, expected] : requests) {
+    ClusterWorld world(1, 3);
+    for (const size_t i : {0U, 1U}) world.servers[i].Start();
+    ASSERT_TRUE(world.Await([&] { return world.Complaint().empty(); }));
+    ASSERT_TRUE(CreateStream(world, "S", 1));
+    world.At(world.now() + 300, [&] { world.servers[2].Start(); });
+    const ClusterWorld::Reply reply = world.Ask("$JS.API." + subject, body);
+    EXPECT_TRUE(reply.Has(expected)) << subject << ": " << reply.body;
   }
 }
 
