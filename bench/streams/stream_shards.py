@@ -4,8 +4,8 @@
     bench/streams/stream_shards.py [--server build/martlet-server] [--rounds 3] [--instructions]
 
 One client keeps 100 messages of 128 bytes in flight for each stream. A cell is the median of the rounds. The CPU time
-is that of the threads named `jetstream`, of all three servers. With --instructions, callgrind counts those of all threads
-instead, on epoll. That slows the servers, so their batches are larger than usual.
+is that of the threads named `jetstream`, of all three servers. With --instructions, callgrind counts those of all
+threads instead, on epoll. That slows the servers, so their batches are larger than usual.
 """
 import argparse
 import os
