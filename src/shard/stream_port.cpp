@@ -485,8 +485,8 @@ uint64_t StreamPort::SubscribeInGroup(subject::AccountId account, std::string_vi
 
 uint64_t StreamPort::SubscribeAsClient(subject::AccountId account, std::string_view subject) {
   const uint64_t number = Subscribe(account, subject);
-  ShareInterestChange(account,
-                      as_client_.try_emplace(number, account, subject).first->second.second);
+  interest_.ShareChange(
+      account, as_client_.try_emplace(number, account, subject).first->second.second, *engine_);
   return number;
 }
 
@@ -504,7 +504,7 @@ void StreamPort::Unsubscribe(uint64_t subscription) {
   Service::Unsubscribe(*found.mapped());
   if (const auto client = as_client_.extract(subscription);
       client && !is_stopping_ && engine_ != nullptr) {
-    ShareInterestChange(client.mapped().first, client.mapped().second);
+    interest_.ShareChange(client.mapped().first, client.mapped().second, *engine_);
   }
 }
 

@@ -27,6 +27,7 @@
 #include "shard/raft_peers.h"
 #include "shard/route_fences.h"
 #include "shard/stream_handover.h"
+#include "shard/stream_interest.h"
 #include "store/disk.h"
 
 namespace martlet::shard {
@@ -61,7 +62,9 @@ class StreamPort final : public session::Service, private jetstream::Host {
   void OnAccountsChanged(const accounts::Changes& changes);
   void OnAccountLookedUp(const session::AccountLookup& lookup);
   /// Takes a StreamInterestRecord.
-  void OnInterestChanged(std::span<const char> record);
+  void OnInterestChanged(std::span<const char> record) {
+    interest_.OnRecord(record, engine_.get());
+  }
   /// Notifies the clients that wait for messages of the shutdown.
   void Stop();
   /// Whether the control shard should not hear yet that a reload or Stop() is done. It waits for no
@@ -111,17 +114,23 @@ class StreamPort final : public session::Service, private jetstream::Host {
   bool HadSubscribed(subject::AccountId account, std::string_view subject) override {
     return handover_.HasPlaceholder(account, subject);
   }
-  static bool ImportsService(const accounts::Version* account, std::string_view filter);
-  bool HasRemoteFilter(subject::AccountId account, std::string_view filter) override;
-  bool HasNoResponder(subject::AccountId account, std::string_view subject) override;
-  uint64_t LinkTo(subject::AccountId account, std::string_view subject) override;
+  bool HasRemoteFilter(subject::AccountId account, std::string_view filter) override {
+    return interest_.HasRemoteFilter(account, filter);
+  }
+  bool HasNoResponder(subject::AccountId account, std::string_view subject) override {
+    return interest_.HasNoResponder(account, subject);
+  }
+  uint64_t LinkTo(subject::AccountId account, std::string_view subject) override {
+    return interest_.LinkTo(account, subject);
+  }
   bool WantAccount(const std::string& name, bool has_streams) override;
-  void ShareInterestChange(subject::AccountId account, const std::string& subject);
   uint64_t Number(delivery::Subscription& subscription);
   void Unsubscribe(uint64_t subscription) override;
   bool Publish(const jetstream::Outgoing& message) override;
   bool IsWanted(subject::AccountId account, std::string_view subject, jetstream::Audience audience,
-                std::string_view group) override;
+                std::string_view group) override {
+    return interest_.IsWanted(account, subject, audience, group);
+  }
   bool IsCongested() override { return context_.outbox.blocked(); }
   uint64_t FenceRoutes() override;
   bool IsDiskHung() override { return requests_.is_hung(); }
@@ -160,6 +169,7 @@ class StreamPort final : public session::Service, private jetstream::Host {
   void TellCluster();
 
   AccountFinder finder_{context_};
+  StreamInterest interest_{context_};
   // Of SubscribeAsClient(), by number.
   std::map<uint64_t, std::pair<subject::AccountId, std::string>> as_client_;
   RouteFences fences_;

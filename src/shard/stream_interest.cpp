@@ -1,4 +1,5 @@
-// Tells the engine who subscribes to a subject, and when that changes.
+#include "shard/stream_interest.h"
+
 #include <algorithm>
 #include <cstring>
 
@@ -6,7 +7,6 @@
 #include "delivery/accounts.h"
 #include "delivery/delivery.h"
 #include "delivery/leaf_peer.h"
-#include "shard/stream_port.h"
 
 namespace martlet::shard {
 namespace {
@@ -18,38 +18,38 @@ bool MaySendTo(const subject::Filter& of_leaf, std::string_view subject) {
 
 }  // namespace
 
-bool StreamPort::ImportsService(const accounts::Version* account, std::string_view filter) {
+bool ImportsService(const accounts::Version* account, std::string_view filter) {
   return account != nullptr && account->routing != nullptr &&
          !account->routing->rules.imports.ForEachOverlapping(filter,
                                                              [](uint32_t) { return false; });
 }
 
-void StreamPort::OnInterestChanged(std::span<const char> record) {
+void StreamInterest::OnRecord(std::span<const char> record, jetstream::Engine* engine) {
   delivery::StreamInterestRecord change;
   std::memcpy(&change, record.data(), sizeof change);
   const std::string_view filter(record.data() + sizeof change, record.size() - sizeof change);
   if (filter.empty())
     context_.outbox.interconnect().TakeUntoldInterest(change.shard, context_.shard);
-  if (engine_ == nullptr) return;
-  filter.empty() ? engine_->OnInterestChanged()
-                 : engine_->OnInterestChanged(change.account, filter);
+  if (engine == nullptr) return;
+  filter.empty() ? engine->OnInterestChanged() : engine->OnInterestChanged(change.account, filter);
 }
 
 // The index tells streams only about the subscriptions of other shards.
-void StreamPort::ShareInterestChange(subject::AccountId account, const std::string& subject) {
-  engine_->ShareInterestChange(account, subject);
+void StreamInterest::ShareChange(subject::AccountId account, const std::string& subject,
+                                 jetstream::Engine& engine) {
+  engine.ShareInterestChange(account, subject);
   const accounts::Routing* const routing = context_.versions.RoutingOf(account);
   if (routing == nullptr) return;
   routing->stream_filters.ForEachOverlapping(subject, [&](uint32_t place) {
     const accounts::Link& link = *routing->streams[place];
     const std::string remote = link.RemoteFilter(subject);
-    if (!remote.empty()) engine_->ShareInterestChange(link.exporter(), remote);
+    if (!remote.empty()) engine.ShareInterestChange(link.exporter(), remote);
     return true;
   });
 }
 
 // Not through the cache, whose result the delivery is using.
-bool StreamPort::HasNoResponder(subject::AccountId account, std::string_view subject) {
+bool StreamInterest::HasNoResponder(subject::AccountId account, std::string_view subject) {
   subject::MatchResult match;
   context_.index.Match(account, subject, match);
   const subject::ShardSet others = ~context_.outbox.interconnect().stream_shards();
@@ -60,7 +60,7 @@ bool StreamPort::HasNoResponder(subject::AccountId account, std::string_view sub
          !ImportsService(context_.versions.Find(account), subject);
 }
 
-bool StreamPort::HasRemoteFilter(subject::AccountId account, std::string_view filter) {
+bool StreamInterest::HasRemoteFilter(subject::AccountId account, std::string_view filter) {
   subject::MatchResult match;
   context_.index.Match(account, filter, match);
   const auto has = [&](const subject::MatchResult::Filters& filters) {
@@ -70,8 +70,8 @@ bool StreamPort::HasRemoteFilter(subject::AccountId account, std::string_view fi
          std::ranges::any_of(match.groups, [&](const auto& group) { return has(group.remote); });
 }
 
-bool StreamPort::IsWanted(subject::AccountId account, std::string_view subject,
-                          jetstream::Audience audience, std::string_view group) {
+bool StreamInterest::IsWanted(subject::AccountId account, std::string_view subject,
+                              jetstream::Audience audience, std::string_view group) {
   const subject::MatchResult& match = context_.cache.Match(account, subject);
   // Stream shards have no clients, so their subscribers are streams and the API.
   const subject::ShardSet others = ~context_.outbox.interconnect().stream_shards();
@@ -116,7 +116,7 @@ bool StreamPort::IsWanted(subject::AccountId account, std::string_view subject,
 }
 
 // The links to one cluster count as one, because another member knows them only by that.
-uint64_t StreamPort::LinkTo(subject::AccountId account, std::string_view subject) {
+uint64_t StreamInterest::LinkTo(subject::AccountId account, std::string_view subject) {
   for (const subject::Filter* const filter : context_.cache.Match(account, subject).leaves) {
     if (MaySendTo(*filter, subject))
       return base::HashBytes(delivery::PeerOf(*filter).origin, account) | 1U;

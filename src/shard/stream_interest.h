@@ -1,0 +1,42 @@
+// Tells an engine who subscribes to a subject, and when that changes.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "jetstream/engine.h"
+#include "jetstream/host.h"
+#include "session/system/service.h"
+
+namespace martlet::shard {
+
+/// Whether a service import overlaps the filter. `account` may be null.
+bool ImportsService(const accounts::Version* account, std::string_view filter);
+
+/// Reads the shard's index and accounts. It has no state of its own.
+///
+/// Thread: its shard's.
+class StreamInterest {
+ public:
+  explicit StreamInterest(session::ShardContext& context) : context_(context) {}
+
+  // See jetstream::Host.
+  bool HasRemoteFilter(subject::AccountId account, std::string_view filter);
+  bool HasNoResponder(subject::AccountId account, std::string_view subject);
+  uint64_t LinkTo(subject::AccountId account, std::string_view subject);
+  bool IsWanted(subject::AccountId account, std::string_view subject, jetstream::Audience audience,
+                std::string_view group);
+
+  /// Takes a StreamInterestRecord. `engine` may be null.
+  void OnRecord(std::span<const char> record, jetstream::Engine* engine);
+  /// The engine itself has subscribed or unsubscribed as a client.
+  void ShareChange(subject::AccountId account, const std::string& subject,
+                   jetstream::Engine& engine);
+
+ private:
+  session::ShardContext& context_;
+};
+
+}  // namespace martlet::shard
