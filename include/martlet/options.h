@@ -499,6 +499,7 @@ struct Options {
   LeafOptions leafnodes;
   // default_js_domain: by account, the domain for which its plain JetStream requests are meant.
   std::map<std::string, std::string> default_js_domains;
+  bool upgrade_keeps_tls = true;  // upgrade_keeps_tls; no effect on an embedded server
 };
 
 }  // namespace martlet
