@@ -34,7 +34,7 @@ void Handover::Ask(Step step) {
   // Only the next upgrade waits for a cancellation, and that has its own deadline.
   if (step != Step::kCancel)
     timers_.Arm(timer_, step == Step::kCloseStreams ? kCloseStreamsMs : usual_ms);
-  handlers_.send_to_all({.step = step});
+  handlers_.send_to_all({.step = step, .features = features_});
 }
 
 void Handover::OnRecord(const shard::HandoverRecord& record) {

@@ -58,6 +58,8 @@ class Handover {
       : shards_(shards), timers_(timers), handlers_(std::move(handlers)) {}
   ~Handover() { timer_.Disarm(); }
 
+  /// Those of the next binary, which decide what can stay. REQUIRES: !busy().
+  void set_features(handover::Features features) { features_ = features; }
   /// For a dry run. REQUIRES: !busy().
   void Count(std::function<void()> done);
   /// Clients that cannot stay have `grace` to leave by themselves. REQUIRES: !busy().
@@ -90,6 +92,7 @@ class Handover {
   const unsigned shards_;
   base::TimerWheel& timers_;
   const Handlers handlers_;
+  handover::Features features_ = 0;
   Step step_ = Step::kCount;  // that is under way, or that waits for the timer
   unsigned answers_missing_ = 0;
   std::vector<bool> has_answered_;  // by shard

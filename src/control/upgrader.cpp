@@ -90,6 +90,7 @@ void Upgrader::BeginCheck() {
 void Upgrader::OnChecked() {
   timer_.Disarm();
   phase_ = Phase::kHandingOver;
+  handover_.set_features(next_->features());
   if (request_.is_dry_run()) {
     return handover_.Count([this] {
       Finish("Martlet " + other_version_ + " at " + program_.path + " can take over from " +

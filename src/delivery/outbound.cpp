@@ -1,6 +1,7 @@
 #include "delivery/outbound.h"
 
 #include <algorithm>
+#include <array>
 #include <cstring>
 
 #include "base/check.h"
@@ -78,6 +79,18 @@ void Outbound::Clear() {
   }
   back_ = nullptr;
   pending_bytes_ = 0;
+}
+
+void Outbound::Export(handover::Writer& out) {
+  while (!empty()) {
+    std::array<iovec, 64> parts;
+    size_t bytes = 0;
+    for (const iovec& part : std::span(parts).first(Gather(parts, SIZE_MAX))) {
+      out.Text({static_cast<const char*>(part.iov_base), part.iov_len});
+      bytes += part.iov_len;
+    }
+    Consume(bytes);
+  }
 }
 
 }  // namespace martlet::delivery

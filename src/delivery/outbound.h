@@ -7,6 +7,7 @@
 #include <sys/uio.h>
 
 #include "delivery/chunk_pool.h"
+#include "handover/fields.h"
 
 namespace martlet::delivery {
 
@@ -77,6 +78,8 @@ class Outbound {
 
   /// `bytes` of the front have been sent.
   void Consume(size_t bytes);
+  /// Moves all of it into a row of texts. Not while a part is lent.
+  [[gnu::cold]] void Export(handover::Writer& out);
 
   /// Drops everything. Not while a part is lent.
   void Clear();

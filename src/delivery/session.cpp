@@ -1,6 +1,5 @@
 #include "delivery/session.h"
 
-#include <array>
 #include <string>
 #include <vector>
 
@@ -73,17 +72,8 @@ void Session::ExportOutput(handover::Writer& out, Outbound* wire) {
     out.Number(count);
   }
   const handover::Writer::Group unsent(out);
-  for (Outbound* const output : {wire, &outbound_}) {
-    while (output != nullptr && !output->empty()) {
-      std::array<iovec, 64> parts;
-      size_t bytes = 0;
-      for (const iovec& part : std::span(parts).first(output->Gather(parts, SIZE_MAX))) {
-        out.Text({static_cast<const char*>(part.iov_base), part.iov_len});
-        bytes += part.iov_len;
-      }
-      output->Consume(bytes);
-    }
-  }
+  if (wire != nullptr) wire->Export(out);
+  outbound_.Export(out);
 }
 
 void Session::ImportOutput(handover::Reader& in) {

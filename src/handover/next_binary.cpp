@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <charconv>
 #include <csignal>
 #include <cstring>
 #include <fcntl.h>
@@ -125,6 +126,11 @@ std::optional<absl::StatusOr<std::string>> NextBinary::PollCheck(bool can_lower_
   if (status != 0) return refuse("cannot take over");
   const size_t passed = output.find(kCheckPassed);
   if (passed == std::string::npos) return refuse("does not support upgrades in place");
+  if (const size_t line = output.find(kCheckFeatures, passed); line != std::string::npos) {
+    std::from_chars(&output[line + kCheckFeatures.size()], output.data() + output.size(),
+                    features_);
+    features_ &= kOwnFeatures;
+  }
   const size_t version = passed + kCheckPassed.size();
   return output.substr(version, output.find('\n', version) - version);
 }

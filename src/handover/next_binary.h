@@ -11,6 +11,7 @@
 #include <absl/status/statusor.h>
 
 #include "base/unique_fd.h"
+#include "handover/features.h"
 #include "handover/fields.h"
 #include "handover/program.h"
 
@@ -34,6 +35,8 @@ class NextBinary {
   /// Its version, or why it cannot take over. Nothing: the check still runs. Does not wait.
   /// `can_lower_store`: it is enough that it reads the store as the hand-over will leave it.
   std::optional<absl::StatusOr<std::string>> PollCheck(bool can_lower_store);
+  /// Those that both binaries have. REQUIRES: the check has passed.
+  Features features() const { return features_; }
 
   /// Executes it with a record. If that fails, or the file has changed since its check, it executes
   /// this binary again. Returns only if that fails too.
@@ -53,6 +56,7 @@ class NextBinary {
   base::UniqueFd record_;
   base::UniqueFd output_;  // of the check
   pid_t child_ = 0;
+  Features features_ = 0;
 };
 
 }  // namespace martlet::handover

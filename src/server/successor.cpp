@@ -12,6 +12,7 @@
 #include "base/ascii.h"
 #include "config/system_environment.h"
 #include "control/reloader.h"
+#include "handover/features.h"
 #include "handover/rollback.h"
 #include "ops/log_options.h"
 #include "ops/notify.h"
@@ -120,7 +121,9 @@ int RunInRole(const char* variable, char* const* argv) {
   if (role->kind == Role::Kind::kCheck) {
     if (const absl::Status status = CheckTakeOver(std::move(start)); !status.ok())
       Successor::GiveUp(std::string(status.message()));
-    std::printf("%s%s\n", std::string(handover::kCheckPassed).c_str(), kVersion);
+    std::printf("%s%s%s%s\n", std::string(handover::kCheckPassed).c_str(), kVersion,
+                std::string(handover::kCheckFeatures).c_str(),
+                std::to_string(handover::kOwnFeatures).c_str());
     return 0;
   }
   successor.process = control::ProcessState::Import(successor.record());

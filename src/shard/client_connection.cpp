@@ -61,6 +61,7 @@ class ClientConnection::Opening final : public transport::TlsHost,
       layer = std::move(proxy);
     }
     connection_.SetLayer(std::move(layer));
+    requires_tls_ = must;
     awaits_login_ = must || is_proxied;
     awaits_greeting_ = first && !over_limit;
     session().Start(over_limit, {.can_log_in = !awaits_login_,
@@ -88,6 +89,7 @@ class ClientConnection::Opening final : public transport::TlsHost,
     auto websocket = std::make_unique<transport::WebsocketLayer>(
         *this, static_cast<size_t>(payload_max < 0 ? kUnlimitedBytes : payload_max));
     websocket_ = websocket.get();
+    requires_tls_ = tls != nullptr;
     if (tls == nullptr) return websocket;
     return std::make_unique<transport::LayerStack>(
         std::make_unique<transport::TlsLayer>(
@@ -163,7 +165,11 @@ class ClientConnection::Opening final : public transport::TlsHost,
   }
   void TrustFrames() override { websocket_->frames().Trust(); }
 
-  bool may_be_plain() const { return websocket_ == nullptr && (tls_ == nullptr || allows_plain_); }
+  /// The least that the connection will need when its handshakes are over.
+  handover::Features least_needs() const {
+    const bool has_tls = connection_.session_.identity().tls() != nullptr || requires_tls_;
+    return (has_tls ? handover::kTls : 0) | (websocket_ != nullptr ? handover::kWebsocket : 0);
+  }
   std::string PeerText() const { return connection_.session_.identity().PeerText(); }
   void LogError(const std::string& line) {
     session().context().log.Write(base::LogLevel::kError, line);
@@ -231,6 +237,7 @@ class ClientConnection::Opening final : public transport::TlsHost,
   transport::WebsocketLayer* websocket_ = nullptr;
   uint64_t tls_ms_ = 0;
   bool allows_plain_ = false;
+  bool requires_tls_ = false;
   bool falls_back_ = false;  // the timer ends the wait for a client that begins with TLS
   bool awaits_greeting_ = false;
   bool awaits_login_ = false;
@@ -283,9 +290,20 @@ void ClientConnection::Start(bool over_limit) {
 bool ClientConnection::is_undecided() const {
   // A round trip to a distant client. One that stays silent must not hold up an upgrade.
   constexpr uint64_t kFirstBytesNs = 250'000'000;
-  return opening_ != nullptr && opening_->may_be_plain() && !session_.is_leaf_link() &&
-         !session_.closing() && session_.identity().tls() == nullptr &&
+  return opening_ != nullptr && (opening_->least_needs() & ~shard_.handover().features()) == 0 &&
+         !session_.is_leaf_link() && !session_.closing() &&
          session_.context().now_ns < session_.start_ns() + kFirstBytesNs;
+}
+
+void ClientConnection::Export(handover::Writer& out) {
+  session::ClientHandover::Export(session_, plain_wire(), out);
+  ExportLayers(out);
+}
+
+void ClientConnection::Import(handover::Reader& in) {
+  session::ClientHandover::Import(session_, in);
+  ImportLayers(in);
+  OpenHandedOver();
 }
 
 void ClientConnection::LeaveBooks() {

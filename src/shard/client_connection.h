@@ -23,22 +23,19 @@ class ClientConnection final : public Connection {
   /// `over_limit`: there are too many connections, so the client is told that and disconnected.
   void Start(bool over_limit);
 
-  bool can_stay() const override {
-    return is_plain() && session::ClientHandover::CanStay(session_);
-  }
   bool is_undecided() const override;
   /// REQUIRES: it can stay, and is still. It is of no use afterwards.
-  void Export(handover::Writer& out) { session::ClientHandover::Export(session_, encoded(), out); }
+  void Export(handover::Writer& out);
   /// Instead of Start().
-  void Import(handover::Reader& in) {
-    session::ClientHandover::Import(session_, in);
-    OpenHandedOver();
-  }
+  void Import(handover::Reader& in);
 
  private:
   class Opening;
 
   void BecomeLink(session::ListenerId listener);
+  handover::Features session_needs() const override {
+    return session::ClientHandover::Needs(session_);
+  }
   void LeaveBooks() override;
   void LogEnd(const transport::Layer::End& end) override;
 

@@ -12,6 +12,7 @@
 #include "io/send_now.h"
 #include "io/tcp_progress.h"
 #include "shard/shard.h"
+#include "transport/layer_import.h"
 #include "transport/layer_stack.h"
 
 namespace martlet::shard {
@@ -45,6 +46,39 @@ void Connection::OpenHandedOver() {
   may_have_unread_input_ = true;
   arrival_ = shard_.arrivals().NewWatch(fd_.get());
   session_.Touch();
+}
+
+bool Connection::can_stay() const {
+  if (state_ != State::kOpen) return false;
+  const handover::Features needs =
+      session_needs() | (layered_ == nullptr ? 0 : layered_->layer->needs());
+  return (needs & ~shard_.handover().features()) == 0;
+}
+
+void Connection::ExportLayers(handover::Writer& out) {
+  if (layered_ == nullptr || layered_->layer->needs() == 0) return;
+  const handover::Writer::Group group(out);
+  {
+    const handover::Writer::Group layers(out);
+    layered_->layer->Export(out);
+  }
+  // The session may still hold input from before the peer's close.
+  out.Flag(layered_->closed);
+  const handover::Writer::Group unsent(out);
+  layered_->wire.Export(out);
+}
+
+transport::WebsocketFrames* Connection::ImportLayers(handover::Reader& in) {
+  handover::Reader fields = in.Group();
+  handover::Reader layers = fields.Group();
+  transport::ImportedLayers imported = transport::ImportLayers(layers, shard_.context().s2);
+  if (imported.layer == nullptr) return nullptr;
+  SetLayer(std::move(imported.layer));
+  layered_->closed = fields.Flag();
+  if (layered_->closed) input_end_ = CloseReason::kClientClosed;
+  for (handover::Reader unsent = fields.Group(); unsent.more();)
+    layered_->wire.Append(unsent.Text());
+  return imported.websocket;
 }
 
 void Connection::KeepOpenOnExec() {

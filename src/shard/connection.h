@@ -15,6 +15,10 @@
 #include "shard/arrivals.h"
 #include "transport/layer.h"
 
+namespace martlet::transport {
+class WebsocketFrames;
+}  // namespace martlet::transport
+
 namespace martlet::shard {
 
 class Shard;
@@ -54,13 +58,9 @@ class Connection : public delivery::Transport {
   void Abort();
 
   // For an upgrade.
-  /// Whether another binary could go on with it: it is open, and has no layer with state.
-  bool is_plain() const {
-    return state_ == State::kOpen && (layered_ == nullptr || layered_->layer->is_plain());
-  }
-  /// Whether its session could, too.
-  virtual bool can_stay() const { return false; }
-  /// Whether it has just come, and its first bytes may still show that it is a plain client.
+  /// Whether the next binary can go on with its layers and its session.
+  bool can_stay() const;
+  /// Whether it has just come, and can probably stay once its handshake is over.
   virtual bool is_undecided() const { return false; }
   /// While it is set, nothing is received.
   void HoldInput(bool holds) {
@@ -97,8 +97,17 @@ class Connection : public delivery::Transport {
   bool is_sending() const {
     return !session_.outbound().empty() || (layered_ == nullptr && send_.in_flight());
   }
-  /// What a layer has passed on, and the socket has not taken yet. Null: there is no layer.
-  delivery::Outbound* encoded() { return layered_ == nullptr ? nullptr : &layered_->wire; }
+  /// What the next binary needs to go on with the session.
+  virtual handover::Features session_needs() const { return handover::kNotExportable; }
+  /// The unsent output of a layer that is left out of the record. The session exports it before its
+  /// own. Null: there is none.
+  delivery::Outbound* plain_wire() {
+    return layered_ == nullptr || layered_->layer->needs() != 0 ? nullptr : &layered_->wire;
+  }
+  /// With what they have encoded and the socket has not taken. REQUIRES: it can stay, and is still.
+  [[gnu::cold]] void ExportLayers(handover::Writer& out);
+  /// Before OpenHandedOver(). Returns the WebSocket among them, or null.
+  [[gnu::cold]] transport::WebsocketFrames* ImportLayers(handover::Reader& in);
   /// Passes the output that waits to the layer. REQUIRES: there is one.
   void Encode();
   bool has_input_ended() const { return input_end_.has_value(); }

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "delivery/shard_messages.h"
+#include "handover/features.h"
 #include "handover/fields.h"
 
 namespace martlet::shard {
@@ -44,6 +45,7 @@ struct Staying {
 struct HandoverRecord {
   delivery::RecordKind kind = delivery::RecordKind::kHandover;
   HandoverStep step = HandoverStep::kCount;
+  handover::Features features = 0;  // of the next binary
   // The answer.
   uint32_t shard = 0;
   uint64_t announced = 0;          // clients that have been asked to leave

@@ -52,8 +52,18 @@ RouteConnection::RouteConnection(Shard& shard, base::UniqueFd fd,
 
 RouteConnection::~RouteConnection() { shard_.routes().OnDestroyed(*this); }
 
+void RouteConnection::Export(handover::Writer& out) {
+  session::RouteHandover::Export(session_, out);
+  out.Text(dialed_host_);
+  out.Text(peer_key_);
+  ExportLayers(out);
+}
+
 void RouteConnection::Import(handover::Reader& in) {
   session::RouteHandover::Import(session_, in);
+  dialed_host_ = in.Text();
+  peer_key_ = in.Text();
+  ImportLayers(in);
   OpenHandedOver();
 }
 

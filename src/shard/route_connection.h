@@ -20,14 +20,15 @@ class RouteConnection final : public Connection,
   /// `dialed_host` is null if the other server has connected.
   RouteConnection(Shard& shard, base::UniqueFd fd, cluster::LinkId link, session::Peer peer,
                   const std::string* dialed_host);
-  /// For one that was handed over; it has no TLS, whatever the settings say by now.
+  /// For one that was handed over. It keeps its layers, whatever the settings say by now.
   RouteConnection(Shard& shard, base::UniqueFd fd, session::RouteHandover::Identity identity);
   ~RouteConnection() override;
 
   void Start();
   /// Instead of Start().
   void Import(handover::Reader& in);
-  bool can_stay() const override { return is_plain() && session::RouteHandover::CanStay(session_); }
+  /// REQUIRES: it can stay, and is still. It is of no use afterwards.
+  void Export(handover::Writer& out);
   session::RouteSession& route() { return session_; }
   cluster::LinkId link() const { return session_.id(); }
   /// The hash that `pinned_certs` would list. Empty before a TLS handshake has succeeded.
@@ -44,6 +45,9 @@ class RouteConnection final : public Connection,
   void OnSecured(proto::TlsFacts tls) override;
 
  private:
+  handover::Features session_needs() const override {
+    return session::RouteHandover::CanStay(session_) ? 0 : handover::kNotExportable;
+  }
   void LeaveBooks() override;
   void LogEnd(const transport::Layer::End& end) override;
   void OnHandshakeTimeout();
@@ -51,7 +55,7 @@ class RouteConnection final : public Connection,
 
   session::RouteSession session_;
   const bool dialed_;
-  std::string dialed_host_;  // empty after an upgrade, which keeps no route with TLS
+  std::string dialed_host_;  // can be empty after an upgrade
   std::string peer_key_;
   base::Timer handshake_timer_ = base::Timer::Bind<&RouteConnection::OnHandshakeTimeout>(this);
 };

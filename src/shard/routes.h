@@ -61,8 +61,7 @@ class Routes {
     }
   }
 
-  // For an upgrade (routes_handover.cpp). Routes stay unless they have TLS or are in their
-  // handshake.
+  // For an upgrade (routes_handover.cpp). Routes that are in their handshake do not stay.
 
   [[gnu::cold]] Staying::Count Count() const;
   /// Also one that is closing.

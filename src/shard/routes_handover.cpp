@@ -51,7 +51,7 @@ void Routes::Export(handover::Writer& out) {
       if (!connection->can_stay()) continue;
       const handover::Writer::Group one(out);
       out.Descriptor(connection->descriptor());
-      session::RouteHandover::Export(connection->route(), out);
+      connection->Export(out);
     }
   }
   // The control shard has not heard of their end.

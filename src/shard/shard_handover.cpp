@@ -29,6 +29,7 @@ bool IsQuiet(const session::ClientSession& client) {
 void ShardHandover::OnRecord(const HandoverRecord& record) {
   --records_;
   step_ = record.step;
+  features_ = record.features;
   began_ms_ = next_look_ms_ = shard_.now_ms();
   progress_ms_ = shard_.context_.timers.now();
   if (record.step == HandoverStep::kPrepare) {

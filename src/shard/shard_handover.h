@@ -38,6 +38,8 @@ class ShardHandover {
   bool has_work() const { return step_.has_value() || !held_.empty(); }
   /// At the end of a turn, if it has work. Does not return from kExport.
   void Continue();
+  /// Those of the binary that was checked last.
+  handover::Features features() const { return features_; }
   /// Timers must not fire: nothing may happen any more that no record has caused.
   bool is_frozen() const { return is_frozen_; }
 
@@ -72,6 +74,7 @@ class ShardHandover {
 
   Shard& shard_;
   std::optional<HandoverStep> step_;
+  handover::Features features_ = 0;
   // Clients by id, because they may close meanwhile.
   std::vector<uint64_t> unprepared_;
   std::vector<uint64_t> held_;  // since the import

@@ -1,6 +1,7 @@
 // A layer between a socket and the protocol on it.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <span>
@@ -11,6 +12,8 @@
 #include <absl/functional/function_ref.h>
 
 #include "base/log.h"
+#include "handover/features.h"
+#include "handover/fields.h"
 #include "proto/close_reason.h"
 
 namespace martlet::transport {
@@ -55,8 +58,6 @@ class Layer {
 
   /// Whether the layer will change no more bytes, so that the connection can drop it.
   virtual bool is_transparent() const { return false; }
-  /// The same for a layer that its connection may not be able to drop yet.
-  virtual bool is_plain() const { return is_transparent(); }
 
   /// The connection begins. `wire` receives what the layer says first.
   virtual void Open(Sink wire) { (void)wire; }
@@ -67,6 +68,20 @@ class Layer {
   virtual void Encode(std::span<const iovec> plain, Sink wire) = 0;
   /// The session ends for this reason. Nothing is encoded after this.
   virtual void Close(proto::CloseReason reason, Sink wire) = 0;
+
+  // For an upgrade.
+
+  /// The numbers are part of the hand-over record.
+  enum class Kind : uint8_t { kWebsocket = 1, kTls = 2 };
+  /// What another binary needs to go on from the present state. 0: the layer will change no more
+  /// bytes, and is left out.
+  virtual handover::Features needs() const {
+    return is_transparent() ? 0 : handover::kNotExportable;
+  }
+  /// Writes a group that begins with its Kind, for ImportLayers(). A layer that contains others
+  /// writes theirs instead, from the socket's side on, and one that needs nothing writes nothing.
+  /// The peer may have closed it with kClientClosed. REQUIRES: it is exportable.
+  virtual void Export(handover::Writer& out) { (void)out; }
 };
 
 }  // namespace martlet::transport

@@ -11,6 +11,11 @@ LayerStack::LayerStack(std::unique_ptr<Layer> outer, std::unique_ptr<Layer> inne
   stages_[1].layer = std::move(inner);
 }
 
+LayerStack::LayerStack(std::span<std::unique_ptr<Layer>> layers) {
+  CHECK(layers.size() <= kLayersMax);
+  for (std::unique_ptr<Layer>& layer : layers) stages_[count_++].layer = std::move(layer);
+}
+
 void LayerStack::Push(std::unique_ptr<Layer> layer, Sink wire) {
   CHECK(count_ < kLayersMax);
   const size_t stage = count_++;
@@ -82,6 +87,17 @@ void LayerStack::Close(proto::CloseReason reason, Sink wire) {
                                 [&](std::string_view output) { Collect(stage, output, wire); });
     Outward(wire);
   }
+}
+
+handover::Features LayerStack::needs() const {
+  handover::Features all = 0;
+  for (const Stage& stage : std::span(stages_).first(count_))
+    all |= stage.output.empty() ? stage.layer->needs() : handover::kNotExportable;
+  return all;
+}
+
+void LayerStack::Export(handover::Writer& out) {
+  for (const Stage& stage : std::span(stages_).first(count_)) stage.layer->Export(out);
 }
 
 void LayerStack::Collect(size_t stage, std::string_view output, Sink wire) {

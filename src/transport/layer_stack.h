@@ -17,7 +17,12 @@ namespace martlet::transport {
 /// one whenever the last has become open, so only the innermost has tasks then.
 class LayerStack final : public Layer {
  public:
+  /// TLS to a proxy, its tunnel, TLS to the peer, and WebSocket.
+  static constexpr size_t kLayersMax = 4;
+
   LayerStack() = default;
+  /// Takes layers that are open already.
+  explicit LayerStack(std::span<std::unique_ptr<Layer>> layers);
   /// For layers that wait for the peer.
   LayerStack(std::unique_ptr<Layer> outer, std::unique_ptr<Layer> inner);
 
@@ -32,11 +37,10 @@ class LayerStack final : public Layer {
   bool is_open() const override { return AreOpen(count_); }
   void Encode(std::span<const iovec> plain, Sink wire) override;
   void Close(proto::CloseReason reason, Sink wire) override;
+  handover::Features needs() const override;
+  void Export(handover::Writer& out) override;
 
  private:
-  // TLS to a proxy, its tunnel, TLS to the peer, and WebSocket.
-  static constexpr size_t kLayersMax = 4;
-
   struct Stage {
     std::unique_ptr<Layer> layer;
     std::string output;  // that the stage before has not encoded yet

@@ -44,8 +44,12 @@ class ProxyLayer final : public Layer {
   }
   bool is_open() const override { return next_ == nullptr || next_->is_open(); }
   bool is_transparent() const override { return done_ && skip_bytes_ == 0 && next_ == nullptr; }
-  bool is_plain() const override {
-    return done_ && skip_bytes_ == 0 && (next_ == nullptr || next_->is_plain());
+  handover::Features needs() const override {
+    if (!done_ || skip_bytes_ > 0) return handover::kNotExportable;
+    return next_ == nullptr ? 0 : next_->needs();
+  }
+  void Export(handover::Writer& out) override {
+    if (next_ != nullptr) next_->Export(out);
   }
   void Encode(std::span<const iovec> plain, Sink wire) override;
   void Close(proto::CloseReason reason, Sink wire) override;

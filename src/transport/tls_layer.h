@@ -66,7 +66,9 @@ class TlsLayer final : public Layer {
   bool is_open() const override {
     return state_ == State::kGreeting || state_ == State::kOpen || state_ == State::kPlain;
   }
-  bool is_plain() const override { return state_ == State::kPlain; }
+  handover::Features needs() const override {
+    return state_ == State::kPlain ? 0 : handover::kNotExportable;
+  }
   void Encode(std::span<const iovec> plain, Sink wire) override;
   void Close(proto::CloseReason reason, Sink wire) override;
 

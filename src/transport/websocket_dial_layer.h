@@ -43,6 +43,10 @@ class WebsocketDialLayer final : public Layer {
   void Close(proto::CloseReason reason, Sink wire) override {
     if (frames_ != nullptr) frames_->Close(reason, wire);
   }
+  handover::Features needs() const override {
+    return is_open() ? frames_->needs() : handover::kNotExportable;
+  }
+  void Export(handover::Writer& out) override { frames_->Export(out); }
 
   /// REQUIRES: is_open().
   WebsocketFrames& frames() { return *frames_; }

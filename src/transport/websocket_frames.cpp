@@ -130,4 +130,47 @@ void WebsocketFrames::Close(proto::CloseReason reason, Sink wire) {
   Write([&](Sink frames) { writer_.WriteClose(code, proto::Name(reason), frames); }, wire);
 }
 
+void WebsocketFrames::Export(handover::Writer& out) {
+  const handover::Writer::Group group(out);
+  out.Enum(Kind::kWebsocket);
+  const WebsocketTerms& terms = reader_.terms();
+  for (const bool flag :
+       {terms.compressed, terms.masked, terms.fragments, terms.masks, terms.is_link}) {
+    out.Flag(flag);
+  }
+  out.Number(terms.frame_bytes_max);
+  out.Number(reader_.payload_bytes_max());
+  out.Number(unpacked_bytes_max_);
+  out.Flag(closed_);
+  out.Flag(s2_ != nullptr);
+  out.Enum(s2_ == nullptr ? s2::Level::kUncompressed : s2_->level);
+  // What has followed a close frame does not count, and may have been invalid.
+  out.Text(s2_ == nullptr || closed_ ? std::string() : s2_->reader.Unfinished());
+  const handover::Writer::Group frame(out);
+  if (!closed_) reader_.Export(out);
+}
+
+std::unique_ptr<WebsocketFrames> WebsocketFrames::Import(handover::Reader& in, s2::Writer& writer) {
+  WebsocketTerms terms;
+  for (bool* flag :
+       {&terms.compressed, &terms.masked, &terms.fragments, &terms.masks, &terms.is_link}) {
+    *flag = in.Flag();
+  }
+  terms.frame_bytes_max = in.As<size_t>();
+  auto frames = std::make_unique<WebsocketFrames>(terms, in.As<size_t>());
+  frames->unpacked_bytes_max_ = in.Number(kTrustedBytesMax);
+  frames->closed_ = in.Flag();
+  const bool has_s2 = in.Flag();
+  const s2::Level level = in.Enum(s2::Level::kBest);
+  const std::string_view unfinished = in.Text();
+  if (has_s2) {
+    frames->Compress(level, writer);
+    const auto refuse = [&](std::string_view) { in.Fail("a WebSocket has undecoded frames"); };
+    if (!frames->s2_->reader.Read(unfinished, refuse).ok()) in.Fail("a WebSocket has invalid S2");
+  }
+  handover::Reader frame = in.Group();
+  frames->reader_.Import(frame);
+  return frames;
+}
+
 }  // namespace martlet::transport

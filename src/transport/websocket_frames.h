@@ -17,23 +17,25 @@
 
 namespace martlet::transport {
 
-/// Reads and writes messages, answers pings, and exchanges close frames. The functions are those of
-/// a Layer.
+/// Reads and writes messages, answers pings, and exchanges close frames.
 ///
 /// A link between servers can turn to S2. As nats-server does it, that wraps the frames rather than
 /// their content, so the stream is no WebSocket any more to those in between.
-class WebsocketFrames {
+class WebsocketFrames final : public Layer {
  public:
-  using End = Layer::End;
-  using Sink = Layer::Sink;
-
   /// `payload_bytes_max`: see WebsocketReader.
   WebsocketFrames(const WebsocketTerms& terms, size_t payload_bytes_max)
       : reader_(terms, payload_bytes_max), writer_(terms) {}
 
-  std::optional<End> Decode(std::string_view bytes, Sink plain, Sink wire);
-  void Encode(std::span<const iovec> plain, Sink wire);
-  void Close(proto::CloseReason reason, Sink wire);
+  std::optional<End> Decode(std::string_view bytes, Sink plain, Sink wire) override;
+  bool is_open() const override { return true; }
+  void Encode(std::span<const iovec> plain, Sink wire) override;
+  void Close(proto::CloseReason reason, Sink wire) override;
+  handover::Features needs() const override { return handover::kWebsocket; }
+  [[gnu::cold]] void Export(handover::Writer& out) override;
+  /// Reads what follows the Kind. `writer`: see Compress().
+  [[gnu::cold]] static std::unique_ptr<WebsocketFrames> Import(handover::Reader& in,
+                                                               s2::Writer& writer);
 
   /// Applies S2 to the output from now on and to the input from the next Decode(), or changes the
   /// level. `writer` outlives this.

@@ -45,6 +45,10 @@ class WebsocketLayer final : public Layer {
   void Close(proto::CloseReason reason, Sink wire) override {
     if (open_ != nullptr) open_->Close(reason, wire);
   }
+  handover::Features needs() const override {
+    return is_open() ? open_->needs() : handover::kNotExportable;
+  }
+  void Export(handover::Writer& out) override { open_->Export(out); }
 
   /// REQUIRES: is_open().
   WebsocketFrames& frames() { return *open_; }

@@ -150,4 +150,32 @@ std::optional<Fault> WebsocketReader::EndFrame(Sink plain, Control control) {
   return Fault{std::move(fault), 0};
 }
 
+void WebsocketReader::Export(handover::Writer& out) const {
+  out.Text({header_.data(), header_bytes_});
+  for (const bool flag : {in_payload_, frame_.final, in_message_, packed_}) out.Flag(flag);
+  out.Enum(frame_.opcode);
+  out.Number(frame_.left);
+  for (size_t i = 0; i < frame_.mask.size(); ++i)
+    out.Number(static_cast<uint8_t>(frame_.mask[(frame_.mask_at + i) % 4]));
+  out.Text(collected_);
+  out.Text(control_);
+}
+
+void WebsocketReader::Import(handover::Reader& in) {
+  const std::string_view header = in.Text();
+  for (bool* flag : {&in_payload_, &frame_.final, &in_message_, &packed_}) *flag = in.Flag();
+  frame_.opcode = in.Enum(WebsocketOpcode::kPong);
+  frame_.left = in.Number(INT64_MAX);
+  for (char& byte : frame_.mask) byte = static_cast<char>(in.As<uint8_t>());
+  collected_ = in.Text();
+  control_ = in.Text();
+  // The length of a control frame is checked once, at its second byte.
+  const uint64_t due = header.size() < 2 ? frame_.left : static_cast<uint8_t>(header[1]) & 0x7fU;
+  if (header.size() >= kHeaderBytesMax || (in_payload_ ? !header.empty() : frame_.left != 0) ||
+      (frame_.is_control() && control_.size() + due > kControlBytesMax)) {
+    return in.Fail("a WebSocket has an invalid frame");
+  }
+  header_bytes_ = header.copy(header_.data(), header.size());
+}
+
 }  // namespace martlet::transport

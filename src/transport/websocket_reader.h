@@ -11,6 +11,7 @@
 
 #include <absl/functional/function_ref.h>
 
+#include "handover/fields.h"
 #include "transport/websocket_upgrade.h"
 
 namespace martlet::transport {
@@ -49,6 +50,13 @@ class WebsocketReader {
       : terms_(terms), payload_bytes_max_(payload_bytes_max) {}
 
   std::optional<Fault> Read(std::string_view bytes, Sink plain, Control control);
+
+  const WebsocketTerms& terms() const { return terms_; }
+  size_t payload_bytes_max() const { return payload_bytes_max_; }
+  /// Its place in the stream, with the incomplete message. REQUIRES: there was no fault.
+  [[gnu::cold]] void Export(handover::Writer& out) const;
+  /// REQUIRES: it is new.
+  [[gnu::cold]] void Import(handover::Reader& in);
 
  private:
   static constexpr size_t kHeaderBytesMax = 14;

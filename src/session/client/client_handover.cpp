@@ -26,8 +26,9 @@ size_t PrefetchFilters(const ClientSession& client, handover::Reader subscriptio
 
 }  // namespace
 
-bool ClientHandover::CanStay(const ClientSession& client) {
-  return client.linked() && !client.closing() && !client.is_leaf_link();
+handover::Features ClientHandover::Needs(const ClientSession& client) {
+  const bool is_running = client.linked() && !client.closing();
+  return is_running && !client.is_leaf_link() ? 0 : handover::kNotExportable;
 }
 
 void ClientHandover::Export(ClientSession& client, delivery::Outbound* wire,
@@ -81,6 +82,7 @@ void ClientHandover::ExportDetails(const ClientSession& client, handover::Writer
   out.Number(client.last_input_ns_);
   client.pinger_.heartbeat_.Export(out);
   out.Number(client.context().timers.Left(client.pinger_.timer_));
+  identity.ExportTransport(out);
 }
 
 ClientHandover::Identity ClientHandover::ImportIdentity(const ShardContext& context,
@@ -94,7 +96,7 @@ ClientHandover::Identity ClientHandover::ImportIdentity(const ShardContext& cont
   if (identity.id == 0 || context.clients.contains(identity.id))
     fields.Fail("a client has an invalid number");
   if (identity.listener != ListenerId::kClients &&
-      (identity.listener != ListenerId::kUnixSocket ||
+      (identity.listener == ListenerId::kLeaves ||
        !IsServed(identity.listener, context.settings->options))) {
     fields.Fail("a client has an invalid listener");
   }
@@ -135,6 +137,7 @@ void ClientHandover::ImportDetails(ClientSession& client, handover::Reader& in) 
   client.pinger_.heartbeat_.Import(fields);
   if (const uint64_t left_ms = fields.Number(INT64_MAX); left_ms != 0)
     context.timers.Arm(client.pinger_.timer_, left_ms);
+  client.identity_.ImportTransport(fields);
 }
 
 void ClientHandover::ImportSubscriptions(ClientSession& client, handover::Reader& in) {

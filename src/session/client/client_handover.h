@@ -4,6 +4,7 @@
 #include <cstdint>
 
 #include "delivery/outbound.h"
+#include "handover/features.h"
 #include "handover/fields.h"
 #include "session/listener_id.h"
 #include "session/peer.h"
@@ -25,8 +26,8 @@ class ClientHandover {
     ListenerId listener = ListenerId::kClients;
   };
 
-  /// As far as the session decides that; its connection may have a layer.
-  static bool CanStay(const ClientSession& client);
+  /// Of the next binary. Its connection may have layers that need more.
+  static handover::Features Needs(const ClientSession& client);
   /// The session is of no use afterwards. `wire`: see Session::ExportOutput().
   static void Export(ClientSession& client, delivery::Outbound* wire, handover::Writer& out);
 

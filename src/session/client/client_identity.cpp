@@ -41,6 +41,37 @@ std::string_view UnpackWord(const char*& at) {
   return {std::exchange(at, at + bytes), bytes};
 }
 
+void ExportCertificate(const proto::TlsFacts::Certificate& certificate, handover::Writer& out) {
+  const handover::Writer::Group group(out);
+  for (const std::string* text : {&certificate.subject, &certificate.short_subject,
+                                  &certificate.spki_sha256, &certificate.sha256}) {
+    out.Text(*text);
+  }
+  for (const auto* names : {&certificate.emails, &certificate.dns_names, &certificate.uris})
+    out.Texts(*names);
+  const handover::Writer::Group attributes(out);
+  for (const proto::TlsFacts::Attribute& attribute : certificate.attributes) {
+    out.Text(attribute.type);
+    out.Text(attribute.value);
+    out.Number(static_cast<uint64_t>(attribute.rdn));
+  }
+}
+
+proto::TlsFacts::Certificate ImportCertificate(handover::Reader fields) {
+  proto::TlsFacts::Certificate certificate;
+  for (std::string* text : {&certificate.subject, &certificate.short_subject,
+                            &certificate.spki_sha256, &certificate.sha256}) {
+    *text = fields.Text();
+  }
+  for (auto* names : {&certificate.emails, &certificate.dns_names, &certificate.uris})
+    *names = fields.Texts();
+  for (handover::Reader all = fields.Group(); all.more();) {
+    certificate.attributes.push_back({std::string(all.Text()), std::string(all.Text()),
+                                      static_cast<int>(all.Number(INT32_MAX))});
+  }
+  return certificate;
+}
+
 }  // namespace
 
 ClientIdentity::ClientIdentity(uint64_t id, Peer peer, ListenerId listener)
@@ -99,6 +130,50 @@ std::string ClientIdentity::LogLine(std::string_view text) const {
   if (!said.label.empty()) line += base::GoQuote(said.label) + " - ";
   line += text;
   return line;
+}
+
+void ClientIdentity::ExportTransport(handover::Writer& out) const {
+  out.Flag(websocket_ != nullptr);
+  if (websocket_ != nullptr) {
+    const handover::Writer::Group group(out);
+    for (const std::string* text : {&websocket_->forwarded_for, &websocket_->user,
+                                    &websocket_->password, &websocket_->token, &websocket_->jwt}) {
+      out.Text(*text);
+    }
+    out.Flag(websocket_->compresses);
+  }
+  out.Flag(tls_ != nullptr);
+  if (tls_ == nullptr) return;
+  const handover::Writer::Group group(out);
+  out.Text(tls_->version);
+  out.Text(tls_->cipher_suite);
+  out.Flag(tls_->first);
+  out.Texts(tls_->chain);
+  const handover::Writer::Group certificates(out);
+  for (const auto& certificate : tls_->certificates) ExportCertificate(certificate, out);
+}
+
+void ClientIdentity::ImportTransport(handover::Reader& in) {
+  if (in.Flag()) {
+    handover::Reader fields = in.Group();
+    proto::WebsocketClient client;
+    for (std::string* text :
+         {&client.forwarded_for, &client.user, &client.password, &client.token, &client.jwt}) {
+      *text = fields.Text();
+    }
+    client.compresses = fields.Flag();
+    Learn(std::move(client));
+  }
+  if (!in.Flag()) return;
+  handover::Reader fields = in.Group();
+  proto::TlsFacts tls;
+  tls.version = fields.Text() == "1.3" ? "1.3" : "1.2";
+  tls.cipher_suite = fields.Text();
+  tls.first = fields.Flag();
+  tls.chain = fields.Texts();
+  for (handover::Reader all = fields.Group(); all.more();)
+    tls.certificates.push_back(ImportCertificate(all.Group()));
+  Learn(std::move(tls));
 }
 
 }  // namespace martlet::session

@@ -9,6 +9,7 @@
 #include <variant>
 
 #include "base/unix_socket.h"
+#include "handover/fields.h"
 #include "proto/connect_info.h"
 #include "proto/tls_facts.h"
 #include "proto/websocket_client.h"
@@ -65,6 +66,10 @@ class ClientIdentity {
   void Learn(proto::TlsFacts tls) { tls_ = std::make_unique<proto::TlsFacts>(std::move(tls)); }
   /// Null: it has no TLS.
   const proto::TlsFacts* tls() const { return tls_.get(); }
+  /// The peer's own. Null: it has sent none.
+  const proto::TlsFacts::Certificate* certificate() const {
+    return tls_ == nullptr || tls_->certificates.empty() ? nullptr : &tls_->certificates.front();
+  }
   /// Null: not a WebSocket client.
   const proto::WebsocketClient* websocket() const { return websocket_.get(); }
   /// Empty where the client said nothing. Valid until the next CONNECT is learned.
@@ -72,6 +77,10 @@ class ClientIdentity {
 
   /// `text` as a line of the log, which begins with the client.
   std::string LogLine(std::string_view text) const;
+
+  /// Of websocket() and tls().
+  void ExportTransport(handover::Writer& out) const;
+  void ImportTransport(handover::Reader& in);
 
  private:
   using Source = std::variant<Peer, base::PeerProcess>;

@@ -80,9 +80,7 @@ ClientLogin::Answer ClientLogin::Judge() {
   if (is_lost_) return Answer::kMoved;
   if (jwt_ == nullptr) ++check_;  // the answer to an earlier check does not count any more
   const auth::Directory& directory = client_.listener().directory;
-  const proto::TlsFacts* const tls = client_.identity().tls();
-  credentials_.certificate =
-      tls == nullptr || tls->certificates.empty() ? nullptr : &tls->certificates.front();
+  credentials_.certificate = client_.identity().certificate();
   auth::Verdict verdict = directory.Judge(credentials_, nonce_);
   if (client_.Logs(base::LogLevel::kDebug)) {
     for (const std::string& note : verdict.notes) client_.Log(base::LogLevel::kDebug, note);

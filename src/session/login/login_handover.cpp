@@ -142,6 +142,7 @@ void ClientLogin::Import(handover::Reader& in) {
   const uint64_t left_ms = fields.Number(INT64_MAX);
   nonce_ = fields.Text();
   credentials_ = auth::ImportCredentials(fields);
+  credentials_.certificate = client_.identity().certificate();
   ImportConnect(fields, connect_);
   account_ = context.accounts.Read(fields);
   const uint64_t ticket = fields.Number(INT64_MAX);

@@ -14,10 +14,9 @@ import pytest
 import tls_peers
 import tls_pki
 from account_user import User
-from harness import CONNECT, PATIENCE_SECONDS, Client, expect_delivery, free_port, wait_for
+from harness import CONNECT, PATIENCE_SECONDS, Client, expect_delivery, wait_for
 from login_stage import Login
 from pauses import paused
-from settings.setting_probes import Peer
 from upgrades import upgrade
 
 PROXY_HEADER = b"PROXY TCP4 192.0.2.7 192.0.2.8 1234 4222\r\n"
@@ -314,12 +313,10 @@ def test_connecting_never_fails(start, kind):
     assert len(set(ids)) == len(ids) == server.json("/varz")["total_connections"]
 
 
-def test_tls_and_websocket_clients_are_counted_told_and_closed(start):
-    server = start(config=optional_tls() + f"websocket {{listen: 127.0.0.1:{free_port()}, no_tls: true}}\n"
-                   "lame_duck_grace_period: 300ms")
+def test_clients_that_cannot_stay_are_counted_told_and_closed(start):
+    server = start(config=optional_tls() + "lame_duck_grace_period: 300ms")
     plain = [User(server, protocol=1) for _ in range(2)]
-    leaving = [Login(server, tls=tls_peers.context(), protocol=1).admitted() for _ in range(3)]
-    leaving += [Peer(server, "websocket", protocol=1) for _ in range(2)]
+    leaving = [Login(server, tls=tls_peers.context(version=tls_peers.TLS12), protocol=1).admitted() for _ in range(5)]
     counts = "clients: 2 stay, 5 reconnect"
     assert counts in upgrade(server, "upgrade_check")
     assert server.json("/varz")["connections"] == 7
@@ -332,7 +329,6 @@ def test_tls_and_websocket_clients_are_counted_told_and_closed(start):
         assert b"ldm" not in client.until(b"PONG\r\n")
     assert server.json("/varz")["connections"] == 2
     assert "ldm" not in Login(server, tls=tls_peers.context()).admitted().info
-    assert Peer(server, "websocket").admitted
 
 
 def test_a_queue_group_whose_members_come_and_go_gets_each_message_once(start):

@@ -15,21 +15,7 @@ import tls_pki
 from account_user import User
 from harness import Client, wait_for
 from server_process import install
-from upgrades import descriptors, real_program, refusal, script, upgrade
-
-# Makes the new binary fail when it starts its shards, with all descriptors in its hands.
-FAULT = r"""
-#include <signal.h>
-#include <stdlib.h>
-#include <string.h>
-#include <unistd.h>
-extern "C" int sched_setaffinity(pid_t, size_t, const void*) {
-  if (gettid() == getpid() || strncmp(getenv("MARTLET_HANDOVER"), "take", 4) != 0) return 0;
-  if (strcmp(getenv("FAULT"), "throw") == 0) throw 1;
-  return raise(atoi(getenv("FAULT")));
-}
-extern "C" int pthread_setaffinity_np(unsigned long, size_t, const void*) { return sched_setaffinity(0, 0, 0); }
-"""
+from upgrades import descriptors, faulty, real_program, refusal, script, upgrade
 
 
 @pytest.fixture
@@ -178,13 +164,6 @@ def test_a_limit_on_file_sizes_is_refused_in_advance(running):
     assert "ulimit -f" in refusal(one)
 
 
-@pytest.fixture(scope="module")
-def fault(tmp_path_factory):
-    library = tmp_path_factory.mktemp("fault") / "fault.so"
-    subprocess.run(["c++", "-shared", "-fPIC", "-xc++", "-", "-o", library], input=FAULT, text=True, check=True)
-    return library
-
-
 @pytest.mark.parametrize(("kind", "reason"), [
     (int(signal.SIGSEGV), "it has crashed"), (int(signal.SIGURG), "it has not taken over in time"),
     ("throw", "it has aborted")])
@@ -192,8 +171,7 @@ def test_the_previous_binary_returns_after_a_failure_past_the_exec(running, prog
     one = running("-js", "-sd", "{dir}")
     client = User(one).subscribe("own")
     first = os.stat(one.binary)
-    preload = f"FAULT={kind} LD_PRELOAD={fault} ASAN_OPTIONS=$ASAN_OPTIONS:verify_asan_link_order=0"
-    one.install(script(f'exec {program} "$@"', f'{preload} exec {program} "$@"'))
+    one.install(faulty(program, fault, kind))
     client.send(b"PUB own 6\r\nhal")
     assert f"the previous binary serves again: {reason}" in refusal(one)
     assert os.path.samestat(first, os.stat(f"/proc/{one.pid}/exe"))

@@ -1,6 +1,7 @@
 """What the tests of upgrades in place share."""
 import os
 import pathlib
+import signal
 
 
 def upgrade(server, action="upgrade"):
@@ -28,3 +29,23 @@ def script(check, take):
 
 def real_program(server_command):
     return str(pathlib.Path(server_command[0]).resolve())
+
+
+def faulty(program, fault, kind=int(signal.SIGSEGV)):
+    """A program for Server.install() that fails after the exec. `fault` is the fixture."""
+    preload = f"FAULT={kind} LD_PRELOAD={fault} ASAN_OPTIONS=$ASAN_OPTIONS:verify_asan_link_order=0"
+    return script(f'exec {program} "$@"', f'{preload} exec {program} "$@"')
+
+
+def roll_back(server, fault):
+    """An upgrade that fails after the exec, for a server that has its own binary."""
+    program = real_program(server.words)
+    server.install(faulty(program, fault))
+    assert "the previous binary serves again: it has crashed" in refusal(server)
+    server.install(script(*[f'unset LD_PRELOAD; exec {program} "$@"'] * 2))
+
+
+def install_without_features(server):
+    """The next binary answers the check as the first release does, which takes only plain connections."""
+    program = real_program(server.words)
+    server.install(script(f'{program} "$@" | sed -n 1p', f'exec {program} "$@"'))

@@ -1,0 +1,21 @@
+// The kinds of connections that not every binary can take over.
+#pragma once
+
+#include <cstdint>
+
+namespace martlet::handover {
+
+/// A set of the bits below. The check tells those of the next binary, and a record contains no
+/// connection that needs another one. A bit keeps its meaning for good.
+using Features = uint64_t;
+
+inline constexpr Features kWebsocket = 1U << 0U;
+inline constexpr Features kTls = 1U << 1U;
+inline constexpr Features kLeafLinks = 1U << 2U;
+/// No binary has it: for a state that cannot be exported.
+inline constexpr Features kNotExportable = Features{1} << 63U;
+
+/// What this binary exports and imports.
+inline constexpr Features kOwnFeatures = kWebsocket;
+
+}  // namespace martlet::handover
