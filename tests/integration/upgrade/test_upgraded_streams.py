@@ -15,7 +15,6 @@ from pauses import paused
 from replicated import accounts
 from roaming_client import HOUR_NS, SECOND_NS, Unanswered
 from stream_traffic import Writer, repeated
-from test_upgrade_process import fault  # noqa: F401  (a fixture)
 from two_accounts import SingleClient, flood, wait_for_copy
 from upgrades import descriptors, real_program, refusal, script, upgrade
 
