@@ -112,7 +112,8 @@ void ControlShard::Open(std::unique_ptr<io::Loop> loop) {
   layer_tasks_ = std::make_unique<LayerTasks>(*loop_, outbox_);
   inquiries_ = std::make_unique<Inquiries>(shared_, *loop_, timers_, outbox_);
   inquiries_->ShowConfig(settings(), reloader_.digest());
-  system_desk_ = std::make_unique<SystemDesk>(*inquiries_, timers_, outbox_, [this] { Reload(); });
+  system_desk_ = std::make_unique<SystemDesk>(
+      *inquiries_, timers_, outbox_, [this] { Reload(); }, upgrader_);
   resolver_ = std::make_unique<AccountResolver>(
       std::move(account_sources_), shared_, *loop_, timers_, outbox_, accounts_,
       [this](std::string_view member, std::string_view value) {

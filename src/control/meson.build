@@ -34,6 +34,7 @@ control_sources = files(
   'store_sync.cpp',
   'store_thread.cpp',
   'system_desk.cpp',
+  'upgrade_service.cpp',
   'upgrader.cpp',
   'upgrader_record.cpp',
   'url_source.cpp')

@@ -9,6 +9,7 @@
 #include "auth/nkey.h"
 #include "base/clock.h"
 #include "control/answer_encoding.h"
+#include "control/upgrade_service.h"
 #include "monitor/system_requests.h"
 #include "proto/event_source.h"
 #include "session/system/system_events.h"
@@ -57,11 +58,13 @@ class SystemDesk::Question final : public Asker {
 };
 
 SystemDesk::SystemDesk(Inquiries& inquiries, base::TimerWheel& timers,
-                       delivery::ShardOutbox& outbox, std::function<void()> reload)
+                       delivery::ShardOutbox& outbox, std::function<void()> reload,
+                       const std::unique_ptr<Upgrader>& upgrader)
     : inquiries_(inquiries),
       timers_(timers),
       outbox_(outbox),
       reload_(std::move(reload)),
+      upgrader_(upgrader),
       account_events_(inquiries, timers, std::bind_front(&SystemDesk::PublishConns, this)) {
   StartTimers();
 }
@@ -101,12 +104,25 @@ void SystemDesk::PerformOfAccounts() {
   }
 }
 
+void SystemDesk::PerformUpgrade(Request request) {
+  const http::Response response =
+      request->is_from_system_user
+          ? ServeUpgrade(request->body, upgrader_.get(), reservation_, timers_.now())
+          : http::TextResponse(403,
+                               "only a user of this cluster's system account may upgrade it, and "
+                               "the request must have no headers");
+  if (request->reply.empty()) return Answer(std::move(request), {});
+  Answer(std::move(request), monitor::Enveloped(inquiries_.Look(), response, ++sequence_));
+}
+
 void SystemDesk::Perform(Request request) {
+  const monitor::SystemTarget target = monitor::TargetOf(request->subject);
+  if (target.scope == monitor::SystemTarget::Scope::kOneServer && target.what == "UPGRADE")
+    return PerformUpgrade(std::move(request));
   const session::ServerSettings& settings = inquiries_.settings();
   monitor::Query options = monitor::Query::OfJson(request->body);
   const bool concerns = monitor::Concerns(settings.options, settings.info, options);
-  std::optional<monitor::Wish> wish =
-      monitor::ReadSystemRequest(monitor::TargetOf(request->subject), options);
+  std::optional<monitor::Wish> wish = monitor::ReadSystemRequest(target, options);
   if (!wish || (!concerns && options.error().empty())) return Answer(std::move(request), {});
   const bool is_statsz = std::holds_alternative<monitor::StatszQuery>(*wish);
   if (request->reply.empty()) {
@@ -245,6 +261,11 @@ void SystemDesk::Export(handover::Writer& out) const {
   out.Number(statsz_ms_);
   out.Number(timers_.Left(statsz_timer_));
   account_events_.Export(out);
+  ExportUnanswered(out);
+  reservation_.Export(out, timers_.now());
+}
+
+void SystemDesk::ExportUnanswered(handover::Writer& out) const {
   const handover::Writer::Group unanswered(out);
   const auto write = [&](const session::SystemRequest& request) {
     if (request.subject.empty()) return;  // the server has made it itself
@@ -273,6 +294,7 @@ void SystemDesk::Import(handover::Reader& in) {
          {&request->subject, &request->reply, &request->body, &request->accepted_encoding})
       *text = one.Text();
   }
+  reservation_.Import(fields, timers_.now());
 }
 
 }  // namespace martlet::control

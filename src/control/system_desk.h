@@ -15,9 +15,12 @@
 #include "control/account_events.h"
 #include "control/inquiries.h"
 #include "handover/fields.h"
+#include "ops/upgrade_command.h"
 #include "session/system/system_requests.h"
 
 namespace martlet::control {
+
+class Upgrader;
 
 /// Hands them to the endpoints of the monitoring port, which may be closed, and the answers back to
 /// the shard that publishes them.
@@ -28,9 +31,10 @@ namespace martlet::control {
 ///         operators.
 class SystemDesk {
  public:
-  /// `reload` is called for a request to reload the configuration.
+  /// `reload` is called for a request to reload the configuration. `upgrader` is borrowed, and may
+  /// be set later.
   SystemDesk(Inquiries& inquiries, base::TimerWheel& timers, delivery::ShardOutbox& outbox,
-             std::function<void()> reload);
+             std::function<void()> reload, const std::unique_ptr<Upgrader>& upgrader);
   ~SystemDesk();
 
   /// Takes ownership of the request.
@@ -71,6 +75,7 @@ class SystemDesk {
 
   void Perform(Request request);
   void PerformOfAccounts();
+  void PerformUpgrade(Request request);
   /// One that nobody has sent, with an event's subject as its reply.
   Request Unasked(std::string_view event) const;
   void Announce(std::string_view event);
@@ -80,11 +85,14 @@ class SystemDesk {
   void PublishConns(const std::string& account, const monitor::Summary& summary,
                     const monitor::ServerSnapshot& server);
   void Answer(Request request, std::string answer);
+  void ExportUnanswered(handover::Writer& out) const;
 
   Inquiries& inquiries_;
   base::TimerWheel& timers_;
   delivery::ShardOutbox& outbox_;
   const std::function<void()> reload_;
+  const std::unique_ptr<Upgrader>& upgrader_;
+  ops::UpgradeReservation reservation_;
   uint64_t sequence_ = 0;
   uint64_t statsz_ms_ = kStatszMs;
   size_t remotes_ = 0;

@@ -50,6 +50,11 @@ class Upgrader {
   void SetFiles(config::RecordedFiles files) { files_ = std::move(files); }
   void OnReloadEnds(const absl::Status& result);
   const ops::UpgradeResults& results() const { return results_; }
+  bool busy() const { return phase_ != Phase::kIdle; }
+  bool Runs(ops::UpgradeRequest request) const { return busy() && request.id == request_.id; }
+  const handover::Program& program() const { return program_; }
+  /// After a dry run: that of the installed binary.
+  const std::string& other_version() const { return other_version_; }
 
   // In the next binary.
 

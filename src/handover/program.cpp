@@ -16,6 +16,13 @@ namespace {
 
 constexpr char kOwnBinary[] = "/proc/self/exe";
 
+bool IsOwnBinary(const std::string& path) {
+  struct stat there {};
+  struct stat own {};
+  return ::stat(path.c_str(), &there) == 0 && ::stat(kOwnBinary, &own) == 0 &&
+         there.st_dev == own.st_dev && there.st_ino == own.st_ino;
+}
+
 std::string PathOfThisProgram() {
   // NOLINTNEXTLINE(performance-no-int-to-ptr): that is how the kernel passes it
   const auto* const given = reinterpret_cast<const char*>(::getauxval(AT_EXECFN));
@@ -24,13 +31,8 @@ std::string PathOfThisProgram() {
   if (!path.starts_with('/') && ::getcwd(buffer.data(), buffer.size()) != nullptr)
     path = std::string(buffer.data()) + "/" + path;
   // A launcher that executes a descriptor, or an interpreter, tells no path that lasts.
-  struct stat there {};
-  struct stat own {};
-  if (!path.starts_with("/proc/") && !path.starts_with("/dev/fd/") &&
-      ::stat(path.c_str(), &there) == 0 && ::stat(kOwnBinary, &own) == 0 &&
-      there.st_dev == own.st_dev && there.st_ino == own.st_ino) {
+  if (!path.starts_with("/proc/") && !path.starts_with("/dev/fd/") && IsOwnBinary(path))
     return path;
-  }
   const ssize_t bytes = ::readlink(kOwnBinary, buffer.data(), buffer.size());
   if (bytes <= 0) return path;
   constexpr std::string_view kReplaced = " (deleted)";
@@ -60,6 +62,8 @@ void Program::Restore() const {
   const sched_param parameters = {.sched_priority = priority};
   ::sched_setscheduler(0, policy, &parameters);
 }
+
+bool Program::IsRunning() const { return IsOwnBinary(path); }
 
 void Program::Export(Writer& out) const {
   const Writer::Group group(out);

@@ -16,6 +16,8 @@ struct Program {
   /// Gives the calling thread the name, CPUs and priority that the process began with. An exec
   /// leaves it those of the thread that has made the call.
   void Restore() const;
+  /// Whether this process executes the file that is at `path` now.
+  bool IsRunning() const;
 
   void Export(Writer& out) const;
   static Program Import(Reader& in);

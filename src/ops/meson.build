@@ -16,5 +16,6 @@ ops_sources = files(
   'signals.cpp',
   'socket_file.cpp',
   'tls_help.cpp',
+  'upgrade_command.cpp',
   'upgrade_request.cpp',
   'usage.cpp')

@@ -1,5 +1,6 @@
 #include "ops/upgrade_request.h"
 
+#include <algorithm>
 #include <cerrno>
 #include <chrono>
 #include <csignal>
@@ -17,6 +18,11 @@ constexpr char kSucceeded = '+';
 constexpr char kFailed = '-';
 
 std::string KeyOfResult(uint32_t id) { return std::string(kUpgradeKey) + "." + std::to_string(id); }
+
+absl::StatusOr<std::string> ReadResult(const std::string& text) {
+  if (text.starts_with(kSucceeded)) return text.substr(1);
+  return absl::FailedPreconditionError(text.empty() ? text : text.substr(1));
+}
 
 // The server may be writing its state, or be in the middle of an exec.
 absl::StatusOr<PublishedState::Values> ReadSteadyState(const std::string& path) {
@@ -41,6 +47,12 @@ void UpgradeResults::Add(UpgradeRequest request, const absl::StatusOr<std::strin
   results_.push_back({request.id, result.ok() ? kSucceeded + *result
                                               : kFailed + std::string(result.status().message())});
   if (results_.size() > kResultsMax) results_.pop_front();
+}
+
+std::optional<absl::StatusOr<std::string>> UpgradeResults::Find(UpgradeRequest request) const {
+  const auto found = std::ranges::find(results_, request.id, &Result::id);
+  if (found == results_.end()) return std::nullopt;
+  return ReadResult(found->text);
 }
 
 void UpgradeResults::AddTo(PublishedState::Values& values) const {
@@ -74,8 +86,8 @@ absl::StatusOr<std::string> RequestUpgrade(pid_t pid, bool is_dry_run,
         "the server is of a release without upgrades in place: restart it");
 
   std::random_device entropy;
-  const uint32_t id =
-      std::uniform_int_distribution<uint32_t>(1, INT32_MAX / 2)(entropy) * 2 + (is_dry_run ? 1 : 0);
+  const uint32_t number = std::uniform_int_distribution<uint32_t>(1, INT32_MAX / 2)(entropy);
+  const uint32_t id = UpgradeRequest::Numbered(number, is_dry_run).id;
   sigval value = {};
   value.sival_int = static_cast<int>(id);
   if (::sigqueue(pid, UpgradeSignal(), value) != 0)
@@ -88,8 +100,7 @@ absl::StatusOr<std::string> RequestUpgrade(pid_t pid, bool is_dry_run,
     state = ReadSteadyState(*path);
     if (!state.ok()) return absl::UnavailableError("the server has ended: see its log");
     const std::string& text = (*state)[KeyOfResult(id)];
-    if (text.starts_with(kSucceeded)) return text.substr(1);
-    if (!text.empty()) return absl::FailedPreconditionError(text.substr(1));
+    if (!text.empty()) return ReadResult(text);
     if (heartbeats == (*state)[kHeartbeatKey]) continue;
     heartbeats = (*state)[kHeartbeatKey];
     give_up_at = std::chrono::steady_clock::now() + timeout;

@@ -20,6 +20,10 @@ namespace martlet::ops {
 struct UpgradeRequest {
   /// Nothing: the signal was sent without a value, as by kill(1).
   static std::optional<UpgradeRequest> Of(uint32_t value);
+  /// REQUIRES: `number` is from 1 to INT32_MAX / 2.
+  static UpgradeRequest Numbered(uint32_t number, bool is_dry_run) {
+    return {number * 2 + (is_dry_run ? 1 : 0)};
+  }
   bool is_dry_run() const { return (id & 1U) != 0; }
 
   uint32_t id = 0;
@@ -35,6 +39,7 @@ class UpgradeResults {
   static constexpr size_t kResultsMax = 32;
 
   void Add(UpgradeRequest request, const absl::StatusOr<std::string>& result);
+  std::optional<absl::StatusOr<std::string>> Find(UpgradeRequest request) const;
   /// Shows a waiting command that the server is still at work.
   void AddHeartbeat() { ++heartbeats_; }
   /// Also tells that the server takes such requests.

@@ -56,6 +56,25 @@ TEST(EmbeddedServer, ServesAUnixSocketWithoutAClientPort) {
   EXPECT_FALSE(std::filesystem::exists(socket.path));
 }
 
+TEST(EmbeddedServer, RefusesAnUpgradeFromTheSystemAccount) {
+  const ScratchPath file;
+  std::ofstream(file.path) << "listen: 127.0.0.1:-1\naccounts { SYS { users: [{user: sys}] } }\n"
+                              "system_account: SYS\nno_auth_user: sys\n";
+  Server server;
+  ASSERT_EQ(server.StartFromFile(file.path).message, "");
+  ASSERT_EQ(server.WaitUntilReady(kWait).message, "");
+  const Talker client(server);
+  const std::string info = client.Say("CONNECT {}\r\nSUB answer 1\r\n");
+  constexpr std::string_view kKey = R"("server_id":")";
+  const size_t id = info.find(kKey) + kKey.size();
+  const std::string body = R"({"action":"upgrade","holder":"h","id":1})";
+  std::string answer =
+      client.Say("PUB $SYS.REQ.SERVER." + info.substr(id, info.find('"', id) - id) +
+                 ".UPGRADE answer " + std::to_string(body.size()) + "\r\n" + body + "\r\n");
+  if (answer.find("MSG answer") == answer.npos) answer = client.ReadUntil("}}\r\n");
+  EXPECT_THAT(answer, HasSubstr("an embedded server cannot be upgraded in place"));
+}
+
 TEST(EmbeddedServer, NoticesAClientThatEndsRightBehindItsLastBytes) {
   Server server;
   ASSERT_EQ(StartAndWait(server), "");

@@ -1,7 +1,8 @@
 // The options of a request to the system account. Any user can send those about its own account.
 //
 // Input: the JSON.
-// Held to be true: a request about an account is refused or stays within that account.
+// Held to be true: a request about an account is refused or stays within that account, and one for
+// an upgrade is refused or can be written again.
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -12,6 +13,7 @@
 #include "base/check.h"
 #include "monitor/endpoints.h"
 #include "monitor/system_requests.h"
+#include "ops/upgrade_command.h"
 
 namespace martlet::monitor {
 namespace {
@@ -33,6 +35,8 @@ void Check(std::string_view options) {
   const Wish statz = Read("$SYS.REQ.ACCOUNT.A.STATZ", options);
   CHECK(std::holds_alternative<http::Response>(statz) ||
         std::get<AccstatzQuery>(statz).accounts == std::vector<std::string>{"A"});
+  if (const auto command = ops::UpgradeCommand::Read(options); command.ok())
+    CHECK(ops::UpgradeCommand::Read(command->Write()) == command);
 }
 
 }  // namespace

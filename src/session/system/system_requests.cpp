@@ -128,6 +128,9 @@ void SystemRequests::OnMessage(const Subscription&, const Message& message,
     if (under_way >= kBytesMax) return;
     request->reply = message.reply;
     request->body = body;
+    // Each import adds a header, also on a nats-server. Odd headers could hide that one from a
+    // search.
+    request->is_from_system_user = headers.empty() && !HasCrossedLink(message, source);
     request->accepted_encoding =
         proto::FindHeader(headers, "Accept-Encoding").substr(0, kBytesOfRequest / 4);
     request->bytes = kBytesOfRequest + message.subject.size() + message.reply.size() + body.size();

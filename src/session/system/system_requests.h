@@ -24,9 +24,10 @@ struct SystemRequest {
   std::string body;
   std::string accepted_encoding;
   std::string answer_headers;
-  std::string answer;              // empty: none
-  size_t bytes = 0;                // that it counts for; 0: the server has made it itself
-  bool tells_of_newcomer = false;  // it is no request: see TellOfNewcomer()
+  std::string answer;                // empty: none
+  size_t bytes = 0;                  // that it counts for; 0: the server has made it itself
+  bool tells_of_newcomer = false;    // it is no request: see TellOfNewcomer()
+  bool is_from_system_user = false;  // for certain: neither through an import nor over a link
 
   bool is_of_account() const { return subject.starts_with("$SYS.REQ.ACCOUNT."); }
 };
