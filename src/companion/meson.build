@@ -8,5 +8,6 @@ if get_option('companion')
   subdir('report')
   subdir('compare')
   subdir('migrate')
+  subdir('rollout')
   subdir('cli')
 endif

@@ -22,4 +22,6 @@ void CatchInterrupts() {
 
 bool Interrupted() { return interrupted != 0; }
 
+void ClearInterrupt() { interrupted = 0; }
+
 }  // namespace martlet::cli

@@ -9,6 +9,8 @@ void CatchInterrupts();
 
 /// Whether one of these signals has arrived.
 bool Interrupted();
+/// Lets functions wait again, for cleaning up. The same signal once more still ends the process.
+void ClearInterrupt();
 
 /// The exit status that a shell reports for a program ended by SIGINT.
 inline constexpr int kInterruptedStatus = 130;

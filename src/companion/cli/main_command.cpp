@@ -35,6 +35,7 @@ void AddVerbs(CLI::App& app, Program& program) {
   AddConsumerCommands(app, program);
   AddRttCommand(app, program);
   AddBenchCommands(app, program);
+  AddClusterCommand(app, program);
   AddConfigCommand(app, program);
   AddDiagnoseCommands(app, program);
   AddDoctorCommand(app, program);
@@ -76,7 +77,8 @@ int Main(int argc, char** argv) {
   program.arguments.assign(argv, argv + argc);
   CLI::App app(
       "Companion of martlet-server: publish, subscribe, inspect and import streams,\n"
-      "run benchmarks, check configuration files, diagnose a server or a host, and tune a host.",
+      "run benchmarks, check configuration files, upgrade a cluster, diagnose a server or a host,\n"
+      "and tune a host.",
       "martlet");
   app.set_version_flag("--version", std::string("martlet ") + kVersion);
   app.footer("  martlet sub -s nats://localhost:4222 '>'\n  martlet VERB --help");

@@ -8,6 +8,7 @@ cli_lib = static_library('cli',
   'bench_progress.cpp',
   'bench_sweep.cpp',
   'body_template.cpp',
+  'cluster_command.cpp',
   'config_command.cpp',
   'connection_flags.cpp',
   'diagnose_command.cpp',
@@ -40,5 +41,5 @@ cli_lib = static_library('cli',
   'units.cpp',
   # Each block compiles all of CLI11, so there are only two.
   override_options: cold_options + ['unity_size=20'],
-  dependencies: [compare_dep, report_dep, config_dep, ops_dep, migrate_dep, sim_dep, tune_dep, cli11_dep])
-cli_dep = declare_dependency(link_with: cli_lib, dependencies: [compare_dep, report_dep, config_dep, ops_dep, migrate_dep, sim_dep, tune_dep, cli11_dep])
+  dependencies: [compare_dep, report_dep, config_dep, ops_dep, migrate_dep, rollout_dep, sim_dep, tune_dep, cli11_dep])
+cli_dep = declare_dependency(link_with: cli_lib, dependencies: [compare_dep, report_dep, config_dep, ops_dep, migrate_dep, rollout_dep, sim_dep, tune_dep, cli11_dep])

@@ -14,6 +14,7 @@ void AddReplyCommand(CLI::App& app, Program& program);
 void AddStreamCommands(CLI::App& app, Program& program);
 void AddConsumerCommands(CLI::App& app, Program& program);
 void AddRttCommand(CLI::App& app, Program& program);
+void AddClusterCommand(CLI::App& app, Program& program);
 void AddConfigCommand(CLI::App& app, Program& program);
 void AddDiagnoseCommands(CLI::App& app, Program& program);
 void AddDoctorCommand(CLI::App& app, Program& program);

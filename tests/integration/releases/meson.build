@@ -13,6 +13,10 @@ if is_variable('martlet_server') and sanitizer == 'none'
       release_programs += {'cluster-' + change.replace('_', '-'): ['test_release_changes.py', 'cluster and ' + change]}
     endforeach
   endif
+  if get_option('companion')
+    test('releases-cluster-command', python3, args: pytest + ['--martlet', martlet_cli, files('test_release_command.py')],
+      suite: 'releases')
+  endif
   foreach backend : ['io_uring', 'epoll']
     foreach name, program : release_programs
       test('releases-' + name + '-' + backend, python3,

@@ -12,6 +12,10 @@ foreach name, file : upgrade_files
     env: is_variable('file_faults') ? {'MARTLET_FILE_FAULTS': file_faults.full_path()} : {},
     depends: is_variable('file_faults') ? [file_faults] : [], suite: 'integration')
 endforeach
+if get_option('companion')
+  test('upgrade-cluster-command', python3,
+    args: pytest + upgrade_backends + ['--martlet', martlet_cli, files('test_cluster_command.py')], suite: 'integration')
+endif
 test('long-upgrade-streams', python3, args: pytest + files('test_upgraded_streams.py') + ['--full', '-k', 'idle or kill_9'],
   suite: 'long', is_parallel: false, timeout: 3600)
 

@@ -15,7 +15,7 @@ import tls_pki
 from account_user import User
 from harness import Client, wait_for
 from server_process import install
-from upgrades import descriptors, faulty, real_program, refusal, script, upgrade
+from upgrades import descriptors, faulty, real_program, refusal, script, upgrade, waiting
 
 
 @pytest.fixture
@@ -31,13 +31,6 @@ def running(server):
 def check_serves(client):
     client.publish("own", b"still here")
     assert [message.body for message in client.received()] == [b"still here"]
-
-
-def waiting(folder, program, role):
-    """A program that waits in one of its roles until `folder`/go exists."""
-    wait = f'touch {folder}/waits; until [ -e {folder}/go ]; do sleep 0.01; done; exec {program} "$@"'
-    go = f'exec {program} "$@"'
-    return script(wait, go) if role == "check" else script(go, wait)
 
 
 def test_the_process_stays_the_same_and_runs_the_new_file(running, program, backend):

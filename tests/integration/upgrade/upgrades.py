@@ -27,6 +27,13 @@ def script(check, take):
     return f'#!/bin/sh\ncase "$MARTLET_HANDOVER" in\ncheck:*) {check} ;;\n*) {take} ;;\nesac\n'.encode()
 
 
+def waiting(folder, program, role):
+    """A program that waits in one of its roles until `folder`/go exists."""
+    wait = f'touch {folder}/waits; until [ -e {folder}/go ]; do sleep 0.01; done; exec {program} "$@"'
+    go = f'exec {program} "$@"'
+    return script(wait, go) if role == "check" else script(go, wait)
+
+
 def real_program(server_command):
     return str(pathlib.Path(server_command[0]).resolve())
 
