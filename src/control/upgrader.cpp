@@ -90,7 +90,8 @@ void Upgrader::BeginCheck() {
 void Upgrader::OnChecked() {
   timer_.Disarm();
   phase_ = Phase::kHandingOver;
-  handover_.set_features(next_->features());
+  const handover::Features unwanted = control_.options().upgrade_keeps_tls ? 0 : handover::kTls;
+  handover_.set_features(next_->features() & ~unwanted);
   if (request_.is_dry_run()) {
     return handover_.Count([this] {
       Finish("Martlet " + other_version_ + " at " + program_.path + " can take over from " +

@@ -16,6 +16,6 @@ inline constexpr Features kLeafLinks = 1U << 2U;
 inline constexpr Features kNotExportable = Features{1} << 63U;
 
 /// What this binary exports and imports.
-inline constexpr Features kOwnFeatures = kWebsocket;
+inline constexpr Features kOwnFeatures = kWebsocket | kTls;
 
 }  // namespace martlet::handover

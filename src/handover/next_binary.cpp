@@ -136,7 +136,8 @@ std::optional<absl::StatusOr<std::string>> NextBinary::PollCheck(bool can_lower_
 }
 
 absl::Status NextBinary::Execute(std::span<const Writer* const> parts) {
-  if (absl::Status written = WriteRecord(record_.get(), parts); !written.ok()) return written;
+  absl::Status written = WriteRecord(record_.get(), parts, /*is_wiped=*/(features_ & kTls) != 0);
+  if (!written.ok()) return written;
   KeepOpen(std::array{record_.get(), binary_.get(), own_binary_.get()});
   Role role = {.kind = Role::Kind::kTake,
                .record = record_.get(),

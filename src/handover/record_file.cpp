@@ -16,7 +16,7 @@ namespace martlet::handover {
 namespace {
 
 constexpr std::string_view kMagic = "martlet hand-over";
-constexpr int kSeals = F_SEAL_WRITE | F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_SEAL;
+constexpr int kSeals = F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_SEAL;
 
 absl::Status MemoryFileError(const std::string& what) {
   return absl::UnavailableError("cannot " + what + " a file in memory: " + base::GoErrno(errno));
@@ -30,7 +30,7 @@ absl::StatusOr<base::UniqueFd> NewMemoryFile(const char* name) {
   return file;
 }
 
-absl::Status WriteRecord(int file, std::span<const Writer* const> parts) {
+absl::Status WriteRecord(int file, std::span<const Writer* const> parts, bool is_wiped) {
   Writer header;
   header.Text(kMagic);
   header.Number(kFormat);
@@ -50,7 +50,20 @@ absl::Status WriteRecord(int file, std::span<const Writer* const> parts) {
       rest.remove_prefix(static_cast<size_t>(written));
     }
   }
-  return ::fcntl(file, F_ADD_SEALS, kSeals) == 0 ? absl::OkStatus() : MemoryFileError("seal");
+  const int seals = is_wiped ? kSeals : kSeals | F_SEAL_WRITE;
+  return ::fcntl(file, F_ADD_SEALS, seals) == 0 ? absl::OkStatus() : MemoryFileError("seal");
+}
+
+void WipeRecord(int file) {
+  const std::string zeros(size_t{64} << 10, '\0');
+  const off_t size = ::lseek(file, 0, SEEK_END);
+  for (off_t at = 0; at < size;) {
+    const size_t bytes = std::min(zeros.size(), static_cast<size_t>(size - at));
+    const ssize_t written = ::pwrite(file, zeros.data(), bytes, at);
+    if (written < 0 && errno == EINTR) continue;
+    if (written <= 0) return;
+    at += written;
+  }
 }
 
 void KeepOpen(std::span<const int> descriptors) {
@@ -86,7 +99,9 @@ MappedRecord::MappedRecord(int file) {
   if (seals < 0 || (seals & kSeals) != kSeals || ::fstat(file, &facts) != 0) return;
   const auto size = static_cast<size_t>(facts.st_size);
   void* const memory = ::mmap(nullptr, size, PROT_READ, MAP_PRIVATE | MAP_POPULATE, file, 0);
-  if (memory != MAP_FAILED) bytes_ = {static_cast<const char*>(memory), size};
+  if (memory == MAP_FAILED) return;
+  ::madvise(memory, size, MADV_DONTDUMP);
+  bytes_ = {static_cast<const char*>(memory), size};
 }
 
 void MappedRecord::Unmap() {

@@ -15,8 +15,11 @@ namespace martlet::handover {
 /// An empty file that has no name and is on no disk. Only this user can open it through /proc.
 absl::StatusOr<base::UniqueFd> NewMemoryFile(const char* name);
 
-/// Writes the header and the fields of all parts, and seals the file.
-absl::Status WriteRecord(int file, std::span<const Writer* const> parts);
+/// Writes the header and the fields of all parts, and seals the file. `is_wiped`: only its size,
+/// for WipeRecord(). A binary without kTls refuses such a record.
+absl::Status WriteRecord(int file, std::span<const Writer* const> parts, bool is_wiped = false);
+/// Overwrites the record with zeros, unless it is sealed against that.
+void WipeRecord(int file);
 
 /// Lets the descriptors stay open across an exec.
 void KeepOpen(std::span<const int> descriptors);
@@ -27,7 +30,7 @@ void CloseOnExec(std::vector<int> descriptors);
 /// of the record. Fails `in` if the format is not kFormat.
 std::vector<int> ReadHeader(Reader& in);
 
-/// The bytes of a sealed file, for as long as this lives.
+/// The bytes of a sealed file, for as long as this lives. They are left out of core dumps.
 class MappedRecord {
  public:
   /// `file` is borrowed for the call.

@@ -106,6 +106,7 @@ void Successor::Release() {
   // One that was closed meanwhile may be another by now, which has the flag already.
   handover::CloseOnExec(std::exchange(descriptors_, {}));
   file_.Unmap();
+  handover::WipeRecord(role_.record);
   for (const int fd : {role_.record, role_.binary, process.store_lock}) {
     if (fd >= 0) ::close(fd);
   }

@@ -89,18 +89,22 @@ Listeners WithOwnLeafUrl(Listeners listeners, const Options& options) {
   return listeners;
 }
 
+using Secrets = transport::TlsContext::Secrets;
+
 // Remotes with the same settings share a context: the system's authorities take long to read.
-absl::StatusOr<TlsPointer> ContextForDialing(TlsOptions options, std::vector<TlsPointer>& made) {
+absl::StatusOr<TlsPointer> ContextForDialing(TlsOptions options, Secrets secrets,
+                                             std::vector<TlsPointer>& made) {
   options.verify = !options.insecure;  // so that a missing ca_file means those authorities
   for (const TlsPointer& context : made) {
     if (context->options() == options) return context;
   }
-  absl::StatusOr<TlsPointer> context = transport::TlsContext::Create(options);
+  absl::StatusOr<TlsPointer> context = transport::TlsContext::Create(options, secrets);
   if (context.ok()) made.push_back(*context);
   return context;
 }
 
-absl::Status ReadRemoteCertificates(const LeafOptions& leaves, std::vector<RemoteTls>& read) {
+absl::Status ReadRemoteCertificates(const LeafOptions& leaves, Secrets secrets,
+                                    std::vector<RemoteTls>& read) {
   std::vector<TlsPointer> made;
   for (const LeafRemoteOptions& remote : leaves.remotes) {
     const auto refuse = [&](std::string_view whose, const absl::Status& status) {
@@ -111,11 +115,12 @@ absl::Status ReadRemoteCertificates(const LeafOptions& leaves, std::vector<Remot
     TlsOptions tls = remote.tls;
     // The reference applies the pins of the leaf port to hubs, too.
     if (tls.pinned_certs.empty()) tls.pinned_certs = leaves.tls.pinned_certs;
-    const absl::StatusOr<TlsPointer> hub = ContextForDialing(std::move(tls), made);
+    const absl::StatusOr<TlsPointer> hub = ContextForDialing(std::move(tls), secrets, made);
     if (!hub.ok()) return refuse({}, hub.status());
     const std::optional<base::Url> url = base::ParseUrl(remote.proxy.url);
     const absl::StatusOr<TlsPointer> proxy =
-        url && url->scheme == "https" ? ContextForDialing(remote.proxy.tls, made) : TlsPointer();
+        url && url->scheme == "https" ? ContextForDialing(remote.proxy.tls, secrets, made)
+                                      : TlsPointer();
     if (!proxy.ok()) return refuse("the proxy of ", proxy.status());
     read.push_back({*hub, *proxy});
   }
@@ -148,6 +153,7 @@ absl::Status ReadCertificates(const Options& options, Listeners& listeners, bool
   monitor.verify = false;
   monitor.verify_optional = false;
   monitor.pinned_certs.clear();
+  const Secrets secrets = options.upgrade_keeps_tls ? Secrets::kCaptured : Secrets::kNotCaptured;
   TlsPointer read[5];
   const TlsOptions* const wanted[5] = {&options.tls, &options.websocket.tls, &options.cluster.tls,
                                        &monitor, &options.leafnodes.tls};
@@ -155,7 +161,8 @@ absl::Status ReadCertificates(const Options& options, Listeners& listeners, bool
                                        &listeners.monitor_tls, nullptr};
   for (size_t i = 0; i < std::size(wanted); ++i) {
     if (!wanted[i]->enabled) continue;
-    auto context = transport::TlsContext::Create(*wanted[i]);
+    auto context = transport::TlsContext::Create(
+        *wanted[i], wanted[i] == &monitor ? Secrets::kNotCaptured : secrets);
     if (!context.ok()) return context.status();
     // Other servers do not ask for it.
     if (before[i] != nullptr && fetches) {
@@ -165,7 +172,8 @@ absl::Status ReadCertificates(const Options& options, Listeners& listeners, bool
     read[i] = *std::move(context);
   }
   std::vector<RemoteTls> remotes;
-  if (absl::Status status = ReadRemoteCertificates(options.leafnodes, remotes); !status.ok())
+  if (absl::Status status = ReadRemoteCertificates(options.leafnodes, secrets, remotes);
+      !status.ok())
     return status;
   listeners.tls = std::move(read[0]);
   listeners.websocket_tls = std::move(read[1]);

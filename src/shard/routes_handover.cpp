@@ -1,6 +1,7 @@
 // The routes of a shard during an upgrade.
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "shard/route_connection.h"
 #include "shard/routes.h"
@@ -45,10 +46,14 @@ void Routes::Export(handover::Writer& out) {
   const handover::Writer::Group group(out);
   shard_.context().interest->Export(out);
   shard_.context().barriers->Export(out);
+  std::vector<cluster::LinkId> closed;  // noted here, because an export uses its connection up
   {
     const handover::Writer::Group staying(out);
     for (const auto& [link, connection] : links_) {
-      if (!connection->can_stay()) continue;
+      if (!connection->can_stay()) {
+        closed.push_back(link);
+        continue;
+      }
       const handover::Writer::Group one(out);
       out.Descriptor(connection->descriptor());
       connection->Export(out);
@@ -56,9 +61,7 @@ void Routes::Export(handover::Writer& out) {
   }
   // The control shard has not heard of their end.
   const handover::Writer::Group lost(out);
-  for (const auto& [link, connection] : links_) {
-    if (!connection->can_stay()) out.Number(link);
-  }
+  for (const cluster::LinkId link : closed) out.Number(link);
 }
 
 void Routes::Import(handover::Reader& in) {

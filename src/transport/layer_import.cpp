@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "transport/layer_stack.h"
+#include "transport/tls_record_layer.h"
 #include "transport/websocket_frames.h"
 
 namespace martlet::transport {
@@ -19,7 +20,7 @@ std::unique_ptr<Layer> ImportLayer(handover::Reader& fields, s2::Writer& s2,
       return frames;
     }
     case Layer::Kind::kTls:
-      break;
+      return std::make_unique<TlsRecordLayer>(TlsState::Import(fields));
   }
   return nullptr;
 }

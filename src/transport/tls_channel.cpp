@@ -14,6 +14,7 @@
 
 #include "base/check.h"
 #include "transport/certificate.h"
+#include "transport/tls_capture.h"
 #include "transport/tls_context_state.h"
 #include "transport/tls_names.h"
 
@@ -75,28 +76,13 @@ const BIO_METHOD* PipeMethod() {
   return method;
 }
 
-std::string AlertText(int alert) {
-  switch (alert) {
-    case SSL_AD_CERTIFICATE_EXPIRED:
-      return "expired certificate";
-    case SSL_AD_CERTIFICATE_REQUIRED:
-      return "certificate required";
-    case SSL_AD_CERTIFICATE_UNKNOWN:
-      return "unknown certificate";
-    case SSL_AD_PROTOCOL_VERSION:
-      return "protocol version not supported";
-    case SSL_AD_UNKNOWN_CA:
-      return "unknown certificate authority";
-    default:
-      return ::SSL_alert_desc_string_long(alert);
-  }
-}
-
 }  // namespace
 
 struct TlsChannel::State {
   PeerCheck peer;
+  TlsCapture capture;
   OpensslPtr<SSL> ssl;
+  bool is_exported = false;  // another binary uses the next nonce
   // SSL_is_init_finished turns false again during a key update and after an error.
   bool is_open = false;
   Pipe pipe;
@@ -112,6 +98,7 @@ TlsChannel::TlsChannel(std::shared_ptr<const TlsContext> context, std::vector<st
     : context_(std::move(context)), state_(std::make_unique<State>()) {
   state_->peer.hosts = std::move(hosts);
   state_->ssl = context_->state().NewConnection(state_->peer);
+  state_->capture.Attach(state_->ssl.get());
   BIO* const bio = ::BIO_new(PipeMethod());
   CHECK(bio != nullptr);
   ::BIO_set_data(bio, &state_->pipe);
@@ -143,6 +130,7 @@ std::string TlsChannel::State::UnsupportedVersions() const {
 TlsChannel::End TlsChannel::State::Failure(int result) {
   using enum End::Kind;
   if (::SSL_get_error(ssl.get(), result) == SSL_ERROR_ZERO_RETURN) return {kClosed, "EOF"};
+  capture.Stop();
   const unsigned long error = ::ERR_peek_error();
   const int reason = ERR_GET_LIB(error) == ERR_LIB_SSL ? ERR_GET_REASON(error) : 0;
   const char* const words = ::ERR_reason_error_string(error);
@@ -175,6 +163,7 @@ TlsChannel::End TlsChannel::State::Failure(int result) {
 std::optional<TlsChannel::End> TlsChannel::Read(std::string_view bytes, Layer::Sink plain,
                                                 Layer::Sink wire) {
   State& state = *state_;
+  if (state.is_exported) return End{End::Kind::kOther, "tls: connection failed"};
   SSL* const ssl = state.ssl.get();
   for (const char c : bytes) {
     if (state.hello_bytes == state.hello.size()) break;
@@ -196,8 +185,10 @@ std::optional<TlsChannel::End> TlsChannel::Read(std::string_view bytes, Layer::S
       return End{End::Kind::kOther, "certificate not pinned"};
     }
     state.is_open = true;
+    state.capture.OnOpen(ssl);
     ::ERR_clear_error();
   }
+  const std::string_view records = state.pipe.input;
   std::array<char, kRecordBytesMax> buffer;
   for (;;) {
     size_t got = 0;
@@ -208,12 +199,14 @@ std::optional<TlsChannel::End> TlsChannel::Read(std::string_view bytes, Layer::S
       state.pipe.wire = &wire;
       continue;
     }
-    if (::SSL_get_error(ssl, done) == SSL_ERROR_WANT_READ) return std::nullopt;
-    return state.Failure(done);
+    if (::SSL_get_error(ssl, done) != SSL_ERROR_WANT_READ) return state.Failure(done);
+    state.capture.OnInput(records);
+    return std::nullopt;
   }
 }
 
 void TlsChannel::Write(std::span<const iovec> plain, Layer::Sink wire) {
+  if (state_->is_exported) return;
   state_->pipe.wire = &wire;
   SSL* const ssl = state_->ssl.get();
   std::array<char, kRecordBytesMax> record;  // few records for many small parts
@@ -222,7 +215,7 @@ void TlsChannel::Write(std::span<const iovec> plain, Layer::Sink wire) {
     size_t written = 0;
     ::ERR_clear_error();
     // Only a connection that has failed before takes nothing.
-    if (size > 0) ::SSL_write_ex(ssl, bytes, size, &written);
+    if (size > 0 && ::SSL_write_ex(ssl, bytes, size, &written) != 1) state_->capture.Stop();
   };
   for (const iovec& part : plain) {
     std::string_view rest(static_cast<const char*>(part.iov_base), part.iov_len);
@@ -246,8 +239,16 @@ void TlsChannel::Write(std::span<const iovec> plain, Layer::Sink wire) {
 void TlsChannel::Close(Layer::Sink wire) {
   state_->pipe.wire = &wire;
   ::ERR_clear_error();
-  if (is_open()) ::SSL_shutdown(state_->ssl.get());
+  if (is_open() && !state_->is_exported) ::SSL_shutdown(state_->ssl.get());
   ::ERR_clear_error();
+  state_->capture.Stop();
+}
+
+bool TlsChannel::is_exportable() const { return state_->capture.is_exportable(); }
+
+void TlsChannel::Export(handover::Writer& out) {
+  state_->capture.Export(out);
+  state_->is_exported = true;
 }
 
 bool TlsChannel::is_open() const { return state_->is_open; }

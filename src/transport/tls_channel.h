@@ -9,6 +9,7 @@
 #include <sys/uio.h>
 #include <vector>
 
+#include "handover/fields.h"
 #include "proto/tls_facts.h"
 #include "transport/layer.h"
 #include "transport/tls_context.h"
@@ -47,6 +48,11 @@ class TlsChannel {
   bool is_open() const;
   /// The negotiated parameters.
   proto::TlsFacts Facts() const;
+
+  /// Whether a TlsRecordLayer could go on with it: see TlsContext::Secrets.
+  bool is_exportable() const;
+  /// As Layer::Export(). Afterwards it sends nothing. REQUIRES: is_exportable().
+  void Export(handover::Writer& out);
 
  private:
   struct State;

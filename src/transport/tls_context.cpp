@@ -14,6 +14,7 @@
 #include "transport/certificate_chain.h"
 #include "transport/certificate_choice.h"
 #include "transport/pem_files.h"
+#include "transport/tls_capture.h"
 #include "transport/tls_context_state.h"
 #include "transport/tls_names.h"
 
@@ -178,7 +179,8 @@ OpensslPtr<SSL> TlsContext::State::NewConnection(PeerCheck& peer) const {
   return ssl;
 }
 
-absl::StatusOr<std::shared_ptr<const TlsContext>> TlsContext::Create(const TlsOptions& options) {
+absl::StatusOr<std::shared_ptr<const TlsContext>> TlsContext::Create(const TlsOptions& options,
+                                                                     Secrets secrets) {
   auto state = std::make_unique<State>();
   state->options = options;
   for (const TlsOptions::Pair& files : options.certificates) {
@@ -207,6 +209,7 @@ absl::StatusOr<std::shared_ptr<const TlsContext>> TlsContext::Create(const TlsOp
   SSL_CTX_set_tlsext_status_cb(context, PresentStaple);
   SSL_CTX_set_tlsext_status_arg(context, state.get());
   SetUpResumption(context);
+  if (secrets == Secrets::kCaptured) TlsCapture::Enable(context);
   ::ERR_clear_error();
   return std::shared_ptr<const TlsContext>(new TlsContext(std::move(state)));
 }

@@ -21,9 +21,13 @@ void KeepOpensslAtExit();
 /// Source: docs/internals/spec/tls-and-websocket.md section 1.
 class TlsContext {
  public:
+  /// Whether the secrets of TLS 1.3 connections are taken from OpenSSL, for an upgrade in place.
+  enum class Secrets : uint8_t { kNotCaptured, kCaptured };
+
   /// Reads the files in `options`. The errors are in the reference's words. Without a `ca_file`,
   /// `verify` and `verify_optional` load the system's authorities.
-  static absl::StatusOr<std::shared_ptr<const TlsContext>> Create(const TlsOptions& options);
+  static absl::StatusOr<std::shared_ptr<const TlsContext>> Create(
+      const TlsOptions& options, Secrets secrets = Secrets::kNotCaptured);
   ~TlsContext();
   TlsContext(const TlsContext&) = delete;
   TlsContext& operator=(const TlsContext&) = delete;

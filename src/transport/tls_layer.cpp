@@ -146,6 +146,16 @@ void TlsLayer::Close(proto::CloseReason, Sink wire) {
   if (state_ == State::kOpen) channel_->Close(wire);
 }
 
+handover::Features TlsLayer::needs() const {
+  if (state_ == State::kPlain) return 0;
+  const bool is_exportable = state_ == State::kOpen && channel_->is_exportable();
+  return is_exportable ? handover::kTls : handover::kNotExportable;
+}
+
+void TlsLayer::Export(handover::Writer& out) {
+  if (state_ == State::kOpen) channel_->Export(out);
+}
+
 bool TlsLayer::OnTimeout(Sink plain) {
   if (state_ == State::kOpen || state_ == State::kPlain) return true;
   if (!terms_.allows_plain || state_ != State::kGreeting) return false;

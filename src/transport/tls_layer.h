@@ -66,9 +66,8 @@ class TlsLayer final : public Layer {
   bool is_open() const override {
     return state_ == State::kGreeting || state_ == State::kOpen || state_ == State::kPlain;
   }
-  handover::Features needs() const override {
-    return state_ == State::kPlain ? 0 : handover::kNotExportable;
-  }
+  handover::Features needs() const override;
+  void Export(handover::Writer& out) override;
   void Encode(std::span<const iovec> plain, Sink wire) override;
   void Close(proto::CloseReason reason, Sink wire) override;
 

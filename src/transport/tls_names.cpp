@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include <openssl/opensslv.h>
+#include <openssl/ssl.h>
 
 namespace martlet::transport {
 namespace {
@@ -79,6 +80,27 @@ std::string GoSuiteName(std::string_view name) {
     if (names.openssl == name) return std::string(names.go);
   }
   return std::string(name);
+}
+
+std::string AlertText(int alert) {
+  switch (alert) {
+    case SSL_AD_BAD_RECORD_MAC:
+      return "bad record MAC";
+    case SSL_AD_UNEXPECTED_MESSAGE:
+      return "unexpected message";
+    case SSL_AD_CERTIFICATE_EXPIRED:
+      return "expired certificate";
+    case SSL_AD_CERTIFICATE_REQUIRED:
+      return "certificate required";
+    case SSL_AD_CERTIFICATE_UNKNOWN:
+      return "unknown certificate";
+    case SSL_AD_PROTOCOL_VERSION:
+      return "protocol version not supported";
+    case SSL_AD_UNKNOWN_CA:
+      return "unknown certificate authority";
+    default:
+      return ::SSL_alert_desc_string_long(alert);
+  }
 }
 
 }  // namespace martlet::transport

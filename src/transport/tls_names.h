@@ -1,4 +1,4 @@
-// Names of cipher suites and curves in configurations, and in OpenSSL.
+// Names of cipher suites, curves and alerts in configurations and logs, and in OpenSSL.
 #pragma once
 
 #include <string>
@@ -18,5 +18,7 @@ std::string CipherList(const std::vector<std::string>& suites);
 std::string GroupList(const std::vector<std::string>& curves);
 /// The name of a suite as Go writes it. `name` is OpenSSL's or the standard one.
 std::string GoSuiteName(std::string_view name);
+/// The description of an alert, for the log.
+std::string AlertText(int alert);
 
 }  // namespace martlet::transport

@@ -40,6 +40,7 @@ fuzz_targets = [
   ['server_info', proto_dep],
   ['store_record', cluster_dep],
   ['system_request', monitor_dep],
+  ['tls_records', transport_dep],
   ['trace_headers', jetstream_dep],
   ['transform', subject_dep],
   ['url', base_dep],

@@ -17,6 +17,7 @@ foreach name : [
   'secure_cluster',
   'stream_clients',
   'tenant_upgrade',
+  'tls_upgrade',
   'unix_dialer',
 ]
   test(name, python3,

@@ -4,7 +4,11 @@ Without TLS all clients and routes stay connected, so no core message may be los
 """
 import pytest
 
+import tls_peers
+from login_stage import Login
 from steady_stage import steady_stage
+from tls_deployment import TLS_BLOCK
+from upgrades import upgrade
 
 
 @pytest.fixture
@@ -27,3 +31,19 @@ def test_cluster_with_nats_server(builds, stage, reference_command):
     stage.start("go", own[0], reference)
     stage.start("python", own[1], own[2])
     stage.change_builds(own, 2)
+
+
+def test_single_server_keeps_tls_only_if_both_releases_can(builds, server, backend):
+    builds.require("upgrades in place")
+    stays = builds.both_have("TLS across upgrades")
+    one = server("--io_backend", backend, command=[builds.other], own_binary=True,
+                 config=f"{TLS_BLOCK}\nallow_non_tls: true\nlame_duck_grace_period: 50ms")
+    plain = Login(one).admitted()
+    for binary in (builds.current, builds.other):
+        with Login(one, tls=tls_peers.context()).admitted() as secure:
+            if binary == builds.other:
+                assert "clients: 2 stay" in upgrade(one)  # so that it is no longer OpenSSL's
+            one.install(binary)
+            assert ("clients: 2 stay, 0 reconnect" if stays else "clients: 1 stay, 1 reconnect") in upgrade(one)
+            assert plain.does()
+            assert secure.does() if stays else not secure.answer()

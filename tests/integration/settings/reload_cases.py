@@ -72,6 +72,7 @@ CASES = {
         "max_pending": (None, "2MB", "MaxPending"),
         "max_closed_clients": (None, 1, "MaxClosedClients"),
         "console": (None, False, lambda server: server.get("/console").status),
+        "upgrade_keeps_tls": (None, False, p.stays_with_tls, f"tls {{{CERT_A}, timeout: 30}}\nallow_non_tls: true"),
         "max_traced_msg_len": (None, 2, p.logs('"payload'), "trace: true"),
         "ping_interval": (None, '"1m"', p.varz("ping_interval")),
         "ping_max": (None, 5, p.varz("ping_max")),

@@ -92,6 +92,18 @@ def logins(server):
     return [admits(server, **fields) for fields in ({}, {"user": "a", "pass": "pw"}, {"auth_token": "t"})]
 
 
+def stays_with_tls(server):
+    """Whether an upgrade would keep a new TLS client."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    with Client(server.port, greet=False) as client:
+        client.read_info()
+        client.sock = context.wrap_socket(client.sock)
+        client.send(b"CONNECT {}\r\n")
+        client.ping()
+        return re.search(r"clients: \d+ stay, (\d+) reconnect", server.upgrade("upgrade_check").stdout)[1] == "0"
+
+
 def two_clients(server):
     with app(server), app(server) as second:
         return second.admitted

@@ -13,6 +13,7 @@ FEATURE_TEXTS = {
     "stream shards": b"Threads that run streams",
     "replicated streams": b"runs an earlier version: upgrade it first",
     "upgrades in place": b"MARTLET_HANDOVER",
+    "TLS across upgrades": b"upgrade_keeps_tls",
 }
 
 

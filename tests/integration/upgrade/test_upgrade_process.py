@@ -192,8 +192,10 @@ def test_the_record_is_private_and_on_no_disk_and_new_connections_wait(running, 
         (record,) = [fd for fd in pathlib.Path(f"/proc/{one.pid}/fd").iterdir()
                      if os.readlink(fd).startswith("/memfd:martlet-handover")]
         assert stat.S_IMODE(record.stat().st_mode) == 0o600
-        with pytest.raises(PermissionError), open(record, "r+b", buffering=0) as file:
-            file.write(b"x")
+        # Its bytes stay writable, so that the new binary can wipe the secrets.
+        for size in (0, record.stat().st_size + 1):
+            with pytest.raises(PermissionError):
+                os.truncate(record, size)
         rival = subprocess.run([program, "-p", "-1", "-a", "127.0.0.1", "-js", "-sd", one.dir], capture_output=True,
                                text=True, check=False)
         assert "another server uses" in rival.stderr

@@ -141,11 +141,11 @@ def test_a_server_whose_peer_is_down_accepts_clients_and_goes_on_dialling(nodes)
     wait_for_pools(other, own)
 
 
-def test_tls_routes_are_made_again_and_clients_keep_all_servers(nodes, reference_command):
+def test_routes_that_cannot_stay_are_made_again_and_clients_keep_all_servers(nodes, reference_command):
     authority = tls_pki.authority()
     more = f"name: C, tls {{{tls_pki.pair(tls_pki.Cert(authority))}, {tls_pki.trusting(authority)}, timeout: 30}}"
     seed = member(nodes, "seed", command=reference_command, more=more)
-    own = member(nodes, "own", seed, more=more)
+    own = member(nodes, "own", seed, more=more, top=ACCOUNTS + "upgrade_keeps_tls: false")
     wait_for_pools(seed, own)
     members = (seed, own, member(nodes, "third", seed, more=more), member(nodes, "fourth", own, more=more))
     wait_for_pools(*members)
