@@ -12,10 +12,11 @@ using Features = uint64_t;
 inline constexpr Features kWebsocket = 1U << 0U;
 inline constexpr Features kTls = 1U << 1U;
 inline constexpr Features kLeafLinks = 1U << 2U;
+inline constexpr Features kRaftConnections = 1U << 3U;
 /// No binary has it: for a state that cannot be exported.
 inline constexpr Features kNotExportable = Features{1} << 63U;
 
 /// What this binary exports and imports.
-inline constexpr Features kOwnFeatures = kWebsocket | kTls;
+inline constexpr Features kOwnFeatures = kWebsocket | kTls | kRaftConnections;
 
 }  // namespace martlet::handover

@@ -52,6 +52,8 @@ class RaftRecordReader {
 
   void set_body_bytes_max(size_t bytes) { body_bytes_max_ = bytes; }
   bool is_within_record() const { return !partial_.empty(); }
+  /// What it has of an incomplete record.
+  std::string_view partial() const { return partial_; }
   size_t buffer_bytes() const { return partial_.capacity(); }
   void Shrink() {
     if (partial_.empty()) std::string().swap(partial_);

@@ -8,11 +8,14 @@
 
 namespace martlet::shard {
 
-RaftConnection::RaftConnection(Shard& shard, Host& host, base::UniqueFd fd, std::string address,
-                               std::vector<std::string> dialed_hosts)
+RaftConnection::RaftConnection(Shard& shard, Host& host, base::UniqueFd fd, std::string address)
     : Connection(shard, std::move(fd), session_),
       host_(host),
-      session_(shard.context(), *this, std::move(address)) {
+      session_(shard.context(), *this, std::move(address)) {}
+
+RaftConnection::RaftConnection(Shard& shard, Host& host, base::UniqueFd fd, std::string address,
+                               std::vector<std::string> dialed_hosts)
+    : RaftConnection(shard, host, std::move(fd), std::move(address)) {
   session::TlsPointer tls = shard.context().settings->listeners.route_tls;
   if (tls == nullptr) return;
   SetLayer(
@@ -20,6 +23,20 @@ RaftConnection::RaftConnection(Shard& shard, Host& host, base::UniqueFd fd, std:
           ? std::make_unique<transport::TlsLayer>(std::move(tls),
                                                   transport::TlsLayer::Terms{.first = true}, *this)
           : std::make_unique<transport::TlsLayer>(std::move(tls), std::move(dialed_hosts), *this));
+}
+
+void RaftConnection::Export(handover::Writer& out) {
+  out.Text(session_.reader.partial());
+  session_.ExportOutput(out);
+  ExportLayers(out);
+}
+
+void RaftConnection::Import(handover::Reader& in) {
+  if (!session_.reader.Read(in.Text(), [](proto::RaftRecord, std::string_view) { return false; }))
+    in.Fail("a replication connection has invalid input");
+  session_.ImportOutput(in);
+  ImportLayers(in);
+  OpenHandedOver();
 }
 
 void RaftConnection::Send(proto::RaftRecord kind, std::string_view body, std::string_view more) {
@@ -38,11 +55,11 @@ void RaftConnection::Close(base::LogLevel level, std::string_view why) {
 }
 
 RaftConnection::RecordSession::RecordSession(delivery::ShardCore& core, RaftConnection& connection,
-                                             std::string address)
+                                             std::string its_address)
     : Session(core, connection),
+      address(std::move(its_address)),
       heard_ms(core.timers.now()),
-      connection_(connection),
-      address_(std::move(address)) {}
+      connection_(connection) {}
 
 void RaftConnection::RecordSession::OnBytes(std::string_view bytes, base::KeptMemory* /*memory*/) {
   if (closing()) return;
@@ -67,7 +84,7 @@ void RaftConnection::RecordSession::WatchInput() {
 }
 
 void RaftConnection::RecordSession::Log(base::LogLevel level, std::string_view text) const {
-  if (Logs(level)) core_.log.Write(level, address_ + " - " + std::string(text));
+  if (Logs(level)) core_.log.Write(level, address + " - " + std::string(text));
 }
 
 // Its host notices silence sooner.

@@ -38,16 +38,26 @@ class RaftConnection final : public Connection, public transport::TlsHost {
   /// `dialed_hosts` are the names that the certificate may have; none: the other side has dialed.
   RaftConnection(Shard& shard, Host& host, base::UniqueFd fd, std::string address,
                  std::vector<std::string> dialed_hosts);
+  /// For one that was handed over.
+  RaftConnection(Shard& shard, Host& host, base::UniqueFd fd, std::string address);
 
   void Start() { Open(); }
-  /// The login has succeeded, so records may be long.
-  void Trust(size_t body_bytes_max) { session_.reader.set_body_bytes_max(body_bytes_max); }
+  /// Instead of Start(), and after Trust().
+  void Import(handover::Reader& in);
+  /// REQUIRES: it can stay, and is still. It is of no use afterwards.
+  void Export(handover::Writer& out);
+  /// The login has succeeded, so records may be long, and it can stay in an upgrade.
+  void Trust(size_t body_bytes_max) {
+    session_.reader.set_body_bytes_max(body_bytes_max);
+    is_trusted_ = true;
+  }
   void Send(proto::RaftRecord kind, std::string_view body = {}, std::string_view more = {});
   /// Without waiting for its output. `why` is for the log.
   void Close(base::LogLevel level, std::string_view why);
   /// Frees the buffer of a long record.
   void Shrink() { session_.reader.Shrink(); }
 
+  const std::string& address() const { return session_.address; }
   bool is_closing() const { return session_.closing(); }
   size_t pending_bytes() const { return session_.outbound().pending_bytes(); }
   uint64_t heard_ms() const { return session_.heard_ms; }
@@ -60,7 +70,7 @@ class RaftConnection final : public Connection, public transport::TlsHost {
  private:
   class RecordSession final : public delivery::Session {
    public:
-    RecordSession(delivery::ShardCore& core, RaftConnection& connection, std::string address);
+    RecordSession(delivery::ShardCore& core, RaftConnection& connection, std::string its_address);
 
     void OnBytes(std::string_view bytes, base::KeptMemory* memory) override;
     void OnResume() override {}
@@ -68,6 +78,7 @@ class RaftConnection final : public Connection, public transport::TlsHost {
     void Log(base::LogLevel level, std::string_view text) const override;
     delivery::WriteLimit write_limit() const override;
 
+    const std::string address;
     proto::RaftRecordReader reader;
     uint64_t heard_ms;
 
@@ -76,16 +87,19 @@ class RaftConnection final : public Connection, public transport::TlsHost {
     void WatchInput();
 
     RaftConnection& connection_;
-    const std::string address_;
     std::optional<uint64_t> busy_since_ms_;  // no input since then has ended with a record
     uint64_t reported_ms_ = 0;
   };
 
+  handover::Features session_needs() const override {
+    return is_trusted_ && !is_closing() ? handover::kRaftConnections : handover::kNotExportable;
+  }
   void LeaveBooks() override { host_.OnClosed(*this); }
 
   Host& host_;
   RecordSession session_;
   uint64_t sent_ms_ = 0;
+  bool is_trusted_ = false;
 };
 
 }  // namespace martlet::shard

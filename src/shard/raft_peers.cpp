@@ -34,6 +34,7 @@ constexpr uint64_t kPingMs = 500;
 // Frames take the route again after so long. The groups have elected other leaders by then.
 constexpr uint64_t kSilenceMs = 3000;
 constexpr uint64_t kOfferPauseMaxMs = 30'000;
+constexpr size_t kBodyBytesMax = FramePort::kStampBytes + FramePort::kFrameBytesMax;
 
 }  // namespace
 
@@ -161,7 +162,10 @@ RaftConnection& RaftPeers::Start(base::UniqueFd fd, std::string address,
 
 bool RaftPeers::OnLogin(RaftConnection& from, Link& link, std::string_view offer) {
   for (auto& [server, peer] : peers_) {
-    if (!base::SameSecret(peer.own_offer, offer) || peer.connections.size() >= 2) continue;
+    if (!base::SameSecret(peer.own_offer, offer) || peer.connections.size() >= 2 ||
+        !routes_.HasRouteTo(server)) {
+      continue;
+    }
     link.server = server;
     from.Send(RaftRecord::kWelcome);
     OnOpen(from, link, peer);
@@ -173,7 +177,7 @@ bool RaftPeers::OnLogin(RaftConnection& from, Link& link, std::string_view offer
 
 void RaftPeers::OnOpen(RaftConnection& connection, Link& link, Peer& peer) {
   link.is_open = true;
-  connection.Trust(FramePort::kStampBytes + FramePort::kFrameBytesMax);
+  connection.Trust(kBodyBytesMax);
   connection.Log(LogLevel::kInfo, "Replication connection created");
   peer.connections.push_back(&connection);
   peer.offer_pause_ms = 0;
@@ -272,6 +276,52 @@ void RaftPeers::Receive() {
       std::ranges::any_of(peers_, [](const auto& one) { return one.second.awaited.has_value(); });
 }
 
+// Upgrades ---------------------------------------------------------------------------------------
+
+// Held frames are left out: the streams are closed, and would drop them.
+void RaftPeers::Export(handover::Writer& out) {
+  const handover::Writer::Group all(out);
+  for (const auto& [server, peer] : peers_) {
+    for (RaftConnection* const connection : peer.connections) {
+      if (!connection->can_stay()) continue;
+      const handover::Writer::Group one(out);
+      out.Descriptor(connection->descriptor());
+      out.Number(server);
+      out.Text(peer.own_offer);
+      out.Text(connection->address());
+      connection->Export(out);
+    }
+  }
+}
+
+void RaftPeers::Import(handover::Reader& in) {
+  for (handover::Reader all = in.Group(); all.more();) {
+    handover::Reader one = all.Group();
+    const int fd = one.Descriptor();
+    const bool is_read = one.Isolate([&](handover::Reader& fields) {
+      const uint64_t server = fields.Number();
+      const std::string_view offer = fields.Text();
+      const std::string_view address = fields.Text();
+      if (fd < 0 || server == 0 || offer.size() != RaftOffer::kBytes)
+        fields.Fail("a replication connection has no peer");
+      if (!fields.ok()) return;
+      RaftConnection::Host& host = *this;
+      auto* const connection =
+          new RaftConnection(shard_, host, base::UniqueFd(fd), std::string(address));
+      shard_.Own(connection);
+      links_[connection] = {.server = server, .is_open = true};
+      peers_[server].own_offer = offer;
+      peers_[server].connections.push_back(connection);
+      connection->Trust(kBodyBytesMax);
+      connection->Import(fields);
+    });
+    if (!is_read) shard_.handover().LeaveOut(fd);
+  }
+  if (peers_.empty()) return;
+  routes_due_ms_ = now() + kLoginMs;
+  shard_.context().timers.Arm(timer_, kWatchMs);
+}
+
 // Time -------------------------------------------------------------------------------------------
 
 void RaftPeers::Watch(RaftConnection& connection, const Link& link) {
@@ -286,6 +336,7 @@ void RaftPeers::Watch(RaftConnection& connection, const Link& link) {
 }
 
 void RaftPeers::OnTimer() {
+  if (now() >= routes_due_ms_) OnRoutes();
   bool dials = false;
   for (auto& [server, peer] : peers_) {
     if (peer.dial) ContinueDial(server, peer);

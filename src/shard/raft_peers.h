@@ -13,6 +13,7 @@
 
 #include "base/timer_wheel.h"
 #include "base/unique_fd.h"
+#include "handover/fields.h"
 #include "shard/frame_port.h"
 #include "shard/raft_connection.h"
 
@@ -57,6 +58,10 @@ class RaftPeers final : private RaftConnection::Host {
   bool Send(uint64_t server, std::string_view frame);
   /// Takes what the routes have brought.
   void Receive();
+
+  /// The connections that can stay in an upgrade.
+  [[gnu::cold]] void Export(handover::Writer& out);
+  [[gnu::cold]] void Import(handover::Reader& in);
 
  private:
   struct Dial {
@@ -112,6 +117,7 @@ class RaftPeers final : private RaftConnection::Host {
   const std::function<void(uint64_t server)> congested_;
   std::map<uint64_t, Peer> peers_;  // those that are wanted, and have a route
   std::map<RaftConnection*, Link> links_;
+  uint64_t routes_due_ms_ = 0;  // after an import, the routes are not known yet
   bool opens_ = true;
   bool is_closed_ = false;
   bool holds_frames_ = false;  // perhaps

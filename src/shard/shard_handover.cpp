@@ -232,6 +232,7 @@ void ShardHandover::Export(handover::Writer& out) {
   shard_.routes_.Export(out);
   shard_.streams_ != nullptr ? shard_.streams_->handover().Export(out)
                              : shard_.clients_.remote().Export(out);
+  if (shard_.streams_ != nullptr) shard_.streams_->peers().Export(out);
   std::vector<int> others = out.descriptors();
   std::erase_if(others, [&](int fd) { return kept_open.contains(fd); });
   handover::KeepOpen(others);
@@ -279,7 +280,10 @@ void ShardHandover::Import(handover::Reader& in) {
   shard_.delivery_.imports().replies().Import(in);
   shard_.api_relay_.Import(in);
   shard_.routes_.Import(in);
-  if (shard_.streams_ != nullptr) return shard_.streams_->handover().Import(in);
+  if (shard_.streams_ != nullptr) {
+    shard_.streams_->handover().Import(in);
+    return shard_.streams_->peers().Import(in);
+  }
   in.IsolateNext([&](handover::Reader& counts) { shard_.clients_.remote().Import(counts); });
 }
 

@@ -28,12 +28,13 @@ def working_routes(server):
 class Member(Server):
     """Its ports and its store stay the same over restarts. `jetstream` is added to that block; None leaves it out."""
 
-    def __init__(self, command, name, route_port, routes, jetstream="", tags=(), top=None, env=None, relay=None):
+    def __init__(self, command, name, route_port, routes, jetstream="", tags=(), top=None, env=None, relay=None,
+                 route_keys=""):
         self.name = name
         advertise = f" advertise: \"127.0.0.1:{relay.port}\"\n" if relay else ""
         self.base = (f"server_name: {name}\nlisten: 127.0.0.1:{free_port()}\nhttp: 127.0.0.1:-1\n"
                      f"server_tags: {json.dumps(list(tags))}\nlame_duck_grace_period: 100ms\nlame_duck_duration: 30s\n"
-                     f"cluster {{ name: C, listen: 127.0.0.1:{route_port}\n{advertise}"
+                     f"cluster {{ name: C, listen: 127.0.0.1:{route_port}\n{advertise}{route_keys}"
                      f" routes: {json.dumps([f'nats://127.0.0.1:{port}' for port in routes])} }}\n")
         if jetstream is not None:
             self.base += f'jetstream {{ store_dir: "{{dir}}/store", max_mem: 256MB, max_file: 1GB\n {jetstream} }}\n'

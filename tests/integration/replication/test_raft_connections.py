@@ -10,10 +10,14 @@ import subprocess
 import pytest
 
 from harness import PATIENCE_SECONDS, wait_for
+from replicated import accounts
+from tls_pki import Cert, authority, pair, trusting
 from upgrades import upgrade
 
 CREATED = "Replication connection created"
 LOGIN, FRAME = 1, 4
+AUTHORITY = authority()
+TLS = f"tls {{{pair(Cert(AUTHORITY))}, {trusting(AUTHORITY)}, timeout: {PATIENCE_SECONDS}}}\n"
 
 
 def record(kind, body):
@@ -46,13 +50,17 @@ def bytes_received(cluster, member):
     return sum(map(int, re.findall(r"bytes_received:(\d+)", "".join(own))))
 
 
-@pytest.fixture
-def cluster(new_cluster):
-    started = new_cluster([{"jetstream": f"shards: {count}"} for count in (2, 2, 1)])
+def connected(new_cluster, **common):
+    started = new_cluster([{"jetstream": f"shards: {count}"} for count in (2, 2, 1)], **common)
     for member, count in zip(started.members, (3, 3, 2), strict=True):
         wait_for_connections(member, count)
     started.app.add_stream("S")
     return started
+
+
+@pytest.fixture
+def cluster(new_cluster):
+    return connected(new_cluster)
 
 
 @pytest.mark.skipif(not shutil.which("ss"), reason="ss is not installed")
@@ -86,7 +94,7 @@ def test_a_stranger_is_closed_and_hurts_nobody(cluster, sent):
     assert [member.log().count(CREATED) for member in cluster.members] == [3, 3, 2]
 
 
-def test_they_return_after_a_pause_a_kill_and_an_upgrade(cluster):
+def test_they_return_after_a_pause_and_a_kill(cluster):
     first, second, third = cluster.members
     with cluster.load("S") as acked:
         third.signal(signal.SIGSTOP)
@@ -97,9 +105,34 @@ def test_they_return_after_a_pause_a_kill_and_an_upgrade(cluster):
         second.kill()
         cluster.revive()
         wait_for_connections(second, 3)
-        before = first.log().count(CREATED)
-        upgrade(first)
-        wait_for(lambda: first.log().count(CREATED) >= before + 3, first.log)
+        cluster.wait_until_healthy()
+    cluster.check_copies("S", acked)
+
+
+@pytest.mark.skipif(not shutil.which("ss"), reason="ss is not installed")
+@pytest.mark.parametrize("route_keys", ["", TLS], ids=["plain", "TLS"])
+def test_they_stay_through_upgrades(new_cluster, route_keys):
+    cluster = connected(new_cluster, route_keys=route_keys)
+    with cluster.load("S") as acked:
+        for member in cluster.members * 2:
+            upgrade(member)
+            cluster.wait_until_healthy()
+    leader, _, follower = cluster.members
+    cluster.check_copies("S", acked)
+    cluster.lead_on("S", leader)
+    before = bytes_received(cluster, follower)
+    cluster.app.fill("S", 20, 100_000)
+    wait_for(lambda: bytes_received(cluster, follower) >= before + 2_000_000, "the messages")
+    assert [member.log().count(CREATED) for member in cluster.members] == [3, 3, 2]
+    for member in cluster.members:
+        assert member.json("/jsz")["meta_cluster"]["dropped_frames"]["malformed"] == 0
+
+
+def test_they_return_after_an_upgrade_that_cannot_keep_them(new_cluster):
+    cluster = connected(new_cluster, route_keys=TLS, top=accounts() + "upgrade_keeps_tls: false")
+    with cluster.load("S") as acked:
+        upgrade(cluster.members[0])
+        wait_for_connections(cluster.members[0], 6)
         cluster.wait_until_healthy()
     cluster.check_copies("S", acked)
 
