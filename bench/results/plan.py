@@ -136,8 +136,9 @@ REPORTS = [
     Report("Upgrades", "One publisher sends 10,000 numbered messages a second to 10,000 connections in turn. The pause "
            "is the longest gap in another 1,000 a second between two other connections; the delay is that of the "
            "slowest message that arrived. The 10,000 only receive; if all of them sent, the pause would be "
-           "longer. Martlet is upgraded in place five times. Its file stream and its memory "
-           "stream have a subject for each message, and the duration lasts until both answer. nats-server runs once, "
+           "longer. Martlet is upgraded in place five times, also with TLS 1.3 on all connections. Its file "
+           "stream and its memory stream "
+           "have a subject for each message, and the duration lasts until both answer. nats-server runs once, "
            "as one of two members: its shortest lame duck mode moves all clients to the other, and they reconnect at "
            "once. That is one step of a rolling upgrade.",
            "/usr/bin/python3 bench/upgrades/upgrade_bench.py --server martlet-server --nats-server nats-server "

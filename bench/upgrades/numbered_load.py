@@ -3,6 +3,7 @@ import itertools
 import multiprocessing
 import select
 import socket
+import ssl
 import time
 from multiprocessing.connection import Connection
 from typing import Any, NamedTuple
@@ -29,27 +30,29 @@ class Counts(NamedTuple):
 class Client:
     """Takes the next port when its connection ends, and subscribes without waiting for INFO: no library is quicker."""
 
-    def __init__(self, ports: list[int], subscriptions: bytes) -> None:
-        self.ports, self.greeting = itertools.cycle(ports), CONNECT + subscriptions + b"PING\r\n"
+    def __init__(self, ports: list[int], tls: ssl.SSLContext | None, subscriptions: bytes) -> None:
+        self.ports, self.tls, self.greeting = itertools.cycle(ports), tls, CONNECT + subscriptions + b"PING\r\n"
         self.connect()
 
     def connect(self) -> None:
         self.socket, self.rest = socket.socket(), b""
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.socket.connect(("127.0.0.1", next(self.ports)))
+        if self.tls:
+            self.socket = self.tls.wrap_socket(self.socket)
         self.send(self.greeting)
 
     def send(self, data: bytes) -> None:
         try:
             self.socket.sendall(data)
-        except ConnectionError:
+        except (ConnectionError, ssl.SSLError):
             pass  # the next read finds the end
 
     def lines(self) -> list[bytes] | None:
         """None at the end of the connection."""
         try:
             data = self.socket.recv(65536)
-        except ConnectionError:
+        except (ConnectionError, ssl.SSLError):
             return None
         *lines, self.rest = (self.rest + data).split(b"\r\n")
         return lines if data else None
@@ -58,16 +61,18 @@ class Client:
 class Traffic:
     """One publisher sends `rate` messages a second, to each subscriber in turn, and to each subscription in turn."""
 
-    def __init__(self, ports: list[int], name: bytes, subscribers: int, each: int, rate: int) -> None:
+    def __init__(self, ports: list[int], tls: ssl.SSLContext | None, name: bytes, subscribers: int, each: int,
+                 rate: int) -> None:
         self.name, self.subscribers, self.each, self.rate = name, subscribers, each, rate
         self.poller = select.epoll()
         self.clients: dict[int, Client] = {}
         self.arrivals = bytearray()  # how often, by number
         self.pongs = self.reconnects = 0
         self.gap = self.delay = 0.0
-        self.publisher = self.watch(Client(ports, b""))
+        self.publisher = self.watch(Client(ports, tls, b""))
         for number in range(subscribers):
-            self.watch(Client(ports, b"".join(b"SUB %b.%d.%d %d\r\n" % (name, number, i, i) for i in range(each))))
+            subscriptions = b"".join(b"SUB %b.%d.%d %d\r\n" % (name, number, i, i) for i in range(each))
+            self.watch(Client(ports, tls, subscriptions))
             while len(self.clients) - self.pongs >= CONNECTING_AT_ONCE:
                 self.receive(1)
         while self.pongs < len(self.clients):
@@ -139,12 +144,13 @@ def run(orders: Connection, *arguments: Any) -> None:
 
 
 class Load:
-    """Runs a Traffic. Its clients begin on the first of the `ports`."""
+    """Runs a Traffic. Its clients begin on the first of the `ports`, with `tls` before the INFO."""
 
-    def __init__(self, ports: list[int], name: str, subscribers: int, each: int, rate: int) -> None:
+    def __init__(self, ports: list[int], tls: ssl.SSLContext | None, name: str, subscribers: int, each: int,
+                 rate: int) -> None:
         self.orders, theirs = multiprocessing.Pipe()
-        self.process = multiprocessing.Process(
-            target=run, args=(theirs, ports, name.encode(), subscribers, each, rate), daemon=True)
+        self.process = multiprocessing.get_context("fork").Process(  # a context cannot be pickled
+            target=run, args=(theirs, ports, tls, name.encode(), subscribers, each, rate), daemon=True)
         self.process.start()
         theirs.close()
         self.orders.recv()

@@ -9,6 +9,8 @@ second from one connection to another, and the longest time between two of these
 
 Martlet is upgraded to the program that it runs. nats-server is one of two members and has all the clients, which its
 lame duck mode moves to the other member. That is one step of a rolling upgrade, and takes about 25 seconds.
+
+The case `tls` should pause at most 1.5 times as long as `small`. If both run, a line after the table has the ratio.
 """
 import argparse
 import contextlib
@@ -23,7 +25,9 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 TESTS = pathlib.Path(__file__).resolve().parents[2] / "tests"
-sys.path[:0] = [str(TESTS), str(TESTS / "integration")]
+sys.path[:0] = [str(TESTS), str(TESTS / "integration"), str(TESTS / "integration" / "tls")]
+import tls_peers
+import tls_pki
 from harness import wait_for
 from numbered_load import Counts, Load
 from server_process import Server, free_port
@@ -45,9 +49,14 @@ COLUMNS = ("Upgrade", "Subscriptions", "Pause, median", "Pause, maximum", "Longe
 class Case(NamedTuple):
     each: int  # subscriptions of a connection
     has_streams: bool = False
+    tls: str = ""  # as its row names it
 
 
-CASES = {"small": Case(10), "large": Case(100), "streams": Case(10, has_streams=True)}
+TLS, MUTUAL_TLS = "TLS", "TLS with client certificates"
+CASES = {"small": Case(10), "tls": Case(10, tls=TLS), "mtls": Case(10, tls=MUTUAL_TLS), "large": Case(100),
+         "streams": Case(10, has_streams=True)}
+TLS_RATIO_MAX = 1.5
+AUTHORITY = tls_pki.authority()
 
 
 class Upgrade(NamedTuple):
@@ -76,13 +85,16 @@ class Measurement:
         time.sleep(WINDOW_SECONDS)
         self.upgrades.append(Upgrade(self.probe.waits().gap, self.load.waits().delay, duration))
 
+    def median_pause(self) -> float:
+        return statistics.median(upgrade.pause for upgrade in self.upgrades)
+
     def finish(self) -> list[str]:
         """The cells of its row, from the pause on."""
         counts = Counts(*map(sum, zip(self.probe.finish(), self.load.finish(), strict=True)))
         if counts.duplicated:
             sys.exit(f"{counts.duplicated} messages arrived twice")
         pauses, delays, durations = zip(*self.upgrades, strict=True)
-        waits = (statistics.median(pauses), max(pauses), max(delays), self.idle_gap)
+        waits = (self.median_pause(), max(pauses), max(delays), self.idle_gap)
         return [*(f"{seconds * 1000:,.0f} ms" for seconds in waits), f"{statistics.median(durations):.1f} s",
                 f"{counts.reconnects:,}", f"{counts.lost:,} of {counts.sent:,}"]
 
@@ -90,8 +102,10 @@ class Measurement:
 @contextlib.contextmanager
 def loads(servers: list[Server], connections: int, case: Case) -> Iterator[tuple[Load, Load]]:
     ports = [int(server.port or 0) for server in servers]
-    with (contextlib.closing(Load(ports, "load", connections, case.each, RATE)) as load,
-          contextlib.closing(Load(ports, "probe", 1, 1, PROBE_RATE)) as probe):
+    chain = [tls_pki.Cert(AUTHORITY)] if case.tls == MUTUAL_TLS else []
+    tls = tls_peers.context(*chain) if case.tls else None
+    with (contextlib.closing(Load(ports, tls, "load", connections, case.each, RATE)) as load,
+          contextlib.closing(Load(ports, tls, "probe", 1, 1, PROBE_RATE)) as probe):
         yield load, probe
 
 
@@ -119,8 +133,17 @@ def command_of(text: str) -> list[str]:
     return [shutil.which(program) or sys.exit(f"{program} is not a program"), *words]
 
 
-def in_place(args: argparse.Namespace, case: Case) -> list[str]:
-    with Server(command_of(args.server), ["-js", "-sd", "{dir}/js"] if case.has_streams else []) as server:
+def tls_block(case: Case) -> str | None:
+    if not case.tls:
+        return None
+    return (f"tls {{{tls_pki.pair(tls_pki.Cert(AUTHORITY))}, {tls_pki.trusting(AUTHORITY)}, handshake_first: true, "
+            f"verify: {case.tls == MUTUAL_TLS}}}")
+
+
+def in_place(args: argparse.Namespace, case: Case) -> tuple[list[str], float]:
+    """The cells of its row, and the median pause."""
+    flags = ["-js", "-sd", "{dir}/js"] if case.has_streams else []
+    with Server(command_of(args.server), flags, config=tls_block(case)) as server:
         if case.has_streams:
             fill_streams(server, args.messages)
         with loads([server], args.connections, case) as both:
@@ -139,7 +162,7 @@ def in_place(args: argparse.Namespace, case: Case) -> list[str]:
             cells = measurement.finish()
         if args.verbose:
             print(*(line for line in server.log().splitlines() if "Upgrad" in line), sep="\n", file=sys.stderr)
-    return cells
+    return cells, measurement.median_pause()
 
 
 def rolling(args: argparse.Namespace, case: Case) -> list[str]:
@@ -162,9 +185,10 @@ def rolling(args: argparse.Namespace, case: Case) -> list[str]:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--server", help="Martlet's command, may hold arguments")
-    parser.add_argument("--nats-server", help="the same of nats-server, which skips the case with streams")
+    parser.add_argument("--nats-server", help="the same of nats-server, which skips the cases with TLS and streams")
     parser.add_argument("--case", action="append", choices=CASES,
-                        help="10 subscriptions a connection, 100, or 10 beside two streams; the default is all")
+                        help="10 subscriptions a connection, the same with TLS and with client certificates, 100, "
+                             "or 10 beside two streams; the default is all")
     parser.add_argument("--connections", type=int, default=10_000)
     parser.add_argument("--messages", type=int, default=1_000_000, help="in the file stream, and in the memory stream")
     parser.add_argument("--upgrades", type=int, default=5, help="in place, for each case")
@@ -180,13 +204,19 @@ def main() -> None:
 
     row(*COLUMNS)
     print("|---" * len(COLUMNS) + "|")
-    for case in (CASES[name] for name in args.case or CASES):
+    pauses = {}
+    for name in args.case or CASES:
+        case = CASES[name]
         subscriptions = f"{args.connections * case.each:,}"
         if args.server:
             streams = f", 2 streams of {args.messages:,}" if case.has_streams else ""
-            row("Martlet, in place" + streams, subscriptions, *in_place(args, case))
-        if args.nats_server and not case.has_streams:
+            cells, pauses[name] = in_place(args, case)
+            row("Martlet, in place" + streams + (case.tls and f", {case.tls}"), subscriptions, *cells)
+        if args.nats_server and not case.has_streams and not case.tls:
             row("nats-server, rolling", subscriptions, *rolling(args, case))
+    if {"small", "tls"} <= pauses.keys():
+        print(f"\nWith TLS the median pause is {pauses['tls'] / pauses['small']:.2f} times as long; "
+              f"the target is at most {TLS_RATIO_MAX}.")
 
 
 if __name__ == "__main__":
