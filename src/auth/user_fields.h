@@ -9,7 +9,7 @@ namespace martlet::auth {
 
 // Each of these is one group.
 
-/// Without the certificate, since connections with TLS are not handed over.
+/// Without the certificate, which belongs to the connection.
 void Export(const Credentials& credentials, handover::Writer& out);
 Credentials ImportCredentials(handover::Reader& in);
 

@@ -45,13 +45,18 @@ class LeafPort {
   /// Call it at the end of a turn.
   void Reap();
 
-  /// For an upgrade: dials no more. The shards close the links.
+  /// For an upgrade: dials no more. The shards hand the links over, or close them.
   void Suspend() { Stop(); }
   bool is_idle() const { return closed(); }
   void Export(handover::Writer& out) const { remotes_.Export(timers_.now(), out); }
-  /// Before the first Configure(), which then dials all remotes at once.
+  /// Before the first Configure(), which then dials all remotes without a link at once.
   void Import(handover::Reader& in, const Options& options) {
     remotes_.Import(in, options, timers_.now(), actions_);
+  }
+  /// After Import(), for each link that a shard has taken over.
+  void Keep(const leaf::LinkUp& link, unsigned shard) {
+    shards_[link.link] = shard;
+    remotes_.Keep(link, timers_.now(), actions_);
   }
 
   std::vector<monitor::RemoteState> States() const;

@@ -14,6 +14,7 @@
 #include "handover/next_binary.h"
 #include "handover/program.h"
 #include "ops/upgrade_request.h"
+#include "shard/shard_handover.h"
 
 namespace martlet::control {
 
@@ -61,6 +62,8 @@ class Upgrader {
   /// Restores the control shard, which is open and does not run yet. It touches no socket.
   /// `failure` says why this is the previous binary again; empty: it is not.
   void Import(handover::Reader& in, std::string failure);
+  /// After that, and before any shard runs.
+  void OnShardImported(unsigned shard, const shard::ShardHandover::Imported& imported);
   bool has_imported() const { return phase_ == Phase::kFinishing; }
   /// The control shard runs.
   void OnTakenOver();

@@ -107,4 +107,15 @@ void Upgrader::Import(handover::Reader& in, std::string failure) {
   control_.cluster_->Import(cluster);
 }
 
+// A shard that runs first must announce its clients' interest to the others from its first turn
+// on. Otherwise a request could reach a peer before the interest in its reply.
+void Upgrader::OnShardImported(unsigned shard, const shard::ShardHandover::Imported& imported) {
+  delivery::Interconnect& shards = control_.shared_.interconnect;
+  const uint64_t bit = uint64_t{1} << shard;
+  // The latch of the commit orders these.
+  if (imported.has_routes) shards.interest_listeners().fetch_or(bit, std::memory_order_relaxed);
+  if (!imported.links.empty()) shards.leaf_listeners().fetch_or(bit, std::memory_order_relaxed);
+  for (const leaf::LinkUp& link : imported.links) control_.leaves_->Keep(link, shard);
+}
+
 }  // namespace martlet::control

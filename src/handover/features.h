@@ -17,6 +17,6 @@ inline constexpr Features kRaftConnections = 1U << 3U;
 inline constexpr Features kNotExportable = Features{1} << 63U;
 
 /// What this binary exports and imports.
-inline constexpr Features kOwnFeatures = kWebsocket | kTls | kRaftConnections;
+inline constexpr Features kOwnFeatures = kWebsocket | kTls | kLeafLinks | kRaftConnections;
 
 }  // namespace martlet::handover

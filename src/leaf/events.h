@@ -19,6 +19,8 @@ namespace martlet::leaf {
 using LinkId = uint64_t;
 /// A remote, for as long as it is configured. 0: none, the peer has connected.
 using RemoteId = uint64_t;
+/// Of the remote at this place in the settings with which the binary has begun.
+constexpr RemoteId FirstRemoteId(size_t index) { return index + 1; }
 
 /// Comes with a socket that was connected for a remote: to its proxy, if it has one.
 struct Solicitation {

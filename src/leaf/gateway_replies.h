@@ -40,6 +40,8 @@ class GatewayReplies {
   };
 
   bool empty() const { return replies_.empty(); }
+  /// The oldest first.
+  const std::list<Reply>& all() const { return replies_; }
   const Reply* Find(std::string_view plain) const;
 
   /// One that is known begins anew.

@@ -1,6 +1,10 @@
 #include "leaf/interest_table.h"
 
 #include <algorithm>
+#include <tuple>
+
+#include <absl/container/flat_hash_set.h>
+#include <absl/container/inlined_vector.h>
 
 #include "leaf/rules.h"
 
@@ -18,6 +22,9 @@ SubjectAndQueue SplitKey(std::string_view key) {
 // Ids of shares are even in the table of sums, and these are odd.
 uint64_t OriginKey(uint64_t origin, Holder holder) {
   return (origin << 3U | static_cast<uint64_t>(holder)) << 1U | 1U;
+}
+Share ShareOfOriginKey(uint64_t key) {
+  return {.holder = static_cast<Holder>(key >> 1U & 7U), .origin = key >> 4U};
 }
 
 uint32_t AsTold(uint64_t weight, std::string_view queue) {
@@ -67,36 +74,48 @@ bool InterestTable::Has(std::string_view subject, std::string_view queue) {
   return of_cluster_.contains(key_) || of_links_.contains(key_);
 }
 
+InterestTable::Place InterestTable::Find(std::string_view key) {
+  const auto found = of_cluster_.find(key);
+  if (found != of_cluster_.end()) return {&of_cluster_, found};
+  return {&of_links_, of_links_.find(key)};
+}
+
 void InterestTable::Set(const Share& share, std::string_view subject, std::string_view queue,
                         uint32_t weight) {
   SetKey(subject, queue);
-  Entries* home = &of_cluster_;
-  auto found = home->find(key_);
-  if (found == home->end()) found = (home = &of_links_)->find(key_);
-  if (found == home->end()) {
+  Place place = Find(key_);
+  if (place.entry == place.home->end()) {
     if (weight == 0) return;
-    found = home->emplace(key_, Entry{.number = next_number_++}).first;
+    place.entry = place.home->emplace(key_, Entry{.number = next_number_++}).first;
   }
-  Entry& entry = found->second;
-  const int64_t delta = int64_t{weight} - static_cast<int64_t>(SumOf(entry, share.id << 1U));
+  const Entry& entry = place.entry->second;
+  int64_t delta = int64_t{weight} - static_cast<int64_t>(SumOf(entry, share.id << 1U));
   if (delta == 0) return;
   Change(entry, share.id << 1U, delta);
+  if (delta > 0 && has_inherited()) delta -= TakeInherited(entry, share, delta);
+  if (delta != 0) Apply(place, share, delta);
+}
+
+void InterestTable::AddWeight(Entry& entry, const Share& share, int64_t delta) {
   entry.weights[static_cast<size_t>(share.holder)] += static_cast<uint64_t>(delta);
-  if (share.origin != 0) {
-    const uint64_t before = Change(entry, OriginKey(share.origin, share.holder), delta);
-    if (share.holder == Holder::kDownlink) {
-      entry.origins += before == 0 ? 1 : 0;
-      entry.origins -= before + static_cast<uint64_t>(delta) == 0 ? 1 : 0;
-    }
-  }
-  TellChange(*found, share, delta);
+  if (share.origin == 0) return;
+  const uint64_t before = Change(entry, OriginKey(share.origin, share.holder), delta);
+  if (share.holder != Holder::kDownlink) return;
+  entry.origins += before == 0 ? 1 : 0;
+  entry.origins -= before + static_cast<uint64_t>(delta) == 0 ? 1 : 0;
+}
+
+void InterestTable::Apply(const Place& place, const Share& share, int64_t delta) {
+  Entry& entry = place.entry->second;
+  AddWeight(entry, share, delta);
+  TellChange(*place.entry, share, delta);
   const uint64_t of_cluster = entry.weights[static_cast<size_t>(Holder::kOwn)] +
                               entry.weights[static_cast<size_t>(Holder::kRoute)];
   Entries& due = of_cluster != 0 ? of_cluster_ : of_links_;
   if (entry.weights == decltype(entry.weights){}) {
-    home->erase(found);
-  } else if (&due != home) {
-    due.insert(home->extract(found));
+    place.home->erase(place.entry);
+  } else if (&due != place.home) {
+    due.insert(place.home->extract(place.entry));
   }
 }
 
@@ -169,6 +188,109 @@ bool InterestTable::Dissolve(size_t entries) {
     for (; !all->empty() && entries > 0; --entries) all->erase(all->begin());
   }
   return of_cluster_.empty() && of_links_.empty();
+}
+
+// An upgrade -------------------------------------------------------------------------------------
+
+// Each entry has its number and key, and then the holder, origin and weight of each part of its
+// sums.
+void InterestTable::Export(handover::Writer& out) const {
+  using Part = std::tuple<uint64_t, uint64_t, uint64_t>;  // the entry's number, OriginKey, weight
+  std::vector<Part> with_origins;
+  for (const auto& [key, sum] : sums_) {
+    if ((key.second & 1U) != 0) with_origins.emplace_back(key.first, key.second, sum);
+  }
+  std::ranges::sort(with_origins);
+  const auto write = [&](const Share& share, uint64_t weight) {
+    out.Enum(share.holder);
+    out.Number(share.origin);
+    out.Number(weight);
+  };
+  const handover::Writer::Group all(out);
+  out.Number(next_number_);
+  for (const Entries* const entries : {&of_cluster_, &of_links_}) {
+    for (const auto& [key, entry] : *entries) {
+      const handover::Writer::Group one(out);
+      out.Number(entry.number);
+      out.Text(key);
+      const handover::Writer::Group parts(out);
+      std::array<uint64_t, kHolders> rest = entry.weights;
+      for (auto part = std::ranges::lower_bound(with_origins, Part(entry.number, 0, 0));
+           part != with_origins.end() && std::get<0>(*part) == entry.number; ++part) {
+        const Share share = ShareOfOriginKey(std::get<1>(*part));
+        write(share, std::get<2>(*part));
+        rest[static_cast<size_t>(share.holder)] -= std::get<2>(*part);
+      }
+      for (size_t i = 0; i < kHolders; ++i) {
+        if (rest[i] != 0) write({.holder = static_cast<Holder>(i)}, rest[i]);
+      }
+    }
+  }
+}
+
+void InterestTable::Import(handover::Reader& in) {
+  handover::Reader all = in.Group();
+  next_number_ = std::max<uint64_t>(all.Number(INT64_MAX), 1);
+  size_t count = 0;
+  for (handover::Reader ahead = all; ahead.more(); ++count) ahead.Group();
+  inherited_.reserve(count);
+  absl::flat_hash_set<uint64_t> numbers(count);
+  while (all.more()) {
+    handover::Reader one = all.Group();
+    const uint64_t number = one.Number(next_number_ - 1);
+    if (!numbers.insert(number).second) return one.Fail("two filters have the same number");
+    ImportEntry(number, one);
+  }
+}
+
+void InterestTable::ImportEntry(uint64_t number, handover::Reader& in) {
+  constexpr uint64_t kWeightMax = uint64_t{1} << 40U;
+  const std::string_view key = in.Text();
+  absl::InlinedVector<std::pair<Share, uint64_t>, 4> parts;
+  bool is_of_cluster = false;
+  for (handover::Reader all = in.Group(); all.more();) {
+    const Share share = {.holder = all.Enum(Holder::kUplink), .origin = all.Number(kOriginMax)};
+    if (parts.emplace_back(share, all.Number(kWeightMax)).second == 0) in.Fail("a weight is zero");
+    is_of_cluster |= share.holder <= Holder::kRoute;
+  }
+  Entries& home = is_of_cluster ? of_cluster_ : of_links_;
+  const Entries& other = is_of_cluster ? of_links_ : of_cluster_;
+  if (parts.empty() || SplitKey(key).subject.empty() || other.contains(key) ||
+      (!home.empty() && key <= home.rbegin()->first)) {
+    in.Fail("a filter that links were told is invalid");
+  }
+  if (!in.ok()) return;
+  auto& [kept_key, entry] = *home.emplace_hint(home.end(), key, Entry{.number = number});
+  for (const auto& [share, weight] : parts) {
+    AddWeight(entry, share, static_cast<int64_t>(weight));
+    Inherited& inherited = inherited_[{entry.number, OriginKey(share.origin, share.holder)}];
+    inherited = {&kept_key, inherited.weight + weight};
+  }
+}
+
+void InterestTable::Export(const Listener& listener, handover::Writer& out) {
+  out.Number(listener.knows_from_);
+  out.Text(listener.told_);
+}
+
+void InterestTable::Inherit(Listener& listener, handover::Reader& in) {
+  Add(listener);
+  listener.knows_from_ = in.Number();
+  listener.told_ = in.Text();
+}
+
+int64_t InterestTable::TakeInherited(const Entry& entry, const Share& share, int64_t rise) {
+  const auto found = inherited_.find({entry.number, OriginKey(share.origin, share.holder)});
+  if (found == inherited_.end()) return 0;
+  const uint64_t taken = std::min(found->second.weight, static_cast<uint64_t>(rise));
+  found->second.weight -= taken;
+  if (found->second.weight == 0) inherited_.erase(found);
+  return static_cast<int64_t>(taken);
+}
+
+void InterestTable::DropInherited() {
+  for (const auto& [place, rest] : std::exchange(inherited_, {}))
+    Apply(Find(*rest.key), ShareOfOriginKey(place.second), -static_cast<int64_t>(rest.weight));
 }
 
 }  // namespace martlet::leaf

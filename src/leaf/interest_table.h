@@ -13,6 +13,8 @@
 
 #include <absl/container/flat_hash_map.h>
 
+#include "handover/fields.h"
+
 namespace martlet::leaf {
 
 /// Where interest comes from.
@@ -30,12 +32,16 @@ struct Share {
   uint64_t id = 0;      // among the shares of a filter
   uint64_t origin = 0;  // links with the same one do not hear of it; 0: all do
 };
+inline constexpr uint64_t kOriginMax = UINT64_MAX >> 4U;
 
 /// The interest of one account, and the links that are told of it.
 ///
 /// It keeps nothing for a pair of link and filter: what a link knows follows from the sums. So
 /// memory grows with links plus filters, and a change visits only the kinds of link that can notice
 /// it.
+///
+/// After an upgrade the table begins with the sums of the previous binary, which belong to no
+/// share. A share that rises takes its weight from those first, so links hear only of differences.
 ///
 /// Source: docs/internals/spec/leafnodes.md sections 2.1, 2.2, 2.4.
 class InterestTable {
@@ -77,6 +83,19 @@ class InterestTable {
   /// Frees a table without listeners in pieces. Returns whether it is empty.
   bool Dissolve(size_t entries);
 
+  // For an upgrade. Origins must have the same numbers in both binaries.
+
+  void Export(handover::Writer& out) const;
+  /// Tells nobody. REQUIRES: Set() has not been called.
+  void Import(handover::Reader& in);
+  /// How far Continue() has come with it.
+  static void Export(const Listener& listener, handover::Writer& out);
+  /// Instead of Add(), for a link that was imported.
+  void Inherit(Listener& listener, handover::Reader& in);
+  bool has_inherited() const { return !inherited_.empty(); }
+  /// All shares have been set again: withdraws the weight that none of them has taken.
+  void DropInherited();
+
  private:
   static constexpr unsigned kSpoke = 1;
   static constexpr unsigned kIsolated = 2;
@@ -88,9 +107,25 @@ class InterestTable {
     uint64_t number = 0;
   };
   using Entries = std::map<std::string, Entry, std::less<>>;  // by "subject" or "subject queue"
+  struct Place {
+    Entries* home;
+    Entries::iterator entry;
+  };
+  struct Inherited {
+    const std::string* key = nullptr;  // of its entry, which lasts as long as it has any weight
+    uint64_t weight = 0;
+  };
 
   static bool Hears(unsigned kind, Holder holder, std::string_view subject);
   void SetKey(std::string_view subject, std::string_view queue);
+  // The entry is the end of `of_links_` if there is none.
+  Place Find(std::string_view key);
+  // Returns how much of `rise` it has taken.
+  int64_t TakeInherited(const Entry& entry, const Share& share, int64_t rise);
+  void AddWeight(Entry& entry, const Share& share, int64_t delta);
+  // Also tells the links, and moves or erases the entry.
+  void Apply(const Place& place, const Share& share, int64_t delta);
+  void ImportEntry(uint64_t number, handover::Reader& in);
   // Returns the sum before.
   uint64_t Change(const Entry& entry, uint64_t id, int64_t delta);
   uint64_t SumOf(const Entry& entry, uint64_t id) const;
@@ -102,6 +137,8 @@ class InterestTable {
   Entries of_links_;    // the rest
   // By the entry's number and a share's id, or an origin and holder.
   absl::flat_hash_map<std::pair<uint64_t, uint64_t>, uint64_t> sums_;
+  // By the entry's number, and an origin and holder.
+  absl::flat_hash_map<std::pair<uint64_t, uint64_t>, Inherited> inherited_;
   std::array<std::vector<Listener*>, 4> listeners_;  // by kind
   size_t listener_count_ = 0;
   uint64_t next_number_ = 1;

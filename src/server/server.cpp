@@ -139,7 +139,8 @@ struct Server::Running {
   std::latch streams_loaded;  // nobody is served before
   // After an upgrade.
   control::Upgrader* upgrader = nullptr;
-  std::vector<handover::Reader> states;  // by shard
+  std::vector<handover::Reader> states;              // by shard
+  std::vector<shard::ShardHandover::Imported> kept;  // the same
   std::latch imported;
   std::latch committed{1};
   std::latch ended;  // no loop goes while another thread could still wake it
@@ -332,9 +333,12 @@ void Server::TakeOver(Running& running) {
   handover::Reader control = record;
   record.Group();
   for (size_t id = 0; id < running.threads.size(); ++id) running.states.push_back(record.Group());
+  running.kept.resize(running.threads.size());
   running.decided.count_down();
   running.upgrader->Import(control, successor_->failure());
   running.imported.wait();
+  for (unsigned id = 0; id < running.kept.size(); ++id)
+    running.upgrader->OnShardImported(id, std::exchange(running.kept[id], {}));
   running.index.EndLoad();
   Successor::Commit();
   running.committed.count_down();
@@ -457,7 +461,7 @@ void Server::RunShard(Running& running, unsigned id) {
   if (successor_ != nullptr) {
     handover::Failure failure = {.handler = Successor::GiveUp};
     handover::Reader state = running.states[id].With(failure);
-    shard.handover().Import(state);
+    running.kept[id] = shard.handover().Import(state);
     running.imported.count_down();
     running.committed.wait();
     shard.handover().FinishImport();

@@ -91,6 +91,13 @@ void Admission::Import(handover::Reader& in) {
   if (number < 0) in.Fail("a client has no socket");
   if (!in.ok()) return;
   base::UniqueFd fd(number);
+  if (identity.dialled) {
+    auto* link = new DialedLink(shard_, std::move(fd), identity.id, std::move(identity.peer));
+    shard_.Own(link);
+    placement_.Keep(id_);
+    TurnIntoLink();
+    return link->Import(*std::move(identity.dialled), in);
+  }
   const bool is_unix = identity.listener == session::ListenerId::kUnixSocket;
   ClientConnection* const connection = MakeClient(fd, is_unix, std::move(identity));
   if (connection == nullptr) {

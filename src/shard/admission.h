@@ -41,7 +41,7 @@ class Admission {
   void Adopt(const session::AdoptLeafRecord& record);
   /// For an upgrade: accepts no more, and leaves the sockets open.
   void Suspend();
-  /// Makes a connection of a client that the previous binary has handed over.
+  /// Makes a connection of a client or a link that the previous binary has handed over.
   [[gnu::cold]] void Import(handover::Reader& in);
   /// The server stops: sockets that still come are closed.
   void BeginStop() { stopping_ = true; }

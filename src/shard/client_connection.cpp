@@ -141,6 +141,7 @@ class ClientConnection::Opening final : public transport::TlsHost,
   int64_t unix_seconds() const override { return base::UnixNanoseconds() / 1'000'000'000; }
   void OnOpen(proto::WebsocketClient client) override {
     timer_.Disarm();
+    frames_ = &websocket_->frames();
     rules_ = {};  // a connection may stay for weeks
     session().SetWebsocket(std::move(client));
     session().Start(over_limit_);
@@ -161,9 +162,14 @@ class ClientConnection::Opening final : public transport::TlsHost,
   }
   void CompressFrames(s2::Level level) override {
     connection_.Encode();
-    websocket_->frames().Compress(level, session().context().s2);
+    frames_->Compress(level, session().context().s2);
   }
-  void TrustFrames() override { websocket_->frames().Trust(); }
+  void TrustFrames() override { frames_->Trust(); }
+  /// For a link over WebSocket that was handed over.
+  void ResumeLink(transport::WebsocketFrames& frames) {
+    frames_ = &frames;
+    session().leaf()->SetFrameCompressor(*this);
+  }
 
   /// The least that the connection will need when its handshakes are over.
   handover::Features least_needs() const {
@@ -235,6 +241,7 @@ class ClientConnection::Opening final : public transport::TlsHost,
   transport::ProxyLayer* proxy_ = nullptr;  // until its header has come
   transport::TlsLayer* tls_ = nullptr;      // of the ordinary port
   transport::WebsocketLayer* websocket_ = nullptr;
+  transport::WebsocketFrames* frames_ = nullptr;  // once it is open
   uint64_t tls_ms_ = 0;
   bool allows_plain_ = false;
   bool requires_tls_ = false;
@@ -288,11 +295,9 @@ void ClientConnection::Start(bool over_limit) {
 }
 
 bool ClientConnection::is_undecided() const {
-  // A round trip to a distant client. One that stays silent must not hold up an upgrade.
-  constexpr uint64_t kFirstBytesNs = 250'000'000;
-  return opening_ != nullptr && (opening_->least_needs() & ~shard_.handover().features()) == 0 &&
-         !session_.is_leaf_link() && !session_.closing() &&
-         session_.context().now_ns < session_.start_ns() + kFirstBytesNs;
+  return MayStayLater(session_.start_ns(),
+                      (opening_ == nullptr ? 0 : opening_->least_needs()) |
+                          (session_.is_leaf_link() ? handover::kLeafLinks : 0));
 }
 
 void ClientConnection::Export(handover::Writer& out) {
@@ -301,8 +306,17 @@ void ClientConnection::Export(handover::Writer& out) {
 }
 
 void ClientConnection::Import(handover::Reader& in) {
+  const ListenerId listener = session_.identity().listener();
+  if (listener == ListenerId::kLeaves || listener == ListenerId::kLeafWebsocket) {
+    shard_.admission().TurnIntoLink();
+    session_.AcceptLeaf(listener);
+  }
   session::ClientHandover::Import(session_, in);
-  ImportLayers(in);
+  transport::WebsocketFrames* const frames = ImportLayers(in);
+  if (frames != nullptr && session_.is_leaf_link()) {
+    opening_ = std::make_unique<Opening>(*this);
+    opening_->ResumeLink(*frames);
+  }
   OpenHandedOver();
 }
 

@@ -24,8 +24,7 @@ class ClientConnection final : public Connection {
   void Start(bool over_limit);
 
   bool is_undecided() const override;
-  /// REQUIRES: it can stay, and is still. It is of no use afterwards.
-  void Export(handover::Writer& out);
+  void Export(handover::Writer& out) override;
   /// Instead of Start().
   void Import(handover::Reader& in);
 

@@ -55,6 +55,13 @@ bool Connection::can_stay() const {
   return (needs & ~shard_.handover().features()) == 0;
 }
 
+bool Connection::MayStayLater(uint64_t start_ns, handover::Features needs) const {
+  // A round trip to a distant peer. One that stays silent must not hold up an upgrade.
+  constexpr uint64_t kHandshakesNs = 250'000'000;
+  return !session_.closing() && (needs & ~shard_.handover().features()) == 0 &&
+         shard_.context().now_ns < start_ns + kHandshakesNs;
+}
+
 void Connection::ExportLayers(handover::Writer& out) {
   if (layered_ == nullptr || layered_->layer->needs() == 0) return;
   const handover::Writer::Group group(out);

@@ -71,6 +71,9 @@ class Connection : public delivery::Transport {
   /// Its socket outlasts an exec, unless the connection closes before.
   void KeepOpenOnExec();
   bool is_kept_open() const { return is_kept_open_; }
+  /// Its session and its layers, which are of no use afterwards. REQUIRES: it can stay, and is
+  /// still.
+  virtual void Export(handover::Writer& out) { (void)out; }
   /// It receives and sends no more, for good.
   void Freeze();
   /// Whether the kernel has none of its operations.
@@ -99,6 +102,9 @@ class Connection : public delivery::Transport {
   }
   /// What the next binary needs to go on with the session.
   virtual handover::Features session_needs() const { return handover::kNotExportable; }
+  /// For is_undecided(): whether a connection from that time may still be in its handshakes, and
+  /// the next binary has the features that it is going to need.
+  bool MayStayLater(uint64_t start_ns, handover::Features needs) const;
   /// The unsent output of a layer that is left out of the record. The session exports it before its
   /// own. Null: there is none.
   delivery::Outbound* plain_wire() {

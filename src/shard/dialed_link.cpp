@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/go_text.h"
 #include "base/url.h"
+#include "session/client/client_handover.h"
 #include "session/leaf/leaf_link.h"
 #include "shard/shard.h"
 
@@ -108,7 +109,7 @@ void DialedLink::BeginUpgrade() {
 
 void DialedLink::CompressFrames(s2::Level level) {
   Encode();  // the INFO that announces it
-  websocket_->frames().Compress(level, shard_.context().s2);
+  frames_->Compress(level, shard_.context().s2);
 }
 
 void DialedLink::OnUpgraded(const transport::WebsocketTerms& terms) {
@@ -117,6 +118,7 @@ void DialedLink::OnUpgraded(const transport::WebsocketTerms& terms) {
     session_.Log(LogLevel::kDebug, "Leafnode compression=" + word(terms.compressed) +
                                        " masking=" + word(terms.masks));
   }
+  frames_ = &websocket_->frames();
   session_.SetWebsocket({.compresses = terms.compressed});
   session_.leaf()->SetFrameCompressor(*this);
   HandOver();
@@ -159,6 +161,27 @@ void DialedLink::LeaveBooks() {
   shard_.RecordClosed(session_);
   session_.Detach();
   shard_.admission().Leave(true);
+}
+
+bool DialedLink::is_undecided() const {
+  return MayStayLater(session_.start_ns(), handover::kLeafLinks);
+}
+
+handover::Features DialedLink::session_needs() const {
+  return session::ClientHandover::Needs(session_);
+}
+
+void DialedLink::Export(handover::Writer& out) {
+  session::ClientHandover::Export(session_, plain_wire(), out);
+  ExportLayers(out);
+}
+
+void DialedLink::Import(leaf::Solicitation solicitation, handover::Reader& in) {
+  session_.DialLeaf(std::move(solicitation), *this);
+  session::ClientHandover::Import(session_, in);
+  frames_ = ImportLayers(in);
+  if (frames_ != nullptr) session_.leaf()->SetFrameCompressor(*this);
+  OpenHandedOver();
 }
 
 }  // namespace martlet::shard

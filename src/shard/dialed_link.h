@@ -34,6 +34,11 @@ class DialedLink final : public Connection,
 
   void Start(leaf::Solicitation solicitation);
 
+  bool is_undecided() const override;
+  void Export(handover::Writer& out) override;
+  /// Instead of Start().
+  void Import(leaf::Solicitation solicitation, handover::Reader& in);
+
  private:
   /// What it waits for.
   enum class Step : uint8_t { kProxyTls, kTunnel, kTls, kUpgrade, kNothing };
@@ -49,17 +54,19 @@ class DialedLink final : public Connection,
 
   void BeginTls() override;
   void CompressFrames(s2::Level level) override;
-  void TrustFrames() override { websocket_->frames().Trust(); }
+  void TrustFrames() override { frames_->Trust(); }
   bool OnHandshake() override;
   void OnSecured(proto::TlsFacts tls) override;
   void OnTunnel() override;
   void OnUpgraded(const transport::WebsocketTerms& terms) override;
+  handover::Features session_needs() const override;
   void LeaveBooks() override;
   void LogEnd(const transport::Layer::End& end) override;
 
   session::ClientSession session_;
   session::RemoteTls tls_;  // as they were at the start, whatever a reload does to the remotes
   transport::WebsocketDialLayer* websocket_ = nullptr;  // among the layers
+  transport::WebsocketFrames* frames_ = nullptr;        // once that is open
   Step step_ = Step::kNothing;
   base::Timer step_timer_ = base::Timer::Bind<&DialedLink::OnTimeout>(this);
 };

@@ -27,8 +27,7 @@ class RouteConnection final : public Connection,
   void Start();
   /// Instead of Start().
   void Import(handover::Reader& in);
-  /// REQUIRES: it can stay, and is still. It is of no use afterwards.
-  void Export(handover::Writer& out);
+  void Export(handover::Writer& out) override;
   session::RouteSession& route() { return session_; }
   cluster::LinkId link() const { return session_.id(); }
   /// The hash that `pinned_certs` would list. Empty before a TLS handshake has succeeded.

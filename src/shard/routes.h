@@ -33,6 +33,7 @@ class Routes {
   Routes(Shard& shard, std::vector<FrameLanes*> frames)
       : shard_(shard), frames_(std::move(frames)) {}
 
+  bool empty() const { return links_.empty(); }
   /// The socket is one of a route from now on; the shard owns the connection.
   RouteConnection* Adopt(const AdoptRouteRecord& record);
   /// Owns the action.

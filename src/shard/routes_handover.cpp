@@ -43,6 +43,7 @@ bool Routes::is_idle() const {
 }
 
 void Routes::Export(handover::Writer& out) {
+  const bool keeps_links = (shard_.handover().features() & handover::kLeafLinks) != 0;
   const handover::Writer::Group group(out);
   shard_.context().interest->Export(out);
   shard_.context().barriers->Export(out);
@@ -54,20 +55,24 @@ void Routes::Export(handover::Writer& out) {
         closed.push_back(link);
         continue;
       }
+      if (!keeps_links) connection->route().interest().WithdrawDownlinks();
       const handover::Writer::Group one(out);
       out.Descriptor(connection->descriptor());
       connection->Export(out);
     }
   }
-  // The control shard has not heard of their end.
-  const handover::Writer::Group lost(out);
-  for (const cluster::LinkId link : closed) out.Number(link);
+  {
+    // The control shard has not heard of their end.
+    const handover::Writer::Group lost(out);
+    for (const cluster::LinkId link : closed) out.Number(link);
+  }
+  if (keeps_links) shard_.context().interest->downlinks().Export(out);
 }
 
 void Routes::Import(handover::Reader& in) {
   handover::Reader fields = in.Group();
   // Without it nobody knows what the peers were told, so the routes have to begin anew.
-  const bool has_interest =
+  bool has_interest =
       fields.IsolateNext([&](handover::Reader& part) { shard_.context().interest->Import(part); });
   fields.IsolateNext([&](handover::Reader& part) { shard_.context().barriers->Import(part); });
   for (handover::Reader staying = fields.Group(); staying.more();) {
@@ -80,11 +85,17 @@ void Routes::Import(handover::Reader& in) {
     auto* connection = new RouteConnection(shard_, base::UniqueFd(fd), std::move(identity));
     links_.emplace(connection->link(), connection);
     shard_.Own(connection);
-    if (!one.Isolate([&](handover::Reader& route) { connection->Import(route); }) || !has_interest)
+    if (!one.Isolate([&](handover::Reader& route) { connection->Import(route); }))
       shard_.handover().LeaveOut(fd);
   }
   for (handover::Reader lost = fields.Group(); lost.more();)
     Tell(cluster::LinkClosed{lost.Number(), proto::CloseReason::kServerShutdown});
+  has_interest &= fields.IsolateNext([&](handover::Reader& part) {
+    shard_.context().interest->downlinks().Import(part, shard_.context().accounts);
+  });
+  if (has_interest) return;
+  for (const auto& [link, connection] : links_)
+    shard_.handover().LeaveOut(connection->descriptor());
 }
 
 void Routes::FinishImport() { shard_.context().interest->FinishImport(); }

@@ -8,7 +8,11 @@
 
 #include "base/shrink.h"
 #include "handover/record_file.h"
-#include "shard/client_connection.h"
+#include "session/client/client_handover.h"
+#include "session/client/client_session.h"
+#include "session/interest/leaf_board.h"
+#include "session/leaf/leaf_link.h"
+#include "shard/connection.h"
 #include "shard/shard.h"
 
 namespace martlet::shard {
@@ -91,14 +95,11 @@ void ShardHandover::Count(HandoverRecord& answer, bool announces) const {
   for (const auto& [id, recipient] : shard_.context_.clients) {
     session::ClientSession& client = session::AsClient(*recipient);
     if (client.closing()) continue;
-    if (client.is_leaf_link()) {
-      ++answer.staying.links.reconnect;
-    } else if (static_cast<Connection&>(client.transport()).can_stay()) {
-      ++answer.staying.clients.stay;
-    } else {
-      ++answer.staying.clients.reconnect;
-      if (announces && client.SendLameDuckInfo()) ++answer.announced;
-    }
+    const bool stays = static_cast<Connection&>(client.transport()).can_stay();
+    Staying::Count& count = client.is_leaf_link() ? answer.staying.links : answer.staying.clients;
+    ++(stays ? count.stay : count.reconnect);
+    if (announces && !stays && !client.is_leaf_link() && client.SendLameDuckInfo())
+      ++answer.announced;
   }
   answer.staying.routes = shard_.routes_.Count();
 }
@@ -232,7 +233,12 @@ void ShardHandover::Export(handover::Writer& out) {
   shard_.routes_.Export(out);
   shard_.streams_ != nullptr ? shard_.streams_->handover().Export(out)
                              : shard_.clients_.remote().Export(out);
-  if (shard_.streams_ != nullptr) shard_.streams_->peers().Export(out);
+  if (shard_.streams_ != nullptr) {
+    shard_.streams_->peers().Export(out);
+  } else if ((features_ & handover::kLeafLinks) != 0) {
+    context.interest->leaves().Export(out);
+    shard_.system_requests_.linked_servers().Export(out);
+  }
   std::vector<int> others = out.descriptors();
   std::erase_if(others, [&](int fd) { return kept_open.contains(fd); });
   handover::KeepOpen(others);
@@ -254,12 +260,12 @@ absl::flat_hash_set<int> ShardHandover::ExportClients(handover::Writer& out) {
     const handover::Writer::Group one(out);
     out.Descriptor(connection->descriptor());
     if (connection->is_kept_open()) kept_open.insert(connection->descriptor());
-    static_cast<ClientConnection*>(connection)->Export(out);
+    connection->Export(out);
   }
   return kept_open;
 }
 
-void ShardHandover::Import(handover::Reader& in) {
+ShardHandover::Imported ShardHandover::Import(handover::Reader& in) {
   shard_.Begin();
   session::ShardContext& context = shard_.context_;
   context.stats.Import(in);
@@ -270,6 +276,20 @@ void ShardHandover::Import(handover::Reader& in) {
     handover::Reader one = all.Group();
     context.route_traffic.push_back({one.Number(), one.Number(), one.Number(), one.Number()});
   }
+  ImportClients(in);
+  shard_.delivery_.imports().replies().Import(in);
+  shard_.api_relay_.Import(in);
+  shard_.routes_.Import(in);
+  if (shard_.streams_ != nullptr) {
+    shard_.streams_->handover().Import(in);
+    shard_.streams_->peers().Import(in);
+    return {};
+  }
+  in.IsolateNext([&](handover::Reader& counts) { shard_.clients_.remote().Import(counts); });
+  return {.links = FinishLinks(in), .has_routes = !shard_.routes_.empty()};
+}
+
+void ShardHandover::ImportClients(handover::Reader& in) {
   for (handover::Reader all = in.Group(); all.more();) {
     handover::Reader one = all.Group();
     if (shard_.streams_ != nullptr) return one.Fail("a stream shard has a client");
@@ -277,14 +297,22 @@ void ShardHandover::Import(handover::Reader& in) {
     if (!one.Isolate([&](handover::Reader& client) { shard_.admission_.Import(client); }))
       LeaveOut(fd);
   }
-  shard_.delivery_.imports().replies().Import(in);
-  shard_.api_relay_.Import(in);
-  shard_.routes_.Import(in);
-  if (shard_.streams_ != nullptr) {
-    shard_.streams_->handover().Import(in);
-    return shard_.streams_->peers().Import(in);
+}
+
+std::vector<leaf::LinkUp> ShardHandover::FinishLinks(handover::Reader& in) {
+  // Without it nobody knows what the peers were told, so the links have to begin anew.
+  const bool has_interest = in.IsolateNext(
+      [&](handover::Reader& told) { shard_.context_.interest->leaves().Import(told); });
+  in.IsolateNext(
+      [&](handover::Reader& ids) { shard_.system_requests_.linked_servers().Import(ids); });
+  std::vector<leaf::LinkUp> links;
+  if (shard_.context_.stats.leaves.Get() == 0) return links;
+  for (const auto& [id, client] : shard_.context_.clients) {
+    if (!client->is_leaf_link()) continue;
+    links.push_back(session::AsClient(*client).leaf()->Describe());
+    if (!has_interest) LeaveOut(client->transport().descriptor());
   }
-  in.IsolateNext([&](handover::Reader& counts) { shard_.clients_.remote().Import(counts); });
+  return links;
 }
 
 void ShardHandover::CloseUnusable() {

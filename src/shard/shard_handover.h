@@ -10,6 +10,7 @@
 #include <absl/container/flat_hash_set.h>
 
 #include "handover/fields.h"
+#include "leaf/events.h"
 #include "shard/handover_record.h"
 
 namespace martlet::shard {
@@ -29,6 +30,12 @@ class ShardHandover {
   /// A step that waits is looked at so often.
   static constexpr int64_t kPollNs = 1'000'000;
 
+  /// What other threads must know of an import before they run.
+  struct Imported {
+    std::vector<leaf::LinkUp> links;
+    bool has_routes = false;
+  };
+
   explicit ShardHandover(Shard& shard) : shard_(shard) {}
 
   /// Only notes the step, because a session may be in the middle of an operation.
@@ -45,7 +52,7 @@ class ShardHandover {
 
   /// Before the first turn. It touches no socket and no file, so that the previous binary can still
   /// take the same record.
-  void Import(handover::Reader& in);
+  Imported Import(handover::Reader& in);
   /// During the import: this socket's state is unusable, so it is closed after the commit.
   void LeaveOut(int fd) {
     if (fd > STDERR_FILENO) unusable_.insert(fd);
@@ -71,6 +78,8 @@ class ShardHandover {
   void Export(handover::Writer& out);
   /// Returns the descriptors that are kept open already.
   absl::flat_hash_set<int> ExportClients(handover::Writer& out);
+  void ImportClients(handover::Reader& in);
+  std::vector<leaf::LinkUp> FinishLinks(handover::Reader& in);
 
   Shard& shard_;
   std::optional<HandoverStep> step_;

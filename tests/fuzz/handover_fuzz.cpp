@@ -211,6 +211,7 @@ class Successor {
   static void Discard(std::span<const char> record) {
     const RecordKind kind = delivery::KindOf(record);
     if (kind == RecordKind::kRouteEvent) delete DecodePlain<shard::RouteEventRecord>(record).event;
+    if (kind == RecordKind::kLeafEvent) delete DecodePlain<session::LeafEventRecord>(record).event;
     if (kind == RecordKind::kResolver) delete DecodePlain<shard::ResolverRecord>(record).batch;
     if (kind == RecordKind::kLookUpAccount)
       delete DecodePlain<session::AccountLookupRecord>(record).lookup;

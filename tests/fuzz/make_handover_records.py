@@ -1,6 +1,6 @@
 """Takes the records of corpus/handover_format_N from real upgrades: make_handover_records.py SERVER FOLDER.
 
-For a new format only. The records of a format that has been released must stay as they are.
+It writes only those that are missing, because the records of a released format must stay as they are.
 """
 import json
 import os
@@ -11,13 +11,16 @@ import sys
 import threading
 
 TESTS = pathlib.Path(__file__).resolve().parent.parent
-sys.path[:0] = [str(TESTS / folder) for folder in ("", "integration", "integration/sharing", "integration/upgrade")]
+sys.path[:0] = [str(TESTS / folder) for folder in ("", "integration", "integration/leaves", "integration/sharing",
+                                                   "integration/upgrade")]
 
 import jwts
 from account_user import User
+from handshake.link_peers import S2_IDENTIFIER, Hub, Leaf, Stranger, line_of, s2_stored
 from harness import Client, free_port, wait_for
 from server_process import Server
 from upgrades import real_program, script
+from web_user import BINARY, FINAL, PACKED, WebUser, frame, packed
 
 FIELDS_BEFORE_SHARDS = 9
 PING = (b"PING\r\n", b"PONG\r\n")
@@ -149,6 +152,49 @@ def operator():
         return capture(server, {near: (b"PUB no 0\r\n\r\n", b'Permissions Violation for Publish to "no"')}, PING)
 
 
+def websockets():
+    port = free_port()
+    with start(f"shards: 2\nwebsocket {{listen: 127.0.0.1:{port}, no_tls: true, compression: true}}") as server:
+        small = packed(b"PUB a 2\r\nhi\r\n")
+        streams = (frame(b"PUB a 2\r\nhi\r\n"), frame(small[:4], PACKED | BINARY) + frame(small[4:], FINAL))
+        talks = {}
+        for stream, cut in ((streams[0], 3), (streams[0], 9), (streams[1], 17)):
+            client = WebUser(port, deflate=stream != streams[0], http={"X-Forwarded-For": "192.0.2.7"}).subscribe("a")
+            client.sock = client.sock.raw
+            client.send(stream[:cut])
+            talks[client] = (stream[cut:], b"MSG a 1 2\r\nhi\r\n")
+        return capture(server, talks)
+
+
+def links():
+    hub, first, second, port = Hub(), free_port(), free_port(), free_port()
+    accounts = """accounts {
+        A: {users: [{user: a, password: p, permissions: {publish: {deny: secret}}}]
+            imports: [{stream: {account: B, subject: news}}]}
+        B: {users: [{user: b, password: p}], exports: [{stream: news}]}
+      }\n"""
+    leaves = f"""leafnodes {{listen: 127.0.0.1:{port}, compression: s2_fast
+                             remotes: [{{url: "nats://127.0.0.1:{hub.port}", account: A}}]}}\n"""
+    with start("shards: 1\n" + accounts + cluster(first, first, "pool_size: -1")) as peer, \
+            start("shards: 2\n" + accounts + leaves + cluster(second, first, "pool_size: -1")) as server:
+        server.leaf_port = port
+        call, plain, compressed = hub.accept(), Leaf(server, "a", cluster="L").admitted(), Stranger(server)
+        call.greet()
+        call.admit().send(b"LS+ up\r\nLMSG near _GR_.aaaaaa.bbbbbb.in 0\r\n\r\n")
+        near, far = User(server, "a").subscribe("near", queue="q"), User(peer, "a")
+        connect = line_of("CONNECT", {"name": "Z", "user": "a", "pass": "p"})
+        message = s2_stored(b"LMSG up 2\r\ns2\r\n")
+        compressed.send(line_of("INFO", {"compression": "s2_fast"}) + S2_IDENTIFIER + s2_stored(connect) + message[:9])
+        plain.send(b"LS+ news\r\nLS+ down q 3\r\n")
+        wait_for(lambda: far.publish("down") or plain.send(PING[0]) or plain.next_of("LMSG", "PONG") != "PONG",
+                 "a route")
+        plain.send(b"LMSG near | q 4\r\nha")
+        wait_for(lambda: server.log().count("Leafnode connection created") == 3, server.log)
+        return capture(server, {near: (b"", b"MSG near 1 4\r\nhalf"), User(server, "b"): (b"PUB news 0\r\n\r\n", b""),
+                                plain: (b"lf\r\n", b"LMSG news 0"), compressed: (message[9:], b""),
+                                call: (b"", b"LMSG up 2\r\ns2")}, PING)
+
+
 def streams():
     with start('shards: 1\njetstream {store_dir: "{dir}/store", max_file: 1GB, max_mem: 1GB}') as server:
         admin = User(server).subscribe("inbox")
@@ -198,5 +244,6 @@ def streams():
 
 if __name__ == "__main__":
     os.makedirs(sys.argv[2], exist_ok=True)
-    for make in (clients, routes, compressed_routes, operator, streams):
-        pathlib.Path(sys.argv[2], make.__name__).write_bytes(make())
+    for make in (clients, routes, compressed_routes, operator, streams, websockets, links):
+        if not (path := pathlib.Path(sys.argv[2], make.__name__)).exists():
+            path.write_bytes(make())

@@ -11,8 +11,10 @@ import pytest
 
 from clients import CLIENTS, Skip, locked
 from roaming import Program  # noqa: F401  (first: leads to the others)
+from account_user import User
 from harness import interop_cache, wait_for
 from server_process import Server, free_port
+from upgrades import upgrade
 
 PAGE = pathlib.Path(__file__).parent / "browser" / "page.html"
 
@@ -34,7 +36,7 @@ class Pages(http.server.SimpleHTTPRequestHandler):
 
 
 @pytest.mark.parametrize("compression", ["false", "true"])
-def test_a_page_publishes_and_subscribes(server_command, request, compression):
+def test_a_page_publishes_and_subscribes_also_during_upgrades(server_command, request, compression):
     browser = shutil.which("chromium") or shutil.which("google-chrome")
     if not browser:
         pytest.skip("no Chromium here")
@@ -58,8 +60,15 @@ def test_a_page_publishes_and_subscribes(server_command, request, compression):
              f"--user-data-dir={profile}", f"http://127.0.0.1:{pages.server_port}/?{query}"],
             stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         try:
-            wait_for(lambda: pages.results, lambda: f"the page says nothing: {one.log()[-1000:]}")
-            assert pages.results == ["ok browser.text:5 browser.large:300000"]
+            wait_for(lambda: len(pages.results) > 1, lambda: f"the page says {pages.results}: {one.log()[-1000:]}")
+            assert pages.results == ["browser.text:5 browser.large:300000", "echoing"]
+            for _ in range(3):
+                assert "clients: 1 stay, 0 reconnect" in upgrade(one)
+            with User(one, "page") as user:
+                user.publish("done")
+                user.flush()
+            wait_for(lambda: len(pages.results) > 2, "the page's last word")
+            assert pages.results[2] == "ok in order"
         finally:
             process.terminate()
             process.wait(30)

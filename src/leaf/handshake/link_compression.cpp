@@ -49,4 +49,18 @@ LinkCompression::Mode LinkCompression::mode() const {
   return cluster::AutoLevel({milliseconds(10), milliseconds(50), milliseconds(100)}, round_trip_);
 }
 
+void LinkCompression::Export(handover::Writer& out) const {
+  const handover::Writer::Group group(out);
+  out.Enum(peer_);
+  for (const bool flag : {is_forbidden_, is_settled_, is_on_}) out.Flag(flag);
+  out.Signed(round_trip_.count());
+}
+
+void LinkCompression::Import(handover::Reader& in) {
+  handover::Reader fields = in.Group();
+  peer_ = fields.Enum(Mode::kS2Auto);
+  for (bool* flag : {&is_forbidden_, &is_settled_, &is_on_}) *flag = fields.Flag();
+  round_trip_ = Duration(fields.Signed());
+}
+
 }  // namespace martlet::leaf

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "cluster/compression.h"
+#include "handover/fields.h"
 
 namespace martlet::leaf {
 
@@ -39,6 +40,10 @@ class LinkCompression {
   Mode mode() const;
   /// For the INFO that starts S2.
   std::string_view Announcement() const { return cluster::AnnouncedCompression(own_, mode()); }
+
+  /// What the handshake has settled. This side's settings come from Configure().
+  void Export(handover::Writer& out) const;
+  void Import(handover::Reader& in);
 
  private:
   bool Agrees() const;

@@ -370,6 +370,21 @@ void Remotes::Import(handover::Reader& in, const Options& options, uint64_t now_
   if (all.more()) in.Fail("there are more remotes than in the configuration");
 }
 
+void Remotes::Keep(const LinkUp& link, uint64_t now_ms, Actions& out) {
+  if (link.remote == 0) return accepted_.OnUp(link, now_ms, out);
+  Remote* const remote = Find(link.remote);
+  if (remote == nullptr || remote->options->disabled || remote->link != 0) {
+    out.emplace_back(CloseLink{.link = link.link});
+    return;
+  }
+  attempts_.Clear(remote->id);
+  remote->urls.Next();  // the address that the link has
+  remote->link = link.link;
+  remote->is_up = true;
+  remote->error.clear();
+  SetBarsLeaders(*remote, false, out);
+}
+
 // Look-ups ---------------------------------------------------------------------------------------
 
 std::vector<Remotes::State> Remotes::States(uint64_t now_ms) const {

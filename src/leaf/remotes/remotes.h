@@ -46,11 +46,13 @@ class Remotes {
   void Configure(const Options& options, uint64_t now_ms, Actions& out);
   /// Ends all attempts and begins no more. Links stay.
   void Stop(Actions& out);
-  /// Links are not handed over, but what each remote has learned is.
+  /// What each remote has learned. The shards have the links.
   void Export(uint64_t now_ms, handover::Writer& out) const;
   /// For a new one, with the options of the exported one. All remotes are due at once, and are
   /// dialled by the next Configure() or OnTimer(). `out` gets the bars to leaders again.
   void Import(handover::Reader& in, const Options& options, uint64_t now_ms, Actions& out);
+  /// After Import(), for each link that has stayed. Its remote is not due any more.
+  void Keep(const LinkUp& link, uint64_t now_ms, Actions& out);
 
   void OnCredentials(CredentialsRead event, uint64_t now_ms, Actions& out);
   void OnResolved(const cluster::Resolved& event, uint64_t now_ms, Actions& out);

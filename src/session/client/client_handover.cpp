@@ -7,6 +7,8 @@
 #include <string_view>
 
 #include "session/client/client_session.h"
+#include "session/leaf/leaf_handover.h"
+#include "session/leaf/leaf_link.h"
 #include "session/listener_table.h"
 #include "subject/subject.h"
 #include "subject/subject_index.h"
@@ -27,24 +29,35 @@ size_t PrefetchFilters(const ClientSession& client, handover::Reader subscriptio
 }  // namespace
 
 handover::Features ClientHandover::Needs(const ClientSession& client) {
-  const bool is_running = client.linked() && !client.closing();
-  return is_running && !client.is_leaf_link() ? 0 : handover::kNotExportable;
+  if (!client.linked() || client.closing()) return handover::kNotExportable;
+  if (!client.is_leaf_link()) return 0;
+  return client.leaf()->is_up() ? handover::kLeafLinks : handover::kNotExportable;
 }
 
 void ClientHandover::Export(ClientSession& client, delivery::Outbound* wire,
                             handover::Writer& out) {
+  const LeafLink* const link = client.leaf();
   {
     const handover::Writer::Group identity(out);
     out.Number(client.id());
     out.Text(client.identity_.peer().ip);
     out.Number(client.identity_.peer().port);
     out.Enum(client.identity_.listener());
+    const leaf::Solicitation* const dialled = link == nullptr ? nullptr : link->solicitation();
+    out.Flag(dialled != nullptr);
+    if (dialled != nullptr) LeafHandover::ExportRemote(client.context(), *dialled, out);
   }
   const handover::Writer::Group group(out);
   ExportDetails(client, out);
   client.admission_.Export(client, out);
   client.input_.Export(out);
+  client.PrepareOutput();
   client.ExportOutput(out, wire);
+  ExportSubscriptions(client, out);
+  if (link != nullptr) LeafHandover::Export(*link, out);
+}
+
+void ClientHandover::ExportSubscriptions(const ClientSession& client, handover::Writer& out) {
   const handover::Writer::Group subscriptions(out);
   // So that the cache misses overlap.
   for (const Subscription* const subscription : client.subscriptions_.set())
@@ -92,12 +105,12 @@ ClientHandover::Identity ClientHandover::ImportIdentity(const ShardContext& cont
   identity.id = fields.Number();
   identity.peer.ip = fields.Text();
   identity.peer.port = fields.As<uint16_t>();
-  identity.listener = fields.Enum(ListenerId::kUnixSocket);
+  identity.listener = fields.Enum(ListenerId::kLeafWebsocket);
+  if (fields.Flag()) identity.dialled = LeafHandover::ImportRemote(context, fields);
   if (identity.id == 0 || context.clients.contains(identity.id))
     fields.Fail("a client has an invalid number");
   if (identity.listener != ListenerId::kClients &&
-      (identity.listener == ListenerId::kLeaves ||
-       !IsServed(identity.listener, context.settings->options))) {
+      (identity.dialled || !IsServed(identity.listener, context.settings->options))) {
     fields.Fail("a client has an invalid listener");
   }
   return identity;
@@ -107,7 +120,7 @@ void ClientHandover::Import(ClientSession& client, handover::Reader& in) {
   ShardContext& context = client.context();
   context.clients.emplace(client.id(), &client);
   context.roster.PushBack(client);
-  context.stats.connections.Add();
+  if (!client.is_leaf_link()) context.stats.connections.Add();
 
   handover::Reader fields = in.Group();
   ImportDetails(client, fields);
@@ -115,6 +128,7 @@ void ClientHandover::Import(ClientSession& client, handover::Reader& in) {
   client.input_.Import(fields);
   client.ImportOutput(fields);
   ImportSubscriptions(client, fields);
+  if (client.is_leaf_link()) LeafHandover::Import(*client.leaf(), fields);
 }
 
 void ClientHandover::ImportDetails(ClientSession& client, handover::Reader& in) {
@@ -144,6 +158,7 @@ void ClientHandover::ImportSubscriptions(ClientSession& client, handover::Reader
   // Its user has no rights, and it is closed before its first input.
   const bool is_lost = client.login() != nullptr && client.login()->is_lost();
   handover::Reader all = in.Group();
+  if (all.more() && client.is_leaf_link()) all.Fail("a link has a subscription");
   while (all.more() && !is_lost) {
     const size_t count = PrefetchFilters(client, all);
     client.subscriptions_.Reserve(count);

@@ -10,6 +10,8 @@
 
 #include <absl/functional/function_ref.h>
 
+#include "delivery/accounts.h"
+#include "handover/fields.h"
 #include "session/interest/peer_interest.h"
 
 namespace martlet::session {
@@ -26,13 +28,22 @@ class DownlinkSums {
   void Clear() {
     sums_.clear();
     shares_.clear();
+    inherited_.clear();
   }
+
+  // For an upgrade. The sums return without their shares, as in a leaf::InterestTable.
+
+  void Export(handover::Writer& out) const;
+  void Import(handover::Reader& in, const delivery::Accounts& accounts);
+  /// All shares have been set again. Calls `each` with the new weights that routes can notice.
+  void DropInherited(absl::FunctionRef<void(const PeerInterest&)> each);
 
  private:
   using Weights = std::map<std::string, uint64_t, std::less<>>;
 
-  Weights sums_;    // by the account's bytes and "origin subject queue"
-  Weights shares_;  // by the same and the id's bytes
+  Weights sums_;       // by the account's bytes and "origin subject queue"
+  Weights shares_;     // by the same and the id's bytes
+  Weights inherited_;  // the parts of sums that no share has taken
 };
 
 }  // namespace martlet::session

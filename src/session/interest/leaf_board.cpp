@@ -40,16 +40,20 @@ void LeafBoard::Join(LeafTraffic& link) {
   std::unique_ptr<Table>& table = tables_[account];
   if (table == nullptr) {
     table = std::make_unique<Table>();
-    context_.outbox.interconnect().leaf_listeners().fetch_or(Only(context_.shard),
-                                                             std::memory_order_relaxed);
-    base::FullFence();  // the walk sees whatever was changed by those who did not see the bit
-    walks_wanted_ = table->complete_after = walks_ + (walking_ ? 2 : 1);
-    walking_ = true;
-    UpdateFixed(account, *table);
+    BeginWalk(account, *table);
   }
   table->interest.Add(link);
   telling_.push_back(&link);
   if (telling_.size() == 1 && awaiting_walk_.empty()) Continue();
+}
+
+void LeafBoard::BeginWalk(AccountId account, Table& table) {
+  context_.outbox.interconnect().leaf_listeners().fetch_or(Only(context_.shard),
+                                                           std::memory_order_relaxed);
+  base::FullFence();  // the walk sees whatever was changed by those who did not see the bit
+  walks_wanted_ = table.complete_after = walks_ + (walk_from_ != 0 ? 2 : 1);
+  walking_ = true;
+  UpdateFixed(account, table);
 }
 
 void LeafBoard::Leave(LeafTraffic& link) {
@@ -72,7 +76,7 @@ void LeafBoard::OnLocal(const subject::Filter& filter, uint32_t weight) {
   Table* const table = Find(filter.account());
   if (table == nullptr || leaf::IsInDomainInterest(*context_.options, filter.text())) return;
   // As for routes: nats-server counts a new group as one member until another weight follows.
-  if (weight > 1 && table->complete_after <= walks_ &&
+  if (weight > 1 && (table->complete_after <= walks_ || table->is_inherited) &&
       !table->interest.Has(filter.text(), filter.queue()))
     table->interest.Set(kClientsShare, filter.text(), filter.queue(), 1);
   table->interest.Set(kClientsShare, filter.text(), filter.queue(), weight);
@@ -132,6 +136,9 @@ void LeafBoard::ContinueWalk() {
   });
   if (walk_from_ != 0) return;
   walking_ = ++walks_ < walks_wanted_;
+  if (walks_ == 1) {
+    for (const auto& [account, table] : tables_) table->interest.DropInherited();
+  }
   for (LeafTraffic* const link : std::exchange(awaiting_walk_, {})) telling_.push_back(link);
 }
 
@@ -158,6 +165,34 @@ void LeafBoard::ContinueTelling() {
 
 void LeafBoard::TryBlocked() {
   for (LeafTraffic* const link : std::exchange(blocked_, {})) telling_.push_back(link);
+}
+
+void LeafBoard::Export(handover::Writer& out) const {
+  const handover::Writer::Group all(out);
+  for (const auto& [account, table] : tables_) {
+    const handover::Writer::Group one(out);
+    out.Number(account);
+    table->interest.Export(out);
+  }
+}
+
+void LeafBoard::Inherit(LeafTraffic& link, handover::Reader& in) {
+  std::unique_ptr<Table>& table = tables_[link.role().account];
+  if (table == nullptr) table = std::make_unique<Table>();
+  table->interest.Inherit(link, in);
+  if (!link.knows_all()) telling_.push_back(&link);
+}
+
+void LeafBoard::Import(handover::Reader& in) {
+  for (handover::Reader all = in.Group(); all.more();) {
+    handover::Reader one = all.Group();
+    Table* const table = Find(context_.accounts.Read(one));
+    if (table != nullptr && !std::exchange(table->is_inherited, true)) table->interest.Import(one);
+  }
+}
+
+void LeafBoard::FinishImport() {
+  for (const auto& [account, table] : tables_) BeginWalk(account, *table);
 }
 
 }  // namespace martlet::session

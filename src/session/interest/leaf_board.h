@@ -42,15 +42,27 @@ class LeafBoard {
   bool busy() const { return walking_ || !telling_.empty() || !dissolving_.empty(); }
   void Continue();
 
+  // For an upgrade. The first walk compares what the links were told with the index.
+
+  void Export(handover::Writer& out) const;
+  /// Instead of Join(), for a link that was imported. Nothing happens before FinishImport().
+  void Inherit(LeafTraffic& link, handover::Reader& in);
+  /// After the links.
+  void Import(handover::Reader& in);
+  /// REQUIRES: as for LocalInterest::FinishImport().
+  void FinishImport();
+
  private:
   struct Table {
     leaf::InterestTable interest;
     std::vector<std::string> fixed;  // sorted: what the server wants without a subscription
     uint64_t complete_after = 0;     // that many walks
+    bool is_inherited = false;
   };
   static constexpr size_t kPieceFilters = 1024;
 
   Table* Find(AccountId account);
+  void BeginWalk(AccountId account, Table& table);
   void UpdateFixed(AccountId account, Table& table);
   void ContinueWalk();
   void ContinueTelling();

@@ -18,21 +18,23 @@ namespace martlet::session {
 namespace {
 
 // A link without a cluster is an origin of its own.
-uint64_t OriginIdOf(const leaf::Role& role, uint64_t link) {
-  return OriginId(role.origin.empty() ? " " + std::to_string(link) : role.origin);
+uint64_t OriginIdOf(const leaf::Role& role, const ClientSession& link) {
+  return OriginId(link.context(),
+                  role.origin.empty() ? " " + std::to_string(link.id()) : role.origin);
 }
 
 }  // namespace
 
 LeafTraffic::LeafTraffic(ClientSession& client, LeafOutput& output, leaf::Role role)
-    : Listener(role.is_spoke, role.is_isolated, OriginIdOf(role, client.id())),
+    : Listener(role.is_spoke, role.is_isolated, OriginIdOf(role, client)),
       client_(client),
       output_(output),
       role_(std::move(role)),
       wanted_(Open(nullptr, std::make_shared<const leaf::Rules>(role_))) {
   if (role_.is_spoke) client.context().uplinks.push_back(&client);
-  client.context().interest->leaves().Join(*this);
 }
+
+void LeafTraffic::Start() { client_.context().interest->leaves().Join(*this); }
 
 LeafTraffic::~LeafTraffic() {
   replies_timer_.Disarm();
@@ -53,7 +55,7 @@ std::unique_ptr<RemoteInterest> LeafTraffic::Open(accounts::LinkPointer import,
   peer->origin = role_.origin.empty()
                      ? kNoLeafOrigin
                      : std::string_view(role_.origin).substr(0, kLeafOriginBytesMax);
-  peer->origin_id = import == nullptr ? OriginIdOf(role_, client_.id()) : 0;
+  peer->origin_id = import == nullptr ? OriginIdOf(role_, client_) : 0;
   peer->link = client_.id();
   peer->is_isolated = role_.is_isolated;
   peer->takes_headers = role_.takes_headers;
@@ -252,6 +254,34 @@ LeafTraffic::Fault LeafTraffic::OnMessage(const proto::RouteOp& op,
   return LeafPublisher(client_, *this, *wanted_->leaf(), input).Publish(op)
              ? Fault::kNone
              : Fault::kForbiddenMessage;
+}
+
+// An upgrade -------------------------------------------------------------------------------------
+
+void LeafTraffic::Export(handover::Writer& out) const {
+  const handover::Writer::Group group(out);
+  out.Flag(knows_all_);
+  out.Flag(pongs_owed_ != 0);
+  leaf::InterestTable::Export(*this, out);
+  wanted_->Export(out);
+  const handover::Writer::Group replies(out);
+  for (const leaf::GatewayReplies::Reply& reply : replies_.all()) out.Text(reply.prefixed);
+}
+
+void LeafTraffic::Import(handover::Reader& in) {
+  handover::Reader fields = in.Group();
+  knows_all_ = fields.Flag();
+  pongs_owed_ = fields.Flag() ? 1 : 0;
+  client_.context().interest->leaves().Inherit(*this, fields);
+  wanted_->Import(fields);
+  if (wanted_->sum(role_.account).filters() != wanted_->size())
+    fields.Fail("a link wants messages of another account");
+  OnImportsChanged();
+  // Their time begins again, since the responses could not pass during the pause.
+  for (handover::Reader replies = fields.Group(); replies.more();) {
+    const std::string_view prefixed = replies.Text();
+    if (subject::HasGatewayPrefix(prefixed)) AwaitResponse(prefixed);
+  }
 }
 
 }  // namespace martlet::session

@@ -24,7 +24,7 @@ namespace martlet::session {
 
 class ClientSession;
 
-/// Announces this server's interest from its construction on, and withdraws the peer's at its end.
+/// Announces this server's interest from Start() on, and withdraws the peer's at its end.
 ///
 /// Thread: its shard's.
 class LeafTraffic final : public leaf::InterestTable::Listener {
@@ -36,6 +36,12 @@ class LeafTraffic final : public leaf::InterestTable::Listener {
   ~LeafTraffic();
   LeafTraffic(const LeafTraffic&) = delete;
   LeafTraffic& operator=(const LeafTraffic&) = delete;
+
+  /// This or Import() must follow the construction.
+  void Start();
+  /// Without the role.
+  void Export(handover::Writer& out) const;
+  void Import(handover::Reader& in);
 
   /// LS+ or LS-.
   Fault OnInterest(const proto::RouteOp& op);

@@ -276,6 +276,9 @@ void LocalInterest::WithdrawInherited() {
       Tell({told.account, told.subject, told.queue, 0});
     });
   }
+  downlinks_.DropInherited([&](const PeerInterest& sum) {
+    for (RouteInterest* route : routes_) route->TellDownlink(sum);
+  });
 }
 
 bool LocalInterest::ContinueNewcomers() {
@@ -330,7 +333,8 @@ void LocalInterest::FinishImport() {
   for (RouteInterest* route : routes_) {
     if (!route->told_all()) AddNewcomer(*route);
   }
-  if (!routes_.empty()) BeginWalk();
+  routes_.empty() ? downlinks_.Clear() : BeginWalk();
+  leaves_->FinishImport();
 }
 
 }  // namespace martlet::session

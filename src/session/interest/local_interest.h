@@ -81,7 +81,7 @@ class LocalInterest {
 
   /// For the links of this shard.
   LeafBoard& leaves() { return *leaves_; }
-  const DownlinkSums& downlinks() const { return downlinks_; }
+  DownlinkSums& downlinks() { return downlinks_; }
 
   /// Calls `each` for every entry on the board.
   void ForEach(absl::FunctionRef<void(const Announcement&)> each) const;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "auth/nkey.h"
 #include "base/fence.h"
 #include "base/hash.h"
 #include "delivery/leaf_peer.h"
@@ -23,7 +24,16 @@ struct PeerInterestRecord {
 
 }  // namespace
 
-uint64_t OriginId(std::string_view origin) { return base::TableHash(origin, 0) | 1U; }
+// Peers choose the names, so the key is a secret. That of the process does not outlast an exec.
+uint64_t OriginId(const ShardContext& context, std::string_view origin) {
+  base::HashKey key = base::kProcessHashKey;
+  if (context.identity != nullptr) {
+    const auto& seed = context.identity->seed.bytes;
+    const std::string_view secret(reinterpret_cast<const char*>(seed.data()), seed.size());
+    key = {base::HashBytes(secret, 1), base::HashBytes(secret, 2)};
+  }
+  return (base::HashBytes(origin, 0, key) & leaf::kOriginMax) | 1U;
+}
 
 PeerInterest PeerInterest::Of(const subject::Filter& remote) {
   PeerInterest interest = {

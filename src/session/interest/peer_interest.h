@@ -26,8 +26,8 @@ struct PeerInterest {
   static PeerInterest Decode(std::span<const char> record);
 };
 
-/// The same on all shards, and never 0.
-uint64_t OriginId(std::string_view origin);
+/// The same on all shards and after an upgrade, and never 0.
+uint64_t OriginId(const ShardContext& context, std::string_view origin);
 
 /// After the filter has been added or its weight has changed, and with the weight 0 before it is
 /// removed.

@@ -220,7 +220,7 @@ RemoteInterest& RouteInterest::Behind(std::string_view origin) {
   if (found != behind_.end()) return *found->second;
   LeafPeerPointer peer(new LeafPeer());
   peer->origin = origin;
-  peer->origin_id = OriginId(origin);
+  peer->origin_id = OriginId(context_, origin);
   auto wanted = std::make_unique<RemoteInterest>(context_, wanted_->key(), std::move(peer));
   wanted->set_rank(rank_);
   return *behind_.emplace(origin, std::move(wanted)).first->second;

@@ -76,7 +76,7 @@ class RouteInterest {
   /// Whether LS- names its origin.
   bool has_unsub_origins() const { return has_unsub_origins_; }
 
-  /// Before Export(): no link outlasts an upgrade, so the peer must forget those that are left.
+  /// Before Export(), if the next binary takes no links: the peer must forget those that are left.
   [[gnu::cold]] void WithdrawDownlinks();
   [[gnu::cold]] void Export(handover::Writer& out) const;
   /// Instead of Join(). REQUIRES: the route has its peer's name.

@@ -29,6 +29,16 @@ class LeafInput {
   /// What follows the present operation is compressed.
   void BeginCompression();
 
+  /// All input that has come and was not executed.
+  void Export(handover::Writer& out) const {
+    intake_.Export(out);
+    compressed_.Export(out);
+  }
+  void Import(handover::Reader& in) {
+    intake_.Import(in);
+    compressed_.Import(in);
+  }
+
  private:
   ClientSession& client() const;
   proto::RouteParserLimits parser_limits() const;

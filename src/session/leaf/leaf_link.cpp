@@ -78,6 +78,17 @@ void LeafLink::End() {
   if (proto::FlushesOutput(client_.close_reason())) output_.Flush(context.s2);
 }
 
+leaf::LinkUp LeafLink::Describe() const {
+  const leaf::Role& role = traffic_->role();
+  return {.link = client_.id(),
+          .remote = solicitation_ == nullptr ? 0 : solicitation_->remote,
+          .account = client_.context().accounts[role.account].name,
+          .peer_name = role.peer_name,
+          .peer_cluster = role.origin,
+          .peer_account = role.peer_account,
+          .is_spoke = role.is_spoke};
+}
+
 void LeafLink::Probe() {
   if (is_up()) client_.pinger().Probe();
 }
@@ -331,7 +342,8 @@ bool LeafLink::TakeSeat() {
   if (context.remote_clients != nullptr) {
     room = context.remote_clients->RoomIn(account, SeatKind::kLink, room);
   }
-  if (seat_.Take(context.accounts[account], SeatKind::kLink, client_.id(), room)) return true;
+  if (seat_.Take(context.accounts[account], SeatKind::kLink, client_.id(), room, context.now_ns))
+    return true;
   ClientAdmission::CloseForFullAccount(client_);
   return false;
 }
@@ -358,17 +370,12 @@ void LeafLink::ComeUp(leaf::Role role, std::string_view peer_domain) {
   }
   role.denied = std::move(terms.denied);
   role.denied_out = std::move(terms.denied_out);
-  Tell(leaf::LinkUp{.link = client_.id(),
-                    .remote = solicitation_ == nullptr ? 0 : solicitation_->remote,
-                    .account = account,
-                    .peer_name = role.peer_name,
-                    .peer_cluster = role.origin,
-                    .peer_account = role.peer_account,
-                    .is_spoke = role.is_spoke});
   granted_ = client_.shared_user();
   client_.SetWishes(
       {.verbose = false, .pedantic = false, .echo = false, .headers = role.takes_headers});
   traffic_ = std::make_unique<LeafTraffic>(client_, output_, std::move(role));
+  Tell(Describe());
+  traffic_->Start();
   context.stats.leaves.Add();
   client_.pinger().StartEarly();
   TellConnect(client_);

@@ -55,6 +55,8 @@ class LeafLink {
   const std::string& peer_name() const { return peer_name_; }
   const std::string& peer_id() const { return peer_id_; }
   size_t pending_bytes() const { return output_.pending_bytes(); }
+  /// As the control shard knows it. REQUIRES: is_up().
+  leaf::LinkUp Describe() const;
   /// For the monitor: sends a PING, unless the last one is recent or unanswered.
   void Probe();
   /// Sends a PING, and notifies the barriers, with the given number, of its PONG or of the link's
@@ -105,6 +107,8 @@ class LeafLink {
   void Refuse(const leaf::Objection& objection);
 
  private:
+  friend class LeafHandover;
+
   void OnInfo(std::string_view text);
   void OnPong();
   void OnError(std::string_view text);

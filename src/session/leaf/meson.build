@@ -4,4 +4,5 @@ leaf_link_cold_sources = files(
   'accepted_handshake.cpp',
   'dialled_handshake.cpp',
   'leaf_faults.cpp',
+  'leaf_handover.cpp',
   'leaf_link.cpp')

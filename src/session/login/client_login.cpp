@@ -160,14 +160,17 @@ ClientLogin::Answer ClientLogin::AskCallout(const auth::Verdict& verdict) {
   return jwt_->AskService();
 }
 
+std::string_view ClientLogin::AccountNameOf(const auth::User* user) const {
+  if (client_.is_leaf_link() && !client_.listener().directory.required())
+    return client_.context().settings->options.leafnodes.account;
+  return user == nullptr ? std::string_view() : user->account.name;
+}
+
 ClientLogin::Answer ClientLogin::Accept(auth::UserPointer user) {
   timer_.Disarm();
   candidate_ = nullptr;
   Accounts& accounts = client_.context().accounts;
-  std::string_view name = user == nullptr ? std::string_view() : user->account.name;
-  if (client_.is_leaf_link() && !client_.listener().directory.required()) {
-    name = client_.context().settings->options.leafnodes.account;
-  }
+  const std::string_view name = AccountNameOf(user.get());
   const AccountId account = name.empty() ? subject::kGlobalAccount : accounts.NumberOf(name);
   if (!connect_ && account != account_) return Answer::kMoved;
   if (!client_.is_leaf_link()) {  // a link takes its seat when its handshake is complete

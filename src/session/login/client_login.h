@@ -133,6 +133,8 @@ class ClientLogin : public delivery::Access {
   friend class JwtLogin;
 
   bool FindListedUser(std::string_view name, std::string_view password);
+  /// Empty: the global account.
+  std::string_view AccountNameOf(const auth::User* user) const;
   bool GoesToCallout(const auth::Verdict& verdict) const;
   Answer JudgeJwt();
   Answer AskCallout(const auth::Verdict& verdict);

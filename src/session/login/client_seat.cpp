@@ -30,10 +30,10 @@ bool ClientSeat::Take(Account& account, SeatKind kind, uint64_t client, int64_t 
   return true;
 }
 
-void ClientSeat::Restore(Account& account, uint64_t client, uint64_t ticket) {
+void ClientSeat::Restore(Account& account, SeatKind kind, uint64_t client, uint64_t ticket) {
   Leave();
   const std::lock_guard lock(account.seats_mutex);
-  Join(account, SeatKind::kClient, client, ticket);
+  Join(account, kind, client, ticket);
 }
 
 void ClientSeat::Join(Account& account, SeatKind kind, uint64_t client, uint64_t ticket) {

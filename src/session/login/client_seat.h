@@ -25,15 +25,14 @@ class ClientSeat : private base::ListNode {
 
   /// Returns false if the account has `clients_max` on this server already. Less than 0: no limit.
   /// A client keeps a seat that it has there.
-  /// `now_ns` puts it behind the seats that were restored, which links never are.
-  bool Take(Account& account, SeatKind kind, uint64_t client, int64_t clients_max,
-            uint64_t now_ns = 0);
+  /// `now_ns` puts it behind the seats that were restored.
+  bool Take(Account& account, SeatKind kind, uint64_t client, int64_t clients_max, uint64_t now_ns);
   void Leave();
 
   /// Greater than those of the seats that were taken before it. 0: it has no seat.
   uint64_t ticket() const { return account_ == nullptr ? 0 : ticket_; }
   /// Gives a client its place back after an upgrade, in whichever order the shards get to theirs.
-  void Restore(Account& account, uint64_t client, uint64_t ticket);
+  void Restore(Account& account, SeatKind kind, uint64_t client, uint64_t ticket);
 
   /// The clients behind the first `clients_max`, of all shards. Each shard gets the same answer
   /// for its own clients, whether or not the others have closed theirs yet.

@@ -5,6 +5,7 @@
 
 #include "auth/user_fields.h"
 #include "session/client/client_session.h"
+#include "session/leaf/leaf_link.h"
 #include "session/login/jwt_login.h"
 
 namespace martlet::session {
@@ -74,8 +75,10 @@ void ClientAdmission::Import(ClientSession& client, handover::Reader& in) {
   handover::Reader fields = in.Group();
   connected_ = fields.Flag();
   const bool has_login = fields.Flag();
-  if (!has_login && !client.listener().directory.required()) return;
-  client.AddLogin();
+  if (!client.is_leaf_link()) {  // which always has a login
+    if (!has_login && !client.listener().directory.required()) return;
+    client.AddLogin();
+  }
   if (has_login) {
     client.login()->Import(fields);
   } else {
@@ -96,6 +99,7 @@ void ClientAdmission::OnTakenOver(ClientSession& client) {
   } else if (login->jwt() != nullptr) {
     login->jwt()->OnTakenOver();
   }
+  if (client.is_leaf_link()) client.leaf()->OnAccountChanged();  // it may have expired
   if (client.closing()) login->LeaveSeat();
 }
 
@@ -154,13 +158,17 @@ void ClientLogin::Import(handover::Reader& in) {
   handover::Reader replies = fields.Group();
 
   if (left_ms != 0) context.timers.Arm(timer_, left_ms);
-  if (ticket != 0) seat_.Restore(context.accounts[account_], client_.id(), ticket);
+  if (ticket != 0)
+    seat_.Restore(context.accounts[account_], SeatKind::kClient, client_.id(), ticket);
   if (is_member) context.account_clients.Join(account_, client_.id(), entry_);
   bool is_restored = false;
   if (form == UserForm::kOwn) user_ = auth::ImportUser(user);
   if (awaited_ || connect_) {
-    // It can do nothing until it has been judged.
-    is_restored = form == UserForm::kNone && !jwt.more() && !(awaited_ && connect_);
+    // It can do nothing until it has been judged. A link is past that.
+    is_restored = form == UserForm::kNone && !jwt.more() && !(awaited_ && connect_) &&
+                  !client_.is_leaf_link();
+  } else if (client_.is_leaf_link() && client_.leaf()->solicitation() != nullptr) {
+    is_restored = form == UserForm::kNone;  // this side has chosen the account
   } else if (jwt.more()) {
     jwt_ = std::make_unique<JwtLogin>(client_, *this);
     is_restored = jwt_->Import(jwt) && user_ != nullptr && is_member;
@@ -183,12 +191,12 @@ bool ClientLogin::FindListedUser(std::string_view name, std::string_view passwor
   auth::Verdict verdict = client_.listener().directory.Judge(credentials_, nonce_);
   if (verdict.kind == auth::Verdict::Kind::kRefused || GoesToCallout(verdict)) return false;
   user_ = std::move(verdict.user);
-  if (user_ == nullptr) return account_ == subject::kGlobalAccount;
-  const std::string& account = user_->account.name;
   // An equal hash needs no second comparison.
-  return user_->options.name == name && user_->options.password == password &&
-         (account.empty() ? account_ == subject::kGlobalAccount
-                          : account == client_.context().accounts[account_].name);
+  if (user_ != nullptr && (user_->options.name != name || user_->options.password != password))
+    return false;
+  const std::string_view account = AccountNameOf(user_.get());
+  return account.empty() ? account_ == subject::kGlobalAccount
+                         : account == client_.context().accounts[account_].name;
 }
 
 void ClientLogin::MarkLost() {

@@ -36,7 +36,6 @@ void RouteHandover::Export(RouteSession& route, handover::Writer& out) {
   out.Number(route.last_active_ns_);
   route.accounts_.Export(out);
 
-  route.interest_.WithdrawDownlinks();
   route.interest_.Export(out);
   route.input_.Export(out);
   route.compressed_input_.Export(out);

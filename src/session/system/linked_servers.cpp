@@ -58,6 +58,19 @@ void LinkedServers::OnSweepTimer() {
   if (!heard_ms_.empty()) context_.timers.Arm(sweep_timer_, kSweepMs);
 }
 
+void LinkedServers::Export(handover::Writer& out) const {
+  const handover::Writer::Group ids(out);
+  for (const auto& [id, heard_ms] : heard_ms_) out.Text(id);
+}
+
+void LinkedServers::Import(handover::Reader& in) {
+  for (handover::Reader ids = in.Group(); ids.more() && heard_ms_.size() < kServersMax;) {
+    if (heard_ms_.emplace(ids.Text(), context_.timers.now()).second)
+      context_.stats.linked_servers.Add();
+  }
+  if (!heard_ms_.empty()) WantWork();
+}
+
 void TellOfNewcomer(ShardContext& context) {
   auto notice = std::make_unique<SystemRequest>();
   notice->tells_of_newcomer = true;

@@ -8,6 +8,7 @@
 #include <absl/container/flat_hash_map.h>
 
 #include "base/hash.h"
+#include "handover/fields.h"
 #include "session/system/service.h"
 
 namespace martlet::session {
@@ -33,6 +34,10 @@ class LinkedServers final : public Service {
   void OnMessage(const Subscription& subscription, const Message& message,
                  const delivery::Source& source) override;
   void Work() override;
+
+  /// Their ids. After an import they count as just heard.
+  void Export(handover::Writer& out) const;
+  void Import(handover::Reader& in);
 
  private:
   void OnSweepTimer();

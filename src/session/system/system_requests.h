@@ -71,6 +71,7 @@ class SystemRequests final : public Service {
                  const delivery::Source& source) override;
   void Work() override;
   void OnAnswer(const SystemRequestRecord& record);
+  LinkedServers& linked_servers() { return linked_servers_; }
 
  private:
   // From any server, for a client of this one.

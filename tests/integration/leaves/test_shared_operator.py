@@ -40,8 +40,9 @@ def test_a_leaf_asks_for_an_account_that_it_lacks(nodes, own, realm, link, upgra
     leaf = nodes.node("leaf", remotes=[link(hub, realm.system)], top=realm.directory(options='timeout: "60s"'))
     if upgrades:
         old = hub.wait_for_links().links()[0]["id"]
+        leaf.wait_for_links()
         upgrade(leaf)
-        wait_for(lambda: [one["id"] > old for one in hub.links()] == [True], "a new link")
+        assert [one["id"] for one in hub.links()] == [old]
     known, unknown, source = realm.account(), realm.account(), User(hub, realm.system)
     subjects = [f"$SYS.REQ.ACCOUNT.{one.name}.CLAIMS.LOOKUP" for one in (known, unknown)]
     source.send("".join(f"SUB {one} {one}\r\n" for one in subjects).encode())

@@ -3,7 +3,7 @@ upgrade_backends = ['--backends', ','.join(cluster_backends)]
 upgrade_files = {'process': 'test_upgrade_process.py', 'mesh': 'test_upgraded_member.py', 'clients': 'test_kept_clients.py',
                  'logins': 'test_kept_logins.py', 'routes': 'test_kept_routes.py', 'streams': 'test_upgraded_streams.py',
                  'odd-state': 'test_odd_state.py', 'changed-host': 'test_changed_host.py',
-                 'websockets': 'test_kept_websockets.py'}
+                 'links': 'test_kept_links.py', 'websockets': 'test_kept_websockets.py'}
 if has_replication
   upgrade_files += {'replicas': 'test_upgraded_replicas.py'}
 endif

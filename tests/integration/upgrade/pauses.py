@@ -1,8 +1,9 @@
-"""Holds an upgrade between the old binary and the new one."""
+"""Holds an upgrade between the old binary and the new one, or holds a peer."""
 import concurrent.futures
 import contextlib
 import os
 import pathlib
+import signal
 
 from harness import wait_for
 from upgrades import real_program, script, upgrade
@@ -26,3 +27,13 @@ def paused(server):
     server.install(script(run, run))
     reached.unlink()
     gate.unlink()
+
+
+@contextlib.contextmanager
+def stopped(server):
+    server.signal(signal.SIGSTOP)
+    os.waitid(os.P_PID, server.pid, os.WSTOPPED | os.WNOWAIT)
+    try:
+        yield
+    finally:
+        server.signal(signal.SIGCONT)

@@ -1,16 +1,14 @@
 """What a route keeps across an upgrade: interest, messages on their way, compression and permissions."""
 import concurrent.futures
-import contextlib
 import json
 import os
-import signal
 
 import pytest
 
 from account_user import User, accounts, wait_for_path
 from harness import expect_delivery, free_port, wait_for
 from leaf_nodes import Nodes
-from pauses import paused
+from pauses import paused, stopped
 from route_peer import Peer
 from upgrades import upgrade
 
@@ -57,16 +55,6 @@ def remote_interest(server):
 
 def wait_for_interest(server, *subjects):
     wait_for(lambda: remote_interest(server) == sorted(subjects), lambda: remote_interest(server))
-
-
-@contextlib.contextmanager
-def stopped(server):
-    server.signal(signal.SIGSTOP)
-    os.waitid(os.P_PID, server.pid, os.WSTOPPED | os.WNOWAIT)
-    try:
-        yield
-    finally:
-        server.signal(signal.SIGCONT)
 
 
 def test_interest_that_changes_during_the_pause_arrives(pair):

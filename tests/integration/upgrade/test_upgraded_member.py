@@ -160,7 +160,7 @@ def test_routes_that_cannot_stay_are_made_again_and_clients_keep_all_servers(nod
     assert client.later_infos == []
 
 
-def test_links_in_both_directions_are_made_again(nodes, reference_command):
+def test_links_in_both_directions_stay(nodes, reference_command):
     hub = nodes.hub(command=reference_command, top=ACCOUNTS)
     own = nodes.leaf(hub, name="own", user="a", more="account: A", leaf_port=free_port(), top=ACCOUNTS,
                      leafnodes="reconnect: 1h")
@@ -168,8 +168,9 @@ def test_links_in_both_directions_are_made_again(nodes, reference_command):
     own.wait_for_links(2)
     with User(hub, "a") as publisher, User(own, "a").subscribe("kept") as subscriber:
         wait_for_path(publisher, "kept", subscriber)
-        upgrade(own)
-        wait_for_path(publisher, "kept", subscriber)
+        assert "leaf node connections: 2 stay, 0 reconnect" in upgrade(own)
+        publisher.publish("kept", b"once")
+        assert subscriber.next().body == b"once"
     check_paths(own.wait_for_links(2), hub, leaf)
 
 
@@ -178,9 +179,10 @@ def test_a_leaf_still_knows_the_hubs_that_it_has_discovered(nodes):
     second = member(nodes, "second", first, leaf_port=free_port(), top="")
     wait_for_mesh([first, second])
     own = nodes.leaf(first, name="own", leafnodes="reconnect: 1").wait_for_links()
+    wait_for_path(User(first), "before", User(own).subscribe("before"))
+    upgrade(own)
     first.kill()
     second.wait_for_links()
-    upgrade(own)
     with User(second) as publisher, User(own).subscribe("found") as subscriber:
         wait_for_path(publisher, "found", subscriber)
 

@@ -55,6 +55,22 @@ Known Expected(const Peer& peer, const std::vector<Share>& sources, const Shares
   return expected;
 }
 
+using Peers = std::vector<std::unique_ptr<Peer>>;
+
+// The next binary's table. The peers keep what they know.
+std::unique_ptr<InterestTable> Upgraded(const InterestTable& table, const Peers& peers) {
+  handover::Writer record;
+  for (const auto& peer : peers) InterestTable::Export(*peer, record);
+  table.Export(record);
+  handover::Failure failure;
+  handover::Reader reader(record.bytes(), failure);
+  auto next = std::make_unique<InterestTable>();
+  for (const auto& peer : peers) next->Inherit(*peer, reader);
+  next->Import(reader);
+  EXPECT_EQ(failure.reason, "");
+  return next;
+}
+
 TEST(InterestTable, EachLinkKnowsExactlyWhatItShould) {
   std::vector<Share> sources = {{Holder::kOwn, 0, 0},      {Holder::kOwn, 1, 0},
                                 {Holder::kRoute, 2, 0},    {Holder::kRoute, 3, 0},
@@ -68,20 +84,29 @@ TEST(InterestTable, EachLinkKnowsExactlyWhatItShould) {
   for (uint64_t seed = 1; seed <= 60; ++seed) {
     SCOPED_TRACE(seed);
     base::Random random(seed);
-    InterestTable table;
+    auto table = std::make_unique<InterestTable>();
     Shares shares;
-    std::vector<std::unique_ptr<Peer>> peers;
+    Peers peers;
     for (int step = 0; step < 600 && !HasFailure(); ++step) {
-      const uint32_t what = random.Below(20);
+      const uint32_t what = random.Below(21);
       if (what == 0 && peers.size() < 8) {
-        table.Add(*peers.emplace_back(std::make_unique<Peer>(
+        table->Add(*peers.emplace_back(std::make_unique<Peer>(
             random.Below(3) == 0, random.Below(4) == 0, 1 + random.Below(5))));
       } else if (what < 5 && !peers.empty()) {
         const auto peer = peers.begin() + random.Below(static_cast<uint32_t>(peers.size()));
-        (*peer)->knows_all = table.Continue(**peer, 1 + random.Below(3));
+        (*peer)->knows_all = table->Continue(**peer, 1 + random.Below(3));
         if (random.Below(12) != 0) continue;
-        table.Remove(**peer);
+        table->Remove(**peer);
         peers.erase(peer);
+      } else if (what == 20) {
+        table = Upgraded(*table, peers);
+        if (random.Below(4) == 0) table = Upgraded(*table, peers);
+        // Some shares do not come back, and the others have new ids.
+        std::erase_if(shares, [&](const auto&) { return random.Below(8) == 0; });
+        for (Share& source : sources) source.id += 100;
+        for (const auto& [key, weight] : shares)
+          table->Set(sources[std::get<0>(key)], std::get<1>(key), std::get<2>(key), weight);
+        table->DropInherited();
       } else {
         const size_t number = random.Below(static_cast<uint32_t>(sources.size()));
         const std::string& subject = subjects[random.Below(5)];
@@ -91,7 +116,7 @@ TEST(InterestTable, EachLinkKnowsExactlyWhatItShould) {
         const uint32_t weight = !wants ? 0 : queue.empty() ? 1 : 1 + random.Below(3);
         shares[{number, subject, queue}] = weight;
         if (weight == 0) shares.erase({number, subject, queue});
-        table.Set(sources[number], subject, queue, weight);
+        table->Set(sources[number], subject, queue, weight);
       }
       for (const auto& peer : peers) {
         if (!peer->knows_all) continue;
@@ -99,6 +124,23 @@ TEST(InterestTable, EachLinkKnowsExactlyWhatItShould) {
       }
     }
   }
+}
+
+TEST(InterestTable, AfterAnUpgradeALinkHearsOnlyOfDifferences) {
+  InterestTable before;
+  Peers peers;
+  before.Add(*peers.emplace_back(std::make_unique<Peer>(false, false, 1)));
+  before.Set({Holder::kOwn, 0, 0}, "a", "q", 2);
+  before.Set({Holder::kDownlink, 1, 2}, "a", "q", 3);
+  before.Set({}, "gone", "", 1);
+  const Known told = peers[0]->known;
+  const std::unique_ptr<InterestTable> table = Upgraded(before, peers);
+  table->Set({Holder::kDownlink, 7, 2}, "a", "q", 3);
+  EXPECT_EQ(peers[0]->known, told);
+  table->Set({Holder::kOwn, 0, 0}, "a", "q", 2);
+  EXPECT_EQ(peers[0]->known, told);
+  table->DropInherited();
+  EXPECT_EQ(peers[0]->known, (Known{{{"a", "q"}, 5}}));
 }
 
 TEST(InterestTable, ANewLinkHearsOfNewInterestBeforeTheRest) {

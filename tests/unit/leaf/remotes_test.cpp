@@ -51,15 +51,17 @@ class RemotesTest : public testing::Test {
     return Take();
   }
   /// Returns what the next binary does first.
-  Lines Upgrade() {
+  Lines Upgrade(bool keeps_link = false) {
     remotes_->Stop(out_);
-    Lose();
+    if (!keeps_link) Lose();
     handover::Writer record;
     remotes_->Export(now_ms_, record);
     handover::Failure failure;
     handover::Reader reader(record.bytes(), failure);
     remotes_.emplace(2).Import(reader, options_, now_ms_, out_);
     EXPECT_EQ(failure.reason, "");
+    id_ = FirstRemoteId(0);
+    if (keeps_link) remotes_->Keep(LinkUp{link_, id_, "$G", "H1", "H", "A"}, now_ms_, out_);
     return Configure();
   }
   uint64_t delay_ms() const { return remotes_->NextTimer() - now_ms_; }
@@ -130,6 +132,21 @@ TEST_F(RemotesTest, AfterAnUpgradeItReturnsToItsHubAtOnceAndKnowsTheOthers) {
   EXPECT_EQ(AtNextTimer(), Lines{"connect 10.0.0.2"});
   Connect();
   Up();
+  EXPECT_EQ(Upgrade(), Lines{"connect 10.0.0.2"});
+}
+
+TEST_F(RemotesTest, ARemoteWhoseLinkHasStayedIsNotDialledUntilThatEnds) {
+  Use({"nats://10.0.0.1:7422", "nats://10.0.0.2:7422"});
+  Configure();
+  Fail();
+  ASSERT_EQ(AtNextTimer(), Lines{"connect 10.0.0.2"});
+  Connect();
+  Up();
+  for (int i = 0; i < 2; ++i) {
+    EXPECT_EQ(Upgrade(/*keeps_link=*/true), Lines{});
+    EXPECT_EQ(remotes_->NextTimer(), UINT64_MAX);
+    EXPECT_TRUE(remotes_->States(now_ms_).at(0).is_connected);
+  }
   EXPECT_EQ(Upgrade(), Lines{"connect 10.0.0.2"});
 }
 
