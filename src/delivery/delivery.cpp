@@ -58,8 +58,16 @@ constexpr uint64_t kFindGroupSteps = 8;
   return delivered;
 }
 
+bool Delivery::PublishInTransfer(Message message, std::optional<std::string_view> queues,
+                                 const Source& source, const MatchResult& match) {
+  message.is_in_transfer = true;
+  return PublishLinked(message, queues, source, match);
+}
+
 [[gnu::always_inline]] inline bool Delivery::FanOut(const Message& message, const Source& source,
                                                     const MatchResult& match) {
+  if (match.has_transfer && !message.is_in_transfer) [[unlikely]]
+    return PublishInTransfer(message, std::nullopt, source, match);
   if (GoesOnlyToLink(message, source, match)) return true;
   bool delivered = FanOutPlain(message, source, match);
   for (const MatchResult::Group& group : match.groups) {
@@ -131,6 +139,8 @@ bool Delivery::PublishLinked(const Message& message, std::optional<std::string_v
     return delivered;
   }
   if (!queues) return PublishAs(message, source, match);
+  if (match.has_transfer && !message.is_in_transfer) [[unlikely]]
+    return PublishInTransfer(message, queues, source, match);
   if (GoesOnlyToLink(message, source, match)) return true;
   bool delivered = FanOutPlain(message, source, match);
   // A name that is repeated must not become a mark on a route, nor multiply the message.

@@ -40,6 +40,9 @@ constexpr bool IsFromLeaf(Origin origin) {
 inline constexpr std::string_view kForClientsOnly = "! !";
 /// The same for Message::is_private, in front of that.
 inline constexpr std::string_view kPrivateMark = "? ?";
+/// The same for Message::is_in_transfer. It comes last, because 0.1.0 looks for the others in
+/// front.
+inline constexpr std::string_view kTransferMark = "^ ^";
 
 /// In front of its group, a message that a server has passed on has this and the receiver's rank,
 /// twice.
@@ -52,6 +55,15 @@ constexpr bool TakeMark(std::string_view mark, std::string_view& queues) {
   if (!queues.starts_with(mark) || (queues.size() > mark.size() && queues[mark.size()] != ' '))
     return false;
   queues.remove_prefix(std::min(queues.size(), mark.size() + 1));
+  return true;
+}
+
+/// The same at the end of the list.
+constexpr bool TakeLastMark(std::string_view mark, std::string_view& queues) {
+  if (!queues.ends_with(mark)) return false;
+  const size_t before = queues.size() - mark.size();
+  if (before > 0 && queues[before - 1] != ' ') return false;
+  queues = queues.substr(0, before - std::min<size_t>(before, 1));
   return true;
 }
 

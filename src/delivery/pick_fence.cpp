@@ -34,6 +34,11 @@ void PickFence::Continue(const std::function<void()>& drain) {
 void PickFence::BeginRound() {
   current_.swap(next_);
   awaited_ = Picking(std::exchange(next_classes_, 0));
+  if (std::exchange(next_asks_all_, false)) {
+    for (unsigned shard = 0; shard < core_.outbox.interconnect().shards(); ++shard) {
+      if (shard != core_.shard) awaited_ |= Only(shard);
+    }
+  }
   const FenceRecord request = {.shard = static_cast<uint8_t>(core_.shard), .round = ++round_};
   for (subject::ShardSet left = awaited_; left != 0; left &= left - 1) {
     core_.outbox.SendPlain(static_cast<unsigned>(__builtin_ctzll(left)), request);

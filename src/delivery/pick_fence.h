@@ -35,6 +35,11 @@ class PickFence {
   bool IsClear(uint64_t classes) const { return Picking(classes) == 0; }
   /// Has a later Continue() call `then`, when those picks are delivered.
   void After(uint64_t classes, std::function<void()> then);
+  /// The same for all that the other shards have published so far.
+  void AfterAll(std::function<void()> then) {
+    next_asks_all_ = true;
+    After(0, std::move(then));
+  }
 
   bool is_idle() const { return current_.empty() && next_.empty(); }
   bool is_due() const { return awaited_ == 0 && !is_idle(); }
@@ -53,6 +58,7 @@ class PickFence {
   std::vector<std::function<void()>> current_;
   std::vector<std::function<void()>> next_;
   uint64_t next_classes_ = 0;
+  bool next_asks_all_ = false;
   base::Timer timer_ = base::Timer::Bind<&PickFence::OnTimeout>(this);
 };
 

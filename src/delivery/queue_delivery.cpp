@@ -108,6 +108,9 @@ bool QueueDelivery::FindConditionalTaker(const MatchResult::Group& group, unsign
 
 bool QueueDelivery::DeliverToGroup(const MatchResult::Group& group, const Message& message,
                                    const Source& source) {
+  // That group only asks for the mark.
+  if (message.is_in_transfer && group.queue == subject::kTransferGroup) [[unlikely]]
+    return false;
   if (message.count == 1) return DeliverOneToGroup(group, message, source, 0);
   if (Spread(group, message, source, false)) return true;
   bool delivered = false;
@@ -266,7 +269,9 @@ void QueueDelivery::OnBounce(const MessageRecord& record) {
       return;
   }
   core_.stats.lost_interest.Add();
-  if (publisher != nullptr && !publisher->closing()) {
+  // A plain subscriber, such as a stream, has had the message and may answer.
+  const bool has_others = !match.plain.empty() || !match.remote.empty() || !match.leaves.empty();
+  if (publisher != nullptr && !publisher->closing() && !has_others) {
     local_.AnswerNoResponders(record.message, *publisher);
   }
 }

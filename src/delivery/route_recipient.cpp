@@ -18,9 +18,15 @@ using Marked = absl::InlinedVector<char, 128>;
 
 Marked WithMark(std::string_view mark, std::string_view queues) {
   Marked all(mark.begin(), mark.end());
-  if (!queues.empty()) all.push_back(' ');
+  if (!mark.empty() && !queues.empty()) all.push_back(' ');
   all.insert(all.end(), queues.begin(), queues.end());
   return all;
+}
+
+[[gnu::noinline]] Marked WithMarksOf(const Message& message, std::string_view queues) {
+  Marked all =
+      message.is_private ? WithMark(kPrivateMark, queues) : Marked(queues.begin(), queues.end());
+  return message.is_in_transfer ? WithMark({all.data(), all.size()}, kTransferMark) : all;
 }
 
 }  // namespace
@@ -32,8 +38,8 @@ void RouteRecipient::Deliver(const Message& message, std::string_view queues) {
   const auto append = message.leaf_origin_bytes != 0 && takes_leaf_origins_
                           ? &AppendRoutedLeafMessage
                           : &AppendRouteMessage;
-  if (message.is_private && is_martlet_) [[unlikely]] {
-    const Marked marked = WithMark(kPrivateMark, queues);
+  if ((message.is_private || message.is_in_transfer) && is_martlet_) [[unlikely]] {
+    const Marked marked = WithMarksOf(message, queues);
     append(message, account, {marked.data(), marked.size()}, takes_headers_, out());
   } else {
     append(message, account, queues, takes_headers_, out());

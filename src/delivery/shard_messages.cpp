@@ -42,6 +42,7 @@ struct Header {
 constexpr uint8_t kIsPrivate = 1;
 constexpr uint8_t kHasLeafOrigin = 2;
 constexpr uint8_t kHasSole = 4;
+constexpr uint8_t kIsInTransfer = 8;
 
 constexpr uint32_t kCrowd = Interconnect::kCrowd;
 uint16_t Crowds(uint32_t copies) {
@@ -122,9 +123,9 @@ void MessageRecord::Encode(char* to) const {
       .header_size_bytes = static_cast<uint8_t>(message.header_size_text.size()),
       .size_bytes = static_cast<uint8_t>(message.size_text.size()),
       .origin = origin,
-      .flags = static_cast<uint8_t>((message.is_private ? kIsPrivate : 0) |
-                                    (sole != nullptr ? kHasSole : 0) |
-                                    (message.leaf_origin_bytes != 0 ? kHasLeafOrigin : 0)),
+      .flags = static_cast<uint8_t>(
+          (message.is_private ? kIsPrivate : 0) | (message.is_in_transfer ? kIsInTransfer : 0) |
+          (sole != nullptr ? kHasSole : 0) | (message.leaf_origin_bytes != 0 ? kHasLeafOrigin : 0)),
       .crowds = Crowds(copies),
       .account = message.account,
       .route = route,
@@ -184,6 +185,7 @@ MessageRecord MessageRecord::Decode(std::span<const char> from) {
   record.copies = header.crowds * kCrowd;
   record.message.account = header.account;
   record.message.is_private = (header.flags & kIsPrivate) != 0;
+  record.message.is_in_transfer = (header.flags & kIsInTransfer) != 0;
   if ((header.flags & kHasSole) != 0) record.sole = Take(at, sizeof(subject::SoleFilter)).data();
   record.message.subject = Take(at, header.subject_bytes);
   record.message.shown_subject = Take(at, header.shown_bytes);

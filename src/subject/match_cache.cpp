@@ -160,6 +160,7 @@ void MatchCache::Ask(AccountId account, std::string_view subject, uint64_t hash,
   ++stats_.misses;
   index_.Match(account, subject, hash, shard_, result);
   AddCrossings(account, subject, result);
+  result.has_transfer = !result.groups.empty() && result.FindGroup(kTransferGroup) != nullptr;
   stats_.steps += result.steps;
   const size_t filters =
       result.plain.size() + result.groups.size() + result.remote.size() + result.leaves.size();

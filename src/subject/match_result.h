@@ -44,6 +44,10 @@ class LeafFilters {
   std::unique_ptr<std::vector<const Filter*>> all_;
 };
 
+/// The server that takes over a stream joins this queue group, so that other servers mark the
+/// messages that they send to both leaders; see docs/internals/leader-transfer.md.
+inline constexpr std::string_view kTransferGroup = "$JS.TRANSFER";
+
 /// The filters that match a subject, and a summary of them. The first cache line shows whether the
 /// result is still valid and which shards are interested; the second names the subscribers.
 struct alignas(64) MatchResult {
@@ -77,6 +81,7 @@ struct alignas(64) MatchResult {
   uint32_t local_filters = 0;
   uint8_t crossings = 0;       // bits of Crossing
   bool is_remembered = false;  // by a MatchCache, so its subject has come before
+  bool has_transfer = false;   // one of the groups is kTransferGroup; MatchCache finds that
   const LocalList* first_local = nullptr;
   Filters remote;      // plain ones of other servers; a route may appear more than once
   LeafFilters leaves;  // the same behind links, of this server or of a peer
@@ -114,6 +119,7 @@ struct alignas(64) MatchResult {
     local_filters = 0;
     first_local = nullptr;
     steps = 0;
+    has_transfer = false;
     ClearCrossings();
   }
   void ClearCrossings() {

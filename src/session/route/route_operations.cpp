@@ -94,6 +94,8 @@ void RouteSession::Execute(const RouteOp& op) {
       return OnInfo(op.argument);
     case RouteOpKind::kPing:
       return AnswerPing();
+    case RouteOpKind::kOk:
+      return OnFlushRequest();
     case RouteOpKind::kPong:
       return OnPong();
     case RouteOpKind::kErr:
@@ -110,6 +112,29 @@ void RouteSession::Execute(const RouteOp& op) {
 // What was published before is on its way when the answer leaves; and who asks once it is
 // registered has been told all that is wanted here by then.
 void RouteSession::AnswerPing() {
+  if (pings_behind_flushes_.empty()) return SendPong();
+  ++pings_behind_flushes_.back();
+}
+
+// Another shard may have matched a message before the peer's last subscription, and not have put it
+// into its ring yet.
+void RouteSession::OnFlushRequest() {
+  constexpr size_t kFlushesMax = 4096;
+  if (!registered_ || pings_behind_flushes_.size() >= kFlushesMax) return;
+  pings_behind_flushes_.push_back(0);
+  context().delivery->pick_fence().AfterAll([&context = context(), key = key_] {
+    if (const auto route = context.routes.find(key); route != context.routes.end())
+      AsRoute(*route->second).OnFlushed();
+  });
+}
+
+void RouteSession::OnFlushed() {
+  const uint32_t pings = pings_behind_flushes_.front();
+  pings_behind_flushes_.erase(pings_behind_flushes_.begin());
+  for (uint32_t i = 0; i < pings && !closing(); ++i) SendPong();
+}
+
+void RouteSession::SendPong() {
   if (registered_ && !interest_.told_all()) {
     ++pongs_owed_;
     return;
@@ -168,7 +193,10 @@ void RouteSession::OnMessage(const RouteOp& op) {
   const base::BufferRef memory(input_.OperationMemory());
   Message message = MessageOf(op, *account, memory.get());
   std::string_view queues = op.queues;
-  message.is_private = TakeMark(kPrivateMark, queues);
+  if (!queues.empty()) {
+    message.is_private = TakeMark(kPrivateMark, queues);
+    message.is_in_transfer = TakeLastMark(delivery::kTransferMark, queues);
+  }
   if (!op.origin.empty()) [[unlikely]]
     message.set_leaf_origin(op.origin.substr(0, kLeafOriginBytesMax));
   subject::MatchCache::Memo memo;
@@ -291,6 +319,12 @@ void RouteSession::AskPong(uint64_t barrier) {
   if (!interest_.told_all()) return barriers_to_ask_.push_back(barrier);
   awaited_pongs_.OnPingSent(barrier);
   SendPing();
+}
+
+// Releases that do not know this meaning of +OK ignore it.
+void RouteSession::AskFlushedPong(uint64_t barrier) {
+  if (is_martlet_) SendLine("+OK\r\n");
+  AskPong(barrier);
 }
 
 void RouteSession::OnPeerKnowsAll() {

@@ -93,6 +93,8 @@ class RouteSession final : public delivery::RouteRecipient {
   /// For barriers: sends a PING after everything that the peer should know by now, and notifies
   /// them, with the given number, when the PONG arrives.
   void AskPong(uint64_t barrier);
+  /// The same, and a Martlet first sends all that any of its shards has published.
+  void AskFlushedPong(uint64_t barrier);
   /// Called by its RouteInterest: answers the requests that were waiting for this.
   void OnPeerKnowsAll();
 
@@ -138,6 +140,9 @@ class RouteSession final : public delivery::RouteRecipient {
   void OnConnect(std::string_view text);
   void OnInfo(std::string_view text);
   void AnswerPing();
+  void SendPong();
+  void OnFlushRequest();
+  void OnFlushed();
   void OnPong();
   void OnParseError();
   void ReleaseHeld();
@@ -172,6 +177,7 @@ class RouteSession final : public delivery::RouteRecipient {
   // When the peer knows everything.
   uint32_t pongs_owed_ = 0;
   std::vector<uint64_t> barriers_to_ask_;
+  std::vector<uint32_t> pings_behind_flushes_;  // for each flush that is under way
 
   uint64_t last_active_ns_;
   uint64_t silent_since_ns_ = 0;

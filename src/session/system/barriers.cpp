@@ -72,7 +72,7 @@ void Barriers::OnRecord(const delivery::RouteFenceRecord& record) {
     return last_id_;
   };
   for (const auto& [key, route] : context_.routes) {
-    if (!route->closing()) AsRoute(*route).AskPong(await(AsRoute(*route).id()));
+    if (!route->closing()) AsRoute(*route).AskFlushedPong(await(AsRoute(*route).id()));
   }
   // A PING may close its link, which then leaves the list.
   for (ClientSession* const uplink : std::vector(context_.uplinks)) {

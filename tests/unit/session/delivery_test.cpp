@@ -312,6 +312,21 @@ TEST(Delivery, LastMemberThatVanishedIsAnswered503) {
   }
 }
 
+TEST(Delivery, LastMemberThatVanishedIsNotAnswered503BesideAPlainSubscriber) {
+  World world(2);
+  Client& member = world.Connect(1);
+  Client& responder = world.Connect(1);
+  member.Feed("SUB service q 1\r\n");
+  responder.Feed("SUB service 1\r\n");
+  Client& client = world.Connect(0, std::string(kNoResponders));
+  client.Feed("SUB in.* 7\r\n" + Pub("service", "x", "in.1"));
+  world.Publish(0);
+  member.session.Close(CloseReason::kClientClosed);
+  world.Settle();
+  EXPECT_NE(responder.Take(), "");
+  EXPECT_EQ(client.Take(), "");
+}
+
 TEST(Delivery, BounceForAPublisherThatIsGoneEndsThere) {
   World world(2);
   Client& responder = world.Connect(1);
