@@ -13,6 +13,7 @@ import os
 import pathlib
 import re
 import signal
+import socket
 import statistics
 import sys
 import threading
@@ -79,6 +80,37 @@ def restart_in_turn(servers: list[Server]) -> list[float]:
     return longest_gap(servers, restart)
 
 
+def fill_with_ids(server: Server, count: int) -> None:
+    with socket.create_connection(("127.0.0.1", server.port)) as connection:
+        connection.sendall(b'CONNECT {"verbose":false,"headers":true}\r\n')
+        client = Client([server])
+        for first in range(0, count, 10_000):
+            heads = (b"NATS/1.0\r\nNats-Msg-Id: %022d\r\n\r\n" % number for number in range(first, first + 10_000))
+            connection.sendall(b"".join(b"HPUB S %d %d\r\n%s\r\n" % (len(head), len(head), head) for head in heads))
+            client.insist("$JS.API.STREAM.INFO.S", until=lambda info: info["state"]["messages"] > first)  # noqa: B023
+
+
+def step_downs(ids: int) -> Callable[[list[Server]], list[float]]:
+    """The longest gap between acknowledgements in each step-down. A publish that fails is repeated at once."""
+    def measure(servers: list[Server]) -> list[float]:
+        operator, client, gaps = Client(servers), Client(servers[1:]), []
+        fill_with_ids(servers[0], ids)
+        time.sleep(1)
+        for _ in range(20):
+            operator.leader("S")
+            step_down = threading.Timer(0.02, operator.ask, ["$JS.API.STREAM.LEADER.STEPDOWN.S"])
+            step_down.start()
+            acks = [time.monotonic()]
+            while acks[-1] < acks[0] + 0.5:
+                if client.ask("S", "x" * 128, RETRY_SECONDS):
+                    acks.append(time.monotonic())
+                time.sleep(0.001)
+            step_down.join()
+            gaps.append(1000 * max(later - earlier for earlier, later in itertools.pairwise(acks)))
+        return [statistics.median(gaps), max(gaps)]
+    return measure
+
+
 def idle(servers: list[Server]) -> list[float]:
     seconds = 20
     client = Client(servers)
@@ -100,6 +132,9 @@ MEASUREMENTS: list[tuple[dict[str, str], Callable[[list[Server]], list[float]]]]
      publish("sync", 2000)),
     ({"gap after `kill -9` of the leader": "{:.2f} s"}, kill_leader),
     ({"longest gap in a rolling restart": "{:.2f} s"}, restart_in_turn),
+    ({"gap in a step-down: median of 20": "{:.0f} ms", "gap in a step-down: longest": "{:.0f} ms"}, step_downs(0)),
+    ({"the step-down with 500,000 recent ids: median": "{:.0f} ms",
+      "the step-down with 500,000 recent ids: longest": "{:.0f} ms"}, step_downs(500_000)),
     ({"1,000 idle streams: CPU of a server": "{:.2f} % of a core", "1,000 idle streams: its memory": "{:.0f} MiB"},
      idle),
 ]
