@@ -32,6 +32,17 @@ Inlet::Inlet(EngineContext& engine, AccountId account, std::string_view subject,
   // A stored stream may have such a subject. Nobody can publish to it, and a route would misread
   // it.
   if (subject::BreaksControlLine(subject)) return;
+  if (auto* const prepared =
+          receiver.context != nullptr && !receiver.is_shared && !receiver.is_client
+              ? receiver.context->prepared_inlets
+              : nullptr) {
+    if (const auto found = prepared->find(subject); found != prepared->end()) {
+      subscription_ = std::exchange(found->second.subscription_, 0);
+      prepared->erase(found);
+      engine.receivers.insert_or_assign(subscription_, receiver);
+      return;
+    }
+  }
   subscription_ = receiver.is_shared   ? engine.host.SubscribeInGroup(account, subject)
                   : receiver.is_client ? engine.host.SubscribeAsClient(account, subject)
                                        : engine.host.Subscribe(account, subject);
@@ -39,6 +50,7 @@ Inlet::Inlet(EngineContext& engine, AccountId account, std::string_view subject,
 }
 
 Inlet::~Inlet() {
+  if (subscription_ == 0) return;
   engine_.receivers.erase(subscription_);
   engine_.host.Unsubscribe(subscription_);
 }

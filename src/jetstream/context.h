@@ -2,6 +2,8 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -22,6 +24,8 @@ namespace martlet::jetstream {
 
 class CommitPath;
 class Consumer;
+class Inlet;
+class RecentIds;
 class Replica;
 struct SharedReads;
 class Stream;
@@ -81,6 +85,16 @@ struct Context {
   WorkList<Consumer> urgent_consumers;   // a client waits until they are stored
   WorkList<Consumer> changed_consumers;  // the others
   WorkList<Consumer> logged_consumers;   // whose checkpoints end with changes
+  /// Of the messages that earlier leaders have stored, from that sequence on. Null: there are none.
+  const RecentIds* earlier_ids = nullptr;
+  uint64_t earlier_ids_from = UINT64_MAX;
+  /// Whether waiting pull requests go into the entries of its group, for the next leader.
+  bool records_pulls = false;
+  WorkList<Consumer> changed_pulls;  // consumers whose requests have changed, and nothing else
+  uint64_t changed_pulls_since = 0;  // on the clock of the timers
+  /// Subscriptions that were made for a stream that is about to begin, by subject. A new Inlet
+  /// takes one over, with the messages that are on their way to it.
+  std::map<std::string, Inlet, std::less<>>* prepared_inlets = nullptr;
   /// The stream or its consumers have changed in a way that those who copy it must look at.
   bool followers_outdated = false;
   /// A survey waits until the stream knows the time of its first message.

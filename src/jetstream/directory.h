@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "jetstream/replication/log_placement.h"
+#include "jetstream/replication/meta_requests.h"
 #include "jetstream/stream/offline_streams.h"
 #include "jetstream/stream_catalog.h"
 #include "jetstream/totals.h"
@@ -82,6 +83,7 @@ class Directory {
   /// Returns true for the last shard whose Raft log is closed.
   bool NoteLogClosed() { return ++closed_logs_ == shards_; }
   LogPlacement& log_placement() { return log_placement_; }
+  MetaRequests& meta_requests() { return meta_requests_; }
   ShardAgreement& agreement() { return agreement_; }
   /// All engines have gone after a cancelled upgrade, and new ones will load the streams.
   void BeginRound();
@@ -117,6 +119,7 @@ class Directory {
   std::atomic<unsigned> cleanly_closed_{0};
   std::atomic<unsigned> closed_logs_{0};
   LogPlacement log_placement_;
+  MetaRequests meta_requests_;
 };
 
 }  // namespace martlet::jetstream

@@ -97,6 +97,14 @@ void Engine::HandOver() {
   if (cluster_ != nullptr) cluster_->HandOver(true);
 }
 
+bool Engine::has_transfers() const {
+  return cluster_ != nullptr && cluster_->replicas().has_transfers();
+}
+
+void Engine::OnFencePassed() {
+  if (cluster_ != nullptr) cluster_->replicas().PokeTransfers();
+}
+
 bool Engine::is_settled() const {
   return unsettled_ == 0 && !loader_.is_loading() && (!stops_ || handover_.has_handed_over());
 }
@@ -307,7 +315,7 @@ void Engine::ForwardRequest(note::Request request, const RequestTarget& target,
     Strand& strand = other.strands->Of(request.account, name);
     if (makes_files) strand.ExpectFiles();
     if (sender.connection != 0 && queued > Strands::kPauseBytes) strand.Pause(sender);
-    strand.Queue(kRequests, false, ViewOf(*account, request));
+    strand.Queue(kRequests, ViewOf(*account, request), {});
   });
 }
 
@@ -350,7 +358,7 @@ void Engine::ForwardGet(note::Request get, const std::string& stream) {
     if (account == nullptr || account->Find(stream) == nullptr) return;
     Strand& strand = other.strands->Of(get.account, stream);
     if (strand.queued_bytes() <= Strands::kStrandBytesMax)
-      strand.Queue(kGetsOfHubs, false, ViewOf(*account, get));
+      strand.Queue(kGetsOfHubs, ViewOf(*account, get), {});
   });
 }
 
@@ -372,11 +380,22 @@ bool Engine::Take(uint64_t subscription, const Incoming& message, const Sender& 
   if (sender.asks_each_member && receiver->second.is_shared && strand->replica != nullptr)
     strand = RouteGetOfHub(*strand, message, subscription);
   if (strand == nullptr) return true;
+  // The previous meta leader has had this request of the system account, such as its step-down.
+  if (context != nullptr && strand->replica == nullptr && cluster_ != nullptr &&
+      strand->name == kMetaStrand && cluster_->shared_meta().PredatesLeader(sender))
+    return true;
+  Strand::Arrival arrival = {
+      .is_publish = receiver->second.is_publish,
+      .reaches_successor = !receiver->second.is_shared && !receiver->second.is_client,
+      .is_in_transfer = sender.is_in_transfer};
   // Silently, because another leader may have stored it.
   if (const Replica* const replica = strand->replica) {
-    if (replica->leadership.is_replaced() ||
-        (receiver->second.is_publish && replica->watch.Predates(sender)))
+    if (replica->leadership.is_replaced()) return true;
+    if (replica->incoming.takes_copies()) [[unlikely]] {
+      arrival.is_early = replica->incoming.IsEarly(sender);
+    } else if (arrival.is_publish && replica->watch.Predates(sender)) {
       return true;
+    }
   }
   const bool is_behind = strand->queued_bytes() > Strands::kStrandBytesMax ||
                          (strands_.queued_bytes > Strands::kPauseBytes && strand->uses_disk());
@@ -388,7 +407,7 @@ bool Engine::Take(uint64_t subscription, const Incoming& message, const Sender& 
       return false;
     }
   }
-  strand->Queue(subscription, receiver->second.is_publish, message, receiver->second.is_client);
+  strand->Queue(subscription, message, arrival, receiver->second.is_client);
   return true;
 }
 
@@ -449,7 +468,7 @@ void Engine::Stop() {
     }
     ++unsettled_;
     strand.Post([this](Strand& own) {
-      // A leader tells of the change instead, after which clients pull again at once.
+      // Its successor goes on serving them.
       const bool has_successor = own.replica != nullptr && own.replica->has_other_voters();
       if (own.stream != nullptr && !has_successor) TellShutdown(*own.stream);
       --unsettled_;

@@ -78,6 +78,10 @@ class Engine {
   void OnCongested(uint64_t server);
   /// For lame duck mode: lets other servers lead from now on.
   void HandOver();
+  /// Whether a stream is on its way to or from this server.
+  bool has_transfers() const;
+  /// See Host::HasPassed().
+  void OnFencePassed();
   /// The accounts, sorted, that have lost their hub on this server and ask for
   /// `jetstream_cluster_migrate`. Their leaders move to members that have not, if there are any.
   void SetCutOff(std::vector<std::string> accounts) { context_.cut_off = std::move(accounts); }

@@ -36,6 +36,7 @@ struct Sender {
   bool is_follower = false;       // see Outgoing::is_request
   bool is_remote = false;         // it has come by a route or a leaf link
   bool asks_each_member = false;  // a hub has sent each member its own copy, whatever the groups
+  bool is_in_transfer = false;    // see Host::SubscribeForTransfer()
 };
 
 /// The kind of subscriber to look for. kExact and kGroup: one that named the subject without
@@ -104,9 +105,17 @@ class Host {
   }
   /// Whether another server has a subscription with exactly this filter.
   virtual bool HasRemoteFilter(AccountId /*account*/, std::string_view /*filter*/) { return true; }
-  /// Returns a rising number. Messages that other servers have sent before they hear of this call
-  /// have a lower Sender::fence, however long their routes hold them back.
+  /// Has every Martlet that hears of it set Sender::is_in_transfer in all copies of a message. It
+  /// hears of the earlier subscriptions first.
+  virtual uint64_t SubscribeForTransfer(AccountId /*account*/, std::string_view /*subject*/) {
+    return 0;
+  }
+  /// Returns a rising number. Messages that other shards and servers have sent before they hear of
+  /// this call have a lower Sender::fence, however long their routes hold them back.
   virtual uint64_t FenceRoutes() { return 0; }
+  /// Whether all those messages have arrived, and their senders know the subscriptions before that
+  /// call. Engine::OnFencePassed() tells of a change.
+  virtual bool HasPassed(uint64_t /*fence*/) { return true; }
   /// Whether a call of the disk has had no answer for long.
   virtual bool IsDiskHung() { return false; }
   /// To the Engine::OnFrame() of the server with that store. False: it is dropped, because there is

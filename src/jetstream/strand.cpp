@@ -36,14 +36,14 @@ void Strand::SetReplica(std::unique_ptr<Replica> its_replica) {
 void Strand::DropReplica() { SetReplica(nullptr); }
 
 // Flat, as Outbox::Publish() is.
-[[gnu::flatten]] void Strand::Queue(uint64_t subscription, bool is_publish, const Incoming& message,
+[[gnu::flatten]] void Strand::Queue(uint64_t subscription, const Incoming& message, Arrival arrival,
                                     bool is_delivery) {
   // Other servers may pass on a reply that ours would have refused. Nobody responds to a delivery.
   const std::string_view reply = is_delivery || subject::MaySend(Purpose::kResponse, message.reply)
                                      ? message.reply
                                      : std::string_view();
   const size_t before = input_.bytes();
-  input_.Add({subscription, message.account, is_publish},
+  input_.Add({subscription, message.account, arrival},
              {message.subject, reply, message.headers, message.body});
   engine.strands->queued_bytes += input_.bytes() - before;
   WantWork();
@@ -51,7 +51,25 @@ void Strand::DropReplica() { SetReplica(nullptr); }
 
 void Strand::QueueTrial(const Incoming& message, OnTrial done) {
   trials_.push_back(std::move(done));
-  Queue(0, false, message);
+  Queue(0, message, {});
+}
+
+void Strand::RestoreDeferred() {
+  if (deferred_ == nullptr) return;
+  Input later = input_.TakeAll();
+  const auto add = [&](const Destination& to, const Input::Parts& parts) { input_.Add(to, parts); };
+  std::exchange(deferred_, nullptr)->Drain(add);
+  later.Drain(add);
+  WantWork();
+}
+
+void Strand::DropCopies() {
+  engine.strands->queued_bytes -= input_.bytes() + (deferred_ != nullptr ? deferred_->bytes() : 0);
+  deferred_.reset();
+  input_.Drain([&](const Destination& to, const Input::Parts& parts) {
+    if (!to.arrival.reaches_successor) input_.Add(to, parts);
+  });
+  engine.strands->queued_bytes += input_.bytes();
 }
 
 void Strand::Pause(const Sender& sender) {
@@ -91,7 +109,9 @@ void Strand::HandleMessages() {
     steps += StepsFor(parts[3].size());
     const auto receiver = engine.receivers.find(to.subscription);
     const Incoming message = {to.account, parts[0], parts[1], parts[2], parts[3]};
-    if (awaits_copies && to.is_publish && !message.reply.empty()) [[unlikely]] {
+    if (replica != nullptr && replica->transfers() && IsForTransfer(to, message)) [[unlikely]]
+      return;
+    if (awaits_copies && to.arrival.is_publish && !message.reply.empty()) [[unlikely]] {
       Send(message.account, message.reply, {}, ErrorResponse(NoCluster()));
     } else if (receiver != engine.receivers.end()) {
       const Handler handle = receiver->second.handler;
@@ -107,6 +127,21 @@ void Strand::HandleMessages() {
     }
   });
   shared_reads.reset();
+  ++input_rounds_;
+}
+
+bool Strand::IsForTransfer(const Destination& to, const Incoming& message) {
+  if (!to.arrival.reaches_successor) return false;
+  const TransferAction action =
+      replica->outgoing.is_active()
+          ? replica->outgoing.Check(message, to.arrival.is_in_transfer)
+          : replica->incoming.Check(message, to.arrival.is_in_transfer, to.arrival.is_early);
+  if (action != TransferAction::kDefer) return action == TransferAction::kDrop;
+  if (deferred_ == nullptr) deferred_ = std::make_unique<Input>(engine.spare_buffers);
+  const size_t before = deferred_->bytes();
+  deferred_->Add(to, {message.subject, message.reply, message.headers, message.body});
+  engine.strands->queued_bytes += deferred_->bytes() - before;
+  return true;
 }
 
 void Strand::HandleTrial(const Incoming& message) {
@@ -118,9 +153,9 @@ void Strand::HandleTrial(const Incoming& message) {
 
 // Its subscription has ended since it was queued.
 void Strand::HandleLate(const Destination& to, const Incoming& message) {
-  if (replica != nullptr && !to.is_publish) return replica->relay.OnLate(message);
+  if (replica != nullptr && !to.arrival.is_publish) return replica->relay.OnLate(message);
   // Between two terms of this replica another leader may have had the message as well.
-  if (!to.is_publish || stream == nullptr ||
+  if (!to.arrival.is_publish || stream == nullptr ||
       (replica != nullptr && replica->leadership.is_newly_elected()))
     return;
   stream->intake().OnLatePublish(message);
@@ -171,10 +206,21 @@ bool Strand::AwaitsCommit() {
          (stream != nullptr && stream->has_work());
 }
 
+// Input, timers and calls wait until it is known who leads.
+void Strand::TurnFrozen() {
+  wants_work_ = false;
+  commits->EndTurn();
+  outbox.Close();
+  in_turn_ = false;
+  if (wants_work_ || !replica->outgoing.is_frozen()) WantWork();
+}
+
 void Strand::Turn() {
   in_turn_ = true;
   outbox.Collect();
   commits->BeginTurn();
+  if (replica != nullptr && replica->outgoing.is_frozen()) [[unlikely]]
+    return TurnFrozen();
   const bool held = is_held();
   if (!held && !std::exchange(takes_input_first_, false)) timers.RunDue();
   RunCalls(next_calls_);

@@ -33,6 +33,14 @@ class Strand final : public Context {
   /// Who cannot be paused posts no call beyond so many.
   static constexpr size_t kCallsMax = 4096;
 
+  /// What is known of a message when it is queued.
+  struct Arrival {
+    bool is_publish = false;
+    bool reaches_successor = false;  // during a transfer, the other leader gets a copy too
+    bool is_in_transfer = false;     // see Sender
+    bool is_early = false;           // see IncomingTransfer::IsEarly()
+  };
+
   Strand(EngineContext& its_engine, std::string its_account, std::string its_name);
   ~Strand();
 
@@ -56,12 +64,18 @@ class Strand final : public Context {
   /// REQUIRES: it does not lead, or the engine ends.
   void DropReplica();
   /// Copies a message for the next turn, which it asks for.
-  void Queue(uint64_t subscription, bool is_publish, const Incoming& message,
+  void Queue(uint64_t subscription, const Incoming& message, Arrival arrival,
              bool is_delivery = false);
   /// The same for a message that is only checked.
   using OnTrial = std::function<void(proto::StreamTrial)>;
   void QueueTrial(const Incoming& message, OnTrial done);
   size_t queued_bytes() const { return input_.bytes(); }
+  /// How often it has handled all its input.
+  uint64_t input_rounds() const { return input_rounds_; }
+  /// Puts the messages that a transfer has deferred back in front of the input.
+  void RestoreDeferred();
+  /// Drops those, and the input that the other leader has too.
+  void DropCopies();
   /// The sender waits until the queued messages are handled.
   void Pause(const Sender& sender);
   void ResumeSenders();
@@ -90,11 +104,15 @@ class Strand final : public Context {
   struct Destination {
     uint64_t subscription;
     AccountId account;
-    bool is_publish;
+    Arrival arrival;
   };
+  using Input = MessageQueue<Destination, 4>;  // subject, reply, headers and body
 
   void RunCalls(std::vector<std::function<void(Strand&)>>& calls);
   void HandleMessages();
+  /// False: it is for this turn.
+  bool IsForTransfer(const Destination& to, const Incoming& message);
+  void TurnFrozen();
   void HandleLate(const Destination& to, const Incoming& message);
   void HandleTrial(const Incoming& message);
   void CheckConsumers();
@@ -110,7 +128,9 @@ class Strand final : public Context {
   std::vector<std::function<void(Strand&)>> next_calls_;
   std::vector<OnTrial> trials_;  // for the messages in the input that have subscription 0
   std::unique_ptr<Replica> own_replica_;
-  MessageQueue<Destination, 4> input_{engine.spare_buffers};   // subject, reply, headers and body
+  Input input_{engine.spare_buffers};
+  std::unique_ptr<Input> deferred_;  // null: none
+  uint64_t input_rounds_ = 0;
   absl::flat_hash_set<std::pair<uint64_t, unsigned>> paused_;  // connections and their shards
   bool expects_files_ = false;
   std::function<void(bool)> on_closed_;

@@ -18,7 +18,7 @@ namespace martlet::shard {
 /// Bound:  one entry for each fence and route until its PONG; a route without PONGs is closed.
 class RouteFences {
  public:
-  /// No route of that shard has passed the fence until it answers.
+  /// No client or route of that shard has passed the fence until it answers.
   void Await(unsigned shard, uint64_t fence) { awaited_.emplace(shard, 0, fence); }
   void OnRecord(const delivery::RouteFenceRecord& record) {
     const Key key = {record.shard, record.route, record.fence};
@@ -28,7 +28,11 @@ class RouteFences {
       awaited_.erase(key);
     }
   }
-  /// The last fence that a message from this route is known to be behind.
+  /// Whether all shards and routes have passed that fence and the earlier ones.
+  bool AllPassed(uint64_t fence) const {
+    return std::ranges::all_of(awaited_, [&](const Key& key) { return std::get<2>(key) > fence; });
+  }
+  /// The last fence that a message from this connection is known to be behind.
   uint64_t Passed(unsigned shard, uint64_t route) const {
     return awaited_.empty() ? UINT64_MAX
                             : std::min(BeforeFirst(shard, 0), BeforeFirst(shard, route));

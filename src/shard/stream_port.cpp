@@ -43,7 +43,8 @@ jetstream::Settings SettingsWith(session::ShardContext& context, JetStreamOption
                                   .server_tags = server.options.server_tags,
                                   .system_account_name = server.options.system_account,
                                   .max_payload_bytes = server.options.max_payload_bytes,
-                                  .max_pending_bytes = server.options.max_pending_bytes};
+                                  .max_pending_bytes = server.options.max_pending_bytes,
+                                  .has_uplinks = !server.options.leafnodes.remotes.empty()};
   if (!settings.system_account_name.empty()) {
     settings.system_account = context.accounts.NumberOf(settings.system_account_name);
   }
@@ -132,6 +133,15 @@ void StreamPort::Stop() {
   if (engine_ == nullptr) return;
   engine_->Stop();
   context_.timers.Arm(control_timer_, kControlTimeoutMs);
+  transfers_end_ms_ = context_.timers.now() + kTransfersTimeoutMs;
+}
+
+// Leaders that are on their way get more time than those that find no successor.
+void StreamPort::OnControlTimeout() {
+  constexpr uint64_t kLookMs = 100;
+  if (context_.timers.now() < transfers_end_ms_ && engine_ != nullptr && engine_->has_transfers())
+    context_.timers.Arm(control_timer_, kLookMs);
+  Service::WantWork();
 }
 
 bool StreamPort::Close() {
@@ -328,28 +338,41 @@ void StreamPort::Tell(cluster::Event event) {
 void StreamPort::Work() {
   files_.Work();
   if (handover_.is_active()) handover_.Work();
-  if (!engine_works()) return;
-  engine_->Work();
-  fence_is_new_ = false;
-  TellCluster();
+  if (engine_works()) {
+    engine_->Work();
+    TellCluster();
+  }
+  // Only now, so that it follows all subscriptions that the turn has made.
+  if (std::exchange(fence_is_new_, false)) {
+    for (unsigned shard = 0; shard < context_.outbox.interconnect().shards(); ++shard) {
+      if (shard == context_.shard) continue;
+      context_.outbox.SendPlain(
+          shard, delivery::RouteFenceRecord{.shard = context_.shard, .fence = last_fence_});
+    }
+  }
 }
 
 // Thousands of elections may end in one turn.
 uint64_t StreamPort::FenceRoutes() {
   if (std::exchange(fence_is_new_, true)) return last_fence_;
   ++last_fence_;
-  delivery::Interconnect& interconnect = context_.outbox.interconnect();
-  const subject::ShardSet shards =
-      (interconnect.interest_listeners().load(std::memory_order_relaxed) |
-       interconnect.leaf_listeners().load(std::memory_order_relaxed)) &
-      ~interconnect.stream_shards();
-  for (subject::ShardSet left = shards; left != 0; left &= left - 1) {
-    const auto shard = static_cast<unsigned>(std::countr_zero(left));
-    fences_.Await(shard, last_fence_);
-    context_.outbox.SendPlain(
-        shard, delivery::RouteFenceRecord{.shard = context_.shard, .fence = last_fence_});
+  for (unsigned shard = 0; shard < context_.outbox.interconnect().shards(); ++shard) {
+    if (shard != context_.shard) fences_.Await(shard, last_fence_);
   }
+  Service::WantWork();
   return last_fence_;
+}
+
+void StreamPort::OnFence(const delivery::RouteFenceRecord& record) {
+  using Step = delivery::RouteFenceRecord::Step;
+  if (record.step == Step::kAsk) {
+    context_.outbox.SendPlain(
+        record.shard, delivery::RouteFenceRecord{
+                          .step = Step::kPassed, .shard = context_.shard, .fence = record.fence});
+    return;
+  }
+  fences_.OnRecord(record);
+  if (engine_ != nullptr && fences_.AllPassed(record.fence)) engine_->OnFencePassed();
 }
 
 void StreamPort::Answer(const SnapshotRecord& record) {
@@ -438,11 +461,11 @@ void StreamPort::OnMessage(const delivery::Subscription& subscription,
       .connection = source.rules().can_be_held ? source.id : 0,
       .shard = source.shard,
       .may_be_dropped = !is_held && engine_->is_full() && requests_.is_hung(),
-      .fence = IsRouted(source.origin) || is_from_hub ? fences_.Passed(source.shard, source.id)
-                                                      : UINT64_MAX,
+      .fence = fences_.Passed(source.shard, source.id),
       .is_follower = source.origin == delivery::Origin::kStreamRequest,
       .is_remote = IsRouted(source.origin) || IsFromLeaf(source.origin),
-      .asks_each_member = is_from_hub && !context_.settings->options.jetstream.domain.empty()};
+      .asks_each_member = is_from_hub && !context_.settings->options.jetstream.domain.empty(),
+      .is_in_transfer = message.is_in_transfer};
   for (uint32_t i = 0; i < message.count; ++i) {
     std::string_view payload = message.payload_line(i);
     payload.remove_suffix(2);
@@ -481,6 +504,10 @@ uint64_t StreamPort::Subscribe(subject::AccountId account, std::string_view subj
 uint64_t StreamPort::SubscribeInGroup(subject::AccountId account, std::string_view subject) {
   const uint64_t kept = handover_.Claim(account, subject, StreamHandover::Kind::kShared);
   return kept != 0 ? kept : Number(Service::SubscribeInGroup(account, subject, "_sys_"));
+}
+
+uint64_t StreamPort::SubscribeForTransfer(subject::AccountId account, std::string_view subject) {
+  return Number(Service::SubscribeInGroup(account, subject, subject::kTransferGroup));
 }
 
 uint64_t StreamPort::SubscribeAsClient(subject::AccountId account, std::string_view subject) {

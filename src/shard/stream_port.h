@@ -68,7 +68,7 @@ class StreamPort final : public session::Service, private jetstream::Host {
   /// Notifies the clients that wait for messages of the shutdown.
   void Stop();
   /// Whether the control shard should not hear yet that a reload or Stop() is done. It waits for no
-  /// more than a second.
+  /// more than a second, or five while leaders hand over.
   bool holds_control() const {
     return control_timer_.armed() && !handover_.holds() && !engine_->is_settled();
   }
@@ -78,7 +78,7 @@ class StreamPort final : public session::Service, private jetstream::Host {
   void Answer(const SnapshotRecord& record);
   /// Another stream shard has left a call in the directory.
   void OnCall() { Service::WantWork(); }
-  void OnFence(const delivery::RouteFenceRecord& record) { fences_.OnRecord(record); }
+  void OnFence(const delivery::RouteFenceRecord& record);
   /// In each turn.
   void RunCompletions() { requests_.RunCompletions(); }
   /// False while the streams are far behind with a disk that works, which pauses all who send to
@@ -107,9 +107,11 @@ class StreamPort final : public session::Service, private jetstream::Host {
   friend StreamHandover;
 
   static constexpr uint64_t kControlTimeoutMs = 1000;
+  static constexpr uint64_t kTransfersTimeoutMs = 5000;
 
   uint64_t Subscribe(subject::AccountId account, std::string_view subject) override;
   uint64_t SubscribeInGroup(subject::AccountId account, std::string_view subject) override;
+  uint64_t SubscribeForTransfer(subject::AccountId account, std::string_view subject) override;
   uint64_t SubscribeAsClient(subject::AccountId account, std::string_view subject) override;
   bool HadSubscribed(subject::AccountId account, std::string_view subject) override {
     return handover_.HasPlaceholder(account, subject);
@@ -133,6 +135,7 @@ class StreamPort final : public session::Service, private jetstream::Host {
   }
   bool IsCongested() override { return context_.outbox.blocked(); }
   uint64_t FenceRoutes() override;
+  bool HasPassed(uint64_t fence) override { return fences_.AllPassed(fence); }
   bool IsDiskHung() override { return requests_.is_hung(); }
   void WantWork() override { Service::WantWork(); }
   void WakeShard(unsigned shard) override;
@@ -167,6 +170,7 @@ class StreamPort final : public session::Service, private jetstream::Host {
   void SetAccounts();
   void SetAccount(subject::AccountId id);
   void TellCluster();
+  void OnControlTimeout();
 
   AccountFinder finder_{context_};
   StreamInterest interest_{context_};
@@ -195,8 +199,9 @@ class StreamPort final : public session::Service, private jetstream::Host {
   bool is_stopping_ = false;
   bool awaits_mesh_ = false;  // the engine takes messages, but has no turns
   bool is_muted_ = false;     // the store may be a copy, so nothing reaches or leaves the engine
-  // Both only end the shard's sleep.
-  base::Timer control_timer_ = base::Timer::Bind<&StreamPort::OnCall>(this);
+  uint64_t transfers_end_ms_ = 0;
+  base::Timer control_timer_ = base::Timer::Bind<&StreamPort::OnControlTimeout>(this);
+  // It only ends the shard's sleep.
   base::Timer full_timer_ = base::Timer::Bind<&StreamPort::OnCall>(this);
   StreamHandover handover_{*this};
   bool serves_ = false;                        // JetStream runs on this server

@@ -330,6 +330,7 @@ void StepDown(const ApiRequest& request, ApiAnswer& answer) {
   }
   if (servers.size() == 1) replica->succession.AwaitSuccessor(servers.front());
   const bool has_begun =
+      std::ranges::count(servers, replica->outgoing.successor()) > 0 ||
       std::ranges::any_of(servers, [&](auto id) { return replica->succession.HandOver(id); });
   const bool is_alone = replica->store().config().replicas <= 1 && !wanted.placement;
   Conclude(has_begun || is_alone

@@ -48,8 +48,7 @@ ApiError StepDownMeta(SystemRequest& request) {
   if (ApiError error = Successors(request.cluster, request.body, servers)) return error;
   for (const ServerId id : servers) {
     if (!request.cluster.servers().CanLead(id, 0)) continue;
-    if (request.cluster.meta().group().HandOver(request.cluster.state().FindServer(id)->member))
-      return {};
+    if (request.cluster.meta().HandOver(request.cluster.state().FindServer(id)->member)) return {};
   }
   return {10005, "no suitable peers for placement: no replacement peer connected"};
 }

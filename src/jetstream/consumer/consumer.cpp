@@ -17,6 +17,8 @@
 namespace martlet::jetstream {
 namespace {
 
+constexpr const char* kNextPrefix = "$JS.API.CONSUMER.MSG.NEXT.";
+
 struct ResetBody {
   using IsObject = void;
   uint64_t sequence = 0;
@@ -73,6 +75,7 @@ Consumer::Consumer(Stream& stream, const ConsumerRecord& record,
   cursor_.Restore(record);
   acks_.Restore(record);
   Begin();
+  pull_.Inherit(record.pulls);
   // Clients get a moment to reconnect and acknowledge what became due while the server was down.
   if (!acks_.state().pending().empty()) {
     acks_.AwaitAcks(context_.now() + std::min(acks_.AckWaitOf(0), kSecondNs));
@@ -165,29 +168,47 @@ std::optional<ConsumerChange> Consumer::TakeChange() {
   if (checkpoint_.TakeNeedsWhole() || !acks_.state().changed()) return std::nullopt;
   ConsumerChange change = Change();
   acks_.TrackChanges(true);
+  changed_pulls_.Unlink();
+  change.pulls = pull_.requests().TakeChanges();
   return change;
 }
 
 ConsumerRecord Consumer::TakeRecord() {
   acks_.TrackChanges(true);
-  return Record();
+  changed_pulls_.Unlink();
+  ConsumerRecord record = Record();
+  record.pulls = pull_.requests().TakeAll(context_.records_pulls);
+  return record;
+}
+
+std::vector<std::string> Consumer::AckSubjects() const {
+  if (config_.ack_policy != AckPolicy::kAll && config_.ack_policy != AckPolicy::kExplicit)
+    return {};
+  return {"$JS.ACK." + shared_.scope_v1() + ".*.*.*.*.*",
+          "$JS.ACK." + shared_.scope_v2() + ".*.*.*.*.>"};
+}
+
+std::vector<std::string> Consumer::RequestSubjects() const {
+  std::vector<std::string> subjects;
+  if (config_.flow_control) {
+    subjects = {"$JS.FC." + shared_.scope_v1() + ".*", "$JS.FC." + shared_.scope_v2() + ".*"};
+  }
+  subjects.push_back(kNextPrefix + shared_.scope_v1());
+  subjects.push_back("$JS.API.CONSUMER.RESET." + shared_.scope_v1());
+  return subjects;
 }
 
 void Consumer::Subscribe() {
-  const std::string& own = shared_.scope_v1();
   const auto add = [&](const std::string& subject, Handler handler) {
     inlets_.push_back(std::make_unique<Inlet>(context_, stream_.account_id(), subject, handler));
   };
-  if (config_.ack_policy == AckPolicy::kAll || config_.ack_policy == AckPolicy::kExplicit) {
-    add("$JS.ACK." + own + ".*.*.*.*.*", Handler::Bind<&Consumer::OnAck>(this));
-    add("$JS.ACK." + shared_.scope_v2() + ".*.*.*.*.>", Handler::Bind<&Consumer::OnAck>(this));
+  for (const std::string& subject : AckSubjects())
+    add(subject, Handler::Bind<&Consumer::OnAck>(this));
+  for (const std::string& subject : RequestSubjects()) {
+    add(subject, subject.starts_with("$JS.FC.")     ? Handler::Bind<&Consumer::OnFlow>(this)
+                 : subject.starts_with(kNextPrefix) ? Handler::Bind<&PullDelivery::OnNext>(&pull_)
+                                                    : Handler::Bind<&Consumer::OnReset>(this));
   }
-  if (config_.flow_control) {
-    add("$JS.FC." + own + ".*", Handler::Bind<&Consumer::OnFlow>(this));
-    add("$JS.FC." + shared_.scope_v2() + ".*", Handler::Bind<&Consumer::OnFlow>(this));
-  }
-  add("$JS.API.CONSUMER.MSG.NEXT." + own, Handler::Bind<&PullDelivery::OnNext>(&pull_));
-  add("$JS.API.CONSUMER.RESET." + own, Handler::Bind<&Consumer::OnReset>(this));
 }
 
 // The stream
@@ -301,7 +322,15 @@ void Consumer::Deliver(size_t messages_max) {
     if (!Send(next)) break;
   }
   // Waiting clients learn what has become of their requests.
-  if (!config_.is_push()) pull_.CheckRequests(found != Found::kBlocked && !pace_timer_.armed());
+  if (!config_.is_push()) CheckRequests(found != Found::kBlocked && !pace_timer_.armed());
+}
+
+void Consumer::CheckRequests(bool at_end) {
+  pull_.CheckRequests(at_end);
+  // Otherwise they go into an entry with its other changes.
+  if (!pull_.requests().has_changes() || changed().linked()) return;
+  if (context_.changed_pulls.empty()) context_.changed_pulls_since = context_.timers.now();
+  context_.changed_pulls.Add(changed_pulls_);
 }
 
 bool Consumer::Send(const NextDelivery& next) {
@@ -405,7 +434,7 @@ void Consumer::OnIdleTimer() { context_.idle_consumers.Add(idle_); }
 bool Consumer::CheckInactive() {
   CheckInterest();
   if (idle_limit_ns_ == 0 || push_.bound()) return false;
-  if (!config_.is_push()) pull_.CheckRequests(false);
+  if (!config_.is_push()) CheckRequests(false);
   const int64_t now = context_.now();
   int64_t active = pull_.waiting() > 0 ? now : shared_.last_active_ns();
   // Whoever has pulled messages may be at work on them.
@@ -423,6 +452,11 @@ void Consumer::Finish(std::string_view status, bool with_rest) {
   if (with_rest) return;  // the server stops; the consumer stays
   shared_.Tell("DELETED", "consumer_action",
                [](json::Writer& json) { json.Member("action", "delete"); });
+}
+
+void Consumer::Resign() {
+  if (context_.records_pulls) pull_.requests().DropRecorded();
+  pull_.Finish("409 Leadership Change", true);
 }
 
 void Consumer::Update(ConsumerConfig config) {

@@ -100,6 +100,12 @@ class Consumer {
   void HandOver(handover::Writer& out);
   void Import(handover::Reader& in);
 
+  /// The subjects on which it takes requests, or acknowledgements.
+  std::vector<std::string> RequestSubjects() const;
+  std::vector<std::string> AckSubjects() const;
+  /// Its stream's leader resigns. Clients whose requests the next one lacks are told to ask again.
+  void Resign();
+
   ConsumerRecord Record() const;
   /// For a replica: what has changed since the last call of either. Nothing: it takes the record.
   std::optional<ConsumerChange> TakeChange();
@@ -148,6 +154,7 @@ class Consumer {
   void ListPush();
   void UnlistPush();
   void Subscribe();
+  void CheckRequests(bool at_end);
 
   void SetRate();
   Found FindNext(NextDelivery& next);
@@ -182,6 +189,7 @@ class Consumer {
   WorkList<Consumer>::Entry idle_{*this};
   WorkList<Consumer>::Entry unchecked_{*this};
   WorkList<Consumer>::Entry purged_{*this};
+  WorkList<Consumer>::Entry changed_pulls_{*this};
   uint64_t purges_ = 0;  // of the stream, that it has followed
 
   int64_t pause_until_ns_ = 0;

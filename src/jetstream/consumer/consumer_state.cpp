@@ -28,6 +28,23 @@ void ListRows(const Rows& rows, std::vector<Number>& list) {
 ConsumerState::ConsumerState(ConsumerRecord record) : head_(std::move(record)) {
   AddRows(std::exchange(head_.pending, {}), pending_);
   AddRows(std::exchange(head_.redelivered, {}), redelivered_);
+  ApplyPulls(std::exchange(head_.pulls, {}));
+}
+
+// The head keeps the last ended request of each inbox, for InheritedInboxes.
+void ConsumerState::ApplyPulls(const std::vector<PullRequest>& pulls) {
+  constexpr size_t kEndedMax = 128;
+  for (const PullRequest& pull : pulls) {
+    if (!pull.has_ended) {
+      waiting_.insert_or_assign(pull.id, pull);
+      continue;
+    }
+    waiting_.erase(pull.id);
+    if (pull.heartbeat_ns == 0) continue;
+    std::erase_if(head_.pulls, [&](const PullRequest& one) { return one.reply == pull.reply; });
+    if (head_.pulls.size() == kEndedMax) head_.pulls.erase(head_.pulls.begin());
+    head_.pulls.push_back(pull);
+  }
 }
 
 void ConsumerState::Apply(const ConsumerChange& change, int64_t now_ns) {
@@ -43,6 +60,7 @@ void ConsumerState::Apply(const ConsumerChange& change, int64_t now_ns) {
   }
   AddRows(change.pending, pending_);
   AddRows(change.redelivered, redelivered_);
+  ApplyPulls(change.pulls);
 }
 
 void ConsumerState::Replace(ConsumerRecord record, int64_t now_ns) {
@@ -57,6 +75,7 @@ ConsumerRecord ConsumerState::Record() const {
   ConsumerRecord record = head_;
   ListRows(pending_, record.pending);
   ListRows(redelivered_, record.redelivered);
+  for (const auto& [id, pull] : waiting_) record.pulls.push_back(pull);
   std::erase_if(record.selected, [&](uint64_t sequence) { return sequence < record.next; });
   return record;
 }

@@ -3,6 +3,8 @@
 
 #include <array>
 #include <cstdint>
+#include <map>
+#include <vector>
 
 #include <absl/container/btree_map.h>
 
@@ -22,7 +24,10 @@ class ConsumerState {
   ConsumerRecord Record() const;
 
  private:
-  ConsumerRecord head_;  // without the next two, whose rows begin with their keys
+  void ApplyPulls(const std::vector<PullRequest>& pulls);
+
+  ConsumerRecord head_;  // without the next three; rows begin with their keys
+  std::map<uint64_t, PullRequest> waiting_;
   absl::btree_map<uint64_t, std::array<int64_t, 3>> pending_;
   absl::btree_map<uint64_t, std::array<uint64_t, 2>> redelivered_;
 };

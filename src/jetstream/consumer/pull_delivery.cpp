@@ -87,6 +87,7 @@ void PullDelivery::AddRequest(std::string_view reply, std::string_view text) {
   std::string status;
   if (Refuses(request, status)) return consumer_.SendStatus(reply, status);
   if (pin_.Matches(request)) pin_.Renew();
+  if (inherited_ != nullptr) inherited_->Remove(reply);
   consumer_.Touch();
   if (requests_.full()) CheckRequests(false);
   if (request.no_wait) {
@@ -225,8 +226,30 @@ void PullDelivery::CheckRequests(bool at_end) {
     if (request.expires_ns != 0) due = std::min(due, request.expires_ns);
     return false;
   });
+  if (inherited_ != nullptr) inherited_->empty() ? inherited_.reset() : inherited_->CheckSoon();
   if (due == std::numeric_limits<int64_t>::max()) return request_timer_.Disarm();
   context_.ArmAt(request_timer_, due);
+}
+
+void PullDelivery::Inherit(const std::vector<PullRequest>& recorded) {
+  if (recorded.empty() || config_.is_push()) return;
+  // Deliveries without acks leave before they are recorded, so the batch may be used up.
+  const bool is_count_unknown = config_.ack_policy == AckPolicy::kNone && cursor_.undelivered() > 0;
+  inherited_ = std::make_unique<InheritedInboxes>(consumer_, requests_);
+  for (PullRequest request : recorded) {
+    if (request.reply.empty() || !handover::IsWord(request.reply)) continue;
+    if (request.heartbeat_ns > 0) {
+      inherited_->Add(request);
+      request.next_heartbeat_ns = context_.now();
+    }
+    if (request.has_ended) continue;
+    if (is_count_unknown || requests_.full()) {
+      TimeOut(request);
+    } else {
+      requests_.Add(std::move(request), true);
+    }
+  }
+  consumer_.WantDelivery();
 }
 
 // The client was there until now, and needs a moment to send its next request.

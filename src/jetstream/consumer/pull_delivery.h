@@ -3,13 +3,16 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "jetstream/consumer/ack_state.h"
 #include "jetstream/consumer/consumer_config.h"
 #include "jetstream/consumer/consumer_context.h"
 #include "jetstream/consumer/consumer_cursor.h"
+#include "jetstream/consumer/inherited_inboxes.h"
 #include "jetstream/consumer/pinned_client.h"
 #include "jetstream/consumer/pull_requests.h"
 #include "jetstream/context.h"
@@ -54,6 +57,9 @@ class PullDelivery {
   /// Moves all requests into `out`; their clients are told nothing.
   void HandOver(handover::Writer& out);
   void Import(handover::Reader& in);
+  /// Goes on with what an earlier leader has recorded.
+  void Inherit(const std::vector<PullRequest>& recorded);
+  PullRequests& requests() { return requests_; }
 
  private:
   bool Refuses(const PullRequest& request, std::string& status);
@@ -69,6 +75,7 @@ class PullDelivery {
   const AckState& acks_;
   PullRequests requests_;
   PinnedClient pin_;
+  std::unique_ptr<InheritedInboxes> inherited_;  // null: there are none
   Timer request_timer_ = Timer::Bind<&PullDelivery::OnRequestTimer>(this);
 };
 

@@ -60,7 +60,7 @@ std::string ReadPullRequest(std::string_view text, int64_t now_ns, PullRequest& 
     request.next_heartbeat_ns = After(now_ns, body.heartbeat);
   }
   request.messages = body.batch;
-  request.bytes = body.max_bytes;
+  request.bytes = request.bytes_asked = body.max_bytes;
   request.no_wait = body.no_wait;
   if (body.expires != 0) request.expires_ns = After(now_ns, body.expires);
   request.is_object = true;
@@ -72,9 +72,21 @@ std::string ReadPullRequest(std::string_view text, int64_t now_ns, PullRequest& 
   return {};
 }
 
-void PullRequests::Add(PullRequest request) {
-  std::list<PullRequest> one;
-  one.push_back(std::move(request));
+PullRequest PullRequest::Ended() const {
+  if (has_ended) return *this;
+  return {.reply = reply,
+          .messages = After(messages, delivered),
+          .bytes = std::max(bytes, bytes_asked),
+          .heartbeat_ns = heartbeat_ns,
+          .id = id,
+          .has_ended = true};
+}
+
+void PullRequests::Add(PullRequest request, bool is_recorded) {
+  request.id = ++last_id_;
+  has_changes_ |= records_;
+  std::list<Waiting> one;
+  one.push_back({std::move(request), is_recorded});
   Place(one);
 }
 
@@ -82,28 +94,62 @@ void PullRequests::SetByPriority(bool by_priority) {
   by_priority_ = by_priority;
   if (!by_priority) return;
   requests_.sort(
-      [](const PullRequest& a, const PullRequest& b) { return a.priority < b.priority; });
+      [](const Waiting& a, const Waiting& b) { return a.request.priority < b.request.priority; });
 }
 
-void PullRequests::Place(std::list<PullRequest>& one) {
+void PullRequests::Place(std::list<Waiting>& one) {
   auto before = requests_.end();
   if (by_priority_) {
-    const int64_t priority = one.front().priority;
+    const int64_t priority = one.front().request.priority;
     before = std::find_if(requests_.begin(), requests_.end(),
-                          [&](const PullRequest& other) { return other.priority > priority; });
+                          [&](const Waiting& other) { return other.request.priority > priority; });
   }
   requests_.splice(before, one);
 }
 
 bool PullRequests::Serve() {
-  PullRequest& request = requests_.front();
+  PullRequest& request = front();
   ++request.delivered;
   if (request.messages > 0) --request.messages;
-  std::list<PullRequest> served;
+  if (request.messages <= 0) {
+    Pop();
+    return true;
+  }
+  requests_.front().is_changed = true;
+  has_changes_ |= records_;
+  std::list<Waiting> served;
   served.splice(served.end(), requests_, requests_.begin());
-  if (served.front().messages <= 0) return true;
   Place(served);
   return false;
+}
+
+// A client that wants heartbeats may send another request, which a kill could lose.
+void PullRequests::OnEnded(const Waiting& one) {
+  if (!records_ || (!one.is_recorded && one.request.heartbeat_ns == 0)) return;
+  ended_.push_back(one.request.Ended());
+  has_changes_ = true;
+}
+
+std::vector<PullRequest> PullRequests::TakeAll(bool records) {
+  records_ = has_changes_ = records;
+  for (Waiting& one : requests_) one = {std::move(one.request)};
+  if (!records) ended_.clear();
+  return TakeChanges();
+}
+
+std::vector<PullRequest> PullRequests::TakeChanges() {
+  if (!std::exchange(has_changes_, false)) return {};
+  std::vector<PullRequest> changes = std::exchange(ended_, {});
+  for (Waiting& one : requests_) {
+    if (!std::exchange(one.is_changed, false)) continue;
+    one.is_recorded = true;
+    changes.push_back(one.request);
+  }
+  return changes;
+}
+
+void PullRequests::DropRecorded() {
+  requests_.remove_if([](const Waiting& one) { return one.is_recorded; });
 }
 
 }  // namespace martlet::jetstream

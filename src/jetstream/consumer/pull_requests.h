@@ -6,6 +6,7 @@
 #include <list>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "handover/fields.h"
 
@@ -13,6 +14,7 @@ namespace martlet::jetstream {
 
 /// Times are nanoseconds since 1970; 0: none.
 struct PullRequest {
+  using IsObject = void;
   std::string reply;
   int64_t messages = 1;   // that are still wanted
   int64_t bytes = 0;      // that may still come; 0: no limit
@@ -30,6 +32,35 @@ struct PullRequest {
   int64_t min_ack_pending = 0;
   int64_t priority = 0;
 
+  // For the other replicas.
+  uint64_t id = 0;          // within its consumer
+  int64_t bytes_asked = 0;  // at its beginning
+  bool has_ended = false;   // then `messages` and `bytes` are those that it has asked for
+
+  bool operator==(const PullRequest&) const = default;
+  /// Entries have them by position, so new ones go to the end.
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("id", self.id);
+    field("reply", self.reply);
+    field("has_ended", self.has_ended);
+    field("messages", self.messages);
+    field("bytes", self.bytes);
+    field("bytes_asked", self.bytes_asked);
+    field("delivered", self.delivered);
+    field("expires", self.expires_ns);
+    field("heartbeat", self.heartbeat_ns);
+    field("no_wait", self.no_wait);
+    field("is_object", self.is_object);
+    field("group", self.group);
+    field("pin", self.pin);
+    field("min_pending", self.min_pending);
+    field("min_ack_pending", self.min_ack_pending);
+    field("priority", self.priority);
+  }
+
+  /// What is kept of it when it is over.
+  PullRequest Ended() const;
   /// "Nats-Pending-Messages: 1\r\nNats-Pending-Bytes: 0\r\n"
   std::string Rest() const;
   void Export(handover::Writer& out) const;
@@ -50,13 +81,17 @@ class PullRequests {
   bool empty() const { return requests_.empty(); }
   size_t size() const { return requests_.size(); }
   bool full() const { return requests_.size() >= max_; }
-  PullRequest& front() { return requests_.front(); }
-  void Add(PullRequest request);
+  PullRequest& front() { return requests_.front().request; }
+  /// `is_recorded`: the other replicas have it already.
+  void Add(PullRequest request, bool is_recorded = false);
   /// Whether the lowest priority number goes first, also among those that wait already.
   void SetByPriority(bool by_priority);
   /// Moves the first request to the end.
   void Cycle() { requests_.splice(requests_.end(), requests_, requests_.begin()); }
-  void Pop() { requests_.pop_front(); }
+  void Pop() {
+    OnEnded(requests_.front());
+    requests_.pop_front();
+  }
   /// Records that the first request got a message. It moves behind its equals, or is removed if it
   /// is complete. Returns whether it was removed.
   bool Serve();
@@ -64,15 +99,43 @@ class PullRequests {
   /// Removes those for which `remove(request)` is true.
   template <class Remove>
   void RemoveIf(Remove&& remove) {
-    requests_.remove_if(remove);
+    requests_.remove_if([&](Waiting& one) {
+      const bool removes = remove(one.request);
+      if (removes) OnEnded(one);
+      return removes;
+    });
+  }
+  template <class Visit>
+  void ForEach(Visit&& visit) const {
+    for (const Waiting& one : requests_) visit(one.request);
   }
 
+  // For the entries of a replica.
+  /// Returns all requests if `records`, and from then on notes their changes.
+  std::vector<PullRequest> TakeAll(bool records);
+  /// The requests that have begun, got messages or ended since the last call of either.
+  std::vector<PullRequest> TakeChanges();
+  bool has_changes() const { return has_changes_; }
+  /// Removes those that the other replicas have, which the next leader serves.
+  void DropRecorded();
+
  private:
-  void Place(std::list<PullRequest>& one);
+  struct Waiting {
+    PullRequest request;
+    bool is_recorded = false;
+    bool is_changed = true;
+  };
+
+  void Place(std::list<Waiting>& one);
+  void OnEnded(const Waiting& one);
 
   const size_t max_;
   bool by_priority_;
-  std::list<PullRequest> requests_;
+  bool records_ = false;
+  bool has_changes_ = false;
+  uint64_t last_id_ = 0;
+  std::list<Waiting> requests_;
+  std::vector<PullRequest> ended_;
 };
 
 }  // namespace martlet::jetstream

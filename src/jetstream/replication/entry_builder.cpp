@@ -39,7 +39,8 @@ std::string EntryBuilder::Take(uint64_t now) {
     lazy_at_ = std::min(lazy_at_, now + kLazyMs);
   });
   context_.urgent_consumers.Drain(add);
-  if (now >= lazy_due()) {
+  if (!entry_.empty() || now >= pulls_due()) context_.changed_pulls.Drain(add);
+  if (now >= Due(lazy_at_)) {
     lazy_at_ = kNotDue;
     lazy_.Drain(add);
   }

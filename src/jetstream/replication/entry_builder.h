@@ -1,6 +1,7 @@
 // Gathers what a leader's stream changes until the next entry.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -20,11 +21,13 @@ namespace martlet::jetstream {
 ///
 /// A delivery that awaits an ack is committed before it is sent. The positions of consumers without
 /// acks are lazy: they follow within kLazyMs, so if the leader goes, some messages come again.
+/// Pull requests that get no message at once follow within kPullsMs.
 ///
 /// Lifetime: one term of leadership.
 class EntryBuilder {
  public:
   static constexpr uint64_t kLazyMs = 100;
+  static constexpr uint64_t kPullsMs = 5;
 
   EntryBuilder(Context& context, ReplicaStore& store) : context_(context), store_(store) {}
 
@@ -37,8 +40,10 @@ class EntryBuilder {
     return !entry_.empty() || !context_.urgent_consumers.empty() ||
            !context_.changed_consumers.empty();
   }
-  /// When lazy positions need an entry.
-  uint64_t lazy_due() const { return is_eager_ && lazy_at_ != kNotDue ? 0 : lazy_at_; }
+  /// When lazy positions or pull requests need an entry.
+  uint64_t lazy_due() const {
+    return context_.changed_pulls.empty() ? Due(lazy_at_) : std::min(Due(lazy_at_), pulls_due());
+  }
   /// Before a hand-over, no position is lazy.
   void set_eager(bool is_eager) { is_eager_ = is_eager; }
   /// Whether a durable consumer has come, gone or got another configuration since the last call.
@@ -64,6 +69,8 @@ class EntryBuilder {
   std::string Take(uint64_t now);
 
  private:
+  uint64_t Due(uint64_t time) const { return is_eager_ && time != kNotDue ? 0 : time; }
+  uint64_t pulls_due() const { return Due(context_.changed_pulls_since + kPullsMs); }
   void OnFirstMessage(size_t body_bytes);
   void AddConsumer(Consumer& consumer);
 

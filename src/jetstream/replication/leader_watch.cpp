@@ -49,7 +49,8 @@ void LeaderWatch::Check() {
     told_quorum_lost_ = false;
     campaigns_until_ = 0;
     replica_.damage.OnOtherLeader();
-    return cluster_.router().DropPerformed(replica_.key());
+    if (!replica_.incoming.is_active()) cluster_.router().DropPerformed(replica_.key());
+    return;
   }
   replica_.damage.OnNoOtherLeader(leaderless_since_);
   if (!replica_.group().is_leader() || is_stuck()) ReportStall();

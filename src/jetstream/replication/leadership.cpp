@@ -1,5 +1,6 @@
 #include "jetstream/replication/leadership.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "jetstream/account.h"
@@ -46,14 +47,24 @@ void Leadership::TryToBegin() {
   leads_since_ns_ = strand_.ReadClock();
   config_version_ = head.config_version;
   replica_.watch.OnLeadershipBegun();
+  replica_.ids.FinishIndex();
+  const RecentIds& ids = replica_.store().recent_ids();
+  strand_.earlier_ids = &ids;
+  strand_.earlier_ids_from = replica_.ids.known_from();
+  StreamRecord record = replica_.store().Record();
+  replica_.incoming.BeforeLeading(record);
+  strand_.records_pulls = MayRecordPulls();
   const std::string error = strand_.engine.find_account(replica_.key().account)
-                                ->Lead(strand_, replica_.store().Record(), replica_.store().log());
+                                ->Lead(strand_, std::move(record), replica_.store().log());
   if (!error.empty()) {
     Resign();
     replica_.files.NoteDisk(false);
     return;
   }
-  RecallRemovedIds();
+  // For Nats-Expected-Last-Msg-Id, if that message has gone.
+  if (const RecentIds::Id* const last = ids.newest())
+    strand_.stream->RecallRemovedId(last->text, last->sequence, last->time_ns);
+  replica_.incoming.OnLeading();
   strand_.engine.handover->Resume(*strand_.stream);
   if (replica_.has_other_voters()) {
     strand_.host.Report(base::LogLevel::kInfo,
@@ -66,9 +77,24 @@ void Leadership::TryToBegin() {
   cluster_.replicas().OnLeaderChanged(replica_);
 }
 
+// A successor that does not know of them would leave their clients waiting.
+bool Leadership::MayRecordPulls() const {
+  return replica_.has_other_voters() &&
+         std::ranges::all_of(replica_.group().applied().members.voters, [&](MemberId voter) {
+           return cluster_.servers().TakesTransfers(raft::ServerOf(voter));
+         });
+}
+
 void Leadership::FollowConfig() {
+  constexpr uint64_t kCheckPeersMs = 100;
   Stream& stream = *strand_.stream;
   stream.OfferDirectGet();
+  if (replica_.now() >= checks_peers_at_) {
+    checks_peers_at_ = replica_.now() + kCheckPeersMs;
+    if (const bool may = MayRecordPulls(); std::exchange(strand_.records_pulls, may) != may) {
+      for (const auto& [name, consumer] : stream.consumers()) consumer->WantWholeSave();
+    }
+  }
   if (std::exchange(follows_config_, false)) {
     const auto assignment = cluster_.state().Find(replica_.key());
     voters_needed_ =
@@ -85,6 +111,8 @@ void Leadership::FollowConfig() {
       DeleteConsumersOfFormerFollowers(cluster_.state(), *assignment, stream, strand_.followers());
   }
   for (note::Request& request : cluster_.router().TakePerformed(replica_.key(), config_version_)) {
+    if (replica_.incoming.WasAnswered(request)) continue;
+    replica_.outgoing.OnAnswered(request);
     AnswerPerformed(stream, std::move(request));
   }
 }
@@ -92,7 +120,7 @@ void Leadership::FollowConfig() {
 bool Leadership::Propose(bool at_once) {
   if (!Holds()) return false;
   EntryBuilder& entry = pipeline_->entry();
-  entry.set_eager(replica_.succession.is_wanted() || cluster_.hands_over());
+  entry.set_eager(replica_.succession.is_wanted() || replica_.outgoing.is_frozen());
   if (!at_once && replica_.now() < pipeline_->due()) return true;
   if (!pipeline_->Propose(replica_.now())) return false;
   if (entry.TakeDurablesChanged()) replica_.members.OnDurablesChanged();
@@ -132,18 +160,21 @@ void Leadership::Resign() {
 
 void Leadership::Unload(Strand& strand) {
   Stream& stream = *strand.stream;
-  for (const auto& [name, consumer] : stream.consumers()) {
-    consumer->Finish("409 Leadership Change", true);
-  }
+  for (const auto& [name, consumer] : stream.consumers()) consumer->Resign();
+  strand.records_pulls = false;
   strand.followers().Clear();
   stream.account().Unload(stream);
 }
 
 void Leadership::StopStream() {
+  replica_.outgoing.OnLeadershipEnded();
+  replica_.incoming.End();
   leading_term_ = 0;
   replica_.damage.OnLeadershipEnded();
   replica_.succession.OnLeadershipEnded();
   Unload(strand_);
+  strand_.earlier_ids = nullptr;
+  strand_.earlier_ids_from = UINT64_MAX;
   replica_.RecordInto(nullptr);
   pipeline_.reset();
   replica_.List();
@@ -157,13 +188,6 @@ void Leadership::AcceptLoss() {
                                               std::to_string(totals.messages) + " messages");
   totals = left;
   pipeline_->entry().AddTotals();
-}
-
-void Leadership::RecallRemovedIds() {
-  replica_.store().recent_ids().ForEach([&](const RecentIds::Id& id) {
-    if (replica_.store().log()->Has(id.sequence)) return;
-    strand_.stream->RecallRemovedId(id.text, id.sequence, id.time_ns);
-  });
 }
 
 void Leadership::RestoreDurables() {

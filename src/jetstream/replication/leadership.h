@@ -48,12 +48,12 @@ class Leadership : private ReplicaPart {
   void Resign();
   /// Without undoing anything.
   void StopStream();
-  /// Ends the Stream of the strand, and tells its consumers' clients to ask again.
+  /// Ends the Stream of the strand; see Consumer::Resign().
   static void Unload(Strand& strand);
 
  private:
   void AcceptLoss();
-  void RecallRemovedIds();
+  bool MayRecordPulls() const;
   void RestoreDurables();
   /// False: it must resign.
   bool Propose(bool at_once);
@@ -65,6 +65,7 @@ class Leadership : private ReplicaPart {
   uint64_t config_version_ = 0;  // of its Stream
   bool follows_config_ = false;  // the assignment may have a newer one
   size_t voters_needed_ = 0;
+  uint64_t checks_peers_at_ = 0;
   std::unique_ptr<CommitPipeline> pipeline_;  // while its Stream runs
 };
 

@@ -34,6 +34,7 @@ void LocalReplicas::Remove(Replica& replica) {
   if (replicas_.erase(replica.key()) > 0)
     engine_.directory.CatalogOf(replica.key().account).CountReplicas(-1);
   leading_.erase(&replica);
+  transferring_.erase(replica.key());
   unfit_.erase(replica.group().id());
 }
 
@@ -44,6 +45,18 @@ void LocalReplicas::OnLeaderChanged(const Replica& replica) {
     leading_.erase(&replica);
   }
   cluster_.WantRetry();
+}
+
+void LocalReplicas::OnTransferChanged(Replica& replica) {
+  if (replica.transfers()) {
+    transferring_.emplace(replica.key(), &replica);
+  } else {
+    transferring_.erase(replica.key());
+  }
+}
+
+void LocalReplicas::PokeTransfers() const {
+  for (const auto& [key, replica] : transferring_) replica->Poke();
 }
 
 void LocalReplicas::SetFit(GroupId group, bool is_fit) {

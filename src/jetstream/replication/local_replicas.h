@@ -30,7 +30,8 @@ class LocalReplicas {
   std::vector<std::string> Accounts() const;
   /// Of groups with other voters.
   bool leads_any() const { return !leading_.empty(); }
-  /// Of those groups, since the start.
+  bool has_transfers() const { return !transferring_.empty(); }
+  /// Of groups with other voters, since the start.
   uint64_t elections_won() const { return elections_won_; }
   const std::set<GroupId>& unfit() const { return unfit_; }
   /// A small copy takes one piece of CopyPace::kSmallBytes.
@@ -39,6 +40,8 @@ class LocalReplicas {
   void Add(Replica& replica);
   void Remove(Replica& replica);
   void OnLeaderChanged(const Replica& replica);
+  /// A transfer to or from it has begun or ended.
+  void OnTransferChanged(Replica& replica);
   void SetFit(GroupId group, bool is_fit);
 
   void PokeAll() const;
@@ -46,6 +49,7 @@ class LocalReplicas {
   bool PokeAccount(const std::string& account) const;
   /// Those whose change of members is stuck. Nothing else wakes them.
   void PokeStuck() const;
+  void PokeTransfers() const;
   void Tick();
   /// Ends all waits.
   void Close();
@@ -55,6 +59,7 @@ class LocalReplicas {
   EngineContext& engine_;
   std::map<StreamKey, Replica*> replicas_;
   std::set<const Replica*> leading_;
+  std::map<StreamKey, Replica*> transferring_;
   std::set<GroupId> unfit_;
   uint64_t elections_won_ = 0;
   CopySlots small_copies_{128};

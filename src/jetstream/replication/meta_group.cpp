@@ -145,6 +145,9 @@ void MetaGroup::Work() {
                    unsaved > std::max(kEntriesInCheckpoint, state_.streams().size()))) {
     Save();
   }
+  transfer_.Follow(*group_, leads());
+  const bool leaves = leads() && cluster_.hands_over() && HasSuccessor();
+  if (!std::exchange(is_leaving_, leaves) && leaves) transfer_.Begin(*group_);
   UpdateEligibility();
   if (leads() && !engine_.cut_off.empty()) FollowHubs();
   const MemberId leader = group_->leader();
@@ -162,11 +165,25 @@ void MetaGroup::FollowHubs() {
     const ServerId server = raft::ServerOf(peer.id);
     if (server != cluster_.self() && peer.votes && IsCurrent(peer, group_->committed()) &&
         cluster_.servers().CanLead(server, 0) &&
-        cluster_.servers().StatusOf(server)->cut_off.empty() && group_->HandOver(peer.id)) {
+        cluster_.servers().StatusOf(server)->cut_off.empty() && HandOver(peer.id)) {
       hands_over_not_before_ = engine_.timers.now() + kTransferMs;
       return;
     }
   }
+}
+
+bool MetaGroup::HasSuccessor() const {
+  return std::ranges::any_of(group_->Peers(), [&](const raft::Group::Peer& peer) {
+    const ServerId server = raft::ServerOf(peer.id);
+    return peer.votes && server != cluster_.self() && cluster_.servers().CanLead(server, 0);
+  });
+}
+
+// Raft's messages leave with the next flush, so the note is with them.
+bool MetaGroup::HandOver(MemberId to) {
+  if (!group_->HandOver(to)) return false;
+  transfer_.Begin(*group_);
+  return true;
 }
 
 void MetaGroup::UpdateEligibility() {
@@ -205,6 +222,7 @@ void MetaGroup::WriteSnapshotInfo(json::Writer& json) const {
 void MetaGroup::ApplyCommitted() {
   while (group_->has_next() && !is_malformed_) {
     const std::shared_ptr<const raft::Entry> entry = group_->Next();
+    transfer_.Follow(*group_, leads());
     if (entry->kind != raft::Entry::Kind::kData || entry->data.empty()) continue;
     unsaved_bytes_ += entry->data.size();
     MetaChange change;

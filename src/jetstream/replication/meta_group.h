@@ -8,6 +8,7 @@
 #include "base/fiber.h"
 #include "jetstream/context.h"
 #include "jetstream/replication/meta_state.h"
+#include "jetstream/replication/meta_transfer.h"
 #include "jetstream/replication/notes.h"
 #include "json/writer.h"
 #include "raft/group.h"
@@ -50,6 +51,9 @@ class MetaGroup {
   /// Waits until a majority confirms that it leads; see SharedReads. In the turn of any strand.
   bool Confirm();
   void UpdateEligibility();
+  /// False: that member cannot lead. REQUIRES: leads().
+  bool HandOver(MemberId to);
+  MetaTransfer& transfer() { return transfer_; }
   /// Hands over to a server on which no account is cut off; see Engine::SetCutOff().
   void FollowHubs();
   void WakeWaiting() { waiting_.WakeAll(); }
@@ -67,6 +71,7 @@ class MetaGroup {
 
  private:
   bool LeadsIn(uint64_t term) const;
+  bool HasSuccessor() const;
   bool Write(const MemberRecord& member, const MetaChange& state, bool twice);
   MemberRecord NewMember(GroupId group) const;
   /// Saves the member, and then opens it.
@@ -81,6 +86,8 @@ class MetaGroup {
   std::optional<store::Checkpoint> checkpoint_;  // with a disk
   raft::Group* group_ = nullptr;
   base::FiberQueue waiting_;
+  MetaTransfer transfer_{cluster_};
+  bool is_leaving_ = false;  // it has begun to hand over, because the server stops
   GroupId latest_group_ = 0;
   MemberId known_leader_ = 0;
   uint64_t hands_over_not_before_ = 0;

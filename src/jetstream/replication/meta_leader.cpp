@@ -403,7 +403,7 @@ void MetaLeader::FollowMembers() {
   const MemberStep step =
       NextMemberStep(group.self(), group.Peers(), group.committed(), WantedMembers());
   if (step.kind == MemberStep::Kind::kChange) group.Propose(step.change, step.member);
-  if (step.kind == MemberStep::Kind::kHandOver) group.HandOver(step.member);
+  if (step.kind == MemberStep::Kind::kHandOver) cluster_.meta().HandOver(step.member);
 }
 
 }  // namespace martlet::jetstream

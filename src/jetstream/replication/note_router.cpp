@@ -26,6 +26,7 @@ struct Destination {
   unsigned operator()(const note::Copy& copy) const { return cluster.ShardOf(copy.key); }
   unsigned operator()(const note::Fetch& fetch) const { return cluster.ShardOf(fetch.origin); }
   unsigned operator()(const note::Fetched& one) const { return cluster.ShardOf(one.follower); }
+  unsigned operator()(const note::Transfer& one) const { return cluster.ShardOf(one.key); }
   template <class OfServer>
   unsigned operator()(const OfServer& /*note*/) const {
     return 0;
@@ -80,6 +81,17 @@ struct Dispatcher {
     PostTo(fetched.follower, [reply = std::move(fetched.reply)](Strand& follower) mutable {
       if (follower.stream != nullptr) follower.stream->sources().OnFetched(std::move(reply));
     });
+  }
+  void operator()(note::Transfer& transfer) const {
+    using Step = note::Transfer::Step;
+    Replica* const replica = cluster.replicas().Find(transfer.key);
+    if (replica == nullptr) return;
+    transfer.step == Step::kSubscribed || transfer.step == Step::kStateTaken
+        ? replica->outgoing.OnNote(from, transfer)
+        : replica->incoming.OnNote(from, std::move(transfer));
+  }
+  void operator()(note::MetaTransfer& transfer) const {
+    cluster.meta().transfer().OnNote(std::move(transfer));
   }
 
   // Only if the stream runs here. Senders repeat their notes, also while its disk hangs.

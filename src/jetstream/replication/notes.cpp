@@ -7,6 +7,7 @@
 
 #include "jetstream/replication/wire.h"
 #include "store/record.h"
+#include "subject/subject.h"
 
 namespace martlet::jetstream {
 namespace {
@@ -52,6 +53,13 @@ std::optional<Note> ReadNote(std::string_view bytes) {
   } else if (const auto* const fetch = std::get_if<note::Fetch>(&*note)) {
     const auto is_valid = [](const std::string& one) { return IsFilterSubject(one); };
     if (!std::ranges::all_of(fetch->filters, is_valid)) note.reset();
+  } else if (const auto* const transfer = std::get_if<note::Transfer>(&*note)) {
+    const auto are_valid = [](const std::vector<std::string>& filters) {
+      return std::ranges::all_of(filters, [](auto& one) { return subject::IsValidFilter(one); });
+    };
+    if (!are_valid(transfer->subjects) || !are_valid(transfer->requests) ||
+        !are_valid(transfer->acks))
+      note.reset();
   }
   return note;
 }

@@ -95,8 +95,9 @@ struct Status {
   int64_t used_memory_bytes = 0;
   int64_t used_store_bytes = 0;
   bool disk_is_full = false;
-  bool lets_all_vote = false;  // as the meta leader; 0.1.0 stops at five voters
-  uint64_t stream_shards = 0;  // 0.1.0 has one, and does not say
+  bool lets_all_vote = false;    // as the meta leader; 0.1.0 stops at five voters
+  uint64_t stream_shards = 0;    // 0.1.0 has one, and does not say
+  bool takes_transfers = false;  // and recorded pull requests; 0.1.0 does not
 
   bool IsCutOff(const std::string& account) const {
     return std::binary_search(cut_off.begin(), cut_off.end(), account);
@@ -119,6 +120,7 @@ struct Status {
     field("disk_is_full", self.disk_is_full);
     field("lets_all_vote", self.lets_all_vote);
     field("stream_shards", self.stream_shards);
+    field("takes_transfers", self.takes_transfers);
   }
 };
 
@@ -370,12 +372,64 @@ struct Fetched {
   }
 };
 
+/// Between a stream's leader and its successor; see docs/internals/leader-transfer.md.
+struct Transfer {
+  enum class Step : uint8_t { kSubscribe, kSubscribed, kState, kStateTaken, kCancel };
+  using IsObject = void;
+  StreamKey key;
+  Step step = Step::kCancel;
+  uint64_t term = 0;
+  uint64_t attempt = 0;  // rises within a term
+  // For kSubscribe, whose round kSubscribed repeats.
+  uint64_t round = 0;
+  std::vector<std::string> subjects = {};  // of the stream
+  std::vector<std::string> requests = {};
+  std::vector<std::string> acks = {};
+  // For kState.
+  uint64_t last_index = 0;
+  std::vector<uint64_t> handled = {};  // by MessageKey()
+  std::string clients = {};            // as handover::Writer writes it
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("key", self.key);
+    field("step", self.step);
+    field("term", self.term);
+    field("attempt", self.attempt);
+    field("round", self.round);
+    field("subjects", self.subjects);
+    field("requests", self.requests);
+    field("acks", self.acks);
+    field("last_index", self.last_index);
+    field("handled", self.handled);
+    field("clients", self.clients);
+  }
+};
+
+/// To all, from a meta leader that hands over: the requests that it has performed lately.
+struct MetaTransfer {
+  using IsObject = void;
+  GroupId group = 0;
+  uint64_t term = 0;
+  uint64_t last_index = 0;
+  std::vector<uint64_t> performed = {};  // see MetaRequests::Close()
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("group", self.group);
+    field("term", self.term);
+    field("last_index", self.last_index);
+    field("performed", self.performed);
+  }
+};
+
 }  // namespace note
 
 /// The index of each kind is its first byte, so new ones go to the end.
-using Note = std::variant<note::Status, note::Members, note::Lost, note::Register, note::Request,
-                          note::Question, note::Answer, note::CopyRequest, note::Copy,
-                          note::MetaCopy, note::Fetch, note::Fetched>;
+using Note =
+    std::variant<note::Status, note::Members, note::Lost, note::Register, note::Request,
+                 note::Question, note::Answer, note::CopyRequest, note::Copy, note::MetaCopy,
+                 note::Fetch, note::Fetched, note::Transfer, note::MetaTransfer>;
 
 std::string WriteNote(const Note& note);
 /// Nothing: it is malformed, or of a kind that this release does not know.

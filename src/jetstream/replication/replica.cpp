@@ -13,12 +13,15 @@ Replica::Replica(Cluster& cluster, Strand& strand, std::unique_ptr<ReplicaStore>
                  std::optional<std::string_view> exported)
     : files(*this, cluster, strand),
       damage(*this, cluster, strand),
+      ids(*this, cluster, strand),
       watch(*this, cluster, strand),
       reads(*this, cluster, strand),
       relay(*this, cluster, strand),
       leadership(*this, cluster, strand),
       members(*this, cluster, strand),
       succession(*this, cluster, strand),
+      outgoing(*this, cluster, strand),
+      incoming(*this, cluster, strand),
       sender(*this, cluster, strand),
       receiver(*this, cluster, strand),
       cluster_(cluster),
@@ -28,10 +31,12 @@ Replica::Replica(Cluster& cluster, Strand& strand, std::unique_ptr<ReplicaStore>
   cluster_.replicas().Add(*this);
   List();
   store_->CountUsage(true);
+  ids.Start();
   OpenGroup(exported);
 }
 
 Replica::~Replica() {
+  incoming.End();
   cluster_.replicas().Remove(*this);
   cluster_.node().Close(*group_, is_removed_);
   strand_.engine.directory.CatalogOf(key_.account).Unlist(key_.name);
@@ -140,7 +145,9 @@ void Replica::BeginTurn() {
   poked_ = false;
   leadership.BeginTurn();
   if (leads() && !leadership.Holds()) return leadership.Resign();
+  incoming.Work();
   leads() ? ApplyCommitted() : Follow();
+  if (outgoing.is_frozen()) return;
   if (leads()) return leadership.FollowConfig();
   relay.Follow();
   reads.Offer();
@@ -156,6 +163,7 @@ void Replica::Follow() {
     damage.CheckTotals();
   }
   receiver.Continue();
+  if (!receiver.is_copying()) ids.Continue();
   watch.Check();
   leadership.TryToBegin();
 }
@@ -200,21 +208,21 @@ void Replica::Commit() {
 
 // Copies, changes of members and hand-overs take a log that has only committed entries.
 void Replica::Maintain() {
-  const bool follows_members = now() >= members.due();
+  const bool follows_members = now() >= members.due() && !outgoing.is_active();
   if (leads() && (sender.has_requests() || follows_members || succession.is_wanted()))
     leadership.Flush();
   if (strand_.engine.closes) return;
   sender.ServeAll();
   if (leads() && follows_members && !has_pending()) members.Follow();
-  if (leads()) succession.TryHandOver();
+  if (leads()) outgoing.is_active() ? outgoing.Work() : succession.TryHandOver();
 }
 
 uint64_t Replica::ForgetOldIds() {
   constexpr int64_t kLongestNs = 3600 * kSecondNs;
-  RecentIds& ids = store_->recent_ids();
-  if (ids.oldest_ns() == kNever) return kNotDue;
+  RecentIds& recent = store_->recent_ids();
+  if (recent.oldest() == nullptr) return kNotDue;
   const int64_t window_ns = store_->config().duplicate_window_ns;
-  ids.ForgetUpTo(After(strand_.now(), -window_ns));
+  recent.ForgetUpTo(After(strand_.now(), -window_ns));
   return now() +
          static_cast<uint64_t>(std::clamp(window_ns, kSecondNs, kLongestNs) / kMillisecondNs);
 }
@@ -227,8 +235,8 @@ void Replica::EndTurn() {
   if (strand_.engine.closes) return;
   store_->CountUsage(!leads() && store_->is_loaded());
   UpdateEligibility();
-  const uint64_t of_role =
-      leads() ? std::min(leadership.pipeline().due(), members.due()) : follow_at_;
+  const uint64_t of_members = outgoing.is_active() ? kNotDue : members.due();
+  const uint64_t of_role = leads() ? std::min(leadership.pipeline().due(), of_members) : follow_at_;
   const uint64_t due =
       std::min({of_role, is_malformed_ ? kNotDue : files.due(), sender.due(), ForgetOldIds()});
   if (due == kNotDue || (timer_.armed() && timer_at_ <= due)) return;
@@ -240,6 +248,7 @@ bool Replica::has_work() { return poked_ || (leads() && now() >= leadership.pipe
 
 bool Replica::Close() {
   if (leads()) leadership.Resign();
+  incoming.End();
   receiver.End();
   return !store_->has_uncommitted() && store_->is_loaded() && files.Save();
 }
@@ -288,6 +297,7 @@ bool Replica::Rejoin(ReplicaRecord head) {
   }
   reads.Stop();
   relay.End();
+  incoming.End();
   cluster_.replicas().SetFit(group_->id(), true);
   cluster_.node().Close(*group_, true);
   OpenGroup();

@@ -14,10 +14,13 @@
 #include "jetstream/replication/copy_receiver.h"
 #include "jetstream/replication/copy_sender.h"
 #include "jetstream/replication/follower_reads.h"
+#include "jetstream/replication/id_recall.h"
+#include "jetstream/replication/incoming_transfer.h"
 #include "jetstream/replication/leader_watch.h"
 #include "jetstream/replication/leadership.h"
 #include "jetstream/replication/member_keeper.h"
 #include "jetstream/replication/meta_state.h"
+#include "jetstream/replication/outgoing_transfer.h"
 #include "jetstream/replication/replica_damage.h"
 #include "jetstream/replication/replica_files.h"
 #include "jetstream/replication/replica_store.h"
@@ -49,6 +52,7 @@ class Replica final : public CommitPath {
   /// Whether its Stream runs.
   bool leads() const { return leadership.term() != 0; }
   bool has_other_voters() const { return group_->applied().members.voters.size() > 1; }
+  bool transfers() const { return outgoing.is_active() || incoming.is_active(); }
   /// Whether it has stopped at an entry that it cannot read.
   bool is_malformed() const { return is_malformed_; }
   /// The meta group was rescued, and may have gone on with this stream elsewhere.
@@ -102,12 +106,15 @@ class Replica final : public CommitPath {
 
   ReplicaFiles files;
   ReplicaDamage damage;
+  IdRecall ids;
   LeaderWatch watch;
   FollowerReads reads;
   SuccessorRelay relay;
   Leadership leadership;
   MemberKeeper members;
   Succession succession;
+  OutgoingTransfer outgoing;
+  IncomingTransfer incoming;
   CopySender sender;
   CopyReceiver receiver;
 

@@ -128,7 +128,10 @@ bool ReplicaStore::Apply(std::shared_ptr<const raft::Entry> entry, bool is_own,
 void ReplicaStore::OnOperation(const Operation& operation) {
   const auto* const append = std::get_if<op::Append>(&operation);
   if (append != nullptr && first_sequence_ == 0) first_sequence_ = append->message.sequence;
-  if (append != nullptr && part_ != Part::kLog && !append->message.headers.empty()) {
+  if (append != nullptr && !append->message.headers.empty() &&
+      (part_ != Part::kLog ||
+       (adds_copied_ &&
+        append->message.time_ns > After(context_.now(), -config_.duplicate_window_ns)))) {
     const std::string_view id = HeaderOf(append->message.headers, "Nats-Msg-Id");
     if (!id.empty()) recent_ids_.Add(id, append->message.sequence, append->message.time_ns);
   }
@@ -287,7 +290,12 @@ void ReplicaStore::RebuildInMemory() {
   Reach(head_.totals);
 }
 
-bool ReplicaStore::AddCopied(std::string_view messages) { return ApplyPart(messages, Part::kLog); }
+bool ReplicaStore::AddCopied(std::string_view messages) {
+  adds_copied_ = true;
+  const bool is_valid = ApplyPart(messages, Part::kLog);
+  adds_copied_ = false;
+  return is_valid;
+}
 
 void ReplicaStore::Complete(StreamRecord rest, const std::vector<uint64_t>& ranges) {
   rest.config.storage = config_.storage;

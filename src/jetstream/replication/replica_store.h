@@ -16,8 +16,8 @@
 #include "jetstream/context.h"
 #include "jetstream/replication/entry.h"
 #include "jetstream/replication/entry_payload.h"
-#include "jetstream/replication/recent_ids.h"
 #include "jetstream/sources/source_positions.h"
+#include "jetstream/stream/recent_ids.h"
 #include "jetstream/stream/stream_files.h"
 #include "jetstream/stream_catalog.h"
 #include "raft/types.h"
@@ -150,6 +150,7 @@ class ReplicaStore final : private EntryReader {
   std::map<std::string, ConsumerState, std::less<>> consumers_;
   SourcePositions positions_{std::nullopt};
   RecentIds recent_ids_;
+  bool adds_copied_ = false;
   const std::unique_ptr<StreamFiles> files_;
   std::shared_ptr<store::MessageLog> log_;
   std::optional<StreamCache::Entry> cached_;

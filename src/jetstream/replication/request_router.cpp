@@ -5,6 +5,7 @@
 
 #include <absl/hash/hash.h>
 
+#include "base/hash.h"
 #include "jetstream/api/cluster_requests.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/replica.h"
@@ -15,6 +16,10 @@ namespace {
 
 size_t BytesOf(const note::Request& request) {
   return sizeof request + request.subject.size() + request.headers.size() + request.body.size();
+}
+
+uint64_t RequestKey(const Account& account, const Incoming& message) {
+  return MessageKey(message, base::HashBytes(account.name(), 0));
 }
 
 bool IsNew(const Account& account, uint64_t now) {
@@ -142,10 +147,26 @@ Strand* RequestRouter::Route(Account& account, const Incoming& message, const Se
   }
   Replica* const replica = cluster_.replicas().Find({account.name(), std::string(target.name)});
   if (target.steps_down && replica != nullptr) replica->succession.StayPut();
-  const bool is_old = target.scope == Scope::kStream
-                          ? replica != nullptr && replica->watch.Predates(sender)
-                          : cluster_.shared_meta().PredatesLeader(sender);
-  if (is_old && !target.repeats) return nullptr;
+  const bool is_for_meta = IsForMeta(account, target);
+  if (!is_for_meta && replica != nullptr && replica->incoming.takes_copies())
+    return &replica->strand();
+  const bool leads_meta = is_for_meta && cluster_.shared_meta().view().leads;
+  if (leads_meta) FollowMetaTerm();
+  MetaRequests& meta_requests = cluster_.engine().directory.meta_requests();
+  bool is_old = target.scope == Scope::kStream
+                    ? replica != nullptr && replica->watch.Predates(sender)
+                    : cluster_.shared_meta().PredatesLeader(sender);
+  if (leads_meta && meta_term_.is_inherited && cluster_.shared_meta().PredatesLeader(sender)) {
+    if (meta_requests.TakeInherited(RequestKey(account, message))) return nullptr;
+    is_old = false;
+  }
+  const bool is_recent = is_for_meta && !leads_meta;
+  if (is_recent) Remember(account, message);
+  if (is_old && !target.repeats) {
+    // The next leader must not take it for a request that nobody has performed.
+    if (leads_meta) meta_requests.Add(RequestKey(account, message), cluster_.engine().timers.now());
+    return nullptr;
+  }
   const Decision decision = Decide(account, target, false);
   if (decision.action == Action::kPerform) return &StrandOf(account, target, decision);
   if (decision.action == Action::kLeave) {
@@ -155,9 +176,54 @@ Strand* RequestRouter::Route(Account& account, const Incoming& message, const Se
   const bool is_own =
       decision.leader == cluster_.self() ||
       (target.scope == Scope::kStream && replica != nullptr && replica->group().is_leader());
-  Keep({CopyOf(account, message), cluster_.engine().timers.now() + kKeepMs, is_own});
+  Keep({CopyOf(account, message), cluster_.engine().timers.now() + kKeepMs, is_own, 0, is_recent});
   if (decision.action == Action::kRefuse) cluster_.WantRetry();
   return nullptr;
+}
+
+void RequestRouter::Remember(const Account& account, const Incoming& message) {
+  const uint64_t now = cluster_.engine().timers.now();
+  recent_.push_back({CopyOf(account, message), now + MetaRequests::kRememberedMs, true});
+  recent_bytes_ += BytesOf(recent_.back().request);
+  ForgetRecent(now);
+}
+
+void RequestRouter::ForgetRecent(uint64_t up_to) {
+  for (; !recent_.empty() && (recent_.front().until <= up_to || recent_bytes_ > kRecentBytesMax);
+       recent_.pop_front()) {
+    recent_bytes_ -= BytesOf(recent_.front().request);
+  }
+}
+
+void RequestRouter::FollowMetaTerm() {
+  const uint64_t now = cluster_.engine().timers.now();
+  MetaRequests& meta_requests = cluster_.engine().directory.meta_requests();
+  const MetaRequests::Term term = meta_requests.term();
+  if (std::exchange(meta_term_, term).number == term.number) return;
+  ForgetRecent(now);
+  if (term.is_inherited) {
+    std::erase_if(kept_, [&](const Kept& kept) {
+      if (kept.is_recent) kept_bytes_ -= BytesOf(kept.request);
+      return kept.is_recent;
+    });
+  }
+  for (Kept& kept : std::exchange(recent_, {})) {
+    const Account* const account = cluster_.engine().find_account(kept.request.account);
+    if (account == nullptr) continue;
+    const Incoming message = ViewOf(*account, kept.request);
+    const RequestTarget target = TargetOf(message);
+    // The leader of a stream that this server did not know yet may have performed it.
+    const bool is_sure = IsForMeta(*account, target) &&
+                         (target.scope != Scope::kStream || target.repeats || !account->enabled());
+    if (!term.is_inherited) {
+      meta_requests.Add(RequestKey(*account, message), now);
+    } else if (!meta_requests.TakeInherited(RequestKey(*account, message)) && is_sure) {
+      kept.until = now + kKeepMs;
+      Keep(std::move(kept));
+    }
+  }
+  recent_bytes_ = 0;
+  cluster_.WantRetry();
 }
 
 void RequestRouter::Perform(Account& account, Context& context, const Incoming& message) {
@@ -165,9 +231,17 @@ void RequestRouter::Perform(Account& account, Context& context, const Incoming& 
   const bool is_for_stream = target.scope == Scope::kStream && context.name == target.name;
   // A request is on the wrong shard if it was queued before the server joined its cluster.
   if (is_for_stream ? context.stream == nullptr
-                    : ShardOf(account.name(), target) != context.engine.shard ||
-                          !cluster_.shared_meta().Confirm()) {
+                    : ShardOf(account.name(), target) != context.engine.shard) {
     return Keep(account, message);
+  }
+  if (!is_for_stream) {
+    MetaRequests& meta_requests = context.engine.directory.meta_requests();
+    const bool is_confirmed = !meta_requests.is_closed() && cluster_.shared_meta().Confirm();
+    if (!is_confirmed && !meta_requests.is_closed()) return Keep(account, message);
+    // It is the successor's, or this server's again if the transfer fails.
+    if (!is_confirmed ||
+        !meta_requests.Add(RequestKey(account, message), context.engine.timers.now()))
+      return Remember(account, message);
   }
   if (!account.enabled()) return RefuseRequest(context, message);
   if (is_for_stream || target.scope != Scope::kStream)
@@ -237,6 +311,8 @@ void RequestRouter::RetryPerformed() {
 
 void RequestRouter::Retry() {
   const uint64_t now = cluster_.engine().timers.now();
+  ForgetRecent(now);
+  if (cluster_.shared_meta().view().leads) FollowMetaTerm();
   for (Kept& kept : std::exchange(kept_, {})) {
     kept_bytes_ -= BytesOf(kept.request);
     if (!Dispatch(kept)) Keep(std::move(kept));

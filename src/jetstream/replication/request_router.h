@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "jetstream/api/api.h"
+#include "jetstream/replication/meta_requests.h"
 #include "jetstream/replication/notes.h"
 
 namespace martlet::jetstream {
@@ -23,12 +24,14 @@ class Strand;
 /// account's requests to the meta leader, which takes whichever copy comes first while the account
 /// is new to it.
 ///
+/// Requests for the meta leader are remembered for its successor: see MetaRequests.
+///
 /// All stream shards hear each request too, and one decides: see ShardOf().
 ///
 /// Ownership: the cluster's.
 /// Thread:    that of the engine.
 /// Bound:     kKeptBytesMax of requests wait for a leader, and as many for their answer; more get
-///            an error. kHeardMax requests are remembered.
+///            an error. kHeardMax hashes and kRecentBytesMax of requests are remembered.
 class RequestRouter {
  public:
   static constexpr uint64_t kKeepMs = 1500;
@@ -36,6 +39,7 @@ class RequestRouter {
   static constexpr size_t kKeptBytesMax = size_t{16} << 20;
   static constexpr uint64_t kNewAccountMs = 5000;
   static constexpr size_t kHeardMax = 65536;
+  static constexpr size_t kRecentBytesMax = size_t{4} << 20;
 
   explicit RequestRouter(Cluster& cluster) : cluster_(cluster) {}
 
@@ -72,6 +76,7 @@ class RequestRouter {
     uint64_t until = 0;
     bool is_own = false;          // the others have left it to this server
     uint64_t interest_until = 0;  // so long it waits for a subscriber to its reply
+    bool is_recent = false;       // `recent_` has it too
   };
   struct Heard {
     uint64_t until = 0;
@@ -90,6 +95,11 @@ class RequestRouter {
   Decision DecideForStream(const StreamKey& key, const RequestTarget& target, bool is_late) const;
   Strand& StrandOf(const Account& account, const RequestTarget& target, const Decision& decision);
   void Keep(Kept kept);
+  void Remember(const Account& account, const Incoming& message);
+  /// If this server has become the meta leader, or has stayed it, it takes what the transfer has
+  /// left.
+  void FollowMetaTerm();
+  void ForgetRecent(uint64_t up_to);
   void Refuse(note::Request request);
   /// All replicas have a performed request, and one of them says that it stays unanswered.
   void GiveUpPerformed(const StreamKey& key, note::Request request);
@@ -103,6 +113,9 @@ class RequestRouter {
   size_t kept_bytes_ = 0;
   std::map<StreamKey, std::vector<Kept>> performed_;
   size_t performed_bytes_ = 0;
+  std::deque<Kept> recent_;  // for the meta leader, and not performed here
+  size_t recent_bytes_ = 0;
+  MetaRequests::Term meta_term_;
   std::map<uint64_t, Heard> heard_;  // by a hash of the request
   uint64_t heard_swept_at_ = 0;
   uint64_t heard_is_full_until_ = 0;

@@ -36,6 +36,11 @@ class ServerRoster {
   const std::map<ServerId, note::Status>& statuses() const { return statuses_; }
   /// As far as it has told; `group` may be 0.
   bool CanLead(ServerId server, GroupId group) const;
+  /// False for 0.1.0. One that was not heard of is taken for a later release.
+  bool TakesTransfers(ServerId server) const {
+    const note::Status* const status = StatusOf(server);
+    return status == nullptr || status->takes_transfers;
+  }
   Placer MakePlacer() const;
 
   /// Only the first shard takes it, and shares it.

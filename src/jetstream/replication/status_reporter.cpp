@@ -82,7 +82,8 @@ void StatusReporter::SendStatus() {
       .used_store_bytes = engine_.directory.totals().store,
       .disk_is_full = cluster_.disk().is_full(),
       .lets_all_vote = true,
-      .stream_shards = engine_.directory.shards()};
+      .stream_shards = engine_.directory.shards(),
+      .takes_transfers = true};
   for (const std::string& account : all.accounts) status.usage.push_back(OwnUsage(account));
   const std::string bytes = WriteNote(status);
   for (const ServerId id : cluster_.servers().Reachable()) cluster_.node().SendNote(id, bytes);

@@ -15,15 +15,18 @@ MemberId Succession::Successor(ServerId wanted) const {
   const std::vector<MemberId> stay =
       assignment != nullptr ? assignment->Wanted() : std::vector<MemberId>();
   std::vector<MemberId> fit;
-  bool are_sound = false;  // all in `fit`
+  int best = 0;  // the rank of all in `fit`
   for (const raft::Group::Peer& peer : replica_.group().Peers()) {
     const ServerId server = raft::ServerOf(peer.id);
     if (peer.votes && IsCurrent(peer, replica_.group().committed()) &&
         (wanted == 0 || server == wanted) &&
         cluster_.servers().CanLead(server, replica_.group().id()) &&
         std::ranges::count(stay, peer.id) > 0) {
-      if (!IsImpaired(server) && !std::exchange(are_sound, true)) fit.clear();
-      if (!IsImpaired(server) || !are_sound) fit.push_back(peer.id);
+      const int rank =
+          (IsImpaired(server) ? 0 : 2) + int{cluster_.servers().TakesTransfers(server)};
+      if (rank > best) fit.clear();
+      best = std::max(best, rank);
+      if (rank == best) fit.push_back(peer.id);
     }
   }
   return fit.empty() ? 0 : fit[strand_.random.Below(static_cast<uint32_t>(fit.size()))];
@@ -44,6 +47,8 @@ void Succession::LeaveImpaired() {
 
 bool Succession::HandOver(ServerId to) {
   if (!replica_.leads() || Successor(to) == 0) return false;
+  if (to != 0) replica_.outgoing.CancelUnlessTo(to);
+  if (replica_.outgoing.is_active()) return true;
   hands_over_to_ = to;
   replica_.Poke();
   return true;
@@ -68,12 +73,18 @@ void Succession::TryHandOver() {
   }
   if (!hands_over_to_ && IsImpaired(cluster_.self()) && replica_.has_other_voters())
     return LeaveImpaired();
-  if (!hands_over_to_) return;
+  // The end of the transfer that has made it the leader brings another turn.
+  if (!hands_over_to_ || replica_.incoming.is_active()) return;
+  if (const uint64_t time = replica_.outgoing.begins_not_before(); replica_.now() < time)
+    return replica_.members.FollowBy(time);
   // The next turn commits what is left.
   if (replica_.has_pending() || replica_.leadership.pipeline().entry().lazy_due() != kNotDue)
     return replica_.Poke();
   const MemberId successor = Successor(*std::exchange(hands_over_to_, std::nullopt));
-  if (successor == 0 || !replica_.group().HandOver(successor)) return;
+  if (successor == 0) return;
+  if (cluster_.servers().TakesTransfers(raft::ServerOf(successor)) && !strand_.engine.is_held)
+    return replica_.outgoing.Begin(successor);
+  if (!replica_.group().HandOver(successor)) return;
   handed_over_term_ = replica_.leadership.term();
   leads_not_before_ = replica_.now() + kTransferMs;
   replica_.relay.Begin(leads_not_before_);

@@ -38,7 +38,7 @@ class Succession : private ReplicaPart {
   void StayPut();
 
  private:
-  /// 0: there is none. It prefers those that are not impaired.
+  /// 0: there is none. It prefers those that are not impaired, and then those that take a transfer.
   MemberId Successor(ServerId wanted) const;
   /// Its disk is full, or it is cut off from the account's hub; see Engine::SetCutOff().
   bool IsImpaired(ServerId server) const;

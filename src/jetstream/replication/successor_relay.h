@@ -1,4 +1,4 @@
-// Requests that reach a stream between its leader's hand-over and the successor's subscriptions.
+// Requests that reach a stream while it passes to or from a server without transfers, as 0.1.0.
 #pragma once
 
 #include <cstdint>
@@ -30,6 +30,8 @@ class SuccessorRelay : private ReplicaPart {
   /// In each turn of a replica that does not lead.
   void Follow();
   void End() { Finish(true); }
+  /// After a transfer: OnLate() publishes again what only this member has got, until that time.
+  void PassOnUntil(uint64_t until) { until_ = until; }
   /// Takes a message whose subscription has ended since it was queued, if it is such a request.
   void OnLate(const Incoming& message);
 

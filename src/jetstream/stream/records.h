@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "jetstream/consumer/consumer_config.h"
+#include "jetstream/consumer/pull_requests.h"
 #include "jetstream/fields.h"
 #include "jetstream/sources/source_positions.h"
 #include "jetstream/stream/stream_config.h"
@@ -31,6 +32,7 @@ struct ConsumerRecord {
   std::vector<uint64_t> floor;        // the same
   std::vector<int64_t> pending;       // for each: its sequence, that of the delivery, and the time
   std::vector<uint64_t> redelivered;  // for each: its sequence, and how often
+  std::vector<PullRequest> pulls = {};  // of a replica: waiting ones, and the last that have ended
   // As a replica has seen them, for its next leader. They are not stored.
   int64_t delivered_at_ns = 0;
   int64_t acked_at_ns = 0;
@@ -47,6 +49,7 @@ struct ConsumerRecord {
     field("floor", self.floor);
     field("pending", self.pending);
     field("redelivered", self.redelivered);
+    field.Optional("pulls", self.pulls);
   }
 };
 
@@ -60,6 +63,7 @@ struct ConsumerChange {
   std::vector<uint64_t> messages;  // of these, only what the next two members say holds now
   std::vector<int64_t> pending;
   std::vector<uint64_t> redelivered;
+  std::vector<PullRequest> pulls = {};  // those that have changed
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
@@ -69,6 +73,7 @@ struct ConsumerChange {
     field("messages", self.messages);
     field("pending", self.pending);
     field("redelivered", self.redelivered);
+    field.Optional("pulls", self.pulls);
   }
 };
 

@@ -144,9 +144,10 @@ std::string Stream::TakeOver(const std::vector<ConsumerRecord>& consumers) {
   // Only now is it known which messages are needed.
   retention_.EnforceAllLimits(true);
   if (config_.retention != Retention::kLimits) retention_.DropUnneeded({}, 1);
-  jobs_.Finish();
+  // A replica goes on in its next turns: clients wait for it, and each turn is one entry of its
+  // log.
+  if (!context_.commits->has_log()) jobs_.Finish();
   expiry_.Arm();
-  // A replica goes on in its next turns, because each is one entry of its group's log.
   while (expiry_.CanRemove() && !expiry_.RemoveDue() && !context_.commits->has_log())
     base::Fiber::Yield();
   ReportUsage();
@@ -163,8 +164,9 @@ void Stream::Recall() {
       config_.allow_message_ttl || config_.marker_ttl_ns > 0 || config_.allow_schedules;
   store::StoredMessage message;
   Slice slice(context_);
-  for (uint64_t at = log_.Next(all, ttls ? log_.state().first_sequence : recent); at != 0;
-       at = log_.Next(all, at + 1)) {
+  const uint64_t ids_end = context_.earlier_ids_from;
+  for (uint64_t at = log_.Next(all, ttls ? log_.state().first_sequence : recent);
+       at != 0 && (ttls || at < ids_end); at = log_.Next(all, at + 1)) {
     slice.YieldIfUsed();
     ++context_.steps;
     if (!config_.allow_schedules && !log_.HasHeaders(at)) continue;
@@ -175,7 +177,7 @@ void Stream::Recall() {
         config_.allow_message_ttl ? ReadTtl(HeaderOf(message.headers, "Nats-TTL")).value_or(0) : 0;
     expiry_.Add(at, message.time_ns, ttl);
     const std::string id(HeaderOf(message.headers, "Nats-Msg-Id"));
-    if (at >= recent && !id.empty()) writer_.RecallId(id, at, message.time_ns);
+    if (at >= recent && at < ids_end && !id.empty()) writer_.RecallId(id, at, message.time_ns);
   }
   if (log_.Read(log_.state().last_sequence, message)) {
     writer_.RecallLastId(HeaderOf(message.headers, "Nats-Msg-Id"));

@@ -78,7 +78,7 @@ class Stream {
   std::string Load(const std::vector<ConsumerRecord>& consumers);
   /// The same for a stream that came with its log.
   std::string TakeOver(const std::vector<ConsumerRecord>& consumers);
-  /// After that: the id of a message that an earlier leader has stored and removed.
+  /// After that: the id of a message that was stored and removed before.
   void RecallRemovedId(std::string_view id, uint64_t sequence, int64_t time_ns) {
     writer_.RecallId(id, sequence, time_ns);
     if (sequence == log_.state().last_sequence) writer_.RecallLastId(id);

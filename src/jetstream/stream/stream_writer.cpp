@@ -11,6 +11,7 @@
 #include "jetstream/headers.h"
 #include "jetstream/sources/source_rules.h"
 #include "jetstream/stream/counter.h"
+#include "jetstream/stream/recent_ids.h"
 #include "jetstream/stream/stream.h"
 
 namespace martlet::jetstream {
@@ -61,6 +62,15 @@ void StreamWriter::RecallId(std::string_view id, uint64_t sequence, int64_t time
   if (!id_timer_.armed()) context_.ArmAt(id_timer_, duplicates_.next_expiry_ns());
 }
 
+uint64_t StreamWriter::FindId(std::string_view id, int64_t now_ns) {
+  const uint64_t sequence = duplicates_.Find(id, now_ns);
+  if (sequence != 0 || context_.earlier_ids == nullptr) return sequence;
+  const RecentIds::Id* const earlier = context_.earlier_ids->Find(id);
+  return earlier != nullptr && now_ns - earlier->time_ns < config_.duplicate_window_ns
+             ? earlier->sequence
+             : 0;
+}
+
 // Only returns memory, so it need not be punctual.
 void StreamWriter::OnIdTimer() {
   const int64_t now = context_.now();
@@ -97,7 +107,7 @@ ApiError StreamWriter::Store(std::string& headers, std::string_view subject, std
     }
     sent_id = HeaderOf(headers, "Nats-Msg-Id");
     if (!sent_id.empty() && !mirrored) {
-      sequence = duplicates_.Find(sent_id, now);
+      sequence = FindId(sent_id, now);
       duplicate = sequence != 0;
       if (trial_ && (duplicate || !trial_->ids.emplace(sent_id).second)) {
         return {10201, "atomic publish batch contains duplicate message id"};

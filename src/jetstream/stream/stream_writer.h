@@ -72,6 +72,8 @@ class StreamWriter {
   void RollUp(Rollup rollup, std::string_view subject, uint64_t keep);
   void RepublishMessage(std::string_view subject, std::string_view headers, std::string_view body,
                         uint64_t sequence, int64_t time_ns, uint64_t previous);
+  /// The sequence of the message with that id in the duplicate window; 0: there is none.
+  uint64_t FindId(std::string_view id, int64_t now_ns);
   void OnIdTimer();
   /// What the stream takes, or is about to, beyond what the totals know.
   int64_t UncountedBytes() const;

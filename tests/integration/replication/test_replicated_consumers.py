@@ -44,14 +44,16 @@ def test_a_pull_consumer_goes_on_where_it_was(three, change):
         assert position(app.consumer("S", "c")) == (10, 10, 0, 0)
 
 
-def test_a_waiting_pull_is_told_of_the_change(three):
+def test_a_waiting_pull_moves_with_the_leader(three):
     app = three.app
     app.add_stream("S")
     app.add_consumer("S", "c")
-    waiting = app.send("$JS.API.CONSUMER.MSG.NEXT.S.c", {"batch": 1, "expires": HOUR_NS})
+    waiting = app.subscribe("pulled")
+    app.publish("$JS.API.CONSUMER.MSG.NEXT.S.c", {"batch": 1, "expires": HOUR_NS}, reply="pulled")
     wait_for(lambda: app.consumer("S", "c")["num_waiting"] == 1, "the request waits")
     three.step_down("S")
-    assert app.next(waiting).status == "409 Leadership Change"
+    app.put("S.a", "late")
+    assert app.next(waiting).body == b"late"
 
 
 def test_the_next_leader_redelivers_and_counts_deliveries(three):

@@ -90,9 +90,8 @@ def test_a_member_without_a_majority_keeps_its_copies(cluster):
         cluster.check_copies(storage, stored[storage])
 
 
-@pytest.mark.known_failure("a pull that is in transit while its leader hands over can be lost", match="^a short pull")
 @pytest.mark.parametrize("how", ["upgrade", "lame duck"])
-def test_a_consumer_is_told_to_pull_again_and_finds_the_next_leader(cluster, how):
+def test_pull_requests_move_to_the_next_leader(cluster, how):
     cluster.app.add_stream("S")
     cluster.app.add_consumer("S", "C")
     cluster.peers("S")
@@ -118,7 +117,8 @@ def test_a_consumer_is_told_to_pull_again_and_finds_the_next_leader(cluster, how
     # The short pulls may all be on their way when the leader resigns. This one waits for certain.
     waiting = cluster.client(others[0])
     pullers.append(waiting)
-    waits = waiting.send("$JS.API.CONSUMER.MSG.NEXT.S.C", {"batch": 5, "expires": HOUR_NS})
+    waits = waiting.subscribe("pulled")
+    waiting.publish("$JS.API.CONSUMER.MSG.NEXT.S.C", {"batch": 5, "expires": HOUR_NS}, reply="pulled")
     wait_for(lambda: waiting.consumer("S", "C")["num_waiting"] == 1, "the long pull")
 
     with repeated(puller(others[0])), repeated(puller(others[1])):
@@ -128,9 +128,9 @@ def test_a_consumer_is_told_to_pull_again_and_finds_the_next_leader(cluster, how
         else:
             leader.signal(signal.SIGUSR2)
             assert leader.wait() == 0
-    statuses.append(waiting.take(waits, PATIENCE_SECONDS).status)
-    assert statuses[-1] == "409 Leadership Change"
-    assert set(statuses) == {"408 Request Timeout", "409 Leadership Change"}
+    assert set(statuses) == {"408 Request Timeout"}
+    cluster.app.put("S.a", "late")
+    assert waiting.take(waits, PATIENCE_SECONDS).body == b"late"
     for client in pullers:
         client.flush()
         assert not any(client.queues.values()), "a pull was answered twice"

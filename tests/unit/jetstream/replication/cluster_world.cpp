@@ -35,8 +35,14 @@ uint64_t ClusterWorld::Reply::HeaderNumber(std::string_view name) const {
 ClusterWorld::Shard::Shard(Server& server, unsigned index) : server_(server), index_(index) {}
 
 uint64_t ClusterWorld::Shard::Subscribe(AccountId account, std::string_view subject) {
-  subscriptions[++server_.world_.numbers_] = {account, std::string(subject)};
+  subscriptions[++server_.world_.numbers_] = {account, std::string(subject), server_.world_.now_};
   return server_.world_.numbers_;
+}
+
+uint64_t ClusterWorld::Shard::SubscribeForTransfer(AccountId account, std::string_view subject) {
+  const uint64_t number = Subscribe(account, subject);
+  subscriptions[number].marks = true;
+  return number;
 }
 
 void ClusterWorld::Shard::WakeShard(unsigned shard) { server_.shards_[shard].wants_work = true; }
@@ -93,6 +99,7 @@ void ClusterWorld::Server::Kill(bool power) {
   power ? disk->Kill() : disk->Crash();
   disk->Heal();
   input_.clear();
+  fences_in_flight_.clear();
   is_dying_ = false;
   world_.TellRoutes();
 }
@@ -166,19 +173,40 @@ bool ClusterWorld::Server::SendFrame(uint64_t server, unsigned shard, std::strin
   return true;
 }
 
-bool ClusterWorld::Server::HasSubscribed(AccountId account, std::string_view subject) const {
+bool ClusterWorld::Server::HasSubscribed(AccountId account, std::string_view subject, bool marks,
+                                         uint64_t delay_ms) const {
   return std::ranges::any_of(shards_, [&](const Shard& shard) {
-    return std::ranges::any_of(shard.subscriptions, [&](const auto& one) {
-      return one.second.first == account && subject::Matches(one.second.second, subject);
+    return std::ranges::any_of(shard.subscriptions, [&](const auto& entry) {
+      const Shard::Subscription& one = entry.second;
+      return one.account == account && one.marks == marks && one.since + delay_ms <= world_.now_ &&
+             subject::Matches(one.filter, subject);
     });
   });
 }
 
-void ClusterWorld::Server::Take(const Incoming& message, uint64_t fence) {
+uint64_t ClusterWorld::Server::Fence() {
+  fence_times_.push_back(world_.now_);
+  input_.emplace(world_.now_ + 1 + world_.interest_delay_ms * world_.servers.size(), [] {});
+  return fence_times_.size();
+}
+
+void ClusterWorld::Server::PassFences() {
+  const uint64_t before = passed_fences_;
+  const uint64_t delay_ms = world_.interest_delay_ms * world_.servers.size();
+  while (passed_fences_ < fence_times_.size() &&
+         fence_times_[passed_fences_] + delay_ms < world_.now_ &&
+         (fences_in_flight_.empty() || *fences_in_flight_.begin() > passed_fences_))
+    ++passed_fences_;
+  if (passed_fences_ == before) return;
+  for (Shard& shard : shards_) shard.engine->OnFencePassed();
+}
+
+void ClusterWorld::Server::Take(const Incoming& message, const Sender& sender) {
+  fences_in_flight_.erase(fences_in_flight_.find(sender.fence));
   for (Shard& shard : shards_) {
-    for (const auto& [number, filter] : shard.subscriptions) {
-      if (filter.first == message.account && subject::Matches(filter.second, message.subject)) {
-        shard.engine->Take(number, message, {.fence = fence});
+    for (const auto& [number, one] : shard.subscriptions) {
+      if (one.account == message.account && subject::Matches(one.filter, message.subject)) {
+        shard.engine->Take(number, message, sender);
       }
     }
   }
@@ -211,6 +239,7 @@ uint64_t ClusterWorld::Server::Run() {
   if (now < paused_until_) return paused_until_;
   timers_->SetNow(now);
   while (!input_.empty() && input_.begin()->first <= now) input_.extract(input_.begin()).mapped()();
+  PassFences();
   timers_->Advance(now);
   if (disk_goes_on_at_ <= now) {
     disk_goes_on_at_ = UINT64_MAX;
@@ -319,25 +348,39 @@ void ClusterWorld::TellRoutes() {
 }
 
 void ClusterWorld::Answer(const std::string& inbox, const std::optional<Reply>& reply) {
-  const auto open = open_.extract(inbox);
-  if (open) open.mapped().on_reply(reply);
+  const auto open = open_.find(inbox);
+  if (open == open_.end()) return;
+  open->second.stays ? open->second.on_reply(reply) : open_.extract(open).mapped().on_reply(reply);
 }
 
-void ClusterWorld::Request(size_t via, const std::string& subject, const std::string& body,
-                           const std::string& headers, uint64_t timeout_ms, OnReply on_reply,
-                           AccountId account) {
-  const std::string inbox = "_INBOX." + std::to_string(++numbers_);
-  open_[inbox] = {via, std::move(on_reply), account};
+void ClusterWorld::Listen(size_t via, const std::string& inbox, OnReply on_message) {
+  open_[inbox] = {via, std::move(on_message), subject::kGlobalAccount, true};
+}
+
+bool ClusterWorld::Publish(size_t via, const Incoming& message) {
+  const auto is_reached = [&](const Server& server, bool marks) {
+    const uint64_t delay_ms = server.index_ == via ? 0 : interest_delay_ms * via;
+    return server.is_up() && servers[via].is_up() && routes_[via][server.index_] != Route::kDown &&
+           server.HasSubscribed(message.account, message.subject, marks, delay_ms);
+  };
+  const bool is_marked =
+      std::ranges::any_of(servers, [&](const Server& one) { return is_reached(one, true); });
   bool has_responder = false;
   for (Server& server : servers) {
-    const Route route = routes_[via][server.index_];
-    if (!server.is_up() || !servers[via].is_up() || route == Route::kDown) continue;
-    if (!server.HasSubscribed(account, subject)) continue;
+    if (!is_reached(server, false)) continue;
     has_responder = true;
-    const auto take = [=, &server, fence = server.fences_, run = server.starts_] {
-      if (server.starts_ == run) server.Take({account, subject, inbox, headers, body}, fence);
+    const uint64_t heard_until = now_ - std::min(now_, interest_delay_ms * via);
+    const auto fence = static_cast<uint64_t>(
+        std::ranges::upper_bound(server.fence_times_, heard_until) - server.fence_times_.begin());
+    server.fences_in_flight_.insert(fence);
+    const auto take = [fence, is_marked, &server, run = server.starts_, account = message.account,
+                       subject = std::string(message.subject), reply = std::string(message.reply),
+                       headers = std::string(message.headers), body = std::string(message.body)] {
+      if (server.starts_ != run) return;
+      server.Take({account, subject, reply, headers, body},
+                  {.fence = fence, .is_in_transfer = is_marked});
     };
-    if (route == Route::kUp) {
+    if (routes_[via][server.index_] == Route::kUp) {
       server.Deliver(via, take);
     } else {
       held_back_.emplace_back([&server, via, take] {
@@ -345,7 +388,16 @@ void ClusterWorld::Request(size_t via, const std::string& subject, const std::st
       });
     }
   }
-  if (has_responder) return At(now_ + timeout_ms, [this, inbox] { Answer(inbox, std::nullopt); });
+  return has_responder;
+}
+
+void ClusterWorld::Request(size_t via, const std::string& subject, const std::string& body,
+                           const std::string& headers, uint64_t timeout_ms, OnReply on_reply,
+                           AccountId account) {
+  const std::string inbox = "_INBOX." + std::to_string(++numbers_);
+  open_[inbox] = {via, std::move(on_reply), account};
+  if (Publish(via, {account, subject, inbox, headers, body}))
+    return At(now_ + timeout_ms, [this, inbox] { Answer(inbox, std::nullopt); });
   At(now_ + 1, [this, inbox] { Answer(inbox, Reply{.headers = "NATS/1.0 503\r\n\r\n"}); });
 }
 

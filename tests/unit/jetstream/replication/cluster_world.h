@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -50,12 +51,20 @@ class ClusterWorld {
 
     Cluster& cluster() { return *engine->FindAccount("$G")->engine().cluster; }
 
+    struct Subscription {
+      AccountId account;
+      std::string filter;
+      uint64_t since;
+      bool marks = false;  // see Host::SubscribeForTransfer()
+    };
+
+    std::map<uint64_t, Subscription> subscriptions;
     std::optional<Engine> engine;
-    std::map<uint64_t, std::pair<AccountId, std::string>> subscriptions;
     bool wants_work = false;
 
    private:
     uint64_t Subscribe(AccountId account, std::string_view subject) override;
+    uint64_t SubscribeForTransfer(AccountId account, std::string_view subject) override;
     void Unsubscribe(uint64_t subscription) override { subscriptions.erase(subscription); }
     bool Publish(const Outgoing& message) override { return server_.Publish(message); }
     bool IsWanted(AccountId account, std::string_view subject, Audience /*audience*/,
@@ -79,7 +88,8 @@ class ClusterWorld {
       const uint64_t now = server_.world_.now_;
       return now < server_.hung_until_ && now > server_.waits_since_ + 2000;
     }
-    uint64_t FenceRoutes() override { return ++server_.fences_; }
+    uint64_t FenceRoutes() override { return server_.Fence(); }
+    bool HasPassed(uint64_t fence) override { return fence <= server_.passed_fences_; }
     void OnFounded() override { server_.founds_ = false; }
 
     Server& server_;
@@ -131,11 +141,15 @@ class ClusterWorld {
     int64_t Now();
     bool SendFrame(uint64_t server, unsigned shard, std::string_view frame);
 
-    bool HasSubscribed(AccountId account, std::string_view subject) const;
+    /// As far as a server with that delay knows.
+    bool HasSubscribed(AccountId account, std::string_view subject, bool marks,
+                       uint64_t delay_ms) const;
+    uint64_t Fence();
+    void PassFences();
     /// Returns whether a shard wants more turns.
     bool Work();
     /// To the subscriptions that it has now.
-    void Take(const Incoming& message, uint64_t fence);
+    void Take(const Incoming& message, const Sender& sender);
     /// Does all that is due. Returns when it must run again.
     uint64_t Run();
     /// Calls `call` in Run(), after the delay of a route, and in order.
@@ -151,7 +165,9 @@ class ClusterWorld {
     std::multimap<uint64_t, std::function<void()>> input_;
     std::map<size_t, uint64_t> last_input_at_;  // by sender
     uint64_t starts_ = 0;
-    uint64_t fences_ = 0;
+    std::vector<uint64_t> fence_times_;
+    uint64_t passed_fences_ = 0;
+    std::multiset<uint64_t> fences_in_flight_;  // of the messages that are on their way here
     uint64_t paused_until_ = 0;
     uint64_t hung_until_ = 0;
     uint64_t waits_since_ = kNoTime;  // for the disk
@@ -183,7 +199,11 @@ class ClusterWorld {
   void Request(size_t via, const std::string& subject, const std::string& body,
                const std::string& headers, uint64_t timeout_ms, OnReply on_reply,
                AccountId account = subject::kGlobalAccount);
-  /// The same from the first server that is up, letting time pass. Empty after a timeout.
+  /// An inbox of a client of that server, which takes any number of messages.
+  void Listen(size_t via, const std::string& inbox, OnReply on_message);
+  /// Returns whether anybody subscribes.
+  bool Publish(size_t via, const Incoming& message);
+  /// As Request() from the first server that is up, letting time pass. Empty after a timeout.
   Reply Ask(const std::string& subject, const std::string& body = {},
             const std::string& headers = {}, AccountId account = subject::kGlobalAccount);
   /// Null if it has none.
@@ -192,6 +212,8 @@ class ClusterWorld {
   base::Random random;
   std::deque<Server> servers;
   uint32_t lost_frames_in_100 = 0;
+  /// A server learns of subscriptions and fences after this time its index.
+  uint64_t interest_delay_ms = 0;
   // Of the routes to and from `far`.
   const Server* far = nullptr;
   uint64_t far_delay_ms = 0;
@@ -214,6 +236,7 @@ class ClusterWorld {
     size_t via;
     OnReply on_reply;
     AccountId account;
+    bool stays = false;
   };
   std::map<std::string, Open, std::less<>> open_;  // by inbox
 };

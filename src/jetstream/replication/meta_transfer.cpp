@@ -1,0 +1,45 @@
+#include "jetstream/replication/meta_transfer.h"
+
+#include <utility>
+
+#include "jetstream/replication/cluster.h"
+
+namespace martlet::jetstream {
+
+void MetaTransfer::Begin(const raft::Group& group) {
+  // Raft gives up after one election timeout.
+  constexpr uint64_t kTimeoutTicks = 20;
+  EngineContext& engine = cluster_.engine();
+  if (sent_) return;
+  note::MetaTransfer note = {group.id(), group.term(), group.last_index()};
+  if (!engine.directory.meta_requests().Close(engine.timers.now(), note.performed)) return;
+  gives_up_at_ = engine.timers.now() + kTimeoutTicks * cluster_.TickMs();
+  for (const ServerId server : cluster_.servers().Reachable()) {
+    if (cluster_.servers().TakesTransfers(server)) cluster_.notes().Send(server, note);
+  }
+  sent_ = std::move(note);
+}
+
+void MetaTransfer::Follow(const raft::Group& group, bool leads) {
+  const uint64_t now = cluster_.engine().timers.now();
+  MetaRequests& requests = cluster_.engine().directory.meta_requests();
+  const uint64_t before = std::exchange(leading_term_, leads ? group.term() : 0);
+  if (leading_term_ == before) {
+    if (!sent_ || now < gives_up_at_) return;
+    requests.Open(std::exchange(sent_, std::nullopt)->performed, now);
+  } else if (!leads) {
+    sent_.reset();
+    requests.Reset();
+  } else {
+    sent_.reset();
+    const std::optional<note::MetaTransfer> note = std::exchange(received_, std::nullopt);
+    // With any entry in between, some leader has gone on performing requests.
+    const bool is_next = note && note->group == group.id() && note->term + 1 == group.term() &&
+                         note->last_index + 1 == group.applied().index;
+    is_next ? requests.Open(note->performed, now) : requests.Open();
+  }
+  cluster_.WantRetry();
+  cluster_.team().Share([](Cluster& other) { other.WantRetry(); });
+}
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,229 @@
+#include "jetstream/replication/outgoing_transfer.h"
+
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <absl/container/flat_hash_set.h>
+
+#include "jetstream/api/api.h"
+#include "jetstream/api/direct_get.h"
+#include "jetstream/replication/client_transfer.h"
+#include "jetstream/replication/cluster.h"
+#include "jetstream/replication/replica.h"
+#include "jetstream/strand.h"
+#include "jetstream/stream/stream.h"
+#include "subject/subject.h"
+
+namespace martlet::jetstream {
+namespace {
+
+constexpr uint64_t kSubscribeTimeoutMs = 5000;
+// Raft gives up after one election timeout. These grow with its ticks.
+constexpr uint64_t kStateTimeoutTicks = 10;
+constexpr uint64_t kElectionTimeoutTicks = 20;
+
+}  // namespace
+
+struct OutgoingTransfer::State {
+  MemberId successor;
+  TransferTimer timer;
+  Phase phase = Phase::kSubscribing;
+  uint64_t deadline = 0;
+  note::Transfer sent = {};  // until it is confirmed
+  uint64_t repeats_at = 0;
+  uint64_t repeat_pause_ms = 0;
+  bool is_confirmed = false;
+  uint64_t rounds = 0;
+  absl::flat_hash_set<std::string> told = {};  // subjects
+  std::optional<TransferFence> fence = {};
+  uint64_t input_rounds = 0;  // when the fence had passed
+  bool defers_requests = false;
+  std::vector<uint64_t> handled = {};
+};
+
+OutgoingTransfer::OutgoingTransfer(Replica& replica, Cluster& cluster, Strand& strand)
+    : ReplicaPart(replica, cluster, strand) {}
+
+OutgoingTransfer::~OutgoingTransfer() = default;
+
+note::Transfer OutgoingTransfer::MakeNote(note::Transfer::Step step) const {
+  return {.key = replica_.key(),
+          .step = step,
+          .term = replica_.leadership.term(),
+          .attempt = attempts_};
+}
+
+ServerId OutgoingTransfer::successor() const {
+  return state_ != nullptr ? raft::ServerOf(state_->successor) : 0;
+}
+
+void OutgoingTransfer::Begin(MemberId successor) {
+  ++attempts_;
+  // Not by make_unique(), which cannot build an aggregate with a timer in place.
+  state_.reset(new State{successor, TransferTimer(replica_, strand_.engine.timers)});
+  cluster_.replicas().OnTransferChanged(replica_);
+  SendSubjects();
+}
+
+void OutgoingTransfer::Enter(Phase phase, uint64_t timeout_ms) {
+  state_->phase = phase;
+  state_->deadline = replica_.now() + timeout_ms;
+  state_->is_confirmed = false;
+  state_->repeats_at = state_->repeat_pause_ms = 0;
+  state_->timer.WakeBy(state_->deadline);
+}
+
+bool OutgoingTransfer::SendSubjects() {
+  note::Transfer note = MakeNote(note::Transfer::Step::kSubscribe);
+  bool has_news = state_->rounds == 0;
+  const auto add = [&](std::vector<std::string> subjects, std::vector<std::string>& to) {
+    for (std::string& subject : subjects) {
+      if (!subject::IsValidFilter(subject) || !state_->told.insert(subject).second) continue;
+      to.push_back(std::move(subject));
+      has_news = true;
+    }
+  };
+  const Stream& stream = *strand_.stream;
+  add(stream.config().subjects, note.subjects);
+  if (stream.config().allow_direct && !strand_.settings.options.replica_reads) {
+    const std::string gets = std::string(kDirectPrefix) + strand_.name;
+    add({gets, gets + ".>"}, note.requests);
+  }
+  for (const auto& [name, consumer] : stream.consumers()) {
+    add(consumer->RequestSubjects(), note.requests);
+    add(consumer->AckSubjects(), note.acks);
+  }
+  if (!has_news) return false;
+  note.round = ++state_->rounds;
+  state_->sent = std::move(note);
+  Enter(Phase::kSubscribing, kSubscribeTimeoutMs);
+  Repeat();
+  return true;
+}
+
+void OutgoingTransfer::Repeat() {
+  constexpr uint64_t kFirstPauseMs = 50;
+  State& state = *state_;
+  if (replica_.now() >= state.repeats_at) {
+    state.repeat_pause_ms = std::max(2 * state.repeat_pause_ms, kFirstPauseMs);
+    state.repeats_at = replica_.now() + state.repeat_pause_ms;
+    cluster_.notes().Send(successor(), state.sent);
+  }
+  state.timer.WakeBy(std::min(state.repeats_at, state.deadline));
+}
+
+void OutgoingTransfer::OnNote(ServerId from, const note::Transfer& note) {
+  if (state_ == nullptr || from != successor() || note.term != state_->sent.term ||
+      note.attempt != attempts_)
+    return;
+  state_->is_confirmed |= note.step == note::Transfer::Step::kSubscribed
+                              ? state_->phase == Phase::kSubscribing && note.round == state_->rounds
+                              : state_->phase == Phase::kSendingState;
+  replica_.Poke();
+}
+
+TransferAction OutgoingTransfer::Check(const Incoming& message, bool is_marked) {
+  if (state_->defers_requests && subject::IsStreamApi(message.subject) &&
+      IsForServer(message.subject))
+    return TransferAction::kDefer;
+  if (state_->handled.size() < kHandledMax)
+    state_->handled.push_back(MessageKey(message, is_marked ? kMarkedSeed : kUnmarkedSeed));
+  return TransferAction::kHandle;
+}
+
+void OutgoingTransfer::OnAnswered(const note::Request& request) {
+  if (state_ == nullptr) return;
+  state_->handled.push_back(
+      MessageKey({.subject = request.subject, .reply = request.reply}, kPerformedSeed));
+}
+
+void OutgoingTransfer::Work() {
+  State& state = *state_;
+  if (replica_.now() >= state.deadline) return Cancel("has not taken over in time");
+  state.timer.WakeBy(state.deadline);
+  // Once Raft has been asked, the successor may win at any time.
+  if (state.phase == Phase::kElecting) return;
+  if (strand_.engine.is_held) return Cancel();
+  if (!cluster_.servers().CanLead(successor(), replica_.group().id())) return Cancel("cannot lead");
+  if (state.handled.size() >= kHandledMax) return Cancel("is too slow for the stream's traffic");
+  if (state.phase == Phase::kSendingState) return Elect();
+  if (state.phase == Phase::kSubscribing) {
+    if (!state.is_confirmed) return Repeat();
+    Enter(Phase::kFencing, kSubscribeTimeoutMs);
+    state.fence.emplace(cluster_, TransferFence::Kind::kAfterHubs);
+  }
+  if (state.phase == Phase::kFencing) {
+    if (!state.fence->HasPassed(state.timer)) return;
+    Enter(Phase::kDraining, kSubscribeTimeoutMs);
+    state.input_rounds = strand_.input_rounds();
+    return replica_.Poke();
+  }
+  if (strand_.input_rounds() == state.input_rounds) return;
+  // The successor has all further requests. If they went on making consumers, this would never end.
+  state.defers_requests = true;
+  if (!SendSubjects()) Freeze();
+}
+
+void OutgoingTransfer::Freeze() {
+  is_frozen_ = true;
+  strand_.stream->jobs().Finish();
+  replica_.leadership.Flush();
+  if (state_ == nullptr || strand_.engine.closes) return;
+  state_->sent = MakeNote(note::Transfer::Step::kState);
+  state_->sent.last_index = replica_.group().last_index();
+  state_->sent.handled = std::move(state_->handled);
+  state_->sent.clients = TakeClients(*strand_.stream);
+  Enter(Phase::kSendingState, kStateTimeoutTicks * cluster_.TickMs());
+  // The successor's deliveries take other routes, and must not overtake the last ones from here.
+  state_->fence.emplace(cluster_, TransferFence::Kind::kInPause);
+  Elect();
+}
+
+void OutgoingTransfer::Elect() {
+  const bool is_delivered = state_->fence->HasPassed(state_->timer);
+  if (!state_->is_confirmed) return Repeat();
+  if (!is_delivered) return;
+  if (!replica_.group().HandOver(state_->successor)) return Cancel("does not vote");
+  Enter(Phase::kElecting, kElectionTimeoutTicks * cluster_.TickMs());
+}
+
+void OutgoingTransfer::CancelUnlessTo(ServerId server) {
+  if (state_ != nullptr && !is_frozen_ && server != successor()) Cancel();
+}
+
+void OutgoingTransfer::Cancel(const char* why) {
+  const note::Status* const status = cluster_.servers().StatusOf(successor());
+  if (why != nullptr && status != nullptr) {
+    replica_.Report(base::LogLevel::kWarning,
+                    "keeps its leader, because " + status->server.name + " " + why);
+  }
+  cluster_.notes().Send(successor(), MakeNote(note::Transfer::Step::kCancel));
+  begins_not_before_ = replica_.now() + 2 * cluster_.TickMs();
+  if (state_->phase >= Phase::kSendingState) {
+    RestorePulls(state_->sent.clients, *strand_.stream);
+    // No answer leaves before this entry, by which a late winner sees that its state is outdated.
+    replica_.leadership.pipeline().entry().AddTotals();
+  }
+  strand_.RestoreDeferred();
+  replica_.members.FollowBy(begins_not_before_);
+  End();
+}
+
+void OutgoingTransfer::OnLeadershipEnded() {
+  if (state_ == nullptr) return;
+  if (state_->phase != Phase::kElecting) return Cancel();
+  strand_.DropCopies();
+  replica_.relay.PassOnUntil(replica_.now() + kRetryMs);
+  End();
+}
+
+void OutgoingTransfer::End() {
+  state_.reset();
+  is_frozen_ = false;
+  cluster_.replicas().OnTransferChanged(replica_);
+  replica_.Poke();
+}
+
+}  // namespace martlet::jetstream
