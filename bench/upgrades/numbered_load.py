@@ -5,11 +5,13 @@ import select
 import socket
 import ssl
 import time
+from concurrent.futures import ThreadPoolExecutor
 from multiprocessing.connection import Connection
 from typing import Any, NamedTuple
 
 CONNECT = b'CONNECT {"verbose":false}\r\n'
 CONNECTING_AT_ONCE = 100
+HANDSHAKES_AT_ONCE = 8
 # What has not arrived after so long a silence is lost.
 SETTLE_SECONDS = 1.0
 
@@ -70,13 +72,16 @@ class Traffic:
         self.pongs = self.reconnects = 0
         self.gap = self.delay = 0.0
         self.publisher = self.watch(Client(ports, tls, b""))
-        for number in range(subscribers):
-            subscriptions = b"".join(b"SUB %b.%d.%d %d\r\n" % (name, number, i, i) for i in range(each))
-            self.watch(Client(ports, tls, subscriptions))
-            while len(self.clients) - self.pongs >= CONNECTING_AT_ONCE:
-                self.receive(1)
-        while self.pongs < len(self.clients):
-            self.receive(1)
+
+        def connect(number: int) -> Client:
+            return Client(ports, tls, b"".join(b"SUB %b.%d.%d %d\r\n" % (name, number, i, i) for i in range(each)))
+
+        with ThreadPoolExecutor(HANDSHAKES_AT_ONCE if tls else 1) as pool:
+            for first in range(0, subscribers, CONNECTING_AT_ONCE):
+                for client in pool.map(connect, range(first, min(first + CONNECTING_AT_ONCE, subscribers))):
+                    self.watch(client)
+                while self.pongs < len(self.clients):
+                    self.receive(1)
         self.last_arrival = time.monotonic()
 
     def watch(self, client: Client) -> Client:

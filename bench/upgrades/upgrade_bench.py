@@ -10,7 +10,8 @@ second from one connection to another, and the longest time between two of these
 Martlet is upgraded to the program that it runs. nats-server is one of two members and has all the clients, which its
 lame duck mode moves to the other member. That is one step of a rolling upgrade, and takes about 25 seconds.
 
-The case `tls` should pause at most 1.5 times as long as `small`. If both run, a line after the table has the ratio.
+The case `tls` should pause at most 1.5 times as long as `small`. If both run, a line after the table has the ratio,
+also of the first upgrade alone: that takes the connections from OpenSSL, whose memory the kernel frees in the pause.
 """
 import argparse
 import contextlib
@@ -85,16 +86,13 @@ class Measurement:
         time.sleep(WINDOW_SECONDS)
         self.upgrades.append(Upgrade(self.probe.waits().gap, self.load.waits().delay, duration))
 
-    def median_pause(self) -> float:
-        return statistics.median(upgrade.pause for upgrade in self.upgrades)
-
     def finish(self) -> list[str]:
         """The cells of its row, from the pause on."""
         counts = Counts(*map(sum, zip(self.probe.finish(), self.load.finish(), strict=True)))
         if counts.duplicated:
             sys.exit(f"{counts.duplicated} messages arrived twice")
         pauses, delays, durations = zip(*self.upgrades, strict=True)
-        waits = (self.median_pause(), max(pauses), max(delays), self.idle_gap)
+        waits = (statistics.median(pauses), max(pauses), max(delays), self.idle_gap)
         return [*(f"{seconds * 1000:,.0f} ms" for seconds in waits), f"{statistics.median(durations):.1f} s",
                 f"{counts.reconnects:,}", f"{counts.lost:,} of {counts.sent:,}"]
 
@@ -140,8 +138,8 @@ def tls_block(case: Case) -> str | None:
             f"verify: {case.tls == MUTUAL_TLS}}}")
 
 
-def in_place(args: argparse.Namespace, case: Case) -> tuple[list[str], float]:
-    """The cells of its row, and the median pause."""
+def in_place(args: argparse.Namespace, case: Case) -> tuple[list[str], list[float]]:
+    """The cells of its row, and the pauses."""
     flags = ["-js", "-sd", "{dir}/js"] if case.has_streams else []
     with Server(command_of(args.server), flags, config=tls_block(case)) as server:
         if case.has_streams:
@@ -162,7 +160,7 @@ def in_place(args: argparse.Namespace, case: Case) -> tuple[list[str], float]:
             cells = measurement.finish()
         if args.verbose:
             print(*(line for line in server.log().splitlines() if "Upgrad" in line), sep="\n", file=sys.stderr)
-    return cells, measurement.median_pause()
+    return cells, [upgrade.pause for upgrade in measurement.upgrades]
 
 
 def rolling(args: argparse.Namespace, case: Case) -> list[str]:
@@ -215,8 +213,9 @@ def main() -> None:
         if args.nats_server and not case.has_streams and not case.tls:
             row("nats-server, rolling", subscriptions, *rolling(args, case))
     if {"small", "tls"} <= pauses.keys():
-        print(f"\nWith TLS the median pause is {pauses['tls'] / pauses['small']:.2f} times as long; "
-              f"the target is at most {TLS_RATIO_MAX}.")
+        plain, tls = statistics.median(pauses["small"]), pauses["tls"]
+        print(f"\nWith TLS the median pause is {statistics.median(tls) / plain:.2f} times that without, and the first "
+              f"one {tls[0] / plain:.2f} times. The target is at most {TLS_RATIO_MAX}.")
 
 
 if __name__ == "__main__":

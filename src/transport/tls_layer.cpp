@@ -121,6 +121,7 @@ std::optional<Layer::End> TlsLayer::Finish(Task& task, Sink plain, Sink wire) {
     return std::nullopt;
   }
   state_ = State::kOpen;
+  is_exportable_ = channel_->is_exportable();
   step.facts.first = came_first_;
   host_.OnSecured(std::move(step.facts));
   if (!step.plain.empty()) plain(step.plain);
@@ -131,12 +132,17 @@ std::optional<Layer::End> TlsLayer::Finish(Task& task, Sink plain, Sink wire) {
 
 std::optional<Layer::End> TlsLayer::Read(std::string_view bytes, Sink plain, Sink wire) {
   const auto end = channel_->Read(bytes, plain, wire);
+  is_exportable_ = channel_->is_exportable();
   if (!end) return std::nullopt;
   return EndAfterHandshake(*end);
 }
 
 void TlsLayer::Encode(std::span<const iovec> plain, Sink wire) {
-  if (state_ == State::kOpen) return channel_->Write(plain, wire);
+  if (state_ == State::kOpen) {
+    channel_->Write(plain, wire);
+    is_exportable_ = channel_->is_exportable();
+    return;
+  }
   for (const iovec& part : plain) {
     wire(std::string_view(static_cast<const char*>(part.iov_base), part.iov_len));
   }
@@ -144,16 +150,17 @@ void TlsLayer::Encode(std::span<const iovec> plain, Sink wire) {
 
 void TlsLayer::Close(proto::CloseReason, Sink wire) {
   if (state_ == State::kOpen) channel_->Close(wire);
+  is_exportable_ = false;
 }
 
 handover::Features TlsLayer::needs() const {
   if (state_ == State::kPlain) return 0;
-  const bool is_exportable = state_ == State::kOpen && channel_->is_exportable();
-  return is_exportable ? handover::kTls : handover::kNotExportable;
+  return is_exportable_ ? handover::kTls : handover::kNotExportable;
 }
 
 void TlsLayer::Export(handover::Writer& out) {
   if (state_ == State::kOpen) channel_->Export(out);
+  is_exportable_ = false;
 }
 
 bool TlsLayer::OnTimeout(Sink plain) {

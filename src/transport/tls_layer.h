@@ -98,6 +98,8 @@ class TlsLayer final : public Layer {
   const std::vector<std::string> hosts_;
   State state_;
   bool came_first_ = false;  // the client began before the INFO
+  // A copy of the channel's: an upgrade asks each connection many times, and would miss the cache.
+  bool is_exportable_ = false;
   // Until it is known whether they are TLS; then those for the next step of the handshake.
   std::string held_;
   std::shared_ptr<TlsChannel> channel_;  // a step has it, too
