@@ -29,7 +29,7 @@ class Member(Server):
     """Its ports and its store stay the same over restarts. `jetstream` is added to that block; None leaves it out."""
 
     def __init__(self, command, name, route_port, routes, jetstream="", tags=(), top=None, env=None, relay=None,
-                 route_keys=""):
+                 route_keys="", own_binary=False):
         self.name = name
         advertise = f" advertise: \"127.0.0.1:{relay.port}\"\n" if relay else ""
         self.base = (f"server_name: {name}\nlisten: 127.0.0.1:{free_port()}\nhttp: 127.0.0.1:-1\n"
@@ -39,7 +39,8 @@ class Member(Server):
         if jetstream is not None:
             self.base += f'jetstream {{ store_dir: "{{dir}}/store", max_mem: 256MB, max_file: 1GB\n {jetstream} }}\n'
         self.has_jetstream = jetstream is not None
-        super().__init__(command, port=None, config=self.base + (top or accounts()), env=env, wait=False)
+        super().__init__(command, port=None, config=self.base + (top or accounts()), env=env, wait=False,
+                         own_binary=own_binary)
 
     def __repr__(self):
         return self.name

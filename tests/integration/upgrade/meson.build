@@ -5,7 +5,7 @@ upgrade_files = {'process': 'test_upgrade_process.py', 'mesh': 'test_upgraded_me
                  'odd-state': 'test_odd_state.py', 'changed-host': 'test_changed_host.py',
                  'links': 'test_kept_links.py', 'websockets': 'test_kept_websockets.py'}
 if has_replication
-  upgrade_files += {'replicas': 'test_upgraded_replicas.py'}
+  upgrade_files += {'replicas': 'test_upgraded_replicas.py', 'raft-connections': 'test_kept_raft_connections.py'}
 endif
 upgrade_files += {'tls': 'test_kept_tls.py'}
 foreach name, file : upgrade_files

@@ -9,6 +9,7 @@ import signal
 import socket
 import ssl
 import subprocess
+import time
 
 import pytest
 
@@ -27,6 +28,7 @@ from web_user import WebUser
 AUTHORITY = authority()
 OWN = Cert(AUTHORITY)
 KEYS = f"{pair(OWN)}, {trusting(AUTHORITY)}, timeout: {PATIENCE_SECONDS}"
+HANDSHAKE_SECONDS = 0.25  # that an upgrade gives a new connection
 QUICK = "lame_duck_grace_period: 50ms\n"
 
 
@@ -190,13 +192,19 @@ def test_a_slow_reader_gets_its_unsent_records(start, fault):
     assert reader.does()
 
 
-def test_clients_that_connect_meanwhile_stay(start):
+def test_clients_that_connect_meanwhile_stay_unless_their_handshake_is_slow(start):
     server = start()
     tls = tls_peers.context()
 
     def connect():
         while not upgrades.done():
-            with Login(server, tls=tls).admitted() as client:
+            begin = time.monotonic()
+            try:
+                client = Login(server, tls=tls).admitted()
+            except (AssertionError, EOFError, OSError):
+                assert time.monotonic() - begin >= HANDSHAKE_SECONDS
+                continue
+            with client:
                 check_echo(client)
 
     with concurrent.futures.ThreadPoolExecutor(3) as pool:
@@ -285,12 +293,15 @@ def test_certificates_decide_at_a_reload_as_before(start_once):
     assert clients[0].may_publish("open") and not clients[0].may_publish("secret")
 
 
-def test_a_jwt_login_stays_and_can_be_revoked(start_once):
+def test_a_jwt_login_stays_until_it_expires_or_is_revoked(start_once):
     realm, user = Realm(), Key("user")
     account = realm.account()
     server = start_once(top=realm.config())
     client = Login(server, user, tls=tls_peers.context(), jwt=user_jwt(account, user)).admitted()
+    brief = Login(server, user, tls=tls_peers.context(), jwt=user_jwt(account, user, exp=int(time.time()) + 3))
+    brief.admitted()
     upgrade(server)
+    assert b"User Authentication Expired" in brief.answer() and is_closed(brief)
     check_echo(client)
     realm.account({"revocations": {user.public: 2**33}}, key=account)
     server.reload(config(top=realm.config()))

@@ -299,6 +299,24 @@ TEST_F(TlsVectorsTest, AnExportWipesTheSecrets) {
   EXPECT_EQ(server_.receive.secret, TlsState().send.secret);
 }
 
+// Other releases read and write these bytes.
+TEST_F(TlsVectorsTest, TheFieldsOfAStateStayTheSame) {
+  const auto secret = [](const TlsState::Direction& direction) {
+    return "t\x20" + std::string(direction.secret.begin(), direction.secret.begin() + 32);
+  };
+  server_.due_update = TlsState::Update::kRequesting;
+  server_.send.sequence = 5;
+  server_.receive.sequence = 6;
+  server_.partial_record = "\x17\3";
+  server_.partial_message = "\4";
+  server_.ticket_bytes_left = 7;
+  const std::string fields = "n\2n\x81\x26n\1n\2n\x80\x80\1" + secret(server_.send) + "n\5" +
+                             secret(server_.receive) + "n\6t\2\x17\3t\1\4n\7";
+  handover::Writer out;
+  ExportedState(server_).Export(out);
+  EXPECT_EQ(out.bytes().substr(6), fields);
+}
+
 TEST_F(TlsVectorsTest, AStateWithoutItsSequenceNumbersIsRefused) {
   const std::string secret(32, 's');
   for (int fields = 0; fields <= 4; ++fields) {
