@@ -88,7 +88,7 @@ std::string ServerManual() {
       "none. \\-sl reload_wait also waits for the result, and fails if the reload fails.\n"
       ".TP\n.B 50\nWith the value that \\-sl upgrade sends: replaces the server with the installed "
       "binary, and "
-      "keeps its plain connections. \\-sl upgrade_check is a dry run.\n"
+      "keeps its connections. \\-sl upgrade_check is a dry run.\n"
       ".TP\n.B USR1\nReopens the log file (\\-sl reopen).\n"
       ".TP\n.B USR2\nLame duck mode: closes the clients gradually, then exits (\\-sl ldm).\n"
       ".TP\n.B INT, TERM\nShuts down (\\-sl quit, term).\n"

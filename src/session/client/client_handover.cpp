@@ -149,8 +149,8 @@ void ClientHandover::ImportDetails(ClientSession& client, handover::Reader& in) 
   client.start_ns_ = std::min(fields.Number(), context.now_ns);
   client.last_input_ns_ = std::min(fields.Number(), context.now_ns);
   client.pinger_.heartbeat_.Import(fields);
-  if (const uint64_t left_ms = fields.Number(INT64_MAX); left_ms != 0)
-    context.timers.Arm(client.pinger_.timer_, left_ms);
+  const uint64_t left_ms = fields.Number(INT64_MAX / 1'000'000);  // it was set in nanoseconds
+  if (left_ms != 0) context.timers.Arm(client.pinger_.timer_, left_ms);
   client.identity_.ImportTransport(fields);
 }
 

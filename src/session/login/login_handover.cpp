@@ -143,7 +143,7 @@ void ClientLogin::Import(handover::Reader& in) {
   handover::Reader fields = in.Group();
   awaited_ = fields.Flag();
   begun_ = fields.Flag();
-  const uint64_t left_ms = fields.Number(INT64_MAX);
+  const uint64_t left_ms = fields.Number(INT64_MAX / 1'000'000);  // it was set in nanoseconds
   nonce_ = fields.Text();
   credentials_ = auth::ImportCredentials(fields);
   credentials_.certificate = client_.identity().certificate();

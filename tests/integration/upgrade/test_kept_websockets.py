@@ -10,6 +10,8 @@ import pytest
 
 from account_user import User
 from harness import PATIENCE_SECONDS, expect_delivery, free_port, wait_for
+from jwts import Key
+from login_stage import Login, Request
 from pauses import paused
 from upgrades import install_without_features, roll_back, upgrade
 from web_user import BINARY, CLOSE, FINAL, PACKED, PING, PONG, WebUser, frame, packed
@@ -121,6 +123,20 @@ def test_a_close_during_the_pause_is_answered(start):
         client.sock.raw.sendall(frame(b"PUB a 4\r\nlast\r\n") + frame(b"\x03\xe8", FINAL | CLOSE))
     assert reader.next().body == b"last"
     assert client.rest()[1] and client.sock.controls == [(CLOSE, b"\x03\xe8")]
+
+
+def test_input_from_before_a_close_is_not_lost_while_its_login_waits(start):
+    issuer = Key("account")
+    server = start(top=("authorization {timeout: 30, users: [{user: service, password: p}]\n"
+                        f"auth_callout {{issuer: {issuer.public}, auth_users: [service]}}}}"))
+    service = Login(server, user="service", **{"pass": "p"}, then=b"SUB $SYS.REQ.USER.AUTH 1\r\n").admitted()
+    reader, client = User(server, "service").subscribe("a"), WebUser(server.web, connects=False)
+    client.sock.raw.sendall(frame(b'CONNECT {"auth_token":"t"}\r\nPUB a 4\r\nlast\r\n') + frame(b"", FINAL | CLOSE))
+    Request(service)
+    assert "clients: 3 stay, 0 reconnect" in upgrade(server)
+    Request(service).grant(issuer, aud="$G")
+    assert reader.next().body == b"last"
+    assert client.rest()[1] and client.sock.controls == [(CLOSE, b"")]
 
 
 def test_a_binary_that_cannot_take_them_makes_them_reconnect(start):
