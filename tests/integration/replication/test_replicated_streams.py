@@ -134,7 +134,8 @@ def test_a_batch_is_stored_whole_or_not_at_all(three):
     assert add("a", 1).body == add("a", 2).body == b""
     assert add("a", 3, **commit).json() == {"stream": "S", "seq": 3, "batch": "a", "count": 3}
     assert add("b", 1).body == add("b", 2).body == b""
-    three.step_down("S")
+    three.kill_leader("S")
+    three.revive()
     assert app.put("S.a", "plain") == 4
     assert error_code(add("b", 3, **commit).json()) == 10176
     three.check_copies("S", {1: b"a1", 2: b"a2", 3: b"a3", 4: b"plain"})
