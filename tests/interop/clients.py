@@ -188,6 +188,7 @@ class GoClient(Client):
         go_build(b, "./roam", b.out / "roam")
         go_build(b, "./steady", b.out / "steady")
         go_build(b, "./unix-dialer", b.out / "unix-dialer")
+        go_build(b, "./maintenance", b.out / "maintenance")
 
     def argv(self):
         return [self.builder.out / "interop"]

@@ -31,6 +31,14 @@ if has_replication
   endforeach
 endif
 
+# Its members take turns with the backends.
+if get_option('companion') and has_replication
+  maintenance = pytest + ['--backends', ','.join(cluster_backends), '--martlet', martlet_cli, files('test_maintenance.py')]
+  test('maintenance', python3, args: maintenance, suite: 'interop')
+  test('long-maintenance', python3, args: maintenance + ['--full'], env: {'MARTLET_STRICT': '1'},
+    suite: 'long', is_parallel: false, timeout: 3600)
+endif
+
 # Replicated streams under faults. The seed chooses the io backend.
 if is_variable('forgetful_disk') and has_replication
   histories = pytest + [files('test_histories.py'), '--forgetful-disk', forgetful_disk]
