@@ -143,6 +143,11 @@ REPORTS = [
            "once. That is one step of a rolling upgrade.",
            "/usr/bin/python3 bench/upgrades/upgrade_bench.py --server martlet-server --nats-server nats-server "
            "--messages {count}", count=1_000_000),
+    Report("Upgrades with large streams", "Messages of 128 bytes, and five upgrades in place. With one replica, the "
+           "longest wait of a publisher. With three, the other members serve meanwhile, and it is the time from the "
+           "request until the upgraded member counts for the quorum again.",
+           "/usr/bin/python3 bench/upgrades/stream_upgrade_bench.py --server martlet-server --messages {count}",
+           count=2_000_000),
     Report("Recovery", "Start-up time and memory after `kill -9`, for a bucket with one message per key. One run.",
            "bench/streams/stream_restart.py --server martlet-server --keys --size 16 --messages {count}",
            count=1_000_000),

@@ -5,9 +5,8 @@
     bench/upgrades/stream_upgrade_bench.py --server build/martlet-server --replicas 3 --storage file --subjects 100
 
 On a single server, a client publishes to the stream and waits for each acknowledgement. Its longest wait includes
-closing the stream, the exec and loading it. In a cluster the other members go on serving, so the figure is the time from
-the request for the upgrade until that member counts for the quorum again, as `martlet can-stop` sees it on another one.
-It includes the check of the binary.
+closing the stream, the exec and loading it. In a cluster the other members go on serving, so the figure is the time
+until the upgraded member is a current replica again.
 """
 import argparse
 import concurrent.futures
@@ -57,12 +56,19 @@ def fill(client: Asker, args: argparse.Namespace, case: Case) -> None:
     numbers = list(range(messages))
     if args.shuffled:
         random.Random(1).shuffle(numbers)
-    rest = b" %d\r\n%b\r\n" % (args.size, b"x" * args.size)
+    body = b"x" * args.size
+
+    def message(name: str, number: int) -> bytes:
+        subject = b"%b.%d" % (name.encode(), number % case.subjects)
+        if not args.ids:
+            return b"PUB %b %d\r\n%b\r\n" % (subject, args.size, body)
+        header = b"NATS/1.0\r\nNats-Msg-Id: %d\r\n\r\n" % number
+        return b"HPUB %b %d %d\r\n%b%b\r\n" % (subject, len(header), len(header) + args.size, header, body)
+
     for name in case.streams():
         client.make_stream(name, storage=name, num_replicas=case.replicas)
         for first in range(0, messages, BATCH):
-            client.send(b"".join(b"PUB %b.%d%b" % (name.encode(), number % case.subjects, rest)
-                                 for number in numbers[first:first + BATCH]) + b"PONG\r\n")
+            client.send(b"".join(message(name, number) for number in numbers[first:first + BATCH]) + b"PONG\r\n")
             wanted = min(first + BATCH, messages)
             wait_for(lambda name=name, wanted=wanted:
                      client.ask(f"$JS.API.STREAM.INFO.{name}")["state"]["messages"] == wanted, "the messages")
@@ -93,6 +99,10 @@ def longest_wait(server: Server, client: Asker, case: Case) -> float:
 
 
 def time_until_current(member: Server, other: Server) -> float:
+    """From the request until it counts for the quorum of `martlet can-stop` again.
+
+    That is more than it is away: it still serves during the check of the binary, and while memory streams are copied.
+    """
     wait_for(lambda: member.json("/diagz")["can_stop"], "current replicas")
     begin = time.monotonic()
     upgrade(member)
@@ -127,6 +137,7 @@ def main() -> None:
     parser.add_argument("--storage", nargs="+", default=["file", "memory"], choices=("file", "memory", "both"))
     parser.add_argument("--subjects", type=int, nargs="+", help="the default is 100, and one for each message")
     parser.add_argument("--shuffled", action="store_true", help="the subjects come in random order")
+    parser.add_argument("--ids", action="store_true", help="each message has an id within the duplicate window")
     parser.add_argument("--upgrades", type=int, default=5, help="for each case")
     parser.add_argument("--rest", type=float, default=0.5, help="seconds before each upgrade")
     parser.add_argument("--verbose", action="store_true", help="print the end of the server's log, and each time")

@@ -1,4 +1,4 @@
-// The kinds of connections that not every binary can take over.
+// The kinds of connections and state that not every binary can take over.
 #pragma once
 
 #include <cstdint>
@@ -6,17 +6,20 @@
 namespace martlet::handover {
 
 /// A set of the bits below. The check tells those of the next binary, and a record contains no
-/// connection that needs another one. A bit keeps its meaning for good.
+/// part that needs another one. A bit keeps its meaning for good.
 using Features = uint64_t;
 
 inline constexpr Features kWebsocket = 1U << 0U;
 inline constexpr Features kTls = 1U << 1U;
 inline constexpr Features kLeafLinks = 1U << 2U;
 inline constexpr Features kRaftConnections = 1U << 3U;
+/// It uses the blocks of memory streams where they are; see jetstream::KeptMemory.
+inline constexpr Features kMappedStreams = 1U << 8U;
 /// No binary has it: for a state that cannot be exported.
 inline constexpr Features kNotExportable = Features{1} << 63U;
 
 /// What this binary exports and imports.
-inline constexpr Features kOwnFeatures = kWebsocket | kTls | kLeafLinks | kRaftConnections;
+inline constexpr Features kOwnFeatures =
+    kMappedStreams | kWebsocket | kTls | kLeafLinks | kRaftConnections;
 
 }  // namespace martlet::handover

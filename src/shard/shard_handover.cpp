@@ -107,7 +107,7 @@ void ShardHandover::Count(HandoverRecord& answer, bool announces) const {
 bool ShardHandover::CloseStreams(HandoverRecord& answer) {
   if (shard_.streams_ == nullptr) return true;
   StreamHandover& streams = shard_.streams_->handover();
-  if (streams.Close()) return true;
+  if (streams.Close(features_)) return true;
   if (streams.failure().empty()) return false;
   answer.failure = new std::string(streams.failure());
   return true;

@@ -16,14 +16,23 @@ StreamHandover::StreamHandover(StreamPort& port)
 // Placeholders remain if the shard ends without having run.
 StreamHandover::~StreamHandover() { port_.UnsubscribeAll(); }
 
-bool StreamHandover::Close() {
+bool StreamHandover::Close(handover::Features features) {
   if (phase_ == Phase::kServing && !port_.is_stopping_ && !port_.awaits_mesh_) {
     failure_.clear();
-    if (port_.engine_ != nullptr) port_.engine_->handover().Flush();
-    Enter(Phase::kPreparing);
+    if (port_.engine_ != nullptr && (features & handover::kMappedStreams) != 0) {
+      port_.engine_->handover().BeginMoves();
+      Enter(Phase::kMovingMemory);
+    } else {
+      Prepare();
+    }
   }
   Work();
   return phase_ == Phase::kClosed && !is_cancelled_;
+}
+
+void StreamHandover::Prepare() {
+  if (port_.engine_ != nullptr) port_.engine_->handover().Flush();
+  Enter(Phase::kPreparing);
 }
 
 void StreamHandover::Cancel() {
@@ -68,6 +77,13 @@ bool StreamHandover::Advance() {
   switch (phase_) {
     case Phase::kServing:
       return false;
+    case Phase::kMovingMemory:
+      if (!port_.engine_->handover().ContinueMoves()) {
+        port_.OnCall();
+        return false;
+      }
+      Prepare();
+      return true;
     case Phase::kPreparing:
     case Phase::kMovingLeaders:
     case Phase::kDraining:
@@ -223,6 +239,7 @@ void StreamHandover::Serve() {
   failure_.clear();
   if (is_new) port_.directory_.agreement().NoteBack();
   max_store_bytes_.reset();
+  memory_.Cancel();
   for (const auto& [key, number] : std::exchange(placeholders_, {})) port_.Unsubscribe(number);
   jetstream::Engine* const engine = port_.engine_.get();
   const std::string unreadable = held_.Drain(

@@ -17,6 +17,7 @@
 #include "base/fiber.h"
 #include "base/timer_wheel.h"
 #include "cluster/store_record.h"
+#include "handover/features.h"
 #include "handover/fields.h"
 #include "jetstream/host.h"
 #include "jetstream/incoming.h"
@@ -59,8 +60,9 @@ class StreamHandover {
   StreamHandover& operator=(const StreamHandover&) = delete;
 
   // For the shard.
-  /// Begins to close, unless it has. Returns whether Export() may follow.
-  bool Close();
+  /// Begins to close, unless it has. Returns whether Export() may follow. `features` are those of
+  /// the next binary.
+  bool Close(handover::Features features);
   /// Why Close() will not succeed; empty: it may.
   const std::string& failure() const { return failure_; }
   /// JetStream serves again, as soon as its disk allows.
@@ -98,7 +100,8 @@ class StreamHandover {
  private:
   enum class Phase : uint8_t {
     kServing,
-    kPreparing,  // streams flush, and backups end
+    kMovingMemory,  // see KeptMemory::MoveBlock()
+    kPreparing,     // streams flush, and backups end
     kMovingLeaders,
     kDraining,  // from here on messages are held
     kIdle,      // waits for the other stream shards
@@ -116,6 +119,7 @@ class StreamHandover {
   bool Advance();
   bool AdvanceToClosed();
   void Enter(Phase phase);
+  void Prepare();
   bool WriteMemory();
   void Withdraw();
   void BeginRound();

@@ -108,6 +108,7 @@ std::string_view LogBlocks::RecordOf(const LogBlock& block, const LogEntry& entr
         std::string_view(block.records).substr(entry.offset - block.begin);
     return rest.substr(0, ReadRecordBytes(rest));
   }
+  if (block.mapped != nullptr) return block.mapped->view().substr(entry.offset, entry.bytes);
   std::string_view record = files_->Read(block.first, entry.offset, StoredBytesMax(block, entry));
   record = record.substr(0, CheckRecord(record, files_->seed()));
   if (record.empty()) return record;
@@ -249,6 +250,8 @@ bool LogBlocks::Rewrite(LogBlock& block, const StoredMessage* end) {
   block.entries = std::move(entries);
   if (files_ == nullptr) {
     block.records.swap(records);
+    block.mapped.reset();
+    block.begin = 0;
     return true;
   }
   block.begin = block.written = records.size();

@@ -8,10 +8,12 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "store/block_files.h"
 #include "store/frame.h"
+#include "store/memory_file.h"
 #include "store/record.h"
 
 namespace martlet::store {
@@ -36,10 +38,12 @@ struct LogBlock {
   uint64_t first = 0;
   std::vector<LogEntry> entries;  // by sequence
   std::string records;            // those at the end
-  uint64_t begin = 0;             // where `records` begins in the file
-  uint64_t written = 0;           // how much of the file has been written
-  uint64_t late_bytes = 0;        // after that: committed, but only the journal has them
-  uint64_t live_bytes = 0;        // of the entries
+  /// In memory, since an upgrade: all records, in the place of `records`. It takes no further ones.
+  std::unique_ptr<MappedBytes> mapped;
+  uint64_t begin = 0;       // where `records` begins in the file
+  uint64_t written = 0;     // how much of the file has been written
+  uint64_t late_bytes = 0;  // after that: committed, but only the journal has them
+  uint64_t live_bytes = 0;  // of the entries
   int64_t saved_bytes = 0;  // by frames, against plain records; encryption alone makes it negative
   uint32_t messages = 0;
   bool has_file = false;
@@ -49,6 +53,13 @@ struct LogBlock {
   bool packed = false;   // it has compressed frames
 
   uint64_t bytes() const { return begin + records.size(); }
+  /// All records of a block in memory.
+  std::string_view text() const { return mapped != nullptr ? mapped->view() : records; }
+  void Map(std::unique_ptr<MappedBytes> bytes) {
+    mapped = std::move(bytes);
+    begin = mapped->view().size();
+    FreeRecords();
+  }
   /// The size that it would have without frames.
   uint64_t plain_bytes() const { return bytes() + static_cast<uint64_t>(saved_bytes); }
   std::string_view unwritten() const { return std::string_view(records).substr(written - begin); }
@@ -112,6 +123,7 @@ class LogBlocks {
   /// Appends an empty block.
   LogBlock& Add(uint64_t first);
   void Drop(size_t at);
+  std::deque<std::unique_ptr<LogBlock>> TakeAll() { return std::exchange(blocks_, {}); }
   /// Drops the leading blocks without messages. The last file stays: it knows the last sequence.
   void DropEmptyFront();
   /// Drops all blocks after one. Their files go at once, because the names may be given to others.

@@ -42,6 +42,12 @@ class LogIndex {
     return text_bytes + (blocks_.in_memory() ? 16 : headers ? 34 : 30);
   }
 
+  /// See Subjects.
+  void BeginLoad() { subjects_.BeginLoad(); }
+  void EndLoad() { subjects_.EndLoad(); }
+  /// How many messages ahead a loader calls Subjects::Prefetch().
+  static constexpr size_t kPrefetched = 12;
+
   /// Enters the newest message, whose record is in the last block.
   void Add(LogBlock& block, LogEntry entry, std::string_view subject, int64_t time_ns);
   /// False if there is no such message. Calls `removed_from` with its block, which may be dropped

@@ -64,7 +64,9 @@ class LogRecovery {
 };
 
 RecoveredLog LogRecovery::Run() && {
+  index_.BeginLoad();
   found_.report.unreadable = !LoadAll();
+  index_.EndLoad();
   return std::move(found_);
 }
 
@@ -129,7 +131,10 @@ bool LogRecovery::LoadSummarized(uint64_t first, std::string& text) {
   block.entries.reserve(summary->entries.size());
   block.packed = ReadMark(summary->begin) == Mark::kPacked;
   block.saved_bytes = summary->saved_bytes;
-  for (const BlockSummary::Entry& entry : summary->entries) {
+  for (size_t at = 0; at < summary->entries.size(); ++at) {
+    const BlockSummary::Entry& entry = summary->entries[at];
+    if (const size_t ahead = at + LogIndex::kPrefetched; ahead < summary->entries.size())
+      index_.subjects().Prefetch(summary->subjects[summary->entries[ahead].subject >> 1U]);
     index_.Add(block,
                {.sequence = entry.sequence,
                 .offset = entry.offset,
@@ -159,7 +164,10 @@ void LogRecovery::LoadRecords(LogBlock& block, uint64_t offset, std::string_view
   uint64_t passed = text.size();
   const std::vector<std::string_view> records = FindRecords(text, files_.seed());
   for (const std::string_view record : records) passed -= record.size();
+  if (block.entries.empty()) block.entries.reserve(std::min(records.size(), LogBlock::kEntriesMax));
+  size_t ahead = LogIndex::kPrefetched;
   for (const std::string_view record : records) {
+    if (ahead < records.size()) index_.subjects().Prefetch(ReadRecord(records[ahead++]).subject);
     const auto at = static_cast<uint64_t>(record.data() - text.data());
     check(at);
     whole = at + record.size();

@@ -38,6 +38,20 @@ bool LogSearch::Scan(const SubjectFilter& filter, Place& place, uint64_t budget,
   return true;
 }
 
+uint64_t LogSearch::NextWithHeaders(uint64_t from, uint64_t end) const {
+  for (Place place = blocks_.From(from); place.block < blocks_.size();
+       place = {place.block + 1, 0}) {
+    const LogBlock& block = blocks_[place.block];
+    for (; place.entry < block.entries.size(); ++place.entry) {
+      const LogEntry& entry = block.entries[place.entry];
+      if (block.first + entry.sequence >= end) return 0;
+      if ((entry.subject & LogEntry::kHasHeaders) != 0) return block.first + entry.sequence;
+    }
+    if (place.block % 16 == 15) base::Fiber::Yield();
+  }
+  return 0;
+}
+
 bool LogSearch::VisitSubjects(const SubjectFilter& filter, uint64_t budget,
                               Subjects::Visit visit) const {
   const uint64_t granted = budget;

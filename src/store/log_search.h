@@ -27,6 +27,7 @@ class LogSearch {
 
   // See the functions of MessageLog with the same names.
   uint64_t Next(const SubjectFilter& filter, uint64_t from) const;
+  uint64_t NextWithHeaders(uint64_t from, uint64_t end) const;
   void Collect(const SubjectFilter& filter, uint64_t from, size_t limit,
                std::vector<uint64_t>& found) const;
   uint64_t Last(std::string_view filter, uint64_t up_to) const;

@@ -56,7 +56,7 @@ LogBlock& MessageLog::Tail(size_t record_bytes) {
 }
 
 bool MessageLog::NeedsBlock(size_t record_bytes) const {
-  if (blocks_.empty() || needs_block_) return true;
+  if (blocks_.empty() || needs_block_ || blocks_.back().mapped != nullptr) return true;
   const LogBlock& last = blocks_.back();
   const bool full = last.bytes() + record_bytes > blocks_.BlockBytes() && last.bytes() > 0;
   const uint64_t span = state().last_sequence + 1 - last.first;

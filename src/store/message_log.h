@@ -183,6 +183,10 @@ class MessageLog {
   uint64_t Next(const SubjectFilter& filter, uint64_t from) const {
     return search_.Next(filter, from);
   }
+  /// The same for a message with headers before `end`.
+  uint64_t NextWithHeaders(uint64_t from, uint64_t end) const {
+    return search_.NextWithHeaders(from, end);
+  }
   /// Replaces `found` with the first `limit` of them, which is cheaper than one by one.
   void Collect(const SubjectFilter& filter, uint64_t from, size_t limit,
                std::vector<uint64_t>& found) const {
@@ -217,6 +221,8 @@ class MessageLog {
   std::vector<uint64_t> RemovedSequences() const { return index_.RemovedSequences(); }
 
  private:
+  friend class LogTransfer;
+
   void StartBlock();
   LogBlock& Tail(size_t record_bytes);
   bool NeedsBlock(size_t record_bytes) const;

@@ -73,15 +73,23 @@ void AppendMark(Mark mark, uint64_t sequence, int64_t time_ns, uint32_t seed, st
          {}, seed, out);
 }
 
-size_t CheckRecord(std::string_view from, uint32_t seed) {
+size_t CheckRecordSizes(std::string_view from) {
   RecordHead head;
   if (from.size() < RecordBytes({}, {}, {})) return 0;
   std::memcpy(&head, from.data(), sizeof head);
   const uint64_t texts =
       head.subject_bytes + uint64_t{head.subject_bytes > 0 ? head.header_bytes : 0};
   if (head.bytes > from.size() || head.bytes < RecordBytes({}, {}, {}) + texts) return 0;
-  const std::string_view checked = from.substr(0, head.bytes).substr(sizeof head.checksum);
-  return s2::ExtendCrc32c(seed, checked) == head.checksum ? head.bytes : 0;
+  return head.bytes;
+}
+
+size_t CheckRecord(std::string_view from, uint32_t seed) {
+  const size_t bytes = CheckRecordSizes(from);
+  if (bytes == 0) return 0;
+  uint32_t checksum = 0;
+  std::memcpy(&checksum, from.data(), sizeof checksum);
+  return s2::ExtendCrc32c(seed, from.substr(0, bytes).substr(sizeof checksum)) == checksum ? bytes
+                                                                                           : 0;
 }
 
 size_t ReadRecordBytes(std::string_view from) {

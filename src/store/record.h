@@ -53,6 +53,8 @@ void AppendRecord(const StoredMessage& message, std::optional<uint32_t> seed, st
 void AppendMark(Mark mark, uint64_t sequence, int64_t time_ns, uint32_t seed, std::string& out);
 /// Returns the size of the intact record at the start of the text, or 0 if there is none.
 size_t CheckRecord(std::string_view from, uint32_t seed);
+/// The same without the checksum.
+size_t CheckRecordSizes(std::string_view from);
 /// Reads what AppendRecord wrote. `from` has the whole record.
 StoredMessage ReadRecord(std::string_view from);
 /// The size of the record with which `from` begins.

@@ -1,6 +1,7 @@
 #include "store/subject_pool.h"
 
 #include <algorithm>
+#include <bitset>
 #include <new>
 
 #include "base/check.h"
@@ -77,6 +78,21 @@ void SubjectPool::Clear() {
   std::vector<Slab>().swap(slabs_);
   std::vector<uint32_t>().swap(free_slabs_);
   classes_.clear();
+}
+
+void SubjectPool::ForEach(absl::FunctionRef<void(uint32_t id)> visit) const {
+  for (uint32_t number = 0; number < slabs_.size(); ++number) {
+    const Slab& slab = slabs_[number];
+    const uint32_t first = (number + 1) << kSlotBits;
+    std::bitset<kSlotsMax> is_free;
+    for (uint32_t left = slab.touched - slab.live, slot = slab.first_free; left > 0; --left) {
+      is_free[slot] = true;
+      slot = static_cast<uint32_t>(At(first | slot).held_.only);
+    }
+    for (uint32_t slot = 0; slot < slab.touched; ++slot) {
+      if (!is_free[slot]) visit(first | slot);
+    }
+  }
 }
 
 void SubjectPool::AddMessage(uint32_t id, uint64_t sequence) {

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include <absl/container/flat_hash_map.h>
+#include <absl/functional/function_ref.h>
 
 #include "store/subject.h"
 
@@ -30,6 +31,7 @@ class SubjectPool {
   /// REQUIRES: it has at most one message.
   void Delete(uint32_t id);
   void Clear();
+  void ForEach(absl::FunctionRef<void(uint32_t id)> visit) const;
 
   void AddMessage(uint32_t id, uint64_t sequence);
   /// REQUIRES: it has another message.

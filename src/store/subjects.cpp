@@ -1,6 +1,7 @@
 #include "store/subjects.h"
 
 #include <string>
+#include <utility>
 
 #include "base/fiber.h"
 #include "subject/subject.h"
@@ -55,6 +56,11 @@ const Subject* Subjects::Find(std::string_view text) const {
 }
 
 uint32_t Subjects::AddMessage(std::string_view text, uint64_t sequence) {
+  if (loading_ != nullptr) [[unlikely]] {
+    const uint32_t id = loading_->FindOrAdd(text);
+    pool_.AddMessage(id, sequence);
+    return id;
+  }
   if (!IsLatest(text)) {
     const auto place = by_text_.lower_bound(text);
     const bool known = place != by_text_.end() && pool_[*place].text() == text;
@@ -66,12 +72,26 @@ uint32_t Subjects::AddMessage(std::string_view text, uint64_t sequence) {
 
 void Subjects::RemoveMessage(uint32_t id, uint64_t sequence) {
   if (pool_[id].messages() > 1) return pool_.RemoveMessage(id, sequence);
-  by_text_.erase(by_text_.find(id));
+  if (loading_ != nullptr) {
+    loading_->Erase(id);
+  } else {
+    by_text_.erase(by_text_.find(id));
+  }
   pool_.Delete(id);
   if (latest_ == id) latest_ = 0;
 }
 
+void Subjects::EndLoad() {
+  std::move(*loading_).Drain([&](uint32_t id) {
+    greatest_ = id;
+    by_text_.insert(by_text_.end(), id);
+    greatest_ = 0;
+  });
+  loading_.reset();
+}
+
 void Subjects::Clear() {
+  loading_.reset();
   by_text_.clear();
   pool_.Clear();
   latest_ = 0;

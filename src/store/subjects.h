@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string_view>
 
 #include <absl/container/btree_set.h>
@@ -10,6 +11,7 @@
 
 #include "store/subject.h"
 #include "store/subject_pool.h"
+#include "store/subject_table.h"
 
 namespace martlet::store {
 
@@ -37,6 +39,13 @@ class Subjects {
   void RemoveMessage(uint32_t id, uint64_t sequence);
   void Clear();
 
+  /// Between these two, messages are added much faster, but size() and the searches miss their
+  /// subjects. On a fiber, EndLoad() yields. REQUIRES: there is no subject yet.
+  void BeginLoad() { loading_ = std::make_unique<SubjectTable>(pool_); }
+  void EndLoad();
+  /// While it loads: a message with this subject will be added soon.
+  void Prefetch(std::string_view text) const { loading_->Prefetch(text); }
+
   /// Visits the subjects that match a filter; all, if it is empty. On a fiber, a long visit yields.
   void ForEachMatching(std::string_view filter, Visit visit) const {
     uint64_t budget = UINT64_MAX;
@@ -51,7 +60,11 @@ class Subjects {
   struct Less {
     using is_transparent = void;
     const SubjectPool* pool;
+    const uint32_t* greatest;
 
+    bool operator()(uint32_t a, uint32_t b) const {
+      return a != *greatest && (b == *greatest || Text(a) < Text(b));
+    }
     static std::string_view Text(std::string_view text) { return text; }
     std::string_view Text(uint32_t id) const { return (*pool)[id].text(); }
     template <class A, class B>
@@ -65,8 +78,10 @@ class Subjects {
   }
 
   SubjectPool pool_;
-  absl::btree_set<uint32_t, Less> by_text_{Less{&pool_}};
-  mutable uint32_t latest_ = 0;  // found or added: most streams have a hot one
+  uint32_t greatest_ = 0;  // that EndLoad() is appending, so that no text has to be read
+  absl::btree_set<uint32_t, Less> by_text_{Less{&pool_, &greatest_}};
+  std::unique_ptr<SubjectTable> loading_;  // in the place of `by_text_`
+  mutable uint32_t latest_ = 0;            // found or added: most streams have a hot one
 };
 
 }  // namespace martlet::store

@@ -20,6 +20,7 @@ fuzz_targets = [
   ['journal', store_dep],
   ['leaf_credentials', leaf_dep],
   ['leaf_info', leaf_dep],
+  ['mapped_block', store_dep],
   ['mesh', cluster_dep],
   ['mesh_import', leaf_dep],
   ['message_log', store_dep],

@@ -165,11 +165,14 @@ void Stream::Recall() {
   store::StoredMessage message;
   Slice slice(context_);
   const uint64_t ids_end = context_.earlier_ids_from;
-  for (uint64_t at = log_.Next(all, ttls ? log_.state().first_sequence : recent);
-       at != 0 && (ttls || at < ids_end); at = log_.Next(all, at + 1)) {
+  const uint64_t end = ttls ? UINT64_MAX : ids_end;
+  const auto next = [&](uint64_t from) {
+    return config_.allow_schedules ? log_.Next(all, from) : log_.NextWithHeaders(from, end);
+  };
+  for (uint64_t at = next(ttls ? log_.state().first_sequence : recent); at != 0;
+       at = next(at + 1)) {
     slice.YieldIfUsed();
     ++context_.steps;
-    if (!config_.allow_schedules && !log_.HasHeaders(at)) continue;
     if (!log_.Read(at, message)) continue;
     scheduler_.OnStored(message.subject, message.headers, at, message.time_ns);
     if (message.headers.empty()) continue;

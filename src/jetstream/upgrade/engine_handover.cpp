@@ -9,6 +9,7 @@
 #include "jetstream/replication/replica.h"
 #include "jetstream/strands.h"
 #include "jetstream/stream/stream_loader.h"
+#include "jetstream/upgrade/kept_memory.h"
 
 namespace martlet::jetstream {
 namespace {
@@ -46,6 +47,45 @@ void EngineHandover::Flush() {
       --unflushed_;
     });
   });
+}
+
+void EngineHandover::BeginMoves() {
+  moves_.clear();
+  engine_.strands->ForEach([this](Strand& strand) {
+    std::shared_ptr<store::MessageLog> log;
+    if (strand.replica != nullptr) {
+      if (strand.replica->store().files() == nullptr) log = strand.replica->store().log();
+    } else if (strand.stream != nullptr && strand.stream->storage().files() == nullptr) {
+      log = strand.stream->storage().shared_log();
+    }
+    if (log != nullptr && log->state().messages > 0)
+      moves_.push_back({strand.account_name, strand.name, log, log->state().last_sequence});
+  });
+}
+
+// What is not moved here is copied when the streams have closed.
+bool EngineHandover::ContinueMoves() {
+  constexpr size_t kMovedAtOnce = size_t{2} << 20;
+  constexpr size_t kVisitBytes = 4096;
+  constexpr unsigned kWaitsMax = 1000;
+  size_t bytes = 0;
+  for (size_t left = moves_.size(); left > 0 && bytes < kMovedAtOnce; --left) {
+    Move move = std::move(moves_.front());
+    moves_.pop_front();
+    bytes += kVisitBytes;
+    const std::shared_ptr<store::MessageLog> log = move.log.lock();
+    if (log == nullptr) continue;
+    // A turn that has yielded may have a view of a message.
+    if (engine_.strands->Of(move.account, move.name).is_suspended()) {
+      if (++move.waits < kWaitsMax) moves_.push_back(std::move(move));
+      continue;
+    }
+    move.waits = 0;
+    while (move.next <= move.last && bytes < kMovedAtOnce)
+      bytes += kVisitBytes + engine_.kept->MoveBlock(*log, move.next);
+    if (move.next <= move.last) moves_.push_back(std::move(move));
+  }
+  return moves_.empty();
 }
 
 bool EngineHandover::has_tasks() const {

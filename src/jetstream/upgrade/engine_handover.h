@@ -2,12 +2,19 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
+#include <deque>
 #include <map>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
 
 #include "jetstream/engine_context.h"
+
+namespace martlet::store {
+class MessageLog;
+}
 
 namespace martlet::jetstream {
 
@@ -35,6 +42,10 @@ class EngineHandover {
   /// serving, whereas the next could not even start.
   void Flush();
   bool is_flushed() const { return unflushed_ == 0; }
+  /// Plans to move the messages that streams have in memory now; see KeptMemory::MoveBlock().
+  void BeginMoves();
+  /// Moves some megabytes. Returns true when none are left.
+  bool ContinueMoves();
   /// Whether a backup or a restore is in progress.
   bool has_tasks() const;
   /// Whether it leads no group that another server could, and the successors can be reached.
@@ -61,10 +72,20 @@ class EngineHandover {
   bool is_ready() const;
 
  private:
+  struct Move {
+    std::string account;
+    std::string name;
+    std::weak_ptr<store::MessageLog> log;
+    uint64_t last = 0;
+    uint64_t next = 0;
+    unsigned waits = 0;  // for the end of a turn, since its last block
+  };
+
   void Report(const std::string& failure) const;
 
   EngineContext& engine_;
   size_t unflushed_ = 0;
+  std::deque<Move> moves_;
   std::string state_;
   // The parts of it that no stream has taken yet, by account and stream.
   std::map<std::pair<std::string_view, std::string_view>, std::string_view> waiting_;

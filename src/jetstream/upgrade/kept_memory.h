@@ -11,6 +11,10 @@
 #include "handover/fields.h"
 #include "store/memory_file.h"
 
+namespace martlet::store {
+class MessageLog;
+}
+
 namespace martlet::jetstream {
 
 struct KeptStream;
@@ -20,8 +24,13 @@ struct KeptStream;
 /// in the new binary, or in this one if the upgrade is cancelled. Both directions free what they
 /// have copied, so the messages exist about once at any time.
 ///
-///   file   for each stream: a frame with its KeptStream, then frames with its messages
-///   frame  kind (1) | length (8, little endian) | as in wire.h, or records of store/record.h
+/// For a binary with handover::kMappedStreams, MoveBlock() copies most messages beforehand, while
+/// their streams still serve. These stay in the file afterwards, so only their index is rebuilt.
+///
+///   file   those blocks; for each stream a frame with its KeptStream, then frames with its
+///   messages frame  kind (1) | length (8) | as in wire.h, or records of store/record.h, or a block
+///   block  offset (8) | length (8) | the offset of each message in it (4)         all little
+///   endian
 ///
 /// Nothing is encrypted, as nothing was in the heap that it comes from.
 ///
@@ -36,6 +45,11 @@ class KeptMemory {
   ~KeptMemory();
   KeptMemory(const KeptMemory&) = delete;
   KeptMemory& operator=(const KeptMemory&) = delete;
+
+  /// See store::LogTransfer::MoveBlock().
+  size_t MoveBlock(store::MessageLog& log, uint64_t& sequence);
+  /// The upgrade is cancelled before Write(). The logs keep the blocks that were moved.
+  void Cancel();
 
   /// In the place of one with the same names. Nobody else may use its log any more.
   void Add(KeptStream stream);
@@ -66,12 +80,14 @@ class KeptMemory {
   struct Streams;
 
   bool WriteNext(std::string& frame);
+  bool WriteFrame(std::string& frame);
   std::string ReadFrames();
+  bool ReadBlock(std::string_view frame, store::MessageLog& log);
+  void NoteFreed(size_t bytes);
   bool FinishReading(std::unique_ptr<KeptStream> stream);
 
   const std::unique_ptr<Streams> streams_;  // that are not in the file, or not completely
   store::MemoryFile file_;
-  bool has_begun_first_ = false;  // the file has the beginning of the first stream
   size_t untrimmed_bytes_ = 0;
   std::string error_;
 };

@@ -5,6 +5,8 @@ import errno
 import json
 import os
 import random
+import re
+import resource
 import signal
 import time
 
@@ -16,7 +18,7 @@ from replicated import accounts
 from roaming_client import HOUR_NS, SECOND_NS, Unanswered
 from stream_traffic import Writer, repeated
 from two_accounts import SingleClient, flood, wait_for_copy
-from upgrades import descriptors, real_program, refusal, script, upgrade
+from upgrades import descriptors, install_without_features, real_program, refusal, roll_back, script, upgrade, waiting
 
 STORAGES = ("file", "memory")
 STREAMS_LOAD = b"JetStream is loading its streams after an upgrade\n"
@@ -66,6 +68,57 @@ def test_each_publish_is_stored_and_acknowledged_once(start, backend, jetstream,
         for _ in range(3):  # each begins while the streams of the one before may still load
             upgrade(server)
     assert "[ERR]" not in server.log()
+
+
+def mapped_kib(server):
+    """Of the blocks that memory streams use where an upgrade has put them."""
+    with open(f"/proc/{server.pid}/smaps", encoding="ascii") as file:
+        return sum(map(int, re.findall(r"memfd:martlet-streams.*?\nRss: +(\d+)", file.read(), re.DOTALL)))
+
+
+def test_a_large_memory_stream_stays_mapped_until_its_messages_go(start, fault):
+    server, client = start()
+    stored = client.fill("memory", 60, size=100_000)
+
+    def change_and_check():
+        for sequence in list(stored)[3::7]:
+            client.api("STREAM.MSG.DELETE.memory", seq=sequence, no_erase=True)
+            del stored[sequence]
+        stored.update(client.fill("memory", 12, size=100_000))
+        expect_delivery(client.messages("memory") == stored, "the stream has changed")
+
+    for _ in range(2):
+        upgrade(server)
+        change_and_check()
+        assert mapped_kib(server) > 4000
+    install_without_features(server)
+    upgrade(server)
+    change_and_check()
+    assert mapped_kib(server) == 0
+    roll_back(server, fault)
+    change_and_check()
+    assert mapped_kib(server) > 4000
+    client.api("STREAM.PURGE.memory", keep=1)
+    wait_for(lambda: mapped_kib(server) <= 1024, "the memory to return")
+    assert "[ERR] JetStream" not in server.log()
+
+
+def test_a_memory_stream_that_is_copied_only_in_part_serves_again(start, tmp_path):
+    server, client = start()
+    stored = client.fill("memory", 60, size=100_000)
+    program = real_program(server.words)
+    server.install(waiting(tmp_path, program, "check"))
+    before = resource.prlimit(server.pid, resource.RLIMIT_FSIZE)
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        refused = pool.submit(refusal, server)
+        wait_for((tmp_path / "waits").exists, "the check")
+        resource.prlimit(server.pid, resource.RLIMIT_FSIZE, (3_500_000, before[1]))
+        (tmp_path / "go").touch()
+        assert "cannot keep the streams that are in memory" in refused.result()
+    resource.prlimit(server.pid, resource.RLIMIT_FSIZE, before)
+    expect_delivery(client.messages("memory") == stored, "the stream has changed")
+    upgrade(server)
+    expect_delivery(client.messages("memory") == stored, "the stream has changed")
 
 
 def test_streams_and_consumers_are_as_they_were(start):
