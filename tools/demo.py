@@ -1,22 +1,23 @@
 #!/usr/bin/env python3
-"""A short tour: messaging on one server, a restart in a cluster, and streams that survive kill -9.
+"""A short tour: messaging on one server, a restart in a cluster, streams that survive kill -9, and an upgrade.
 
-Exits 0 when everything arrived as it should, 1 with the server's log otherwise. Standard library
-only; the client in here is the least that the tour needs.
+Exits 0 when everything arrived as it should, 1 with the server's log otherwise. Standard library only.
 """
 import argparse
 import base64
-import collections
 import contextlib
 import json
 import os
+import pathlib
 import socket
 import sys
 import tempfile
 import time
 import uuid
 
+from demo_client import Client, DemoError, Disconnected, expect
 from demo_server import WAIT_SECONDS, Server, port_of, wait_until
+from demo_upgrade import show_upgrade
 
 ORDERS = 100
 JOBS = 300
@@ -24,90 +25,7 @@ RETRY_SECONDS = 0.5
 NO_LEADER = 10008  # an error code of JetStream
 HERE = os.path.dirname(os.path.abspath(__file__))
 SERVER = os.path.join(HERE, "..", "build", "martlet-server")
-
-Message = collections.namedtuple("Message", "subject sid reply header body")
-
-
-class DemoError(Exception):
-    pass
-
-
-class Disconnected(DemoError):
-    pass
-
-
-class Client:
-    """One connection: lines out, messages in."""
-
-    def __init__(self, port):
-        self.socket = socket.create_connection(("127.0.0.1", port), WAIT_SECONDS)
-        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        self.stream = self.socket.makefile("rb")
-        self.info = json.loads(self.stream.readline().split(b" ", 1)[1])
-        self.early = collections.deque()  # messages that came while waiting for a PONG
-        options = {"verbose": False, "headers": True, "no_responders": True, "lang": "demo"}
-        self.send("CONNECT " + json.dumps(options))
-        self.sync()
-
-    def send(self, line):
-        self.socket.sendall(line.encode() + b"\r\n")
-
-    def subscribe(self, subject, sid, queue=""):
-        self.send(" ".join(word for word in ("SUB", subject, queue, str(sid)) if word))
-
-    def publish(self, subject, text, reply=""):
-        head = " ".join(word for word in ("PUB", subject, reply) if word)
-        self.send("%s %d\r\n%s" % (head, len(text.encode()), text))
-
-    def sync(self):
-        """Returns when the server has worked through everything sent so far."""
-        self.send("PING")
-        while True:
-            got = self.read()
-            if got == "PONG":
-                return
-            self.early.append(got)
-
-    def request(self, subject, text):
-        """The JSON reply."""
-        self.subscribe("_INBOX.request", "request")
-        self.publish(subject, text, reply="_INBOX.request")
-        reply = json.loads(self.receive().body)
-        expect("error" not in reply, "the reply %s" % reply)
-        return reply
-
-    def receive(self):
-        return self.early.popleft() if self.early else self.read()
-
-    def read(self):
-        """The next message, or "PONG"."""
-        while True:
-            line = self.stream.readline().decode()
-            words = line.split()
-            if not words:
-                raise Disconnected("the server closed the connection")
-            if words[0] == "PONG":
-                return "PONG"
-            if words[0] == "PING":
-                self.send("PONG")
-            elif words[0] == "INFO":
-                self.info = json.loads(line.split(" ", 1)[1])
-            elif words[0] == "-ERR":
-                raise DemoError("the server answered " + line.strip())
-            elif words[0] in ("MSG", "HMSG"):
-                return self.read_message(words)
-
-    def read_message(self, words):
-        header_bytes = int(words.pop(-2)) if words[0] == "HMSG" else 0
-        total = int(words[-1])
-        payload = self.stream.read(total + 2)[:total]
-        return Message(words[1], words[2], words[3] if len(words) > 4 else "",
-                       payload[:header_bytes].decode(), payload[header_bytes:].decode())
-
-
-def expect(condition, what):
-    if not condition:
-        raise DemoError("check failed: " + what)
+MARTLET = os.path.join(HERE, "..", "build", "martlet")
 
 
 def show_publish_subscribe(port):
@@ -276,7 +194,7 @@ def show_failover(start, folder):
     created = ask_leader(servers["A"].port, "$JS.API.STREAM.CREATE.ORDERS", config)
     if "built without replication" in created.get("error", {}).get("description", ""):
         print("   skipped: this server is built without replication")
-        return
+        return False
     expect("error" not in created, "the reply %s" % created)
     leader = created["cluster"]["leader"]
     port = next(server.port for name, server in servers.items() if name != leader)
@@ -301,12 +219,13 @@ def show_failover(start, folder):
         message = ask("$JS.API.STREAM.MSG.GET.ORDERS", json.dumps({"seq": sequence}))["message"]
         expect(base64.b64decode(message["data"]).decode() == text, "message %d is unchanged" % sequence)
     print("   the two servers that are left have all %d messages, none twice" % len(stored))
+    return True
 
 
-def tour(program, arguments, log):
+def tour(program, martlet, arguments, log):
     with tempfile.TemporaryDirectory(prefix="martlet-demo-") as folder, contextlib.ExitStack() as running:
-        def start(*flags):
-            server = Server([program, *arguments, *flags], folder, log)
+        def start(*flags, binary=program):
+            server = Server([binary, *arguments, *flags], folder, log)
             running.callback(server.stop)
             server.wait_ready()
             return server
@@ -319,18 +238,20 @@ def tour(program, arguments, log):
         show_no_responders(port)
         show_cluster(start)
         show_crash(start, folder)
-        show_failover(start, folder)
+        if show_failover(start, folder):
+            show_upgrade(start, program, martlet, pathlib.Path(folder, "upgrade"))
     print("\nAll servers are stopped. ./tools/run starts one on port 4222.")
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__.split("\n")[0])
     parser.add_argument("--server", default=SERVER, help="server program")
+    parser.add_argument("--martlet", default=MARTLET, help="companion command")
     parser.add_argument("arguments", nargs="*", help="arguments for the server, behind --")
     options = parser.parse_args()
     with tempfile.TemporaryFile("w+", errors="replace") as log:
         try:
-            tour(options.server, options.arguments, log)
+            tour(options.server, options.martlet, options.arguments, log)
         except (DemoError, OSError, ValueError) as error:
             print("\nThe tour stopped: %s" % error, file=sys.stderr)
             log.seek(0)

@@ -7,7 +7,7 @@ import pathlib
 import subprocess
 import time
 from collections.abc import Callable
-from typing import IO
+from typing import IO, Any
 
 WAIT_SECONDS = 30.0
 CONNECTIONS_PER_PEER = 4  # the default pool, and one for the system account
@@ -47,13 +47,18 @@ class Server:
                 self.ports = {kind: port_of(urls[0]) for kind, urls in json.loads(file.read_text()).items()}
         return bool(self.ports)
 
-    def peers(self) -> list[str]:
-        """The names of the servers to which all route connections are up."""
+    def _page(self, path: str) -> Any:
         monitor = http.client.HTTPConnection("127.0.0.1", self.ports["monitoring"], timeout=WAIT_SECONDS)
         with contextlib.closing(monitor):
-            monitor.request("GET", "/routez")
-            routes = json.load(monitor.getresponse())["routes"]
-        counts = collections.Counter(route["remote_name"] for route in routes)
+            monitor.request("GET", path)
+            return json.load(monitor.getresponse())
+
+    def is_healthy(self) -> bool:
+        return bool(self._page("/healthz")["status"] == "ok")
+
+    def peers(self) -> list[str]:
+        """The names of the servers to which all route connections are up."""
+        counts = collections.Counter(route["remote_name"] for route in self._page("/routez")["routes"])
         return sorted(name for name, count in counts.items() if count == CONNECTIONS_PER_PEER)
 
     def stop(self) -> None:

@@ -185,6 +185,7 @@ show_progress() {
   done
 }
 
+# Further ninja targets may be given.
 build_release_server() {
   need_packages "${BUILD_PACKAGES[@]}"
   if [ ! -x "$ROOT/build/martlet-server" ]; then
@@ -199,8 +200,8 @@ To add them later: meson configure build -Dreplication=enabled"
   if has_apt; then configure_release build "${options[@]}"; else configure_without_apt "${options[@]}"; fi
   local -x GLIBC_TUNABLES=$COMPILER_TUNABLES
   if [ -t 1 ]; then
-    ninja -C "$ROOT/build" martlet-server >&2
+    ninja -C "$ROOT/build" martlet-server "$@" >&2
   else
-    NINJA_STATUS="building: %f of %t steps; " ninja -C "$ROOT/build" martlet-server 2>&1 | show_progress
+    NINJA_STATUS="building: %f of %t steps; " ninja -C "$ROOT/build" martlet-server "$@" 2>&1 | show_progress
   fi
 }

@@ -1,5 +1,6 @@
 """The commands of docs/tutorials, and the demo."""
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -12,8 +13,8 @@ from tutorial_shell import ROOT, follow
 TUTORIALS = {page.stem: page.read_text() for page in sorted((ROOT / "docs/tutorials").iterdir())}
 HAS_REPLICATION = "MARTLET_WITHOUT_REPLICATION" not in os.environ
 needs_replication = pytest.mark.skipif(not HAS_REPLICATION, reason="the server is built without replication")
-UPGRADE_WITHOUT_STREAMS, _ = TUTORIALS["upgrade"].split("### With replicated streams")
-_, ROLLING_RESTART = UPGRADE_WITHOUT_STREAMS.split("## Rolling restart")
+IN_PLACE, _, ROLLING_RESTART, _ = re.split("## A cluster in place|## Rolling restart|### With replicated streams",
+                                           TUTORIALS["upgrade"])
 
 
 def required(program, name):
@@ -39,9 +40,9 @@ def test_tutorial(name, programs, tmp_path):
 
 
 def test_upgrading(programs, tmp_path):
-    follow(TUTORIALS["upgrade"] if HAS_REPLICATION else UPGRADE_WITHOUT_STREAMS, tmp_path, programs)
+    follow(TUTORIALS["upgrade"] if HAS_REPLICATION else IN_PLACE + ROLLING_RESTART, tmp_path, programs)
     if not HAS_REPLICATION:
-        pytest.skip("the part with streams needs a server that is built with replication")
+        pytest.skip("the parts with streams need a server that is built with replication")
 
 
 @needs_replication
@@ -70,10 +71,12 @@ def test_a_wrong_step_is_noticed(commands, tmp_path):
         follow(f"```sh\n{commands}\n```\n```text\nyes\n```\n", tmp_path, {})
 
 
-def test_demo(server_command):
-    demo = subprocess.run([sys.executable, ROOT / "tools/demo.py", "--server", server_command[0], "--",
-                           *server_command[1:]], capture_output=True, text=True, check=False)
+def test_demo(server_command, martlet):
+    demo = subprocess.run([sys.executable, ROOT / "tools/demo.py", "--server", server_command[0],
+                           "--martlet", martlet[0], "--", *server_command[1:]],
+                          capture_output=True, text=True, check=False)
     assert demo.returncode == 0, demo.stdout + demo.stderr
     failover = "have all 100 messages, none twice" if HAS_REPLICATION else "built without replication"
     for line in ("B has routes to A and C", "reconnected to", "100 of 100 messages", failover):
         assert line in demo.stdout
+    assert not HAS_REPLICATION or "3 of 3 members upgraded" in demo.stdout
