@@ -141,16 +141,24 @@ def command(program, line, answer):
     return program.await_line(answer, 20 * PATIENCE_SECONDS).removeprefix(answer)
 
 
-def check_counts(flows, stored):
+def sent_by_subject(flows):
     """A flow is named by its subject and its receiver."""
+    return {name.split()[0]: flow["sent"] for name, flow in flows.items()}
+
+
+def print_totals(flows):
+    received = sum(flow["received"] for flow in flows.values())
+    slowest = max(flows, key=lambda name: flows[name]["gap_ms"])
+    print(f"{sum(sent_by_subject(flows).values())} messages sent, {received} deliveries and answers checked in "
+          f"{len(flows)} flows; longest gap: {flows[slowest]['gap_ms']} ms ({slowest})")
+
+
+def check_counts(flows, stored):
     wrong = {name: flow for name, flow in flows.items() if not 0 < flow["sent"] == flow["received"]}
     expect_delivery(not wrong, f"sent and received differ: {wrong}")
-    sent = {name.split()[0]: flow["sent"] for name, flow in flows.items()}
-    published = {subject: count for subject, count in sent.items() if not subject.startswith(("kv.", "core."))}
+    published = {subject: count for subject, count in sent_by_subject(flows).items()
+                 if not subject.startswith(("kv.", "core."))}
     expect_delivery(stored == published, f"the streams have {stored}, not {published}")
-    slowest = max(flows, key=lambda name: flows[name]["gap_ms"])
-    print(f"{sum(sent.values())} messages sent, {sum(flow['received'] for flow in flows.values())} deliveries and "
-          f"answers checked in {len(flows)} flows; longest gap: {flows[slowest]['gap_ms']} ms ({slowest})")
 
 
 def test_no_client_notices(builds, built_client, cluster, full):
@@ -181,6 +189,8 @@ def test_no_client_notices(builds, built_client, cluster, full):
         finally:
             faults = sorted(line for line in (*program.lines, *page) if line.startswith("fault "))
             print(*faults, sep="\n")
+    browser_report = next(line for line in page if line.startswith("report "))
+    flows = report["flows"] | {"ASYNC.browser pull": json.loads(browser_report.removeprefix("report "))}
+    print_totals(flows)
     expect_delivery(not faults, f"{len(faults)} faults, first: {faults[:10]}")
-    report["flows"]["ASYNC.browser pull"] = json.loads(page[-1].removeprefix("report "))
-    check_counts(report["flows"], report["stored"])
+    check_counts(flows, report["stored"])
