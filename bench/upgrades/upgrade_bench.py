@@ -11,7 +11,7 @@ Martlet is upgraded to the program that it runs. nats-server is one of two membe
 lame duck mode moves to the other member. That is one step of a rolling upgrade, and takes about 25 seconds.
 
 The case `tls` should pause at most 1.5 times as long as `small`. If both run, a line after the table has the ratio,
-also of the first upgrade alone: that takes the connections from OpenSSL, whose memory the kernel frees in the pause.
+also of the first upgrade alone, which takes the connections from OpenSSL.
 """
 import argparse
 import contextlib

@@ -3,6 +3,7 @@
 
 #include <memory>
 
+#include "base/heap_trim.h"
 #include "control/worker.h"
 #include "delivery/shard_outbox.h"
 #include "io/loop.h"
@@ -24,6 +25,10 @@ class LayerTasks {
 
   /// Takes ownership of the task in the record.
   void Run(const shard::LayerTaskRecord& record);
+  /// Returns to the system what handshakes have allocated and shards have freed. Only the thread
+  /// that owns a heap can do that.
+  void TrimHeaps() { worker_.RunOnEachThread(base::TrimHeap); }
+  bool is_trimming() const { return worker_.has_tasks_due(); }
   /// From now on nothing is handed back.
   void Close();
   bool closed() const { return closing_ && !ready_.in_flight(); }

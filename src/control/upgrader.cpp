@@ -107,6 +107,7 @@ void Upgrader::OnChecked() {
 void Upgrader::Pause() {
   LOG_DEBUG(control_.shared_.log, "Upgrade: closing the streams");
   is_paused_ = true;
+  control_.layer_tasks_->TrimHeaps();
   control_.system_desk_->Suspend();
   if (control_.monitor_ != nullptr) control_.monitor_->Suspend();
 }
@@ -119,7 +120,7 @@ void Upgrader::Suspend() {
 
 bool Upgrader::IsIdle() const {
   if (!handover_.is_suspended()) {
-    return control_.system_desk_->is_idle() &&
+    return control_.system_desk_->is_idle() && !control_.layer_tasks_->is_trimming() &&
            (control_.monitor_ == nullptr || control_.monitor_->is_idle());
   }
   return control_.resolver_->is_idle() && control_.leaves_->is_idle() &&

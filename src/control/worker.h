@@ -77,6 +77,20 @@ class Worker {
     }
     desk_->asked.notify_one();
   }
+  /// Has each of its threads call `task` once, between two questions.
+  void RunOnEachThread(void (*task)()) {
+    {
+      const std::lock_guard lock(desk_->mutex);
+      desk_->task = task;
+      desk_->tasks_due.clear();
+      for (const std::thread& thread : threads_) desk_->tasks_due.push_back(thread.get_id());
+    }
+    desk_->asked.notify_all();
+  }
+  bool has_tasks_due() const {
+    const std::lock_guard lock(desk_->mutex);
+    return !desk_->tasks_due.empty();
+  }
   /// Readable when answers have arrived.
   int ready_fd() const { return desk_->ready.get(); }
   std::vector<Answer> TakeAnswers() {
@@ -97,11 +111,21 @@ class Worker {
       base::NameThisThread(name);
       if (nice != 0) ::setpriority(PRIO_PROCESS, 0, nice);  // of this thread alone
       std::unique_lock lock(mutex);
+      const std::thread::id self = std::this_thread::get_id();
+      const auto has_task = [&] { return std::ranges::count(tasks_due, self) > 0; };
       for (;;) {
-        asked.wait(lock, [this] { return ends || !questions.empty(); });
+        asked.wait(lock, [&] { return ends || has_task() || !questions.empty(); });
         if (ends) return;
-        AnswerNext(lock);
+        has_task() ? RunTask(self, lock) : AnswerNext(lock);
       }
+    }
+
+    void RunTask(std::thread::id self, std::unique_lock<std::mutex>& lock) {
+      const auto run = task;
+      lock.unlock();
+      run();
+      lock.lock();
+      std::erase(tasks_due, self);
     }
 
     void AnswerNext(std::unique_lock<std::mutex>& lock) {
@@ -124,6 +148,8 @@ class Worker {
     std::condition_variable asked;
     std::deque<Question> questions;
     std::vector<Answer> answers;
+    void (*task)() = nullptr;
+    std::vector<std::thread::id> tasks_due;
     size_t busy = 0;  // threads
     bool ends = false;
   };

@@ -62,6 +62,8 @@ class Connection : public delivery::Transport {
   bool can_stay() const;
   /// Whether it has just come, and can probably stay once its handshake is over.
   virtual bool is_undecided() const { return false; }
+  /// See Layer::ShrinkForExport(). REQUIRES: it can stay.
+  bool ShrinkForExport() { return layered_ != nullptr && layered_->layer->ShrinkForExport(); }
   /// While it is set, nothing is received.
   void HoldInput(bool holds) {
     holds_input_ = holds;

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/heap_trim.h"
 #include "base/shrink.h"
 #include "handover/record_file.h"
 #include "session/client/client_handover.h"
@@ -36,7 +37,8 @@ void ShardHandover::OnRecord(const HandoverRecord& record) {
   features_ = record.features;
   began_ms_ = next_look_ms_ = shard_.now_ms();
   progress_ms_ = shard_.context_.timers.now();
-  if (record.step == HandoverStep::kPrepare) {
+  if (record.step == HandoverStep::kAnnounce || record.step == HandoverStep::kPrepare) {
+    unprepared_.clear();
     for (const auto& [id, client] : shard_.context_.clients) unprepared_.push_back(id);
   }
   // At once, because a shutdown may follow in the same turn.
@@ -68,6 +70,7 @@ bool ShardHandover::Perform(HandoverRecord& answer) {
   switch (answer.step) {
     case HandoverStep::kCount:
     case HandoverStep::kAnnounce:
+      if (answer.step == HandoverStep::kAnnounce && !Shrink()) return false;
       Count(answer, answer.step == HandoverStep::kAnnounce);
       return true;
     case HandoverStep::kCloseStreams:
@@ -150,6 +153,16 @@ void ShardHandover::TakeSlice(std::vector<uint64_t>& clients, Each each) {
     each(client, static_cast<Connection&>(client.transport()));
   }
   if (clients.empty()) base::ShrinkToFit(clients);
+}
+
+// Before anybody waits. For 10,000 clients with TLS it would be a quarter of the pause.
+bool ShardHandover::Shrink() {
+  TakeSlice(unprepared_, [this](const session::ClientSession&, Connection& connection) {
+    has_shrunk_ |= connection.can_stay() && connection.ShrinkForExport();
+  });
+  if (!unprepared_.empty()) return false;
+  if (std::exchange(has_shrunk_, false)) base::TrimHeap();
+  return true;
 }
 
 bool ShardHandover::Prepare() {

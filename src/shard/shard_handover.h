@@ -67,6 +67,7 @@ class ShardHandover {
   bool CloseStreams(HandoverRecord& answer);
   bool CloseClients();
   std::vector<Connection*> Leaving() const;
+  bool Shrink();
   bool Prepare();
   void ReleaseHeld();
   template <class Each>
@@ -93,6 +94,7 @@ class ShardHandover {
   uint64_t progress_ms_ = 0;  // when that has last changed, in running time
   absl::flat_hash_set<int> unusable_;
   uint64_t records_ = 0;  // other than those of the upgrade
+  bool has_shrunk_ = false;
   bool is_frozen_ = false;
 };
 

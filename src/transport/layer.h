@@ -78,6 +78,9 @@ class Layer {
   virtual handover::Features needs() const {
     return is_transparent() ? 0 : handover::kNotExportable;
   }
+  /// Frees what an export does not need, which the kernel would otherwise free during the pause.
+  /// The layer goes on working. Returns whether there was any. REQUIRES: it is exportable.
+  virtual bool ShrinkForExport() { return false; }
   /// Writes a group that begins with its Kind, for ImportLayers(). A layer that contains others
   /// writes theirs instead, from the socket's side on, and one that needs nothing writes nothing.
   /// The peer may have closed it with kClientClosed. REQUIRES: it is exportable.

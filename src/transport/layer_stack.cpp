@@ -96,6 +96,13 @@ handover::Features LayerStack::needs() const {
   return all;
 }
 
+bool LayerStack::ShrinkForExport() {
+  bool has_shrunk = false;
+  for (const Stage& stage : std::span(stages_).first(count_))
+    has_shrunk |= stage.layer->ShrinkForExport();
+  return has_shrunk;
+}
+
 void LayerStack::Export(handover::Writer& out) {
   for (const Stage& stage : std::span(stages_).first(count_)) stage.layer->Export(out);
 }

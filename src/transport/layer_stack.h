@@ -38,6 +38,7 @@ class LayerStack final : public Layer {
   void Encode(std::span<const iovec> plain, Sink wire) override;
   void Close(proto::CloseReason reason, Sink wire) override;
   handover::Features needs() const override;
+  bool ShrinkForExport() override;
   void Export(handover::Writer& out) override;
 
  private:

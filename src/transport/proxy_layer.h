@@ -48,6 +48,7 @@ class ProxyLayer final : public Layer {
     if (!done_ || skip_bytes_ > 0) return handover::kNotExportable;
     return next_ == nullptr ? 0 : next_->needs();
   }
+  bool ShrinkForExport() override { return next_ != nullptr && next_->ShrinkForExport(); }
   void Export(handover::Writer& out) override {
     if (next_ != nullptr) next_->Export(out);
   }

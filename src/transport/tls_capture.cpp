@@ -121,10 +121,11 @@ void TlsCapture::Stop() {
   state_.receive.Wipe();
 }
 
-void TlsCapture::Export(handover::Writer& out) {
+TlsState TlsCapture::TakeState() {
   CHECK(is_exportable());
-  state_.Export(out);
-  phase_ = Phase::kOff;
+  TlsState taken = state_;
+  Stop();
+  return taken;
 }
 
 }  // namespace martlet::transport

@@ -5,7 +5,6 @@
 #include <cstdint>
 #include <string_view>
 
-#include "handover/fields.h"
 #include "transport/openssl.h"
 #include "transport/tls_state.h"
 
@@ -38,7 +37,7 @@ class TlsCapture {
   /// Whether a TlsRecordLayer could go on from here.
   bool is_exportable() const { return phase_ == Phase::kOpen && handshake_bytes_held_ == 0; }
   /// REQUIRES: is_exportable(). OpenSSL must not encrypt any more.
-  void Export(handover::Writer& out);
+  TlsState TakeState();
 
  private:
   enum class Phase : uint8_t { kOff, kHandshake, kOpen };

@@ -82,7 +82,7 @@ struct TlsChannel::State {
   PeerCheck peer;
   TlsCapture capture;
   OpensslPtr<SSL> ssl;
-  bool is_exported = false;  // another binary uses the next nonce
+  bool is_exported = false;  // somebody else uses the next nonce
   // SSL_is_init_finished turns false again during a key update and after an error.
   bool is_open = false;
   Pipe pipe;
@@ -246,9 +246,9 @@ void TlsChannel::Close(Layer::Sink wire) {
 
 bool TlsChannel::is_exportable() const { return state_->capture.is_exportable(); }
 
-void TlsChannel::Export(handover::Writer& out) {
-  state_->capture.Export(out);
+TlsState TlsChannel::TakeState() {
   state_->is_exported = true;
+  return state_->capture.TakeState();
 }
 
 bool TlsChannel::is_open() const { return state_->is_open; }

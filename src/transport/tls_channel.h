@@ -9,10 +9,10 @@
 #include <sys/uio.h>
 #include <vector>
 
-#include "handover/fields.h"
 #include "proto/tls_facts.h"
 #include "transport/layer.h"
 #include "transport/tls_context.h"
+#include "transport/tls_state.h"
 
 namespace martlet::transport {
 
@@ -51,8 +51,8 @@ class TlsChannel {
 
   /// Whether a TlsRecordLayer could go on with it: see TlsContext::Secrets.
   bool is_exportable() const;
-  /// As Layer::Export(). Afterwards it sends nothing. REQUIRES: is_exportable().
-  void Export(handover::Writer& out);
+  /// Afterwards it sends nothing. REQUIRES: is_exportable().
+  TlsState TakeState();
 
  private:
   struct State;

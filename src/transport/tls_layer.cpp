@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "transport/tls_record_layer.h"
+
 namespace martlet::transport {
 namespace {
 
@@ -121,7 +123,7 @@ std::optional<Layer::End> TlsLayer::Finish(Task& task, Sink plain, Sink wire) {
     return std::nullopt;
   }
   state_ = State::kOpen;
-  is_exportable_ = channel_->is_exportable();
+  NoteExportable();
   step.facts.first = came_first_;
   host_.OnSecured(std::move(step.facts));
   if (!step.plain.empty()) plain(step.plain);
@@ -131,25 +133,34 @@ std::optional<Layer::End> TlsLayer::Finish(Task& task, Sink plain, Sink wire) {
 }
 
 std::optional<Layer::End> TlsLayer::Read(std::string_view bytes, Sink plain, Sink wire) {
-  const auto end = channel_->Read(bytes, plain, wire);
-  is_exportable_ = channel_->is_exportable();
-  if (!end) return std::nullopt;
-  return EndAfterHandshake(*end);
+  std::optional<End> end;
+  if (records_ != nullptr) {
+    end = records_->Decode(bytes, plain, wire);
+  } else if (const auto ended = channel_->Read(bytes, plain, wire)) {
+    end = EndAfterHandshake(*ended);
+  }
+  NoteExportable();
+  return end;
+}
+
+void TlsLayer::NoteExportable() {
+  is_exportable_ =
+      records_ != nullptr ? records_->needs() == handover::kTls : channel_->is_exportable();
 }
 
 void TlsLayer::Encode(std::span<const iovec> plain, Sink wire) {
   if (state_ == State::kOpen) {
-    channel_->Write(plain, wire);
-    is_exportable_ = channel_->is_exportable();
-    return;
+    records_ != nullptr ? records_->Encode(plain, wire) : channel_->Write(plain, wire);
+    return NoteExportable();
   }
   for (const iovec& part : plain) {
     wire(std::string_view(static_cast<const char*>(part.iov_base), part.iov_len));
   }
 }
 
-void TlsLayer::Close(proto::CloseReason, Sink wire) {
-  if (state_ == State::kOpen) channel_->Close(wire);
+void TlsLayer::Close(proto::CloseReason reason, Sink wire) {
+  if (state_ != State::kOpen) return;
+  records_ != nullptr ? records_->Close(reason, wire) : channel_->Close(wire);
   is_exportable_ = false;
 }
 
@@ -158,8 +169,15 @@ handover::Features TlsLayer::needs() const {
   return is_exportable_ ? handover::kTls : handover::kNotExportable;
 }
 
+bool TlsLayer::ShrinkForExport() {
+  if (state_ != State::kOpen || records_ != nullptr) return false;
+  records_ = std::make_unique<TlsRecordLayer>(std::exchange(channel_, nullptr)->TakeState());
+  return true;
+}
+
 void TlsLayer::Export(handover::Writer& out) {
-  if (state_ == State::kOpen) channel_->Export(out);
+  if (state_ != State::kOpen) return;
+  records_ != nullptr ? records_->Export(out) : channel_->TakeState().Export(out);
   is_exportable_ = false;
 }
 

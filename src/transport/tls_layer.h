@@ -67,6 +67,8 @@ class TlsLayer final : public Layer {
     return state_ == State::kGreeting || state_ == State::kOpen || state_ == State::kPlain;
   }
   handover::Features needs() const override;
+  /// OpenSSL keeps about 20 KB for a connection. A TlsRecordLayer takes its place.
+  bool ShrinkForExport() override;
   void Export(handover::Writer& out) override;
   void Encode(std::span<const iovec> plain, Sink wire) override;
   void Close(proto::CloseReason reason, Sink wire) override;
@@ -91,6 +93,7 @@ class TlsLayer final : public Layer {
   std::optional<End> Begin(std::string_view bytes, Sink plain, Sink wire);
   std::optional<End> Read(std::string_view bytes, Sink plain, Sink wire);
   void NextStep();
+  void NoteExportable();
 
   const std::shared_ptr<const TlsContext> context_;
   const Terms terms_;
@@ -98,11 +101,12 @@ class TlsLayer final : public Layer {
   const std::vector<std::string> hosts_;
   State state_;
   bool came_first_ = false;  // the client began before the INFO
-  // A copy of the channel's: an upgrade asks each connection many times, and would miss the cache.
+  // A copy, because an upgrade asks each connection many times, and would miss the cache.
   bool is_exportable_ = false;
   // Until it is known whether they are TLS; then those for the next step of the handshake.
   std::string held_;
   std::shared_ptr<TlsChannel> channel_;  // a step has it, too
+  std::unique_ptr<Layer> records_;       // instead of the channel
   std::shared_ptr<Task> task_;
   bool in_step_ = false;
 };

@@ -17,7 +17,7 @@
 
 namespace martlet::transport {
 
-/// Of a channel, a layer or a state, through the fields of a hand-over record.
+/// Of a layer or a state, through the fields of a hand-over record.
 template <class Exporter>
 TlsState ExportedState(Exporter& exporter) {
   handover::Writer out;

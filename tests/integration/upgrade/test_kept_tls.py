@@ -319,6 +319,22 @@ def test_tls_12_is_counted_and_reconnects(start_once):
     assert is_closed(old) and new.does()
 
 
+def test_others_are_served_and_let_in_while_tls_12_clients_leave(start_once):
+    server = start_once(top="lame_duck_grace_period: 60s")
+    early = secure(server)
+    old = Login(server, tls=tls_peers.context(version=tls_peers.TLS12), protocol=1).admitted()
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        with old:
+            done = pool.submit(upgrade, server)
+            old.until(b'"ldm":true')
+            clients = [early, secure(server)]  # OpenSSL has given up the first, and still has the second
+            for client in clients:
+                check_echo(client, os.urandom(100_000))
+        done.result()
+    for client in clients:
+        check_echo(client)
+
+
 def test_a_binary_that_cannot_take_tls_gets_none(start_once):
     server = start_once()
     carried = secure(server)

@@ -25,6 +25,27 @@ TEST(Worker, AnswersInTheOrderOfTheQuestions) {
   EXPECT_EQ(answers, (std::vector<int>{2, 4}));
 }
 
+std::latch both_busy(2);
+std::atomic<int> tasks_run = 0;
+
+int MeetTheOther(const int& number) {
+  both_busy.arrive_and_wait();
+  return number;
+}
+
+TEST(Worker, EachThreadRunsATaskOnce) {
+  Worker<int, int> worker("two", MeetTheOther, 2, OpenWork::kAwait);
+  const auto count = [] { ++tasks_run; };
+  worker.RunOnEachThread(count);
+  EXPECT_FALSE(worker.has_tasks_due());  // it has no thread yet
+  worker.Ask(1);
+  worker.Ask(2);
+  both_busy.wait();
+  worker.RunOnEachThread(count);
+  while (worker.has_tasks_due()) std::this_thread::yield();
+  EXPECT_EQ(tasks_run, 2);
+}
+
 std::latch asked(1);
 std::latch over(1);
 std::latch answered(1);

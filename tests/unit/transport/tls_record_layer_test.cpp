@@ -70,10 +70,11 @@ class TlsEnd {
   bool can_stay() const {
     return layer_ != nullptr ? layer_->needs() == handover::kTls : channel_->is_exportable();
   }
-  TlsState Export() {
-    return layer_ != nullptr ? ExportedState(*layer_) : ExportedState(*channel_);
+  TlsState Export() { return layer_ != nullptr ? ExportedState(*layer_) : channel_->TakeState(); }
+  void Upgrade() {
+    TlsState state = Export();
+    layer_ = std::make_unique<TlsRecordLayer>(ExportedState(state));
   }
-  void Upgrade() { layer_ = std::make_unique<TlsRecordLayer>(Export()); }
 
   static std::shared_ptr<const TlsContext> Context(TlsContext::Secrets secrets) {
     const auto make = [](TlsContext::Secrets wanted) {
