@@ -45,8 +45,7 @@ class SystemConnection final : public rollout::Api {
     std::vector<std::string> replies;
     for (const rollout::Request& request : requests) {
       replies.push_back(request.has_reply ? inbox_ + std::to_string(++number_) : "");
-      const absl::Status sent =
-          session_->Publish(request.subject, replies.back(), {}, request.body);
+      absl::Status sent = session_->Publish(request.subject, replies.back(), {}, request.body);
       if (!sent.ok()) return sent;
     }
     Answers answers(requests.size());
@@ -57,11 +56,11 @@ class SystemConnection final : public rollout::Api {
       if (at == replies.size()) continue;  // too late for a request before
       if (FindHeader(reply->headers, "Status") != "503") answers[at] = std::move(reply->payload);
       if (at + 1 < replies.size()) continue;
-      if (const absl::Status status = Flush(); !status.ok()) return status;
+      if (absl::Status status = Flush(); !status.ok()) return status;
       if (!answers.back()) return absl::UnavailableError("no responders");
       return answers;
     }
-    if (const absl::Status status = Flush(); !status.ok()) return status;
+    if (absl::Status status = Flush(); !status.ok()) return status;
     return absl::UnavailableError("no answer within " + base::GoDuration(timeout));
   }
 
