@@ -141,7 +141,8 @@ bool StreamHandover::AdvanceToClosed() {
   }
   if (phase_ == Phase::kMovingLeaders) {
     if (engine != nullptr && !engine->handover().has_handed_over() &&
-        port_.context_.timers.now() < entered_ms_ + kLeadersMs) {
+        port_.context_.timers.now() <
+            entered_ms_ + kLeadersMs + (engine->has_transfers() ? kDrainMs : 0)) {
       return false;
     }
     failure_.clear();

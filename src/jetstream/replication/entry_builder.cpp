@@ -33,8 +33,14 @@ void EntryBuilder::AddConsumer(Consumer& consumer) {
 
 std::string EntryBuilder::Take(uint64_t now) {
   const auto add = [this](Consumer& consumer) { AddConsumer(consumer); };
+  // The deliveries of new messages wait for this entry anyway.
+  size_t free_places = has_message_ ? kFreePositionsMax : 0;
   context_.changed_consumers.Drain([&](Consumer& consumer) {
     if (consumer.config().ack_policy != AckPolicy::kNone) return add(consumer);
+    if (free_places > 0 && !consumer.config().is_push()) {
+      --free_places;
+      return add(consumer);
+    }
     lazy_.Add(consumer.changed());
     lazy_at_ = std::min(lazy_at_, now + kLazyMs);
   });

@@ -28,6 +28,8 @@ class EntryBuilder {
  public:
   static constexpr uint64_t kLazyMs = 100;
   static constexpr uint64_t kPullsMs = 5;
+  /// Of pull consumers without acks, in an entry with messages.
+  static constexpr size_t kFreePositionsMax = 16;
 
   EntryBuilder(Context& context, ReplicaStore& store) : context_(context), store_(store) {}
 

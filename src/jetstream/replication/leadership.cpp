@@ -65,6 +65,7 @@ void Leadership::TryToBegin() {
   if (const RecentIds::Id* const last = ids.newest())
     strand_.stream->RecallRemovedId(last->text, last->sequence, last->time_ns);
   replica_.incoming.OnLeading();
+  replica_.fetches.Replay();
   strand_.engine.handover->Resume(*strand_.stream);
   if (replica_.has_other_voters()) {
     strand_.host.Report(base::LogLevel::kInfo,

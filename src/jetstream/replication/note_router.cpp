@@ -69,6 +69,8 @@ struct Dispatcher {
                                         fetch.request.follower)) {
       return;
     }
+    Replica* const replica = cluster.replicas().Find(fetch.origin);
+    if (replica != nullptr && !replica->leads()) return replica->fetches.Add(from, fetch);
     fetch.request.server = from;
     fetch.request.filter = store::SubjectFilter(std::move(fetch.filters));
     PostTo(fetch.origin, [ends = fetch.ends, request = std::move(fetch.request)](Strand& origin) {
@@ -122,12 +124,14 @@ void NoteRouter::SendToMetaLeader(Note note) {
 void NoteRouter::SendFetch(note::Fetch fetch) {
   fetch.filters = fetch.request.filter.filters();
   const Account* const account = engine_.find_account(fetch.origin.account);
-  if (account != nullptr && account->Find(fetch.origin.name) != nullptr) {
-    return Send(cluster_.self(), std::move(fetch));
+  const bool is_here = account != nullptr && account->Find(fetch.origin.name) != nullptr;
+  // The other replicas keep it for a change of leader.
+  if (const auto assignment = cluster_.state().Find(fetch.origin)) {
+    for (const ServerId server : assignment->Servers()) {
+      if (!is_here || server != cluster_.self()) Send(server, fetch);
+    }
   }
-  const auto assignment = cluster_.state().Find(fetch.origin);
-  if (assignment == nullptr) return;
-  for (const ServerId server : assignment->Servers()) Send(server, fetch);
+  if (is_here) Send(cluster_.self(), std::move(fetch));
 }
 
 void NoteRouter::OnNote(ServerId from, std::string_view bytes) {

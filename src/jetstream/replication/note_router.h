@@ -28,11 +28,10 @@ class NoteRouter {
 
   void OnNote(ServerId from, std::string_view bytes);
   void DispatchOwn();
+  void Dispatch(ServerId from, Note note);
   uint64_t malformed() const { return malformed_; }
 
  private:
-  void Dispatch(ServerId from, Note note);
-
   Cluster& cluster_;
   EngineContext& engine_;
   std::vector<Note> own_;

@@ -14,6 +14,7 @@ Replica::Replica(Cluster& cluster, Strand& strand, std::unique_ptr<ReplicaStore>
     : files(*this, cluster, strand),
       damage(*this, cluster, strand),
       ids(*this, cluster, strand),
+      fetches(*this, cluster, strand),
       watch(*this, cluster, strand),
       reads(*this, cluster, strand),
       relay(*this, cluster, strand),

@@ -21,6 +21,7 @@
 #include "jetstream/replication/member_keeper.h"
 #include "jetstream/replication/meta_state.h"
 #include "jetstream/replication/outgoing_transfer.h"
+#include "jetstream/replication/recent_fetches.h"
 #include "jetstream/replication/replica_damage.h"
 #include "jetstream/replication/replica_files.h"
 #include "jetstream/replication/replica_store.h"
@@ -107,6 +108,7 @@ class Replica final : public CommitPath {
   ReplicaFiles files;
   ReplicaDamage damage;
   IdRecall ids;
+  RecentFetches fetches;
   LeaderWatch watch;
   FollowerReads reads;
   SuccessorRelay relay;

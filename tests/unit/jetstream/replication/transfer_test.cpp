@@ -432,5 +432,50 @@ TEST_F(WaitingPulls, WithoutAcksGetNoMoreThanTheirBatch) {
   EXPECT_EQ(bodies_, (std::vector<std::string>{"a", "b"}));
 }
 
+// An ordered consumer would take a repeated message for a gap, and begin anew.
+TEST_F(WaitingPulls, WithoutAcksGetNoNewMessageTwice) {
+  Begin("none");
+  Pull(5);
+  Publish("a");
+  KillLeader();
+  Publish("b");
+  world_.Pass(100);
+  EXPECT_EQ(bodies_, (std::vector<std::string>{"a", "b"}));
+  EXPECT_EQ(Statuses("408"), 0);
+}
+
+TEST_F(Scenario, AMirrorDoesNotWaitForItsRetryAfterAStepDown) {
+  Create();
+  ASSERT_TRUE(world_.Ask("$JS.API.STREAM.CREATE.M", R"({"name":"M","mirror":{"name":"S"}})")
+                  .Has("did_create"));
+  for (uint64_t count = 1; count <= 8; ++count) {
+    world_.Pass(100);
+    world_.Ask("$JS.API.STREAM.LEADER.STEPDOWN.S");
+    world_.Pass(100);
+    Publish("a");
+    world_.Pass(50);
+    ASSERT_EQ(world_.Ask("$JS.API.STREAM.INFO.M").Number("messages"), count);
+  }
+}
+
+TEST_F(Scenario, ARestartedFollowerKnowsRecentIdsBeforeItLeads) {
+  Create();
+  const auto publish = [&](int id) {
+    return world_.Ask("s.a", "x", "NATS/1.0\r\nNats-Msg-Id: " + std::to_string(id) + "\r\n\r\n");
+  };
+  for (int id = 1; id <= 30; ++id) publish(id);
+  Server& follower = Follower();
+  Stop(follower);
+  for (int id = 31; id <= 40; ++id) publish(id);
+  ASSERT_TRUE(world_.StartAll() && BecomeEqual());
+  EXPECT_EQ(follower.Find("S")->ids.known_from(), 0);
+  world_.Ask("$JS.API.STREAM.LEADER.STEPDOWN.S",
+             R"({"placement":{"preferred":")" + follower.name + "\"}}");
+  ASSERT_TRUE(world_.Await([&] { return world_.LeaderOf("S") == &follower; }));
+  for (int id = 1; id <= 40; ++id) EXPECT_EQ(publish(id).Number("seq"), id);
+  world_.Pass(120'000);
+  EXPECT_EQ(publish(1).Number("seq"), 41);
+}
+
 }  // namespace
 }  // namespace martlet::jetstream
