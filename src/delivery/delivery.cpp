@@ -20,6 +20,12 @@ namespace {
 // The names of thousands of groups are in no cache.
 constexpr uint64_t kFindGroupSteps = 8;
 
+// A hub sends each member a copy of its own, which they would mark at different moments.
+[[gnu::always_inline]] inline bool NeedsTransferMark(const Message& message, const Source& source,
+                                                     const MatchResult& match) {
+  return match.has_transfer && !message.is_in_transfer && source.origin != Origin::kUplink;
+}
+
 }  // namespace
 
 // The first step for each message. It notes the links; true: it is done with the message.
@@ -66,7 +72,7 @@ bool Delivery::PublishInTransfer(Message message, std::optional<std::string_view
 
 [[gnu::always_inline]] inline bool Delivery::FanOut(const Message& message, const Source& source,
                                                     const MatchResult& match) {
-  if (match.has_transfer && !message.is_in_transfer) [[unlikely]]
+  if (NeedsTransferMark(message, source, match)) [[unlikely]]
     return PublishInTransfer(message, std::nullopt, source, match);
   if (GoesOnlyToLink(message, source, match)) return true;
   bool delivered = FanOutPlain(message, source, match);
@@ -139,7 +145,7 @@ bool Delivery::PublishLinked(const Message& message, std::optional<std::string_v
     return delivered;
   }
   if (!queues) return PublishAs(message, source, match);
-  if (match.has_transfer && !message.is_in_transfer) [[unlikely]]
+  if (NeedsTransferMark(message, source, match)) [[unlikely]]
     return PublishInTransfer(message, queues, source, match);
   if (GoesOnlyToLink(message, source, match)) return true;
   bool delivered = FanOutPlain(message, source, match);

@@ -326,7 +326,7 @@ Strand* Engine::RouteGetOfHub(Strand& picked, const Incoming& message, uint64_t&
   const std::string origin(DirectGet::StreamIn(message.subject));
   std::vector<std::string> names = account.listing().NamesMirroring(origin);
   if (names.empty() || !settings().options.replica_reads)
-    return picked.replica->leads() ? &picked : nullptr;
+    return picked.replica->leads() || picked.replica->incoming.takes_copies() ? &picked : nullptr;
   names.insert(names.begin(), origin);
   const auto is_online = [&](MemberId id) {
     return cluster_->servers().IsOnline(raft::ServerOf(id));
@@ -386,11 +386,15 @@ bool Engine::Take(uint64_t subscription, const Incoming& message, const Sender& 
     return true;
   Strand::Arrival arrival = {
       .is_publish = receiver->second.is_publish,
-      .reaches_successor = !receiver->second.is_shared && !receiver->second.is_client,
+      .reaches_successor =
+          !receiver->second.is_client &&
+          (!receiver->second.is_shared || (sender.asks_each_member && subscription != kGetsOfHubs)),
       .is_in_transfer = sender.is_in_transfer};
   // Silently, because another leader may have stored it.
   if (const Replica* const replica = strand->replica) {
-    if (replica->leadership.is_replaced()) return true;
+    if (replica->leadership.is_replaced() &&
+        (arrival.reaches_successor || !replica->outgoing.is_frozen()))
+      return true;
     if (replica->incoming.takes_copies()) [[unlikely]] {
       arrival.is_early = replica->incoming.IsEarly(sender);
     } else if (arrival.is_publish && replica->watch.Predates(sender)) {

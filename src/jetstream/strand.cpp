@@ -153,7 +153,12 @@ void Strand::HandleTrial(const Incoming& message) {
 
 // Its subscription has ended since it was queued.
 void Strand::HandleLate(const Destination& to, const Incoming& message) {
-  if (replica != nullptr && !to.arrival.is_publish) return replica->relay.OnLate(message);
+  if (replica != nullptr && !to.arrival.is_publish) {
+    // A follower's subscription has brought it, before this member began to lead.
+    const bool is_get = stream != nullptr && settings.options.replica_reads &&
+                        message.subject.starts_with(kDirectPrefix);
+    return is_get ? stream->TakeDirectGet(message) : replica->relay.OnLate(message);
+  }
   // Between two terms of this replica another leader may have had the message as well.
   if (!to.arrival.is_publish || stream == nullptr ||
       (replica != nullptr && replica->leadership.is_newly_elected()))

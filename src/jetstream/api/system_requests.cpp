@@ -10,6 +10,7 @@
 #include "jetstream/api/cluster_requests.h"
 #include "jetstream/api/peer_requests.h"
 #include "jetstream/replication/cluster.h"
+#include "jetstream/replication/transfer_rules.h"
 #include "jetstream/strands.h"
 #include "subject/subject.h"
 
@@ -189,6 +190,11 @@ void OnSystemRequest(Cluster& cluster, const Incoming& message) {
   if (endpoint == std::end(kSystemEndpoints)) return;
   const bool is_for_all = endpoint->perform == &RescueMeta;
   if (!is_for_all && cluster.meta().leader() != 0 && !cluster.meta().group().is_leader()) return;
+  // A late copy of a step-down meets the election that it has caused.
+  const uint64_t key = MessageKey(message, kUnmarkedSeed);
+  if (!is_for_all && cluster.meta().transfer().WasPerformed(key)) return;
+  if (cluster.meta().leads())
+    cluster.engine().directory.meta_requests().Add(key, cluster.engine().timers.now());
   ApiAnswer answer(endpoint->type);
   SystemRequest request = {cluster,
                            absl::StrSplit(std::string(message.subject), '.'),

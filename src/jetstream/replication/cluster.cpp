@@ -193,6 +193,7 @@ void Cluster::HandOver(bool on) {
 
 bool Cluster::has_handed_over() const {
   if (!is_started_) return true;
+  if (replicas_.has_transfers()) return false;
   if (!meta_) return !replicas_.leads_any();
   const raft::Group& meta = meta_->group.group();
   return !replicas_.leads_any() && (!meta.is_leader() || meta.applied().members.voters.size() <= 1);

@@ -98,7 +98,7 @@ class Cluster {
   /// False: it may lead again.
   void HandOver(bool on);
   bool hands_over() const { return hands_over_; }
-  /// Whether it leads no group that another server could.
+  /// Whether it leads no group that another server could, and takes part in no transfer.
   bool has_handed_over() const;
   /// Ends all waits; the engine closes.
   void Close();

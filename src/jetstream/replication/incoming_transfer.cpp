@@ -112,7 +112,9 @@ void IncomingTransfer::Work() {
     const raft::Group& group = replica_.group();
     const bool has_lost = !group.is_leader() && group.term() != state.term &&
                           (group.leader() != 0 || !state.last_index);
-    if (has_lost || replica_.now() >= state.deadline || strand_.engine.closes) return End();
+    const bool declines = cluster_.hands_over() && !state.last_index;
+    if (has_lost || declines || replica_.now() >= state.deadline || strand_.engine.closes)
+      return End();
     state.timer.WakeBy(state.deadline);
   }
   if (!state.fence || !state.fence->HasPassed(state.timer)) return;

@@ -40,7 +40,6 @@ void Leadership::TryToBegin() {
   replica_.RecordInto(&pipeline_->entry());
   if (std::exchange(head.damaged, false)) AcceptLoss();
   replica_.store().CountUsage(false);
-  replica_.reads.Stop();
   replica_.relay.OnLeading();
   leading_term_ = term;
   is_newly_elected_ = replica_.has_other_voters();
@@ -56,6 +55,7 @@ void Leadership::TryToBegin() {
   strand_.records_pulls = MayRecordPulls();
   const std::string error = strand_.engine.find_account(replica_.key().account)
                                 ->Lead(strand_, std::move(record), replica_.store().log());
+  replica_.reads.Stop();  // only now, so that a direct get always finds a subscriber
   if (!error.empty()) {
     Resign();
     replica_.files.NoteDisk(false);

@@ -48,7 +48,7 @@ void LocalReplicas::OnLeaderChanged(const Replica& replica) {
 }
 
 void LocalReplicas::OnTransferChanged(Replica& replica) {
-  if (replica.transfers()) {
+  if (replica.transfers() || replica.outgoing.awaits_successor()) {
     transferring_.emplace(replica.key(), &replica);
   } else {
     transferring_.erase(replica.key());

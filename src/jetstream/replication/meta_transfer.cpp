@@ -1,5 +1,6 @@
 #include "jetstream/replication/meta_transfer.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "jetstream/replication/cluster.h"
@@ -18,6 +19,16 @@ void MetaTransfer::Begin(const raft::Group& group) {
     if (cluster_.servers().TakesTransfers(server)) cluster_.notes().Send(server, note);
   }
   sent_ = std::move(note);
+}
+
+void MetaTransfer::OnNote(note::MetaTransfer note) {
+  received_ = std::move(note);
+  received_at_ = cluster_.engine().timers.now();
+}
+
+bool MetaTransfer::WasPerformed(uint64_t key) const {
+  return received_ && cluster_.engine().timers.now() < received_at_ + MetaRequests::kRememberedMs &&
+         std::ranges::count(received_->performed, key) > 0;
 }
 
 void MetaTransfer::Follow(const raft::Group& group, bool leads) {

@@ -23,7 +23,9 @@ class MetaTransfer {
   void Begin(const raft::Group& group);
   /// After each entry that is applied, and with each tick.
   void Follow(const raft::Group& group, bool leads);
-  void OnNote(note::MetaTransfer note) { received_ = std::move(note); }
+  void OnNote(note::MetaTransfer note);
+  /// Whether a leader that is handing over has performed that request.
+  bool WasPerformed(uint64_t key) const;
 
  private:
   Cluster& cluster_;
@@ -31,6 +33,7 @@ class MetaTransfer {
   std::optional<note::MetaTransfer> sent_;
   uint64_t gives_up_at_ = 0;
   std::optional<note::MetaTransfer> received_;
+  uint64_t received_at_ = 0;
 };
 
 }  // namespace martlet::jetstream

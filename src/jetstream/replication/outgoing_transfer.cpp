@@ -216,7 +216,18 @@ void OutgoingTransfer::OnLeadershipEnded() {
   if (state_->phase != Phase::kElecting) return Cancel();
   strand_.DropCopies();
   replica_.relay.PassOnUntil(replica_.now() + kRetryMs);
+  last_index_ = state_->sent.last_index;
+  awaits_successor_until_ = replica_.now() + kRetryMs;
   End();
+}
+
+void OutgoingTransfer::Follow() {
+  constexpr uint64_t kLookMs = 2;
+  if (!awaits_successor()) return;
+  if (replica_.group().committed() <= last_index_ && replica_.now() < awaits_successor_until_)
+    return replica_.FollowAt(replica_.now() + kLookMs);
+  awaits_successor_until_ = 0;
+  cluster_.replicas().OnTransferChanged(replica_);
 }
 
 void OutgoingTransfer::End() {

@@ -26,6 +26,8 @@ class OutgoingTransfer : private ReplicaPart {
   bool is_active() const { return state_ != nullptr; }
   /// The Stream must do nothing.
   bool is_frozen() const { return is_frozen_; }
+  /// It has resigned, and the successor may need this member to commit its first entry.
+  bool awaits_successor() const { return awaits_successor_until_ != 0; }
   /// 0: it is not active.
   ServerId successor() const;
   /// After a failure, the marks of that attempt must have gone before the next one.
@@ -36,6 +38,8 @@ class OutgoingTransfer : private ReplicaPart {
   void CancelUnlessTo(ServerId server);
   /// At the end of each turn. It may wait, and resign.
   void Work();
+  /// At the start of each turn.
+  void Follow();
   void OnNote(ServerId from, const note::Transfer& note);
   /// Before the Stream ends.
   void OnLeadershipEnded();
@@ -70,6 +74,8 @@ class OutgoingTransfer : private ReplicaPart {
   std::unique_ptr<State> state_;
   uint64_t attempts_ = 0;
   uint64_t begins_not_before_ = 0;
+  uint64_t last_index_ = 0;  // when it resigned
+  uint64_t awaits_successor_until_ = 0;
   bool is_frozen_ = false;
 };
 

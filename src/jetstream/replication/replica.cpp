@@ -135,10 +135,12 @@ std::string Replica::Unfitness() const {
   return {};
 }
 
-// A leader that is about to stop hands over in its turn, so that no entry is in doubt.
+// A leader that is about to stop hands over in its turn, so that no entry is in doubt. So does a
+// successor whose leader has already stopped serving.
 void Replica::UpdateEligibility() {
   const bool is_fit = Unfitness().empty();
-  group_->SetEligible(is_fit && (leads() || !cluster_.hands_over() || !has_other_voters()));
+  group_->SetEligible(
+      is_fit && (leads() || incoming.is_active() || !cluster_.hands_over() || !has_other_voters()));
   cluster_.replicas().SetFit(group_->id(), is_fit);
 }
 
@@ -149,6 +151,7 @@ void Replica::BeginTurn() {
   incoming.Work();
   leads() ? ApplyCommitted() : Follow();
   if (outgoing.is_frozen()) return;
+  outgoing.Follow();
   if (leads()) return leadership.FollowConfig();
   relay.Follow();
   reads.Offer();

@@ -67,6 +67,17 @@ class Reader:
         self.client.publish(message.reply, "+ACK")
 
 
+class Getter:
+    def __init__(self, client, prefix="$JS.API."):
+        self.client, self.subject = client, prefix + "DIRECT.GET.S"
+
+    def step(self):
+        for queue in [self.client.send(self.subject, {"seq": 1}) for _ in range(20)]:
+            assert self.client.answer(queue, PATIENCE_SECONDS).body == b"first"
+        expect_delivery(not any(self.client.queues.values()), "a get was answered twice")
+        self.client.queues.clear()
+
+
 class Requester:
     """Makes a consumer, uses it at once, and deletes it; and the same with a stream."""
 
@@ -195,6 +206,15 @@ def test_an_atomic_batch_stays_open(three):
     assert send(3, **{"Nats-Batch-Commit": 1}).json() == {"stream": "S", "seq": 4, "batch": "b", "count": 3}
 
 
+def test_replica_reads_go_on(new_cluster):
+    cluster = new_cluster(jetstream="replica_reads: true")
+    prepare(cluster)
+    with running(*[Getter(cluster.client(one)) for one in cluster.members]) as go_on:
+        for _ in range(20):
+            cluster.step_down("S")
+            go_on()
+
+
 @pytest.mark.parametrize("cluster_is", ["hub", "leaf"])
 def test_step_downs_with_clients_behind_a_link(new_cluster, member_command, cluster_is):
     ports = [free_port() for _ in range(3)]
@@ -213,18 +233,19 @@ def test_step_downs_with_clients_behind_a_link(new_cluster, member_command, clus
             return server
         other = None if is_hub else start_other()
         cluster = new_cluster([{"top": accounts() + (listens(port) if is_hub else dials(ports[0]))} for port in ports],
-                              jetstream="domain: D")
+                              jetstream="domain: D, replica_reads: true")
         other = other or start_other()
         wait_for(lambda: sum(one.json("/leafz")["leafnodes"] for one in cluster.members) == (1 if is_hub else 3),
                  "all links")
         prepare(cluster)
-        clients = [RoamingClient([other]) for _ in range(3)]
+        clients = [RoamingClient([other]) for _ in range(4)]
         cluster.clients += clients
         clients[0].request("$JS.D.API.DIRECT.GET.S", {"seq": 1})
         # A hub does not mark the copies that it sends, so equal ones cannot be told apart.
         publishers = [Publisher(clients[0], "S.far"), Publisher(clients[1], "S.other", equal=is_hub),
                       Publisher(cluster.client(cluster.members[1]), "S.near")]
-        with traffic(cluster, publishers, Reader(clients[2], "C", "$JS.D.API.")) as go_on:
+        with traffic(cluster, publishers, Reader(clients[2], "C", "$JS.D.API."),
+                     Getter(clients[3], "$JS.D.API.")) as go_on:
             for _ in range(6):
                 cluster.step_down("S")
                 go_on()

@@ -444,6 +444,32 @@ TEST_F(WaitingPulls, WithoutAcksGetNoNewMessageTwice) {
   EXPECT_EQ(Statuses("408"), 0);
 }
 
+TEST_F(Scenario, ALeaderThatStopsStaysUntilItsSuccessorNeedsItsVoteNoMore) {
+  Create(R"("num_replicas":2)");
+  Server& old = Leader();
+  Stop(old);
+  world_.Pass(50);
+  EXPECT_NE(world_.LeaderOf("S"), nullptr);
+}
+
+// The seed chooses the moment.
+TEST(Transfer, NoClientNoticesThatTheSuccessorStopsMeanwhile) {
+  ForEachSeed(Rounds(30U), [](Maintenance& cluster, uint64_t seed) {
+    ClusterWorld& world = cluster.world;
+    cluster.Ask("$JS.API.STREAM.UPDATE.S", StreamWith(5));
+    world.Pass(300);
+    ClusterWorld::Server& successor =
+        world.servers[world.LeaderOf("S") == &world.servers[4] ? 3 : 4];
+    cluster.Ask("$JS.API.STREAM.LEADER.STEPDOWN.S",
+                R"({"placement":{"preferred":")" + successor.name + "\"}}");
+    world.Pass(2 * (seed % 30));
+    successor.Stop();
+    world.Pass(200);
+    cluster.traffic.Stop();
+    return cluster.traffic.longest_wait_ms() < 1000 ? cluster.traffic.CheckAll() : "a long pause";
+  });
+}
+
 TEST_F(Scenario, AMirrorDoesNotWaitForItsRetryAfterAStepDown) {
   Create();
   ASSERT_TRUE(world_.Ask("$JS.API.STREAM.CREATE.M", R"({"name":"M","mirror":{"name":"S"}})")
