@@ -145,7 +145,9 @@ bool Delivery::PublishLinked(const Message& message, std::optional<std::string_v
     return delivered;
   }
   if (!queues) return PublishAs(message, source, match);
-  if (NeedsTransferMark(message, source, match)) [[unlikely]]
+  if (NeedsTransferMark(message, source, match) ||
+      (!queues->empty() && source.origin == Origin::kUplink && !message.is_in_transfer &&
+       queues->find(subject::kHubTransferGroup) != std::string_view::npos)) [[unlikely]]
     return PublishInTransfer(message, queues, source, match);
   if (GoesOnlyToLink(message, source, match)) return true;
   bool delivered = FanOutPlain(message, source, match);

@@ -19,8 +19,9 @@ inline constexpr std::string_view kNoLeafOrigin = "_";
 /// followed by CR LF.
 struct Message {
   subject::AccountId account = subject::kGlobalAccount;
-  bool is_private = false;      // it has come through a service import: no stream import shows it
-  bool is_in_transfer = false;  // the first server has found subject::kTransferGroup for it
+  bool is_private = false;  // it has come through a service import: no stream import shows it
+  // The first server has found subject::kTransferGroup for it, or a hub has named the other group.
+  bool is_in_transfer = false;
   uint16_t leaf_origin_bytes = 0;
   std::string_view subject;
   std::string_view shown_subject;     // what subscribers read in its place; empty: the subject

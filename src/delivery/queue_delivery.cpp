@@ -108,8 +108,9 @@ bool QueueDelivery::FindConditionalTaker(const MatchResult::Group& group, unsign
 
 bool QueueDelivery::DeliverToGroup(const MatchResult::Group& group, const Message& message,
                                    const Source& source) {
-  // That group only asks for the mark.
-  if (message.is_in_transfer && group.queue == subject::kTransferGroup) [[unlikely]]
+  // These groups only ask for the mark.
+  if (message.is_in_transfer && group.queue.starts_with(subject::kTransferGroup) &&
+      group.leaves.empty()) [[unlikely]]
     return false;
   if (message.count == 1) return DeliverOneToGroup(group, message, source, 0);
   if (Spread(group, message, source, false)) return true;

@@ -384,11 +384,12 @@ bool Engine::Take(uint64_t subscription, const Incoming& message, const Sender& 
   if (context != nullptr && strand->replica == nullptr && cluster_ != nullptr &&
       strand->name == kMetaStrand && cluster_->shared_meta().PredatesLeader(sender))
     return true;
-  Strand::Arrival arrival = {
+  Arrival arrival = {
       .is_publish = receiver->second.is_publish,
       .reaches_successor =
           !receiver->second.is_client &&
           (!receiver->second.is_shared || (sender.asks_each_member && subscription != kGetsOfHubs)),
+      .is_from_hub = sender.is_from_hub,
       .is_in_transfer = sender.is_in_transfer};
   // Silently, because another leader may have stored it.
   if (const Replica* const replica = strand->replica) {

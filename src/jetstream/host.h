@@ -36,7 +36,8 @@ struct Sender {
   bool is_follower = false;       // see Outgoing::is_request
   bool is_remote = false;         // it has come by a route or a leaf link
   bool asks_each_member = false;  // a hub has sent each member its own copy, whatever the groups
-  bool is_in_transfer = false;    // see Host::SubscribeForTransfer()
+  bool is_from_hub = false;
+  bool is_in_transfer = false;  // see Host::SubscribeForTransfer()
 };
 
 /// The kind of subscriber to look for. kExact and kGroup: one that named the subject without
@@ -106,8 +107,10 @@ class Host {
   /// Whether another server has a subscription with exactly this filter.
   virtual bool HasRemoteFilter(AccountId /*account*/, std::string_view /*filter*/) { return true; }
   /// Has every Martlet that hears of it set Sender::is_in_transfer in all copies of a message. It
-  /// hears of the earlier subscriptions first.
-  virtual uint64_t SubscribeForTransfer(AccountId /*account*/, std::string_view /*subject*/) {
+  /// hears of the earlier subscriptions first. With `is_for_hubs`, a hub sets it instead, in the
+  /// copy for one of the members that have called this.
+  virtual uint64_t SubscribeForTransfer(AccountId /*account*/, std::string_view /*subject*/,
+                                        bool /*is_for_hubs*/) {
     return 0;
   }
   /// Returns a rising number. Messages that other shards and servers have sent before they hear of

@@ -20,6 +20,15 @@ struct Incoming {
   bool is_imported() const { return reply.starts_with("_R_."); }
 };
 
+/// What is known of a message when it is queued.
+struct Arrival {
+  bool is_publish : 1 = false;
+  bool reaches_successor : 1 = false;  // during a transfer, the other leader gets a copy too
+  bool is_from_hub : 1 = false;        // see Sender
+  bool is_in_transfer : 1 = false;
+  bool is_early : 1 = false;  // see IncomingTransfer::IsEarly()
+};
+
 /// A method that takes messages.
 class Handler {
  public:

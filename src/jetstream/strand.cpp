@@ -132,10 +132,9 @@ void Strand::HandleMessages() {
 
 bool Strand::IsForTransfer(const Destination& to, const Incoming& message) {
   if (!to.arrival.reaches_successor) return false;
-  const TransferAction action =
-      replica->outgoing.is_active()
-          ? replica->outgoing.Check(message, to.arrival.is_in_transfer)
-          : replica->incoming.Check(message, to.arrival.is_in_transfer, to.arrival.is_early);
+  const TransferAction action = replica->outgoing.is_active()
+                                    ? replica->outgoing.Check(message, to.arrival)
+                                    : replica->incoming.Check(message, to.arrival);
   if (action != TransferAction::kDefer) return action == TransferAction::kDrop;
   if (deferred_ == nullptr) deferred_ = std::make_unique<Input>(engine.spare_buffers);
   const size_t before = deferred_->bytes();

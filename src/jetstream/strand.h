@@ -33,14 +33,6 @@ class Strand final : public Context {
   /// Who cannot be paused posts no call beyond so many.
   static constexpr size_t kCallsMax = 4096;
 
-  /// What is known of a message when it is queued.
-  struct Arrival {
-    bool is_publish = false;
-    bool reaches_successor = false;  // during a transfer, the other leader gets a copy too
-    bool is_in_transfer = false;     // see Sender
-    bool is_early = false;           // see IncomingTransfer::IsEarly()
-  };
-
   Strand(EngineContext& its_engine, std::string its_account, std::string its_name);
   ~Strand();
 

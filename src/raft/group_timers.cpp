@@ -43,7 +43,7 @@ void GroupTimers::TickLeader() {
   if (offers_rest_ && std::ranges::all_of(group_.others_, is_settled)) return Rest();
   // Heartbeats go on, but the check for a quorum waits.
   const auto is_excused = [&](const Other& other) {
-    return other.votes && group_.node_.Excuses(other.id);
+    return other.votes && group_.node_.ExcusesFollower(other.id);
   };
   if (group_.status_.elapsed > 0 && group_.status_.successor == 0 &&
       std::ranges::any_of(group_.others_, is_excused)) {

@@ -174,8 +174,14 @@ void Node::OnCongested(ServerId server) {
   }
 }
 
+constexpr uint64_t kSlowdown = 10;
+
+bool Node::ExcusesFollower(MemberId member) const {
+  return Excuses(member) ||
+         (now_ % kSlowdown != 0 && std::ranges::count(paused_, ServerOf(member)) > 0);
+}
+
 bool Node::Excuses(MemberId member) const {
-  constexpr uint64_t kSlowdown = 10;
   const Link* const link = FindLink(ServerOf(member));
   return link != nullptr && link->is_congested(now_) && now_ % kSlowdown != 0;
 }

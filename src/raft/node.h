@@ -10,6 +10,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/random.h"
@@ -106,6 +107,8 @@ class Node {
   /// That server is alive, but frames to or from it wait behind a slow transfer. For the next few
   /// ticks, its silence counts a tenth.
   void OnCongested(ServerId server);
+  /// These have announced a pause. Their silence counts a tenth for a leader's quorum.
+  void SetPaused(std::vector<ServerId> servers) { paused_ = std::move(servers); }
   void OnRelay(RelayBatch batch);
   /// Tells the first node again which groups this one has.
   void AnnounceGroups();
@@ -148,6 +151,7 @@ class Node {
   void Deliver(ServerId from, Record& record, bool current);
   /// Whether this tick does not count for the silence of that member.
   bool Excuses(MemberId member) const;
+  bool ExcusesFollower(MemberId member) const;
   void OnServerEvent(ServerId server, uint64_t silent_ticks);
   void Post(Message message);
   void AskForFlush();
@@ -166,6 +170,7 @@ class Node {
   std::map<ServerId, std::unique_ptr<Link>> links_;
   raft::Relay relay_;
   std::set<ServerId> paired_;
+  std::vector<ServerId> paused_;
   std::map<GroupId, std::unique_ptr<Group>> groups_;
   std::vector<Group*> ticked_;
   std::vector<GroupId> changed_;

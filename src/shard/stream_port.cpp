@@ -465,6 +465,7 @@ void StreamPort::OnMessage(const delivery::Subscription& subscription,
       .is_follower = source.origin == delivery::Origin::kStreamRequest,
       .is_remote = IsRouted(source.origin) || IsFromLeaf(source.origin),
       .asks_each_member = is_from_hub && !context_.settings->options.jetstream.domain.empty(),
+      .is_from_hub = is_from_hub,
       .is_in_transfer = message.is_in_transfer};
   for (uint32_t i = 0; i < message.count; ++i) {
     std::string_view payload = message.payload_line(i);
@@ -506,8 +507,10 @@ uint64_t StreamPort::SubscribeInGroup(subject::AccountId account, std::string_vi
   return kept != 0 ? kept : Number(Service::SubscribeInGroup(account, subject, "_sys_"));
 }
 
-uint64_t StreamPort::SubscribeForTransfer(subject::AccountId account, std::string_view subject) {
-  return Number(Service::SubscribeInGroup(account, subject, subject::kTransferGroup));
+uint64_t StreamPort::SubscribeForTransfer(subject::AccountId account, std::string_view subject,
+                                          bool is_for_hubs) {
+  return Number(Service::SubscribeInGroup(
+      account, subject, is_for_hubs ? subject::kHubTransferGroup : subject::kTransferGroup));
 }
 
 uint64_t StreamPort::SubscribeAsClient(subject::AccountId account, std::string_view subject) {

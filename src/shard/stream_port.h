@@ -111,7 +111,8 @@ class StreamPort final : public session::Service, private jetstream::Host {
 
   uint64_t Subscribe(subject::AccountId account, std::string_view subject) override;
   uint64_t SubscribeInGroup(subject::AccountId account, std::string_view subject) override;
-  uint64_t SubscribeForTransfer(subject::AccountId account, std::string_view subject) override;
+  uint64_t SubscribeForTransfer(subject::AccountId account, std::string_view subject,
+                                bool is_for_hubs) override;
   uint64_t SubscribeAsClient(subject::AccountId account, std::string_view subject) override;
   bool HadSubscribed(subject::AccountId account, std::string_view subject) override {
     return handover_.HasPlaceholder(account, subject);

@@ -47,6 +47,8 @@ class LeafFilters {
 /// The server that takes over a stream joins this queue group, so that other servers mark the
 /// messages that they send to both leaders; see docs/internals/leader-transfer.md.
 inline constexpr std::string_view kTransferGroup = "$JS.TRANSFER";
+/// Both leaders join this one, so that a hub names it to exactly one of them in each message.
+inline constexpr std::string_view kHubTransferGroup = "$JS.TRANSFER.HUB";
 
 /// The filters that match a subject, and a summary of them. The first cache line shows whether the
 /// result is still valid and which shards are interested; the second names the subscribers.

@@ -131,6 +131,7 @@ void Cluster::OnTick() {
     if (ticks_ % kStartTicks == 0 || !std::exchange(has_tried_again_, true)) WantMetaWork();
     return;
   }
+  node().SetPaused(servers_.Leaving());
   node().Tick();
   disk_.CheckHang();
   replicas_.Tick();

@@ -18,6 +18,7 @@ namespace martlet::jetstream {
 
 struct IncomingTransfer::State {
   TransferTimer timer;
+  TransferMarks marks;
   ServerId leader;
   uint64_t term;
   uint64_t attempt;
@@ -25,7 +26,6 @@ struct IncomingTransfer::State {
   uint64_t deadline = 0;
   uint64_t round = 0;
   std::map<std::string, Inlet, std::less<>> inlets = {};
-  std::vector<uint64_t> marking = {};  // subscriptions
   std::optional<TransferFence> fence = {};
   std::optional<uint64_t> input_rounds = {};  // when the fence of kLeading had passed
   std::optional<uint64_t> last_index = {};    // of the leader's state, once that has come
@@ -53,8 +53,8 @@ void IncomingTransfer::OnNote(ServerId from, note::Transfer note) {
        std::pair(note.term, note.attempt) > std::pair(state_->term, state_->attempt))) {
     End();
     // Not by make_unique(), which cannot build an aggregate with a timer in place.
-    state_.reset(
-        new State{TransferTimer(replica_, strand_.engine.timers), from, note.term, note.attempt});
+    state_.reset(new State{TransferTimer(replica_, strand_.engine.timers),
+                           TransferMarks(strand_.engine), from, note.term, note.attempt});
     takes_copies_ = true;
     first_fence_ = strand_.host.FenceRoutes();
     cluster_.replicas().OnTransferChanged(replica_);
@@ -85,13 +85,8 @@ void IncomingTransfer::Subscribe(const note::Transfer& note) {
     for (const std::string& subject : *subjects)
       state_->inlets.try_emplace(subject, strand_.engine, account, subject, receiver);
   }
-  // Equal acknowledgements need not be told apart.
-  for (const auto* const subjects : {&note.subjects, &note.requests}) {
-    for (const std::string& subject : *subjects) {
-      if (!subject::BreaksControlLine(subject))
-        state_->marking.push_back(strand_.host.SubscribeForTransfer(account, subject));
-    }
-  }
+  state_->marks.Add(account, note, false);
+  if (strand_.settings.has_uplinks) state_->marks.Add(account, note, true);
   state_->round = note.round;
   state_->fence.emplace(cluster_, TransferFence::Kind::kPlain);
   replica_.Poke();
@@ -126,7 +121,8 @@ void IncomingTransfer::Work() {
   // The last copies are in the input now.
   if (!state.input_rounds) state.input_rounds = strand_.input_rounds();
   if (state.input_rounds != strand_.input_rounds()) {
-    Unmark();
+    takes_copies_ = false;
+    state.marks.Clear();
     state.phase = Phase::kUnmarking;
     state.fence.emplace(cluster_, TransferFence::Kind::kPlain);
   }
@@ -153,12 +149,15 @@ void IncomingTransfer::OnLeading() {
   replica_.Poke();
 }
 
-TransferAction IncomingTransfer::Check(const Incoming& message, bool is_marked, bool is_early) {
+TransferAction IncomingTransfer::Check(const Incoming& message, Arrival arrival) {
   if (state_->phase == Phase::kFollowing) return TransferAction::kDefer;
   if (state_->phase == Phase::kUnmarking) return TransferAction::kHandle;
-  const bool was_handled =
-      state_->handled.Take(MessageKey(message, is_marked ? kMarkedSeed : kUnmarkedSeed));
-  return was_handled || is_early ? TransferAction::kDrop : TransferAction::kHandle;
+  const auto take = [&](uint64_t seed) { return state_->handled.Take(MessageKey(message, seed)); };
+  // If a hub has named the group to neither leader, the other one has taken that for a mark.
+  const bool drops = take(arrival.is_in_transfer ? kMarkedSeed : kUnmarkedSeed) ||
+                     arrival.is_early ||
+                     (arrival.is_from_hub && !arrival.is_in_transfer && take(kMarkedSeed));
+  return drops ? TransferAction::kDrop : TransferAction::kHandle;
 }
 
 bool IncomingTransfer::WasAnswered(const note::Request& request) {
@@ -167,17 +166,11 @@ bool IncomingTransfer::WasAnswered(const note::Request& request) {
              MessageKey({.subject = request.subject, .reply = request.reply}, kPerformedSeed));
 }
 
-void IncomingTransfer::Unmark() {
-  takes_copies_ = false;
-  for (const uint64_t subscription : std::exchange(state_->marking, {}))
-    strand_.host.Unsubscribe(subscription);
-}
-
 void IncomingTransfer::End() {
   if (state_ == nullptr) return;
   // The other leader handles them, or has.
   if (state_->phase != Phase::kUnmarking) strand_.DropCopies();
-  Unmark();
+  takes_copies_ = false;
   strand_.prepared_inlets = nullptr;
   state_.reset();
   cluster_.replicas().OnTransferChanged(replica_);

@@ -36,7 +36,7 @@ class IncomingTransfer : private ReplicaPart {
   void End();
 
   /// For each message that the other leader gets too.
-  TransferAction Check(const Incoming& message, bool is_marked, bool is_early);
+  TransferAction Check(const Incoming& message, Arrival arrival);
   /// For a request that the meta group has performed.
   bool WasAnswered(const note::Request& request);
 
@@ -51,7 +51,6 @@ class IncomingTransfer : private ReplicaPart {
   bool MayFollow(ServerId from, const note::Transfer& note) const;
   void Subscribe(const note::Transfer& note);
   void Confirm(note::Transfer::Step step);
-  void Unmark();
   // The Stream takes the subscriptions over before any message is handled.
   void OnUnclaimed(const Incoming& /*message*/) {}
 

@@ -29,6 +29,7 @@ constexpr uint64_t kElectionTimeoutTicks = 20;
 struct OutgoingTransfer::State {
   MemberId successor;
   TransferTimer timer;
+  TransferMarks marks;
   Phase phase = Phase::kSubscribing;
   uint64_t deadline = 0;
   note::Transfer sent = {};  // until it is confirmed
@@ -62,9 +63,15 @@ ServerId OutgoingTransfer::successor() const {
 void OutgoingTransfer::Begin(MemberId successor) {
   ++attempts_;
   // Not by make_unique(), which cannot build an aggregate with a timer in place.
-  state_.reset(new State{successor, TransferTimer(replica_, strand_.engine.timers)});
+  state_.reset(new State{successor, TransferTimer(replica_, strand_.engine.timers),
+                         TransferMarks(strand_.engine)});
   cluster_.replicas().OnTransferChanged(replica_);
-  SendSubjects();
+  ListSubjects();
+  if (!strand_.settings.has_uplinks) return SendSubjects();
+  state_->marks.Add(strand_.stream->account_id(), state_->sent, true);
+  Enter(Phase::kJoining, kSubscribeTimeoutMs);
+  state_->fence.emplace(cluster_, TransferFence::Kind::kAfterHubs);
+  replica_.Poke();
 }
 
 void OutgoingTransfer::Enter(Phase phase, uint64_t timeout_ms) {
@@ -75,7 +82,7 @@ void OutgoingTransfer::Enter(Phase phase, uint64_t timeout_ms) {
   state_->timer.WakeBy(state_->deadline);
 }
 
-bool OutgoingTransfer::SendSubjects() {
+bool OutgoingTransfer::ListSubjects() {
   note::Transfer note = MakeNote(note::Transfer::Step::kSubscribe);
   bool has_news = state_->rounds == 0;
   const auto add = [&](std::vector<std::string> subjects, std::vector<std::string>& to) {
@@ -98,9 +105,12 @@ bool OutgoingTransfer::SendSubjects() {
   if (!has_news) return false;
   note.round = ++state_->rounds;
   state_->sent = std::move(note);
+  return true;
+}
+
+void OutgoingTransfer::SendSubjects() {
   Enter(Phase::kSubscribing, kSubscribeTimeoutMs);
   Repeat();
-  return true;
 }
 
 void OutgoingTransfer::Repeat() {
@@ -124,7 +134,10 @@ void OutgoingTransfer::OnNote(ServerId from, const note::Transfer& note) {
   replica_.Poke();
 }
 
-TransferAction OutgoingTransfer::Check(const Incoming& message, bool is_marked) {
+TransferAction OutgoingTransfer::Check(const Incoming& message, Arrival arrival) {
+  if (state_->phase == Phase::kJoining) return TransferAction::kHandle;
+  // A hub marks only one of the two copies.
+  const bool is_marked = arrival.is_in_transfer != arrival.is_from_hub;
   if (state_->defers_requests && subject::IsStreamApi(message.subject) &&
       IsForServer(message.subject))
     return TransferAction::kDefer;
@@ -141,7 +154,7 @@ void OutgoingTransfer::OnAnswered(const note::Request& request) {
 
 void OutgoingTransfer::Work() {
   State& state = *state_;
-  if (replica_.now() >= state.deadline) return Cancel("has not taken over in time");
+  if (replica_.now() >= state.deadline) return OnTimeout();
   state.timer.WakeBy(state.deadline);
   // Once Raft has been asked, the successor may win at any time.
   if (state.phase == Phase::kElecting) return;
@@ -149,8 +162,13 @@ void OutgoingTransfer::Work() {
   if (!cluster_.servers().CanLead(successor(), replica_.group().id())) return Cancel("cannot lead");
   if (state.handled.size() >= kHandledMax) return Cancel("is too slow for the stream's traffic");
   if (state.phase == Phase::kSendingState) return Elect();
+  if (state.phase == Phase::kJoining) {
+    if (state.fence->HasPassed(state.timer)) SendSubjects();
+    return;
+  }
   if (state.phase == Phase::kSubscribing) {
     if (!state.is_confirmed) return Repeat();
+    state.marks.Clear();
     Enter(Phase::kFencing, kSubscribeTimeoutMs);
     state.fence.emplace(cluster_, TransferFence::Kind::kAfterHubs);
   }
@@ -163,7 +181,15 @@ void OutgoingTransfer::Work() {
   if (strand_.input_rounds() == state.input_rounds) return;
   // The successor has all further requests. If they went on making consumers, this would never end.
   state.defers_requests = true;
-  if (!SendSubjects()) Freeze();
+  ListSubjects() ? SendSubjects() : Freeze();
+}
+
+void OutgoingTransfer::OnTimeout() {
+  if (is_frozen_ || !cluster_.servers().HasPausedPeer())
+    return Cancel("has not taken over in time");
+  const ServerId server = successor();
+  Cancel();
+  replica_.succession.HandOver(server);
 }
 
 void OutgoingTransfer::Freeze() {

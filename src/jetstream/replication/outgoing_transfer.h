@@ -45,12 +45,13 @@ class OutgoingTransfer : private ReplicaPart {
   void OnLeadershipEnded();
 
   /// For each message that the successor gets too.
-  TransferAction Check(const Incoming& message, bool is_marked);
+  TransferAction Check(const Incoming& message, Arrival arrival);
   /// For a request that the meta group has performed.
   void OnAnswered(const note::Request& request);
 
  private:
   enum class Phase : uint8_t {
+    kJoining,      // the group for hubs
     kSubscribing,  // the successor does
     kFencing,      // messages that it lacks are on their way here
     kDraining,     // they are in the input
@@ -62,7 +63,9 @@ class OutgoingTransfer : private ReplicaPart {
   note::Transfer MakeNote(note::Transfer::Step step) const;
   void Enter(Phase phase, uint64_t timeout_ms);
   /// False: the successor knows all subjects already.
-  bool SendSubjects();
+  bool ListSubjects();
+  void SendSubjects();
+  void OnTimeout();
   void Repeat();
   void Freeze();
   /// Once the state and the last answers have arrived.

@@ -51,6 +51,18 @@ bool ServerRoster::CanLead(ServerId server, GroupId group) const {
          !std::ranges::binary_search(status->unfit, group);
 }
 
+std::vector<ServerId> ServerRoster::Leaving() const {
+  std::vector<ServerId> servers;
+  for (const auto& [id, status] : statuses_) {
+    if (status.hands_over && reachable_.contains(id)) servers.push_back(id);
+  }
+  return servers;
+}
+
+bool ServerRoster::HasPausedPeer() const {
+  return std::ranges::any_of(Leaving(), [this](ServerId id) { return !IsOnline(id); });
+}
+
 Placer ServerRoster::MakePlacer() const {
   const Settings& settings = engine_.settings;
   std::set<ServerId> online;

@@ -41,6 +41,10 @@ class ServerRoster {
     const note::Status* const status = StatusOf(server);
     return status == nullptr || status->takes_transfers;
   }
+  /// The others that have said that they hand over, and still have a route.
+  std::vector<ServerId> Leaving() const;
+  /// Whether one of those has gone silent, as in an upgrade.
+  bool HasPausedPeer() const;
   Placer MakePlacer() const;
 
   /// Only the first shard takes it, and shares it.

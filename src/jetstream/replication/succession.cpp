@@ -120,7 +120,9 @@ void Succession::StayPut() {
 bool Succession::rebalances() const { return replica_.now() < rebalance_until_; }
 
 void Succession::ReturnTo(ServerId first_peer) {
-  if (replica_.now() >= rebalance_from_ && !IsImpaired(first_peer)) HandOver(first_peer);
+  if (replica_.now() >= rebalance_from_ && !IsImpaired(first_peer) &&
+      !cluster_.servers().HasPausedPeer())
+    HandOver(first_peer);
 }
 
 bool Succession::AwaitsTransfer() {

@@ -1,6 +1,8 @@
 #include "jetstream/replication/transfer_rules.h"
 
 #include <algorithm>
+#include <string>
+#include <utility>
 
 #include "base/hash.h"
 #include "jetstream/replication/cluster.h"
@@ -36,6 +38,27 @@ bool HandledMessages::Take(uint64_t key) {
   return true;
 }
 
+void TransferMarks::Add(AccountId account, const note::Transfer& note, bool is_for_hubs) {
+  constexpr std::string_view kApi = "$JS.API.";
+  const auto add = [&](const std::string& subject) {
+    if (!subject::BreaksControlLine(subject))
+      subscriptions_.push_back(engine_.host.SubscribeForTransfer(account, subject, is_for_hubs));
+  };
+  const std::string& domain = engine_.settings.options.domain;
+  std::ranges::for_each(note.subjects, add);
+  for (const std::string& request : note.requests) {
+    add(request);
+    // The hub sees the subject before it is mapped.
+    if (is_for_hubs && !domain.empty() && request.starts_with(kApi))
+      add("$JS." + domain + ".API." + request.substr(kApi.size()));
+  }
+}
+
+void TransferMarks::Clear() {
+  for (const uint64_t subscription : std::exchange(subscriptions_, {}))
+    engine_.host.Unsubscribe(subscription);
+}
+
 TransferTimer::TransferTimer(Replica& replica, base::TimerWheel& wheel)
     : wheel_(wheel), timer_(base::Timer::Bind<&Replica::Poke>(&replica)) {}
 
@@ -54,7 +77,7 @@ TransferFence::TransferFence(Cluster& cluster, Kind kind)
 
 bool TransferFence::HasPassed(TransferTimer& timer) {
   const uint64_t timeout_ms = kind_ == Kind::kInPause ? 500 : 3000;
-  const uint64_t silent_timeout_ms = kind_ == Kind::kInPause ? 20 : 200;
+  const uint64_t silent_timeout_ms = kind_ == Kind::kInPause ? 20 : 600;
   EngineContext& engine = cluster_.engine();
   const uint64_t now = engine.timers.now();
   if (now < begins_at_) {
@@ -62,10 +85,13 @@ bool TransferFence::HasPassed(TransferTimer& timer) {
     return false;
   }
   if (number_ == 0) number_ = engine.host.FenceRoutes();
-  if (engine.host.HasPassed(number_) || now >= begins_at_ + timeout_ms) return true;
+  if (engine.host.HasPassed(number_)) return true;
   const auto is_silent = [&](ServerId server) { return !cluster_.servers().IsOnline(server); };
-  if (now >= begins_at_ + silent_timeout_ms &&
-      std::ranges::any_of(cluster_.servers().Reachable(), is_silent))
+  const bool is_late = now >= begins_at_ + timeout_ms ||
+                       (now >= begins_at_ + silent_timeout_ms &&
+                        std::ranges::any_of(cluster_.servers().Reachable(), is_silent));
+  if (is_late &&
+      (kind_ == Kind::kInPause || cluster_.hands_over() || !cluster_.servers().HasPausedPeer()))
     return true;
   timer.WakeBy(now + silent_timeout_ms);
   return false;

@@ -3,15 +3,18 @@
 
 #include <cstdint>
 #include <span>
+#include <vector>
 
 #include <absl/container/flat_hash_map.h>
 
 #include "base/timer_wheel.h"
 #include "jetstream/incoming.h"
+#include "jetstream/replication/notes.h"
 
 namespace martlet::jetstream {
 
 class Cluster;
+struct EngineContext;
 class Replica;
 
 /// What a replica does with a message that the other leader gets too.
@@ -34,6 +37,23 @@ class HandledMessages {
 
  private:
   absl::flat_hash_map<uint64_t, uint32_t> counts_;
+};
+
+/// Subscriptions of Host::SubscribeForTransfer(), for as long as this lives.
+class TransferMarks {
+ public:
+  explicit TransferMarks(const EngineContext& engine) : engine_(engine) {}
+  ~TransferMarks() { Clear(); }
+  TransferMarks(const TransferMarks&) = delete;
+  TransferMarks& operator=(const TransferMarks&) = delete;
+
+  /// For the subjects and requests of a note. Equal acknowledgements need not be told apart.
+  void Add(AccountId account, const note::Transfer& note, bool is_for_hubs);
+  void Clear();
+
+ private:
+  const EngineContext& engine_;
+  std::vector<uint64_t> subscriptions_;
 };
 
 /// Wakes a replica, also while the timers of its strand wait.
@@ -61,7 +81,8 @@ class TransferFence {
 
   TransferFence(Cluster& cluster, Kind kind);
 
-  /// Also true after a timeout, because a peer that hangs must not keep a stream from moving.
+  /// Also true after a timeout, because a peer that hangs must not keep a stream from moving. One
+  /// that is being upgraded keeps its clients, and is awaited.
   bool HasPassed(TransferTimer& timer);
 
  private:

@@ -170,6 +170,15 @@ def test_step_downs_of_the_stream_and_the_meta_group(three, storage):
             go_on()
 
 
+def test_a_step_down_of_the_meta_leader_is_answered_once(three):
+    for _ in range(20):
+        before = three.meta_leader()
+        assert three.system.change("META.LEADER.STEPDOWN")["success"]
+        wait_for(lambda before=before: three.meta_leader() is not before, "another meta leader")
+        three.system.flush()
+        assert not any(three.system.queues.values())
+
+
 def test_scaling_and_moves(five):
     prepare(five, 1, placement={"tags": ["n1"]})
     with traffic_on(five, five.members[:3]) as go_on:
@@ -241,8 +250,7 @@ def test_step_downs_with_clients_behind_a_link(new_cluster, member_command, clus
         clients = [RoamingClient([other]) for _ in range(4)]
         cluster.clients += clients
         clients[0].request("$JS.D.API.DIRECT.GET.S", {"seq": 1})
-        # A hub does not mark the copies that it sends, so equal ones cannot be told apart.
-        publishers = [Publisher(clients[0], "S.far"), Publisher(clients[1], "S.other", equal=is_hub),
+        publishers = [Publisher(clients[0], "S.far"), Publisher(clients[1], "S.other", equal=True),
                       Publisher(cluster.client(cluster.members[1]), "S.near")]
         with traffic(cluster, publishers, Reader(clients[2], "C", "$JS.D.API."),
                      Getter(clients[3], "$JS.D.API.")) as go_on:

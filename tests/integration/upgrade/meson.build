@@ -16,6 +16,10 @@ endforeach
 if get_option('companion')
   test('upgrade-cluster-command', python3,
     args: pytest + upgrade_backends + ['--martlet', martlet_cli, files('test_cluster_command.py')], suite: 'integration')
+  if has_replication
+    test('upgrade-transfer', python3, suite: 'integration',
+      args: pytest + upgrade_backends + ['--martlet', martlet_cli, files('test_transfer_during_upgrade.py')])
+  endif
 endif
 test('long-upgrade-streams', python3, args: pytest + files('test_upgraded_streams.py') + ['--full', '-k', 'idle or kill_9'],
   suite: 'long', is_parallel: false, timeout: 3600)

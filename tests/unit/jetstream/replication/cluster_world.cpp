@@ -39,7 +39,8 @@ uint64_t ClusterWorld::Shard::Subscribe(AccountId account, std::string_view subj
   return server_.world_.numbers_;
 }
 
-uint64_t ClusterWorld::Shard::SubscribeForTransfer(AccountId account, std::string_view subject) {
+uint64_t ClusterWorld::Shard::SubscribeForTransfer(AccountId account, std::string_view subject,
+                                                   bool /*is_for_hubs*/) {
   const uint64_t number = Subscribe(account, subject);
   subscriptions[number].marks = true;
   return number;

@@ -64,7 +64,8 @@ class ClusterWorld {
 
    private:
     uint64_t Subscribe(AccountId account, std::string_view subject) override;
-    uint64_t SubscribeForTransfer(AccountId account, std::string_view subject) override;
+    uint64_t SubscribeForTransfer(AccountId account, std::string_view subject,
+                                  bool is_for_hubs) override;
     void Unsubscribe(uint64_t subscription) override { subscriptions.erase(subscription); }
     bool Publish(const Outgoing& message) override { return server_.Publish(message); }
     bool IsWanted(AccountId account, std::string_view subject, Audience /*audience*/,

@@ -1,0 +1,66 @@
+"""Streams while another member is paused in its upgrade for longer than an election takes."""
+import contextlib
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from cluster_command import STREAMS, Members
+from harness import PATIENCE_SECONDS, wait_for
+from upgrades import real_program, upgrade, waiting
+
+
+@pytest.fixture
+def cluster(martlet, server_command):
+    members = Members(martlet)
+    try:
+        members.start([server_command] * 3, top=STREAMS)
+        yield members
+    finally:
+        members.print_logs()
+        members.stop()
+
+
+@contextlib.contextmanager
+def paused_upgrade(member, server_command, folder):
+    member.install(waiting(folder, real_program(server_command), "take"))
+    with ThreadPoolExecutor() as pool:
+        upgraded = pool.submit(upgrade, member)
+        try:
+            wait_for((folder / "waits").exists, "the pause")
+            yield
+            time.sleep(2.5)  # longer than the timeouts for a member that hangs; no verdict depends on it
+        finally:
+            (folder / "go").touch()
+        upgraded.result()
+
+
+def sequences(client, queues):
+    return [client.answer(queue, PATIENCE_SECONDS).json()["seq"] for queue in queues]
+
+
+def test_its_clients_lose_nothing_in_a_step_down(cluster, server_command, tmp_path):
+    leader, successor, paused = cluster.members
+    cluster.app.add_stream("S")
+    cluster.peers("S")
+    cluster.lead_on("S", leader)
+    client = cluster.client(paused)
+    client.put("S.a")
+    with paused_upgrade(paused, server_command, tmp_path):
+        cluster.app.change("STREAM.LEADER.STEPDOWN.S", placement={"preferred": successor.name})
+        queues = [client.send("S.a", number) for number in range(50)]
+    assert sequences(client, queues) == list(range(2, 52))
+    wait_for(lambda: cluster.leader("S") is not leader, "the step-down")
+    assert cluster.app.count("S") == 51
+
+
+def test_a_stream_with_two_replicas_only_waits(cluster, server_command, tmp_path):
+    cluster.app.add_stream("S", 2)
+    paused, = cluster.followers("S")
+    leader = cluster.leader("S")
+    cluster.lead_on("S", paused)
+    client = cluster.client(leader)
+    client.put("S.a")
+    with paused_upgrade(paused, server_command, tmp_path):
+        queues = [client.send("S.a", number) for number in range(50)]
+    assert sequences(client, queues) == list(range(2, 52))
