@@ -66,6 +66,12 @@ constexpr uint64_t kFindGroupSteps = 8;
 
 bool Delivery::PublishInTransfer(Message message, std::optional<std::string_view> queues,
                                  const Source& source, const MatchResult& match) {
+  if (source.origin == Origin::kUplink && queues == subject::kHubTransferGroup) {
+    // A successor is named both groups. A cluster of nats-servers draws again when the leader
+    // leaves this one, and then sends a second copy.
+    const MatchResult::Group* const own = match.FindGroup(subject::kTransferGroup);
+    if (own != nullptr && !own->filters.empty()) return true;
+  }
   message.is_in_transfer = true;
   return PublishLinked(message, queues, source, match);
 }

@@ -49,7 +49,7 @@ void TransferMarks::Add(AccountId account, const note::Transfer& note, bool is_f
   for (const std::string& request : note.requests) {
     add(request);
     // The hub sees the subject before it is mapped.
-    if (is_for_hubs && !domain.empty() && request.starts_with(kApi))
+    if (engine_.settings.has_uplinks && !domain.empty() && request.starts_with(kApi))
       add("$JS." + domain + ".API." + request.substr(kApi.size()));
   }
 }

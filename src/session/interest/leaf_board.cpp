@@ -75,7 +75,7 @@ void LeafBoard::Leave(LeafTraffic& link) {
 void LeafBoard::OnLocal(const subject::Filter& filter, uint32_t weight) {
   Table* const table = Find(filter.account());
   if (table == nullptr || (leaf::IsInDomainInterest(*context_.options, filter.text()) &&
-                           filter.queue() != subject::kHubTransferGroup))
+                           !filter.queue().starts_with(subject::kTransferGroup)))
     return;
   // As for routes: nats-server counts a new group as one member until another weight follows.
   if (weight > 1 && (table->complete_after <= walks_ || table->is_inherited) &&

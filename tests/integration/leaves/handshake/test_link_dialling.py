@@ -100,3 +100,20 @@ def test_a_missing_account_is_named(nodes, hub):
     assert hub.accept().ending() == ""
     leaf.wait_for_log("Unable to lookup account")
     leaf.wait_for_log("Leafnode connection closed: Missing Account")
+
+
+def test_the_successor_of_a_stream_drops_a_copy_that_the_hub_has_drawn_again(nodes, hub, own):
+    leaf = nodes.leaf(hub.port)
+    call = hub.accept()
+    call.greet()
+    call.admit()
+    with User(leaf).subscribe("s") as client, User(leaf) as successor:
+        def send(body, groups):
+            call.send(f"LMSG s | {groups} 1\r\n{body}\r\n".encode())
+        send("a", "$JS.TRANSFER.HUB")
+        assert client.next().body == b"a"
+        successor.subscribe("s", queue="$JS.TRANSFER")
+        send("b", "$JS.TRANSFER")
+        send("b", "$JS.TRANSFER.HUB")
+        send("c", "$JS.TRANSFER.HUB $JS.TRANSFER")
+        assert [client.next().body, client.next().body] == [b"b", b"c"]
