@@ -208,7 +208,7 @@ std::string LeaderName(Cluster& cluster, const raft::Group& group) {
 }
 
 std::string MetaError(Cluster& cluster) {
-  constexpr const char* kNoLog = "JetStream cannot read the log of its cluster";
+  constexpr const char* kNoLog = "JetStream has not read the log of its cluster";
   const MetaGroup& meta = cluster.meta();
   if (!cluster.is_started()) return kNoLog;
   const ShardStatus all = cluster.status().ServerStatus();
