@@ -45,7 +45,7 @@ class RaftConnection final : public Connection, public transport::TlsHost {
   /// Instead of Start(), and after Trust().
   void Import(handover::Reader& in);
   /// REQUIRES: it can stay, and is still. It is of no use afterwards.
-  void Export(handover::Writer& out);
+  void Export(handover::Writer& out) override;
   /// The login has succeeded, so records may be long, and it can stay in an upgrade.
   void Trust(size_t body_bytes_max) {
     session_.reader.set_body_bytes_max(body_bytes_max);
