@@ -313,7 +313,15 @@ class Server:
         return self.status() is None
 
     def signal(self, number):
+        """After SIGSTOP it returns when all threads have stopped: until one of them gets a CPU, the others go on."""
         self.process.send_signal(number)
+        if number != signal.SIGSTOP:
+            return
+        deadline = time.monotonic() + PATIENCE_SECONDS
+        while self.alive() and not os.waitid(os.P_PID, self.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT | os.WNOHANG):
+            if time.monotonic() > deadline:
+                raise TooLate("the server has not stopped")
+            time.sleep(0.001)
 
     def wait(self, seconds=PATIENCE_SECONDS):
         """The exit code, or None if it still runs after so long."""

@@ -32,7 +32,6 @@ def paused(server):
 @contextlib.contextmanager
 def stopped(server):
     server.signal(signal.SIGSTOP)
-    os.waitid(os.P_PID, server.pid, os.WSTOPPED | os.WNOWAIT)
     try:
         yield
     finally:
