@@ -1,13 +1,13 @@
 #include "host/setup.h"
 
 #include <algorithm>
-#include <cstddef>
 #include <cstdint>
 #include <string>
 
 #include <absl/strings/str_cat.h>
 
 #include "base/cpu_list.h"
+#include "host/cpu_plan.h"
 
 namespace martlet::host {
 
@@ -34,16 +34,8 @@ Setup SetupOf(const Options& options, const Cpus& affinity, Tree& tree) {
               .reserved_huge_pages = tuning.huge_pages == HugePages::kReserved,
               .realtime_priority = tuning.realtime_priority,
               .max_connections = std::clamp<int64_t>(options.max_connections, 0, INT32_MAX)};
-  if (!setup.placed) {
-    constexpr size_t kShardsMax = 64;  // together with those that run streams
-    const size_t for_streams = options.jetstream.enabled ? options.jetstream.shards : 0;
-    const size_t most = kShardsMax - std::min(for_streams, kShardsMax - 1);
-    Cpus free = Without(affinity, tuning.control_cpus);
-    if (free.empty()) free = affinity;
-    const size_t shards = options.shards > 0 ? static_cast<size_t>(options.shards) : free.size();
-    for (size_t i = 0; i < std::min(shards, most); ++i)
-      setup.shard_cpus.push_back(free[i % free.size()]);
-  }
+  // The quota of a server that is yet to start is unknown, and one that runs has its shards.
+  if (!setup.placed) setup.shard_cpus = PlanCpus(options, affinity, /*quota=*/0).shard_cpus;
   if (setup.control_cpus.empty()) {
     const auto listed = [&tree](const char* path) {
       return base::ParseCpuList(tree.Read(path).value_or("")).value_or(Cpus());

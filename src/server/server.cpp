@@ -62,13 +62,12 @@ control::ServiceManager ServiceManagerOf(config::Environment& environment) {
           .watchdog_pid = environment.Variable("WATCHDOG_PID").value_or("")};
 }
 
-// The connections keep their shards, even if the process may use other CPUs by now.
-Options WithShardsOf(const Successor& successor, Options options) {
-  options.shards = static_cast<int>(successor.process.open_shards);
+Options WithShards(unsigned shards, Options options) {
+  options.shards = static_cast<int>(shards);
   return options;
 }
 
-// And so do the streams, whatever the default is by now.
+// The streams keep their shards, whatever the default is by now.
 Start WithStreamShardsOf(const Successor& successor, Start start) {
   const unsigned shards = successor.process.shards - successor.process.open_shards;
   if (shards > 0) start.options.jetstream.shards = shards;
@@ -158,8 +157,10 @@ Server::Server(Start start, std::string argv0, control::Embedder* embedder, Succ
     : preload_(std::exchange(start.options.resolver.preload, {})),
       start_(std::move(start)),
       options_(start_.options),
-      tuner_(successor == nullptr ? tuning::Tuner(options_)
-                                  : tuning::Tuner(WithShardsOf(*successor, options_))),
+      // The connections keep their shards, even if the CPUs or the default have changed.
+      tuner_(successor == nullptr
+                 ? tuning::Tuner(options_)
+                 : tuning::Tuner(WithShards(successor->process.open_shards, options_))),
       argv0_(std::move(argv0)),
       embedder_(embedder),
       successor_(successor) {}
@@ -398,6 +399,20 @@ absl::Status Server::OpenLoops(Running& running) {
   return failed == running.opened.end() ? absl::OkStatus() : *failed;
 }
 
+void Server::LogShards(const Running& running) const {
+  const tuning::Plan& plan = tuner_.plan();
+  LOG_INFO(*log_, "Shards: %u on %zu CPUs; I/O: %s", plan.shards, plan.cpus,
+           running.description.c_str());
+  if (const unsigned count = config::StreamShards(options_); count > 1)
+    LOG_INFO(*log_, "Stream shards: %u", count);
+  LOG_INFO(*log_, "Profile: %s", plan.profile.Describe(options_.profile).c_str());
+  if (const unsigned fresh = tuning::MakePlan(options_, tuner_.machine()).shards;
+      fresh != plan.shards) {
+    LOG_INFO(*log_, "An upgrade keeps the number of shards; a restart would change it to %u",
+             fresh);
+  }
+}
+
 absl::Status Server::StartShards(Running& running) {
   absl::Status status = OpenLoops(running);
   if (status.ok()) {
@@ -405,19 +420,15 @@ absl::Status Server::StartShards(Running& running) {
     running.control->loop().SetDescriptorClaim(running.descriptor_claim);
     if (const std::string reason = running.FallbackReason(); !reason.empty())
       LOG_WARN(*log_, "io_uring is not available, serving with epoll: %s", reason.c_str());
-    LOG_INFO(*log_, "Shards: %u on %zu CPUs; I/O: %s", running.placement.open_shards(),
-             tuner_.plan().cpus, running.description.c_str());
-    if (const unsigned count = config::StreamShards(options_); count > 1)
-      LOG_INFO(*log_, "Stream shards: %u", count);
-    LOG_INFO(*log_, "Profile: %s", running.shared.tuning.Describe(options_.profile).c_str());
+    LogShards(running);
     status = tuner_.Finish(running.shared);
     // After a rollback, to insist on tuning_required would end a server that was running.
     if (successor_ != nullptr && !successor_->failure().empty()) status = absl::OkStatus();
     host::FileTree files;
     const std::string findings =
-        successor_ != nullptr
-            ? ""
-            : host::StartWarning(options_, tuner_.allowed_cpus(), ::getpid(), files);
+        successor_ != nullptr ? ""
+                              : host::StartWarning(WithShards(tuner_.plan().shards, options_),
+                                                   tuner_.machine().cpus, ::getpid(), files);
     if (!findings.empty()) log_->Write(base::LogLevel::kWarning, findings);
   }
   running.run = status.ok();

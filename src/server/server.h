@@ -75,6 +75,7 @@ class Server {
   absl::Status OpenLoops(Running& running);
   absl::Status StartShards(Running& running);
   void LogBanner() const;
+  void LogShards(const Running& running) const;
   void RunShard(Running& running, unsigned id);
   const std::string& monitor_host() const;
   bool WritePortsFile(const std::string& directory);

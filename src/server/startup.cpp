@@ -2,9 +2,12 @@
 
 #include <utility>
 
+#include "base/cpu_quota.h"
+#include "base/cpus.h"
 #include "config/adjustments.h"
 #include "config/plan.h"
 #include "config/validate.h"
+#include "host/cpu_plan.h"
 #include "ops/process_signal.h"
 #include "ops/signals.h"
 #include "server/server.h"
@@ -126,7 +129,7 @@ std::variant<Start, ExitNow> Prepare(std::span<const std::string_view> arguments
   }
   if (!config.has_stream_shards && config.options.cluster.port != 0) {
     config.options.jetstream.shards =
-        tuning::DefaultStreamShards(config.options, tuning::ReadMachine(config.options));
+        host::DefaultStreamShards(config.options, base::AllowedCpus(), base::CpuQuota());
   }
   start.ignored = std::move(config.ignored);
   start.options = std::move(config.options);

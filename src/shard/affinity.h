@@ -9,7 +9,7 @@ namespace martlet::shard {
 /// The CPU that is a shard's own, and all that it may use.
 struct Seat {
   int cpu = 0;
-  std::vector<int> allowed;
+  std::vector<int> allowed;  // with fewer than two, its affinity is left as it is
   bool fixed = false;  // the operator chose the CPU, so the shard stays even if others crowd it
 };
 

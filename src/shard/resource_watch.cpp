@@ -28,10 +28,9 @@ void ResourceWatch::WatchMemory(base::MemoryGuard& memory, uint64_t now_ms) {
   }
 }
 
-// A shard that always spins has been given its CPU for itself.
 void ResourceWatch::JudgeAffinity(uint64_t now_ns) {
   if (seat_.fixed) return ReportCrowding(now_ns);
-  if (seat_.allowed.size() < 2 || spin_ == SpinMode::kAlways) return;
+  if (seat_.allowed.size() < 2) return;
   const std::optional<uint64_t> waited_ns = cpu_wait_.Nanoseconds();
   if (!waited_ns) return;
   switch (affinity_.Judge(now_ns, *waited_ns)) {

@@ -9,7 +9,6 @@
 #include "base/memory_guard.h"
 #include "io/loop.h"
 #include "shard/affinity.h"
-#include "shard/spin_policy.h"
 
 namespace martlet::shard {
 
@@ -18,8 +17,8 @@ namespace martlet::shard {
 /// Thread: its shard's, including the constructor: it measures the thread that constructs it.
 class ResourceWatch {
  public:
-  ResourceWatch(unsigned shard, Seat seat, SpinMode spin, base::Log& log)
-      : shard_(shard), seat_(std::move(seat)), spin_(spin), log_(log) {}
+  ResourceWatch(unsigned shard, Seat seat, base::Log& log)
+      : shard_(shard), seat_(std::move(seat)), log_(log) {}
 
   /// How long the thread has waited for a CPU in all; 0 if unknown. A system call.
   uint64_t CpuWaitNs() const { return cpu_wait_.Nanoseconds().value_or(0); }
@@ -38,7 +37,6 @@ class ResourceWatch {
 
   const unsigned shard_;
   const Seat seat_;
-  const SpinMode spin_;
   base::Log& log_;
   Affinity affinity_;
   base::CpuWait cpu_wait_;

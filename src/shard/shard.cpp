@@ -52,7 +52,7 @@ Shard::Shard(unsigned id, Seat seat, Shared& shared)
       trimmer_(*this),
       arrivals_(id, context_),
       spin_policy_(shared.tuning.spin),
-      resources_(id, std::move(seat), shared.tuning.spin, context_.log) {
+      resources_(id, std::move(seat), context_.log) {
   context_.output_budget = delivery::OutputBudget(shared.output_bytes_max);
   context_.delivery = &delivery_;
   context_.interest = &interest_;

@@ -2,32 +2,19 @@
 
 #include <algorithm>
 
+#include "base/cpu_list.h"
 #include "config/tuning_keys.h"
+#include "host/cpu_plan.h"
 #include "subject/filter.h"
 
 namespace martlet::tuning {
 namespace {
 
+static_assert(host::kAllShardsMax == subject::kShardsMax);
+
 using Cpus = std::vector<int>;
 
-Cpus Without(Cpus cpus, const Cpus& taken) {
-  for (const int cpu : taken) std::erase(cpus, cpu);
-  return cpus;
-}
-
-// A list that is not given is what the other one leaves, or else all.
-Cpus GivenOrRest(const Cpus& given, const Cpus& other, const Cpus& all) {
-  if (!given.empty()) return given;
-  const Cpus rest = Without(all, other);
-  return rest.empty() ? all : rest;
-}
-
-unsigned ShardCount(const Options& options, size_t cpus) {
-  const size_t wanted = options.shards > 0 ? static_cast<size_t>(options.shards) : cpus;
-  return static_cast<unsigned>(std::clamp<size_t>(wanted, 1, config::OpenShardsMax(options)));
-}
-
-void StopSpinning(const char* why, Plan& plan) {
+void StopSpinning(const std::string& why, Plan& plan) {
   if (plan.profile.spin == shard::SpinMode::kNever) return;
   plan.profile.spin = shard::SpinMode::kNever;
   plan.profile.why = why;
@@ -64,62 +51,33 @@ std::vector<int> Plan::ShardCpus() const {
   return list;
 }
 
-unsigned DefaultStreamShards(const Options& options, const Machine& machine) {
-  constexpr size_t kCpusForEach = 4;
-  constexpr size_t kMost = 8;
-  if (!options.jetstream.enabled || options.cluster.port == 0) return 1;
-  size_t cpus = machine.cpus.size();
-  if (machine.cpu_quota > 0) cpus = std::min(cpus, static_cast<size_t>(machine.cpu_quota));
-  size_t count = std::min(cpus / kCpusForEach, kMost);
-  // Who has divided the CPUs gets no stream shard on one that is taken.
-  const TuningOptions& wanted = options.tuning;
-  if (options.shards > 0 || !wanted.shard_cpus.empty() || !wanted.control_cpus.empty()) {
-    const Cpus for_shards = GivenOrRest(wanted.shard_cpus, wanted.control_cpus, machine.cpus);
-    const Cpus for_control = GivenOrRest(wanted.control_cpus, wanted.shard_cpus, machine.cpus);
-    const size_t open = ShardCount(options, for_shards.size());
-    const size_t apart = Without(for_control, for_shards).size();
-    count = std::min({count, apart > 0 ? apart : cpus - std::min(open, cpus),
-                      size_t{subject::kShardsMax} - open});
-  }
-  return static_cast<unsigned>(std::max<size_t>(count, 1));
-}
-
 Plan MakePlan(const Options& options, const Machine& machine) {
   const TuningOptions& wanted = options.tuning;
-  const bool fixed = !wanted.shard_cpus.empty();
-  const Cpus for_shards = GivenOrRest(wanted.shard_cpus, wanted.control_cpus, machine.cpus);
-  const Cpus for_control = GivenOrRest(wanted.control_cpus, wanted.shard_cpus, machine.cpus);
-  const size_t control_only = Without(for_control, for_shards).size();
-
-  Plan plan = {.shards = ShardCount(options, for_shards.size()),
-               .cpus = for_shards.size() + control_only};
-  if (fixed || !wanted.control_cpus.empty()) plan.control_cpus = for_control;
+  const host::CpuPlan cpus = host::PlanCpus(options, machine.cpus, machine.cpu_quota);
+  Plan plan = {.shards = static_cast<unsigned>(cpus.shard_cpus.size()),
+               .control_cpus = cpus.other_cpus,
+               .cpus = cpus.total};
   plan.local_memory = wanted.numa_memory == NumaMemory::kLocal && machine.nodes.size() > 1;
-  for (unsigned id = 0; id < plan.shards; ++id) {
-    const int cpu = for_shards[id % for_shards.size()];
-    Cpus allowed = fixed ? Cpus{cpu} : for_shards;
+  for (const int cpu : cpus.shard_cpus) {
+    Cpus allowed = cpus.stays ? Cpus{cpu} : cpus.movable_cpus;
     if (plan.local_memory) {
       std::erase_if(allowed,
                     [&](int other) { return machine.NodeOf(other) != machine.NodeOf(cpu); });
     }
-    plan.seats.push_back({.cpu = cpu, .allowed = std::move(allowed), .fixed = fixed});
+    plan.seats.push_back(
+        {.cpu = cpu, .allowed = std::move(allowed), .fixed = !wanted.shard_cpus.empty()});
   }
-  // Counting on from the other shards takes first the CPUs that those have left.
-  const unsigned stream_shards = config::StreamShards(options);
-  for (unsigned id = plan.shards; id < plan.shards + stream_shards; ++id) {
-    plan.seats.push_back({.cpu = for_control[id % for_control.size()], .allowed = for_control});
-  }
+  plan.seats.resize(plan.shards + config::StreamShards(options));
 
-  // Stream shards compete with the others unless they have CPUs apart from theirs.
-  const auto rivals = control_only > 0 ? plan.shards : static_cast<unsigned>(plan.seats.size());
-  const shard::CpuShare share = {.cpus = for_shards.size(), .quota = machine.cpu_quota};
-  plan.profile = shard::TuningOf(options.profile, rivals, share);
+  const shard::CpuShare share = {.cpus = cpus.available, .quota = machine.cpu_quota};
+  plan.profile = shard::TuningOf(options.profile, plan.shards, share);
   if (wanted.realtime_priority != 0) StopSpinning("realtime_priority is set", plan);
-  // All shards spin alike, and stream shards that share a CPU would hold each other up.
-  if (control_only > 0 && control_only < stream_shards) {
-    StopSpinning("jetstream.shards exceeds the number of control_cpus", plan);
+  if (!cpus.crowding.empty()) StopSpinning(cpus.crowding, plan);
+  if (plan.profile.spin != shard::SpinMode::kNever && !plan.control_cpus.empty()) {
+    plan.profile.why += "; all other threads on " + base::FormatCpuList(plan.control_cpus);
   }
-  PlanBusyPoll(wanted, machine, shard::SharedCpus(rivals, share), plan);
+  const std::string shared = shard::SharedCpus(plan.shards, share);
+  PlanBusyPoll(wanted, machine, shared.empty() ? cpus.crowding : shared, plan);
   return plan;
 }
 

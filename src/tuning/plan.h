@@ -23,7 +23,7 @@ struct Refusal {
 
 struct Plan {
   unsigned shards = 0;             // that take connections
-  std::vector<shard::Seat> seats;  // of these, and then of those that run streams
+  std::vector<shard::Seat> seats;  // of these, and then empty ones of those that run streams
   std::vector<int> control_cpus;   // of all threads without connections; empty: as at start
   size_t cpus = 0;                 // the number that all threads together may use
   shard::Tuning profile;
@@ -34,9 +34,6 @@ struct Plan {
   /// The CPU of each shard that takes connections.
   std::vector<int> ShardCpus() const;
 };
-
-/// For a configuration that does not name `jetstream.shards`.
-unsigned DefaultStreamShards(const Options& options, const Machine& machine);
 
 Plan MakePlan(const Options& options, const Machine& machine);
 

@@ -6,6 +6,7 @@
 #include <sys/prctl.h>
 
 #include "base/cpus.h"
+#include "base/go_text.h"
 #include "base/pages.h"
 #include "config/tuning_keys.h"
 
@@ -70,7 +71,14 @@ Answers Tuner::AllAnswers() const {
 }
 
 absl::Status Tuner::Finish(shard::Shared& shared) {
-  if (wanted_ == TuningOptions{}) return absl::OkStatus();
+  if (!plan_.control_cpus.empty()) shared.cpus = plan_.cpus;
+  if (wanted_ == TuningOptions{}) {
+    if (control_cpus_error_ != 0) {
+      LOG_WARN(shared.log, "Cannot keep other threads off the CPUs of the shards: %s",
+               base::GoErrno(control_cpus_error_).c_str());
+    }
+    return absl::OkStatus();
+  }
   Answers answers = AllAnswers();
   answers.pool += shared.interconnect.pool();
   answers.pool += shared.index.UsePages(wanted_.huge_pages, plan_.local_memory);
@@ -86,7 +94,6 @@ absl::Status Tuner::Finish(shard::Shared& shared) {
   for (const std::string& line : report.lines) shared.log.Write(base::LogLevel::kInfo, line);
   for (const std::string& line : report.warnings) shared.log.Write(base::LogLevel::kWarning, line);
   shared.tuning_outcomes = std::move(report.outcomes);
-  shared.cpus = plan_.cpus;
   if (!wanted_.tuning_required || report.warnings.empty()) return absl::OkStatus();
   return absl::FailedPreconditionError("Not starting, because tuning_required is set: " +
                                        report.warnings.front());

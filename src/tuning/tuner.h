@@ -20,7 +20,7 @@ namespace martlet::tuning {
 absl::Status CheckOnThisHost(const Options& options);
 
 /// Performs the plan, in the order of the functions below. If no tuning option is set, it only pins
-/// the shards. Of all options only `lock_memory` affects the rest of the process.
+/// threads. Of all options only `lock_memory` affects the rest of the process.
 ///
 /// Thread: each shard calls the two functions with an id on its own thread, and writes only its own
 ///         answers. The caller of Finish() has waited for all of them.
@@ -42,8 +42,8 @@ class Tuner {
   explicit Tuner(const Options& options);
 
   const Plan& plan() const { return plan_; }
-  /// The CPUs of the process before any thread was pinned.
-  const std::vector<int>& allowed_cpus() const { return machine_.cpus; }
+  /// As it was before any thread was pinned.
+  const Machine& machine() const { return machine_; }
 
   /// Gives the calling thread the CPU, memory policy and priority of shard `id`, before it
   /// allocates anything. Returns the options for its loop.

@@ -175,3 +175,14 @@ def test_a_busy_cpu_is_unfit(run):
 def test_the_start_line(server, profile):
     log = server("--profile", profile, cpus=[min(os.sched_getaffinity(0))]).log()
     assert ("latency: martlet doctor" in log) == (profile == "latency")
+
+
+def test_it_counts_the_shards_that_the_server_has(martlet, server):
+    cpus = set(sorted(os.sched_getaffinity(0))[:2])
+    one = server(config='profile: latency, jetstream {store_dir: "{dir}"}', cpus=cpus)
+    if "spins instead" not in one.log():
+        pytest.skip("needs two whole CPUs")
+    for flags in ["--pid", str(one.pid)], ["-c", one.config_path]:
+        done = subprocess.run([*martlet, "doctor", "--only", "cpu.allowed", "--json", *flags], capture_output=True,
+                              text=True, check=False, preexec_fn=lambda: os.sched_setaffinity(0, cpus))
+        assert f"CPUs: {len(cpus)}, shards: 1" in done.stdout, done.stderr

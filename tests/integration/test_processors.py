@@ -1,5 +1,6 @@
 """What a server does with its CPUs: profiles, and a shard whose CPU others want."""
 import contextlib
+import json
 import os
 import re
 import shlex
@@ -9,6 +10,7 @@ import time
 
 import pytest
 
+from account_user import User
 from harness import Client, Server, expect_delivery, wait_for
 
 PROFILES = ["balanced", "latency", "throughput"]
@@ -41,15 +43,17 @@ def ask(responder, requester):
         expect_delivery(answered.endswith(b"MSG answer 1 3\r\n" + body + b"\r\n"), "another answer")
 
 
-def shard_cpus(server):
-    """Where each shard may run, by the name of its thread."""
+def thread_cpus(server):
+    """Where each thread may run, by its name."""
     cpus = {}
     for task in os.listdir(f"/proc/{server.pid}/task"):
         with open(f"/proc/{server.pid}/task/{task}/comm") as file:
-            name = file.read().strip()
-        if name.startswith("shard-"):
-            cpus[name] = os.sched_getaffinity(int(task))
+            cpus.setdefault(file.read().strip(), set()).update(os.sched_getaffinity(int(task)))
     return cpus
+
+
+def shard_cpus(server):
+    return {name: cpus for name, cpus in thread_cpus(server).items() if name.startswith("shard-")}
 
 
 class Hog:
@@ -147,6 +151,48 @@ def test_spins_only_where_the_profile_says_so(server, backend, profile):
             wait_for(lambda: cpu_share(one) > 0.2, "it does not spin")
         else:
             assert cpu_share(one) < 0.2, "between messages"
+
+
+@pytest.fixture
+def two_cpus(server):
+    cpus = sorted(os.sched_getaffinity(0))[:2]
+    if len(cpus) < 2 or "spins instead" not in server("--profile", "latency", "--shards", 2).log():
+        pytest.skip("needs two whole CPUs")
+    return cpus
+
+
+@pytest.mark.timing
+def test_latency_spins_beside_jetstream(server, backend, two_cpus):
+    first, second = two_cpus
+    one = server("--profile", "latency", "--io_backend", backend, "-js", "-sd", "{dir}", "-m", -1, cpus=set(two_cpus))
+    client = User(one).subscribe("inbox")
+    client.publish("$JS.API.STREAM.CREATE.S", b'{"name":"S"}', "inbox")
+    client.next()
+    for sequence in 1, 2:
+        client.publish("S", reply="inbox")
+        assert json.loads(client.next().body) == {"stream": "S", "seq": sequence}
+        others = thread_cpus(one)
+        assert others.pop("shard-0") == {first}
+        assert "jetstream" in others and all(cpus == {second} for cpus in others.values()), others
+        wait_for(lambda: cpu_share(one) > 0.2, "it does not spin")
+        assert one.json("/varz")["cores"] == 2
+        assert one.log().count(f"spins instead of sleeping (a CPU for each shard; all other threads on {second})") == sequence
+        if sequence == 1:
+            assert one.upgrade("upgrade").returncode == 0, one.log()
+
+
+def test_given_shards_are_kept_and_the_log_says_why_they_do_not_spin(server, two_cpus):
+    one = server("--profile", "latency", "--shards", 2, "-js", "-sd", "{dir}", cpus=set(two_cpus))
+    assert "latency, does not spin (the shards leave no CPU for JetStream: set shards to 1)" in one.log()
+    assert len(shard_cpus(one)) == 2
+    assert thread_cpus(one)["jetstream"] == set(two_cpus)
+
+
+def test_a_reload_cannot_bring_jetstream_onto_spinning_shards(server):
+    one = server(config="profile: latency")
+    one.reload('profile: latency, jetstream {store_dir: "{dir}"}')
+    assert "Failed to reload" in one.log()
+    assert "jetstream" not in thread_cpus(one)
 
 
 @pytest.mark.timing

@@ -18,8 +18,10 @@
 #include "companion/doctor/live_tree.h"
 #include "companion/doctor/setup_file.h"
 #include "companion/doctor/threads.h"
+#include "companion/measure/process.h"
 #include "config/config.h"
 #include "config/system_environment.h"
+#include "host/cpu_plan.h"
 #include "ops/published_state.h"
 
 namespace martlet::cli {
@@ -33,13 +35,16 @@ class AnyCpuEnvironment : public config::SystemEnvironment {
   std::vector<int> UsableCpus() override { return {}; }
 };
 
-absl::StatusOr<Options> OptionsInFile(const std::string& path) {
+absl::StatusOr<Options> OptionsInFile(const std::string& path, const host::Cpus& affinity) {
   AnyCpuEnvironment environment;
   const absl::StatusOr<config::ReadResult> read = config::ReadConfig(path, environment);
   if (!read.ok()) return read.status();
   if (!read->problems.errors().empty())
     return absl::InvalidArgumentError(absl::StripAsciiWhitespace(read->problems.text()));
-  return read->config.options;
+  Options options = read->config.options;
+  if (!read->config.has_stream_shards)
+    options.jetstream.shards = host::DefaultStreamShards(options, affinity, /*quota=*/0);
+  return options;
 }
 
 // What it runs with, whatever its file says by now.
@@ -50,7 +55,10 @@ absl::StatusOr<Options> OptionsOfProcess(int pid) {
   Options options;
   options.host = value("host");
   options.profile = doctor::ProfileNamed(value("profile")).value_or(options.profile);
-  options.shards = static_cast<int>(host::ParseNumber(value("shards")).value_or(0));
+  // The default depends on JetStream, on the quota, and on the binaries before an upgrade.
+  const std::optional<measure::ProcessUse> use = measure::ReadProcess(pid);
+  if (!use) return absl::NotFoundError("the server has ended");
+  options.shards = static_cast<int>(use->shards);
   options.max_connections = host::ParseNumber(value("max_connections")).value_or(0);
   for (size_t i = 0; i < base::kTuningKeyCount; ++i) {
     const auto key = static_cast<base::TuningKey>(i);
@@ -70,14 +78,14 @@ int OnlyServer(host::Tree& tree) {
 
 absl::StatusOr<host::Setup> LiveSetup(const HostFlags& flags, host::Tree& tree) {
   const int pid = flags.pid == 0 && flags.config.empty() ? OnlyServer(tree) : flags.pid;
+  const host::Cpus affinity = pid == 0 ? base::AllowedCpus() : doctor::AffinityOf(pid);
   absl::StatusOr<Options> options = Options();
   if (pid != 0) {
     options = OptionsOfProcess(pid);
   } else if (!flags.config.empty() || tree.Read(kInstalledConfig).ok()) {
-    options = OptionsInFile(flags.config.empty() ? kInstalledConfig : flags.config);
+    options = OptionsInFile(flags.config.empty() ? kInstalledConfig : flags.config, affinity);
   }
   if (!options.ok()) return options.status();
-  const host::Cpus affinity = pid == 0 ? base::AllowedCpus() : doctor::AffinityOf(pid);
   if (affinity.empty()) return absl::NotFoundError("the server has ended");
   host::Setup setup = host::SetupOf(*options, affinity, tree);
   setup.pid = pid;
@@ -92,7 +100,7 @@ absl::StatusOr<host::Setup> CapturedSetup(const HostFlags& flags, host::Tree& tr
     return absl::InvalidArgumentError(
         absl::StrCat(flags.root, " is not a capture: ", captured.status().message()));
   if (flags.config.empty()) return captured->setup;
-  const absl::StatusOr<Options> options = OptionsInFile(flags.config);
+  const absl::StatusOr<Options> options = OptionsInFile(flags.config, captured->setup.affinity);
   if (!options.ok()) return options.status();
   host::Setup setup = host::SetupOf(*options, captured->setup.affinity, tree);
   setup.pid = captured->setup.pid;

@@ -57,7 +57,10 @@ uint64_t AddThreads(const std::string& folder, ProcessUse& use) {
     use.voluntary_switches += NumberAfter(status, "voluntary_ctxt_switches:");
     use.involuntary_switches += NumberAfter(status, "nonvoluntary_ctxt_switches:");
     ++use.threads;
-    if (LineAfter(status, "Name:").find("iou-wrk-") != std::string_view::npos) ++use.kernel_workers;
+    const std::vector<std::string_view> name = Words(LineAfter(status, "Name:"));
+    if (name.empty()) continue;
+    if (name.front().starts_with("iou-wrk-")) ++use.kernel_workers;
+    if (name.front().starts_with("shard-")) ++use.shards;
   }
   return ran_ns;
 }

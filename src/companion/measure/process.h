@@ -19,6 +19,7 @@ struct ProcessUse {
   uint64_t involuntary_switches = 0;
   unsigned threads = 0;
   unsigned kernel_workers = 0;  // those that the kernel created for io_uring (iou-wrk-PID)
+  unsigned shards = 0;          // those of a Martlet server that serve clients (shard-N)
 
   double cpu_seconds() const { return user_seconds + system_seconds; }
 };

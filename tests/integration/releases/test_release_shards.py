@@ -1,9 +1,12 @@
 """Going back to the earlier release after all members have had several stream shards and large messages."""
 import contextlib
+import os
+import re
 import signal
 
 import pytest
 
+from account_user import User
 from checked_stream import CheckedStream
 from server_builds import check_runs
 from tls_deployment import Deployment
@@ -85,3 +88,19 @@ def test_in_place_with_several_shards_is_refused(deployment, builds):
     member.install(script("""echo 'has format "6", which this version cannot read'; exit 1""", "exit 1"))
     assert "restart the server" in refusal(member)
     deployment.check_copies("S0", messages | deployment.app.fill("S0", 3))
+
+
+def test_an_upgrade_keeps_its_shards_although_the_default_differs(server, backend, builds):
+    cpus = set(sorted(os.sched_getaffinity(0))[:2])
+    one = server("--profile", "latency", "--io_backend", backend, "-js", "-sd", "{dir}", command=[builds.other],
+                 own_binary=True, cpus=cpus)
+    clients = [User(one).subscribe("a") for _ in range(4)]
+    for binary in builds.current, builds.other:
+        one.install(binary)
+        upgrade(one)
+        check_runs(one, binary)
+        clients[0].publish("a", b"kept")
+        assert [client.next().body for client in clients] == [b"kept"] * 4
+    first, *later = re.findall(r"Shards: (\d+) on", one.log())
+    assert later == [first] * 2
+    assert ("a restart would change it to 1" in one.log()) == (first == "2")

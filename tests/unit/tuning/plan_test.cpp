@@ -1,6 +1,11 @@
 #include "tuning/plan.h"
 
+#include <algorithm>
+#include <set>
+
 #include <gtest/gtest.h>
+
+#include "host/cpu_plan.h"
 
 namespace martlet::tuning {
 namespace {
@@ -34,14 +39,150 @@ TEST(Plan, JetStreamStopsSpinningOnlyIfItSharesTheCpusOfShards) {
   options.tuning.control_cpus = {0};
   const Plan plan = MakePlan(options, FourCpus());
   EXPECT_EQ(plan.profile.spin, SpinMode::kAdaptive);
-  EXPECT_EQ(plan.seats.back().allowed, Cpus{0});
+  EXPECT_EQ(plan.control_cpus, Cpus{0});
+}
+
+Machine WithCpus(int count, double quota = 0) {
+  Machine machine = {.cpu_quota = quota};
+  for (int cpu = 0; cpu < count; ++cpu) machine.cpus.push_back(cpu);
+  return machine;
+}
+
+Options WithStreams(Profile profile, unsigned stream_shards, int shards = 0) {
+  Options options = {.jetstream = {.enabled = stream_shards > 0, .shards = stream_shards}};
+  options.profile = profile;
+  options.shards = shards;
+  return options;
+}
+
+TEST(Plan, DefaultShardsLeaveCpusToJetStream) {
+  const struct {
+    int cpus;
+    unsigned streams, latency, balanced;  // the last two: shards
+    bool balanced_spins;
+  } cases[] = {{2, 0, 2, 2, true},    {2, 1, 1, 2, false},    {4, 1, 3, 4, false},
+               {4, 16, 2, 4, false},  {8, 0, 7, 8, true},     {8, 1, 6, 7, true},
+               {16, 1, 14, 15, true}, {16, 4, 11, 16, false}, {64, 1, 62, 63, true},
+               {64, 8, 55, 56, true}, {128, 8, 56, 56, true}, {512, 0, 64, 64, true}};
+  for (const auto& one : cases) {
+    SCOPED_TRACE(testing::Message() << one.cpus << " CPUs, " << one.streams << " stream shards");
+    const Machine machine = WithCpus(one.cpus);
+    const Plan latency = MakePlan(WithStreams(Profile::kLatency, one.streams), machine);
+    EXPECT_EQ(latency.shards, one.latency);
+    EXPECT_EQ(latency.profile.spin, SpinMode::kAlways);
+    const Plan balanced = MakePlan(WithStreams(Profile::kBalanced, one.streams), machine);
+    EXPECT_EQ(balanced.shards, one.balanced);
+    EXPECT_EQ(balanced.profile.spin == SpinMode::kAdaptive, one.balanced_spins);
+    EXPECT_TRUE(balanced.control_cpus.empty());
+    EXPECT_EQ(MakePlan(WithStreams(Profile::kThroughput, one.streams), machine).shards,
+              std::min(static_cast<unsigned>(one.cpus), 64 - one.streams));
+  }
+}
+
+TEST(Plan, SaysWhyJetStreamStopsSpinningAndWhatToDo) {
+  const auto why = [](const Options& options, const Machine& machine) {
+    return MakePlan(options, machine).profile.why;
+  };
+  EXPECT_EQ(why(WithStreams(Profile::kLatency, 1), WithCpus(4)),
+            "a CPU for each shard; all other threads on 3");
+  EXPECT_EQ(why(WithStreams(Profile::kLatency, 1), WithCpus(1)),
+            "the shards leave no CPU for JetStream");
+  EXPECT_EQ(why(WithStreams(Profile::kLatency, 2, 4), WithCpus(4)),
+            "the shards leave no CPU for JetStream: set shards to 3");
+  EXPECT_EQ(why(WithStreams(Profile::kLatency, 1, 5), WithCpus(4)), "5 shards share 4 CPUs");
+  EXPECT_EQ(why(WithStreams(Profile::kLatency, 1, 4), WithCpus(16, 4.5)),
+            "the CPU quota has no CPU for JetStream: set shards to 3");
+  EXPECT_EQ(why(WithStreams(Profile::kBalanced, 4), WithCpus(16)),
+            "the shards leave fewer than 4 CPUs for JetStream: set shards to 12");
+  Options listed = WithStreams(Profile::kLatency, 1);
+  listed.tuning.shard_cpus = {0, 1};
+  EXPECT_EQ(why(listed, WithCpus(2)),
+            "the shards leave no CPU for JetStream: leave a CPU out of shard_cpus");
+}
+
+TEST(Plan, SpinningShardsKeepWithinTheQuotaAndMayLeaveCpusThatOthersShare) {
+  const Plan plan = MakePlan(WithStreams(Profile::kLatency, 1), WithCpus(8, 3.5));
+  EXPECT_EQ(plan.profile.spin, SpinMode::kAlways);
+  EXPECT_EQ(plan.ShardCpus(), (Cpus{0, 1}));
+  EXPECT_EQ(plan.seats[0].allowed, (Cpus{0, 1, 2, 3, 4}));
+  EXPECT_EQ(plan.control_cpus, (Cpus{5, 6, 7}));
+  EXPECT_EQ(MakePlan(WithStreams(Profile::kLatency, 1), WithCpus(8)).seats[0].allowed, Cpus{0});
+}
+
+TEST(Plan, BusyPollingLeavesACpuToJetStream) {
+  Options options = WithStreams(Profile::kBalanced, 1);
+  options.tuning.busy_poll = std::chrono::microseconds(50);
+  const Plan plan = MakePlan(options, FourCpus());
+  EXPECT_EQ(plan.busy_poll_usec, 50U);
+  EXPECT_EQ(plan.control_cpus, Cpus{3});
+  options.shards = 4;
+  EXPECT_TRUE(MakePlan(options, FourCpus()).busy_poll_refusal);
+}
+
+void CheckSeparation(const Options& options, const Machine& machine, const Plan& plan) {
+  const Cpus homes = plan.ShardCpus();
+  EXPECT_EQ(std::set<int>(homes.begin(), homes.end()).size(), plan.shards);
+  const unsigned busy =
+      plan.shards + (options.jetstream.enabled && options.tuning == TuningOptions{});
+  EXPECT_TRUE(machine.cpu_quota == 0 || busy <= machine.cpu_quota);
+  if (!options.jetstream.enabled && plan.shards == machine.cpus.size()) return;
+  EXPECT_FALSE(plan.control_cpus.empty());
+  for (const shard::Seat& seat : plan.seats) {
+    EXPECT_EQ(host::Without(seat.allowed, plan.control_cpus), seat.allowed);
+  }
+}
+
+void CheckPlan(Options options, const Machine& machine) {
+  const Plan plan = MakePlan(options, machine);
+  const size_t streams = options.jetstream.enabled ? options.jetstream.shards : 0;
+  ASSERT_GE(plan.shards, 1U);
+  ASSERT_EQ(plan.seats.size(), plan.shards + streams);
+  ASSERT_LE(plan.seats.size(), 64U);
+  EXPECT_TRUE(options.shards == 0 || plan.shards == static_cast<unsigned>(options.shards));
+  if (plan.profile.spin == SpinMode::kAlways) {
+    CheckSeparation(options, machine, plan);
+  } else if (options.profile == Profile::kLatency && options.shards == 0 &&
+             options.tuning == TuningOptions{}) {
+    EXPECT_TRUE(machine.cpus.size() == 1 || (machine.cpu_quota > 0 && machine.cpu_quota < 2));
+  }
+  options.shards = static_cast<int>(plan.shards);
+  const Plan upgraded = MakePlan(options, machine);
+  EXPECT_EQ(upgraded.ShardCpus(), plan.ShardCpus());
+  EXPECT_EQ(upgraded.control_cpus, plan.control_cpus);
+  EXPECT_EQ(upgraded.profile.spin, plan.profile.spin);
+}
+
+void CheckAllOptions(const Machine& machine) {
+  const TuningOptions lists[] = {
+      {}, {.shard_cpus = {0}}, {.control_cpus = {0}}, {.control_cpus = machine.cpus}};
+  for (const Profile profile : {Profile::kLatency, Profile::kBalanced, Profile::kThroughput}) {
+    for (const unsigned streams : {0U, 1U, 4U, 16U}) {
+      for (const int shards : {0, 1, 4, 48}) {
+        for (const TuningOptions& tuning : lists) {
+          if (!tuning.shard_cpus.empty() && shards > 1) continue;
+          SCOPED_TRACE(testing::Message() << streams << " stream shards, shards: " << shards);
+          Options options = WithStreams(profile, streams, shards);
+          options.tuning = tuning;
+          CheckPlan(options, machine);
+        }
+      }
+    }
+  }
+}
+
+TEST(Plan, NoShardSpinsBesideAStreamShardAndAnUpgradeKeepsThePlan) {
+  for (const int cpus : {1, 2, 3, 4, 5, 8, 9, 16, 48, 64, 65, 130}) {
+    for (const double quota : {0.0, 0.5, 1.5, 2.0, 8.5}) {
+      SCOPED_TRACE(testing::Message() << cpus << " CPUs, quota " << quota);
+      CheckAllOptions(WithCpus(cpus, quota));
+      if (HasFailure()) return;
+    }
+  }
 }
 
 TEST(Plan, AMemberOfAClusterGetsAStreamShardForEveryFourCpus) {
   const auto count = [](const Options& options, int cpus, double quota = 0) {
-    Machine machine = {.cpu_quota = quota};
-    for (int cpu = 0; cpu < cpus; ++cpu) machine.cpus.push_back(cpu);
-    return DefaultStreamShards(options, machine);
+    return host::DefaultStreamShards(options, WithCpus(cpus).cpus, quota);
   };
   Options options = {.jetstream = {.enabled = true}};
   EXPECT_EQ(count(options, 32), 1U) << "a single server";
@@ -59,28 +200,21 @@ TEST(Plan, AMemberOfAClusterGetsAStreamShardForEveryFourCpus) {
   EXPECT_EQ(count(options, 32), 3U);
 }
 
-TEST(Plan, StreamShardsTakeFirstTheCpusThatOthersLeave) {
-  const Plan plan =
-      MakePlan({.jetstream = {.enabled = true, .shards = 3}, .shards = 2}, FourCpus());
-  Cpus cpus;
-  for (const shard::Seat& seat : plan.seats) cpus.push_back(seat.cpu);
-  EXPECT_EQ(cpus, (Cpus{0, 1, 2, 3, 0}));
+TEST(Plan, StreamShardsAreNeverPinnedToOneCpu) {
+  const Plan plan = MakePlan(WithStreams(Profile::kBalanced, 3, 2), FourCpus());
+  ASSERT_EQ(plan.seats.size(), 5U);
+  EXPECT_TRUE(plan.seats[4].allowed.empty());
   EXPECT_EQ(plan.ShardCpus(), (Cpus{0, 1}));
   EXPECT_EQ(plan.profile.spin, SpinMode::kNever);
   EXPECT_EQ(MakePlan({.jetstream = {.shards = 3}, .shards = 2}, FourCpus()).seats.size(), 2U);
 }
 
-TEST(Plan, StreamShardsSpreadOverTheControlCpusAndSpinOnlyWithOneEach) {
-  Options options = {.jetstream = {.enabled = true, .shards = 2}};
+TEST(Plan, ShardsSpinWhileStreamShardsShareTheControlCpus) {
+  Options options = WithStreams(Profile::kLatency, 3);
   options.tuning.shard_cpus = {1, 2};
   const Plan plan = MakePlan(options, FourCpus());
-  ASSERT_EQ(plan.seats.size(), 4U);
-  EXPECT_EQ((Cpus{plan.seats[2].cpu, plan.seats[3].cpu}), (Cpus{0, 3}));
-  EXPECT_EQ(plan.seats[3].allowed, (Cpus{0, 3}));
-  EXPECT_FALSE(plan.seats[3].fixed);
-  EXPECT_EQ(plan.profile.spin, SpinMode::kAdaptive);
-  options.jetstream.shards = 3;
-  EXPECT_EQ(MakePlan(options, FourCpus()).profile.spin, SpinMode::kNever);
+  EXPECT_EQ(plan.control_cpus, (Cpus{0, 3}));
+  EXPECT_EQ(plan.profile.spin, SpinMode::kAlways);
 }
 
 TEST(Plan, StreamShardsCountTowardsTheLimitOfShards) {
@@ -104,7 +238,7 @@ TEST(Plan, RealTimeShardsNeverSpin) {
 }
 
 TEST(Plan, BusyPollingNeedsWholeCpusAndACard) {
-  const Options options = {.tuning = {.busy_poll = std::chrono::microseconds(50)}};
+  const Options options = {.shards = 2, .tuning = {.busy_poll = std::chrono::microseconds(50)}};
   EXPECT_EQ(MakePlan(options, FourCpus()).busy_poll_usec, 50U);
   for (const Machine& machine :
        {Machine{.cpus = {0, 1}, .cpu_quota = 1.5}, Machine{.cpus = {0}, .loopback_only = true}}) {
