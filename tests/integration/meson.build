@@ -195,7 +195,7 @@ if is_variable('martlet_server')
         args: pytest + ['--martlet', martlet_cli, '--relay', faulty_relay, '-k', cases, files('test_martlet_bench.py')],
         suite: 'integration', priority: 1)
     endforeach
-    foreach name : ['mix', 'sweep']
+    foreach name : ['mix', 'scale', 'sweep']
       test('martlet-bench-' + name, python3,
         args: pytest + ['--martlet', martlet_cli, '--relay', faulty_relay, files('test_bench_' + name + '.py')],
         suite: 'integration', priority: 1)

@@ -62,6 +62,20 @@ def test_open_loop(mix, server, users):
     assert [latency["id"] for latency in result["latencies"]] == ["intended", "round_trip", "sender_delay"]
 
 
+@pytest.mark.parametrize("flags", [["--msgs", 6001], ["--msgs", 2], ["--msgs", 600, "--rate", 3000]])
+def test_several_threads(martlet, mix, server, flags):
+    one = server(config=run_mix(martlet, "--print-config", "--threads", 4).stdout)
+    result = mix(one.port, "--subjects", 1000, "--threads", 3, *flags)
+    expect_complete(result, flags[1])
+    assert result["sent"] == flags[1]
+
+
+def test_every_thread_checks_its_deliveries(martlet, mix, server):
+    users = run_mix(martlet, "--print-config", "--threads", 2).stdout.replace('"bench-1.*.debug.*", ', "")
+    result = mix(server(config=users).port, *SMALL, "--threads", 2, "--msgs", 10000, status=1)
+    assert "bench-1." in result["faults"]["named"][0] and "is denied" in result["faults"]["named"][0]
+
+
 def test_reference_server(mix, server, users, reference_command):
     expect_complete(mix(server(config=users, command=reference_command).port, "--msgs", 20000), 20000)
 
@@ -81,6 +95,7 @@ def test_in_a_comparison(martlet, server_command, users, tmp_path):
                            "--run", "mix --subjects 1000 --msgs 5000", "--json", "-"],
                           capture_output=True, text=True, timeout=300, check=False)
     assert done.returncode == 0, done.stderr
+    assert all(f", {one['shards']} shard" in done.stderr for one in json.loads(done.stdout)["servers"])
     assert json.loads(done.stdout)["scenarios"][0]["figures"][0]["id"] == "deliveries_per_second"
 
 
@@ -99,6 +114,7 @@ def test_server_without_the_configuration(martlet, server, users, config, text):
 
 @pytest.mark.parametrize(("flags", "text"), [
     (["--subject", "other"], "with the same --subject"), (["--user", "a", "--password", "b"], "users of its own"),
+    (["--threads", "2"], "with the same --subject and --threads"),
     (["--subject", "other", "--json", "/absent/a"], "/absent/a: no such file")])
 def test_refused_before_the_run(martlet, server, users, flags, text):
     done = run_mix(martlet, "-s", f"127.0.0.1:{server(config=users).port}", *flags)
@@ -144,7 +160,7 @@ def test_delivery_of_a_denied_subject(mix, server, users):
 
 
 @pytest.mark.parametrize("flags", [
-    ["--pubs", "7"], ["--subs", "50"], ["--subjects", "0"], ["--size", "1MiB"], ["--depth", "0"], ["--threads", "2"],
+    ["--pubs", "7"], ["--subs", "50"], ["--subjects", "0"], ["--size", "1MiB"], ["--depth", "0"], ["--threads", "65"],
     ["--queue", "q"], ["--subject", 'a"b'], ["--rate", "fast"]])
 def test_bad_argument(martlet, flags):
     done = run_mix(martlet, *flags, "--print-config")

@@ -36,6 +36,7 @@ def test_outputs(sweep, shared, server_command, tmp_path):
     assert document["schema"] == "martlet-sweep/1"
     assert [server["label"] for server in document["servers"]] == [name, "b"]
     for server in document["servers"]:
+        assert server["shards"] >= 1
         assert [(step["rate"], len(step["rounds"])) for step in server["steps"]] == [(500, 2), (2000, 2)]
         assert server["highest_rate"] == max((step["rate"] for step in server["steps"] if step["passed"]), default=None)
     chart = ElementTree.parse(tmp_path / "svg")

@@ -10,6 +10,7 @@
 #include "companion/cli/bench_compare.h"
 #include "companion/cli/bench_flags.h"
 #include "companion/cli/bench_output.h"
+#include "companion/cli/bench_scale.h"
 #include "companion/cli/bench_sweep.h"
 #include "companion/cli/interrupt.h"
 #include "companion/cli/units.h"
@@ -125,9 +126,11 @@ absl::StatusOr<int> ScenarioCommand::Run() {
     return 0;
   }
   if (print_schedule_ > 0) {
-    const auto describe =
-        plan->scenario == load::Scenario::kMix ? load::DescribeMixSchedule : load::DescribeSchedule;
-    std::fputs(describe(*plan, print_schedule_).c_str(), stdout);
+    const std::string schedule =
+        plan->scenario == load::Scenario::kMix
+            ? load::DescribeMixSchedule(load::MixOfThread(*plan, 0), print_schedule_)
+            : load::DescribeSchedule(*plan, print_schedule_);
+    std::fputs(schedule.c_str(), stdout);
     return 0;
   }
   if (absl::Status writable = output_.CheckWritable(); !writable.ok()) return writable;
@@ -167,6 +170,7 @@ void AddBenchCommands(CLI::App& app, Program& program) {
   }
   AddCompareCommands(bench, program);
   AddSweepCommand(bench, program);
+  AddScaleCommand(bench, program);
 }
 
 }  // namespace martlet::cli

@@ -111,7 +111,8 @@ void PlanFlags::AddTo(CLI::App& app) {
       ->type_name("TIME");
   run.add_option("--msgs", messages_, "Stop after this number of messages instead")->type_name("N");
   run.add_option("--seed", seed_, "Seed for the schedule and the message contents")->type_name("N");
-  run.add_option("--threads", threads_, "Number of threads of this client")->type_name("N");
+  run.add_option("--threads", threads_, "Threads of this client; with mix, each runs one")
+      ->type_name("N");
   run.add_flag("--no-spin", no_spin_, "Open loop: sleep between messages (adds wake-up time)");
 }
 

@@ -55,7 +55,7 @@ void MethodFlags::AddServersTo(CLI::App& app, size_t required) {
   }
 }
 
-CLI::App& MethodFlags::AddMethodTo(CLI::App& app) {
+CLI::App& MethodFlags::AddRoundsTo(CLI::App& app) {
   CLI::Option_group& method = *app.add_option_group("Method");
   method.add_option("--rounds", rounds, "Runs of each scenario on each server")
       ->capture_default_str()
@@ -65,6 +65,11 @@ CLI::App& MethodFlags::AddMethodTo(CLI::App& app) {
       ->type_name("N");
   method.add_option("--seed", seed, "Seed for the order of runs and the message contents")
       ->type_name("N");
+  return method;
+}
+
+CLI::App& MethodFlags::AddMethodTo(CLI::App& app) {
+  CLI::App& method = AddRoundsTo(app);
   method.add_flag("--unpinned", unpinned, "Let servers and load run on any CPU");
   method.add_option("--server-cpus", server_cpus, "CPUs for the server (default: the last core)")
       ->type_name("LIST");

@@ -1,4 +1,5 @@
-// The flags for the servers and the method of `martlet bench compare`, `suite` and `sweep`.
+// The flags for the servers and the method of `martlet bench compare`, `suite`, `sweep` and
+// `scale`.
 #pragma once
 
 #include <array>
@@ -29,6 +30,8 @@ struct MethodFlags {
   void AddServersTo(CLI::App& app, size_t required);
   /// Returns the group of these flags, for further ones.
   CLI::App& AddMethodTo(CLI::App& app);
+  /// The same without the flags that choose CPUs.
+  CLI::App& AddRoundsTo(CLI::App& app);
 
   /// Returns everything but the scenarios.
   absl::StatusOr<compare::Options> Make(const Program& program) const;

@@ -182,4 +182,15 @@ absl::Status WriteOutputs(const OutputFlags& flags, const report::Sweep& sweep) 
   return status;
 }
 
+absl::Status WriteOutputs(const OutputFlags& flags, const report::Scaling& scaling) {
+  absl::Status status = WriteFile(flags.markdown, report::ScalingMarkdown(scaling));
+  status.Update(WriteFile(flags.json, report::ScalingJson(scaling)));
+  status.Update(WriteFile(flags.svg, report::ScalingSvg(scaling)));
+  report::ReportInput page;
+  page.provenance = scaling.provenance;
+  page.scaling = scaling;
+  status.Update(WriteFile(flags.html, report::HtmlReport(page)));
+  return status;
+}
+
 }  // namespace martlet::cli

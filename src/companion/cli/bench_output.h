@@ -10,6 +10,7 @@
 #include "companion/compare/compare.h"
 #include "companion/load/result.h"
 #include "companion/report/input.h"
+#include "companion/report/scaling.h"
 #include "companion/report/sweep.h"
 
 namespace martlet::cli {
@@ -22,7 +23,7 @@ struct OutputFlags {
   void AddTo(CLI::App& app);
   /// Only for comparisons.
   void AddMarkdownTo(CLI::App& app);
-  /// Instead of both.
+  /// Instead of both, for `sweep` and `scale`.
   void AddForSweepTo(CLI::App& app);
   /// Finds most files that cannot be written, so that no measurement is lost for that.
   absl::Status CheckWritable() const;
@@ -41,5 +42,6 @@ absl::Status WriteOutputs(const OutputFlags& flags, const report::Provenance& pr
                           const std::vector<load::Result>& results);
 absl::Status WriteOutputs(const OutputFlags& flags, const compare::Outcome& outcome);
 absl::Status WriteOutputs(const OutputFlags& flags, const report::Sweep& sweep);
+absl::Status WriteOutputs(const OutputFlags& flags, const report::Scaling& scaling);
 
 }  // namespace martlet::cli

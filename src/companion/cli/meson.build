@@ -6,6 +6,7 @@ cli_lib = static_library('cli',
   'bench_output.cpp',
   'bench_presets.cpp',
   'bench_progress.cpp',
+  'bench_scale.cpp',
   'bench_sweep.cpp',
   'body_template.cpp',
   'cluster_command.cpp',
@@ -40,6 +41,6 @@ cli_lib = static_library('cli',
   'tune_command.cpp',
   'units.cpp',
   # Each block compiles all of CLI11, so there are only two.
-  override_options: cold_options + ['unity_size=20'],
+  override_options: cold_options + ['unity_size=21'],
   dependencies: [compare_dep, report_dep, config_dep, ops_dep, migrate_dep, rollout_dep, sim_dep, tune_dep, cli11_dep])
 cli_dep = declare_dependency(link_with: cli_lib, dependencies: [compare_dep, report_dep, config_dep, ops_dep, migrate_dep, rollout_dep, sim_dep, tune_dep, cli11_dep])

@@ -109,7 +109,10 @@ bool ClientBound(const load::Result& result, size_t server_cpus) {
   // At a given rate the client may spin, and its rate is no figure of the server's.
   if (result.plan.rate > 0 || !result.server_known) return false;
   const double available = static_cast<double>(std::max<size_t>(1, server_cpus));
-  return result.client_cpu_share > kBusy && result.server_cpu_share < kBusy * available;
+  const auto load_cpus = static_cast<double>(result.plan.cpus.size());
+  const double per_thread = load_cpus > 0 ? std::min(1.0, load_cpus / result.plan.threads) : 1;
+  return result.client_cpu_share > kBusy * per_thread &&
+         result.server_cpu_share < kBusy * available;
 }
 
 std::string FaultText(const load::Faults& faults) {

@@ -66,8 +66,9 @@ class Collector {
 };
 
 /// Whether the client was the bottleneck of a run at maximum speed: its busiest thread used more
-/// than 90 % of a CPU, and the server less than 90 % of its CPUs. `server_cpus` 0 means not pinned
-/// and counts as one. Returns false if the server could not be observed.
+/// than 90 % of a CPU (or of its part of one), and the server less than 90 % of its CPUs.
+/// `server_cpus` 0 means not pinned and counts as one. Returns false if the server could not be
+/// observed.
 bool ClientBound(const load::Result& result, size_t server_cpus);
 
 /// "2 messages lost, 1 corrupted: subscriber 2: publisher 0 message 4711 lost", or an empty text

@@ -78,7 +78,9 @@ class Comparing {
   absl::Status RunSlot(const Slot& slot);
   absl::StatusOr<Measured> QuietestOf(const Slot& slot, Progress progress);
   absl::StatusOr<Measured> RunOnce(const Slot& slot, const Progress& progress);
-  absl::StatusOr<Reached> Reach(size_t server);
+  absl::StatusOr<Reached> Reach(const Slot& slot);
+  const std::vector<int>& ServerCpus(const Slot& slot) const;
+  const std::vector<int>& LoadCpus(size_t scenario) const;
   load::Plan PlanFor(const Slot& slot, const Reached& reached) const;
   void Keep(const Slot& slot, Measured measured);
   void Describe(size_t server, const load::Result& result);
@@ -133,11 +135,10 @@ absl::StatusOr<Outcome> Comparing::Run() {
   // Before the pinning: its other side needs a CPU, too.
   if (options_.measure_limit) MeasureLimit();
   DescribeHost();
-  const ScopedAffinity affinity(options_.load_cpus);
   if (absl::Status status = RunRounds(); !status.ok()) return status;
   for (size_t i = 0; i < collectors_.size(); ++i) {
     load::Plan plan = options_.scenarios[i].plan;
-    plan.cpus = options_.load_cpus;
+    plan.cpus = LoadCpus(i);
     outcome_.comparison.scenarios.push_back(collectors_[i].Finish(plan));
   }
   report::FillFigures(outcome_.comparison);
@@ -266,7 +267,8 @@ absl::StatusOr<Measured> Comparing::QuietestOf(const Slot& slot, Progress progre
 }
 
 absl::StatusOr<Measured> Comparing::RunOnce(const Slot& slot, const Progress& progress) {
-  absl::StatusOr<Reached> reached = Reach(slot.server);
+  const ScopedAffinity affinity(LoadCpus(slot.scenario));
+  absl::StatusOr<Reached> reached = Reach(slot);
   if (!reached.ok()) return reached.status();
   started_[slot.server] = true;
   std::this_thread::sleep_for(options_.settle);
@@ -284,26 +286,36 @@ absl::StatusOr<Measured> Comparing::RunOnce(const Slot& slot, const Progress& pr
   if (result->faults.any()) return absl::DataLossError(FaultText(result->faults));
   Measured measured;
   measured.other_cores = result->other_cpu_share * static_cast<double>(cpus_);
-  measured.client_bound = ClientBound(*result, options_.servers[slot.server].cpus.size());
+  measured.client_bound = ClientBound(*result, ServerCpus(slot).size());
   measured.result = *std::move(result);
   return measured;
 }
 
-absl::StatusOr<Comparing::Reached> Comparing::Reach(size_t server) {
-  const Server& wanted = options_.servers[server];
+const std::vector<int>& Comparing::ServerCpus(const Slot& slot) const {
+  const std::vector<int>& own = options_.scenarios[slot.scenario].server_cpus;
+  return own.empty() ? options_.servers[slot.server].cpus : own;
+}
+
+const std::vector<int>& Comparing::LoadCpus(size_t scenario) const {
+  const std::vector<int>& own = options_.scenarios[scenario].load_cpus;
+  return own.empty() ? options_.load_cpus : own;
+}
+
+absl::StatusOr<Comparing::Reached> Comparing::Reach(const Slot& slot) {
+  const Server& wanted = options_.servers[slot.server];
   Reached reached;
   reached.target = wanted.target;
   if (wanted.command.empty()) {
-    started_[server] = true;
+    started_[slot.server] = true;
     return reached;
   }
   StartOptions start;
   start.command = wanted.command;
   start.append_port = wanted.append_port;
   start.expect_info = !wanted.target.tls.handshake_first;
-  start.cpus = wanted.cpus;
+  start.cpus = ServerCpus(slot);
   // It would inherit the load's CPUs otherwise.
-  if (start.cpus.empty() && !options_.load_cpus.empty()) start.cpus = own_cpus_;
+  if (start.cpus.empty() && !LoadCpus(slot.scenario).empty()) start.cpus = own_cpus_;
   absl::StatusOr<std::unique_ptr<ServerProcess>> process = ServerProcess::Start(start);
   if (!process.ok()) return process.status();
   reached.target.host = "127.0.0.1";
@@ -319,7 +331,7 @@ load::Plan Comparing::PlanFor(const Slot& slot, const Reached& reached) const {
   plan.server = reached.target;
   plan.publish_server = reached.target;
   plan.server_pid = reached.pid;
-  plan.cpus = options_.load_cpus;
+  plan.cpus = LoadCpus(slot.scenario);
   plan.seed = RunSeed(options_.seed, slot.round, slot.scenario);
   return plan;
 }
@@ -332,6 +344,7 @@ void Comparing::Keep(const Slot& slot, Measured measured) {
 
 void Comparing::Describe(size_t server, const load::Result& result) {
   report::ComparedServer& compared = outcome_.comparison.servers[server];
+  if (compared.shards == 0) compared.shards = result.server_use.shards;
   if (!compared.version.empty()) return;
   compared.name = result.server.name;
   compared.version = result.server.version;

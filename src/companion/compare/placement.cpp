@@ -1,10 +1,14 @@
 #include "companion/compare/placement.h"
 
 #include <algorithm>
+#include <filesystem>
 #include <fstream>
 #include <map>
 #include <sched.h>
+#include <span>
 #include <utility>
+
+#include <absl/strings/numbers.h>
 
 #include "base/cpus.h"
 
@@ -20,6 +24,20 @@ int FirstSibling(int cpu) {
   return first;
 }
 
+/// 0 where that is not known.
+int NodeOfCpu(int cpu) {
+  std::error_code error;
+  for (std::filesystem::directory_iterator
+           entry("/sys/devices/system/cpu/cpu" + std::to_string(cpu), error),
+       end;
+       !error && entry != end; entry.increment(error)) {
+    const std::string name = entry->path().filename();
+    int node = 0;
+    if (name.starts_with("node") && absl::SimpleAtoi(name.substr(4), &node)) return node;
+  }
+  return 0;
+}
+
 bool SetAffinity(const std::vector<int>& cpus) {
   cpu_set_t set;
   CPU_ZERO(&set);
@@ -27,16 +45,29 @@ bool SetAffinity(const std::vector<int>& cpus) {
   return ::sched_setaffinity(0, sizeof set, &set) == 0;
 }
 
-/// CPUs by core, cores in the order of their first CPU.
+/// CPUs by core. The cores of a node follow each other, so that the last ones span few nodes.
 std::vector<std::vector<int>> ByCore(const CpuSet& set) {
-  std::vector<std::vector<int>> cores;
-  std::map<int, size_t> index;
+  std::map<std::pair<int, int>, std::vector<int>> by_node_and_core;
   for (size_t i = 0; i < set.cpus.size(); ++i) {
-    const auto [at, added] = index.try_emplace(set.core_of[i], cores.size());
-    if (added) cores.emplace_back();
-    cores[at->second].push_back(set.cpus[i]);
+    const int node = set.node_of.empty() ? 0 : set.node_of[i];
+    by_node_and_core[{node, set.core_of[i]}].push_back(set.cpus[i]);
   }
+  std::vector<std::vector<int>> cores;
+  cores.reserve(by_node_and_core.size());
+  for (auto& [key, cpus] : by_node_and_core) cores.push_back(std::move(cpus));
   return cores;
+}
+
+/// Returns CPU `first` of each of the cores, then their next CPUs, and so on.
+std::vector<int> ByThread(std::span<const std::vector<int>> cores, size_t first) {
+  std::vector<int> cpus;
+  for (size_t thread = first;; ++thread) {
+    const size_t before = cpus.size();
+    for (const std::vector<int>& core : cores) {
+      if (thread < core.size()) cpus.push_back(core[thread]);
+    }
+    if (cpus.size() == before) return cpus;
+  }
 }
 
 Placement Unpinned(std::string why) {
@@ -60,7 +91,10 @@ Placement OneCore(const CpuSet& set) {
 CpuSet ReadCpus() {
   CpuSet set;
   set.cpus = base::AllowedCpus();
-  for (const int cpu : set.cpus) set.core_of.push_back(FirstSibling(cpu));
+  for (const int cpu : set.cpus) {
+    set.core_of.push_back(FirstSibling(cpu));
+    set.node_of.push_back(NodeOfCpu(cpu));
+  }
   return set;
 }
 
@@ -73,17 +107,25 @@ Placement Place(const CpuSet& cpus, unsigned server_cores) {
     return Unpinned("too few cores to give the server " + std::to_string(wanted) +
                     " of its own: nothing is pinned");
   }
-  Placement placement;
-  const size_t first_of_server = cores.size() - wanted;
-  for (size_t i = 0; i < cores.size(); ++i) {
-    if (i < first_of_server) {
-      placement.load_cpus.insert(placement.load_cpus.end(), cores[i].begin(), cores[i].end());
-    } else {
-      placement.server_cpus.push_back(cores[i].front());
-    }
-  }
+  CorePlacement placement = PlaceOnCores(cpus, static_cast<unsigned>(wanted));
   std::sort(placement.load_cpus.begin(), placement.load_cpus.end());
+  return {.server_cpus = std::move(placement.server_cpus),
+          .load_cpus = std::move(placement.load_cpus),
+          .warnings = {}};
+}
+
+size_t CountCores(const CpuSet& cpus) { return ByCore(cpus).size(); }
+
+CorePlacement PlaceOnCores(const CpuSet& cpus, unsigned server_cores) {
+  const std::vector<std::vector<int>> cores = ByCore(cpus);
+  const size_t load_cores = cores.size() - server_cores;
+  CorePlacement placement;
+  for (size_t i = load_cores; i < cores.size(); ++i) placement.server_cpus.push_back(cores[i][0]);
   std::sort(placement.server_cpus.begin(), placement.server_cpus.end());
+  placement.shares_cores = load_cores == 0;
+  placement.load_cpus =
+      placement.shares_cores ? ByThread(cores, 1) : ByThread(std::span(cores).first(load_cores), 0);
+  if (placement.load_cpus.empty()) placement.load_cpus = placement.server_cpus;
   return placement;
 }
 

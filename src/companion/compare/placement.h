@@ -1,6 +1,7 @@
 // Selects separate CPUs for the server and the load.
 #pragma once
 
+#include <cstddef>
 #include <string>
 #include <vector>
 
@@ -8,12 +9,13 @@ namespace martlet::compare {
 
 /// The CPUs that this process may use. `core_of` has the physical core of each.
 struct CpuSet {
-  std::vector<int> cpus;     // ascending
-  std::vector<int> core_of;  // same length; CPUs with equal numbers share a core
+  std::vector<int> cpus;          // ascending
+  std::vector<int> core_of;       // same length; CPUs with equal numbers share a core
+  std::vector<int> node_of = {};  // same length, or empty; the NUMA node
 };
 
-/// Returns base::AllowedCpus() of this process with their cores from /sys. If those are unknown,
-/// every CPU counts as a core. Never empty.
+/// Returns base::AllowedCpus() of this process with their cores and nodes from /sys. If those are
+/// unknown, every CPU counts as a core. Never empty.
 CpuSet ReadCpus();
 
 /// The assignment of CPUs. If both lists are empty, nothing is pinned.
@@ -30,6 +32,19 @@ struct Placement {
 /// other hyper-threads of its cores stay idle if the load has other CPUs. With a single CPU, or
 /// without a core for the load, nothing is pinned and there is a warning.
 Placement Place(const CpuSet& cpus, unsigned server_cores = 1);
+
+/// The number of physical cores.
+size_t CountCores(const CpuSet& cpus);
+
+struct CorePlacement {
+  std::vector<int> server_cpus;  // one for each core, ascending
+  std::vector<int> load_cpus;    // in the order of use: second hyper-threads come last
+  bool shares_cores = false;     // no core is left for the load
+};
+
+/// Like Place(), but it always pins. If the server has all cores, the load gets their other
+/// hyper-threads, or else the same CPUs. REQUIRES: `server_cores` is 1 to CountCores().
+CorePlacement PlaceOnCores(const CpuSet& cpus, unsigned server_cores);
 
 /// Restricts the calling thread, and all threads that it starts in the meantime, to some CPUs,
 /// until it is destroyed.

@@ -19,6 +19,9 @@ struct SuiteEntry {
   std::string id;
   std::string question;  // what it measures, in one line for a list
   load::Plan plan;       // the caller sets servers, CPUs and seed
+  // In place of the CPUs of the comparison, unless they are empty.
+  std::vector<int> server_cpus = {};
+  std::vector<int> load_cpus = {};
 };
 
 /// The resources for which the set is made.

@@ -30,23 +30,6 @@ absl::Status CheckLadder(const Ladder& ladder) {
   return absl::OkStatus();
 }
 
-bool EndsSweep(const absl::Status& status) {
-  return absl::IsInvalidArgument(status) || absl::IsFailedPrecondition(status) ||
-         absl::IsResourceExhausted(status) || absl::IsCancelled(status);
-}
-
-void NoteRun(const Progress& progress, std::vector<report::SweptServer>& servers) {
-  using Kind = Progress::Kind;
-  if (progress.kind != Kind::kRunEnds && progress.kind != Kind::kScenarioFailed) return;
-  report::SweepStep& step = servers[progress.slot.server].steps[progress.slot.scenario];
-  if (progress.kind == Kind::kRunEnds)
-    return step.rounds.push_back(StepFiguresOf(*progress.result));
-  const bool faulty =
-      progress.code == absl::StatusCode::kDataLoss || progress.code == absl::StatusCode::kAborted;
-  step.verdict = faulty ? report::StepVerdict::kFaulty : report::StepVerdict::kFailed;
-  step.error = progress.text.empty() ? "unknown error" : progress.text;
-}
-
 void JudgeServer(const load::Plan& plan, double bound_ns, report::SweptServer& swept) {
   for (report::SweepStep& step : swept.steps) {
     step.median = MedianOf(step.rounds);
@@ -63,11 +46,7 @@ void DescribeSweep(load::Plan plan, const Outcome& outcome, report::Sweep& sweep
   sweep.seed = comparison.seed;
   sweep.seconds = comparison.seconds;
   sweep.notes = comparison.notes;
-  sweep.warnings = comparison.warnings;
-  if (outcome.runs_disturbed > 0) {
-    sweep.warnings.push_back("runs that other programs disturbed: " +
-                             std::to_string(outcome.runs_disturbed));
-  }
+  sweep.warnings = WarningsOf(outcome);
   plan.rate = 0;
   sweep.scenario = load::DescribePlan(plan);
   sweep.parameters = comparison.scenarios.front().parameters;
@@ -79,6 +58,30 @@ void DescribeSweep(load::Plan plan, const Outcome& outcome, report::Sweep& sweep
 }
 
 }  // namespace
+
+bool EndsAllSteps(const absl::Status& status) {
+  return absl::IsInvalidArgument(status) || absl::IsFailedPrecondition(status) ||
+         absl::IsResourceExhausted(status) || absl::IsCancelled(status);
+}
+
+void NoteStepRun(const Progress& progress, report::SweepStep& step) {
+  using Kind = Progress::Kind;
+  if (progress.kind == Kind::kRunEnds) step.rounds.push_back(StepFiguresOf(*progress.result));
+  if (progress.kind != Kind::kScenarioFailed) return;
+  const bool faulty =
+      progress.code == absl::StatusCode::kDataLoss || progress.code == absl::StatusCode::kAborted;
+  step.verdict = faulty ? report::StepVerdict::kFaulty : report::StepVerdict::kFailed;
+  step.error = progress.text.empty() ? "unknown error" : progress.text;
+}
+
+std::vector<std::string> WarningsOf(const Outcome& outcome) {
+  std::vector<std::string> warnings = outcome.comparison.warnings;
+  if (outcome.runs_disturbed > 0) {
+    warnings.push_back("runs that other programs disturbed: " +
+                       std::to_string(outcome.runs_disturbed));
+  }
+  return warnings;
+}
 
 absl::StatusOr<report::Sweep> RunSweep(Options options, const Ladder& ladder, const Runner& runner,
                                        const OnProgress& on_progress) {
@@ -102,10 +105,10 @@ absl::StatusOr<report::Sweep> RunSweep(Options options, const Ladder& ladder, co
   options.extra_rounds = 0;
   options.measure_limit = false;
   options.others_continue = true;
-  options.ends_all = EndsSweep;
+  options.ends_all = EndsAllSteps;
 
   const auto outcome = RunComparison(options, runner, [&](const Progress& progress) {
-    NoteRun(progress, sweep.servers);
+    NoteStepRun(progress, sweep.servers[progress.slot.server].steps[progress.slot.scenario]);
     if (on_progress) on_progress(progress);
   });
   if (!outcome.ok()) return outcome.status();

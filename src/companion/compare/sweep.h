@@ -2,6 +2,7 @@
 #pragma once
 
 #include <chrono>
+#include <string>
 #include <vector>
 
 #include <absl/status/statusor.h>
@@ -26,6 +27,13 @@ struct Ladder {
 ///             that no other rate would avoid, such as a missing configuration or an interrupt.
 absl::StatusOr<report::Sweep> RunSweep(Options options, const Ladder& ladder, const Runner& runner,
                                        const OnProgress& on_progress);
+
+/// Whether the error of a run is one that no other step would avoid.
+bool EndsAllSteps(const absl::Status& status);
+/// Adds the figures or the error of a run that has ended. Ignores other events.
+void NoteStepRun(const Progress& progress, report::SweepStep& step);
+/// Those of the comparison, and one about disturbed runs.
+std::vector<std::string> WarningsOf(const Outcome& outcome);
 
 /// kExitFaults if a step was faulty, or if all runs of a server failed. Overload is a result.
 int ExitStatus(const report::Sweep& sweep);

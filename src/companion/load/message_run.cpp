@@ -94,7 +94,7 @@ class MessageRun {
 
 void MessageRun::MakeAudiences() {
   const bool pairs = plan_.topology == Topology::kPairs;
-  for (int i = 0; i < (plan_.scenario == Scenario::kMix ? 1 : plan_.publishers); ++i) {
+  for (int i = 0; i < (plan_.scenario == Scenario::kMix ? plan_.threads : plan_.publishers); ++i) {
     state_.publishers.push_back(std::make_unique<PublisherState>());
   }
   if (plan_.scenario != Scenario::kPubSub && plan_.scenario != Scenario::kReceive) return;
@@ -204,7 +204,8 @@ bool MessageRun::AllArrived() const {
   if (state_.flood_received.Get() < state_.flood_sent.Get()) return false;
   if (plan_.scenario == Scenario::kPublish) return true;
   if (plan_.scenario == Scenario::kMix) {
-    return state_.publishers.front()->confirmed.Get() >= state_.publishers.front()->sent.Get();
+    return std::all_of(state_.publishers.begin(), state_.publishers.end(),
+                       [](const auto& p) { return p->confirmed.Get() >= p->sent.Get(); });
   }
   if (plan_.scenario == Scenario::kRequest || IsOfStreams(plan_.scenario)) {
     uint64_t sent = 0;

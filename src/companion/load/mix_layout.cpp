@@ -5,6 +5,8 @@
 #include <absl/strings/ascii.h>
 #include <absl/strings/str_format.h>
 
+#include "base/random.h"
+
 namespace martlet::load {
 namespace {
 
@@ -134,6 +136,19 @@ void MakeMix(Plan& plan) {
   plan.depth = 3000;
 }
 
+Plan MixOfThread(const Plan& plan, int index) {
+  const auto threads = static_cast<uint64_t>(plan.threads);
+  const auto place = static_cast<uint64_t>(index);
+  Plan mix = plan;
+  mix.threads = 1;
+  mix.rate = plan.rate / plan.threads;
+  mix.messages = plan.messages / threads + (place < plan.messages % threads ? 1 : 0);
+  if (index == 0) return mix;
+  mix.subject += "-" + std::to_string(index);
+  mix.seed = base::Random(base::Random(plan.seed).Next() ^ place).Next();
+  return mix;
+}
+
 absl::Status CheckMix(const Plan& plan) {
   const auto refuse = [](const char* why) { return absl::InvalidArgumentError(why); };
   const auto fits = [](int count, uint32_t instances_min) {
@@ -156,7 +171,7 @@ absl::Status CheckMix(const Plan& plan) {
   if (!IsPlainRoot(plan.subject)) {
     return refuse("mix: --subject must be a subject of up to 64 letters, digits, '-' and '.'");
   }
-  if (plan.threads != 1) return refuse("mix: --threads is not supported");
+  if (plan.threads < 1 || plan.threads > kMixesMax) return refuse("mix: --threads must be 1 to 64");
   if (!plan.queue.empty() || plan.wildcard || plan.distinct_sids || plan.header_count > 0 ||
       plan.topology != Topology::kAll || plan.churn_per_second > 0 || plan.flood_per_second > 0 ||
       plan.stuck_subscribers > 0 || plan.subscriptions > 0) {

@@ -14,6 +14,8 @@
 namespace martlet::load {
 
 inline constexpr uint32_t kMixServices = 50;
+/// For Plan::threads. Their connections need nearly all ephemeral ports of a default host.
+inline constexpr int kMixesMax = 64;
 inline constexpr uint32_t kMixPayloadBytesMin = 32;
 inline constexpr uint32_t kMixPayloadBytesMax = 8 << 10;
 
@@ -150,6 +152,10 @@ class MixLayout {
 
 /// Sets the scenario and its defaults.
 void MakeMix(Plan& plan);
+
+/// Returns the plan of the mix that thread `index` runs. It has subjects and a seed of its own, and
+/// its share of the rate and of the messages, which may be none. Thread 0 has those of `plan`.
+Plan MixOfThread(const Plan& plan, int index);
 
 /// Refuses parameters that the mix cannot follow.
 absl::Status CheckMix(const Plan& plan);

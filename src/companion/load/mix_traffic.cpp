@@ -29,7 +29,7 @@ class MixTraffic::Producer final : public Role {
  public:
   Producer(MixTraffic& mix, const client::Peer& peer, uint32_t index)
       : Role(mix.context_, peer), mix_(mix), index_(index) {
-    base::Random random(plan().seed << 16 ^ index);
+    base::Random random(mix.plan_.seed << 16 ^ index);
     inbox_ = absl::StrFormat("_INBOX.%016x%06x.", random.Next(), index);
     number_at_ = inbox_.size();
     inbox_.resize(number_at_ + kNumberDigits);
@@ -183,22 +183,23 @@ class MixTraffic::Consumer final : public Role {
   std::array<MixWatch, 32> watches_;
 };
 
-MixTraffic::MixTraffic(WorkerContext& context, std::vector<Role*>& consumers,
+MixTraffic::MixTraffic(WorkerContext& context, int thread, std::vector<Role*>& consumers,
                        std::vector<Role*>& producers)
     : context_(context),
-      plan_(context.run.plan),
-      state_(*context.run.publishers.front()),
+      plan_(MixOfThread(context.run.plan, thread)),
+      state_(*context.run.publishers[static_cast<size_t>(thread)]),
       layout_(plan_),
       script_(plan_, layout_, context.run.zipf),
       ledger_(layout_, context.faults),
-      left_(plan_.messages > 0 ? plan_.messages : UINT64_MAX) {
+      left_(context.run.plan.messages > 0 ? plan_.messages : UINT64_MAX) {
   for (uint32_t i = 0; i < layout_.consumers(); ++i) {
-    users_.push_back(AsMixUser(context.run.peer, MixSide::kConsumer, i % kMixServices));
+    users_.push_back(AsMixUser(context.run.peer, MixSide::kConsumer, i % kMixServices, thread));
     consumers_.push_back(std::make_unique<Consumer>(*this, users_.back(), i));
     consumers.push_back(consumers_.back().get());
   }
   for (uint32_t i = 0; i < layout_.producers(); ++i) {
-    users_.push_back(AsMixUser(context.run.publish_peer, MixSide::kProducer, i % kMixServices));
+    users_.push_back(
+        AsMixUser(context.run.publish_peer, MixSide::kProducer, i % kMixServices, thread));
     producers_.push_back(std::make_unique<Producer>(*this, users_.back(), i));
     producers.push_back(producers_.back().get());
   }

@@ -14,7 +14,7 @@
 namespace martlet::load {
 
 /// Plays the script on producers, which publish and send requests, and on consumers, which
-/// subscribe and reply. To the rest of the run, all producers together are publisher 0, and
+/// subscribe and reply. To the rest of the run, all producers of a thread are one publisher, and
 /// PublisherState::confirmed counts the messages that all receivers have.
 ///
 /// Without a rate, Plan::depth messages are in flight. With one it is an open loop.
@@ -22,8 +22,9 @@ namespace martlet::load {
 /// Thread:     its worker's, which has all connections, so that they share a ledger without locks.
 class MixTraffic {
  public:
-  /// Appends its roles, which it owns, to `consumers` and `producers`.
-  MixTraffic(WorkerContext& context, std::vector<Role*>& consumers, std::vector<Role*>& producers);
+  /// Runs MixOfThread(). Appends its roles, which it owns, to `consumers` and `producers`.
+  MixTraffic(WorkerContext& context, int thread, std::vector<Role*>& consumers,
+             std::vector<Role*>& producers);
   ~MixTraffic();
   MixTraffic(const MixTraffic&) = delete;
   MixTraffic& operator=(const MixTraffic&) = delete;
@@ -53,7 +54,7 @@ class MixTraffic {
   }
 
   WorkerContext& context_;
-  const Plan& plan_;
+  const Plan plan_;  // of this thread
   PublisherState& state_;
   const MixLayout layout_;
   MixScript script_;

@@ -16,8 +16,9 @@ using Filters = std::vector<std::string>;
 
 constexpr const char* kMixPassword = "only-for-benchmarks";
 
-std::string UserName(MixSide side, uint32_t service) {
-  return MixLayout::ServiceName(service) + (side == MixSide::kProducer ? "-pub" : "-sub");
+std::string UserName(MixSide side, uint32_t service, int thread) {
+  return MixLayout::ServiceName(service) + (side == MixSide::kProducer ? "-pub" : "-sub") +
+         (thread == 0 ? "" : "-" + std::to_string(thread));
 }
 
 std::string NameBefore(uint32_t service, uint32_t distance) {
@@ -49,6 +50,19 @@ std::string ConsumerRules(const std::string& root, uint32_t service) {
   return Rule("subscribe", allow, {root + ".*.debug.*", root + ".*.admin.>"}) +
          (service % 2 == 0 ? Rule("publish", {"_INBOX.>"}, {"$SYS.>"})
                            : "      allow_responses: true\n");
+}
+
+std::string UsersOf(const std::string& root, int thread) {
+  std::string out;
+  for (uint32_t service = 0; service < kMixServices; ++service) {
+    for (const MixSide side : {MixSide::kProducer, MixSide::kConsumer}) {
+      out += absl::StrFormat(
+          "    {user: \"%s\", password: \"%s\", permissions: {\n%s    }}\n",
+          UserName(side, service, thread), kMixPassword,
+          side == MixSide::kProducer ? ProducerRules(root, service) : ConsumerRules(root, service));
+    }
+  }
+  return out;
 }
 
 /// Publishes and subscribes to a subject that is denied, and counts the refusals. Publishes also to
@@ -87,9 +101,9 @@ class PermissionProbe final : public client::Connection::Handler {
 
 }  // namespace
 
-client::Peer AsMixUser(const client::Peer& server, MixSide side, uint32_t service) {
+client::Peer AsMixUser(const client::Peer& server, MixSide side, uint32_t service, int thread) {
   client::Peer peer = server;
-  peer.target.user = UserName(side, service);
+  peer.target.user = UserName(side, service, thread);
   peer.target.password = kMixPassword;
   peer.target.token.clear();
   peer.credentials = {};
@@ -100,13 +114,8 @@ std::string MixConfiguration(const Plan& plan) {
   std::string out =
       "# The users of `martlet bench mix`. Their password is public: use them only on a test "
       "server.\nauthorization {\n  users: [\n";
-  for (uint32_t service = 0; service < kMixServices; ++service) {
-    for (const MixSide side : {MixSide::kProducer, MixSide::kConsumer}) {
-      out += absl::StrFormat("    {user: \"%s\", password: \"%s\", permissions: {\n%s    }}\n",
-                             UserName(side, service), kMixPassword,
-                             side == MixSide::kProducer ? ProducerRules(plan.subject, service)
-                                                        : ConsumerRules(plan.subject, service));
-    }
+  for (int thread = 0; thread < plan.threads; ++thread) {
+    out += UsersOf(MixOfThread(plan, thread).subject, thread);
   }
   return out + "  ]\n}\n";
 }
@@ -117,8 +126,9 @@ absl::Status CheckMixPermissions(const Plan& plan, const client::Peer& server) {
   }
   auto runtime = client::Runtime::Create(plan.backend);
   if (!runtime.ok()) return runtime.status();
-  const client::Peer peer = AsMixUser(server, MixSide::kProducer, 0);
-  PermissionProbe probe(plan.subject + "." + MixLayout::ServiceName(0));
+  const int last = plan.threads - 1;  // a configuration with its users has those of all threads
+  const client::Peer peer = AsMixUser(server, MixSide::kProducer, 0, last);
+  PermissionProbe probe(MixOfThread(plan, last).subject + "." + MixLayout::ServiceName(0));
   client::Connection connection(**runtime, peer, {}, probe);
   connection.Open();
   constexpr auto kTimeoutNs = static_cast<int64_t>(5 * kSecondNs);
@@ -131,8 +141,7 @@ absl::Status CheckMixPermissions(const Plan& plan, const client::Peer& server) {
   if (probe.refusals == PermissionProbe::kAttempts) return absl::OkStatus();
   return absl::FailedPreconditionError(absl::StrFormat(
       "%s does not %s of the mix: run `martlet bench mix --print-config > mix.conf` with the same "
-      "--subject, and start the "
-      "server with `-c mix.conf`",
+      "--subject and --threads, and start the server with `-c mix.conf`",
       server.target.url(), probe.unknown_user ? "know the users" : "enforce the permissions"));
 }
 

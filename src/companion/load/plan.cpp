@@ -154,6 +154,15 @@ uint64_t ShareOf(const Plan& plan, uint32_t index) {
   return plan.messages / publishers + (index < plan.messages % publishers ? 1 : 0);
 }
 
+size_t DescriptorsOf(const Plan& plan) {
+  constexpr size_t kOthers = 64;
+  constexpr size_t kOfAThread = 4;
+  const auto threads = static_cast<size_t>(plan.threads);
+  const size_t connections = static_cast<size_t>(plan.publishers) + plan.subscribers;
+  return connections * (plan.scenario == Scenario::kMix ? threads : 1) + threads * kOfAThread +
+         kOthers;
+}
+
 std::string DescribePlan(const Plan& plan) {
   if (!plan.name.empty()) return plan.name;
   std::string out;
@@ -166,6 +175,7 @@ std::string DescribePlan(const Plan& plan) {
       break;
     case Scenario::kMix:
       out = ScenarioName(plan.scenario);
+      if (plan.threads > 1) out += " on each of " + std::to_string(plan.threads) + " threads";
       return plan.rate > 0 ? out + ", " + Number(plan.rate) + "/s" : out;
     case Scenario::kSubscriptions:
       return std::to_string(plan.subscriptions) + " subscriptions";

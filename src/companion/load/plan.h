@@ -49,7 +49,7 @@ struct Plan {
   IoBackend backend = IoBackend::kAuto;
   int server_pid = 0;     // 0: detected by its port if it is on this machine
   std::vector<int> cpus;  // for the worker threads, one each, in rotation; empty: not pinned
-  int threads = 1;
+  int threads = 1;        // kMix: each runs a whole mix, with its share of `rate` and `messages`
 
   int publishers = 1;   // or requesters
   int subscribers = 1;  // or responders; connections for kIdle, kConnect and kHerd
@@ -106,6 +106,9 @@ bool IsOfStreams(Scenario scenario);
 /// The number of messages that publisher (requester) `index` must send. UINT64_MAX: until the end
 /// of the run.
 uint64_t ShareOf(const Plan& plan, uint32_t index);
+
+/// The file descriptors that a run with publishers and subscribers needs.
+size_t DescriptorsOf(const Plan& plan);
 
 /// Returns a name for the plan if it has none: "1:1", "fan-out 1:100", "10 pairs", ...
 std::string DescribePlan(const Plan& plan);

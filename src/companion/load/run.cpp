@@ -104,9 +104,7 @@ int FindServer(const client::Peer& peer) {
 /// Like AskServer(), after it has checked that both servers are configured for the mix.
 absl::StatusOr<ServerSettings> AskMixServer(const Plan& plan, const client::Peer& peer,
                                             const client::Peer& publish_peer) {
-  constexpr int kOtherDescriptors = 64;
-  absl::Status ready =
-      AllowDescriptors(static_cast<size_t>(plan.publishers) + plan.subscribers + kOtherDescriptors);
+  absl::Status ready = AllowDescriptors(DescriptorsOf(plan));
   if (ready.ok()) ready = CheckMixPermissions(plan, peer);
   if (ready.ok()) ready = CheckMixPermissions(plan, publish_peer);
   if (!ready.ok()) return ready;

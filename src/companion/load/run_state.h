@@ -53,7 +53,7 @@ class SentTimes {
 };
 
 /// The public state of one publisher or requester.
-struct PublisherState {
+struct alignas(64) PublisherState {
   base::Counter sent;                 // messages; written by its thread
   base::Counter confirmed;            // publish only: processed by the server; mix: complete
   std::atomic<bool> finished{false};  // all messages are sent, and the kernel has accepted them

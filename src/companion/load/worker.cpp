@@ -26,6 +26,10 @@ double Seconds(clockid_t clock) {
 std::vector<Assignment> Assign(const Plan& plan) {
   const auto threads = static_cast<size_t>(std::max(plan.threads, 1));
   std::vector<Assignment> out(threads);
+  if (plan.scenario == Scenario::kMix) {
+    for (size_t i = 0; i < threads; ++i) out[i].mix = static_cast<int>(i);
+    return out;
+  }
   const bool sends = plan.scenario != Scenario::kReceive;
   // Readers of a stream check together what they have received.
   const bool reads =
@@ -102,7 +106,7 @@ void Worker::MakeRoles() {
   if (IsOfStreams(run_.plan.scenario)) return MakeStreamRoles();
   WorkerContext& context = *context_;
   if (run_.plan.scenario == Scenario::kMix) {
-    mix_ = std::make_unique<MixTraffic>(context, listeners_, producers_);
+    mix_ = std::make_unique<MixTraffic>(context, assignment_.mix, listeners_, producers_);
     return;
   }
   const bool requests = run_.plan.scenario == Scenario::kRequest;

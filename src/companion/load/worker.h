@@ -21,6 +21,7 @@ namespace martlet::load {
 struct Assignment {
   std::vector<uint32_t> publishers;
   std::vector<uint32_t> subscribers;
+  int mix = 0;  // instead of these, the index of its mix
   int stuck = 0;
   bool churner = false;
   bool flood = false;

@@ -21,6 +21,12 @@ struct ComparedServer {
   std::string name;      // what it calls itself: server_name or the like; may be empty
   std::string version;   // "2.11.4"
   std::string language;  // "go1.24.3", "c++20"
+  unsigned shards = 0;   // 0: it is no Martlet, or could not be observed
+
+  /// ", 4 shards", or an empty text.
+  std::string ShardsSuffix() const {
+    return shards == 0 ? "" : ", " + std::to_string(shards) + (shards == 1 ? " shard" : " shards");
+  }
 };
 
 /// One figure of one scenario. Every vector is indexed by server, in the order of

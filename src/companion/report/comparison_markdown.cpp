@@ -35,7 +35,8 @@ std::string Circumstances(const Comparison& comparison) {
   for (const auto& [name, value] : provenance.machine.Rows()) out += Row({Cell(name), Cell(value)});
   out += "\n| Server | Version | Command |\n|---|---|---|\n";
   for (const ComparedServer& server : comparison.servers) {
-    out += Row({Cell(server.label), Cell(server.version + " (" + server.language + ")"),
+    out += Row({Cell(server.label),
+                Cell(server.version + " (" + server.language + ")" + server.ShardsSuffix()),
                 CodeCell(server.command.empty() ? server.url : server.command)});
   }
   return out + "\n";

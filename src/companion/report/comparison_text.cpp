@@ -92,6 +92,7 @@ std::string ServerLine(const ComparedServer& server) {
   std::string out = server.name;
   if (!server.version.empty()) out += (out.empty() ? "" : " ") + server.version;
   if (!server.language.empty()) out += " (" + server.language + ")";
+  out += server.ShardsSuffix();
   const std::string& where = server.command.empty() ? server.url : server.command;
   if (!where.empty()) out += (out.empty() ? "" : ": ") + where;
   return Printable(out);

@@ -12,6 +12,7 @@ namespace {
 std::string TitleOf(const ReportInput& input) {
   if (!input.title.empty()) return input.title;
   if (input.sweep) return "Rate sweep: " + input.sweep->scenario;
+  if (input.scaling) return "Scaling with cores: " + input.scaling->scenario;
   if (input.comparison) {
     std::string out;
     for (const ComparedServer& server : input.comparison->servers) {
@@ -95,8 +96,9 @@ std::string HtmlReport(const ReportInput& input) {
   out += HeaderHtml(input) + "<main>\n";
   if (input.comparison) out += ComparisonHtml(*input.comparison);
   if (input.sweep) out += SweepHtml(*input.sweep);
+  if (input.scaling) out += ScalingHtml(*input.scaling);
   out += ResultsHtml(input.results);
-  if (!input.comparison && !input.sweep && input.results.empty()) {
+  if (!input.comparison && !input.sweep && !input.scaling && input.results.empty()) {
     out += Element("p", "Nothing was measured.");
   }
   out += MachineHtml(input.provenance.machine);

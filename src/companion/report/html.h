@@ -8,6 +8,7 @@
 #include "companion/load/result.h"
 #include "companion/report/comparison.h"
 #include "companion/report/input.h"
+#include "companion/report/scaling.h"
 #include "companion/report/sweep.h"
 
 namespace martlet::report {
@@ -18,6 +19,7 @@ struct ReportInput {
   std::vector<load::Result> results;     // each gets its own section; may be empty
   std::optional<Comparison> comparison;  // precedes the results
   std::optional<Sweep> sweep = {};       // the same
+  std::optional<Scaling> scaling = {};   // the same
 };
 
 /// Returns a self-contained HTML page: styles and drawings are inline, and there are no scripts and

@@ -62,7 +62,7 @@ std::string ServersTable(const std::vector<ComparedServer>& servers) {
   Table table("Servers");
   table.Head({"", "calls itself", "version", "made with", "started by, or found at"}, 4);
   for (const ComparedServer& server : servers) {
-    table.Row({server.label, server.name, server.version, server.language,
+    table.Row({server.label, server.name, server.version + server.ShardsSuffix(), server.language,
                server.command.empty() ? server.url : server.command});
   }
   return table.Html();

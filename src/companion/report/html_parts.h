@@ -10,6 +10,7 @@
 #include "companion/load/result.h"
 #include "companion/report/charts.h"
 #include "companion/report/comparison.h"
+#include "companion/report/scaling.h"
 #include "companion/report/sweep.h"
 
 namespace martlet::report {
@@ -30,6 +31,9 @@ std::string ComparisonHtml(const Comparison& comparison);
 
 /// A sweep: the highest rates, the chart and the steps.
 std::string SweepHtml(const Sweep& sweep);
+
+/// Servers on several numbers of cores: the charts, the table and the placement.
+std::string ScalingHtml(const Scaling& scaling);
 
 /// A table with the percentiles of each latency, one column for each, with `heads` as headings.
 /// Empty if there are no latencies.

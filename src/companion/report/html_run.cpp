@@ -126,6 +126,7 @@ Rows Circumstances(const load::Result& result) {
                                                      Count(use.involuntary_switches) +
                                                      " involuntary");
     rows.emplace_back("server threads", std::to_string(use.threads));
+    if (use.shards > 0) rows.emplace_back("server shards", std::to_string(use.shards));
   } else {
     rows.emplace_back("server process", "not on this machine, or not to be seen");
   }

@@ -62,6 +62,7 @@ void WriteServer(const load::Result& result, json::Writer& json) {
     json.Member("voluntary_switches", use.voluntary_switches);
     json.Member("involuntary_switches", use.involuntary_switches);
     json.Member("threads", use.threads);
+    WriteShards(use.shards, json);
     json.EndObject();
   }
   json.EndObject();

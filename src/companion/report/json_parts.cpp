@@ -84,6 +84,13 @@ void WriteComparedServer(const ComparedServer& server, json::Writer& json) {
   json.Member("name", server.name);
   json.Member("version", server.version);
   json.Member("language", server.language);
+  WriteShards(server.shards, json);
+}
+
+void WriteShards(unsigned shards, json::Writer& json) {
+  if (shards > 0) return json.Member("shards", shards);
+  json.Key("shards");
+  json.Null();
 }
 
 }  // namespace martlet::report

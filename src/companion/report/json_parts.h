@@ -8,6 +8,7 @@
 #include "companion/load/result.h"
 #include "companion/report/comparison.h"
 #include "companion/report/input.h"
+#include "companion/report/sweep.h"
 #include "json/writer.h"
 
 namespace martlet::report {
@@ -16,6 +17,9 @@ namespace martlet::report {
 void WriteProvenance(const Provenance& provenance, json::Writer& json);
 /// Writes the members that describe a server into the open object.
 void WriteComparedServer(const ComparedServer& server, json::Writer& json);
+/// Writes the member "shards", which is null for 0.
+void WriteShards(unsigned shards, json::Writer& json);
+void WriteStep(const SweepStep& step, json::Writer& json);
 /// Writes an object with names and texts.
 void WriteRows(const std::vector<std::pair<std::string, std::string>>& rows, json::Writer& json);
 void WriteTexts(const std::vector<std::string>& texts, json::Writer& json);

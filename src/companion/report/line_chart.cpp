@@ -181,17 +181,23 @@ std::string LineChartHtml(const LineChart& chart) {
          "</figure>\n";
 }
 
-std::string LineChartSvg(const LineChart& chart, std::string_view note) {
+std::string LineChartSvg(const std::vector<LineChart>& charts, std::string_view note) {
   constexpr double kWidth = 720;
-  constexpr double kHeight = 380;
   constexpr double kMargin = 16;
+  const double each = charts.size() == 1 ? 380 : 260;
   std::string shapes;
-  AppendText(0, 14, "start", "heading", chart.title, shapes);
-  const double top = AppendSvgLegend(chart.series, kWidth, 28, shapes) + 4;
-  shapes += Moved(0, top, Drawing(chart, kWidth, kHeight).Shapes());
-  AppendText(0, top + kHeight - 8, "start", "tick", note, shapes);
+  double bottom = -kMargin;
+  for (const LineChart& chart : charts) {
+    const double heading = bottom + kMargin;
+    AppendText(0, heading + 14, "start", "heading", chart.title, shapes);
+    const double top = AppendSvgLegend(chart.series, kWidth, heading + 28, shapes) + 4;
+    shapes += Moved(0, top, Drawing(chart, kWidth, each).Shapes());
+    bottom = top + each;
+  }
+  AppendText(0, bottom - 8, "start", "tick", note, shapes);
+  const LineChart& chart = charts.front();
   const std::string width = Coordinate(kWidth + 2 * kMargin);
-  const std::string height = Coordinate(top + kHeight + 2 * kMargin);
+  const std::string height = Coordinate(bottom + 2 * kMargin);
   return "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"" + width + "\" height=\"" + height +
          "\" viewBox=\"0 0 " + width + " " + height + "\" role=\"img\">\n" +
          Element("title", chart.title) + Element("desc", chart.description) + "\n<style>" +

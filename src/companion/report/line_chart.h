@@ -38,8 +38,9 @@ inline constexpr size_t kColours = 8;
 /// is a dot. Without points the result is empty. All texts are escaped.
 std::string LineChartHtml(const LineChart& chart);
 
-/// Returns the chart with title, legend and `note` as an SVG file. It has its own styles and
-/// background and no scripts, so that it can be shown as an image. All texts are escaped.
-std::string LineChartSvg(const LineChart& chart, std::string_view note);
+/// Returns the charts, one below the other, with titles, legends and `note` as an SVG file. It has
+/// its own styles and background and no scripts, so that it can be shown as an image. All texts are
+/// escaped. REQUIRES: `charts` is not empty.
+std::string LineChartSvg(const std::vector<LineChart>& charts, std::string_view note);
 
 }  // namespace martlet::report

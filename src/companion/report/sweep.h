@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "companion/report/comparison.h"
+#include "companion/report/text_table.h"
 
 namespace martlet::report {
 
@@ -64,8 +65,6 @@ struct Sweep {
 /// "passed", "client was the limit", ...
 std::string_view StepVerdictText(StepVerdict verdict);
 
-/// Tables of unescaped cells, which all formats share. The first row has the headings.
-using TextRows = std::vector<std::vector<std::string>>;
 TextRows SweepStepRows(const Sweep& sweep);
 TextRows SweepHighestRows(const Sweep& sweep);
 /// "b at 50,000 /s: messages: 2 lost", for each step with an error.

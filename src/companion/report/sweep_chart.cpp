@@ -53,16 +53,9 @@ LineChart SweepChart(const Sweep& sweep) {
   return chart;
 }
 
-std::string SweepTableHtml(std::string_view caption, const TextRows& rows) {
-  Table table(caption);
-  table.Head(rows.front(), 1);
-  for (size_t i = 1; i < rows.size(); ++i) table.Row(rows[i]);
-  return table.Html();
-}
-
 }  // namespace
 
-std::string SweepSvg(const Sweep& sweep) { return LineChartSvg(SweepChart(sweep), kHollowNote); }
+std::string SweepSvg(const Sweep& sweep) { return LineChartSvg({SweepChart(sweep)}, kHollowNote); }
 
 std::string SweepHtml(const Sweep& sweep) {
   auto facts = sweep.parameters;
@@ -71,9 +64,9 @@ std::string SweepHtml(const Sweep& sweep) {
     facts.emplace_back(server.label, server.command.empty() ? server.url : server.command);
   }
   std::string out = Notes(SweepErrors(sweep), "fault") + Notes(sweep.warnings, "warning");
-  out += SweepTableHtml("Highest rates", SweepHighestRows(sweep));
+  out += TextTableHtml("Highest rates", SweepHighestRows(sweep));
   out += LineChartHtml(SweepChart(sweep)) + Element("p", kHollowNote, "soft");
-  out += SweepTableHtml("Steps, as medians of the rounds", SweepStepRows(sweep));
+  out += TextTableHtml("Steps, as medians of the rounds", SweepStepRows(sweep));
   out += Element("h2", "Parameters") + RowsHtml(facts);
   for (const std::string& note : sweep.notes) out += Element("p", note, "soft");
   return out + "\n";

@@ -19,21 +19,6 @@ void WriteStepFigures(const StepFigures& figures, json::Writer& json) {
   json.EndObject();
 }
 
-void WriteStep(const SweepStep& step, json::Writer& json) {
-  json.BeginObject();
-  json.Member("rate", step.rate);
-  json.Member("passed", step.verdict == StepVerdict::kPassed);
-  json.Member("verdict", StepVerdictText(step.verdict));
-  json.Member("error", step.error);
-  json.Key("median");
-  step.rounds.empty() ? json.Null() : WriteStepFigures(step.median, json);
-  json.Key("rounds");
-  json.BeginArray();
-  for (const StepFigures& round : step.rounds) WriteStepFigures(round, json);
-  json.EndArray();
-  json.EndObject();
-}
-
 void WriteSweptServer(const SweptServer& swept, json::Writer& json) {
   json.BeginObject();
   WriteComparedServer(swept.server, json);
@@ -51,6 +36,21 @@ void WriteSweptServer(const SweptServer& swept, json::Writer& json) {
 }
 
 }  // namespace
+
+void WriteStep(const SweepStep& step, json::Writer& json) {
+  json.BeginObject();
+  json.Member("rate", step.rate);
+  json.Member("passed", step.verdict == StepVerdict::kPassed);
+  json.Member("verdict", StepVerdictText(step.verdict));
+  json.Member("error", step.error);
+  json.Key("median");
+  step.rounds.empty() ? json.Null() : WriteStepFigures(step.median, json);
+  json.Key("rounds");
+  json.BeginArray();
+  for (const StepFigures& round : step.rounds) WriteStepFigures(round, json);
+  json.EndArray();
+  json.EndObject();
+}
 
 std::string SweepJson(const Sweep& sweep) {
   std::string out;

@@ -40,25 +40,6 @@ std::string HighestRemark(const SweptServer& swept) {
   return steady ? above : above + "; a lower rate did not pass";
 }
 
-/// The last column has words, and the others are aligned to the right.
-std::string AlignedTable(TextRows rows, const Style& style) {
-  std::vector<size_t> widths(rows.front().size());
-  for (auto& row : rows) {
-    for (size_t i = 0; i < row.size(); ++i) {
-      row[i] = Printable(row[i]);
-      widths[i] = std::max(widths[i], Width(row[i]));
-    }
-  }
-  std::string out;
-  for (const auto& row : rows) {
-    std::string line;
-    for (size_t i = 0; i + 1 < row.size(); ++i) line += PadLeft(row[i], widths[i] + 2);
-    line += "  " + row.back();
-    out += (out.empty() ? style.Dim(line) : line) + "\n";
-  }
-  return out;
-}
-
 }  // namespace
 
 std::string_view StepVerdictText(StepVerdict verdict) {
@@ -90,10 +71,11 @@ TextRows SweepStepRows(const Sweep& sweep) {
 }
 
 TextRows SweepHighestRows(const Sweep& sweep) {
-  TextRows rows = {
-      {"Server", "Highest rate with p99 under " + DurationLabel(sweep.bound_ns), "Remark"}};
+  TextRows rows = {{"Server", "Shards",
+                    "Highest rate with p99 under " + DurationLabel(sweep.bound_ns), "Remark"}};
   for (const SweptServer& swept : sweep.servers) {
-    rows.push_back({swept.server.label,
+    const unsigned shards = swept.server.shards;
+    rows.push_back({swept.server.label, shards > 0 ? std::to_string(shards) : "–",
                     swept.highest_rate > 0 ? RateText(swept.highest_rate) : "none",
                     HighestRemark(swept)});
   }
@@ -119,21 +101,12 @@ std::string SweepText(const Sweep& sweep, bool colour) {
       "\n";
   out += AlignedTable(SweepStepRows(sweep), style) + "\n";
   out += AlignedTable(SweepHighestRows(sweep), style) + "\n";
-  for (const std::string& error : SweepErrors(sweep)) out += style.Bad(Printable(error)) + "\n";
-  for (const std::string& warning : sweep.warnings) {
-    out += style.Warning("warning: " + Printable(warning)) + "\n";
-  }
-  for (const std::string& note : sweep.notes) out += style.Dim(Printable(note)) + "\n";
-  return out;
+  return out + RemarksText(SweepErrors(sweep), sweep.warnings, sweep.notes, style);
 }
 
 std::string SweepMarkdown(const Sweep& sweep) {
-  std::string out =
-      MarkdownTable(SweepHighestRows(sweep)) + "\n" + MarkdownTable(SweepStepRows(sweep));
-  std::string list;
-  for (const std::string& error : SweepErrors(sweep)) list += "- Error: " + Cell(error) + "\n";
-  for (const std::string& warning : sweep.warnings) list += "- Warning: " + Cell(warning) + "\n";
-  return list.empty() ? out : out + "\n" + list;
+  return MarkdownTable(SweepHighestRows(sweep)) + "\n" + MarkdownTable(SweepStepRows(sweep)) +
+         RemarksMarkdown(SweepErrors(sweep), sweep.warnings);
 }
 
 }  // namespace martlet::report

@@ -113,6 +113,7 @@ void AppendServerUse(const load::Result& result, const Style& style, std::string
              FigureText(static_cast<double>(use.resident_bytes), "B") + " resident, peak " +
                  FigureText(static_cast<double>(use.peak_resident_bytes), "B"),
              style, out);
+  if (use.shards > 0) AppendFact("server shards", std::to_string(use.shards), style, out);
   const double voluntary = static_cast<double>(use.voluntary_switches);
   const double involuntary = static_cast<double>(use.involuntary_switches);
   AppendFact("context switches",

@@ -61,6 +61,22 @@ TEST(MixLayout, MoreConnectionsDoNotChangeTheFanOut) {
   }
 }
 
+TEST(MixOfThread, HasItsOwnSubjectsAndSeedAndAShareOfTheLoad) {
+  Plan plan = MixPlan(1);
+  plan.threads = 4;
+  plan.rate = 1000;
+  plan.messages = 6;
+  const Plan first = MixOfThread(plan, 0);
+  const Plan last = MixOfThread(plan, 3);
+  EXPECT_EQ(first.subject, plan.subject);
+  EXPECT_EQ(first.seed, plan.seed);
+  EXPECT_EQ(last.subject, plan.subject + "-3");
+  EXPECT_NE(last.seed, MixOfThread(plan, 2).seed);
+  EXPECT_EQ(last.rate, 250);
+  EXPECT_EQ(first.messages, 2U);
+  EXPECT_EQ(last.messages, 1U);
+}
+
 TEST(CheckMix, RefusesWhatItCannotFollow) {
   EXPECT_TRUE(CheckMix(MixPlan(1)).ok());
   const std::function<void(Plan&)> changes[] = {
@@ -68,7 +84,7 @@ TEST(CheckMix, RefusesWhatItCannotFollow) {
       [](Plan& plan) { plan.subscribers = 150; }, [](Plan& plan) { plan.subjects = 0; },
       [](Plan& plan) { plan.size_bytes = 31; },   [](Plan& plan) { plan.depth = 0; },
       [](Plan& plan) { plan.subject = "a\"b"; },  [](Plan& plan) { plan.subject = "a..b"; },
-      [](Plan& plan) { plan.threads = 2; },       [](Plan& plan) { plan.queue = "q"; }};
+      [](Plan& plan) { plan.threads = 65; },      [](Plan& plan) { plan.queue = "q"; }};
   for (const auto& change : changes) {
     Plan plan = MixPlan(1);
     change(plan);
