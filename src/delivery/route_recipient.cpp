@@ -64,4 +64,9 @@ void RouteRecipient::DeliverToClients(const Message& message, std::string_view q
   Deliver(message, {marked.data(), marked.size()});
 }
 
+bool RouteRecipient::Hold(uint64_t publisher, unsigned shard) {
+  if (held_.empty()) OnFull();
+  return held_.emplace(publisher, shard).second;
+}
+
 }  // namespace martlet::delivery

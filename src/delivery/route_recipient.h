@@ -45,13 +45,15 @@ class RouteRecipient : public Session {
   bool has_room() const {
     constexpr size_t kTightBytes = 1 << 20;
     const auto usual = static_cast<size_t>(core_.options->max_pending_bytes / 4 * 3);
-    const size_t room = std::min(usual, pace_.room_bytes());
+    const size_t room = pace_.is_hung() ? usual : std::min(usual, pace_.room_bytes());
     return pending_bytes() <= (core_.output_budget.tight() ? std::min(room, kTightBytes) : room);
   }
   /// Holds a publisher of that shard until there is room. False: it is already held.
-  bool Hold(uint64_t publisher, unsigned shard) { return held_.emplace(publisher, shard).second; }
+  bool Hold(uint64_t publisher, unsigned shard);
 
  protected:
+  /// The first publisher waits.
+  virtual void OnFull() = 0;
   base::Counter& slow_count() const override { return core_.stats.slow_routes; }
   Outbound& out() { return compressed_output_.in_front_of(outbound()); }
 

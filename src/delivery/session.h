@@ -21,6 +21,8 @@ class Transport {
  public:
   /// -1: it has no socket.
   virtual int descriptor() const { return -1; }
+  /// A number that changes when the peer takes bytes. It may cost a system call.
+  virtual uint64_t PeerProgress() const { return 0; }
 
  protected:
   ~Transport() = default;

@@ -334,7 +334,6 @@ void Connection::OnTimer() {
   }
 }
 
-// A number that changes when the peer takes bytes.
 uint64_t Connection::PeerProgress() const {
   return is_unix_ ? base::UnreadByPeer(fd_.get()) : io::AcknowledgedBytes(fd_.get());
 }

@@ -170,7 +170,7 @@ class Connection : public delivery::Transport {
   bool HasOutput() { return !wire().empty() || (layered_ != nullptr && !layered_->closed); }
   void OnSend(const io::Completion& done);
   void OnTimer();
-  uint64_t PeerProgress() const;
+  uint64_t PeerProgress() const final;
   bool PeerWentOn();
 
   void CloseOnExec();

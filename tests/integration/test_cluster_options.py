@@ -193,6 +193,23 @@ def test_slow_link(own):
         sending.join()
 
 
+def test_a_hung_peer_does_not_hold_publishers(own):
+    """Below three quarters of max_pending. It loses nothing if it comes back."""
+    with Configured(own, "A", lines="write_deadline: 1h") as a, a.client() as publisher, Peer(a) as peer:
+        peer.sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 65536)
+        peer.join()
+        peer.send(b"RS+ $G much\r\n")
+        peer.ping()
+        for _ in range(30):
+            published(publisher, "much", b"\0" * 1000000)
+        publisher.ping()
+        came = 0
+        while came < 30 * 1000000:
+            chunk = peer.sock.recv(1 << 20)
+            expect_delivery(chunk, f"the route ended after {came} bytes")
+            came += chunk.count(b"\0")
+
+
 def test_write_deadline(own):
     """A route that takes nothing is closed at the deadline of the cluster, not of clients."""
     with Configured(own, "A", lines="write_deadline: 300ms") as a, a.client() as publisher:

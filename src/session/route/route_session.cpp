@@ -59,6 +59,7 @@ void RouteSession::Detach() {
   ReleaseHeld();
   ping_timer_.Disarm();
   others_timer_.Disarm();
+  full_timer_.Disarm();
   ForgetRings();
   context().stats.routes.Subtract();
 }
@@ -131,6 +132,19 @@ void RouteSession::PrepareOutput() {
   if (!awaits_room_ && !held_.empty()) [[unlikely]]
     ReleaseHeld();
   compressed_output_.Flush(context().s2, outbound());
+}
+
+// PrepareOutput() is not called while the socket accepts nothing.
+void RouteSession::OnFull() {
+  if (full_timer_.armed()) return;
+  pace_.OnFull(transport().PeerProgress(), context().timers.now());
+  context().timers.Arm(full_timer_, delivery::OutputPace::kCheckMs);
+}
+
+void RouteSession::OnFullTimer() {
+  if (held_.empty()) return;
+  OnFull();
+  if (has_room()) ReleaseHeld();
 }
 
 void RouteSession::ReleaseHeld() {

@@ -145,6 +145,8 @@ class RouteSession final : public delivery::RouteRecipient {
   void OnFlushed();
   void OnPong();
   void OnParseError();
+  void OnFull() override;
+  void OnFullTimer();
   void ReleaseHeld();
   proto::RouteParserLimits parser_limits() const;
 
@@ -184,6 +186,7 @@ class RouteSession final : public delivery::RouteRecipient {
   uint64_t start_ns_;
   base::Timer ping_timer_ = base::Timer::Bind<&RouteSession::OnPingTimer>(this);
   base::Timer others_timer_ = base::Timer::Bind<&RouteSession::OnOthersHadTurn>(this);
+  base::Timer full_timer_ = base::Timer::Bind<&RouteSession::OnFullTimer>(this);
 };
 
 /// For the members of ShardCore::routes.

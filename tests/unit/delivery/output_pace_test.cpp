@@ -32,5 +32,42 @@ TEST(OutputPace, AllowsWhatThePeerTookOfLate) {
   EXPECT_EQ(pace.room_bytes(), OutputPace::kLeastBytes);
 }
 
+class FullRoute : public testing::Test {
+ protected:
+  void Wait(uint64_t ms, bool peer_takes) {
+    for (const uint64_t end = now_ms_ + ms; now_ms_ < end; now_ms_ += OutputPace::kCheckMs)
+      pace_.OnFull(progress_ += peer_takes ? 1 : 0, now_ms_);
+  }
+
+  OutputPace pace_;
+  uint64_t progress_ = 0;
+  uint64_t now_ms_ = 1'000'000;
+};
+
+TEST_F(FullRoute, APeerThatTakesNothingIsHungUntilTheSocketAcceptsMore) {
+  pace_.Look(100, now_ms_);
+  Wait(OutputPace::kHungMs, false);
+  EXPECT_FALSE(pace_.is_hung());
+  Wait(OutputPace::kCheckMs, false);
+  pace_.Look(100, now_ms_);
+  EXPECT_TRUE(pace_.is_hung());
+  pace_.Look(101, now_ms_);
+  EXPECT_FALSE(pace_.is_hung());
+}
+
+TEST_F(FullRoute, ASlowPeerIsNotHungWhenItPauses) {
+  Wait(5000, true);
+  Wait(60'000, false);
+  EXPECT_FALSE(pace_.is_hung());
+}
+
+TEST_F(FullRoute, APeerThatHasCaughtUpIsNotSlowAnyMore) {
+  Wait(5000, true);
+  now_ms_ += 5000;
+  Wait(500, true);  // its kernel still has room
+  Wait(1500, false);
+  EXPECT_TRUE(pace_.is_hung());
+}
+
 }  // namespace
 }  // namespace martlet::delivery
