@@ -8,11 +8,11 @@
 #include <vector>
 
 #include "jetstream/account.h"
-#include "jetstream/replication/client_transfer.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/replica.h"
 #include "jetstream/strand.h"
 #include "jetstream/stream/stream.h"
+#include "jetstream/upgrade/client_state.h"
 
 namespace martlet::jetstream {
 
@@ -142,7 +142,12 @@ void IncomingTransfer::OnLeading() {
   if (state_ == nullptr) return;
   strand_.prepared_inlets = nullptr;
   state_->inlets.clear();
-  const std::string lost = ResumeClients(std::exchange(state_->clients, {}), *strand_.stream);
+  const std::string clients = std::exchange(state_->clients, {});
+  handover::Failure failure;
+  handover::Reader in(clients, failure);
+  ImportConsumerClients(in, *strand_.stream);
+  strand_.stream->intake().Import(in);
+  const std::string lost = failure.DescribeLosses();
   if (!lost.empty()) replica_.Report(base::LogLevel::kError, "has lost waiting requests: " + lost);
   state_->fence.emplace(cluster_, TransferFence::Kind::kAfterHubs);
   strand_.RestoreDeferred();

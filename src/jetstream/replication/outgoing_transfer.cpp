@@ -9,11 +9,11 @@
 
 #include "jetstream/api/api.h"
 #include "jetstream/api/direct_get.h"
-#include "jetstream/replication/client_transfer.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/replica.h"
 #include "jetstream/strand.h"
 #include "jetstream/stream/stream.h"
+#include "jetstream/upgrade/client_state.h"
 #include "subject/subject.h"
 
 namespace martlet::jetstream {
@@ -200,7 +200,11 @@ void OutgoingTransfer::Freeze() {
   state_->sent = MakeNote(note::Transfer::Step::kState);
   state_->sent.last_index = replica_.group().last_index();
   state_->sent.handled = std::move(state_->handled);
-  state_->sent.clients = TakeClients(*strand_.stream);
+  handover::Writer clients;
+  size_t batch_bytes = kExportedBatchBytesMax;
+  ExportConsumerClients(*strand_.stream, clients);
+  strand_.stream->intake().Export(clients, batch_bytes);
+  state_->sent.clients = clients.bytes();
   Enter(Phase::kSendingState, kStateTimeoutTicks * cluster_.TickMs());
   // The successor's deliveries take other routes, and must not overtake the last ones from here.
   state_->fence.emplace(cluster_, TransferFence::Kind::kInPause);
@@ -228,7 +232,10 @@ void OutgoingTransfer::Cancel(const char* why) {
   cluster_.notes().Send(successor(), MakeNote(note::Transfer::Step::kCancel));
   begins_not_before_ = replica_.now() + 2 * cluster_.TickMs();
   if (state_->phase >= Phase::kSendingState) {
-    RestorePulls(state_->sent.clients, *strand_.stream);
+    // The open batches were only copied.
+    handover::Failure failure;
+    handover::Reader clients(state_->sent.clients, failure);
+    ImportConsumerClients(clients, *strand_.stream);
     // No answer leaves before this entry, by which a late winner sees that its state is outdated.
     replica_.leadership.pipeline().entry().AddTotals();
   }

@@ -1,11 +1,14 @@
 // Export and import of what streams and consumers know about connected clients. They are apart
 // from their classes so that they are compiled as cold code.
+#include "jetstream/upgrade/client_state.h"
+
 #include <algorithm>
 #include <utility>
 
 #include "handover/fields.h"
 #include "jetstream/consumer/consumer.h"
 #include "jetstream/headers.h"
+#include "jetstream/replication/replica.h"
 #include "jetstream/stream/stream.h"
 
 namespace martlet::jetstream {
@@ -29,6 +32,27 @@ std::string_view ReadWord(handover::Reader& in) {
 }  // namespace
 
 // Consumers ---------------------------------------------------------------------------------------
+
+void ExportConsumerClients(Stream& stream, handover::Writer& out) {
+  const handover::Writer::Group all(out);
+  for (const auto& [name, consumer] : stream.consumers()) {
+    const handover::Writer::Group one(out);
+    out.Text(name);
+    consumer->HandOver(out);
+  }
+}
+
+void ImportConsumerClients(handover::Reader& in, Stream& stream) {
+  for (handover::Reader all = in.Group(); all.more();) {
+    handover::Reader one = all.Group();
+    Consumer* const consumer = stream.consumers().Find(one.Text());
+    if (consumer == nullptr) continue;
+    one.Isolate([&](handover::Reader& state) { consumer->Import(state); });
+    // The other replicas need the requests as they are now.
+    const Replica* const replica = stream.context().replica;
+    if (replica != nullptr && replica->has_other_voters()) consumer->WantWholeSave();
+  }
+}
 
 void Consumer::HandOver(handover::Writer& out) {
   pull_.HandOver(out);

@@ -9,6 +9,7 @@
 #include "jetstream/replication/replica.h"
 #include "jetstream/strands.h"
 #include "jetstream/stream/stream_loader.h"
+#include "jetstream/upgrade/client_state.h"
 #include "jetstream/upgrade/kept_memory.h"
 
 namespace martlet::jetstream {
@@ -23,14 +24,7 @@ bool RunsOnlyHere(const Strand& strand) {
 std::string TakeStateOf(Stream& stream, size_t& batch_bytes_left) {
   handover::Writer out;
   stream.intake().Export(out, batch_bytes_left);
-  {
-    const handover::Writer::Group all(out);
-    for (const auto& [name, consumer] : stream.consumers()) {
-      const handover::Writer::Group one(out);
-      out.Text(name);
-      consumer->HandOver(out);
-    }
-  }
+  ExportConsumerClients(stream, out);
   if (stream.sources().keeps_origin_gets()) out.Flag(true);  // last, because 0.1.0 ends before it
   return out.bytes();
 }
@@ -128,7 +122,7 @@ bool EngineHandover::is_idle() const {
 
 std::string EngineHandover::TakeState() {
   handover::Writer out;
-  size_t batch_bytes_left = kBatchBytesMax;
+  size_t batch_bytes_left = kExportedBatchBytesMax;
   engine_.strands->ForEach([&](Strand& strand) {
     if (!RunsOnlyHere(strand)) return;
     const handover::Writer::Group one(out);
@@ -168,11 +162,7 @@ void EngineHandover::Resume(Stream& stream) {
   handover::Reader in(found->second, failure);
   waiting_.erase(found);
   stream.intake().Import(in);
-  for (handover::Reader all = in.Group(); all.more();) {
-    handover::Reader one = all.Group();
-    if (Consumer* const consumer = stream.consumers().Find(one.Text()))
-      one.Isolate([&](handover::Reader& state) { consumer->Import(state); });
-  }
+  ImportConsumerClients(in, stream);
   if (in.more() && in.Flag()) stream.sources().ResumeOriginGets();
   Report(failure.DescribeLosses());
 }

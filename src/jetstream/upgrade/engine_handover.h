@@ -30,9 +30,6 @@ class Stream;
 /// Thread:    that of the engine.
 class EngineHandover {
  public:
-  /// Of the messages in open atomic batches. The publishers of further ones get an error.
-  static constexpr size_t kBatchBytesMax = size_t{8} << 20;
-
   explicit EngineHandover(EngineContext& engine) : engine_(engine) { engine.handover = this; }
 
   /// Before Engine::Load(). It outlives the engine, which fills it if it closes while it is held.
