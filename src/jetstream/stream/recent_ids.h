@@ -1,4 +1,4 @@
-// The message ids that a replica has seen within the duplicate window. Pure.
+// The message ids that a stream or a replica has seen within the duplicate window. Pure.
 #pragma once
 
 #include <cstddef>
@@ -11,12 +11,13 @@
 #include <absl/container/flat_hash_map.h>
 
 #include "base/hash.h"
-#include "jetstream/deadline.h"
 
 namespace martlet::jetstream {
 
-/// A follower indexes them as it goes, so that it can begin to lead without reading its log. They
-/// include those of messages that have gone already, as in a work queue.
+/// They include those of messages that have gone already, as in a work queue. A follower indexes
+/// them in the background, so that it can begin to lead without reading its log.
+///
+/// Source: reference storeMsgId, purgeMsgIds.
 class RecentIds {
  public:
   struct Id {
@@ -53,8 +54,8 @@ class RecentIds {
     return found == ids_->by_text.end() ? nullptr : found->second;
   }
 
-  void ForgetUpTo(int64_t time_ns) {
-    while (ids_ != nullptr && ids_->by_time.front().time_ns <= time_ns) {
+  void ForgetUpTo(int64_t time_ns, size_t limit = SIZE_MAX) {
+    for (; limit > 0 && ids_ != nullptr && ids_->by_time.front().time_ns <= time_ns; --limit) {
       if (ids_->indexed > 0) {
         --ids_->indexed;
         const auto found = ids_->by_text.find(ids_->by_time.front().text);

@@ -11,7 +11,6 @@
 #include "jetstream/headers.h"
 #include "jetstream/sources/source_rules.h"
 #include "jetstream/stream/counter.h"
-#include "jetstream/stream/recent_ids.h"
 #include "jetstream/stream/stream.h"
 
 namespace martlet::jetstream {
@@ -36,7 +35,6 @@ void StreamWriter::Configure() {
   if (config_.republish) {
     republish_.emplace(config_.republish->source, config_.republish->destination);
   }
-  duplicates_.set_window(config_.duplicate_window_ns);
   const bool has_local_origin = config_.mirror && !IsExternal(context_.settings, *config_.mirror);
   const std::string_view why_no_direct =
       has_local_origin ? WhyNoMirrorDirect(context_.settings, config_) : "";
@@ -58,24 +56,29 @@ void StreamWriter::Configure() {
 }
 
 void StreamWriter::RecallId(std::string_view id, uint64_t sequence, int64_t time_ns) {
-  duplicates_.Add(id, sequence, time_ns);
-  if (!id_timer_.armed()) context_.ArmAt(id_timer_, duplicates_.next_expiry_ns());
+  ids_.Add(id, sequence, time_ns);
+  ids_.Index(1);
+  if (!id_timer_.armed())
+    context_.ArmAt(id_timer_, After(ids_.oldest()->time_ns, config_.duplicate_window_ns));
 }
 
 uint64_t StreamWriter::FindId(std::string_view id, int64_t now_ns) {
-  const uint64_t sequence = duplicates_.Find(id, now_ns);
-  if (sequence != 0 || context_.earlier_ids == nullptr) return sequence;
-  const RecentIds::Id* const earlier = context_.earlier_ids->Find(id);
-  return earlier != nullptr && now_ns - earlier->time_ns < config_.duplicate_window_ns
-             ? earlier->sequence
-             : 0;
+  const int64_t old_ns = After(now_ns, -config_.duplicate_window_ns);
+  ids_.ForgetUpTo(old_ns, 2);  // more than are added
+  const auto find = [&](const RecentIds* ids) {
+    const RecentIds::Id* const found = ids != nullptr ? ids->Find(id) : nullptr;
+    return found != nullptr && found->time_ns > old_ns ? found->sequence : 0;
+  };
+  const uint64_t sequence = find(&ids_);
+  return sequence != 0 ? sequence : find(context_.earlier_ids);
 }
 
 // Only returns memory, so it need not be punctual.
 void StreamWriter::OnIdTimer() {
   const int64_t now = context_.now();
-  duplicates_.Expire(now, kSliceSteps);
-  const int64_t next = duplicates_.next_expiry_ns();
+  ids_.ForgetUpTo(After(now, -config_.duplicate_window_ns), kSliceSteps);
+  if (ids_.oldest() == nullptr) return;
+  const int64_t next = After(ids_.oldest()->time_ns, config_.duplicate_window_ns);
   if (next != kNever) context_.ArmAt(id_timer_, next <= now ? now : After(next, kSecondNs));
 }
 

@@ -10,8 +10,8 @@
 #include "jetstream/api_error.h"
 #include "jetstream/context.h"
 #include "jetstream/stream/atomic_batches.h"
-#include "jetstream/stream/duplicates.h"
 #include "jetstream/stream/publish_checks.h"
+#include "jetstream/stream/recent_ids.h"
 #include "jetstream/stream/stream_config.h"
 #include "store/message_log.h"
 #include "subject/transform.h"
@@ -38,7 +38,8 @@ class StreamWriter {
   void RecallId(std::string_view id, uint64_t sequence, int64_t time_ns);
   /// After a start: the id of the last message.
   void RecallLastId(std::string_view id) { last_id_ = id; }
-  const Duplicates& duplicates() const { return duplicates_; }
+  /// Some may have left the duplicate window.
+  const RecentIds& ids() const { return ids_; }
   const std::string& last_id() const { return last_id_; }
 
   /// The subject after the stream's transform: the argument, or valid until the next call.
@@ -82,7 +83,7 @@ class StreamWriter {
   Context& context_;
   const StreamConfig& config_;
   const store::MessageLog& log_;
-  Duplicates duplicates_;
+  RecentIds ids_;
   std::string last_id_;
   std::string mapped_;
   std::optional<BatchTrial> trial_;  // while there is one, Store() only checks

@@ -51,10 +51,12 @@ void StreamMemory::Keep(Stream& stream, KeptStream& kept) {
   }
   // The next engine finds the other ids in the headers.
   const store::MessageLog& log = stream.log();
-  stream.writer_.duplicates().ForEach(
-      stream.context().now(), [&](const std::string& id, uint64_t sequence, int64_t time_ns) {
-        if (!log.Has(sequence)) kept.ids.push_back({id, sequence, time_ns});
-      });
+  const RecentIds& ids = stream.writer_.ids();
+  const int64_t old_ns = After(stream.context().now(), -stream.config().duplicate_window_ns);
+  ids.ForEach([&](const RecentIds::Id& id) {
+    if (id.time_ns > old_ns && !log.Has(id.sequence) && ids.Find(id.text) == &id)
+      kept.ids.push_back({id.text, id.sequence, id.time_ns});
+  });
   if (!log.Has(log.state().last_sequence)) kept.last_id = stream.writer_.last_id();
   for (const auto& [name, consumer] : stream.consumers()) {
     if (!consumer->checkpoint_.has_file()) {
