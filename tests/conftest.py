@@ -14,6 +14,7 @@ import pytest
 import clients as libraries
 import server_process
 import store_variation
+from leaf_nodes import Nodes
 
 
 def pytest_addoption(parser):
@@ -147,6 +148,16 @@ def server(server_command):
     yield start
     for one in reversed(started):
         one.stop()
+
+
+@pytest.fixture
+def nodes(server_command):
+    """Starts hubs, leaves, clusters and relays. A failed test shows the end of each log."""
+    started = Nodes(server_command)
+    yield started
+    for server in started.servers:
+        print(f"--- {server}\n{server.log()[-3000:]}")
+    started.stop()
 
 
 @pytest.fixture

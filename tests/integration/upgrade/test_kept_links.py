@@ -12,7 +12,7 @@ from account_user import User, accounts, wait_for_path
 from handshake.link_peers import S2_IDENTIFIER, Hub, Leaf, Stranger, line_of, s2_stored
 from harness import expect_delivery, free_port, wait_for
 from jwts import credentials
-from leaf_nodes import Nodes, remote
+from leaf_nodes import remote
 from pauses import paused, stopped
 from stream_traffic import Writer, repeated
 from streams.linked_streams import domain, origin, visitor
@@ -37,15 +37,6 @@ WAYS = {
     "wss_deflate_proxy": ("wss", HUB_TLS + ", compression: true", TRUST + ", ws_compression: true", "https"),
 }
 serial = itertools.count()
-
-
-@pytest.fixture
-def nodes(server_command):
-    started = Nodes(server_command)
-    yield started
-    for server in started.servers:
-        print(f"--- {server}\n{server.log()[-3000:]}")
-    started.stop()
 
 
 def own_parts(backend="auto"):

@@ -17,7 +17,6 @@ import tls_peers
 from account_user import User, wait_for_path
 from harness import CONNECT, PATIENCE_SECONDS, Client, expect_delivery, free_port, wait_for
 from jwts import Key, user_jwt
-from leaf_nodes import Nodes
 from login_stage import Login, Realm
 from pauses import paused
 from tls_pki import Cert, authority, common_name, pair, trusting
@@ -45,15 +44,6 @@ def start(monitored):
 def start_once(server):
     """For what does not depend on the backend."""
     return lambda tls="", top="": server("-m", "-1", "--shards", "3", config=config(tls, top), own_binary=True)
-
-
-@pytest.fixture
-def nodes(server_command):
-    started = Nodes(server_command)
-    yield started
-    for server in started.servers:
-        print(f"--- {server}\n{server.log()[-3000:]}")
-    started.stop()
 
 
 def secure(server, *chain, **options):

@@ -4,12 +4,10 @@ import json
 import re
 import signal
 
-import pytest
-
 import tls_pki
 from account_user import User, wait_for_path
 from harness import free_port, wait_for
-from leaf_nodes import Nodes, wait_for_mesh
+from leaf_nodes import wait_for_mesh
 from replicated import Cluster
 from upgrades import upgrade
 
@@ -34,15 +32,6 @@ class Listener(User):
         if line.startswith(b"INFO ") and self.later_infos is not None:
             self.later_infos.append(json.loads(line[5:]))
         return line
-
-
-@pytest.fixture
-def nodes(server_command):
-    started = Nodes(server_command)
-    yield started
-    for server in started.servers:
-        print(f"--- {server}\n{server.log()[-3000:]}")
-    started.stop()
 
 
 def member(nodes, name, *seeds, command=None, more="name: C", **parts):
