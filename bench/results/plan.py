@@ -136,13 +136,11 @@ REPORTS = [
     Report("Upgrades", "One publisher sends 10,000 numbered messages a second to 10,000 connections in turn. The pause "
            "is the longest gap in another 1,000 a second between two other connections; the delay is that of the "
            "slowest message that arrived. The 10,000 only receive; if all of them sent, the pause would be "
-           "longer. Martlet is upgraded in place five times, also with TLS 1.3 on all connections. Its file "
-           "stream and its memory stream "
-           "have a subject for each message, and the duration lasts until both answer. nats-server runs once, "
-           "as one of two members: its shortest lame duck mode moves all clients to the other, and they reconnect at "
-           "once. That is one step of a rolling upgrade.",
+           "longer. Martlet is upgraded in place five times, also with TLS 1.3 on all connections. "
+           "nats-server runs once, as one of two members: its shortest lame duck mode moves all clients to the other, "
+           "and they reconnect at once. That is one step of a rolling upgrade.",
            "/usr/bin/python3 bench/upgrades/upgrade_bench.py --server martlet-server --nats-server nats-server "
-           "--messages {count}", count=1_000_000),
+           "--case small --case tls --case large"),
     Report("Upgrades with large streams", "Messages of 128 bytes, and five upgrades in place. With one replica, the "
            "longest wait of a publisher. With three, the other members serve meanwhile, and it is the time from the "
            "request until the upgraded member counts for the quorum again.",
