@@ -265,9 +265,7 @@ void Engine::OnRequest(const Incoming& message) {
 
 // As a server would have said, had the account not been idle.
 void Engine::OnUnanswerable(const Incoming& message) {
-  std::string headers = StatusBlock("503");
-  AddHeader(headers, "Nats-Subject", message.subject);
-  Strands::Current().Send(message.account, message.reply, headers, {});
+  Strands::Current().Send(message.account, message.reply, NoRespondersBlock(message.subject), {});
 }
 
 Strand* Engine::RouteToApi(bool is_whole_api, const Incoming& message, const Sender& sender,
@@ -371,6 +369,10 @@ bool Engine::Take(uint64_t subscription, const Incoming& message, const Sender& 
   if (context_.closes || receiver == context_.receivers.end() ||
       (context_.sends_to_clients_only && !receiver->second.is_client))
     return true;
+  if (receiver->second.is_immediate) [[unlikely]] {
+    receiver->second.handler(message);
+    return true;
+  }
   // Whoever configures a mirror chooses the prefix of its requests.
   if (sender.is_follower && receiver->second.is_publish) return true;
   Context* const context = receiver->second.context;
@@ -392,14 +394,18 @@ bool Engine::Take(uint64_t subscription, const Incoming& message, const Sender& 
       .is_from_hub = sender.is_from_hub,
       .is_in_transfer = sender.is_in_transfer};
   // Silently, because another leader may have stored it.
-  if (const Replica* const replica = strand->replica) {
+  if (Replica* const replica = strand->replica) {
     if (replica->leadership.is_replaced() &&
         (arrival.reaches_successor || !replica->outgoing.is_frozen()))
       return true;
     if (replica->incoming.takes_copies()) [[unlikely]] {
       arrival.is_early = replica->incoming.IsEarly(sender);
-    } else if (arrival.is_publish && replica->watch.Predates(sender)) {
-      return true;
+    } else if (replica->watch.Predates(sender)) [[unlikely]] {
+      if (arrival.is_publish) return true;
+      if (strand->records_pulls && OverheardPulls::IsPull(message)) {
+        replica->pulls.Add(message);
+        return true;
+      }
     }
   }
   const bool is_behind = strand->queued_bytes() > Strands::kStrandBytesMax ||

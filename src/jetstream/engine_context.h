@@ -53,6 +53,7 @@ struct EngineContext {
     bool is_shared = false;     // see Host::SubscribeInGroup()
     bool is_client = false;     // takes responses and deliveries; see Host::SubscribeAsClient()
     bool is_whole_api = false;  // see AccountApi
+    bool is_immediate = false;  // its handler runs as the message arrives, outside of any turn
   };
 
   EngineContext(Host& its_host, base::TimerWheel& its_timers, store::Disk* its_disk, uint64_t seed,

@@ -120,4 +120,10 @@ std::optional<int64_t> ReadTtl(std::string_view text) {
   return number;
 }
 
+std::string NoRespondersBlock(std::string_view subject) {
+  std::string headers = StatusBlock("503");
+  AddHeader(headers, "Nats-Subject", subject);
+  return headers;
+}
+
 }  // namespace martlet::jetstream

@@ -41,5 +41,7 @@ std::optional<int64_t> ReadTtl(std::string_view text);
 
 /// A block that is only a status: "404 No Messages". CR and LF become blanks.
 std::string StatusBlock(std::string_view status);
+/// What a server says to a request on a subject without subscribers.
+std::string NoRespondersBlock(std::string_view subject);
 
 }  // namespace martlet::jetstream

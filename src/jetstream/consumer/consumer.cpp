@@ -17,8 +17,6 @@
 namespace martlet::jetstream {
 namespace {
 
-constexpr const char* kNextPrefix = "$JS.API.CONSUMER.MSG.NEXT.";
-
 struct ResetBody {
   using IsObject = void;
   uint64_t sequence = 0;
@@ -193,7 +191,7 @@ std::vector<std::string> Consumer::RequestSubjects() const {
   if (config_.flow_control) {
     subjects = {"$JS.FC." + shared_.scope_v1() + ".*", "$JS.FC." + shared_.scope_v2() + ".*"};
   }
-  subjects.push_back(kNextPrefix + shared_.scope_v1());
+  subjects.push_back(std::string(kPullPrefix) + shared_.scope_v1());
   subjects.push_back("$JS.API.CONSUMER.RESET." + shared_.scope_v1());
   return subjects;
 }
@@ -206,7 +204,7 @@ void Consumer::Subscribe() {
     add(subject, Handler::Bind<&Consumer::OnAck>(this));
   for (const std::string& subject : RequestSubjects()) {
     add(subject, subject.starts_with("$JS.FC.")     ? Handler::Bind<&Consumer::OnFlow>(this)
-                 : subject.starts_with(kNextPrefix) ? Handler::Bind<&PullDelivery::OnNext>(&pull_)
+                 : subject.starts_with(kPullPrefix) ? Handler::Bind<&PullDelivery::OnNext>(&pull_)
                                                     : Handler::Bind<&Consumer::OnReset>(this));
   }
 }

@@ -105,6 +105,10 @@ class Consumer {
   std::vector<std::string> AckSubjects() const;
   /// Its stream's leader resigns. Clients whose requests the next one lacks are told to ask again.
   void Resign();
+  /// See PullDelivery::OnOverheard().
+  void OnOverheard(std::string_view reply, std::string_view text, int64_t sent_ns) {
+    pull_.OnOverheard(reply, text, sent_ns);
+  }
 
   ConsumerRecord Record() const;
   /// For a replica: what has changed since the last call of either. Nothing: it takes the record.

@@ -40,7 +40,7 @@ void ConsumerState::ApplyPulls(const std::vector<PullRequest>& pulls) {
       continue;
     }
     waiting_.erase(pull.id);
-    if (pull.heartbeat_ns == 0) continue;
+    if (pull.expires_ns == 0 && pull.heartbeat_ns == 0) continue;
     std::erase_if(head_.pulls, [&](const PullRequest& one) { return one.reply == pull.reply; });
     if (head_.pulls.size() == kEndedMax) head_.pulls.erase(head_.pulls.begin());
     head_.pulls.push_back(pull);

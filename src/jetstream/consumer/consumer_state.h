@@ -22,6 +22,7 @@ class ConsumerState {
   /// The same for a whole record, which has no times.
   void Replace(ConsumerRecord record, int64_t now_ns);
   ConsumerRecord Record() const;
+  bool is_push() const { return head_.config.is_push(); }
 
  private:
   void ApplyPulls(const std::vector<PullRequest>& pulls);

@@ -6,9 +6,36 @@
 #include "jetstream/stream/stream.h"
 
 namespace martlet::jetstream {
+namespace {
+
+// With the last dot, so that it is no inbox itself.
+std::string_view InboxPrefix(std::string_view inbox) {
+  return inbox.substr(0, inbox.rfind('.') + 1);
+}
+
+}  // namespace
+
+bool InheritedInboxes::IsWanted(std::string_view inbox, Audience audience) const {
+  return consumer_.context().host.IsWanted(consumer_.stream().account_id(), inbox, audience, {});
+}
+
+// A client that never expires its requests does not know the status.
+bool InheritedInboxes::MayBeAwaited(const PullRequest& request) const {
+  return request.heartbeat_ns > 0 || request.expires_ns > consumer_.context().now();
+}
+
+// One subscription with a wildcard may have a new reply subject for each request. It is told once.
+void InheritedInboxes::Add(const PullRequest& request, bool is_recorded) {
+  if (!MayBeAwaited(request)) return;
+  const bool is_own = (is_recorded && request.heartbeat_ns > 0) ||
+                      inboxes_.contains(request.reply) || IsWanted(request.reply, Audience::kExact);
+  inboxes_[is_own ? request.reply : std::string(InboxPrefix(request.reply))] = {request.Ended()};
+}
 
 void InheritedInboxes::Remove(std::string_view inbox) {
-  if (const auto found = inboxes_.find(inbox); found != inboxes_.end()) inboxes_.erase(found);
+  for (const std::string_view key : {inbox, InboxPrefix(inbox)}) {
+    if (const auto found = inboxes_.find(key); found != inboxes_.end()) inboxes_.erase(found);
+  }
 }
 
 void InheritedInboxes::CheckSoon() {
@@ -18,19 +45,21 @@ void InheritedInboxes::CheckSoon() {
 
 void InheritedInboxes::Check() {
   std::set<std::string_view> waiting;
-  requests_.ForEach([&](const PullRequest& request) { waiting.insert(request.reply); });
+  requests_.ForEach([&](const PullRequest& request) {
+    waiting.insert(request.reply);
+    waiting.insert(InboxPrefix(request.reply));
+  });
   for (auto at = inboxes_.begin(); at != inboxes_.end();) {
-    auto& [inbox, state] = *at;
-    if (waiting.contains(inbox)) {
+    auto& [key, state] = *at;
+    if (waiting.contains(key)) {
       ++at;
     } else if (!std::exchange(state.was_idle, true)) {
       CheckSoon();
       ++at;
     } else {
       // Clients subtract the rest from their count, and report no error.
-      if (consumer_.context().host.IsWanted(consumer_.stream().account_id(), inbox,
-                                            Audience::kAnybody, {})) {
-        consumer_.SendHeaders(inbox,
+      if (MayBeAwaited(state.last) && IsWanted(state.last.reply, Audience::kAnybody)) {
+        consumer_.SendHeaders(state.last.reply,
                               "NATS/1.0 408 Request Timeout\r\n" + state.last.Rest() + "\r\n");
       }
       at = inboxes_.erase(at);

@@ -11,19 +11,20 @@
 
 namespace martlet::jetstream {
 
-/// A client that pulls continuously counts the messages that it is still owed. Requests and
-/// deliveries that were lost with the leader stay in its count, so it may never ask again. Once
-/// such a client has no request left and sends none, it is told that its last one has timed out.
+/// A client counts the messages that it is still owed. Requests and deliveries that were lost with
+/// the leader stay in its count, so it waits for its own timeout, or never asks again. Once a
+/// client has no request left and sends none, it is told that its last one has timed out.
 ///
 /// Ownership:  its PullDelivery's.
-/// Bound:      the requests that were recorded.
+/// Bound:      the requests that were recorded or overheard.
 class InheritedInboxes {
  public:
   InheritedInboxes(ConsumerContext& consumer, const PullRequests& requests)
       : consumer_(consumer), requests_(requests) {}
 
   bool empty() const { return inboxes_.empty(); }
-  void Add(const PullRequest& request) { inboxes_[request.reply] = {request.Ended()}; }
+  /// The oldest first.
+  void Add(const PullRequest& request, bool is_recorded);
   /// Its client has sent a request to this leader.
   void Remove(std::string_view inbox);
   /// Requests may have ended.
@@ -35,11 +36,13 @@ class InheritedInboxes {
     bool was_idle = false;  // at the last check
   };
 
+  bool IsWanted(std::string_view inbox, Audience audience) const;
+  bool MayBeAwaited(const PullRequest& request) const;
   void Check();
 
   ConsumerContext& consumer_;
   const PullRequests& requests_;
-  std::map<std::string, Inbox, std::less<>> inboxes_;
+  std::map<std::string, Inbox, std::less<>> inboxes_;  // also by their prefixes
   Timer timer_ = Timer::Bind<&InheritedInboxes::Check>(this);
 };
 

@@ -238,10 +238,8 @@ void PullDelivery::Inherit(const std::vector<PullRequest>& recorded) {
   inherited_ = std::make_unique<InheritedInboxes>(consumer_, requests_);
   for (PullRequest request : recorded) {
     if (request.reply.empty() || !handover::IsWord(request.reply)) continue;
-    if (request.heartbeat_ns > 0) {
-      inherited_->Add(request);
-      request.next_heartbeat_ns = context_.now();
-    }
+    inherited_->Add(request, true);
+    if (request.heartbeat_ns > 0) request.next_heartbeat_ns = context_.now();
     if (request.has_ended) continue;
     if (is_count_unknown || requests_.full()) {
       TimeOut(request);
@@ -250,6 +248,16 @@ void PullDelivery::Inherit(const std::vector<PullRequest>& recorded) {
     }
   }
   consumer_.WantDelivery();
+}
+
+void PullDelivery::OnOverheard(std::string_view reply, std::string_view text, int64_t sent_ns) {
+  constexpr int64_t kNoWaitNs = 5 * kSecondNs;  // for which its client may await the answer
+  PullRequest request{.reply = std::string(reply)};
+  if (config_.is_push() || !ReadPullRequest(text, sent_ns, request).empty()) return;
+  if (request.no_wait && request.expires_ns == 0) request.expires_ns = After(sent_ns, kNoWaitNs);
+  if (inherited_ == nullptr) inherited_ = std::make_unique<InheritedInboxes>(consumer_, requests_);
+  inherited_->Add(request, false);
+  inherited_->CheckSoon();
 }
 
 // The client was there until now, and needs a moment to send its next request.

@@ -59,6 +59,8 @@ class PullDelivery {
   void Import(handover::Reader& in);
   /// Goes on with what an earlier leader has recorded.
   void Inherit(const std::vector<PullRequest>& recorded);
+  /// A request to an earlier leader, which may have lost it, or its answers.
+  void OnOverheard(std::string_view reply, std::string_view text, int64_t sent_ns);
   PullRequests& requests() { return requests_; }
 
  private:

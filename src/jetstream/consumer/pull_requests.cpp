@@ -77,6 +77,7 @@ PullRequest PullRequest::Ended() const {
   return {.reply = reply,
           .messages = After(messages, delivered),
           .bytes = std::max(bytes, bytes_asked),
+          .expires_ns = expires_ns,
           .heartbeat_ns = heartbeat_ns,
           .id = id,
           .has_ended = true};

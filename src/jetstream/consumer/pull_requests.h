@@ -12,6 +12,8 @@
 
 namespace martlet::jetstream {
 
+inline constexpr std::string_view kPullPrefix = "$JS.API.CONSUMER.MSG.NEXT.";
+
 /// Times are nanoseconds since 1970; 0: none.
 struct PullRequest {
   using IsObject = void;

@@ -66,6 +66,7 @@ void Leadership::TryToBegin() {
     strand_.stream->RecallRemovedId(last->text, last->sequence, last->time_ns);
   replica_.incoming.OnLeading();
   replica_.fetches.Replay();
+  replica_.pulls.OnLeading(replica_.incoming.is_active());
   strand_.engine.handover->Resume(*strand_.stream);
   if (replica_.has_other_voters()) {
     strand_.host.Report(base::LogLevel::kInfo,

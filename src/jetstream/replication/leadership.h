@@ -33,6 +33,8 @@ class Leadership : private ReplicaPart {
   bool is_newly_elected() const { return is_newly_elected_; }
   /// See Assignment::awaits_copies.
   bool awaits_copies() const;
+  /// Whether it has other voters, and all can take over pull requests.
+  bool MayRecordPulls() const;
   /// REQUIRES: its Stream runs.
   CommitPipeline& pipeline() const { return *pipeline_; }
 
@@ -53,7 +55,6 @@ class Leadership : private ReplicaPart {
 
  private:
   void AcceptLoss();
-  bool MayRecordPulls() const;
   void RestoreDurables();
   /// False: it must resign.
   bool Propose(bool at_once);

@@ -15,6 +15,7 @@ Replica::Replica(Cluster& cluster, Strand& strand, std::unique_ptr<ReplicaStore>
       damage(*this, cluster, strand),
       ids(*this, cluster, strand),
       fetches(*this, cluster, strand),
+      pulls(*this, cluster, strand),
       watch(*this, cluster, strand),
       reads(*this, cluster, strand),
       relay(*this, cluster, strand),
@@ -241,14 +242,19 @@ void Replica::EndTurn() {
   UpdateEligibility();
   const uint64_t of_members = outgoing.is_active() ? kNotDue : members.due();
   const uint64_t of_role = leads() ? std::min(leadership.pipeline().due(), of_members) : follow_at_;
-  const uint64_t due =
-      std::min({of_role, is_malformed_ ? kNotDue : files.due(), sender.due(), ForgetOldIds()});
+  const uint64_t due = std::min(
+      {of_role, is_malformed_ ? kNotDue : files.due(), sender.due(), ForgetOldIds(), pulls.Work()});
   if (due == kNotDue || (timer_.armed() && timer_at_ <= due)) return;
   timer_at_ = due;
   strand_.timers.Arm(timer_, due - std::min(due, now()));
 }
 
 bool Replica::has_work() { return poked_ || (leads() && now() >= leadership.pipeline().due()); }
+
+void Replica::OnConsumerDeleted(std::string_view name) {
+  entry_->AddDeletion(name);
+  pulls.OnDeleted(name);
+}
 
 bool Replica::Close() {
   if (leads()) leadership.Resign();

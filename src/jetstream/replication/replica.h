@@ -21,6 +21,7 @@
 #include "jetstream/replication/member_keeper.h"
 #include "jetstream/replication/meta_state.h"
 #include "jetstream/replication/outgoing_transfer.h"
+#include "jetstream/replication/overheard_pulls.h"
 #include "jetstream/replication/recent_fetches.h"
 #include "jetstream/replication/replica_damage.h"
 #include "jetstream/replication/replica_files.h"
@@ -71,7 +72,7 @@ class Replica final : public CommitPath {
   bool has_work() override;
   bool has_pending() override { return leads() && !leadership.pipeline().is_empty(); }
   bool Close() override;
-  void OnConsumerDeleted(std::string_view name) override { entry_->AddDeletion(name); }
+  void OnConsumerDeleted(std::string_view name) override;
   bool Repairs(uint64_t sequence) override { return damage.Repairs(sequence); }
 
   /// Asks for a turn.
@@ -109,6 +110,7 @@ class Replica final : public CommitPath {
   ReplicaDamage damage;
   IdRecall ids;
   RecentFetches fetches;
+  OverheardPulls pulls;
   LeaderWatch watch;
   FollowerReads reads;
   SuccessorRelay relay;

@@ -44,6 +44,7 @@ void ReplicaStore::SetRest(StreamRecord record) {
   created_ns_ = record.created_ns;
   head_ = std::move(record.replica).value_or(ReplicaRecord());
   consumers_.clear();
+  changed_consumers_.reset();
   for (ConsumerRecord& consumer : std::exchange(head_.consumers, {})) {
     std::string name = consumer.name;
     consumers_.insert_or_assign(std::move(name), ConsumerState(std::move(consumer)));
@@ -161,6 +162,7 @@ void ReplicaStore::OnConsumer(ConsumerRecord&& consumer) {
   if (const auto found = consumers_.find(consumer.name); found != consumers_.end())
     return found->second.Replace(std::move(consumer), context_.now());
   std::string name = consumer.name;
+  if (changed_consumers_) changed_consumers_->push_back(name);
   consumers_.emplace(std::move(name), ConsumerState(std::move(consumer)));
 }
 
@@ -171,7 +173,9 @@ void ReplicaStore::OnChange(std::string_view consumer, const ConsumerChange& cha
 
 void ReplicaStore::OnDeletion(std::string_view consumer) {
   const auto found = consumers_.find(consumer);
-  if (part_ != Part::kLog && found != consumers_.end()) consumers_.erase(found);
+  if (part_ == Part::kLog || found == consumers_.end()) return;
+  if (changed_consumers_) changed_consumers_->emplace_back(consumer);
+  consumers_.erase(found);
 }
 
 void ReplicaStore::OnTotals(const LogTotals& totals) {

@@ -44,6 +44,8 @@ class ReplicaStore final : private EntryReader {
   ReplicaStore(const ReplicaStore&) = delete;
   ReplicaStore& operator=(const ReplicaStore&) = delete;
 
+  using Consumers = std::map<std::string, ConsumerState, std::less<>>;
+
   const StreamConfig& config() const { return config_; }
   int64_t created_ns() const { return created_ns_; }
   /// Without the consumers and the sources. Changes last from the next Save() on.
@@ -53,6 +55,11 @@ class ReplicaStore final : private EntryReader {
   StreamFiles* files() const { return files_.get(); }
   size_t consumers() const { return consumers_.size(); }
   bool HasConsumer(std::string_view name) const { return consumers_.contains(name); }
+  const Consumers& consumer_states() const { return consumers_; }
+  /// The consumers that have come or gone since the last call. Nothing: any may have.
+  std::optional<std::vector<std::string>> TakeChangedConsumers() {
+    return std::exchange(changed_consumers_, std::vector<std::string>());
+  }
   StreamRecord Record() const;
   /// Of the entries that it has applied in this run.
   RecentIds& recent_ids() { return recent_ids_; }
@@ -147,7 +154,8 @@ class ReplicaStore final : private EntryReader {
   StreamConfig config_;
   int64_t created_ns_ = 0;
   ReplicaRecord head_;
-  std::map<std::string, ConsumerState, std::less<>> consumers_;
+  Consumers consumers_;
+  std::optional<std::vector<std::string>> changed_consumers_;
   SourcePositions positions_{std::nullopt};
   RecentIds recent_ids_;
   bool adds_copied_ = false;

@@ -94,7 +94,9 @@ void ServerRoster::FollowReachable(const std::vector<ServerId>& servers) {
   reachable.erase(cluster_.self());
   // It may come back with another number of shards.
   for (const auto& [id, since] : std::exchange(reachable_, std::move(reachable))) {
-    if (cluster_.is_started() && !reachable_.contains(id)) cluster_.node().SetPaired(id, false);
+    if (!cluster_.is_started() || reachable_.contains(id)) continue;
+    cluster_.node().SetPaired(id, false);
+    for (const auto& [key, replica] : cluster_.replicas().all()) replica->pulls.OnUnreachable(id);
   }
   std::erase_if(statuses_, [&](const auto& one) {
     return one.first != cluster_.self() && !reachable_.contains(one.first) &&

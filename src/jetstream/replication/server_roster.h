@@ -25,6 +25,8 @@ class ServerRoster {
   ServerRoster(Cluster& cluster, EngineContext& engine) : cluster_(cluster), engine_(engine) {}
 
   bool IsOnline(ServerId server) const;
+  /// Whether a route leads to that other server, even a silent one.
+  bool IsReachable(ServerId server) const { return reachable_.contains(server); }
   /// With this one.
   std::vector<ServerId> Online() const;
   /// Those that a route leads to, also silent ones.

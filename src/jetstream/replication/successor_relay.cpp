@@ -11,6 +11,7 @@
 #include "jetstream/account.h"
 #include "jetstream/api/direct_get.h"
 #include "jetstream/consumer/consumer_context.h"
+#include "jetstream/consumer/pull_requests.h"
 #include "jetstream/headers.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/replica.h"
@@ -20,7 +21,6 @@
 namespace martlet::jetstream {
 namespace {
 
-constexpr std::string_view kRelayedPull = "$JS.API.CONSUMER.MSG.NEXT.";
 constexpr std::string_view kRelayedAck = "$JS.ACK.";
 constexpr std::string_view kRelayMark = "NATS/1.0\r\nMartlet-For-Term: ";
 
@@ -34,8 +34,8 @@ bool MayBeRelayed(const Incoming& message) {
   if (message.reply.empty() || message.headers.starts_with(kRelayMark)) return false;
   // A client ignores a second answer, unless it has asked for several messages.
   const auto has = [&](const char* key) { return message.body.find(key) != message.body.npos; };
-  return message.subject.starts_with(kRelayedPull) || (message.subject.starts_with(kDirectPrefix) &&
-                                                       !has("\"batch\"") && !has("\"multi_last\""));
+  return message.subject.starts_with(kPullPrefix) || (message.subject.starts_with(kDirectPrefix) &&
+                                                      !has("\"batch\"") && !has("\"multi_last\""));
 }
 
 }  // namespace
@@ -80,7 +80,7 @@ void SuccessorRelay::Begin(uint64_t until) {
     }
   }
   if (stream.consumers().empty()) return;
-  const std::string pulls = std::string(kRelayedPull) + strand_.name + ".";
+  const std::string pulls = std::string(kPullPrefix) + strand_.name + ".";
   const std::string acks(kRelayedAck);
   subscribe(pulls + "*", false);
   subscribe(acks + strand_.name + ".*.*.*.*.*.*", false);
@@ -133,7 +133,7 @@ bool SuccessorRelay::CheckPull(const Incoming& message) {
     std::vector<uint64_t>().swap(pulled_);
     return false;
   }
-  if (!message.subject.starts_with(kRelayedPull)) return false;
+  if (!message.subject.starts_with(kPullPrefix)) return false;
   const uint64_t hash = base::HashBytes(message.reply, 0);
   if (message.headers.starts_with(kRelayMark)) {
     return message.headers != RelayMarkFor(replica_.group().term()) ||
@@ -173,7 +173,7 @@ void SuccessorRelay::PassOn(const Incoming& message, bool is_answered) {
   }
   // If the transfer has failed, no other leader can have had it.
   const bool has_stayed = replica_.group().is_leader() && replica_.group().term() < next_term_;
-  const bool needs_mark = message.subject.starts_with(kRelayedPull) && !has_stayed;
+  const bool needs_mark = message.subject.starts_with(kPullPrefix) && !has_stayed;
   const std::string headers = needs_mark ? RelayMarkFor(next_term_) : std::string(message.headers);
   strand_.outbox.Send({.account = message.account,
                        .subject = message.subject,

@@ -1,6 +1,10 @@
 """Planned changes of leader, under clients that never repeat a request."""
 import contextlib
+import errno
 import itertools
+import json
+import os
+import pathlib
 import signal
 import threading
 
@@ -204,6 +208,53 @@ def test_a_leader_that_stops_and_gets_its_share_back(three, how):
         wait_for(lambda: three.leader("S") is first, "the leader returns")
 
 
+def test_step_downs_with_a_restricted_user(new_cluster):
+    permissions = {"publish": ["S.own", "$JS.API.CONSUMER.MSG.NEXT.S.C", "$JS.ACK.S.C.>"], "subscribe": ["guest.>"]}
+    cluster = new_cluster(top=accounts(users=json.dumps({"user": "guest", "password": "guest",
+                                                         "permissions": permissions})))
+    prepare(cluster)
+    guests = [cluster.client(member, user="guest") for member in (*cluster.members, cluster.members[0])]
+    for number, guest in enumerate(guests):
+        guest.inbox = f"guest.{number}"
+        guest.subjects = {}
+    with traffic(cluster, [Publisher(one, "S.own") for one in guests[1:]], Reader(guests[0], "C")) as go_on:
+        for _ in range(6):
+            cluster.step_down("S")
+            go_on()
+    assert not any(guest.errors for guest in guests)
+
+
+def test_a_successor_whose_disk_fails(new_cluster):
+    library = os.environ.get("MARTLET_FILE_FAULTS") or pytest.skip("no fault library (MARTLET_FILE_FAULTS)")
+    faults = {"LD_PRELOAD": library, "FAULT_ROOT": "{dir}/store", "FAULT_ERRNO": str(errno.EIO)}
+    cluster = new_cluster([{}, {}, {"env": faults}])
+    leader, other, successor = cluster.members
+    switch = pathlib.Path(f"{successor.store}.broken")
+    prepare(cluster)
+    cluster.app.add_stream("T")
+    for stream in "ST":
+        cluster.lead_on(stream, leader)
+
+    def step_down_to_it(stream):
+        cluster.app.try_api("STREAM.LEADER.STEPDOWN." + stream, placement={"preferred": successor.name})
+    with traffic(cluster, [Publisher(cluster.client(one), f"S.{one}") for one in cluster.members],
+                 Reader(cluster.client(other), "C")) as go_on:
+        # It may be elected before it notices, and then fails as any leader does, so these clients retry.
+        with cluster.load("T") as acked:
+            switch.touch()
+            step_down_to_it("T")
+            successor.wait_for_log("'APP > S' cannot use its files")
+        # Once it knows, no client notices.
+        step_down_to_it("S")
+        go_on()
+        cluster.lead_on("S", other)
+        go_on()
+        switch.unlink()
+        cluster.wait_until_healthy()
+        cluster.lead_on("S", successor)
+    cluster.check_copies("T", acked)
+
+
 def test_an_atomic_batch_stays_open(three):
     prepare(three, allow_atomic=True)
 
@@ -274,3 +325,27 @@ def test_a_waiting_pull_outlives_a_killed_leader(three):
     client.put("S.a", "third")
     assert client.next(inbox, lambda one: one.status != "100 Idle Heartbeat").body == b"second"
     assert client.consumer("S", "C")["num_pending"] == 1
+
+
+@pytest.mark.parametrize("subscription", ["pulled.last", "pulled.*"])
+def test_a_fetch_that_a_killed_leader_never_read_is_ended_once(three, subscription):
+    """Also where one subscription has a new reply subject for each request."""
+    prepare(three)
+    leader, followers = three.leader("S"), three.followers("S")
+    client = three.client(followers[0])
+    inbox = client.subscribe(subscription)
+    pull, request = "$JS.API.CONSUMER.MSG.NEXT.S.C", {"batch": 1, "expires": HOUR_NS}
+    wait_for(lambda: sum(pull in route.get("subscriptions_list", [])
+                         for route in followers[0].json("/routez?subs=1")["routes"]) == 2, "both others subscribe")
+    client.publish(pull, request, reply=subscription.replace("*", "first"))
+    assert client.next(inbox).body == b"first"
+    leader.signal(signal.SIGSTOP)
+    client.publish(pull, {**request, "batch": 7}, reply="pulled.last")
+    client.flush()
+    leader.kill()
+    status = client.next(inbox)
+    assert (status.subject, status.status) == ("pulled.last", "408 Request Timeout")
+    assert status.headers["Nats-Pending-Messages"] == "7"
+    client.put("S.a", "second")
+    assert client.consumer("S", "C")["num_pending"] == 1
+    assert not client.queues[inbox]

@@ -329,6 +329,28 @@ TEST(Transfer, StoresNothingTwiceIfAServerFailsMeanwhile) {
   });
 }
 
+// The seed chooses the moment.
+TEST(Transfer, StoresNothingTwiceIfTheDiskOfTheSuccessorFailsMeanwhile) {
+  ForEachSeed(Rounds(20U), [](Maintenance& cluster, uint64_t seed) {
+    ClusterWorld& world = cluster.world;
+    const ClusterWorld::Server* const leader = world.LeaderOf("S");
+    const auto successor = std::ranges::find_if(world.servers, [&](ClusterWorld::Server& one) {
+      return &one != leader && one.Find("S") != nullptr;
+    });
+    cluster.Ask("$JS.API.STREAM.LEADER.STEPDOWN.S",
+                R"({"placement":{"preferred":")" + successor->name + "\"}}");
+    world.Pass(3 * (seed % 20));
+    successor->disk->FailAfter(0);
+    world.Pass(100);
+    const bool goes_on = world.Await(
+        [&] { return world.LeaderOf("S") != nullptr && world.LeaderOf("S") != &*successor; }, 3000);
+    cluster.traffic.Stop();
+    successor->disk->Heal();
+    if (!goes_on) return std::string("no other member leads");
+    return world.StartAll() ? cluster.traffic.CheckSafety() : "no recovery: " + world.Complaint();
+  });
+}
+
 class WaitingPulls : public Scenario {
  protected:
   void Begin(const std::string& ack_policy) {
@@ -340,11 +362,13 @@ class WaitingPulls : public Scenario {
       one->reply.empty() ? statuses_.push_back(one->headers) : bodies_.push_back(one->body);
     });
   }
+  bool Send(const std::string& body) {
+    return world_.Publish(
+        via_, {.subject = "$JS.API.CONSUMER.MSG.NEXT.S.C", .reply = "inbox", .body = body});
+  }
   void Pull(int batch) {
-    const std::string body = R"({"expires":60000000000,"idle_heartbeat":5000000000,"batch":)" +
-                             std::to_string(batch) + "}";
-    ASSERT_TRUE(world_.Publish(
-        via_, {.subject = "$JS.API.CONSUMER.MSG.NEXT.S.C", .reply = "inbox", .body = body}));
+    ASSERT_TRUE(Send(R"({"expires":60000000000,"idle_heartbeat":5000000000,"batch":)" +
+                     std::to_string(batch) + "}"));
     world_.Pass(200);
   }
   void KillLeader() {
@@ -418,6 +442,83 @@ TEST_F(WaitingPulls, AClientWhoseNextRequestWasLostIsToldToAskAgain) {
   ASSERT_EQ(statuses_.size(), 1);
   EXPECT_EQ(Statuses("408"), 1);
   EXPECT_EQ(HeaderOf(statuses_.front(), "Nats-Pending-Messages"), "1");
+}
+
+constexpr const char* kFetchOfTwo = R"({"batch":2,"expires":60000000000})";
+
+TEST_F(WaitingPulls, AFetchThatTheLeaderNeverGotIsEndedOnceAndNotServed) {
+  Begin("explicit");
+  world_.Pass(200);
+  ASSERT_TRUE(Send(kFetchOfTwo));
+  KillLeader();
+  Publish("a");
+  world_.Pass(1000);
+  EXPECT_EQ(statuses_.size(), 1);
+  EXPECT_EQ(Statuses("408"), 1);
+  EXPECT_TRUE(bodies_.empty());
+}
+
+TEST_F(WaitingPulls, AFetchToAFrozenLeaderIsEnded) {
+  Begin("explicit");
+  world_.Pass(200);
+  Leader().PauseUntil(world_.now() + 10'000);
+  world_.Pass(300);
+  ASSERT_TRUE(Send(kFetchOfTwo));
+  EXPECT_TRUE(world_.Await([&] { return Statuses("408") == 1; }, 2500));
+}
+
+TEST_F(WaitingPulls, AnOldFetchWhoseLastDeliveryMayBeLostIsEnded) {
+  Begin("explicit");
+  ASSERT_TRUE(Send(kFetchOfTwo));
+  world_.Pass(2 * OverheardPulls::kKeptMs);
+  Publish("a");
+  Publish("b");
+  KillLeader();
+  EXPECT_EQ(Statuses("408"), 1);
+}
+
+TEST_F(WaitingPulls, AFetchThatReachesTheNextLeaderLateIsNotServedAgain) {
+  Begin("explicit");
+  world_.Pass(200);
+  Publish("a");
+  Publish("b");
+  // Only the copies for the followers are held back.
+  via_ = IndexOf(Leader());
+  Isolate(Leader());
+  ASSERT_TRUE(Send(R"({"batch":1,"expires":60000000000})"));
+  world_.Reconnect(4000);
+  world_.Pass(100);
+  KillLeader();
+  world_.Pass(5000);
+  EXPECT_EQ(bodies_, std::vector<std::string>{"a"});
+}
+
+TEST_F(WaitingPulls, APlannedChangeEndsNoFetch) {
+  Begin("explicit");
+  world_.Pass(200);
+  Publish("a");
+  ASSERT_TRUE(Send(R"({"batch":1,"expires":60000000000})"));
+  world_.Ask("$JS.API.STREAM.LEADER.STEPDOWN.S");
+  world_.Pass(1000);
+  EXPECT_EQ(bodies_, std::vector<std::string>{"a"});
+  EXPECT_TRUE(statuses_.empty());
+}
+
+TEST_F(WaitingPulls, FindNoResponderWhileTheLeaderIsGone) {
+  Begin("explicit");
+  world_.Pass(200);
+  Leader().Kill(true);
+  world_.Pass(20);
+  EXPECT_FALSE(Send(kFetchOfTwo));
+}
+
+TEST_F(WaitingPulls, FindNoResponderAtADeletedConsumer) {
+  Begin("explicit");
+  world_.Pass(200);
+  ASSERT_TRUE(world_.Ask("$JS.API.CONSUMER.DELETE.S.C").Has("success"));
+  EXPECT_TRUE(world_.Ask("$JS.API.CONSUMER.MSG.NEXT.S.C").headers.starts_with("NATS/1.0 503"));
+  world_.Pass(1500);
+  EXPECT_FALSE(Send(kFetchOfTwo));
 }
 
 TEST_F(WaitingPulls, WithoutAcksGetNoMoreThanTheirBatch) {

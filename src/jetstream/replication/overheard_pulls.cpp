@@ -1,0 +1,185 @@
+#include "jetstream/replication/overheard_pulls.h"
+
+#include <algorithm>
+#include <deque>
+#include <functional>
+#include <map>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "jetstream/account.h"
+#include "jetstream/consumer/consumer.h"
+#include "jetstream/headers.h"
+#include "jetstream/replication/cluster.h"
+#include "jetstream/replication/replica.h"
+#include "jetstream/strand.h"
+#include "jetstream/stream/stream.h"
+
+namespace martlet::jetstream {
+
+struct OverheardPulls::State {
+  struct Request {
+    uint64_t at;
+    std::string consumer;
+    std::string reply;
+    std::string body;
+  };
+  using Inlets = std::map<std::string, Inlet, std::less<>>;  // by consumer
+
+  std::deque<Request> requests;
+  bool listens = false;
+  Inlets heard;
+  ServerId leader = 0;  // the last one
+  uint64_t leaderless_until = kNotDue;
+  Inlets deleted;
+  std::deque<std::pair<uint64_t, std::string>> deleted_until;
+};
+
+OverheardPulls::OverheardPulls(Replica& replica, Cluster& cluster, Strand& strand)
+    : ReplicaPart(replica, cluster, strand) {}
+
+OverheardPulls::~OverheardPulls() = default;
+
+OverheardPulls::State& OverheardPulls::state() {
+  if (state_ == nullptr) state_ = std::make_unique<State>();
+  return *state_;
+}
+
+bool OverheardPulls::IsPull(const Incoming& message) {
+  return message.subject.starts_with(kPullPrefix);
+}
+
+std::string OverheardPulls::SubjectOf(std::string_view consumer) const {
+  return std::string(kPullPrefix) + strand_.name + "." + std::string(consumer);
+}
+
+std::string_view OverheardPulls::ConsumerIn(std::string_view subject) {
+  return subject.substr(subject.rfind('.') + 1);
+}
+
+void OverheardPulls::Add(const Incoming& message) {
+  constexpr size_t kBytesMax = 1024;
+  if (message.reply.empty() || message.reply.size() + message.body.size() > kBytesMax ||
+      !subject::MaySend(Purpose::kResponse, message.reply))
+    return;
+  auto& requests = state().requests;
+  if (requests.empty()) replica_.Poke();
+  if (requests.size() == kRequestsMax) requests.pop_front();
+  requests.push_back({replica_.now(), std::string(ConsumerIn(message.subject)),
+                      std::string(message.reply), std::string(message.body)});
+}
+
+// The clients of a leader that hangs get no "no responders" either, so it listens on through that
+// election.
+bool OverheardPulls::MayListen() {
+  constexpr uint64_t kElectionMs = 3000;
+  if (replica_.leads() || replica_.store().consumers() == 0 || cluster_.hands_over() ||
+      !replica_.leadership.MayRecordPulls() || !replica_.Unfitness().empty())
+    return false;
+  State& own = state();
+  const raft::Group& group = replica_.group();
+  if (group.leader() != 0 && !group.is_leader()) {
+    own.leader = raft::ServerOf(group.leader());
+    own.leaderless_until = kNotDue;
+  } else if (own.listens) {
+    own.leaderless_until = std::min(own.leaderless_until, replica_.now() + kElectionMs);
+  } else {
+    return false;
+  }
+  return replica_.now() < own.leaderless_until && cluster_.servers().IsReachable(own.leader);
+}
+
+void OverheardPulls::FollowConsumer(const std::string& name) {
+  const auto& all = replica_.store().consumer_states();
+  if (const auto found = all.find(name); found == all.end() || found->second.is_push()) {
+    state_->heard.erase(name);
+    return;
+  }
+  const EngineContext::Receiver receiver = {.handler = Handler::Bind<&OverheardPulls::Add>(this),
+                                            .context = nullptr,
+                                            .is_immediate = true};
+  state_->heard.try_emplace(name, strand_.engine,
+                            strand_.engine.find_account(replica_.key().account)->id(),
+                            SubjectOf(name), receiver);
+}
+
+void OverheardPulls::Listen() {
+  const std::optional<std::vector<std::string>> changed = replica_.store().TakeChangedConsumers();
+  if (!MayListen()) {
+    if (state_ == nullptr) return;
+    state_->listens = false;
+    state_->leaderless_until = kNotDue;
+    state_->heard.clear();
+  } else if (std::exchange(state_->listens, true) && changed) {
+    for (const std::string& name : *changed) FollowConsumer(name);
+  } else {
+    std::erase_if(state_->heard,
+                  [&](const auto& one) { return !replica_.store().HasConsumer(one.first); });
+    for (const auto& [name, consumer] : replica_.store().consumer_states()) FollowConsumer(name);
+  }
+}
+
+uint64_t OverheardPulls::Work() {
+  Listen();
+  if (state_ == nullptr) return kNotDue;
+  State& own = *state_;
+  const uint64_t now = replica_.now();
+  while (!own.requests.empty() && own.requests.front().at + kKeptMs <= now)
+    own.requests.pop_front();
+  if (replica_.leads()) TellConsumers();
+  for (auto& ends = own.deleted_until;
+       !ends.empty() && (ends.front().first <= now || !replica_.leads()); ends.pop_front())
+    own.deleted.erase(ends.front().second);
+
+  if (!own.listens && own.requests.empty() && own.deleted_until.empty()) {
+    state_.reset();
+    return kNotDue;
+  }
+  return std::min({own.leaderless_until,
+                   own.requests.empty() ? kNotDue : own.requests.back().at + kKeptMs,
+                   own.deleted_until.empty() ? kNotDue : own.deleted_until.front().first});
+}
+
+void OverheardPulls::OnLeading(bool has_transfer) {
+  if (state_ == nullptr) return;
+  if (has_transfer) state_->requests.clear();
+  Work();
+}
+
+void OverheardPulls::OnUnreachable(uint64_t server) {
+  if (state_ != nullptr && state_->listens && state_->leader == server) replica_.Poke();
+}
+
+void OverheardPulls::TellConsumers() {
+  for (const State::Request& request : state_->requests) {
+    ++strand_.steps;
+    Consumer* const consumer = strand_.stream->consumers().Find(request.consumer);
+    const auto age_ns = static_cast<int64_t>(replica_.now() - request.at) * kMillisecondNs;
+    if (consumer != nullptr)
+      consumer->OnOverheard(request.reply, request.body, strand_.now() - age_ns);
+  }
+  state_->requests.clear();
+}
+
+void OverheardPulls::OnDeleted(std::string_view consumer) {
+  constexpr uint64_t kFollowersMs = 1000;
+  const auto& all = replica_.store().consumer_states();
+  const auto found = all.find(consumer);
+  if (!strand_.records_pulls || found == all.end() || found->second.is_push()) return;
+  State& own = state();
+  own.deleted.try_emplace(found->first, strand_, strand_.stream->account_id(), SubjectOf(consumer),
+                          Handler::Bind<&OverheardPulls::OnRequestForDeleted>(this));
+  own.deleted_until.emplace_back(replica_.now() + kFollowersMs, found->first);
+}
+
+void OverheardPulls::OnRequestForDeleted(const Incoming& message) {
+  const std::string name(ConsumerIn(message.subject));
+  if (strand_.stream == nullptr || strand_.stream->consumers().Find(name) != nullptr) {
+    state_->deleted.erase(name);
+  } else if (!message.reply.empty()) {
+    strand_.Send(message.account, message.reply, NoRespondersBlock(message.subject), {});
+  }
+}
+
+}  // namespace martlet::jetstream
