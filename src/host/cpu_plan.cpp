@@ -62,7 +62,7 @@ std::string Crowding(const CpuDemand& demand, size_t shards, bool fixed) {
   const size_t needed = demand.polls ? 1 : demand.streams;
   if (shards + needed <= demand.whole) return "";
   const bool by_quota = shards + needed <= demand.for_shards.size();
-  const std::string why = absl::StrCat(
+  std::string why = absl::StrCat(
       by_quota ? "the CPU quota has " : "the shards leave ",
       needed == 1 ? "no CPU" : absl::StrCat("fewer than ", needed, " CPUs"), " for JetStream");
   if (demand.whole <= needed) return why;
