@@ -25,7 +25,13 @@ struct Found {
   bool queued = false;  // one with a group matches
   bool queue = false;   // ... and it is this group
 };
-template <auto Applies = subject::Matches, class Entries>
+bool MatchesSubject(const subject::Pattern& pattern, std::string_view subject) {
+  return pattern.Matches(subject);
+}
+bool CoversFilter(const subject::Pattern& pattern, std::string_view filter) {
+  return subject::Covers(pattern.text(), filter);
+}
+template <auto Applies = MatchesSubject, class Entries>
 Found Find(const Entries& entries, std::string_view subject, std::string_view queue) {
   Found found;
   for (const auto& entry : entries) {
@@ -45,7 +51,7 @@ Found Find(const Entries& entries, std::string_view subject, std::string_view qu
 Permissions::Patterns::Patterns(const std::vector<std::string>& patterns) {
   for (const std::string& pattern : patterns) {
     if (subject::HasWildcard(pattern)) {
-      wildcards_.push_back(pattern);
+      wildcards_.emplace_back(pattern);
     } else {
       literals_.insert(pattern);
     }
@@ -53,10 +59,11 @@ Permissions::Patterns::Patterns(const std::vector<std::string>& patterns) {
 }
 
 bool Permissions::Patterns::Match(std::string_view subject) const {
-  return literals_.contains(subject) ||
-         std::any_of(wildcards_.begin(), wildcards_.end(), [&](const std::string& pattern) {
-           return subject::Matches(pattern, subject);
-         });
+  if (!literals_.empty() && literals_.contains(subject)) return true;
+  for (const subject::Pattern& pattern : wildcards_) {
+    if (pattern.Matches(subject)) return true;
+  }
+  return false;
 }
 
 Permissions::Entries Permissions::EntriesOf(const std::vector<std::string>& rules) {
@@ -64,9 +71,10 @@ Permissions::Entries Permissions::EntriesOf(const std::vector<std::string>& rule
   for (const std::string& rule : rules) {
     const size_t blank = rule.find_first_of(" \t");
     if (blank == rule.npos) {
-      entries.push_back({rule, {}});
+      entries.push_back({subject::Pattern(rule), {}});
     } else {
-      entries.push_back({rule.substr(0, blank), rule.substr(rule.find_last_of(" \t") + 1)});
+      entries.push_back(
+          {subject::Pattern(rule.substr(0, blank)), rule.substr(rule.find_last_of(" \t") + 1)});
     }
   }
   return entries;
@@ -108,14 +116,15 @@ bool Permissions::MaySubscribe(std::string_view subject, std::string_view queue)
   if (!limits_subscribe()) return true;
   if (!subject::HasNoEmptyToken(subject)) return subscribe_allow_.empty();
   if (!Allows(subject, queue)) return false;
-  const Found found = Find<subject::Covers>(subscribe_deny_, subject, queue);
+  const Found found = Find<CoversFilter>(subscribe_deny_, subject, queue);
   return !found.plain && !found.queue;
 }
 
 bool Permissions::NeedsFilter(std::string_view subject, std::string_view queue) const {
   if (!limits_subscribe() || !subject::HasWildcard(subject)) return false;
   const auto concerns = [&](const Entry& entry) {
-    return (entry.queue.empty() || !queue.empty()) && subject::Overlap(entry.subject, subject);
+    return (entry.queue.empty() || !queue.empty()) &&
+           subject::Overlap(entry.subject.text(), subject);
   };
   if (std::any_of(subscribe_deny_.begin(), subscribe_deny_.end(), concerns)) return true;
   if (subscribe_allow_.empty()) return false;
@@ -123,7 +132,7 @@ bool Permissions::NeedsFilter(std::string_view subject, std::string_view queue) 
   for (const Entry& entry : subscribe_allow_) {
     // Entries for groups may allow some of the subjects to this group, and others not.
     if (!entry.queue.empty() && concerns(entry)) return true;
-    covered |= entry.queue.empty() && subject::Covers(entry.subject, subject);
+    covered |= entry.queue.empty() && CoversFilter(entry.subject, subject);
   }
   return !covered;
 }

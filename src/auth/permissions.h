@@ -13,6 +13,7 @@
 #include <martlet/options.h>
 
 #include "base/hash.h"
+#include "subject/pattern.h"
 
 namespace martlet::auth {
 
@@ -57,11 +58,11 @@ class Permissions {
 
    private:
     absl::flat_hash_set<std::string, base::TextHash, std::equal_to<>> literals_;
-    std::vector<std::string> wildcards_;
+    std::vector<subject::Pattern> wildcards_;
   };
   /// "subject queue", where the queue may be absent or a pattern for names of groups.
   struct Entry {
-    std::string subject;
+    subject::Pattern subject;
     std::string queue;
   };
   using Entries = std::vector<Entry>;

@@ -8,6 +8,8 @@
 
 #include <gtest/gtest.h>
 
+#include "subject/pattern.h"
+
 namespace martlet::subject {
 namespace {
 
@@ -166,6 +168,20 @@ TEST(TableHash, NobodyOutsideCanMakeTextsFallIntoOnePlace) {
   other[8] = 'b';
   EXPECT_EQ(base::HashBytes(text, 0), base::HashBytes(other, 0));
   EXPECT_NE(base::TableHash(text, 0), base::TableHash(other, 0));
+}
+
+TEST(Pattern, AgreesWithTheRuleOnAllShortTexts) {
+  std::vector<std::string> texts = {""};
+  for (size_t i = 0; texts[i].size() < 5; ++i) {
+    for (const char last : {'a', '.', '*', '>'}) texts.push_back(texts[i] + last);
+  }
+  for (const char* text : {"orders.europe.*.items.>", "orders.europe.17.items.x", "b.b", "*.b"})
+    texts.emplace_back(text);
+  for (const std::string& filter : texts) {
+    const Pattern pattern(filter);
+    for (const std::string& subject : texts)
+      ASSERT_EQ(pattern.Matches(subject), Matches(filter, subject)) << filter << " " << subject;
+  }
 }
 
 }  // namespace
