@@ -61,7 +61,9 @@ void ClientParser::Push(std::string_view bytes) {
 
 ClientParser::Result ClientParser::Next(const ParserLimits& limits, Op& op) {
   run_stride_ = 0;
-  return !input_.holds() && TakePlainPub(limits, op) ? Result::kOp : NextOther(limits, op);
+  if (input_.holds()) return NextOther(limits, op);
+  if (input_.chunk().empty() && error_.error == ParseError::kNone) return Result::kNeedMore;
+  return TakePlainPub(limits, op) ? Result::kOp : NextOther(limits, op);
 }
 
 ClientParser::Result ClientParser::NextOther(const ParserLimits& limits, Op& op) {

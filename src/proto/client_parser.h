@@ -60,12 +60,14 @@ struct Op {
   std::string_view payload;           // PUB, HPUB (header block and body); CR LF follows in memory
 };
 
-/// A PUB that was parsed ahead of its turn. Its views point into the pushed bytes.
+/// A PUB or HPUB that was parsed ahead of its turn. Its views point into the pushed bytes.
 struct PlainPub {
   std::string_view subject;
   std::string_view reply;  // empty: none
   std::string_view size_text;
   std::string_view payload;
+  std::string_view header_size_text;  // empty: a PUB
+  uint32_t header_bytes;
 };
 
 /// Details of a failed Next() for the log line.
@@ -101,6 +103,8 @@ class ClientParser {
   /// complete and have the same control line. Takes at most `bytes_max`, except for a single
   /// message that is larger. The views of that Op stay valid.
   PubRun TakeRun(size_t bytes_max);
+  /// Whether TakeRun() would find a message.
+  bool IsRunAhead() const;
   /// Finds PUBs after the operation that Next() has just returned, as long as they are complete, in
   /// the usual form, and differ from their neighbours in the control line. Returns their number.
   /// Take() then consumes them one by one.

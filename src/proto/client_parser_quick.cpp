@@ -7,9 +7,9 @@
 namespace martlet::proto {
 namespace {
 
-// A PUB in front, whole and within the limits.
+// A PUB or HPUB in front, whole and within the limits.
 bool IsPlainPub(std::string_view in, const ParserLimits& limits, PubLine& line) {
-  if (!ScanPubLine(in, line)) return false;
+  if (!ScanPubLine(in, line) && !ScanLongPubLine(in, limits.headers, line)) return false;
   const size_t end = line.bytes + line.payload_bytes;
   if (in.size() < end + 2 || in[end] != '\r' || in[end + 1] != '\n') return false;
   return limits.AllowPayload(line.payload_bytes) &&
@@ -25,11 +25,13 @@ bool IsPlainPub(std::string_view in, const ParserLimits& limits, PubLine& line) 
   const std::string_view in = input_.chunk();
   if (!IsPlainPub(in, limits, line)) return false;
   const size_t end = line.bytes + line.payload_bytes;
-  op = Op{.kind = OpKind::kPub,
+  op = Op{.kind = line.header_size.empty() ? OpKind::kPub : OpKind::kHpub,
           .argument = line.argument,
           .subject = line.subject,
           .reply = line.reply,
+          .header_size_text = line.header_size,
           .size_text = line.size,
+          .header_bytes = line.header_bytes,
           .payload = in.substr(line.bytes, line.payload_bytes)};
   run_line_bytes_ = line.bytes;
   run_stride_ = end + 2;
@@ -49,8 +51,9 @@ bool IsPlainPub(std::string_view in, const ParserLimits& limits, PubLine& line) 
       return count - 1;  // a run begins
     }
     last_line_bytes = line.bytes;
-    pubs[count] = {
-        line.subject, line.reply, line.size, {in.data() + line.bytes, line.payload_bytes}};
+    pubs[count] = {line.subject,     line.reply,
+                   line.size,        {in.data() + line.bytes, line.payload_bytes},
+                   line.header_size, line.header_bytes};
     in.remove_prefix(line.bytes + line.payload_bytes + 2);
   }
   return count;
@@ -62,6 +65,10 @@ void ClientParser::Take(const PlainPub& pub) {
   DCHECK(end > in.data() && end <= in.data() + in.size());
   input_.Consume(static_cast<size_t>(end - in.data()));
   run_stride_ = 0;
+}
+
+bool ClientParser::IsRunAhead() const {
+  return FindRun(input_.chunk(), run_line_bytes_, run_stride_, 0).count != 0;
 }
 
 PubRun ClientParser::TakeRun(size_t bytes_max) {

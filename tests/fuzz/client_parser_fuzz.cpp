@@ -141,11 +141,13 @@ class Run {
       const PlainPub& pub = pubs[i];
       const char* const end = pub.size_text.data() + pub.size_text.size();
       const Op op = {
-          .kind = OpKind::kPub,
+          .kind = pub.header_size_text.empty() ? OpKind::kPub : OpKind::kHpub,
           .argument = {pub.subject.data(), static_cast<size_t>(end - pub.subject.data())},
           .subject = pub.subject,
           .reply = pub.reply,
+          .header_size_text = pub.header_size_text,
           .size_text = pub.size_text,
+          .header_bytes = pub.header_bytes,
           .payload = pub.payload};
       Check(op);
       transcript_.Add(op);

@@ -59,11 +59,15 @@ void ClientPublisher::Publish(const proto::Op& op) {
   }
   subject::MatchCache::Memo memo;
   const uint64_t hash = subject::SubjectIndex::HashOf(message.account, message.subject);
-  const uint64_t steps_before = context_.Steps();
+  context_.cache.Prefetch(hash);  // while the permissions are checked
+  if (input_.parser().rest().empty() || IsWatched()) {
+    PublishOne(message, hash, memo);
+    return;
+  }
+  const bool may_run = MayRun(message) && input_.parser().IsRunAhead();
+  const uint64_t steps_before = may_run ? context_.Steps() : 0;
   if (!PublishOne(message, hash, memo)) return;
-  const uint64_t steps = context_.Steps() - steps_before;
-  if (IsWatched()) return;
-  if (MayRun(message) && PublishRuns(message, steps, memo)) return;
+  if (may_run && PublishRuns(message, context_.Steps() - steps_before, memo)) return;
   PublishAhead();
 }
 
@@ -315,15 +319,19 @@ void ClientPublisher::PublishAhead() {
     context_.cache.PrefetchAnswers(std::span(hashes).first(count));
     for (size_t i = 0; i < count; ++i) {
       if (!MayGoOn()) return;
+      const Message message = {.account = account,
+                               .subject = pubs[i].subject,
+                               .reply = pubs[i].reply,
+                               .header_size_text = pubs[i].header_size_text,
+                               .size_text = pubs[i].size_text,
+                               .header_bytes = pubs[i].header_bytes,
+                               .payload = pubs[i].payload,
+                               .memory = input_.memory()};
+      if (message.header_bytes > 0 && TraceRequestOf(message)) [[unlikely]]
+        return;
       input_.parser().Take(pubs[i]);
       subject::MatchCache::Memo memo;
-      PublishOne({.account = account,
-                  .subject = pubs[i].subject,
-                  .reply = pubs[i].reply,
-                  .size_text = pubs[i].size_text,
-                  .payload = pubs[i].payload,
-                  .memory = input_.memory()},
-                 hashes[i], memo);
+      PublishOne(message, hashes[i], memo);
     }
   }
 }

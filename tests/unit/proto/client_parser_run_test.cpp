@@ -1,9 +1,11 @@
 // Many PUBs at once: runs of equal lines, and a look ahead at different ones.
 #include <array>
 #include <string>
+#include <vector>
 
 #include <gtest/gtest.h>
 
+#include "base/random.h"
 #include "client_parser_feeder.h"
 #include "proto/client_parser.h"
 
@@ -85,6 +87,54 @@ TEST(ClientParser, LooksAheadAtNoMoreThanThereIsRoomForAndWithinTheLimits) {
   EXPECT_EQ(parser.LookAhead({}, pubs), 2u);
   EXPECT_EQ(parser.LookAhead({.payload_bytes_max = 0}, pubs), 0u);
   EXPECT_EQ(parser.LookAhead({.control_line_bytes_max = 2}, pubs), 0u);
+}
+
+TEST(ClientParser, LooksAheadAtHeadersAndLongLines) {
+  const std::string inbox(90, 'r');
+  const std::string input = "HPUB a " + inbox + " 12 13\r\nNATS/1.0\r\n\r\nx\r\nPUB b " + inbox +
+                            " 1\r\ny\r\nPUB c 1\r\nz\r\n";
+  ClientParser parser;
+  std::array<PlainPub, 4> pubs;
+  parser.Push(input);
+  ASSERT_EQ(parser.LookAhead({.headers = true}, pubs), 3u);
+  EXPECT_EQ(pubs[0].header_bytes, 12u);
+  EXPECT_EQ(pubs[0].reply, inbox);
+  EXPECT_EQ(pubs[1].header_bytes, 0u);
+  EXPECT_EQ(pubs[1].header_size_text, "");
+  EXPECT_EQ(pubs[1].payload, "y");
+  EXPECT_EQ(parser.LookAhead({.headers = false}, pubs), 0u);
+}
+
+// A verb in lower case takes the long way.
+TEST(ClientParser, TheQuickWayAgreesWithTheLongOne) {
+  const auto describe = [](const std::string& input) {
+    ClientParser parser;
+    Op op;
+    parser.Push(input);
+    if (parser.Next({.headers = true}, op) != ClientParser::Result::kOp)
+      return std::to_string(static_cast<int>(parser.error().error));
+    std::string text = std::to_string(static_cast<int>(op.kind) * 100 + op.header_bytes);
+    for (const auto part : {op.argument, op.subject, op.reply, op.header_size_text, op.size_text,
+                            op.payload, parser.rest()}) {
+      text.append("|").append(part);
+    }
+    return text;
+  };
+  base::Random random(1);
+  const auto draw = [&](const std::vector<std::string>& texts) {
+    return texts[random.Below(static_cast<uint32_t>(texts.size()))];
+  };
+  for (int round = 0; round < 20'000; ++round) {
+    std::string rest = draw({"", "", "", " "}) + std::string(random.Below(70), 's');
+    const std::vector<std::string> blanks = {" ", " ", " ", " ", " ", " ", "\t", "  ", "\r"};
+    if (random.Below(2) == 0) rest += draw(blanks) + std::string(random.Below(70), 'r');
+    for (uint32_t sizes = random.Below(3); sizes > 0; --sizes)
+      rest += draw(blanks) + draw({"0", "2", "3", "4", "x"});
+    rest += draw(blanks) + "3" + draw({"\r\n", "\r\n", "\r\n", "\n", " \r\n"}) + "a c\r\n" +
+            std::string(random.Below(70), ' ');
+    ASSERT_EQ(describe("PUB " + rest), describe("pub " + rest)) << rest;
+    ASSERT_EQ(describe("HPUB " + rest), describe("hpub " + rest)) << rest;
+  }
 }
 
 TEST(ClientParser, RunIsBounded) {
