@@ -186,9 +186,41 @@ TEST(ByteRing, AgreesWithAQueueOverRandomOperations) {
   }
 }
 
-TEST(ByteRing, CarriesRecordsBetweenTwoThreads) {
+TEST(ByteRing, ARingThatIsReadInTimeUsesOnlyItsFront) {
+  std::string memory(1 << 20, '-');
+  ByteRing ring((std::span<char>(memory)));
+  std::string record;
+  for (int i = 0; i < 10'000; ++i) {
+    ASSERT_TRUE(Put(ring, std::string(500, 'x') + std::to_string(i)));
+    ring.Publish();
+    EXPECT_LT(ring.used_bytes(), 600u);
+    ASSERT_TRUE(Take(ring, &record));
+    ASSERT_TRUE(record.ends_with(std::to_string(i)));
+  }
+  EXPECT_LT(memory.find_last_not_of('-'), 16'384u);
+}
+
+TEST(ByteRing, HasAllItsRoomAfterARestart) {
+  ByteRing ring(1 << 16);
+  std::string record;
+  ASSERT_TRUE(Put(ring, std::string(20'000, 'x')));
+  ring.Publish();
+  ASSERT_TRUE(Take(ring, &record));
+  int records = 0;
+  while (Put(ring, std::string(1016, static_cast<char>(records)))) ++records;
+  EXPECT_EQ(records, 64);
+  EXPECT_FALSE(Take(ring, &record));
+  ring.Publish();
+  for (int i = 0; i < records; ++i) {
+    ASSERT_TRUE(Take(ring, &record));
+    EXPECT_EQ(record, std::string(1016, static_cast<char>(i)));
+  }
+  EXPECT_FALSE(ring.HasWork());
+}
+
+void CarryRecordsBetweenTwoThreads(size_t capacity) {
   constexpr int kRecords = Rounds(100'000);
-  ByteRing ring(4096);
+  ByteRing ring(capacity);
   std::thread producer([&] {
     std::mt19937 random(9);
     for (int i = 0; i < kRecords; ++i) {
@@ -230,6 +262,12 @@ TEST(ByteRing, CarriesRecordsBetweenTwoThreads) {
   producer.join();
   EXPECT_EQ(broken, 0);
   EXPECT_FALSE(ring.HasWork());
+}
+
+TEST(ByteRing, CarriesRecordsBetweenTwoThreads) { CarryRecordsBetweenTwoThreads(4096); }
+
+TEST(ByteRing, CarriesRecordsBetweenTwoThreadsAcrossRestarts) {
+  CarryRecordsBetweenTwoThreads(16'384);
 }
 
 }  // namespace
