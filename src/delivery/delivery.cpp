@@ -1,7 +1,6 @@
 #include "delivery/delivery.h"
 
 #include <algorithm>
-#include <cstring>
 
 #include "base/check.h"
 #include "delivery/recipient.h"
@@ -241,7 +240,23 @@ void Delivery::PublishPassedOn(const Message& run, std::string_view queue, const
   }
 }
 
+[[gnu::always_inline]] inline void Delivery::OnMessage(const Message& message, const Source& source,
+                                                       const subject::PassedFilters& passed) {
+  const bool delivered = passed.IsUsable() ? local_.DeliverPlain(passed.filters, message, source)
+                                           : MatchAndDeliver(message, source);
+  // The last subscriber may have gone while the message was on its way; that is a gap with a cause.
+  if (!delivered) core_.stats.lost_interest.Add(message.count);
+}
+
 void Delivery::OnRecord(std::span<const char> bytes) {
+  if (!SimpleRecord::Is(bytes)) return OnOtherRecord(bytes);
+  const SimpleRecord record = SimpleRecord::Decode(bytes);
+  core_.oldest_forwarded_ns = std::min(core_.oldest_forwarded_ns, record.read_ns);
+  OnMessage(record.message, record.source, record.passed);
+  local_.ExpireSubscriptions();
+}
+
+void Delivery::OnOtherRecord(std::span<const char> bytes) {
   switch (KindOf(bytes)) {
     case RecordKind::kStall:
       return local_.OnStall(DecodePlain<StallRecord>(bytes));
@@ -260,7 +275,9 @@ void Delivery::OnRecord(std::span<const char> bytes) {
   record.message.memory = memory.get();
   switch (record.kind) {
     case RecordKind::kMessage:
-      OnMessage(record);
+      OnMessage(record.message,
+                {nullptr, record.publisher, record.publisher_shard, record.as_of, record.origin},
+                record.passed);
       break;
     case RecordKind::kQueuePick:
       queues_.OnQueuePick(record);
@@ -276,23 +293,10 @@ void Delivery::OnRecord(std::span<const char> bytes) {
   local_.ExpireSubscriptions();
 }
 
-[[gnu::always_inline]] inline const MatchResult& Delivery::MatchOf(const MessageRecord& record) {
-  if (record.sole != nullptr) {
-    subject::SoleFilter sole;
-    std::memcpy(&sole, record.sole, sizeof sole);
-    if (const MatchResult* const match = core_.cache.MatchSole(sole)) return *match;
-  }
-  const Message& message = record.message;
-  return record.origin == Origin::kStreamResponse
-             ? core_.cache.MatchOnce(message.account, message.subject)
-             : core_.cache.Match(message.account, message.subject);
-}
-
-void Delivery::OnMessage(const MessageRecord& record) {
-  const Message& message = record.message;
-  const Source source = {nullptr, record.publisher, record.publisher_shard, record.as_of,
-                         record.origin};
-  const MatchResult& match = MatchOf(record);
+bool Delivery::MatchAndDeliver(const Message& message, const Source& source) {
+  const MatchResult& match = source.origin == Origin::kStreamResponse
+                                 ? core_.cache.MatchOnce(message.account, message.subject)
+                                 : core_.cache.Match(message.account, message.subject);
   const bool is_reply = (match.crossings & MatchResult::kOwnReply) != 0;
   bool delivered = false;
   if (GoesInOne(message, match)) {
@@ -308,8 +312,7 @@ void Delivery::OnMessage(const MessageRecord& record) {
     local_.ExpireSubscriptions();
     delivered |= imports_.Return(message, source);
   }
-  // The last subscriber may have gone while the message was on its way; that is a gap with a cause.
-  if (!delivered) core_.stats.lost_interest.Add(message.count);
+  return delivered;
 }
 
 }  // namespace martlet::delivery

@@ -115,8 +115,10 @@ class Delivery {
                         const subject::MatchResult& match);
   [[gnu::cold]] void PublishPassedOn(const Message& run, std::string_view queue,
                                      const Source& source);
-  const subject::MatchResult& MatchOf(const MessageRecord& record);
-  void OnMessage(const MessageRecord& record);
+  [[gnu::noinline]] void OnOtherRecord(std::span<const char> record);
+  void OnMessage(const Message& message, const Source& source,
+                 const subject::PassedFilters& passed);
+  [[gnu::noinline]] bool MatchAndDeliver(const Message& message, const Source& source);
 
   ShardCore& core_;
   LocalFanout local_{core_};

@@ -1,8 +1,19 @@
 #include "delivery/interconnect.h"
 
+#include <algorithm>
+#include <bit>
+
 #include "delivery/shard_messages.h"
 
 namespace martlet::delivery {
+
+// A large ring absorbs bursts; with many shards there are many rings. Any record must fit: its
+// texts come from one control line, its payload is short or travels apart.
+size_t RingBytes(unsigned shards, const Options& options) {
+  const size_t usual = size_t{shards <= 8 ? 1024U : 256U} << 10;
+  const auto line = static_cast<size_t>(options.max_control_line_bytes);
+  return std::bit_ceil(std::max(usual, 4 * (line + MessageRecord::kInlineBytesMax)));
+}
 
 Interconnect::Interconnect(unsigned shards, size_t ring_bytes, HugePages huge_pages)
     : members_(shards + 1),
@@ -52,13 +63,6 @@ uint64_t Interconnect::waiting_bytes() const {
   for (unsigned shard = 0; shard < shards(); ++shard) bytes += backlogs_[shard].bytes.Get();
   // A payload may have been counted off before it was counted.
   return static_cast<int64_t>(bytes) < 0 ? 0 : bytes;
-}
-
-bool Interconnect::HasWork(unsigned member) const {
-  for (unsigned from = 0; from < members_; ++from) {
-    if (from != member && rings_[from * members_ + member]->HasWork()) return true;
-  }
-  return false;
 }
 
 }  // namespace martlet::delivery

@@ -7,6 +7,8 @@
 #include <memory>
 #include <vector>
 
+#include <martlet/options.h>
+
 #include "base/byte_ring.h"
 #include "base/counter.h"
 #include "base/memory_guard.h"
@@ -15,18 +17,25 @@
 
 namespace martlet::delivery {
 
+/// The size of each ring between two shards.
+size_t RingBytes(unsigned shards, const Options& options);
+
 /// Rings among S shards and the control shard, which is member number S.
 ///
 /// Payloads that travel by reference take little room in a ring, and a small message may go to
 /// thousands of subscribers. So this burden is counted separately: the receiver adds what it is
 /// done with (release), and the sender compares that with what it has sent.
 ///
-/// Sleep handshake: a member that wants to sleep calls MarkSleeping(), then looks at all rings
-/// towards it (HasWork), and only then sleeps. After publishing, a sender calls TakeSleeper(); true
-/// means that the member slept and this sender alone must wake it. Both sides access flag and ring
-/// tail with sequential consistency, so one of the two sees the other.
+/// Each member has a word with a bit for each shard that has published for it, so that it visits
+/// only those rings, and that of the control shard. A sender stores the tail and then sets its bit;
+/// the receiver clears the bits and then loads the tails.
 ///
-///   sleeper:  flag = 1        load tail          publisher:  store tail       load flag
+/// Sleep handshake: a member that wants to sleep calls MarkSleeping(), then HasWork(), and only
+/// then sleeps. After publishing, a sender calls TakeSleeper(); true means that the member slept
+/// and this sender alone must wake it. Both sides are sequentially consistent, so one of the two
+/// sees the other.
+///
+///   sleeper:  flag = 1        load bits          publisher:  set bit          load flag
 ///   both loads seeing the old value would need a cycle in the one order of all four.
 class Interconnect {
  public:
@@ -41,6 +50,9 @@ class Interconnect {
   /// The largest record that is sure to fit into any empty ring.
   size_t record_bytes_max() const { return rings_[1]->record_bytes_max(); }
   base::ByteRing& ring(unsigned from, unsigned to) { return *rings_[from * members_ + to]; }
+  const std::unique_ptr<base::ByteRing>* rings_from(unsigned from) const {
+    return &rings_[size_t{from} * members_];
+  }
 
   /// The burden (see BurdenOf) that this path's receiver has processed. Only it adds to this.
   uint64_t burden_done(unsigned from, unsigned to) const {
@@ -96,9 +108,8 @@ class Interconnect {
 
   /// Whether any filter ever had kCrowd subscriptions or more on this shard. If not, nobody has to
   /// count them for each message.
-  bool IsCrowded(unsigned shard) const {
-    return (crowded_.load(std::memory_order_relaxed) >> shard & 1) != 0;
-  }
+  bool IsCrowded(unsigned shard) const { return (crowded() >> shard & 1) != 0; }
+  uint64_t crowded() const { return crowded_.load(std::memory_order_relaxed); }
   void MarkCrowded(unsigned shard) {
     if (!IsCrowded(shard)) crowded_.fetch_or(uint64_t{1} << shard, std::memory_order_relaxed);
   }
@@ -112,12 +123,30 @@ class Interconnect {
   Backlog& backlog(unsigned shard) { return backlogs_[shard]; }
   /// Of all shards, as of a moment ago.
   uint64_t waiting_bytes() const;
+  /// The same sum, to which each shard adds only large changes; see OutputWatch.
+  std::atomic<int64_t>& rough_waiting_bytes() { return rough_waiting_bytes_; }
 
   void MarkSleeping(unsigned member) {
     flags_[member].sleeping.store(1, std::memory_order_seq_cst);
   }
   void MarkAwake(unsigned member) { flags_[member].sleeping.store(0, std::memory_order_relaxed); }
-  bool HasWork(unsigned member) const;
+  bool HasWork(unsigned member) const {
+    return flags_[member].senders.load(std::memory_order_seq_cst) != 0 ||
+           (member != control() && rings_[control() * members_ + member]->HasWork());
+  }
+
+  /// REQUIRES: a full fence since the tail was stored.
+  void AddSender(unsigned shard, unsigned to) {
+    std::atomic<uint64_t>& senders = flags_[to].senders;
+    const uint64_t bit = uint64_t{1} << shard;
+    if ((senders.load(std::memory_order_seq_cst) & bit) == 0)
+      senders.fetch_or(bit, std::memory_order_seq_cst);
+  }
+  uint64_t TakeSenders(unsigned member) {
+    std::atomic<uint64_t>& senders = flags_[member].senders;
+    if (senders.load(std::memory_order_seq_cst) == 0) return 0;
+    return senders.exchange(0, std::memory_order_seq_cst);
+  }
 
   /// True when the member slept; the caller must wake it.
   bool TakeSleeper(unsigned member) {
@@ -129,6 +158,7 @@ class Interconnect {
  private:
   struct alignas(128) Flag {
     std::atomic<int> sleeping{0};
+    std::atomic<uint64_t> senders{0};
     alignas(128) std::atomic<uint64_t> picks{0};
     alignas(128) std::atomic<uint64_t> untold_interest{0};
   };
@@ -149,6 +179,7 @@ class Interconnect {
   std::atomic<uint64_t> leaf_listeners_{0};
   std::atomic<uint64_t> crowded_{0};  // a bit for each shard; written once
   std::atomic<uint64_t> stream_shards_{0};
+  alignas(128) std::atomic<int64_t> rough_waiting_bytes_{0};
 };
 
 }  // namespace martlet::delivery

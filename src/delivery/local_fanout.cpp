@@ -95,20 +95,8 @@ class LocalFanout::Shared {
 bool LocalFanout::DeliverPlain(const MatchResult& match, const Message& message,
                                const Source& source) {
   if (match.local_filters == 0) return false;
-  if (match.local_filters == 1) {
-    const subject::LocalList& list = *match.first_local;
-    if (list.active_since() > source.as_of) return false;
-    const auto members = list.members();
-    return members.size() == 1 ? DeliverTo(AsSubscription(members.front()), message, source)
-                               : DeliverToLocal(members, message, source);
-  }
-  bool delivered = false;
-  core_.delivery_steps += match.local_filters;
-  for (const Filter* filter : match.plain) {
-    if (filter->active_since(core_.shard) > source.as_of) continue;
-    delivered |= DeliverToLocal(filter->local(core_.shard), message, source);
-  }
-  return delivered;
+  if (match.local_filters == 1) return DeliverToList(*match.first_local, message, source);
+  return DeliverPlain(match.plain, message, source);
 }
 
 [[gnu::always_inline]] inline void LocalFanout::PaceInline(const Recipient& receiver,
@@ -215,7 +203,6 @@ bool LocalFanout::MayReachLimit(const Subscription& subscription, const Message&
 
 bool LocalFanout::DeliverToLocal(std::span<subject::Subscriber* const> local,
                                  const Message& message, const Source& source) {
-  if (local.size() == 1) return DeliverTo(AsSubscription(local.front()), message, source);
   bool delivered = false;
   for (uint32_t next = 0; next < message.count;) {
     core_.delivery_steps += local.size();

@@ -30,6 +30,18 @@ class LocalFanout {
   /// To the plain subscriptions of this shard. Returns whether any took it.
   bool DeliverPlain(const subject::MatchResult& match, const Message& message,
                     const Source& source);
+  /// The same for plain filters, of which some may have no members here.
+  [[gnu::always_inline]] bool DeliverPlain(std::span<const subject::Filter* const> filters,
+                                           const Message& message, const Source& source) {
+    bool delivered = false;
+    for (const subject::Filter* const filter : filters) {
+      const subject::LocalList* const list = filter->list(core_.shard);
+      if (list == nullptr || list->size() == 0) continue;
+      ++core_.delivery_steps;
+      delivered |= DeliverToList(*list, message, source);
+    }
+    return delivered;
+  }
   /// Returns false if the subscription does not take it.
   bool DeliverTo(Subscription& subscription, const Message& message, const Source& source,
                  const Shared* shared = nullptr);
@@ -54,6 +66,13 @@ class LocalFanout {
   void Pace(const Recipient& receiver, size_t pending, const Source& source);
 
  private:
+  [[gnu::always_inline]] bool DeliverToList(const subject::LocalList& list, const Message& message,
+                                            const Source& source) {
+    if (list.active_since() > source.as_of) return false;
+    const auto members = list.members();
+    return members.size() == 1 ? DeliverTo(AsSubscription(members.front()), message, source)
+                               : DeliverToLocal(members, message, source);
+  }
   bool DeliverToLocal(std::span<subject::Subscriber* const> local, const Message& message,
                       const Source& source);
   [[gnu::noinline]] bool DeliverImported(const Subscription::Shadow& shadow, const Message& message,

@@ -25,6 +25,19 @@ uint32_t Members(const MatchResult::Group& group, unsigned shard) {
   return members;
 }
 
+uint32_t MembersOn(const MatchResult::Group& group, ShardSet shards) {
+  uint32_t members = 0;
+  for (ShardSet left = group.shards & shards; left != 0; left &= left - 1)
+    members += Members(group, subject::FirstOf(left));
+  return members;
+}
+
+uint32_t TotalMembers(const MatchResult::Group& group) {
+  uint32_t members = 0;
+  for (const Filter* filter : group.filters) members += filter->TotalMembers();
+  return members;
+}
+
 // In the `route` of a bounce, where a pick has its reservation.
 constexpr uint32_t kRefusedByMembers = 1;
 
@@ -99,7 +112,8 @@ bool QueueDelivery::FindConditionalTaker(const MatchResult::Group& group, unsign
       .route = reserved,
       .origin = source.origin,
       .queue = group.queue,
-      .message = message};
+      .message = message,
+      .passed = subject::PassedFilters::Of(group.stamp, group.filters)};
   SharedPayload* shared = nullptr;
   shards_.Forward(shard, record, shared);
   if (shared != nullptr) shared->Release();
@@ -127,32 +141,32 @@ bool QueueDelivery::DeliverOneToGroup(const MatchResult::Group& group, const Mes
                                       const Source& source, ShardSet tried) {
   constexpr uint64_t kSteps = 2;
   core_.delivery_steps += kSteps;
-  const unsigned shards = core_.index.shards();
   const ShardSet bounced_by = tried;
   const bool has_routes = !group.remote.empty() && ReachesRoutes(message, source, *core_.options);
-  for (;;) {
-    uint32_t total = 0;
-    for (unsigned shard = 0; shard < shards; ++shard) {
-      if ((tried & Only(shard)) == 0) total += Members(group, shard);
-    }
+  // The totals also count members that are younger than the match, or are just leaving. The shards
+  // of the match are counted one by one if the draw has missed them all.
+  for (bool trusts_totals = tried == 0;; trusts_totals = false) {
+    const uint32_t local = trusts_totals ? TotalMembers(group) : MembersOn(group, ~tried);
+    uint32_t total = local;
     if (has_routes) {
       for (const Filter* filter : group.remote) total += filter->weight();
     }
     if (total == 0) return SendAsLastResort(group, message, source, bounced_by);
 
     uint32_t pick = core_.random.Below(total);
-    unsigned chosen = 0;
-    for (; chosen < shards; ++chosen) {
-      if ((tried & Only(chosen)) != 0) continue;
-      const uint32_t members = Members(group, chosen);
+    if (pick >= local) {
+      if (peers_.PickRemote(group, pick - local)) return true;
+      continue;  // a weight went down meanwhile
+    }
+    ShardSet left = group.shards & ~tried;
+    for (; left != 0; left &= left - 1) {
+      const uint32_t members = Members(group, subject::FirstOf(left));
       if (pick < members) break;
       pick -= members;
     }
-    if (chosen == shards) {
-      if (has_routes && peers_.PickRemote(group, pick)) return true;
-      continue;  // a count went down between the two loops: draw again
-    }
+    if (left == 0) continue;
 
+    const unsigned chosen = subject::FirstOf(left);
     if (chosen == core_.shard
             ? DeliverToLocalMember(group, message, source, pick) != nullptr
             : SendPick(group, chosen, message, source, bounced_by, Search::kReserve)) {
@@ -178,9 +192,10 @@ bool QueueDelivery::Spread(const MatchResult::Group& group, const Message& run,
                            const Source& source, bool picked_here) {
   if (!CollectMembers(group, run, source)) return false;
   const auto local_members = draw_.size();
-  const unsigned shards = picked_here ? 0 : core_.index.shards();
-  for (unsigned shard = 0; shard < shards; ++shard) {
-    const uint32_t members = shard == core_.shard ? 0 : Members(group, shard);
+  for (ShardSet left = picked_here ? 0 : group.shards & ~Only(core_.shard); left != 0;
+       left &= left - 1) {
+    const unsigned shard = subject::FirstOf(left);
+    const uint32_t members = Members(group, shard);
     if (members != 0) {
       uint32_t reserved = 0;
       if (!FindTaker(group, shard, run, Search::kUnlimited, reserved)) return false;
@@ -211,7 +226,7 @@ bool QueueDelivery::Spread(const MatchResult::Group& group, const Message& run,
       SharedPayload* shared = nullptr;  // small ones go without
       peers_.SendToRoute(share.route, group.queue, picked, source, shared);
     } else {
-      shards_.ForwardPicks(share.shard, group.queue, picked, source);
+      shards_.ForwardPicks(share.shard, group, picked, source);
     }
   }
   return true;
@@ -232,15 +247,28 @@ void QueueDelivery::CollectLeaves(const MatchResult::Group& group, const Message
   }
 }
 
+// It may know only the filters of this server. Null: the group has gone.
+inline const MatchResult::Group* QueueDelivery::GroupOf(const MessageRecord& pick) {
+  if (!pick.passed.IsUsable())
+    return core_.cache.Match(pick.message.account, pick.message.subject).FindGroup(pick.queue);
+  if (pick.passed.filters.size() == 1 && passed_group_.filters.size() == 1) [[likely]] {
+    passed_group_.filters.front() = pick.passed.filters.front();
+  } else {
+    passed_group_.filters.assign(pick.passed.filters.begin(), pick.passed.filters.end());
+  }
+  return &passed_group_;
+}
+
 void QueueDelivery::OnQueuePick(const MessageRecord& record) {
   const Message& run = record.message;
-  if (run.count > 1) {
-    const Source source = {nullptr, record.publisher, record.publisher_shard, UINT64_MAX,
-                           record.origin};
-    const MatchResult& match = core_.cache.Match(run.account, run.subject);
-    const MatchResult::Group* group = match.FindGroup(record.queue);
-    if (group != nullptr && Spread(*group, run, source, true)) return;
+  if (run.count == 1) {
+    if (!DeliverPicked(record, run)) Bounce(record, run);
+    return;
   }
+  const Source source = {nullptr, record.publisher, record.publisher_shard, UINT64_MAX,
+                         record.origin};
+  const MatchResult::Group* group = GroupOf(record);
+  if (group != nullptr && Spread(*group, run, source, true)) return;
   for (uint32_t i = 0; i < run.count; ++i) {
     const Message message = run.Part(i, 1);
     if (!DeliverPicked(record, message)) Bounce(record, message);
@@ -286,7 +314,7 @@ MatchResult::Group QueueDelivery::ForSecondDraw(const MatchResult::Group& group,
   std::ranges::for_each(match.remote, note);
   std::ranges::for_each(match.leaves, note);
   MatchResult::Group rest = {
-      .queue = group.queue, .filters = group.filters, .remote = {}, .leaves = {}};
+      .queue = group.queue, .filters = group.filters, .shards = group.shards, .stamp = group.stamp};
   for (const Filter* filter : group.remote) {
     if (!served.contains(filter->route())) rest.remote.push_back(filter);
   }
@@ -391,8 +419,7 @@ bool QueueDelivery::DeliverPicked(const MessageRecord& record, const Message& me
   const Source source = {nullptr, record.publisher, record.publisher_shard, UINT64_MAX,
                          record.origin};
   if (record.route != 0 && DeliverReserved(record.route, message, source)) return true;
-  const MatchResult& match = core_.cache.Match(message.account, message.subject);
-  const MatchResult::Group* group = match.FindGroup(record.queue);
+  const MatchResult::Group* group = GroupOf(record);
   if (group == nullptr) return false;
   const uint32_t members = Members(*group, core_.shard);
   const bool delivered =
@@ -478,6 +505,7 @@ void QueueDelivery::Bounce(const MessageRecord& record, const Message& message) 
   bounced.kind = broken ? RecordKind::kOrphan : RecordKind::kBounce;
   bounced.tried |= Only(core_.shard);
   bounced.message = message;
+  bounced.passed = {};
   if (bounced.shared != nullptr) bounced.shared->Acquire();
   core_.outbox.Send(record.publisher_shard, bounced);
 }

@@ -103,6 +103,7 @@ class QueueDelivery {
   const Subscription* DeliverToLocalMember(const subject::MatchResult::Group& group,
                                            const Message& message, const Source& source,
                                            uint32_t start);
+  const subject::MatchResult::Group* GroupOf(const MessageRecord& pick);
   bool DeliverPicked(const MessageRecord& record, const Message& message);
   void Bounce(const MessageRecord& record, const Message& message);
 
@@ -113,6 +114,7 @@ class QueueDelivery {
   LeafFanout& leaves_;
   QueueMembers& members_;
   QueueDraw draw_;
+  subject::MatchResult::Group passed_group_;
 };
 
 }  // namespace martlet::delivery

@@ -1,7 +1,6 @@
 #include "delivery/shard_fanout.h"
 
 #include <algorithm>
-#include <optional>
 
 namespace martlet::delivery {
 
@@ -20,41 +19,45 @@ namespace {
 
 void ShardFanout::ForwardPlain(ShardSet shards, const Message& message, const Source& source,
                                const MatchResult& match) {
-  // A subject that is new here is hardly in the receiver's cache. Only the receiver can tell
-  // whether it has made a reply of an import.
-  std::optional<subject::SoleFilter> sole;
-  if (!match.is_remembered && match.plain.size() == 1 && !IsReplyOfImport(message.subject))
-    sole = {match.stamp, match.plain.front()};
-  for (uint32_t next = 0; next < message.count;) {
-    const Message piece = message.Part(next, CountForRecord(message, message.count - next));
+  // A run pays for one match. Only the receiver can tell whether it has made a reply of an import.
+  const bool passes_filters = message.count == 1 && !IsReplyOfImport(message.subject);
+  MessageRecord record = {.kind = RecordKind::kMessage,
+                          .publisher = source.id,
+                          .publisher_shard = static_cast<uint8_t>(core_.shard),
+                          .as_of = match.as_of,
+                          .read_ns = core_.now_ns,
+                          .origin = source.origin,
+                          .message = message,
+                          .passed = passes_filters
+                                        ? subject::PassedFilters::Of(match.stamp, match.plain)
+                                        : subject::PassedFilters()};
+  if (message.payload.size() + 2 <= MessageRecord::kInlineBytesMax &&
+      !record.passed.filters.empty() && (shards & core_.outbox.interconnect().crowded()) == 0) {
+    return core_.outbox.SendToEach(shards, record);
+  }
+  for (uint32_t next = 0; next < message.count; next += record.message.count) {
+    record.message = message.Part(next, CountForRecord(message, message.count - next));
+    record.shared = nullptr;
     SharedPayload* shared = nullptr;
     for (ShardSet to = shards; to != 0; to &= to - 1) {
-      const auto shard = static_cast<unsigned>(__builtin_ctzll(to));
-      MessageRecord record = {.kind = RecordKind::kMessage,
-                              .publisher = source.id,
-                              .publisher_shard = static_cast<uint8_t>(core_.shard),
-                              .copies = CopiesOn(shard, match),
-                              .as_of = match.as_of,
-                              .origin = source.origin,
-                              .message = piece,
-                              .sole = sole ? &*sole : nullptr};
-      Forward(shard, record, shared);
+      record.copies = CopiesOn(subject::FirstOf(to), match);
+      Forward(subject::FirstOf(to), record, shared);
     }
     if (shared != nullptr) shared->Release();
-    next += piece.count;
   }
 }
 
-void ShardFanout::ForwardPicks(unsigned shard, std::string_view queue, const Message& picks,
-                               const Source& source) {
+void ShardFanout::ForwardPicks(unsigned shard, const MatchResult::Group& group,
+                               const Message& picks, const Source& source) {
   for (uint32_t next = 0; next < picks.count;) {
     const uint32_t count = CountOfPicks(picks, picks.count - next);
     MessageRecord record = {.kind = RecordKind::kQueuePick,
                             .publisher = source.id,
                             .publisher_shard = static_cast<uint8_t>(source.shard),
                             .origin = source.origin,
-                            .queue = queue,
-                            .message = picks.Part(next, count)};
+                            .queue = group.queue,
+                            .message = picks.Part(next, count),
+                            .passed = subject::PassedFilters::Of(group.stamp, group.filters)};
     SharedPayload* shared = nullptr;  // small ones go without
     Forward(shard, record, shared);
     next += count;

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstdint>
-#include <string_view>
 
 #include "delivery/origin.h"
 #include "delivery/shard_core.h"
@@ -23,7 +22,7 @@ class ShardFanout {
   void ForwardPlain(subject::ShardSet shards, const Message& message, const Source& source,
                     const subject::MatchResult& match);
   /// For members of a queue group on that shard.
-  void ForwardPicks(unsigned shard, std::string_view queue, const Message& picks,
+  void ForwardPicks(unsigned shard, const subject::MatchResult::Group& group, const Message& picks,
                     const Source& source);
   /// Sends one record. A large payload is lent or copied once for all records, as `shared`, which
   /// begins as null and which the caller releases.

@@ -2,47 +2,51 @@
 
 #include <algorithm>
 #include <new>
-#include <optional>
 
 #include "base/check.h"
+#include "base/copy.h"
 #include "delivery/interconnect.h"
-#include "subject/match_result.h"
 
 namespace martlet::delivery {
 namespace {
 
-// The fixed part of a message in a ring. It is followed by the sole filter if there is one, and by
-// the texts in this order: subject, shown subject, reply, queue, header size, size, the leaf origin
-// behind its length if there is one, and the payloads when they are inline.
+using Stamp = subject::Generations::Stamp;
+
+// The fixed part of a message in a ring. It is followed by the stamp and the passed filters if
+// there are any, by the rare fields if one is set, and by the texts in this order: queue, subject,
+// reply, header size, size, shown subject, leaf origin, and the payloads when they are inline.
 struct Header {
   RecordKind kind;
   uint8_t publisher_shard;
   uint8_t header_size_bytes;
   uint8_t size_bytes;
   Origin origin;
-  uint8_t flags;
-  uint16_t crowds;  // of kCrowd copies each
+  uint8_t filters;
+  bool has_rare;
   subject::AccountId account;
-  subject::RouteKey route;
   uint32_t subject_bytes;
-  uint32_t shown_bytes;
   uint32_t reply_bytes;
   uint32_t queue_bytes;
   uint32_t header_bytes;
-  uint32_t count;
-  uint32_t stride;
   uint32_t payload_bytes;
   uint64_t read_ns;
   uint64_t publisher;
   uint64_t as_of;
-  subject::ShardSet tried;
-  SharedPayload* shared;
 };
 
-constexpr uint8_t kIsPrivate = 1;
-constexpr uint8_t kHasLeafOrigin = 2;
-constexpr uint8_t kHasSole = 4;
-constexpr uint8_t kIsInTransfer = 8;
+// What a small, single message from a client does not need.
+struct Rare {
+  SharedPayload* shared;
+  subject::ShardSet tried;
+  subject::RouteKey route;
+  uint32_t shown_bytes;
+  uint32_t count;
+  uint32_t stride;
+  uint16_t crowds;  // of kCrowd copies each
+  uint16_t leaf_origin_bytes;
+  bool is_private;
+  bool is_in_transfer;
+};
 
 constexpr uint32_t kCrowd = Interconnect::kCrowd;
 uint16_t Crowds(uint32_t copies) {
@@ -52,8 +56,32 @@ size_t Burden(const SharedPayload* shared, uint16_t crowds) {
   return (shared == nullptr ? 0 : shared->bytes().size()) + size_t{crowds} * kCrowd * kBytesOfCopy;
 }
 
+bool HasRare(const MessageRecord& record) {
+  const Message& message = record.message;
+  // A message of a run has a stride, even if it is alone.
+  return (record.tried | record.route | message.shown_subject.size() | message.stride |
+          message.leaf_origin_bytes | (message.count - 1) | record.copies / kCrowd) != 0 ||
+         record.shared != nullptr || message.picks != nullptr || message.is_private ||
+         message.is_in_transfer;
+}
+
+size_t PassedBytes(size_t filters) {
+  return filters == 0 ? 0 : sizeof(Stamp) + filters * sizeof(void*);
+}
+
+template <class T>
+char* PutObject(char* to, const T& object) {
+  new (to) T(object);
+  return to + sizeof(T);  // NOLINT(bugprone-sizeof-expression)
+}
+
+template <class T>
+const T* ObjectAt(const char* at) {
+  return std::launder(reinterpret_cast<const T*>(at));
+}
+
 char* PutBytes(char* to, std::string_view text) {
-  if (!text.empty()) std::memcpy(to, text.data(), text.size());  // an empty view may be null
+  if (!text.empty()) base::CopyShort(to, text.data(), text.size());
   return to + text.size();
 }
 
@@ -67,6 +95,40 @@ std::string_view Take(const char*& from, size_t bytes) {
   const std::string_view text(from, bytes);
   from += bytes;
   return text;
+}
+
+constexpr Rare kNoRare = {.count = 1};
+
+// Each field is named, or the compiler would first clear them all.
+Message MessageOf(const Header& header, const Rare& rare, const char* at) {
+  const std::string_view subject = Take(at, header.subject_bytes);
+  const std::string_view reply = Take(at, header.reply_bytes);
+  const std::string_view header_size_text = Take(at, header.header_size_bytes);
+  const std::string_view size_text = Take(at, header.size_bytes);
+  const std::string_view shown_subject = Take(at, rare.shown_bytes);
+  const char* const leaf_origin = Take(at, rare.leaf_origin_bytes).data();
+  return {
+      .account = header.account,
+      .is_private = rare.is_private,
+      .is_in_transfer = rare.is_in_transfer,
+      .leaf_origin_bytes = rare.leaf_origin_bytes,
+      .subject = subject,
+      .shown_subject = shown_subject,
+      .reply = reply,
+      .header_size_text = header_size_text,
+      .size_text = size_text,
+      .header_bytes = header.header_bytes,
+      .count = rare.count,
+      .stride = rare.stride,
+      .picks = nullptr,
+      .payload = {rare.shared == nullptr ? at : rare.shared->bytes().data(), header.payload_bytes},
+      .memory = nullptr,
+      .leaf_origin_data = leaf_origin};
+}
+
+subject::PassedFilters PassedOf(const Header& header) {
+  const auto* const stamp = reinterpret_cast<const Stamp*>(&header + 1);
+  return {stamp, {reinterpret_cast<const subject::Filter* const*>(stamp + 1), header.filters}};
 }
 
 }  // namespace
@@ -107,60 +169,60 @@ size_t SharedPayload::Release() {
 }
 
 size_t MessageRecord::EncodedBytes() const {
-  return sizeof(Header) + (sole == nullptr ? 0 : sizeof(subject::SoleFilter)) +
-         message.subject.size() + message.shown_subject.size() + message.reply.size() +
-         queue.size() + message.header_size_text.size() + message.size_text.size() +
-         (message.leaf_origin_bytes == 0 ? 0 : sizeof(uint16_t) + message.leaf_origin_bytes) +
+  const size_t bytes = sizeof(Header) + PassedBytes(passed.filters.size()) +
+                       message.subject.size() + message.reply.size() + queue.size() +
+                       message.header_size_text.size() + message.size_text.size();
+  if (!HasRare(*this)) return bytes + message.payload_line(0).size();
+  return bytes + sizeof(Rare) + message.shown_subject.size() + message.leaf_origin_bytes +
          (shared == nullptr ? PayloadsBytes(message) : 0);
 }
 
 size_t MessageRecord::Burden() const { return delivery::Burden(shared, Crowds(copies)); }
 
-void MessageRecord::Encode(char* to) const {
-  const Header header = {
-      .kind = kind,
-      .publisher_shard = publisher_shard,
-      .header_size_bytes = static_cast<uint8_t>(message.header_size_text.size()),
-      .size_bytes = static_cast<uint8_t>(message.size_text.size()),
-      .origin = origin,
-      .flags = static_cast<uint8_t>(
-          (message.is_private ? kIsPrivate : 0) | (message.is_in_transfer ? kIsInTransfer : 0) |
-          (sole != nullptr ? kHasSole : 0) | (message.leaf_origin_bytes != 0 ? kHasLeafOrigin : 0)),
-      .crowds = Crowds(copies),
-      .account = message.account,
-      .route = route,
-      .subject_bytes = static_cast<uint32_t>(message.subject.size()),
-      .shown_bytes = static_cast<uint32_t>(message.shown_subject.size()),
-      .reply_bytes = static_cast<uint32_t>(message.reply.size()),
-      .queue_bytes = static_cast<uint32_t>(queue.size()),
-      .header_bytes = message.header_bytes,
-      .count = message.count,
-      .stride = static_cast<uint32_t>(message.picks == nullptr ? message.stride
-                                                               : message.payload.size() + 2),
-      .payload_bytes = static_cast<uint32_t>(message.payload.size()),
-      .read_ns = read_ns,
-      .publisher = publisher,
-      .as_of = as_of,
-      .tried = tried,
-      .shared = shared,
-  };
-  std::memcpy(to, &header, sizeof header);
-  to += sizeof header;
-  if (sole != nullptr) {
-    std::memcpy(to, sole, sizeof(subject::SoleFilter));
-    to += sizeof(subject::SoleFilter);
+[[gnu::flatten]] void MessageRecord::Encode(char* to) const {
+  const bool has_rare = HasRare(*this);
+  to = PutObject(to,
+                 Header{.kind = kind,
+                        .publisher_shard = publisher_shard,
+                        .header_size_bytes = static_cast<uint8_t>(message.header_size_text.size()),
+                        .size_bytes = static_cast<uint8_t>(message.size_text.size()),
+                        .origin = origin,
+                        .filters = static_cast<uint8_t>(passed.filters.size()),
+                        .has_rare = has_rare,
+                        .account = message.account,
+                        .subject_bytes = static_cast<uint32_t>(message.subject.size()),
+                        .reply_bytes = static_cast<uint32_t>(message.reply.size()),
+                        .queue_bytes = static_cast<uint32_t>(queue.size()),
+                        .header_bytes = message.header_bytes,
+                        .payload_bytes = static_cast<uint32_t>(message.payload.size()),
+                        .read_ns = read_ns,
+                        .publisher = publisher,
+                        .as_of = as_of});
+  if (!passed.filters.empty()) to = PutObject(to, *passed.stamp);
+  for (const subject::Filter* const filter : passed.filters) to = PutObject(to, filter);
+  if (has_rare) {
+    const size_t stride = message.picks == nullptr ? message.stride : message.payload.size() + 2;
+    to = PutObject(to, Rare{.shared = shared,
+                            .tried = tried,
+                            .route = route,
+                            .shown_bytes = static_cast<uint32_t>(message.shown_subject.size()),
+                            .count = message.count,
+                            .stride = static_cast<uint32_t>(stride),
+                            .crowds = Crowds(copies),
+                            .leaf_origin_bytes = message.leaf_origin_bytes,
+                            .is_private = message.is_private,
+                            .is_in_transfer = message.is_in_transfer});
   }
-  to = PutBytes(to, message.subject);
-  to = PutBytes(to, message.shown_subject);
-  to = PutBytes(to, message.reply);
   to = PutBytes(to, queue);
+  to = PutBytes(to, message.subject);
+  to = PutBytes(to, message.reply);
   to = PutBytes(to, message.header_size_text);
   to = PutBytes(to, message.size_text);
-  if (message.leaf_origin_bytes != 0) [[unlikely]] {
-    std::memcpy(to, &message.leaf_origin_bytes, sizeof(uint16_t));
-    to = PutBytes(to + sizeof(uint16_t), message.leaf_origin());
+  if (has_rare) {
+    to = PutBytes(to, message.shown_subject);
+    to = PutBytes(to, message.leaf_origin());
+    if (shared != nullptr) return;
   }
-  if (shared != nullptr) return;
   if (message.picks == nullptr) {
     PutBytes(to, message.span());
   } else {
@@ -170,47 +232,42 @@ void MessageRecord::Encode(char* to) const {
 
 MessageRecord MessageRecord::Decode(std::span<const char> from) {
   DCHECK(from.size() >= sizeof(Header));
-  Header header;
-  std::memcpy(&header, from.data(), sizeof header);
-  const char* at = from.data() + sizeof header;
-  MessageRecord record;
-  record.kind = header.kind;
-  record.publisher = header.publisher;
-  record.as_of = header.as_of;
-  record.read_ns = header.read_ns;
-  record.tried = header.tried;
-  record.publisher_shard = header.publisher_shard;
-  record.route = header.route;
-  record.origin = header.origin;
-  record.copies = header.crowds * kCrowd;
-  record.message.account = header.account;
-  record.message.is_private = (header.flags & kIsPrivate) != 0;
-  record.message.is_in_transfer = (header.flags & kIsInTransfer) != 0;
-  if ((header.flags & kHasSole) != 0) record.sole = Take(at, sizeof(subject::SoleFilter)).data();
-  record.message.subject = Take(at, header.subject_bytes);
-  record.message.shown_subject = Take(at, header.shown_bytes);
-  record.message.reply = Take(at, header.reply_bytes);
-  record.queue = Take(at, header.queue_bytes);
-  record.message.header_size_text = Take(at, header.header_size_bytes);
-  record.message.size_text = Take(at, header.size_bytes);
-  if ((header.flags & kHasLeafOrigin) != 0) [[unlikely]] {
-    uint16_t bytes = 0;
-    std::memcpy(&bytes, Take(at, sizeof bytes).data(), sizeof bytes);
-    record.message.set_leaf_origin(Take(at, bytes));
-  }
-  record.message.header_bytes = header.header_bytes;
-  record.shared = header.shared;
-  record.message.count = header.count;
-  record.message.stride = header.stride;
-  record.message.payload = {header.shared == nullptr ? at : header.shared->bytes().data(),
-                            header.payload_bytes};
-  return record;
+  const Header& header = *ObjectAt<Header>(from.data());
+  const char* at = from.data() + sizeof header + PassedBytes(header.filters);
+  const Rare& rare = header.has_rare ? *ObjectAt<Rare>(Take(at, sizeof(Rare)).data()) : kNoRare;
+  return {.kind = header.kind,
+          .publisher = header.publisher,
+          .tried = rare.tried,
+          .publisher_shard = header.publisher_shard,
+          .copies = rare.crowds * kCrowd,
+          .as_of = header.as_of,
+          .route = rare.route,
+          .read_ns = header.read_ns,
+          .origin = header.origin,
+          .queue = {at, header.queue_bytes},
+          .message = MessageOf(header, rare, at + header.queue_bytes),
+          .shared = rare.shared,
+          .passed = PassedOf(header)};
+}
+
+bool SimpleRecord::Is(std::span<const char> record) {
+  return KindOf(record) == RecordKind::kMessage && !ObjectAt<Header>(record.data())->has_rare;
+}
+
+[[gnu::flatten]] SimpleRecord SimpleRecord::Decode(std::span<const char> from) {
+  const Header& header = *ObjectAt<Header>(from.data());
+  return {
+      .message =
+          MessageOf(header, kNoRare, from.data() + sizeof header + PassedBytes(header.filters)),
+      .source = {nullptr, header.publisher, header.publisher_shard, header.as_of, header.origin},
+      .passed = PassedOf(header),
+      .read_ns = header.read_ns};
 }
 
 namespace {
 
-// Nothing for records that are no messages.
-std::optional<Header> HeaderOf(std::span<const char> record) {
+// Null also for records that are no messages.
+const Rare* RareOf(std::span<const char> record) {
   switch (KindOf(record)) {
     case RecordKind::kMessage:
     case RecordKind::kQueuePick:
@@ -219,24 +276,24 @@ std::optional<Header> HeaderOf(std::span<const char> record) {
     case RecordKind::kRouted:
       break;
     default:
-      return std::nullopt;
+      return nullptr;
   }
-  Header header;
-  std::memcpy(&header, record.data(), sizeof header);
-  return header;
+  const Header& header = *ObjectAt<Header>(record.data());
+  if (!header.has_rare) return nullptr;
+  return ObjectAt<Rare>(record.data() + sizeof header + PassedBytes(header.filters));
 }
 
 }  // namespace
 
 size_t BurdenOf(std::span<const char> record) {
-  const std::optional<Header> header = HeaderOf(record);
-  return header ? Burden(header->shared, header->crowds) : 0;
+  const Rare* const rare = RareOf(record);
+  return rare == nullptr ? 0 : Burden(rare->shared, rare->crowds);
 }
 
 void DiscardRecord(std::span<const char> record) {
   if (KindOf(record) == RecordKind::kTrace) delete DecodePlain<TraceRecord>(record).part;
-  const std::optional<Header> header = HeaderOf(record);
-  if (header && header->shared != nullptr) header->shared->Release();
+  const Rare* const rare = RareOf(record);
+  if (rare != nullptr && rare->shared != nullptr) rare->shared->Release();
 }
 
 }  // namespace martlet::delivery

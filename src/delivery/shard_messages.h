@@ -10,7 +10,7 @@
 
 #include "delivery/message.h"
 #include "delivery/origin.h"
-#include "subject/filter.h"
+#include "subject/match_result.h"
 
 namespace martlet::delivery {
 
@@ -117,15 +117,27 @@ struct MessageRecord {
   std::string_view queue;  // kQueuePick, kBounce; kRouted: all groups, a blank between two
   Message message;
   SharedPayload* shared = nullptr;  // holds the payloads when they are not inline
-  /// kMessage: a subject::SoleFilter, perhaps not aligned. Null: the receiver has to match.
-  const void* sole = nullptr;
+  subject::PassedFilters passed;    // kMessage, kQueuePick
 
   size_t EncodedBytes() const;
   /// The same as BurdenOf() of the encoded record.
   size_t Burden() const;
+  /// REQUIRES: `to` is aligned to 8 bytes, as is `from` below.
   void Encode(char* to) const;
   /// Views point into `from` or the shared payload.
   static MessageRecord Decode(std::span<const char> from);
+};
+
+/// What most records are: a kMessage with one small message, and no field that is rarely set. It
+/// decodes in half the time.
+struct SimpleRecord {
+  Message message;
+  Source source;
+  subject::PassedFilters passed;
+  uint64_t read_ns;
+
+  static bool Is(std::span<const char> record);
+  static SimpleRecord Decode(std::span<const char> from);
 };
 
 /// See PickFence.

@@ -9,6 +9,7 @@ namespace martlet::delivery {
 ShardOutbox::ShardOutbox(Interconnect& interconnect, unsigned self)
     : interconnect_(interconnect),
       self_(self),
+      rings_(interconnect.rings_from(self)),
       waiting_(interconnect.members()),
       burden_sent_(interconnect.members()) {}
 
@@ -46,23 +47,53 @@ void ShardOutbox::TakeBackLent() {
 }
 
 // Room in the ring, or null when the record has to wait. With room it counts as sent.
-char* ShardOutbox::Prepare(unsigned to, size_t record_bytes, size_t burden) {
+inline char* ShardOutbox::Prepare(unsigned to, size_t record_bytes, size_t burden) {
   if (burden != 0) {
     const uint64_t on_the_way = burden_sent_[to] - interconnect_.burden_done(self_, to);
     if (on_the_way >= kBurdenMax) return nullptr;
   }
-  char* room = interconnect_.ring(self_, to).Prepare(record_bytes);
+  char* room = RingTo(to).Prepare(record_bytes);
   if (room != nullptr) burden_sent_[to] += burden;
   return room;
 }
 
-void ShardOutbox::Send(unsigned to, const MessageRecord& record) {
+inline void ShardOutbox::Commit(unsigned to) {
+  RingTo(to).Commit();
+  if (to == interconnect_.control()) {
+    is_control_unpublished_ = true;
+  } else {
+    unpublished_ |= BitOf(to);
+  }
+}
+
+[[gnu::flatten]] void ShardOutbox::SendToEach(subject::ShardSet shards,
+                                              const MessageRecord& record) {
+  const size_t bytes = record.EncodedBytes();
+  const char* encoded = nullptr;
+  for (; shards != 0; shards &= shards - 1) {
+    const unsigned to = subject::FirstOf(shards);
+    char* const room = !HasWaiting(to) ? RingTo(to).Prepare(bytes) : nullptr;
+    if (room == nullptr) [[unlikely]] {
+      Defer(to, record);
+      continue;
+    }
+    if (encoded == nullptr) {
+      record.Encode(room);
+      encoded = room;
+    } else {
+      std::memcpy(room, encoded, bytes);
+    }
+    Commit(to);
+  }
+}
+
+[[gnu::flatten]] void ShardOutbox::Send(unsigned to, const MessageRecord& record) {
   const size_t bytes = record.EncodedBytes();
   const size_t burden = record.Burden();
-  if (waiting_[to].empty()) {
+  if (!HasWaiting(to)) {
     if (char* room = Prepare(to, bytes, burden)) {
       record.Encode(room);
-      interconnect_.ring(self_, to).Commit();
+      Commit(to);
       return;
     }
   }
@@ -95,23 +126,23 @@ void ShardOutbox::TellStreams(subject::AccountId account, std::string_view filte
 void ShardOutbox::TellStreams(unsigned to, subject::AccountId account, std::string_view filter) {
   constexpr size_t kFilterBytesMax = 256;
   const StreamInterestRecord record = {.shard = static_cast<uint8_t>(self_), .account = account};
-  char* const room = waiting_[to].empty() && filter.size() <= kFilterBytesMax
+  char* const room = !HasWaiting(to) && filter.size() <= kFilterBytesMax
                          ? Prepare(to, sizeof record + filter.size(), 0)
                          : nullptr;
   if (room != nullptr) {
     std::memcpy(room, &record, sizeof record);
     filter.copy(room + sizeof record, filter.size());
-    interconnect_.ring(self_, to).Commit();
+    Commit(to);
   } else if (interconnect_.NoteUntoldInterest(self_, to)) {
     SendPlain(to, record);
   }
 }
 
 void ShardOutbox::SendBytes(unsigned to, std::span<const char> record) {
-  if (waiting_[to].empty()) {
+  if (!HasWaiting(to)) {
     if (char* room = Prepare(to, record.size(), 0)) {
       std::memcpy(room, record.data(), record.size());
-      interconnect_.ring(self_, to).Commit();
+      Commit(to);
       return;
     }
   }
@@ -133,7 +164,7 @@ void ShardOutbox::FlushWaiting() {
       char* room = Prepare(to, record.size(), BurdenOf(record));
       if (room == nullptr) break;
       record.copy(room, record.size());
-      interconnect_.ring(self_, to).Commit();
+      Commit(to);
       if (IsStreams(to)) {
         stream_bytes_ -= record.size() + BurdenOf(record);
         stream_stuck_ms_ = 0;

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <deque>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -46,6 +47,8 @@ class ShardOutbox {
   ShardOutbox& operator=(const ShardOutbox&) = delete;
 
   void Send(unsigned to, const MessageRecord& record);
+  /// Encodes it only once. REQUIRES: it has no burden.
+  void SendToEach(subject::ShardSet shards, const MessageRecord& record);
   template <class Record>
   void SendPlain(unsigned to, const Record& record) {
     SendBytes(to, {reinterpret_cast<const char*>(&record), sizeof record});
@@ -100,9 +103,16 @@ class ShardOutbox {
   template <class Wake>
   void Publish(Wake&& wake) {
     if (!lent_.empty()) TakeBackLent();
-    for (unsigned to = 0; to < interconnect_.members(); ++to) {
-      if (to == self_ || !interconnect_.ring(self_, to).Publish()) continue;
-      if (interconnect_.TakeSleeper(to)) wake(to);
+    if (unpublished_ != 0 || is_control_unpublished_) {
+      // The stores wait for their cache lines together.
+      ForEachUnpublished([&](unsigned to) { RingTo(to).Publish(std::memory_order_release); });
+      base::FullFence();
+      ForEachUnpublished([&](unsigned to) {
+        if (self_ != interconnect_.control()) interconnect_.AddSender(self_, to);
+        if (interconnect_.TakeSleeper(to)) wake(to);
+      });
+      unpublished_ = 0;
+      is_control_unpublished_ = false;
     }
     if (picks_ != 0 && (blocked_ & ~interconnect_.stream_shards()) == 0) {
       picks_ = 0;
@@ -120,24 +130,24 @@ class ShardOutbox {
     // overtake messages that were published before.
     const unsigned control = interconnect_.control();
     const uint64_t control_end = self_ == control ? 0 : interconnect_.ring(control, self_).End();
-    for (unsigned from = 0; from < interconnect_.members(); ++from) {
-      if (from == self_) continue;
-      base::ByteRing& ring = interconnect_.ring(from, self_);
-      size_t count = 0;
-      const uint64_t end = from == control ? control_end : ring.End();
-      for (; count < records_max && ring.IsBefore(end); ++count) {
-        const std::span<const char> record = ring.Front();
-        if (record.data() == nullptr) break;
-        const size_t burden = BurdenOf(record);
-        handle(record);
-        if (burden != 0) interconnect_.AddBurdenDone(from, self_, burden);
-        ring.Pop(record);
-      }
-      if (count != 0) ring.Release();
+    for (uint64_t left = interconnect_.TakeSenders(self_); left != 0; left &= left - 1) {
+      const unsigned from = subject::FirstOf(left);
+      const size_t count =
+          DrainRing(from, interconnect_.ring(from, self_).End(), records_max, handle);
+      if (count == records_max) interconnect_.AddSender(from, self_);
       drained += count;
     }
+    if (self_ != control && interconnect_.ring(control, self_).IsBefore(control_end))
+      drained += DrainRing(control, control_end, records_max, handle);
     return drained;
   }
+
+  struct Totals {
+    uint64_t records = 0;
+    uint64_t bytes = 0;
+  };
+  /// Since the start.
+  const Totals& drained() const { return drained_; }
 
   Interconnect& interconnect() { return interconnect_; }
   unsigned self() const { return self_; }
@@ -153,14 +163,43 @@ class ShardOutbox {
     return member != interconnect_.control() &&
            (BitOf(member) & interconnect_.stream_shards()) != 0;
   }
+  template <class Each>
+  void ForEachUnpublished(Each each) const {
+    for (uint64_t left = unpublished_; left != 0; left &= left - 1) each(subject::FirstOf(left));
+    if (is_control_unpublished_) each(interconnect_.control());
+  }
+  template <class Handle>
+  size_t DrainRing(unsigned from, uint64_t end, size_t records_max, Handle& handle) {
+    base::ByteRing& ring = interconnect_.ring(from, self_);
+    size_t count = 0;
+    for (; count < records_max && ring.IsBefore(end); ++count) {
+      const std::span<const char> record = ring.Front();
+      if (record.data() == nullptr) break;
+      const size_t burden = BurdenOf(record);
+      handle(record);
+      if (burden != 0) interconnect_.AddBurdenDone(from, self_, burden);
+      drained_.bytes += record.size();
+      ring.Pop(record);
+    }
+    if (count != 0) ring.Release();
+    drained_.records += count;
+    return count;
+  }
+  base::ByteRing& RingTo(unsigned to) const { return *rings_[to]; }
+  bool HasWaiting(unsigned to) const { return blocked_ != 0 && !waiting_[to].empty(); }
+  void Commit(unsigned to);
   void TakeBackLent();
   void TellStreams(unsigned to, subject::AccountId account, std::string_view filter);
-  void Defer(unsigned to, const MessageRecord& record);
+  [[gnu::noinline]] void Defer(unsigned to, const MessageRecord& record);
   char* Prepare(unsigned to, size_t record_bytes, size_t burden);
 
   Interconnect& interconnect_;
   const unsigned self_;
-  std::vector<std::deque<std::string>> waiting_;  // by receiver
+  const std::unique_ptr<base::ByteRing>* const rings_;  // by receiver
+  std::vector<std::deque<std::string>> waiting_;        // by receiver
+  subject::ShardSet unpublished_ = 0;                   // whose rings have committed records
+  bool is_control_unpublished_ = false;
+  Totals drained_;
   Receivers blocked_ = 0;
   Receivers deferred_ = 0;
   size_t stream_bytes_ = 0;       // that wait for stream shards, with shared payloads

@@ -1,7 +1,6 @@
 #include "server/server.h"
 
 #include <algorithm>
-#include <bit>
 #include <cstdio>
 #include <functional>
 #include <latch>
@@ -40,14 +39,6 @@ using session::ListenerId;
 
 constexpr std::chrono::seconds kCleanUpTime{60};
 
-// A large ring absorbs bursts; with many shards there are many rings. Any record must fit: its
-// texts come from one control line, its payload is short or travels apart.
-size_t RingBytes(unsigned shards, const Options& options) {
-  const size_t usual = size_t{shards <= 8 ? 1024U : 256U} << 10;
-  const auto line = static_cast<size_t>(options.max_control_line_bytes);
-  return std::bit_ceil(std::max(usual, 4 * (line + delivery::MessageRecord::kInlineBytesMax)));
-}
-
 // What all connections may have waiting. One alone may have max_pending.
 uint64_t OutputBytesMax(const Options& options) {
   if (options.max_pending_total_bytes != 0) {
@@ -82,7 +73,7 @@ struct Server::Running {
   Running(unsigned shards, unsigned open, const session::ServerSettings& server_settings,
           shard::Tuning tuning, base::Log& log)
       : index(shards),
-        interconnect(shards, RingBytes(shards, server_settings.options),
+        interconnect(shards, delivery::RingBytes(shards, server_settings.options),
                      server_settings.options.tuning.huge_pages),
         placement(shards, open),
         settings(

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdlib>
 #include <span>
 
 #include "session/client/client_session.h"
@@ -22,18 +23,38 @@ uint64_t BacklogOf(const ClientSession& client) {
 void OutputWatch::Look() {
   base::Counter& own = context_.backlog().bytes;
   const uint64_t held = context_.pool.used_bytes() + context_.outbox.shared_bytes_held();
-  if (own.Get() != held) own.Set(held);
+  if (own.Get() != held) {
+    own.Set(held);
+    ReportRoughly(held);
+  }
   if (context_.sends_in_flight != 0 && !timer_.armed()) context_.timers.Arm(timer_, kLookMs);
   const uint64_t now = context_.timers.now();
   if (looked_ms_ == now) return;
   looked_ms_ = now;
 
-  context_.output_budget.Look(context_.outbox.interconnect().waiting_bytes());
+  context_.output_budget.Look(WaitingBytes());
   if (context_.output_budget.tight()) [[unlikely]] {
     CloseFurthest();
   } else if (tight_since_ms_ != 0) {
     Relax();
   }
+}
+
+// All shards together keep back less than an eighth of the budget.
+void OutputWatch::ReportRoughly(uint64_t held) {
+  const auto change = static_cast<int64_t>(held - reported_bytes_);
+  const uint64_t step = context_.output_budget.bytes_max() / 8 / subject::kShardsMax;
+  if (static_cast<uint64_t>(std::abs(change)) <= step) return;
+  reported_bytes_ = held;
+  context_.outbox.interconnect().rough_waiting_bytes().fetch_add(change, std::memory_order_relaxed);
+}
+
+// The exact sum takes a cache line from each shard, and matters only near the limit.
+uint64_t OutputWatch::WaitingBytes() const {
+  Interconnect& interconnect = context_.outbox.interconnect();
+  const auto rough = static_cast<uint64_t>(
+      std::max<int64_t>(interconnect.rough_waiting_bytes().load(std::memory_order_relaxed), 0));
+  return rough < context_.output_budget.bytes_max() / 2 ? rough : interconnect.waiting_bytes();
 }
 
 void OutputWatch::CloseFurthest() {

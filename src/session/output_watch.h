@@ -34,6 +34,8 @@ class OutputWatch {
     uint64_t client;
   };
 
+  void ReportRoughly(uint64_t held);
+  uint64_t WaitingBytes() const;
   void CloseFurthest();
   ClientSession* Furthest();
   void FindThoseBehind();
@@ -41,6 +43,7 @@ class OutputWatch {
   void OnTimer() {}  // exists only to trigger a turn
 
   ShardContext& context_;
+  uint64_t reported_bytes_ = 0;  // to the rough sum
   uint64_t looked_ms_ = 0;
   uint64_t tight_since_ms_ = 0;  // 0: memory is not tight
   uint64_t next_walk_ms_ = 0;

@@ -63,7 +63,7 @@ bool StreamInterest::HasNoResponder(subject::AccountId account, std::string_view
 bool StreamInterest::HasRemoteFilter(subject::AccountId account, std::string_view filter) {
   subject::MatchResult match;
   context_.index.Match(account, filter, match);
-  const auto has = [&](const subject::MatchResult::Filters& filters) {
+  const auto has = [&](std::span<const subject::Filter* const> filters) {
     return std::ranges::any_of(filters, [&](auto* one) { return one->text() == filter; });
   };
   return has(match.remote) ||
@@ -83,7 +83,7 @@ bool StreamInterest::IsWanted(subject::AccountId account, std::string_view subje
     return context_.delivery->queue_members().IsOpen(one);
   };
   const auto is_exact = [&](const subject::Filter* one) { return one->text() == subject; };
-  const auto any_exact = [&](const subject::MatchResult::Filters& filters) {
+  const auto any_exact = [&](std::span<const subject::Filter* const> filters) {
     return std::ranges::any_of(filters, is_exact);
   };
   const auto any_exact_leaf = [&](const subject::LeafFilters& filters) {

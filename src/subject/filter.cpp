@@ -104,26 +104,21 @@ Filter::~Filter() {
   ::operator delete(others);
 }
 
-ShardSet Filter::Shards() const {
-  ShardSet shards = own_.size() > 0 ? ShardSet{1} << owner_ : 0;
-  const Others* others = others_.load(std::memory_order_acquire);
-  if (others == nullptr) return shards;
-  for (uint32_t i = 0; i < others->shards; ++i) {
-    const LocalList* of = others->of[i].load(std::memory_order_acquire);
-    if (of != nullptr && of->size() > 0) shards |= ShardSet{1} << i;
-  }
-  return shards;
+void Filter::Add(unsigned shard, unsigned shards, Subscriber& subscriber) {
+  const uint32_t members = ListForWriter(shard, shards).Push(subscriber);
+  if (shard == owner_) return;
+  Others& others = *others_.load(std::memory_order_acquire);
+  if (queued_) others.queue_members.fetch_add(1, std::memory_order_relaxed);
+  if (members == 1) others.with_members.fetch_or(ShardSet{1} << shard, std::memory_order_release);
 }
 
-uint32_t Filter::TotalMembers() const {
-  uint32_t members = own_.size();
-  const Others* others = others_.load(std::memory_order_acquire);
-  if (others == nullptr) return members;
-  for (uint32_t i = 0; i < others->shards; ++i) {
-    const LocalList* of = others->of[i].load(std::memory_order_acquire);
-    if (of != nullptr) members += of->size();
-  }
-  return members;
+uint32_t Filter::Remove(unsigned shard, Subscriber& subscriber) {
+  if (shard == owner_) return own_.Erase(subscriber);
+  Others& others = *others_.load(std::memory_order_acquire);
+  if (queued_) others.queue_members.fetch_sub(1, std::memory_order_relaxed);
+  const uint32_t left = others.of[shard].load(std::memory_order_relaxed)->Erase(subscriber);
+  if (left == 0) others.with_members.fetch_and(~(ShardSet{1} << shard), std::memory_order_release);
+  return left;
 }
 
 LocalList& Filter::ListForWriter(unsigned shard, unsigned shards) {
@@ -141,8 +136,7 @@ Filter::Others& Filter::OthersOrNew(unsigned shards) {
   Others* others = others_.load(std::memory_order_acquire);
   if (others != nullptr) return *others;
   const size_t bytes = offsetof(Others, of) + shards * sizeof(std::atomic<LocalList*>);
-  auto* fresh = static_cast<Others*>(::operator new(bytes));
-  fresh->shards = shards;
+  auto* fresh = new (::operator new(bytes)) Others{.shards = shards};
   for (unsigned i = 0; i < shards; ++i) new (&fresh->of[i]) std::atomic<LocalList*>(nullptr);
   if (others_.compare_exchange_strong(others, fresh, std::memory_order_acq_rel,
                                       std::memory_order_acquire)) {

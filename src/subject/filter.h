@@ -33,6 +33,8 @@ struct Remote {
 /// Shards of one server at most; a set of shards is one word.
 inline constexpr unsigned kShardsMax = 64;
 using ShardSet = uint64_t;
+/// REQUIRES: the set is not empty.
+inline unsigned FirstOf(ShardSet shards) { return static_cast<unsigned>(__builtin_ctzll(shards)); }
 
 class Filter;
 
@@ -230,9 +232,17 @@ class Filter : public BasicListNode<StdSync> {
     return of == nullptr ? 0 : of->size();
   }
   /// Shards with at least one member. Not of a remote filter.
-  ShardSet Shards() const;
-  /// Members on all shards.
-  uint32_t TotalMembers() const;
+  ShardSet Shards() const {
+    const Others* const others = others_.load(std::memory_order_acquire);
+    return (own_.size() > 0 ? ShardSet{1} << owner_ : 0) |
+           (others == nullptr ? 0 : others->with_members.load(std::memory_order_acquire));
+  }
+  /// Members on all shards. REQUIRES: queued().
+  uint32_t TotalMembers() const {
+    const Others* const others = others_.load(std::memory_order_acquire);
+    return own_.size() +
+           (others == nullptr ? 0 : others->queue_members.load(std::memory_order_relaxed));
+  }
 
   /// The calling shard's own members; valid until it next adds or removes one.
   std::span<Subscriber* const> local(unsigned shard) const {
@@ -247,11 +257,17 @@ class Filter : public BasicListNode<StdSync> {
 
   /// The calling shard's list, made if it has none. `shards` of them there are at most.
   LocalList& ListForWriter(unsigned shard, unsigned shards);
+  /// For a member of the calling shard.
+  void Add(unsigned shard, unsigned shards, Subscriber& subscriber);
+  /// The same. Returns how many that shard has left.
+  uint32_t Remove(unsigned shard, Subscriber& subscriber);
 
  private:
-  // Lists of the shards but for the owner's, by shard.
+  // Lists of the shards but for the owner's, by shard. Their sums spare readers a visit to each.
   struct Others {
     uint32_t shards;
+    std::atomic<uint32_t> queue_members;
+    std::atomic<ShardSet> with_members;
     std::atomic<LocalList*> of[1];  // `shards` of them
   };
 

@@ -1,5 +1,8 @@
 #include "subject/generations.h"
 
+#include <algorithm>
+#include <bit>
+
 #include "subject/subject.h"
 
 namespace martlet::subject {
@@ -7,30 +10,34 @@ namespace {
 
 bool IsWildcardToken(std::string_view token) { return token == "*" || token == ">"; }
 
-uint64_t PrefixHash(AccountId account, std::string_view prefix) {
-  return TableHash(prefix, ~uint64_t{account});
+uint32_t PrefixHash(AccountId account, std::string_view prefix) {
+  return static_cast<uint32_t>(TableHash(prefix, ~uint64_t{account}));
 }
+
+// Beyond that, reading a counter would miss the cache more often than a match is saved.
+constexpr unsigned kScaleMax = 16;
 
 }  // namespace
 
-size_t Generations::OneTokenAt(AccountId account, std::string_view token) {
-  return kOneTokenAt + PrefixHash(account, token) % kOneToken;
+Generations::Generations(unsigned shards)
+    : mask_(4096 * std::min(std::bit_ceil(shards), kScaleMax) - 1),
+      counters_(kTwoTokensAt + 2 * (size_t{mask_} + 1)) {}
+
+uint32_t Generations::OneTokenAt(AccountId account, std::string_view token) {
+  return kRoots + PrefixHash(account, token) % kOneToken;
 }
 
-size_t Generations::TwoTokensAt(AccountId account, std::string_view tokens) {
-  return kTwoTokensAt + PrefixHash(account, tokens) % kTwoTokens;
+uint32_t Generations::TwoTokensAt(AccountId account, std::string_view tokens) const {
+  return kTwoTokensAt + (PrefixHash(account, tokens) & mask_);
 }
 
 Generations::Stamp Generations::Read(AccountId account, std::string_view subject, uint64_t hash,
                                      size_t first_end, size_t second_end) const {
-  static_assert(kRootsAt + kRoots <= UINT16_MAX);
-  Stamp stamp;
-  stamp.counters = counters_.data();
-  stamp.at = {static_cast<uint16_t>(LiteralAt(static_cast<uint32_t>(hash >> 32U))),
-              static_cast<uint16_t>(OneTokenAt(account, subject.substr(0, first_end))),
-              static_cast<uint16_t>(TwoTokensAt(account, subject.substr(0, second_end))),
-              static_cast<uint16_t>(RootAt(account))};
-  for (size_t i = 0; i < stamp.at.size(); ++i) stamp.values[i] = stamp.Load(stamp.at[i]);
+  Stamp stamp = {.counters = counters_.data(),
+                 .at = {LiteralAt(static_cast<uint32_t>(hash >> 32U)),
+                        OneTokenAt(account, subject.substr(0, first_end)),
+                        TwoTokensAt(account, subject.substr(0, second_end)), RootAt(account)}};
+  for (size_t i = 0; i < stamp.at.size(); ++i) stamp.sum += stamp.Load(i);
   return stamp;
 }
 

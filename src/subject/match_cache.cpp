@@ -90,11 +90,7 @@ MatchCache::MatchCache(const SubjectIndex& index, unsigned shard)
       shard_(shard),
       sets_(kSets),
       entries_(static_cast<Entry*>(
-          ::operator new (kSets* kWays * sizeof(Entry), std::align_val_t{kEntriesAlignment}))) {
-  sole_.plain.push_back(nullptr);
-  sole_.plain_shards = ShardSet{1} << shard;
-  sole_.local_filters = 1;
-}
+          ::operator new (kSets* kWays * sizeof(Entry), std::align_val_t{kEntriesAlignment}))) {}
 
 MatchCache::~MatchCache() {
   for (uint32_t i = 0; i < entries_used_; ++i) entries_[i].~Entry();
@@ -113,7 +109,6 @@ const MatchResult& MatchCache::Miss(AccountId account, std::string_view subject,
   Entry& entry = entries_[set.entries[way]];
   entry.Take(++serials_, hash, account, subject);
   set.Use(way);
-  entry.result.is_remembered = true;
   Ask(account, subject, hash, entry.result);
   memo = {&entry, entry.serial};
   return entry.result;

@@ -117,13 +117,6 @@ class MatchCache {
   const MatchResult& MatchOnce(AccountId account, std::string_view subject) {
     return MatchOnce(account, subject, SubjectIndex::HashOf(account, subject));
   }
-  /// The plain subscribers of this shard, from the match of another one. Null: that is outdated.
-  const MatchResult* MatchSole(const SoleFilter& sole) {
-    if (!sole.stamp.IsCurrent()) return nullptr;
-    sole_.plain.front() = sole.filter;
-    sole_.first_local = sole.filter->list(shard_);
-    return &sole_;
-  }
   /// For a caller that knows that account and subject are those of the memo.
   const MatchResult& MatchAgain(AccountId account, std::string_view subject, Memo& memo) {
     if (memo.entry != nullptr && memo.entry->serial == memo.serial &&
@@ -224,7 +217,6 @@ class MatchCache {
   uint64_t serials_ = 0;  // given so far
   size_t filters_ = 0;    // of results that have many, since all was forgotten
   MatchResult scratch_;
-  MatchResult sole_;
   MatchResult once_;
   std::string once_parent_;  // with its last dot; empty: once_ does not hold for siblings
   AccountId once_account_ = 0;

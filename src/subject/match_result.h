@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string_view>
 #include <vector>
 
@@ -57,10 +58,12 @@ struct alignas(64) MatchResult {
 
   /// One queue group over all matching filters that name it.
   struct Group {
-    std::string_view queue;  // points into the first filter
-    Filters filters;         // of this server
-    Filters remote;          // of other servers, with their weights
-    LeafFilters leaves;      // the same behind links, of this server or of a peer
+    std::string_view queue;         // points into the first filter
+    Filters filters;                // of this server
+    Filters remote;                 // of other servers, with their weights
+    LeafFilters leaves;             // the same behind links, of this server or of a peer
+    ShardSet shards = 0;            // that have members of `filters`
+    Generations::Stamp stamp = {};  // that of the result
   };
 
   /// What leads out of the account. MatchCache finds these, not the index.
@@ -75,15 +78,14 @@ struct alignas(64) MatchResult {
   uint64_t as_of = 0;         // beginnings of interest that were certainly seen
   ShardSet plain_shards = 0;  // shards with at least one plain member
 
-  Filters plain;              // those without a queue group
-  std::vector<Group> groups;  // in the order of their names where they are many
+  absl::InlinedVector<const Filter*, 4> plain;  // those without a queue group
+  std::vector<Group> groups;                    // in the order of their names where they are many
   /// Of the plain filters, those with members on the shard that asked: their number, and the
   /// members of the first. It stays true while the stamp is current: only the list's contents may
   /// change, never whether it is empty.
   uint32_t local_filters = 0;
-  uint8_t crossings = 0;       // bits of Crossing
-  bool is_remembered = false;  // by a MatchCache, so its subject has come before
-  bool has_transfer = false;   // one of the groups is kTransferGroup; MatchCache finds that
+  uint8_t crossings = 0;      // bits of Crossing
+  bool has_transfer = false;  // one of the groups is kTransferGroup; MatchCache finds that
   const LocalList* first_local = nullptr;
   Filters remote;      // plain ones of other servers; a route may appear more than once
   LeafFilters leaves;  // the same behind links, of this server or of a peer
@@ -132,11 +134,19 @@ struct alignas(64) MatchResult {
 };
 static_assert(sizeof(MatchResult) == 192, "three cache lines");
 
-/// The only plain filter of this server that a subject has matched. Another shard can use it in
-/// place of a match of its own, while the stamp is current.
-struct SoleFilter {
-  Generations::Stamp stamp;
-  const Filter* filter = nullptr;
+/// The plain filters of a match, or those of one of its groups, for a shard that gets the message.
+/// While the stamp is current they are alive, and that shard needs no match of its own.
+struct PassedFilters {
+  /// More would not pay: each shard looks at all of them.
+  static constexpr size_t kMax = 8;
+
+  const Generations::Stamp* stamp = nullptr;
+  std::span<const Filter* const> filters;  // empty: none are passed
+
+  static PassedFilters Of(const Generations::Stamp& stamp, std::span<const Filter* const> filters) {
+    return filters.size() > kMax ? PassedFilters() : PassedFilters{&stamp, filters};
+  }
+  bool IsUsable() const { return !filters.empty() && stamp->IsCurrent(); }
 };
 
 }  // namespace martlet::subject

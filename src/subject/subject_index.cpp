@@ -35,7 +35,7 @@ SubjectIndex::SubjectIndex(unsigned shards)
       own_(std::make_unique<Own[]>(shards)),
       shapes_(shards, kFirstShapeBuckets),
       filters_(shards, kFirstFilterBuckets, this),
-      generations_(std::make_unique<Generations>()),
+      generations_(std::make_unique<Generations>(shards)),
       hints_(std::make_unique<Hints[]>(kHints)) {
   CHECK(shards >= 1 && shards <= kShardsMax);
 }
@@ -86,19 +86,19 @@ void SubjectIndex::Add(unsigned shard, AccountId account, std::string_view filte
     NoteWildcards(account, form, filter.front());
     if (form.kind == FilterKind::kMixed) shape = &AcquireShape(shard, form);
     Filter* made = Filter::Create(pool, identity, shard);
-    made->ListForWriter(shard, shards_).Push(subscriber);
+    made->Add(shard, shards_, subscriber);
     return made;
   };
   const auto discard = [&](Filter* made) {
     if (shape != nullptr) ReleaseShape(shard, *shape);
-    made->ListForWriter(shard, shards_).Erase(subscriber);
+    made->Remove(shard, subscriber);
     Filter::Destroy(pool, made);
   };
   subscriber.filter = &Begin(
       shard, identity,
       // Our own members keep it alive, and nobody else's view changes.
       [&](const Filter& entry) { return entry.members(shard) > 0; }, make, discard,
-      [&](Filter& entry) { entry.ListForWriter(shard, shards_).Push(subscriber); },
+      [&](Filter& entry) { entry.Add(shard, shards_, subscriber); },
       [&](Filter& entry, uint64_t number) {
         if (!entry.queued()) entry.ListForWriter(shard, shards_).set_active_since(number);
       });
@@ -177,14 +177,14 @@ void SubjectIndex::Remove(unsigned shard, Subscriber& subscriber) {
   own_[shard].steps += kStepsOfChange;
   Filter& filter = *subscriber.filter;
   subscriber.filter = nullptr;
-  if (filter.ListForWriter(shard, shards_).Erase(subscriber) == 0) End(shard, filter);
+  if (filter.Remove(shard, subscriber) == 0) End(shard, filter);
 }
 
 Filter* SubjectIndex::RemoveAndPin(unsigned shard, Subscriber& subscriber) {
   own_[shard].steps += kStepsOfChange;
   Filter& filter = *subscriber.filter;
   subscriber.filter = nullptr;
-  if (filter.ListForWriter(shard, shards_).Erase(subscriber) > 0) {
+  if (filter.Remove(shard, subscriber) > 0) {
     if (!filter.queued()) return nullptr;
     Pin(filter);
     return &filter;
@@ -329,7 +329,9 @@ class SubjectIndex::Probes {
     const ShardSet shards = filter.Shards();
     if (shards == 0) return;  // its last member has just gone
     if (filter.queued()) {
-      GroupOf(filter).filters.push_back(&filter);
+      MatchResult::Group& group = GroupOf(filter);
+      group.filters.push_back(&filter);
+      group.shards |= shards;
       return;
     }
     result_.plain.push_back(&filter);
@@ -353,6 +355,7 @@ class SubjectIndex::Probes {
     }
     MatchResult::Group& group = result_.groups.emplace_back();
     group.queue = queue;
+    group.stamp = result_.stamp;
     return group;
   }
 
@@ -374,6 +377,7 @@ class SubjectIndex::Probes {
       }
       MatchResult::Group& same = groups[last];
       same.filters.insert(same.filters.end(), group.filters.begin(), group.filters.end());
+      same.shards |= group.shards;
       same.remote.insert(same.remote.end(), group.remote.begin(), group.remote.end());
       for (const Filter* filter : group.leaves) same.leaves.push_back(filter);
     }
@@ -441,9 +445,9 @@ bool SubjectIndex::HoldsForSiblings(AccountId account, std::string_view subject,
 }
 
 bool SubjectIndex::MatchSibling(uint64_t hash, MatchResult& result) const {
-  generations_->ReadLiteral(hash, result.stamp);
+  if (!generations_->MoveToSibling(hash, result.stamp)) return false;
   result.steps = 1;
-  bool holds = result.stamp.IsCurrent();
+  bool holds = true;
   filters_.nodes().ForEach(FilterList::KeyOf(hash), [&](const Filter&) { holds = false; });
   return holds;
 }

@@ -38,8 +38,8 @@ namespace martlet::subject {
 ///             charge them to the client that caused them, so that the others do not wait.
 ///
 /// Who writes: Add and Remove, by the shard that owns the subscriber, for itself; lock-free. Only
-///             the first member of a shard and its last touch shared memory; further members touch
-///             private memory alone.
+///             the first member of a shard and its last change the set; further members of a queue
+///             group change its count, and other ones private memory alone.
 /// Who reads:  Match, by any shard; wait-free: loads only.
 /// Orders:     Add links the filter and counts the member, then takes the number of its beginning
 ///             (acq_rel), then bumps the generation (release). Match reads number and generations

@@ -49,6 +49,12 @@ void ExpectEqual(const MessageRecord& a, const MessageRecord& b) {
   EXPECT_EQ(a.message.header_bytes, b.message.header_bytes);
   EXPECT_EQ(a.message.payload, b.message.payload);
   EXPECT_EQ(a.message.payload_line(0), b.message.payload_line(0));
+  EXPECT_EQ(a.message.is_private, b.message.is_private);
+  EXPECT_EQ(a.message.is_in_transfer, b.message.is_in_transfer);
+  EXPECT_EQ(a.message.shown_subject, b.message.shown_subject);
+  EXPECT_EQ(a.message.leaf_origin(), b.message.leaf_origin());
+  EXPECT_EQ(a.message.stride, b.message.stride);
+  EXPECT_EQ(a.route, b.route);
   EXPECT_EQ(a.shared, b.shared);
 }
 
@@ -65,6 +71,41 @@ TEST(MessageRecord, ComesBackAsItWas) {
       ExpectEqual(MessageRecord::Decode(memory), record);
       EXPECT_EQ(BurdenOf(memory), 0u);
     }
+  }
+}
+
+TEST(MessageRecord, IsSimpleOnlyWithoutARareField) {
+  const Payload payload(9);
+  MessageRecord simple = Example(payload);
+  simple.kind = RecordKind::kMessage;
+  simple.tried = 0;
+  simple.queue = {};
+  const subject::Generations::Stamp stamp = {.at = {1, 2, 3, 4}, .sum = 5};
+  const std::vector<const subject::Filter*> filters(3);
+  simple.passed = subject::PassedFilters::Of(stamp, filters);
+  std::vector<char> memory(simple.EncodedBytes());
+  simple.Encode(memory.data());
+  ASSERT_TRUE(SimpleRecord::Is(memory));
+  const SimpleRecord decoded = SimpleRecord::Decode(memory);
+  EXPECT_EQ(decoded.message.subject, "a.subject");
+  EXPECT_EQ(decoded.message.payload_line(0), payload.line);
+  EXPECT_EQ(decoded.source.id, simple.publisher);
+  EXPECT_EQ(decoded.passed.filters.size(), 3u);
+  EXPECT_EQ(decoded.passed.stamp->at, stamp.at);
+
+  std::vector<MessageRecord> others(7, simple);
+  others[0].message.is_private = true;
+  others[1].message.is_in_transfer = true;
+  others[2].message.shown_subject = "shown";
+  others[3].message.set_leaf_origin("origin");
+  others[4].message.stride = 40;
+  others[5].route = 7;
+  others[6].copies = 16;
+  for (const MessageRecord& other : others) {
+    memory.resize(other.EncodedBytes());
+    other.Encode(memory.data());
+    EXPECT_FALSE(SimpleRecord::Is(memory));
+    ExpectEqual(MessageRecord::Decode(memory), other);
   }
 }
 

@@ -197,6 +197,60 @@ TEST(Delivery, QueueGroupGetsExactlyOneCopyAndEveryMemberItsShare) {
   EXPECT_LT(chi_squared, 20.5);  // five degrees of freedom, one in a thousand
 }
 
+TEST(Delivery, AReceivingShardDoesNotMatchAgain) {
+  World world(3);
+  Client& literal = world.Connect(1);
+  Client& both = world.Connect(2);
+  literal.Feed("SUB a.b 1\r\n");
+  both.Feed("SUB a.* 1\r\nSUB *.b q 2\r\n");
+  world.Connect(0).Feed(Pub("a.b", "x"));
+  world.Settle();
+  EXPECT_EQ(literal.Take(), Msg("a.b", "1", "x"));
+  EXPECT_EQ(both.Take(), Msg("a.b", "1", "x") + Msg("a.b", "2", "x"));
+  for (const unsigned shard : {1U, 2U}) {
+    const subject::MatchCacheStats& matches = world.context(shard).cache.stats();
+    EXPECT_EQ(matches.hits + matches.misses, 0u);
+  }
+}
+
+TEST(Delivery, FiltersThatAreFreedWhileARecordIsOnItsWayAreNotUsed) {
+  World world(3);
+  Client& leaving = world.Connect(1);
+  Client& staying = world.Connect(2);
+  leaving.Feed("SUB a.b 1\r\nSUB a.b q 2\r\nUNSUB 1 1\r\n");
+  staying.Feed("SUB a.* 1\r\n");
+  world.Connect(0).Feed(Pub("a.b", "x"));
+  world.Publish(0);
+  for (int i = 0; i < 3; ++i) {
+    world.Turn(1);
+    world.Turn(0);
+    world.context(2).index.reclaimer().Quiesce(2);
+  }
+  ASSERT_EQ(world.context(1).index.reclaimer().waiting(1), 0u);
+  leaving.Feed("SUB other 3\r\n");  // takes the memory of the first filter
+  world.Settle();
+  EXPECT_EQ(staying.Take(), Msg("a.b", "1", "x"));
+  EXPECT_EQ(leaving.Take(), Msg("a.b", "1", "x") + Msg("a.b", "2", "x"));
+}
+
+TEST(Delivery, MembersThatJoinAShardOfTheirGroupGetTheirShareAtOnce) {
+  World world(64, {}, 1 << 16);
+  Client& publisher = world.Connect(0);
+  Client& first = world.Connect(7);
+  Client& others = world.Connect(63);
+  first.Feed("SUB a q 1\r\n");
+  others.Feed("SUB a q 1\r\n");
+  for (int i = 0; i < 3; ++i) publisher.Feed(Pub("a", "x"));  // the match is remembered
+  world.Settle();
+  first.Take();
+  others.Feed("SUB a q 2\r\nSUB a q 3\r\nSUB a q 4\r\nSUB a q 5\r\nUNSUB 5\r\n");
+  for (int i = 0; i < 2000; ++i) {
+    publisher.Feed(Pub("a", "x"));
+    if (i % 100 == 99) world.Settle();
+  }
+  EXPECT_NEAR(Count(first.Take(), "MSG "), 400, 70);
+}
+
 TEST(Delivery, SeveralGroupsGetACopyEachAndPlainOnesComeFirst) {
   World world(1);
   Client& client = world.Connect(0);

@@ -182,16 +182,14 @@ TEST_F(MatchCacheTest, MatchOnceAgreesWithTheIndexWhileFiltersComeAndGo) {
   EXPECT_GT(cache_.stats().hits, Rounds(2000U));
 }
 
-TEST_F(MatchCacheTest, TheMatchOfAnotherShardServesUntilTheIndexChanges) {
+TEST_F(MatchCacheTest, PassedFiltersAreUsableUntilTheIndexChanges) {
   Add("a.b.*");
-  MatchCache sender(index_, 0);
-  const MatchResult& match = sender.Match(kGlobalAccount, "a.b.c");
-  EXPECT_FALSE(match.is_remembered);
-  const SoleFilter sole = {match.stamp, match.plain.front()};
-  EXPECT_EQ(cache_.MatchSole(sole)->first_local->members().front(), subscribers_.front().get());
+  const MatchResult& match = cache_.Match(kGlobalAccount, "a.b.c");
+  const PassedFilters passed = PassedFilters::Of(match.stamp, match.plain);
+  ASSERT_TRUE(passed.IsUsable());
+  EXPECT_EQ(passed.filters.front()->local(kShard).front(), subscribers_.front().get());
   Add("a.b.c");
-  EXPECT_EQ(cache_.MatchSole(sole), nullptr);
-  EXPECT_TRUE(sender.Match(kGlobalAccount, "a.b.c").is_remembered);
+  EXPECT_FALSE(passed.IsUsable());
 }
 
 }  // namespace
