@@ -174,6 +174,10 @@ class Loop {
   /// Ends SubmitAndWait() of the loop of `target`, or its next call. Takes effect at once, not with
   /// the next submission.
   virtual void Wake(const Waker& target) = 0;
+  /// The same for several, with one system call where the backend can.
+  virtual void WakeAll(std::span<const Waker> targets) {
+    for (const Waker& target : targets) Wake(target);
+  }
 
   /// The monotonic clock in nanoseconds, for the timers of the loop's users. Called once or twice
   /// per turn. In tests, the test moves this clock.

@@ -268,13 +268,21 @@ size_t UringLoop::AnswerCancelled() {
   return answered;
 }
 
-void UringLoop::Wake(const Waker& target) {
-  if (target.ring_fd < 0 || !ring_.features().ring_messages) return WakeByEvent(target.event_fd);
-  io_uring_sqe* sqe = ring_.Next();
-  io_uring_prep_msg_ring(sqe, target.ring_fd, 0, kMessage, 0);
-  if (ring_.features().skip_success) sqe->flags |= IOSQE_CQE_SKIP_SUCCESS;
-  const auto event_fd = static_cast<uint64_t>(target.event_fd);
-  io_uring_sqe_set_data64(sqe, event_fd << kTagBits | kUndelivered);
+void UringLoop::WakeAll(std::span<const Waker> targets) {
+  bool has_messages = false;
+  for (const Waker& target : targets) {
+    if (target.ring_fd < 0 || !ring_.features().ring_messages) {
+      WakeByEvent(target.event_fd);
+      continue;
+    }
+    io_uring_sqe* sqe = ring_.Next();
+    io_uring_prep_msg_ring(sqe, target.ring_fd, 0, kMessage, 0);
+    if (ring_.features().skip_success) sqe->flags |= IOSQE_CQE_SKIP_SUCCESS;
+    const auto event_fd = static_cast<uint64_t>(target.event_fd);
+    io_uring_sqe_set_data64(sqe, event_fd << kTagBits | kUndelivered);
+    has_messages = true;
+  }
+  if (!has_messages) return;
   buffers_.Publish();
   ring_.Submit();  // waiting for the end of the turn would make the sleeper wait, too
 }

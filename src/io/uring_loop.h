@@ -47,7 +47,8 @@ class UringLoop final : public Loop {
   size_t RunCompletions(const TurnBudget& budget) override;
   bool Poll() override;
   void SubmitAndWait(int64_t timeout_ns) override;
-  void Wake(const Waker& target) override;
+  void Wake(const Waker& target) override { WakeAll({&target, 1}); }
+  void WakeAll(std::span<const Waker> targets) override;
   void SetBatchTime(uint32_t usec) override { batching_.usec = usec; }
   void CapReceives(size_t bytes) override { receive_cap_bytes_ = bytes; }
   void Trim() override;

@@ -171,6 +171,7 @@ void Shard::Turn() {
 
 // The kernel hands over a few sockets at a time. To send after each few would cost a busy shard a
 // send for every other message. It never waits for input here, so an idle one delays nothing.
+// Other shards get their records afterwards too, for the same reason.
 void Shard::ReadInput() {
   const base::Counter& received_bytes = loop_->stats().received_bytes;
   const uint64_t received_before = received_bytes.Get();
@@ -183,7 +184,6 @@ void Shard::ReadInput() {
   };
   loop_->RunCompletions(tuning().budget);
   while (may_read_on() && loop_->Poll()) {
-    PublishAndWake();
     loop_->SubmitAndWait(0);
     loop_->RunCompletions(tuning().budget);
   }
@@ -204,7 +204,12 @@ void Shard::ChooseReceiveCap() {
 }
 
 void Shard::PublishAndWake() {
-  context_.outbox.Publish([this](unsigned member) { loop_->Wake(shared_.wakers[member]); });
+  context_.outbox.Publish([this](unsigned member) { sleepers_.push_back(shared_.wakers[member]); });
+  if (!sleepers_.empty()) {
+    loop_->WakeAll(sleepers_);
+    sleepers_.clear();
+    has_woken_shard_ = true;
+  }
   if (streams_ != nullptr) streams_->PublishFrames();
   routes_.PublishFrames([this](unsigned i) { WakeIfAsleep(shared_.placement.open_shards() + i); });
 }
@@ -232,12 +237,14 @@ void Shard::ResumePaused() {
 void Shard::SettleTouched() {
   for (Connection* connection : std::exchange(settle_, {})) connection->session().Touch();
   while (!context_.touched.empty()) {
-    const auto touched = std::exchange(context_.touched, {});
-    sends_itself_ = touched.size() <= kOwnSendsMax || !loop_->is_uring();
-    for (delivery::Session* session : touched) {
+    settling_.swap(context_.touched);
+    sends_itself_ = settling_.size() <= kOwnSendsMax || !loop_->is_uring();
+    for (delivery::Session* session : settling_) __builtin_prefetch(&session->transport());
+    for (delivery::Session* session : settling_) {
       session->ClearTouched();
       static_cast<Connection&>(session->transport()).Settle();
     }
+    settling_.clear();
   }
 }
 

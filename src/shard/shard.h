@@ -39,7 +39,9 @@
 #include "shard/connection.h"
 #include "shard/control_messages.h"
 #include "shard/drop_report.h"
+#include "shard/gather_policy.h"
 #include "shard/placement.h"
+#include "shard/reply_spin_policy.h"
 #include "shard/resolver_port.h"
 #include "shard/resource_watch.h"
 #include "shard/routes.h"
@@ -190,8 +192,10 @@ class Shard {
   void Wait();
   bool HasInput() const;
   int64_t TimeUntilDue() const;
+  int64_t SpinBudget(bool awaits_reply) const;
   bool Spin(uint64_t idle_since_ns, int64_t patience_ns, uint64_t due_ns);
   void Sleep(int64_t timeout_ns);
+  bool Gather(int64_t timeout_ns);
   bool PollsCard();
   void PollCard(uint64_t due_ns);
   void MeasureBusy(uint64_t waited_ns);
@@ -243,10 +247,12 @@ class Shard {
   absl::flat_hash_set<Connection*> connections_;  // owned
   std::vector<Connection*> resume_;
   std::vector<Connection*> settle_;
+  std::vector<delivery::Session*> settling_;              // a member, so that no turn allocates
   absl::flat_hash_map<uint64_t, Connection*> offloaded_;  // that wait for a task, by its number
   uint64_t last_task_ = 0;
   std::vector<Connection*> gone_;
-  bool settings_taken_ = false;  // reported at the end of the turn
+  std::vector<io::Waker> sleepers_;  // of one PublishAndWake()
+  bool settings_taken_ = false;      // reported at the end of the turn
   bool has_begun_ = false;
   bool stopping_ = false;
   bool clients_gone_told_ = false;
@@ -260,7 +266,10 @@ class Shard {
   TurnWatch turn_watch_;
   SpinPolicy spin_policy_;
   BatchPolicy batch_policy_;
-  uint64_t busy_poll_ns_ = 0;  // 0: the loop does not poll the card
+  GatherPolicy gather_policy_;
+  ReplySpinPolicy reply_spin_policy_;
+  bool has_woken_shard_ = false;  // since the last wait
+  uint64_t busy_poll_ns_ = 0;     // 0: the loop does not poll the card
   ResourceWatch resources_;
   Admission admission_{id_, *this, shared_.placement, resources_};
   uint64_t now_ns_ = 0;  // at the beginning of the turn

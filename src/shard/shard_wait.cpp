@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <chrono>
 #include <string>
+#include <thread>
 #include <utility>
 
 #include "base/clock.h"
@@ -38,10 +39,11 @@ void Shard::Wait() {
   reclaimer.Offline(id_);
   const uint64_t idle_since = now_ns_;
   const uint64_t due = timeout_ns < 0 ? UINT64_MAX : idle_since + static_cast<uint64_t>(timeout_ns);
-  // Without connections there is nobody who would notice. A stream shard may share its CPU.
-  const int64_t patience = connections_.empty() || streams_ != nullptr ? 0 : spin_policy_.Budget();
+  const bool awaits_reply =
+      std::exchange(has_woken_shard_, false) && tuning().spin == SpinMode::kAdaptive;
+  const int64_t patience = SpinBudget(awaits_reply);
   if (patience == 0) {
-    Sleep(timeout_ns);
+    if (!Gather(timeout_ns)) Sleep(timeout_ns);
   } else if (busy_poll_ns_ != 0 && PollsCard()) {
     patience == SpinPolicy::kForever ? PollCard(due) : Sleep(timeout_ns);
   } else if (!Spin(idle_since, patience, due) && now_ns_ < due) {
@@ -50,6 +52,7 @@ void Shard::Wait() {
   reclaimer.Online(id_);
   running_.Advance(now_ns_, timeout_ns < 0 ? UINT64_MAX : static_cast<uint64_t>(timeout_ns));
   spin_policy_.OnWork(now_ns_ - idle_since);
+  if (awaits_reply) reply_spin_policy_.OnWork(now_ns_, now_ns_ - idle_since, HasInput());
   if (spin_policy_.WindowEnds(now_ns_)) JudgeSpinning();
   resources_.WatchCpu(now_ns_);
   MeasureBusy(now_ns_ - idle_since);
@@ -87,6 +90,12 @@ int64_t Shard::TimeUntilDue() const {
   return timeout_ns < 0 ? wait_ns : std::min(timeout_ns, wait_ns);
 }
 
+int64_t Shard::SpinBudget(bool awaits_reply) const {
+  // Without connections there is nobody who would notice. A stream shard may share its CPU.
+  if (connections_.empty() || streams_ != nullptr) return 0;
+  return std::max(spin_policy_.Budget(), awaits_reply ? reply_spin_policy_.Budget(now_ns_) : 0);
+}
+
 /// Looks for work without sleeping; false when it was in vain. To the others the shard is awake:
 /// who has something for it puts that into the ring and leaves it at that.
 bool Shard::Spin(uint64_t idle_since_ns, int64_t patience_ns, uint64_t due_ns) {
@@ -120,6 +129,24 @@ void Shard::Sleep(int64_t timeout_ns) {
   loop_->SubmitAndWait(HasInput() ? 0 : timeout_ns);
   interconnect.MarkAwake(id_);
   now_ns_ = loop_->Now();
+}
+
+/// Under overload, sleeps for a time that nothing ends early. True: it is time for a turn.
+bool Shard::Gather(int64_t timeout_ns) {
+  if (!tuning().gathers_in_overload || streams_ != nullptr) return false;
+  if (gather_policy_.WindowEnds(now_ns_)) {
+    gather_policy_.Judge({.now_ns = now_ns_,
+                          .waited_ns = resources_.CpuWaitNs(),
+                          .messages = context_.stats.all_messages()});
+  }
+  const int64_t gather_ns = gather_policy_.gather_ns();
+  if (gather_ns == 0 || loop_->Poll() || context_.outbox.blocked()) return false;
+  loop_->SubmitAndWait(0);
+  std::this_thread::sleep_for(
+      std::chrono::nanoseconds(timeout_ns < 0 ? gather_ns : std::min(gather_ns, timeout_ns)));
+  loop_->SubmitAndWait(0);
+  now_ns_ = loop_->Now();
+  return (timeout_ns >= 0 && timeout_ns <= gather_ns) || HasInput() || loop_->Poll();
 }
 
 bool Shard::PollsCard() {

@@ -43,6 +43,7 @@ Tuning TuningOf(Profile profile, unsigned shards, const CpuShare& share) {
                    .receive_cap_bytes = kCacheBytes,
                    .spread_cap_bytes = 4 * kCacheBytes,
                    .send_bytes_max = kCacheBytes};
+  tuning.gathers_in_overload = profile != Profile::kLatency && !SharedCpus(shards, share).empty();
   if (profile == Profile::kThroughput) {
     tuning.why = "gathers work for 50 to 110 us instead";
     tuning.batching = {.usec = BatchPolicy::kShortUsec, .completions = 64};
@@ -60,7 +61,7 @@ Tuning TuningOf(Profile profile, unsigned shards, const CpuShare& share) {
 
 std::string Tuning::Describe(Profile profile) const {
   const char* spins = "does not spin";
-  if (spin == SpinMode::kAdaptive) spins = "spins before sleep where that costs no CPU";
+  if (spin == SpinMode::kAdaptive) spins = "spins before sleep where that pays";
   if (spin == SpinMode::kAlways) spins = "spins instead of sleeping";
   return std::string(Name(profile)) + ", " + spins + " (" + why + ")";
 }

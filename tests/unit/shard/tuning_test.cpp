@@ -10,7 +10,7 @@ TEST(Tuning, BalancedSpinsWhereEachShardHasACpu) {
   EXPECT_EQ(tuning.spin, SpinMode::kAdaptive);
   EXPECT_EQ(tuning.batching.usec, 0u);
   EXPECT_EQ(tuning.Describe(Profile::kBalanced),
-            "balanced, spins before sleep where that costs no CPU (a CPU for each shard)");
+            "balanced, spins before sleep where that pays (a CPU for each shard)");
 }
 
 TEST(Tuning, NobodySpinsOnSharedCpus) {
