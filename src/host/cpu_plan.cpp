@@ -1,6 +1,7 @@
 #include "host/cpu_plan.h"
 
 #include <algorithm>
+#include <cmath>
 
 #include <absl/strings/str_cat.h>
 
@@ -28,6 +29,7 @@ struct CpuDemand {
         for_others(GivenOrRest(options.tuning.control_cpus, options.tuning.shard_cpus, mask)),
         apart(Without(for_others, for_shards).size()),
         whole(WholeCpus(for_shards.size(), quota)),
+        started(WholeCpus(for_shards.size(), std::ceil(quota))),
         streams(options.jetstream.enabled
                     ? std::clamp(options.jetstream.shards, 1U, kAllShardsMax - 1)
                     : 0),
@@ -37,6 +39,7 @@ struct CpuDemand {
   Cpus for_others;
   size_t apart;    // the number of CPUs that a list keeps from the shards
   size_t whole;    // of those for shards, the number that the quota pays for
+  size_t started;  // ... at least in part. More shards would only cost more for each message
   size_t streams;  // stream shards
   bool polls;      // shards keep their CPUs busy, with or without work
 };
@@ -47,13 +50,13 @@ size_t DefaultShards(const Options& options, const CpuDemand& demand) {
   if (!demand.polls) {
     const bool leaves_room = options.profile == Profile::kBalanced && demand.apart == 0 &&
                              demand.whole == all && demand.streams * kCheapOneIn <= all;
-    return leaves_room ? all - demand.streams : all;
+    return leaves_room ? all - demand.streams : demand.started;
   }
   // The control shard, the log and the disk threads get one more where it is cheap.
   const size_t wanted = demand.streams + (demand.whole >= kCheapOneIn ? 1 : 0);
   const size_t left = demand.apart > 0 ? 0 : std::min(wanted, demand.whole / 2);
   const bool can_poll = demand.whole > 0 && (demand.streams == 0 || demand.apart + left > 0);
-  return can_poll ? demand.whole - left : all;
+  return can_poll ? demand.whole - left : demand.started;
 }
 
 std::string Crowding(const CpuDemand& demand, size_t shards, bool fixed) {

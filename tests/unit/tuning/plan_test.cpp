@@ -109,6 +109,17 @@ TEST(Plan, SpinningShardsKeepWithinTheQuotaAndMayLeaveCpusThatOthersShare) {
   EXPECT_EQ(MakePlan(WithStreams(Profile::kLatency, 1), WithCpus(8)).seats[0].allowed, Cpus{0});
 }
 
+TEST(Plan, TheDefaultNumberOfShardsFollowsTheQuota) {
+  for (const Profile profile : {Profile::kBalanced, Profile::kThroughput}) {
+    Options options = WithStreams(profile, 1);
+    EXPECT_EQ(MakePlan(options, WithCpus(64, 0.5)).shards, 1u);
+    EXPECT_EQ(MakePlan(options, WithCpus(64, 2.5)).shards, 3u);
+    EXPECT_EQ(MakePlan(options, WithCpus(4, 16)).shards, 4u);
+    options.shards = 8;
+    EXPECT_EQ(MakePlan(options, WithCpus(64, 2)).shards, 8u);
+  }
+}
+
 TEST(Plan, BusyPollingLeavesACpuToJetStream) {
   Options options = WithStreams(Profile::kBalanced, 1);
   options.tuning.busy_poll = std::chrono::microseconds(50);
