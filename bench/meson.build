@@ -27,4 +27,5 @@ if get_option('companion') and get_option('tests')
 endif
 
 subdir('peers')
+subdir('shards')
 subdir('soak')
