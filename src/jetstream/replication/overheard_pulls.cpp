@@ -31,7 +31,7 @@ struct OverheardPulls::State {
   bool listens = false;
   Inlets heard;
   ServerId leader = 0;  // the last one
-  uint64_t leaderless_until = kNotDue;
+  uint64_t listens_until = kNotDue;
   Inlets deleted;
   std::deque<std::pair<uint64_t, std::string>> deleted_until;
 };
@@ -70,24 +70,27 @@ void OverheardPulls::Add(const Incoming& message) {
                       std::string(message.reply), std::string(message.body)});
 }
 
-// The clients of a leader that hangs get no "no responders" either, so it listens on through that
-// election.
 bool OverheardPulls::MayListen() {
-  constexpr uint64_t kElectionMs = 3000;
+  // The clients of a leader that hangs get no "no responders" anyway.
+  constexpr uint64_t kElectionTicks = 30;
+  // A request that is on its way when the subscription ends is lost, and the last deliveries of a
+  // killed leader make many clients send one.
+  constexpr uint64_t kLastRequestsMs = 20;
   if (replica_.leads() || replica_.store().consumers() == 0 || cluster_.hands_over() ||
       !replica_.leadership.MayRecordPulls() || !replica_.Unfitness().empty())
     return false;
   State& own = state();
   const raft::Group& group = replica_.group();
-  if (group.leader() != 0 && !group.is_leader()) {
-    own.leader = raft::ServerOf(group.leader());
-    own.leaderless_until = kNotDue;
-  } else if (own.listens) {
-    own.leaderless_until = std::min(own.leaderless_until, replica_.now() + kElectionMs);
-  } else {
-    return false;
+  const bool has_leader = group.leader() != 0 && !group.is_leader();
+  if (has_leader) own.leader = raft::ServerOf(group.leader());
+  const bool is_reachable = cluster_.servers().IsReachable(own.leader);
+  if (has_leader && is_reachable) {
+    own.listens_until = kNotDue;
+    return true;
   }
-  return replica_.now() < own.leaderless_until && cluster_.servers().IsReachable(own.leader);
+  const uint64_t left_ms = is_reachable ? kElectionTicks * cluster_.TickMs() : kLastRequestsMs;
+  own.listens_until = std::min(own.listens_until, replica_.now() + left_ms);
+  return own.listens && replica_.now() < own.listens_until;
 }
 
 void OverheardPulls::FollowConsumer(const std::string& name) {
@@ -109,7 +112,7 @@ void OverheardPulls::Listen() {
   if (!MayListen()) {
     if (state_ == nullptr) return;
     state_->listens = false;
-    state_->leaderless_until = kNotDue;
+    state_->listens_until = kNotDue;
     state_->heard.clear();
   } else if (std::exchange(state_->listens, true) && changed) {
     for (const std::string& name : *changed) FollowConsumer(name);
@@ -125,7 +128,8 @@ uint64_t OverheardPulls::Work() {
   if (state_ == nullptr) return kNotDue;
   State& own = *state_;
   const uint64_t now = replica_.now();
-  while (!own.requests.empty() && own.requests.front().at + kKeptMs <= now)
+  const uint64_t kept_ms = own.requests.empty() ? 0 : kKeptTicks * cluster_.TickMs();
+  while (!own.requests.empty() && own.requests.front().at + kept_ms <= now)
     own.requests.pop_front();
   if (replica_.leads()) TellConsumers();
   for (auto& ends = own.deleted_until;
@@ -136,8 +140,8 @@ uint64_t OverheardPulls::Work() {
     state_.reset();
     return kNotDue;
   }
-  return std::min({own.leaderless_until,
-                   own.requests.empty() ? kNotDue : own.requests.back().at + kKeptMs,
+  return std::min({own.listens_until,
+                   own.requests.empty() ? kNotDue : own.requests.back().at + kept_ms,
                    own.deleted_until.empty() ? kNotDue : own.deleted_until.front().first});
 }
 

@@ -20,11 +20,12 @@ namespace martlet::jetstream {
 /// and the leader answers for a deleted consumer until the followers have dropped it.
 ///
 /// Ownership: its replica's.
-/// Bound:     the last kRequestsMax requests, for kKeptMs.
+/// Bound:     the last kRequestsMax requests, for kKeptTicks.
 class OverheardPulls : private ReplicaPart {
  public:
   static constexpr size_t kRequestsMax = 4096;
-  static constexpr uint64_t kKeptMs = 5000;
+  /// Of Raft, since elections take longer on servers that lack CPU.
+  static constexpr uint64_t kKeptTicks = 50;
 
   OverheardPulls(Replica& replica, Cluster& cluster, Strand& strand);
   ~OverheardPulls();

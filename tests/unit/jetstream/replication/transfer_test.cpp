@@ -470,7 +470,7 @@ TEST_F(WaitingPulls, AFetchToAFrozenLeaderIsEnded) {
 TEST_F(WaitingPulls, AnOldFetchWhoseLastDeliveryMayBeLostIsEnded) {
   Begin("explicit");
   ASSERT_TRUE(Send(kFetchOfTwo));
-  world_.Pass(2 * OverheardPulls::kKeptMs);
+  world_.Pass(2 * OverheardPulls::kKeptTicks * raft::Node::kTickMs);
   Publish("a");
   Publish("b");
   KillLeader();
@@ -508,7 +508,7 @@ TEST_F(WaitingPulls, FindNoResponderWhileTheLeaderIsGone) {
   Begin("explicit");
   world_.Pass(200);
   Leader().Kill(true);
-  world_.Pass(20);
+  world_.Pass(50);
   EXPECT_FALSE(Send(kFetchOfTwo));
 }
 
@@ -543,6 +543,60 @@ TEST_F(WaitingPulls, WithoutAcksGetNoNewMessageTwice) {
   world_.Pass(100);
   EXPECT_EQ(bodies_, (std::vector<std::string>{"a", "b"}));
   EXPECT_EQ(Statuses("408"), 0);
+}
+
+// As Fetch() in a loop, with a new inbox each time and no timeout of its own.
+class Fetcher {
+ public:
+  Fetcher(ClusterWorld& world, size_t via) : world_(world), via_(via) {}
+
+  void Fetch() {
+    static constexpr int kBatch = 3;
+    const std::string inbox = "fetch." + std::to_string(++fetches_);
+    world_.Listen(via_, inbox, [this, number = fetches_](const Answer& one) {
+      const bool is_message = !one->reply.empty();
+      const int count = is_message ? ++received_[number] : 0;
+      EXPECT_LE(count, kBatch);
+      if (number == fetches_ && (!is_message || count == kBatch)) Fetch();
+    });
+    const std::string body = R"({"expires":60000000000,"batch":)" + std::to_string(kBatch) + "}";
+    if (!world_.Publish(via_,
+                        {.subject = "$JS.API.CONSUMER.MSG.NEXT.S.F", .reply = inbox, .body = body}))
+      world_.At(world_.now() + 10, [this] { Fetch(); });
+  }
+  /// The number of the last fetch that has got a message.
+  uint64_t last_served() const { return received_.empty() ? 0 : received_.rbegin()->first; }
+  uint64_t fetches() const { return fetches_; }
+
+ private:
+  ClusterWorld& world_;
+  const size_t via_;
+  uint64_t fetches_ = 0;
+  std::map<uint64_t, int> received_;
+};
+
+// The seed chooses the moment, which covers all steps of a fetch.
+TEST(Failover, AFetchGoesOnAndGetsNoMoreThanItsBatch) {
+  for (uint64_t seed = 0; seed < Rounds(40U); ++seed) {
+    ClusterWorld world(seed, 3);
+    ASSERT_TRUE(world.StartAll());
+    ASSERT_TRUE(world.Ask("$JS.API.STREAM.CREATE.S", StreamWith(3)).Has("did_create"));
+    const std::string acks = seed % 4 < 2 ? "explicit" : "none";
+    world.Ask("$JS.API.CONSUMER.CREATE.S.F",
+              R"({"stream_name":"S","config":{"durable_name":"F","ack_policy":")" + acks + "\"}}");
+    for (int i = 0; i < 300; ++i) world.Publish(0, {.subject = "s.a", .body = "x"});
+    world.Pass(1000);
+    ClusterWorld::Server& leader = *world.LeaderOf("S");
+    Fetcher fetcher(world, &leader == &world.servers.front() ? 1 : 0);
+    fetcher.Fetch();
+    world.Pass(20 + seed / 4);
+    seed % 2 == 0 ? leader.Kill(true) : leader.PauseUntil(world.now() + 10'000);
+    world.Pass(20);
+    const uint64_t stalled = fetcher.fetches();
+    EXPECT_TRUE(world.Await([&] { return fetcher.last_served() > stalled; }, 2500))
+        << "seed " << seed << ", fetch " << fetcher.fetches() << " at " << world.now() << "\n"
+        << world.log;
+  }
 }
 
 TEST_F(Scenario, ALeaderThatStopsStaysUntilItsSuccessorNeedsItsVoteNoMore) {
