@@ -76,6 +76,11 @@ const BIO_METHOD* PipeMethod() {
   return method;
 }
 
+// To look is cheaper than to clear an empty queue.
+void ClearErrors() {
+  if (::ERR_peek_error() != 0) ::ERR_clear_error();
+}
+
 }  // namespace
 
 struct TlsChannel::State {
@@ -170,7 +175,7 @@ std::optional<TlsChannel::End> TlsChannel::Read(std::string_view bytes, Layer::S
     state.hello[state.hello_bytes++] = static_cast<unsigned char>(c);
   }
   state.pipe = {bytes, &wire};
-  ::ERR_clear_error();
+  ClearErrors();
   if (!is_open()) {
     if (state.peer.hosts.empty() && context_->options().certificates.empty()) {
       return End{End::Kind::kOther, "tls: no certificates configured"};
@@ -190,19 +195,20 @@ std::optional<TlsChannel::End> TlsChannel::Read(std::string_view bytes, Layer::S
   }
   const std::string_view records = state.pipe.input;
   std::array<char, kRecordBytesMax> buffer;
-  for (;;) {
+  // A call that finds nothing would still allocate and free a buffer.
+  do {
     size_t got = 0;
     const int done = ::SSL_read_ex(ssl, buffer.data(), buffer.size(), &got);
-    if (done == 1) {
-      plain({buffer.data(), got});
-      // It may have written.
-      state.pipe.wire = &wire;
-      continue;
+    if (done != 1) {
+      if (::SSL_get_error(ssl, done) != SSL_ERROR_WANT_READ) return state.Failure(done);
+      break;
     }
-    if (::SSL_get_error(ssl, done) != SSL_ERROR_WANT_READ) return state.Failure(done);
-    state.capture.OnInput(records);
-    return std::nullopt;
-  }
+    plain({buffer.data(), got});
+    // It may have written.
+    state.pipe.wire = &wire;
+  } while (!state.pipe.input.empty() || ::SSL_has_pending(ssl) == 1);
+  state.capture.OnInput(records);
+  return std::nullopt;
 }
 
 void TlsChannel::Write(std::span<const iovec> plain, Layer::Sink wire) {
@@ -213,7 +219,7 @@ void TlsChannel::Write(std::span<const iovec> plain, Layer::Sink wire) {
   size_t filled = 0;
   const auto flush = [&](const char* bytes, size_t size) {
     size_t written = 0;
-    ::ERR_clear_error();
+    ClearErrors();
     // Only a connection that has failed before takes nothing.
     if (size > 0 && ::SSL_write_ex(ssl, bytes, size, &written) != 1) state_->capture.Stop();
   };
