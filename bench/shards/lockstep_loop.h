@@ -91,7 +91,7 @@ class Loop final : public io::Loop {
     Buffer* buffer;  // null: no receive
   };
   // As many as io_uring has buffers for in one system call.
-  static constexpr size_t kReceivesAtOnce = 16;
+  static constexpr size_t kReceivesAtOnce = 48;
 
   Socket& SocketOf(int fd) { return kernel_.sockets[static_cast<size_t>(fd - Kernel::kFirstFd)]; }
   Buffer& TakeBuffer();

@@ -10,7 +10,7 @@
 namespace martlet::io {
 
 BufferRing::~BufferRing() {
-  if (entries_ != nullptr) munmap(entries_, count_ * sizeof(io_uring_buf));
+  if (entries_ != nullptr) munmap(entries_, entries() * sizeof(io_uring_buf));
 }
 
 int BufferRing::Open(io_uring* ring, unsigned count, size_t bytes, HugePages huge) {
@@ -18,17 +18,18 @@ int BufferRing::Open(io_uring* ring, unsigned count, size_t bytes, HugePages hug
   CHECK(std::has_single_bit(count));
   CHECK(count <= 8192);
   count_ = count;
+  mean_bytes_ = bytes;
   wanted_ = std::min(count, kFirst);
-  int result = buffers_.Open(count_ * kSpareFactor, bytes, huge);
+  int result = buffers_.Open(entries(), bytes, huge);
   if (result < 0) return result;
-  void* entries = mmap(nullptr, count_ * sizeof(io_uring_buf), PROT_READ | PROT_WRITE,
-                       MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-  if (entries == MAP_FAILED) return -ENOMEM;
-  entries_ = static_cast<io_uring_buf_ring*>(entries);
+  void* memory = mmap(nullptr, entries() * sizeof(io_uring_buf), PROT_READ | PROT_WRITE,
+                      MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+  if (memory == MAP_FAILED) return -ENOMEM;
+  entries_ = static_cast<io_uring_buf_ring*>(memory);
 
   io_uring_buf_reg registration = {};
   registration.ring_addr = reinterpret_cast<uintptr_t>(entries_);
-  registration.ring_entries = count_;
+  registration.ring_entries = entries();
   registration.bgid = kGroup;
   result = io_uring_register_buf_ring(ring, &registration, 0);
   if (result < 0) return result;
@@ -37,9 +38,11 @@ int BufferRing::Open(io_uring* ring, unsigned count, size_t bytes, HugePages hug
   return 0;
 }
 
-base::KeptMemory& BufferRing::TakeBack(uint16_t id) {
+base::KeptMemory& BufferRing::TakeBack(uint16_t id, size_t filled_bytes) {
   DCHECK(lent_ > 0);
   --lent_;
+  mean_bytes_ = (mean_bytes_ * 15 + filled_bytes) / 16;
+  wanted_ = std::min(wanted_, limit());
   if (++taken_ == kNarrowAfter) {
     taken_ = 0;
     wanted_ = std::max(wanted_ / 2, std::min(count_, kFirst));
@@ -51,9 +54,9 @@ base::KeptMemory& BufferRing::TakeBack(uint16_t id) {
 
 bool BufferRing::Widen() {
   taken_ = 0;
-  if (wanted_ == count_ && published_ == count_) return false;
+  if (wanted_ == limit() && published_ >= limit()) return false;
   // Several that find none at the same time want the same.
-  if (wanted_ == published_) wanted_ *= 2;
+  if (wanted_ == published_) wanted_ = std::min(wanted_ * 2, limit());
   return true;
 }
 
@@ -63,7 +66,7 @@ void BufferRing::Publish() {
   for (; lent_ < wanted_ && buffers_.spare() > 0; ++lent_) {
     const uint16_t id = buffers_.Take();
     io_uring_buf_ring_add(entries_, buffers_.data(id), static_cast<unsigned>(buffers_.bytes()), id,
-                          io_uring_buf_ring_mask(count_), added++);
+                          io_uring_buf_ring_mask(entries()), added++);
   }
   if (added != 0) io_uring_buf_ring_advance(entries_, added);
 }

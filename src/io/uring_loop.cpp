@@ -244,7 +244,7 @@ size_t UringLoop::RunCompletions(const TurnBudget& budget) {
 /// would mostly starve again, a storm with thousands of connections; and multishot ones would let
 /// the first in line take every buffer, each time.
 void UringLoop::ArmStarved() {
-  for (unsigned tries = buffers_.count(); tries > 0 && starved_.first != nullptr; --tries) {
+  for (unsigned tries = buffers_.limit(); tries > 0 && starved_.first != nullptr; --tries) {
     Operation& op = *starved_.TakeFirst();
     op.pending().flags &= static_cast<uint8_t>(~kStarved);
     if (IsCancelling(op)) {
@@ -354,7 +354,7 @@ void UringLoop::FinishAccept(Operation& op, const io_uring_cqe& cqe) {
 void UringLoop::FinishReceive(Operation& op, const io_uring_cqe& cqe) {
   if (cqe.res > 0) return DeliverData(op, cqe);
   if ((cqe.flags & IORING_CQE_F_BUFFER) != 0) {
-    buffers_.TakeBack(static_cast<uint16_t>(cqe.flags >> IORING_CQE_BUFFER_SHIFT)).Release();
+    buffers_.TakeBack(static_cast<uint16_t>(cqe.flags >> IORING_CQE_BUFFER_SHIFT), 0).Release();
   }
   if (cqe.res == -ENOBUFS && !buffers_.Widen()) stats_.buffers_exhausted.Add();
   const bool again = cqe.res == -ENOBUFS || cqe.res == -EINTR || cqe.res == -EAGAIN;
@@ -371,7 +371,7 @@ void UringLoop::DeliverData(Operation& op, const io_uring_cqe& cqe) {
   if (!armed && !cancelling) ArmAgain(op, (cqe.flags & IORING_CQE_F_SOCK_NONEMPTY) != 0);
   const auto id = static_cast<uint16_t>(cqe.flags >> IORING_CQE_BUFFER_SHIFT);
   received_bytes_ += static_cast<size_t>(cqe.res);
-  base::KeptMemory& memory = buffers_.TakeBack(id);
+  base::KeptMemory& memory = buffers_.TakeBack(id, static_cast<size_t>(cqe.res));
   // The last spare ones are for receiving.
   const bool may_be_kept = buffers_.buffers().spare() > buffers_.count();
   op.Complete({.result = cqe.res,

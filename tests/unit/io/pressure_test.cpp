@@ -1,5 +1,5 @@
 // Queues that are too small, buffers that are too few: nothing may be lost, only late.
-#include <array>
+#include <algorithm>
 #include <set>
 #include <sys/resource.h>
 
@@ -98,6 +98,35 @@ TEST_P(FewBuffersTest, UntilMoreAreMissedAndAgainLongAfter) {
   // Three halvings take 200,000 receives, which are counted alike in every mode and build.
   if (kSanitized || !GetParam().limits.multishot_receive) return;
   EXPECT_LE(BuffersUsed(3 * BufferRing::kNarrowAfter + 200), kFew);
+}
+
+TEST_P(PressureTest, TheKernelHasMoreBuffersOnlyWhileReceivesAreSmall) {
+  OPEN_LOOP_OR_SKIP({.receive_buffers = 4, .receive_buffer_bytes = 1024});
+  if (!loop->is_uring()) return;
+  std::array<SocketPair, 40> pairs;
+  std::array<Recorder, 40> receivers;
+  size_t received = 0;
+  for (size_t i = 0; i < pairs.size(); ++i) {
+    receivers[i].hook = [&](const Completion& done) { received += done.data.empty() ? 0 : 1; };
+    loop->Receive(receivers[i].op, pairs[i].near.get());
+  }
+  const auto most_in_a_turn = [&](const std::string& text) {
+    size_t most = 0;
+    for (int round = 0; round < 5; ++round) {
+      for (const SocketPair& pair : pairs)
+        EXPECT_EQ(send(pair.far.get(), text.data(), text.size(), 0), std::ssize(text));
+      for (most = received = 0; received < pairs.size();) {
+        const size_t before = received;
+        RunTurns(1);
+        most = std::max(most, received - before);
+      }
+    }
+    return most;
+  };
+  EXPECT_EQ(most_in_a_turn("x"), 4 * BufferRing::kSmallFactor);
+  EXPECT_EQ(most_in_a_turn(std::string(1000, 'x')), 4u);
+  for (Recorder& receiver : receivers) loop->Cancel(receiver.op);
+  EXPECT_TRUE(RunUntil([&] { return std::ranges::all_of(receivers, &Recorder::ended); }));
 }
 
 TEST_P(PressureTest, LosesNothingWhenTheCompletionQueueOverflows) {
