@@ -21,8 +21,11 @@ void Shard::DrainInbound() {
   // A record's handler may close a session, which drains, too: its caller is already at it.
   if (std::exchange(draining_, true)) return;
   const uint64_t copies = context_.stats.all_out_messages();
-  handover_.CountRecords(
-      context_.outbox.Drain(kDrainAll, [this](std::span<const char> record) { OnRecord(record); }));
+  handover_.CountRecords(context_.outbox.Drain(kDrainAll, [this](std::span<const char> record) {
+    // Most are messages, and OnRecord() saves many registers.
+    delivery::KindOf(record) == RecordKind::kMessage ? delivery_.OnRecord(record)
+                                                     : OnRecord(record);
+  }));
   forwarded_copies_ += context_.stats.all_out_messages() - copies;
   draining_ = false;
 }
