@@ -151,7 +151,10 @@ bool QueueDelivery::DeliverOneToGroup(const MatchResult::Group& group, const Mes
     if (has_routes) {
       for (const Filter* filter : group.remote) total += filter->weight();
     }
-    if (total == 0) return SendAsLastResort(group, message, source, bounced_by);
+    if (total == 0) {
+      return DeliverToNewMembers(group, message, source, bounced_by) ||
+             SendAsLastResort(group, message, source, bounced_by);
+    }
 
     uint32_t pick = core_.random.Below(total);
     if (pick >= local) {
@@ -174,6 +177,26 @@ bool QueueDelivery::DeliverOneToGroup(const MatchResult::Group& group, const Mes
     }
     tried |= Only(chosen);
   }
+}
+
+// Since the match, the last member may have handed over to one with another filter or shard. That
+// takes a few round trips, so this shard has lost its CPU in between.
+bool QueueDelivery::DeliverToNewMembers(const MatchResult::Group& group, const Message& message,
+                                        const Source& source, ShardSet tried) {
+  constexpr uint32_t kMatchesMax = 3;
+  if (group.stamp.IsCurrent() || new_matches_ == kMatchesMax) return false;
+  // Not by the cache, where the caller's match is.
+  MatchResult match;
+  core_.index.Match(message.account, message.subject, match);
+  core_.delivery_steps += match.steps;
+  const MatchResult::Group* const now = match.FindGroup(group.queue);
+  if (now == nullptr) return false;
+  ++new_matches_;
+  const bool delivered = DeliverOneToGroup(
+      {.queue = now->queue, .filters = now->filters, .shards = now->shards, .stamp = now->stamp},
+      message, source, tried);
+  --new_matches_;
+  return delivered;
 }
 
 // A member whose limit is changing is not listed, but it has not left.

@@ -87,6 +87,9 @@ class QueueDelivery {
                                               QueueRoster::Search search, uint32_t& reserved);
   bool SendPick(const subject::MatchResult::Group& group, unsigned shard, const Message& message,
                 const Source& source, subject::ShardSet tried, QueueRoster::Search search);
+  [[gnu::cold]] bool DeliverToNewMembers(const subject::MatchResult::Group& group,
+                                         const Message& message, const Source& source,
+                                         subject::ShardSet tried);
   [[gnu::cold]] bool SendAsLastResort(const subject::MatchResult::Group& group,
                                       const Message& message, const Source& source,
                                       subject::ShardSet tried);
@@ -114,6 +117,7 @@ class QueueDelivery {
   LeafFanout& leaves_;
   QueueMembers& members_;
   QueueDraw draw_;
+  uint32_t new_matches_ = 0;  // for the present message
   subject::MatchResult::Group passed_group_;
 };
 

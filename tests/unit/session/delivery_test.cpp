@@ -251,6 +251,20 @@ TEST(Delivery, MembersThatJoinAShardOfTheirGroupGetTheirShareAtOnce) {
   EXPECT_NEAR(Count(first.Take(), "MSG "), 400, 70);
 }
 
+TEST(Delivery, AGroupThatChangesItsFilterAfterTheMatchLosesNothing) {
+  World world(3);
+  Client& leaving = world.Connect(1);
+  Client& coming = world.Connect(2);
+  leaving.Feed("SUB a.* q 1\r\n");
+  const subject::MatchResult& match = world.context(0).cache.Match(subject::kGlobalAccount, "a.b");
+  coming.Feed("SUB a.> q 1\r\n");
+  leaving.Feed("UNSUB 1\r\n");
+  EXPECT_TRUE(world.context(0).delivery->Publish(
+      {.subject = "a.b", .size_text = "1", .payload = {"x\r\n", 1}}, nullptr, match));
+  world.Settle();
+  EXPECT_EQ(coming.Take(), Msg("a.b", "1", "x"));
+}
+
 TEST(Delivery, SeveralGroupsGetACopyEachAndPlainOnesComeFirst) {
   World world(1);
   Client& client = world.Connect(0);
