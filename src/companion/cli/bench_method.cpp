@@ -37,15 +37,16 @@ absl::Status PlaceServers(const MethodFlags& flags, compare::Options& options) {
 
 }  // namespace
 
-void MethodFlags::AddServersTo(CLI::App& app, size_t required) {
+void MethodFlags::AddServersTo(CLI::App& app, size_t required, bool takes_urls) {
   static constexpr std::array<const char*, kServersMax> kNames = {"-a", "-b", "-c", "-d"};
   CLI::Option_group& group = *app.add_option_group("Servers");
   for (size_t i = 0; i < kServersMax; ++i) {
     auto* const option =
         group.add_option(kNames[i], servers[i],
-                         i == 0 ? "Command that starts the baseline server, or its URL"
-                                : "Command that starts another server, or its URL");
-    option->type_name("CMD|URL");
+                         std::string(i == 0 ? "Command that starts the baseline server"
+                                            : "Command that starts another server") +
+                             (takes_urls ? ", or its URL" : ""));
+    option->type_name(takes_urls ? "CMD|URL" : "CMD");
     if (i < required) option->required();
     if (!servers[i].empty()) option->capture_default_str();
     group

@@ -27,7 +27,7 @@ struct MethodFlags {
   bool unpinned = false;
 
   /// The first `required` servers must be given.
-  void AddServersTo(CLI::App& app, size_t required);
+  void AddServersTo(CLI::App& app, size_t required, bool takes_urls = true);
   /// Returns the group of these flags, for further ones.
   CLI::App& AddMethodTo(CLI::App& app);
   /// The same without the flags that choose CPUs.

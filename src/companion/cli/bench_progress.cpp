@@ -38,7 +38,8 @@ void ProgressLine::End(const compare::Progress& progress) {
                report::Printable(progress.server).c_str());
   if (measured) {
     const load::Figure& headline = progress.result->figures.front();
-    std::fprintf(out_, "%.6g %s", headline.value, headline.unit.c_str());
+    std::fprintf(out_, "%.6g %s (%s)", headline.value, headline.unit.c_str(),
+                 headline.label.c_str());
   }
   std::fputc('\n', out_);
   std::fflush(out_);

@@ -1,6 +1,8 @@
 #include "companion/cli/bench_scale.h"
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
+#include <array>
 #include <cstdio>
 #include <memory>
 #include <set>
@@ -62,7 +64,7 @@ class ScaleCommand {
 };
 
 void ScaleCommand::AddFlagsTo(CLI::App& app) {
-  method_.AddServersTo(app, 0);
+  method_.AddServersTo(app, 0, /*takes_urls=*/false);
   CLI::Option_group& steps = *app.add_option_group("Steps");
   steps.add_option("--run", run_, "The load for each core: \"fanout --subs 10 --duration 1s\"")
       ->capture_default_str()
@@ -120,6 +122,9 @@ absl::StatusOr<int> ScaleCommand::Run() {
   const compare::CpuSet cpus = compare::ReadCpus();
   auto options = MakeOptions(cpus);
   if (!options.ok()) return options.status();
+  if (std::ranges::count(std::array{output_.json, output_.html, output_.markdown, output_.svg},
+                         "-") > 1)
+    return absl::InvalidArgumentError("only one output can be \"-\"");
   if (absl::Status writable = output_.CheckWritable(); !writable.ok()) return writable;
   FILE* const people = output_.for_people() ? stdout : stderr;
   ProgressLine line(people, output_.quiet);

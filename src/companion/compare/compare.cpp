@@ -242,6 +242,7 @@ absl::Status Comparing::RunSlot(const Slot& slot) {
     return absl::OkStatus();
   }
   progress.tries = measured->tries;
+  progress.disturbed = measured->disturbed;
   Tell(progress, Progress::Kind::kRunEnds, &measured->result, {});
   Keep(slot, *std::move(measured));
   return absl::OkStatus();

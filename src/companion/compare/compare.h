@@ -75,6 +75,7 @@ struct Progress {
   size_t runs = 0;
   size_t round = 0;  // from 1
   int tries = 1;
+  bool disturbed = false;  // kRunEnds: in all tries
   Slot slot;
   std::string_view scenario;  // SuiteEntry::id
   std::string_view server;    // label

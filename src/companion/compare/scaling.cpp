@@ -116,6 +116,7 @@ void NoteScalingRun(const Progress& progress, report::Scaling& scaling) {
   const size_t step = progress.slot.scenario / 2;
   report::ScalingPoint& point = scaling.servers[progress.slot.server].points[step];
   if (progress.kind == Kind::kRunEnds) point.shards = progress.result->server_use.shards;
+  point.disturbed |= progress.disturbed;
   if (progress.slot.scenario % 2 == 1) return NoteStepRun(progress, point.paced);
   if (progress.kind == Kind::kScenarioFailed) {
     point.error = progress.text.empty() ? "unknown error" : progress.text;

@@ -35,6 +35,7 @@ struct ScalingPoint {
   SpeedFigures median;
   std::vector<SpeedFigures> rounds;  // those that ended without an error
   bool client_bound = false;         // in any round
+  bool disturbed = false;            // by other programs, in any run
   std::string error;                 // of a run at full speed
   SweepStep paced;                   // the runs at a fixed rate; kAboveBound does not occur
 };

@@ -27,6 +27,7 @@ void WriteScalingPoint(const ScalingStep& step, const ScalingPoint& point, json:
   json.Key("full_speed");
   json.BeginObject();
   json.Member("client_bound", point.client_bound);
+  json.Member("disturbed", point.disturbed);
   json.Member("error", point.error);
   json.Key("median");
   point.rounds.empty() ? json.Null() : WriteSpeedFigures(point.median, json);

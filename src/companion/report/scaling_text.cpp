@@ -14,6 +14,7 @@ constexpr std::string_view kScalingLegend =
 std::string PointRemark(const ScalingStep& step, const ScalingPoint& point) {
   std::vector<std::string> parts;
   if (step.shares_cores) parts.emplace_back("load on the same cores");
+  if (point.disturbed) parts.emplace_back("disturbed");
   if (!point.error.empty()) parts.emplace_back("rate: run failed");
   if (point.client_bound) parts.emplace_back("rate: client was the limit");
   if (point.paced.verdict != StepVerdict::kPassed) {
