@@ -11,6 +11,7 @@ struct Seat {
   int cpu = 0;
   std::vector<int> allowed;  // with fewer than two, its affinity is left as it is
   bool fixed = false;  // the operator chose the CPU, so the shard stays even if others crowd it
+  bool is_confined = false;  // a stream shard that is kept off the CPUs of spinning shards
 };
 
 /// Decides from how long the shard was ready to run and did not. Pure: it reads no clock.

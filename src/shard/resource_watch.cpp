@@ -29,7 +29,7 @@ void ResourceWatch::WatchMemory(base::MemoryGuard& memory, uint64_t now_ms) {
 }
 
 void ResourceWatch::JudgeAffinity(uint64_t now_ns) {
-  if (seat_.fixed) return ReportCrowding(now_ns);
+  if (seat_.fixed || seat_.is_confined) return ReportCrowding(now_ns);
   if (seat_.allowed.size() < 2) return;
   const std::optional<uint64_t> waited_ns = cpu_wait_.Nanoseconds();
   if (!waited_ns) return;
@@ -51,6 +51,12 @@ void ResourceWatch::ReportCrowding(uint64_t now_ns) {
   const uint64_t waited_ns = CpuWaitNs();
   said_crowded_ = affinity_.Judge(now_ns, waited_ns) == Affinity::Change::kLetGo;
   if (!said_crowded_) return;
+  if (seat_.is_confined) {
+    LOG_WARN(log_,
+             "JetStream waits for the CPUs that the shards leave it: keep other programs off them, "
+             "or use fewer shards or a profile that does not spin");
+    return;
+  }
   LOG_WARN(log_, "Shard %u stays on CPU %d although others want it: keep them off shard_cpus",
            shard_, seat_.cpu);
 }

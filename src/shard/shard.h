@@ -266,7 +266,8 @@ class Shard {
   TurnWatch turn_watch_;
   SpinPolicy spin_policy_;
   BatchPolicy batch_policy_;
-  GatherPolicy gather_policy_;
+  GatherPolicy gather_policy_{shared_.tuning.gather_cpus};
+  uint64_t settles_ = 0;  // of connections, nearly all for a send
   ReplySpinPolicy reply_spin_policy_;
   bool has_woken_shard_ = false;  // since the last wait
   uint64_t busy_poll_ns_ = 0;     // 0: the loop does not poll the card

@@ -133,11 +133,15 @@ void Shard::Sleep(int64_t timeout_ns) {
 
 /// Under overload, sleeps for a time that nothing ends early. True: it is time for a turn.
 bool Shard::Gather(int64_t timeout_ns) {
-  if (!tuning().gathers_in_overload || streams_ != nullptr) return false;
+  if (tuning().gather_cpus == 0 || streams_ != nullptr) return false;
   if (gather_policy_.WindowEnds(now_ns_)) {
-    gather_policy_.Judge({.now_ns = now_ns_,
-                          .waited_ns = resources_.CpuWaitNs(),
-                          .messages = context_.stats.all_messages()});
+    gather_policy_.Judge(
+        {.now_ns = now_ns_,
+         .waited_ns = resources_.CpuWaitNs(),
+         .process_cpu_ns = base::ProcessCpuNanoseconds(),
+         .messages = context_.stats.all_messages(),
+         .bytes = loop_->stats().received_bytes.Get() + context_.stats.all_out_bytes(),
+         .transfers = loop_->stats().completions.Get() + settles_});
   }
   const int64_t gather_ns = gather_policy_.gather_ns();
   if (gather_ns == 0 || loop_->Poll() || context_.outbox.blocked()) return false;

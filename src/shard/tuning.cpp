@@ -1,5 +1,6 @@
 #include "shard/tuning.h"
 
+#include <algorithm>
 #include <cstdio>
 
 #include "shard/batch_policy.h"
@@ -29,8 +30,8 @@ std::string SharedCpus(unsigned shards, const CpuShare& share) {
   if (share.quota > 0 && share.quota < shards) {
     char quota[32];
     std::snprintf(quota, sizeof quota, "%.3g", share.quota);
-    return "the control group grants " + std::to_string(shards) + " shards the time of " + quota +
-           " CPUs";
+    return "the control group grants " + std::to_string(shards) +
+           (shards == 1 ? " shard" : " shards") + " the time of " + quota + " CPUs";
   }
   return "";
 }
@@ -43,7 +44,10 @@ Tuning TuningOf(Profile profile, unsigned shards, const CpuShare& share) {
                    .receive_cap_bytes = kCacheBytes,
                    .spread_cap_bytes = 4 * kCacheBytes,
                    .send_bytes_max = kCacheBytes};
-  tuning.gathers_in_overload = profile != Profile::kLatency && !SharedCpus(shards, share).empty();
+  if (profile != Profile::kLatency && !SharedCpus(shards, share).empty()) {
+    const auto cpus = static_cast<double>(share.cpus);
+    tuning.gather_cpus = share.quota > 0 ? std::min(cpus, share.quota) : cpus;
+  }
   if (profile == Profile::kThroughput) {
     tuning.why = "gathers work for 50 to 110 us instead";
     tuning.batching = {.usec = BatchPolicy::kShortUsec, .completions = 64};

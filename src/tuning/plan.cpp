@@ -75,6 +75,7 @@ Plan MakePlan(const Options& options, const Machine& machine) {
   if (!cpus.crowding.empty()) StopSpinning(cpus.crowding, plan);
   if (plan.profile.spin != shard::SpinMode::kNever && !plan.control_cpus.empty()) {
     plan.profile.why += "; all other threads on " + base::FormatCpuList(plan.control_cpus);
+    for (size_t id = plan.shards; id < plan.seats.size(); ++id) plan.seats[id].is_confined = true;
   }
   const std::string shared = shard::SharedCpus(plan.shards, share);
   PlanBusyPoll(wanted, machine, shared.empty() ? cpus.crowding : shared, plan);

@@ -14,12 +14,17 @@ class GatherPolicyTest : public testing::Test {
       totals_.now_ns += GatherPolicy::kWindowNs;
       totals_.waited_ns += GatherPolicy::kWindowNs * waited_percent / 100;
       totals_.messages += messages;
+      totals_.process_cpu_ns += GatherPolicy::kWindowNs * 2 * own_percent_ / 100;
+      totals_.bytes += transfer_bytes_ * 100;
+      totals_.transfers += 100;
       policy_.Judge(totals_);
     }
     return policy_.gather_ns();
   }
 
-  GatherPolicy policy_;
+  uint64_t own_percent_ = 70;
+  uint64_t transfer_bytes_ = 2000;
+  GatherPolicy policy_{2};
   GatherPolicy::Totals totals_;
 };
 
@@ -31,6 +36,16 @@ TEST_F(GatherPolicyTest, DoesNotGatherWithoutLastingOverload) {
 }
 
 TEST_F(GatherPolicyTest, FewMessagesAreNotDelayedOnABusyHost) { EXPECT_EQ(After(100, 90, 50), 0); }
+
+TEST_F(GatherPolicyTest, WaitingForOtherProgramsIsNoOverload) {
+  own_percent_ = 25;
+  EXPECT_EQ(After(100, 90), 0);
+}
+
+TEST_F(GatherPolicyTest, StreamsOfLargeTransfersAreNotDelayed) {
+  transfer_bytes_ = 100'000;
+  EXPECT_EQ(After(100, 90), 0);
+}
 
 TEST_F(GatherPolicyTest, GrowsToItsBoundAndEndsWithTheOverload) {
   EXPECT_GT(After(2, 70), 0);
@@ -46,9 +61,10 @@ TEST_F(GatherPolicyTest, EndsAtOnceWhenTheMessagesDo) {
 }
 
 TEST(GatherPolicy, IsOnlyForShardsThatShareCpus) {
-  EXPECT_TRUE(TuningOf(Profile::kBalanced, 8, {.cpus = 2}).gathers_in_overload);
-  EXPECT_FALSE(TuningOf(Profile::kBalanced, 2, {.cpus = 2}).gathers_in_overload);
-  EXPECT_FALSE(TuningOf(Profile::kLatency, 8, {.cpus = 2}).gathers_in_overload);
+  EXPECT_EQ(TuningOf(Profile::kBalanced, 8, {.cpus = 2}).gather_cpus, 2);
+  EXPECT_EQ(TuningOf(Profile::kThroughput, 2, {.cpus = 8, .quota = 1.5}).gather_cpus, 1.5);
+  EXPECT_EQ(TuningOf(Profile::kBalanced, 2, {.cpus = 2}).gather_cpus, 0);
+  EXPECT_EQ(TuningOf(Profile::kLatency, 8, {.cpus = 2}).gather_cpus, 0);
 }
 
 }  // namespace

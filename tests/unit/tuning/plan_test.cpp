@@ -106,6 +106,7 @@ TEST(Plan, SpinningShardsKeepWithinTheQuotaAndMayLeaveCpusThatOthersShare) {
   EXPECT_EQ(plan.ShardCpus(), (Cpus{0, 1}));
   EXPECT_EQ(plan.seats[0].allowed, (Cpus{0, 1, 2, 3, 4}));
   EXPECT_EQ(plan.control_cpus, (Cpus{5, 6, 7}));
+  EXPECT_TRUE(plan.seats[2].is_confined && !plan.seats[1].is_confined);
   EXPECT_EQ(MakePlan(WithStreams(Profile::kLatency, 1), WithCpus(8)).seats[0].allowed, Cpus{0});
 }
 
