@@ -195,7 +195,7 @@ class Shard {
   int64_t SpinBudget(bool awaits_reply) const;
   bool Spin(uint64_t idle_since_ns, int64_t patience_ns, uint64_t due_ns);
   void Sleep(int64_t timeout_ns);
-  bool Gather(int64_t timeout_ns);
+  bool Gather(uint64_t due_ns);
   bool PollsCard();
   void PollCard(uint64_t due_ns);
   void MeasureBusy(uint64_t waited_ns);

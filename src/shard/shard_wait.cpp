@@ -42,12 +42,12 @@ void Shard::Wait() {
   const bool awaits_reply =
       std::exchange(has_woken_shard_, false) && tuning().spin == SpinMode::kAdaptive;
   const int64_t patience = SpinBudget(awaits_reply);
-  if (patience == 0) {
-    if (!Gather(timeout_ns)) Sleep(timeout_ns);
-  } else if (busy_poll_ns_ != 0 && PollsCard()) {
+  if (patience != 0 && busy_poll_ns_ != 0 && PollsCard()) {
     patience == SpinPolicy::kForever ? PollCard(due) : Sleep(timeout_ns);
-  } else if (!Spin(idle_since, patience, due) && now_ns_ < due) {
-    Sleep(timeout_ns < 0 ? timeout_ns : static_cast<int64_t>(due - now_ns_));
+  } else {
+    const bool has_work = patience == 0 ? Gather(due) : Spin(idle_since, patience, due);
+    if (!has_work && now_ns_ < due)
+      Sleep(timeout_ns < 0 ? timeout_ns : static_cast<int64_t>(due - now_ns_));
   }
   reclaimer.Online(id_);
   running_.Advance(now_ns_, timeout_ns < 0 ? UINT64_MAX : static_cast<uint64_t>(timeout_ns));
@@ -131,8 +131,8 @@ void Shard::Sleep(int64_t timeout_ns) {
   now_ns_ = loop_->Now();
 }
 
-/// Under overload, sleeps for a time that nothing ends early. True: it is time for a turn.
-bool Shard::Gather(int64_t timeout_ns) {
+/// Under overload, sleeps for a time that nothing ends early. True: work has come meanwhile.
+bool Shard::Gather(uint64_t due_ns) {
   if (tuning().gather_cpus == 0 || streams_ != nullptr) return false;
   if (gather_policy_.WindowEnds(now_ns_)) {
     gather_policy_.Judge(
@@ -147,10 +147,10 @@ bool Shard::Gather(int64_t timeout_ns) {
   if (gather_ns == 0 || loop_->Poll() || context_.outbox.blocked()) return false;
   loop_->SubmitAndWait(0);
   std::this_thread::sleep_for(
-      std::chrono::nanoseconds(timeout_ns < 0 ? gather_ns : std::min(gather_ns, timeout_ns)));
+      std::chrono::nanoseconds(std::min(static_cast<uint64_t>(gather_ns), due_ns - now_ns_)));
   loop_->SubmitAndWait(0);
   now_ns_ = loop_->Now();
-  return (timeout_ns >= 0 && timeout_ns <= gather_ns) || HasInput() || loop_->Poll();
+  return HasInput() || loop_->Poll();
 }
 
 bool Shard::PollsCard() {
