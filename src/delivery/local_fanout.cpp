@@ -176,10 +176,10 @@ void LocalFanout::OnStall(const StallRecord& record) {
 bool LocalFanout::RunGoesInOneToPlain(const MatchResult& match) {
   if (match.plain.empty()) return true;
   if (match.plain.size() == 1 && match.plain.front()->local(core_.shard).size() < 2) return true;
-  ++marks_;
+  const uint64_t mark = NextMark();
   for (const Filter* filter : match.plain) {
     for (subject::Subscriber* subscriber : filter->local(core_.shard)) {
-      if (!AsSubscription(subscriber).client().TakeMark(marks_)) return false;
+      if (!AsSubscription(subscriber).client().TakeMark(mark)) return false;
     }
   }
   return true;

@@ -57,6 +57,8 @@ class LocalFanout {
   /// False if a connection has several of the subscriptions, so that a run would reorder its
   /// messages.
   bool RunGoesInOneToPlain(const subject::MatchResult& match);
+  /// For Recipient::TakeMark().
+  uint64_t NextMark() { return ++marks_; }
   /// Checks closing, the maximum, echo and permissions.
   static bool Takes(const Subscription& subscription, const Message& message, const Source& source);
   /// Whether something could become due in the midst of the run: the end of the subscription, a
@@ -86,7 +88,7 @@ class LocalFanout {
   ShardCore& core_;
   std::vector<Subscription*> expired_;  // reached their maximum in this delivery
   std::string renamed_;                 // the subject of an imported message
-  uint64_t marks_ = 0;                  // the last mark that RunGoesInOneToPlain has given
+  uint64_t marks_ = 0;                  // the last one
   uint64_t stalled_publisher_ = 0;      // the publisher last paused, and when
   uint64_t stalled_at_ms_ = 0;
 };

@@ -227,12 +227,7 @@ bool QueueDelivery::Spread(const MatchResult::Group& group, const Message& run,
   }
   if (!picked_here && ReachesRoutes(run, source, *core_.options)) {
     for (const Filter* filter : group.remote) {
-      const subject::RouteKey route = filter->route();
-      if (filter->weight() == 0) continue;
-      draw_.Add({.member = nullptr,
-                 .shard = subject::ShardOf(route),
-                 .route = route,
-                 .weight = filter->weight()});
+      if (const uint32_t weight = filter->weight()) draw_.AddRoute(filter->route(), weight);
     }
   }
   if (draw_.size() == 0 && !picked_here) CollectLeaves(group, run, source);
@@ -263,10 +258,7 @@ void QueueDelivery::CollectLeaves(const MatchResult::Group& group, const Message
     const uint32_t weight = std::min(filter->weight(), room);
     if (weight == 0 || !leaves_.Reaches(*filter, run, source)) continue;
     room -= weight;
-    draw_.Add({.member = nullptr,
-               .shard = subject::ShardOf(filter->route()),
-               .route = filter->route(),
-               .weight = weight});
+    draw_.AddRoute(filter->route(), weight);
   }
 }
 
@@ -388,15 +380,17 @@ bool QueueDelivery::PassOnToLink(const MatchResult::Group& group, const Message&
 }
 
 // Fills `draw_` with the members of this shard that take messages. False when one of them may
-// come to a limit within the run.
+// come to a limit within the run, or two share a connection, whose messages would change places.
 bool QueueDelivery::CollectMembers(const MatchResult::Group& group, const Message& run,
                                    const Source& source) {
   draw_.Clear();
+  const uint64_t mark = local_.NextMark();
   for (const Filter* filter : group.filters) {
     for (subject::Subscriber* subscriber : filter->local(core_.shard)) {
       Subscription& subscription = AsSubscription(subscriber);
       if (!LocalFanout::Takes(subscription, run, source)) continue;
-      if (local_.MayReachLimit(subscription, run)) return false;
+      if (local_.MayReachLimit(subscription, run) || !subscription.client().TakeMark(mark))
+        return false;
       draw_.Add({.member = &subscription, .shard = core_.shard, .route = 0, .weight = 1});
     }
   }

@@ -4,6 +4,13 @@
 
 namespace martlet::delivery {
 
+void QueueDraw::AddRoute(subject::RouteKey route, uint32_t weight) {
+  const auto [place, is_new] = routes_.try_emplace(route, size());
+  if (is_new)
+    Add({.member = nullptr, .shard = subject::ShardOf(route), .route = route, .weight = 0});
+  shares_[place->second].weight += weight;
+}
+
 std::span<const QueueDraw::Share> QueueDraw::Draw(uint32_t messages, uint32_t local_members,
                                                   base::Random& random) {
   uint32_t total = 0;

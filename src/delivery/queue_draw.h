@@ -5,6 +5,8 @@
 #include <span>
 #include <vector>
 
+#include <absl/container/flat_hash_map.h>
+
 #include "base/random.h"
 #include "delivery/subscription.h"
 
@@ -24,8 +26,13 @@ class QueueDraw {
     uint32_t first = 0;  // of its picks
   };
 
-  void Clear() { shares_.clear(); }
+  void Clear() {
+    shares_.clear();
+    if (!routes_.empty()) routes_.clear();
+  }
   void Add(const Share& share) { shares_.push_back(share); }
+  /// A route has one share for all its filters, or the messages on it would change places.
+  void AddRoute(subject::RouteKey route, uint32_t weight);
   uint32_t size() const { return static_cast<uint32_t>(shares_.size()); }
 
   /// Call it once after Clear() and Add(). REQUIRES: there are shares, and the first
@@ -36,6 +43,7 @@ class QueueDraw {
 
  private:
   std::vector<Share> shares_;
+  absl::flat_hash_map<subject::RouteKey, uint32_t> routes_;  // their places in `shares_`
   std::vector<uint32_t> drawn_;  // for each message, the share it goes to
   std::vector<uint32_t> picks_;  // numbers of messages, by share
 };

@@ -67,6 +67,22 @@ TEST_F(RouteTest, TellsFirstAndLastPlainSubscription) {
   EXPECT_EQ(route.Take(), "RS- $G foo\r\n");
 }
 
+TEST_F(RouteTest, ARunKeepsItsOrderForAGroupWithSeveralFilters) {
+  Use(2);
+  Route& route = Join(1);
+  route.Feed("RS+ $G a.* q 1\r\nRS+ $G a.> q 2\r\n");
+  Tell();
+  std::string run;
+  std::string expected;
+  for (int number = 100; number < 200; ++number) {
+    run += Pub("a.b", std::to_string(number));
+    expected += "RMSG $G a.b | q 3\r\n" + std::to_string(number) + "\r\n";
+  }
+  world->Connect(0).Feed(run);
+  Tell();
+  EXPECT_EQ(route.Take(), expected);
+}
+
 TEST_F(RouteTest, FramesAndMessagesOfClientsNeverMix) {
   Use(1);
   Route& route = Join(0);

@@ -178,6 +178,18 @@ TEST(Run, OverAQueueGroupIsUniformOnceAndInOrder) {
   }
 }
 
+TEST(Run, KeepsItsOrderOnAConnectionWithSeveralMembers) {
+  for (const unsigned shard : {0U, 1U}) {
+    World world(2);
+    Client& members = world.Connect(shard);
+    members.Feed("SUB a.b q 1\r\nSUB a.* q 2\r\n");
+    world.Connect(0).Feed(Numbered(100, 6));
+    const std::vector<int> numbers = NumbersOf(world, {&members}).front();
+    EXPECT_EQ(numbers.size(), 100u);
+    EXPECT_TRUE(std::is_sorted(numbers.begin(), numbers.end()));
+  }
+}
+
 TEST(Run, PassesOverMembersThatTakeNothing) {
   World world(2);
   Client& publisher = world.Connect(0, "\"echo\":false");
