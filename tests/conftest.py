@@ -14,7 +14,6 @@ import pytest
 import clients as libraries
 import server_process
 import store_variation
-from leaf_nodes import Nodes
 
 
 def pytest_addoption(parser):
@@ -153,6 +152,7 @@ def server(server_command):
 @pytest.fixture
 def nodes(server_command):
     """Starts hubs, leaves, clusters and relays. A failed test shows the end of each log."""
+    from leaf_nodes import Nodes  # not on the path where this file is loaded as a plugin
     started = Nodes(server_command)
     yield started
     for server in started.servers:
