@@ -2,6 +2,7 @@
 import contextlib
 import json
 import os
+import re
 import statistics
 
 from harness import expect_delivery, free_port, wait_for
@@ -47,6 +48,7 @@ class Stage:
         members.append(self.nodes.node("reference", reference_command, cluster=last, top=ACCOUNTS))
         wait_for(lambda: all(one.json("/routez")["num_routes"] == ROUTES_PER_PEER * size for one in members), "routes")
         wait_for(lambda: all(one.get("/healthz").status == 200 for one in members), "healthy members")
+        wait_for(lambda: all(has_raft_connections(one, size - 1) for one in members[:size]), "replication connections")
         self.replicas = size
         return members
 
@@ -107,6 +109,13 @@ class Stage:
             if times >= UPGRADES_FOR_MEMORY:
                 check_memory(resident[one][0::2], self.replicas)
                 check_memory(resident[one][1::2], self.replicas)
+
+
+def has_raft_connections(server, peers):
+    """They come a moment after the routes, and count among its descriptors. 0.1.0 has none."""
+    log = server.log()
+    stream_shards = int(found[1]) if (found := re.search(r"Stream shards: (\d+)", log)) else 1
+    return "Martlet:  0.1.0" in log or log.count("Replication connection created") >= peers * stream_shards
 
 
 def identities(server):
