@@ -70,6 +70,11 @@ void ArmRollback(const Role& role, char* const* argv) {
   action.sa_flags = SA_NODEFER | SA_RESTART;
   for (size_t i = 0; i < kFatalSignals.size(); ++i)
     ::sigaction(kFatalSignals[i], &action, &prepared->actions_before[i]);
+  // The mask outlasts an exec, so whoever started the process may have left them blocked.
+  sigset_t fatal;
+  ::sigemptyset(&fatal);
+  for (const int signal : kFatalSignals) ::sigaddset(&fatal, signal);
+  ::pthread_sigmask(SIG_UNBLOCK, &fatal, nullptr);
   sigevent event = {};
   event.sigev_notify = SIGEV_SIGNAL;
   event.sigev_signo = SIGURG;
