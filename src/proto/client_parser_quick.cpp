@@ -9,7 +9,11 @@ namespace {
 
 // A PUB or HPUB in front, whole and within the limits.
 bool IsPlainPub(std::string_view in, const ParserLimits& limits, PubLine& line) {
-  if (!ScanPubLine(in, line) && !ScanLongPubLine(in, limits.headers, line)) return false;
+  if (!ScanPubLine(in, line)) [[unlikely]] {
+    PubLine other;  // so that `line` can stay in registers
+    if (!ScanLongPubLine(in, limits.headers, other)) return false;
+    line = other;
+  }
   const size_t end = line.bytes + line.payload_bytes;
   if (in.size() < end + 2 || in[end] != '\r' || in[end + 1] != '\n') return false;
   return limits.AllowPayload(line.payload_bytes) &&
