@@ -325,6 +325,31 @@ struct UnixSocketOptions {
   friend bool operator==(const UnixSocketOptions&, const UnixSocketOptions&) = default;
 };
 
+/// The block `mqtt`. The comment of each member names its key.
+struct MqttOptions {
+  std::string host = "0.0.0.0";  // host
+  int port = 0;                  // port; 0: no listener, -1: any free one
+  TlsOptions tls;                // tls; for verify_and_map, add "MQTT" to access.certificate_types
+  std::string user;              // authorization.user; empty: as for others
+  std::string password;          // authorization.password
+  std::string token;             // authorization.token
+  std::string no_auth_user;      // no_auth_user; empty: as for others
+  std::chrono::nanoseconds auth_timeout{0};  // authorization.timeout; 0: as for others
+  std::chrono::nanoseconds ack_wait{0};      // ack_wait; 0: 30 seconds
+  int max_ack_pending = 0;                   // max_ack_pending; at most 65535, 0: 1024
+  std::string js_domain;                     // js_domain, of the streams; empty: this server's
+  int stream_replicas = 0;                   // stream_replicas; 0: automatic
+  bool consumer_memory_storage = false;      // consumer_memory_storage
+  std::chrono::nanoseconds consumer_inactive_threshold{0};  // consumer_inactive_threshold; 0: none
+  std::chrono::nanoseconds js_api_timeout{0};               // js_api_timeout; 0: 5 seconds
+  bool reject_qos2_publish = false;                         // reject_qos2_publish
+  bool downgrade_qos2_subscribe = false;                    // downgrade_qos2_subscribe
+  // Not in the reference. 0: no limit, else at least a second.
+  std::chrono::nanoseconds max_session_expiry{0};  // max_session_expiry
+  std::chrono::nanoseconds max_keep_alive{0};      // max_keep_alive, for MQTT 5; at most 65535 s
+  friend bool operator==(const MqttOptions&, const MqttOptions&) = default;
+};
+
 /// The `proxy` of a remote: an HTTP proxy that tunnels the connection.
 struct LeafProxyOptions {
   std::string url;                      // url; empty: no proxy
@@ -500,6 +525,7 @@ struct Options {
   // default_js_domain: by account, the domain for which its plain JetStream requests are meant.
   std::map<std::string, std::string> default_js_domains;
   bool upgrade_keeps_tls = true;  // upgrade_keeps_tls; no effect on an embedded server
+  MqttOptions mqtt;
 };
 
 }  // namespace martlet

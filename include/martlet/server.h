@@ -35,6 +35,7 @@ struct BoundPorts {
   int cluster = 0;
   int monitor = 0;
   int leafnodes = 0;
+  int mqtt = 0;
 };
 
 /// kFatal means that the server ends. The process does not.

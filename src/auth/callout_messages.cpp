@@ -48,7 +48,8 @@ void WriteClientInfo(const CalloutRequest& request, json::Writer& json) {
     json.OptionalMember("name_tag", request.sentinel->name);
   }
   json.Member("kind", request.is_leaf_link ? "Leafnode" : "Client");
-  if (!request.is_leaf_link) json.Member("type", request.is_websocket ? "websocket" : "nats");
+  if (!request.is_leaf_link) json.Member("type", request.client_type);
+  json.OptionalMember("mqtt_id", request.mqtt_client);
   if (!request.connect.sig.empty()) json.OptionalMember("nonce", request.nonce);
   json.EndObject();
 }

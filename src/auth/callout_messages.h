@@ -34,7 +34,8 @@ struct CalloutRequest {
   uint64_t client_id = 0;
   std::string_view address;
   std::string_view nonce;
-  bool is_websocket = false;
+  std::string_view client_type = "nats";
+  std::string_view mqtt_client = {};
   bool is_leaf_link = false;
   const proto::TlsFacts* tls = nullptr;
   const UserClaims* sentinel = nullptr;  // of connect.jwt

@@ -56,6 +56,15 @@ AccessOptions AccessOf(const Config& config) {
   if (websocket.listen.port != 0 && websocket.tls && websocket.tls->verify_and_map) {
     access.certificate_types.emplace_back("WEBSOCKET");
   }
+  const Mqtt& mqtt = config.mqtt;
+  if (mqtt.listen.port != 0 && mqtt.tls && mqtt.tls->verify_and_map) {
+    access.certificate_types.emplace_back("MQTT");
+    // Over WebSocket the certificate is the one that this port asks for.
+    const TlsOptions web = TlsOf(websocket.tls);
+    if (websocket.listen.port != 0 && (web.verify || web.verify_optional)) {
+      access.certificate_types.emplace_back("MQTT_WS");
+    }
+  }
   for (const Account& account : config.accounts) {
     access.accounts.push_back(
         {.name = account.name,

@@ -23,7 +23,7 @@ void WarnOfCallout(const Options& options, std::vector<std::string>& lines) {
       std::ranges::count(access.accounts, account, &AccountOptions::name) == 0) {
     lines.push_back("Authorization callout account " + base::GoQuote(account) + " not valid");
   }
-  std::set<std::string> users = {access.user, options.websocket.user};
+  std::set<std::string> users = {access.user, options.websocket.user, options.mqtt.user};
   for (const UserOptions& user : access.users)
     users.insert(user.nkey.empty() ? user.name : user.nkey);
   for (const std::string& name : access.auth_callout->auth_users) {
@@ -78,7 +78,8 @@ std::vector<std::string> Adjustments(const Options& options) {
              std::ranges::any_of(leaf.remotes, &LeafRemoteOptions::migrate_leaders),
          "jetstream_cluster_migrate", "without JetStream in a cluster");
   unused(cluster.tls.connections_per_second > 0 || leaf.tls.connections_per_second > 0 ||
-             options.websocket.tls.connections_per_second > 0,
+             options.websocket.tls.connections_per_second > 0 ||
+             options.mqtt.tls.connections_per_second > 0,
          "connection_rate_limit", "outside the top-level tls block");
   const AccessOptions& access = options.access;
   const bool has_operators = !access.operators.empty();
@@ -89,9 +90,11 @@ std::vector<std::string> Adjustments(const Options& options) {
   unused(options.resolver.tls.enabled && options.resolver.kind != ResolverOptions::Kind::kUrl,
          "resolver_tls", "without a URL resolver");
   WarnOfCallout(options, lines);
-  unused(options.tls.insecure || options.websocket.tls.insecure || leaf.tls.insecure, "insecure",
-         "outside cluster.tls and remotes");
-  for (const TlsOptions* tls : {&options.tls, &options.websocket.tls, &cluster.tls, &leaf.tls}) {
+  unused(options.tls.insecure || options.websocket.tls.insecure || options.mqtt.tls.insecure ||
+             leaf.tls.insecure,
+         "insecure", "outside cluster.tls and remotes");
+  for (const TlsOptions* tls :
+       {&options.tls, &options.websocket.tls, &options.mqtt.tls, &cluster.tls, &leaf.tls}) {
     for (const std::string& curve : tls->curve_preferences) {
       unused(transport::GroupList({curve}).empty(), "curve " + curve,
              "with this version of OpenSSL");

@@ -158,4 +158,11 @@ struct Websocket {
   nanoseconds ping_interval{0};
 };
 
+struct Mqtt {
+  Listen listen;
+  std::optional<Tls> tls;
+  Authorization authorization;
+  MqttOptions options;  // the other keys
+};
+
 }  // namespace martlet::config

@@ -83,6 +83,7 @@ absl::StatusOr<ReadResult> ReadConfig(const std::string& path, Environment& envi
     config.options.auth_timeout = config.options.tls.timeout + std::chrono::seconds(1);
   }
   config.options.websocket = WebsocketOf(config);
+  config.options.mqtt = MqttOf(config);
   config.options.jetstream.store_dir = config.store_dir;
   return result;
 }

@@ -49,6 +49,7 @@ struct Config {
   std::optional<Tls> tls;
   bool allow_non_tls = false;
   Websocket websocket;
+  Mqtt mqtt;
   std::string store_dir;
   bool has_stream_shards = false;  // else a member of a cluster chooses by its CPUs
   bool has_leaf_user_list = false;

@@ -20,7 +20,7 @@ std::string CheckNoAuthUser(const AccessOptions& access, const std::string& user
   return about + " not present as user or nkey in authorization block or account configuration";
 }
 
-// `Listener` is AccessOptions or WebsocketOptions.
+// `Listener` is AccessOptions, WebsocketOptions or MqttOptions.
 template <class Listener>
 std::string CheckLogin(const Listener& own, const AccessOptions& access,
                        const std::string& prefix) {
@@ -63,6 +63,10 @@ std::string CheckCredentials(const Options& options) {
   if (options.websocket.port != 0) {
     std::string wrong = CheckLogin(options.websocket, access, "websocket: ");
     if (!wrong.empty()) return wrong;
+  }
+  if (options.mqtt.port != 0) {
+    if (std::string wrong = CheckLogin(options.mqtt, access, "mqtt: "); !wrong.empty())
+      return wrong;
   }
   const ClusterOptions& cluster = options.cluster;
   if (cluster.port != 0 && cluster.user.empty() && !cluster.password.empty()) {

@@ -14,6 +14,7 @@ std::vector<KeyInfo> AllKeys() {
   AppendKeys("cluster", ClusterKeys(), out);
   AppendLeafKeys(out);
   AppendKeys("websocket", WebsocketKeys(), out);
+  AppendKeys("mqtt", MqttKeys(), out);
   AppendKeys("unix_socket", UnixSocketKeys(), out);
   AppendJetStreamKeys(out);
   AppendAccountKeys(out);

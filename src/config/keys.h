@@ -19,6 +19,7 @@ std::span<const Key<User>> UserKeys();
 std::span<const Key<Cluster>> ClusterKeys();
 std::span<const Key<LeafOptions>> LeafKeys();
 std::span<const Key<Websocket>> WebsocketKeys();
+std::span<const Key<Mqtt>> MqttKeys();
 std::span<const Key<UnixSocketOptions>> UnixSocketKeys();
 std::span<const Key<JetStreamOptions>> JetStreamKeys();
 std::span<const Key<Account>> AccountJetStreamKeys();
@@ -53,6 +54,7 @@ SubjectRules RulesOf(const std::optional<SubjectPermission>& permission);
 /// Collects everything that the configuration says about who may connect.
 AccessOptions AccessOf(const Config& config);
 WebsocketOptions WebsocketOf(const Config& config);
+MqttOptions MqttOf(const Config& config);
 /// Returns why no socket can be created with these options, or an empty text.
 std::string CheckUnixSocket(const UnixSocketOptions& options);
 TlsOptions TlsOf(const std::optional<Tls>& from);

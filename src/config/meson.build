@@ -17,6 +17,7 @@ config_sources = files(
   'leaf_reload.cpp',
   'leaf_rules.cpp',
   'lexer.cpp',
+  'mqtt_keys.cpp',
   'operator_claims.cpp',
   'operator_keys.cpp',
   'operator_reload.cpp',

@@ -34,6 +34,7 @@ std::vector<Row> Rows() {
   AddRows("cluster.", ClusterKeys(), rows);
   AddRows("leafnodes.", LeafKeys(), rows);
   AddRows("websocket.", WebsocketKeys(), rows);
+  AddRows("mqtt.", MqttKeys(), rows);
   AddRows("unix_socket.", UnixSocketKeys(), rows);
   AddRows("jetstream.", JetStreamKeys(), rows);
   std::stable_sort(rows.begin(), rows.end(),

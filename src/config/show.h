@@ -63,6 +63,7 @@ std::string ClusterPort(const Options& options);
 std::string ClusterRest(const Options& options);
 std::string ClusterRoutes(const Options& options);
 std::string JetStreamLimits(const Options& options);
+std::string MqttText(const Options& options);
 std::string NkeyUsers(const Options& options);
 std::string NoAuthUser(const Options& options);
 std::string OcspText(const Options& options);

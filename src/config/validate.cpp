@@ -141,6 +141,53 @@ std::string CheckWebsocket(const Config& config) {
   return CheckHeaders(websocket.headers);
 }
 
+std::string CheckMqttLimits(const MqttOptions& mqtt) {
+  using std::chrono::seconds;
+  constexpr int kReplicasMax = 5;
+  if (mqtt.max_ack_pending < 0 || mqtt.max_ack_pending > UINT16_MAX) {
+    return "max_ack_pending must be between 0 and 65535";
+  }
+  // The reference starts, and then refuses every client.
+  if (mqtt.stream_replicas < 0 || mqtt.stream_replicas > kReplicasMax) {
+    return "stream_replicas must be between 0 and 5";
+  }
+  if (mqtt.consumer_inactive_threshold.count() < 0) {
+    return "consumer_inactive_threshold cannot be negative";
+  }
+  // MQTT has both in whole seconds.
+  const auto fits = [](nanoseconds limit, seconds most) {
+    return limit.count() == 0 || (limit >= seconds(1) && limit <= most);
+  };
+  if (!fits(mqtt.max_session_expiry, seconds(UINT32_MAX - 1))) {
+    return "max_session_expiry must be 0, or between 1s and 4294967294s";
+  }
+  if (!fits(mqtt.max_keep_alive, seconds(UINT16_MAX))) {
+    return "max_keep_alive must be 0, or between 1s and 65535s";
+  }
+  return CheckDomain(mqtt.js_domain);
+}
+
+// Source: reference validateMQTTOptions.
+std::string CheckMqtt(const Options& options) {
+  const MqttOptions& mqtt = options.mqtt;
+  if (mqtt.port == 0) return {};
+  if (options.server_name.empty() && options.cluster.port != 0) {
+    return "mqtt requires server name to be explicitly set";
+  }
+  if (!options.access.users.empty() && !(mqtt.user.empty() && mqtt.token.empty())) {
+    return "mqtt authentication " + std::string(mqtt.user.empty() ? "token" : "username") +
+           " not compatible with presence of users/nkeys";
+  }
+  if (mqtt.ack_wait.count() < 0) return "ack wait must be a positive value";
+  if (mqtt.js_api_timeout.count() < 0) return "JS API timeout must be a positive value";
+  if (!options.jetstream.enabled && options.cluster.port == 0 && options.leafnodes.port == 0 &&
+      options.leafnodes.remotes.empty()) {
+    return "mqtt requires JetStream to be enabled if running in standalone mode";
+  }
+  const std::string wrong = CheckMqttLimits(mqtt);
+  return wrong.empty() ? wrong : "mqtt: " + wrong;
+}
+
 // Source: reference validateOptions, and what setInfoHostPort and routeAcceptLoop find.
 std::string CheckAdvertised(const char* what, const std::string& value) {
   if (value.empty()) return {};
@@ -214,6 +261,7 @@ std::string Validate(const Config& config, const Options* running) {
   if (std::string wrong = CheckOperatorMode(config, running, now); !wrong.empty()) return wrong;
   if (std::string wrong = CheckLeafNodes(config); !wrong.empty()) return wrong;
   if (std::string wrong = CheckCluster(options.cluster); !wrong.empty()) return wrong;
+  if (std::string wrong = CheckMqtt(options); !wrong.empty()) return wrong;
   if (std::string wrong = CheckSystemAccount(config); !wrong.empty()) return wrong;
   if (std::string wrong = CheckDefaultDomains(options); !wrong.empty()) return wrong;
   if (std::string wrong = CheckJetStream(options); !wrong.empty()) return wrong;

@@ -1,4 +1,4 @@
-// The keys of the blocks websocket and mqtt.
+// The keys of the block websocket.
 #include "base/go_parse.h"
 #include "base/go_text.h"
 #include "config/config.h"
@@ -89,63 +89,6 @@ constexpr Key<Websocket> kWebsocketKeys[] = {
      &ReadDuration<&Websocket::ping_interval>,
      "Time between PINGs to an idle client"},
 };
-
-struct Mqtt {
-  Listen listen;
-  std::string text;
-  bool truth = false;
-  int64_t number = 0;
-};
-
-template <const std::string_view& kField>
-void CheckDuration(const Entry& entry, Mqtt&) {
-  (void)entry.Duration(kField);
-}
-constexpr std::string_view kAckWait = "ack_wait";
-constexpr std::string_view kApiTimeout = "js_api_timeout";
-constexpr std::string_view kInactive = "consumer_inactive_threshold";
-
-void CheckMaxAckPending(const Entry& entry, Mqtt&) {
-  const int64_t* count = entry.Integer();
-  if (count != nullptr && (*count < 0 || *count > 0xFFFF)) {
-    entry.Error("invalid value " + std::to_string(*count) + ", should in [0..65535] range");
-  }
-}
-
-constexpr Key<Mqtt> kMqttKeys[] = {
-    {{"listen"}, "host:port or port", "", kRestart, &ReadListen<&Mqtt::listen>, ""},
-    {{"host", "net"}, "string", "", kRestart, &ReadHost<&Mqtt::listen>, ""},
-    {{"port"}, "integer", "", kRestart, &ReadPort<&Mqtt::listen>, ""},
-    {{"tls"}, "map", "", kRestart,
-     [](const Entry& entry, Mqtt&) {
-       Tls tls;
-       ReadTls(entry, true, tls);
-     },
-     ""},
-    {{"authorization", "authentication"}, "map", "", kRestart,
-     [](const Entry& entry, Mqtt&) {
-       Authorization unused;
-       ReadSimpleAuthorization(entry, unused);
-     },
-     ""},
-    {{"no_auth_user"}, "string", "", kRestart, &Read<&Mqtt::text>, ""},
-    {{"ack_wait", "ackwait"}, "duration", "", kRestart, &CheckDuration<kAckWait>, ""},
-    {{"js_api_timeout", "api_timeout"}, "duration", "", kRestart, &CheckDuration<kApiTimeout>, ""},
-    {{"max_ack_pending", "max_pending", "max_inflight"}, "integer", "", kRestart,
-     &CheckMaxAckPending, ""},
-    {{"js_domain"}, "string", "", kRestart, &Read<&Mqtt::text>, ""},
-    {{"stream_replicas"}, "integer", "", kRestart, &Read<&Mqtt::number>, ""},
-    {{"consumer_replicas"}, "integer", "", kRestart,
-     [](const Entry& entry, Mqtt&) {
-       entry.WarnOfUse("consumer replicas setting ignored in this server version");
-     },
-     ""},
-    {{"consumer_memory_storage"}, "boolean", "", kRestart, &Read<&Mqtt::truth>, ""},
-    {{"consumer_inactive_threshold", "consumer_auto_cleanup"}, "duration", "", kRestart,
-     &CheckDuration<kInactive>, ""},
-    {{"reject_qos2_publish"}, "boolean", "", kRestart, &Read<&Mqtt::truth>, ""},
-    {{"downgrade_qos2_subscribe"}, "boolean", "", kRestart, &Read<&Mqtt::truth>, ""},
-};
 // clang-format on
 
 }  // namespace
@@ -188,17 +131,6 @@ WebsocketOptions WebsocketOf(const Config& config) {
   options.tls = TlsOf(from.tls);
   options.jwt_cookie = from.jwt_cookie;
   return options;
-}
-
-void ReadMqtt(const Entry& entry, Config& config) {
-  const Map* map = entry.value.map();
-  if (map == nullptr) {
-    return entry.Error("Expected mqtt to be a map, got " + std::string(entry.value.type_name()));
-  }
-  const size_t needs = config.needs.size();
-  Mqtt mqtt;
-  ReadBlock<Mqtt>(kMqttKeys, *map, mqtt, entry.reading);
-  entry.BlockNeeds("MQTT", mqtt.listen.port != 0, needs);
 }
 
 }  // namespace martlet::config

@@ -200,6 +200,7 @@ void Inquiries::AskMetrics(Asker& asker, const monitor::MetricsQuery& query) {
     metrics::Exposition out(response.body);
     monitor::WriteServerMetrics(input, out);
     WriteShardMetrics(shared_, out);
+    if (server.mqtt_port != 0) WriteMqttMetrics(shared_, out);
     if (query.question.exporter_names) monitor::WriteExporterMetrics(input, out);
     if (server.stream_details != nullptr) response.body += server.stream_details->listing;
     return response;
@@ -453,11 +454,13 @@ monitor::ServerSnapshot Inquiries::Look() {
       .shards = shared_.placement.open_shards(),
       .websocket_port = settings_->listeners.ports[session::ListenerId::kWebsocket],
       .leaf_port = settings_->listeners.ports[session::ListenerId::kLeaves],
+      .mqtt_port = settings_->listeners.ports[session::ListenerId::kMqtt],
       .leaf_auth_timeout_seconds = LeafAuthSeconds(*settings_),
       .tls_not_after_ns = NotAfter(settings_->listeners.tls),
       .websocket_tls_not_after_ns = NotAfter(settings_->listeners.websocket_tls),
       .route_tls_not_after_ns = NotAfter(settings_->listeners.route_tls),
       .leaf_tls_not_after_ns = NotAfter(settings_->listeners.leaf_tls),
+      .mqtt_tls_not_after_ns = NotAfter(settings_->listeners.mqtt_tls),
       .pending_bytes = shared_.interconnect.waiting_bytes(),
       .pending_bytes_max = shared_.output_bytes_max,
       .accepts = accepts_,

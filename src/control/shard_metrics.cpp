@@ -1,5 +1,6 @@
 #include "control/shard_metrics.h"
 
+#include <span>
 #include <string>
 #include <vector>
 
@@ -61,6 +62,38 @@ constexpr CounterRow kCounterRows[] = {
     {{"martlet_disk_requests", "Requests to the disk that are under way."},
         {}, {}, &ShardStats::disk_requests},
 };
+
+constexpr CounterRow kMqttRows[] = {
+    {{"martlet_mqtt_connections", "MQTT clients, which also count as kind client."},
+        {}, {}, &ShardStats::mqtt_connections},
+    {{"martlet_mqtt_received_messages_total", "Messages that MQTT clients have published."},
+        "qos", "0", &ShardStats::mqtt_published_qos0},
+    {{}, "qos", "1", &ShardStats::mqtt_published_qos1},
+    {{}, "qos", "2", &ShardStats::mqtt_published_qos2},
+    {{"martlet_mqtt_sent_messages_total", "Messages to MQTT clients."},
+        "qos", "0", &ShardStats::mqtt_delivered_qos0},
+    {{}, "qos", "1", &ShardStats::mqtt_delivered_qos1},
+    {{}, "qos", "2", &ShardStats::mqtt_delivered_qos2},
+    {{"martlet_mqtt_redelivered_messages_total", "Messages that were sent again."},
+        {}, {}, &ShardStats::mqtt_redelivered},
+    {{"martlet_mqtt_sent_retained_messages_total", "Retained messages sent to new subscriptions."},
+        {}, {}, &ShardStats::mqtt_retained_sent},
+    {{"martlet_mqtt_dropped_messages_total",
+      "Messages that had expired, or were too large for their client."},
+        {}, {}, &ShardStats::mqtt_dropped},
+    {{"martlet_mqtt_wills_total", "Wills that were published."},
+        {}, {}, &ShardStats::mqtt_wills},
+    {{"martlet_mqtt_takeovers_total", "Clients that were replaced by one with the same id."},
+        {}, {}, &ShardStats::mqtt_takeovers},
+    {{"martlet_mqtt_refused_connects_total", "CONNECT packets that were refused."},
+        {}, {}, &ShardStats::mqtt_refused_connects},
+    {{"martlet_mqtt_expired_sessions_total", "Sessions that were deleted after their expiry."},
+        {}, {}, &ShardStats::mqtt_sessions_expired},
+    {{"martlet_mqtt_store_retries_total", "Requests to JetStream that were repeated."},
+        {}, {}, &ShardStats::mqtt_store_retries},
+    {{"martlet_mqtt_store_failures_total", "Requests to JetStream that have failed for good."},
+        {}, {}, &ShardStats::mqtt_store_failures},
+};
 // clang-format on
 
 using CounterOf = absl::FunctionRef<const base::Counter&(const ShardStats&)>;
@@ -71,13 +104,18 @@ uint64_t SumOf(const shard::Shared& shared, CounterOf counter) {
   return sum;
 }
 
-void WriteSums(const shard::Shared& shared, metrics::Exposition& out) {
-  for (const CounterRow& row : kCounterRows) {
+void WriteCounterRows(std::span<const CounterRow> rows, const shard::Shared& shared,
+                      metrics::Exposition& out) {
+  for (const CounterRow& row : rows) {
     if (!row.metric.name.empty()) out.Family(row.metric);
     out.Sample(row.label.empty() ? Labels() : Labels().With(row.label, row.value),
                SumOf(
                    shared, [&](const ShardStats& one) -> auto& { return one.*row.counter; }));
   }
+}
+
+void WriteSums(const shard::Shared& shared, metrics::Exposition& out) {
+  WriteCounterRows(kCounterRows, shared, out);
   out.Family(
       {"martlet_closed_connections_total",
        "Clients that have gone, by the reason in /connz. A reason appears with its first client."});
@@ -140,6 +178,10 @@ void WriteShardMetrics(const shard::Shared& shared, metrics::Exposition& out) {
       transit);
   out.Sum({"martlet_disk_sync_seconds", "Time until the disk confirms a sync or a durable write."},
           syncs);
+}
+
+void WriteMqttMetrics(const shard::Shared& shared, metrics::Exposition& out) {
+  WriteCounterRows(kMqttRows, shared, out);
 }
 
 }  // namespace martlet::control

@@ -8,5 +8,7 @@ namespace martlet::control {
 
 /// Reads their counters, and asks no shard.
 void WriteShardMetrics(const shard::Shared& shared, metrics::Exposition& out);
+/// The same for the counters of MQTT.
+void WriteMqttMetrics(const shard::Shared& shared, metrics::Exposition& out);
 
 }  // namespace martlet::control

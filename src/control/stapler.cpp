@@ -44,7 +44,7 @@ void Stapler::Watch(const session::ServerSettings& settings, bool have_staples) 
   const StaplingOptions& options = settings.options.stapling;
   const session::Listeners& listeners = settings.listeners;
   for (const session::TlsPointer* context :
-       {&listeners.tls, &listeners.websocket_tls, &listeners.monitor_tls}) {
+       {&listeners.tls, &listeners.websocket_tls, &listeners.mqtt_tls, &listeners.monitor_tls}) {
     if (*context == nullptr || !transport::Stapling::IsWanted(**context, options)) continue;
     const Certificate& one = certificates_.emplace_back(Certificate{*context, options});
     if (!have_staples) continue;

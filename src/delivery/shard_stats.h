@@ -66,7 +66,26 @@ struct ShardStats {
   metrics::Histogram transit;                              // of each copy of a message
   metrics::Histogram disk_syncs;
 
-  /// For an upgrade: the totals that /varz shows. The others begin again, as after a restart.
+  // MQTT clients, which also count among the clients above. Last, so that the counters of other
+  // traffic keep their cache lines.
+  base::Counter mqtt_connections;     // open now
+  base::Counter mqtt_published_qos0;  // by them
+  base::Counter mqtt_published_qos1;
+  base::Counter mqtt_published_qos2;
+  base::Counter mqtt_delivered_qos0;  // to them
+  base::Counter mqtt_delivered_qos1;
+  base::Counter mqtt_delivered_qos2;
+  base::Counter mqtt_redelivered;
+  base::Counter mqtt_retained_sent;
+  base::Counter mqtt_wills;
+  base::Counter mqtt_takeovers;
+  base::Counter mqtt_refused_connects;
+  base::Counter mqtt_store_retries;
+  base::Counter mqtt_store_failures;
+  base::Counter mqtt_dropped;  // messages that had expired, or were too large for their client
+  base::Counter mqtt_sessions_expired;
+
+  /// For an upgrade: the totals of /varz and of MQTT. The others begin again, as after a restart.
   [[gnu::cold]] void Export(handover::Writer& out) const;
   [[gnu::cold]] void Import(handover::Reader& in);
 

@@ -77,6 +77,16 @@ void WriteTls(const proto::TlsFacts& tls, bool auth, json::Writer& json) {
   json.EndArray();
 }
 
+std::string_view TypeOf(const ConnectionInfo& info) {
+  if (info.mqtt) return "mqtt";
+  return info.websocket ? "websocket" : "nats";
+}
+
+std::string_view MqttVersionText(uint8_t level) {
+  if (level == 0) return {};
+  return level == 3 ? "3.1" : level == 4 ? "3.1.1" : "5.0";
+}
+
 void WriteConnection(const ConnectionInfo& info, const ConnzQuery& query,
                      const ServerSnapshot& server, json::Writer& json) {
   const bool is_open = info.stop_ns == 0;
@@ -84,7 +94,7 @@ void WriteConnection(const ConnectionInfo& info, const ConnzQuery& query,
   json.BeginObject();
   json.Member("cid", info.cid);
   json.Member("kind", info.link ? "Leafnode" : "Client");
-  if (!info.link) json.Member("type", info.websocket ? "websocket" : "nats");
+  if (!info.link) json.Member("type", TypeOf(info));
   json.Member("ip", info.ip);
   json.Member("port", info.port);
   if (info.process) {
@@ -136,6 +146,8 @@ void WriteConnection(const ConnectionInfo& info, const ConnzQuery& query,
     }
     json.OptionalList("tags", info.tags);
   }
+  json.OptionalMember("mqtt_client", info.mqtt_client);
+  json.OptionalMember("mqtt_version", MqttVersionText(info.mqtt_version));
   json.EndObject();
 }
 
@@ -271,7 +283,8 @@ void ConnzInquiry::TakeSubscriptions(Piece& piece) {
 }
 
 bool ConnzInquiry::Wants(const ConnectionInfo& info) const {
-  return query_.mqtt_client.empty() && (query_.user.empty() || info.user == query_.user) &&
+  return (query_.mqtt_client.empty() || info.mqtt_client == query_.mqtt_client) &&
+         (query_.user.empty() || info.user == query_.user) &&
          (query_.filter_subject.empty() || subscribers_.contains(info.cid) ||
           (info.link && info.stop_ns == 0 && subscribed_links_.contains(info.link->key)));
 }

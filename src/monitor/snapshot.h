@@ -263,12 +263,14 @@ struct ServerSnapshot {
   unsigned shards = 0;
   int websocket_port = 0;
   int leaf_port = 0;
+  int mqtt_port = 0;
   double leaf_auth_timeout_seconds = 0;
   // When certificates end, since 1970. 0: there is none.
   int64_t tls_not_after_ns = 0;
   int64_t websocket_tls_not_after_ns = 0;
   int64_t route_tls_not_after_ns = 0;
   int64_t leaf_tls_not_after_ns = 0;
+  int64_t mqtt_tls_not_after_ns = 0;
   uint64_t pending_bytes = 0;  // output that slow readers have not taken yet
   uint64_t pending_bytes_max = 0;
   bool accepts = true;  // whether clients can connect
@@ -282,11 +284,12 @@ struct ServerSnapshot {
   TuningSnapshot tuning;
   bool over_nats = false;  // the answer is for the system account, not for the monitoring port
 
-  std::array<std::pair<std::string_view, int64_t>, 4> certificates() const {
+  std::array<std::pair<std::string_view, int64_t>, 5> certificates() const {
     return {{{"client", tls_not_after_ns},
              {"websocket", websocket_tls_not_after_ns},
              {"cluster", route_tls_not_after_ns},
-             {"leafnodes", leaf_tls_not_after_ns}}};
+             {"leafnodes", leaf_tls_not_after_ns},
+             {"mqtt", mqtt_tls_not_after_ns}}};
   }
   json::Writer::Layout layout() const {
     return over_nats ? json::Writer::Layout::kCompact : json::Writer::Layout::kIndented;
@@ -339,6 +342,9 @@ struct ConnectionInfo {
   std::string issuer_key;
   std::vector<std::string> tags;
   bool websocket = false;
+  bool mqtt = false;
+  uint8_t mqtt_version = 0;  // the protocol level; 0: not known yet
+  std::string mqtt_client;
   std::string proxy;                         // the key of the trusted proxy between; empty: none
   std::optional<base::PeerProcess> process;  // of a client of the Unix socket
   std::optional<proto::TlsFacts> tls;

@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <chrono>
 #include <string>
 #include <vector>
@@ -91,6 +92,26 @@ void WriteLeafOptions(const ServerSnapshot& server, Writer& json) {
   json.EndObject();
 }
 
+void WriteMqtt(const ServerSnapshot& server, Writer& json) {
+  const MqttOptions& options = server.options.mqtt;
+  if (options.port == 0) return WriteEmptyObject("mqtt", json);
+  const std::vector<std::string>& mapped = server.options.access.certificate_types;
+  json.Key("mqtt");
+  json.BeginObject();
+  json.Member("host", options.host);
+  json.Member("port", server.mqtt_port);
+  json.OptionalMember("no_auth_user", options.no_auth_user);
+  if (options.auth_timeout.count() > 0) json.Member("auth_timeout", Seconds(options.auth_timeout));
+  json.OptionalMember("tls_map", std::ranges::count(mapped, "MQTT") != 0);
+  json.Member("tls_timeout", Seconds(options.tls.timeout));
+  json.OptionalList("tls_pinned_certs", options.tls.pinned_certs);
+  json.OptionalMember("js_domain", options.js_domain);
+  json.OptionalMember("ack_wait", options.ack_wait.count());
+  json.OptionalMember("max_ack_pending", int64_t{options.max_ack_pending});
+  WriteNotAfter(server.mqtt_tls_not_after_ns, json);
+  json.EndObject();
+}
+
 void WriteWebsocket(const ServerSnapshot& server, Writer& json) {
   const WebsocketOptions& options = server.options.websocket;
   if (options.port == 0) return WriteEmptyObject("websocket", json);
@@ -161,7 +182,7 @@ void WriteSettings(const ServerSnapshot& server, Writer& json) {
   WriteCluster(server, json);
   WriteEmptyObject("gateway", json);
   WriteLeafOptions(server, json);
-  WriteEmptyObject("mqtt", json);
+  WriteMqtt(server, json);
   WriteWebsocket(server, json);
   WriteJetStream(server, json);
   WriteProxies(options.access.trusted_proxies, json);

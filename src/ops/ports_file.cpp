@@ -52,6 +52,7 @@ std::string PortsText(const Ports& ports) {
   WriteUrls("cluster", ports.cluster, json);
   WriteUrls("profile", ports.profile, json);
   WriteUrls("websocket", ports.websocket, json);
+  WriteUrls("mqtt", ports.mqtt, json);
   json.EndObject();
   return out;
 }

@@ -17,6 +17,7 @@ struct Ports {
   std::vector<std::string> cluster;
   std::vector<std::string> profile;
   std::vector<std::string> websocket;
+  std::vector<std::string> mqtt;
 };
 
 /// Returns the URLs of a listener that is bound to `host` and `port`: one, or for a wildcard host

@@ -201,7 +201,8 @@ int Server::Run() {
 
   if (embedded) {
     embedder_->OnStarted({ports_[ListenerId::kClients], ports_[ListenerId::kWebsocket],
-                          cluster_port_, monitor_port_, ports_[ListenerId::kLeaves]});
+                          cluster_port_, monitor_port_, ports_[ListenerId::kLeaves],
+                          ports_[ListenerId::kMqtt]});
   }
   bool served = false;
   base::ContainFaults([&] { served = running.control->Run(); });
@@ -498,6 +499,10 @@ bool Server::WritePortsFile(const std::string& directory) {
   if (ports_[ListenerId::kWebsocket] != 0) {
     ports.websocket = ops::ListenerUrls("ws", options_.websocket.host,
                                         ports_[ListenerId::kWebsocket], base::InterfaceAddresses());
+  }
+  if (ports_[ListenerId::kMqtt] != 0) {
+    ports.mqtt = ops::ListenerUrls("mqtt", options_.mqtt.host, ports_[ListenerId::kMqtt],
+                                   base::InterfaceAddresses());
   }
   const absl::Status written = ops::WritePortsFile(ports_file_, ports);
   if (written.ok()) return true;

@@ -14,8 +14,14 @@ enum class ListenerId : uint8_t {
   kWebsocket,
   kUnixSocket,
   kLeafWebsocket,  // the path /leafnode on the socket of kWebsocket
+  kMqtt,
+  kMqttWebsocket,  // the path /mqtt on the socket of kWebsocket
 };
-inline constexpr size_t kListenerCount = 5;
+inline constexpr size_t kListenerCount = 7;
+
+constexpr bool IsMqtt(ListenerId id) {
+  return id == ListenerId::kMqtt || id == ListenerId::kMqttWebsocket;
+}
 
 /// One value for each listener.
 template <class T>

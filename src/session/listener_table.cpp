@@ -24,16 +24,21 @@ void AdaptForClientPort(const Options& options, const Listeners& listeners, List
   terms.proxy_protocol = options.proxy_protocol;
 }
 
-// What its block says of users counts instead of what others are asked for.
+// What a port's block says of users counts instead of what others are asked for.
+template <class Block>
+void UseOwnLogin(const Block& own, ListenerTerms& terms) {
+  if (!own.user.empty() || !own.token.empty()) {
+    terms.access.user = own.user;
+    terms.access.password = own.password;
+    terms.access.token = own.token;
+  }
+  if (!own.no_auth_user.empty()) terms.access.no_auth_user = own.no_auth_user;
+  if (own.auth_timeout.count() > 0) terms.auth_timeout = own.auth_timeout;
+}
+
 void AdaptForWebsocket(const Options& options, const Listeners& listeners, ListenerTerms& terms) {
   const WebsocketOptions& websocket = options.websocket;
-  if (!websocket.user.empty() || !websocket.token.empty()) {
-    terms.access.user = websocket.user;
-    terms.access.password = websocket.password;
-    terms.access.token = websocket.token;
-  }
-  if (!websocket.no_auth_user.empty()) terms.access.no_auth_user = websocket.no_auth_user;
-  if (websocket.auth_timeout.count() > 0) terms.auth_timeout = websocket.auth_timeout;
+  UseOwnLogin(websocket, terms);
   if (websocket.ping_interval.count() > 0) terms.ping_interval = websocket.ping_interval;
   terms.tls = listeners.websocket_tls;
   proto::ServerInfo& info = terms.info;
@@ -86,6 +91,23 @@ void AdaptForLeafWebsocket(const Options& options, const Listeners& listeners,
   AdaptForLeaves(options, listeners, terms);
   terms.access = leaf::AccessOfLinks(options, /*over_websocket=*/true);
   terms.tls = listeners.websocket_tls;
+}
+
+// MQTT has no INFO: `terms.info` only records whether TLS is required.
+void AdaptForMqtt(const Options& options, const Listeners& listeners, ListenerTerms& terms) {
+  UseOwnLogin(options.mqtt, terms);
+  terms.tls = listeners.mqtt_tls;
+  terms.info.tls_required = terms.tls != nullptr && !options.allow_non_tls;
+}
+
+// The login is that of the MQTT port, so that WebSocket is no way around its verify_and_map.
+void AdaptForMqttWebsocket(const Options& options, const Listeners& listeners,
+                           ListenerTerms& terms) {
+  UseOwnLogin(options.mqtt, terms);
+  terms.tls = listeners.websocket_tls;
+  terms.info.tls_required = terms.tls != nullptr;
+  std::vector<std::string>& mapped = terms.access.certificate_types;
+  if (std::ranges::count(mapped, "MQTT") != 0) mapped.emplace_back("MQTT_WS");
 }
 
 constexpr std::array<ListenerRow, kListenerCount> kListenerRows = {{
@@ -177,6 +199,34 @@ constexpr std::array<ListenerRow, kListenerCount> kListenerRows = {{
      .adapt = &AdaptForLeafWebsocket,
      .announce = nullptr,
      .failure = nullptr},
+
+    {.id = ListenerId::kMqtt,
+     .family = ListenerRow::Family::kTcp,
+     .address = [](const Options& options) -> std::optional<ListenerAddress> {
+       if (options.mqtt.port == 0) return std::nullopt;
+       return ListenerAddress{.host = options.mqtt.host, .port = options.mqtt.port};
+     },
+     .protocol = ListenerRow::Protocol::kMqtt,
+     .connection_type = "MQTT",
+     .adapt = &AdaptForMqtt,
+     .announce =
+         [](const ListenerAddress& address, const ListenerSettings& settings, base::Log& log) {
+           LOG_INFO(log, "Listening for MQTT clients on %s://%s",
+                    settings.tls != nullptr ? "tls" : "mqtt", HostAndPort(address).c_str());
+         },
+     .failure =
+         [](const ListenerAddress&, const std::string& why) {
+           return "Unable to listen for MQTT connections: " + why;
+         }},
+
+    {.id = ListenerId::kMqttWebsocket,
+     .family = ListenerRow::Family::kTcp,
+     .address = [](const Options&) -> std::optional<ListenerAddress> { return std::nullopt; },
+     .protocol = ListenerRow::Protocol::kMqtt,
+     .connection_type = "MQTT_WS",
+     .adapt = &AdaptForMqttWebsocket,
+     .announce = nullptr,
+     .failure = nullptr},
 }};
 
 constexpr bool RowsFollowIds() {
@@ -197,8 +247,10 @@ std::span<const ListenerRow, kListenerCount> ListenerTable() { return kListenerR
 
 bool IsServed(ListenerId id, const Options& options) {
   const auto listens = [&](ListenerId one) { return RowOf(one).address(options).has_value(); };
-  if (id != ListenerId::kLeafWebsocket) return listens(id);
-  return listens(ListenerId::kWebsocket) && listens(ListenerId::kLeaves);
+  const bool has_websocket = listens(ListenerId::kWebsocket);
+  if (id == ListenerId::kLeafWebsocket) return has_websocket && listens(ListenerId::kLeaves);
+  if (id == ListenerId::kMqttWebsocket) return has_websocket && listens(ListenerId::kMqtt);
+  return listens(id);
 }
 
 ListenerTerms TermsOf(ListenerId id, const Options& options, const proto::ServerInfo& info,

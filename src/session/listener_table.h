@@ -33,7 +33,7 @@ struct ListenerAddress {
 /// One kind of listener. The server binds, opens, serves and closes each by its row alone.
 struct ListenerRow {
   enum class Family : uint8_t { kTcp, kUnix };
-  enum class Protocol : uint8_t { kNats, kNatsOverWebsocket, kLeaf };
+  enum class Protocol : uint8_t { kNats, kNatsOverWebsocket, kLeaf, kMqtt };
 
   ListenerId id;
   Family family;

@@ -154,11 +154,12 @@ absl::Status ReadCertificates(const Options& options, Listeners& listeners, bool
   monitor.verify_optional = false;
   monitor.pinned_certs.clear();
   const Secrets secrets = options.upgrade_keeps_tls ? Secrets::kCaptured : Secrets::kNotCaptured;
-  TlsPointer read[5];
-  const TlsOptions* const wanted[5] = {&options.tls, &options.websocket.tls, &options.cluster.tls,
-                                       &monitor, &options.leafnodes.tls};
-  const TlsPointer* const before[5] = {&listeners.tls, &listeners.websocket_tls, nullptr,
-                                       &listeners.monitor_tls, nullptr};
+  TlsPointer read[6];
+  const TlsOptions* const wanted[6] = {&options.tls, &options.websocket.tls, &options.cluster.tls,
+                                       &monitor,     &options.leafnodes.tls, &options.mqtt.tls};
+  const TlsPointer* const before[6] = {&listeners.tls, &listeners.websocket_tls,
+                                       nullptr,        &listeners.monitor_tls,
+                                       nullptr,        &listeners.mqtt_tls};
   for (size_t i = 0; i < std::size(wanted); ++i) {
     if (!wanted[i]->enabled) continue;
     auto context = transport::TlsContext::Create(
@@ -180,6 +181,7 @@ absl::Status ReadCertificates(const Options& options, Listeners& listeners, bool
   listeners.route_tls = std::move(read[2]);
   listeners.monitor_tls = std::move(read[3]);
   listeners.leaf_tls = std::move(read[4]);
+  listeners.mqtt_tls = std::move(read[5]);
   listeners.remote_tls = std::move(remotes);
   return absl::OkStatus();
 }

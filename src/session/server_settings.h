@@ -65,6 +65,7 @@ struct Listeners {
   TlsPointer route_tls;
   TlsPointer monitor_tls;
   TlsPointer leaf_tls;
+  TlsPointer mqtt_tls;
   std::vector<RemoteTls> remote_tls;  // as `leafnodes.remotes`
   /// The addresses of all servers, as announced to WebSocket clients, own ones first.
   std::vector<std::string> websocket_urls;

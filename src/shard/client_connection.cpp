@@ -36,8 +36,8 @@ transport::WebsocketRules RulesOf(const WebsocketOptions& options) {
 
 }  // namespace
 
-/// What happens on a connection before its client can speak NATS: the header of a load balancer, a
-/// TLS handshake, an HTTP request, and the time that each may take.
+/// What happens on a connection before its client can speak its protocol: the header of a load
+/// balancer, a TLS handshake, an HTTP request, and the time that each may take.
 class ClientConnection::Opening final : public transport::TlsHost,
                                         public transport::WebsocketHost,
                                         public transport::ProxyHost,
@@ -52,9 +52,12 @@ class ClientConnection::Opening final : public transport::TlsHost,
   void Begin(const session::ListenerSettings& settings, bool over_limit) {
     const bool is_proxied = settings.proxy_protocol;
     const bool must = settings.tls != nullptr && settings.info.tls_required;
-    const bool first = settings.tls != nullptr && settings.tls->options().handshake_first;
+    // An MQTT client always speaks first, and gets no INFO.
+    const bool first =
+        settings.tls != nullptr && (is_mqtt() ? must : settings.tls->options().handshake_first);
     std::unique_ptr<transport::Layer> layer;
-    if (settings.tls != nullptr) layer = MakeTls(settings.tls, !must);
+    if (settings.tls != nullptr)
+      layer = MakeTls(settings.tls, {.first = first, .allows_plain = !must});
     if (is_proxied) {
       auto proxy = std::make_unique<transport::ProxyLayer>(std::move(layer), *this);
       proxy_ = proxy.get();
@@ -63,7 +66,7 @@ class ClientConnection::Opening final : public transport::TlsHost,
     connection_.SetLayer(std::move(layer));
     requires_tls_ = must;
     awaits_login_ = must || is_proxied;
-    awaits_greeting_ = first && !over_limit;
+    awaits_greeting_ = first && !over_limit && !is_mqtt();
     session().Start(over_limit, {.can_log_in = !awaits_login_,
                                  .gets_info = !awaits_greeting_,
                                  .shows_address = !is_proxied});
@@ -84,6 +87,7 @@ class ClientConnection::Opening final : public transport::TlsHost,
     const int64_t payload_max = options.max_payload_bytes;
     over_limit_ = over_limit;
     rules_ = RulesOf(options.websocket);
+    rules_.serves_mqtt = session::IsServed(ListenerId::kMqttWebsocket, options);
     const auto timeout = options.websocket.handshake_timeout;
     if (timeout.count() > 0) Arm(delivery::ToMs(timeout));
     auto websocket = std::make_unique<transport::WebsocketLayer>(
@@ -129,6 +133,7 @@ class ClientConnection::Opening final : public transport::TlsHost,
     return true;
   }
   void OnSecured(proto::TlsFacts tls) override {
+    if (is_mqtt()) tls.first = false;  // that means: before the INFO
     session().SetTls(std::move(tls));
     if (tls_ == nullptr) return;  // the session has not begun
     timer_.Disarm();
@@ -160,6 +165,7 @@ class ClientConnection::Opening final : public transport::TlsHost,
     session().leaf()->SetFrameCompressor(*this);
     return true;
   }
+  void OnMqtt() override { session().AcceptMqtt(ListenerId::kMqttWebsocket); }
   void CompressFrames(s2::Level level) override {
     connection_.Encode();
     frames_->Compress(level, session().context().s2);
@@ -186,23 +192,23 @@ class ClientConnection::Opening final : public transport::TlsHost,
 
   session::ClientSession& session() { return connection_.session_; }
   bool is_link() { return session().leaf() != nullptr; }
+  bool is_mqtt() { return session().identity().is_mqtt(); }
   void Arm(uint64_t ms) { session().context().timers.Arm(timer_, ms); }
 
-  std::unique_ptr<transport::Layer> MakeTls(TlsPointer context, bool allows_plain) {
+  std::unique_ptr<transport::Layer> MakeTls(TlsPointer context,
+                                            const transport::TlsLayer::Terms& terms) {
     const TlsOptions& options = context->options();
     tls_ms_ = delivery::ToMs(options.timeout);
-    falls_back_ = options.handshake_first && options.first_fallback.count() > 0;
-    allows_plain_ = allows_plain;
-    const transport::TlsLayer::Terms terms = {.first = options.handshake_first,
-                                              .allows_plain = allows_plain};
+    falls_back_ = terms.first && options.first_fallback.count() > 0 && !is_mqtt();
+    allows_plain_ = terms.allows_plain;
     auto layer = std::make_unique<transport::TlsLayer>(std::move(context), terms, *this);
     tls_ = layer.get();
     return layer;
   }
 
-  /// Each client counts once: see connection_rate_limit.
+  /// Each NATS client counts once: see connection_rate_limit.
   bool MayShakeHands() {
-    if (is_link() || std::exchange(counted_, true)) return true;
+    if (is_link() || is_mqtt() || std::exchange(counted_, true)) return true;
     if (connection_.shard_.admission().AdmitHandshake()) return true;
     session().CloseForThrottling();
     return false;
@@ -274,22 +280,18 @@ void ClientConnection::BecomeLink(ListenerId listener) {
 void ClientConnection::Start(bool over_limit) {
   using Protocol = session::ListenerRow::Protocol;
   const session::ListenerSettings& settings = session_.listener();
-  switch (session::RowOf(session_.identity().listener()).protocol) {
-    case Protocol::kLeaf:
-      BecomeLink(ListenerId::kLeaves);
-      [[fallthrough]];
-    case Protocol::kNats:
-      if (settings.tls == nullptr && !settings.proxy_protocol) {
-        session_.Start(over_limit);
-        break;
-      }
-      opening_ = std::make_unique<Opening>(*this);
-      opening_->Begin(settings, over_limit);
-      break;
-    case Protocol::kNatsOverWebsocket:  // the session begins after the HTTP request
-      opening_ = std::make_unique<Opening>(*this);
-      SetLayer(opening_->AwaitUpgrade(settings.tls, over_limit));
-      break;
+  const ListenerId listener = session_.identity().listener();
+  const Protocol protocol = session::RowOf(listener).protocol;
+  if (protocol == Protocol::kLeaf) BecomeLink(listener);
+  if (protocol == Protocol::kMqtt) session_.AcceptMqtt(listener);
+  if (protocol == Protocol::kNatsOverWebsocket) {  // the session begins after the HTTP request
+    opening_ = std::make_unique<Opening>(*this);
+    SetLayer(opening_->AwaitUpgrade(settings.tls, over_limit));
+  } else if (settings.tls != nullptr || settings.proxy_protocol) {
+    opening_ = std::make_unique<Opening>(*this);
+    opening_->Begin(settings, over_limit);
+  } else {
+    session_.Start(over_limit);
   }
   Open();
 }
@@ -311,6 +313,7 @@ void ClientConnection::Import(handover::Reader& in) {
     shard_.admission().TurnIntoLink();
     session_.AcceptLeaf(listener);
   }
+  if (session::IsMqtt(listener)) session_.AcceptMqtt(listener);
   session::ClientHandover::Import(session_, in);
   transport::WebsocketFrames* const frames = ImportLayers(in);
   if (frames != nullptr && session_.is_leaf_link()) {

@@ -65,15 +65,16 @@ void Clients::CloseCalloutClients() {
   }
 }
 
-// A reload has changed the list of certificates that are accepted. The port for browsers keeps its
-// own.
+// A reload has changed the list of certificates that are accepted. The ports for browsers and for
+// MQTT keep their own.
 void Clients::CloseUnpinned(session::ListenerId listener, const std::vector<std::string>& pins) {
   size_t closed = 0;
   for (const auto& [id, client] : context_.clients) {
-    const proto::TlsFacts* const tls = AsClient(*client).identity().tls();
-    if (client->closing() || AsClient(*client).identity().websocket() != nullptr) continue;
+    const session::ClientIdentity& identity = AsClient(*client).identity();
+    const proto::TlsFacts* const tls = identity.tls();
+    if (client->closing() || identity.websocket() != nullptr || identity.is_mqtt()) continue;
     const bool is_concerned = listener == session::ListenerId::kLeaves
-                                  ? AsClient(*client).identity().listener() == listener
+                                  ? identity.listener() == listener
                                   : !client->is_leaf_link();
     if (!is_concerned) continue;
     if (tls == nullptr ? pins.empty() : tls->IsPinned(pins)) continue;

@@ -25,9 +25,11 @@ void Listener::Open(int fd) { acceptor_.Start(shard_.loop(), shard_.context().ti
 void Listener::LogError(int error, uint64_t pause_ms) {
   if (!shard_.admission().MayReportAcceptError(pause_ms)) return;
   const bool is_unix = session::RowOf(id_).family == session::ListenerRow::Family::kUnix;
-  LOG_ERROR(shard_.context().log, "Temporary %s Accept Error(accept %s: %s), sleeping %dms",
-            id_ == session::ListenerId::kLeaves ? "Leafnode" : "Client", is_unix ? "unix" : "tcp",
-            base::GoErrno(error).c_str(), static_cast<int>(pause_ms));
+  const char* const kind = id_ == session::ListenerId::kLeaves ? "Leafnode"
+                           : id_ == session::ListenerId::kMqtt ? "MQTT"
+                                                               : "Client";
+  LOG_ERROR(shard_.context().log, "Temporary %s Accept Error(accept %s: %s), sleeping %dms", kind,
+            is_unix ? "unix" : "tcp", base::GoErrno(error).c_str(), static_cast<int>(pause_ms));
 }
 
 }  // namespace martlet::shard

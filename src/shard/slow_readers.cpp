@@ -46,7 +46,8 @@ SlowReader DescribeSlowClient(const session::ClientSession& client) {
   }
   const session::ClientIdentity::Words words = client.identity().words();
   reader.id = client.id();
-  reader.name = words.name.substr(0, kTextBytesMax);
+  const std::string_view name = words.name.empty() ? client.identity().mqtt_client() : words.name;
+  reader.name = name.substr(0, kTextBytesMax);
   reader.is_link = client.leaf() != nullptr;
   if (reader.is_link) reader.name = client.leaf()->peer_name().substr(0, kTextBytesMax);
   reader.user = words.user.substr(0, kTextBytesMax);

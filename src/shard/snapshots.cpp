@@ -57,6 +57,13 @@ void AddLinkFacts(const session::LeafLink& link, monitor::ConnectionInfo& info) 
   info.link->is_isolated = traffic->role().is_isolated;
 }
 
+// The sid of an MQTT subscription begins with its options, which end at the first colon.
+std::string_view ShownSid(const Subscription& subscription) {
+  const std::string_view sid = subscription.sid();
+  if (!session::AsClient(subscription.client()).identity().is_mqtt()) return sid;
+  return sid.substr(sid.find(':') + 1);  // npos + 1 is 0: all of it
+}
+
 }  // namespace
 
 void Snapshots::Answer(Piece& piece) {
@@ -207,6 +214,9 @@ monitor::ConnectionInfo Snapshots::Describe(const ClientSession& client, bool wi
       .subscriptions = static_cast<uint32_t>(client.subscriptions().size()),
       .account = client.context().accounts[client.account()].name,
       .websocket = client.identity().websocket() != nullptr,
+      .mqtt = client.identity().is_mqtt(),
+      .mqtt_version = static_cast<uint8_t>(client.identity().mqtt_version()),
+      .mqtt_client = std::string(client.identity().mqtt_client()),
       .proxy = client.proxy(),
   };
   if (const base::PeerProcess* process = client.identity().process()) info.process = *process;
@@ -334,7 +344,7 @@ void Snapshots::TellSubscription(const Subscription& subscription, Piece& piece)
   --piece.take;
   piece.subscriptions.push_back({.subject = std::string(filter.text()),
                                  .queue = std::string(filter.queue()),
-                                 .sid = std::string(subscription.sid()),
+                                 .sid = std::string(ShownSid(subscription)),
                                  .msgs = static_cast<uint64_t>(subscription.delivered),
                                  .max = static_cast<uint64_t>(subscription.max),
                                  .cid = subscription.client().id(),

@@ -43,6 +43,7 @@ std::optional<Layer::End> WebsocketLayer::OnRequest(const http::Request& request
   auto& accepted = std::get<WebsocketAccepted>(verdict);
   wire(accepted.answer);
   if (accepted.terms.is_link && !host_->OnLeafNode()) return End{};
+  if (accepted.is_mqtt) host_->OnMqtt();
   open_ = std::make_unique<WebsocketFrames>(accepted.terms, payload_bytes_max_);
   requests_.reset();
   std::exchange(host_, nullptr)->OnOpen(std::move(accepted.client));

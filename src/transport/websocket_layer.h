@@ -27,6 +27,8 @@ class WebsocketHost {
   virtual void OnRefused(std::string_view why) = 0;
   /// It wants to be a leaf node. Before OnOpen(). False: that is not possible here.
   virtual bool OnLeafNode() = 0;
+  /// It speaks MQTT, which the rules allow. Before OnOpen().
+  virtual void OnMqtt() = 0;
 
  protected:
   ~WebsocketHost() = default;

@@ -154,6 +154,14 @@ void FitBrowser(std::string_view agent, WebsocketTerms& terms) {
   terms.fragments = agent.find("Version/") == agent.npos || agent.find("Safari/") == agent.npos;
 }
 
+// A browser ends the connection if the answer names a protocol that it has not offered.
+std::string_view MqttSubprotocol(const Request& request) {
+  const auto offers = [&](std::string_view name) {
+    return HasWord(request, "sec-websocket-protocol", name);
+  };
+  return offers("mqttv3.1") && !offers("mqtt") ? "mqttv3.1" : "mqtt";
+}
+
 }  // namespace
 
 std::string AnswerToKey(std::string_view key) {
@@ -179,7 +187,8 @@ std::variant<WebsocketAccepted, WebsocketRefused> JudgeWebsocketRequest(
   const auto refuse = [](std::string why, int status = 400) {
     return WebsocketRefused{status, std::move(why)};
   };
-  if (request.path.ends_with("/mqtt")) return refuse("mqtt websocket endpoint not enabled", 404);
+  const bool is_mqtt = request.path.ends_with("/mqtt");
+  if (is_mqtt && !rules.serves_mqtt) return refuse("mqtt websocket endpoint not enabled", 404);
   if (request.method != "GET") return refuse("request method must be GET", 405);
   if (Header(request, "host").empty()) return refuse("'Host' missing in request");
   if (!HasWord(request, "upgrade", "websocket")) {
@@ -197,6 +206,7 @@ std::variant<WebsocketAccepted, WebsocketRefused> JudgeWebsocketRequest(
   }
 
   WebsocketAccepted accepted;
+  accepted.is_mqtt = is_mqtt;
   accepted.terms.is_link = request.path.ends_with("/leafnode");
   accepted.client = {.forwarded_for = ForwardedFor(request),
                      .user = Cookie(request, rules.user_cookie),
@@ -216,6 +226,8 @@ std::variant<WebsocketAccepted, WebsocketRefused> JudgeWebsocketRequest(
       AnswerToKey(key) + "\r\n";
   if (terms.compressed) answer += kDeflateHeader;
   if (!terms.masked) answer += "Nats-No-Masking: true\r\n";
+  if (is_mqtt)
+    answer.append("Sec-Websocket-Protocol: ").append(MqttSubprotocol(request)).append("\r\n");
   for (const auto& [name, value] : rules.headers) {
     answer.append(name).append(": ").append(value).append("\r\n");
   }

@@ -25,6 +25,7 @@ struct WebsocketRules {
   std::string password_cookie;
   std::string token_cookie;
   std::string jwt_cookie;
+  bool serves_mqtt = false;
 };
 
 /// The protocol after an accepted request.
@@ -49,6 +50,7 @@ struct WebsocketAccepted {
   std::string answer;
   WebsocketTerms terms;
   proto::WebsocketClient client;
+  bool is_mqtt = false;
 };
 struct WebsocketRefused {
   int status = 400;

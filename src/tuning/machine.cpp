@@ -57,6 +57,7 @@ std::map<int, std::vector<int>> ReadNodes(const Path& folder) {
 std::vector<std::string> ReachableHosts(const Options& options) {
   std::vector<std::string> hosts = {options.host};
   if (options.websocket.port != 0) hosts.push_back(options.websocket.host);
+  if (options.mqtt.port != 0) hosts.push_back(options.mqtt.host);
   if (options.cluster.port != 0) hosts.push_back(options.cluster.host);
   std::erase_if(hosts, [](const std::string& host) {
     return host.starts_with("127.") || host == "::1" || host == "localhost";

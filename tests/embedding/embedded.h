@@ -22,7 +22,7 @@ inline constexpr std::chrono::milliseconds kWait(30'000);
 
 inline Options OnLoopback() {
   Options options;
-  options.host = options.cluster.host = options.websocket.host = "127.0.0.1";
+  options.host = options.cluster.host = options.websocket.host = options.mqtt.host = "127.0.0.1";
   options.port = -1;
   options.shards = 2;
   return options;

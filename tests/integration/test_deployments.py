@@ -183,10 +183,9 @@ def refused(server_command, *flags):
 
 
 def test_all_that_is_missing_is_named_at_once(server_command):
-    path = harness.write_config("port: -1\ngateway { name: a, port: 7222 }\n\nmqtt { port: 1883 }\nprof_port: 1\n")
+    path = harness.write_config("port: -1\ngateway { name: a, port: 7222 }\n\nmax_payload: 100\nprof_port: 1\n")
     lines = "".join(f"{path}:{place}: \"{key}\" asks for {feature}: not supported yet\n"
-                    for place, key, feature in (("2:1", "gateway", "gateways"), ("4:1", "mqtt", "MQTT"),
-                                                ("5:1", "prof_port", "a profiling port")))
+                    for place, key, feature in (("2:1", "gateway", "gateways"), ("5:1", "prof_port", "a profiling port")))
     assert refused(server_command, "-c", path) == (1, "", "nats-server: " + lines)
     code, out, err = refused(server_command, "-t", "-c", path)
     assert (code, out) == (1, "") and err.endswith(lines)

@@ -16,16 +16,31 @@
  *   streams?: Stream[]}} Diagz
  * @typedef {{cid: number, kind: string, name?: string, ip: string, port: number, account?: string, authorized_user?: string,
  *   lang?: string, version?: string, rtt?: string, uptime: string, pending_bytes: number, in_msgs: number,
- *   out_msgs: number, subscriptions: number}} Connection
+ *   out_msgs: number, subscriptions: number, type?: string, mqtt_client?: string, mqtt_version?: string}} Connection
  * @typedef {{total: number, connections: Connection[] | null}} Connz
  * @typedef {{labels: Record<string, string>, value: number}} Sample
  * @typedef {{seconds: number, samples: Map<string, Sample[]>}} Scrape
+ * @typedef {{clients: number, counts: {name: string, rate: number, total: number}[]}} Mqtt
  * @typedef {{seconds: number, received: number, sent: number, p50: number, p99: number, cpu: number,
  *   connections: number, subscriptions: number, memory: number, shards: {name: string, load: number}[],
- *   drops: {cause: string, rate: number, total: number}[]}} Point
+ *   drops: {cause: string, rate: number, total: number}[], mqtt?: Mqtt}} Point
  */
 
 const TIMEOUT_MS = 10_000;
+
+const MQTT_COUNTERS = Object.entries({
+  received_messages: "Published",
+  sent_messages: "Delivered",
+  redelivered_messages: "Redelivered",
+  sent_retained_messages: "Retained messages sent",
+  dropped_messages: "Expired or too large",
+  wills: "Wills",
+  takeovers: "Takeovers",
+  refused_connects: "Refused connects",
+  expired_sessions: "Expired sessions",
+  store_retries: "Store retries",
+  store_failures: "Store failures",
+});
 
 /** @type {(path: string) => Promise<Response>} */
 async function get(path) {
@@ -90,6 +105,14 @@ export function pointOf(before, now) {
     }));
   /** @type {(name: string) => number} */
   const ofClients = (name) => sum(now.samples.get(name)?.filter(({ labels }) => labels.kind === "client"));
+  /** @type {(name: string, title: string) => Mqtt["counts"]} */
+  const mqttCounts = (name, title) =>
+    rates(name).map(({ labels, value }, index) => ({
+      name: labels.qos ? `${title}, QoS ${labels.qos}` : title,
+      rate: value,
+      total: now.samples.get(name)?.[index].value ?? NaN,
+    }));
+  const mqttClients = now.samples.get("martlet_mqtt_connections");
   const transit = rates("martlet_transit_seconds_bucket");
   const dropped = "martlet_dropped_messages_total";
   return {
@@ -111,5 +134,9 @@ export function pointOf(before, now) {
       rate: value,
       total: now.samples.get(dropped)?.[index].value ?? NaN,
     })),
+    mqtt: mqttClients && {
+      clients: sum(mqttClients),
+      counts: MQTT_COUNTERS.flatMap(([name, title]) => mqttCounts(`martlet_mqtt_${name}_total`, title)),
+    },
   };
 }

@@ -41,6 +41,14 @@ function links(diagz) {
   ];
 }
 
+/** @type {(mqtt: import("./data.js").Mqtt) => Element} */
+const mqttCard = ({ clients, counts }) =>
+  card(`MQTT clients: ${format.exact(clients)}`, table(counts, [
+    { title: "Event", cell: (row) => row.name },
+    { title: "A second", cell: (row) => format.count(row.rate), number: true },
+    { title: "Since the start", cell: (row) => format.exact(row.total), number: true },
+  ]));
+
 /** @type {(model: Model) => Element[]} */
 function overview({ diagz, points }) {
   const now = points[points.length - 1];
@@ -70,6 +78,7 @@ function overview({ diagz, points }) {
       { title: "A second", cell: (row) => format.count(row.rate), number: true },
       { title: "Since the start", cell: (row) => format.exact(row.total), number: true },
     ])),
+    now.mqtt ? mqttCard(now.mqtt) : "",
   ].filter((part) => typeof part !== "string");
 }
 
@@ -100,7 +109,8 @@ function connections({ connz, sort }) {
       html("div", { class: "choices" }, "Sort by", ...choices),
       table(rows, [
         { title: "Id", cell: (one) => String(one.cid) },
-        { title: "Name", cell: (one) => one.name ?? "" },
+        { title: "Name", cell: (one) => one.mqtt_client ?? one.name ?? "" },
+        { title: "Type", cell: (one) => `${one.type ?? "leaf link"} ${one.mqtt_version ?? ""}` },
         { title: "Backlog", cell: (one) => format.bytes(one.pending_bytes), number: true },
         { title: "Published", cell: (one) => format.exact(one.in_msgs), number: true },
         { title: "Delivered", cell: (one) => format.exact(one.out_msgs), number: true },
@@ -108,7 +118,7 @@ function connections({ connz, sort }) {
         { title: "Account", cell: (one) => one.account ?? "" },
         { title: "User", cell: (one) => one.authorized_user ?? "" },
         { title: "Address", cell: (one) => `${one.ip.includes(":") ? `[${one.ip}]` : one.ip}:${one.port}` },
-        { title: "Library", cell: (one) => `${one.lang ?? (one.kind === "Leafnode" ? "leaf link" : "")} ${one.version ?? ""}` },
+        { title: "Library", cell: (one) => `${one.lang ?? ""} ${one.version ?? ""}` },
         { title: "Round trip", cell: (one) => one.rtt ?? "", number: true },
         { title: "Uptime", cell: (one) => one.uptime, number: true },
       ])),

@@ -105,7 +105,7 @@ ClientHandover::Identity ClientHandover::ImportIdentity(const ShardContext& cont
   identity.id = fields.Number();
   identity.peer.ip = fields.Text();
   identity.peer.port = fields.As<uint16_t>();
-  identity.listener = fields.Enum(ListenerId::kLeafWebsocket);
+  identity.listener = fields.Enum(ListenerId::kMqttWebsocket);
   if (fields.Flag()) identity.dialled = LeafHandover::ImportRemote(context, fields);
   if (identity.id == 0 || context.clients.contains(identity.id))
     fields.Fail("a client has an invalid number");

@@ -72,6 +72,27 @@ proto::TlsFacts::Certificate ImportCertificate(handover::Reader fields) {
   return certificate;
 }
 
+void ExportTlsFacts(const proto::TlsFacts& tls, handover::Writer& out) {
+  const handover::Writer::Group group(out);
+  out.Text(tls.version);
+  out.Text(tls.cipher_suite);
+  out.Flag(tls.first);
+  out.Texts(tls.chain);
+  const handover::Writer::Group certificates(out);
+  for (const auto& certificate : tls.certificates) ExportCertificate(certificate, out);
+}
+
+proto::TlsFacts ImportTlsFacts(handover::Reader fields) {
+  proto::TlsFacts tls;
+  tls.version = fields.Text() == "1.3" ? "1.3" : "1.2";
+  tls.cipher_suite = fields.Text();
+  tls.first = fields.Flag();
+  tls.chain = fields.Texts();
+  for (handover::Reader all = fields.Group(); all.more();)
+    tls.certificates.push_back(ImportCertificate(all.Group()));
+  return tls;
+}
+
 }  // namespace
 
 ClientIdentity::ClientIdentity(uint64_t id, Peer peer, ListenerId listener)
@@ -89,7 +110,17 @@ void ClientIdentity::Learn(const proto::ConnectInfo& info, std::string_view acco
 void ClientIdentity::Learn(const Words& words) {
   if (words.version.empty() && words.lang.empty() && words.name.empty() && words.label.empty())
     return;
+  Pack(mqtt_client(), words);
+}
+
+void ClientIdentity::SetMqttClient(std::string_view id, int version) {
+  mqtt_version_ = static_cast<uint8_t>(version);
+  Pack(id, words());
+}
+
+void ClientIdentity::Pack(std::string_view mqtt_client, const Words& words) {
   std::string packed;
+  if (is_mqtt()) PackWord(mqtt_client, packed);
   for (const std::string_view word :
        {words.version, words.lang, words.name, words.label, words.user}) {
     PackWord(word, packed);
@@ -101,7 +132,18 @@ void ClientIdentity::Learn(const Words& words) {
 ClientIdentity::Words ClientIdentity::words() const {
   const char* at = words_.get();
   if (at == nullptr) return {};
+  if (is_mqtt()) UnpackWord(at);
   return {UnpackWord(at), UnpackWord(at), UnpackWord(at), UnpackWord(at), UnpackWord(at)};
+}
+
+std::string_view ClientIdentity::mqtt_client() const {
+  const char* at = words_.get();
+  return at != nullptr && is_mqtt() ? UnpackWord(at) : std::string_view();
+}
+
+std::string_view ClientIdentity::type() const {
+  if (is_mqtt()) return "mqtt";
+  return websocket_ == nullptr ? "nats" : "websocket";
 }
 
 std::string ClientIdentity::PeerText() const {
@@ -118,7 +160,12 @@ std::string ClientIdentity::LogLine(std::string_view text) const {
     line += (websocket_ == nullptr ? " - lid:" : " - lid_ws:") + std::to_string(id_) + " - ";
     return line.append(text);
   }
-  line += (websocket_ == nullptr ? " - cid:" : " - wid:") + std::to_string(id_) + " - ";
+  if (is_mqtt()) {
+    line += (websocket_ == nullptr ? " - mid:" : " - mid_ws:") + std::to_string(id_) + " - ";
+    if (mqtt_version_ != 0) line += base::GoQuote(mqtt_client()) + " - ";
+  } else {
+    line += (websocket_ == nullptr ? " - cid:" : " - wid:") + std::to_string(id_) + " - ";
+  }
   const Words said = words();
   std::string client = said.version.empty() ? "" : "v" + std::string(said.version);
   for (const std::string_view part : {said.lang, said.name}) {
@@ -143,14 +190,10 @@ void ClientIdentity::ExportTransport(handover::Writer& out) const {
     out.Flag(websocket_->compresses);
   }
   out.Flag(tls_ != nullptr);
-  if (tls_ == nullptr) return;
-  const handover::Writer::Group group(out);
-  out.Text(tls_->version);
-  out.Text(tls_->cipher_suite);
-  out.Flag(tls_->first);
-  out.Texts(tls_->chain);
-  const handover::Writer::Group certificates(out);
-  for (const auto& certificate : tls_->certificates) ExportCertificate(certificate, out);
+  if (tls_ != nullptr) ExportTlsFacts(*tls_, out);
+  if (!is_mqtt()) return;
+  out.Text(mqtt_client());
+  out.Number(mqtt_version_);
 }
 
 void ClientIdentity::ImportTransport(handover::Reader& in) {
@@ -164,16 +207,10 @@ void ClientIdentity::ImportTransport(handover::Reader& in) {
     client.compresses = fields.Flag();
     Learn(std::move(client));
   }
-  if (!in.Flag()) return;
-  handover::Reader fields = in.Group();
-  proto::TlsFacts tls;
-  tls.version = fields.Text() == "1.3" ? "1.3" : "1.2";
-  tls.cipher_suite = fields.Text();
-  tls.first = fields.Flag();
-  tls.chain = fields.Texts();
-  for (handover::Reader all = fields.Group(); all.more();)
-    tls.certificates.push_back(ImportCertificate(all.Group()));
-  Learn(std::move(tls));
+  if (in.Flag()) Learn(ImportTlsFacts(in.Group()));
+  if (!is_mqtt()) return;
+  const std::string_view id = in.Text();
+  SetMqttClient(id, static_cast<int>(in.Number(5)));
 }
 
 }  // namespace martlet::session

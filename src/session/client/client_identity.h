@@ -49,6 +49,17 @@ class ClientIdentity {
     listener_ = listener;
     is_link_ = true;
   }
+  /// For an MQTT client, before anything is logged or learned from its CONNECT.
+  void LearnMqtt(ListenerId listener) { listener_ = listener; }
+  bool is_mqtt() const { return IsMqtt(listener_); }
+  /// `version` is the protocol level: 3, 4 (MQTT 3.1.1) or 5. REQUIRES: is_mqtt().
+  void SetMqttClient(std::string_view id, int version);
+  /// Empty: not an MQTT client, or its CONNECT has not come. Valid as long as words().
+  std::string_view mqtt_client() const;
+  /// 0: the same.
+  int mqtt_version() const { return mqtt_version_; }
+  /// "nats", "websocket" or "mqtt", as monitoring and events name a client's protocol.
+  std::string_view type() const;
   /// Behind a load balancer, the client address that the balancer reports.
   void Learn(Peer address) { source_ = std::make_unique<const Source>(std::move(address)); }
   /// For a client of the Unix socket, which has no address, before anything else.
@@ -78,18 +89,22 @@ class ClientIdentity {
   /// `text` as a line of the log, which begins with the client.
   std::string LogLine(std::string_view text) const;
 
-  /// Of websocket() and tls().
+  /// Of websocket(), tls() and the MQTT client.
   void ExportTransport(handover::Writer& out) const;
   void ImportTransport(handover::Reader& in);
 
  private:
   using Source = std::variant<Peer, base::PeerProcess>;
 
+  void Pack(std::string_view mqtt_client, const Words& words);
+
   const uint64_t id_;
-  [[no_unique_address]] const Peer peer_;  // its padding holds the next two members
+  [[no_unique_address]] const Peer peer_;  // its padding holds the next three members
   ListenerId listener_;
   bool is_link_ = false;
-  std::unique_ptr<char[]> words_;  // in the order of Words, each behind its length
+  uint8_t mqtt_version_ = 0;
+  // In the order of Words, each behind its length. An MQTT client's id comes first.
+  std::unique_ptr<char[]> words_;
   std::unique_ptr<const proto::WebsocketClient> websocket_;
   std::unique_ptr<proto::TlsFacts> tls_;
   std::unique_ptr<const Source> source_;  // null: peer_ says all

@@ -56,6 +56,8 @@ void ClientSession::AcceptLeaf(ListenerId listener) {
   access_ = std::make_unique<LinkLogin>(*this);
 }
 
+void ClientSession::AcceptMqtt(ListenerId listener) { identity_.LearnMqtt(listener); }
+
 void ClientSession::DialLeaf(leaf::Solicitation solicitation, LeafOpener& opener) {
   identity_.LearnLink(identity_.listener());
   access_ = std::make_unique<LinkLogin>(*this, std::move(solicitation), opener);

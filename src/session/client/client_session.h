@@ -55,6 +55,8 @@ class ClientSession final : public delivery::Recipient, public base::ListNode {
   void SetProcess(base::PeerProcess process) { identity_.Learn(process); }
   /// It is a link whose peer has connected to `listener`. Before Start().
   void AcceptLeaf(ListenerId listener);
+  /// It is an MQTT client of `listener`. Before Start(), or before it is imported.
+  void AcceptMqtt(ListenerId listener);
   /// It is a link that this server has dialled. Before Start().
   void DialLeaf(leaf::Solicitation solicitation, LeafOpener& opener);
   /// Null: it is a client, or has been detached.

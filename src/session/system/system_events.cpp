@@ -51,8 +51,8 @@ void WriteClient(const ClientSession& client, AccountId account, Occasion occasi
   json.OptionalMember("name_tag", is_event ? NameTagOf(context, account) : facts.name);
   json.OptionalList("tags", facts.tags);
   json.Member("kind", client.is_leaf_link() ? "Leafnode" : "Client");
-  if (!client.is_leaf_link())
-    json.Member("client_type", identity.websocket() == nullptr ? "nats" : "websocket");
+  if (!client.is_leaf_link()) json.Member("client_type", identity.type());
+  if (is_event) json.OptionalMember("client_id", identity.mqtt_client());
   json.EndObject();
 }
 

@@ -22,6 +22,7 @@ class WebsocketLayerTest : public testing::Test, public WebsocketHost {
   void OnOpen(proto::WebsocketClient client) override { client_ = std::move(client); }
   void OnRefused(std::string_view why) override { refusals_.emplace_back(why); }
   bool OnLeafNode() override { return false; }
+  void OnMqtt() override { is_mqtt_ = true; }
 
   std::optional<Layer::End> Decode(std::string_view bytes) {
     return layer_.Decode(
@@ -36,6 +37,7 @@ class WebsocketLayerTest : public testing::Test, public WebsocketHost {
   std::vector<std::string> refusals_;
   std::string plain_;
   std::string wire_;
+  bool is_mqtt_ = false;
 };
 
 TEST_F(WebsocketLayerTest, ARefusedClientMayTryAgain) {
@@ -50,6 +52,24 @@ TEST_F(WebsocketLayerTest, ARefusedClientMayTryAgain) {
   EXPECT_FALSE(Decode(kRequest.substr(30)));
   EXPECT_TRUE(TakeWire().starts_with("HTTP/1.1 101 "));
   EXPECT_TRUE(layer_.is_open() && client_);
+}
+
+TEST_F(WebsocketLayerTest, ThePathOfMqttIsServedOnlyWhereTheRulesSaySo) {
+  const std::string request = std::string(kRequest).replace(4, 1, "/a/mqtt");
+  Decode(request);
+  EXPECT_TRUE(TakeWire().starts_with("HTTP/1.1 404 "));
+  EXPECT_FALSE(is_mqtt_);
+  rules_.serves_mqtt = true;
+  Decode(request);
+  EXPECT_TRUE(TakeWire().ends_with("Sec-Websocket-Protocol: mqtt\r\n\r\n"));
+  EXPECT_TRUE(is_mqtt_ && client_);
+}
+
+TEST_F(WebsocketLayerTest, AClientOfMqtt31GetsTheSubprotocolThatItOffers) {
+  rules_.serves_mqtt = true;
+  std::string request = std::string(kRequest).replace(4, 1, "/mqtt");
+  Decode(request.insert(request.size() - 2, "Sec-WebSocket-Protocol: mqttv3.1\r\n"));
+  EXPECT_TRUE(TakeWire().ends_with("Sec-Websocket-Protocol: mqttv3.1\r\n\r\n"));
 }
 
 TEST_F(WebsocketLayerTest, AnswersPingsBetweenMessages) {
