@@ -85,6 +85,8 @@ std::vector<std::string> Adjustments(const Options& options) {
   const bool has_operators = !access.operators.empty();
   unused(has_operators && (!access.user.empty() || !access.token.empty()), "authorization",
          "in operator mode: clients need a JWT");
+  unused(has_operators && (!options.mqtt.user.empty() || !options.mqtt.token.empty()),
+         "mqtt.authorization", "in operator mode: the password must be a JWT");
   unused(!has_operators && options.resolver.kind == ResolverOptions::Kind::kMemory, "resolver",
          "without operator or trusted_keys");
   unused(options.resolver.tls.enabled && options.resolver.kind != ResolverOptions::Kind::kUrl,

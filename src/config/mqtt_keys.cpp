@@ -1,5 +1,9 @@
 // The keys of the block mqtt.
 #include <algorithm>
+#include <chrono>
+#include <string>
+#include <string_view>
+#include <utility>
 
 #include "config/config.h"
 #include "config/keys.h"
@@ -39,6 +43,21 @@ std::string ShowMqtt(const Options& options) {
   return show::Text(options.mqtt.*kMember);
 }
 
+// Writing a default into the file is no change.
+template <class T>
+std::string ShowOr(T value, T usual) {
+  return show::Text(value == T() ? usual : value);
+}
+std::string ShowAckWait(const Options& options) {
+  return ShowOr<nanoseconds>(options.mqtt.ack_wait, std::chrono::seconds(30));
+}
+std::string ShowMaxAckPending(const Options& options) {
+  return ShowOr(options.mqtt.max_ack_pending, 1024);
+}
+std::string ShowApiTimeout(const Options& options) {
+  return ShowOr<nanoseconds>(options.mqtt.js_api_timeout, std::chrono::seconds(5));
+}
+
 // clang-format off
 constexpr Key<Mqtt> kMqttKeys[] = {
     {{"listen"}, "host:port or port", "", kRestart, &ReadListen<&Mqtt::listen>,
@@ -62,13 +81,13 @@ constexpr Key<Mqtt> kMqttKeys[] = {
     {{"ack_wait", "ackwait"}, "duration", "30s", kHot,
      &ReadMqttDuration<&MqttOptions::ack_wait, kAckWait>,
      "Time until an unacknowledged message is sent again; for new subscriptions",
-     {683, "MQTT", &ShowMqtt<&MqttOptions::ack_wait>, "MQTT ack_wait = %"}},
+     {683, "MQTT", &ShowAckWait, "MQTT ack_wait = %"}},
     {{"max_ack_pending", "max_pending", "max_inflight"}, "integer", "1024", kHot,
      &ReadMqttMaxAckPending, "Unacknowledged messages of a session, at most 65535",
-     {684, "MQTT", &ShowMqtt<&MqttOptions::max_ack_pending>, "MQTT max_ack_pending = %"}},
+     {684, "MQTT", &ShowMaxAckPending, "MQTT max_ack_pending = %"}},
     {{"js_domain"}, "string", "", kRestart, &ReadMqttOption<&MqttOptions::js_domain>,
      "JetStream domain of the streams; an account's default_js_domain wins"},
-    {{"stream_replicas"}, "integer", "automatic", kHot,
+    {{"stream_replicas"}, "integer", "by the size of the cluster", kHot,
      &ReadMqttOption<&MqttOptions::stream_replicas>,
      "Replicas of the streams, when they are created",
      {685, "MQTT", &ShowMqtt<&MqttOptions::stream_replicas>, "MQTT stream_replicas = %"}},
@@ -89,7 +108,7 @@ constexpr Key<Mqtt> kMqttKeys[] = {
       "MQTT consumer_inactive_threshold = %"}},
     {{"js_api_timeout", "api_timeout"}, "duration", "5s", kRestart,
      &ReadMqttDuration<&MqttOptions::js_api_timeout, kApiTimeout>,
-     "Time for each request to JetStream"},
+     "Time for each request to JetStream", {681, "MQTT", &ShowApiTimeout}},
     {{"reject_qos2_publish"}, "boolean", "false", kRestart,
      &ReadMqttOption<&MqttOptions::reject_qos2_publish>,
      "Disconnect clients that publish with QoS 2"},

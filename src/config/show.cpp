@@ -290,7 +290,7 @@ std::string WebsocketText(const Options& options) {
          " verify_and_map=" + Text(HasCertificateUsers(options, "WEBSOCKET"));
 }
 
-// The keys that a reload cannot change.
+// The keys that a reload cannot change, except js_api_timeout, which has a text of its own.
 std::string MqttText(const Options& options) {
   const MqttOptions& mqtt = options.mqtt;
   if (mqtt.port == 0) return {};
@@ -298,8 +298,7 @@ std::string MqttText(const Options& options) {
   return mqtt.host + ":" + Text(mqtt.port) + " user=" + mqtt.user +
          " secrets=" + (secrets.size() > 1 ? DigestOfText(secrets) : "") +
          " auth_timeout=" + Text(mqtt.auth_timeout) + " no_auth_user=" + mqtt.no_auth_user +
-         " js_domain=" + mqtt.js_domain + " js_api_timeout=" + Text(mqtt.js_api_timeout) +
-         " reject_qos2_publish=" + Text(mqtt.reject_qos2_publish) +
+         " js_domain=" + mqtt.js_domain + " reject_qos2_publish=" + Text(mqtt.reject_qos2_publish) +
          " downgrade_qos2_subscribe=" + Text(mqtt.downgrade_qos2_subscribe) +
          " tls_timeout=" + Text(mqtt.tls.timeout) + " pinned_certs=" + Text(mqtt.tls.pinned_certs) +
          " verify_and_map=" + Text(HasCertificateUsers(options, "MQTT"));

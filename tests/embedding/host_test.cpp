@@ -125,11 +125,13 @@ TEST(HostProgram, GetsAllDescriptorsAndThreadsBack) {
     const auto descriptors = Entries("/proc/self/fd");
     const auto threads = Entries("/proc/self/task");
     Options options = OnLoopback();
-    options.http_port = options.cluster.port = options.websocket.port = -1;
+    options.http_port = options.cluster.port = options.websocket.port = options.mqtt.port = -1;
+    options.server_name = "one";
     Server server;
     ASSERT_EQ(StartAndWait(server, options), "");
     const BoundPorts ports = server.ports();
-    EXPECT_GT(std::min({ports.client, ports.websocket, ports.cluster, ports.monitor}), 0);
+    EXPECT_GT(std::min({ports.client, ports.websocket, ports.cluster, ports.monitor, ports.mqtt}),
+              0);
     Talker(server).Say();
     EXPECT_FALSE(server.Stop(kWait));
     EXPECT_EQ(Entries("/proc/self/fd"), descriptors);

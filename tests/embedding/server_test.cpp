@@ -196,6 +196,12 @@ TEST(EmbeddedServer, RefusesMistakesInOptions) {
        [](Options& o) { o.websocket = {.host = o.host, .port = -1, .password = "p"}; }},
       {"no_auth_user",
        [](Options& o) { o.websocket = {.host = o.host, .port = -1, .no_auth_user = "u"}; }},
+      {"mqtt requires JetStream", [](Options& o) { o.mqtt.port = -1; }},
+      {"mqtt: max_ack_pending",
+       [](Options& o) {
+         o.leafnodes.port = o.mqtt.port = -1;
+         o.mqtt.max_ack_pending = 65536;
+       }},
       {"cluster: a password needs a user",
        [](Options& o) { o.cluster = {.host = o.host, .port = -1, .password = "p"}; }},
       {"proxy_required", [](Options& o) { o.access.proxy_required = true; }},

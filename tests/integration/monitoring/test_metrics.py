@@ -125,7 +125,7 @@ def test_scrapers_that_read_nothing_leave_health_checks_alone(server_command):
 def test_the_page_lists_every_metric(server_command):
     """With MARTLET_UPDATE_DOCS=1 it writes the page."""
     secure = f'websocket {{ listen: "127.0.0.1:-1", tls {{ {tls_pki.pair(tls_pki.Cert())} }} }}\n'
-    cluster = start_cluster(server_command, top=accounts() + secure)
+    cluster = start_cluster(server_command, top=accounts() + secure + 'mqtt { listen: "127.0.0.1:-1" }\n')
     try:
         cluster.app.add_stream("S")
         cluster.app.add_consumer("S", "c")

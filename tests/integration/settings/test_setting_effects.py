@@ -36,6 +36,7 @@ def file(tmp_path):
     ('jetstream {store_dir: "{dir}"}, accounts {$SYS {jetstream: true}}', "on the system account"),
     ('jetstream {max_file: "99999999T"}', "too big"),
     (CLUSTER % "compression: zip", "unsupported compression mode"),
+    ("mqtt {port: -1}", "mqtt requires JetStream"),
     ("port: 4294971518", "out of range"),
     ("listen: 4294971518", "out of range"),
     ("max_control_line: -1", "negative"),
@@ -197,7 +198,8 @@ mqtt {authorization {token: canary}}''')
 
 
 def test_documented_defaults_are_the_real_ones(martlet, file):
-    short = "jetstream {}\ncluster {port: 1}\nwebsocket {port: 2, no_tls: true}\nauthorization {}"
+    short = ("jetstream {}\ncluster {port: 1}\nwebsocket {port: 2, no_tls: true}\nauthorization {}\n"
+             "server_name: a\nmqtt {port: 3}")
     blocks = {}
     for line in run(*martlet, "config", "explain", file(short))[1].splitlines():
         if not line.startswith("#"):

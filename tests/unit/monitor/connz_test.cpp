@@ -245,6 +245,23 @@ TEST(Connz, OneIsFoundByItsNumber) {
   EXPECT_FALSE(Has(Ask("cid=2&state=any", shards), "\"reason\""));
 }
 
+TEST(Connz, NamesAndFindsMqttClients) {
+  ConnectionInfo device = Connection(1);
+  device.mqtt = device.websocket = true;
+  device.mqtt_version = 4;
+  device.mqtt_client = "a b";
+  ConnectionInfo gone = Closed(3, kStart + kSecond, "Client Closed");
+  gone.mqtt_client = "a b";
+  const SampleShard shard = {.open = {device, Connection(2)}, .closed = {gone}};
+  EXPECT_EQ(Cids(Ask("mqtt_client=a+b&state=any", {shard})), (Numbers{1, 3}));
+  const std::string found = Ask("mqtt_client=a+b", {shard});
+  for (const char* part :
+       {R"("type": "mqtt")", R"("mqtt_client": "a b")", R"("mqtt_version": "3.1.1")"}) {
+    EXPECT_TRUE(Has(found, part)) << found;
+  }
+  EXPECT_FALSE(Has(Ask("cid=2", {shard}), "mqtt"));
+}
+
 TEST(Connz, FiltersByUserAndAccount) {
   ConnectionInfo mine = Connection(1);
   mine.user = "me";

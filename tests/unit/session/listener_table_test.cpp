@@ -39,5 +39,27 @@ TEST(ListenerTable, OnlyTheClientPortTakesTheHeaderOfALoadBalancer) {
   }
 }
 
+TEST(ListenerTable, MqttOverWebsocketNeedsBothPorts) {
+  for (const int mqtt : {0, -1}) {
+    for (const int websocket : {0, -1}) {
+      Options options;
+      options.mqtt.port = mqtt;
+      options.websocket.port = websocket;
+      EXPECT_EQ(IsServed(ListenerId::kMqtt, options), mqtt != 0);
+      EXPECT_EQ(IsServed(ListenerId::kMqttWebsocket, options), mqtt != 0 && websocket != 0);
+    }
+  }
+}
+
+TEST(ListenerTable, MqttOverWebsocketHasTheLoginOfTheMqttPort) {
+  Options options;
+  options.websocket.token = "of browsers";
+  options.mqtt.user = "device";
+  options.access.certificate_types = {"MQTT"};
+  const AccessOptions access = TermsOf(ListenerId::kMqttWebsocket, options, {}, {}, {}).access;
+  EXPECT_EQ(access.user + access.token, "device");
+  EXPECT_EQ(access.certificate_types.back(), "MQTT_WS");
+}
+
 }  // namespace
 }  // namespace martlet::session

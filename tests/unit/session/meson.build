@@ -2,6 +2,7 @@
 test('session', executable('session_test',
   ['auth_callouts_test.cpp',
    'awaited_pongs_test.cpp',
+   'client_identity_test.cpp',
    'client_login_test.cpp',
    'client_session_test.cpp',
    'client_trace_test.cpp',
