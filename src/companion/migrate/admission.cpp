@@ -81,7 +81,7 @@ std::string FaultOfSettings(const StreamFacts& stream, const CopySettings& setti
   const std::string exceed = "its " + std::to_string(count) + " consumers exceed ";
   if (const uint64_t limit = ConsumersMax(stream.config, of_account); limit != UINT64_MAX)
     return count <= limit ? "" : exceed + "max_consumers";
-  const int64_t of_server = jetstream::DefaultMaxConsumers(server);
+  const int64_t of_server = jetstream::DefaultMaxConsumers(server, stream.name);
   return of_server < 0 || std::cmp_less_equal(count, of_server) ? ""
                                                                 : exceed + "default_max_consumers";
 }

@@ -159,7 +159,9 @@ std::string CheckUpdate(const ConsumerConfig& before, const ConsumerConfig& afte
 
 inline constexpr int64_t kDefaultMaxConsumers = 1000;
 /// For a stream, if neither it nor its account has a limit. Below 0: none.
-inline int64_t DefaultMaxConsumers(const Settings& settings) {
+inline int64_t DefaultMaxConsumers(const Settings& settings, std::string_view stream) {
+  // Their consumers belong to MQTT sessions, so the default would limit the number of devices.
+  if (stream == "$MQTT_msgs" || stream == "$MQTT_out") return -1;
   const int64_t configured = settings.options.max_consumers;
   return configured == 0 ? kDefaultMaxConsumers : configured;
 }

@@ -222,7 +222,7 @@ const AccountLimits* ConsumerSet::LimitsFor(const ConsumerConfig& config) const 
 bool ConsumerSet::HasRoom(const ConsumerConfig& config, const AccountLimits& limits) const {
   int64_t stream_max = config_.max_consumers;
   if (stream_max <= 0 && limits.max_consumers <= 0)
-    stream_max = DefaultMaxConsumers(context_.settings);
+    stream_max = DefaultMaxConsumers(context_.settings, config_.name);
   // Those of mirrors and sources have a bound of their own.
   const bool is_apart = IsForFollower(config);
   const int64_t present = is_apart ? for_followers_ : std::ssize(consumers_) - for_followers_;

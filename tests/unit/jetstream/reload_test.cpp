@@ -67,6 +67,23 @@ TEST_F(Reloading, ANegativeDefaultLiftsTheLimitOnConsumers) {
   PutConsumer();
 }
 
+TEST_F(Reloading, OnlyExplicitLimitsApplyToTheConsumersOfMqtt) {
+  Reload([](JetStreamOptions& options) { options.max_consumers = 2; });
+  const auto accepted = [&](const std::string& stream, const std::string& limit) {
+    Api("STREAM.CREATE." + stream, R"({"name":")" + stream + '"' + limit + "}");
+    int count = 0;
+    for (const char* const name : {"a", "b", "c", "d"}) {
+      count += Api("CONSUMER.CREATE." + stream + "." + name,
+                   R"({"stream_name":")" + stream + R"(","config":{}})")
+                   .find("error") == std::string::npos;
+    }
+    return count;
+  };
+  EXPECT_EQ(accepted("$MQTT_msgs", ""), 4);
+  EXPECT_EQ(accepted("$MQTT_out", R"(,"max_consumers":3)"), 3);
+  EXPECT_EQ(accepted("$MQTT_sess", ""), 2);
+}
+
 TEST_F(Reloading, AcksOfBothFormsCountWhateverTheFlagSays) {
   PutStream("CREATE", R"(,"retention":"workqueue")");
   PutConsumer();
