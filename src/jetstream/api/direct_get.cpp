@@ -103,7 +103,9 @@ void DirectGet::AnswerBatch(const GetRequest& request, std::string_view reply) {
   if (finder.failed()) return Status(reply, kReadFailed);
   if (!has_any) return Status(reply, "404 Message Not Found");
   uint64_t from = message.sequence;
-  uint64_t pending = finder.log().Count(filter, from);
+  constexpr int64_t kAheadMax = 1024;
+  uint64_t pending =
+      finder.LookAhead(filter, from, static_cast<size_t>(std::min(request.batch, kAheadMax)));
   const int64_t bytes_max =
       request.max_bytes > 0 ? request.max_bytes : context_.settings.max_pending_bytes;
   int64_t bytes = 0;

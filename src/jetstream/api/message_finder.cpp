@@ -50,9 +50,22 @@ bool MessageFinder::At(uint64_t sequence, store::StoredMessage& message) {
   return Read(sequence, message) && ExpiredBy(message) == nullptr;
 }
 
+uint64_t MessageFinder::LookAhead(const store::SubjectFilter& filter, uint64_t from, size_t limit) {
+  log_.Collect(filter, from, limit, ahead_);
+  std::ranges::reverse(ahead_);
+  has_all_ahead_ = ahead_.size() < limit;
+  return has_all_ahead_ ? ahead_.size() : log_.Count(filter, from);
+}
+
+uint64_t MessageFinder::NextSequence(const store::SubjectFilter& filter, uint64_t from) {
+  while (!ahead_.empty() && (ahead_.back() < from || !log_.Has(ahead_.back()))) ahead_.pop_back();
+  if (!ahead_.empty()) return ahead_.back();
+  return has_all_ahead_ ? 0 : log_.Next(filter, from);
+}
+
 bool MessageFinder::Next(const store::SubjectFilter& filter, uint64_t from,
                          store::StoredMessage& message) {
-  while (Read(log_.Next(filter, from), message)) {
+  while (Read(NextSequence(filter, from), message)) {
     const ExpiryRules* const rules = ExpiredBy(message);
     if (rules == nullptr) return true;
     from = message.sequence + 1;

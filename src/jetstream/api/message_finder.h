@@ -32,6 +32,9 @@ class MessageFinder {
   /// By the request's `seq` or `start_time`.
   uint64_t StartOf(const GetRequest& request) const;
   bool At(uint64_t sequence, store::StoredMessage& message);
+  /// Finds up to `limit` matches in one search, for the following calls of Next(), which must have
+  /// the same filter and move forward. Returns the number of all matches.
+  uint64_t LookAhead(const store::SubjectFilter& filter, uint64_t from, size_t limit);
   // As those of the log.
   bool Next(const store::SubjectFilter& filter, uint64_t from, store::StoredMessage& message);
   bool Last(std::string_view filter, uint64_t up_to, store::StoredMessage& message);
@@ -40,6 +43,7 @@ class MessageFinder {
 
  private:
   bool Read(uint64_t sequence, store::StoredMessage& message);
+  uint64_t NextSequence(const store::SubjectFilter& filter, uint64_t from);
   /// Null: it has not expired.
   const ExpiryRules* ExpiredBy(const store::StoredMessage& message) const;
 
@@ -50,6 +54,8 @@ class MessageFinder {
   const bool may_meet_expired_;
   const store::ReadCheck reads_{log_};
   Slice slice_{context_};
+  std::vector<uint64_t> ahead_;  // the last one first
+  bool has_all_ahead_ = false;
 };
 
 }  // namespace martlet::jetstream
