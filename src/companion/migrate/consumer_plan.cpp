@@ -8,6 +8,8 @@ bool IsCarriedOver(const ConsumerFacts& consumer) {
   constexpr uint64_t kOrderedThresholdNs = 300'000'000'000;  // what client libraries give them
   const JsonObject& config = consumer.config;
   if (config.IsTrue("direct") || config.IsTrue("sourcing")) return false;
+  // A server's own, for retained MQTT messages. Older servers made it durable.
+  if (consumer.name.starts_with("$MQTT_rmsgs_")) return false;
   return !config.Text("durable_name").empty() ||
          config.Count("inactive_threshold").value_or(0) > kOrderedThresholdNs;
 }

@@ -334,6 +334,9 @@ void StoreImport::ImportConsumers(const Source& source, StreamDraft& draft) {
   for (const ForeignStreamFiles& replica : source.replicas) {
     for (std::string& name : replica.Consumers()) names.insert(std::move(name));
   }
+  // Each nats-server follows the retained messages of MQTT with a consumer of its own.
+  if (source.name == "$MQTT_rmsgs")
+    std::erase_if(names, [](const std::string& name) { return name.starts_with("$MQTT_rmsgs_"); });
   for (const std::string& name : names) ImportConsumer(source, name, draft);
   const uint64_t unwanted = draft.CountWithoutInterest();
   if (unwanted == 0) return;

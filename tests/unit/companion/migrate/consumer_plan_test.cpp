@@ -33,6 +33,8 @@ TEST(MigrateConsumers, OnlyLastingOnesMove) {
   EXPECT_TRUE(moves(R"({"inactive_threshold":3600000000000})"));
   EXPECT_FALSE(moves(R"({"inactive_threshold":300000000000})"));
   EXPECT_FALSE(moves(R"({"durable_name":"C","sourcing":true})"));
+  EXPECT_FALSE(
+      IsCarriedOver({"$MQTT_rmsgs_a", *JsonObject::Read(R"({"durable_name":"$MQTT_rmsgs_a"})")}));
 }
 
 }  // namespace
