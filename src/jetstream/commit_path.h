@@ -50,7 +50,7 @@ class CommitPath {
   void Record(const Op& operation) {
     if (entry_ != nullptr) AddToEntry(operation);
   }
-  virtual void OnConsumerDeleted(std::string_view name) = 0;
+  virtual void OnConsumerDeleted(std::string_view name, bool is_durable) = 0;
   /// The message cannot be read. Returns whether it will be fetched from another copy.
   virtual bool Repairs(uint64_t sequence) = 0;
 

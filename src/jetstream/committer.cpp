@@ -27,7 +27,7 @@ bool Committer::has_work() {
 bool Committer::has_changes() {
   const StreamStorage* const stream = storage();
   return stream != nullptr && (stream->is_changed() || !context_.urgent_consumers.empty() ||
-                               (!failed_.linked() && !due_.empty()));
+                               has_deletions_ || (!failed_.linked() && !due_.empty()));
 }
 
 void Committer::BeginTurn() {
@@ -56,8 +56,9 @@ std::string Committer::Refusal() const {
 bool Committer::FitsBackground() {
   const StreamStorage* const stream = storage();
   return stream != nullptr && (background_ != nullptr || stream->is_changed()) &&
-         context_.urgent_consumers.empty() && due_.empty() && !context_.outbox.is_full() &&
-         context_.engine.disk_failure.empty() && stream->FitsBackground();
+         context_.urgent_consumers.empty() && !has_deletions_ && due_.empty() &&
+         !context_.outbox.is_full() && context_.engine.disk_failure.empty() &&
+         stream->FitsBackground();
 }
 
 bool Committer::StageBackground() {
@@ -123,10 +124,12 @@ bool Committer::Store(StreamStorage* stream, std::vector<Consumer*> consumers) {
   const auto keep_if = [&](auto step) {
     done &= std::erase_if(consumers, [&](Consumer* one) { return !step(*one); }) == 0;
   };
+  keep_if([](Consumer& consumer) { return consumer.checkpoint().MakeFile(); });
+  done &= SyncNames(consumers);
   if (stream != nullptr && !stream->is_journaled()) {
-    done = std::exchange(stream, nullptr)->CommitUnsynced();
+    done &= std::exchange(stream, nullptr)->CommitUnsynced();
   }
-  keep_if([](Consumer& consumer) { return consumer.PrepareStage(); });
+  keep_if([](Consumer& consumer) { return consumer.checkpoint().PrepareStage(); });
   if (stream != nullptr && !stream->Stage()) done &= std::exchange(stream, nullptr)->Apply(false);
   keep_if([](Consumer& consumer) { return consumer.Stage(); });
   bool applied = true;
@@ -134,7 +137,24 @@ bool Committer::Store(StreamStorage* stream, std::vector<Consumer*> consumers) {
     keep_if([&](Consumer& consumer) { return consumer.Apply(durable); });
     applied = stream == nullptr || stream->Apply(durable);
   });
+  // Damage to one file must not cost a new durable consumer.
+  std::erase_if(consumers, [](Consumer* one) {
+    return !one->is_durable() || !one->checkpoint().lacks_second_file();
+  });
+  if (!consumers.empty()) done &= Store(nullptr, std::move(consumers));
   return applied && (stream == nullptr || stream->TidyUp()) && done;
+}
+
+// One sync of the directory serves all files that have come or gone.
+bool Committer::SyncNames(const std::vector<Consumer*>& consumers) {
+  needs_directory_sync_ |= std::exchange(has_deletions_, false);
+  for (Consumer* const one : consumers)
+    needs_directory_sync_ |= one->checkpoint().needs_directory_sync();
+  if (!needs_directory_sync_) return true;
+  if (!storage()->files()->SyncNames()) return false;
+  needs_directory_sync_ = false;
+  for (Consumer* const one : consumers) one->checkpoint().OnDirectorySynced();
+  return true;
 }
 
 std::vector<Consumer*> Committer::TakeChanged() {

@@ -43,7 +43,9 @@ class Committer final : public CommitPath {
   bool has_pending() override { return background_ != nullptr; }
   /// Stores and syncs everything, and leaves no checkpoint with changes. REQUIRES: none is pending.
   bool Close() override;
-  void OnConsumerDeleted(std::string_view /*name*/) override {}
+  void OnConsumerDeleted(std::string_view /*name*/, bool is_durable) override {
+    has_deletions_ |= is_durable;
+  }
   bool Repairs(uint64_t /*sequence*/) override { return false; }
 
   /// On the fiber of a turn that has ended: runs the commit that it has staged, if any.
@@ -71,6 +73,7 @@ class Committer final : public CommitPath {
   std::string Refusal() const;
   bool StoreTurn();
   bool Store(StreamStorage* stream, std::vector<Consumer*> consumers);
+  bool SyncNames(const std::vector<Consumer*>& consumers);
   std::vector<Consumer*> TakeChanged();
   void NoteFailure();
   void OnSaveTimer();
@@ -78,6 +81,8 @@ class Committer final : public CommitPath {
 
   Context& context_;
   std::unique_ptr<Background> background_;
+  bool has_deletions_ = false;  // of durable consumers, since the last commit
+  bool needs_directory_sync_ = false;
   WorkList<Consumer> due_;  // changed before the last tick of the save timer
   WorkList<Committer>::Entry failed_{*this};
   Timer save_timer_ = Timer::Bind<&Committer::OnSaveTimer>(this);

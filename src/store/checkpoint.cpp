@@ -123,19 +123,19 @@ std::string SealCopy(Cipher& cipher, const std::string& path, const CheckpointCo
 }  // namespace
 
 bool Checkpoint::Load(std::string& text, std::vector<std::string>* changes) {
-  bool found = false;
+  std::unique_ptr<File> newest;
   read_error_.clear();
-  copies_agree_ = false;
+  is_blank_ = copies_are_whole_ = copies_agree_ = false;
   for (int copy = 0; copy < 2; ++copy) {
     if (refused() && disk_.IsMissing(PathOf(copy))) break;  // keeps the disk's error()
-    const std::unique_ptr<File> file = disk_.Open(PathOf(copy), Disk::Mode::kExisting);
+    std::unique_ptr<File> file = disk_.Open(PathOf(copy), Disk::Mode::kExisting);
     exists_[copy] = file != nullptr;
     std::string all;
-    // It may have been written without a sync, and from now on it has to stay.
-    if (file == nullptr || !file->Read(0, kCheckpointBytesMax, all) || !file->Sync()) {
+    if (file == nullptr || !file->Read(0, kCheckpointBytesMax, all)) {
       if (!disk_.IsMissing(PathOf(copy))) read_error_ = disk_.error();
       continue;
     }
+    is_blank_ = copy == 0 && all.empty();
     std::optional<CheckpointCopy> read = ReadCopy(all);
     if (!read) continue;
     if (read->sealed && !OpenCopy(disk_.cipher(), path_, *read)) {
@@ -143,15 +143,18 @@ bool Checkpoint::Load(std::string& text, std::vector<std::string>* changes) {
                     (disk_.cipher() == nullptr ? "" : " with another key, or was moved");
       continue;
     }
-    copies_agree_ = found && read->text == text;
-    if (found && read->number < number_) continue;
-    found = true;
+    copies_are_whole_ = newest != nullptr;
+    copies_agree_ = copies_are_whole_ && read->text == text;
+    if (newest != nullptr && read->number < number_) continue;
+    newest = std::move(file);
     number_ = read->number;
     synced_ = copy;
     text = std::move(read->text);
     if (changes != nullptr) *changes = std::move(read->changes);
   }
-  return found && !refused();
+  // It may have been written without a sync, and from now on it has to stay.
+  if (newest != nullptr && !refused() && !newest->Sync()) read_error_ = disk_.error();
+  return newest != nullptr && !refused();
 }
 
 // By a rename, which also drops the remains of longer texts.
@@ -245,9 +248,7 @@ bool Checkpoint::SaveTwice(std::string_view text) {
   return Save(text, true);
 }
 
-bool Checkpoint::PrepareStage() {
-  return !refused() && (exists_[spare()] || OpenSpare() != nullptr) && NameSpare();
-}
+bool Checkpoint::PrepareStage() { return MakeSpare() && NameSpare(); }
 
 bool Checkpoint::Stage(std::string_view text, Journal& journal) {
   tail_ = {};

@@ -38,6 +38,10 @@ class Checkpoint {
   /// The second file is made when the first is durable. So if Load() finds both and no text, the
   /// cause is damage and not a crash.
   bool has_both_files() const { return exists_[0] && exists_[1]; }
+  /// Whether Load() found nothing but an empty first file: no text was ever durable.
+  bool is_blank() const { return is_blank_; }
+  /// Whether Load() found a valid text in each file.
+  bool copies_are_whole() const { return copies_are_whole_; }
   /// Whether Load() found the same text in both files.
   bool copies_agree() const { return copies_agree_; }
   const std::string& path() const { return path_; }
@@ -50,6 +54,12 @@ class Checkpoint {
   bool Stage(std::string_view text, Journal& journal);
   /// The part of Stage() that uses the disk. After it, Stage() does not wait.
   bool PrepareStage();
+  /// Its two steps, so that many checkpoints can share one sync of their directory: the file for
+  /// the next text is created, and its name is made durable.
+  bool has_spare() const { return exists_[spare()]; }
+  bool MakeSpare() { return !refused() && (has_spare() || OpenSpare() != nullptr); }
+  bool is_spare_named() const { return named_[spare()]; }
+  void OnDirectorySynced() { named_ = exists_; }
   bool Apply();
   bool Remove();
   /// Replaces plain files by encrypted ones with the same meaning, also if they are damaged. The
@@ -93,6 +103,8 @@ class Checkpoint {
   std::string read_error_;
   uint64_t number_ = 0;
   int synced_ = 1;  // the copy that stays
+  bool is_blank_ = false;
+  bool copies_are_whole_ = false;
   bool copies_agree_ = false;
   std::array<bool, 2> exists_{};
   std::array<bool, 2> named_{};  // the directory entry is durable

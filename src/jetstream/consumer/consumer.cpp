@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <tuple>
 #include <utility>
 
 #include "base/go_parse.h"
@@ -56,6 +57,7 @@ Consumer::Consumer(Stream& stream, ConsumerConfig config, std::string name,
   cursor_.Start(config_);
   acks_.Start(cursor_.next() - 1);
   Begin();
+  checkpoint_.ChangeAll();
   if (paused()) TellPause();
   shared_.Tell("CREATED", "consumer_action",
                [](json::Writer& json) { json.Member("action", "create"); });
@@ -73,6 +75,10 @@ Consumer::Consumer(Stream& stream, const ConsumerRecord& record,
   cursor_.Restore(record);
   acks_.Restore(record);
   Begin();
+  // The other replicas need to know which pull requests this leader has.
+  if (!HasPositionOf(record) || config_ != record.config ||
+      (context_.commits->has_log() && !config_.is_push()))
+    checkpoint_.ChangeAll();
   pull_.Inherit(record.pulls);
   // Clients get a moment to reconnect and acknowledge what became due while the server was down.
   if (!acks_.state().pending().empty()) {
@@ -88,7 +94,6 @@ void Consumer::Begin() {
   SetIdleLimit();
   pause_until_ns_ = ParseTime(config_.pause_until).value_or(0);
   if (paused()) context_.ArmAt(pause_timer_, pause_until_ns_);
-  checkpoint_.ChangeAll();
   SetRate();
   if (config_.replay_policy == ReplayPolicy::kOriginal) {
     pace_.ReplayUpTo(stream_.log().state().last_sequence);
@@ -100,6 +105,17 @@ void Consumer::Begin() {
   }
   shared_.Touch();
   ArmIdleTimer();
+}
+
+bool Consumer::HasPositionOf(const ConsumerRecord& record) const {
+  const auto position = [](const ConsumerRecord& of) {
+    return std::tie(of.next, of.resume, of.selected, of.delivered, of.floor, of.pending,
+                    of.redelivered);
+  };
+  ConsumerRecord own;
+  cursor_.Record(own);
+  acks_.Record(own);
+  return position(own) == position(record);
 }
 
 Consumer::~Consumer() {

@@ -46,7 +46,7 @@ class Consumer {
   /// `config` is complete and checked. Without a checkpoint it is gone after the next start.
   Consumer(Stream& stream, ConsumerConfig config, std::string name,
            std::optional<store::Checkpoint> checkpoint);
-  /// As it was before a start, or elsewhere.
+  /// As it was before a start, or elsewhere. It is saved again only if it differs from the record.
   Consumer(Stream& stream, const ConsumerRecord& record,
            std::optional<store::Checkpoint> checkpoint);
   ~Consumer();
@@ -83,12 +83,10 @@ class Consumer {
   /// Sends a final status to the waiting clients.
   void Finish(std::string_view status, bool with_rest);
 
-  /// False: the disk says why.
-  bool RemoveFiles() { return checkpoint_.RemoveFiles(); }
+  ConsumerCheckpoint& checkpoint() { return checkpoint_; }
   /// Writes its state to its checkpoint. False: the disk says why.
   bool Save(bool sync);
   /// The same through the journal: before its commit, and after it.
-  bool PrepareStage() { return checkpoint_.PrepareStage(); }
   bool Stage();
   bool Apply(bool durable);
   /// The next write has all of its state, not only the changes.
@@ -152,6 +150,7 @@ class Consumer {
   enum class Found : uint8_t { kMessage, kNothing, kBlocked };
 
   void Begin();
+  bool HasPositionOf(const ConsumerRecord& record) const;
   /// The text for the checkpoint: only the changes if `change`, which it clears if that cannot be.
   std::string StateText(bool& change) const;
   ConsumerChange Change() const;

@@ -57,7 +57,20 @@ class ConsumerCheckpoint {
                            : file_->Save(state, false));
   }
 
-  /// The same through the journal. Stage() does not wait after PrepareStage(); the journal's commit
+  /// Creates the file for the next write, if that is missing.
+  bool MakeFile() {
+    if (!file_ || file_->has_spare()) return true;
+    needs_whole_ = true;
+    return Conclude(file_->MakeSpare());
+  }
+  /// Whether PrepareStage() would have to sync the directory.
+  bool needs_directory_sync() const { return file_ && !file_->is_spare_named(); }
+  void OnDirectorySynced() {
+    if (file_) file_->OnDirectorySynced();
+  }
+  bool lacks_second_file() const { return file_ && !file_->has_both_files(); }
+
+  /// Save() through the journal. Stage() does not wait after PrepareStage(); the journal's commit
   /// comes next, and then Apply().
   bool PrepareStage() {
     if (!file_) return true;

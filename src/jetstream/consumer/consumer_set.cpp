@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <deque>
 #include <optional>
 #include <utility>
 
@@ -35,6 +36,12 @@ Consumer* ConsumerSet::Find(std::string_view name) const {
 bool ConsumerSet::HasInterest(std::string_view subject) const {
   return !ForEachWanting(
       subject, [&](const Consumer& consumer) { return !consumer.filter().Matches(subject); });
+}
+
+bool ConsumerSet::IsNeeded(uint64_t sequence, std::string_view subject) const {
+  return index_.AnyWanting(subject, context_.steps, [&](const Consumer& consumer) {
+    return consumer.Needs(sequence, subject);
+  });
 }
 
 std::string ConsumerSet::Violating(const ConsumerLimits& limits) const {
@@ -110,7 +117,12 @@ std::string ConsumerSet::Load(const std::vector<ConsumerRecord>& records) {
 std::string ConsumerSet::LoadFiles() {
   const auto ids = files_->Consumers();
   if (!ids) return context_.disk->error();
-  std::vector<std::pair<ConsumerRecord, store::Checkpoint>> found;
+  struct Found {
+    ConsumerRecord record;
+    store::Checkpoint checkpoint;
+    bool needs_save;
+  };
+  std::deque<Found> found;
   for (const std::string& id : *ids) {
     store::Checkpoint checkpoint = files_->Consumer(id);
     std::string text;
@@ -119,7 +131,10 @@ std::string ConsumerSet::LoadFiles() {
     const bool intact = checkpoint.Load(text, &changes);
     if (checkpoint.refused()) return checkpoint.read_error();
     if (intact && ReadConsumer(text, changes, record)) {
-      found.emplace_back(std::move(record), std::move(checkpoint));
+      const bool needs_save = !changes.empty() || !checkpoint.copies_are_whole();
+      found.push_back({std::move(record), std::move(checkpoint), needs_save});
+    } else if (checkpoint.is_blank()) {
+      (void)checkpoint.Remove();  // its creation was interrupted
     } else if (config_.retention == Retention::kInterest &&
                (intact || !files_->IsCrashLeftover(checkpoint))) {
       return "the consumer in " + checkpoint.path() +
@@ -130,8 +145,13 @@ std::string ConsumerSet::LoadFiles() {
                                                        " is damaged and stays as it is");
     }
   }
-  for (auto& [record, checkpoint] : found) {
-    Add(std::make_unique<Consumer>(stream_, record, std::move(checkpoint)));
+  // The previous process may have ended before it had synced the name of a file.
+  const bool are_named = !found.empty() && files_->SyncNames();
+  for (; !found.empty(); found.pop_front()) {
+    auto& [record, checkpoint, needs_save] = found.front();
+    if (are_named) checkpoint.OnDirectorySynced();
+    Consumer& consumer = Add(std::make_unique<Consumer>(stream_, record, std::move(checkpoint)));
+    if (needs_save || !are_named) consumer.WantWholeSave();
   }
   return {};
 }
@@ -197,14 +217,19 @@ ApiError ConsumerSet::Create(const std::string& name, ConsumerConfig config, Con
   stream_.jobs().FinishForConsumers();
   const store::ReadCheck reads(stream_.log());  // of the search for a start time
   taken = &Add(std::make_unique<Consumer>(stream_, std::move(config), own, std::move(checkpoint)));
-  const bool lasting = taken->is_durable();
-  if (!reads.failed() && taken->Save(lasting) &&
-      (!lasting || files_ == nullptr || files_->SyncNames()))
-    return {};
+  if (!reads.failed() && SaveNew(*taken)) return {};
   ApiError error = {10012, "error creating store for consumer: " + context_.disk->error(), 500};
-  (void)taken->RemoveFiles();
+  (void)taken->checkpoint().RemoveFiles();
   Erase(*std::exchange(taken, nullptr));
   return error;
+}
+
+// The commit of the turn does the rest for all new durable consumers together. But if the later
+// writes bypass the journal, so must the first, or a replay would undo them.
+bool ConsumerSet::SaveNew(Consumer& consumer) {
+  return consumer.is_durable() && context_.settings.syncs_always()
+             ? consumer.checkpoint().MakeFile()
+             : consumer.Save(consumer.is_durable());
 }
 
 // Source: reference ConsumerConfig.replicas. But a direct consumer stays in the tier of its stream,
@@ -271,8 +296,7 @@ bool ConsumerSet::IsPartition(std::string_view own_name, const ConsumerConfig& c
 }
 
 ApiError ConsumerSet::Delete(Consumer& consumer) {
-  if (!consumer.RemoveFiles() ||
-      (files_ != nullptr && consumer.is_durable() && !files_->SyncNames())) {
+  if (!consumer.checkpoint().RemoveFiles()) {
     consumer.WantWholeSave();
     return {10051, context_.disk->error(), 500};
   }
@@ -282,7 +306,7 @@ ApiError ConsumerSet::Delete(Consumer& consumer) {
 
 void ConsumerSet::Erase(Consumer& consumer) {
   consumer.Finish(kConsumerDeleted, false);
-  context_.commits->OnConsumerDeleted(consumer.name());
+  context_.commits->OnConsumerDeleted(consumer.name(), consumer.is_durable());
   store::SubjectFilter filter = consumer.filter();
   const uint64_t first_needed = consumer.FirstNeeded();
   index_.Remove(consumer);

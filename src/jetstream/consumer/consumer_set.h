@@ -44,6 +44,8 @@ class ConsumerSet {
   Consumer* Find(std::string_view name) const;
   /// Whether the filter of any consumer matches.
   bool HasInterest(std::string_view subject) const;
+  /// Whether any consumer Needs() the message.
+  bool IsNeeded(uint64_t sequence, std::string_view subject) const;
   /// Visits the consumers that must hear of a message on this subject, until `visit` returns false.
   /// Returns false if it was stopped. `visit` must not come back here.
   template <class Visit>
@@ -70,7 +72,7 @@ class ConsumerSet {
   std::string Load(const std::vector<ConsumerRecord>& records);
   /// Creates or updates one as `action` says: "", "create" or "update". `config` is as it was sent.
   ApiError Take(ConsumerConfig config, std::string_view action, bool pedantic, Consumer*& taken);
-  /// If the disk refuses, the consumer stays: it would be back after a restart.
+  /// If its files cannot be removed, the consumer stays: it would be back after a restart.
   ApiError Delete(Consumer& consumer);
   /// For a stream that is being deleted: its messages stay as they are.
   void DeleteAll();
@@ -82,6 +84,7 @@ class ConsumerSet {
   ApiError Update(Consumer& known, const std::string& name, ConsumerConfig config);
   /// It chooses a name if `name` is empty.
   ApiError Create(const std::string& name, ConsumerConfig config, Consumer*& taken);
+  bool SaveNew(Consumer& consumer);
   /// Null: the account has no such tier.
   const AccountLimits* LimitsFor(const ConsumerConfig& config) const;
   bool HasRoom(const ConsumerConfig& config, const AccountLimits& limits) const;

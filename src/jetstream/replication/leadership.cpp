@@ -94,7 +94,9 @@ void Leadership::FollowConfig() {
   if (replica_.now() >= checks_peers_at_) {
     checks_peers_at_ = replica_.now() + kCheckPeersMs;
     if (const bool may = MayRecordPulls(); std::exchange(strand_.records_pulls, may) != may) {
-      for (const auto& [name, consumer] : stream.consumers()) consumer->WantWholeSave();
+      for (const auto& [name, consumer] : stream.consumers()) {
+        if (!consumer->config().is_push()) consumer->WantWholeSave();
+      }
     }
   }
   if (std::exchange(follows_config_, false)) {

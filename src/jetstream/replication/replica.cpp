@@ -251,7 +251,7 @@ void Replica::EndTurn() {
 
 bool Replica::has_work() { return poked_ || (leads() && now() >= leadership.pipeline().due()); }
 
-void Replica::OnConsumerDeleted(std::string_view name) {
+void Replica::OnConsumerDeleted(std::string_view name, bool /*is_durable*/) {
   entry_->AddDeletion(name);
   pulls.OnDeleted(name);
 }

@@ -72,7 +72,7 @@ class Replica final : public CommitPath {
   bool has_work() override;
   bool has_pending() override { return leads() && !leadership.pipeline().is_empty(); }
   bool Close() override;
-  void OnConsumerDeleted(std::string_view name) override;
+  void OnConsumerDeleted(std::string_view name, bool is_durable) override;
   bool Repairs(uint64_t sequence) override { return damage.Repairs(sequence); }
 
   /// Asks for a turn.

@@ -19,6 +19,12 @@ bool ReplicaFiles::is_checkpoint_due() const {
          replica_.group().wants_checkpoint();
 }
 
+// A checkpoint has all consumers, however few have changed. This bounds its share of the time.
+uint64_t ReplicaFiles::DelayForConsumersMs() const {
+  constexpr uint64_t kMsPerConsumer = 5;
+  return kMsPerConsumer * replica_.store().consumers();
+}
+
 bool ReplicaFiles::needs_clean_log() const {
   return is_usable() && replica_.store().has_uncommitted() &&
          (is_checkpoint_due() || replica_.store().needs_clean_log());
@@ -38,7 +44,10 @@ void ReplicaFiles::Keep() {
   const bool idle =
       before.last_sequence == tidied_at_.last_sequence && before.messages == tidied_at_.messages;
   const bool is_untidy = replica_.store().Tidy(idle);
-  if (is_untidy || !idle) save_at_ = replica_.now() + (is_untidy ? kPauseMs : kIdleMs);
+  if (!is_untidy && idle) return;
+  constexpr uint64_t kUntidyHaste = 64;
+  save_at_ = replica_.now() + (is_untidy ? kPauseMs + DelayForConsumersMs() / kUntidyHaste
+                                         : kIdleMs + DelayForConsumersMs());
 }
 
 bool ReplicaFiles::Save() {
@@ -72,7 +81,7 @@ void ReplicaFiles::PlanCheckpoint() {
   // Long enough that many streams can share a disk, and not all at once.
   constexpr uint32_t kSaveMs = 5000;
   if (save_at_ != kNotDue || replica_.store().files() == nullptr) return;
-  save_at_ = replica_.now() + kSaveMs + strand_.random.Below(kSaveMs);
+  save_at_ = replica_.now() + kSaveMs + strand_.random.Below(kSaveMs) + DelayForConsumersMs();
 }
 
 bool ReplicaFiles::Recover() {

@@ -34,6 +34,7 @@ class ReplicaFiles : private ReplicaPart {
  private:
   bool is_usable() const;
   bool is_checkpoint_due() const;
+  uint64_t DelayForConsumersMs() const;
 
   std::string disk_failure_;
   store::LogState tidied_at_;

@@ -125,11 +125,8 @@ bool StreamRetention::RemoveExcess() {
 void StreamRetention::OnAcknowledged(uint64_t sequence) {
   if (config_.retention == Retention::kLimits) return;
   const store::Subject* const subject = log_.SubjectOf(sequence);
-  if (subject == nullptr) return;
-  const bool unneeded = consumers_.ForEachWanting(subject->text(), [&](const Consumer& consumer) {
-    return !consumer.Needs(sequence, subject->text());
-  });
-  if (unneeded) stream_.Remove(sequence, false);
+  if (subject != nullptr && !consumers_.IsNeeded(sequence, subject->text()))
+    stream_.Remove(sequence, false);
 }
 
 void StreamRetention::DropUnneeded(store::SubjectFilter filter, uint64_t from) {

@@ -50,7 +50,8 @@ void ImportConsumerClients(handover::Reader& in, Stream& stream) {
     one.Isolate([&](handover::Reader& state) { consumer->Import(state); });
     // The other replicas need the requests as they are now.
     const Replica* const replica = stream.context().replica;
-    if (replica != nullptr && replica->has_other_voters()) consumer->WantWholeSave();
+    if (replica != nullptr && replica->has_other_voters() && !consumer->config().is_push())
+      consumer->WantWholeSave();
   }
 }
 

@@ -187,10 +187,14 @@ TEST(IoErrors, ADamagedConsumerKeepsAnInterestStreamOfflineButACrashLeftoverDoes
   FilledStore store;
   const std::string before = store.Contents();
   const std::string path = store.PathOf("I") + "/consumer-x.a";
-  const auto file = store.disk.Open(path, store::Disk::Mode::kNew);
+  ASSERT_NE(store.disk.Open(path, store::Disk::Mode::kNew), nullptr);
   store.Restart();
   EXPECT_EQ(store.Contents(), before);
-  ASSERT_TRUE(file->Write(0, "not a checkpoint"));
+  EXPECT_TRUE(store.disk.IsMissing(path));
+  ASSERT_TRUE(store.disk.Open(path, store::Disk::Mode::kNew)->Write(0, std::string(600, '\0')));
+  store.Restart();
+  EXPECT_EQ(store.Contents(), before);
+  ASSERT_TRUE(store.disk.Open(path, store::Disk::Mode::kNew)->Write(0, "not a checkpoint"));
   store.Restart();
   EXPECT_PRED2(Includes, store.Api("STREAM.INFO.I"), "consumer-x.* is damaged");
   store.disk.Remove(path);

@@ -38,6 +38,29 @@ class Scale : public OneStream {
     return largest;
   }
 
+  // All in one turn. The answers go to "done".
+  void RequestConsumers(int count, const std::string& members = "") {
+    for (int i = 0; i < count; ++i) {
+      const std::string name = "c" + std::to_string(i);
+      world().Publish("$JS.API.CONSUMER.CREATE.S." + name,
+                      R"({"stream_name":"S","config":{"ack_policy":"explicit","durable_name":")" +
+                          name + '"' + members + "}}",
+                      "done");
+    }
+    world().Work();
+  }
+  size_t Successes() {
+    return static_cast<size_t>(std::ranges::count_if(
+        world().TakeSent("done"),
+        [](const World::Sent& one) { return one.body.find("\"error\"") == std::string::npos; }));
+  }
+  size_t Consumers() { return world().Find("S")->consumers().size(); }
+  size_t ConsumerFiles() {
+    return static_cast<size_t>(std::ranges::count_if(disk().Files(), [](const std::string& path) {
+      return path.find("consumer-") != std::string::npos;
+    }));
+  }
+
   static constexpr int kLong = 3 * kSliceSteps;
 };
 
@@ -70,6 +93,88 @@ TEST_F(Scale, RequestsCostTheSameBesideTenTimesTheConsumersAndStreams) {
   };
   const uint64_t few = steps_beside(15);
   EXPECT_EQ(steps_beside(150), few);
+}
+
+TEST_F(Scale, ConsumersThatComeOrGoTogetherShareTheirSyncs) {
+  PutStream("CREATE", R"(,"retention":"interest")");
+  int64_t syncs = disk().syncs();
+  RequestConsumers(100);
+  EXPECT_EQ(Successes(), 100U);
+  EXPECT_LT(disk().syncs() - syncs, 20);
+  disk().Crash([] { return false; });
+  Restart();
+  EXPECT_EQ(Consumers(), 100U);
+  EXPECT_EQ(ConsumerFiles(), 200U);
+
+  syncs = disk().syncs();
+  for (int i = 0; i < 100; ++i)
+    world().Publish("$JS.API.CONSUMER.DELETE.S.c" + std::to_string(i), "", "done");
+  world().Work();
+  EXPECT_EQ(Successes(), 100U);
+  EXPECT_LT(disk().syncs() - syncs, 20);
+  disk().Crash([] { return false; });
+  Restart();
+  EXPECT_EQ(ConsumerFiles(), 0U);
+}
+
+TEST_F(Scale, ConsumersThatComeTogetherSurviveACrashAtAnyStep) {
+  for (int calls = 0;; ++calls) {
+    PutStream("CREATE", R"(,"retention":"interest")");
+    disk().FailAfter(calls);
+    RequestConsumers(3);
+    const size_t created = Successes();
+    disk().Crash();
+    disk().Heal();
+    Restart();
+    ASSERT_NE(world().Find("S"), nullptr) << calls;
+    ASSERT_GE(Consumers(), created) << calls;
+    Fill("a");
+    ASSERT_EQ(ConsumerFiles(), 2 * Consumers()) << calls;
+    if (created == 3) break;
+    Api("STREAM.DELETE.S");
+  }
+}
+
+TEST_F(Scale, AStartRewritesNoConsumer) {
+  PutStream("CREATE");
+  RequestConsumers(100);
+  world().Stop();
+  const int64_t calls = disk().calls();
+  const uint64_t written = disk().written();
+  Restart();
+  EXPECT_THAT(Api("STREAM.INFO.S"), HasSubstr("\"consumer_count\":100"));
+  EXPECT_LT(disk().calls() - calls, 150);
+  EXPECT_LT(disk().written() - written, 10'000U);
+}
+
+TEST_F(Scale, AnAckDoesNotVisitAllConsumersOfItsMessage) {
+  constexpr size_t kConsumers = 600;
+  PutStream("CREATE", R"(,"retention":"interest","storage":"memory")");
+  RequestConsumers(kConsumers, R"(,"filter_subject":"s.a")");
+  Fill("a");
+  for (size_t i = 0; i < kConsumers; ++i)
+    world().Publish("$JS.API.CONSUMER.MSG.NEXT.S.c" + std::to_string(i), "1", "in");
+  ASSERT_EQ(Delivered().size(), kConsumers);
+  const uint64_t before = world().engine().steps();
+  for (size_t i = 1; i < kConsumers; ++i) world().Publish(ReplyOf(i), "");
+  world().Work();
+  EXPECT_LT(world().engine().steps() - before, 20 * kConsumers);
+  EXPECT_EQ(Stored(), 1U);
+  Ack(kConsumers);
+  EXPECT_EQ(Stored(), 0U);
+}
+
+TEST_F(Scale, ABatchOfRareMatchesTakesFewSearches) {
+  Api("STREAM.CREATE.S",
+      R"({"name":"S","subjects":["s.>"],"storage":"memory","allow_direct":true})");
+  for (int i = 0; i < 4000; ++i)
+    world().Publish("s." + std::to_string(i) + (i % 200 == 0 ? ".rare" : ".usual"), "x");
+  world().Work();
+  const uint64_t steps = StepsOf([&] {
+    world().Publish("$JS.API.DIRECT.GET.S", R"({"batch":100,"next_by_subj":"s.*.rare"})", "in");
+    EXPECT_EQ(Delivered().size(), 20U);
+  });
+  EXPECT_LT(steps, 3U * 4000);
 }
 
 TEST_F(Scale, APurgeOfEverythingVisitsNoMessage) {

@@ -121,6 +121,31 @@ TEST_F(Scenario, AMemberIsHealthyOnlyWhenItHasWhatItMissed) {
   EXPECT_TRUE(BecomeEqual());
 }
 
+TEST_F(Scenario, IdleConsumersCostNoEntryAtAChangeOfLeaderAndFewCheckpoints) {
+  constexpr uint64_t kConsumers = 1600;
+  Create(R"("num_replicas":3,"max_consumers":2000)");
+  for (uint64_t i = 0; i < kConsumers; ++i) {
+    const std::string name = "c" + std::to_string(i);
+    const std::string body = R"({"stream_name":"S","config":{"durable_name":")" + name +
+                             R"(","filter_subject":"s.none","deliver_subject":"d"}})";
+    world_.Publish(0, {.subject = "$JS.API.CONSUMER.CREATE.S." + name, .reply = "x", .body = body});
+  }
+  Server& next = Follower();
+  ASSERT_TRUE(world_.Await([&] { return next.Find("S")->store().consumers() == kConsumers; }));
+  const auto checkpoint = [&] { return next.Find("S")->store().head().member.index; };
+  ASSERT_TRUE(world_.Await([&] { return next.Find("S")->store().unsaved_bytes() == 0; }));
+  const uint64_t saved = checkpoint();
+
+  world_.Ask("$JS.API.STREAM.LEADER.STEPDOWN.S",
+             R"({"placement":{"preferred":")" + next.name + "\"}}");
+  ASSERT_TRUE(world_.Await([&] { return &Leader() == &next; }));
+  ASSERT_NE(Publish("x"), 0);
+  world_.Pass(12'000);
+  EXPECT_LT(next.Find("S")->store().unsaved_bytes(), kConsumers);
+  EXPECT_EQ(checkpoint(), saved);
+  EXPECT_TRUE(world_.Await([&] { return checkpoint() > saved; }));
+}
+
 TEST_F(Scenario, SmallStreamsAreCopiedManyAtATime) {
   constexpr int kStreams = 200;
   ASSERT_TRUE(world_.StartAll());
