@@ -248,6 +248,19 @@ bool Checkpoint::SaveTwice(std::string_view text) {
   return Save(text, true);
 }
 
+bool Checkpoint::WriteBoth(std::string_view text) {
+  if (!Save(text, false)) return false;
+  synced_ = spare();
+  return Save(text, false);
+}
+
+bool Checkpoint::SyncBoth() {
+  return std::ranges::all_of(std::array{0, 1}, [&](int copy) {
+    const std::unique_ptr<File> file = disk_.Open(PathOf(copy), Disk::Mode::kExisting);
+    return file != nullptr && file->Sync();
+  });
+}
+
 bool Checkpoint::PrepareStage() { return MakeSpare() && NameSpare(); }
 
 bool Checkpoint::Stage(std::string_view text, Journal& journal) {

@@ -50,6 +50,10 @@ class Checkpoint {
   bool Save(std::string_view text, bool sync);
   /// Syncs it to both files, so that damage to one of them costs nothing.
   bool SaveTwice(std::string_view text);
+  /// The same in two steps, for many new checkpoints that nobody loads after a crash in between:
+  /// syncs are cheaper when all files were written first. The directory is not synced.
+  bool WriteBoth(std::string_view text);
+  bool SyncBoth();
   /// Saves through a journal, which outlives this: Stage(), the journal's commit, then Apply().
   bool Stage(std::string_view text, Journal& journal);
   /// The part of Stage() that uses the disk. After it, Stage() does not wait.

@@ -2,11 +2,13 @@
 
 #include <algorithm>
 #include <limits>
+#include <map>
 #include <optional>
 
 #include "jetstream/rfc3339.h"
 #include "json/writer.h"
 #include "store/subject_filter.h"
+#include "subject/filter_tree.h"
 
 namespace martlet::jetstream {
 namespace {
@@ -114,8 +116,8 @@ uint64_t StreamDraft::StartOf(const ConsumerConfig& config, int64_t created_ns) 
 
 uint64_t StreamDraft::CountWithoutInterest() const {
   if (config_.retention == Retention::kLimits) return 0;
-  std::set<uint64_t> delivered;                                    // and not acknowledged
-  std::vector<std::pair<uint64_t, store::SubjectFilter>> readers;  // with their first sequence
+  std::set<uint64_t> delivered;            // and not acknowledged
+  std::map<std::string, uint64_t> firsts;  // by filter, the first sequence that a consumer needs
   for (const ConsumerRecord& consumer : consumers_) {
     for (size_t i = 0; i < consumer.pending.size(); i += 3) {
       delivered.insert(static_cast<uint64_t>(consumer.pending[i]));
@@ -124,20 +126,28 @@ uint64_t StreamDraft::CountWithoutInterest() const {
       delivered.insert(consumer.redelivered[i]);
     }
     const bool acks_each = consumer.config.ack_policy == AckPolicy::kExplicit;
-    readers.emplace_back(acks_each ? consumer.next : consumer.floor.back() + 1,
-                         store::SubjectFilter(consumer.config.AllFilters()));
+    const uint64_t first = acks_each ? consumer.next : consumer.floor.back() + 1;
+    const store::SubjectFilter wanted(consumer.config.AllFilters());
+    for (const std::string& filter :
+         wanted.all() ? std::vector<std::string>{">"} : wanted.filters()) {
+      uint64_t& lowest = firsts.try_emplace(filter, first).first->second;
+      lowest = std::min(lowest, first);
+    }
   }
+  subject::FilterTree<uint64_t> readers;
+  for (const auto& [filter, first] : firsts) readers.Add(filter, first);
   uint64_t count = 0;
   const store::SubjectFilter all;
   for (uint64_t at = log_->Next(all, 1); at != 0; at = log_->Next(all, at + 1)) {
-    const std::string_view subject = log_->SubjectOf(at)->text();
-    const auto matches = [&](const auto& reader) { return reader.second.Matches(subject); };
+    bool has_reader = false;
+    const bool is_unneeded =
+        readers.ForEachMatching(log_->SubjectOf(at)->text(), [&](uint64_t first) {
+          has_reader = true;
+          return at < first;
+        });
     // A work queue keeps messages for consumers that do not exist yet.
-    if (config_.retention != Retention::kInterest &&
-        std::none_of(readers.begin(), readers.end(), matches))
-      continue;
-    const auto needs = [&](const auto& reader) { return at >= reader.first && matches(reader); };
-    if (!delivered.contains(at) && std::none_of(readers.begin(), readers.end(), needs)) ++count;
+    if (config_.retention != Retention::kInterest && !has_reader) continue;
+    if (is_unneeded && !delivered.contains(at)) ++count;
   }
   return count;
 }
@@ -152,14 +162,19 @@ bool StreamDraft::Finish(const std::string& account, int64_t created_ns) {
   }
   if (!log_->Commit(true)) return false;
   if (files_ != nullptr) {
-    int number = 0;
-    for (const ConsumerRecord& consumer : consumers_) {
+    const auto checkpoint = [&](size_t index) {
+      return files_->Consumer(StreamFiles::NewConsumerId(std::to_string(index + 1)));
+    };
+    for (size_t i = 0; i < consumers_.size(); ++i) {
       std::string text;
       json::Writer json(text);
-      WriteFields(consumer, json);
-      const std::string id = StreamFiles::NewConsumerId(std::to_string(++number));
-      if (!files_->Consumer(id).SaveTwice(text)) return false;
+      WriteFields(consumers_[i], json);
+      if (!checkpoint(i).WriteBoth(text)) return false;
     }
+    for (size_t i = 0; i < consumers_.size(); ++i) {
+      if (!checkpoint(i).SyncBoth()) return false;
+    }
+    // This also syncs the names of those files.
     if (!files_->Save({account, created_ns, config_}) || !files_->Finish()) return false;
   }
   finished_ = true;

@@ -4,6 +4,7 @@
 #include <functional>
 #include <string>
 
+#include "jetstream/backup/stream_draft.h"
 #include "one_stream.h"
 
 namespace martlet::jetstream {
@@ -145,6 +146,25 @@ TEST_F(Scale, AStartRewritesNoConsumer) {
   EXPECT_THAT(Api("STREAM.INFO.S"), HasSubstr("\"consumer_count\":100"));
   EXPECT_LT(disk().calls() - calls, 150);
   EXPECT_LT(disk().written() - written, 10'000U);
+}
+
+TEST_F(Scale, ARestoreSyncsEachFileOfAConsumerOnce) {
+  StreamConfig config;
+  config.name = "S";
+  StreamDraft draft(&disk(), "id", config);
+  ASSERT_TRUE(draft.Begin());
+  for (int i = 0; i < 100; ++i) {
+    ConsumerConfig consumer;
+    consumer.durable = "c" + std::to_string(i);
+    ASSERT_EQ(draft.Add(consumer.durable, 0, consumer, {}), "");
+  }
+  const int64_t syncs = disk().syncs();
+  ASSERT_TRUE(draft.Finish("$G", 0));
+  EXPECT_LT(disk().syncs() - syncs, 220);
+  disk().Crash([] { return false; });
+  Restart();
+  EXPECT_EQ(Consumers(), 100U);
+  EXPECT_EQ(ConsumerFiles(), 200U);
 }
 
 TEST_F(Scale, AnAckDoesNotVisitAllConsumersOfItsMessage) {
