@@ -1,0 +1,264 @@
+#include "mqtt/session_record.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <absl/strings/escaping.h>
+
+#include "json/reader.h"
+#include "json/writer.h"
+
+namespace martlet::mqtt {
+namespace {
+
+std::string ToBase64(std::string_view bytes) {
+  return absl::Base64Escape({bytes.data(), bytes.size()});
+}
+
+void WriteWill(const Will& will, json::Writer& json) {
+  json.Key("will");
+  json.BeginObject();
+  json.Member("subject", will.subject);
+  json.OptionalMember("properties", ToBase64(will.properties));
+  json.OptionalMember("payload", ToBase64(will.payload));
+  json.OptionalMember("qos", will.qos);
+  json.OptionalMember("retain", will.retain);
+  json.OptionalMember("delay", will.delay_s);
+  json.EndObject();
+}
+
+bool IsStored(const SessionRecord& record, const FilterOptions& filter) {
+  return record.expiry_s != 0 || filter.qos > 0;
+}
+
+void WriteOwnMembers(const SessionRecord& record, bool whole, json::Writer& json) {
+  json.Key("martlet");
+  json.BeginObject();
+  json.OptionalMember("connection", record.connection);
+  json.OptionalMember("connected", record.connected_ms);
+  json.OptionalMember("disconnected", record.disconnected_ms);
+  json.Member("expiry", record.expiry_s);
+  json.Member("holds", record.may_hold_messages);
+  json.OptionalMember("swept", record.is_swept);
+  json.OptionalMember("ended", record.has_ended);
+  json.OptionalList("obsolete", record.obsolete);
+  if (record.will) WriteWill(*record.will, json);
+  json.Key("options");
+  json.BeginObject();
+  for (const auto& [key, options] : record.filters) {
+    if (options == FilterOptions{.qos = options.qos} || !(whole || IsStored(record, options)))
+      continue;
+    json.Key(key);
+    json.BeginObject();
+    json.OptionalMember("no_local", options.no_local);
+    json.OptionalMember("retain_as_published", options.retain_as_published);
+    json.OptionalMember("id", options.subscription_id);
+    json.EndObject();
+  }
+  json.EndObject();
+  json.EndObject();
+}
+
+template <class Number>
+Number Clamped(const json::Value& value, int64_t most) {
+  return static_cast<Number>(std::clamp<int64_t>(value.AsInt().value_or(0), 0, most));
+}
+
+// The outermost ReadObject() has checked the syntax of nested values.
+void ForEachMember(const json::Value& object, json::MemberVisitor visit) {
+  if (object.kind == json::Kind::kObject) json::ReadObject(object.text, visit).IgnoreError();
+}
+
+// Names and subjects of a record end up in protocol lines.
+bool IsOneWord(std::string_view text) {
+  return !text.empty() &&
+         std::ranges::none_of(text, [](char c) { return static_cast<uint8_t>(c) <= ' '; });
+}
+bool IsConsumerName(std::string_view name) {
+  return IsOneWord(name) && name.size() <= 255 && name.find_first_of(".*>") == name.npos;
+}
+
+std::optional<StoredConsumer> ReadConsumer(const json::Value& config) {
+  StoredConsumer consumer;
+  ForEachMember(config, [&](std::string_view name, const json::Value& value) {
+    if (name == "durable_name") consumer.name = value.text;
+    if (name == "deliver_subject") consumer.deliver_subject = value.text;
+  });
+  const std::string_view subject = consumer.deliver_subject;
+  const bool is_own = subject.starts_with("$MQTT.sub.") || subject.starts_with("$MQTT.deliver.");
+  if (!IsConsumerName(consumer.name) || !is_own || !IsOneWord(subject) || subject.size() > 255 ||
+      subject.find_first_of("*>") != subject.npos || subject.find("..") != subject.npos ||
+      subject.ends_with('.')) {
+    return std::nullopt;
+  }
+  consumer.config = config.text;
+  return consumer;
+}
+
+std::optional<Will> ReadWill(const json::Value& object) {
+  Will will;
+  ForEachMember(object, [&](std::string_view name, const json::Value& value) {
+    const absl::string_view text(value.text.data(), value.text.size());
+    if (name == "subject") will.subject = value.text;
+    if (name == "properties") absl::Base64Unescape(text, &will.properties);
+    if (name == "payload") absl::Base64Unescape(text, &will.payload);
+    if (name == "qos") will.qos = Clamped<uint8_t>(value, 2);
+    if (name == "retain") will.retain = value.boolean;
+    if (name == "delay") will.delay_s = Clamped<uint32_t>(value, kNever);
+  });
+  return IsOneWord(will.subject) ? std::optional(std::move(will)) : std::nullopt;
+}
+
+void ReadFilterOptions(const json::Value& object, FilterOptions& options) {
+  ForEachMember(object, [&](std::string_view name, const json::Value& value) {
+    if (name == "no_local") options.no_local = value.boolean;
+    if (name == "retain_as_published") options.retain_as_published = value.boolean;
+    if (name == "id") options.subscription_id = Clamped<uint32_t>(value, kVarintMax);
+  });
+}
+
+void ReadOwnMember(std::string_view name, const json::Value& value, SessionRecord& record) {
+  constexpr int64_t kTimeMax = INT64_MAX / 4;
+  if (name == "connection") record.connection = value.text;
+  if (name == "connected") record.connected_ms = Clamped<int64_t>(value, kTimeMax);
+  if (name == "disconnected") record.disconnected_ms = Clamped<int64_t>(value, kTimeMax);
+  if (name == "expiry") record.expiry_s = Clamped<uint32_t>(value, kNever);
+  if (name == "holds") record.may_hold_messages = value.boolean;
+  if (name == "swept") record.is_swept = value.boolean;
+  if (name == "ended") record.has_ended = value.boolean;
+  if (name == "will") record.will = ReadWill(value);
+  if (name == "obsolete" && value.kind == json::Kind::kArray) {
+    json::ReadArray(value.text, [&](const json::Value& one) {
+      if (IsConsumerName(one.text)) record.obsolete.emplace_back(one.text);
+    }).IgnoreError();
+  }
+  if (name != "options") return;
+  ForEachMember(value, [&](std::string_view key, const json::Value& options) {
+    const auto filter = record.filters.find(key);
+    if (filter != record.filters.end()) ReadFilterOptions(options, filter->second);
+  });
+}
+
+}  // namespace
+
+std::vector<std::string> SessionRecord::ConsumerNames() const {
+  std::vector<std::string> names = obsolete;
+  for (const auto& [key, consumer] : consumers) names.push_back(consumer.name);
+  if (releases) names.push_back(releases->name);
+  return names;
+}
+
+size_t SessionRecord::EstimatedBytes() const {
+  size_t bytes = 1024 + 2 * client_id.size() + 48 * obsolete.size();
+  if (will) bytes += 2 * (will->subject.size() + will->properties.size() + will->payload.size());
+  for (const auto& [key, options] : filters)
+    bytes += IsStored(*this, options) ? 2 * key.size() + 80 : 0;
+  for (const auto& [key, consumer] : consumers) bytes += key.size() + consumer.config.size() + 16;
+  return bytes;
+}
+
+std::string FilterKeyOf(std::string_view consumer_key) {
+  if (!consumer_key.ends_with(kParentSuffix)) return std::string(consumer_key);
+  consumer_key.remove_suffix(kParentSuffix.size());
+  return std::string(consumer_key).append(".>");
+}
+
+std::string Encode(const SessionRecord& record, bool whole) {
+  std::string text;
+  json::Writer json(text);
+  json.BeginObject();
+  json.OptionalMember("origin", record.origin);
+  json.Member("id", record.client_id);
+  json.OptionalMember("clean", record.expiry_s == 0 || record.has_ended);
+  json.Key("subs");
+  json.BeginObject();
+  for (const auto& [key, options] : record.filters) {
+    if (whole || IsStored(record, options)) json.Member(key, options.qos);
+  }
+  json.EndObject();
+  json.Key("cons");
+  json.BeginObject();
+  for (const auto& [key, consumer] : record.consumers) {
+    json.Key(key);
+    json.Json(consumer.config);
+  }
+  json.EndObject();
+  if (record.releases) {
+    json.Key("pubrel");
+    json.Json(record.releases->config);
+  }
+  WriteOwnMembers(record, whole, json);
+  json.EndObject();
+  return text;
+}
+
+std::optional<SessionRecord> DecodeSessionRecord(std::string_view json) {
+  SessionRecord record;
+  record.expiry_s = kNever;
+  record.may_hold_messages = true;
+  json::Value own;
+  const auto kind = json::ReadObject(json, [&](std::string_view name, const json::Value& value) {
+    if (name == "origin") record.origin = value.text;
+    if (name == "id") record.client_id = value.text;
+    if (name == "clean" && value.boolean) record.expiry_s = 0;
+    if (name == "pubrel") record.releases = ReadConsumer(value);
+    if (name == "martlet" && value.kind == json::Kind::kObject) own = value;
+    if (name != "subs" && name != "cons") return;
+    ForEachMember(value, [&](std::string_view key, const json::Value& one) {
+      if (name == "subs") {
+        if (IsOneWord(key)) record.filters[std::string(key)].qos = Clamped<uint8_t>(one, 2);
+      } else if (std::optional<StoredConsumer> consumer = ReadConsumer(one)) {
+        record.consumers.insert_or_assign(std::string(key), *std::move(consumer));
+      }
+    });
+  });
+  if (!kind.ok() || record.client_id.empty()) return std::nullopt;
+  if (!IsConsumerName(record.origin)) record.origin.clear();
+  ForEachMember(own, [&](std::string_view name, const json::Value& value) {
+    ReadOwnMember(name, value, record);
+  });
+  return record;
+}
+
+Deadlines DeadlinesOf(const SessionRecord& record, uint32_t expiry_max_s) {
+  Deadlines deadlines;
+  if (record.disconnected_ms == 0) return deadlines;
+  const auto after = [&](uint32_t seconds) {
+    return seconds == kNever ? Deadlines::kNone : record.disconnected_ms + int64_t{seconds} * 1000;
+  };
+  deadlines.end = after(record.has_ended ? 0 : std::min(record.expiry_s, expiry_max_s));
+  if (record.will) deadlines.will = std::min(after(record.will->delay_s), deadlines.end);
+  return deadlines;
+}
+
+int64_t NextSweep(const SessionRecord& record, uint32_t expiry_max_s) {
+  // The record of an ended session stays until all servers have read it. One that was cut off
+  // learns from it that its client has been given up.
+  constexpr int64_t kEndedMs = 2000;
+  constexpr int64_t kSweptMs = 3'600'000;
+  if (record.has_ended && !record.will)
+    return record.disconnected_ms + (record.is_swept ? kSweptMs : kEndedMs);
+  const Deadlines deadlines = DeadlinesOf(record, expiry_max_s);
+  return std::min(deadlines.will, deadlines.end);
+}
+
+SweepPlan Sweep(SessionRecord& record, int64_t now_ms, bool origin_is_gone, uint32_t expiry_max_s) {
+  SweepPlan plan;
+  if (record.disconnected_ms == 0) {
+    if (!origin_is_gone) return plan;
+    record.disconnected_ms = now_ms;
+    record.is_swept = plan.saves = true;
+  }
+  const Deadlines deadlines = DeadlinesOf(record, expiry_max_s);
+  if (deadlines.will <= now_ms) {
+    plan.will = std::exchange(record.will, std::nullopt);
+    plan.saves = true;
+  }
+  if (!record.has_ended && deadlines.end <= now_ms)
+    record.has_ended = plan.saves = plan.cleans = true;
+  if (record.has_ended && NextSweep(record, expiry_max_s) <= now_ms)
+    plan.cleans = plan.removes = true;
+  return plan;
+}
+
+}  // namespace martlet::mqtt
