@@ -4,6 +4,7 @@
 
 #include "accounts/link.h"
 #include "delivery/message_writer.h"
+#include "delivery/mqtt_output.h"
 #include "delivery/producer_stall.h"
 #include "delivery/recipient.h"
 #include "delivery/service_recipient.h"
@@ -58,6 +59,7 @@ class LocalFanout::Shared {
         audience_(local.size() >= kManySubscriptions ? Audience::kMany : Audience::kFew) {
     if (local.size() < 2) return;
     const Subscription& first = AsSubscription(local.front());
+    if (first.client().format() == Recipient::Format::kMqtt) return;
     sid_ = first.sid();
     headers_ = first.client().wishes().headers;
     if (!Fits(AsSubscription(local.back()))) return;
@@ -119,7 +121,8 @@ bool LocalFanout::DeliverTo(Subscription& subscription, const Message& message,
   if (subscription.is_shadow()) [[unlikely]]
     return DeliverImported(subscription.shadow(), message, source, shared);
   Recipient& client = subscription.client();
-  if (client.is_service()) [[unlikely]] {
+  if (client.format() != Recipient::Format::kNats) [[unlikely]] {
+    if (!client.is_service()) return DeliverAsMqtt(subscription, message, source);
     if (!source.rules().reaches_services) return false;
     static_cast<ServiceRecipient&>(client).handler().OnMessage(subscription, message, source);
     return true;
@@ -136,6 +139,16 @@ bool LocalFanout::DeliverTo(Subscription& subscription, const Message& message,
     client.Deliver(subscription, message, shared == nullptr ? Audience::kFew : shared->audience());
   }
   if (subscription.used_up()) expired_.push_back(&subscription);
+  PaceInline(client, client.outbound().pending_bytes(), source);
+  return true;
+}
+
+bool LocalFanout::DeliverAsMqtt(Subscription& subscription, const Message& message,
+                                const Source& source) {
+  if (!TakesOwn(subscription, message, source)) return false;
+  Recipient& client = subscription.client();
+  subscription.delivered += message.count;
+  client.mqtt_output()->Deliver(subscription, message);
   PaceInline(client, client.outbound().pending_bytes(), source);
   return true;
 }

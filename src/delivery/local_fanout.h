@@ -79,6 +79,8 @@ class LocalFanout {
                       const Source& source);
   [[gnu::noinline]] bool DeliverImported(const Subscription::Shadow& shadow, const Message& message,
                                          const Source& source, const Shared* shared);
+  [[gnu::noinline]] bool DeliverAsMqtt(Subscription& subscription, const Message& message,
+                                       const Source& source);
   bool DeliverOneByOne(Subscription& subscription, const Message& run, const Source& source);
   void Expire();
   void PaceInline(const Recipient& receiver, size_t pending, const Source& source);

@@ -3,6 +3,7 @@
 #include <string>
 
 #include "delivery/import_host.h"
+#include "delivery/mqtt_output.h"
 #include "delivery/protocol_trace.h"
 #include "subject/reserved.h"
 
@@ -20,6 +21,10 @@ void Access::OnRequest(std::string_view reply, ShardCore& core) {
   if (core.publish_cache.MayPublish(user_->permissions, reply)) return;
   replies_->Grant(reply, core.now_ns);
 }
+
+Recipient::Recipient(ShardCore& core, Transport& transport, uint64_t id)
+    : Session(core, transport), id_(id) {}
+Recipient::~Recipient() = default;
 
 void Recipient::Deliver(const Subscription& subscription, const Message& message,
                         Audience audience) {

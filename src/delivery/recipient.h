@@ -18,6 +18,8 @@
 
 namespace martlet::delivery {
 
+class MqttOutput;
+
 /// The part of a login that deliveries read and change.
 class Access {
  public:
@@ -49,7 +51,7 @@ class Access {
   std::unique_ptr<std::array<Description, 2>> descriptions_;
 };
 
-/// A session that has subscriptions and receives MSG and HMSG.
+/// A session that has subscriptions and receives messages.
 ///
 /// Everything that a message needs is data of this class. The virtual functions are for the end of
 /// a subscription and for overload.
@@ -68,8 +70,15 @@ class Recipient : public Session {
     uint8_t protocol = 0;
   };
 
-  Recipient(ShardCore& core, Transport& transport, uint64_t id)
-      : Session(core, transport), id_(id) {}
+  /// How it gets its messages.
+  enum class Format : uint8_t {
+    kNats,     // MSG and HMSG, by the functions below
+    kService,  // it is a ServiceRecipient
+    kMqtt,     // PUBLISH, by its MqttOutput
+  };
+
+  Recipient(ShardCore& core, Transport& transport, uint64_t id);
+  ~Recipient() override;
 
   /// A message or a run for one of its subscriptions, counted against its maximum by the caller.
   void Deliver(const Subscription& subscription, const Message& message, Audience audience);
@@ -100,8 +109,10 @@ class Recipient : public Session {
 
   uint64_t id() const { return id_; }
   const Wishes& wishes() const { return wishes_; }
-  /// Whether it is a ServiceRecipient.
-  bool is_service() const { return is_service_; }
+  Format format() const { return format_; }
+  bool is_service() const { return format_ == Format::kService; }
+  /// Null: its format is another one, or it has been detached.
+  MqttOutput* mqtt_output() const { return mqtt_output_.get(); }
   /// Whether it is a link to a leaf node or a hub.
   bool is_leaf_link() const { return is_leaf_link_; }
   /// Null: it has no login.
@@ -136,12 +147,14 @@ class Recipient : public Session {
   }
 
   Wishes wishes_;
-  bool is_service_ = false;
+  Format format_ = Format::kNats;
   bool is_leaf_link_ = false;
   std::unique_ptr<Access> access_;  // null: it has no login
+  std::unique_ptr<MqttOutput> mqtt_output_;
 
  private:
   friend class LeafOutput;
+  friend class MqttOutput;
 
   base::Counter& slow_count() const final {
     return is_leaf_link_ ? core_.stats.slow_leaves : core_.stats.slow_consumers;

@@ -35,7 +35,7 @@ class ServiceRecipient final : private Transport, public Recipient {
  public:
   ServiceRecipient(ShardCore& core, MessageHandler& handler)
       : Recipient(core, *this, 0), handler_(handler) {
-    is_service_ = true;
+    format_ = Format::kService;
   }
 
   MessageHandler& handler() const { return handler_; }

@@ -30,7 +30,7 @@ void Session::DropOutput() {
 }
 
 void Session::PauseForRings(bool is_route) {
-  if ((waits_ & static_cast<uint8_t>(Wait::kRings)) != 0) return;
+  if ((waits_ & static_cast<uint16_t>(Wait::kRings)) != 0) return;
   core_.waiting_for_rings.push_back({this, core_.outbox.deferred(), is_route});
   Pause(Wait::kRings);
 }

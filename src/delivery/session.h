@@ -56,7 +56,7 @@ struct WriteLimit {
 };
 
 /// Why a session takes no input now.
-enum class Wait : uint8_t {
+enum class Wait : uint16_t {
   kRings = 1,       // a ring that it has sent to is full
   kStall = 2,       // a subscriber of its messages is slow
   kControl = 4,     // the control shard has to decide first
@@ -65,6 +65,7 @@ enum class Wait : uint8_t {
   kRoute = 32,      // another server is behind with its messages
   kPicks = 64,      // an UNSUB waits for the messages that other shards have picked it for
   kHandover = 128,  // another binary is about to take over
+  kStore = 256,     // an MQTT client waits for JetStream
 };
 
 /// The protocol of one connection: bytes in, output and requests out. It touches no socket: it
@@ -132,7 +133,8 @@ class Session {
     send_began_ms_ = core_.timers.now();
     if (backlog_began_ == 0) backlog_began_ = BacklogClock();
     if (owed_bytes_ > 0) return;
-    owed_bytes_ = write_limit().whole ? std::min(wire.pending_bytes(), kWriteBytesMax) : 1;
+    owed_bytes_ = static_cast<uint32_t>(
+        write_limit().whole ? std::min(wire.pending_bytes(), kWriteBytesMax) : 1);
     owed_since_ms_ = send_began_ms_;
   }
   /// The output no longer waits for the socket; `taken` bytes were sent.
@@ -144,7 +146,7 @@ class Session {
   void Sent(size_t taken, Outbound& wire) {
     wire.Consume(taken);
     sent_bytes_ += taken;
-    owed_bytes_ -= std::min(owed_bytes_, taken);
+    owed_bytes_ -= static_cast<uint32_t>(std::min<size_t>(owed_bytes_, taken));
     if (wire.pending_bytes() < kBacklogBytes) backlog_began_ = 0;
   }
   /// From the transport: the bytes still due get a new write deadline.
@@ -184,7 +186,7 @@ class Session {
 
   /// Takes no input any more, because another binary is about to take over.
   void Freeze() { Pause(Wait::kHandover); }
-  bool is_frozen() const { return (waits_ & static_cast<uint8_t>(Wait::kHandover)) != 0; }
+  bool is_frozen() const { return (waits_ & static_cast<uint16_t>(Wait::kHandover)) != 0; }
   /// Its traffic and its unsent output, which is gone afterwards. `wire` is what a layer has taken
   /// from that already. REQUIRES: no send is in flight.
   [[gnu::cold]] void ExportOutput(handover::Writer& out, Outbound* wire = nullptr);
@@ -202,8 +204,8 @@ class Session {
 
  protected:
   /// Takes no input until GoOn() has come for each reason.
-  void Pause(Wait why) { SetWaits(waits_ | static_cast<uint8_t>(why)); }
-  void GoOn(Wait why) { SetWaits(waits_ & ~static_cast<uint8_t>(why)); }
+  void Pause(Wait why) { SetWaits(waits_ | static_cast<uint16_t>(why)); }
+  void GoOn(Wait why) { SetWaits(waits_ & ~static_cast<uint16_t>(why)); }
 
   /// The session takes input from now until EndShare(). Whatever it requests, other sessions wait
   /// no longer than its share; remaining work moves to the next turn. A session that did not finish
@@ -212,10 +214,10 @@ class Session {
     const uint64_t steps = core_.Steps();
     if (greedy_ && core_.shares.RoundEnds(steps)) return Pause(Wait::kShare);
     share_ends_ = core_.shares.Begin(*this, steps);
-    share_steps_ = share_ends_ - steps;
+    share_steps_ = static_cast<uint32_t>(share_ends_ - steps);
   }
   void EndShare() {
-    greedy_ = (waits_ & static_cast<uint8_t>(Wait::kShare)) != 0;
+    greedy_ = (waits_ & static_cast<uint16_t>(Wait::kShare)) != 0;
     GoOn(Wait::kShare);
   }
   /// Between two operations.
@@ -251,7 +253,7 @@ class Session {
   uint32_t BacklogClock() const { return static_cast<uint32_t>(core_.timers.now()) | 1U; }
   void SetWaits(int waits) {
     const bool was_paused = paused();
-    waits_ = static_cast<uint8_t>(waits);
+    waits_ = static_cast<uint16_t>(waits);
     if (paused() == was_paused) return;
     resume_due_ = true;
     Touch();
@@ -265,14 +267,14 @@ class Session {
   Outbound outbound_;
   uint64_t sent_bytes_ = 0;
   uint64_t send_began_ms_ = kNoSend;
-  size_t owed_bytes_ = 0;  // that the socket has to take within the write deadline
   uint64_t owed_since_ms_ = 0;
   uint64_t share_ends_ = 0;
-  uint64_t share_steps_ = 0;
+  uint32_t owed_bytes_ = 0;  // that the socket has to take within the write deadline
+  uint32_t share_steps_ = 0;
+  uint16_t waits_ = 0;   // a bit for each Wait
   bool greedy_ = false;  // its last share was not enough
   bool touched_ = false;
   bool closing_ = false;
-  uint8_t waits_ = 0;  // a bit for each Wait
   bool resume_due_ = false;
   CloseReason close_reason_ = CloseReason::kClientClosed;
   Traffic traffic_;  // beside what every delivery touches

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <vector>
 
 #include <absl/container/flat_hash_map.h>
@@ -129,6 +130,8 @@ struct ShardCore {
       route_traffic.resize(account + 1);
     return route_traffic[account];
   }
+
+  std::string mqtt_head;  // of the PUBLISH that is being written
 };
 
 }  // namespace martlet::delivery

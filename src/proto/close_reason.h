@@ -47,9 +47,11 @@ enum class CloseReason : uint8_t {
   kDuplicateLeaf,
   kMinimumVersionRequired,
   kClusterNamesIdentical,
+  // Only for MQTT.
+  kDuplicateClientId,
+  kInternalError,
 };
-inline constexpr size_t kCloseReasons =
-    static_cast<size_t>(CloseReason::kClusterNamesIdentical) + 1;
+inline constexpr size_t kCloseReasons = static_cast<size_t>(CloseReason::kInternalError) + 1;
 
 constexpr std::string_view Name(CloseReason reason) {
   switch (reason) {
@@ -121,6 +123,10 @@ constexpr std::string_view Name(CloseReason reason) {
       return "Minimum Version Required";
     case CloseReason::kClusterNamesIdentical:
       return "Cluster Names Identical";
+    case CloseReason::kDuplicateClientId:
+      return "Duplicate Client ID";
+    case CloseReason::kInternalError:
+      return "Internal Error";
   }
   return "Client Closed";
 }
